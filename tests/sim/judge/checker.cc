@@ -72,7 +72,7 @@ std::string Listing(const std::vector<oracle::Listed>& list) {
                     [](std::string* out, const auto& one) {
                       absl::StrAppend(out, absl::Hex(one.actor % 0x10000), ":",
                                       one.counter);
-                      if (one.counter == 0) {
+                      if (one.total_moved > 0) {
                         absl::StrAppend(out, " ", one.total, "-", one.reset);
                       }
                     }),

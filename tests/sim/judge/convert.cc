@@ -125,11 +125,13 @@ std::vector<oracle::Listed> ToOracle(const crdt::ObservedToken& token) {
       }
       const crdt::Tally& tally = leaf.tallies[i];
       if (tally.fully_reset()) continue;  // it may go at any time
-      list.push_back({actor, 0,
+      list.push_back({actor, dot.counter,
                       static_cast<int64_t>(tally.added) -
                           static_cast<int64_t>(tally.subtracted),
                       static_cast<int64_t>(tally.reset_added) -
-                          static_cast<int64_t>(tally.reset_subtracted)});
+                          static_cast<int64_t>(tally.reset_subtracted),
+                      tally.added + tally.subtracted,
+                      tally.reset_added + tally.reset_subtracted});
     }
   }
   std::sort(list.begin(), list.end());

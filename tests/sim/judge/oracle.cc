@@ -194,6 +194,7 @@ void Draft::Retire(size_t entry) {
 // those that have not heard of the first time.
 void Draft::AddAmount(size_t place, int64_t amount, uint64_t& next) {
   Require(amount != 0, "amounts are not 0");
+  const auto moved = static_cast<uint64_t>(amount < 0 ? -amount : amount);
   std::optional<size_t> own;
   for (const auto& [id, tally] : live_.tallies) {
     if (entry(id).place == place && Owns(id)) own = id;
@@ -202,14 +203,15 @@ void Draft::AddAmount(size_t place, int64_t amount, uint64_t& next) {
     Tally tally = live_.tallies[*own];
     ++tally.known.position;
     tally.known.total += amount;
+    tally.known.moved += moved;
     Tell(*own, tally);
     ++next;
     return;
   }
   if (own.has_value()) Retire(*own);
   const size_t begun = past_.entry_count() + new_entries_.size();
-  new_entries_.push_back({place, part_.actor});
-  Tell(begun, {{1, amount}, {}});
+  new_entries_.push_back({place, part_.actor, next});
+  Tell(begun, {{1, amount, moved}, {}});
   ++next;
 }
 
@@ -374,7 +376,10 @@ void Draft::AddTo(History& history, uint64_t first) && {
     fact.counter += first;
     history.AddFact(std::move(fact));
   }
-  for (const Entry& entry : new_entries_) history.AddEntry(entry);
+  for (Entry& entry : new_entries_) {
+    entry.counter += first;
+    history.AddEntry(entry);
+  }
   part_.first = first;
   history.AddPart(std::move(part_));
 }
@@ -446,8 +451,9 @@ std::vector<Listed> Oracle::ListOf(SightId id) const {
   }
   for (const auto& [entry, tally] : sight.tallies) {
     if (tally.spent()) continue;
-    list.push_back(
-        {history.entry(entry).actor, 0, tally.known.total, tally.reset.total});
+    list.push_back({history.entry(entry).actor, history.entry(entry).counter,
+                    tally.known.total, tally.reset.total, tally.known.moved,
+                    tally.reset.moved});
   }
   std::sort(list.begin(), list.end());
   return list;

@@ -37,9 +37,12 @@ namespace dovetail::oracle {
 // counter had come to and how much of it was reset.
 struct Listed {
   uint64_t actor = 0;
-  uint64_t counter = 0;  // 0: a counter's
+  uint64_t counter = 0;  // of an entry: the event that began it
   int64_t total = 0;
   int64_t reset = 0;
+  // The same without signs: a sum may come back to what it was, these never.
+  uint64_t total_moved = 0;
+  uint64_t reset_moved = 0;
   friend auto operator<=>(const Listed&, const Listed&) = default;
 };
 

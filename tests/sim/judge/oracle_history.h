@@ -51,11 +51,13 @@ struct Fact {
 struct Entry {
   size_t place = 0;
   uint64_t actor = 0;
+  uint64_t counter = 0;  // of the event that began it
 };
 
 struct Level {
   uint64_t position = 0;  // amounts so far
   int64_t total = 0;      // their sum
+  uint64_t moved = 0;     // and without their signs
 };
 
 struct Tally {
