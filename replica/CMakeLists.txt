@@ -98,6 +98,7 @@ add_library(dovetail_replica STATIC
   measure/transfer_pace.cc
   measure/transfer_rates.cc
   requests/write_coordinator.cc
+  repair/range_sync_progress.cc
 )
 target_link_libraries(dovetail_replica
   PUBLIC dovetail_replica_common absl::btree

@@ -1,5 +1,6 @@
 // PartitionRepair: joined range by range (range_sync.h has the whole).
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -86,27 +87,30 @@ bool PartitionRepair::watched_too_much() const {
           !watched_.empty());
 }
 
+// Nobody else mints under this incarnation (as in Apply). What the source
+// itself waits for proves nothing: a token may have made it up.
+absl::Status PartitionRepair::CheckSource(const crdt::Context& theirs) const {
+  const crdt::DotRun coming{
+      actor_, next_counter_,
+      std::numeric_limits<uint64_t>::max() - next_counter_ + 1};
+  if (theirs.applied.IntersectsRun(coming) ||
+      (theirs.superseded.dots().IntersectsRun(coming) &&
+       DOVETAIL_MUTANT("ranges: a planted dot is damage"))) {
+    return absl::DataLossError(
+        "the source claims events of this incarnation, which has not minted "
+        "them");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status PartitionRepair::CheckRows(const KeyRange& range,
-                                        const std::vector<RangeRow>& rows,
-                                        const crdt::EventSet& applied) const {
+                                        const std::vector<RangeRow>& rows) {
   for (const RangeRow& row : rows) {
     const std::string key = MakeObjectKey(row.object).LeafKey(row.path);
     if (key < range.begin || !BeforeEnd(key, range.end)) {
       return absl::InvalidArgumentError(
           absl::StrCat("the source sent a row of ", crdt::ToString(row.object),
                        " that it was not asked for"));
-    }
-    // Nobody else mints under this incarnation (as in Apply). What the source
-    // itself waits for proves nothing: a token may have made it up.
-    for (const auto& [dot, payload] : row.leaf.entries()) {
-      if (dot.actor == actor_ && dot.counter >= next_counter_ &&
-          (applied.Contains(dot) ||
-           DOVETAIL_MUTANT("ranges: a planted dot is damage"))) {
-        return absl::DataLossError(
-            absl::StrCat(crdt::ToString(dot),
-                         " claims to be of this incarnation, which has not "
-                         "minted it"));
-      }
     }
   }
   return absl::OkStatus();
@@ -132,7 +136,7 @@ absl::Status PartitionRepair::JoinRange(const KeyRange& range,
                                         const std::vector<std::string>& differ,
                                         const crdt::Context& context) {
   DOVETAIL_CHECK(progress_.active);
-  DOVETAIL_RETURN_IF_ERROR(CheckRows(range, theirs, context.applied));
+  DOVETAIL_RETURN_IF_ERROR(CheckRows(range, theirs));
   store_.KeepCache();
   DOVETAIL_ASSIGN_OR_RETURN(SourceRows rows, NamedRows(theirs, differ));
   // Of what it did not name it holds what this replica held when it asked.
@@ -201,7 +205,7 @@ absl::Status PartitionRepair::JoinRow(const std::string& key,
 
 absl::Status PartitionRepair::UniteRange(const KeyRange& range,
                                          const std::vector<RangeRow>& theirs) {
-  DOVETAIL_RETURN_IF_ERROR(CheckRows(range, theirs, context().applied));
+  DOVETAIL_RETURN_IF_ERROR(CheckRows(range, theirs));
   DOVETAIL_ASSIGN_OR_RETURN(const SourceRows rows, NamedRows(theirs, {}));
   SumChanges changes;
   LiveDots live;

@@ -221,7 +221,7 @@ absl::StatusOr<bool> PartitionRepair::MendRange(
     const std::vector<RangeRow>& theirs, const std::vector<std::string>& differ,
     const crdt::Context& context, bool accept_loss) {
   DOVETAIL_CHECK(progress_.mending);
-  DOVETAIL_RETURN_IF_ERROR(CheckRows(range, theirs, context.applied));
+  DOVETAIL_RETURN_IF_ERROR(CheckRows(range, theirs));
   DOVETAIL_ASSIGN_OR_RETURN(const std::optional<Replay> replay,
                             ReplayOver(context, accept_loss));
   if (!replay) {

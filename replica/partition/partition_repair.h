@@ -93,6 +93,9 @@ class PartitionRepair {
   void StopWatching();
   // Too much has changed; the answer must not be used.
   bool watched_too_much() const;
+  // Call it before anything of an answer is used. Errors: DataLoss if no honest
+  // source can have this context.
+  absl::Status CheckSource(const crdt::Context& theirs) const;
   // Joins what a source holds of `range`, which must have been asked about
   // since WatchAgain: `theirs`, and nothing of the rows `differ`, and else the
   // same. `context` is the source's, of the same moment. On an error nothing
@@ -155,10 +158,8 @@ class PartitionRepair {
   const crdt::Context& context() const { return known_.get(); }
   // Writes the header, and what the indexes are to have, for what is there.
   void FitHeader(const std::string& header, const Remains& remains);
-  // `applied`: the events of who holds the rows.
-  absl::Status CheckRows(const KeyRange& range,
-                         const std::vector<RangeRow>& rows,
-                         const crdt::EventSet& applied) const;
+  static absl::Status CheckRows(const KeyRange& range,
+                                const std::vector<RangeRow>& rows);
   // What a source holds of the rows that it named: `theirs`, and nothing of
   // those at `differ` beyond them. By row key.
   using SourceRows = std::map<std::string, RangeRow>;

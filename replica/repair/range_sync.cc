@@ -13,6 +13,9 @@ namespace {
 
 // A source that does not answer is given up after so many times.
 constexpr int kFailuresMax = 3;
+// Answers that stop short before any row. An honest source gives one where its
+// budget ends; between two keys there is room for them without end.
+constexpr int kIdlePartsMax = 1024;
 // So many rounds a partition waits for events that rows it was mended with show
 // already. They come with the next summaries of who answered; if it is gone for
 // good, perhaps nobody else has them.
@@ -22,39 +25,6 @@ constexpr uint64_t kAheadRoundsMax = 30;
 constexpr uint64_t kLetGoRoundsMax = 10 * kAheadRoundsMax;
 // Rows that are read for one question, about: a few ms.
 constexpr size_t kPrintsPerQuery = 1024;
-
-// How much of the partition has come. Keys are spread evenly by their hash, but
-// for those of a large object, which has one: nobody says how many there are.
-// So where a leaf that is not done has far more rows than others, as many are
-// expected in all as there were events, which is right for what was added once,
-// and else too many.
-double FractionDone(const Partition& partition, uint32_t partitions) {
-  constexpr int64_t kFew = 256;
-  const KeyRange all = partition.rows().RowRange();
-  uint32_t leaves = 0;
-  int64_t in_part = 0;  // rows of the largest leaf that is done in part
-  for (const KeyRange& done : partition.repair().progress().done.All()) {
-    uint32_t end = kLeavesPerPartition;
-    if (done.end != all.end) {
-      end = LeafOfRowKey(done.end, partitions);
-      in_part = std::max(
-          in_part,
-          partition.rows().sums().leaf(static_cast<uint16_t>(end)).count);
-    }
-    leaves +=
-        end -
-        (done.begin == all.begin ? 0 : LeafOfRowKey(done.begin, partitions));
-  }
-  const double by_keys = static_cast<double>(leaves) / kLeavesPerPartition;
-  const int64_t rows = partition.rows().sums().total().count;
-  const int64_t even = (rows - in_part) / std::max<int64_t>(1, leaves);
-  if (in_part <= 2 * even + kFew) return by_keys;
-  const size_t events =
-      partition.repair().progress().common.applied.dot_count();
-  return std::min(by_keys,
-                  static_cast<double>(rows) /
-                      static_cast<double>(std::max<size_t>(1, events)));
-}
 
 }  // namespace
 
@@ -191,19 +161,6 @@ bool RangeSync::HasRoom() const {
       static_cast<size_t>(transfers) < core_.options.transfers_at_once;
   DOVETAIL_MARK_IF("ranges: one more has to wait", !room);
   return room;
-}
-
-Transfer RangeSync::ProgressOf(PartitionId id) const {
-  Transfer transfer;
-  transfer.partition = id;
-  const auto session = sessions_.find(id);
-  if (session != sessions_.end()) transfer.source = session->second.source;
-  const auto bytes = bytes_.find(id);
-  if (bytes != bytes_.end()) transfer.bytes = bytes->second;
-  const Partition& partition = core_.Get(id);
-  if (!partition.repair().progress().active) return transfer;
-  transfer.ranges_done = FractionDone(partition, core_.placement.partitions());
-  return transfer;
 }
 
 absl::Duration RangeSync::Pace(PartitionId id, const RangeAnswer& answer,
@@ -363,9 +320,11 @@ bool RangeSync::HasToWait(const Session& session, Now now) const {
 
 absl::Status RangeSync::Take(Partition& partition, Session& session,
                              const RangeAnswer& answer) {
-  if (answer.parts.size() > session.asked.size()) {
-    return absl::InvalidArgumentError("the source answered too much");
+  if (answer.parts.empty() || answer.parts.size() > session.asked.size()) {
+    return absl::InvalidArgumentError(
+        "the source answered nothing, or too much");
   }
+  DOVETAIL_RETURN_IF_ERROR(partition.repair().CheckSource(session.context));
   const std::vector<RangeQuestion> asked = std::exchange(session.asked, {});
   if (session.kind == Kind::kCatchUp) {
     partition.repair().ReadFrom(session.context,
@@ -460,8 +419,12 @@ absl::Status RangeSync::TakeRows(Partition& partition, Session& session,
                                  const RangePart& part) {
   KeyRange range = question.range;
   if (!part.rest.empty()) {
-    if (part.rest <= range.begin || !BeforeEnd(part.rest, range.end)) {
+    if (part.rest.size() < kRowKeyBytesMin || part.rest <= range.begin ||
+        !BeforeEnd(part.rest, range.end)) {
       return absl::InvalidArgumentError("the source answered something else");
+    }
+    if (++session.idle_parts > kIdlePartsMax) {
+      return absl::InvalidArgumentError("the source's answers get nowhere");
     }
     // Pieces again: an empty stretch was asked about across digest leaves.
     for (KeyRange& piece : AtLeaves({part.rest, range.end}, partition.id(),
@@ -469,6 +432,10 @@ absl::Status RangeSync::TakeRows(Partition& partition, Session& session,
       session.todo.push_front({std::move(piece), session.kind == Kind::kMend});
     }
     range.end = part.rest;
+  }
+  if (!part.rows.empty() ||
+      (!question.keys.empty() && BeforeEnd(question.keys.front(), range.end))) {
+    session.idle_parts = 0;
   }
   core_.stats.range_rows += part.rows.size();
   if (session.kind == Kind::kUnite) {

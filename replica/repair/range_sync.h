@@ -122,6 +122,7 @@ class RangeSync final : public ShardPart {
     // When to ask, or to ask again.
     absl::Duration deadline;
     int failures = 0;
+    int idle_parts = 0;  // since one has brought or passed a row
     // Nothing is asked before that, so as not to take in too much; or before
     // the pace allows it, if that comes to be sooner.
     std::optional<absl::Duration> waits_until;

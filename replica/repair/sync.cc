@@ -412,11 +412,11 @@ void Sync::OnTimers(Now now) {
       if (peer == core_.identity.self) continue;
       LookAtLag(peer, *partition, now);
       if (!core_.IsUp(peer)) continue;
-      if (Concerns(peer, *partition)) Round(peer, *partition, now);
+      if (Concerns(peer, *partition)) RoundWith(peer, *partition, now);
     }
     for (NodeId peer : core_.placement.Before(id)) {
       if (core_.placement.Owns(peer, id) || !core_.IsUp(peer)) continue;
-      if (Concerns(peer, *partition)) Round(peer, *partition, now);
+      if (Concerns(peer, *partition)) RoundWith(peer, *partition, now);
     }
     if (DOVETAIL_BUGGIFY("sync: settled a round later")) continue;
     partition->log().MarkSettled();
@@ -426,7 +426,7 @@ void Sync::OnTimers(Now now) {
   }
 }
 
-void Sync::Round(NodeId peer, Partition& partition, Now now) {
+void Sync::RoundWith(NodeId peer, Partition& partition, Now now) {
   PeerState& state = peers_[{partition.id(), peer}];
   const bool changed = state.sent_version != partition.version();
   const bool equal =

@@ -200,7 +200,7 @@ class Sync final : public ShardPart {
     return core_.placement.moves() ? pace_to_new_owners_ : pace_missed_;
   }
   void NoteStreamed(PeerState& peer, const crdt::EventSet& events);
-  void Round(NodeId peer, Partition& partition, Now now);
+  void RoundWith(NodeId peer, Partition& partition, Now now);
   void LookAtLag(NodeId peer, const Partition& partition, Now now);
   void Answer(NodeId from, const Partition& partition, const Summary& summary,
               Now now);

@@ -159,6 +159,12 @@ void Forwarder::OnForwarded(NodeId from, PartitionId partition,
       it->second.owner != from) {
     return;
   }
+  // An answer of the wrong kind counts as lost.
+  if (forwarded.reply.ok() && std::holds_alternative<WriteReply>(
+                                  *forwarded.reply) != it->second.write) {
+    ++core_.stats.corruptions;
+    return;
+  }
   const RequestId id = it->second.request.id;
   if (!forwarded.reply.ok()) {
     core_.Reply(id, forwarded.reply.status());
