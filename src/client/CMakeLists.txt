@@ -21,8 +21,5 @@ target_link_libraries(dovetail_client
          absl::cord
   PRIVATE dovetail_transport Threads::Threads $<BUILD_INTERFACE:dovetail_flags>)
 target_compile_features(dovetail_client PUBLIC cxx_std_20)
-# g++ 12 sees uninitialised values in kj::Maybe inside of promises where there
-# are none.
-target_compile_options(dovetail_client PRIVATE -Wno-maybe-uninitialized)
 add_library(dovetail::client ALIAS dovetail_client)
 include(install.cmake)

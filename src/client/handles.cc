@@ -108,7 +108,9 @@ replica::ReadRequest NewRead(const Place& place, const ReadOptions& options) {
   return out;
 }
 
-template <Reads M, class T>
+// For any mode: clang 14 instantiates the reads of a batch's handles with their
+// class, though their constraint lets nobody call them.
+template <Mode M, class T>
 typename M::template Answer<Reading<T>> Fetch(
     const Place& place, replica::ReadRequest request,
     const ReadOptions& options, absl::StatusOr<Reading<T>> (*convert)(Result)) {
@@ -117,7 +119,9 @@ typename M::template Answer<Reading<T>> Fetch(
   call.quorums = options.quorums;
   call.here = options.here;
   call.timeout = options.timeout;
-  return Run<M, Reading<T>>(place, std::move(request), call, convert);
+  if constexpr (Reads<M>) {
+    return Run<M, Reading<T>>(place, std::move(request), call, convert);
+  }
 }
 
 std::vector<std::string> One(absl::string_view element) {
