@@ -6,13 +6,11 @@
 #include <sstream>
 #include <tuple>
 
-#define TOML_EXCEPTIONS 0
-#include <toml++/toml.h>
-
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "crdt/check.h"
+#include "src/server/toml.h"
 
 namespace dovetail::server {
 namespace {

@@ -144,6 +144,15 @@ TEST_CASE("Config: there are metrics only where they were asked for") {
             .ok());
 }
 
+// The library has an error for each, behind an assertion that ended the
+// process.
+TEST_CASE("Config: a bracket too many is an error with its line") {
+  for (const std::string typo : {"[[[members]]", "[=", "a = [}", "größe = 1"}) {
+    const absl::Status status = Load("\n" + typo).status();
+    CHECK_MESSAGE(status.message().substr(0, 12) == "node.toml:2:", typo);
+  }
+}
+
 TEST_CASE("Config: a setting by flag overrides the file") {
   Config config;
   REQUIRE(ApplyToml(config, kGood, "node.toml").ok());
