@@ -16,9 +16,20 @@ function(dovetail_fuzz name)
     COMMAND fuzz_${name} ${replay} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
 endfunction()
 
+# Clusters in memory, as the tests of replica/ have them.
+add_library(dovetail_fuzz_cluster STATIC
+  ../tests/replica/cluster.cc ../tests/replica/random_operation.cc)
+target_compile_definitions(dovetail_fuzz_cluster PRIVATE DOCTEST_CONFIG_DISABLE)
+target_link_libraries(dovetail_fuzz_cluster
+  PUBLIC dovetail_sim_support PRIVATE dovetail_flags doctest::doctest)
+set_target_properties(dovetail_fuzz_cluster PROPERTIES UNITY_BUILD OFF)
+
 if(DOVETAIL_FUZZ)
   # Coverage guides by what is fuzzed, not by what checks it.
-  target_compile_options(dovetail_crdt PRIVATE -fsanitize=fuzzer-no-link)
+  foreach(library IN ITEMS crdt replica_common replica client_codec peer_codec
+                           transport net server backup cli)
+    target_compile_options(dovetail_${library} PRIVATE -fsanitize=fuzzer-no-link)
+  endforeach()
 endif()
 
 dovetail_fuzz(decode_delta dovetail_crdt_model)
@@ -30,8 +41,17 @@ dovetail_fuzz(decode_gossip dovetail_replica)
 dovetail_fuzz(decode_frame dovetail_net)
 dovetail_fuzz(decode_peer_frame dovetail_net)
 dovetail_fuzz(expand_batch dovetail_net)
+dovetail_fuzz(decode_reply dovetail_transport)
+dovetail_fuzz(decode_stored dovetail_replica)
+dovetail_fuzz(cluster_config dovetail_replica)
+dovetail_fuzz(client_call dovetail_net dovetail_fuzz_cluster)
+dovetail_fuzz(parse_file dovetail_server dovetail_cli dovetail_backup)
+dovetail_fuzz(lying_peer dovetail_peer_codec dovetail_fuzz_cluster)
+target_sources(fuzz_lying_peer PRIVATE lie.cc)
+# Each of its two files knows another class of the name Cluster.
+set_target_properties(fuzz_lying_peer PROPERTIES UNITY_BUILD OFF)
 
 # Writes the seeds of corpus/; run by hand when a format changes.
-add_executable(fuzz_make_seeds make_seeds.cc)
+add_executable(fuzz_make_seeds make_seeds.cc node_seeds.cc)
 target_link_libraries(fuzz_make_seeds PRIVATE dovetail_crdt_model
-                                              dovetail_replica dovetail_flags)
+  dovetail_client_codec dovetail_fuzz_cluster dovetail_flags)

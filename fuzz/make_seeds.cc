@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <cstdio>
 #include <filesystem>
-#include <fstream>
 #include <random>
 #include <set>
 #include <string>
@@ -13,6 +12,7 @@
 
 #include "crdt/check.h"
 #include "crdt/mutate.h"
+#include "fuzz/seed_file.h"
 #include "replica/cluster/gossip_message.h"
 #include "replica/session_token.h"
 #include "tests/crdt/world.h"
@@ -20,13 +20,7 @@
 namespace dovetail::crdt::model {
 namespace {
 
-void Write(const std::filesystem::path& file, const std::string& bytes) {
-  std::filesystem::create_directories(file.parent_path());
-  std::ofstream out(file, std::ios::binary);
-  out << bytes;
-  out.close();
-  DOVETAIL_CHECK(out.good());
-}
+using fuzz::Write;
 
 // The input of decode_context and decode_session: the length of the first one,
 // then both.
@@ -146,5 +140,6 @@ int main(int argc, char** argv) {
   dovetail::crdt::model::WriteExpirySeeds(argv[1]);
   dovetail::crdt::model::WriteGossipSeeds(std::string(argv[1]) +
                                           "/decode_gossip");
+  dovetail::fuzz::WriteNodeSeeds(argv[1]);
   return 0;
 }

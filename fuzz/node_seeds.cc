@@ -1,0 +1,150 @@
+// Seeds for the targets above crdt/, made by the product's own encoders.
+#include <capnp/message.h>
+
+#include <random>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "fuzz/first_config.h"
+#include "fuzz/seed_file.h"
+#include "net/wire/client_codec.h"
+#include "replica/partition/range_progress.h"
+#include "replica/range_message.h"
+#include "replica/store/log_entry.h"
+#include "tests/replica/random_operation.h"
+
+namespace dovetail::fuzz {
+namespace {
+
+using namespace replica;
+using Folder = std::filesystem::path;
+
+const crdt::ObjectId kSet{"b", "k0", crdt::Type::kSet};
+constexpr crdt::Dot kDot{crdt::ActorId{2}, 3};
+
+// The byte that chooses a decoder, then the segment (segment.h).
+template <class Root, class Encode, class... Values>
+std::string Segment(char decoder, Encode encode, const Values&... values) {
+  capnp::MallocMessageBuilder message;
+  encode(values..., message.initRoot<Root>());
+  const auto segments = message.getSegmentsForOutput();
+  DOVETAIL_CHECK(segments.size() == 1);
+  const auto bytes = segments[0].asChars();
+  return decoder + std::string(bytes.begin(), bytes.size());
+}
+
+void WriteCalls(const Folder& folder) {
+  using namespace net;
+  const auto execute = [&](const std::string& name, const ClientOperation& it) {
+    Write(folder / name,
+          Segment<wire::ExecuteRequest>(0, EncodeExecute, std::vector{&it},
+                                        RequestOptions()));
+  };
+  SessionToken session{1, {}, {}, {}};
+  session.events.Insert({kDot.actor, 1});
+  Rng rng(1);
+  for (int i = 0; i < 6; ++i) {
+    execute(absl::StrCat("batch_", i),
+            WriteRequest{{RandomOperation(rng), RandomOperation(rng)}});
+  }
+  crdt::Operation removal;
+  removal.object = kSet;
+  removal.verb = crdt::Verb::kDelete;
+  removal.observed = {kSet, {}, {{crdt::Path().Element("e0"), {{kDot}, {}}}}};
+  execute("token_of_a_coming_dot", WriteRequest{{removal}, {}, session});
+  removal.object.type = crdt::Type::kCounter;
+  removal.observed = {removal.object, {}, {{{}, {{kDot}, {{5, 0, 0, 0}}}}}};
+  execute("token_of_a_counter", WriteRequest{{removal}});
+  execute("read", ReadRequest{{kSet, {}, {}, "e0", {}, 1, true}, {}, session});
+  Write(folder / "list",
+        Segment<wire::ListRequest>(1, EncodeList,
+                                   ListRequest{"b", "k", kSet, 5, {session}},
+                                   RequestOptions()));
+  Write(folder / "leave",
+        Segment<wire::ClusterAdmin>(2, EncodeClusterAdmin,
+                                    NamedChange{ChangeKind::kLeave, "a", ""}));
+  Write(folder / "grant",
+        Segment<wire::RightsRequest>(2, EncodeRightsRequest,
+                                     RightsChange{{"client/x", "b", "k"}, 1}));
+  Write(folder / "bucket",
+        Segment<wire::BucketRequest>(
+            2, EncodeBucketRequest,
+            BucketChange{{}, "b", {{BucketProperty::kTtl, 1000}}}));
+}
+
+void WriteReplies(const Folder& folder) {
+  using namespace net;
+  ReadReply read;
+  read.result.view.type = crdt::Type::kMap;
+  read.result.view.fields.push_back(
+      {{"f", kSet.type}, {kSet.type, true, false, 0, {"a"}, {}}});
+  const std::vector<ClientResult> results = {read, WriteReply(),
+                                             absl::UnavailableError("away")};
+  Write(folder / "results",
+        Segment<wire::ExecuteReply>(0, EncodeResults, results));
+  Write(folder / "list",
+        Segment<wire::ListReply>(1, EncodeListReply, ListReply{{kSet}, true}));
+  Write(folder / "status",
+        Segment<wire::NodeStatus>(3, EncodeStatus, NodeStatus()));
+  Write(folder / "cluster",
+        Segment<wire::ClusterView>(5, EncodeClusterView, ClusterView()));
+  Write(folder / "plan", Segment<wire::ClusterAdminReply>(
+                             6, EncodeClusterAdminReply, PlanView()));
+}
+
+void WriteConfigs(const Folder& folder) {
+  Cluster node = NodeOfFirstConfig();
+  const auto after = [&](const char* name, const absl::Status& change) {
+    DOVETAIL_CHECK(change.ok());
+    Write(folder / name, EncodeClusterConfig(node.config()));
+  };
+  after("staged", node.Stage(Replace(NodeId{4}, MemberNumber(5)), {}));
+  after("committed", node.Commit(0, {}, /*force=*/true));
+  after("bucket",
+        node.ChangeBucket({{}, "b", {{BucketProperty::kTtl, 1000}}}, 5, {}));
+  node.PauseTransfers(true, 6, {});
+  after("rights", node.ChangeRights({{"client/web", "b", ""}, 1}, 7, {}));
+}
+
+void WriteStored(const Folder& folder) {
+  const crdt::Path path = crdt::Path().Element("e");
+  const std::string key = MakeObjectKey(kSet).LeafKey(path);
+  Write(folder / "row_key", key);
+  Write(folder / "index_key", IndexKey(kSet));
+  Write(folder / "expiry_key", ExpiryKey({}, 5, kSet));
+  Write(folder / "superseded_key", SupersededAtKey({}, kDot, key));
+  Write(folder / "log_entry", EncodeLogValue({{kDot.actor, 1, 1}, 1, {}, "d"}));
+  Write(folder / "asks", EncodeRangeAsks({AskLeaves{{0, 8}, 2, {1, 2}},
+                                          AskCuts{key, {""}, 2, {3}},
+                                          AskRows{{key, ""}, 8, {4}}}));
+  Write(folder / "parts",
+        EncodeRangeParts({{{0, 2}, {{kSet, path, {kDot, {}}}}, key, 7}}));
+  RangeProgress progress;
+  progress.active = progress.begun = true;
+  progress.done.Insert({key, ""});
+  progress.ahead.Insert(kDot);
+  Write(folder / "progress", progress.Encode());
+}
+
+// Any bytes are a story.
+void WriteStories(const Folder& folder) {
+  std::minstd_rand random(1);
+  for (int story = 0; story < 8; ++story) {
+    std::string bytes(1024, '\0');
+    for (char& byte : bytes) byte = static_cast<char>(random() >> 8);
+    Write(folder / absl::StrCat("story_", story), bytes);
+  }
+}
+
+}  // namespace
+
+void WriteNodeSeeds(const Folder& root) {
+  WriteCalls(root / "client_call");
+  WriteReplies(root / "decode_reply");
+  WriteConfigs(root / "cluster_config");
+  WriteStored(root / "decode_stored");
+  WriteStories(root / "lying_peer");
+}
+
+}  // namespace dovetail::fuzz
