@@ -33,7 +33,10 @@ target_include_directories(dovetail_flags INTERFACE
   ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
 if(DOVETAIL_SANITIZE)
   target_compile_options(dovetail_flags INTERFACE
-    -fsanitize=${DOVETAIL_SANITIZE} -fno-omit-frame-pointer -g1)
+    -fsanitize=${DOVETAIL_SANITIZE} -fno-omit-frame-pointer -g1
+    -fno-sanitize-recover=all)  # or UBSan prints a line, and the test passes
+  # An index past the end but within the capacity is nothing to ASan.
+  target_compile_definitions(dovetail_flags INTERFACE _GLIBCXX_ASSERTIONS)
   target_link_options(dovetail_flags INTERFACE -fsanitize=${DOVETAIL_SANITIZE})
 endif()
 # GCC 12 mistakes the storage of absl::InlinedVector, StatusOr and std::variant
@@ -46,6 +49,15 @@ if(CMAKE_UNITY_BUILD)
   # takes the files of a batch for headers, where that would be wrong.
   target_compile_options(dovetail_flags INTERFACE
     $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+endif()
+
+# Hardening, of generated code too (tests/security/hardening_test.py). A program
+# that takes this project into its own build has flags of its own, and fortified
+# calls would pass by a sanitizer.
+if(PROJECT_IS_TOP_LEVEL AND NOT DOVETAIL_SANITIZE)
+  add_compile_options(-fstack-protector-strong -fstack-clash-protection
+                      -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+  add_link_options(LINKER:-z,relro,-z,now,-z,noexecstack)
 endif()
 
 find_package(Threads REQUIRED)
