@@ -56,9 +56,6 @@ target_link_libraries(dovetail_transport
   PUBLIC dovetail_client_codec CapnProto::capnp-rpc OpenSSL::SSL
          Threads::Threads
   PRIVATE $<BUILD_INTERFACE:dovetail_flags>)
-# g++ 12 sees uninitialised values in kj::Maybe inside of promises where there
-# are none.
-target_compile_options(dovetail_transport PRIVATE -Wno-maybe-uninitialized)
 if(DOVETAIL_SANITIZE MATCHES thread)
   # Asio's fences are unknown to the sanitizer; what they order is also ordered
   # by its locks.
@@ -100,6 +97,7 @@ add_library(dovetail_net STATIC
   backup_runner.cc
   bucket_admin.cc
   client_calls.cc
+  client_rates.cc
   client_share.cc
   cluster_driver.cc
   cluster_view.cc
@@ -122,10 +120,10 @@ add_library(dovetail_net STATIC
   repeated_log.cc
   rights_admin.cc
   ring_waits.cc
+  rpc_screen.cc
   rpc_server.cc
   rpc_service.cc
 )
 target_link_libraries(dovetail_net
   PUBLIC dovetail_replica dovetail_peer_codec dovetail_transport
   PRIVATE PkgConfig::PROMETHEUS PkgConfig::ZSTD dovetail_flags)
-target_compile_options(dovetail_net PRIVATE -Wno-maybe-uninitialized)  # kj::Maybe

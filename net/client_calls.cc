@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "net/read_window.h"
+#include "net/steady_now.h"
 
 namespace dovetail::net {
 namespace {
@@ -37,10 +38,6 @@ void HideObserved(ClientResult& result) {
   if (!result.ok()) return;
   auto& observed = std::get<replica::WriteReply>(*result).not_observed;
   std::fill(observed.begin(), observed.end(), false);
-}
-
-absl::Duration Now() {
-  return absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
 }
 
 }  // namespace
@@ -108,7 +105,7 @@ kj::Promise<std::vector<ClientResult>> ClientCalls::Execute(
       begun->later.push_back({i, std::move(read)});
     }
   }
-  if (!begun->later.empty()) begun->began = Now();
+  if (!begun->later.empty()) begun->began = SteadyNow();
   auto paf = kj::newPromiseAndFulfiller<void>();
   begun->done = kj::mv(paf.fulfiller);
   Send(begun, std::move(requests));
@@ -163,7 +160,7 @@ std::vector<ClientRequest> ClientCalls::NextReads(
   std::vector<ClientRequest> requests;
   // Its client has gone: for nobody.
   if (!call->done->isWaiting()) return requests;
-  const absl::Duration waited = Now() - call->began;
+  const absl::Duration waited = SteadyNow() - call->began;
   const bool limited = call->options.timeout > absl::ZeroDuration();
   for (; call->next_later < call->later.size(); ++call->next_later) {
     Call::LaterRead& read = call->later[call->next_later];

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "net/repeated_log.h"
+#include "net/steady_now.h"
 
 namespace dovetail::net {
 
@@ -64,10 +65,7 @@ class ClusterDriver::Impl : public std::enable_shared_from_this<Impl> {
   }
   const Cluster& cluster() const { return *cluster_; }
   PeerLinks& links() { return *links_; }
-  absl::Duration now() const {
-    return absl::FromChrono(
-        std::chrono::steady_clock::now().time_since_epoch());
-  }
+  absl::Duration now() const { return SteadyNow(); }
 
  private:
   absl::Status StartLinks(Config& config);

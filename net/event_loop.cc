@@ -7,6 +7,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -18,6 +19,9 @@ namespace asio = boost::asio;
 // KJ events in a row before sockets are looked at again, so that work that
 // always has a successor cannot starve them.
 constexpr unsigned kKjEventsPerPoll = 1024;
+// And the other way round. Asio's poll() returns only when no handler is left,
+// which is never under a flood of handshakes.
+constexpr std::chrono::milliseconds kAsioTimePerPoll{2};
 
 // KJ's interfaces have no virtual destructor; nothing is deleted through them.
 #pragma GCC diagnostic push
@@ -33,11 +37,12 @@ class AsioPort final : public kj::EventPort {
 
   bool wait() override {
     context_->run_one();
-    context_->poll();
-    return std::exchange(woken_, false);
+    return poll();
   }
   bool poll() override {
-    context_->poll();
+    using Clock = std::chrono::steady_clock;
+    const Clock::time_point end = Clock::now() + kAsioTimePerPoll;
+    while (context_->poll_one() > 0 && Clock::now() < end) continue;
     return std::exchange(woken_, false);
   }
   void wake() const override {

@@ -63,10 +63,6 @@ Host::Config WithBackgroundFsync(Host::Config config) {
 
 }  // namespace
 
-absl::Duration SteadyNow() {
-  return absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
-}
-
 // The periodic fsync, on a thread of its own: shards go on while the disk
 // works.
 class Host::Syncer {

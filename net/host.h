@@ -31,6 +31,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "crdt/dot.h"
+#include "net/steady_now.h"
 #include "net/wire/cut_frames.h"
 #include "replica/bucket_properties.h"
 #include "replica/cluster/member.h"
@@ -100,9 +101,6 @@ struct ShardMeasures {
   std::vector<replica::SyncLag> sync_lags;
   std::vector<replica::PeerTime> peer_times;
 };
-
-// The clock by which replica::Now says `steady`.
-absl::Duration SteadyNow();
 
 class Host {
  public:

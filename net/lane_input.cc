@@ -77,9 +77,21 @@ size_t BytesOf(const replica::ListRequest& list) {
   return bytes;
 }
 
-uint64_t ElementsOf(const replica::WriteRequest& write) {
-  uint64_t elements = 0;
-  for (const auto& operation : write.operations) {
+// So many bytes count as one more element: a turn then has 4 MiB of them, and
+// what a shard has in flight fits the queue to a peer.
+constexpr size_t kBytesPerElement = 16 << 10;
+
+uint64_t CostOfDelta(const std::string& delta) {
+  return crdt::LeavesOf(delta) + delta.size() / kBytesPerElement;
+}
+
+// Of a request's body, from a client or forwarded.
+template <class Body>
+uint64_t CostOfBody(const Body& body) {
+  const auto* write = std::get_if<replica::WriteRequest>(&body);
+  if (write == nullptr) return 1;
+  uint64_t elements = BytesOf(*write) / kBytesPerElement;
+  for (const auto& operation : write->operations) {
     elements += std::max<uint64_t>(1, operation.elements.size());
   }
   return std::max<uint64_t>(1, elements);
@@ -95,18 +107,20 @@ size_t BytesOf(const ClientRequest& request) {
 
 uint64_t CostOf(const Input& input) {
   if (const auto* request = std::get_if<ClientRequest>(&input)) {
-    const auto* write = std::get_if<replica::WriteRequest>(&request->body);
-    return write == nullptr ? 1 : ElementsOf(*write);
+    return CostOfBody(request->body);
   }
   const auto* peer = std::get_if<PeerInput>(&input);
   if (peer == nullptr) return 1;
   const auto& body = peer->message.body;
   if (const auto* write = std::get_if<replica::Replicate>(&body)) {
-    return crdt::LeavesOf(write->delta);
+    return CostOfDelta(write->delta);
+  }
+  if (const auto* forward = std::get_if<replica::Forward>(&body)) {
+    return CostOfBody(forward->body);
   }
   if (const auto* sync = std::get_if<replica::SyncDeltas>(&body)) {
     uint64_t leaves = 0;
-    for (const auto& delta : sync->deltas) leaves += crdt::LeavesOf(delta);
+    for (const auto& delta : sync->deltas) leaves += CostOfDelta(delta);
     return std::max<uint64_t>(1, leaves);
   }
   return 1;

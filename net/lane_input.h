@@ -56,6 +56,7 @@ inline constexpr size_t kInputBytes = 256;
 // queue's bound is one of bytes, whatever they are.
 size_t BytesOf(const replica::ClientRequest& request);
 // In elements that it changes, or reads and other small things; at least 1.
+// A large value counts as many.
 uint64_t CostOf(const Input& input);
 // Whether a peer sent it so that somebody catches up; nobody's request waits
 // for that.

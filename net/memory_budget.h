@@ -35,6 +35,7 @@ class MemoryBudget {
   // come again.
   absl::Status Admit(const ClientShare& client);
 
+  bool is_short() const { return state_ != State::kEnough; }
   const MemoryNumbers& numbers() const { return numbers_; }
 
  private:

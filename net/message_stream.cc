@@ -143,7 +143,13 @@ SocketMessageStream::State::Took SocketMessageStream::State::Take(
   if (frame->has_value()) {
     frame_bytes = (*frame)->size() * sizeof((*frame)->front());
     capnp::MessageReaderAndFds message;
-    message.reader = kj::heap<FrameReader>(*std::move(*frame), reader_options);
+    message.reader = kj::heap<FrameReader>(
+        *std::move(*frame),
+        options.screen ? ReaderOptionsFor(frame_bytes) : reader_options);
+    if (options.screen) {
+      closed = options.screen(*message.reader);
+      if (!closed.ok()) return Took::kError;
+    }
     message.fds = nullptr;
     result = kj::mv(message);
     return Took::kFrame;
@@ -290,6 +296,10 @@ const absl::Status& SocketMessageStream::closed() const {
 Channel& SocketMessageStream::channel() { return state_->channel; }
 
 size_t SocketMessageStream::unsent_bytes() const { return state_->unsent(); }
+
+size_t SocketMessageStream::unfinished_bytes() const {
+  return state_->reading ? state_->parser.begun_bytes() : 0;
+}
 
 kj::Promise<ReadResult> SocketMessageStream::tryReadMessage(
     kj::ArrayPtr<kj::AutoCloseFd>, capnp::ReaderOptions options,

@@ -47,6 +47,10 @@ struct MessageStreamOptions {
   size_t unsent_bytes_pause = 0;
   // Called with the size of each whole frame that came. May be empty.
   std::function<void(size_t bytes)> on_frame = nullptr;
+  // For servers: sees each message first; an error ends the stream. With it a
+  // message is read under the limits for its own size, so that pointers which
+  // overlap cannot make a large request of a small frame.
+  std::function<absl::Status(capnp::MessageReader&)> screen = nullptr;
 };
 
 // KJ's interfaces have no virtual destructor: delete it as what it is.
@@ -69,6 +73,8 @@ class SocketMessageStream final : public capnp::MessageStream {
   // between two frames.
   const absl::Status& closed() const;
   size_t unsent_bytes() const;
+  // What has come of a frame whose rest this end is waiting for.
+  size_t unfinished_bytes() const;
   Channel& channel();
 
   // --- capnp::MessageStream ---

@@ -352,6 +352,7 @@ NodeMetrics Node::Impl::MetricsOf(std::vector<ShardMeasures> shards) const {
   metrics.host = host_->stats();
   metrics.client_connections = rpc_->connections();
   metrics.memory = rpc_->memory();
+  metrics.rates = rpc_->rates();
   if (config_.trust != nullptr) {
     metrics.identity_left = config_.trust->context()->ends() - absl::Now();
   }

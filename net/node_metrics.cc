@@ -257,6 +257,12 @@ void AddRequests(const NodeMetrics& metrics, Families& families) {
                      metrics.memory.refused);
   }
   if (metrics.identity_left) {
+    families.Counter("dovetail_calls_slowed_for_rate_total",
+                     "Answers held back to keep an identity to its rate.",
+                     metrics.rates.slowed);
+    families.Counter("dovetail_calls_refused_for_rate_total",
+                     "Calls of identities that were far over their rate.",
+                     metrics.rates.refused);
     families.Gauge("dovetail_identity_seconds_left",
                    "Seconds until the certificate of this node ends.",
                    absl::ToDoubleSeconds(*metrics.identity_left));

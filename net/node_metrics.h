@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "net/client_rates.h"
 #include "net/host.h"
 #include "net/memory_budget.h"
 #include "net/peer_link.h"
@@ -40,6 +41,7 @@ struct NodeMetrics {
   HostStats host;
   size_t client_connections = 0;
   MemoryNumbers memory;
+  RateNumbers rates;
   // Until this node's certificate ends; absent: it has none.
   std::optional<absl::Duration> identity_left;
 

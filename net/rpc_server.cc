@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <chrono>
 #include <list>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -16,8 +17,10 @@
 #include "net/entrance.h"
 #include "net/message_stream.h"
 #include "net/repeated_log.h"
+#include "net/rpc_screen.h"
 #include "net/rpc_service.h"
 #include "net/socket.h"
+#include "net/steady_now.h"
 
 namespace dovetail::net {
 namespace {
@@ -47,9 +50,12 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
  public:
   Impl(EventLoop& loop, const RpcServerOptions& options, Backend backend)
       : loop_(loop),
-        serving_{
-            options, backend, ClientCalls(loop, backend.submit),
-            MemoryBudget(options.memory_budget_bytes, backend.memory_used)},
+        serving_{options,
+                 backend,
+                 ClientCalls(loop, backend.submit),
+                 MemoryBudget(options.memory_budget_bytes, backend.memory_used),
+                 ClientRates(options.identity_rate),
+                 loop},
         log_(loop, backend.log),
         audit_(loop, backend.log, kAuditLinesPerSecond),
         connections_(*this) {}
@@ -82,6 +88,7 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
   const Endpoint& endpoint() const { return endpoint_; }
   size_t connections() const { return by_silence_.size(); }
   const MemoryNumbers& memory() const { return serving_.memory.numbers(); }
+  const RateNumbers& rates() const { return serving_.rates.numbers(); }
   std::vector<std::string> PlainClients(size_t max) const;
 
  private:
@@ -96,7 +103,8 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
   void DrainStep();
   // Once a second.
   void Sweep();
-  void CloseWhoDoesNotRead();
+  void CloseWhoDoesNotEndFrames();
+  void CloseWhoLeavesTooMuch();
   void LookAtMemory();
   void CloseWhoMayNotGoOn();
   void taskFailed(kj::Exception&& exception) override {
@@ -134,7 +142,11 @@ struct RpcServer::Impl::Connection {
                {.frame_bytes_max = kClientFrameBytesMax,
                 .unsent_bytes_pause =
                     impl.serving_.options.connection_unsent_bytes_pause,
-                .on_frame = [this](size_t bytes) { OnFrame(bytes); }}),
+                .on_frame = [this](size_t bytes) { OnFrame(bytes); },
+                .screen =
+                    [this](capnp::MessageReader& message) {
+                      return screen.Admit(message);
+                    }}),
         network(stream, capnp::rpc::twoparty::Side::SERVER,
                 ReaderOptionsFor(kClientFrameBytesMax)),
         rpc(capnp::makeRpcServer(network,
@@ -162,10 +174,22 @@ struct RpcServer::Impl::Connection {
   void OnFrame(size_t bytes) {
     owed->frame_bytes = bytes;
     spoke = true;
+    sweeps_in_frame = 0;
     heard_at = Clock::now();
     if (!has_place) return;
     auto& places = server.by_silence_;
     places.splice(places.end(), places, place);
+  }
+
+  // What lies here until the client does something about it. A frame on its way
+  // counts once it is slow, or memory is short.
+  size_t LeftBytes() const {
+    const Serving& serving = server.serving_;
+    const bool frame_counts =
+        serving.memory.is_short() ||
+        kSweepEvery * sweeps_in_frame > serving.options.frame_timeout;
+    return stream.unsent_bytes() + screen.kept_bytes() +
+           (frame_counts ? stream.unfinished_bytes() : 0);
   }
 
   // Closing what is owed an answer could hide what became of a write.
@@ -200,12 +224,14 @@ struct RpcServer::Impl::Connection {
   const std::list<Connection*>::iterator place;  // in by_silence_
   bool has_place = true;
   bool spoke = false;
+  int sweeps_in_frame = 0;  // that found it within the same frame
   Clock::time_point heard_at = Clock::now();
   std::string objection;  // why it may not go on; empty: it may
   Clock::time_point leave_by;
   bool was_quiet = false;
   bool ended = false;
   kj::Promise<void> end = kj::READY_NOW;
+  RpcScreen screen;
   SocketMessageStream stream;
   capnp::TwoPartyVatNetwork network;
   capnp::RpcSystem<capnp::rpc::twoparty::VatId> rpc;
@@ -280,23 +306,45 @@ Gate RpcServer::Impl::GateOf(Channel& channel) {
               });
 }
 
-void RpcServer::Impl::CloseWhoDoesNotRead() {
-  size_t unsent = 0;
-  for (const Connection* one : by_silence_)
-    unsent += one->stream.unsent_bytes();
-  while (unsent > serving_.options.unsent_bytes_max) {
-    Connection* const most = *std::max_element(
-        by_silence_.begin(), by_silence_.end(),
-        [](const Connection* a, const Connection* b) {
-          return a->stream.unsent_bytes() < b->stream.unsent_bytes();
-        });
-    unsent -= most->stream.unsent_bytes();
-    most->GiveUpPlace("it leaves too many answers unread");
+void RpcServer::Impl::CloseWhoDoesNotEndFrames() {
+  for (auto it = by_silence_.begin(); it != by_silence_.end();) {
+    Connection& one = **it++;
+    const size_t bytes = one.stream.unfinished_bytes();
+    if (bytes == 0) continue;
+    const absl::Duration waited = kSweepEvery * one.sweeps_in_frame++;
+    if (waited >= serving_.options.frame_timeout + absl::Seconds(bytes >> 10)) {
+      one.GiveUpPlace("it began a frame and did not end it in time");
+    }
+  }
+}
+
+void RpcServer::Impl::CloseWhoLeavesTooMuch() {
+  size_t left = 0;
+  for (const Connection* one : by_silence_) left += one->LeftBytes();
+  if (left <= serving_.options.unsent_bytes_max) return;
+  // By client first: a little on each of many connections is much.
+  std::map<const ClientShare*, size_t> by_client;
+  for (const Connection* one : by_silence_) {
+    by_client[one->share.get()] += one->LeftBytes();
+  }
+  const auto weight = [&](const Connection* one) {
+    return std::pair(by_client[one->share.get()], one->LeftBytes());
+  };
+  std::vector<Connection*> order(by_silence_.begin(), by_silence_.end());
+  std::sort(order.begin(), order.end(),
+            [&](auto* a, auto* b) { return weight(a) > weight(b); });
+  for (Connection* one : order) {
+    if (left <= serving_.options.unsent_bytes_max) return;
+    left -= one->LeftBytes();
+    one->GiveUpPlace(
+        "it leaves too many answers unread, or frames or calls unfinished");
   }
 }
 
 void RpcServer::Impl::Sweep() {
-  CloseWhoDoesNotRead();
+  CloseWhoDoesNotEndFrames();
+  CloseWhoLeavesTooMuch();
+  serving_.rates.Sweep(SteadyNow());
   if (trust_ != nullptr) CloseWhoMayNotGoOn();
   loop_.After(kSweepEvery, [weak = std::weak_ptr<Impl*>(self_)] {
     if (const auto self = weak.lock()) (*self)->Sweep();
@@ -306,6 +354,7 @@ void RpcServer::Impl::Sweep() {
 void RpcServer::Impl::LookAtMemory() {
   std::string news = serving_.memory.Look();
   if (!news.empty()) log_.Say("memory", std::move(news));
+  if (serving_.memory.is_short()) CloseWhoLeavesTooMuch();
   loop_.After(kMemoryEvery, [weak = std::weak_ptr<Impl*>(self_)] {
     if (const auto self = weak.lock()) (*self)->LookAtMemory();
   });
@@ -389,5 +438,6 @@ std::vector<std::string> RpcServer::PlainClients(size_t max) const {
 }
 size_t RpcServer::connections() const { return impl_->connections(); }
 const MemoryNumbers& RpcServer::memory() const { return impl_->memory(); }
+const RateNumbers& RpcServer::rates() const { return impl_->rates(); }
 
 }  // namespace dovetail::net

@@ -29,6 +29,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "net/client_rates.h"
 #include "net/client_types.h"
 #include "net/endpoint.h"
 #include "net/event_loop.h"
@@ -55,8 +56,10 @@ struct RpcServerOptions {
   // Bytes of answers that a client may leave unread before its connection is no
   // longer read from.
   size_t connection_unsent_bytes_pause = 8 << 20;
-  // The same of all clients together: beyond it who has left most unread is
-  // closed. Not sooner: a program whose output waits in a pager does no harm.
+  // The same of all clients together, with frames that are slow to end and
+  // calls that are not finished (rpc_screen.h). Beyond it the client with most
+  // loses connections. Not sooner: a program whose output waits in a pager does
+  // no harm.
   size_t unsent_bytes_max = 256 << 20;
   // What the process may have allocated before clients are turned away
   // (memory_budget.h); 0: they never are.
@@ -65,6 +68,11 @@ struct RpcServerOptions {
   // stands for the default.
   uint32_t list_objects_default = 1'000;
   uint32_t list_objects_max = 10'000;
+  // For the rest of a frame that has begun. Each KiB that has come adds a
+  // second, so that a slow link can carry a large frame.
+  absl::Duration frame_timeout = absl::Seconds(10);
+  // What each identity may use in a second (client_rates.h).
+  Usage identity_rate = {};
 };
 
 class RpcServer {
@@ -139,6 +147,7 @@ class RpcServer {
   const Endpoint& endpoint() const;
   size_t connections() const;
   const MemoryNumbers& memory() const;
+  const RateNumbers& rates() const;
   // Who is there without an identity though this node has one: addresses and
   // names, `max` at the most.
   std::vector<std::string> PlainClients(size_t max) const;

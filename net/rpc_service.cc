@@ -7,10 +7,31 @@
 
 #include "net/bucket_admin.h"
 #include "net/promised.h"
+#include "net/steady_now.h"
 #include "net/wire/client_codec.h"
 
 namespace dovetail::net {
 namespace {
+
+// What is kept of the name that a client gives itself: more than is shown.
+constexpr size_t kClientNameBytesMax = 1 << 10;
+
+// Each of a batch counts.
+int64_t OperationsIn(const ExecuteCall& call) {
+  int64_t count = 0;
+  for (const auto& one : call.operations) {
+    const auto* write =
+        one.ok() ? std::get_if<replica::WriteRequest>(&*one) : nullptr;
+    count += write == nullptr ? 1 : std::ssize(write->operations);
+  }
+  return count;
+}
+
+int64_t DeferredIn(const std::vector<ClientResult>& results) {
+  return std::count_if(results.begin(), results.end(), [](const auto& result) {
+    return IsDeferredRead(result.status());
+  });
+}
 
 absl::Status Stopping() {
   return absl::UnavailableError("the node is stopping; try another one");
@@ -26,6 +47,7 @@ class Service final : public wire::Dovetail::Server {
       : serving_(serving),
         owed_(std::move(owed)),
         share_(std::move(share)),
+        limited_(serving.rates.Limits(*share_)),
         gate_(std::move(gate)) {
     source_->number = share_->NewSource();
   }
@@ -38,7 +60,8 @@ class Service final : public wire::Dovetail::Server {
 
   kj::Promise<void> hello(HelloContext context) override {
     const auto name = context.getParams().getClient();
-    owed_->client.assign(name.begin(), name.end());
+    owed_->client.assign(name.begin(),
+                         std::min(name.size(), kClientNameBytesMax));
     const auto secret = context.getParams().getSessionSecret();
     gate_.OnSessionSecret(
         {reinterpret_cast<const char*>(secret.begin()), secret.size()});
@@ -64,10 +87,11 @@ class Service final : public wire::Dovetail::Server {
       return kj::READY_NOW;
     }
     const replica::RingStamp theirs = RingOf(context.getParams());
-    return CaughtUp(theirs,
-                    [this, context, theirs]() mutable {
-                      return Execute(context, theirs);
-                    })
+    return CaughtUp(
+               theirs,
+               [this, context, theirs, bytes = owed_->frame_bytes]() mutable {
+                 return Execute(context, theirs, bytes);
+               })
         .attach(share_->Hold(owed_->frame_bytes));
   }
 
@@ -79,9 +103,10 @@ class Service final : public wire::Dovetail::Server {
       return kj::READY_NOW;
     }
     const replica::RingStamp theirs = RingOf(context.getParams());
-    return CaughtUp(theirs, [this, context, theirs]() mutable {
-      return List(context, theirs);
-    });
+    return CaughtUp(
+        theirs, [this, context, theirs, bytes = owed_->frame_bytes]() mutable {
+          return List(context, theirs, bytes);
+        });
   }
 
   kj::Promise<void> status(StatusContext context) override {
@@ -240,15 +265,44 @@ class Service final : public wire::Dovetail::Server {
     EncodeRing(mine, reply.initNewerRing());
   }
 
-  kj::Promise<void> List(ListContext context,
-                         const replica::RingStamp& theirs) {
-    auto decoded = DecodeList(context.getParams());
+  // Lets a call of so many bytes in, if its client is within its rate.
+  absl::Status AdmitByRate(size_t bytes) {
+    if (!limited_) return absl::OkStatus();
+    DOVETAIL_RETURN_IF_ERROR(serving_.rates.Admit(share_->who(), SteadyNow()));
+    Charge({.bytes = static_cast<int64_t>(bytes)});
+    return absl::OkStatus();
+  }
+  void Charge(Usage usage) {
+    serving_.rates.Charge(share_->who(), usage, SteadyNow());
+  }
+  // When an answer may leave: well within the `timeout` of its call, if it has
+  // one, or the client would not learn what became of a write.
+  template <class Reply>
+  kj::Promise<void> Paced(Reply reply, absl::Duration timeout) {
+    if (!limited_) return kj::READY_NOW;
+    Charge({.bytes = static_cast<int64_t>(reply.totalSize().wordCount *
+                                          sizeof(capnp::word))});
+    absl::Duration hold = serving_.rates.HoldAnswer(share_->who(), SteadyNow());
+    if (hold == absl::ZeroDuration()) return kj::READY_NOW;
+    if (timeout > absl::ZeroDuration()) hold = std::min(hold, timeout / 2);
+    return Promised<bool>([&](auto done) {
+             serving_.loop.After(hold, [done] { done(true); });
+           })
+        .ignoreResult();
+  }
+
+  kj::Promise<void> List(ListContext context, const replica::RingStamp& theirs,
+                         size_t bytes) {
+    const absl::Status rate = AdmitByRate(bytes);
+    auto decoded = rate.ok() ? DecodeList(context.getParams()) : rate;
     context.releaseParams();
     if (serving_.drains) decoded = Stopping();
     if (!decoded.ok()) {
       EncodeListReply(decoded.status(), context.getResults());
       return kj::READY_NOW;
     }
+    if (limited_) Charge({.operations = 1});
+    const absl::Duration timeout = decoded->options.timeout;
     const RpcServerOptions& options = serving_.options;
     replica::ListRequest& request = decoded->request;
     if (request.limit == 0) request.limit = options.list_objects_default;
@@ -259,29 +313,35 @@ class Service final : public wire::Dovetail::Server {
       return kj::READY_NOW;
     }
     return serving_.calls.List(*std::move(allowed), *source_)
-        .then([this, context,
-               theirs](absl::StatusOr<replica::ListReply>&& page) mutable {
+        .then([this, context, theirs,
+               timeout](absl::StatusOr<replica::ListReply>&& page) mutable {
           EncodeListReply(page, context.getResults());
           TellNewerRing(theirs, context.getResults());
+          return Paced(context.getResults(), timeout);
         })
         .attach(Counted());
   }
 
   // `theirs`: the ring by which the client chose this node.
   kj::Promise<void> Execute(ExecuteContext context,
-                            const replica::RingStamp& theirs) {
-    auto decoded = DecodeExecute(context.getParams());
+                            const replica::RingStamp& theirs, size_t bytes) {
+    const absl::Status rate = AdmitByRate(bytes);
+    auto decoded = rate.ok() ? DecodeExecute(context.getParams()) : rate;
     context.releaseParams();
     if (serving_.drains) decoded = Stopping();
     if (!decoded.ok()) {
       EncodeFailure(decoded.status(), context.getResults());
       return kj::READY_NOW;
     }
+    if (limited_) Charge({.operations = OperationsIn(*decoded)});
+    const absl::Duration timeout = decoded->options.timeout;
     return serving_.calls.Execute(gate_.Pass(*std::move(decoded)), source_)
-        .then([this, context,
-               theirs](std::vector<ClientResult>&& results) mutable {
+        .then([this, context, theirs,
+               timeout](std::vector<ClientResult>&& results) mutable {
           EncodeResults(results, context.getResults());
           TellNewerRing(theirs, context.getResults());
+          if (limited_) Charge({.operations = -DeferredIn(results)});
+          return Paced(context.getResults(), timeout);
         })
         .attach(Counted());
   }
@@ -300,6 +360,7 @@ class Service final : public wire::Dovetail::Server {
   Serving& serving_;
   const std::shared_ptr<Owed> owed_;
   const std::shared_ptr<ClientShare> share_;
+  const bool limited_;  // to a rate
   Gate gate_;
   const std::shared_ptr<CallSource> source_ = std::make_shared<CallSource>();
 };

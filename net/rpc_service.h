@@ -24,6 +24,8 @@ struct Serving {
   const RpcServer::Backend backend;
   ClientCalls calls;
   MemoryBudget memory;
+  ClientRates rates;
+  EventLoop& loop;
   bool drains = false;  // new calls are refused
 };
 

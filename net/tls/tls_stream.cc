@@ -24,6 +24,11 @@ constexpr size_t kPieceBytes = 256 << 10;
 constexpr size_t kRecordBytes = 16 << 10;
 // A buffer that has grown beyond this is given back when it is empty.
 constexpr size_t kKeptBufferBytes = 256 << 10;
+// A new key takes 27 bytes to announce and far more time to derive, and OpenSSL
+// 3.0 takes any number. The other end may take so many, and one more for so
+// many bytes of data.
+constexpr uint64_t kKeysFree = 256;
+constexpr uint64_t kBytesPerKeyMin = 4 << 10;
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wnon-virtual-dtor"  // Boost's has none either
@@ -37,12 +42,16 @@ class TlsCategory final : public boost::system::error_category {
 
 #pragma GCC diagnostic pop
 
+TlsStream::ErrorCode TlsError(int reason) {
+  static const TlsCategory category;
+  return {reason, category};
+}
+
 // What OpenSSL has just complained about.
 TlsStream::ErrorCode LastError() {
-  static const TlsCategory category;
   const int reason = ERR_GET_REASON(ERR_peek_last_error());
   ERR_clear_error();
-  return {reason == 0 ? SSL_R_PROTOCOL_IS_SHUTDOWN : reason, category};
+  return TlsError(reason == 0 ? SSL_R_PROTOCOL_IS_SHUTDOWN : reason);
 }
 
 int Check(int valid, X509_STORE_CTX* chain) {
@@ -79,6 +88,20 @@ int TlsStream::PutOut(BIO* bio, const char* from, size_t size, size_t* put) {
   return 1;
 }
 
+void TlsStream::OnMessage(int sent, int /*version*/, int content,
+                          const void* bytes, size_t size, SSL* /*ssl*/,
+                          void* stream) {
+  if (sent != 0 || content != SSL3_RT_HANDSHAKE || size == 0 ||
+      *static_cast<const uint8_t*>(bytes) != SSL3_MT_KEY_UPDATE) {
+    return;
+  }
+  TlsStream& self = *static_cast<TlsStream*>(stream);
+  if (++self.keys_read_ > kKeysFree + self.bytes_read_ / kBytesPerKeyMin) {
+    self.wire_.in = {};
+    self.input_end_ = TlsError(SSL_R_TOO_MANY_KEY_UPDATES);
+  }
+}
+
 BIO* TlsStream::MakeBio(Wire* wire) {
   static const BIO_METHOD* const method = [] {
     BIO_METHOD* const made =
@@ -107,6 +130,8 @@ TlsStream::TlsStream(Socket socket, std::shared_ptr<const TlsContext> context,
   BIO* const bio = MakeBio(&wire_);
   SSL_set_bio(ssl_.get(), bio, bio);
   SSL_set_app_data(ssl_.get(), &check_);
+  SSL_set_msg_callback(ssl_.get(), OnMessage);
+  SSL_set_msg_callback_arg(ssl_.get(), this);
   SSL_set_verify(ssl_.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                  Check);
   if (side == Side::kAccepted) {
@@ -242,6 +267,7 @@ void TlsStream::Read() {
     more = SSL_read_ex(ssl_.get(), static_cast<char*>(into_.data()) + bytes,
                        into_.size() - bytes, &got) == 1;
     bytes += got;
+    bytes_read_ += got;
   }
   if (!more && !input_end_) {
     const int why = SSL_get_error(ssl_.get(), 0);

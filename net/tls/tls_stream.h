@@ -79,6 +79,9 @@ class TlsStream : public std::enable_shared_from_this<TlsStream> {
   // The two ends of a BIO, called by OpenSSL.
   static int TakeIn(BIO* bio, char* into, size_t size, size_t* taken);
   static int PutOut(BIO* bio, const char* from, size_t size, size_t* put);
+  // Called by OpenSSL for each message of TLS itself.
+  static void OnMessage(int sent, int version, int content, const void* bytes,
+                        size_t size, SSL* ssl, void* stream);
 
   void AwaitInput();
   void OnReadable(ErrorCode error);
@@ -117,6 +120,8 @@ class TlsStream : public std::enable_shared_from_this<TlsStream> {
 
   boost::asio::mutable_buffer into_;
   Done reader_;
+  uint64_t bytes_read_ = 0;
+  uint64_t keys_read_ = 0;  // new ones that the other end has taken
 
   absl::string_view from_;  // still to be encrypted
   size_t written_ = 0;      // bytes, for `writer_`

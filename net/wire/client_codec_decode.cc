@@ -21,6 +21,10 @@ namespace {
 
 using crdt::Verb;
 
+// Operations of a call whose pointers lead nowhere; with more the whole call is
+// refused. Each costs an exception, on the thread of all sockets.
+constexpr size_t kMalformedOperationsMax = 16;
+
 absl::Status OverLimit(absl::string_view what, absl::string_view limit,
                        size_t size, size_t max) {
   return absl::ResourceExhaustedError(
@@ -454,8 +458,16 @@ absl::StatusOr<ExecuteCall> DecodeExecute(wire::ExecuteRequest::Reader in) {
     }
     DOVETAIL_ASSIGN_OR_RETURN(out.options, DecodeOptions(in.getOptions()));
     out.operations.reserve(operations.size());
+    size_t sound = 0;
     for (wire::Operation::Reader item : operations) {
-      out.operations.push_back(Guarded([&] { return DecodeOperation(item); }));
+      out.operations.push_back(Guarded([&] {
+        absl::StatusOr<ClientOperation> operation = DecodeOperation(item);
+        ++sound;
+        return operation;
+      }));
+      if (out.operations.size() - sound > kMalformedOperationsMax) {
+        return out.operations.back().status();
+      }
     }
     return out;
   });

@@ -53,6 +53,8 @@ class FrameParser {
   // Whether the bytes so far end inside a frame: an end of the stream here has
   // cut one off.
   bool inside_frame() const { return filled_ > 0; }
+  // Bytes of that frame.
+  size_t begun_bytes() const { return filled_; }
 
   // After an error: what to send to who speaks another protocol, in that one.
   absl::string_view answer() const { return answer_; }

@@ -2,16 +2,11 @@
 #ifndef DOVETAIL_SRC_CLIENT_STEADY_CLOCK_H_
 #define DOVETAIL_SRC_CLIENT_STEADY_CLOCK_H_
 
-#include <chrono>
-
-#include "absl/time/time.h"
+#include "net/steady_now.h"
 
 namespace dovetail::internal {
 
-// Since some fixed point of this machine.
-inline absl::Duration SteadyNow() {
-  return absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
-}
+using net::SteadyNow;
 
 }  // namespace dovetail::internal
 

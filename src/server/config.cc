@@ -192,6 +192,16 @@ std::vector<Setting> SettingsOfUse() {
        [](C& c, S& t) {
          return SetNumber(c.memory_budget_mb, t, 256, 1 << 24);
        }},
+      {{"identity_operations_per_second",
+        "slow each client or edge down to this rate (default 0: no limit)"},
+       [](C& c, S& t) {
+         return SetNumber(c.identity_operations_per_second, t, 0, 100'000'000);
+       }},
+      {{"identity_mb_per_second",
+        "the same for its calls and answers, in MiB (default 0: no limit)"},
+       [](C& c, S& t) {
+         return SetNumber(c.identity_mb_per_second, t, 0, 1 << 20);
+       }},
       {{"disk_reserve_mb",
         "refuse writes while less disk space is free, in MiB (default 256)"},
        [](C& c, S& t) { return SetNumber(c.disk_reserve_mb, t, 1, 1 << 20); }},

@@ -82,6 +82,8 @@ struct Config {
   // With an identity: from where plain connections are taken all the same.
   net::PlainFrom plain = net::PlainFrom::kNowhere;
   bool accept_loss = false;
+  uint32_t identity_operations_per_second = 0;  // 0: no limit
+  uint32_t identity_mb_per_second = 0;
 
   // Its data directory knows the cluster: set by FillIn() of start.h.
   bool knows_cluster = false;

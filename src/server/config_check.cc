@@ -167,6 +167,15 @@ absl::Status Check(Config& config) {
                               " is too little: with its caches the node needs ",
                               memory_min));
   }
+  for (const auto& [key, rate] :
+       {std::pair("identity_operations_per_second",
+                  config.identity_operations_per_second),
+        std::pair("identity_mb_per_second", config.identity_mb_per_second)}) {
+    if (rate > 0 && config.identity.empty()) {
+      return Wrong(key,
+                   "needs identity: without one, clients have none either");
+    }
+  }
   if (config.data_dir.empty()) return Wrong("data_dir", "is missing");
   if (config.listen.empty()) return Wrong("listen", "is missing");
   if (config.peer_listen.empty()) {

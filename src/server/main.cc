@@ -307,6 +307,8 @@ net::Node::Config NodeConfig(const Config& config, const ClusterState& state,
                              crdt::ActorId actor, size_t connections_max) {
   net::Node::Config out;
   out.rpc.connections_max = connections_max;
+  out.rpc.identity_rate = {config.identity_operations_per_second,
+                           int64_t{config.identity_mb_per_second} << 20};
   out.rpc.memory_budget_bytes =
       config.memory_budget_mb > 0
           ? uint64_t{config.memory_budget_mb} << 20

@@ -94,5 +94,19 @@ TEST_CASE("EventLoop: what never ran is destroyed with it") {
   CHECK(held.use_count() == 1);
 }
 
+// Asio's poll() looks like one round, and goes on while there are handlers.
+TEST_CASE("EventLoop: handlers that never run out do not starve promises") {
+  EventLoop loop;
+  auto paf = kj::newPromiseAndFulfiller<void>();
+  int left = 10'000'000;
+  std::function<void()> busy = [&] {
+    paf.fulfiller->fulfill();
+    if (--left > 0) loop.Post(busy);
+  };
+  loop.Post(busy);
+  paf.promise.wait(loop.wait_scope());
+  CHECK(left > 0);
+}
+
 }  // namespace
 }  // namespace dovetail::net

@@ -107,5 +107,15 @@ TEST_CASE("LaneInput: a write costs what it changes, here and at a peer") {
   CHECK(CostOf(peer) == 1);
 }
 
+// As one element each, 64 MiB of them were a single turn.
+TEST_CASE("LaneInput: a large value costs as much as many small ones") {
+  replica::WriteRequest write;
+  write.operations.emplace_back().value.assign(1 << 20, 'x');
+  CHECK(CostOf(replica::ClientRequest{{}, {}, write}) == 65);
+  PeerInput peer;
+  peer.message.body = replica::Forward{{}, 1, {}, {}, write};
+  CHECK(CostOf(peer) == 65);
+}
+
 }  // namespace
 }  // namespace dovetail::net

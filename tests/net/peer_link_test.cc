@@ -569,9 +569,11 @@ TEST_CASE("PeerLinks: strangers who send junk change nothing") {
   Open(loop, b, ConfigOf(1));
   Introduce(a, b, 1);
   RunUntil(loop, [&] { return a.links->up(Id(1)); });
+  std::string batch;
+  Compressor().Compress(EncodeHello(ConfigOf(2).self), batch);
   for (const std::string& junk :
        {std::string("GET / HTTP/1.1\r\n\r\n"), std::string(100, '\xff'),
-        EncodeKeepalive({}), Frame("not introduced"),
+        EncodeKeepalive({}), Frame("not introduced"), EncodeCompressed(batch),
         std::string("\0\0\0\0\0\0\1\0", 8)}) {
     bool closed = false;
     std::unique_ptr<Socket> stranger;

@@ -233,7 +233,9 @@ TEST_CASE("RpcServer: reads that the reply has no room for do not begin") {
 
 // Calls of two reads each, by hand: whoever sends them need not take an answer
 // from his socket.
-std::string ReadsByHand(uint32_t calls) {
+std::string ReadsByHand(
+    uint32_t calls,
+    const std::function<void(capnp::rpc::Call::Builder)>& bend = nullptr) {
   std::string bytes;
   const auto append = [&](capnp::MessageBuilder& message) {
     const auto words = capnp::messageToFlatArray(message);
@@ -255,6 +257,7 @@ std::string ReadsByHand(uint32_t calls) {
     EncodeExecute(
         reads, {},
         call.initParams().getContent().initAs<wire::ExecuteRequest>());
+    if (bend) bend(call);
     append(message);
   }
   return bytes;
@@ -316,6 +319,98 @@ TEST_CASE("RpcServer: reads that wait for others hold up none behind them") {
   const auto results = DecodeResults(reply.wait(door.loop.wait_scope()));
   REQUIRE(results.ok());
   for (const ClientResult& result : *results) CHECK(result.ok());
+}
+
+TEST_CASE("RpcServer: what RPC would keep for a client is refused") {
+  using Call = capnp::rpc::Call::Builder;
+  Door door({});
+  const auto refused = [&](const std::string& bytes, const char* why) {
+    CHECK(door.Exchange(bytes).find(why) != std::string::npos);
+  };
+  refused(ReadsByHand(1, [](Call it) { it.getSendResultsTo().setYourself(); }),
+          "a call whose answer is to go elsewhere");
+  refused(ReadsByHand(1, [](Call it) { it.getParams().initCapTable(1); }),
+          "a capability");
+  std::string unknown = ReadsByHand(0);
+  unknown[16] = 99;  // behind the table and the root pointer
+  refused(unknown, "an RPC message of kind 99");
+  CHECK(door.begun.empty());
+}
+
+TEST_CASE("RpcServer: calls count until their client has finished them") {
+  RpcServerOptions options;
+  options.unsent_bytes_max = 100 << 10;
+  Door door(options);
+  const auto polite = door.Call();
+  for (int i = 0; i < 500; ++i) REQUIRE(door.Greets(*polite));
+  door.Exchange(ReadsByHand(200, [](auto call) { call.setMethodId(99); }));
+  CHECK(door.Logged("calls unfinished"));
+  CHECK(door.Greets(*polite));
+}
+
+TEST_CASE("RpcServer: frames that do not end are not kept") {
+  RpcServerOptions options;
+  options.frame_timeout = absl::Seconds(1);
+  options.unsent_bytes_max = 28 << 10;
+  Door door(options);
+  const auto idle = door.Call();
+  std::string begun = ReadsByHand(0);
+  AppendFrameTable(begun, {100'000});
+  const auto slow = door.Connect();  // has earned its time
+  boost::asio::write(*slow,
+                     boost::asio::buffer(begun + std::string(19 << 10, 'x')));
+  door.Exchange(begun);
+  CHECK(door.Logged("it began a frame and did not end it in time"));
+  door.Exchange(begun + std::string(30 << 10, 'x'));
+  RunUntil(door.loop,
+           [&] { return door.Logged("frames or calls unfinished"); });
+  CHECK(door.server->connections() == 2);
+  CHECK(door.Greets(*idle));
+}
+
+// Each of its elements is the first one again, by a pointer to the same bytes.
+void AddOverlapping(capnp::rpc::Call::Builder call) {
+  constexpr uint32_t kElements = 100;
+  auto request = call.getParams().getContent().getAs<wire::ExecuteRequest>();
+  auto mutation = request.getOperations()[0].initMutation();
+  mutation.setObject(request.getOperations()[1].getRead().getObject());
+  auto elements = mutation.initAction().initAdd(kElements);
+  // The pointers of the list lie right before what is allocated next.
+  auto* const pointers =
+      reinterpret_cast<uint64_t*>(elements.init(0, 4096).begin()) - kElements;
+  for (uint64_t i = 1; i < kElements; ++i) pointers[i] = pointers[0] - (i << 2);
+  REQUIRE(elements[kElements - 1].begin() == elements[0].begin());
+}
+
+// The limit was that of the largest frame: 8 MiB of requests for 6 KiB.
+TEST_CASE("RpcServer: pointers that overlap make no large request") {
+  Door door({});
+  const auto socket = door.Connect();
+  boost::asio::write(*socket,
+                     boost::asio::buffer(ReadsByHand(1, AddOverlapping)));
+  RunUntil(door.loop, [&] { return !door.begun.empty(); });
+  CHECK(door.begun.size() == 1);  // the read beside it
+}
+
+TEST_CASE("RpcServer: millions of nothing, and broken pointers, fail at once") {
+  Door door({});
+  const auto caller = door.Call();
+  const auto failure = [&](auto fill) {
+    auto request = caller->node.executeRequest();
+    fill(capnp::AnyStruct::Builder(wire::ExecuteRequest::Builder(request))
+             .getPointerSection()[0]);
+    return DecodeResults(request.send().wait(door.loop.wait_scope())).status();
+  };
+  CHECK(absl::IsInvalidArgument(failure([](capnp::AnyPointer::Builder list) {
+    list.initAsListOfAnyStruct(0, 0, 1 << 28);
+  })));
+  CHECK(absl::IsInvalidArgument(failure([](capnp::AnyPointer::Builder list) {
+    for (auto operation : list.initAsListOfAnyStruct(1, 1, 10'000)) {
+      operation.getPointerSection()[0].setAs<capnp::Text>("no struct");
+    }
+  })));
+  CHECK(door.begun.empty());
+  CHECK(door.Greets(*caller));
 }
 
 }  // namespace

@@ -36,11 +36,11 @@ BENCH_SECONDS_MAX = 120
 TURNS_MAX = 4
 
 
-def bench(cluster, bucket, seconds, *flags):
+def bench(cluster, bucket, seconds, *flags, workload=WORKLOAD):
     return subprocess.Popen(
         [os.path.join(cluster.binaries, "dovetail-bench"), "--nodes",
          ",".join(node.address for node in cluster.nodes), "--workload",
-         WORKLOAD, "--bucket", bucket, "--records", str(RECORDS), "--skip-load",
+         workload, "--bucket", bucket, "--records", str(RECORDS), "--skip-load",
          "--seconds", str(seconds), "--json", *flags],
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
 

@@ -27,13 +27,13 @@ KEPT_MIN = 0.8          # of its own rate
 TURNS_MAX = 4
 
 
-def start(cluster: Cluster, who: str, seconds: float, *flags: str
-          ) -> "harness.subprocess.Popen[str]":
+def start(cluster: Cluster, who: str, seconds: float, *flags: str,
+          **options: str) -> "harness.subprocess.Popen[str]":
     admin = os.environ["DOVETAIL_IDENTITY"]
     if admin:  # else there are no identities, and each connection is a client
         os.environ["DOVETAIL_IDENTITY"] = os.path.join(
             cluster.authority, f"client-{who}.pem")
-    process = bench(cluster, who, seconds, *flags)
+    process = bench(cluster, who, seconds, *flags, **options)
     os.environ["DOVETAIL_IDENTITY"] = admin
     return process
 

@@ -224,6 +224,11 @@ TEST_CASE("Gate: who may write and not read learns nothing of what was there") {
   CHECK((*gate.Pass(std::move(call))).blind == std::vector<size_t>{1, 2});
 }
 
+TEST_CASE("Gate: nothing else can call a request allowed") {
+  CHECK_FALSE(std::is_constructible_v<Allowed<ExecuteCall>, ExecuteCall>);
+  CHECK_FALSE(std::is_default_constructible_v<Allowed<AskStatus>>);
+}
+
 TEST_CASE("Gate: a change of the rules counts at once") {
   const IdentityName who{"shop", Role::kClient, "new"};
   const auto rules = Rules();

@@ -194,5 +194,26 @@ TEST_CASE("TLS: bytes arrive as they were sent, over many keys") {
   }
 }
 
+TEST_CASE("TLS: a new key for each byte ends the connection") {
+  const Town town;
+  Door door(town.Issue(Role::kNode, "a"));
+  std::shared_ptr<TlsStream> stream;
+  Dial(door.loop, door.listener->endpoint(), absl::Seconds(10),
+       [&](absl::StatusOr<Socket> socket) {
+         stream = std::make_shared<TlsStream>(
+             *std::move(socket), town.Issue(Role::kClient, "web")->context(),
+             TlsStream::Side::kDialled, Expected(), 1);
+         stream->Handshake([](const absl::Status& how) { CHECK(how.ok()); });
+       });
+  RunUntil(door.loop, [&] { return !door.inside.empty(); });
+  Channel web(std::move(stream));
+  std::string heard = "x";
+  for (int keys = 0; keys < 1000 && heard == "x"; ++keys) {
+    Say(door.loop, web, "x");
+    heard = Hear(door.loop, door.inside[0]);
+  }
+  CHECK(heard == "TLS failed: too many key updates");
+}
+
 }  // namespace
 }  // namespace dovetail::net

@@ -45,6 +45,18 @@ class Town {
   const absl::StatusOr<ca::Authority> authority_;
 };
 
+inline absl::StatusOr<Channel> Visit(EventLoop& loop, const Endpoint& where,
+                                     std::shared_ptr<const TlsContext> as,
+                                     Expected whom = {{Role::kNode}, {}}) {
+  std::optional<absl::StatusOr<Channel>> there;
+  DialChannel(loop, where, std::move(as), std::move(whom), absl::Seconds(10),
+              [&](absl::StatusOr<Channel> channel) {
+                there.emplace(std::move(channel));
+              });
+  RunUntil(loop, [&] { return there.has_value(); });
+  return *std::move(there);
+}
+
 class Door {
  public:
   explicit Door(std::shared_ptr<Trust> trust, std::vector<Role> roles = {},
@@ -63,13 +75,7 @@ class Door {
 
   absl::StatusOr<Channel> Knock(std::shared_ptr<const TlsContext> as,
                                 Expected whom = {{Role::kNode}, {}}) {
-    std::optional<absl::StatusOr<Channel>> there;
-    DialChannel(loop, listener->endpoint(), std::move(as), std::move(whom),
-                absl::Seconds(10), [&](absl::StatusOr<Channel> channel) {
-                  there.emplace(std::move(channel));
-                });
-    RunUntil(loop, [&] { return there.has_value(); });
-    return *std::move(there);
+    return Visit(loop, listener->endpoint(), std::move(as), std::move(whom));
   }
 
   EventLoop loop;

@@ -102,6 +102,31 @@ TEST_CASE("Memory: who has most in flight is turned away first, admins never") {
   CHECK(memory.Admit(*greedy).ok());
 }
 
+TEST_CASE(
+    "Rates: a client is slowed down first, then refused, until it has paid") {
+  ClientRates rates({.operations = 100, .bytes = 1 << 20});
+  absl::Duration now = absl::Hours(1);
+  rates.Charge("web", {.operations = 100}, now);
+  CHECK(rates.HoldAnswer("web", now) == absl::ZeroDuration());
+  rates.Charge("web", {.operations = 60}, now);
+  rates.Charge("web", {.operations = -10}, now);
+  CHECK(rates.HoldAnswer("web", now) == absl::Milliseconds(500));
+  CHECK(rates.Admit("web", now).ok());
+  rates.Charge("web", {.bytes = 5 << 20}, now);
+  CHECK(rates.HoldAnswer("web", now) == absl::Seconds(1));
+  rates.Sweep(now);  // forgets no debt
+  const absl::Status refused = rates.Admit("web", now);
+  CHECK(absl::StrContains(refused.message(), "identity_mb_per_second = 1"));
+  CHECK(replica::RetryAfterOf(refused) == absl::Seconds(4));
+  CHECK(rates.Admit("till", now).ok());
+  CHECK(rates.Admit("web", now + absl::Seconds(4)).ok());
+  now += absl::Hours(1);  // earns no more than a second does
+  rates.Charge("web", {.operations = 201}, now);
+  CHECK(absl::IsResourceExhausted(rates.Admit("web", now)));
+  CHECK(rates.numbers().slowed == 2);
+  CHECK(rates.numbers().refused == 2);
+}
+
 struct Server {
   Server(EventLoop& loop, const Town& town, const RpcServerOptions& options) {
     RpcServer::Backend backend;

@@ -153,6 +153,11 @@ TEST_CASE("Config: a bracket too many is an error with its line") {
   }
 }
 
+TEST_CASE("Config: a rate for identities needs an identity") {
+  const auto config = Load("identity_mb_per_second = 5\n" + std::string(kGood));
+  CHECK(config.status().message().find("needs identity") != std::string::npos);
+}
+
 TEST_CASE("Config: a setting by flag overrides the file") {
   Config config;
   REQUIRE(ApplyToml(config, kGood, "node.toml").ok());
