@@ -108,6 +108,7 @@ add_library(dovetail_replica_rocks STATIC
   store/data_directory.cc
   store/rocks_errors.cc
   store/rocks_hooks.cc
+  store/rocks_manifest.cc
   store/rocks_patience.cc
   store/rocks_settings.cc
   store/rocks_stand_ins.cc

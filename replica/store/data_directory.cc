@@ -232,10 +232,22 @@ absl::Status PrepareDataDirectory(rocksdb::FileSystem& files,
       const std::optional<std::string> format,
       ReadFile(files, absl::StrCat(directory, "/", kFormatFile),
                kSmallFileBytesMax));
-  if (format.has_value()) return CheckFormat(directory, *format);
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const bool has_database,
-      Exists(files, absl::StrCat(directory, "/", kRocksCurrentFile)));
+  const std::string current = absl::StrCat(directory, "/", kRocksCurrentFile);
+  DOVETAIL_ASSIGN_OR_RETURN(const bool has_database, Exists(files, current));
+  if (format.has_value()) {
+    DOVETAIL_RETURN_IF_ERROR(CheckFormat(directory, *format));
+    if (has_database) return absl::OkStatus();
+    // RocksDB refuses this too, but only after it has written an empty
+    // manifest, by which the next try would delete all tables
+    // (DBImpl::Recover).
+    DOVETAIL_ASSIGN_OR_RETURN(const LogNumbers logs,
+                              FindLogs(files, directory, 0));
+    if (logs.newest == 0) return absl::OkStatus();
+    return absl::DataLossError(
+        absl::StrCat(current,
+                     " is missing. The database cannot be used: replace this "
+                     "node's data"));
+  }
   if (has_database) {
     return absl::FailedPreconditionError(absl::StrCat(
         directory, " holds a database but no ", kFormatFile,

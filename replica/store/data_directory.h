@@ -37,7 +37,7 @@ inline constexpr char kFloorFile[] = "FLOOR";
 
 // Makes `directory` one of this layout if it is new or empty, else checks that
 // it is one. Returns FailedPrecondition for another layout and for a database
-// that has no FORMAT.
+// that has no FORMAT, DataLoss for one that has lost its CURRENT.
 absl::Status PrepareDataDirectory(rocksdb::FileSystem& files,
                                   const std::string& directory);
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "replica/store/rocks_errors.h"
+#include "replica/store/rocks_manifest.h"
 #include "replica/store/rocks_tables.h"
 #include "rocksdb/options.h"
 #include "rocksdb/sst_file_reader.h"
@@ -100,42 +101,59 @@ StandIns::StandIns(const std::shared_ptr<rocksdb::Env>& env,
       env_(env),
       directory_(std::move(directory)) {}
 
-bool StandIns::StandInFor(const rocksdb::Status& opened) {
+bool StandIns::StandInFor(rocksdb::Status& opened) {
   if (!IsDamage(opened)) return false;
+  const size_t before = Causes().size();
   const uint64_t table = TableNumberIn(opened.ToString());
-  return table != 0 ? Add(table, opened) : AddUnnamed();
+  if (table != 0) Add(table, opened);
+  if (before == 0 || table == 0) {
+    const rocksdb::Status looked = AddUnnamed();
+    if (!looked.ok()) {
+      if (IsPassing(looked)) opened = looked;
+      return false;
+    }
+  }
+  return Causes().size() > before;
 }
 
-bool StandIns::AddUnnamed() {
+rocksdb::Status StandIns::AddUnnamed() {
   std::vector<std::string> names;
-  if (!target()->GetChildren(directory_, IOOptions(), &names, nullptr).ok()) {
-    return false;
-  }
-  bool added = false;
+  ManifestIds manifest;
+  rocksdb::Status status = env_->GetChildren(directory_, &names);
+  if (status.ok()) status = manifest.Read(*env_, directory_);
+  if (!status.ok()) return status;
   rocksdb::Options options;
   options.env = env_.get();
   for (const std::string& name : names) {
-    if (!IsTable(name)) continue;
+    const uint64_t table = TableNumberIn(name);
+    if (!IsTable(name) || Has(table)) continue;
     rocksdb::SstFileReader reader(options);
     rocksdb::Status read = reader.Open(absl::StrCat(directory_, "/", name));
     if (read.ok() && reader.GetTableProperties() == nullptr) {
       read = rocksdb::Status::Corruption("its properties cannot be read");
+    } else if (read.ok() &&
+               !manifest.Has(table, *reader.GetTableProperties())) {
+      read = rocksdb::Status::Corruption(
+          "it is not the table that this node wrote under that name");
     }
-    if (IsDamage(read)) added |= Add(TableNumberIn(name), read);
+    if (IsDamage(read)) {
+      Add(table, read);
+    } else if (!read.ok()) {
+      return read;
+    }
   }
-  return added;
+  return status;
 }
 
-bool StandIns::Add(uint64_t table, const rocksdb::Status& cause) {
+void StandIns::Add(uint64_t table, const rocksdb::Status& cause) {
   const absl::MutexLock lock(&mutex_);
   const auto [entry, added] = tables_.try_emplace(table);
-  if (!added) return false;
+  if (!added) return;
   entry->second = std::make_shared<Table>();
   entry->second->cause =
       IOStatus::Corruption(absl::StrCat(directory_, "/", NameOf(table),
                                         " could not be opened at the start"),
                            cause.ToString());
-  return true;
 }
 
 std::vector<rocksdb::Status> StandIns::Causes() const {

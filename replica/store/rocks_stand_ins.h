@@ -45,8 +45,9 @@ class StandIns final : public rocksdb::FileSystemWrapper {
 
   // `opened` is what opening the database came to. Returns whether that was for
   // tables which have had no stand-in and have one now: so it is worth another
-  // try. Cost: where RocksDB does not name the table, it opens each of them.
-  bool StandInFor(const rocksdb::Status& opened);
+  // try. If descriptors or memory run out, `opened` becomes that.
+  // Cost: the first call opens each table.
+  bool StandInFor(rocksdb::Status& opened);
   // What each table that has one failed with.
   std::vector<rocksdb::Status> Causes() const;
   // From now on there is nothing in it. Returns false if it has no stand-in.
@@ -80,9 +81,9 @@ class StandIns final : public rocksdb::FileSystemWrapper {
   class File;
 
   std::shared_ptr<Table> Find(absl::string_view path) const;
-  bool Add(uint64_t table, const rocksdb::Status& cause);
-  // Adds each that cannot be opened by itself.
-  bool AddUnnamed();
+  void Add(uint64_t table, const rocksdb::Status& cause);
+  // Adds each that cannot be opened by itself, or is another database's.
+  rocksdb::Status AddUnnamed();
 
   const std::shared_ptr<rocksdb::Env> env_;
   const std::string directory_;

@@ -55,13 +55,19 @@ Options BehindLevel0(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
 }  // namespace
 
 uint64_t TableNumberIn(absl::string_view message) {
+  uint64_t number = 0;
+  constexpr absl::string_view kForeign = "Mismatch in unique ID on table file ";
+  if (const size_t at = message.find(kForeign); at != absl::string_view::npos) {
+    const absl::string_view rest = message.substr(at + kForeign.size());
+    if (absl::SimpleAtoi(rest.substr(0, rest.find('.')), &number))
+      return number;
+  }
   // A table that is gone is looked for by the name of old versions, too, and
   // the error has only that.
   const size_t end = std::min(message.find(".sst"), message.find(".ldb"));
   if (end == absl::string_view::npos) return 0;
   size_t begin = end;
   while (begin > 0 && absl::ascii_isdigit(message[begin - 1])) --begin;
-  uint64_t number = 0;
   return absl::SimpleAtoi(message.substr(begin, end - begin), &number) ? number
                                                                        : 0;
 }
