@@ -5,11 +5,13 @@
 #include <capnp/rpc.capnp.h>
 #include <capnp/serialize.h>
 #include <doctest/doctest.h>
+#include <pthread.h>
 
 #include <algorithm>
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/read.hpp>
 #include <boost/asio/write.hpp>
+#include <ctime>
 #include <memory>
 #include <string>
 #include <utility>
@@ -411,6 +413,59 @@ TEST_CASE("RpcServer: millions of nothing, and broken pointers, fail at once") {
   })));
   CHECK(door.begun.empty());
   CHECK(door.Greets(*caller));
+}
+
+// Makes the only pointer of a struct lead to that struct.
+void MakeCycle(capnp::AnyPointer::Builder at) {
+  auto* const data = reinterpret_cast<uint64_t*>(
+      at.initAsAnyStruct(1, 1).getDataSection().begin());
+  data[1] = 0x0001'0001'ffff'fff8;  // one pointer, one word; two words back
+}
+
+void MakeDeep(capnp::AnyPointer::Builder at) {
+  for (int depth = 0; depth < 2000; ++depth) {
+    at = at.initAsAnyStruct(0, 1).getPointerSection()[0];
+  }
+}
+
+void MakeMillions(capnp::AnyPointer::Builder at) {
+  at.initAsAnyStruct(0, 1).getPointerSection()[0].initAsListOfAnyStruct(
+      0, 0, 1 << 28);
+}
+
+absl::Duration CpuOfThread() {
+  timespec used{};
+  CHECK(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) == 0);
+  return absl::DurationFromTimespec(used);
+}
+
+void* SendBottomless(void* /*nothing*/) {
+  Door door({});
+  const auto polite = door.Call();
+  for (const auto make : {MakeCycle, MakeDeep, MakeMillions}) {
+    const std::string call = ReadsByHand(
+        1, [make](auto bent) { make(bent.getParams().getContent()); });
+    const absl::Duration before = CpuOfThread();
+    const auto socket = door.Connect();
+    boost::asio::write(*socket, boost::asio::buffer(call));
+    RunUntil(door.loop,
+             [&] { return socket->available() > 0 || !door.log.empty(); });
+    CHECK(door.Greets(*polite));
+    CHECK(CpuOfThread() - before < absl::Milliseconds(50));
+    CHECK(door.begun.empty());
+    door.log.clear();
+  }
+  return nullptr;
+}
+
+TEST_CASE("RpcServer: pointers without end take little time and stack") {
+  pthread_attr_t small;
+  REQUIRE(pthread_attr_init(&small) == 0);
+  REQUIRE(pthread_attr_setstacksize(&small, 256 << 10) == 0);
+  pthread_t thread{};
+  REQUIRE(pthread_create(&thread, &small, SendBottomless, nullptr) == 0);
+  CHECK(pthread_join(thread, nullptr) == 0);
+  pthread_attr_destroy(&small);
 }
 
 }  // namespace

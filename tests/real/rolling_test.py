@@ -39,10 +39,10 @@ class LineImport:
     """`dovetail exec`, fed with additions to counters until finish()."""
 
     def __init__(self, cluster: Cluster, first: Node,
-                 prefix: str = "line") -> None:
+                 prefix: str = "line", *flags: str) -> None:
         self._prefix = prefix
         self._process = subprocess.Popen(
-            cluster.exec_command(first), stdin=subprocess.PIPE,
+            cluster.exec_command(first, *flags), stdin=subprocess.PIPE,
             stdout=subprocess.PIPE, text=True)
         self._end = threading.Event()
         self.results: list[dict[str, object]] = []

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A cluster that runs is turned from plain connections to TLS, its authority
-changes its key twice, and it is turned back, all under load: no operation
+changes its key five times, and it is turned back, all under load: no operation
 fails, and all that was acknowledged is there once.
 
   python3 tests/real/secure_test.py --bin build/dev/bin \\
@@ -23,9 +23,11 @@ from cluster import Cluster, Node  # noqa: E402
 from rolling_test import (LibraryImport, LineImport, restart,  # noqa: E402
                           wait_until_met, wrong_sums)
 
-ROTATIONS = 2
+ROTATIONS = 5
 # What a connection has left whose authority is trusted no more.
 CUT_OFF_SECONDS_MAX = 5
+# Who is cut off tries other nodes for so long before a line fails.
+LATE_TIMEOUT_SECONDS = 2
 REPLACED_SECONDS_MAX = 10
 IDENTITY = re.compile(r"^(identity = .*|# no identity)\n(plain = .*\n)?", re.M)
 
@@ -103,7 +105,8 @@ def rotate(cluster: Cluster, directory: str) -> None:
     stale = os.path.join(directory, "stale.pem")
     shutil.copy(os.path.join(cluster.authority, "admin.pem"), stale)
     os.environ["DOVETAIL_IDENTITY"] = stale
-    late = LineImport(cluster, cluster.nodes[0], "late")
+    late = LineImport(cluster, cluster.nodes[0], "late", "--timeout",
+                      f"{LATE_TIMEOUT_SECONDS}s")
     os.environ["DOVETAIL_IDENTITY"] = os.path.join(cluster.authority,
                                                    "admin.pem")
     cluster.ca("rotate")
@@ -114,7 +117,7 @@ def rotate(cluster: Cluster, directory: str) -> None:
     cluster.ca("rotate", "--finish")
     reload_all(cluster)
     wait_until_replaced(cluster)
-    deadline = time.monotonic() + CUT_OFF_SECONDS_MAX
+    deadline = time.monotonic() + CUT_OFF_SECONDS_MAX + LATE_TIMEOUT_SECONDS
     while all(line["ok"] for line in late.results):
         harness.require(time.monotonic() < deadline,
                         "an identity of the old key still gets in")

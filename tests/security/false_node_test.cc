@@ -45,7 +45,7 @@ TEST_CASE("False node: a hello in another's name gets no link and no call") {
   a->AddPeer(HelloOf("b").node, "b", b->endpoint());
   RunUntil(loop, [&] { return ups == 2; });
   const auto liar = town.Issue(Role::kNode, "c")->context();
-  for (int i = 0; i < 100; ++i) {
+  for (int i = 0; i < 5000; ++i) {
     PeerHello hello = HelloOf(i == 0 ? "b" : absl::StrCat("n", i));
     hello.peer_address = ToString(bystander.listener->endpoint());
     auto channel = Visit(loop, a->endpoint(), liar);

@@ -208,6 +208,39 @@ TEST_CASE("Gate: an exactly-once session is its owner's alone") {
   CHECK(crdt::KindOf(SessionOf(all, secret)) == crdt::ActorKind::kSession);
 }
 
+TEST_CASE("Gate: an edge is refused write by write, and its clock is data") {
+  const IdentityName till{"shop", Role::kEdge, "till"};
+  const std::string secret(kSessionSecretBytes, 's');
+  const auto rules = Rules();
+  rules->rules.push_back(
+      {{"edge/till", "shop", "own/"}, *replica::ParseRights("write")});
+  std::vector<std::string> audit;
+  Gate gate(&till, rules,
+            [&](const std::string& line) { audit.push_back(line); });
+  gate.OnSessionSecret(secret);
+  const crdt::Timestamp in_2100{4'102'444'800'000, 0};
+  const auto write = [&](const std::string& key, crdt::ActorId actor) {
+    replica::WriteRequest request{{Change(Verb::kAdd, "shop", key)}};
+    request.id = crdt::OperationId{{actor, 1}, in_2100};
+    return request;
+  };
+  ExecuteCall call;
+  call.operations = {
+      write("own/1", SessionOf({"shop", Role::kEdge, "other"}, secret)),
+      write("own/1", crdt::MakeActorId(crdt::ActorKind::kNode, 1)),
+      write("foreign", SessionOf(till, secret)),
+      write("own/1", SessionOf(till, secret))};
+  const ExecuteCall passed = *gate.Pass(std::move(call));
+  for (size_t i = 0; i < 3; ++i) {
+    CHECK(absl::IsPermissionDenied(passed.operations[i].status()));
+  }
+  REQUIRE(passed.operations[3].ok());
+  CHECK(std::get<replica::WriteRequest>(*passed.operations[3]).id->stamp ==
+        in_2100);
+  REQUIRE(audit.size() == 3);
+  for (const auto& line : audit) CHECK(absl::StrContains(line, "edge/till"));
+}
+
 TEST_CASE("Gate: who may write and not read learns nothing of what was there") {
   const IdentityName who{"shop", Role::kClient, "drop"};
   const auto rules = Rules();

@@ -7,8 +7,12 @@
 #include <utility>
 #include <vector>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "net/tls/tls_context.h"
 #include "net/tls/tls_stream.h"
 #include "tests/security/forger.h"
@@ -95,6 +99,47 @@ TEST_CASE("Handshake: who may not come in hears why, and the log says it") {
     CHECK(absl::StrContains(door.refused[0], one.logged));
     CHECK(door.inside.empty());
   }
+}
+
+// As DER, which takes any bytes: a sequence of one URI.
+std::string NamesWith(const std::string& uri) {
+  return absl::StrFormat("DER:30%02x86%02x%s", uri.size() + 2, uri.size(),
+                         absl::BytesToHexString(uri));
+}
+
+TEST_CASE("Handshake: who may not have such a name is not taken for another") {
+  const Town town;
+  Door door(town.Issue(Role::kNode, "a"));
+  const auto knock = [&](const std::string& uri) {
+    return door.Knock(
+        ContextOf(Forge(town.directory(), {.names = NamesWith(uri)})));
+  };
+  const std::string admin = "spiffe://shop/admin/admin";
+  const std::string uris[] = {admin + '\0',
+                              admin + '\0' + ".bank",
+                              admin + "\n",
+                              admin + "\xff",
+                              admin + "/",
+                              admin + "?x",
+                              admin + "%00",
+                              admin + std::string(60, 'n'),
+                              "spiffe://shop/admin/*",
+                              "spiffe://shop/client/../admin/admin",
+                              "spiffe://bank@shop/admin/admin",
+                              "SPIFFE://shop/admin/admin"};
+  for (const std::string& uri : uris) {
+    INFO(absl::CEscape(uri));
+    door.refused.clear();
+    const auto channel = knock(uri);
+    RunUntil(door.loop,
+             [&] { return door.refused.size() + door.inside.size() > 0; });
+    REQUIRE(door.inside.empty());
+    CHECK(absl::StrContains(door.refused[0], "its certificate is no identity"));
+    CHECK(absl::c_all_of(door.refused[0], absl::ascii_isprint));
+  }
+  const auto channel = knock(admin);
+  RunUntil(door.loop, [&] { return !door.inside.empty(); });
+  CHECK(UriOf(*door.inside[0].peer()) == admin);
 }
 
 TEST_CASE("Handshake: the port of nodes is for nodes") {
