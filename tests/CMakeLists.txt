@@ -1,6 +1,18 @@
 # One executable per layer; each doctest case is one test of ctest.
 include(${doctest_DIR}/doctest.cmake)
 
+# What `./dev test --sanitize` builds; its tests have a label of the same name.
+add_custom_target(sanitized)
+
+add_library(dovetail_tsan_mutex STATIC EXCLUDE_FROM_ALL tsan_mutex.cc)
+target_link_options(dovetail_tsan_mutex INTERFACE
+  LINKER:--wrap=_ZN4absl7debian35Mutex4LockEv
+  LINKER:--wrap=_ZN4absl7debian35Mutex6UnlockEv)
+if(DOVETAIL_SANITIZE MATCHES thread)
+  target_link_libraries(dovetail_replica_rocks
+    PRIVATE $<BUILD_INTERFACE:dovetail_tsan_mutex>)
+endif()
+
 # dovetail_test(NAME SOURCES... LIBRARIES...)
 function(dovetail_test name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LIBRARIES" ${ARGN})
@@ -9,7 +21,15 @@ function(dovetail_test name)
                                         doctest::doctest)
   # Tests have helpers of the same names.
   set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
-  doctest_discover_tests(${name} PROPERTIES TIMEOUT 300)
+  if(DOVETAIL_SANITIZE MATCHES address OR
+     (DOVETAIL_SANITIZE AND name MATCHES "^(net|client|security)_tests$"))
+    # Optimising instrumented tests takes far longer than running them.
+    target_compile_options(${name} PRIVATE -O0)
+    add_dependencies(sanitized ${name})
+    doctest_discover_tests(${name} PROPERTIES TIMEOUT 1800 LABELS sanitized)
+  else()
+    doctest_discover_tests(${name} PROPERTIES TIMEOUT 300)
+  endif()
 endfunction()
 
 # Test-side machinery that more than one executable uses.

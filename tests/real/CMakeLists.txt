@@ -66,6 +66,12 @@ set_tests_properties(
   PROPERTIES RUN_SERIAL ON)
 real_test("regions that are cut apart both go on and become one again"
           region_test.py --load $<TARGET_FILE:region_load>)
+if(DOVETAIL_SANITIZE MATCHES thread)
+  add_dependencies(sanitized dovetaild dovetail)
+  real_test("nodes under load have no race" race_test.py)
+  set_tests_properties("real: nodes under load have no race"
+                       PROPERTIES LABELS sanitized)
+endif()
 # A sanitizer wants to be the first library of a process.
 if(NOT DOVETAIL_SANITIZE)
   add_library(shifted_clock MODULE shifted_clock.cc)

@@ -55,3 +55,8 @@ foreach(selftest IN LISTS selftests)
       TIMEOUT 120)
   endforeach()
 endforeach()
+
+if(DOVETAIL_SANITIZE MATCHES address)
+  add_dependencies(sanitized dovetail-scenario)
+  set_property(DIRECTORY PROPERTY LABELS sanitized)
+endif()

@@ -157,6 +157,15 @@ endforeach()
 sim_test("a seed is the same run every time and in every process" dovetail-sim
   --seeds=50 --skip=1200 --profile=mixed --brief --recheck-permille=1000)
 sim_test("four planted bugs are caught" dovetail-sim --hunt=random:4)
+if(DOVETAIL_SANITIZE MATCHES address)
+  add_dependencies(sanitized dovetail-sim)
+  foreach(skipped RANGE 0 400 100)
+    sim_test("100 seeds from ${skipped} on are clean" dovetail-sim
+      --seeds=100 --skip=${skipped} --profile=mixed --brief)
+    set_tests_properties("sim: 100 seeds from ${skipped} on are clean"
+                         PROPERTIES LABELS sanitized TIMEOUT 1800)
+  endforeach()
+endif()
 
 # What once failed, and stories that catch a planted bug: a plan says in its
 # first lines what it found, and names the planted bugs that it must catch.

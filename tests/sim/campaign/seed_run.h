@@ -15,7 +15,11 @@ namespace dovetail::sim {
 
 // Of wall time. A seed takes 50 ms of a core; of 1,500, one in a hundred more
 // than 0.43 s, and the heaviest 0.78 s. A machine may be busy with others.
+#ifdef __SANITIZE_ADDRESS__
+inline constexpr double kSeedSecondsMax = 600;
+#else
 inline constexpr double kSeedSecondsMax = 30;
+#endif
 
 struct SeedResult {
   uint64_t seed = 0;
