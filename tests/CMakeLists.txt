@@ -13,14 +13,14 @@ if(DOVETAIL_SANITIZE MATCHES thread)
     PRIVATE $<BUILD_INTERFACE:dovetail_tsan_mutex>)
 endif()
 
+include(batches.cmake)
+
 # dovetail_test(NAME SOURCES... LIBRARIES...)
 function(dovetail_test name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LIBRARIES" ${ARGN})
-  add_executable(${name} ${ARG_SOURCES})
+  add_test_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE ${ARG_LIBRARIES} dovetail_flags
                                         doctest::doctest)
-  # Tests have helpers of the same names.
-  set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
   if(DOVETAIL_SANITIZE MATCHES address OR
      (DOVETAIL_SANITIZE AND name MATCHES "^(net|client|security)_tests$"))
     # Optimising instrumented tests takes far longer than running them.
@@ -170,7 +170,7 @@ dovetail_test(crdt_law_tests
   LIBRARIES dovetail_crdt_model rapidcheck)
 
 # Planted bugs and unit tests that catch them.
-add_executable(planted_tests
+add_test_executable(planted_tests
   replica/planted_main.cc replica/bucket_test.cc replica/cluster.cc
   replica/counter_retire_test.cc
   replica/damage_test.cc replica/expiry_test.cc replica/filling_test.cc
@@ -187,7 +187,6 @@ target_link_libraries(planted_tests PRIVATE
   dovetail_sim_support_sim dovetail_sim_hooks dovetail_flags
   doctest::doctest)
 target_compile_definitions(planted_tests PRIVATE DOVETAIL_SIMULATION)
-set_target_properties(planted_tests PROPERTIES UNITY_BUILD OFF)
 # One a line, with the case that catches it.
 file(STRINGS replica/planted.txt planted REGEX "^[^#]")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS

@@ -33,6 +33,9 @@ FLAKE8 = ("flake8", "--isolated", "--max-line-length=80")
 CLANG_TIDY = "clang-tidy-14"
 # Programs as they were written against a release: never changed.
 KEPT = re.compile(r"tests/released/[0-9a-f]{7}/")
+WITH_TEST_CLUSTER = re.compile(r"tests/replica/|tests/edge/(?!library)|"
+                               r"fuzz/(client_call|lying_peer)")
+ENTRIES = ("main", "LLVMFuzzerTestOneInput")
 UNNAMED = "\nnamespace {\n"
 ALL_UNNAMED = re.compile(r"\n}  // namespace\n}  // namespace [\w:]+\s*\Z")
 FINDING = re.compile(r"^(.+?):(\d+):\d+: (?:warning|error): (.+)$", re.M)
@@ -120,7 +123,8 @@ def part(root: str, folder: str, name: str, number: int) -> str:
         text = file.read()
     if not (name.endswith("_test.cc") and ALL_UNNAMED.search(text)
             and text.count(UNNAMED) == 1):
-        return f'#define main main{number}\n#include "{name}"\n#undef main\n'
+        return "".join(f"#undef {entry}\n#define {entry} {entry}{number}\n"
+                       for entry in ENTRIES) + f'#include "{name}"\n'
     copy = os.path.join(folder, name)
     os.makedirs(os.path.dirname(copy), exist_ok=True)
     with open(copy, "w", encoding="utf-8") as file:
@@ -178,9 +182,9 @@ def flake8(root: str, names: list[str]) -> Iterator[str]:
 def room_of(name: str) -> str:
     """Files of one room can be compiled together, as a rule: tests/replica has
     a Cluster of its own."""
-    if name.startswith("tests/"):
-        return "replica" if name.startswith("tests/replica/") else "tests"
-    return "product"
+    if WITH_TEST_CLUSTER.match(name):
+        return "replica"
+    return "tests" if name.startswith("tests/") else "product"
 
 
 def groups(names: list[str]) -> Iterator[list[str]]:

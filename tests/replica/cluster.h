@@ -33,6 +33,9 @@ crdt::Operation WriteTo(std::string reg, std::string value);
 // Nodes 0, 1 and 2 own the one partition, node 3 stands in for them.
 Placement OwnedByThree();
 
+// The linker must not take it for the class of replica/cluster/cluster.h.
+inline namespace simulated {
+
 class Cluster {
  public:
   static constexpr uint64_t kWallStartMs = 1'700'000'000'000;
@@ -160,6 +163,7 @@ class Cluster {
   uint64_t wall_ms_ = kWallStartMs;
 };
 
+}  // namespace simulated
 }  // namespace dovetail::replica
 
 #endif  // DOVETAIL_TESTS_REPLICA_CLUSTER_H_

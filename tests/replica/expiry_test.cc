@@ -47,7 +47,7 @@ void WriteExpiring(Cluster& cluster, std::string key, absl::Duration in) {
 }
 
 // Time with timers and messages, in steps of a second.
-void Live(Cluster& cluster, int seconds) {
+void Pass(Cluster& cluster, int seconds) {
   for (int i = 0; i < seconds; ++i) {
     cluster.Advance(absl::Seconds(1));
     cluster.DeliverAll();
@@ -62,7 +62,7 @@ uint64_t Removed(Cluster& cluster) {
   return removed;
 }
 
-uint64_t Rows(Cluster& cluster, uint32_t node) {
+uint64_t RowsAt(Cluster& cluster, uint32_t node) {
   uint64_t rows = 0;
   for (const PartitionDigest& digest : cluster.at(node).Digests()) {
     rows += digest.row_entries;
@@ -86,7 +86,7 @@ TEST_CASE(
   CHECK(cluster.Show(0, Type::kSet, "k") == "{x, y}");
   CHECK(ReadSet(cluster, 1, "k").expires_ms > 0);
   const std::vector<PartitionDigest> before = cluster.at(1).Digests();
-  Live(cluster, 6);
+  Pass(cluster, 6);
   for (uint32_t node = 0; node < 3; ++node) {
     CHECK(cluster.Show(node, Type::kSet, "k") == "{}");
     CHECK(ReadSet(cluster, node, "k").expired);
@@ -101,10 +101,10 @@ TEST_CASE("Expiry: one owner removes it, and nothing of it is left") {
     WriteExpiring(cluster, absl::StrCat("k", i), absl::Seconds(5));
   }
   CHECK(ExpiryEntries(cluster, 1) == 8);
-  Live(cluster, 25);
+  Pass(cluster, 25);
   CHECK(Removed(cluster) == 8);
   for (uint32_t node = 0; node < 3; ++node) {
-    CHECK(Rows(cluster, node) == 0);
+    CHECK(RowsAt(cluster, node) == 0);
     CHECK(ExpiryEntries(cluster, node) == 0);
     CHECK(cluster.disk(node).keys(Family::kIndex).empty());
     CHECK(cluster.disk(node).keys(Family::kRows).empty());
@@ -117,7 +117,7 @@ TEST_CASE("Expiry: without it nothing is hidden and nothing removed") {
   WriteExpiring(cluster, "k", absl::Seconds(5));
   WriteEverywhere(cluster, 1, Persist(Type::kSet, "k"));
   CHECK(ExpiryEntries(cluster, 0) == 0);
-  Live(cluster, 30);
+  Pass(cluster, 30);
   CHECK(cluster.Show(2, Type::kSet, "k") == "{x, y}");
   CHECK(Removed(cluster) == 0);
 }
@@ -126,11 +126,11 @@ TEST_CASE("Expiry: what is set anew before its time lives on") {
   Cluster cluster(3);
   WriteExpiring(cluster, "k", absl::Seconds(5));
   WriteEverywhere(cluster, 1, ExpireIn(Type::kSet, "k", absl::Seconds(60)));
-  Live(cluster, 30);
+  Pass(cluster, 30);
   CHECK(cluster.Show(2, Type::kSet, "k") == "{x, y}");
-  Live(cluster, 60);
+  Pass(cluster, 60);
   CHECK(Removed(cluster) == 1);
-  CHECK(Rows(cluster, 2) == 0);
+  CHECK(RowsAt(cluster, 2) == 0);
 }
 
 TEST_CASE("Expiry: of settings made apart the longest holds") {
@@ -138,7 +138,7 @@ TEST_CASE("Expiry: of settings made apart the longest holds") {
   WriteEverywhere(cluster, 0, AddTo("k", {"x"}));
   REQUIRE(cluster.Write(0, ExpireIn(Type::kSet, "k", absl::Seconds(5))).ok());
   REQUIRE(cluster.Write(1, ExpireIn(Type::kSet, "k", absl::Seconds(50))).ok());
-  Live(cluster, 30);
+  Pass(cluster, 30);
   CHECK(cluster.Show(0, Type::kSet, "k") == "{x}");
   CHECK(cluster.Show(1, Type::kSet, "k") == "{x}");
   CHECK(Removed(cluster) == 0);
@@ -148,7 +148,7 @@ TEST_CASE("Expiry: an extension that the first owner has missed holds") {
   // Node 0 is the first owner; it hears of nobody while the time is extended,
   // but has heard that its clock is right.
   Cluster cluster(3);
-  Live(cluster, 2);
+  Pass(cluster, 2);
   WriteExpiring(cluster, "k", absl::Seconds(5));
   cluster.Part(0, 1);
   cluster.Part(0, 2);
@@ -167,7 +167,7 @@ TEST_CASE("Expiry: an extension that the first owner has missed holds") {
   CHECK(Removed(cluster) == 0);
   cluster.Meet(0, 1);
   cluster.Meet(0, 2);
-  Live(cluster, 5);
+  Pass(cluster, 5);
   CHECK(cluster.Show(0, Type::kSet, "k") == "{x, y}");
   CHECK(Removed(cluster) == 0);
 }
@@ -175,13 +175,13 @@ TEST_CASE("Expiry: an extension that the first owner has missed holds") {
 TEST_CASE("Expiry: a write brings nothing back that has expired") {
   Cluster cluster(3);
   WriteExpiring(cluster, "k", absl::Seconds(5));
-  Live(cluster, 6);
+  Pass(cluster, 6);
   WriteEverywhere(cluster, 1, AddTo("k", {"z"}));
   for (uint32_t node = 0; node < 3; ++node) {
     CHECK(cluster.Show(node, Type::kSet, "k") == "{z}");
     CHECK(ReadSet(cluster, node, "k").expires_ms == 0);
   }
-  Live(cluster, 30);
+  Pass(cluster, 30);
   CHECK(cluster.Show(0, Type::kSet, "k") == "{z}");
 }
 
@@ -239,7 +239,7 @@ TEST_CASE("Expiry: a concurrent write survives the removal") {
   CHECK(Removed(cluster) == 1);
   cluster.Meet(2, 0);
   cluster.Meet(2, 1);
-  Live(cluster, 5);
+  Pass(cluster, 5);
   for (uint32_t node = 0; node < 3; ++node) {
     CHECK(cluster.Show(node, Type::kSet, "k") == "{z}");
     CHECK(ReadSet(cluster, node, "k").expires_ms == 0);
@@ -251,24 +251,24 @@ TEST_CASE("Expiry: one wrong clock expires nothing") {
     CAPTURE(absl::FormatDuration(off));
     Cluster cluster(3);
     cluster.SetClock(0, off);
-    Live(cluster, 3);
+    Pass(cluster, 3);
     // Its clock is not the one by which the time is set, either.
     WriteExpiring(cluster, "k", absl::Seconds(60));
-    Live(cluster, 30);
+    Pass(cluster, 30);
     for (uint32_t node = 0; node < 3; ++node) {
       CHECK(cluster.Show(node, Type::kSet, "k") == "{x, y}");
     }
     CHECK(Removed(cluster) == 0);
     // Nor does it hold up what has expired by the others' clocks; but as the
     // first owner it removes nothing, and says so.
-    Live(cluster, 60);
+    Pass(cluster, 60);
     for (uint32_t node = 0; node < 3; ++node) {
       CHECK(cluster.Show(node, Type::kSet, "k") == "{}");
     }
     CHECK(Removed(cluster) == 0);
     CHECK(cluster.at(0).stats().expiry_held_back == 1);
     cluster.SetClock(0, absl::ZeroDuration());
-    Live(cluster, 5);
+    Pass(cluster, 5);
     CHECK(Removed(cluster) == 1);
     CHECK(cluster.at(0).stats().expiry_held_back == 0);
   }
@@ -278,10 +278,10 @@ TEST_CASE("Expiry: two clocks that differ remove nothing between them") {
   Cluster cluster(2);
   WriteExpiring(cluster, "k", absl::Seconds(60));
   cluster.SetClock(0, absl::Hours(10));
-  Live(cluster, 30);
+  Pass(cluster, 30);
   CHECK(cluster.Show(0, Type::kSet, "k") == "{x, y}");
   CHECK(cluster.Show(1, Type::kSet, "k") == "{x, y}");
-  Live(cluster, 60);
+  Pass(cluster, 60);
   CHECK(Removed(cluster) == 0);
 }
 
@@ -318,7 +318,7 @@ TEST_CASE("Expiry: what is written later does not go by a time of before") {
   REQUIRE(again.ok());
   CHECK(again->not_observed.front());
   WriteEverywhere(cluster, 2, WriteTo("k", "bob"));
-  Live(cluster, 30);
+  Pass(cluster, 30);
   for (uint32_t node = 0; node < 3; ++node) {
     CHECK(cluster.Show(node, Type::kRegister, "k") == "\"bob\"");
   }
@@ -327,7 +327,7 @@ TEST_CASE("Expiry: what is written later does not go by a time of before") {
 TEST_CASE("Expiry: a keep-alive of what has expired does not bring it back") {
   Cluster cluster(3);
   WriteExpiring(cluster, "k", absl::Seconds(5));
-  Live(cluster, 6);
+  Pass(cluster, 6);
   const auto late =
       cluster.Write(1, ExpireIn(Type::kSet, "k", absl::Seconds(600)));
   REQUIRE(late.ok());
@@ -376,7 +376,7 @@ TEST_CASE("Expiry: listings show nothing that has expired") {
     return names;
   };
   CHECK(list(1, 1) == "ab");
-  Live(cluster, 6);
+  Pass(cluster, 6);
   CHECK(list(1, 1) == "b");
   CHECK(list(2, 3) == "b");
   WriteEverywhere(cluster, 0, AddTo("a", {"z"}));
@@ -389,9 +389,9 @@ TEST_CASE("Expiry: it outlives restarts") {
   cluster.Crash(0);
   REQUIRE(cluster.Start(0).ok());
   CHECK(cluster.Show(0, Type::kSet, "k") == "{x, y}");
-  Live(cluster, 25);
+  Pass(cluster, 25);
   CHECK(Removed(cluster) == 1);
-  CHECK(Rows(cluster, 0) == 0);
+  CHECK(RowsAt(cluster, 0) == 0);
 }
 
 TEST_CASE("Expiry: a large object is removed in parts, last its time") {
@@ -409,8 +409,8 @@ TEST_CASE("Expiry: a large object is removed in parts, last its time") {
     if (i > 12) CHECK(cluster.Show(1, Type::kSet, "k") == "{}");
     cluster.DeliverAll();
   }
-  CHECK(Rows(cluster, 1) == 0);
-  CHECK(Rows(cluster, 0) == 0);
+  CHECK(RowsAt(cluster, 1) == 0);
+  CHECK(RowsAt(cluster, 0) == 0);
 }
 
 TEST_CASE("Expiry: no more than so many objects are removed in a round") {
@@ -420,10 +420,10 @@ TEST_CASE("Expiry: no more than so many objects are removed in a round") {
   for (int i = 0; i < 10; ++i) {
     WriteExpiring(cluster, absl::StrCat("k", i), absl::Seconds(1));
   }
-  Live(cluster, 11);
+  Pass(cluster, 11);
   uint64_t before = Removed(cluster);
   for (int i = 0; i < 6; ++i) {
-    Live(cluster, 1);
+    Pass(cluster, 1);
     CHECK(Removed(cluster) - before <= 3);
     before = Removed(cluster);
   }
@@ -444,9 +444,9 @@ TEST_CASE("Expiry: a stand-in that hands over forgets the times too") {
   CHECK(ExpiryEntries(cluster, 3) == 1);
   cluster.Meet(0, 1);
   cluster.Meet(0, 2);
-  Live(cluster, 10);
+  Pass(cluster, 10);
   CHECK(ExpiryEntries(cluster, 3) == 0);
-  CHECK(Rows(cluster, 3) == 0);
+  CHECK(RowsAt(cluster, 3) == 0);
   CHECK(ExpiryEntries(cluster, 1) == 1);
 }
 
@@ -466,7 +466,7 @@ TEST_CASE("Expiry: an entry by time that outlived its object goes") {
   }
   REQUIRE(cluster.Start(0).ok());
   CHECK(ExpiryEntries(cluster, 0) == 4);
-  Live(cluster, 3);
+  Pass(cluster, 3);
   CHECK(ExpiryEntries(cluster, 0) == 1);
   CHECK(cluster.Show(0, Type::kSet, "k") == "{x, y}");
   CHECK(Removed(cluster) == 0);

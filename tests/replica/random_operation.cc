@@ -90,8 +90,9 @@ void RunSeeds(const std::string& test, uint64_t count,
               static_cast<unsigned long long>(first),
               static_cast<unsigned long long>(last));
   for (uint64_t seed = first; seed <= last; ++seed) {
-    INFO("replay: DOVETAIL_SEED=" << seed << " build/dev/bin/replica_tests "
-                                  << "-tc='" << test << "'");
+    INFO("replay: DOVETAIL_SEED=" << seed << " "
+                                  << doctest::getContextOptions()->binary_name
+                                  << " -tc='" << test << "'");
     schedule(seed);
   }
 }
