@@ -6,6 +6,7 @@
 
 #include "crdt/check.h"
 #include "fuzz/choices.h"
+#include "replica/edge/pending.h"
 #include "replica/partition/range_progress.h"
 #include "replica/range_message.h"
 #include "replica/store/keys.h"
@@ -31,6 +32,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ThereAndBack(bytes, DecodeRangeAsks, EncodeRangeAsks);
   ThereAndBack(bytes, DecodeRangeParts, EncodeRangeParts);
   ThereAndBack(bytes, RangeProgress::Decode, &RangeProgress::Encode);
+  ThereAndBack(bytes, PendingWrite::Decode, &PendingWrite::Encode);
   ThereAndBack(bytes, ParseIndexKey, IndexKey);
   ThereAndBack(bytes, ParseRowKey, [](const ParsedRowKey& it) {
     const ObjectKey key = MakeObjectKey(it.object);

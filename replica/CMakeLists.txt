@@ -102,7 +102,20 @@ add_library(dovetail_replica STATIC
 )
 target_link_libraries(dovetail_replica
   PUBLIC dovetail_replica_common absl::btree
-  PRIVATE dovetail_flags)
+  PRIVATE $<BUILD_INTERFACE:dovetail_flags>)
+
+# A device, as deterministic as a node.
+add_library(dovetail_replica_edge STATIC
+  edge/mirror.cc
+  edge/observe.cc
+  edge/own_entries.cc
+  edge/pending.cc
+  edge/pending_codec.cc
+  edge/uploader.cc
+)
+target_link_libraries(dovetail_replica_edge
+  PUBLIC dovetail_replica
+  PRIVATE $<BUILD_INTERFACE:dovetail_flags>)
 
 add_library(dovetail_replica_rocks STATIC
   store/data_directory.cc
@@ -117,5 +130,5 @@ add_library(dovetail_replica_rocks STATIC
 )
 target_link_libraries(dovetail_replica_rocks
   PUBLIC dovetail_replica
-  PRIVATE dovetail_flags RocksDB::rocksdb absl::cleanup
+  PRIVATE $<BUILD_INTERFACE:dovetail_flags> RocksDB::rocksdb absl::cleanup
           absl::synchronization)

@@ -41,6 +41,7 @@ ROOMS = {
     "replica/measure": set(),
     "replica/partition": {"replica/store"},
     "replica/requests": {"replica/store", "replica/partition"},
+    "replica/edge": {"replica/store", "replica/partition"},
     "replica/repair": {"replica/store", "replica/partition",
                        "replica/measure"},
     "replica/cluster": {"replica/measure"},

@@ -15,6 +15,7 @@ dovetail_test(scenario_parser_tests
   LIBRARIES dovetail_scenario_parser)
 
 add_executable(dovetail-scenario
+  edges.cc
   expectations.cc
   forged.cc
   main.cc
@@ -25,7 +26,8 @@ add_executable(dovetail-scenario
   world_ring.cc
 )
 target_link_libraries(dovetail-scenario PRIVATE
-  dovetail_scenario_parser dovetail_rocks_support dovetail_flags)
+  dovetail_scenario_parser dovetail_replica_edge dovetail_rocks_support
+  dovetail_flags)
 
 # Every committed scenario on both storages, each a test of its own.
 set(scenarios_dir ${PROJECT_SOURCE_DIR}/tests/scenarios)

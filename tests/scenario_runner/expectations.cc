@@ -71,18 +71,18 @@ std::string WithoutKeyword(const std::string& statement) {
 
 }  // namespace
 
-absl::StatusOr<View> Runner::ReadView(const std::vector<NodeId>& who,
+absl::StatusOr<View> Runner::ReadView(const std::vector<std::string>& who,
                                       crdt::ReadSpec spec) {
   replica::RequestOptions options;
   options.read = replica::Level::One();
   replica::ReadRequest request;
-  request.only.assign(who.begin() + 1, who.end());
+  for (size_t i = 1; i < who.size(); ++i) request.only.push_back(Node(who[i]));
   const uint64_t limit = spec.limit;
   std::optional<View> all;
   for (;;) {
     request.spec = spec;
     DOVETAIL_ASSIGN_OR_RETURN(crdt::ReadResult page,
-                              world_.Read(who.front(), request, options));
+                              ReadAt(who.front(), request, options));
     const size_t shown = SizeOf(page.view);
     if (all) {
       Append(*all, std::move(page.view));
@@ -104,11 +104,10 @@ absl::StatusOr<View> Runner::ReadView(const std::vector<NodeId>& who,
 }
 
 Judgement Runner::JudgeObject(const ExpectObject& expect,
-                              const std::vector<NodeId>& who) {
+                              const std::vector<std::string>& who) {
   const std::string expected = WithoutKeyword(current_);
-  const std::string at = expect.who.empty()
-                             ? absl::StrCat(" at ", world_.NameOf(who.front()))
-                             : std::string();
+  const std::string at =
+      expect.who.empty() ? absl::StrCat(" at ", who.front()) : std::string();
   crdt::ReadSpec spec = expect.spec;
   spec.object.bucket = bucket_;
   const absl::StatusOr<View> view = ReadView(who, std::move(spec));
@@ -122,13 +121,13 @@ Judgement Runner::JudgeObject(const ExpectObject& expect,
 }
 
 Judgement Runner::Do(const ExpectObject& statement) {
-  std::vector<NodeId> who;
-  for (const std::string& name : statement.who) who.push_back(Node(name));
-  if (!who.empty()) return JudgeObject(statement, who);
+  if (!statement.who.empty()) return JudgeObject(statement, statement.who);
   const replica::PartitionId partition = replica::PartitionOf(
       bucket_, statement.spec.object.key, world_.partitions());
   for (NodeId node : world_.RunningOwners(partition)) {
-    if (Judgement wrong = JudgeObject(statement, {node})) return wrong;
+    if (Judgement wrong = JudgeObject(statement, {world_.NameOf(node)})) {
+      return wrong;
+    }
   }
   return std::nullopt;
 }
@@ -236,6 +235,8 @@ absl::StatusOr<int64_t> Runner::Measure(const ExpectNumber& expect,
     case What::kActors:
     case What::kQueued:
     case What::kQueuedBytes:
+    case What::kPending:
+    case What::kRefused:
       break;
   }
   DOVETAIL_CHECK(false);
@@ -253,6 +254,14 @@ Judgement Runner::Do(const ExpectNumber& statement) {
     if (Holds(statement.comparison, static_cast<int64_t>(number))) {
       return std::nullopt;
     }
+    return Fails(expected, absl::StrCat(number));
+  }
+  if (const sim::Device* const edge = FindEdge(statement.who)) {
+    if (edge->mirror == nullptr) return Fails(expected, "it is stopped");
+    const auto number = static_cast<int64_t>(statement.what == What::kPending
+                                                 ? edge->counts().writes()
+                                                 : edge->counts().refused);
+    if (Holds(statement.comparison, number)) return std::nullopt;
     return Fails(expected, absl::StrCat(number));
   }
   const bool all = statement.who.empty();

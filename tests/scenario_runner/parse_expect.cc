@@ -133,6 +133,7 @@ std::optional<What> NumberOf(const Word& word) {
       {"events", What::kEventBytes}, {"ahead", What::kAheadMs},
       {"expires", What::kExpiresMs}, {"quarantined", What::kQuarantined},
       {"actors", What::kActors},     {"corruptions", What::kCorruptions},
+      {"pending", What::kPending},   {"refused", What::kRefused},
   };
   for (const auto& [name, what] : kNames) {
     if (word.Is(name)) return what;
@@ -147,6 +148,10 @@ absl::StatusOr<Action> ParseNumberExpectation(
   expect.what = what;
   if (who.size() > 1) return CannotParse("one node, or all");
   if (!who.empty()) expect.who = who.front();
+  if (parser.IsEdge(expect.who) !=
+      (what == What::kPending || what == What::kRefused)) {
+    return CannotParse("pending and refused are the numbers of an edge");
+  }
   const bool of_object = what == What::kDots || what == What::kExpiresMs;
   if (of_object || what == What::kEventBytes) {
     DOVETAIL_ASSIGN_OR_RETURN(const Word word, cursor.NextWord());
@@ -179,7 +184,9 @@ absl::StatusOr<Action> ParseExpectation(const Parser& parser,
     return FinishNumber(cursor, std::move(expect));
   }
   std::vector<std::string> who;
-  if (!first.Is("all")) {
+  if (parser.IsEdge(first.text)) {
+    who.push_back(first.text);
+  } else if (!first.Is("all")) {
     for (const Word& word : first.Split(',')) {
       DOVETAIL_ASSIGN_OR_RETURN(std::string name, parser.Name(word));
       who.push_back(std::move(name));

@@ -439,10 +439,12 @@ absl::StatusOr<Action> ParseOperation(const Parser& parser,
   const bool keeps_token = words.size() > 1 && words[1].Is("=");
   const size_t begin = keeps_token ? 2 : 0;
   if (begin >= words.size()) return CannotParse("the line ends too early");
-  DOVETAIL_ASSIGN_OR_RETURN(const std::string who, parser.Name(words[begin]));
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string who,
+                            parser.NodeOrEdge(words[begin]));
   size_t next = begin + 1;
   if (next >= words.size()) return CannotParse("the line ends too early");
   if (HasBarePrefix(words[next], "op=")) {
+    if (parser.IsEdge(who)) return CannotParse("an edge makes its own ids");
     return ParseIdentified(parser, line, words[next], keeps_token);
   }
   const bool of_object = ObjectVerb(words[next]).has_value();

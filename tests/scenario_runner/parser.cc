@@ -54,10 +54,16 @@ absl::StatusOr<uint64_t> ParseCount(const Word& word, uint64_t min,
 }  // namespace
 
 absl::StatusOr<std::string> Parser::Name(const Word& word) const {
+  if (IsEdge(word.text)) return NotSupported("an edge in this statement");
   if (!names_.contains(word.text)) {
     return CannotParse(absl::StrCat("no node \"", word.text, "\""));
   }
   return word.text;
+}
+
+absl::StatusOr<std::string> Parser::NodeOrEdge(const Word& word) const {
+  if (IsEdge(word.text)) return word.text;
+  return Name(word);
 }
 
 absl::StatusOr<Link> Parser::ParseLink(const Word& word) const {
@@ -98,9 +104,8 @@ absl::StatusOr<Action> Parser::ParseAction(absl::string_view line, int number) {
   const Word& first = words.front();
   const bool keeps_token = words.size() > 1 && words[1].Is("=");
   if (!keeps_token) {
-    if (IsOneOf(first, {"edges", "subscribe"})) {
-      return NotSupported(first.text);
-    }
+    if (first.Is("subscribe")) return NotSupported(first.text);
+    if (first.Is("edges")) return ParseEdges(words);
     if (IsOneOf(first, {"nodes", "partitions", "bucket"})) {
       return ParseCast(words);
     }
@@ -109,6 +114,9 @@ absl::StatusOr<Action> Parser::ParseAction(absl::string_view line, int number) {
     if (first.Is("expect")) {
       return ParseExpectation(*this, line.substr(first.text.size()));
     }
+    const bool of_edge = words.size() > 1 && IsEdge(words[1].text.substr(
+                                                 0, words[1].text.find("->")));
+    if (of_edge && first.Is("ship")) return ParseUpload(words);
     if (IsOneOf(first, {"ship", "drop", "dup", "sync", "rangesync", "settle",
                         "wait"})) {
       return ParseMessages(words);
@@ -116,7 +124,7 @@ absl::StatusOr<Action> Parser::ParseAction(absl::string_view line, int number) {
     if (IsOneOf(first, {"cut", "heal"})) return ParseCutOrHeal(words);
     if (IsOneOf(first, {"crash", "durable", "start", "backup", "restore",
                         "clone", "wipe", "damage", "flip", "scrub", "stale"})) {
-      return ParseFault(words);
+      return of_edge ? ParseEdgeFault(words) : ParseFault(words);
     }
     if (IsOneOf(first, {"join", "leave", "remove", "replace", "weight"})) {
       return ParseRing(words);
@@ -259,7 +267,7 @@ absl::StatusOr<Action> Parser::ParseCutOrHeal(const Words& words) const {
 
 absl::StatusOr<Action> Parser::ParseFault(const Words& words) {
   DOVETAIL_RETURN_IF_ERROR(ExpectWords(words, 2, 3));
-  DOVETAIL_ASSIGN_OR_RETURN(const std::string who, Name(words[1]));
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string who, NodeOrEdge(words[1]));
   const Word& verb = words[0];
   if (IsOneOf(verb, {"scrub", "stale"})) {
     DOVETAIL_RETURN_IF_ERROR(ExpectWords(words, 2, 2));
@@ -291,8 +299,58 @@ absl::StatusOr<Action> Parser::ParseFault(const Words& words) {
   if (verb.Is("backup")) return Backup{who, words[2].text};
   if (verb.Is("restore")) return Restore{who, words[2].text};
   DOVETAIL_CHECK(verb.Is("clone"));
-  names_.insert(words[2].text);
+  (IsEdge(who) ? edges_ : names_).insert(words[2].text);
   return Clone{who, words[2].text};
+}
+
+absl::StatusOr<Action> Parser::ParseEdges(const Words& words) {
+  if (begun_) return CannotParse("edges: the cast comes first");
+  if (words.size() < 2) return CannotParse("edges without names");
+  AddEdges edges;
+  for (size_t i = 1; i < words.size(); ++i) {
+    DOVETAIL_ASSIGN_OR_RETURN(const std::vector<std::string> names,
+                              ExpandRanges(words[i]));
+    for (const std::string& name : names) {
+      if (names_.contains(name) || !edges_.insert(name).second) {
+        return CannotParse(absl::StrCat("two of the name \"", name, "\""));
+      }
+      edges.names.push_back(name);
+    }
+  }
+  return edges;
+}
+
+absl::StatusOr<Action> Parser::ParseUpload(const Words& words) const {
+  const std::string& link = words[1].text;
+  const size_t arrow = link.find("->");
+  if (arrow == std::string::npos) return CannotParse("ship EDGE->NODE");
+  Upload upload;
+  upload.link.from = link.substr(0, arrow);
+  DOVETAIL_ASSIGN_OR_RETURN(upload.link.to,
+                            Name(words[1].Slice(arrow + 2, link.size())));
+  for (size_t i = 2; i < words.size(); ++i) {
+    if (words[i].Is("quorum")) {
+      upload.to_quorum = true;
+    } else if (words[i].Is("unanswered")) {
+      upload.answered = false;
+    } else {
+      return CannotParse(absl::StrCat("\"", words[i].text, "\" here"));
+    }
+  }
+  return upload;
+}
+
+absl::StatusOr<Action> Parser::ParseEdgeFault(const Words& words) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Action action, ParseFault(words));
+  return std::visit(
+      [&](const auto& fault) -> absl::StatusOr<Action> {
+        using Faults = decltype(EdgeFault::what);
+        if constexpr (std::is_convertible_v<decltype(fault), Faults>) {
+          return EdgeFault{words[1].text, fault};
+        }
+        return NotSupported(absl::StrCat(words[0].text, " of an edge"));
+      },
+      action);
 }
 
 absl::StatusOr<Action> Parser::ParseRing(const Words& words) {

@@ -33,6 +33,8 @@ class Parser {
   // --- For the parts of the grammar in other files ---
   // A node's name that is known by now.
   absl::StatusOr<std::string> Name(const Word& word) const;
+  bool IsEdge(const std::string& name) const { return edges_.contains(name); }
+  absl::StatusOr<std::string> NodeOrEdge(const Word& word) const;
   absl::StatusOr<Link> ParseLink(const Word& word) const;
 
  private:
@@ -45,9 +47,13 @@ class Parser {
   absl::StatusOr<Action> ParseMessages(const Words& words) const;
   absl::StatusOr<Action> ParseCutOrHeal(const Words& words) const;
   absl::StatusOr<Action> ParseFault(const Words& words);
+  absl::StatusOr<Action> ParseEdges(const Words& words);
+  absl::StatusOr<Action> ParseUpload(const Words& words) const;
+  absl::StatusOr<Action> ParseEdgeFault(const Words& words);
   absl::StatusOr<Action> ParseRing(const Words& words);
 
   std::set<std::string> names_;
+  std::set<std::string> edges_;
   // Something happened; the cast is complete.
   bool begun_ = false;
 };

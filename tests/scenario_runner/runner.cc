@@ -71,6 +71,7 @@ bool IsExpectation(const Action& action) {
 }
 bool IsCast(const Action& action) {
   return std::holds_alternative<AddNodes>(action) ||
+         std::holds_alternative<AddEdges>(action) ||
          std::holds_alternative<SetPartitions>(action) ||
          std::holds_alternative<UseBucket>(action);
 }
@@ -225,11 +226,15 @@ Judgement Runner::Do(const Operate& statement) {
     if (!operation) return complaint;
     AppendInParts(*std::move(operation), request.operations);
   }
-  const NodeId who = Node(statement.who);
-  const absl::StatusOr<replica::WriteReply> reply =
-      statement.id
-          ? WriteOnce(who, *statement.id, std::move(request), statement.terms)
-          : Send(who, std::move(request), statement.terms);
+  absl::StatusOr<replica::WriteReply> reply;
+  if (sim::Device* const edge = FindEdge(statement.who)) {
+    reply = WriteAtEdge(*edge, std::move(request));
+  } else if (statement.id) {
+    reply = WriteOnce(Node(statement.who), *statement.id, std::move(request),
+                      statement.terms);
+  } else {
+    reply = Send(Node(statement.who), std::move(request), statement.terms);
+  }
   if (!reply.ok()) AddToLast(reply.status().ToString(kWords));
   if (reply.ok() && reply->deltas != 1) {
     AddToLast(absl::StrCat(reply->deltas, " deltas"));
@@ -241,8 +246,8 @@ Judgement Runner::Do(const ReadObject& statement) {
   replica::ReadRequest request;
   request.spec = statement.spec;
   request.spec.object.bucket = bucket_;
-  const absl::StatusOr<crdt::ReadResult> result = world_.Read(
-      Node(statement.who), std::move(request), OptionsOf(statement.terms));
+  const absl::StatusOr<crdt::ReadResult> result =
+      ReadAt(statement.who, std::move(request), OptionsOf(statement.terms));
   AddToLast(result.ok() ? crdt::ToString(result->view)
                         : result.status().ToString(kWords));
   if (result.ok() && !statement.token.empty()) {
@@ -253,7 +258,11 @@ Judgement Runner::Do(const ReadObject& statement) {
 }
 
 Judgement Runner::Do(const SetClock& statement) {
-  world_.SetClock(Node(statement.who), statement.offset_ms);
+  if (sim::Device* const edge = FindEdge(statement.who)) {
+    edge->clock_offset_ms = statement.offset_ms;
+  } else {
+    world_.SetClock(Node(statement.who), statement.offset_ms);
+  }
   return std::nullopt;
 }
 

@@ -14,6 +14,7 @@
 #include "crdt/hlc.h"
 #include "crdt/session.h"
 #include "crdt/token.h"
+#include "tests/edge/device.h"
 #include "tests/scenario_runner/parser.h"
 #include "tests/scenario_runner/world.h"
 
@@ -109,6 +110,22 @@ class Runner {
   // The actor of that client.
   static crdt::ActorId session();
 
+  // --- edges.cc ---
+  Judgement Do(const AddEdges& statement);
+  Judgement Do(const Upload& statement);
+  Judgement Do(const EdgeFault& statement);
+  Judgement AddEdge(const std::string& name, std::unique_ptr<sim::Disk> disk);
+  Judgement Succeeds(const absl::Status& status) const;
+  // Null for a node.
+  sim::Device* FindEdge(const std::string& name);
+  uint64_t WallMsOf(const sim::Device& edge) const;
+  absl::StatusOr<replica::WriteReply> WriteAtEdge(
+      sim::Device& edge, replica::WriteRequest request);
+  // At a node or an edge.
+  absl::StatusOr<crdt::ReadResult> ReadAt(
+      const std::string& who, replica::ReadRequest request,
+      const replica::RequestOptions& options);
+
   // --- forged.cc ---
   absl::StatusOr<crdt::ObservedToken> Forge(const std::string& said);
   absl::StatusOr<std::vector<crdt::Dot>> NamedDots(
@@ -118,10 +135,10 @@ class Runner {
 
   // --- expectations.cc ---
   // The whole view, page by page, or up to the limit.
-  absl::StatusOr<crdt::View> ReadView(const std::vector<NodeId>& who,
+  absl::StatusOr<crdt::View> ReadView(const std::vector<std::string>& who,
                                       crdt::ReadSpec spec);
   Judgement JudgeObject(const ExpectObject& expect,
-                        const std::vector<NodeId>& who);
+                        const std::vector<std::string>& who);
   absl::StatusOr<int64_t> Measure(const ExpectNumber& expect, NodeId node);
   absl::StatusOr<int64_t> CountRows(NodeId node);
   absl::StatusOr<int64_t> CountDots(NodeId node, crdt::ObjectId object);
@@ -143,6 +160,8 @@ class Runner {
   std::map<replica::PartitionId, crdt::SessionWriter> writers_;
   crdt::HybridClock client_clock_;
   std::map<std::string, std::unique_ptr<sim::Disk>> backups_;
+  uint64_t edge_actors_ = 0;
+  std::map<std::string, sim::Device> edges_;
   // The statement under way, as written, for messages.
   std::string current_;
   int line_ = 0;

@@ -169,6 +169,20 @@ struct Stale {
   std::string who;
 };
 
+// --- Edges ---
+struct AddEdges {
+  std::vector<std::string> names;
+};
+struct Upload {
+  Link link;
+  bool to_quorum = false;
+  bool answered = true;
+};
+struct EdgeFault {
+  std::string who;
+  std::variant<Crash, MakeDurable, Start, Backup, Restore, Clone> what;
+};
+
 // --- Expectations ---
 struct Comparison {
   enum class Relation { kEqual, kAtMost, kAtLeast };
@@ -214,6 +228,8 @@ struct ExpectNumber {
     kActors,
     kQueued,
     kQueuedBytes,
+    kPending,
+    kRefused,
   };
   What what = What::kObjects;
   std::string who;        // empty: all, each alone; unused by kQueued*
@@ -232,7 +248,8 @@ using Action =
                  ReadObject, SetClock, Wait, Ship, Drop, Duplicate, Cut, Heal,
                  SyncPair, RangeSync, Settle, Crash, MakeDurable, Start, Backup,
                  Restore, Clone, ChangeRing, Wipe, Damage, Scrub, Stale,
-                 ExpectObject, ExpectNumber, ExpectIdentical>;
+                 ExpectObject, ExpectNumber, ExpectIdentical, AddEdges, Upload,
+                 EdgeFault>;
 
 struct Statement {
   int line = 0;      // from 1

@@ -113,6 +113,7 @@ class World {
   void LoseDeltas(NodeId node, size_t count);
   absl::Status Start(NodeId node);
   absl::Status MakeDurable(NodeId node);
+  std::unique_ptr<sim::Disk> MakeDisk() const { return options_.make_disk(); }
   std::unique_ptr<sim::Disk> CopyDisk(NodeId node);
   void ReplaceDisk(NodeId node, std::unique_ptr<sim::Disk> disk);
   void WipeDisk(NodeId node);

@@ -1,0 +1,304 @@
+#include "replica/edge/mirror.h"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/expiry.h"
+#include "crdt/limits.h"
+#include "replica/edge/observe.h"
+#include "replica/hash.h"
+#include "replica/maybe.h"
+
+namespace dovetail::replica {
+namespace {
+
+constexpr char kPartitionsKey[] = "eq";
+// Each guessed partition has room for so many events of one start.
+constexpr int kGuessedRangeBits = 40;
+constexpr uint32_t kListedMax = 10'000;
+
+// A program can put together a token that no node would take.
+absl::Status CheckGivenToken(const crdt::ObservedToken& token) {
+  for (const auto& [path, leaf] : token.leaves) {
+    if (!path.HasPrefix(token.scope)) {
+      return absl::InvalidArgumentError(
+          "the token lists a leaf outside of the place that was read");
+    }
+  }
+  return crdt::ObservedToken::Decode(token.Encode()).status();
+}
+
+}  // namespace
+
+bool IsPartitionCount(uint32_t count) {
+  return std::has_single_bit(count) && count <= 1 << 16;
+}
+
+Mirror::Mirror(Storage& storage, MirrorOptions options)
+    : storage_(storage),
+      options_(std::move(options)),
+      row_options_(),
+      no_pieces_(PartitionId{0}, 1, row_options_),
+      rows_(storage, options_.cache_bytes),
+      objects_(rows_, row_options_, no_pieces_),
+      pending_(storage, options_.pending_bytes_max) {
+  DOVETAIL_CHECK(IsPartitionCount(options_.partitions_guess));
+}
+
+absl::Status Mirror::Open() {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> learnt,
+                            storage_.Get(Family::kMeta, kPartitionsKey));
+  if (learnt && !(absl::SimpleAtoi(*learnt, &partitions_) &&
+                  IsPartitionCount(partitions_))) {
+    return absl::DataLossError("the number of partitions does not decode");
+  }
+  return pending_.Open();
+}
+
+absl::Status Mirror::LearnPartitions(uint32_t partitions) {
+  if (!IsPartitionCount(partitions)) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "it says that it has ", partitions, " partitions, as no cluster has"));
+  }
+  if (partitions == partitions_) return absl::OkStatus();
+  if (partitions_ != 0) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "it belongs to another cluster: it has ", partitions,
+        " partitions, and the cluster of this edge has ", partitions_));
+  }
+  WriteBatch batch;
+  batch.Put(Family::kMeta, kPartitionsKey, absl::StrCat(partitions));
+  absl::Status kept = storage_.Commit(batch, CommitMode::kWritten);
+  // On a full disk it goes on guessing: sending is what makes room.
+  if (absl::IsResourceExhausted(kept)) return absl::OkStatus();
+  if (!kept.ok()) return kept;
+  partitions_ = partitions;
+  writer_.reset();  // its numbers go by the guess
+  return absl::OkStatus();
+}
+
+uint64_t& Mirror::NextEvent(PartitionId partition) {
+  if (!writer_) {
+    writer_ = options_.draw_writer();
+    next_events_.clear();
+  }
+  const uint64_t range =
+      partitions_ == 0 ? uint64_t{Index(partition)} << kGuessedRangeBits : 0;
+  return next_events_.try_emplace(partition, range + 1).first->second;
+}
+
+absl::StatusOr<PartitionId> Mirror::PartitionOfAll(
+    const std::vector<crdt::Operation>& operations) const {
+  if (operations.empty()) {
+    return absl::InvalidArgumentError("the write has no operation");
+  }
+  if (operations.size() > crdt::kOperationsPerBatchMax) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("the atomic batch has ", operations.size(),
+                     " operations; the limit is ", crdt::kOperationsPerBatchMax,
+                     " (kOperationsPerBatchMax)"));
+  }
+  const crdt::ObjectId& first = operations.front().object;
+  const Hash128 hash = HashKey(first.bucket, first.key);
+  for (const crdt::Operation& operation : operations) {
+    DOVETAIL_RETURN_IF_ERROR(crdt::Validate(operation));
+    if (operation.observed) {
+      DOVETAIL_RETURN_IF_ERROR(CheckGivenToken(*operation.observed));
+    }
+    if (operation.object == first) continue;
+    const Hash128 its = HashKey(operation.object.bucket, operation.object.key);
+    if (partitions_ == 0 ? its != hash
+                         : PartitionOfHash(its, partitions_) !=
+                               PartitionOfHash(hash, partitions_)) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "an atomic batch must lie in one partition: give ",
+          crdt::ToString(first), " and ", crdt::ToString(operation.object),
+          " the same bucket and {tag}"));
+    }
+  }
+  return PartitionOfHash(
+      hash, partitions_ == 0 ? options_.partitions_guess : partitions_);
+}
+
+absl::Status Mirror::Step(LocalWrite& write, uint64_t wall_ms) {
+  rows_.Mark();
+  absl::Status status = TryStep(write, wall_ms);
+  if (status.ok()) return status;
+  rows_.RollBack();
+  if (write.reply.deltas == 0) return status;
+  return MarkMaybe(absl::Status(
+      status.code(), absl::StrCat(status.message(), "; a part was removed")));
+}
+
+absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
+  DOVETAIL_ASSIGN_OR_RETURN(const PartitionId partition,
+                            PartitionOfAll(write.operations));
+  for (crdt::Operation& one : write.operations) {
+    crdt::MakeAbsolute(one, wall_ms);
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(const bool dropped, DropExpired(write, wall_ms));
+  if (dropped) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(
+      Observed observed,
+      Observe(objects_, write.operations, write.removed_until));
+
+  uint64_t& next = NextEvent(partition);
+  PendingWrite made;
+  made.secret = writer_->secret;
+  // No hybrid clock: tokens order the writes of a device, and a clock that was
+  // once years ahead would stay there.
+  made.id = {{writer_->actor, next}, {wall_ms, 0}};
+  made.operations = std::move(observed.operations);
+  OwnEntries own(storage_, writer_->actor);
+  for (crdt::Operation& one : made.operations) {
+    if (AddsToCounter(one)) DOVETAIL_RETURN_IF_ERROR(own.Carry(one));
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const crdt::SessionDelta built,
+      crdt::BuildSessionDelta(made.operations, made.id,
+                              [&](crdt::Timestamp) { return made.id.stamp; }));
+  write.done = !observed.more_after;
+  const bool synced = write.done && write.durability == Durability::kFsync;
+  if (built.delta) {
+    DOVETAIL_RETURN_IF_ERROR(Apply(*built.delta, own));
+    absl::Status committed = pending_.CommitWith(
+        made, rows_, synced ? CommitMode::kSynced : CommitMode::kWritten);
+    if (absl::IsResourceExhausted(committed)) return committed;
+    if (!committed.ok()) {
+      writer_.reset();  // the batch may turn up at a restart, with its numbers
+      return MarkMaybe(std::move(committed));
+    }
+    next += built.delta->events.count;
+    ++write.reply.deltas;
+  } else if (synced) {
+    // That it is gone already may not be on disk yet.
+    DOVETAIL_RETURN_IF_ERROR(storage_.Sync());
+  }
+  write.removed_until = observed.more_after.value_or(crdt::Path());
+  write.reply.receipt.durability = write.durability;
+  write.reply.not_observed.resize(write.operations.size(), true);
+  for (size_t i = 0; i < built.not_observed.size(); ++i) {
+    if (built.not_observed[i]) continue;
+    write.reply.not_observed[observed.origins[i]] = false;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Mirror::Update(
+    const crdt::ObjectId& object, const crdt::Path& path,
+    absl::FunctionRef<absl::Status(crdt::Leaf&)> change) {
+  SumChanges unused;  // a device is nobody's source, and has no digests
+  return objects_.Update(object, path, /*partitions=*/1, change, unused);
+}
+
+absl::Status Mirror::Apply(const crdt::Delta& delta, OwnEntries& own) {
+  for (const crdt::DeltaLeaf& leaf : delta.leaves) {
+    const crdt::Type type =
+        crdt::LeafTypeOf(leaf.object.type, leaf.path.bytes());
+    if (type == crdt::Type::kCounter) {
+      DOVETAIL_RETURN_IF_ERROR(own.Note(delta.events, leaf, rows_));
+    }
+    const bool bounded = type == crdt::Type::kRegister ||
+                         type == crdt::Type::kMultiValue ||
+                         type == crdt::Type::kExpiry;
+    const auto join = [&](crdt::Leaf& held) -> absl::Status {
+      DOVETAIL_RETURN_IF_ERROR(JoinOwn(delta.events, leaf, held));
+      if (!bounded || leaf.store.empty() || held.size() <= crdt::kSiblingsMax) {
+        return absl::OkStatus();
+      }
+      return absl::ResourceExhaustedError(absl::StrCat(
+          held.size(), " concurrent values would stay; the limit is ",
+          crdt::kSiblingsMax, " (kSiblingsMax): write without a token"));
+    };
+    DOVETAIL_RETURN_IF_ERROR(Update(leaf.object, leaf.path, join));
+  }
+  return absl::OkStatus();
+}
+
+// No delete is sent for these rows: the clock of a device may be wrong, and
+// nodes remove what has really expired.
+absl::StatusOr<bool> Mirror::DropExpired(LocalWrite& write, uint64_t wall_ms) {
+  for (const crdt::Operation& one : write.operations) {
+    DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring expiring,
+                              objects_.ExpiryOf(one.object));
+    if (!crdt::HasExpired(expiring.expires_ms, wall_ms)) continue;
+    DOVETAIL_RETURN_IF_ERROR(
+        DropPart(one.object, write.expired_until[one.object]));
+    return true;
+  }
+  return false;
+}
+
+absl::Status Mirror::DropPart(const crdt::ObjectId& object, crdt::Path& after) {
+  std::vector<crdt::Path> paths;
+  DOVETAIL_RETURN_IF_ERROR(objects_.Scan(
+      object, {}, after, [&](const crdt::Path& path, const crdt::Leaf&) {
+        if (!path.IsExpiry()) paths.push_back(path);
+        return paths.size() < crdt::kDotsPerClearDelta;
+      }));
+  DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring expiring,
+                            objects_.ExpiryOf(object));
+  // The time goes last, or what is left would show again.
+  const bool last = paths.size() + 1 == expiring.leaves ||
+                    (paths.empty() && after == crdt::Path());
+  after = paths.empty() ? crdt::Path() : paths.back();
+  if (last) paths.push_back(crdt::Path::OfExpiry());
+  for (const crdt::Path& path : paths) {
+    if (crdt::LeafTypeOf(object.type, path.bytes()) == crdt::Type::kCounter) {
+      rows_.DeleteOther(Family::kMeta, OwnEntryKey(object, path));
+    }
+    DOVETAIL_RETURN_IF_ERROR(Update(object, path, [](crdt::Leaf& leaf) {
+      leaf = crdt::Leaf();
+      return absl::OkStatus();
+    }));
+  }
+  if (last && !rows_.dirty()) {
+    return absl::DataLossError(
+        absl::StrCat("rows of ", crdt::ToString(object), " are missing"));
+  }
+  return rows_.Commit(CommitMode::kWritten);
+}
+
+absl::StatusOr<crdt::ReadResult> Mirror::Read(const crdt::ReadSpec& spec,
+                                              uint64_t wall_ms) {
+  return crdt::Query(objects_, spec, wall_ms);
+}
+
+absl::StatusOr<ListReply> Mirror::List(const ListRequest& request,
+                                       uint64_t wall_ms) {
+  DOVETAIL_RETURN_IF_ERROR(crdt::ValidateTarget(
+      {request.bucket, request.prefix.empty() ? "any" : request.prefix,
+       crdt::Type::kRegister},
+      {}));
+  KeyRange range = IndexRange(request.bucket, request.prefix);
+  if (request.after) {
+    range.begin = std::max(range.begin, IndexKey(*request.after) + '\0');
+  }
+  const uint32_t limit =
+      request.limit == 0 ? kListedMax : std::min(request.limit, kListedMax);
+  ListReply page;
+  if (range.begin >= range.end) return page;
+  size_t bytes = 0;
+  absl::Status damage;
+  DOVETAIL_RETURN_IF_ERROR(storage_.Scan(
+      Family::kIndex, range.begin, range.end,
+      [&](absl::string_view key, absl::string_view value) {
+        if (crdt::HasExpired(ExpiresOfIndexValue(value), wall_ms)) return true;
+        bytes += key.size();
+        page.more =
+            page.objects.size() == limit || bytes > crdt::kReplyBytesMax;
+        if (page.more) return false;
+        absl::StatusOr<crdt::ObjectId> object = ParseIndexKey(key);
+        damage = object.status();
+        if (damage.ok()) page.objects.push_back(*std::move(object));
+        return damage.ok();
+      }));
+  DOVETAIL_RETURN_IF_ERROR(damage);
+  return page;
+}
+
+}  // namespace dovetail::replica

@@ -1,0 +1,114 @@
+// The objects on a device, and its own writes to them. Each start of a device
+// is an exactly-once session (crdt/session.h) that has a disk: a write gets
+// tokens and an id, its delta is joined into the rows, and it is appended to
+// the pending log, all in one batch.
+//
+// Every start writes under a new actor. Nobody can tell a restart from a
+// restored image or a copied disk, so there is nothing to detect: an old image
+// sends its old writes under their old ids, which changes nothing, and makes
+// new ones as somebody else.
+//
+// Events are numbered in each partition. Until the device has learnt how many
+// there are it goes by a guess, and gives each guessed partition a range of
+// numbers of its own. So ids are unique whatever the truth is, and never
+// change.
+#ifndef DOVETAIL_REPLICA_EDGE_MIRROR_H_
+#define DOVETAIL_REPLICA_EDGE_MIRROR_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "crdt/delta.h"
+#include "replica/edge/own_entries.h"
+#include "replica/edge/pending.h"
+#include "replica/options.h"
+#include "replica/partition/object_rows.h"
+#include "replica/request.h"
+
+namespace dovetail::replica {
+
+struct EdgeWriter {
+  crdt::ActorId actor{};  // of a session
+  std::string secret;
+};
+
+struct MirrorOptions {
+  // Returns one that has never been.
+  std::function<EdgeWriter()> draw_writer;
+  uint32_t partitions_guess = 256;
+  uint64_t pending_bytes_max = 256 << 20;
+  size_t cache_bytes = 4 << 20;
+};
+
+// One operation or one atomic batch on its way through Mirror::Step.
+struct LocalWrite {
+  std::vector<crdt::Operation> operations;
+  Durability durability = Durability::kWal;
+
+  bool done = false;
+  WriteReply reply = {};
+  // Where the removal of something large goes on.
+  crdt::Path removed_until = {};
+  std::map<crdt::ObjectId, crdt::Path> expired_until = {};
+};
+
+bool IsPartitionCount(uint32_t count);
+
+class Mirror {
+ public:
+  // `storage` must outlive it. Requires: IsPartitionCount(partitions_guess).
+  Mirror(Storage& storage, MirrorOptions options);
+  absl::Status Open();
+
+  // To be called until `write` is done or it fails. A step commits at most one
+  // delta; others may read and write between two. Errors: as at a node; marked
+  // (maybe.h) unless nothing has changed.
+  absl::Status Step(LocalWrite& write, uint64_t wall_ms);
+  absl::StatusOr<crdt::ReadResult> Read(const crdt::ReadSpec& spec,
+                                        uint64_t wall_ms);
+  absl::StatusOr<ListReply> List(const ListRequest& request, uint64_t wall_ms);
+
+  // What a node says, before anything is sent to it. Errors: FailedPrecondition
+  // if another number was said before: that was another cluster.
+  absl::Status LearnPartitions(uint32_t partitions);
+  // 0: not learnt yet.
+  uint32_t partitions() const { return partitions_; }
+
+  PendingLog& pending() { return pending_; }
+
+ private:
+  absl::Status TryStep(LocalWrite& write, uint64_t wall_ms);
+  // Checks the operations, too.
+  absl::StatusOr<PartitionId> PartitionOfAll(
+      const std::vector<crdt::Operation>& operations) const;
+  // Drops rows of an object of `write` that has expired; false if none has.
+  absl::StatusOr<bool> DropExpired(LocalWrite& write, uint64_t wall_ms);
+  absl::Status DropPart(const crdt::ObjectId& object, crdt::Path& after);
+  absl::Status Apply(const crdt::Delta& delta, OwnEntries& own);
+  absl::Status Update(const crdt::ObjectId& object, const crdt::Path& path,
+                      absl::FunctionRef<absl::Status(crdt::Leaf&)> change);
+  // The number of the next event there; draws a writer if there is none.
+  uint64_t& NextEvent(PartitionId partition);
+
+  Storage& storage_;
+  const MirrorOptions options_;
+  const ShardOptions row_options_;
+  Pieces no_pieces_;
+  RowStore rows_;
+  ObjectRows objects_;
+  PendingLog pending_;
+  uint32_t partitions_ = 0;
+  std::optional<EdgeWriter> writer_;
+  std::map<PartitionId, uint64_t> next_events_;  // of that writer
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_EDGE_MIRROR_H_

@@ -1,0 +1,226 @@
+#include "replica/edge/observe.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/counter.h"
+#include "crdt/limits.h"
+
+namespace dovetail::replica {
+namespace {
+
+using crdt::ObservedLeaf;
+using crdt::ObservedToken;
+using crdt::Operation;
+using crdt::Path;
+using crdt::Verb;
+
+// Of the paths in one part of a removal; the rest of a token is for dots.
+constexpr size_t kPartPathBytesMax = crdt::kTokenBytesMax / 2;
+
+bool RemovesAll(Verb verb) {
+  return verb == Verb::kClear || verb == Verb::kReset ||
+         verb == Verb::kRemoveField || verb == Verb::kDelete;
+}
+
+// The leaves that it changes, or the one place below which it removes all.
+std::vector<Path> PlacesOf(const Operation& operation) {
+  const Verb verb = operation.verb;
+  if (verb == Verb::kExpireAt || verb == Verb::kPersist) {
+    return {Path::OfExpiry()};
+  }
+  const Path place = Path::OfFields(operation.fields);
+  if (verb == Verb::kRemoveField) return {place.ChildField(operation.child)};
+  if (RemovesAll(verb) || !crdt::HasElements(operation.target_type())) {
+    return {place};
+  }
+  std::vector<Path> elements;
+  elements.reserve(operation.elements.size());
+  for (const std::string& element : operation.elements) {
+    elements.push_back(place.Element(element));
+  }
+  return elements;
+}
+
+// What the earlier operations of a batch have changed in one object.
+struct Touched {
+  std::set<Path> leaves;
+  std::vector<Path> cleared;
+  std::set<Path> replaced;  // what the rows have there is gone
+
+  bool HasLeafOf(Verb verb, const std::vector<Path>& places) const {
+    return std::any_of(places.begin(), places.end(), [&](const Path& place) {
+      const auto next = leaves.lower_bound(place);
+      return next != leaves.end() &&
+             (RemovesAll(verb) ? next->HasPrefix(place) : *next == place);
+    });
+  }
+  bool Covers(const Path& leaf) const {
+    return leaves.contains(leaf) ||
+           std::any_of(cleared.begin(), cleared.end(),
+                       [&](const Path& at) { return leaf.HasPrefix(at); });
+  }
+  bool CoversAll(const ObservedToken& token) const {
+    return std::all_of(token.leaves.begin(), token.leaves.end(),
+                       [this](const auto& leaf) { return Covers(leaf.first); });
+  }
+};
+
+crdt::Type TypeAt(const ObservedToken& token, const Path& path) {
+  return crdt::LeafTypeOf(token.object.type, path.bytes());
+}
+
+absl::Status ObserveAt(crdt::StateView& state, const Path& path,
+                       ObservedToken& token) {
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf leaf,
+                            state.Get(token.object, path));
+  token.Observe(path, TypeAt(token, path), leaf);
+  return absl::OkStatus();
+}
+
+// A time is set only for what is there: so the token has to show a leaf, and
+// one that the batch has not removed.
+absl::Status ObserveWitness(crdt::StateView& state, const Touched& touched,
+                            ObservedToken& token) {
+  return state.Scan(token.object, Path(), Path(),
+                    [&](const Path& path, const crdt::Leaf& leaf) {
+                      const crdt::Type type = TypeAt(token, path);
+                      if (!crdt::IsVisible(type, leaf)) return true;
+                      token.Observe(path, type, leaf);
+                      return touched.Covers(path);
+                    });
+}
+
+// As much below `place` as one delta removes: of the caller's token if there is
+// one, else of `state`. Returns whether there is more.
+absl::StatusOr<bool> ObservePart(crdt::StateView& state,
+                                 const std::optional<ObservedToken>& given,
+                                 const Path& place, const Path& after,
+                                 ObservedToken& token) {
+  size_t dots = 0;
+  size_t bytes = 0;
+  bool more = false;
+  const auto take = [&](const Path& path, ObservedLeaf leaf) {
+    const size_t here =
+        leaf.tallies.empty() ? leaf.dots.size() : crdt::EntriesToReset(leaf);
+    if (path.IsExpiry() || here == 0) return true;
+    dots += leaf.dots.size();
+    bytes += path.bytes().size();
+    more = !token.leaves.empty() &&
+           (dots > crdt::kDotsPerClearDelta || bytes > kPartPathBytesMax);
+    if (!more) token.leaves.emplace(path, std::move(leaf));
+    return !more;
+  };
+  if (given) {
+    auto it = after == Path() ? given->leaves.lower_bound(place)
+                              : given->leaves.upper_bound(after);
+    while (it != given->leaves.end() && it->first.HasPrefix(place) &&
+           take(it->first, it->second)) {
+      ++it;
+    }
+  } else {
+    DOVETAIL_RETURN_IF_ERROR(state.Scan(
+        token.object, place, after,
+        [&](const Path& path, const crdt::Leaf& leaf) {
+          return take(path, crdt::ObserveLeaf(TypeAt(token, path), leaf));
+        }));
+  }
+  // The time goes last, so that what is left of an object still expires.
+  if (more || place != Path()) return more;
+  const Path time = Path::OfExpiry();
+  if (!given) {
+    DOVETAIL_RETURN_IF_ERROR(ObserveAt(state, time, token));
+  } else if (given->leaves.contains(time)) {
+    token.leaves.emplace(time, given->leaves.at(time));
+  }
+  return false;
+}
+
+// Gives `operation` its token. Returns whether there is more to remove.
+absl::StatusOr<bool> SetToken(crdt::StateView& state,
+                              const std::vector<Path>& places, Touched& touched,
+                              const Path& after, Operation& operation) {
+  if (AddsToCounter(operation) || operation.verb == Verb::kWriteBlind) {
+    operation.observed.reset();
+    return false;
+  }
+  ObservedToken token{operation.object, Path::OfFields(operation.fields), {}};
+  bool more = false;
+  if (RemovesAll(operation.verb)) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        more, ObservePart(state, operation.observed, places[0], after, token));
+  } else if (operation.observed) {
+    return false;
+  } else {
+    for (const Path& path : places) {
+      DOVETAIL_RETURN_IF_ERROR(ObserveAt(state, path, token));
+    }
+    if (operation.verb == Verb::kExpireAt) {
+      DOVETAIL_RETURN_IF_ERROR(ObserveWitness(state, touched, token));
+    }
+  }
+  if (!operation.observed && operation.verb != Verb::kExpireAt && !more) {
+    std::erase_if(token.leaves, [&](const auto& leaf) {
+      return !touched.replaced.insert(leaf.first).second;
+    });
+  }
+  if (operation.observed || !token.leaves.empty()) {
+    operation.observed = std::move(token);
+  }
+  return more;
+}
+
+}  // namespace
+
+bool AddsToCounter(const Operation& operation) {
+  return operation.verb == Verb::kAdd &&
+         operation.target_type() == crdt::Type::kCounter;
+}
+
+absl::StatusOr<Observed> Observe(crdt::StateView& state,
+                                 absl::Span<const Operation> operations,
+                                 const Path& after) {
+  Observed out;
+  std::map<crdt::ObjectId, Touched> objects;
+  for (size_t i = 0; i < operations.size(); ++i) {
+    const Operation& given = operations[i];
+    Touched& touched = objects[given.object];
+    const std::vector<Path> places = PlacesOf(given);
+    Operation& made = out.operations.emplace_back(given);
+    DOVETAIL_ASSIGN_OR_RETURN(const bool more,
+                              SetToken(state, places, touched, after, made));
+    if (more && operations.size() > 1) {
+      return absl::ResourceExhaustedError(absl::StrCat(
+          "a batch removes all of a collection in one delta; the limit is ",
+          crdt::kDotsPerClearDelta, " observed dots (kDotsPerClearDelta)"));
+    }
+    if (more) out.more_after = made.observed->leaves.rbegin()->first;
+    // With a token it sees the rows alone, without one the batch alone. Where
+    // it has to see both, it is there twice.
+    if (made.observed && !given.observed &&
+        touched.HasLeafOf(given.verb, places)) {
+      // A time without a token would lack its witness.
+      if (given.verb == Verb::kExpireAt && !touched.CoversAll(*made.observed)) {
+        out.operations.insert(out.operations.end() - 1, given)->verb =
+            Verb::kPersist;
+      } else {
+        out.operations.push_back(given);
+      }
+    }
+    out.origins.resize(out.operations.size(), i);
+    if (i + 1 == operations.size()) break;
+    if (RemovesAll(given.verb)) {
+      touched.cleared.push_back(places[0]);
+    } else {
+      touched.leaves.insert(places.begin(), places.end());
+    }
+  }
+  return out;
+}
+
+}  // namespace dovetail::replica

@@ -1,0 +1,106 @@
+// The writes of a device that the cluster does not have safely yet, in the
+// order in which they were made. Each is kept as it is sent: operations, tokens
+// and id, so that it is the same delta at every node, however late it comes.
+//
+// Grammar: docs/formats.md, "An edge".
+#ifndef DOVETAIL_REPLICA_EDGE_PENDING_H_
+#define DOVETAIL_REPLICA_EDGE_PENDING_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "crdt/operation.h"
+#include "crdt/session.h"
+#include "replica/store/row_store.h"
+#include "replica/store/storage.h"
+
+namespace dovetail::replica {
+
+// Of one write with its tokens: it has to fit into the frame of a call.
+inline constexpr size_t kPendingWriteBytesMax = (4 << 20) - (64 << 10);
+
+struct PendingWrite {
+  enum class State : uint8_t {
+    kWaiting = 0,
+    kTaken = 1,    // a node has it, but no majority on disk
+    kRefused = 2,  // the node that was asked last does not take it
+  };
+  State state = State::kWaiting;
+  absl::Status refusal;
+  std::string secret;  // proves to a node whose actor is in `id`
+  crdt::OperationId id;
+  std::vector<crdt::Operation> operations;
+
+  std::string Encode() const;
+  // Errors: InvalidArgument.
+  static absl::StatusOr<PendingWrite> Decode(absl::string_view bytes);
+};
+
+// One of them, and what the log has of it.
+struct LoggedWrite {
+  uint64_t place = 0;
+  size_t bytes = 0;
+  PendingWrite write;
+};
+
+// At most what `write` takes in a call, if it takes `bytes` in the log.
+size_t BytesInCall(const PendingWrite& write, size_t bytes);
+
+struct PendingCounts {
+  uint64_t waiting = 0;
+  uint64_t taken = 0;
+  uint64_t refused = 0;
+  uint64_t bytes = 0;
+  uint64_t writes() const { return waiting + taken + refused; }
+  friend bool operator==(const PendingCounts&, const PendingCounts&) = default;
+};
+
+class PendingLog {
+ public:
+  // `storage` must outlive it.
+  PendingLog(Storage& storage, uint64_t bytes_max)
+      : storage_(storage), bytes_max_(bytes_max) {}
+
+  // Cost: reads all that is pending.
+  absl::Status Open();
+
+  // Commits the turn of `rows` with `write` in the same batch. Errors: those of
+  // the storage; ResourceExhausted, with the turn left as it is, if there is no
+  // room or no node would take a write of that size.
+  absl::Status CommitWith(const PendingWrite& write, RowStore& rows,
+                          CommitMode mode);
+
+  // Visits the writes from place `from` on until `visit` returns false.
+  absl::Status Scan(uint64_t from,
+                    absl::FunctionRef<bool(LoggedWrite&&)> visit);
+
+  // Both take a write as the log has it. Neither waits for the disk: what a
+  // power failure brings back is sent once more.
+  absl::Status Remove(const std::vector<LoggedWrite>& safe);
+  absl::Status SetState(LoggedWrite& logged, PendingWrite::State state,
+                        const absl::Status& refusal);
+
+  // The place of the next write.
+  uint64_t end() const { return end_; }
+  const PendingCounts& counts() const { return counts_; }
+
+ private:
+  uint64_t& CountOf(PendingWrite::State state);
+
+  Storage& storage_;
+  const uint64_t bytes_max_;
+  // Nothing is left before it; RocksDB would walk over each write that was.
+  uint64_t begin_ = 0;
+  uint64_t end_ = 0;
+  PendingCounts counts_;
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_EDGE_PENDING_H_

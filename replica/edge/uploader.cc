@@ -1,0 +1,267 @@
+#include "replica/edge/uploader.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "crdt/check.h"
+#include "replica/hash.h"
+#include "replica/maybe.h"
+#include "replica/retry_after.h"
+#include "replica/store/keys.h"
+
+namespace dovetail::replica {
+namespace {
+
+using State = PendingWrite::State;
+
+uint64_t HashOfObject(const crdt::Operation& operation) {
+  return HashBytes(IndexKey(operation.object)).high;
+}
+
+bool IsRefusal(const absl::Status& status) {
+  return !MayHaveTakenEffect(status) && !RetryAfterOf(status) &&
+         (absl::IsPermissionDenied(status) || absl::IsInvalidArgument(status) ||
+          absl::IsResourceExhausted(status));
+}
+
+RequestOptions OptionsOfUpload(bool to_majority) {
+  RequestOptions options;
+  options.write = to_majority ? Level::Quorum() : Level::One();
+  options.quorums = to_majority ? Quorums::kStrict : Quorums::kDefault;
+  options.durability = to_majority ? Durability::kFsync : Durability::kWal;
+  // A bucket's own may be meant for single writes without an fsync.
+  options.timeout = absl::Seconds(5);
+  return options;
+}
+
+}  // namespace
+
+Uploader::Uploader(PendingLog& log, const UploadOptions& options)
+    : log_(log), options_(options), pause_(options.pause_min) {}
+
+void Uploader::OnConnected(uint32_t partitions, absl::Duration now) {
+  partitions_ = partitions;
+  for (const auto& [id, flight] : flights_) {
+    refused_from_ = std::min(refused_from_, flight.writes.front().place);
+  }
+  flights_.clear();
+  BeginPass(now);
+}
+
+uint64_t Uploader::TryAll() {
+  refused_at_ = -absl::InfiniteDuration();
+  pause_ = options_.pause_min;
+  return wanted_ = pass_.number + 1;
+}
+
+// --- Passes ---
+
+bool Uploader::IsPassDue(absl::Duration now) const {
+  if (pass_.halted) return now >= pass_at_;
+  return pass_.cursor >= pass_.end && now >= std::min(pass_at_, refused_at_);
+}
+
+bool Uploader::MayRead(absl::Duration now) const {
+  return !pass_.halted && pass_.cursor < log_.end() &&
+         flights_.size() < options_.calls_max && !IsPassDue(now);
+}
+
+absl::Duration Uploader::NextTurn(absl::Duration now) const {
+  if (MayRead(now)) return now;
+  if (!flights_.empty()) {
+    return flights_.rbegin()->second.sent ? absl::InfiniteDuration() : now;
+  }
+  return pass_.halted ? pass_at_ : std::min(pass_at_, refused_at_);
+}
+
+bool Uploader::WantsOtherGateway(absl::Duration now) const {
+  return options_.gateways > 1 && pass_.blames_gateway && flights_.empty() &&
+         IsPassDue(now);
+}
+
+bool Uploader::HasWork(absl::Duration now) const {
+  return settled_ < wanted_ || !flights_.empty() || NextTurn(now) <= now;
+}
+
+void Uploader::BeginPass(absl::Duration now) {
+  if (pass_.met_limit) {
+    refused_from_ = 0;
+    ++gateways_at_limit_;
+  }
+  if (now >= refused_at_) {
+    refused_from_ = 0;
+    refused_at_ = absl::InfiniteDuration();
+    gateways_at_limit_ = 0;
+  }
+  if (pass_.unfinished) pause_ = std::min(2 * pause_, options_.pause_max);
+  const uint64_t number = pass_.number + 1;
+  pass_ = Pass();
+  pass_.number = number;
+  pass_.end = log_.end();
+  pass_at_ = absl::InfiniteDuration();
+  call_bytes_ = options_.call_bytes_min;
+}
+
+void Uploader::ComeAgain(absl::Duration at) {
+  pass_.unfinished = true;
+  if (!pass_.halted) pass_at_ = std::min(pass_at_, at);
+}
+
+void Uploader::NoteTrouble(const absl::Status& status, absl::Duration now) {
+  if (status.ok()) return;
+  trouble_ = status;
+  ComeAgain(now + pause_);
+}
+
+void Uploader::Settle() {
+  if (pass_.unfinished || pass_.cursor < pass_.end) return;
+  for (const auto& [id, flight] : flights_) {
+    if (flight.writes.front().place < pass_.end) return;
+  }
+  settled_ = pass_.number;
+  pause_ = options_.pause_min;
+  trouble_ = absl::OkStatus();
+}
+
+// --- Calls ---
+
+absl::StatusOr<std::vector<UploadCall>> Uploader::Next(absl::Duration now) {
+  if (flights_.empty() && IsPassDue(now)) BeginPass(now);
+  if (MayRead(now)) DOVETAIL_RETURN_IF_ERROR(Read(now));
+  Settle();
+  std::vector<UploadCall> calls;
+  for (auto& [id, flight] : flights_) {
+    if (std::exchange(flight.sent, true)) continue;
+    UploadCall& call = calls.emplace_back();
+    call.id = id;
+    call.secret = flight.writes.front().write.secret;
+    call.options = OptionsOfUpload(flight.to_majority);
+    for (const LoggedWrite& logged : flight.writes) {
+      call.writes.push_back({logged.write.operations, logged.write.id});
+      call.bytes += BytesInCall(logged.write, logged.bytes);
+    }
+  }
+  return calls;
+}
+
+// Looks at as much as one call takes, however little of it is to be sent.
+absl::Status Uploader::Read(absl::Duration now) {
+  std::vector<LoggedWrite> to_majority, to_one;
+  std::optional<crdt::ActorId> actor;
+  size_t operations = 0;
+  size_t bytes = 0;
+  uint64_t until = log_.end();
+  DOVETAIL_RETURN_IF_ERROR(log_.Scan(pass_.cursor, [&](LoggedWrite&& logged) {
+    const PendingWrite& write = logged.write;
+    operations += write.operations.size();
+    bytes += BytesInCall(write, logged.bytes);
+    if (actor && (actor != write.id.first.actor || bytes > call_bytes_ ||
+                  operations > options_.call_operations_max)) {
+      until = logged.place;
+      return false;
+    }
+    actor = write.id.first.actor;
+    const bool refused = write.state == State::kRefused;
+    if (refused || IsParked(write)) {
+      Park(write, now);
+      if (!refused || logged.place < refused_from_) return true;
+    }
+    if (!pass_.without_majority.contains(PartitionOfWrite(write))) {
+      to_majority.push_back(std::move(logged));
+    } else if (write.state != State::kTaken) {
+      to_one.push_back(std::move(logged));
+    }
+    return true;
+  }));
+  pass_.cursor = until;
+  Launch(true, std::move(to_majority));
+  Launch(false, std::move(to_one));
+  return absl::OkStatus();
+}
+
+void Uploader::Launch(bool to_majority, std::vector<LoggedWrite> writes) {
+  if (writes.empty()) return;
+  flights_[next_call_++] = {to_majority, false, std::move(writes)};
+}
+
+bool Uploader::IsParked(const PendingWrite& write) const {
+  return !pass_.parked.empty() &&
+         std::any_of(write.operations.begin(), write.operations.end(),
+                     [this](const crdt::Operation& one) {
+                       return pass_.parked.contains(HashOfObject(one));
+                     });
+}
+
+void Uploader::Park(const PendingWrite& write, absl::Duration now) {
+  for (const crdt::Operation& one : write.operations) {
+    pass_.parked.insert(HashOfObject(one));
+  }
+  refused_at_ = std::min(refused_at_, now + options_.refused_pause);
+}
+
+PartitionId Uploader::PartitionOfWrite(const PendingWrite& write) const {
+  const crdt::ObjectId& object = write.operations.front().object;
+  return PartitionOf(object.bucket, object.key, partitions_);
+}
+
+// --- Answers ---
+
+void Uploader::OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
+                        absl::Duration now) {
+  auto found = flights_.extract(call);
+  DOVETAIL_CHECK(!found.empty());
+  Flight& flight = found.mapped();
+  DOVETAIL_CHECK(flight.writes.size() == results.size());
+  call_bytes_ = std::min(2 * call_bytes_, options_.call_bytes_max);
+  refused_from_ = std::max(refused_from_, flight.writes.back().place + 1);
+  std::vector<LoggedWrite> safe, to_one;
+  for (size_t i = 0; i < results.size(); ++i) {
+    LoggedWrite& logged = flight.writes[i];
+    if (!results[i].ok()) {
+      if (OnFailed(logged, results[i], now) && flight.to_majority) {
+        to_one.push_back(std::move(logged));
+      }
+    } else if (flight.to_majority) {
+      // For those that have stayed behind it.
+      if (logged.write.state == State::kRefused) ComeAgain(now + pause_);
+      safe.push_back(std::move(logged));
+    } else {
+      NoteTrouble(log_.SetState(logged, State::kTaken, {}), now);
+    }
+  }
+  NoteTrouble(log_.Remove(safe), now);
+  Launch(false, std::move(to_one));
+  Settle();
+}
+
+bool Uploader::OnFailed(LoggedWrite& logged, const absl::Status& why,
+                        absl::Duration now) {
+  if (IsRefusal(why)) {
+    Park(logged.write, now);
+    NoteTrouble(log_.SetState(logged, State::kRefused, why), now);
+    // The full disk of one node has the same code as the limit of a bucket.
+    if (absl::IsResourceExhausted(why) &&
+        gateways_at_limit_ + 1 < options_.gateways) {
+      pass_.met_limit = pass_.blames_gateway = true;
+      NoteTrouble(why, now);
+    }
+    return false;
+  }
+  if (logged.write.state == State::kRefused) {
+    NoteTrouble(log_.SetState(logged, State::kWaiting, {}), now);
+  }
+  NoteTrouble(why, now);
+  const std::optional<absl::Duration> wait = RetryAfterOf(why);
+  if (wait && absl::IsResourceExhausted(why)) {
+    pass_.halted = true;
+    pass_at_ = now + *wait;
+    pause_ = options_.pause_min;
+    return false;
+  }
+  pass_.blames_gateway = true;
+  pass_.without_majority.insert(PartitionOfWrite(logged.write));
+  return logged.write.state != State::kTaken;
+}
+
+}  // namespace dovetail::replica

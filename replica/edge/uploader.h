@@ -1,0 +1,138 @@
+// Brings the pending writes of a device to the cluster: which of them go into
+// the next call, and what an answer means. Connections are the caller's.
+//
+// It goes through the log in *passes*. A write leaves the log when a majority
+// of its owners has it on disk; whatever else happens, a later pass sends it
+// again, which is harmless (crdt/session.h). Within a pass:
+//
+//   no majority   it goes out again with W = 1, so that others see it, and so
+//                 do the later writes of its partition
+//   refused       its objects are parked: their later writes stay behind unless
+//                 they are on their way already; everything else goes on
+//   overloaded    the pass ends, and the next begins when the node says
+//
+// Refused writes are tried again at each start, on request, and now and then.
+#ifndef DOVETAIL_REPLICA_EDGE_UPLOADER_H_
+#define DOVETAIL_REPLICA_EDGE_UPLOADER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/container/btree_set.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "absl/types/span.h"
+#include "replica/edge/pending.h"
+#include "replica/request.h"
+
+namespace dovetail::replica {
+
+struct UploadOptions {
+  size_t gateways = 1;  // nodes that the caller takes in turn
+  size_t calls_max = 4;
+  size_t call_operations_max = 1000;
+  // Calls begin small and grow with each answer: so some get through a slow
+  // link that lasts for seconds.
+  size_t call_bytes_min = 8 << 10;
+  size_t call_bytes_max = 256 << 10;
+  absl::Duration pause_min = absl::Milliseconds(100);
+  absl::Duration pause_max = absl::Seconds(30);
+  absl::Duration refused_pause = absl::Minutes(10);
+};
+
+struct UploadCall {
+  uint64_t id = 0;
+  std::string secret;  // of the one actor of its writes
+  RequestOptions options;
+  std::vector<WriteRequest> writes;
+  size_t bytes = 0;  // at most
+};
+
+// `now` is a steady time.
+class Uploader {
+ public:
+  // `log` must outlive it.
+  Uploader(PendingLog& log, const UploadOptions& options);
+
+  // There is a new connection. Calls of before get no answer any more.
+  void OnConnected(uint32_t partitions, absl::Duration now);
+  // What to send now. It may be nothing although there is more to look at.
+  // Errors: of the storage.
+  absl::StatusOr<std::vector<UploadCall>> Next(absl::Duration now);
+  // Requires: a call that is in flight, and a result for each of its writes.
+  void OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
+                absl::Duration now);
+
+  // When Next has something to do, unless an answer or a write comes before.
+  absl::Duration NextTurn(absl::Duration now) const;
+  // A pass is due that had better go to the next gateway.
+  bool WantsOtherGateway(absl::Duration now) const;
+  // Whether a connection is of use.
+  bool HasWork(absl::Duration now) const;
+
+  // Has all that is pending tried at once, refused writes too. When settled()
+  // has reached the result, each is safe, refused, or behind a refused one.
+  uint64_t TryAll();
+  uint64_t settled() const { return settled_; }
+  // Why a write could not be made safe, since the last pass that settled.
+  const absl::Status& trouble() const { return trouble_; }
+
+ private:
+  struct Flight {
+    bool to_majority = true;
+    bool sent = false;
+    std::vector<LoggedWrite> writes;
+  };
+  struct Pass {
+    uint64_t number = 0;
+    uint64_t end = 0;     // of the log when it began
+    uint64_t cursor = 0;  // goes on past `end` with new writes
+    bool halted = false;
+    bool unfinished = false;  // has left something for the next one
+    bool blames_gateway = false;
+    bool met_limit = false;
+    absl::btree_set<PartitionId> without_majority;
+    absl::btree_set<uint64_t> parked;  // hashes of objects
+  };
+
+  bool IsPassDue(absl::Duration now) const;
+  bool MayRead(absl::Duration now) const;
+  void BeginPass(absl::Duration now);
+  absl::Status Read(absl::Duration now);
+  void Launch(bool to_majority, std::vector<LoggedWrite> writes);
+  bool IsParked(const PendingWrite& write) const;
+  void Park(const PendingWrite& write, absl::Duration now);
+  PartitionId PartitionOfWrite(const PendingWrite& write) const;
+  // Returns whether a single node might take the write.
+  bool OnFailed(LoggedWrite& logged, const absl::Status& why,
+                absl::Duration now);
+  void ComeAgain(absl::Duration at);
+  void NoteTrouble(const absl::Status& status, absl::Duration now);
+  void Settle();
+
+  PendingLog& log_;
+  const UploadOptions options_;
+  uint32_t partitions_ = 1;
+  Pass pass_;
+  uint64_t settled_ = 0;
+  uint64_t wanted_ = 0;  // the pass that TryAll has promised
+  absl::Duration pass_at_ = absl::InfiniteDuration();
+  absl::Duration pause_;
+  // Refused writes from this place on are to be tried; all of them at that
+  // time.
+  uint64_t refused_from_ = 0;
+  absl::Duration refused_at_ = absl::InfiniteDuration();
+  size_t gateways_at_limit_ = 0;
+  size_t call_bytes_ = 0;
+  uint64_t next_call_ = 1;
+  std::map<uint64_t, Flight> flights_;
+  absl::Status trouble_;
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_EDGE_UPLOADER_H_
