@@ -22,7 +22,7 @@ function(dovetail_test name)
   target_link_libraries(${name} PRIVATE ${ARG_LIBRARIES} dovetail_flags
                                         doctest::doctest)
   if(DOVETAIL_SANITIZE MATCHES address OR
-     (DOVETAIL_SANITIZE AND name MATCHES "^(net|client|security)_tests$"))
+     (DOVETAIL_SANITIZE AND name MATCHES "^(net|client|edge|security)_tests$"))
     # Optimising instrumented tests takes far longer than running them.
     target_compile_options(${name} PRIVATE -O0)
     add_dependencies(sanitized ${name})
@@ -86,6 +86,7 @@ add_subdirectory(client)
 add_subdirectory(server)
 add_subdirectory(backup)
 add_subdirectory(real)
+add_subdirectory(edge)
 add_subdirectory(released)
 add_subdirectory(security)
 # A sanitizer wants to be in the whole program, and these are built without.

@@ -1,4 +1,4 @@
-"""Follows the first screen of README.md and docs/tour.md, as a stranger would.
+"""Follows README.md, docs/tour.md and docs/edge.md, as a stranger would.
 
 Usage: tour_test.py BIN_DIRECTORY
 
@@ -20,7 +20,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "tests", "demo"))
 from cluster import ClusterError, free_port, reserve  # noqa: E402
 
-PAGES = ("README.md", "docs/tour.md")
+PAGES = ("README.md", "docs/tour.md", "docs/edge.md")
 BLOCK = re.compile(r"^```sh tour\n(.*?)^```$", re.M | re.S)
 PRINTS = re.compile(r"^(.*\S)\s+# prints (.*)$")
 PORT = re.compile(r"\b7[123]0\d\b")

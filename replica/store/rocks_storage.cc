@@ -488,6 +488,38 @@ absl::Status RocksStorage::GiveUp(uint64_t table, uint32_t shard,
   return impl_->damaged.GiveUp(table, shard, shards);
 }
 
+absl::Status RocksStorage::MergeSmallFiles() {
+  constexpr uint64_t kFilesMax = 32;
+  // The dearer a family is to rewrite, the more tables it may have.
+  constexpr uint64_t kBytesPerTable = 1 << 20;
+  uint64_t room = 0;
+  DOVETAIL_RETURN_IF_ERROR(
+      ToStatus(impl_->files->GetFreeSpace(impl_->directory, {}, &room, nullptr),
+               absl::StrCat("find the free space of ", impl_->directory)));
+  if (room < impl_->disk_reserve_bytes) return absl::OkStatus();
+  for (rocksdb::ColumnFamilyHandle* const family : impl_->families) {
+    rocksdb::ColumnFamilyMetaData tables;
+    impl_->db->GetColumnFamilyMetaData(family, &tables);
+    if (tables.file_count <= kFilesMax + tables.size / kBytesPerTable ||
+        room < impl_->disk_reserve_bytes + 2 * tables.size) {
+      continue;
+    }
+    rocksdb::CompactRangeOptions all;
+    all.bottommost_level_compaction =
+        rocksdb::BottommostLevelCompaction::kForce;
+    DOVETAIL_RETURN_IF_ERROR(
+        ToStatus(impl_->db->CompactRange(all, family, nullptr, nullptr),
+                 "merge small tables"));
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(const LogNumbers logs,
+                            FindLogs(*impl_->files, impl_->directory, 0));
+  if (logs.newest - logs.oldest <= kFilesMax) return absl::OkStatus();
+  // Old logs go at a start that finds something in one.
+  WriteBatch nothing;
+  nothing.Delete(Family::kMeta, "-");
+  return Commit(nothing, CommitMode::kWritten);
+}
+
 RocksStats RocksStorage::stats() const {
   const auto property = [this](const std::string& name) {
     uint64_t value = 0;

@@ -164,6 +164,11 @@ class RocksStorage final : public Storage {
   std::vector<DamagedTable> DamagedTables() const override;
   absl::Status GiveUp(uint64_t table, uint32_t shard, uint32_t shards) override;
 
+  // For a database that is opened often and briefly. Each start leaves an empty
+  // log or small tables, which RocksDB moves down without merging them.
+  // Cost: none, but once in dozens of starts it rewrites a family.
+  absl::Status MergeSmallFiles();
+
   RocksStats stats() const;
 
  private:

@@ -22,6 +22,10 @@ if(NOT DOVETAIL_SANITIZE)
   target_link_libraries(dovetail-micro PRIVATE ${JEMALLOC_LIBRARY})
 endif()
 
+add_executable(dovetail-edge-table edge_table.cc)
+target_link_libraries(dovetail-edge-table
+  PRIVATE dovetail_bench_lib dovetail_edge dovetail_flags)
+
 add_executable(dovetail-ring-table ring_table.cc)
 target_link_libraries(dovetail-ring-table
   PRIVATE dovetail_replica dovetail_flags)

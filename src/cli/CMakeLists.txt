@@ -4,10 +4,12 @@ add_library(dovetail_cli STATIC
   ca_commands.cc
   caller.cc
   cluster_commands.cc
+  cluster_job.cc
   cluster_line.cc
   command_line.cc
   commands.cc
   daemon.cc
+  edge_commands.cc
   exec.cc
   exec_command.cc
   export.cc
@@ -33,7 +35,8 @@ add_library(dovetail_cli STATIC
 )
 target_link_libraries(dovetail_cli
   PUBLIC dovetail_client
-  PRIVATE dovetail_backup dovetail_ca dovetail_files absl::synchronization CLI11::CLI11
+  PRIVATE dovetail_backup dovetail_ca dovetail_edge dovetail_files
+          absl::synchronization CLI11::CLI11
           nlohmann_json::nlohmann_json Threads::Threads dovetail_flags)
 target_compile_definitions(dovetail_cli PRIVATE
   DOVETAIL_VERSION="${PROJECT_VERSION}")

@@ -15,6 +15,7 @@
 #include "crdt/check.h"
 #include "src/cli/input.h"
 #include "src/cli/json_tree.h"
+#include "src/edge/edge.h"
 
 namespace dovetail::cli {
 namespace {
@@ -49,6 +50,11 @@ absl::Status Failed(const std::string& file) {
 
 }  // namespace
 
+Client& Caller::client() {
+  DOVETAIL_CHECK(has_client());
+  return *client_;
+}
+
 absl::Status Caller::AddFile() {
   std::error_code error;
   if (!std::filesystem::exists(file_, error) && !error) return {};
@@ -64,7 +70,7 @@ absl::Status Caller::AddFile() {
 
 absl::Status Caller::OpenSession(const std::string& file) {
   file_ = file;
-  session_ = std::make_unique<CausalSession>(client_.NewSession());
+  session_ = std::make_unique<CausalSession>(client().NewSession());
   return AddFile();
 }
 
@@ -98,8 +104,11 @@ absl::Status Caller::SaveSession() {
 
 void Caller::Submit(Operation operation, const CallOptions& options,
                     absl::AnyInvocable<void(Result)> done) {
+  if (edge_ != nullptr) {
+    return done(edge_->Execute(std::move(operation), options));
+  }
   if (session_ == nullptr) {
-    return client_.Submit(std::move(operation), options, std::move(done));
+    return client().Submit(std::move(operation), options, std::move(done));
   }
   session_->Submit(std::move(operation), options, std::move(done));
 }
@@ -109,8 +118,9 @@ absl::StatusOr<Listing> Caller::List(const std::string& bucket,
                                      const std::optional<ObjectId>& after,
                                      uint32_t limit,
                                      const CallOptions& options) {
+  if (edge_ != nullptr) return edge_->List(bucket, prefix, after, limit);
   if (session_ == nullptr) {
-    return client_.List(bucket, prefix, after, limit, options);
+    return client().List(bucket, prefix, after, limit, options);
   }
   return session_->List(bucket, prefix, after, limit, options);
 }
@@ -127,7 +137,7 @@ Result Caller::Run(Operation operation, const CallOptions& options) {
 
 std::string Caller::NameOf(replica::NodeId id) {
   if (!names_.contains(id) && !nameless_) {
-    const auto view = client_.Cluster();
+    const auto view = client().Cluster();
     // Its id names a node as well: no reason to fail, nor to wait again.
     nameless_ = !view.ok();
     if (view.ok()) {

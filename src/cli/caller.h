@@ -1,5 +1,6 @@
-// Through what commands run their operations: a client, or a session of it that
-// lives in a file, so that one command sees what the one before saw.
+// Through what commands run their operations: a client; a session of it that
+// lives in a file, so that one command sees what the one before saw; or an
+// edge.
 #ifndef DOVETAIL_SRC_CLI_CALLER_H_
 #define DOVETAIL_SRC_CLI_CALLER_H_
 
@@ -16,12 +17,17 @@
 #include "replica/ids.h"
 #include "src/client/client.h"
 
+namespace dovetail {
+class Edge;
+}
+
 namespace dovetail::cli {
 
 class Caller {
  public:
-  // `client` must outlive it.
-  explicit Caller(Client& client) : client_(client) {}
+  // `client` or `edge` must outlive it.
+  explicit Caller(Client& client) : client_(&client) {}
+  explicit Caller(Edge& edge) : edge_(&edge) {}
 
   // Goes on with the session that `file` holds; none, or an empty file: with
   // a new one. Errors: InvalidArgument (no session of this cluster, or it
@@ -48,13 +54,15 @@ class Caller {
   std::string NameOf(replica::NodeId id);
 
   bool has_session() const { return session_ != nullptr; }
-  // For what sessions have no part in.
-  Client& client() { return client_; }
+  bool has_client() const { return client_ != nullptr; }
+  // For what sessions have no part in. Requires: has_client().
+  Client& client();
 
  private:
   absl::Status AddFile();
 
-  Client& client_;
+  Client* const client_ = nullptr;
+  Edge* const edge_ = nullptr;
   std::unique_ptr<CausalSession> session_;
   std::string file_;
   std::map<replica::NodeId, std::string> names_;

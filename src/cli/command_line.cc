@@ -5,7 +5,6 @@
 #include <cerrno>
 #include <cstring>
 #include <functional>
-#include <limits>
 #include <optional>
 #include <utility>
 
@@ -15,8 +14,10 @@
 #include "src/cli/bucket_commands.h"
 #include "src/cli/ca_commands.h"
 #include "src/cli/caller.h"
+#include "src/cli/cluster_job.h"
 #include "src/cli/cluster_line.h"
 #include "src/cli/commands.h"
+#include "src/cli/edge_commands.h"
 #include "src/cli/exec_command.h"
 #include "src/cli/export_command.h"
 #include "src/cli/guard.h"
@@ -87,7 +88,6 @@ class CommandLine {
   absl::StatusOr<Job> DeleteJob() const;
   absl::StatusOr<Job> ExpiryJob(const std::string& verb) const;
   absl::StatusOr<Job> KeysJob() const;
-  absl::StatusOr<ClientOptions> Options() const;
   Exit Usage(const absl::Status& status) const;
 
   // Its steps.
@@ -119,6 +119,8 @@ CommandLine::CommandLine(const Streams& streams) : streams_(streams) {
   AddExport();
   AddCaCommands(app_, words_.ca,
                 [this](LocalJob job) { local_ = std::move(job); });
+  AddEdgeCommands(app_, words_.shared, streams_,
+                  [this](LocalJob job) { local_ = std::move(job); });
   app_.footer(kFooter);  // last: commands would inherit it
 }
 
@@ -473,19 +475,6 @@ absl::StatusOr<Job> CommandLine::KeysJob() const {
   };
 }
 
-absl::StatusOr<ClientOptions> CommandLine::Options() const {
-  ClientOptions options;
-  options.name = "dovetail command";
-  // --node says who is asked.
-  options.route = words_.route;
-  // exec bounds itself, by lines.
-  options.operations_in_flight_max = std::numeric_limits<size_t>::max();
-  options.bytes_in_flight_max = std::numeric_limits<size_t>::max();
-  DOVETAIL_ASSIGN_OR_RETURN(const CallOptions call, words_.shared.Call());
-  if (call.timeout > absl::ZeroDuration()) options.timeout = call.timeout;
-  return options;
-}
-
 Exit CommandLine::Usage(const absl::Status& status) const {
   streams_.error << "dovetail: " << status.message() << "\n";
   return Exit::kUsage;
@@ -536,33 +525,14 @@ Exit CommandLine::RunJob() {
   const Output output{
       streams_.out,     streams_.error,           words_.shared.json,
       words_.forms.raw, words_.forms.exit_status, &has_effect_};
+  const absl::Status fits = CheckEdgeOption(app_, words_.shared);
+  if (!fits.ok()) return Usage(fits);
   if (local_) return local_(output);
   const auto job = chosen_();
   if (!job.ok()) return Usage(job.status());
-  const auto options = Options();
-  if (!options.ok()) return Usage(options.status());
-  auto client = Client::Connect(words_.shared.Nodes(), *options);
-  if (!client.ok()) {
-    if (absl::IsInvalidArgument(client.status())) {
-      return Usage(client.status());
-    }
-    Fail(output, OperationKind::kRead, client.status());
-    if (!output.json) {
-      output.error << HintOf(client.status(), !words_.shared.identity.empty());
-    }
-    return Exit::kUnreachable;
-  }
-  Caller caller(**client);
-  if (!words_.shared.session.empty()) {
-    const absl::Status opened = caller.OpenSession(words_.shared.session);
-    if (!opened.ok()) return Usage(opened);
-  }
-  const Exit exit = (*job)(caller, output);
-  const absl::Status saved = caller.SaveSession();
-  if (saved.ok()) return exit;
-  streams_.error << "dovetail: " << saved.message()
-                 << "; changes that were made stay in effect\n";
-  return Exit::kMaybe;
+  return words_.shared.edge
+             ? RunOnEdge(words_.shared, *job, output)
+             : RunOnCluster(words_.shared, words_.route, *job, output);
 }
 
 // What nobody can read was not said: a command whose output is lost has failed,

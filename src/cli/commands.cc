@@ -120,9 +120,8 @@ absl::StatusOr<std::vector<ObjectId>> TypesOf(Caller& caller,
   // A key comes before all longer ones that it is a prefix of.
   DOVETAIL_ASSIGN_OR_RETURN(
       Listing listing,
-      caller.client().List(bucket, key, std::nullopt,
-                           static_cast<uint32_t>(std::size(crdt::kAllTypes)),
-                           call));
+      caller.List(bucket, key, std::nullopt,
+                  static_cast<uint32_t>(std::size(crdt::kAllTypes)), call));
   std::vector<ObjectId> out;
   for (ObjectId& object : listing.objects) {
     if (object.key == key) out.push_back(std::move(object));
@@ -201,6 +200,7 @@ std::string WrittenText(const replica::WriteReply& reply) {
   const size_t stand_ins = reply.receipt.stand_ins.size();
   std::string text = absl::StrCat(
       "ok, ", acks, acks == 1 ? " acknowledgement" : " acknowledgements");
+  if (acks == 0) text = "ok, on this device";
   if (reply.receipt.durability == Durability::kFsync) text += ", on disk";
   if (stand_ins > 0) {
     absl::StrAppend(

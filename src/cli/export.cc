@@ -67,9 +67,9 @@ class LineWriter {
 // what one replica knows, which is enough for a bar.
 class ObjectCount {
  public:
-  // `client` must outlive it.
-  ObjectCount(Client& client, const ExportOptions& options)
-      : client_(client), type_(options.type), call_(options.call) {
+  // `caller` must outlive it.
+  ObjectCount(Caller& caller, const ExportOptions& options)
+      : caller_(caller), type_(options.type), call_(options.call) {
     call_.read = Level::One();
     request_.bucket = options.bucket;
     request_.prefix = options.prefix;
@@ -94,7 +94,7 @@ class ObjectCount {
 
  private:
   void ListOn() {
-    client_.SubmitList(
+    caller_.client().SubmitList(
         request_, call_,
         [this](const absl::StatusOr<Listing>& page) { Add(page); });
   }
@@ -109,7 +109,7 @@ class ObjectCount {
     ListOn();
   }
 
-  Client& client_;
+  Caller& caller_;
   const std::optional<Type> type_;
   CallOptions call_;
   replica::ListRequest request_;
@@ -129,11 +129,11 @@ class Exporter {
         summary_(summary),
         lines_(out, summary),
         progress_(options.progress),
-        count_(caller.client(), options) {}
+        count_(caller, options) {}
 
   absl::Status Run() {
     DOVETAIL_ASSIGN_OR_RETURN(without_expiry_, AskWithoutExpiry());
-    if (options_.progress != nullptr) count_.Start();
+    if (options_.progress != nullptr && caller_.has_client()) count_.Start();
     const absl::Status status = WriteObjects();
     Show();
     progress_.Finish();
@@ -143,6 +143,7 @@ class Exporter {
  private:
   // New objects of some buckets expire unless a write says something else.
   absl::StatusOr<WithoutExpiry> AskWithoutExpiry() {
+    if (!caller_.has_client()) return WithoutExpiry::kNothing;
     const auto page =
         caller_.client().Buckets(net::DescribeBucket{options_.bucket});
     if (!page.ok()) return page.status();

@@ -45,6 +45,10 @@ void SharedOptions::AddTo(CLI::App& app) {
                  "identity file: connections are encrypted, and the cluster\n"
                  "knows who asks (dovetail ca)")
       ->envname("DOVETAIL_IDENTITY");
+  app.add_option_function<std::string>(
+      "--edge", [this](const std::string& directory) { edge = directory; },
+      "directory of an edge: read and write there, not at a node\n"
+      "(dovetail edge)");
   app.add_flag("--json", json, "print JSON, one value per line");
 }
 

@@ -3,6 +3,7 @@
 #ifndef DOVETAIL_SRC_CLI_SHARED_OPTIONS_H_
 #define DOVETAIL_SRC_CLI_SHARED_OPTIONS_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,8 @@ struct SharedOptions {
   std::string session;
   std::string identity;
   bool json = false;
+  // An empty one, of a variable that is not set, must not mean the cluster.
+  std::optional<std::string> edge = std::nullopt;
 
   // It must live as long as `app`.
   void AddTo(CLI::App& app);

@@ -36,7 +36,8 @@ bool IsStopping(const absl::Status& status) {
          absl::StartsWith(status.message(), "the node is stopping");
 }
 
-// Why a hello is no good, if it is not.
+}  // namespace
+
 absl::Status CheckVersions(const net::Hello& hello) {
   constexpr uint32_t oldest = net::wire::OLDEST_PROTOCOL_VERSION;
   if (hello.protocol_version >= oldest &&
@@ -48,8 +49,6 @@ absl::Status CheckVersions(const net::Hello& hello) {
                    " to ", hello.protocol_version, ", this client ", oldest,
                    " to ", net::wire::PROTOCOL_VERSION));
 }
-
-}  // namespace
 
 Dispatcher::Dispatcher(net::EventLoop& loop, std::vector<net::Endpoint> nodes,
                        const ClientOptions& options, ConnectionEvents events,

@@ -42,6 +42,9 @@
 
 namespace dovetail::internal {
 
+// Why a hello is no good, if it is not.
+absl::Status CheckVersions(const net::Hello& hello);
+
 // An operation from its submission to its result.
 struct Pending {
   Operation operation;

@@ -2,4 +2,4 @@
 add_library(dovetail_files STATIC files.cc)
 target_link_libraries(dovetail_files
   PUBLIC dovetail_crdt
-  PRIVATE absl::cleanup dovetail_flags)
+  PRIVATE absl::cleanup $<BUILD_INTERFACE:dovetail_flags>)

@@ -7,7 +7,8 @@
 The program and its CMakeLists.txt are those of README.md, "From C++", in an
 empty folder. --installed: `cmake --install` of that build, and find_package.
 --fetched: FetchContent, from a git repository of the tree as it is now. The
-program then writes to a node and reads from it.
+program then writes to a node and reads from it. With --installed the program of
+docs/edge.md follows.
 
 It works in a folder of DIRECTORY that it deletes before and after. While the
 name stays the same, ccache knows what was compiled there.
@@ -26,6 +27,7 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "released"))
 from node import LoneNode  # noqa: E402
 
 PAGE = os.path.join(ROOT, "README.md")
+EDGE_PAGE = os.path.join(ROOT, "docs", "edge.md")
 REPOSITORY = "/path/to/dovetail"  # as the page says it
 FETCH = re.compile(r"^include\(FetchContent\)\n.*^FetchContent_MakeAvailable"
                    r"\(dovetail\)\n", re.M | re.S)
@@ -48,13 +50,13 @@ def run(*command: str, directory: str) -> str:
     return done.stdout
 
 
-def block(language: str) -> str:
+def block(language: str, page: str = PAGE) -> str:
     """The first block of the page in this language."""
-    with open(PAGE, encoding="utf-8") as file:
+    with open(page, encoding="utf-8") as file:
         found = re.search(rf"^```{language}\n(.*?)^```$", file.read(),
                           re.M | re.S)
     if found is None:
-        raise Failed(f"{PAGE} has no block of {language}")
+        raise Failed(f"{page} has no block of {language}")
     return found.group(1)
 
 
@@ -75,6 +77,24 @@ def write_program(directory: str, cmake: str, address: str) -> None:
     for name, text in (("shop.cc", program), ("CMakeLists.txt", cmake)):
         with open(os.path.join(directory, name), "w", encoding="utf-8") as file:
             file.write(text)
+
+
+def check_edge(build: str, prefix: str, directory: str, node: LoneNode) -> None:
+    run("cmake", "--install", build, "--component", "edge", "--prefix", prefix,
+        directory=directory)
+    till = os.path.join(directory, "till")
+    os.mkdir(till)
+    for name, language in (("till.cc", "cpp"), ("CMakeLists.txt", "cmake")):
+        with open(os.path.join(till, name), "w", encoding="utf-8") as file:
+            file.write(re.sub(r"127\.0\.0\.1:710\d", node.address,
+                              block(language, EDGE_PAGE)))
+    run("cmake", "-G", "Ninja", "-B", "build", f"-DCMAKE_PREFIX_PATH={prefix}",
+        directory=till)
+    run("cmake", "--build", "build", directory=till)
+    printed = run("build/till", directory=till)
+    read = node.run("counter", "read", "stock", "{shop17}:apples").stdout
+    if read != "-2\n":
+        raise Failed(f"the till printed {printed!r}, the node has {read!r}")
 
 
 def check(options: argparse.Namespace, directory: str) -> None:
@@ -100,6 +120,9 @@ def check(options: argparse.Namespace, directory: str) -> None:
         read = node.run("set", "read", "shop", "cart:1").stdout
         if read != "{eggs}\n":
             raise Failed(f"the node has {read!r}")
+        if options.installed:
+            check_edge(os.path.abspath(options.installed), prefix, directory,
+                       node)
 
 
 def main() -> int:

@@ -1,0 +1,256 @@
+#include "src/cli/edge_commands.h"
+
+#include <CLI/CLI.hpp>
+#include <chrono>
+#include <cstdlib>
+#include <future>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "crdt/text.h"
+#include "src/cli/guard.h"
+#include "src/cli/json_tree.h"
+#include "src/cli/progress.h"
+#include "src/cli/words.h"
+#include "src/edge/edge.h"
+
+namespace dovetail::cli {
+namespace {
+
+// Without --timeout a sync goes on for as long as it gets on in this time.
+constexpr absl::Duration kSyncPatience = absl::Seconds(30);
+
+constexpr char kEdgeFooter[] = R"(
+Example:
+  dovetail edge open till --node a:7101,b:7101 --identity edge-till.pem
+  dovetail --edge till counter add stock apples -2
+  dovetail edge sync till
+Only `sync` uses the network. It goes on while it gets on, or for --timeout.)";
+
+struct EdgeWords {
+  std::string directory;
+  EdgeOptions options{.create = false};
+  size_t limit = 100;
+};
+
+// On the command line, and not just in the environment.
+bool IsTyped(const CLI::App& app, const char* name) {
+  const CLI::Option& option = *app.get_option(name);
+  const char* const inherited = std::getenv(option.get_envname().c_str());
+  return !option.empty() &&
+         (inherited == nullptr || option.results().back() != inherited);
+}
+
+Exit WithEdge(std::string directory, EdgeOptions options, const Output& output,
+              absl::FunctionRef<Exit(Edge&)> run) {
+  Unguard(directory);
+  options.sync_by_itself = false;
+  const auto edge = Edge::Open(directory, options);
+  if (!edge.ok()) {
+    Fail(output, OperationKind::kRead, edge.status());
+    return absl::IsInvalidArgument(edge.status()) ? Exit::kUsage
+                                                  : Exit::kFailed;
+  }
+  const EdgeStatus status = (*edge)->Status();
+  if (!status.trouble.ok()) {
+    output.error << "dovetail: warning: " << status.trouble.message() << "\n";
+  }
+  if (status.disk_lost_writes) {
+    output.error << "dovetail: warning: the disk of " << directory
+                 << " has lost writes that it had confirmed\n";
+  }
+  const Exit exit = run(**edge);
+  const absl::Status flushed = (*edge)->Flush();
+  if (flushed.ok()) return exit;
+  return Fail(output, OperationKind::kMutation, net::MarkMaybe(flushed));
+}
+
+Exit ShowEdge(Edge& edge, const Output& output) {
+  const EdgeStatus status = edge.Status();
+  if (output.json) {
+    output.out << Dump({{"name", status.name},
+                        {"nodes", status.nodes},
+                        {"pending", status.pending()},
+                        {"waiting", status.waiting},
+                        {"taken", status.taken},
+                        {"refused", status.refused},
+                        {"pending_bytes", status.pending_bytes}})
+               << "\n";
+    return Exit::kOk;
+  }
+  output.out << status.name << ", nodes: "
+             << (status.nodes.empty() ? "none"
+                                      : absl::StrJoin(status.nodes, ","))
+             << "\npending writes: " << status.pending();
+  if (status.pending() > 0) {
+    output.out << " (" << BytesText(status.pending_bytes)
+               << "): " << status.waiting << " waiting, " << status.taken
+               << " taken by a node, " << status.refused << " refused";
+  }
+  output.out << "\n";
+  return Exit::kOk;
+}
+
+absl::Status SyncWhileItGetsOn(Edge& edge) {
+  while (true) {
+    const uint64_t before = edge.Status().pending();
+    absl::Status synced = edge.SyncNow(kSyncPatience);
+    if (synced.ok() || absl::IsFailedPrecondition(synced) ||
+        edge.Status().pending() == before) {
+      return synced;
+    }
+  }
+}
+
+Exit SyncEdge(Edge& edge, absl::Duration timeout, std::ostream* terminal,
+              const Output& output) {
+  const uint64_t all = edge.Status().pending();
+  auto syncing = std::async(std::launch::async, [&] {
+    return timeout > absl::ZeroDuration() ? edge.SyncNow(timeout)
+                                          : SyncWhileItGetsOn(edge);
+  });
+  Progress progress(terminal);
+  for (bool over = false; !over;) {
+    over = syncing.wait_for(std::chrono::milliseconds(200)) ==
+           std::future_status::ready;
+    const EdgeStatus now = edge.Status();
+    progress.Show(all - now.pending(), all,
+                  absl::StrCat(all - now.pending(), " of ", all, " writes",
+                               now.connected_to.empty() ? ", connecting" : ""));
+  }
+  progress.Finish();
+  const absl::Status synced = syncing.get();
+  if (!synced.ok()) {
+    Fail(output, OperationKind::kRead, synced);
+    return absl::IsUnavailable(synced) ? Exit::kUnreachable : Exit::kFailed;
+  }
+  output.out << (output.json ? Dump({{"ok", true}, {"sent", all}})
+                             : absl::StrCat("ok, ", all, " sent, 0 pending"))
+             << "\n";
+  return Exit::kOk;
+}
+
+Exit ShowRefused(Edge& edge, size_t limit, const Output& output) {
+  const auto refused = edge.Refused(limit);
+  if (!refused.ok()) {
+    return Fail(output, OperationKind::kRead, refused.status());
+  }
+  for (const RefusedWrite& write : *refused) {
+    Json changes = Json::array();
+    std::vector<std::string> words;
+    for (const Mutation& one : write.mutations) {
+      const std::string verb(crdt::VerbName(one.verb));
+      changes.emplace_back(Json::parse(ObjectJson(one.object)))["verb"] = verb;
+      words.push_back(absl::StrCat(crdt::TypeName(one.object.type), " ", verb,
+                                   " ", crdt::Word(one.object.bucket), " ",
+                                   crdt::Word(one.object.key)));
+    }
+    if (output.json) {
+      output.out << Dump({{"written_ms", absl::ToUnixMillis(write.written)},
+                          {"changes", changes},
+                          {"code", CodeName(write.reason)},
+                          {"message", std::string(write.reason.message())}});
+    } else {
+      output.out << absl::FormatTime("%Y-%m-%dT%H:%M:%SZ ", write.written,
+                                     absl::UTCTimeZone())
+                 << absl::StrJoin(words, "; ") << ": "
+                 << write.reason.message();
+    }
+    output.out << "\n";
+  }
+  if (const uint64_t all = edge.Status().refused; all > refused->size()) {
+    output.error << "there are " << all << " in all: --limit shows more\n";
+  }
+  return Exit::kOk;
+}
+
+}  // namespace
+
+void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
+                     const Streams& streams,
+                     const std::function<void(LocalJob)>& choose) {
+  const auto words = std::make_shared<EdgeWords>();
+  CLI::App* const group = app.add_subcommand(
+      "edge", "a store on this device that works offline, and sends later");
+  group->fallthrough()->require_subcommand(1, 1)->footer(kEdgeFooter);
+  const auto add = [&](const std::string& name, const char* help,
+                       const std::function<Exit(Edge&, const Output&)>& run) {
+    const auto job = [=, &app, &shared](bool names_link, const Output& output) {
+      EdgeOptions& options = words->options;
+      if (name != "open" && names_link) {
+        output.error
+            << "dovetail: an edge uses the nodes and the identity that "
+               "it remembers; `dovetail edge open` changes them\n";
+        return Exit::kUsage;
+      }
+      if (name == "open") {
+        options.create = true;
+        if (app.count("--node") > 0) options.nodes = shared.Nodes();
+        if (app.count("--identity") > 0) options.identity = shared.identity;
+      }
+      return WithEdge(words->directory, options, output,
+                      [&](Edge& edge) { return run(edge, output); });
+    };
+    CLI::App* const command = group->add_subcommand(name, help);
+    command->add_option("DIR", words->directory, "its directory")->required();
+    return command->callback([choose, job, &app] {
+      choose(std::bind_front(
+          job, IsTyped(app, "--node") || IsTyped(app, "--identity")));
+    });
+  };
+  CLI::App* const open = add(
+      "open", "make an edge, or change it: it remembers --node and --identity",
+      ShowEdge);
+  open->add_option("--name", words->options.name,
+                   "without an identity: the name that it will have");
+  open->add_option("--cluster", words->options.cluster,
+                   "without an identity: the cluster that it will name");
+  add("sync", "send pending writes, refused ones too, to the nodes of `open`",
+      [&shared, &streams](Edge& edge, const Output& output) {
+        const auto call = shared.Call();
+        if (!call.ok()) {
+          Fail(output, OperationKind::kRead, call.status());
+          return Exit::kUsage;
+        }
+        return SyncEdge(edge, call->timeout,
+                        streams.error_is_terminal ? &streams.error : nullptr,
+                        output);
+      });
+  add("status", "show how many writes are pending", ShowEdge);
+  add("refused", "list the writes that the cluster refuses, with the reasons",
+      [words](Edge& edge, const Output& output) {
+        return ShowRefused(edge, words->limit, output);
+      })
+      ->add_option("--limit", words->limit, "list at most this many")
+      ->capture_default_str()
+      ->check(CLI::PositiveNumber);
+}
+
+absl::Status CheckEdgeOption(const CLI::App& app, const SharedOptions& shared) {
+  if (!shared.edge) return absl::OkStatus();
+  const std::set<std::string> of_data = {"get",     "delete", "keys", "expire",
+                                         "persist", "ttl",    "exec", "export"};
+  const std::string command = app.get_subcommands().front()->get_name();
+  if (!of_data.contains(command) && !crdt::TypeFromName(command)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "--edge is for commands that read or write data, and not for `",
+        command, "`; see dovetail edge --help"));
+  }
+  if (shared.session.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "an edge always shows its own writes: leave out --session");
+}
+
+Exit RunOnEdge(const SharedOptions& shared, const Job& job,
+               const Output& output) {
+  return WithEdge(*shared.edge, {.create = false}, output, [&](Edge& edge) {
+    Caller caller(edge);
+    return job(caller, output);
+  });
+}
+
+}  // namespace dovetail::cli

@@ -1,0 +1,175 @@
+#include "src/edge/directory.h"
+
+#include <filesystem>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/codec.h"
+#include "net/endpoint.h"
+#include "replica/edge/mirror.h"
+#include "src/files/files.h"
+
+namespace dovetail::internal {
+namespace {
+
+constexpr char kMarkFile[] = "EDGE";
+constexpr char kMark[] = "dovetail edge, layout 1\n";
+constexpr char kSettingsKey[] = "es";
+
+std::string Encode(const EdgeSettings& settings) {
+  std::string bytes;
+  crdt::Writer out(&bytes);
+  out.Byte(crdt::kCodecVersion);
+  out.Bytes(net::UriOf(settings.who));
+  out.Bytes(settings.identity);
+  out.Varint(settings.nodes.size());
+  for (const std::string& node : settings.nodes) out.Bytes(node);
+  return bytes;
+}
+
+absl::StatusOr<EdgeSettings> DecodeSettings(const std::string& bytes) {
+  EdgeSettings settings;
+  crdt::Reader in(bytes);
+  in.ExpectVersion();
+  auto who = net::ParseIdentityUri(in.Bytes(bytes.size()));
+  settings.identity = std::string(in.Bytes(bytes.size()));
+  for (size_t left = in.Count(1); left > 0 && in.ok(); --left) {
+    settings.nodes.emplace_back(in.Bytes(bytes.size()));
+  }
+  if (!in.Finish().ok() || !who.ok()) {
+    return absl::DataLossError("the settings of the edge do not decode");
+  }
+  settings.who = *std::move(who);
+  return settings;
+}
+
+absl::StatusOr<EdgeSettings> Changed(EdgeSettings settings,
+                                     const EdgeOptions& options) {
+  for (const std::string& node : options.nodes) {
+    DOVETAIL_RETURN_IF_ERROR(net::ParseEndpoint(node).status());
+  }
+  if (!options.nodes.empty()) settings.nodes = options.nodes;
+  if (!options.cluster.empty()) settings.who.cluster = options.cluster;
+  if (!options.name.empty()) settings.who.name = options.name;
+  DOVETAIL_RETURN_IF_ERROR(net::CheckIdentityName(settings.who.cluster));
+  DOVETAIL_RETURN_IF_ERROR(net::CheckIdentityName(settings.who.name));
+  if (!options.identity) return settings;
+  if (options.identity->empty()) {
+    settings.identity.clear();
+    return settings;
+  }
+  std::error_code error;
+  const std::string file = std::filesystem::absolute(*options.identity, error);
+  if (error) return files::FailedTo("find", *options.identity, error.value());
+  const bool known = std::exchange(settings.identity, file) == file ||
+                     (!options.cluster.empty() && !options.name.empty());
+  const absl::StatusOr<net::Identity> identity = net::ReadIdentity(file);
+  // A certificate that has expired stops connections, and not the work.
+  if (!identity.ok() && known) return settings;
+  DOVETAIL_RETURN_IF_ERROR(identity.status());
+  settings.who = identity->name;
+  if ((!options.cluster.empty() && options.cluster != settings.who.cluster) ||
+      (!options.name.empty() && options.name != settings.who.name)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(file, " is the identity ", net::UriOf(settings.who),
+                     ", but another name or cluster was given"));
+  }
+  return settings;
+}
+
+absl::Status MakeEdgeDirectory(const std::string& directory) {
+  std::error_code error;
+  std::filesystem::directory_iterator it(directory, error);
+  if (error == std::errc::no_such_file_or_directory) {
+    return files::MakeDirectory(directory);
+  }
+  for (; !error && it != end(it); it.increment(error)) {
+    const std::string name = it->path().filename();
+    // Of a new file system, and of a crash while the mark was written.
+    if (name == "lost+found" || absl::StartsWith(name, kMarkFile)) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        directory, " is no edge, and has other files: name a new directory"));
+  }
+  return error ? files::FailedTo("list", directory, error.value())
+               : absl::OkStatus();
+}
+
+}  // namespace
+
+replica::RocksOptions EdgeStorageOptions() {
+  replica::RocksOptions options;
+  options.block_cache_bytes = 4 << 20;
+  options.write_buffer_bytes = 2 << 20;
+  options.memtable_bytes_max = 6 << 20;
+  options.table_bytes_max = 16 << 20;
+  options.log_bytes_max = 16 << 20;
+  options.open_files_max = 128;
+  options.disk_reserve_bytes = 32 << 20;
+  return options;
+}
+
+absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenEdgeDirectory(
+    const std::string& directory, const EdgeOptions& options) {
+  if (directory.empty()) {
+    return absl::InvalidArgumentError("the directory of the edge has no name");
+  }
+  if (!replica::IsPartitionCount(options.partitions)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("partitions is ", options.partitions,
+                     "; it must be a power of two up to 65536"));
+  }
+  const std::string mark_file = absl::StrCat(directory, "/", kMarkFile);
+  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> mark,
+                            files::ReadFileIfAny(mark_file));
+  if (!mark && !options.create) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(directory, " is no edge; `dovetail edge open` makes one"));
+  }
+  if (!mark) {
+    DOVETAIL_RETURN_IF_ERROR(Changed({}, options).status());
+    DOVETAIL_RETURN_IF_ERROR(MakeEdgeDirectory(directory));
+    DOVETAIL_RETURN_IF_ERROR(files::WriteFile(mark_file, kMark));
+  } else if (*mark != kMark) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        mark_file, " names a layout that this version does not know"));
+  }
+  // RocksDB's lock knows a directory of this process by its name alone.
+  std::error_code error;
+  const auto one_name = std::filesystem::canonical(directory, error);
+  if (error) return files::FailedTo("find", directory, error.value());
+  return replica::RocksStorage::Open(one_name / "store", EdgeStorageOptions());
+}
+
+absl::StatusOr<EdgeSettings> UpdateSettings(replica::Storage& storage,
+                                            const EdgeOptions& options,
+                                            uint64_t pending) {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> stored,
+                            storage.Get(replica::Family::kMeta, kSettingsKey));
+  EdgeSettings before;
+  if (stored) {
+    DOVETAIL_ASSIGN_OR_RETURN(before, DecodeSettings(*stored));
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(EdgeSettings settings, Changed(before, options));
+  // Nodes take anybody's writes from an admin.
+  if (settings.who != before.who && pending > 0 &&
+      settings.who.role != net::Role::kAdmin) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("writes of ", net::UriOf(before.who),
+                     " are pending, which nodes would not take from ",
+                     net::UriOf(settings.who),
+                     ": sync under the old name first, or as an admin"));
+  }
+  if (const std::string bytes = Encode(settings); bytes != stored) {
+    replica::WriteBatch batch;
+    batch.Put(replica::Family::kMeta, kSettingsKey, bytes);
+    DOVETAIL_RETURN_IF_ERROR(
+        storage.Commit(batch, replica::CommitMode::kSynced));
+  }
+  return settings;
+}
+
+}  // namespace dovetail::internal

@@ -1,0 +1,138 @@
+// An edge: a store inside a program, which works without a network and brings
+// its writes to a cluster when there is one (docs/edge.md).
+//
+//   auto edge = dovetail::Edge::Open("/var/lib/till", {.nodes = {"a:7101"}});
+//   if (!edge.ok()) { std::cerr << edge.status() << "\n"; return 1; }
+//   (*edge)->bucket("stock").counter("{shop17}:apples").Add(-2);
+//
+// Each write takes effect in the cluster once: after lost answers, restarts, a
+// restored image or a copied disk too. Nothing comes back from the cluster yet:
+// reads show what was written on this device.
+//
+// Safe for use from any thread. Reads and writes run on the thread that calls,
+// and never wait for the network; R, W and timeouts are ignored, and receipts
+// name no node.
+#ifndef DOVETAIL_SRC_EDGE_EDGE_H_
+#define DOVETAIL_SRC_EDGE_EDGE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "src/client/handles.h"
+#include "src/client/types.h"
+
+namespace dovetail {
+
+struct EdgeOptions {
+  // --- The directory remembers these; what is left out stays as it was ---
+
+  // Who the device is, for one that gets its identity later: the names that the
+  // certificate will have. While writes are pending they cannot change, but to
+  // an admin's.
+  std::string cluster = "";
+  std::string name = "";
+  // "HOST:PORT" of any nodes of the cluster, which are tried in turn.
+  std::vector<std::string> nodes = {};
+  // A file of `dovetail ca issue edge NAME`, read anew for each connection.
+  // Empty: none, and connections are plain.
+  std::optional<std::string> identity = std::nullopt;
+
+  // --- For this start ---
+
+  // Whether a directory that is missing or empty becomes an edge.
+  bool create = true;
+  // False: it uses the network during SyncNow() only.
+  bool sync_by_itself = true;
+  // Of writes that name none.
+  Durability durability = Durability::kWal;
+  // Of the writes that wait for the cluster: some two million small ones.
+  uint64_t pending_bytes_max = 256 << 20;
+  // The cluster's, until the first contact. A wrong number loses nothing; one
+  // that is too low costs nodes up to 16 bytes for each write until then.
+  uint32_t partitions = 256;
+};
+
+struct EdgeStatus {
+  std::string name;  // "edge/till-17"
+  std::vector<std::string> nodes;
+  // Writes that no majority of their owners has on disk yet.
+  uint64_t waiting = 0;
+  uint64_t taken = 0;  // by a node, where others see them
+  uint64_t refused = 0;
+  uint64_t pending_bytes = 0;
+  std::string connected_to;  // empty: to none
+  // What is wrong with the disk, the link or the cluster, refusals aside.
+  absl::Status trouble;
+  // At this start the disk lacked writes that it had confirmed with an fsync.
+  bool disk_lost_writes = false;
+
+  uint64_t pending() const { return waiting + taken + refused; }
+};
+
+struct RefusedWrite {
+  std::vector<Mutation> mutations;
+  absl::Time written;  // by the clock of the device
+  absl::Status reason;
+};
+
+class Edge {
+ public:
+  // Needs no network, and after the first time no valid identity.
+  // Errors: InvalidArgument (an option); FailedPrecondition (the directory is
+  // no edge, or has pending writes under another name); Unavailable (another
+  // process has it open); ResourceExhausted; DataLoss.
+  static absl::StatusOr<std::unique_ptr<Edge>> Open(
+      const std::string& directory, const EdgeOptions& options = {});
+  // Does not wait for the cluster: what is pending stays for the next start.
+  ~Edge();
+  Edge(const Edge&) = delete;
+  Edge& operator=(const Edge&) = delete;
+
+  // --- As of a client: src/client/client.h ---
+  Bucket bucket(absl::string_view name);
+  AsyncBucket async_bucket(absl::string_view name);
+  absl::StatusOr<BatchWritten> Run(const Batch& batch,
+                                   const WriteOptions& options = {});
+  absl::StatusOr<Listing> List(
+      absl::string_view bucket, absl::string_view prefix,
+      const std::optional<ObjectId>& after = std::nullopt, uint32_t limit = 0);
+  Result Execute(Operation operation, const CallOptions& options = {});
+
+  // Calls `changed` after each write to an object of `bucket` whose key starts
+  // with `prefix`: on the thread that wrote, one call at a time. It may use the
+  // edge, but not destroy it. No call begins after Unwatch() has returned.
+  enum class WatchId : uint64_t {};
+  WatchId Watch(absl::string_view bucket, absl::string_view prefix,
+                std::function<void(const ObjectId&)> changed);
+  void Unwatch(WatchId id);
+
+  // Has all writes so far outlive a power failure, as they do within a second.
+  absl::Status Flush();
+
+  // Sends what is pending, refused writes too. OK: a majority of the owners has
+  // every earlier write on disk. Errors, after which the rest stays pending:
+  // FailedPrecondition (writes are refused, or no nodes were named);
+  // Unavailable (no node was in reach); DeadlineExceeded.
+  absl::Status SyncNow(absl::Duration timeout);
+  EdgeStatus Status();
+  // The oldest ones.
+  absl::StatusOr<std::vector<RefusedWrite>> Refused(size_t limit = 100);
+
+ private:
+  class Impl;
+  explicit Edge(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace dovetail
+
+#endif  // DOVETAIL_SRC_EDGE_EDGE_H_

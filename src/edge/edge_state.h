@@ -1,0 +1,51 @@
+// What the threads of a program share with the thread of its edge.
+#ifndef DOVETAIL_SRC_EDGE_EDGE_STATE_H_
+#define DOVETAIL_SRC_EDGE_EDGE_STATE_H_
+
+#include <condition_variable>
+#include <cstddef>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "replica/edge/mirror.h"
+#include "replica/edge/uploader.h"
+#include "src/edge/directory.h"
+
+namespace dovetail::internal {
+
+class EdgeState {
+ public:
+  // Who waits gets it before who has just had it: a long removal or a tight
+  // loop of writes starves nobody.
+  std::unique_lock<std::mutex> Lock() {
+    const std::lock_guard next(turnstile_);
+    return std::unique_lock(mutex_);
+  }
+
+  // Set before the thread of the edge begins.
+  EdgeOptions options;
+  EdgeSettings settings;
+  std::unique_ptr<replica::RocksStorage> storage;
+
+  // Under the lock.
+  std::optional<replica::Mirror> mirror;
+  std::optional<replica::Uploader> uploader;
+  size_t syncs_waiting = 0;
+  std::condition_variable progressed;
+  bool wake_on_write = false;  // the uplink has nothing else to wait for
+  bool unsynced = false;       // written since the last fsync
+  std::string connected_to;
+  absl::Status link_trouble;
+  absl::Status disk_trouble;
+
+ private:
+  std::mutex turnstile_;
+  std::mutex mutex_;
+};
+
+}  // namespace dovetail::internal
+
+#endif  // DOVETAIL_SRC_EDGE_EDGE_STATE_H_

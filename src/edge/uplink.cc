@@ -1,0 +1,242 @@
+#include "src/edge/uplink.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "net/endpoint.h"
+#include "net/steady_now.h"
+#include "net/wire/frame.h"
+#include "src/client/dispatcher.h"
+
+namespace dovetail::internal {
+namespace {
+
+constexpr char kClientName[] = "dovetail edge";
+constexpr absl::Duration kDialTimeout = absl::Seconds(5);
+constexpr absl::Duration kDialPauseMin = absl::Milliseconds(100);
+constexpr absl::Duration kDialPauseMax = absl::Seconds(30);
+constexpr absl::Duration kDialPauseMaxInSync = absl::Seconds(1);
+// For an answer, beside the time that its call takes on the slowest link.
+constexpr absl::Duration kSilenceMax = absl::Seconds(10);
+constexpr size_t kSlowestBytesPerSecond = 4 << 10;
+
+static_assert(replica::kPendingWriteBytesMax < net::kClientFrameBytesMax);
+
+}  // namespace
+
+Uplink::Uplink(net::EventLoop& loop, EdgeState& state)
+    : loop_(loop),
+      state_(state),
+      nodes_(state.settings.nodes),
+      pause_(kDialPauseMin) {}
+
+template <class F>
+auto Uplink::OfThisLink(F handle) {
+  return [this, link = link_, handle](auto... given) {
+    if (link != link_) return;
+    heard_at_ = net::SteadyNow();
+    const absl::Status status = handle(std::move(given)...);
+    if (!status.ok()) Fail(status);
+    TurnAt(heard_at_);
+  };
+}
+
+void Uplink::Hurry() {
+  dial_at_ = absl::ZeroDuration();
+  pause_ = kDialPauseMin;
+  Turn();
+}
+
+void Uplink::TurnAt(absl::Duration at) {
+  const absl::Duration wait = at - net::SteadyNow();
+  if (at >= turn_at_ || wait > absl::Seconds(1)) return;
+  turn_at_ = at;
+  loop_.After(std::max(wait, absl::ZeroDuration()), [this, at] {
+    if (at != turn_at_) return;
+    turn_at_ = absl::InfiniteDuration();
+    Turn();
+  });
+}
+
+absl::Duration Uplink::Patience() const {
+  if (phase_ == Phase::kGreeting) return kDialTimeout;
+  if (call_bytes_.empty()) return absl::InfiniteDuration();
+  return kSilenceMax +
+         absl::Seconds(call_bytes_.begin()->second / kSlowestBytesPerSecond);
+}
+
+void Uplink::Turn() {
+  ended_.clear();
+  if (nodes_.empty()) return;
+  const absl::Duration now = net::SteadyNow();
+  if (now - heard_at_ > Patience()) {
+    return Fail(absl::UnavailableError("it does not answer"));
+  }
+  auto lock = state_.Lock();
+  const bool allowed =
+      state_.options.sync_by_itself || state_.syncs_waiting > 0;
+  const bool needed =
+      state_.uploader->HasWork(now) || state_.mirror->partitions() == 0;
+  state_.wake_on_write = allowed && !needed;
+  lock.unlock();
+  if (!allowed) return HangUp();
+  if (phase_ == Phase::kConnected) return Upload(now);
+  if (phase_ != Phase::kApart || !needed) return;
+  if (now < dial_at_) return TurnAt(dial_at_);
+  if (const absl::Status dialled = Dial(); !dialled.ok()) Fail(dialled);
+}
+
+void Uplink::Upload(absl::Duration now) {
+  auto lock = state_.Lock();
+  replica::Uploader& uploader = *state_.uploader;
+  if (uploader.WantsOtherGateway(now)) {
+    lock.unlock();
+    HangUp();
+    node_ = (node_ + 1) % nodes_.size();
+    return TurnAt(now);
+  }
+  auto calls = uploader.Next(now);
+  const absl::Duration next = uploader.NextTurn(now);
+  // While calls are on their way, new writes gather for the next one.
+  state_.wake_on_write = calls.ok() && calls->empty() && call_bytes_.empty();
+  state_.link_trouble = calls.status();
+  state_.progressed.notify_all();
+  lock.unlock();
+  if (!calls.ok()) return;
+  for (replica::UploadCall& call : *calls) Send(std::move(call));
+  TurnAt(next);
+}
+
+// --- Connecting ---
+
+absl::Status Uplink::Dial() {
+  const EdgeSettings& settings = state_.settings;
+  std::shared_ptr<const net::TlsContext> context;
+  if (!settings.identity.empty()) {
+    DOVETAIL_ASSIGN_OR_RETURN(const auto trust,
+                              net::Trust::Open(settings.identity));
+    context = trust->context();
+    if (context->name() != settings.who) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          settings.identity, " is the identity ", net::UriOf(context->name()),
+          ", but this edge is ", net::UriOf(settings.who)));
+    }
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(const net::Endpoint node,
+                            net::ParseEndpoint(nodes_[node_]));
+  phase_ = Phase::kDialling;
+  net::DialChannel(loop_, node, std::move(context),
+                   {{net::Role::kNode}, std::nullopt}, kDialTimeout,
+                   OfThisLink([this](absl::StatusOr<net::Channel> channel) {
+                     if (!channel.ok()) return channel.status();
+                     Greet(*std::move(channel));
+                     return absl::OkStatus();
+                   }));
+  return absl::OkStatus();
+}
+
+void Uplink::Greet(net::Channel channel) {
+  phase_ = Phase::kGreeting;
+  session_ = std::make_unique<Session>(
+      loop_, std::move(channel),
+      OfThisLink([](absl::Status why) { return why; }));
+  secret_.clear();
+  session_->Hello(kClientName, secret_, OfThisLink([this](const auto& hello) {
+                    return OnHello(hello);
+                  }));
+}
+
+absl::Status Uplink::OnHello(const absl::StatusOr<net::Hello>& hello) {
+  DOVETAIL_RETURN_IF_ERROR(hello.status());
+  DOVETAIL_RETURN_IF_ERROR(CheckVersions(*hello));
+  session_->AwaitFarewell(
+      OfThisLink([] { return absl::UnavailableError("it is stopping"); }));
+  const auto lock = state_.Lock();
+  DOVETAIL_RETURN_IF_ERROR(state_.mirror->LearnPartitions(hello->partitions));
+  state_.uploader->OnConnected(hello->partitions, heard_at_);
+  state_.connected_to = nodes_[node_];
+  phase_ = Phase::kConnected;
+  return absl::OkStatus();
+}
+
+void Uplink::HangUp() {
+  ++link_;
+  phase_ = Phase::kApart;
+  call_bytes_.clear();
+  if (session_ != nullptr) ended_.push_back(std::move(session_));
+  const auto lock = state_.Lock();
+  state_.connected_to.clear();
+}
+
+void Uplink::Fail(const absl::Status& why) {
+  const bool was_idle = phase_ == Phase::kConnected && call_bytes_.empty();
+  HangUp();
+  const auto lock = state_.Lock();
+  const std::string& node = nodes_[node_];
+  if (!was_idle) {
+    state_.link_trouble =
+        absl::UnavailableError(absl::StrContains(why.message(), node)
+                                   ? std::string(why.message())
+                                   : absl::StrCat(node, ": ", why.message()));
+  }
+  node_ = (node_ + 1) % nodes_.size();
+  dial_at_ = net::SteadyNow();
+  if (++failures_ % nodes_.size() == 0) {
+    // Devices that have lost the cluster together do not come back together.
+    dial_at_ += pause_ * std::uniform_real_distribution(0.5, 1.0)(jitter_);
+    pause_ = std::min(2 * pause_, state_.syncs_waiting > 0 ? kDialPauseMaxInSync
+                                                           : kDialPauseMax);
+  }
+  TurnAt(dial_at_);
+}
+
+// --- Calls ---
+
+void Uplink::Send(replica::UploadCall call) {
+  // A node takes calls in order, and checks each by the hello before it.
+  if (std::exchange(secret_, call.secret) != call.secret) {
+    session_->Hello(kClientName, secret_, OfThisLink([](const auto& hello) {
+                      return hello.status();
+                    }));
+  }
+  const std::vector<Operation> operations(
+      std::make_move_iterator(call.writes.begin()),
+      std::make_move_iterator(call.writes.end()));
+  std::vector<const Operation*> pointers;
+  pointers.reserve(operations.size());
+  for (const Operation& operation : operations) pointers.push_back(&operation);
+  if (call_bytes_.empty()) heard_at_ = net::SteadyNow();
+  call_bytes_[call.id] = call.bytes;
+  session_->Execute(pointers, call.options, call.bytes,
+                    OfThisLink([this, id = call.id,
+                                writes = pointers.size()](const auto& answer) {
+                      return OnAnswer(id, writes, answer);
+                    }));
+}
+
+absl::Status Uplink::OnAnswer(
+    uint64_t call, size_t writes,
+    const absl::StatusOr<std::vector<Result>>& answer) {
+  // Overload apart, what fails as a whole says nothing about a write.
+  if (!answer.ok() && !RetryAfterOf(answer.status())) return answer.status();
+  if (answer.ok() && answer->size() != writes) {
+    return absl::UnavailableError(absl::StrCat(
+        "it gave ", answer->size(), " answers to ", writes, " writes"));
+  }
+  std::vector<absl::Status> results(writes, answer.status());
+  for (size_t i = 0; answer.ok() && i < writes; ++i) {
+    results[i] = (*answer)[i].status();
+  }
+  call_bytes_.erase(call);
+  failures_ = 0;
+  pause_ = kDialPauseMin;
+  const auto lock = state_.Lock();
+  state_.uploader->OnAnswer(call, results, heard_at_);
+  state_.progressed.notify_all();
+  return absl::OkStatus();
+}
+
+}  // namespace dovetail::internal

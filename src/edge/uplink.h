@@ -1,0 +1,72 @@
+// The connection of an edge to one node after the other: it dials while there
+// is something to send, and carries the calls of replica/edge/uploader.h.
+//
+// All of it on the thread of the loop, which must not run after it has gone.
+#ifndef DOVETAIL_SRC_EDGE_UPLINK_H_
+#define DOVETAIL_SRC_EDGE_UPLINK_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <random>
+#include <string>
+#include <vector>
+
+#include "net/event_loop.h"
+#include "src/client/session.h"
+#include "src/edge/edge_state.h"
+
+namespace dovetail::internal {
+
+class Uplink {
+ public:
+  Uplink(net::EventLoop& loop, EdgeState& state);
+
+  // Does what there is to do. To be called each second, and after a write if
+  // the state asks for that.
+  void Turn();
+  // The same, without the pause that failures have earned.
+  void Hurry();
+
+ private:
+  enum class Phase { kApart, kDialling, kGreeting, kConnected };
+
+  void TurnAt(absl::Duration at);
+  void Upload(absl::Duration now);
+  absl::Status Dial();
+  void Greet(net::Channel channel);
+  absl::Status OnHello(const absl::StatusOr<net::Hello>& hello);
+  void Send(replica::UploadCall call);
+  absl::Status OnAnswer(uint64_t call, size_t writes,
+                        const absl::StatusOr<std::vector<Result>>& answer);
+  absl::Duration Patience() const;
+  void HangUp();
+  // Goes on to the next node; after a pause if all have failed.
+  void Fail(const absl::Status& why);
+  // A callback for this connection alone, which ends it by returning an error.
+  template <class F>
+  auto OfThisLink(F handle);
+
+  net::EventLoop& loop_;
+  EdgeState& state_;
+  const std::vector<std::string>& nodes_;
+  size_t node_ = 0;
+  Phase phase_ = Phase::kApart;
+  uint64_t link_ = 0;  // counts connections
+  std::unique_ptr<Session> session_;
+  // A session must not be destroyed inside its callbacks.
+  std::vector<std::unique_ptr<Session>> ended_;
+  std::string secret_;                     // that the node was told last
+  std::map<uint64_t, size_t> call_bytes_;  // of those in flight
+  absl::Duration heard_at_;
+  absl::Duration dial_at_;
+  absl::Duration turn_at_ = absl::InfiniteDuration();
+  absl::Duration pause_;
+  size_t failures_ = 0;  // in a row
+  std::minstd_rand jitter_{std::random_device()()};
+};
+
+}  // namespace dovetail::internal
+
+#endif  // DOVETAIL_SRC_EDGE_UPLINK_H_

@@ -1,0 +1,16 @@
+# Edges: the state machine on simulated disks, the library, real processes.
+file(GLOB mirror_tests CONFIGURE_DEPENDS *_test.cc)
+list(FILTER mirror_tests EXCLUDE REGEX "/library_test.cc$")
+dovetail_test(mirror_tests
+  SOURCES ../doctest_main.cc ../replica/cluster.cc
+          ../replica/random_operation.cc ${mirror_tests}
+  LIBRARIES dovetail_replica_edge dovetail_sim_support)
+dovetail_test(edge_tests
+  SOURCES ../doctest_main.cc library_test.cc
+  LIBRARIES dovetail_edge dovetail_net dovetail_sim_support)
+
+find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+if(NOT DOVETAIL_SANITIZE)  # it looks at memory, too
+  real_test("edits of devices reach a secured cluster, each once"
+            devices_test.py)
+endif()

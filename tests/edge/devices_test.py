@@ -1,0 +1,171 @@
+#!/usr/bin/env python3
+"""Devices write offline, and their edits reach three secured nodes once each.
+
+  python3 tests/edge/devices_test.py --bin build/dev/bin
+"""
+
+import argparse
+import contextlib
+import json
+import os
+import pathlib
+import re
+import select
+import shutil
+import socket
+import socketserver
+import subprocess
+import sys
+import threading
+from typing import Iterator
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, os.pardir, "real"))
+import harness  # noqa: E402
+from cluster import Cluster  # noqa: E402
+
+WRITES = 10_000
+LINK_BYTES = 200_000  # after so many from the device a poor link breaks
+MEMORY_MIB_MAX = 32
+
+
+class Shop:
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.nodes = ",".join(node.address for node in cluster.nodes)
+
+    def run(self, command: str, says: str = "", status: int = 0,
+            lines: str = "") -> None:
+        """`says`: a pattern of what it prints."""
+        done = subprocess.run(
+            [os.path.join(self.cluster.binaries, "dovetail"), *command.split()],
+            env={**os.environ, "DOVETAIL_NODES": self.nodes}, input=lines,
+            capture_output=True, text=True, check=False, timeout=120)
+        printed = done.stdout + done.stderr
+        harness.require(done.returncode == status and re.search(says, printed),
+                        f"{command}: {done.returncode}, {printed[-500:]}")
+
+    def open(self, name: str, nodes: str = "") -> None:
+        self.cluster.ca("issue", "edge", name)
+        self.run(f"edge open {name} --identity ca/edge-{name}.pem "
+                 f"--node {nodes or self.nodes}", f"^edge/{name},")
+
+    def grant(self, bucket: str) -> None:
+        for node in self.cluster.nodes:  # none has to hear of it first
+            self.run(f"--node {node.address} grant edge/* write {bucket}")
+
+
+def copies(shop: Shop) -> None:
+    """Before the first contact, when the partitions are a wrong guess."""
+    shop.open("till")
+    shop.run("--edge till counter add shop sold 1", "^ok, on this device$")
+    shop.run("--edge till set add shop list milk tea")
+    shutil.copytree("till", "image")
+    shutil.copytree("till", "clone")
+    shop.run("--edge till counter add shop sold 10")
+    shop.run("--edge till set remove shop list tea")
+    shop.run("edge sync till", "ok, 4 sent")
+    shutil.rmtree("till")
+    shutil.copytree("image", "till")
+    shop.run("--edge till counter add shop sold 100")
+    shop.run("--edge clone counter add shop sold 1000")
+    shop.run("edge sync till")
+    shop.run("edge sync clone")
+    shop.run("counter read shop sold", "^1111$")
+    shop.run("set read shop list", "^{milk}$")
+    shop.run("--edge clone get shop sold", "^counter: 1001$")
+    shop.run("--edge clone export shop", '"amount":1001')
+    shop.run("--edge clone status", "not for `status`", 2)
+    shop.run("--edge typo set add shop list x", "typo is no edge", 1)
+
+
+def refusals(shop: Shop) -> None:
+    shop.run("--edge till counter add prices tea 5")
+    shop.run("--edge till counter add shop beside 1")
+    shop.run("edge sync till", "1 refused.*dovetail grant edge/till write", 1)
+    shop.run("counter read shop beside", "^1$")
+    shop.run("--edge till counter add prices tea 2")
+    shop.run("edge refused till", "counter add prices tea: edge/till may not")
+    shop.run("edge status till --json", '"waiting":1,"taken":0,"refused":1')
+    shop.grant("prices")
+    shop.run("edge sync till", "ok, 2 sent")
+    shop.run("counter read prices tea", "^7$")
+
+
+def identities(shop: Shop) -> None:
+    """A device works before it has a certificate, and while that is no good."""
+    shop.run("edge open van --cluster demo --name van --identity van.pem")
+    shop.run("--edge van counter add shop trips 1")
+    shop.run("edge sync van --timeout 500ms", "van.pem", 3)
+    shutil.copy("ca/edge-till.pem", "van.pem")
+    shop.run("edge sync van --timeout 500ms", "but this edge is", 3)
+    shop.cluster.ca("issue", "edge", "van")
+    shutil.copy("ca/edge-van.pem", "van.pem")
+    shop.run("edge sync van")
+    shop.run("edge sync van --identity van.pem", "that it remembers", 2)
+    shop.run("edge open found --cluster demo --name lost --identity none.pem")
+    shop.run("--edge found counter add shop trips 10")
+    shop.run("edge open found --identity van.pem", "or as an admin", 1)
+    shop.run("edge open found --identity ca/admin.pem")
+    shop.run("edge sync found")
+    shop.run("counter read shop trips", "^11$")
+
+
+def poor_link(shop: Shop) -> None:
+    host, port = shop.cluster.nodes[0].address.rsplit(":", 1)
+    breaks = []
+
+    class Link(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            with (socket.create_connection((host, int(port))) as node,
+                  contextlib.suppress(ConnectionError)):
+                other = {node: self.request, self.request: node}
+                left = LINK_BYTES
+                while left > 0:
+                    end = select.select(list(other), [], [])[0][0]
+                    if not (data := end.recv(min(left, 1 << 16))):
+                        return
+                    other[end].sendall(data)
+                    left -= 0 if end is node else len(data)
+                breaks.append(self.client_address)
+
+    with socketserver.TCPServer(("127.0.0.1", 0), Link) as link:
+        threading.Thread(target=link.serve_forever, daemon=True).start()
+        shop.open("ship", f"127.0.0.1:{link.server_address[1]}")
+        shop.run("--edge ship exec", lines="".join(json.dumps(
+            {"type": "counter", "verb": "add", "bucket": "shop", "key": "fish",
+             "path": [f"{i}:counter"], "amount": 1}) + "\n"
+            for i in range(WRITES)))
+        shop.run("edge sync ship", f"ok, {WRITES} sent")
+        link.shutdown()
+    harness.require(len(breaks) > 5, f"the link broke {len(breaks)} times")
+    shop.run("map read shop fish", rf"^{{(\d+:counter: 1(, |}})){{{WRITES}}}$")
+
+
+def minority(shop: Shop) -> None:
+    for node in shop.cluster.nodes[:2]:
+        shop.cluster.kill(node)
+    shop.run("--edge till counter add shop alone 3")
+    shop.run("edge sync till --timeout 2s", "1 write is pending", 1)
+    shop.run("--r 1 counter read shop alone", "^3$")
+    harness.heal(shop.cluster)
+    shop.run("edge sync till", "ok, 1 sent")
+    shop.run("--r all counter read shop alone", "^3$")
+
+
+def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
+    binaries = pathlib.Path(options.bin).resolve()
+    with (contextlib.chdir(directory),
+          Cluster(str(binaries), directory) as nodes):
+        shop = Shop(nodes)
+        shop.grant("shop")
+        for story in (copies, refusals, identities, poor_link, minority):
+            story(shop)
+    table = subprocess.check_output(
+        [binaries / "dovetail-edge-table", directory, str(WRITES)], text=True)
+    if int(re.findall(r"(\d+) MiB", table)[0]) >= MEMORY_MIB_MAX:
+        yield f"an edge takes too much memory: {table}"
+
+
+if __name__ == "__main__":
+    sys.exit(harness.run("devices", harness.parser_of(__doc__), play))
