@@ -44,7 +44,7 @@ add_library(dovetail_rocks_support STATIC
   sim/disks/medium.cc
   sim/disks/rocks_disk.cc)
 target_link_libraries(dovetail_rocks_support
-  PUBLIC dovetail_sim_support RocksDB::rocksdb-shared absl::synchronization
+  PUBLIC dovetail_sim_support RocksDB::rocksdb absl::synchronization
   PRIVATE dovetail_replica_rocks dovetail_flags)
 
 # Every test of replica/ that no other executable below takes.
