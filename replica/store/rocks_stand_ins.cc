@@ -39,14 +39,20 @@ struct Image {
 };
 
 Image MakeImage() {
+  // One restart, at 0, also in a block without entries. With none, a Get()
+  // follows a pointer that was never set (Block::NewDataIterator and
+  // DataBlockIter::SeekForGet of RocksDB 7.8).
+  const std::string restarts = {0, 0, 0, 0, 1, 0, 0, 0};
   // One entry: whatever is looked for is in the block at 0.
   std::string index = {0, kLastKeyBytes + sizeof kKeySuffix, 2};
   index.append(kLastKeyBytes, '\xff');
   index.append(kKeySuffix, sizeof kKeySuffix);
   index += {0, kBlockBytes};
-  index += {0, 0, 0, 0, 1, 0, 0, 0};  // one restart, at 0
+  index += restarts;
   Image image;
   image.blocks.assign(kIndexAt, '\0');
+  image.blocks.replace(0, kBlockBytes, restarts);
+  image.blocks.replace(kMetadataAt, kBlockBytes, restarts);
   image.blocks += index;
   image.blocks.append(kTrailerBytes, '\0');
   image.footer = {0, kMetadataAt, kBlockBytes, kIndexAt,

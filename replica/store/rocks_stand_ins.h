@@ -14,7 +14,7 @@
 //
 // Format: RocksDB's block-based table, without checksums or properties.
 //   table  = block index_of_metadata index gap footer
-//   block  = restarts:32 count:32, both 0: no entry
+//   block  = restart:32 count:32, 0 and 1: no entry
 //   each of the first three is followed by five bytes: not compressed, no sum
 //   footer = no_sum:8 two handles, padded to 40 bytes, version:32 magic:64
 // Where the footer begins only the manifest knows, so that is whatever is read
