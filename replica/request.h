@@ -120,8 +120,8 @@ struct ClientRequest {
 
 // Who vouches for an answer.
 struct Receipt {
-  // Acknowledged (writes) or answered (reads) when the reply was made; the
-  // coordinator first, then in order of arrival.
+  // Acknowledged (writes) or answered (reads) when the reply was made, in order
+  // of arrival: the coordinator first, unless it has handed its copy over.
   std::vector<NodeId> nodes;
   // Those of them that own nothing of the partition and stood in for an owner.
   std::vector<NodeId> stand_ins;

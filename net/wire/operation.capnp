@@ -219,7 +219,7 @@ struct Result {
 
 # Who vouches for an answer.
 struct Receipt {
-  nodes @0 :List(UInt64);  # the coordinator first, then in order of arrival
+  nodes @0 :List(UInt64);  # in order of arrival; see replica/request.h
   required @1 :UInt32;     # R or W, resolved
   durability @2 :Durability;
   standIns @3 :List(UInt64);  # those of `nodes` that own nothing of it

@@ -180,6 +180,7 @@ class Checker final : public Observer {
     std::optional<replica::ReadTicket> ticket;  // since it was
     uint32_t passed_to = 0;
     bool abandoned = false;  // nobody waits for the answer
+    bool gave_up = false;    // when a ring came, `at` had handed its copy over
     bool handled = false;
     int64_t handled_us = 0;  // when it came to who coordinates it
     // By which the answer was made, if its client's node made it.

@@ -91,12 +91,17 @@ void Checker::BeforePeerDown(uint32_t node, Shard& shard) {
 // Reads begin anew, with what is held here by now.
 void Checker::BeforePlacement(uint32_t node, Shard& shard) {
   for (auto& [id, pending] : pending_) {
-    if (!pending.spec || pending.at != node || !pending.handled ||
+    if (pending.at != node || !pending.handled ||
         &cluster_->ShardOf(node, pending.partition) != &shard) {
       continue;
     }
-    pending.tries.push_back({node, cluster_->node(node).process->actor,
-                             shard.ContextOf(pending.partition).applied});
+    const crdt::EventSet& applied = shard.ContextOf(pending.partition).applied;
+    if (pending.spec) {
+      pending.tries.push_back(
+          {node, cluster_->node(node).process->actor, applied});
+    } else if (pending.minted && !applied.ContainsRun(*pending.minted)) {
+      pending.gave_up = true;
+    }
   }
 }
 

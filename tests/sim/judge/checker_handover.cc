@@ -31,12 +31,11 @@ void Checker::CheckReceipt(const Pending& pending,
                              receipt.stand_ins.size(), " stand-ins of ",
                              nodes.size() - owners));
   }
-  // Who sends a write again by a newer ring may have given up its own copy.
-  const bool gave_up = !sure && !pending.spec && !nodes.contains(pending.at);
   if (nodes.empty() || nodes.size() != receipt.nodes.size() ||
       counted < receipt.required ||
-      !MayCoordinate(pending,
-                     gave_up ? pending.at : SeatOf(receipt.nodes.front()))) {
+      !MayCoordinate(pending, pending.gave_up
+                                  ? pending.at
+                                  : SeatOf(receipt.nodes.front()))) {
     return OnViolation(absl::StrCat(
         Story(pending), ": its receipt names ", nodes.size(), " nodes of ",
         receipt.required, ", node ", SeatOf(receipt.nodes.front()),
