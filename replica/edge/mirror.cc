@@ -20,6 +20,7 @@ constexpr char kPartitionsKey[] = "eq";
 // Each guessed partition has room for so many events of one start.
 constexpr int kGuessedRangeBits = 40;
 constexpr uint32_t kListedMax = 10'000;
+constexpr uint32_t kListedPerStep = 1000;
 
 // A program can put together a token that no node would take.
 absl::Status CheckGivenToken(const crdt::ObservedToken& token) {
@@ -268,8 +269,8 @@ absl::StatusOr<crdt::ReadResult> Mirror::Read(const crdt::ReadSpec& spec,
   return crdt::Query(objects_, spec, wall_ms);
 }
 
-absl::StatusOr<ListReply> Mirror::List(const ListRequest& request,
-                                       uint64_t wall_ms) {
+absl::Status Mirror::Step(LocalList& list, uint64_t wall_ms) {
+  const ListRequest& request = list.request;
   DOVETAIL_RETURN_IF_ERROR(crdt::ValidateTarget(
       {request.bucket, request.prefix.empty() ? "any" : request.prefix,
        crdt::Type::kRegister},
@@ -280,25 +281,31 @@ absl::StatusOr<ListReply> Mirror::List(const ListRequest& request,
   }
   const uint32_t limit =
       request.limit == 0 ? kListedMax : std::min(request.limit, kListedMax);
-  ListReply page;
-  if (range.begin >= range.end) return page;
-  size_t bytes = 0;
+  range.begin = std::max(range.begin, list.next_key);
+  list.done = true;
+  if (range.begin >= range.end) return absl::OkStatus();
+  ListReply& page = list.page;
+  uint32_t looked_at = 0;
   absl::Status damage;
   DOVETAIL_RETURN_IF_ERROR(storage_.Scan(
       Family::kIndex, range.begin, range.end,
       [&](absl::string_view key, absl::string_view value) {
+        if (++looked_at > kListedPerStep) {
+          list.next_key = std::string(key);
+          list.done = false;
+          return false;
+        }
         if (crdt::HasExpired(ExpiresOfIndexValue(value), wall_ms)) return true;
-        bytes += key.size();
-        page.more =
-            page.objects.size() == limit || bytes > crdt::kReplyBytesMax;
+        list.page_bytes += key.size();
+        page.more = page.objects.size() == limit ||
+                    list.page_bytes > crdt::kReplyBytesMax;
         if (page.more) return false;
         absl::StatusOr<crdt::ObjectId> object = ParseIndexKey(key);
         damage = object.status();
         if (damage.ok()) page.objects.push_back(*std::move(object));
         return damage.ok();
       }));
-  DOVETAIL_RETURN_IF_ERROR(damage);
-  return page;
+  return damage;
 }
 
 }  // namespace dovetail::replica

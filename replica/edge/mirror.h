@@ -59,6 +59,16 @@ struct LocalWrite {
   std::map<crdt::ObjectId, crdt::Path> expired_until = {};
 };
 
+// One page of a listing on its way through Mirror::Step.
+struct LocalList {
+  ListRequest request;
+
+  bool done = false;
+  ListReply page = {};
+  size_t page_bytes = 0;
+  std::string next_key = {};  // of the index
+};
+
 bool IsPartitionCount(uint32_t count);
 
 class Mirror {
@@ -73,7 +83,8 @@ class Mirror {
   absl::Status Step(LocalWrite& write, uint64_t wall_ms);
   absl::StatusOr<crdt::ReadResult> Read(const crdt::ReadSpec& spec,
                                         uint64_t wall_ms);
-  absl::StatusOr<ListReply> List(const ListRequest& request, uint64_t wall_ms);
+  // Likewise in steps: any number of expired objects may lie before a page.
+  absl::Status Step(LocalList& list, uint64_t wall_ms);
 
   // What a node says, before anything is sent to it. Errors: FailedPrecondition
   // if another number was said before: that was another cluster.

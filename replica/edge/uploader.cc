@@ -49,10 +49,25 @@ void Uploader::OnConnected(uint32_t partitions, absl::Duration now) {
   BeginPass(now);
 }
 
-uint64_t Uploader::TryAll() {
+Uploader::Try Uploader::TryAll() {
   refused_at_ = -absl::InfiniteDuration();
   pause_ = options_.pause_min;
-  return wanted_ = pass_.number + 1;
+  wanted_ = pass_.number + 1;
+  return {wanted_, log_.end()};
+}
+
+// The log decides: since that pass settled, a later one may have lifted a
+// refusal, and not yet have sent what stayed behind it.
+absl::StatusOr<Uploader::Outcome> Uploader::OutcomeOf(const Try& all) {
+  if (settled_ < all.pass) return Outcome();
+  Outcome outcome = absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(log_.Scan(0, [&](LoggedWrite&& oldest) {
+    if (oldest.place >= all.end) return false;
+    outcome.reset();
+    if (oldest.write.state == State::kRefused) outcome = oldest.write.refusal;
+    return false;
+  }));
+  return outcome;
 }
 
 // --- Passes ---

@@ -18,6 +18,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -74,10 +75,16 @@ class Uploader {
   // Whether a connection is of use.
   bool HasWork(absl::Duration now) const;
 
-  // Has all that is pending tried at once, refused writes too. When settled()
-  // has reached the result, each is safe, refused, or behind a refused one.
-  uint64_t TryAll();
-  uint64_t settled() const { return settled_; }
+  // Has all that is pending tried at once, refused writes too.
+  struct Try {
+    uint64_t pass = 0;
+    uint64_t end = 0;  // of the log
+  };
+  Try TryAll();
+  // None yet; OK: all its writes are safe; else why the oldest is refused.
+  using Outcome = std::optional<absl::Status>;
+  // Errors: of the storage.
+  absl::StatusOr<Outcome> OutcomeOf(const Try& all);
   // Why a write could not be made safe, since the last pass that settled.
   const absl::Status& trouble() const { return trouble_; }
 
@@ -118,6 +125,7 @@ class Uploader {
   const UploadOptions options_;
   uint32_t partitions_ = 1;
   Pass pass_;
+  // The last pass that left each write safe, refused, or behind a refused one.
   uint64_t settled_ = 0;
   uint64_t wanted_ = 0;  // the pass that TryAll has promised
   absl::Duration pass_at_ = absl::InfiniteDuration();

@@ -57,8 +57,8 @@ class Edge::Impl final : public internal::Submitter {
   void CheckMayBlock() const override {}  // no callback runs on its thread
 
   Result Execute(Operation operation, const CallOptions& options);
-  // Returns whether a pass through all that is pending has settled in time.
-  bool AwaitPass(absl::Duration timeout);
+  // What has become of the writes so far, after `timeout` at the latest.
+  absl::StatusOr<replica::Uploader::Outcome> Await(absl::Duration timeout);
 
   internal::EdgeState state;
   internal::Watchers watchers;
@@ -173,18 +173,23 @@ Result Edge::Impl::Write(replica::LocalWrite write) {
   return std::move(write.reply);
 }
 
-bool Edge::Impl::AwaitPass(absl::Duration timeout) {
+absl::StatusOr<replica::Uploader::Outcome> Edge::Impl::Await(
+    absl::Duration timeout) {
   auto lock = state.Lock();
-  const uint64_t pass = state.uploader->TryAll();
+  const replica::Uploader::Try all = state.uploader->TryAll();
   ++state.syncs_waiting;
   loop_->Post([this] { uplink_->Hurry(); });
-  const bool settled = state.progressed.wait_for(
+  absl::StatusOr<replica::Uploader::Outcome> outcome;
+  state.progressed.wait_for(
       lock,
       absl::ToChronoNanoseconds(
           std::clamp(timeout, absl::ZeroDuration(), kSyncTimeoutMax)),
-      [&] { return state.uploader->settled() >= pass; });
+      [&] {
+        outcome = state.uploader->OutcomeOf(all);
+        return !outcome.ok() || outcome->has_value();
+      });
   --state.syncs_waiting;
-  return settled;
+  return outcome;
 }
 
 // --- Edge ---
@@ -216,12 +221,13 @@ absl::StatusOr<Listing> Edge::List(absl::string_view bucket,
                                    absl::string_view prefix,
                                    const std::optional<ObjectId>& after,
                                    uint32_t limit) {
-  const auto lock = impl_->state.Lock();
-  DOVETAIL_ASSIGN_OR_RETURN(
-      replica::ListReply page,
-      impl_->state.mirror->List(
-          {std::string(bucket), std::string(prefix), after, limit}, WallMs()));
-  return Listing{std::move(page.objects), page.more};
+  replica::LocalList list{
+      {std::string(bucket), std::string(prefix), after, limit}};
+  while (!list.done) {
+    const auto lock = impl_->state.Lock();
+    DOVETAIL_RETURN_IF_ERROR(impl_->state.mirror->Step(list, WallMs()));
+  }
+  return Listing{std::move(list.page.objects), list.page.more};
 }
 
 Result Edge::Execute(Operation operation, const CallOptions& options) {
@@ -245,17 +251,16 @@ absl::Status Edge::SyncNow(absl::Duration timeout) {
     return absl::FailedPreconditionError(
         "this edge knows no node: name some when it is opened");
   }
-  const bool settled = impl_->AwaitPass(timeout);
+  DOVETAIL_ASSIGN_OR_RETURN(const auto outcome, impl_->Await(timeout));
+  if (outcome && outcome->ok()) return absl::OkStatus();
   const EdgeStatus status = Status();
   const std::string left = absl::StrCat(
       status.pending(), status.pending() == 1 ? " write is" : " writes are",
       " pending");
-  if (settled) {
-    DOVETAIL_ASSIGN_OR_RETURN(const auto refused, Refused(1));
-    if (refused.empty()) return absl::OkStatus();
+  if (outcome) {
     return absl::FailedPreconditionError(
         absl::StrCat(left, ", ", status.refused,
-                     " refused; the oldest: ", refused[0].reason.message()));
+                     " refused; the oldest: ", outcome->message()));
   }
   const std::string words =
       absl::StrCat(left, " after ", absl::FormatDuration(timeout),

@@ -107,6 +107,33 @@ TEST_CASE("Mirror: a large removal is a series of writes") {
   }
 }
 
+struct Listed {
+  ListReply page;
+  int steps = 0;
+};
+
+Listed ListAt(Till& till, uint64_t wall_ms, uint32_t limit = 0) {
+  LocalList list{{"b", "", std::nullopt, limit}};
+  int steps = 0;
+  for (; !list.done; ++steps) REQUIRE(till.mirror->Step(list, wall_ms).ok());
+  return {list.page, steps};
+}
+
+TEST_CASE("Mirror: a listing passes many expired objects in short steps") {
+  uint64_t actors = 0;
+  Till till(actors);
+  for (int i = 1000; i < 3500; ++i) {
+    till.Do(Count(std::to_string(i), 1));
+    if (i != 3000) till.Do(ExpireIn(Type::kCounter, std::to_string(i), 10));
+  }
+  CHECK(ListAt(till, kNowMs).page.objects.size() == 2500);
+  CHECK(ListAt(till, kNowMs, 1000).page.more);
+  const Listed later = ListAt(till, kNowMs + 10, 1);
+  CHECK(later.steps == 3);
+  CHECK(later.page.objects.at(0).key == "3000");
+  CHECK_FALSE(later.page.more);
+}
+
 TEST_CASE("Mirror: what has expired is hidden, and a write begins it anew") {
   for (const int elements : {1, 1000, 2500}) {
     uint64_t actors = 0;
@@ -115,9 +142,8 @@ TEST_CASE("Mirror: what has expired is hidden, and a write begins it anew") {
     till.Do(Count("c", 5));
     till.Do(ExpireIn(Type::kSet, "s", 10));
     till.Do(ExpireIn(Type::kCounter, "c", 10));
-    const ListRequest all{"b", "", std::nullopt};
-    CHECK(till.mirror->List(all, kNowMs + 9)->objects.size() == 2);
-    CHECK(till.mirror->List(all, kNowMs + 10)->objects.empty());
+    CHECK(ListAt(till, kNowMs + 9).page.objects.size() == 2);
+    CHECK(ListAt(till, kNowMs + 10).page.objects.empty());
     const uint64_t before = till.counts().writes();
     till.Do(AddTo("s", {"new"}), kNowMs + 10);
     till.Do(Count("c", 1), kNowMs + 10);

@@ -39,6 +39,10 @@ struct Line {
   void Add(const std::string& keys) {
     for (const char key : keys) till.Do(Count(std::string(1, key), 1));
   }
+  std::string Outcome(const Uploader::Try& all) {
+    const Uploader::Outcome outcome = till.uploader->OutcomeOf(all).value();
+    return outcome ? outcome->ToString() : "open";
+  }
   absl::Duration Wait() {
     const absl::Duration pause = till.uploader->NextTurn(now) - now;
     now += pause;
@@ -67,7 +71,7 @@ TEST_CASE("Uploader: without a majority one node gets a write, and once") {
   Line line(2);
   line.answers["a"] = absl::UnavailableError("too few owners");
   line.Add("a");
-  const uint64_t pass = line.till.uploader->TryAll();
+  const Uploader::Try all = line.till.uploader->TryAll();
   CHECK(line.Sent() == "aa1");
   line.Add(std::string(1000, 'a'));
   CHECK(line.Sent().size() == 2000);  // "a1" each
@@ -77,11 +81,11 @@ TEST_CASE("Uploader: without a majority one node gets a write, and once") {
     CHECK(line.till.uploader->WantsOtherGateway(line.now));
     CHECK(line.Sent().size() < 50);  // one call finds out
   }
-  CHECK(line.till.uploader->settled() < pass);
+  CHECK(line.Outcome(all) == "open");
   line.answers.clear();
   line.Wait();
   CHECK(line.Sent() == std::string(1001, 'a'));
-  CHECK(line.till.uploader->settled() >= pass);
+  CHECK(line.Outcome(all) == "OK");
   CHECK(line.till.uploader->trouble().ok());
 }
 
@@ -103,13 +107,36 @@ TEST_CASE("Uploader: a refusal parks its objects, and nothing else") {
   line.till.Restart();
   CHECK(line.till.counts() == counts);
   line.answers.clear();
-  const uint64_t pass = line.till.uploader->TryAll();
+  const Uploader::Try all = line.till.uploader->TryAll();
   REQUIRE(line.till.Connect(1, line.now).ok());
   CHECK(line.Sent() == "a");
-  CHECK(line.till.uploader->settled() < pass);
+  CHECK(line.Outcome(all) == "open");
   line.Wait();
   CHECK(line.Sent() == "cac");
   CHECK(line.till.counts() == PendingCounts());
+}
+
+TEST_CASE("Uploader: a sync is judged by its own writes, however late") {
+  Line line;
+  line.answers["a"] = absl::PermissionDeniedError("no right");
+  line.Add("b");
+  const Uploader::Try before = line.till.uploader->TryAll();
+  line.Add("a");
+  CHECK(line.Sent() == "ba");
+  CHECK(line.Outcome(before) == "OK");
+
+  line.Add("a");
+  const Uploader::Try all = line.till.uploader->TryAll();
+  CHECK(line.Sent() == "a");
+  CHECK(line.Outcome(all) == "PERMISSION_DENIED: no right");
+  line.answers.clear();
+  line.till.uploader->TryAll();  // of another thread
+  CHECK(line.Sent() == "a");
+  CHECK(line.till.counts().refused == 0);
+  CHECK(line.Outcome(all) == "open");
+  line.Wait();
+  CHECK(line.Sent() == "a");
+  CHECK(line.Outcome(all) == "OK");
 }
 
 TEST_CASE("Uploader: a limit is believed when each gateway has named it") {
