@@ -13,4 +13,9 @@ find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 if(NOT DOVETAIL_SANITIZE)  # it looks at memory, too
   real_test("edits of devices reach a secured cluster, each once"
             devices_test.py)
+  real_test("an upload outlasts a rate limit, and stops of either end"
+            hardship_test.py stops)
+  real_test("a device with a full disk reads and sends" hardship_test.py full)
+  real_test("a device whose disk fails says so, and loses nothing"
+            hardship_test.py failing)
 endif()
