@@ -100,6 +100,10 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
     // the filter answers without a read (a tenth of the cost).
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
     table.whole_key_filtering = true;
+    // Likewise for memtables, where a search for a new element of a set would
+    // be a tenth of its write. 1% is 8 bits for a row of 100 bytes.
+    result.memtable_whole_key_filtering = true;
+    result.memtable_prefix_bloom_size_ratio = 0.01;
   }
   // Where the last insertion under one prefix went is where the search for the
   // next one begins; without it each goes down the whole memtable. For the log,

@@ -26,6 +26,7 @@
 #include "rocksdb/env.h"
 #include "rocksdb/file_system.h"
 #include "rocksdb/options.h"
+#include "rocksdb/perf_level.h"
 #include "rocksdb/utilities/checkpoint.h"
 #include "rocksdb/write_batch.h"
 
@@ -425,6 +426,8 @@ absl::Status RocksStorage::Commit(const WriteBatch& batch, CommitMode mode) {
                                 : changes.Delete(family, entry.key);
     DOVETAIL_RETURN_IF_ERROR(ToStatus(added, "build a batch"));
   }
+  // Of this thread. By default RocksDB counts each comparison of two keys.
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
   rocksdb::WriteOptions options;
   options.sync = mode == CommitMode::kSynced;
   return impl_->Keep(ToStatus(impl_->db->Write(options, &changes), "commit"));
