@@ -17,6 +17,7 @@ void Writer::LongVarint(uint64_t value) {
 
 void Writer::Fixed64(uint64_t value) {
   char bytes[8];
+#pragma GCC unroll 8  // to one store: reading eight back as one stalls
   for (size_t i = 0; i < sizeof bytes; ++i) {
     bytes[i] = static_cast<char>(value >> (56 - 8 * i));
   }
@@ -67,9 +68,11 @@ uint64_t Reader::Fixed64() {
     Fail("the input ends inside a fixed64");
     return 0;
   }
+  const char* const bytes = in_.data() + at_;
   uint64_t value = 0;
+#pragma GCC unroll 8  // to one load
   for (size_t i = 0; i < 8; ++i) {
-    value = value << 8 | static_cast<uint8_t>(in_[at_ + i]);
+    value = value << 8 | static_cast<uint8_t>(bytes[i]);
   }
   at_ += 8;
   return value;
@@ -109,7 +112,8 @@ void Reader::ExpectVersion() {
   }
 }
 
-void Reader::Fail(absl::string_view why) {
+// Inlined, it would give each of the above a large frame and a stack protector.
+[[gnu::cold, gnu::noinline]] void Reader::Fail(absl::string_view why) {
   if (!status_.ok()) return;
   status_ =
       absl::InvalidArgumentError(absl::StrCat("at byte ", at_, ": ", why));

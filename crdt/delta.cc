@@ -2,6 +2,7 @@
 
 #include <limits>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
@@ -43,9 +44,8 @@ DotRun ReadEvents(Reader& in) {
 }
 
 ObjectId ReadObject(Reader& in) {
-  ObjectId object;
-  object.bucket = std::string(in.Bytes(kBucketBytesMax));
-  object.key = std::string(in.Bytes(kKeyBytesMax));
+  ObjectId object{std::string(in.Bytes(kBucketBytesMax)),
+                  std::string(in.Bytes(kKeyBytesMax))};
   const uint8_t byte = in.Byte();
   if (!in.ok()) return object;
   const std::optional<Type> type = TypeFromByte(byte);
@@ -57,19 +57,17 @@ ObjectId ReadObject(Reader& in) {
   return object;
 }
 
-DeltaLeaf ReadLeafOfDelta(Reader& in, const ObjectId& object,
-                          const DotRun& events) {
+// `leaf` has its object already.
+void ReadLeafOfDelta(Reader& in, const DotRun& events, DeltaLeaf& leaf) {
   const absl::string_view path = in.Bytes(kPathBytesMax);
-  if (!in.ok()) return {};
-  const absl::StatusOr<ParsedPath> parsed = ParseLeafPath(object.type, path);
-  if (!parsed.ok()) {
-    in.Fail(parsed.status().message());
-    return {};
-  }
-  DeltaLeaf leaf{object, Path::FromTrustedBytes(std::string(path)), {}, {}};
+  if (!in.ok()) return;
+  const absl::StatusOr<ParsedPath> parsed =
+      ParseLeafPath(leaf.object.type, path);
+  if (!parsed.ok()) return in.Fail(parsed.status().message());
+  leaf.path = Path::FromTrustedBytes(std::string(path));
   leaf.store = ReadEntries(in, parsed->leaf_type);
   leaf.superseded = ReadDots(in);
-  if (!in.ok()) return {};
+  if (!in.ok()) return;
   if (leaf.store.empty() && leaf.superseded.empty()) {
     in.Fail("a leaf changes nothing");
   }
@@ -78,7 +76,6 @@ DeltaLeaf ReadLeafOfDelta(Reader& in, const ObjectId& object,
       in.Fail("a payload has a dot that is no event of the delta");
     }
   }
-  return leaf;
 }
 
 // A bound on the encoded delta; close where there are few objects.
@@ -105,11 +102,12 @@ void ReadObjectLeaves(Reader& in, const DotRun& events,
   const size_t count = in.Count(3);
   if (in.ok() && count == 0) in.Fail("an object has no leaves");
   for (size_t i = 0; i < count && in.ok(); ++i) {
-    DeltaLeaf leaf = ReadLeafOfDelta(in, object, events);
-    if (in.ok() && i > 0 && leaf.path <= leaves.back().path) {
+    DeltaLeaf& leaf = leaves.emplace_back();
+    leaf.object = object;
+    ReadLeafOfDelta(in, events, leaf);
+    if (in.ok() && i > 0 && leaf.path <= leaves[leaves.size() - 2].path) {
       in.Fail("leaves are not in ascending order");
     }
-    leaves.push_back(std::move(leaf));
   }
 }
 
@@ -118,7 +116,8 @@ void ReadObjectLeaves(Reader& in, const DotRun& events,
 // stand in two: a token that lied may have planted it in one of them, and who
 // removes both has observed it twice.
 void CheckDots(Reader& in, const Delta& delta) {
-  const std::vector<Dot> payloads = PayloadDots(delta.leaves);
+  std::vector<Dot> payloads;
+  if (delta.leaves.size() > 1) payloads = PayloadDots(delta.leaves);
   const auto twice = std::adjacent_find(
       payloads.begin(), payloads.end(), [&](Dot one, Dot next) {
         return one == next && (delta.events.Contains(one) ||
@@ -156,7 +155,7 @@ std::string Delta::Encode() const {
   AppendActor(out, events.actor);
   out.Varint(events.first);
   out.Varint(events.count);
-  std::vector<size_t> starts;  // where each object's leaves start
+  absl::InlinedVector<size_t, 2> starts;  // where each object's leaves start
   for (size_t i = 0; i < leaves.size(); ++i) {
     if (i == 0 || leaves[i].object != leaves[i - 1].object) starts.push_back(i);
   }

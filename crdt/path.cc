@@ -79,7 +79,8 @@ void SkipEscaped(absl::string_view& in) {
 void AppendEscaped(std::string& out, absl::string_view raw) {
   for (;;) {
     const size_t zero = raw.find(kZero);
-    absl::StrAppend(&out, raw.substr(0, zero));
+    const absl::string_view plain = raw.substr(0, zero);
+    out.append(plain.data(), plain.size());
     if (zero == absl::string_view::npos) break;
     out += kZero;
     out += kEscape;

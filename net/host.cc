@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
-#include <map>
 #include <mutex>
 #include <optional>
 #include <thread>
 #include <utility>
 #include <variant>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "crdt/check.h"
@@ -54,6 +54,13 @@ absl::Status Overloaded(const HostOptions& options,
           " bytes (queue_bytes_max) wait for one shard; try again in ",
           absl::FormatDuration(retry_after))),
       retry_after);
+}
+
+// For an even share of `inputs` each, which are dear to move.
+std::vector<std::vector<Queued>> RoomByLane(size_t lanes, size_t inputs) {
+  std::vector<std::vector<Queued>> by_lane(lanes);
+  for (std::vector<Queued>& lane : by_lane) lane.reserve(inputs / lanes);
+  return by_lane;
 }
 
 Host::Config WithBackgroundFsync(Host::Config config) {
@@ -368,7 +375,7 @@ class Host::Lane {
   std::mutex mutex_;
   std::condition_variable wake_;
   LaneQueue<Queued> queue_;
-  std::map<DeltaSource, size_t> deltas_waiting_;         // inputs in it
+  absl::flat_hash_map<DeltaSource, size_t> deltas_waiting_;  // inputs in it
   absl::Duration input_takes_ = absl::Microseconds(20);  // of late
   bool stopping_ = false;
 
@@ -444,7 +451,7 @@ uint32_t Host::LaneOf(const ClientRequest& request) const {
 
 std::vector<ClientReply> Host::Submit(std::vector<ClientRequest> requests,
                                       uint64_t source) {
-  std::vector<std::vector<Queued>> by_lane(lanes_.size());
+  auto by_lane = RoomByLane(lanes_.size(), requests.size());
   const absl::Duration now = SteadyNow();
   for (ClientRequest& request : requests) {
     std::vector<Queued>& lane = by_lane[LaneOf(request)];
@@ -467,7 +474,7 @@ std::vector<ClientReply> Host::Submit(std::vector<ClientRequest> requests,
 }
 
 void Host::Deliver(NodeId from, std::vector<Message> messages) {
-  std::vector<std::vector<Queued>> by_lane(lanes_.size());
+  auto by_lane = RoomByLane(lanes_.size(), messages.size());
   const absl::Duration now = SteadyNow();
   for (Message& message : messages) {
     std::vector<Queued>& lane =

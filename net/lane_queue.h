@@ -138,11 +138,12 @@ class LaneQueue {
 
   // Puts the first one into the turn; what it costs.
   uint64_t Pop(std::deque<Item>& from, std::vector<T>& turn) {
-    Item item = std::move(from.front());
-    from.pop_front();
+    Item& item = from.front();
+    const uint64_t cost = item.cost;
     bytes_ -= item.bytes;
     turn.push_back(std::move(item.value));
-    return item.cost;
+    from.pop_front();
+    return cost;
   }
 
   const Options options_;

@@ -6,7 +6,7 @@
 #include <bit>
 #include <string>
 
-#include "absl/container/inlined_vector.h"
+#include "absl/container/fixed_array.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
 
@@ -26,13 +26,14 @@ Hash128 HashKey(absl::string_view bucket, absl::string_view key) {
       placed = key.substr(open + 1, close - open - 1);
     }
   }
-  absl::InlinedVector<char, 256> input;
+  absl::FixedArray<char, 256> input(4 + bucket.size() + placed.size());
+  char* at = input.data();
   const auto size = static_cast<uint32_t>(bucket.size());
   for (int shift = 24; shift >= 0; shift -= 8) {
-    input.push_back(static_cast<char>(size >> shift));
+    *at++ = static_cast<char>(size >> shift);
   }
-  input.insert(input.end(), bucket.begin(), bucket.end());
-  input.insert(input.end(), placed.begin(), placed.end());
+  at += bucket.copy(at, bucket.size());
+  placed.copy(at, placed.size());
   return HashBytes(absl::string_view(input.data(), input.size()));
 }
 

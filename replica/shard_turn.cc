@@ -73,6 +73,9 @@ Output Shard::EndTurn(Now now) {
   core.stats.cache_misses = core.rows.misses();
   s.forwards.Divert(core.output);
   Output out = std::exchange(core.output, {});
+  // Both are dear to move, and the next turn is mostly like this one.
+  core.output.messages.reserve(out.messages.size());
+  core.output.replies.reserve(out.replies.size());
   if (DOVETAIL_SIMULATED) BendMessages(out.messages, core.output.messages);
   return out;
 }

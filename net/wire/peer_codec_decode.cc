@@ -1,5 +1,5 @@
 // The decoding half of peer_codec.h. Readers below may throw on a pointer that
-// leads nowhere; DecodePeerFrame is the one place that catches it. Nothing is
+// leads nowhere; DecodePeerFrame is the one place that catches it. Little is
 // reserved for a length that was only announced: a list of empty structs costs
 // its sender nothing.
 #include <capnp/serialize.h>
@@ -466,7 +466,9 @@ absl::StatusOr<decltype(Message::body)> DecodeBody(
 
 absl::StatusOr<std::vector<replica::Message>> DecodeMessages(
     capnp::List<peer_wire::PeerMessage>::Reader in, uint32_t partitions) {
+  constexpr size_t kUsualMessagesMax = 256;
   std::vector<replica::Message> messages;
+  messages.reserve(std::min<size_t>(in.size(), kUsualMessagesMax));
   for (const auto entry : in) {
     if (entry.getPartition() >= partitions) {
       return Malformed(

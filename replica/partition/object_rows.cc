@@ -242,12 +242,12 @@ absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
   const ObjectKey& key = at->key;
   ObjectHeader& header = at->header;
   const crdt::Type leaf_type = crdt::LeafTypeOf(object.type, path.bytes());
-  Leaf before;
+  Leaf in_row;
   if (header.exploded) {
-    DOVETAIL_ASSIGN_OR_RETURN(before, ReadLeafRow(*at, path, leaf_type));
-  } else if (const Leaf* leaf = header.leaves.Find(path)) {
-    before = *leaf;
+    DOVETAIL_ASSIGN_OR_RETURN(in_row, ReadLeafRow(*at, path, leaf_type));
   }
+  const Leaf* const in_header = header.leaves.Find(path);
+  const Leaf& before = in_header != nullptr ? *in_header : in_row;
   Leaf after = before;
   DOVETAIL_RETURN_IF_ERROR(change(after));
   if (after == before) return absl::OkStatus();

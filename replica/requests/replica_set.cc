@@ -4,6 +4,7 @@
 #include <set>
 #include <tuple>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "crdt/hooks.h"
@@ -223,14 +224,14 @@ size_t ReplicaSet::DemandOf(NodeId node) const {
 absl::Status ReplicaSet::CheckReachable(absl::string_view effect) const {
   const ShardCore& core = *core_;
   // At most as many as there are owners ever count.
-  std::vector<uint32_t> reachable(demands_.size());
-  std::vector<std::string> names;
+  absl::InlinedVector<uint32_t, 4> reachable(demands_.size());
+  absl::InlinedVector<NodeId, 8> nodes;
   const auto add = [&](NodeId node) {
     if (!core.IsUp(node)) return;
     const size_t demand = DemandOf(node);
     if (demand == Tally::kNoDemand) return;
     ++reachable[demand];
-    names.push_back(core.placement.NameOf(node));
+    nodes.push_back(node);
   };
   for (NodeId owner : core.placement.Owners(partition_)) add(owner);
   if (!core.placement.Owns(core.identity.self, partition_)) {
@@ -240,6 +241,9 @@ absl::Status ReplicaSet::CheckReachable(absl::string_view effect) const {
   for (size_t i = 0; i < demands_.size(); ++i) {
     const Demand& demand = demands_[i];
     if (reachable[i] >= demand.required) continue;
+    std::vector<std::string> names;
+    names.reserve(nodes.size());
+    for (NodeId node : nodes) names.push_back(core.placement.NameOf(node));
     std::sort(names.begin(), names.end());
     return absl::UnavailableError(absl::StrCat(
         asked_as_, ": ", reachable[i], " of ", demand.owners,

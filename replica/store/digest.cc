@@ -44,12 +44,14 @@ void LeafSum::Merge(const LeafSum& change) {
 
 LeafSum ChangeOfLeaf(absl::string_view object_prefix, const crdt::Path& path,
                      const crdt::Leaf& before, const crdt::Leaf& after) {
+  constexpr size_t kUsualEntryBytes = 192;
   std::string input;
-  auto hash = [&](const crdt::Leaf::Entry& entry) {
-    input.clear();
-    crdt::Writer out(&input);
-    out.Bytes(object_prefix);
-    out.Bytes(path.bytes());
+  input.reserve(object_prefix.size() + path.bytes().size() + kUsualEntryBytes);
+  crdt::Writer out(&input);
+  out.Bytes(object_prefix);
+  out.Bytes(path.bytes());
+  auto hash = [&, named = input.size()](const crdt::Leaf::Entry& entry) {
+    input.resize(named);
     out.Fixed64(crdt::ActorBits(entry.first.actor));
     out.Varint(entry.first.counter);
     crdt::AppendPayload(out, entry.second);

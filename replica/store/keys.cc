@@ -42,9 +42,12 @@ std::optional<crdt::ObjectId> ConsumeIdentity(absl::string_view& in) {
 }  // namespace
 
 void AppendBigEndian(std::string& out, uint64_t value, int bytes) {
-  for (int shift = 8 * (bytes - 1); shift >= 0; shift -= 8) {
-    out.push_back(static_cast<char>(value >> shift));
+  char all[8];
+#pragma GCC unroll 8  // to one store
+  for (size_t i = 0; i < sizeof all; ++i) {
+    all[i] = static_cast<char>(value >> (56 - 8 * i));
   }
+  out.append(all + sizeof all - bytes, static_cast<size_t>(bytes));
 }
 
 uint64_t ReadBigEndian(absl::string_view bytes) {
@@ -66,7 +69,12 @@ std::string RangeEnd(absl::string_view prefix) {
   return end;
 }
 
-std::string ObjectKey::HeaderKey() const { return prefix + kHeaderMark; }
+std::string ObjectKey::HeaderKey() const {
+  // `prefix + kHeaderMark` would allocate twice.
+  std::string key(prefix.size() + 1, kHeaderMark);
+  prefix.copy(key.data(), prefix.size());
+  return key;
+}
 
 std::string ObjectKey::LeafKey(const crdt::Path& path) const {
   std::string key;
