@@ -51,6 +51,16 @@ if(CMAKE_UNITY_BUILD)
     $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 endif()
 
+# A batch of files soon uses up what GCC allows one file to grow by inlining, and
+# then even empty constructors are calls. Those of memcpy and new need no stubs.
+# It takes longer to compile, so it is for what each write runs through.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_BUILD_TYPE STREQUAL Release)
+  set(hot dovetail_crdt dovetail_replica_common dovetail_replica dovetail_peer_codec)
+  set(is_hot "$<IN_LIST:$<TARGET_PROPERTY:NAME>,${hot}>")
+  target_compile_options(dovetail_flags INTERFACE
+    "$<${is_hot}:--param=inline-unit-growth=150;-fno-plt>")
+endif()
+
 # Hardening, of generated code too (tests/security/hardening_test.py). A program
 # that takes this project into its own build has flags of its own, and fortified
 # calls would pass by a sanitizer.

@@ -40,7 +40,7 @@ absl::StatusOr<std::vector<File>> FilesOf(const std::string& database) {
     file.name = it->path().filename().string();
     file.bytes = it->file_size(error);
     if (error) break;
-    file.hash = "-";
+    file.hash = '-';
     if (!IsTable(file.name)) {
       DOVETAIL_ASSIGN_OR_RETURN(file.hash, HashOf(it->path().string()));
     }
