@@ -201,6 +201,8 @@ class Bender {
   void Bend(RollAnswer& it) {
     OneOf(it.call, it.again, it.linked, it.events, it.alive, it.of_members);
   }
+  void Bend(FollowQuery& it) { OneOf(it.ticket, it.follower, it.ask); }
+  void Bend(FollowQueryAnswer& it) { OneOf(it.ticket, it.status, it.answer); }
 
   // --- Requests ---
 

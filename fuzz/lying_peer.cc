@@ -1,8 +1,8 @@
-// Four nodes write, read, list, sync, move partitions and crash as the bytes
-// say, and some of their messages are lies (lie.h). A node can change all data
-// anyway, so nothing is promised of the data. But no process ends, no exchange
-// goes on for ever, each request gets an answer of its own kind, and each node
-// starts again on what it has stored.
+// Four nodes write, read, list, follow, sync, move partitions and crash as the
+// bytes say, and some of their messages are lies (lie.h). A node can change all
+// data anyway, so nothing is promised of the data. But no process ends, no
+// exchange goes on for ever, each request gets an answer of its own kind, and
+// each node starts again on what it has stored.
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -81,6 +81,7 @@ class Story {
     if (kind < 10) return TellLie(choices);
     if (kind < 13) return Fault(node, choices);
     if (kind == 13) return DeliverAll();
+    if (kind == 14 && choices.Flip()) return Follow(node, choices);
     cluster_.Advance(absl::Milliseconds(8 * choices.Byte()));
   }
 
@@ -134,6 +135,15 @@ class Story {
     }
     asked_.push_back(
         {node, cluster_.Submit(node, body, options), body.index()});
+  }
+
+  void Follow(uint32_t node, Choices& choices) {
+    FollowAsk ask;
+    ask.subscriptions = {{"b", ""}};
+    ask.parts = {{}};
+    ask.attempt = choices.Below(3);
+    if (choices.Flip()) ask.compare.emplace();
+    cluster_.Follow(node, choices.Below(2), std::move(ask));
   }
 
   // Lets some messages arrive as they are, and bends the next one. Summaries

@@ -9,6 +9,7 @@
 #include "fuzz/first_config.h"
 #include "fuzz/seed_file.h"
 #include "net/wire/client_codec.h"
+#include "replica/name_watch.h"
 #include "replica/partition/range_progress.h"
 #include "replica/range_message.h"
 #include "replica/store/log_entry.h"
@@ -127,6 +128,37 @@ void WriteStored(const Folder& folder) {
   Write(folder / "progress", progress.Encode());
 }
 
+void WriteFollows(const Folder& folder) {
+  const crdt::Path path = crdt::Path().Element("e0");
+  crdt::EventSet events;
+  events.InsertRun({kDot.actor, 1, 3});
+  FollowAsk ask;
+  ask.subscriptions = {{"b", "k"}};
+  ask.parts = {{}};
+  ask.wait = absl::Seconds(1);
+  Write(folder / "ask", '\0' + ask.Encode());
+  ask.compare = {LeafPlace{kSet, {}}, std::nullopt, {{kSet, path, 7}}};
+  Write(folder / "ask_to_compare", '\0' + ask.Encode());
+  ask.parts = {{{}, 0, events, events}};
+  ask.compare.reset();
+  Write(folder / "ask_with_events", '\0' + ask.Encode());
+
+  FollowAnswer answer;
+  answer.journal = answer.position = 1;
+  answer.parts = {{{}, FollowAnswer::Verdict::kTold, events}};
+  answer.objects = {
+      {kSet, true, {}, {}, {{path, {kDot, {}}, {{kDot.actor, 4}}}}}};
+  Write(folder / "answer", '\1' + answer.Encode());
+  NameWatch watch({"b", "k"}, 1, {});
+  const absl::Duration now;
+  DOVETAIL_CHECK(watch.OnAnswer(watch.Next(now).at(0).id, answer.Encode(), now)
+                     .has_value());
+  Write(folder / "cursor", '\2' + watch.Cursor());
+  answer.objects.clear();
+  answer.parts = {{{}, FollowAnswer::Verdict::kBehind, events, {}, {NodeId{}}}};
+  Write(folder / "answer_behind", '\1' + answer.Encode());
+}
+
 // Any bytes are a story.
 void WriteStories(const Folder& folder) {
   std::minstd_rand random(1);
@@ -144,6 +176,7 @@ void WriteNodeSeeds(const Folder& root) {
   WriteReplies(root / "decode_reply");
   WriteConfigs(root / "cluster_config");
   WriteStored(root / "decode_stored");
+  WriteFollows(root / "follow_call");
   WriteStories(root / "lying_peer");
 }
 

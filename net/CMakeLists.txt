@@ -104,6 +104,7 @@ add_library(dovetail_net STATIC
   entrance.cc
   admin_words.cc
   gate.cc
+  follow_calls.cc
   wire/compression.cc
   wire/cut_frames.cc
   host.cc

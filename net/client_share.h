@@ -66,6 +66,7 @@ class ClientShare : public std::enable_shared_from_this<ClientShare> {
   bool HoldsMost() const { return held_ * all_->clients > all_->bytes; }
 
   size_t connections = 0;
+  size_t follow_bytes = 0;  // of its calls in follow_calls.h
 
  private:
   // Gives back what it has, however the call ends.

@@ -143,6 +143,32 @@ absl::StatusOr<Allowed<ListCall>> Gate::Pass(ListCall call) {
   return Allowed(std::move(call));
 }
 
+// A follower learns which keys there are, and their values.
+std::vector<replica::FollowAnswer::Refusal> Gate::RefusalsOf(
+    const std::vector<replica::Subscription>& subscriptions) {
+  std::vector<replica::FollowAnswer::Refusal> refusals;
+  for (size_t i = 0; !free_ && i < subscriptions.size(); ++i) {
+    const auto& [bucket, prefix] = subscriptions[i];
+    if (Rights().May(Right::kRead, bucket, prefix) &&
+        Rights().May(Right::kList, bucket, prefix)) {
+      continue;
+    }
+    const std::string place = crdt::Word(bucket);
+    const absl::Status why =
+        Refuse(absl::StrCat("subscribe to this (bucket ", place, ")"),
+               absl::StrCat("an admin can allow it: dovetail grant ", who_,
+                            " read,list ", place));
+    refusals.push_back({i, std::string(why.message())});
+  }
+  return refusals;
+}
+
+absl::StatusOr<Allowed<replica::FollowAsk>> Gate::Pass(replica::FollowAsk ask) {
+  const auto refusals = RefusalsOf(ask.subscriptions);
+  if (!refusals.empty()) return absl::PermissionDeniedError(refusals[0].why);
+  return Allowed(std::move(ask));
+}
+
 absl::StatusOr<Allowed<BucketRequest>> Gate::Pass(BucketRequest request) {
   if (const auto* describe = std::get_if<DescribeBucket>(&request)) {
     if (!free_ && !Rights().MayAnywhereIn(describe->bucket)) {

@@ -22,6 +22,7 @@
 #include "net/client_types.h"
 #include "net/tls/identity.h"
 #include "net/wire/client_codec.h"
+#include "replica/follow_message.h"
 #include "replica/rights.h"
 
 namespace dovetail::net {
@@ -75,6 +76,10 @@ class Gate {
   // Operations that are not allowed become errors; the others go on.
   Allowed<ExecuteCall> Pass(ExecuteCall call);
   absl::StatusOr<Allowed<ListCall>> Pass(ListCall call);
+  // Errors: one of the subscriptions is refused; RefusalsOf says which.
+  absl::StatusOr<Allowed<replica::FollowAsk>> Pass(replica::FollowAsk ask);
+  std::vector<replica::FollowAnswer::Refusal> RefusalsOf(
+      const std::vector<replica::Subscription>& subscriptions);
   absl::StatusOr<Allowed<BucketRequest>> Pass(BucketRequest request);
   absl::StatusOr<Allowed<ClusterAdmin>> Pass(ClusterAdmin admin);
   absl::StatusOr<Allowed<RightsRequest>> Pass(RightsRequest request);

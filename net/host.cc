@@ -287,7 +287,7 @@ class Host::Lane {
     } else if (const auto* change = std::get_if<PeerChange>(&input)) {
       if (change->up) {
         shard_.HandlePeerUp(change->peer, now, change->incarnation,
-                            change->answers_rolls);
+                            change->answers_rolls, change->answers_follows);
       } else {
         shard_.HandlePeerDown(change->peer, now);
       }
@@ -296,6 +296,10 @@ class Host::Lane {
       ring_ = placement->ring;
     } else if (auto* buckets = std::get_if<NewBuckets>(&input)) {
       shard_.HandleBuckets(std::move(buckets->buckets));
+    } else if (auto* follow = std::get_if<replica::FollowRequest>(&input)) {
+      // It may be held for long, and must not take a place of requests.
+      ended_.push_back({queued.source, CostOf(input)});
+      shard_.HandleFollow(std::move(*follow), now);
     } else if (std::holds_alternative<Fsynced>(input)) {
       shard_.HandleFsynced();
     } else {
@@ -323,7 +327,7 @@ class Host::Lane {
     DropEarlySummaries(output.messages);
     DeliverOwn(output.messages);
     if (output.messages.empty() && output.replies.empty() &&
-        output.notices.empty()) {
+        output.notices.empty() && output.follows.empty()) {
       return true;
     }
     HostOutput out;
@@ -332,6 +336,7 @@ class Host::Lane {
     out.frames = CutFrames(output.messages, ring_, unsent);
     host_.messages_unsent_ += unsent;
     out.replies = std::move(output.replies);
+    out.follows = std::move(output.follows);
     host_.on_output_(std::move(out));
     return true;
   }
@@ -376,7 +381,7 @@ class Host::Lane {
   std::condition_variable wake_;
   LaneQueue<Queued> queue_;
   absl::flat_hash_map<DeltaSource, size_t> deltas_waiting_;  // inputs in it
-  absl::Duration input_takes_ = absl::Microseconds(20);  // of late
+  absl::Duration input_takes_ = absl::Microseconds(20);      // of late
   bool stopping_ = false;
 
   std::thread thread_;
@@ -473,6 +478,17 @@ std::vector<ClientReply> Host::Submit(std::vector<ClientRequest> requests,
   return refused;
 }
 
+absl::Status Host::Follow(replica::FollowRequest request) {
+  Lane& lane = *lanes_[replica::Index(request.ask.lead) % shards()];
+  const uint64_t source = request.follower;
+  const size_t bytes = replica::MemoryOf(request.ask);
+  std::vector<Queued> one;
+  one.push_back({std::move(request), bytes, SteadyNow(), source});
+  if (lane.TryPushOf(source, one) == 1) return absl::OkStatus();
+  ++requests_refused_;
+  return Overloaded(config_.options, kRetryAfterMax);
+}
+
 void Host::Deliver(NodeId from, std::vector<Message> messages) {
   auto by_lane = RoomByLane(lanes_.size(), messages.size());
   const absl::Duration now = SteadyNow();
@@ -487,9 +503,11 @@ void Host::Deliver(NodeId from, std::vector<Message> messages) {
   }
 }
 
-void Host::PeerUp(NodeId peer, crdt::ActorId incarnation, bool answers_rolls) {
+void Host::PeerUp(NodeId peer, crdt::ActorId incarnation, bool answers_rolls,
+                  bool answers_follows) {
   for (const auto& lane : lanes_) {
-    lane->Push(PeerChange{peer, true, incarnation, answers_rolls});
+    lane->Push(
+        PeerChange{peer, true, incarnation, answers_rolls, answers_follows});
   }
 }
 void Host::PeerDown(NodeId peer) {

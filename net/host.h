@@ -77,6 +77,7 @@ struct HostOutput {
   std::vector<Frame> frames;
   std::vector<replica::ClientReply> replies;
   std::vector<std::string> notices;  // for the log
+  std::vector<replica::FollowReply> follows = {};
 };
 
 // Counters since the start.
@@ -137,10 +138,13 @@ class Host {
   // this source, with a hint when to try again (replica/retry_after.h).
   std::vector<replica::ClientReply> Submit(
       std::vector<replica::ClientRequest> requests, uint64_t source = 0);
+  // The same for a call of a follower, which is its source. Errors: it is
+  // refused.
+  absl::Status Follow(replica::FollowRequest request);
   void Deliver(replica::NodeId from, std::vector<replica::Message> messages);
   // Never dropped.
   void PeerUp(replica::NodeId peer, crdt::ActorId incarnation,
-              bool answers_rolls = false);
+              bool answers_rolls = false, bool answers_follows = false);
   void PeerDown(replica::NodeId peer);
   // The ring has changed. Never dropped. Requires: as many partitions.
   void SetPlacement(replica::Placement placement,

@@ -31,6 +31,7 @@ struct PeerChange {
   bool up = false;
   crdt::ActorId incarnation{};
   bool answers_rolls = false;
+  bool answers_follows = false;
 };
 struct NewPlacement {
   std::shared_ptr<const replica::Placement> placement;
@@ -41,8 +42,9 @@ struct NewBuckets {
 };
 struct Fsynced {};
 using ShardTask = std::function<void(replica::Shard&)>;
-using Input = std::variant<replica::ClientRequest, PeerInput, PeerChange,
-                           NewPlacement, NewBuckets, Fsynced, ShardTask>;
+using Input =
+    std::variant<replica::ClientRequest, PeerInput, PeerChange, NewPlacement,
+                 NewBuckets, Fsynced, ShardTask, replica::FollowRequest>;
 struct Queued {
   Input input;
   size_t bytes = 0;

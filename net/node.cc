@@ -182,6 +182,7 @@ absl::Status Node::Impl::StartRpc() {
                           uint64_t source) {
     return host_->Submit(std::move(requests), source);
   };
+  backend.follow = std::bind_front(&Host::Follow, host_.get());
   backend.status = [this](Allowed<AskStatus>, auto done) {
     Status(std::move(done));
   };
@@ -262,7 +263,8 @@ absl::Status Node::Impl::StartCluster() {
   };
   events.on_up = [this](NodeId peer) {
     const PeerLinks& links = cluster_->links();
-    host_->PeerUp(peer, links.incarnation(peer), links.answers_rolls(peer));
+    host_->PeerUp(peer, links.incarnation(peer), links.answers_rolls(peer),
+                  links.answers_follows(peer));
   };
   events.on_down = [this](NodeId peer) { host_->PeerDown(peer); };
   events.log = hooks_.log;
@@ -311,7 +313,9 @@ void Node::Impl::OnOutput(HostOutput output) {
       cluster_->links().Send(frame.to, std::move(frame.bytes));
     }
   }
-  if (rpc_ != nullptr) rpc_->OnReplies(std::move(output.replies));
+  if (rpc_ == nullptr) return;
+  rpc_->OnReplies(std::move(output.replies));
+  rpc_->OnFollowReplies(std::move(output.follows));
 }
 
 void Node::Impl::Status(std::function<void(const NodeStatus&)> done) {

@@ -195,6 +195,7 @@ void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
   peer.client_address = hello.client_address;
   peer.incarnation = hello.incarnation;
   peer.answers_rolls = hello.answers_rolls;
+  peer.answers_follows = hello.answers_follows;
   peer.knows_rights = hello.knows_rights;
   UpdateUp(peer, "");
 }
@@ -497,6 +498,10 @@ crdt::ActorId PeerLinks::incarnation(NodeId peer) const {
 bool PeerLinks::answers_rolls(NodeId peer) const {
   const Peer* known = impl_->Find(peer);
   return known != nullptr && known->answers_rolls;
+}
+bool PeerLinks::answers_follows(NodeId peer) const {
+  const Peer* known = impl_->Find(peer);
+  return known != nullptr && known->answers_follows;
 }
 absl::Time PeerLinks::identity_ends(NodeId peer) const {
   const Peer* known = impl_->Find(peer);

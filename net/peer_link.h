@@ -146,6 +146,7 @@ class PeerLinks {
   crdt::ActorId incarnation(replica::NodeId peer) const;
   // Whether its hello says so.
   bool answers_rolls(replica::NodeId peer) const;
+  bool answers_follows(replica::NodeId peer) const;
   bool knows_rights(replica::NodeId peer) const;
   // Where it listens; port 0 has become a number.
   const Endpoint& endpoint() const;

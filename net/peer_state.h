@@ -42,6 +42,7 @@ struct Peer {
   std::string client_address;
   crdt::ActorId incarnation{};
   bool answers_rolls = false;
+  bool answers_follows = false;
   bool knows_rights = false;
   PeerLinkStats stats;
 };

@@ -82,6 +82,7 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
     return absl::OkStatus();
   }
   void Drain(absl::Duration max, std::function<void()> done);
+  FollowCalls& follows() { return serving_.follows; }
   void OnReplies(std::vector<replica::ClientReply> replies) {
     serving_.calls.OnReplies(std::move(replies));
   }
@@ -398,6 +399,7 @@ void RpcServer::Impl::Drain(absl::Duration max, std::function<void()> done) {
   entrance_.reset();
   drained_ = std::move(done);
   serving_.drains = true;
+  serving_.follows.FailAll(Stopping());
   drain_deadline_ =
       std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(max);
   DrainStep();
@@ -428,6 +430,9 @@ RpcServer::~RpcServer() = default;
 
 void RpcServer::Drain(absl::Duration max, std::function<void()> done) {
   impl_->Drain(max, std::move(done));
+}
+void RpcServer::OnFollowReplies(std::vector<replica::FollowReply> replies) {
+  impl_->follows().OnReplies(std::move(replies));
 }
 void RpcServer::OnReplies(std::vector<replica::ClientReply> replies) {
   impl_->OnReplies(std::move(replies));

@@ -93,6 +93,8 @@ class RpcServer {
     std::function<std::vector<replica::ClientReply>(
         std::vector<replica::ClientRequest>, uint64_t source)>
         submit;
+    // Likewise, to OnFollowReplies. May be left out: nobody can follow.
+    std::function<absl::Status(replica::FollowRequest)> follow;
     // Call `done` on the loop's thread, once.
     std::function<void(Allowed<AskStatus>,
                        std::function<void(const NodeStatus&)> done)>
@@ -142,6 +144,7 @@ class RpcServer {
 
   // What the shards answered, on the loop's thread.
   void OnReplies(std::vector<replica::ClientReply> replies);
+  void OnFollowReplies(std::vector<replica::FollowReply> replies);
 
   // Where it listens: port 0 has become a number.
   const Endpoint& endpoint() const;

@@ -6,9 +6,11 @@
 #include <vector>
 
 #include "net/bucket_admin.h"
+#include "net/guarded.h"
 #include "net/promised.h"
 #include "net/steady_now.h"
 #include "net/wire/client_codec.h"
+#include "net/wire/wire_data.h"
 
 namespace dovetail::net {
 namespace {
@@ -31,10 +33,6 @@ int64_t DeferredIn(const std::vector<ClientResult>& results) {
   return std::count_if(results.begin(), results.end(), [](const auto& result) {
     return IsDeferredRead(result.status());
   });
-}
-
-absl::Status Stopping() {
-  return absl::UnavailableError("the node is stopping; try another one");
 }
 
 #pragma GCC diagnostic push
@@ -106,6 +104,24 @@ class Service final : public wire::Dovetail::Server {
     return CaughtUp(
         theirs, [this, context, theirs, bytes = owed_->frame_bytes]() mutable {
           return List(context, theirs, bytes);
+        });
+  }
+
+  // Nothing is owed for it: a held call keeps no place from another client.
+  kj::Promise<void> follow(FollowContext context) override {
+    absl::StatusOr<replica::FollowAsk> ask = AdmitFollow(context.getParams());
+    context.releaseParams();
+    if (!ask.ok()) return AnswerFollow(ask.status(), {}, context);
+    std::vector<replica::Subscription> subscriptions = ask->subscriptions;
+    auto allowed = gate_.Pass(*std::move(ask));
+    if (!allowed.ok() || (*allowed)->parts.empty()) {
+      return AnswerFollow(replica::FollowAnswer().Encode(), subscriptions,
+                          context);
+    }
+    return serving_.follows.Begin(*std::move(allowed), source_->number, share_)
+        .then([this, context, subscriptions = std::move(subscriptions)](
+                  absl::StatusOr<std::string>&& answer) mutable {
+          return AnswerFollow(std::move(answer), subscriptions, context);
         });
   }
 
@@ -346,6 +362,33 @@ class Service final : public wire::Dovetail::Server {
         .attach(Counted());
   }
 
+  absl::StatusOr<replica::FollowAsk> AdmitFollow(FollowParams::Reader params) {
+    if (serving_.drains) return Stopping();
+    DOVETAIL_RETURN_IF_ERROR(serving_.memory.Admit(*share_));
+    DOVETAIL_RETURN_IF_ERROR(AdmitByRate(owed_->frame_bytes));
+    if (limited_) Charge({.operations = 1});
+    return Guarded([&] {
+      const auto bytes = params.getAsk().asChars();
+      return replica::FollowAsk::Decode({bytes.begin(), bytes.size()});
+    });
+  }
+
+  // By the rights of now: they may have gone while the call was held.
+  kj::Promise<void> AnswerFollow(
+      absl::StatusOr<std::string> answer,
+      const std::vector<replica::Subscription>& subscriptions,
+      FollowContext context) {
+    replica::FollowAnswer refused;
+    refused.refusals = gate_.RefusalsOf(subscriptions);
+    if (!refused.refusals.empty()) answer = refused.Encode();
+    if (!answer.ok()) {
+      EncodeError(answer.status(), context.getResults().initError());
+      return kj::READY_NOW;
+    }
+    context.getResults().setAnswer(AsData(*answer));
+    return Paced(context.getResults(), absl::Seconds(2));
+  }
+
   kj::Promise<void> Buckets(Allowed<BucketRequest> request,
                             BucketsContext context) {
     return Promised<absl::StatusOr<BucketPage>>([&](auto done) {
@@ -368,6 +411,10 @@ class Service final : public wire::Dovetail::Server {
 #pragma GCC diagnostic pop
 
 }  // namespace
+
+absl::Status Stopping() {
+  return absl::UnavailableError("the node is stopping; try another one");
+}
 
 kj::Own<wire::Dovetail::Server> MakeService(Serving& serving,
                                             std::shared_ptr<Owed> owed,

@@ -11,6 +11,7 @@
 
 #include "net/client_calls.h"
 #include "net/client_share.h"
+#include "net/follow_calls.h"
 #include "net/gate.h"
 #include "net/memory_budget.h"
 #include "net/rpc_server.h"
@@ -27,6 +28,7 @@ struct Serving {
   ClientRates rates;
   EventLoop& loop;
   bool drains = false;  // new calls are refused
+  FollowCalls follows{backend.follow};
 };
 
 // What a connection owes, and whether its client ends it by itself.
@@ -37,6 +39,9 @@ struct Owed {
   bool leaves = false;
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> farewell;
 };
+
+// What a node that drains says to a call: it had no effect.
+absl::Status Stopping();
 
 // One for each connection. `serving` must outlive it.
 kj::Own<wire::Dovetail::Server> MakeService(Serving& serving,

@@ -17,6 +17,10 @@ add_library(dovetail_replica_common STATIC
   retry_after.cc
   rights.cc
   session_token.cc
+  follow_message.cc
+  follower.cc
+  name_watch.cc
+  subscription.cc
 )
 target_link_libraries(dovetail_replica_common
   PUBLIC dovetail_crdt absl::flat_hash_map absl::time
@@ -99,6 +103,11 @@ add_library(dovetail_replica STATIC
   measure/transfer_rates.cc
   requests/write_coordinator.cc
   repair/range_sync_progress.cc
+  partition/journal.cc
+  store/subscribed_index.cc
+  requests/follow_page.cc
+  requests/follows.cc
+  requests/held_follows.cc
 )
 target_link_libraries(dovetail_replica
   PUBLIC dovetail_replica_common absl::btree
@@ -112,6 +121,12 @@ add_library(dovetail_replica_edge STATIC
   edge/pending.cc
   edge/pending_codec.cc
   edge/uploader.cc
+  edge/downloader.cc
+  edge/downloader_intake.cc
+  edge/mirror_rows.cc
+  edge/overlay.cc
+  edge/saved_review.cc
+  edge/subscriptions.cc
 )
 target_link_libraries(dovetail_replica_edge
   PUBLIC dovetail_replica

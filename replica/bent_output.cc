@@ -67,6 +67,12 @@ struct Loses {
   bool operator()(const RollAnswer&) const {
     return DOVETAIL_BUGGIFY("link: a RollAnswer is lost");
   }
+  bool operator()(const FollowQuery&) const {
+    return DOVETAIL_BUGGIFY("link: a FollowQuery is lost");
+  }
+  bool operator()(const FollowQueryAnswer&) const {
+    return DOVETAIL_BUGGIFY("link: a FollowQueryAnswer is lost");
+  }
 };
 
 struct Repeats {

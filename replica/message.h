@@ -245,12 +245,29 @@ struct RangeAnswer {
 // Who is over? RollQuestion and RollAnswer (roll_message.h) go to nodes alone
 // that have said that they know them.
 
+// The node that a follower is connected to → an owner: "answer this call"
+// (follow_message.h). Only to nodes that have said that they know it. Lost: the
+// follower gets an error, and asks again.
+struct FollowQuery {
+  ReadTicket ticket;
+  uint64_t follower = 0;  // its connection at the sender
+  std::string ask;        // FollowAsk::Encode()
+};
+
+// Owner → the node that asked. Lost: as FollowQuery.
+struct FollowQueryAnswer {
+  ReadTicket ticket;
+  absl::Status status;
+  std::string answer;  // FollowAnswer::Encode()
+};
+
 struct Message {
   PartitionId partition{};
   std::variant<Replicate, Ack, Refuse, Summary, SyncDeltas, ReadQuery,
                ReadAnswer, ListQuery, ListAnswer, PresenceQuery, PresenceAnswer,
                CoverQuery, CoverAnswer, Forward, Forwarded, RangeQuery,
-               RangeAnswer, RollQuestion, RollAnswer>
+               RangeAnswer, RollQuestion, RollAnswer, FollowQuery,
+               FollowQueryAnswer>
       body;
 };
 

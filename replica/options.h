@@ -197,6 +197,10 @@ struct ShardOptions {
   // rows of a good part of the data changed.
   uint64_t log_bytes_max = uint64_t{1} << 30;
   absl::Duration log_age_max = absl::Hours(24);
+
+  // The names of the leaves that changed last, for edges (journal.h). 16 MiB:
+  // some 300,000 small writes.
+  size_t journal_bytes_max = 16 << 20;
 };
 
 }  // namespace dovetail::replica

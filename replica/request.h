@@ -118,6 +118,13 @@ struct ClientRequest {
   std::variant<WriteRequest, ReadRequest, ListRequest> body;
 };
 
+// What an edge has of the keys that were read. A node has all.
+enum class Held : uint8_t {
+  kWhole,       // what it does not show was absent at its last sync
+  kNotReadYet,  // subscribed, but the first sync is not through
+  kNotHeld,     // not subscribed: it shows its own writes alone
+};
+
 // Who vouches for an answer.
 struct Receipt {
   // Acknowledged (writes) or answered (reads) when the reply was made, in order
@@ -127,6 +134,7 @@ struct Receipt {
   std::vector<NodeId> stand_ins;
   uint32_t required = 0;  // the R or W that was asked for, resolved
   Durability durability = Durability::kWal;
+  Held held = Held::kWhole;  // of a read
 };
 
 struct WriteReply {

@@ -90,6 +90,15 @@ bool SupersededCounts() {
 
 }  // namespace
 
+std::string EncodeSession(const std::vector<SessionToken>& tokens) {
+  std::string bytes;
+  crdt::Writer out(&bytes);
+  out.Byte(crdt::kCodecVersion);
+  out.Varint(tokens.size());
+  for (const SessionToken& token : tokens) out.Bytes(token.Encode());
+  return bytes;
+}
+
 crdt::EventSet AppliedAt(const crdt::Context& context) {
   crdt::EventSet applied = context.applied;
   if (SupersededCounts()) applied.UnionWith(context.superseded.dots());

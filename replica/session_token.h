@@ -21,6 +21,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -60,6 +61,9 @@ struct SessionToken {
   static absl::StatusOr<SessionToken> Decode(absl::string_view bytes);
   friend bool operator==(const SessionToken&, const SessionToken&) = default;
 };
+
+// Tokens of several partitions, as a saved session has them.
+std::string EncodeSession(const std::vector<SessionToken>& tokens);
 
 // What a replica with this context has applied, of all that it knows of: what
 // sessions are checked against.

@@ -29,6 +29,7 @@ Shard::Shard(const ShardOptions& options, const Placement& placement,
     state_->core.partitions.push_back(std::make_unique<Partition>(
         PartitionId{static_cast<uint16_t>(p)}, placement.partitions(), actor,
         options, state_->core.rows, storage, state_->core.superseded_bytes));
+    state_->core.partitions.back()->WriteJournalTo(state_->core.journal);
   }
 }
 
@@ -121,6 +122,11 @@ void Shard::HandleRequest(ClientRequest request, Now now,
     }
     s.lists.Start(request.id, options, std::move(list), now);
   }
+}
+
+void Shard::HandleFollow(FollowRequest request, Now now) {
+  state_->core.SetTime(now);
+  state_->follows.Start(std::move(request));
 }
 
 size_t Shard::State::RequestsInFlight() const {
@@ -253,6 +259,10 @@ void Shard::State::OnMessage(NodeId from, Message message, Now now) {
     retirer.OnQuestion(from, partition, *roll);
   } else if (const auto* said = std::get_if<RollAnswer>(&body)) {
     retirer.OnAnswer(from, partition, *said, now);
+  } else if (const auto* follow = std::get_if<FollowQuery>(&body)) {
+    follows.OnQuery(from, partition, *follow);
+  } else if (auto* followed = std::get_if<FollowQueryAnswer>(&body)) {
+    follows.OnAnswer(from, std::move(*followed));
   } else {
     lists.OnPresence(std::get<PresenceAnswer>(body), now);
   }
@@ -426,10 +436,12 @@ void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
 }
 
 void Shard::HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation,
-                         bool answers_rolls) {
+                         bool answers_rolls, bool answers_follows) {
   state_->core.SetTime(now);
   state_->core.peers_up.insert_or_assign(peer, incarnation);
   if (answers_rolls) state_->core.answer_rolls.insert(peer);
+  state_->core.answer_follows.erase(peer);
+  if (answers_follows) state_->core.answer_follows.insert(peer);
   state_->core.peer_times.Forget(peer);
   for (ShardPart* part : state_->parts) part->OnPeerUp(peer, now);
 }
@@ -438,6 +450,7 @@ void Shard::HandlePeerDown(NodeId peer, Now now) {
   state_->core.SetTime(now);
   state_->core.peers_up.erase(peer);
   state_->core.answer_rolls.erase(peer);
+  state_->core.answer_follows.erase(peer);
   state_->core.peer_times.Forget(peer);
   for (ShardPart* part : state_->parts) part->OnPeerDown(peer, now);
 }

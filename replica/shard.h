@@ -32,6 +32,7 @@
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
 #include "replica/bucket_properties.h"
+#include "replica/follow_message.h"
 #include "replica/ids.h"
 #include "replica/measure/node_load.h"
 #include "replica/measure/peer_times.h"
@@ -59,6 +60,7 @@ struct Output {
   absl::Status fatal;
   // Lines for the log of the node (repair_diary.h).
   std::vector<std::string> notices;
+  std::vector<FollowReply> follows = {};
 };
 
 class Shard {
@@ -94,14 +96,16 @@ class Shard {
   // node that is behind would fall further behind.
   void HandleRequest(ClientRequest request, Now now,
                      absl::Duration waited = absl::ZeroDuration());
+  // For the shard of `ask.lead`. Each gets one reply, in Output::follows.
+  void HandleFollow(FollowRequest request, Now now);
   void HandleMessage(NodeId from, Message message, Now now);
   // The link to `peer` came up: summaries are exchanged at once. It went down
   // or refused a send: what it lacks is found at the next reconnect.
   // `incarnation` is the actor of the peer's process. The link to an earlier
   // one is closed, and what came by it was handed in before. `answers_rolls`:
-  // it has said that it knows RollQuestion.
+  // it has said that it knows RollQuestion; `answers_follows`: FollowQuery.
   void HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation = {},
-                    bool answers_rolls = false);
+                    bool answers_rolls = false, bool answers_follows = false);
   void HandlePeerDown(NodeId peer, Now now);
   void HandleTimers(Now now);
   // The ring has changed. Requests in flight are asked anew of those who own it

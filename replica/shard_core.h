@@ -16,6 +16,7 @@
 #include "crdt/hlc.h"
 #include "replica/measure/peer_clocks.h"
 #include "replica/measure/peer_times.h"
+#include "replica/partition/journal.h"
 #include "replica/partition/partition.h"
 #include "replica/shard.h"
 
@@ -47,6 +48,7 @@ struct ShardCore {
   ShardStats stats;
 
   SupersededBytes superseded_bytes;
+  Journal journal{options.journal_bytes_max};
 
   // Partition p is at p / shards; this shard owns those with
   // p mod shards == identity.shard.
@@ -67,6 +69,7 @@ struct ShardCore {
   // Nodes that can be reached.
   std::map<NodeId, crdt::ActorId> peers_up;  // with their incarnations
   std::set<NodeId> answer_rolls;             // those of them that do
+  std::set<NodeId> answer_follows;
   bool IsUp(NodeId node) const {
     return node == identity.self || peers_up.contains(node);
   }

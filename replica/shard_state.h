@@ -19,6 +19,7 @@
 #include "replica/repair/retire.h"
 #include "replica/repair/scrub.h"
 #include "replica/repair/sync.h"
+#include "replica/requests/follows.h"
 #include "replica/requests/forwarder.h"
 #include "replica/requests/list_coordinator.h"
 #include "replica/requests/read_coordinator.h"
@@ -86,7 +87,10 @@ struct Shard::State {
             [this](RequestId id, PartitionId partition,
                    const crdt::ObjectId& object,
                    Now now) { RemoveExpired(id, partition, object, now); }),
-        retirer(core) {}
+        retirer(core),
+        follows(core, [this](NodeId peer, PartitionId partition) {
+          sync.PullFrom(peer, partition);
+        }) {}
 
   absl::Status LoadClock();
   void SaveClock();
@@ -134,6 +138,7 @@ struct Shard::State {
   // somebody waits for becomes an error, the rest is lost.
   void Salvage(Output turn, const ShardPart::FailedTurn& why);
 
+  void ServeFollowers(Now now);
   // When the background fsync is to begin.
   absl::Duration FsyncDeadline() const;
   void AskForFsync();
@@ -167,14 +172,15 @@ struct Shard::State {
   LostTables lost_tables;
   Reaper reaper;
   Retirer retirer;
+  Follows follows;
   // In the order in which they hear of events. By a new placement the first
   // says what this node's word is worth, and the second forgets what peers have
   // said, before anybody asks. What `reaper` begins `writes` does not go on
   // with in the same turn.
-  const std::array<ShardPart*, 15> parts = {
-      &filling,  &sync,         &writes, &sessions,    &reads,
-      &forwards, &lists,        &hints,  &lost_tables, &scrub,
-      &ranges,   &range_source, &reaper, &retirer,     &diary};
+  const std::array<ShardPart*, 16> parts = {
+      &filling, &sync,    &writes,      &sessions, &reads,  &forwards,
+      &lists,   &hints,   &lost_tables, &scrub,    &ranges, &range_source,
+      &reaper,  &retirer, &diary,       &follows};
 
   // Partitions to be brought up to date by ranges, and by whom, while as many
   // are as may be at once.

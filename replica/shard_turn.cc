@@ -59,6 +59,7 @@ Output Shard::EndTurn(Now now) {
   } else {
     s.writes.OnTurnCommitted();
   }
+  if (core.output.fatal.ok()) s.ServeFollowers(now);
   s.fsync_due |= s.range_source.WaitsForFsync() && !s.fsync_running;
   if (s.fsync_due && core.output.fatal.ok()) s.AskForFsync();
   core.output.notices = s.diary.EndTurn();
@@ -95,6 +96,15 @@ void Shard::State::OnTurnCommitted(bool synced, Now now) {
     for (const auto& p : core.partitions) p->log().AllSynced();
   }
   writes.OnTurnCommitted();
+}
+
+void Shard::State::ServeFollowers(Now now) {
+  // Changes that come close together share the fsync that their answers need.
+  constexpr absl::Duration kGather = absl::Milliseconds(5);
+  follows.Serve();
+  if (!follows.WaitsForFsync() || fsync_running) return;
+  unsynced = true;
+  next_fsync = std::min(next_fsync, now.steady + kGather);
 }
 
 void Shard::State::FailTurn(const absl::Status& why) {
@@ -149,6 +159,7 @@ void Shard::State::FailTurn(const absl::Status& why) {
 }
 
 void Shard::State::Salvage(Output turn, const ShardPart::FailedTurn& why) {
+  core.output.follows = std::move(turn.follows);  // none is of this turn's rows
   for (ClientReply& reply : turn.replies) {
     // An error claims nothing. A write that others' acknowledgements completed
     // was committed by an earlier turn. A listing may rest on reads.
@@ -182,7 +193,8 @@ void Shard::State::Salvage(Output turn, const ShardPart::FailedTurn& why) {
       cover->status = why.of_reads;
       core.output.messages.push_back(std::move(envelope));
     } else if (std::holds_alternative<Refuse>(body) ||
-               std::holds_alternative<Forward>(body)) {
+               std::holds_alternative<Forward>(body) ||
+               std::holds_alternative<FollowQuery>(body)) {
       core.output.messages.push_back(std::move(envelope));
     }
   }

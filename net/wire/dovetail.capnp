@@ -60,6 +60,10 @@ interface Dovetail {
 
   # Who may do what: shows or changes it.
   rights @10 Admin.RightsRequest -> Admin.RightsReply;
+
+  # What has changed in some buckets and prefixes: how an edge reads. The answer
+  # may wait a minute for a change. Bytes: docs/formats.md, "Following".
+  follow @11 (ask :Data) -> (answer :Data, error :Operations.Error);
 }
 
 struct HelloRequest {

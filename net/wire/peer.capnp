@@ -60,6 +60,8 @@ struct Hello {
   replaces @14 :Bool;
   # It understands a configuration with rules of who may do what.
   knowsRights @15 :Bool;
+  # It understands followQuery and followAnswer.
+  answersFollows @16 :Bool;
 }
 
 struct PeerMessage {
@@ -207,6 +209,17 @@ struct PeerMessage {
       events @98 :Data;  # an event set
       alive @99 :List(UInt64);
       ofMembers @100 :List(UInt64);
+    }
+    # Likewise these two. Bytes: docs/formats.md, "Following".
+    followQuery :group {
+      ticket @101 :ReadTicket;
+      follower @102 :UInt64;
+      ask @103 :Data;
+    }
+    followAnswer :group {
+      ticket @104 :ReadTicket;
+      status @105 :Status;
+      answer @106 :Data;
     }
   }
 }

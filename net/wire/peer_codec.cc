@@ -327,6 +327,18 @@ struct BodyEncoder {
   void operator()(const replica::RollAnswer& m) {
     EncodeRollAnswer(m, out.initRollAnswer());
   }
+  void operator()(const replica::FollowQuery& m) {
+    auto body = out.initFollowQuery();
+    Encode(m.ticket, body.initTicket());
+    body.setFollower(m.follower);
+    body.setAsk(AsData(m.ask));
+  }
+  void operator()(const replica::FollowQueryAnswer& m) {
+    auto body = out.initFollowAnswer();
+    Encode(m.ticket, body.initTicket());
+    Encode(m.status, body.initStatus());
+    body.setAnswer(AsData(m.answer));
+  }
 };
 
 size_t EstimateBytes(const crdt::EventSet& events) {
@@ -411,6 +423,10 @@ struct BlobBytes {
   size_t operator()(const replica::RollAnswer& m) {
     return EstimateBytes(m.events) + 8 * (m.alive.size() + m.of_members.size());
   }
+  size_t operator()(const replica::FollowQuery& m) { return m.ask.size(); }
+  size_t operator()(const replica::FollowQueryAnswer& m) {
+    return m.status.message().size() + m.answer.size();
+  }
   size_t operator()(const replica::Forward& m) {
     const auto* write = std::get_if<replica::WriteRequest>(&m.body);
     if (write == nullptr) return 0;
@@ -473,6 +489,7 @@ std::string EncodeHello(const PeerHello& hello) {
   out.setRegion(AsText(hello.region));
   out.setExpands(hello.expands);
   out.setAnswersRolls(hello.answers_rolls);
+  out.setAnswersFollows(hello.answers_follows);
   out.setReplaces(hello.replaces);
   out.setKnowsRights(hello.knows_rights);
   return ToSmallFrame(message);

@@ -49,7 +49,8 @@ struct PeerHello {
   // Of a connection: an earlier one of this process ends once all has come that
   // it sent.
   bool replaces = false;
-  bool knows_rights = true;  // of a configuration (rights_table.h)
+  bool knows_rights = true;     // of a configuration (rights_table.h)
+  bool answers_follows = true;  // replica::FollowQuery
   friend bool operator==(const PeerHello&, const PeerHello&) = default;
 };
 struct PeerRefusal {

@@ -460,6 +460,10 @@ absl::StatusOr<decltype(Message::body)> DecodeBody(
       return DecodeRollQuestion(in.getRollQuestion());
     case peer_wire::PeerMessage::ROLL_ANSWER:
       return DecodeRollAnswer(in.getRollAnswer());
+    case peer_wire::PeerMessage::FOLLOW_QUERY:
+      return peer_parts::DecodeFollowQuery(in.getFollowQuery());
+    case peer_wire::PeerMessage::FOLLOW_ANSWER:
+      return peer_parts::DecodeFollowAnswer(in.getFollowAnswer());
   }
   return Malformed("an unknown message");
 }
@@ -510,6 +514,7 @@ absl::StatusOr<PeerHello> DecodeHello(peer_wire::Hello::Reader in) {
       DecodeText(in.getRegion(), "a region", replica::kMemberTextBytesMax));
   hello.expands = in.getExpands();
   hello.answers_rolls = in.getAnswersRolls();
+  hello.answers_follows = in.getAnswersFollows();
   hello.replaces = in.getReplaces();
   hello.knows_rights = in.getKnowsRights();
   return hello;

@@ -6,6 +6,7 @@
 #include "crdt/codec.h"
 #include "crdt/limits.h"
 #include "net/wire/peer_codec.h"
+#include "replica/follow_message.h"
 
 namespace dovetail::net::peer_parts {
 
@@ -92,6 +93,27 @@ absl::StatusOr<crdt::ObjectId> DecodeObject(peer_wire::Object::Reader in) {
       object.key, DecodeBytes(in.getKey(), "a key", crdt::kKeyBytesMax));
   DOVETAIL_ASSIGN_OR_RETURN(object.type, DecodeType(in.getType()));
   return object;
+}
+
+absl::StatusOr<replica::FollowQuery> DecodeFollowQuery(
+    peer_wire::PeerMessage::FollowQuery::Reader in) {
+  replica::FollowQuery query;
+  DOVETAIL_ASSIGN_OR_RETURN(query.ticket, DecodeTicket(in.getTicket()));
+  query.follower = in.getFollower();
+  DOVETAIL_ASSIGN_OR_RETURN(
+      query.ask, DecodeBytes(in.getAsk(), "a call", replica::kFollowBytesMax));
+  return query;
+}
+
+absl::StatusOr<replica::FollowQueryAnswer> DecodeFollowAnswer(
+    peer_wire::PeerMessage::FollowAnswer::Reader in) {
+  replica::FollowQueryAnswer answer;
+  DOVETAIL_ASSIGN_OR_RETURN(answer.ticket, DecodeTicket(in.getTicket()));
+  DOVETAIL_RETURN_IF_ERROR(DecodeStatus(in.getStatus(), answer.status));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      answer.answer,
+      DecodeBytes(in.getAnswer(), "an answer", replica::kFollowBytesMax));
+  return answer;
 }
 
 }  // namespace dovetail::net::peer_parts

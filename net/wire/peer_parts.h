@@ -39,6 +39,12 @@ absl::StatusOr<replica::ReadTicket> DecodeTicket(
 absl::StatusOr<crdt::Type> DecodeType(uint8_t byte);
 absl::StatusOr<crdt::ObjectId> DecodeObject(peer_wire::Object::Reader in);
 
+// What these two carry stays bytes here.
+absl::StatusOr<replica::FollowQuery> DecodeFollowQuery(
+    peer_wire::PeerMessage::FollowQuery::Reader in);
+absl::StatusOr<replica::FollowQueryAnswer> DecodeFollowAnswer(
+    peer_wire::PeerMessage::FollowAnswer::Reader in);
+
 }  // namespace dovetail::net::peer_parts
 
 #endif  // DOVETAIL_NET_WIRE_PEER_PARTS_H_

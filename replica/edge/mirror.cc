@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/expiry.h"
+#include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "replica/edge/observe.h"
 #include "replica/hash.h"
@@ -20,7 +21,7 @@ constexpr char kPartitionsKey[] = "eq";
 // Each guessed partition has room for so many events of one start.
 constexpr int kGuessedRangeBits = 40;
 constexpr uint32_t kListedMax = 10'000;
-constexpr uint32_t kListedPerStep = 1000;
+constexpr uint32_t kExpiredPerStep = 1000;
 
 // A program can put together a token that no node would take.
 absl::Status CheckGivenToken(const crdt::ObservedToken& token) {
@@ -42,10 +43,8 @@ bool IsPartitionCount(uint32_t count) {
 Mirror::Mirror(Storage& storage, MirrorOptions options)
     : storage_(storage),
       options_(std::move(options)),
-      row_options_(),
-      no_pieces_(PartitionId{0}, 1, row_options_),
       rows_(storage, options_.cache_bytes),
-      objects_(rows_, row_options_, no_pieces_),
+      subscriptions_(storage, rows_.turn()),
       pending_(storage, options_.pending_bytes_max) {
   DOVETAIL_CHECK(IsPartitionCount(options_.partitions_guess));
 }
@@ -57,7 +56,21 @@ absl::Status Mirror::Open() {
                   IsPartitionCount(partitions_))) {
     return absl::DataLossError("the number of partitions does not decode");
   }
+  DOVETAIL_RETURN_IF_ERROR(subscriptions_.Open());
+  pending_.set_saves(!subscriptions_.all().empty());
   return pending_.Open();
+}
+
+absl::Status Mirror::Subscribe(const Subscription& subscription) {
+  DOVETAIL_RETURN_IF_ERROR(subscriptions_.Add(subscription, partitions_));
+  pending_.set_saves(true);
+  return absl::OkStatus();
+}
+
+absl::Status Mirror::Unsubscribe(const Subscription& subscription) {
+  DOVETAIL_RETURN_IF_ERROR(subscriptions_.Remove(subscription));
+  pending_.set_saves(!subscriptions_.all().empty());
+  return absl::OkStatus();
 }
 
 absl::Status Mirror::LearnPartitions(uint32_t partitions) {
@@ -126,10 +139,10 @@ absl::StatusOr<PartitionId> Mirror::PartitionOfAll(
 }
 
 absl::Status Mirror::Step(LocalWrite& write, uint64_t wall_ms) {
-  rows_.Mark();
+  rows_.turn().Mark();
   absl::Status status = TryStep(write, wall_ms);
   if (status.ok()) return status;
-  rows_.RollBack();
+  rows_.turn().RollBack();
   if (write.reply.deltas == 0) return status;
   return MarkMaybe(absl::Status(
       status.code(), absl::StrCat(status.message(), "; a part was removed")));
@@ -145,7 +158,7 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   if (dropped) return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(
       Observed observed,
-      Observe(objects_, write.operations, write.removed_until));
+      Observe(rows_.objects(), write.operations, write.removed_until));
 
   uint64_t& next = NextEvent(partition);
   PendingWrite made;
@@ -167,7 +180,8 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   if (built.delta) {
     DOVETAIL_RETURN_IF_ERROR(Apply(*built.delta, own));
     absl::Status committed = pending_.CommitWith(
-        made, rows_, synced ? CommitMode::kSynced : CommitMode::kWritten);
+        made, rows_.turn(),
+        synced ? CommitMode::kSynced : CommitMode::kWritten);
     if (absl::IsResourceExhausted(committed)) return committed;
     if (!committed.ok()) {
       writer_.reset();  // the batch may turn up at a restart, with its numbers
@@ -189,19 +203,12 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   return absl::OkStatus();
 }
 
-absl::Status Mirror::Update(
-    const crdt::ObjectId& object, const crdt::Path& path,
-    absl::FunctionRef<absl::Status(crdt::Leaf&)> change) {
-  SumChanges unused;  // a device is nobody's source, and has no digests
-  return objects_.Update(object, path, /*partitions=*/1, change, unused);
-}
-
 absl::Status Mirror::Apply(const crdt::Delta& delta, OwnEntries& own) {
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
     const crdt::Type type =
         crdt::LeafTypeOf(leaf.object.type, leaf.path.bytes());
     if (type == crdt::Type::kCounter) {
-      DOVETAIL_RETURN_IF_ERROR(own.Note(delta.events, leaf, rows_));
+      DOVETAIL_RETURN_IF_ERROR(own.Note(delta.events, leaf, rows_.turn()));
     }
     const bool bounded = type == crdt::Type::kRegister ||
                          type == crdt::Type::kMultiValue ||
@@ -215,7 +222,7 @@ absl::Status Mirror::Apply(const crdt::Delta& delta, OwnEntries& own) {
           held.size(), " concurrent values would stay; the limit is ",
           crdt::kSiblingsMax, " (kSiblingsMax): write without a token"));
     };
-    DOVETAIL_RETURN_IF_ERROR(Update(leaf.object, leaf.path, join));
+    DOVETAIL_RETURN_IF_ERROR(rows_.Update(leaf.object, leaf.path, join));
   }
   return absl::OkStatus();
 }
@@ -225,8 +232,15 @@ absl::Status Mirror::Apply(const crdt::Delta& delta, OwnEntries& own) {
 absl::StatusOr<bool> Mirror::DropExpired(LocalWrite& write, uint64_t wall_ms) {
   for (const crdt::Operation& one : write.operations) {
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring expiring,
-                              objects_.ExpiryOf(one.object));
+                              rows_.objects().ExpiryOf(one.object));
     if (!crdt::HasExpired(expiring.expires_ms, wall_ms)) continue;
+    const auto& [bucket, key, type] = one.object;
+    if (partitions_ != 0 && subscriptions_.keys().Has(bucket, key) &&
+        !DOVETAIL_MUTANT("edge: what it drops as expired is not read anew")) {
+      DOVETAIL_RETURN_IF_ERROR(
+          subscriptions_.ReadAnew(PartitionOf(bucket, key, partitions_)));
+      rows_.turn().Mark();
+    }
     DOVETAIL_RETURN_IF_ERROR(
         DropPart(one.object, write.expired_until[one.object]));
     return true;
@@ -236,45 +250,41 @@ absl::StatusOr<bool> Mirror::DropExpired(LocalWrite& write, uint64_t wall_ms) {
 
 absl::Status Mirror::DropPart(const crdt::ObjectId& object, crdt::Path& after) {
   std::vector<crdt::Path> paths;
-  DOVETAIL_RETURN_IF_ERROR(objects_.Scan(
+  DOVETAIL_RETURN_IF_ERROR(rows_.objects().Scan(
       object, {}, after, [&](const crdt::Path& path, const crdt::Leaf&) {
         if (!path.IsExpiry()) paths.push_back(path);
         return paths.size() < crdt::kDotsPerClearDelta;
       }));
   DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring expiring,
-                            objects_.ExpiryOf(object));
+                            rows_.objects().ExpiryOf(object));
   // The time goes last, or what is left would show again.
   const bool last = paths.size() + 1 == expiring.leaves ||
                     (paths.empty() && after == crdt::Path());
   after = paths.empty() ? crdt::Path() : paths.back();
   if (last) paths.push_back(crdt::Path::OfExpiry());
   for (const crdt::Path& path : paths) {
-    if (crdt::LeafTypeOf(object.type, path.bytes()) == crdt::Type::kCounter) {
-      rows_.DeleteOther(Family::kMeta, OwnEntryKey(object, path));
-    }
-    DOVETAIL_RETURN_IF_ERROR(Update(object, path, [](crdt::Leaf& leaf) {
+    ForgetOwnEntry(object, path, rows_.turn());
+    DOVETAIL_RETURN_IF_ERROR(rows_.Update(object, path, [](crdt::Leaf& leaf) {
       leaf = crdt::Leaf();
       return absl::OkStatus();
     }));
   }
-  if (last && !rows_.dirty()) {
+  if (last && !rows_.turn().dirty()) {
     return absl::DataLossError(
         absl::StrCat("rows of ", crdt::ToString(object), " are missing"));
   }
-  return rows_.Commit(CommitMode::kWritten);
+  return rows_.turn().Commit(CommitMode::kWritten);
 }
 
 absl::StatusOr<crdt::ReadResult> Mirror::Read(const crdt::ReadSpec& spec,
                                               uint64_t wall_ms) {
-  return crdt::Query(objects_, spec, wall_ms);
+  return crdt::Query(rows_.objects(), spec, wall_ms);
 }
 
 absl::Status Mirror::Step(LocalList& list, uint64_t wall_ms) {
   const ListRequest& request = list.request;
-  DOVETAIL_RETURN_IF_ERROR(crdt::ValidateTarget(
-      {request.bucket, request.prefix.empty() ? "any" : request.prefix,
-       crdt::Type::kRegister},
-      {}));
+  DOVETAIL_RETURN_IF_ERROR(
+      Validate(Subscription{request.bucket, request.prefix}));
   KeyRange range = IndexRange(request.bucket, request.prefix);
   if (request.after) {
     range.begin = std::max(range.begin, IndexKey(*request.after) + '\0');
@@ -285,17 +295,16 @@ absl::Status Mirror::Step(LocalList& list, uint64_t wall_ms) {
   list.done = true;
   if (range.begin >= range.end) return absl::OkStatus();
   ListReply& page = list.page;
-  uint32_t looked_at = 0;
+  uint32_t expired = 0;
   absl::Status damage;
   DOVETAIL_RETURN_IF_ERROR(storage_.Scan(
       Family::kIndex, range.begin, range.end,
       [&](absl::string_view key, absl::string_view value) {
-        if (++looked_at > kListedPerStep) {
-          list.next_key = std::string(key);
-          list.done = false;
-          return false;
+        if (crdt::HasExpired(ExpiresOfIndexValue(value), wall_ms)) {
+          list.done = ++expired <= kExpiredPerStep;
+          if (!list.done) list.next_key = std::string(key);
+          return list.done;
         }
-        if (crdt::HasExpired(ExpiresOfIndexValue(value), wall_ms)) return true;
         list.page_bytes += key.size();
         page.more = page.objects.size() == limit ||
                     list.page_bytes > crdt::kReplyBytesMax;

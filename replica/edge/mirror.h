@@ -26,10 +26,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "crdt/delta.h"
+#include "replica/edge/mirror_rows.h"
 #include "replica/edge/own_entries.h"
 #include "replica/edge/pending.h"
-#include "replica/options.h"
-#include "replica/partition/object_rows.h"
+#include "replica/edge/subscriptions.h"
 #include "replica/request.h"
 
 namespace dovetail::replica {
@@ -92,7 +92,13 @@ class Mirror {
   // 0: not learnt yet.
   uint32_t partitions() const { return partitions_; }
 
+  // Errors: as of Subscriptions::Add and Remove.
+  absl::Status Subscribe(const Subscription& subscription);
+  absl::Status Unsubscribe(const Subscription& subscription);
+
   PendingLog& pending() { return pending_; }
+  Subscriptions& subscriptions() { return subscriptions_; }
+  MirrorRows& rows() { return rows_; }
 
  private:
   absl::Status TryStep(LocalWrite& write, uint64_t wall_ms);
@@ -103,17 +109,13 @@ class Mirror {
   absl::StatusOr<bool> DropExpired(LocalWrite& write, uint64_t wall_ms);
   absl::Status DropPart(const crdt::ObjectId& object, crdt::Path& after);
   absl::Status Apply(const crdt::Delta& delta, OwnEntries& own);
-  absl::Status Update(const crdt::ObjectId& object, const crdt::Path& path,
-                      absl::FunctionRef<absl::Status(crdt::Leaf&)> change);
   // The number of the next event there; draws a writer if there is none.
   uint64_t& NextEvent(PartitionId partition);
 
   Storage& storage_;
   const MirrorOptions options_;
-  const ShardOptions row_options_;
-  Pieces no_pieces_;
-  RowStore rows_;
-  ObjectRows objects_;
+  MirrorRows rows_;
+  Subscriptions subscriptions_;
   PendingLog pending_;
   uint32_t partitions_ = 0;
   std::optional<EdgeWriter> writer_;

@@ -17,6 +17,10 @@ struct AllBut {
   bool Contains(crdt::Dot dot) const { return !events.Contains(dot); }
 };
 
+std::string OwnEntryKey(const crdt::ObjectId& object, const crdt::Path& path) {
+  return absl::StrCat("ec", IndexKey(object), path.bytes());
+}
+
 }  // namespace
 
 absl::Status JoinOwn(const crdt::DotRun& events, const crdt::DeltaLeaf& leaf,
@@ -30,8 +34,12 @@ absl::Status JoinOwn(const crdt::DotRun& events, const crdt::DeltaLeaf& leaf,
       absl::StrCat(crdt::ToString(leaf.object), ": a dot was reused"));
 }
 
-std::string OwnEntryKey(const crdt::ObjectId& object, const crdt::Path& path) {
-  return absl::StrCat("ec", IndexKey(object), path.bytes());
+void ForgetOwnEntry(const crdt::ObjectId& object, const crdt::Path& path,
+                    RowStore& rows) {
+  if (crdt::LeafTypeOf(object.type, path.bytes()) != crdt::Type::kCounter) {
+    return;
+  }
+  rows.DeleteOther(Family::kMeta, OwnEntryKey(object, path));
 }
 
 absl::StatusOr<crdt::Leaf> OwnEntries::Get(const std::string& key) {

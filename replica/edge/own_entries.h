@@ -19,8 +19,9 @@
 
 namespace dovetail::replica {
 
-// In the family meta.
-std::string OwnEntryKey(const crdt::ObjectId& object, const crdt::Path& path);
+// For a leaf that the device drops: its next addition there begins an entry.
+void ForgetOwnEntry(const crdt::ObjectId& object, const crdt::Path& path,
+                    RowStore& rows);
 
 // For the time of one write.
 class OwnEntries {

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "crdt/codec.h"
 #include "crdt/limits.h"
 #include "replica/store/keys.h"
 
@@ -13,11 +14,26 @@ namespace {
 
 // Ten bytes, by which RocksDB finds the end of a log (rocks_settings.cc).
 constexpr absl::string_view kPendingPrefix = "edge/write";
+constexpr absl::string_view kSavedPrefix = "edge/saved";
+constexpr char kSavedCountsKey[] = "ek";
 
-std::string PendingKey(uint64_t place) {
-  std::string key(kPendingPrefix);
+std::string KeyOfPlace(absl::string_view prefix, uint64_t place) {
+  std::string key(prefix);
   AppendBigEndian(key, place, sizeof place);
   return key;
+}
+std::string PendingKey(uint64_t at) { return KeyOfPlace(kPendingPrefix, at); }
+std::string SavedKey(uint64_t at) { return KeyOfPlace(kSavedPrefix, at); }
+
+void PutSavedCounts(const SavedCounts& saved, WriteBatch& batch) {
+  std::string bytes;
+  crdt::Writer out(&bytes);
+  out.Byte(crdt::kCodecVersion);
+  out.Varint(saved.end);
+  out.Varint(saved.shown_until);
+  out.Varint(saved.bytes);
+  out.Byte(saved.in_doubt ? 1 : 0);
+  batch.Put(Family::kMeta, kSavedCountsKey, bytes);
 }
 
 uint64_t PlaceOf(absl::string_view key) {
@@ -84,7 +100,8 @@ absl::Status PendingLog::Open() {
         end_ = PlaceOf(key) + 1;
         return true;
       }));
-  return damage;
+  DOVETAIL_RETURN_IF_ERROR(damage);
+  return OpenSaved();
 }
 
 absl::Status PendingLog::CommitWith(const PendingWrite& write, RowStore& rows,
@@ -127,7 +144,12 @@ absl::Status PendingLog::Remove(const std::vector<LoggedWrite>& safe) {
   for (const LoggedWrite& logged : safe) {
     batch.Delete(Family::kLog, PendingKey(logged.place));
   }
-  DOVETAIL_RETURN_IF_ERROR(storage_.Commit(batch, CommitMode::kWritten));
+  const bool saves = saves_ && !safe.empty();
+  absl::Status status = saves ? Save(safe, batch) : absl::OkStatus();
+  if (!saves || absl::IsResourceExhausted(status)) {
+    status = storage_.Commit(batch, CommitMode::kWritten);
+  }
+  DOVETAIL_RETURN_IF_ERROR(status);
   for (const LoggedWrite& logged : safe) {
     --CountOf(logged.write.state);
     counts_.bytes -= logged.bytes;
@@ -155,6 +177,99 @@ absl::Status PendingLog::SetState(LoggedWrite& logged,
   logged.bytes = encoded.size();
   logged.write = std::move(changed);
   return absl::OkStatus();
+}
+
+// --- Saved writes ---
+
+absl::Status PendingLog::OpenSaved() {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
+                            storage_.Get(Family::kMeta, kSavedCountsKey));
+  if (!bytes) return absl::OkStatus();
+  crdt::Reader in(*bytes);
+  in.ExpectVersion();
+  saved_ = {in.Varint(), in.Varint(), in.Varint(), in.Byte() != 0};
+  end_ = std::max(end_, saved_.end);
+  if (in.Finish().ok()) return absl::OkStatus();
+  return absl::DataLossError("the counts of saved writes do not decode");
+}
+
+absl::Status PendingLog::Save(const std::vector<LoggedWrite>& safe,
+                              WriteBatch batch) {
+  SavedCounts saved = saved_;
+  for (const LoggedWrite& logged : safe) {
+    const std::string encoded = logged.write.Encode();
+    batch.Put(Family::kLog, SavedKey(logged.place), encoded);
+    saved.end = std::max(saved.end, logged.place + 1);
+    saved.shown_until = std::min(saved.shown_until, logged.place);
+    saved.bytes += encoded.size();
+    saved_begin_ = std::min(saved_begin_, logged.place);
+  }
+  PutSavedCounts(saved, batch);
+  DOVETAIL_RETURN_IF_ERROR(storage_.Commit(batch, CommitMode::kWritten));
+  saved_ = saved;
+  return absl::OkStatus();
+}
+
+absl::Status PendingLog::ScanSaved(
+    uint64_t from, absl::FunctionRef<bool(LoggedWrite&&)> visit) {
+  from = std::max(from, saved_begin_);
+  if (from >= saved_.end) return absl::OkStatus();
+  absl::Status damage;
+  DOVETAIL_RETURN_IF_ERROR(storage_.Scan(
+      Family::kLog, SavedKey(from), SavedKey(saved_.end),
+      [&](absl::string_view key, absl::string_view value) {
+        absl::StatusOr<PendingWrite> write = PendingWrite::Decode(value);
+        if (!write.ok()) damage = Unreadable(key, write.status());
+        return write.ok() &&
+               visit({PlaceOf(key), value.size(), *std::move(write)});
+      }));
+  return damage;
+}
+
+absl::Status PendingLog::ChangeSaved(const SavedChange& change) {
+  SavedCounts saved = saved_;
+  saved.shown_until = change.shown_until;
+  saved.in_doubt = change.in_doubt;
+  WriteBatch batch;
+  for (const auto* gone : {&change.resend, &change.forget}) {
+    for (const LoggedWrite& logged : *gone) {
+      batch.Delete(Family::kLog, SavedKey(logged.place));
+      saved.bytes -= logged.bytes;
+    }
+  }
+  PendingCounts counts = counts_;
+  for (const LoggedWrite& logged : change.resend) {
+    PendingWrite write = logged.write;
+    write.state = PendingWrite::State::kWaiting;
+    const std::string encoded = write.Encode();
+    batch.Put(Family::kLog, PendingKey(end_++), encoded);
+    ++counts.waiting;
+    counts.bytes += encoded.size();
+  }
+  PutSavedCounts(saved, batch);
+  DOVETAIL_RETURN_IF_ERROR(storage_.Commit(batch, CommitMode::kWritten));
+  saved_ = saved;
+  counts_ = counts;
+  if (!change.forget.empty()) saved_begin_ = change.forget.back().place + 1;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::optional<PendingWrite>> PendingLog::Find(uint64_t place) {
+  for (const std::string& key : {PendingKey(place), SavedKey(place)}) {
+    DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
+                              storage_.Get(Family::kLog, key));
+    if (!bytes) continue;
+    absl::StatusOr<PendingWrite> write = PendingWrite::Decode(*bytes);
+    if (!write.ok()) return Unreadable(key, write.status());
+    return *std::move(write);
+  }
+  return std::nullopt;
+}
+
+absl::StatusOr<bool> PendingLog::IsPending(uint64_t place) {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
+                            storage_.Get(Family::kLog, PendingKey(place)));
+  return bytes.has_value();
 }
 
 }  // namespace dovetail::replica

@@ -2,12 +2,16 @@
 // order in which they were made. Each is kept as it is sent: operations, tokens
 // and id, so that it is the same delta at every node, however late it comes.
 //
+// A device with subscriptions *saves* the writes that have become safe, at
+// their places (saved_review.h).
+//
 // Grammar: docs/formats.md, "An edge".
 #ifndef DOVETAIL_REPLICA_EDGE_PENDING_H_
 #define DOVETAIL_REPLICA_EDGE_PENDING_H_
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -61,6 +65,20 @@ struct PendingCounts {
   friend bool operator==(const PendingCounts&, const PendingCounts&) = default;
 };
 
+struct SavedCounts {
+  uint64_t end = 0;          // after the last place
+  uint64_t shown_until = 0;  // those before this place need not be laid over
+  uint64_t bytes = 0;
+  bool in_doubt = false;  // the cluster may have lost any of them
+};
+
+struct SavedChange {
+  uint64_t shown_until = 0;
+  bool in_doubt = false;
+  std::vector<LoggedWrite> resend = {};  // they become pending, at new places
+  std::vector<LoggedWrite> forget = {};  // the oldest ones
+};
+
 class PendingLog {
  public:
   // `storage` must outlive it.
@@ -86,12 +104,24 @@ class PendingLog {
   absl::Status SetState(LoggedWrite& logged, PendingWrite::State state,
                         const absl::Status& refusal);
 
+  // --- Saved writes ---
+  void set_saves(bool saves) { saves_ = saves; }
+  absl::Status ScanSaved(uint64_t from,
+                         absl::FunctionRef<bool(LoggedWrite&&)> visit);
+  absl::Status ChangeSaved(const SavedChange& change);
+  const SavedCounts& saved() const { return saved_; }
+  // Pending or saved.
+  absl::StatusOr<std::optional<PendingWrite>> Find(uint64_t place);
+  absl::StatusOr<bool> IsPending(uint64_t place);
+
   // The place of the next write.
   uint64_t end() const { return end_; }
   const PendingCounts& counts() const { return counts_; }
 
  private:
   uint64_t& CountOf(PendingWrite::State state);
+  absl::Status OpenSaved();
+  absl::Status Save(const std::vector<LoggedWrite>& safe, WriteBatch batch);
 
   Storage& storage_;
   const uint64_t bytes_max_;
@@ -99,6 +129,9 @@ class PendingLog {
   uint64_t begin_ = 0;
   uint64_t end_ = 0;
   PendingCounts counts_;
+  bool saves_ = false;
+  uint64_t saved_begin_ = 0;  // as begin_
+  SavedCounts saved_;
 };
 
 }  // namespace dovetail::replica

@@ -231,7 +231,8 @@ absl::StatusOr<bool> ObjectRows::Exists(const ObjectId& object) {
 absl::StatusOr<ObjectRows::Expiring> ObjectRows::ExpiryOf(
     const ObjectId& object) {
   DOVETAIL_ASSIGN_OR_RETURN(const Located* at, Locate(object));
-  return Expiring{at->header.expires_ms, at->header.exploded, at->header.count};
+  return Expiring{at->header.expires_ms, at->header.exploded, at->header.count,
+                  at->header.visible};
 }
 
 absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,

@@ -70,6 +70,7 @@ class ObjectRows final : public crdt::StateView {
     uint64_t expires_ms = 0;
     bool large = false;
     uint64_t leaves = 0;  // in all, that of its time among them
+    uint64_t visible = 0;
   };
   absl::StatusOr<Expiring> ExpiryOf(const crdt::ObjectId& object);
   // Counts entries by time that were written.

@@ -42,6 +42,7 @@
 #include "replica/bucket_properties.h"
 #include "replica/ids.h"
 #include "replica/options.h"
+#include "replica/partition/journal.h"
 #include "replica/partition/mutation.h"
 #include "replica/partition/object_rows.h"
 #include "replica/partition/partition_context.h"
@@ -70,6 +71,9 @@ class Partition {
   Partition(PartitionId id, uint32_t partitions, crdt::ActorId actor,
             const ShardOptions& options, RowStore& rows, Storage& storage,
             SupersededBytes& superseded_bytes);
+
+  // From now on each delta is noted there. `journal` must outlive this.
+  void WriteJournalTo(Journal& journal) { journal_ = &journal; }
 
   // Loads checkpoint, log, X and sums. Also after a failed turn: everything
   // but the mint counter goes back to what is on disk.
@@ -151,6 +155,8 @@ class Partition {
   Hash128 StateDigest() const;
   // Counts Load(): what was asked before it is void.
   uint64_t loads() const { return loads_; }
+  // Counts the changes of E that were not by a delta.
+  uint64_t leaps() const { return known_.leaps(); }
 
   // A reader came upon damage.
   void Note(const absl::Status& status) { state_.Note(status); }
@@ -241,6 +247,7 @@ class Partition {
   EntryNotes entries_;
   PartitionContext known_;
   PartitionLog log_;
+  Journal* journal_ = nullptr;
   uint64_t version_ = 1;
   // Deltas of sessions that this turn applied: their log entries cannot be
   // read before its commit.

@@ -23,6 +23,7 @@ void PartitionContext::AddEvents(const crdt::DotRun& events) {
 }
 
 void PartitionContext::AddEvents(const crdt::EventSet& events) {
+  ++leaps_;
   const crdt::EventSet early = Early().Intersect(events);
   context_.applied.UnionWith(events);
   early.ForEachRun([&](const crdt::DotRun& run) {
@@ -109,6 +110,7 @@ void PartitionContext::Flush() {
 }
 
 void PartitionContext::Forget() {
+  ++leaps_;
   context_ = {};
   Count();
   alive_ = {};

@@ -44,6 +44,8 @@ class PartitionContext {
   // What a pair of X takes beside the name of its leaf.
   static constexpr size_t kPairBytes = 150;
   size_t bytes_in_shard() const { return bytes_.total; }
+  // How often E has changed by more than the events of one delta.
+  uint64_t leaps() const { return leaps_; }
   bool empty() const {
     return context_.applied.empty() && context_.superseded.empty() &&
            alive_.empty();
@@ -85,6 +87,7 @@ class PartitionContext {
   SupersededBytes& bytes_;
   size_t counted_ = 0;  // of that
   crdt::Context context_;
+  uint64_t leaps_ = 0;
   // Live dots of rows that came by ranges, without their deltas. No join looks
   // at these.
   crdt::EventSet alive_;

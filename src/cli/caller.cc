@@ -4,6 +4,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -105,7 +106,12 @@ absl::Status Caller::SaveSession() {
 void Caller::Submit(Operation operation, const CallOptions& options,
                     absl::AnyInvocable<void(Result)> done) {
   if (edge_ != nullptr) {
-    return done(edge_->Execute(std::move(operation), options));
+    Result result = edge_->Execute(std::move(operation), options);
+    const auto* const read =
+        result.ok() ? std::get_if<replica::ReadReply>(&*result) : nullptr;
+    if (read != nullptr)
+      least_held_ = std::max(least_held_, read->receipt.held);
+    return done(std::move(result));
   }
   if (session_ == nullptr) {
     return client().Submit(std::move(operation), options, std::move(done));
@@ -118,7 +124,10 @@ absl::StatusOr<Listing> Caller::List(const std::string& bucket,
                                      const std::optional<ObjectId>& after,
                                      uint32_t limit,
                                      const CallOptions& options) {
-  if (edge_ != nullptr) return edge_->List(bucket, prefix, after, limit);
+  if (edge_ != nullptr) {
+    least_held_ = std::max(least_held_, edge_->Holds(bucket, prefix));
+    return edge_->List(bucket, prefix, after, limit);
+  }
   if (session_ == nullptr) {
     return client().List(bucket, prefix, after, limit, options);
   }

@@ -53,6 +53,9 @@ class Caller {
   // when it meets a new one. From one thread at a time.
   std::string NameOf(replica::NodeId id);
 
+  // Of an edge: the worst that it has said of what was read so far.
+  Held least_held() const { return least_held_; }
+
   bool has_session() const { return session_ != nullptr; }
   bool has_client() const { return client_ != nullptr; }
   // For what sessions have no part in. Requires: has_client().
@@ -63,6 +66,7 @@ class Caller {
 
   Client* const client_ = nullptr;
   Edge* const edge_ = nullptr;
+  Held least_held_ = Held::kWhole;
   std::unique_ptr<CausalSession> session_;
   std::string file_;
   std::map<replica::NodeId, std::string> names_;

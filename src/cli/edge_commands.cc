@@ -27,6 +27,7 @@ constexpr absl::Duration kSyncPatience = absl::Seconds(30);
 constexpr char kEdgeFooter[] = R"(
 Example:
   dovetail edge open till --node a:7101,b:7101 --identity edge-till.pem
+  dovetail edge subscribe till stock
   dovetail --edge till counter add stock apples -2
   dovetail edge sync till
 Only `sync` uses the network. It goes on while it gets on, or for --timeout.)";
@@ -35,6 +36,8 @@ struct EdgeWords {
   std::string directory;
   EdgeOptions options{.create = false};
   size_t limit = 100;
+  std::string bucket;
+  std::string prefix;
 };
 
 // On the command line, and not just in the environment.
@@ -69,6 +72,23 @@ Exit WithEdge(std::string directory, EdgeOptions options, const Output& output,
   return Fail(output, OperationKind::kMutation, net::MarkMaybe(flushed));
 }
 
+const char* HeldText(const EdgeSubscription& subscription) {
+  if (!subscription.refusal.ok()) return "refused";
+  return subscription.held == Held::kWhole ? "held" : "not read yet";
+}
+
+Json SubscriptionsJson(const EdgeStatus& status) {
+  Json all = Json::array();
+  for (const EdgeSubscription& one : status.subscriptions) {
+    Json& json = all.emplace_back(Json::object());
+    json["bucket"] = BytesOut(one.bucket);
+    json["prefix"] = BytesOut(one.prefix);
+    json["state"] = HeldText(one);
+    if (!one.refusal.ok()) json["message"] = std::string(one.refusal.message());
+  }
+  return all;
+}
+
 Exit ShowEdge(Edge& edge, const Output& output) {
   const EdgeStatus status = edge.Status();
   if (output.json) {
@@ -78,7 +98,8 @@ Exit ShowEdge(Edge& edge, const Output& output) {
                         {"waiting", status.waiting},
                         {"taken", status.taken},
                         {"refused", status.refused},
-                        {"pending_bytes", status.pending_bytes}})
+                        {"pending_bytes", status.pending_bytes},
+                        {"subscriptions", SubscriptionsJson(status)}})
                << "\n";
     return Exit::kOk;
   }
@@ -92,18 +113,49 @@ Exit ShowEdge(Edge& edge, const Output& output) {
                << " taken by a node, " << status.refused << " refused";
   }
   output.out << "\n";
+  for (const EdgeSubscription& one : status.subscriptions) {
+    output.out << "subscribed: " << crdt::Word(one.bucket)
+               << (one.prefix.empty() ? "" : " " + crdt::Word(one.prefix))
+               << " (" << HeldText(one) << (one.refusal.ok() ? "" : ": ")
+               << one.refusal.message() << ")\n";
+  }
   return Exit::kOk;
 }
 
+Exit ShowChanged(const absl::Status& changed, Edge& edge,
+                 const Output& output) {
+  if (!changed.ok()) return Fail(output, OperationKind::kRead, changed);
+  output.NoteEffect();
+  return ShowEdge(edge, output);
+}
+
 absl::Status SyncWhileItGetsOn(Edge& edge) {
+  const auto progress = [&edge] {
+    const EdgeStatus status = edge.Status();
+    return std::pair(status.pending(), status.pages);
+  };
   while (true) {
-    const uint64_t before = edge.Status().pending();
+    const auto before = progress();
     absl::Status synced = edge.SyncNow(kSyncPatience);
     if (synced.ok() || absl::IsFailedPrecondition(synced) ||
-        edge.Status().pending() == before) {
+        progress() == before) {
       return synced;
     }
   }
+}
+
+void ShowSyncing(const EdgeStatus& now, uint64_t all, Progress& progress) {
+  const char* const link = now.connected_to.empty() ? ", connecting" : "";
+  if (now.pending() > now.refused || now.subscriptions.empty()) {
+    const uint64_t sent = all + now.resent - now.pending();
+    return progress.Show(
+        sent, all + now.resent,
+        absl::StrCat(sent, " of ", all + now.resent, " writes", link));
+  }
+  // Nobody knows beforehand how much there is to come.
+  progress.Show(now.received_objects, std::nullopt,
+                absl::StrCat(now.received_objects, " changes received, ",
+                             BytesText(now.received_bytes), link));
 }
 
 Exit SyncEdge(Edge& edge, absl::Duration timeout, std::ostream* terminal,
@@ -117,10 +169,7 @@ Exit SyncEdge(Edge& edge, absl::Duration timeout, std::ostream* terminal,
   for (bool over = false; !over;) {
     over = syncing.wait_for(std::chrono::milliseconds(200)) ==
            std::future_status::ready;
-    const EdgeStatus now = edge.Status();
-    progress.Show(all - now.pending(), all,
-                  absl::StrCat(all - now.pending(), " of ", all, " writes",
-                               now.connected_to.empty() ? ", connecting" : ""));
+    ShowSyncing(edge.Status(), all, progress);
   }
   progress.Finish();
   const absl::Status synced = syncing.get();
@@ -128,9 +177,24 @@ Exit SyncEdge(Edge& edge, absl::Duration timeout, std::ostream* terminal,
     Fail(output, OperationKind::kRead, synced);
     return absl::IsUnavailable(synced) ? Exit::kUnreachable : Exit::kFailed;
   }
-  output.out << (output.json ? Dump({{"ok", true}, {"sent", all}})
-                             : absl::StrCat("ok, ", all, " sent, 0 pending"))
-             << "\n";
+  const EdgeStatus status = edge.Status();
+  if (status.partitions_set_back + status.resent > 0) {
+    output.error << "dovetail: warning: the cluster had lost writes, as after "
+                    "a restore; this edge has sent "
+                 << status.resent << " of its own again\n";
+  }
+  if (output.json) {
+    output.out << Dump({{"ok", true},
+                        {"sent", all},
+                        {"received", status.received_objects},
+                        {"received_bytes", status.received_bytes}});
+  } else {
+    output.out << "ok, " << all << " sent, 0 pending";
+    if (!status.subscriptions.empty()) {
+      output.out << ", " << status.received_objects << " received";
+    }
+  }
+  output.out << "\n";
   return Exit::kOk;
 }
 
@@ -168,6 +232,27 @@ Exit ShowRefused(Edge& edge, size_t limit, const Output& output) {
   return Exit::kOk;
 }
 
+template <class Add>
+void AddSubscribeCommands(const Add& add,
+                          const std::shared_ptr<EdgeWords>& words) {
+  for (const bool on : {true, false}) {
+    CLI::App* const command =
+        add(on ? "subscribe" : "unsubscribe",
+            on ? "mirror the keys of a bucket that start with a prefix"
+               : "end a subscription, and drop its objects here",
+            [words, on](Edge& edge, const Output& output) {
+              Unguard(words->bucket);
+              Unguard(words->prefix);
+              return ShowChanged(
+                  on ? edge.Subscribe(words->bucket, words->prefix)
+                     : edge.Unsubscribe(words->bucket, words->prefix),
+                  edge, output);
+            });
+    command->add_option("BUCKET", words->bucket, "the bucket")->required();
+    command->add_option("PREFIX", words->prefix, "of its keys; none: all");
+  }
+}
+
 }  // namespace
 
 void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
@@ -175,7 +260,7 @@ void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
                      const std::function<void(LocalJob)>& choose) {
   const auto words = std::make_shared<EdgeWords>();
   CLI::App* const group = app.add_subcommand(
-      "edge", "a store on this device that works offline, and sends later");
+      "edge", "a store on this device that works offline, and syncs later");
   group->fallthrough()->require_subcommand(1, 1)->footer(kEdgeFooter);
   const auto add = [&](const std::string& name, const char* help,
                        const std::function<Exit(Edge&, const Output&)>& run) {
@@ -209,7 +294,8 @@ void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
                    "without an identity: the name that it will have");
   open->add_option("--cluster", words->options.cluster,
                    "without an identity: the cluster that it will name");
-  add("sync", "send pending writes, refused ones too, to the nodes of `open`",
+  add("sync",
+      "send pending writes, refused ones too, and fetch what has changed",
       [&shared, &streams](Edge& edge, const Output& output) {
         const auto call = shared.Call();
         if (!call.ok()) {
@@ -220,7 +306,8 @@ void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
                         streams.error_is_terminal ? &streams.error : nullptr,
                         output);
       });
-  add("status", "show how many writes are pending", ShowEdge);
+  AddSubscribeCommands(add, words);
+  add("status", "show pending writes and subscriptions", ShowEdge);
   add("refused", "list the writes that the cluster refuses, with the reasons",
       [words](Edge& edge, const Output& output) {
         return ShowRefused(edge, words->limit, output);
@@ -249,7 +336,17 @@ Exit RunOnEdge(const SharedOptions& shared, const Job& job,
                const Output& output) {
   return WithEdge(*shared.edge, {.create = false}, output, [&](Edge& edge) {
     Caller caller(edge);
-    return job(caller, output);
+    const Exit exit = job(caller, output);
+    if (caller.least_held() != Held::kWhole) {
+      output.error << "dovetail: note: "
+                   << (caller.least_held() == Held::kNotHeld
+                           ? "the edge does not subscribe to all of this, and "
+                             "shows only its own writes there"
+                           : "the edge has not read all of this yet; "
+                             "`dovetail edge sync` does")
+                   << "\n";
+    }
+    return exit;
   });
 }
 

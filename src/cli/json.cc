@@ -22,11 +22,6 @@ namespace {
 
 // --- Out -------------------------------------------------------------------
 
-Json BytesOut(const std::string& bytes) {
-  if (crdt::IsUtf8(bytes)) return bytes;
-  return {{"base64", absl::Base64Escape(bytes)}};
-}
-
 // No two fields look alike: a name that begins as the others are written is
 // written like them.
 std::string FieldOut(const Field& field) {

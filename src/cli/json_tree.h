@@ -5,7 +5,9 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_format.h"
+#include "crdt/text.h"
 #include "replica/hash.h"
 #include "replica/ids.h"
 
@@ -16,6 +18,11 @@ using Json = nlohmann::ordered_json;
 // In one line. Bytes that are not UTF-8 are replaced, never an exception.
 inline std::string Dump(const Json& json) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+inline Json BytesOut(const std::string& bytes) {
+  if (crdt::IsUtf8(bytes)) return bytes;
+  return {{"base64", absl::Base64Escape(bytes)}};
 }
 
 // As text: 64 bits are more than a number of JavaScript holds.

@@ -13,6 +13,8 @@ add_library(dovetail_client STATIC
   routes.cc
   session.cc
   slow_nodes.cc
+  watch.cc
+  saved_session.cc
 )
 target_include_directories(dovetail_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)

@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "crdt/codec.h"
+#include "crdt/check.h"
 #include "replica/cluster/ring.h"
 #include "replica/hash.h"
 #include "replica/session_token.h"
 #include "src/client/answers.h"
+#include "src/client/saved_session.h"
 
-// saved session = version, tokens:varint, token:bytes..., by partition
 namespace dovetail {
 namespace {
 
@@ -89,26 +89,6 @@ class Seen {
   std::map<PartitionId, crdt::EventSet> events_;
   crdt::Timestamp stamp_;  // over all partitions
 };
-
-absl::StatusOr<std::vector<SessionToken>> DecodeSaved(absl::string_view bytes) {
-  crdt::Reader in(bytes);
-  in.ExpectVersion();
-  const size_t count = in.Count(1);
-  std::vector<SessionToken> tokens;
-  for (size_t i = 0; i < count && in.ok(); ++i) {
-    const absl::string_view encoded = in.Bytes(replica::kSessionTokenBytesMax);
-    if (!in.ok()) break;
-    DOVETAIL_ASSIGN_OR_RETURN(SessionToken token,
-                              SessionToken::Decode(encoded));
-    if (token.partitions == 0 ||
-        (i > 0 && token.partition <= tokens.back().partition)) {
-      in.Fail("partitions are not in ascending order");
-    }
-    tokens.push_back(std::move(token));
-  }
-  DOVETAIL_RETURN_IF_ERROR(in.Finish());
-  return tokens;
-}
 
 }  // namespace
 
@@ -194,18 +174,12 @@ void CausalSession::SubmitList(
 }
 
 std::string CausalSession::Save() const {
-  const std::vector<SessionToken> tokens = impl_->seen().All();
-  std::string bytes;
-  crdt::Writer out(&bytes);
-  out.Byte(crdt::kCodecVersion);
-  out.Varint(tokens.size());
-  for (const SessionToken& token : tokens) out.Bytes(token.Encode());
-  return bytes;
+  return replica::EncodeSession(impl_->seen().All());
 }
 
 absl::Status CausalSession::Restore(absl::string_view saved) {
   DOVETAIL_ASSIGN_OR_RETURN(const std::vector<SessionToken> tokens,
-                            DecodeSaved(saved));
+                            internal::ReadSavedSession(saved));
   return impl_->seen().Add(tokens);
 }
 

@@ -20,6 +20,7 @@
 #include "src/client/answers.h"
 #include "src/client/dispatcher.h"
 #include "src/client/router.h"
+#include "src/client/watch_runner.h"
 
 namespace dovetail {
 namespace {
@@ -430,6 +431,30 @@ absl::StatusOr<std::unique_ptr<OnceSession>> Client::ExactlyOnceSession() {
   const crdt::ActorId session = caller->session();
   return std::make_unique<OnceSession>(std::move(caller), session,
                                        hello.partitions);
+}
+
+absl::StatusOr<std::unique_ptr<Watcher>> Client::Watch(
+    absl::string_view bucket, absl::string_view prefix,
+    absl::string_view cursor, std::function<void(const Changes&)> changed) {
+  impl_->CheckMayBlock();
+  const replica::Subscription keys{std::string(bucket), std::string(prefix)};
+  DOVETAIL_RETURN_IF_ERROR(replica::Validate(keys));
+  if (!changed) return absl::InvalidArgumentError("the watch has no callback");
+  std::unique_ptr<Impl> caller = impl_->ForSession();
+  DOVETAIL_RETURN_IF_ERROR(caller->Start());
+  DOVETAIL_ASSIGN_OR_RETURN(const net::Hello hello, caller->Hello());
+  const auto ask = [own = caller.get()](std::string bytes,
+                                        absl::Duration timeout, auto done) {
+    own->Submit(MakeLookup<std::string>(
+        [bytes = std::move(bytes)](Session& session, auto then) {
+          session.Follow(bytes, std::move(then));
+        },
+        std::move(done), own->Deadline(timeout)));
+  };
+  auto runner = std::make_unique<internal::WatchRunner>(
+      std::move(caller), ask, keys, hello.partitions, std::move(changed));
+  DOVETAIL_RETURN_IF_ERROR(runner->Start(cursor));
+  return std::make_unique<Watcher>(std::move(runner));
 }
 
 void Client::SubmitList(

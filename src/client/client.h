@@ -57,6 +57,7 @@
 #include "src/client/handles.h"
 #include "src/client/once_session.h"
 #include "src/client/types.h"
+#include "src/client/watch.h"
 
 namespace dovetail {
 
@@ -139,6 +140,16 @@ class Client {
   // connection of its own (src/client/once_session.h says what it costs). It
   // may outlive the client. Errors: as of Connect().
   absl::StatusOr<std::unique_ptr<OnceSession>> ExactlyOnceSession();
+
+  // Calls `changed` with the objects of `bucket` whose key starts with `prefix`
+  // as they change (src/client/watch.h). Without a `cursor` it first names all
+  // that are there. The watch has a connection and a thread of its own, on
+  // which `changed` runs and may use the client; it may outlive the client.
+  // Errors: as of Connect(); InvalidArgument (a cursor of other keys, or a node
+  // of an earlier release); PermissionDenied (it takes `read` and `list`).
+  absl::StatusOr<std::unique_ptr<Watcher>> Watch(
+      absl::string_view bucket, absl::string_view prefix,
+      absl::string_view cursor, std::function<void(const Changes&)> changed);
 
   // --- Listings and inspection ---
 

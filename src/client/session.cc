@@ -198,6 +198,19 @@ void Session::List(const replica::ListRequest& request,
                                    });
 }
 
+void Session::Follow(const std::string& ask, Done<std::string> done) {
+  auto request = state_->node.followRequest(SizeHint(ask.size()));
+  request.setAsk(net::AsData(ask));
+  state_->Await<std::string>(request.send(), std::move(done),
+                             [](wire::Dovetail::FollowResults::Reader reply)
+                                 -> absl::StatusOr<std::string> {
+                               if (reply.hasError())
+                                 return net::DecodeError(reply.getError());
+                               const auto bytes = reply.getAnswer().asChars();
+                               return std::string(bytes.begin(), bytes.size());
+                             });
+}
+
 void Session::Status(Done<net::NodeStatus> done) {
   state_->Await<net::NodeStatus>(state_->node.statusRequest().send(),
                                  std::move(done),
@@ -265,6 +278,10 @@ void Session::Backup(const std::string& name, Done<net::BackupMade> done) {
                                  [](wire::BackupReply::Reader reply) {
                                    return net::DecodeBackupReply(reply);
                                  });
+}
+
+size_t Session::unfinished_bytes() const {
+  return state_->stream.unfinished_bytes();
 }
 
 void Session::Drop(absl::Status reason) {

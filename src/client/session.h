@@ -68,6 +68,8 @@ class Session {
   void List(const replica::ListRequest& request,
             const replica::RequestOptions& options,
             Done<replica::ListReply> done);
+  // Bytes of replica/follow_message.h.
+  void Follow(const std::string& ask, Done<std::string> done);
   void Status(Done<net::NodeStatus> done);
   void Digest(uint32_t first, Done<net::NodeDigests> done);
   void Cluster(Done<net::ClusterView> done);
@@ -75,6 +77,9 @@ class Session {
   void Buckets(const net::BucketRequest& request, Done<net::BucketPage> done);
   void Rights(const net::RightsRequest& request, Done<net::RightsRules> done);
   void Backup(const std::string& name, Done<net::BackupMade> done);
+
+  // Of an answer that is on its way in: it grows while a slow link works.
+  size_t unfinished_bytes() const;
 
   // Gives the connection up for `reason`, as if it had broken.
   void Drop(absl::Status reason);

@@ -41,6 +41,7 @@ using replica::Quorums;
 // stable storage before the answer.
 using replica::Durability;
 // Which nodes vouch for an answer, and how durably.
+using replica::Held;
 using replica::Receipt;
 
 using net::BackupMade;
@@ -139,6 +140,9 @@ struct Reading {
   std::optional<absl::Time> expires;
   std::optional<Token> token;  // if it was asked for
   Receipt receipt;
+
+  // On an edge, what is not `present` is absent only if this is kWhole.
+  Held held() const { return receipt.held; }
 };
 
 // Of a listing.

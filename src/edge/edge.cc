@@ -3,20 +3,22 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <future>
 #include <set>
 #include <thread>
 #include <utility>
 #include <variant>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "crdt/check.h"
+#include "crdt/text.h"
 #include "net/tls/session_owner.h"
 #include "src/client/answers.h"
+#include "src/client/saved_session.h"
 #include "src/edge/edge_state.h"
 #include "src/edge/uplink.h"
-#include "src/edge/watchers.h"
 
 namespace dovetail {
 namespace {
@@ -25,17 +27,77 @@ namespace {
 constexpr size_t kLookBytesMax = 256 << 10;
 // A longer time would overflow the clock of a condition variable.
 constexpr absl::Duration kSyncTimeoutMax = absl::Hours(24 * 365 * 10);
+// Between questions to an owner that lacks what a session has seen.
+constexpr std::chrono::milliseconds kCatchUpPause(100);
 
-uint64_t WallMs() {
-  return static_cast<uint64_t>(
-      std::max<int64_t>(absl::ToUnixMillis(absl::Now()), 1));
-}
+using internal::WallMs;
 
 replica::EdgeWriter DrawWriter(const net::IdentityName& who) {
   std::string secret(net::kSessionSecretBytes, '\0');
   // It waits until a device that has just booted has gathered chance.
   DOVETAIL_CHECK(getentropy(secret.data(), secret.size()) == 0);
   return {net::SessionOf(who, secret), secret};
+}
+
+std::vector<EdgeSubscription> ListOf(const replica::Subscriptions& book) {
+  using State = replica::Subscriptions::State;
+  std::vector<EdgeSubscription> list;
+  for (const auto& [one, entry] : book.all()) {
+    const bool refused = entry.state == State::kRefused;
+    list.push_back(
+        {one.bucket, one.prefix,
+         refused ? Held::kNotHeld : book.HeldOf(one.bucket, one.prefix),
+         refused ? absl::PermissionDeniedError(entry.refusal)
+                 : absl::OkStatus()});
+  }
+  return list;
+}
+
+absl::Status FirstRefusal(const std::vector<EdgeSubscription>& subscriptions) {
+  for (const EdgeSubscription& one : subscriptions) {
+    if (one.refusal.ok()) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the subscription to ", crdt::Word(one.bucket), " ",
+        crdt::QuoteJson(one.prefix), " is refused: ", one.refusal.message()));
+  }
+  return absl::OkStatus();
+}
+
+// `left`: what was not done in time.
+absl::Status TimedOut(absl::string_view left, absl::Duration timeout,
+                      const EdgeStatus& status) {
+  const std::string words =
+      absl::StrCat(left, " after ", absl::FormatDuration(timeout),
+                   status.trouble.ok() ? "" : ": ", status.trouble.message());
+  return status.connected_to.empty() && !status.trouble.ok()
+             ? absl::UnavailableError(words)
+             : absl::DeadlineExceededError(words);
+}
+
+// Whether the mirror has these events, wherever it is subscribed.
+absl::StatusOr<bool> HasFetched(
+    replica::Mirror& mirror,
+    const std::vector<replica::SessionToken>& session) {
+  const uint32_t partitions = mirror.partitions();
+  const replica::Subscriptions& book = mirror.subscriptions();
+  for (const replica::SessionToken& token : session) {
+    if (partitions == 0) return false;
+    if (token.partitions != partitions) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("the session is of a cluster with ", token.partitions,
+                       " partitions; this one has ", partitions));
+    }
+    const bool followed = std::ranges::any_of(book.active(), [&](auto& one) {
+      return one.Touches(token.partition, partitions);
+    });
+    const replica::FollowCursor& cursor = book.CursorOf(token.partition);
+    if (followed &&
+        (cursor.compares ||
+         !token.events.IsSubsetOf(cursor.shown.Minus(cursor.unseen)))) {
+      return false;
+    }
+  }
+  return true;
 }
 
 }  // namespace
@@ -54,18 +116,31 @@ class Edge::Impl final : public internal::Submitter {
               absl::AnyInvocable<void(Result)> done) override {
     done(Execute(std::move(operation), options));
   }
-  void CheckMayBlock() const override {}  // no callback runs on its thread
+  // A call has run when Submit returns, on any thread.
+  void CheckMayBlock() const override {}
 
   Result Execute(Operation operation, const CallOptions& options);
-  // What has become of the writes so far, after `timeout` at the latest.
-  absl::StatusOr<replica::Uploader::Outcome> Await(absl::Duration timeout);
+  struct Synced {
+    replica::Uploader::Outcome up;
+    bool down = false;
+  };
+  // How far it has come, after `timeout` at the latest.
+  absl::StatusOr<Synced> Sync(absl::Duration timeout);
+  absl::StatusOr<bool> CatchUp(
+      const std::vector<replica::SessionToken>& session,
+      absl::Duration timeout);
+  void Wake() {
+    loop_->Post([this] { uplink_->Hurry(); });
+  }
 
   internal::EdgeState state;
-  internal::Watchers watchers;
   bool disk_lost_writes = false;
 
  private:
   Result Write(replica::LocalWrite write);
+  using Deadline = std::chrono::steady_clock::time_point;
+  // Errors: FailedPrecondition, if waiting for the cluster cannot end well.
+  absl::StatusOr<Deadline> DeadlineIn(absl::Duration timeout);
   // On the thread of the edge.
   void Run(std::promise<void> running);
   void EachSecond();
@@ -96,6 +171,7 @@ absl::Status Edge::Impl::Open(const std::string& directory,
   state.uploader.emplace(
       mirror.pending(),
       replica::UploadOptions{.gateways = state.settings.nodes.size()});
+  state.downloader.emplace(mirror, replica::DownloadOptions());
   std::promise<void> running;
   const std::future<void> runs = running.get_future();
   thread_ = std::thread(&Impl::Run, this, std::move(running));
@@ -148,6 +224,9 @@ Result Edge::Impl::Execute(Operation operation, const CallOptions& options) {
   const auto lock = state.Lock();
   DOVETAIL_ASSIGN_OR_RETURN(reply.result,
                             state.mirror->Read(read->spec, WallMs()));
+  const ObjectId& object = read->spec.object;
+  reply.receipt.held =
+      state.mirror->subscriptions().HeldOf(object.bucket, object.key);
   return reply;
 }
 
@@ -161,35 +240,87 @@ Result Edge::Impl::Write(replica::LocalWrite write) {
       loop_->Post([this] { uplink_->Turn(); });
     }
   }
-  if (write.reply.deltas > 0 && watchers.any()) {
+  if (write.reply.deltas > 0 && state.watchers.any()) {
     std::set<ObjectId> told;
     for (size_t i = 0; i < write.operations.size(); ++i) {
       const ObjectId& object = write.operations[i].object;
       if (write.reply.not_observed[i] || !told.insert(object).second) continue;
-      watchers.Tell(object);
+      state.watchers.Tell(object);
     }
   }
   if (!status.ok()) return status;
   return std::move(write.reply);
 }
 
-absl::StatusOr<replica::Uploader::Outcome> Edge::Impl::Await(
+absl::StatusOr<Edge::Impl::Deadline> Edge::Impl::DeadlineIn(
     absl::Duration timeout) {
+  if (state.settings.nodes.empty()) {
+    return absl::FailedPreconditionError(
+        "this edge knows no node: name some when it is opened");
+  }
+  if (state.watchers.IsTellingOnThisThread()) {
+    return absl::FailedPreconditionError(
+        "a watcher must not wait for a sync: the sync would wait for it");
+  }
+  return std::chrono::steady_clock::now() +
+         absl::ToChronoNanoseconds(
+             std::clamp(timeout, absl::ZeroDuration(), kSyncTimeoutMax));
+}
+
+absl::StatusOr<bool> Edge::Impl::CatchUp(
+    const std::vector<replica::SessionToken>& session, absl::Duration timeout) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Deadline deadline, DeadlineIn(timeout));
   auto lock = state.Lock();
-  const replica::Uploader::Try all = state.uploader->TryAll();
   ++state.syncs_waiting;
-  loop_->Post([this] { uplink_->Hurry(); });
-  absl::StatusOr<replica::Uploader::Outcome> outcome;
-  state.progressed.wait_for(
-      lock,
-      absl::ToChronoNanoseconds(
-          std::clamp(timeout, absl::ZeroDuration(), kSyncTimeoutMax)),
-      [&] {
-        outcome = state.uploader->OutcomeOf(all);
-        return !outcome.ok() || outcome->has_value();
-      });
-  --state.syncs_waiting;
-  return outcome;
+  const absl::Cleanup leave = [this] { --state.syncs_waiting; };
+  absl::StatusOr<bool> fetched;
+  const auto over = [&] {
+    fetched = HasFetched(*state.mirror, session);
+    return !fetched.ok() || *fetched;
+  };
+  // Events of other keys do not end a held call, so it asks again and again.
+  while (!over() && std::chrono::steady_clock::now() < deadline) {
+    const uint64_t since = state.downloader->TryAll();
+    Wake();
+    state.progressed.wait_until(lock, deadline, [&] {
+      return state.downloader->IsLevel(since) || over();
+    });
+    state.progressed.wait_until(
+        lock,
+        std::min(deadline, std::chrono::steady_clock::now() + kCatchUpPause),
+        over);
+  }
+  return fetched;
+}
+
+absl::StatusOr<Edge::Impl::Synced> Edge::Impl::Sync(absl::Duration timeout) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Deadline deadline, DeadlineIn(timeout));
+  auto lock = state.Lock();
+  ++state.syncs_waiting;
+  const absl::Cleanup leave = [this] { --state.syncs_waiting; };
+  replica::Downloader& downloader = *state.downloader;
+  downloader.DoubtSaved();
+  while (true) {
+    const uint64_t resent = downloader.Counts().resent;
+    const replica::Uploader::Try all = state.uploader->TryAll();
+    // Also while the upload does not end, the download gets on.
+    downloader.TryAll();
+    Wake();
+    absl::StatusOr<replica::Uploader::Outcome> up;
+    state.progressed.wait_until(lock, deadline, [&] {
+      up = state.uploader->OutcomeOf(all);
+      return !up.ok() || up->has_value();
+    });
+    if (!up.ok()) return up.status();
+    if (!up->has_value()) return Synced();
+    const uint64_t since = downloader.TryAll();
+    Wake();
+    const bool down = state.progressed.wait_until(lock, deadline, [&] {
+      return downloader.IsLevel(since) && !state.tells_watchers;
+    });
+    // Else the cluster had lost writes, which are pending again.
+    if (!down || downloader.Counts().resent == resent) return Synced{*up, down};
+  }
 }
 
 // --- Edge ---
@@ -234,40 +365,79 @@ Result Edge::Execute(Operation operation, const CallOptions& options) {
   return impl_->Execute(std::move(operation), options);
 }
 
+absl::Status Edge::Subscribe(absl::string_view bucket,
+                             absl::string_view prefix) {
+  const auto lock = impl_->state.Lock();
+  impl_->Wake();
+  return impl_->state.mirror->Subscribe(
+      {std::string(bucket), std::string(prefix)});
+}
+
+absl::Status Edge::Unsubscribe(absl::string_view bucket,
+                               absl::string_view prefix) {
+  internal::EdgeState& state = impl_->state;
+  auto lock = state.Lock();
+  DOVETAIL_RETURN_IF_ERROR(
+      state.mirror->Unsubscribe({std::string(bucket), std::string(prefix)}));
+  impl_->Wake();
+  while (!state.mirror->subscriptions().left().empty()) {
+    std::set<ObjectId> changed;
+    DOVETAIL_RETURN_IF_ERROR(state.downloader->SweepSome(changed));
+    state.unsynced = true;
+    lock.unlock();
+    for (const ObjectId& object : changed) state.watchers.Tell(object);
+    lock = state.Lock();
+  }
+  return absl::OkStatus();
+}
+
+Held Edge::Holds(absl::string_view bucket, absl::string_view prefix) {
+  const auto lock = impl_->state.Lock();
+  return impl_->state.mirror->subscriptions().HeldOf(bucket, prefix);
+}
+
 Edge::WatchId Edge::Watch(absl::string_view bucket, absl::string_view prefix,
                           std::function<void(const ObjectId&)> changed) {
-  return WatchId{impl_->watchers.Add(
+  return WatchId{impl_->state.watchers.Add(
       {std::string(bucket), std::string(prefix), std::move(changed)})};
 }
 
 void Edge::Unwatch(WatchId id) {
-  impl_->watchers.Remove(static_cast<uint64_t>(id));
+  impl_->state.watchers.Remove(static_cast<uint64_t>(id));
 }
 
 absl::Status Edge::Flush() { return impl_->state.storage->Sync(); }
 
 absl::Status Edge::SyncNow(absl::Duration timeout) {
-  if (impl_->state.settings.nodes.empty()) {
-    return absl::FailedPreconditionError(
-        "this edge knows no node: name some when it is opened");
-  }
-  DOVETAIL_ASSIGN_OR_RETURN(const auto outcome, impl_->Await(timeout));
-  if (outcome && outcome->ok()) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(const Impl::Synced synced, impl_->Sync(timeout));
   const EdgeStatus status = Status();
-  const std::string left = absl::StrCat(
+  std::string left = absl::StrCat(
       status.pending(), status.pending() == 1 ? " write is" : " writes are",
       " pending");
-  if (outcome) {
+  if (synced.up && !synced.up->ok()) {
     return absl::FailedPreconditionError(
         absl::StrCat(left, ", ", status.refused,
-                     " refused; the oldest: ", outcome->message()));
+                     " refused; the oldest: ", synced.up->message()));
   }
-  const std::string words =
-      absl::StrCat(left, " after ", absl::FormatDuration(timeout),
-                   status.trouble.ok() ? "" : ": ", status.trouble.message());
-  return status.connected_to.empty() && !status.trouble.ok()
-             ? absl::UnavailableError(words)
-             : absl::DeadlineExceededError(words);
+  if (synced.down) return FirstRefusal(status.subscriptions);
+  if (!status.subscriptions.empty() && (synced.up || status.pending() == 0)) {
+    left = status.partitions_behind == 0
+               ? "the subscriptions are not up to date"
+               : absl::StrCat(status.partitions_behind, " of ",
+                              status.partitions, " partitions are behind");
+  }
+  return TimedOut(left, timeout, status);
+}
+
+absl::Status Edge::CatchUp(absl::string_view session, absl::Duration timeout) {
+  DOVETAIL_ASSIGN_OR_RETURN(const auto tokens,
+                            internal::ReadSavedSession(session));
+  DOVETAIL_ASSIGN_OR_RETURN(const bool fetched,
+                            impl_->CatchUp(tokens, timeout));
+  const EdgeStatus status = Status();
+  if (fetched) return FirstRefusal(status.subscriptions);
+  return TimedOut("writes that the session has seen are missing", timeout,
+                  status);
 }
 
 EdgeStatus Edge::Status() {
@@ -277,6 +447,8 @@ EdgeStatus Edge::Status() {
   absl::Status trouble = state.disk_trouble;
   trouble.Update(state.link_trouble);
   trouble.Update(state.uploader->trouble());
+  trouble.Update(state.downloader->trouble());
+  const replica::DownloadCounts down = state.downloader->Counts();
   return {.name = net::ToString(state.settings.who),
           .nodes = state.settings.nodes,
           .waiting = counts.waiting,
@@ -285,7 +457,15 @@ EdgeStatus Edge::Status() {
           .pending_bytes = counts.bytes,
           .connected_to = state.connected_to,
           .trouble = absl::Status(trouble.code(), trouble.message()),
-          .disk_lost_writes = impl_->disk_lost_writes};
+          .disk_lost_writes = impl_->disk_lost_writes,
+          .subscriptions = ListOf(state.mirror->subscriptions()),
+          .partitions = down.partitions,
+          .partitions_behind = down.behind,
+          .received_objects = down.objects,
+          .received_bytes = down.bytes,
+          .pages = down.pages,
+          .partitions_set_back = down.anew,
+          .resent = down.resent};
 }
 
 absl::StatusOr<std::vector<RefusedWrite>> Edge::Refused(size_t limit) {

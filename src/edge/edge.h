@@ -1,13 +1,14 @@
-// An edge: a store inside a program, which works without a network and brings
-// its writes to a cluster when there is one (docs/edge.md).
+// An edge: a store inside a program, which works without a network and syncs
+// with a cluster when there is one (docs/edge.md).
 //
 //   auto edge = dovetail::Edge::Open("/var/lib/till", {.nodes = {"a:7101"}});
 //   if (!edge.ok()) { std::cerr << edge.status() << "\n"; return 1; }
+//   (*edge)->Subscribe("stock", "{shop17}");
 //   (*edge)->bucket("stock").counter("{shop17}:apples").Add(-2);
 //
 // Each write takes effect in the cluster once: after lost answers, restarts, a
-// restored image or a copied disk too. Nothing comes back from the cluster yet:
-// reads show what was written on this device.
+// restored image or a copied disk too. Reads show what is subscribed, as of
+// the last sync, with the writes of this device on top.
 //
 // Safe for use from any thread. Reads and writes run on the thread that calls,
 // and never wait for the network; R, W and timeouts are ignored, and receipts
@@ -61,6 +62,13 @@ struct EdgeOptions {
   uint32_t partitions = 256;
 };
 
+struct EdgeSubscription {
+  std::string bucket;
+  std::string prefix;
+  Held held = Held::kNotReadYet;
+  absl::Status refusal;  // why it is kNotHeld
+};
+
 struct EdgeStatus {
   std::string name;  // "edge/till-17"
   std::vector<std::string> nodes;
@@ -74,6 +82,20 @@ struct EdgeStatus {
   absl::Status trouble;
   // At this start the disk lacked writes that it had confirmed with an fsync.
   bool disk_lost_writes = false;
+
+  std::vector<EdgeSubscription> subscriptions;
+  // The partitions that these lie in, and how many of them have not been level
+  // with an owner since the start or the last SyncNow().
+  uint64_t partitions = 0;
+  uint64_t partitions_behind = 0;
+  // Since the start. An object counts once for each answer that changed it.
+  uint64_t received_objects = 0;
+  uint64_t received_bytes = 0;
+  uint64_t pages = 0;  // answers that were a step forward
+  // Partitions in which the cluster had lost what this edge had seen, as after
+  // a restore; and safe writes that were sent again for that.
+  uint64_t partitions_set_back = 0;
+  uint64_t resent = 0;
 
   uint64_t pending() const { return waiting + taken + refused; }
 };
@@ -107,9 +129,21 @@ class Edge {
       const std::optional<ObjectId>& after = std::nullopt, uint32_t limit = 0);
   Result Execute(Operation operation, const CallOptions& options = {});
 
-  // Calls `changed` after each write to an object of `bucket` whose key starts
-  // with `prefix`: on the thread that wrote, one call at a time. It may use the
-  // edge, but not destroy it. No call begins after Unwatch() has returned.
+  // From now on the edge mirrors the keys of `bucket` that start with `prefix`,
+  // also after a restart. Needs no network. A prefix with a whole {tag} is
+  // cheapest. Errors: InvalidArgument; ResourceExhausted.
+  absl::Status Subscribe(absl::string_view bucket, absl::string_view prefix);
+  // Drops those objects here before it returns; pending writes stay.
+  // Errors: InvalidArgument (there is no such subscription).
+  absl::Status Unsubscribe(absl::string_view bucket, absl::string_view prefix);
+  // Whether a listing of these keys is all there is; a read says it itself.
+  Held Holds(absl::string_view bucket, absl::string_view prefix);
+
+  // Calls `changed` after each change of an object of `bucket` whose key starts
+  // with `prefix`, one call at a time: on the thread that wrote, or on that of
+  // the edge, which syncs nothing meanwhile. It may use the edge, but not call
+  // SyncNow() or CatchUp(), or destroy it. No call begins after Unwatch() has
+  // returned.
   enum class WatchId : uint64_t {};
   WatchId Watch(absl::string_view bucket, absl::string_view prefix,
                 std::function<void(const ObjectId&)> changed);
@@ -118,11 +152,18 @@ class Edge {
   // Has all writes so far outlive a power failure, as they do within a second.
   absl::Status Flush();
 
-  // Sends what is pending, refused writes too. OK: a majority of the owners has
-  // every earlier write on disk. Errors, after which the rest stays pending:
-  // FailedPrecondition (writes are refused, or no nodes were named);
-  // Unavailable (no node was in reach); DeadlineExceeded.
+  // Sends what is pending, refused writes too, and then fetches what has
+  // changed. OK: a majority of the owners has every earlier write on disk, and
+  // the edge has all that one owner of each subscribed key had then.
+  // Errors, after which the rest is left for later: FailedPrecondition (writes
+  // or subscriptions are refused, or no nodes were named); Unavailable (no node
+  // was in reach); DeadlineExceeded.
   absl::Status SyncNow(absl::Duration timeout);
+  // Fetches until the subscribed keys show all that a client's session has
+  // seen: `session` is of CausalSession::Save() or of a watch's Changes.
+  // Errors: InvalidArgument (no session, or one of another cluster); as of
+  // SyncNow(), but for refused writes.
+  absl::Status CatchUp(absl::string_view session, absl::Duration timeout);
   EdgeStatus Status();
   // The oldest ones.
   absl::StatusOr<std::vector<RefusedWrite>> Refused(size_t limit = 100);

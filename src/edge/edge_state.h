@@ -2,19 +2,29 @@
 #ifndef DOVETAIL_SRC_EDGE_EDGE_STATE_H_
 #define DOVETAIL_SRC_EDGE_EDGE_STATE_H_
 
+#include <algorithm>
 #include <condition_variable>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/time/clock.h"
+#include "replica/edge/downloader.h"
 #include "replica/edge/mirror.h"
 #include "replica/edge/uploader.h"
 #include "src/edge/directory.h"
+#include "src/edge/watchers.h"
 
 namespace dovetail::internal {
+
+inline uint64_t WallMs() {
+  return static_cast<uint64_t>(
+      std::max<int64_t>(absl::ToUnixMillis(absl::Now()), 1));
+}
 
 class EdgeState {
  public:
@@ -30,13 +40,17 @@ class EdgeState {
   EdgeSettings settings;
   std::unique_ptr<replica::RocksStorage> storage;
 
+  Watchers watchers;  // never told under the lock
+
   // Under the lock.
   std::optional<replica::Mirror> mirror;
   std::optional<replica::Uploader> uploader;
+  std::optional<replica::Downloader> downloader;
   size_t syncs_waiting = 0;
   std::condition_variable progressed;
-  bool wake_on_write = false;  // the uplink has nothing else to wait for
-  bool unsynced = false;       // written since the last fsync
+  bool wake_on_write = false;   // the uplink has nothing else to wait for
+  bool unsynced = false;        // written since the last fsync
+  bool tells_watchers = false;  // of changes that have come
   std::string connected_to;
   absl::Status link_trouble;
   absl::Status disk_trouble;

@@ -24,6 +24,11 @@ constexpr absl::Duration kSilenceMax = absl::Seconds(10);
 constexpr size_t kSlowestBytesPerSecond = 4 << 10;
 
 static_assert(replica::kPendingWriteBytesMax < net::kClientFrameBytesMax);
+static_assert(replica::kFollowBytesMax < net::kClientFrameBytesMax);
+
+absl::Duration PatienceFor(size_t call_bytes) {
+  return kSilenceMax + absl::Seconds(call_bytes / kSlowestBytesPerSecond);
+}
 
 }  // namespace
 
@@ -61,53 +66,91 @@ void Uplink::TurnAt(absl::Duration at) {
   });
 }
 
-absl::Duration Uplink::Patience() const {
-  if (phase_ == Phase::kGreeting) return kDialTimeout;
-  if (call_bytes_.empty()) return absl::InfiniteDuration();
-  return kSilenceMax +
-         absl::Seconds(call_bytes_.begin()->second / kSlowestBytesPerSecond);
+absl::Duration Uplink::Deadline() const {
+  if (phase_ == Phase::kGreeting) return heard_at_ + kDialTimeout;
+  // Other calls may wait behind an upload.
+  if (!call_bytes_.empty()) {
+    return heard_at_ + PatienceFor(call_bytes_.begin()->second);
+  }
+  absl::Duration deadline = absl::InfiniteDuration();
+  for (const auto& [id, call] : following_) {
+    deadline =
+        std::min(deadline, std::max(heard_at_, call.sent) + call.patience);
+  }
+  return deadline;
 }
 
 void Uplink::Turn() {
   ended_.clear();
-  if (nodes_.empty()) return;
   const absl::Duration now = net::SteadyNow();
-  if (now - heard_at_ > Patience()) {
-    return Fail(absl::UnavailableError("it does not answer"));
+  const size_t unfinished = session_ ? session_->unfinished_bytes() : 0;
+  if (std::exchange(unfinished_bytes_, unfinished) != unfinished) {
+    heard_at_ = now;
   }
+  const bool silent = now > Deadline();
+  TakeIn(now);
+  if (nodes_.empty()) return;
+  if (silent) return Fail(absl::UnavailableError("it does not answer"));
   auto lock = state_.Lock();
   const bool allowed =
       state_.options.sync_by_itself || state_.syncs_waiting > 0;
-  const bool needed =
-      state_.uploader->HasWork(now) || state_.mirror->partitions() == 0;
+  const bool needed = state_.uploader->HasWork(now) ||
+                      state_.mirror->partitions() == 0 ||
+                      !state_.mirror->subscriptions().all().empty();
   state_.wake_on_write = allowed && !needed;
   lock.unlock();
   if (!allowed) return HangUp();
-  if (phase_ == Phase::kConnected) return Upload(now);
+  if (phase_ == Phase::kConnected) return Exchange(now);
   if (phase_ != Phase::kApart || !needed) return;
   if (now < dial_at_) return TurnAt(dial_at_);
   if (const absl::Status dialled = Dial(); !dialled.ok()) Fail(dialled);
 }
 
-void Uplink::Upload(absl::Duration now) {
+void Uplink::TakeIn(absl::Duration now) {
+  auto lock = state_.Lock();
+  if (state_.downloader->NextWork() > now) return;
+  const auto changed = state_.downloader->Work({now, WallMs()});
+  const absl::Duration next = state_.downloader->NextWork();
+  state_.unsynced = true;
+  // A sync ends after the watchers of what it has brought were told.
+  state_.tells_watchers = !changed.empty();
+  lock.unlock();
+  for (const ObjectId& object : changed) state_.watchers.Tell(object);
+  // The time that watchers take is no silence of the node.
+  heard_at_ += net::SteadyNow() - now;
+  lock = state_.Lock();
+  state_.tells_watchers = false;
+  state_.progressed.notify_all();
+  TurnAt(std::max(next, now));
+}
+
+void Uplink::Exchange(absl::Duration now) {
   auto lock = state_.Lock();
   replica::Uploader& uploader = *state_.uploader;
-  if (uploader.WantsOtherGateway(now)) {
+  replica::Downloader& downloader = *state_.downloader;
+  if (uploader.WantsOtherGateway(now) ||
+      (downloader.WantsOtherGateway() && nodes_.size() > 1 &&
+       call_bytes_.empty() && uploader.NextTurn(now) > now)) {
     lock.unlock();
     HangUp();
     node_ = (node_ + 1) % nodes_.size();
     return TurnAt(now);
   }
   auto calls = uploader.Next(now);
-  const absl::Duration next = uploader.NextTurn(now);
+  const auto follows = downloader.Next({now, WallMs()});
+  const absl::Duration next =
+      std::min(uploader.NextTurn(now), downloader.NextTurn());
   // While calls are on their way, new writes gather for the next one.
   state_.wake_on_write = calls.ok() && calls->empty() && call_bytes_.empty();
-  state_.link_trouble = calls.status();
+  state_.link_trouble = calls.ok() ? follows.status() : calls.status();
   state_.progressed.notify_all();
   lock.unlock();
+  if (follows.ok()) {
+    for (const replica::NumberedAsk& call : *follows) Send(call);
+  }
   if (!calls.ok()) return;
   for (replica::UploadCall& call : *calls) Send(std::move(call));
-  TurnAt(next);
+  if (follows.ok()) TurnAt(std::max(next, now));
 }
 
 // --- Connecting ---
@@ -166,9 +209,11 @@ void Uplink::HangUp() {
   ++link_;
   phase_ = Phase::kApart;
   call_bytes_.clear();
+  following_.clear();
   if (session_ != nullptr) ended_.push_back(std::move(session_));
   const auto lock = state_.Lock();
   state_.connected_to.clear();
+  state_.downloader->OnLinkChanged();
 }
 
 void Uplink::Fail(const absl::Status& why) {
@@ -236,6 +281,27 @@ absl::Status Uplink::OnAnswer(
   const auto lock = state_.Lock();
   state_.uploader->OnAnswer(call, results, heard_at_);
   state_.progressed.notify_all();
+  return absl::OkStatus();
+}
+
+void Uplink::Send(const replica::NumberedAsk& call) {
+  const std::string ask = call.ask.Encode();
+  following_[call.id] = {net::SteadyNow(),
+                         call.ask.wait + PatienceFor(ask.size())};
+  session_->Follow(ask, OfThisLink([this, id = call.id](const auto& answer) {
+                     return OnFollowed(id, answer);
+                   }));
+}
+
+absl::Status Uplink::OnFollowed(uint64_t call,
+                                const absl::StatusOr<std::string>& answer) {
+  following_.erase(call);
+  if (answer.ok()) {
+    failures_ = 0;
+    pause_ = kDialPauseMin;
+  }
+  const auto lock = state_.Lock();
+  state_.downloader->OnAnswer(call, answer, heard_at_);
   return absl::OkStatus();
 }
 

@@ -1,5 +1,6 @@
 // The connection of an edge to one node after the other: it dials while there
-// is something to send, and carries the calls of replica/edge/uploader.h.
+// is something to send or to follow, and carries the calls of
+// replica/edge/uploader.h and downloader.h.
 //
 // All of it on the thread of the loop, which must not run after it has gone.
 #ifndef DOVETAIL_SRC_EDGE_UPLINK_H_
@@ -33,14 +34,20 @@ class Uplink {
   enum class Phase { kApart, kDialling, kGreeting, kConnected };
 
   void TurnAt(absl::Duration at);
-  void Upload(absl::Duration now);
+  // One step of the downloader's work, and who watches is told.
+  void TakeIn(absl::Duration now);
+  void Exchange(absl::Duration now);
   absl::Status Dial();
   void Greet(net::Channel channel);
   absl::Status OnHello(const absl::StatusOr<net::Hello>& hello);
   void Send(replica::UploadCall call);
   absl::Status OnAnswer(uint64_t call, size_t writes,
                         const absl::StatusOr<std::vector<Result>>& answer);
-  absl::Duration Patience() const;
+  void Send(const replica::NumberedAsk& call);
+  absl::Status OnFollowed(uint64_t call,
+                          const absl::StatusOr<std::string>& answer);
+  // When a connection that has been silent until then is given up.
+  absl::Duration Deadline() const;
   void HangUp();
   // Goes on to the next node; after a pause if all have failed.
   void Fail(const absl::Status& why);
@@ -59,6 +66,12 @@ class Uplink {
   std::vector<std::unique_ptr<Session>> ended_;
   std::string secret_;                     // that the node was told last
   std::map<uint64_t, size_t> call_bytes_;  // of those in flight
+  struct Following {
+    absl::Duration sent;
+    absl::Duration patience;
+  };
+  std::map<uint64_t, Following> following_;
+  size_t unfinished_bytes_ = 0;  // of the session, at the last turn
   absl::Duration heard_at_;
   absl::Duration dial_at_;
   absl::Duration turn_at_ = absl::InfiniteDuration();

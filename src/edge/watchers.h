@@ -10,6 +10,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "src/client/types.h"
@@ -36,9 +37,13 @@ class Watchers {
     any_ = !watchers_.empty();
   }
   bool any() const { return any_; }
+  bool IsTellingOnThisThread() const {
+    return teller_ == std::this_thread::get_id();
+  }
 
   void Tell(const ObjectId& object) {
     const std::lock_guard lock(mutex_);
+    const std::thread::id outer = teller_.exchange(std::this_thread::get_id());
     const uint64_t last = last_;
     for (auto it = watchers_.begin();
          it != watchers_.end() && it->first <= last;) {
@@ -49,6 +54,7 @@ class Watchers {
       }
       it = watchers_.upper_bound(id);
     }
+    teller_ = outer;
   }
 
  private:
@@ -56,6 +62,7 @@ class Watchers {
   std::map<uint64_t, std::shared_ptr<const Watcher>> watchers_;
   uint64_t last_ = 0;
   std::atomic<bool> any_ = false;
+  std::atomic<std::thread::id> teller_;
 };
 
 }  // namespace dovetail::internal

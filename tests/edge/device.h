@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "replica/edge/downloader.h"
 #include "replica/edge/mirror.h"
 #include "replica/edge/uploader.h"
 #include "tests/sim/disks/disk.h"
@@ -31,9 +33,12 @@ struct Device {
     DOVETAIL_ASSIGN_OR_RETURN(storage, disk->Open());
     mirror = std::make_unique<replica::Mirror>(*storage, options);
     uploader = std::make_unique<replica::Uploader>(mirror->pending(), upload);
-    return mirror->Open();
+    DOVETAIL_RETURN_IF_ERROR(mirror->Open());
+    downloader = std::make_unique<replica::Downloader>(*mirror, download);
+    return absl::OkStatus();
   }
   void Stop() {
+    downloader.reset();
     uploader.reset();
     mirror.reset();
     storage.reset();
@@ -51,6 +56,14 @@ struct Device {
     while (!write.done) DOVETAIL_RETURN_IF_ERROR(mirror->Step(write, wall_ms));
     return write.reply;
   }
+  // All that needs no network; returns the objects that it changed.
+  std::set<crdt::ObjectId> WorkOff(replica::Now now) {
+    std::set<crdt::ObjectId> changed;
+    while (downloader->NextWork() <= now.steady) {
+      changed.merge(downloader->Work(now));
+    }
+    return changed;
+  }
   // From the place `from` on, as they are sent.
   std::vector<replica::WriteRequest> Pending(uint64_t from = 0) {
     std::vector<replica::WriteRequest> writes;
@@ -65,12 +78,14 @@ struct Device {
 
   replica::MirrorOptions options;
   replica::UploadOptions upload;
+  replica::DownloadOptions download;
   int64_t clock_offset_ms = 0;
   std::unique_ptr<Disk> disk;
   // Null while it is stopped.
   std::unique_ptr<replica::Storage> storage;
   std::unique_ptr<replica::Mirror> mirror;
   std::unique_ptr<replica::Uploader> uploader;
+  std::unique_ptr<replica::Downloader> downloader;
 };
 
 }  // namespace dovetail::sim

@@ -25,7 +25,7 @@ import harness  # noqa: E402
 from cluster import Cluster  # noqa: E402
 
 WRITES = 10_000
-LINK_BYTES = 200_000  # after so many from the device a poor link breaks
+LINK_BYTES = 200_000  # after so many in one direction a poor link breaks
 MEMORY_MIB_MAX = 32
 
 
@@ -73,7 +73,7 @@ def copies(shop: Shop) -> None:
     shop.run("edge sync clone")
     shop.run("counter read shop sold", "^1111$")
     shop.run("set read shop list", "^{milk}$")
-    shop.run("--edge clone get shop sold", "^counter: 1001$")
+    shop.run("--edge clone get shop sold", "^counter: 1001\n.*own writes")
     shop.run("--edge clone export shop", '"amount":1001')
     shop.run("--edge clone status", "not for `status`", 2)
     shop.run("--edge typo set add shop list x", "typo is no edge", 1)
@@ -111,8 +111,10 @@ def identities(shop: Shop) -> None:
     shop.run("counter read shop trips", "^11$")
 
 
-def poor_link(shop: Shop) -> None:
-    host, port = shop.cluster.nodes[0].address.rsplit(":", 1)
+@contextlib.contextmanager
+def poor_link_to(address: str, down: bool = False) -> Iterator[str]:
+    """Its address. `down`: the bytes from the node count."""
+    host, port = address.rsplit(":", 1)
     breaks = []
 
     class Link(socketserver.BaseRequestHandler):
@@ -126,19 +128,24 @@ def poor_link(shop: Shop) -> None:
                     if not (data := end.recv(min(left, 1 << 16))):
                         return
                     other[end].sendall(data)
-                    left -= 0 if end is node else len(data)
+                    left -= len(data) if (end is node) == down else 0
                 breaks.append(self.client_address)
 
     with socketserver.TCPServer(("127.0.0.1", 0), Link) as link:
         threading.Thread(target=link.serve_forever, daemon=True).start()
-        shop.open("ship", f"127.0.0.1:{link.server_address[1]}")
+        yield f"127.0.0.1:{link.server_address[1]}"
+        link.shutdown()
+    harness.require(len(breaks) > 5, f"the link broke {len(breaks)} times")
+
+
+def poor_link(shop: Shop) -> None:
+    with poor_link_to(shop.cluster.nodes[0].address) as link:
+        shop.open("ship", link)
         shop.run("--edge ship exec", lines="".join(json.dumps(
             {"type": "counter", "verb": "add", "bucket": "shop", "key": "fish",
              "path": [f"{i}:counter"], "amount": 1}) + "\n"
             for i in range(WRITES)))
         shop.run("edge sync ship", f"ok, {WRITES} sent")
-        link.shutdown()
-    harness.require(len(breaks) > 5, f"the link broke {len(breaks)} times")
     shop.run("map read shop fish", rf"^{{(\d+:counter: 1(, |}})){{{WRITES}}}$")
 
 

@@ -4,12 +4,14 @@
 #include <algorithm>
 #include <atomic>
 #include <filesystem>
+#include <future>
 #include <memory>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "dovetail/client.h"
 #include "dovetail/edge.h"
 #include "tests/client/scratch_folder.h"
@@ -145,6 +147,120 @@ TEST_CASE("Edge: writes of many threads go to the cluster by themselves") {
   Beside(cluster, [&] {
     const auto client = Client::Connect(nodes, {.identity = ""}).value();
     CHECK(client->bucket("b").counter("c").Read().value().value == 2000);
+  });
+}
+
+TEST_CASE("Edge: what others write arrives by itself, and watchers hear it") {
+  net::Cluster cluster(4);
+  const Strings nodes = {ToString(cluster.node(0).client_endpoint())};
+  const ScratchFolder folder;
+  std::promise<Strings> heard;
+  const auto edge = MustOpen(folder, {.nodes = nodes});
+  const auto cart = edge->bucket("b").set("cart/1");
+  CHECK(cart.Read()->held() == Held::kNotHeld);
+  CHECK(edge->Subscribe("b", "cart/").ok());
+  CHECK(cart.Read()->held() == Held::kNotReadYet);
+  Beside(cluster, [&] {
+    CHECK(cart.Add("milk").ok());
+    CHECK(edge->SyncNow(absl::Minutes(1)).ToString() == "OK");
+    CHECK(cart.Read()->held() == Held::kWhole);
+    const auto id = edge->Watch("b", "cart/2", [&](const ObjectId& object) {
+      CHECK(absl::IsFailedPrecondition(edge->SyncNow(absl::Minutes(1))));
+      heard.set_value(edge->bucket("b").set(object.key).Read()->value);
+    });
+    const auto client = Client::Connect(nodes, {.identity = ""}).value();
+    CHECK(client->bucket("b").set("cart/2").Add("tea").ok());
+    CHECK(heard.get_future().get() == Strings{"tea"});
+    edge->Unwatch(id);
+  });
+  CHECK(edge->Unsubscribe("b", "cart/").ok());
+  CHECK_FALSE(edge->bucket("b").set("cart/2").Read()->present);
+  CHECK(edge->Holds("b", "cart/") == Held::kNotHeld);
+}
+
+TEST_CASE("Edge: it catches up with a session, or says that it could not") {
+  net::Cluster cluster(3);
+  const ScratchFolder folder;
+  const auto edge =
+      MustOpen(folder, {.nodes = {ToString(cluster.node(2).client_endpoint())},
+                        .sync_by_itself = false});
+  CHECK(edge->Subscribe("b", "cart/").ok());
+  Beside(cluster, [&] {
+    const auto client =
+        Client::Connect({ToString(cluster.node(0).client_endpoint())},
+                        {.identity = ""})
+            .value();
+    auto session = client->NewSession();
+    for (int i = 1; i <= 20; ++i) {
+      CHECK(
+          session.bucket("b").counter("cart/1").Add(1, {Level::Count(1)}).ok());
+      CHECK(
+          session.bucket("b").counter("other").Add(1, {Level::Count(1)}).ok());
+      CHECK(edge->CatchUp(session.Save(), absl::Minutes(1)).ToString() == "OK");
+      CHECK(edge->bucket("b").counter("cart/1").Read()->value == i);
+    }
+    const absl::Duration briefly = absl::Milliseconds(250);
+    replica::SessionToken never{16, {}, {}, {}};
+    never.events.Insert({crdt::ActorId{7}, 1});
+    CHECK(absl::IsDeadlineExceeded(
+        edge->CatchUp(replica::EncodeSession({never}), briefly)));
+    never.partitions = 32;
+    CHECK(absl::IsInvalidArgument(
+        edge->CatchUp(replica::EncodeSession({never}), briefly)));
+    CHECK(absl::IsInvalidArgument(edge->CatchUp("none", briefly)));
+  });
+}
+
+// Until all that was there has been named; then it calls `act`, and waits for
+// `key`. Returns the names, and moves the cursor.
+Strings WatchUntil(Client& client, std::string& cursor, const std::string& key,
+                   const std::function<void()>& act) {
+  Strings named;
+  std::promise<void> caught_up, arrived;
+  bool was_caught_up = false;
+  auto watch = client.Watch("b", "cart/", cursor, [&](const Changes& changes) {
+    CHECK_FALSE(changes.missed);
+    auto session = client.NewSession();
+    CHECK(session.Restore(changes.session).ok());
+    cursor = changes.cursor;
+    for (const ObjectId& object : changes.objects) {
+      CHECK(session.bucket("b").counter(object.key).Read()->value == 1);
+      named.push_back(object.key);
+      if (object.key == key) arrived.set_value();
+    }
+    if (changes.caught_up && !std::exchange(was_caught_up, true)) {
+      caught_up.set_value();
+    }
+  });
+  REQUIRE_MESSAGE(watch.ok(), watch.status().ToString());
+  caught_up.get_future().wait();
+  act();
+  arrived.get_future().wait();
+  watch->reset();
+  return named;
+}
+
+TEST_CASE("Watch: a client goes on from a cursor, at another node") {
+  net::Cluster cluster(4);
+  std::string cursor;
+  Beside(cluster, [&] {
+    for (const uint32_t node : {0, 3}) {
+      const auto client =
+          Client::Connect({ToString(cluster.node(node).client_endpoint())},
+                          {.identity = ""})
+              .value();
+      const auto write = [&](const std::string& key) {
+        CHECK(client->bucket("b").counter(key).Add(1, {Level::All()}).ok());
+      };
+      const Strings keys = {absl::StrCat("cart/before", node),
+                            absl::StrCat("cart/during", node)};
+      write(keys[0]);
+      write("other");
+      CHECK(WatchUntil(*client, cursor, keys[1], [&] { write(keys[1]); }) ==
+            keys);
+      CHECK(absl::IsInvalidArgument(
+          client->Watch("b", "", cursor, [](const Changes&) {}).status()));
+    }
   });
 }
 

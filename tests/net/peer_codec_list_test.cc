@@ -133,6 +133,22 @@ TEST_CASE("Peer codec: roll calls come back as they were") {
   CHECK(got.of_members == answer.of_members);
 }
 
+TEST_CASE("Peer codec: the call of a follower and its answer come back") {
+  const replica::ReadTicket ticket{crdt::ActorId{77}, 8};
+  const auto asked = RoundTrip({{}, replica::FollowQuery{ticket, 5, "ask"}});
+  const auto& query = std::get<replica::FollowQuery>(asked.body);
+  CHECK(query.ticket == ticket);
+  CHECK(query.follower == 5);
+  CHECK(query.ask == "ask");
+  const absl::Status away = absl::UnavailableError("away");
+  const auto said =
+      RoundTrip({{}, replica::FollowQueryAnswer{ticket, away, "a"}});
+  const auto& answer = std::get<replica::FollowQueryAnswer>(said.body);
+  CHECK(answer.ticket == ticket);
+  CHECK(answer.status == away);
+  CHECK(answer.answer == "a");
+}
+
 TEST_CASE("Peer codec: roll calls that nobody sends are refused") {
   CheckRefused({
       {"more members than a ring has",

@@ -38,10 +38,10 @@ class Failed(Exception):
     """A command, with what it printed."""
 
 
-def run(*command: str, directory: str) -> str:
+def run(*command: str, directory: str, lines: str = "") -> str:
     """Its output."""
     done = subprocess.run(
-        command, cwd=directory, stdin=subprocess.DEVNULL, text=True,
+        command, cwd=directory, input=lines, text=True,
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
         timeout=SECONDS_MAX)
     if done.returncode != 0:
@@ -84,16 +84,19 @@ def check_edge(build: str, prefix: str, directory: str, node: LoneNode) -> None:
         directory=directory)
     till = os.path.join(directory, "till")
     os.mkdir(till)
-    for name, language in (("till.cc", "cpp"), ("CMakeLists.txt", "cmake")):
+    for name, language in (("inventory.cc", "cpp"),
+                           ("CMakeLists.txt", "cmake")):
         with open(os.path.join(till, name), "w", encoding="utf-8") as file:
             file.write(re.sub(r"127\.0\.0\.1:710\d", node.address,
                               block(language, EDGE_PAGE)))
     run("cmake", "-G", "Ninja", "-B", "build", f"-DCMAKE_PREFIX_PATH={prefix}",
         directory=till)
     run("cmake", "--build", "build", directory=till)
-    printed = run("build/till", directory=till)
+    node.run("counter", "add", "stock", "{shop17}:apples", "30")
+    printed = run("build/inventory", "shop17", directory=till,
+                  lines="out apples 2\nnote apples a bit sour\nsync\nshow\n")
     read = node.run("counter", "read", "stock", "{shop17}:apples").stdout
-    if read != "-2\n":
+    if (printed, read) != ("apples: 28 (a bit sour)\n0 to send\n", "28\n"):
         raise Failed(f"the till printed {printed!r}, the node has {read!r}")
 
 

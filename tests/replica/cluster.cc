@@ -72,8 +72,8 @@ void Cluster::Part(uint32_t a, uint32_t b) {
 }
 
 void Cluster::Meet(uint32_t a, uint32_t b) {
-  at(a).HandlePeerUp(NodeId{b}, NowAt(a), nodes_[b].actor, true);
-  at(b).HandlePeerUp(NodeId{a}, NowAt(b), nodes_[a].actor, true);
+  at(a).HandlePeerUp(NodeId{b}, NowAt(a), nodes_[b].actor, true, true);
+  at(b).HandlePeerUp(NodeId{a}, NowAt(b), nodes_[a].actor, true, true);
   EndTurn(a);
   EndTurn(b);
 }
@@ -92,8 +92,9 @@ absl::Status Cluster::Start(uint32_t node) {
   DOVETAIL_RETURN_IF_ERROR(n.shard->Open(NowAt(node)));
   for (uint32_t peer = 0; peer < size(); ++peer) {
     if (peer == node || !running(peer)) continue;
-    n.shard->HandlePeerUp(NodeId{peer}, NowAt(node), nodes_[peer].actor, true);
-    at(peer).HandlePeerUp(NodeId{node}, NowAt(peer), n.actor, true);
+    n.shard->HandlePeerUp(NodeId{peer}, NowAt(node), nodes_[peer].actor, true,
+                          true);
+    at(peer).HandlePeerUp(NodeId{node}, NowAt(peer), n.actor, true, true);
     EndTurn(peer);
   }
   EndTurn(node);
@@ -137,6 +138,9 @@ void Cluster::EndTurn(uint32_t node) {
   for (Envelope& envelope : output.messages) {
     network_.push_back(
         {NodeId{node}, envelope.to, std::move(envelope.message)});
+  }
+  for (const FollowReply& reply : output.follows) {
+    DOVETAIL_CHECK(follow_replies_.emplace(reply.id, reply).second);
   }
   for (ClientReply& reply : output.replies) {
     const RequestId id = reply.id;
@@ -188,6 +192,19 @@ RequestId Cluster::BeginList(uint32_t node, ListRequest list,
 
 std::optional<ClientReply> Cluster::Take(RequestId id) {
   auto reply = replies_.extract(id);
+  if (reply.empty()) return std::nullopt;
+  return std::move(reply.mapped());
+}
+
+RequestId Cluster::Follow(uint32_t node, uint64_t follower, FollowAsk ask) {
+  const RequestId id{next_request_++};
+  at(node).HandleFollow({id, follower, std::move(ask)}, NowAt(node));
+  EndTurn(node);
+  return id;
+}
+
+std::optional<FollowReply> Cluster::TakeFollow(RequestId id) {
+  auto reply = follow_replies_.extract(id);
   if (reply.empty()) return std::nullopt;
   return std::move(reply.mapped());
 }

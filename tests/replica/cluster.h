@@ -77,6 +77,10 @@ class Cluster {
                       RequestOptions options = R(1));
   // The reply, once there is one.
   std::optional<ClientReply> Take(RequestId id);
+  // Likewise for followers.
+  uint64_t NewFollower() { return next_request_++; }
+  RequestId Follow(uint32_t node, uint64_t follower, FollowAsk ask);
+  std::optional<FollowReply> TakeFollow(RequestId id);
   // Begin and Take, for what is answered in its own turn.
   absl::StatusOr<WriteReply> Write(uint32_t node, crdt::Operation operation,
                                    RequestOptions options = W(1));
@@ -157,6 +161,7 @@ class Cluster {
   std::vector<Node> nodes_;
   std::deque<InFlight> network_;
   std::map<RequestId, ClientReply> replies_;
+  std::map<RequestId, FollowReply> follow_replies_;
   uint64_t next_request_ = 1;
   uint64_t next_actor_ = 1;
   absl::Duration steady_;

@@ -1,4 +1,5 @@
 // Runner: what statements do to edges.
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -86,6 +87,81 @@ Judgement Runner::Do(const Upload& statement) {
   return std::nullopt;
 }
 
+Judgement Runner::Do(const Subscribe& statement) {
+  sim::Device& edge = *FindEdge(statement.who);
+  if (edge.mirror == nullptr) return Fails(current_, "it is stopped");
+  subscribed_.insert(statement.who);
+  const replica::Subscription one{statement.bucket, statement.prefix};
+  const absl::Status changed = statement.on ? edge.mirror->Subscribe(one)
+                                            : edge.mirror->Unsubscribe(one);
+  edge.WorkOff({absl::ZeroDuration(), WallMsOf(edge)});
+  return Succeeds(changed);
+}
+
+Judgement Runner::Do(const Download& statement) {
+  const Link& link = statement.link;
+  sim::Device& edge = *FindEdge(link.from);
+  if (edge.mirror == nullptr || !world_.IsRunning(Node(link.to))) {
+    return std::nullopt;
+  }
+  for (const std::string& bucket : buckets_) {
+    if (subscribed_.contains(link.from)) break;
+    if (auto wrong = Succeeds(edge.mirror->Subscribe({bucket, ""}))) {
+      return wrong;
+    }
+  }
+  compared_[link.from] = 0;
+  if (!statement.uploads) return Fetch(link);
+  edge.downloader->DoubtSaved();
+  uint64_t resent = 0;
+  do {
+    resent = edge.downloader->Counts().resent;
+    if (Judgement wrong = Do(Upload{link, true, true})) return wrong;
+    if (Judgement wrong = Fetch(link)) return wrong;
+  } while (edge.downloader->Counts().resent != resent);
+  return std::nullopt;
+}
+
+// The device waits as long as it likes, though no time passes for the nodes.
+Judgement Runner::Fetch(const Link& link) {
+  constexpr absl::Duration kPatience = absl::Seconds(50);
+  sim::Device& edge = *FindEdge(link.from);
+  const NodeId gateway = Node(link.to);
+  replica::Now now{absl::ZeroDuration(), WallMsOf(edge)};
+  if (auto wrong = Succeeds(edge.Connect(world_.partitions(), now.steady))) {
+    return wrong;
+  }
+  replica::Downloader& downloader = *edge.downloader;
+  downloader.OnLinkChanged();
+  const uint64_t since = downloader.TryAll();
+  for (bool first = true; now.steady < kPatience; first = false) {
+    auto calls = downloader.Next(now);
+    if (!calls.ok()) return Succeeds(calls.status());
+    for (replica::NumberedAsk& call : *calls) {
+      if (call.ask.wait > absl::ZeroDuration()) continue;
+      if (first) call.ask.node = gateway;  // not the owner that it knows
+      if (call.ask.compare) ++compared_[link.from];
+      downloader.OnAnswer(call.id, world_.Follow(gateway, call.ask),
+                          now.steady);
+    }
+    edge.WorkOff(now);
+    if (downloader.IsLevel(since)) return std::nullopt;
+    now.steady = std::max(now.steady, downloader.NextTurn());
+  }
+  AddToLast(downloader.trouble().message());
+  return std::nullopt;
+}
+
+uint64_t Runner::NumberOfEdge(const ExpectNumber& statement) {
+  using What = ExpectNumber::What;
+  const sim::Device& edge = *FindEdge(statement.who);
+  if (statement.what == What::kPending) return edge.counts().writes();
+  if (statement.what == What::kRefused) return edge.counts().refused;
+  if (statement.what == What::kCompared) return compared_[statement.who];
+  const replica::DownloadCounts counts = edge.downloader->Counts();
+  return statement.what == What::kAnew ? counts.anew : counts.behind;
+}
+
 Judgement Runner::Do(const EdgeFault& statement) {
   sim::Device& edge = *FindEdge(statement.who);
   const auto& what = statement.what;
@@ -94,6 +170,7 @@ Judgement Runner::Do(const EdgeFault& statement) {
     return std::nullopt;
   }
   if (const auto* clone = std::get_if<Clone>(&what)) {
+    if (subscribed_.contains(statement.who)) subscribed_.insert(clone->name);
     return AddEdge(clone->name, edge.disk->Copy());
   }
   const auto* const crash = std::get_if<Crash>(&what);

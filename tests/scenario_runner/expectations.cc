@@ -237,6 +237,9 @@ absl::StatusOr<int64_t> Runner::Measure(const ExpectNumber& expect,
     case What::kQueuedBytes:
     case What::kPending:
     case What::kRefused:
+    case What::kBehind:
+    case What::kAnew:
+    case What::kCompared:
       break;
   }
   DOVETAIL_CHECK(false);
@@ -258,9 +261,7 @@ Judgement Runner::Do(const ExpectNumber& statement) {
   }
   if (const sim::Device* const edge = FindEdge(statement.who)) {
     if (edge->mirror == nullptr) return Fails(expected, "it is stopped");
-    const auto number = static_cast<int64_t>(statement.what == What::kPending
-                                                 ? edge->counts().writes()
-                                                 : edge->counts().refused);
+    const auto number = static_cast<int64_t>(NumberOfEdge(statement));
     if (Holds(statement.comparison, number)) return std::nullopt;
     return Fails(expected, absl::StrCat(number));
   }

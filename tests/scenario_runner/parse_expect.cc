@@ -134,6 +134,8 @@ std::optional<What> NumberOf(const Word& word) {
       {"expires", What::kExpiresMs}, {"quarantined", What::kQuarantined},
       {"actors", What::kActors},     {"corruptions", What::kCorruptions},
       {"pending", What::kPending},   {"refused", What::kRefused},
+      {"behind", What::kBehind},     {"anew", What::kAnew},
+      {"compared", What::kCompared},
   };
   for (const auto& [name, what] : kNames) {
     if (word.Is(name)) return what;
@@ -148,9 +150,9 @@ absl::StatusOr<Action> ParseNumberExpectation(
   expect.what = what;
   if (who.size() > 1) return CannotParse("one node, or all");
   if (!who.empty()) expect.who = who.front();
-  if (parser.IsEdge(expect.who) !=
-      (what == What::kPending || what == What::kRefused)) {
-    return CannotParse("pending and refused are the numbers of an edge");
+  if (parser.IsEdge(expect.who) != (what >= What::kPending)) {
+    return CannotParse(
+        "the numbers of an edge are pending, refused, behind, anew, compared");
   }
   const bool of_object = what == What::kDots || what == What::kExpiresMs;
   if (of_object || what == What::kEventBytes) {

@@ -104,7 +104,9 @@ absl::StatusOr<Action> Parser::ParseAction(absl::string_view line, int number) {
   const Word& first = words.front();
   const bool keeps_token = words.size() > 1 && words[1].Is("=");
   if (!keeps_token) {
-    if (first.Is("subscribe")) return NotSupported(first.text);
+    if (IsOneOf(first, {"subscribe", "unsubscribe"})) {
+      return ParseSubscribe(words);
+    }
     if (first.Is("edges")) return ParseEdges(words);
     if (IsOneOf(first, {"nodes", "partitions", "bucket"})) {
       return ParseCast(words);
@@ -117,6 +119,9 @@ absl::StatusOr<Action> Parser::ParseAction(absl::string_view line, int number) {
     const bool of_edge = words.size() > 1 && IsEdge(words[1].text.substr(
                                                  0, words[1].text.find("->")));
     if (of_edge && first.Is("ship")) return ParseUpload(words);
+    if (of_edge && IsOneOf(first, {"sync", "fetch"})) {
+      return ParseDownload(words);
+    }
     if (IsOneOf(first, {"ship", "drop", "dup", "sync", "rangesync", "settle",
                         "wait"})) {
       return ParseMessages(words);
@@ -338,6 +343,26 @@ absl::StatusOr<Action> Parser::ParseUpload(const Words& words) const {
     }
   }
   return upload;
+}
+
+absl::StatusOr<Action> Parser::ParseDownload(const Words& words) const {
+  DOVETAIL_RETURN_IF_ERROR(ExpectWords(words, 3, 3));
+  if (!IsEdge(words[1].text)) return CannotParse("sync EDGE NODE");
+  DOVETAIL_ASSIGN_OR_RETURN(std::string gateway, Name(words[2]));
+  return Download{{words[1].text, std::move(gateway)}, words[0].Is("sync")};
+}
+
+absl::StatusOr<Action> Parser::ParseSubscribe(const Words& words) const {
+  constexpr absl::string_view kPrefix = "prefix=";
+  DOVETAIL_RETURN_IF_ERROR(ExpectWords(words, 3, 4));
+  if (!IsEdge(words[1].text) ||
+      (words.size() == 4 && !words[3].text.starts_with(kPrefix.data()))) {
+    return CannotParse("subscribe EDGE BUCKET [prefix=TEXT]");
+  }
+  return Subscribe{
+      words[1].text, words[2].text,
+      words.size() == 4 ? words[3].text.substr(kPrefix.size()) : "",
+      words[0].Is("subscribe")};
 }
 
 absl::StatusOr<Action> Parser::ParseEdgeFault(const Words& words) {

@@ -49,6 +49,8 @@ class Parser {
   absl::StatusOr<Action> ParseFault(const Words& words);
   absl::StatusOr<Action> ParseEdges(const Words& words);
   absl::StatusOr<Action> ParseUpload(const Words& words) const;
+  absl::StatusOr<Action> ParseDownload(const Words& words) const;
+  absl::StatusOr<Action> ParseSubscribe(const Words& words) const;
   absl::StatusOr<Action> ParseEdgeFault(const Words& words);
   absl::StatusOr<Action> ParseRing(const Words& words);
 

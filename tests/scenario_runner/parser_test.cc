@@ -371,8 +371,7 @@ TEST_CASE("Parser: changes of the ring") {
 TEST_CASE(
     "Parser: what comes later is not supported, nonsense does not parse") {
   for (const char* line :
-       {"subscribe E1 shop prefix=\"cart/\"", "A bounded add k 10",
-        "A bounded transfer k 3 to=B", "A hll add k x",
+       {"A bounded add k 10", "A bounded transfer k 3 to=B", "A hll add k x",
         "A zset add k member 2.5", "A list insert k 0 \"v\"",
         "A map k/z:zset add m 1", "expect A bounded k rights = 4",
         "expect A list k = [\"a\", \"b\"]", "expect A zset k = [a 1, b 2.5]",

@@ -114,6 +114,10 @@ class Runner {
   Judgement Do(const AddEdges& statement);
   Judgement Do(const Upload& statement);
   Judgement Do(const EdgeFault& statement);
+  Judgement Do(const Download& statement);
+  Judgement Do(const Subscribe& statement);
+  Judgement Fetch(const Link& link);
+  uint64_t NumberOfEdge(const ExpectNumber& statement);
   Judgement AddEdge(const std::string& name, std::unique_ptr<sim::Disk> disk);
   Judgement Succeeds(const absl::Status& status) const;
   // Null for a node.
@@ -162,6 +166,8 @@ class Runner {
   std::map<std::string, std::unique_ptr<sim::Disk>> backups_;
   uint64_t edge_actors_ = 0;
   std::map<std::string, sim::Device> edges_;
+  std::set<std::string> subscribed_;  // edges of which the script has said so
+  std::map<std::string, uint64_t> compared_;  // pages, in its last download
   // The statement under way, as written, for messages.
   std::string current_;
   int line_ = 0;

@@ -178,6 +178,16 @@ struct Upload {
   bool to_quorum = false;
   bool answered = true;
 };
+struct Download {
+  Link link;  // from the edge
+  bool uploads = false;
+};
+struct Subscribe {
+  std::string who;
+  std::string bucket;
+  std::string prefix;
+  bool on = true;
+};
 struct EdgeFault {
   std::string who;
   std::variant<Crash, MakeDurable, Start, Backup, Restore, Clone> what;
@@ -228,8 +238,11 @@ struct ExpectNumber {
     kActors,
     kQueued,
     kQueuedBytes,
-    kPending,
+    kPending,  // this and the following ones are of an edge
     kRefused,
+    kBehind,
+    kAnew,
+    kCompared,
   };
   What what = What::kObjects;
   std::string who;        // empty: all, each alone; unused by kQueued*
@@ -249,7 +262,7 @@ using Action =
                  SyncPair, RangeSync, Settle, Crash, MakeDurable, Start, Backup,
                  Restore, Clone, ChangeRing, Wipe, Damage, Scrub, Stale,
                  ExpectObject, ExpectNumber, ExpectIdentical, AddEdges, Upload,
-                 EdgeFault>;
+                 EdgeFault, Download, Subscribe>;
 
 struct Statement {
   int line = 0;      // from 1

@@ -170,6 +170,7 @@ void World::Release(NodeId node, const Traffic& traffic) {
     const replica::RequestId id = reply.id;
     replies_.insert_or_assign(id, std::move(reply));
   }
+  if (!output.follows.empty()) followed_ = std::move(output.follows.back());
   for (replica::Envelope& envelope : output.messages) {
     const Network::Way way{node, envelope.to};
     const Fate fate = traffic(node, envelope);
@@ -202,7 +203,9 @@ void World::TellReachable(NodeId who, const Traffic& traffic) {
     const NodeId peer{i};
     if (peer == who) continue;
     if (Reaches({who, peer})) {
-      ShardOf(who).HandlePeerUp(peer, NowOf(At(who)));
+      ShardOf(who).HandlePeerUp(peer, NowOf(At(who)), {},
+                                /*answers_rolls=*/false,
+                                /*answers_follows=*/true);
     } else {
       ShardOf(who).HandlePeerDown(peer, NowOf(At(who)));
     }
@@ -307,6 +310,26 @@ absl::StatusOr<std::vector<crdt::ObjectId>> World::List(
     objects.insert(objects.end(), page.objects.begin(), page.objects.end());
     if (!page.more) return objects;
   }
+}
+
+absl::StatusOr<std::string> World::Follow(NodeId who,
+                                          const replica::FollowAsk& ask) {
+  NodeId owner = who;
+  const Traffic traffic = [&](NodeId, const replica::Envelope& envelope) {
+    if (Is<replica::FollowQuery>(envelope)) owner = envelope.to;
+    return IsSync(envelope) ? Fate::kDrop : Fate::kDeliver;
+  };
+  TellReachable(who, traffic);
+  followed_.reset();
+  ShardOf(who).HandleFollow({replica::RequestId{next_request_++}, 1, ask},
+                            NowOf(At(who)));
+  EndTurn(who, traffic);
+  if (!followed_) {  // the answer waits for an fsync
+    DOVETAIL_RETURN_IF_ERROR(ShardOf(owner).SyncToDisk());
+    EndTurn(owner, traffic);
+  }
+  if (!followed_) return absl::UnavailableError("the owner cannot answer");
+  return std::move(followed_->answer);
 }
 
 uint64_t World::WallMs() const {

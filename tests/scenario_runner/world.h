@@ -76,6 +76,8 @@ class World {
                                         const replica::RequestOptions& options);
   absl::StatusOr<std::vector<crdt::ObjectId>> List(NodeId who,
                                                    const std::string& bucket);
+  // An owner that is behind stays so: only the script moves data.
+  absl::StatusOr<std::string> Follow(NodeId who, const replica::FollowAsk& ask);
   void SetClock(NodeId who, int64_t offset_ms);
   // Time goes on for everybody; timers that are due then wait for Settle.
   void Pass(absl::Duration time) { steady_ += time; }
@@ -216,6 +218,7 @@ class World {
   Network network_;
   std::deque<InFlight> in_flight_;
   std::map<replica::RequestId, replica::ClientReply> replies_;
+  std::optional<replica::FollowReply> followed_;
   uint64_t next_request_ = 1;
   uint64_t actors_drawn_ = 0;
   absl::Duration steady_ = absl::ZeroDuration();

@@ -131,6 +131,10 @@ TEST_CASE("Gate: each call is allowed exactly as the rules say") {
         list.request.bucket = bucket;
         list.request.prefix = key;
         check(gate.Pass(list).status(), 'l', bucket, key);
+        // Whoever may list here may read too; the till may only read.
+        replica::FollowAsk follow;
+        follow.subscriptions = {{bucket, key}};
+        check(gate.Pass(follow).status(), 'l', bucket, key);
       }
       check(gate.Pass(BucketRequest(DeleteBucket{bucket, true})).status(), 'b',
             bucket, "");
@@ -157,6 +161,20 @@ TEST_CASE("Gate: each call is allowed exactly as the rules say") {
           Expected(caller.name, 'i', "*", ""));
   }
   CHECK(cases > 2000);
+}
+
+TEST_CASE("Gate: a subscription takes both rights, for all of its keys") {
+  const IdentityName who{"shop", Role::kEdge, "till"};
+  auto book = std::make_shared<Rulebook>();
+  book->rules = {{{"edge/*", "shop", "a"}, *replica::ParseRights("list")},
+                 {{"edge/till", "shop", "a/"}, *replica::ParseRights("read")}};
+  Gate gate(&who, book, [](const std::string&) {});
+  std::vector<size_t> refused;
+  for (const auto& refusal : gate.RefusalsOf(
+           {{"shop", ""}, {"shop", "a"}, {"shop", "a/"}, {"shop", "b"}})) {
+    refused.push_back(refusal.subscription);
+  }
+  CHECK(refused == std::vector<size_t>{0, 1, 3});
 }
 
 TEST_CASE("Gate: one foreign key denies its batch, and nothing beside it") {

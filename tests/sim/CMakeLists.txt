@@ -40,6 +40,7 @@ dovetail_simulated(dovetail_replica_common)
 dovetail_simulated(dovetail_replica)
 target_sources(dovetail_replica_sim PRIVATE ${codec})
 target_link_libraries(dovetail_replica_sim PUBLIC dovetail_peer_schema)
+dovetail_simulated(dovetail_replica_edge)
 dovetail_simulated(dovetail_sim_support)
 
 dovetail_test(sim_hooks_tests
@@ -113,11 +114,14 @@ add_library(dovetail_simulator STATIC
   judge/storm_watch.cc
   campaign/single.cc
   campaign/task_pool.cc
-  world/transfer_phase.cc)
+  world/transfer_phase.cc
+  world/shard_options.cc
+  world/sim_edges.cc
+  judge/edge_watch.cc)
 target_compile_definitions(dovetail_simulator PRIVATE DOVETAIL_SIMULATION)
 target_compile_options(dovetail_simulator PRIVATE -O2)
 target_link_libraries(dovetail_simulator
-  PUBLIC dovetail_oracle dovetail_sim_support_sim dovetail_replica_sim
+  PUBLIC dovetail_oracle dovetail_sim_support_sim dovetail_replica_edge_sim
     dovetail_sim_hooks absl::str_format
   PRIVATE dovetail_flags)
 add_executable(dovetail-sim campaign/main.cc)

@@ -302,7 +302,9 @@ bool TakesMany(const std::string& mutant) {
   return names.contains(mutant) || mutant.starts_with("ranges: ") ||
          mutant.starts_with("filling: ") || mutant.starts_with("pieces: ") ||
          mutant.starts_with("moves: ") || mutant.starts_with("expiry: ") ||
-         mutant.starts_with("reaper: ") || mutant.starts_with("roll: ");
+         mutant.starts_with("reaper: ") || mutant.starts_with("roll: ") ||
+         mutant.starts_with("edge: ") || mutant.starts_with("follow: ") ||
+         mutant.starts_with("journal: ");
 }
 
 absl::StatusOr<std::vector<std::string>> ChooseMutants(

@@ -50,6 +50,16 @@ void DrawLies(Plan& plan) {
   }
 }
 
+// In a third there are devices.
+void DrawEdges(Plan& plan) {
+  Stream chance(plan.seed, "devices");
+  if (!chance.OneIn(3)) return;
+  plan.options.edges = chance.Between(1, 3);
+  if (chance.OneIn(3)) {
+    plan.options.journal_bytes_max = chance.LogBetween(1'000, 50'000);
+  }
+}
+
 // Half of the clusters have nodes that own only a part.
 void DrawPlacement(Stream& chance, PlanOptions& options) {
   if (options.nodes > 1 && chance.Half()) {
@@ -351,6 +361,7 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   Stream transfers(seed, "transfers");
   DrawTransfers(transfers, plan.options);
   DrawLies(plan);
+  DrawEdges(plan);
   const bool calm = chance.OneIn(10);
   // Where every copy may go, or be damaged, nobody knows what still expires.
   const bool may_expire = profile != "loss" && profile != "damage";

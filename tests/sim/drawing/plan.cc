@@ -165,6 +165,8 @@ const std::vector<OptionField>& OptionFields() {
       {"probe_permille", &O::probe_permille},
       {"lies_permille", &O::lies_permille},
       {"superseded_dots_max", &O::superseded_dots_max},
+      {"edges", &O::edges},
+      {"journal_bytes_max", &O::journal_bytes_max},
       {"duration_us", &O::duration_us},
       {"may_lose", &O::may_lose},
       {"core", &O::core},

@@ -100,6 +100,9 @@ struct PlanOptions {
   // not happened a node hears them out about (ShardOptions).
   int64_t lies_permille = 0;
   int64_t superseded_dots_max = 10'000;
+  // Devices that sync with the cluster (sim_edges.h), and what helps them.
+  int64_t edges = 0;
+  int64_t journal_bytes_max = 16 << 20;
   // Plan time; after it everything heals.
   int64_t duration_us = 20'000'000;
   // 1: faults may take every copy of a write; then the loss must be loud.

@@ -23,7 +23,8 @@ namespace {
 // Of no operation of the plan.
 bool IsExtra(RequestId id) {
   return ListWatch::IsListing(id) || SessionWatch::IsSessions(id) ||
-         QuorumWatch::IsQuorums(id) || Liars::IsLiars(id);
+         QuorumWatch::IsQuorums(id) || Liars::IsLiars(id) ||
+         EdgeWatch::IsEdges(id);
 }
 
 bool FailsWrites(EventKind kind) {
@@ -202,7 +203,7 @@ void Checker::OnReply(uint32_t node, const replica::ClientReply& reply) {
   if (ListWatch::IsListing(reply.id)) return OnListReply(node, reply);
   if (SessionWatch::IsSessions(reply.id)) return OnSessionReply(node, reply);
   if (QuorumWatch::IsQuorums(reply.id)) return OnQuorumReply(node, reply);
-  if (Liars::IsLiars(reply.id)) return;
+  if (IsExtra(reply.id)) return;
   const auto it = pending_.find(reply.id);
   // One request can fail twice: in its turn, and with it.
   if (it == pending_.end() || it->second.abandoned) return;

@@ -41,6 +41,7 @@
 #include "crdt/token.h"
 #include "tests/scenario_runner/parser.h"
 #include "tests/sim/drawing/liars.h"
+#include "tests/sim/judge/edge_watch.h"
 #include "tests/sim/judge/expiry_watch.h"
 #include "tests/sim/judge/list_watch.h"
 #include "tests/sim/judge/message_watch.h"
@@ -138,6 +139,18 @@ class Checker final : public Observer {
   uint32_t busy_at(uint32_t node) const;  // requests under way
   // Whether some other node has events that this one has not.
   bool LacksEvents(uint32_t node);
+
+  // --- For who judges devices (checker_exact.cc) ---
+  bool Unfinished(replica::PartitionId partition) const;
+  bool MayLoseSynced() const { return disks_replaced_ || moves_; }
+  // Whether an owner may ever have shown rows that were not its events'.
+  bool MayHaveStrayed(replica::PartitionId partition) const {
+    return damages_ || strayed_.contains(partition);
+  }
+  // Those of a random partition; and one after these events, if it is judged.
+  std::vector<crdt::ObjectId> SomeObjects(Stream& chance) const;
+  std::optional<std::string> ViewAfter(const crdt::ObjectId& object,
+                                       const crdt::EventSet& events);
 
  private:
   struct Pending {
@@ -467,7 +480,6 @@ class Checker final : public Observer {
   void CheckAcknowledged();
   void CheckAnswered();
   bool LossIsLoud();
-  bool Unfinished(replica::PartitionId partition) const;
 
   const Plan& plan_;
   Scheduler& scheduler_;
@@ -555,6 +567,7 @@ class Checker final : public Observer {
     crdt::EventSet ahead;
   };
   std::map<std::pair<uint32_t, replica::PartitionId>, Exactness> exactness_;
+  std::set<replica::PartitionId> strayed_;
   // See DiskMayHaveChanged.
   struct DiskState {
     uint64_t starts = 0;

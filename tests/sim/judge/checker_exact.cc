@@ -105,6 +105,7 @@ void Checker::LookAtExactness(uint32_t node, const Shard* shard) {
     }
     const bool now = Exact(node, partition) && its.ahead.empty() &&
                      !ShowsWhatWentAstray(node, partition);
+    if (!now && Exact(node, partition)) strayed_.insert(partition);
     // What was asked in this turn may have been answered before it changed.
     if (!now || !its.now) its.not_until_us = scheduler_.now_us();
     its.now = now;
@@ -215,7 +216,26 @@ bool Checker::IsKnown(uint32_t node, const Pending& pending) const {
 }
 
 bool Checker::IsJudged(const crdt::ObjectId& object) const {
-  return !Liars::IsTheirs(object) && !unjudged_.contains(ToOracle(object));
+  return !Liars::IsTheirs(object) && object.bucket != EdgeWatch::kBucket &&
+         !unjudged_.contains(ToOracle(object));
+}
+
+std::vector<crdt::ObjectId> Checker::SomeObjects(Stream& chance) const {
+  constexpr int kMost = 3;
+  const std::vector<oracle::Object> all = chance.Pick(oracles_).Objects();
+  std::vector<crdt::ObjectId> some;
+  for (int i = 0; i < kMost && !all.empty(); ++i) {
+    some.push_back(FromOracle(chance.Pick(all)));
+  }
+  return some;
+}
+
+std::optional<std::string> Checker::ViewAfter(const crdt::ObjectId& object,
+                                              const crdt::EventSet& events) {
+  if (!IsJudged(object)) return std::nullopt;
+  ++stats_.checks;
+  return oracle::ToString(OracleOf(PartitionOf(object))
+                              .Read(ToOracle(object), {}, ToOracle(events)));
 }
 
 // The index may name for a while what damage took for good, or what its owners

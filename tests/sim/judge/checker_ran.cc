@@ -71,7 +71,7 @@ void Checker::RanOne(uint32_t node, uint32_t lane, const Ran& ran,
     }
     return;
   }
-  if (Liars::IsLiars(ran.id)) {
+  if (Liars::IsLiars(ran.id) || EdgeWatch::IsEdges(ran.id)) {
     if (ran.minted.count == 0) return;
     return OracleOf(ran.partition)
         .Skip(crdt::ActorBits(ran.minted.actor), ran.minted.first,

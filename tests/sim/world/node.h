@@ -88,7 +88,8 @@ using HoldingsQuery = std::shared_ptr<HoldingsAsked>;
 // What buckets say has changed.
 using BucketsChange = std::shared_ptr<const replica::BucketDefaults>;
 using Input = std::variant<replica::ClientRequest, PeerInput, PeerChange,
-                           FsyncDone, RingChange, HoldingsQuery, BucketsChange>;
+                           FsyncDone, RingChange, HoldingsQuery, BucketsChange,
+                           replica::FollowRequest>;
 
 // One shard of a running process.
 struct Lane {

@@ -12,6 +12,7 @@
 #include "replica/hash.h"
 #include "replica/measure/request_window.h"
 #include "tests/sim/world/seat.h"
+#include "tests/sim/world/shard_options.h"
 #include "tests/sim/world/sim_ring.h"
 
 namespace dovetail::sim {
@@ -21,53 +22,6 @@ using replica::Message;
 using replica::NodeId;
 using replica::Now;
 using replica::Shard;
-
-namespace {
-
-replica::ShardOptions ToShardOptions(const PlanOptions& plan) {
-  replica::ShardOptions options;
-  options.row_cache_bytes = static_cast<size_t>(plan.row_cache_bytes);
-  options.inline_leaves_max = static_cast<size_t>(plan.inline_leaves_max);
-  options.inline_bytes_max = static_cast<size_t>(plan.inline_bytes_max);
-  options.background_fsync = plan.background_fsync != 0;
-  options.fsync_period = absl::Microseconds(plan.fsync_period_us);
-  options.sync_period_min = absl::Microseconds(plan.sync_period_min_us);
-  options.sync_period_max = absl::Microseconds(plan.sync_period_max_us);
-  options.sync_chunk_bytes = static_cast<size_t>(plan.sync_chunk_bytes);
-  options.log_bytes_max = static_cast<uint64_t>(plan.log_bytes_max);
-  options.range_chunk_bytes = static_cast<size_t>(plan.range_chunk_bytes);
-  options.transfers_at_once = static_cast<size_t>(plan.transfers_at_once);
-  options.transfer_bytes_per_second =
-      static_cast<uint64_t>(plan.transfer_bytes_per_second);
-  options.checkpoint_deltas = static_cast<uint64_t>(plan.checkpoint_deltas);
-  options.truncate_entries_per_turn =
-      static_cast<size_t>(plan.truncate_entries_per_turn);
-  options.read_hedge_after = absl::Microseconds(plan.read_hedge_after_us);
-  options.write_hedge_after = absl::Microseconds(plan.write_hedge_after_us);
-  options.hint_bytes_max = static_cast<size_t>(plan.hint_bytes_max);
-  options.superseded_dots_max = static_cast<size_t>(plan.superseded_dots_max);
-  options.hint_age_max = absl::Microseconds(plan.hint_age_max_us);
-  options.newborn_patience = absl::Microseconds(plan.newborn_patience_us);
-  options.empty_rows_per_turn = static_cast<size_t>(plan.empty_rows_per_turn);
-  options.log_age_max = absl::Microseconds(plan.log_age_max_us);
-  options.truncate_again_after =
-      absl::Microseconds(plan.truncate_again_after_us);
-  options.scrub_rows_per_round =
-      static_cast<uint64_t>(plan.scrub_rows_per_round);
-  options.big_leaf_rows = static_cast<uint64_t>(plan.big_leaf_rows);
-  options.piece_bits = static_cast<int>(plan.piece_bits);
-  options.divide_rows_per_round =
-      static_cast<uint64_t>(plan.divide_rows_per_round);
-  options.expiry_grace = absl::Milliseconds(plan.expiry_grace_ms);
-  options.expiry_clock_agreement = absl::Milliseconds(plan.expiry_agreement_ms);
-  options.quorums_default =
-      plan.strict != 0 ? replica::Quorums::kStrict : replica::Quorums::kSloppy;
-  options.requests_in_flight_max =
-      static_cast<size_t>(plan.requests_in_flight_max);
-  return options;
-}
-
-}  // namespace
 
 SimCluster::SimCluster(const Plan& plan, Scheduler& scheduler, Trace& trace,
                        hooks::Run& hooks, Observer& observer)
@@ -303,6 +257,11 @@ bool SimCluster::Submit(uint32_t id, replica::ClientRequest request) {
   return true;
 }
 
+void SimCluster::Follow(uint32_t id, replica::FollowRequest request) {
+  const uint32_t lane = LaneOf(id, request.ask.lead);
+  Push(id, lane, std::move(request));
+}
+
 void SimCluster::Control(uint32_t id, absl::FunctionRef<void(Shard&)> action) {
   Node& node = nodes_[id];
   if (!node.running()) return;
@@ -473,6 +432,8 @@ void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
     observer_.BeforeMessage(id, shard, copy);
     shard.HandleMessage(peer->from, std::move(peer->message), now);
     observer_.AfterMessage(id, shard, SeatOf(peer->from), copy);
+  } else if (auto* follow = std::get_if<replica::FollowRequest>(&input)) {
+    shard.HandleFollow(std::move(*follow), now);
   } else if (std::holds_alternative<FsyncDone>(input)) {
     shard.HandleFsynced();
   } else if (const auto* buckets = std::get_if<BucketsChange>(&input)) {
@@ -497,7 +458,7 @@ void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
     const auto& change = std::get<PeerChange>(input);
     if (change.incarnation != crdt::ActorId{}) {
       shard.HandlePeerUp(change.peer, now, change.incarnation,
-                         /*answers_rolls=*/true);
+                         /*answers_rolls=*/true, /*answers_follows=*/true);
     } else {
       observer_.BeforePeerDown(id, shard);
       shard.HandlePeerDown(change.peer, now);
@@ -533,7 +494,10 @@ void SimCluster::PassOnTold(uint32_t id, Shard& shard) {
 
 void SimCluster::Release(uint32_t id, uint32_t lane_index,
                          replica::Output output) {
-  if (output.messages.empty() && output.replies.empty()) return;
+  if (output.messages.empty() && output.replies.empty() &&
+      output.follows.empty()) {
+    return;
+  }
   const Node& node = nodes_[id];
   // What one shard of a node says to another takes no wire.
   std::vector<Message> own;
@@ -544,24 +508,28 @@ void SimCluster::Release(uint32_t id, uint32_t lane_index,
   });
   auto frames =
       Encode(id, output.messages, node.process->lanes[lane_index].ring);
-  scheduler_.At(
-      node.process->lanes[lane_index].busy_until_us,
-      [this, id, starts = node.starts, frames = std::move(frames),
-       own = std::move(own), replies = std::move(output.replies)]() mutable {
-        // The process that committed the turn died before it could
-        // speak.
-        if (!nodes_[id].running() || nodes_[id].starts != starts) return;
-        for (Message& message : own) {
-          const uint32_t lane = LaneOf(id, message.partition);
-          Push(id, lane, PeerInput{NodeId{id}, std::move(message)});
-        }
-        for (auto& [to, bytes] : frames) {
-          network_.Send(id, to, std::move(bytes), starts);
-        }
-        for (const replica::ClientReply& reply : replies) {
-          observer_.OnReply(id, reply);
-        }
-      });
+  scheduler_.At(node.process->lanes[lane_index].busy_until_us,
+                [this, id, starts = node.starts, frames = std::move(frames),
+                 own = std::move(own), replies = std::move(output.replies),
+                 follows = std::move(output.follows)]() mutable {
+                  // The process that committed the turn died before it could
+                  // speak.
+                  if (!nodes_[id].running() || nodes_[id].starts != starts)
+                    return;
+                  for (Message& message : own) {
+                    const uint32_t lane = LaneOf(id, message.partition);
+                    Push(id, lane, PeerInput{NodeId{id}, std::move(message)});
+                  }
+                  for (auto& [to, bytes] : frames) {
+                    network_.Send(id, to, std::move(bytes), starts);
+                  }
+                  for (const replica::ClientReply& reply : replies) {
+                    observer_.OnReply(id, reply);
+                    if (on_reply_) on_reply_(reply);
+                  }
+                  for (const replica::FollowReply& reply : follows)
+                    on_follow_(reply);
+                });
 }
 
 std::vector<std::pair<uint32_t, std::string>> SimCluster::Encode(

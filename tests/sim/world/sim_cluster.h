@@ -139,6 +139,13 @@ class SimCluster {
   void StartAll();
   // A client's request arrives. False: nobody listens.
   bool Submit(uint32_t node, replica::ClientRequest request);
+  // Likewise of a device. Requires: the node runs, and TellEdges.
+  void Follow(uint32_t node, replica::FollowRequest request);
+  void TellEdges(std::function<void(const replica::ClientReply&)> on_reply,
+                 std::function<void(const replica::FollowReply&)> on_follow) {
+    on_reply_ = std::move(on_reply);
+    on_follow_ = std::move(on_follow);
+  }
   // Runs something on a lane between turns, as an administrator could.
   void Control(uint32_t node, absl::FunctionRef<void(replica::Shard&)> action);
 
@@ -244,6 +251,8 @@ class SimCluster {
   Trace& trace_;
   hooks::Run& hooks_;
   Observer& observer_;
+  std::function<void(const replica::ClientReply&)> on_reply_;
+  std::function<void(const replica::FollowReply&)> on_follow_;
   replica::ShardOptions shard_options_;
   std::shared_ptr<const replica::Placement> placement_;
   std::map<std::pair<uint64_t, replica::Hash128>, replica::RingStamp> parents_;

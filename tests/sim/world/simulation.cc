@@ -7,9 +7,11 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "replica/measure/transfer_pace.h"
 #include "tests/sim/disks/disk_faults.h"
 #include "tests/sim/hooks.h"
+#include "tests/sim/world/sim_edges.h"
 
 namespace dovetail::sim {
 namespace {
@@ -32,6 +34,7 @@ class Simulation {
         hooks_(plan.seed, plan.options.buggify != 0, settings.mutant),
         checker_(plan, scheduler_, trace_),
         cluster_(plan, scheduler_, trace_, hooks_, checker_),
+        edges_(plan, scheduler_, trace_, hooks_, cluster_, checker_),
         chance_(plan.seed, "faults-at-run-time"),
         probes_(plan.seed, "probes"),
         listings_(plan.seed, "listings"),
@@ -43,6 +46,7 @@ class Simulation {
 
   Outcome Run() {
     cluster_.StartAll();
+    edges_.Start();
     for (size_t i = 0; i < plan_.events.size(); ++i) {
       scheduler_.At(plan_.events[i].at_us, [this, i] { Arrive(i); });
     }
@@ -138,6 +142,7 @@ class Simulation {
     }
     outcome_.converged_after_us = scheduler_.now_us() - healed_us;
     if (converged && Going() && !cluster_.losses_accepted()) {
+      SettleEdges();
       checker_.ProbeAll();
       RunUntil(scheduler_.now_us() + kFinalProbesUs);
       // What has expired meanwhile may be on its way out.
@@ -145,6 +150,21 @@ class Simulation {
       wait_until(scheduler_.now_us() + ConvergeTimeUs());
     }
     if (Going()) checker_.FinalCheck(converged);
+  }
+
+  // What they send, or what expires meanwhile, moves the nodes again.
+  void SettleEdges() {
+    const int64_t deadline = scheduler_.now_us() + 2 * ConvergeTimeUs();
+    while (Going() && plan_.options.edges > 0) {
+      const std::string lacks = checker_.Agree(~uint64_t{0})
+                                    ? edges_.Unsettled()
+                                    : "the nodes do not agree";
+      if (lacks.empty()) return;
+      if (scheduler_.now_us() >= deadline) {
+        checker_.OnViolation(absl::StrCat("the edges do not settle: ", lacks));
+      }
+      RunUntil(scheduler_.now_us() + 1'000'000);
+    }
   }
 
   // Logs shrink by so many entries a round, and a plan may set that low.
@@ -514,6 +534,7 @@ class Simulation {
   hooks::Run hooks_;
   Checker checker_;
   SimCluster cluster_;
+  SimEdges edges_;
   Stream chance_;
   Stream probes_;
   Stream listings_;

@@ -1,0 +1,144 @@
+// Downloader: what needs no network. Answers become rows and cursors, and the
+// rows of subscriptions that have ended go.
+#include <utility>
+
+#include "crdt/check.h"
+#include "replica/edge/downloader.h"
+#include "replica/hash.h"
+
+namespace dovetail::replica {
+
+absl::Duration Downloader::NextWork() {
+  Notice();
+  const bool any = follower_.HasAnswer() || !subscriptions_.left().empty() ||
+                   review_.HasWork();
+  return any ? work_due_ : absl::InfiniteDuration();
+}
+
+std::set<crdt::ObjectId> Downloader::Work(Now now) {
+  std::set<crdt::ObjectId> changed;
+  if (NextWork() > now.steady) return changed;
+  RowStore& turn = mirror_.rows().turn();
+  turn.Mark();
+  disk_trouble_ = Step(now, changed);
+  if (disk_trouble_.ok()) return changed;
+  turn.RollBack();
+  work_due_ = now.steady + options_.pause_max / 8;
+  return changed;
+}
+
+absl::Status Downloader::Step(Now now, std::set<crdt::ObjectId>& changed) {
+  if (review_.HasWork()) {
+    return review_.Step([this](PartitionId partition, uint64_t place) {
+      using Absence = SavedReview::Absence;
+      if (!follower_.Follows(partition)) return Absence::kNotFollowed;
+      const bool lost =
+          place < overdue_.place && follower_.IsLevel(partition, overdue_.call);
+      return lost ? Absence::kLost : Absence::kTooEarly;
+    });
+  }
+  if (!subscriptions_.left().empty()) return SweepSome(changed);
+  const auto [ask, answer] = follower_.Oldest();
+  if (!answer.refusals.empty()) {
+    absl::Status taken = TakeRefusals(ask, answer);
+    follower_.DropOldest();
+    return taken;
+  }
+  if (!answer.objects.empty()) {
+    DOVETAIL_ASSIGN_OR_RETURN(const bool indexed, overlay_.CatchUp());
+    if (!indexed) return absl::OkStatus();
+  }
+  return Take(now, changed);
+}
+
+absl::Status Downloader::Take(Now now, std::set<crdt::ObjectId>& changed) {
+  FollowAnswer& answer = follower_.Oldest().answer;
+  FollowCursors cursors = follower_.CursorsAfterOldest(now.wall_ms);
+  std::set<crdt::ObjectId> taken;
+  absl::Status status = TakeRows(answer, cursors, taken);
+  if (status.ok()) status = subscriptions_.CommitWith(std::move(cursors));
+  if (!status.ok()) {
+    follower_.DropOldest();
+    return status;
+  }
+  changed = std::move(taken);
+  counts_.objects += changed.size();
+  if (answer.next || !answer.objects.empty()) ++counts_.pages;
+  review_.LookAgain();
+
+  // The rows are in: a failure from here on leaves work for a later answer.
+  FollowCursors set_back = follower_.TookOldest(now.steady);
+  DOVETAIL_RETURN_IF_ERROR(subscriptions_.NoteFilled(mirror_.partitions()));
+  if (set_back.empty()) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(review_.DoubtAll());
+  counts_.anew += set_back.size();
+  return subscriptions_.CommitWith(std::move(set_back));
+}
+
+absl::Status Downloader::TakeRows(FollowAnswer& answer, FollowCursors& cursors,
+                                  std::set<crdt::ObjectId>& changed) {
+  for (FollowedObject& followed : answer.objects) {
+    const crdt::ObjectId object = followed.object;
+    const auto cursor = cursors.find(
+        PartitionOf(object.bucket, object.key, mirror_.partitions()));
+    if (cursor == cursors.end() ||
+        !subscriptions_.keys().Has(object.bucket, object.key)) {
+      continue;
+    }
+    const auto lay = [&](FollowedLeaf& leaf) {
+      return overlay_.Lay(object, cursor->second.shown, leaf);
+    };
+    DOVETAIL_ASSIGN_OR_RETURN(const MirrorRows::Replaced replaced,
+                              mirror_.rows().Replace(std::move(followed), lay));
+    if (replaced == MirrorRows::Replaced::kChanged) changed.insert(object);
+    if (replaced == MirrorRows::Replaced::kTooLarge) {
+      cursor->second.BeginComparing();
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Downloader::SweepSome(std::set<crdt::ObjectId>& changed) {
+  DOVETAIL_ASSIGN_OR_RETURN(const bool indexed, overlay_.CatchUp());
+  if (!indexed) return absl::OkStatus();
+  mirror_.rows().turn().Mark();
+  absl::Status swept = Sweep(changed);
+  if (swept.ok()) return swept;
+  mirror_.rows().turn().RollBack();
+  changed.clear();
+  return swept;
+}
+
+absl::Status Downloader::Sweep(std::set<crdt::ObjectId>& changed) {
+  const std::set<Subscription>& left = subscriptions_.left();
+  const auto unwanted = [this](const crdt::ObjectId& object) {
+    return !subscriptions_.keys().Has(object.bucket, object.key);
+  };
+  if (swept_for_ != subscriptions_.version()) swept_until_.reset();
+  swept_for_ = subscriptions_.version();
+  MirrorRows& rows = mirror_.rows();
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const HeldPage page,
+      rows.PageOf(SubscribedKeys({left.begin(), left.end()}), swept_until_,
+                  unwanted, kFollowPageBytesMax));
+  LeafPlace place = swept_until_.value_or(LeafPlace());
+  for (const HeldCut& cut : page.cuts) {
+    if (cut.object != place.object) place = {cut.object, {}};
+    const auto lay = [&](FollowedLeaf& leaf) {
+      ForgetOwnEntry(cut.object, leaf.path, rows.turn());
+      return overlay_.LayPending(cut.object, leaf);
+    };
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const MirrorRows::Replaced replaced,
+        rows.Replace({cut.object, true, place.after, cut.last}, lay));
+    if (replaced == MirrorRows::Replaced::kChanged) changed.insert(cut.object);
+    place.after = cut.last;
+  }
+  DOVETAIL_RETURN_IF_ERROR(page.until ? subscriptions_.CommitWith({})
+                                      : subscriptions_.NoteSwept());
+  swept_until_ = page.until;
+  if (!page.until && subscriptions_.all().empty()) overlay_.Clear();
+  return absl::OkStatus();
+}
+
+}  // namespace dovetail::replica

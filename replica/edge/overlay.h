@@ -1,0 +1,61 @@
+// The own writes of a device, laid over the leaves that a node sends. A leaf
+// becomes what that node would hold if it had them, so an edit never vanishes
+// because an owner lags.
+//
+// A write is laid over from its making until an answer has shown it. The index
+// from leaves to these writes is in memory, and is made from the log when an
+// answer needs it: a local write pays nothing for it.
+#ifndef DOVETAIL_REPLICA_EDGE_OVERLAY_H_
+#define DOVETAIL_REPLICA_EDGE_OVERLAY_H_
+
+#include <cstdint>
+#include <map>
+#include <utility>
+
+#include "absl/container/btree_map.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "crdt/delta.h"
+#include "crdt/event_set.h"
+#include "replica/edge/pending.h"
+#include "replica/follow_message.h"
+
+namespace dovetail::replica {
+
+// What `write` is at every node. Errors: DataLoss.
+absl::StatusOr<crdt::Delta> DeltaOf(const PendingWrite& write);
+
+class Overlay {
+ public:
+  // `log` must outlive it.
+  explicit Overlay(PendingLog& log) : log_(log) {}
+
+  // Indexes some more of the log; true if that was the rest.
+  absl::StatusOr<bool> CatchUp();
+  // Requires: CatchUp has returned true, and nothing was written since.
+  // `applied` are the events of the owner that sent `leaf`.
+  absl::Status Lay(const crdt::ObjectId& object, const crdt::EventSet& applied,
+                   FollowedLeaf& leaf);
+  // The same for a leaf that no owner is asked about: pending writes alone.
+  absl::Status LayPending(const crdt::ObjectId& object, FollowedLeaf& leaf);
+
+  // The write at `place` is no longer laid over.
+  void Lift(uint64_t place, const crdt::Delta& delta);
+  // Gives its memory back; CatchUp begins anew.
+  void Clear();
+
+ private:
+  absl::Status LayOver(const crdt::ObjectId& object,
+                       const crdt::EventSet* applied, FollowedLeaf& leaf);
+
+  PendingLog& log_;
+  uint64_t indexed_until_ = 0;  // a place
+  // (hash of a leaf, place of a write) → its first event
+  absl::btree_map<std::pair<uint64_t, uint64_t>, crdt::Dot> index_;
+  // By place, of late: one write may have a thousand leaves.
+  std::map<uint64_t, crdt::Delta> built_;
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_EDGE_OVERLAY_H_

@@ -1,0 +1,292 @@
+#include "replica/requests/follow_page.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "crdt/check.h"
+#include "crdt/dot_codec.h"
+#include "crdt/hooks.h"
+#include "crdt/limits.h"
+#include "crdt/register.h"
+#include "replica/hash.h"
+#include "replica/store/keys.h"
+#include "replica/store/subscribed_index.h"
+
+namespace dovetail::replica {
+namespace {
+
+// A few milliseconds; a row counts more for each KiB.
+constexpr size_t kPageWorkMax = 1024;
+// So many names or entries of an index cost what a row does.
+constexpr size_t kNamesPerRow = 16;
+// Of objects that are sent whole for the sake of leaves that show nothing.
+constexpr size_t kSmallLeavesMax = 32;
+constexpr size_t kWholeBytesMax = 32 << 10;
+// Two values at their limit.
+constexpr size_t kFollowedLeafBytesMax = 2 * crdt::kValueBytesMax + (64 << 10);
+// What a delta has changed arrives in one page, up to this size.
+constexpr size_t kPageBytesHardMax = kFollowBytesMax - 3 * kFollowEventBytesMax;
+
+// Of concurrent values that no answer could hold, those that fit: a write of
+// the follower then replaces just these.
+crdt::Leaf FitForAnswer(const crdt::Leaf& leaf) {
+  if (leaf.size() < 2) return leaf;
+  const bool stamped =
+      std::holds_alternative<crdt::Stamped>(leaf.entries().front().second);
+  const crdt::Stamped* const winner = stamped ? crdt::WinnerOf(leaf) : nullptr;
+  size_t bytes = winner == nullptr ? 0 : winner->bytes.size();
+  crdt::Leaf fit;
+  for (const auto& [dot, payload] : leaf.entries()) {
+    const bool wins = stamped && &std::get<crdt::Stamped>(payload) == winner;
+    const size_t more = crdt::kDotBytesMax + crdt::PayloadBytesMax(payload);
+    const bool value = stamped || std::holds_alternative<crdt::Value>(payload);
+    if (value && !wins && bytes + more > kFollowedLeafBytesMax) continue;
+    if (!wins) bytes += more;
+    fit.Append(dot, payload);
+  }
+  return fit;
+}
+
+size_t BytesOfName(const crdt::ObjectId& object) {
+  return object.bucket.size() + object.key.size() + 8;
+}
+
+bool IsByPath(const FollowedLeaf& a, const FollowedLeaf& b) {
+  return a.path < b.path;
+}
+
+}  // namespace
+
+FollowPage::FollowPage(ShardCore& core, const FollowAsk& ask,
+                       FollowAnswer& answer)
+    : core_(core), ask_(ask), answer_(answer), keys_(ask.subscriptions) {}
+
+bool FollowPage::IsFull() const {
+  return bytes_ >= ask_.page_bytes || work_ >= kPageWorkMax;
+}
+
+// --- By the journal ---
+
+absl::Status FollowPage::AddChanges(FollowAnswer::Part& part) {
+  if (part.unseen.empty() || IsFull()) return absl::OkStatus();
+  Partition& partition = core_.Get(part.partition);
+  const size_t bytes_before = bytes_;
+  const crdt::EventSet sought = part.unseen;
+  Changed changed;
+  named_.clear();
+  absl::Status status;
+  size_t names = 0;
+  const bool reaches = core_.journal.ForEachOf(
+      part.partition, sought, [&](const Journal::Entry& entry) {
+        entry.ForEachName([&](const Journal::Name& name) {
+          if (++names % kNamesPerRow == 0) ++work_;
+          if (!status.ok() || bytes_ > kPageBytesHardMax) return;
+          if (!keys_.Has(name.bucket, name.key)) return;
+          status = AddName(partition, name, changed);
+        });
+        part.unseen.EraseRun(entry.events);
+        return status.ok() && !IsFull();
+      });
+  for (auto& [object, followed] : changed) {
+    if (status.ok() && !ask_.names_only)
+      status = AddHidden(partition, followed);
+  }
+  partition.Note(status);
+  DOVETAIL_RETURN_IF_ERROR(status);
+  if (!reaches || bytes_ > kPageBytesHardMax) {
+    DOVETAIL_MARK("follow: the journal does not reach");
+    bytes_ = bytes_before;
+    work_ += kPageWorkMax / 64;
+    part.verdict = FollowAnswer::Verdict::kCompare;
+    part.unseen = {};
+    return absl::OkStatus();
+  }
+  for (auto& [object, followed] : changed) {
+    Finish(partition, std::move(followed));
+  }
+  if (DOVETAIL_MUTANT("follow: a full page is all there is")) part.unseen = {};
+  return absl::OkStatus();
+}
+
+absl::Status FollowPage::AddName(Partition& partition,
+                                 const Journal::Name& name, Changed& changed) {
+  const crdt::ObjectId object{std::string(name.bucket), std::string(name.key),
+                              name.type};
+  const auto [it, fresh] = changed.try_emplace(object, FollowedObject{object});
+  if (fresh) bytes_ += BytesOfName(object);
+  if (ask_.names_only || !named_.emplace(&it->second, name.path).second) {
+    return absl::OkStatus();
+  }
+  return AddLeaf(partition,
+                 crdt::Path::FromTrustedBytes(std::string(name.path)),
+                 it->second);
+}
+
+absl::Status FollowPage::AddLeaf(Partition& partition, crdt::Path path,
+                                 FollowedObject& followed) {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const crdt::Leaf leaf,
+      partition.rows().objects().Get(followed.object, path));
+  FollowedLeaf one{std::move(path), FitForAnswer(leaf)};
+  const size_t bytes = Weigh(followed.object.type, one.path, one.leaf).bytes;
+  bytes_ += bytes;
+  work_ += 1 + (bytes >> 10);
+  followed.leaves.push_back(std::move(one));
+  return absl::OkStatus();
+}
+
+// A comparison passes by an object of which nothing is visible. If it has
+// become visible since, the follower needs the rest of it too: when it expires,
+// and removals that win over later additions.
+absl::Status FollowPage::AddHidden(Partition& partition,
+                                   FollowedObject& followed) {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const ObjectRows::Expiring its,
+      partition.rows().objects().ExpiryOf(followed.object));
+  const bool expires = its.expires_ms != 0;
+  const bool hides = its.leaves > its.visible + (expires ? 1 : 0);
+  // Of a larger object that is known only if all that it shows has changed.
+  const bool may_be_new =
+      its.leaves <= kSmallLeavesMax ||
+      (its.visible <= followed.leaves.size() && its.leaves <= kPageWorkMax);
+  if (hides && may_be_new && work_ < 16 * kPageWorkMax &&
+      bytes_ < 4 * kFollowPageBytesMax &&
+      !DOVETAIL_MUTANT("follow: hidden leaves are never sent")) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        Run run, ReadRun(partition, {followed.object, {}}, {}, kWholeBytesMax));
+    if (!run.cut_short) {
+      bytes_ += run.bytes;
+      followed = std::move(run.followed);
+      return absl::OkStatus();
+    }
+  }
+  const crdt::Path time = crdt::Path::OfExpiry();
+  if (!expires || named_.contains({&followed, time.bytes()})) {
+    return absl::OkStatus();
+  }
+  return AddLeaf(partition, time, followed);
+}
+
+// --- By comparing ---
+
+absl::Status FollowPage::AddDifferences(
+    const std::set<PartitionId>& partitions) {
+  const HeldPage& held = *ask_.compare;
+  const LeafPlace from = held.from.value_or(LeafPlace());
+  const auto wanted = [&](const crdt::ObjectId& object) {
+    return partitions.contains(
+        PartitionOf(object.bucket, object.key, core_.placement.partitions()));
+  };
+  DOVETAIL_ASSIGN_OR_RETURN(const IndexedObjects here,
+                            ScanSubscribed(core_.storage, {}, keys_,
+                                           from.object, kPageWorkMax, wanted));
+  std::optional<LeafPlace> until = held.until;
+  if (here.next && (!until || *here.next <= until->object)) {
+    until = {*here.next, {}};
+  }
+  // An object that the follower does not name is one cut without leaves.
+  std::map<crdt::ObjectId, std::vector<HeldCut>> objects;
+  for (const HeldCut& cut : held.cuts) {
+    if (wanted(cut.object)) objects[cut.object].push_back(cut);
+  }
+  for (const crdt::ObjectId& object : here.objects) {
+    const bool ends = until && until->object == object;
+    objects.try_emplace(object, 1,
+                        HeldCut{object, ends ? until->after : crdt::Path(), 0});
+  }
+  answer_.next = until;
+  for (const auto& [object, cuts] : objects) {
+    LeafPlace place = object == from.object ? from : LeafPlace{object, {}};
+    if (until && place >= *until) break;
+    for (const HeldCut& cut : cuts) {
+      DOVETAIL_ASSIGN_OR_RETURN(const bool goes_on, CompareCut(place, cut));
+      if (!goes_on) return absl::OkStatus();
+      place.after = cut.last;
+    }
+  }
+  work_ += kPageWorkMax / 4;  // for the index
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> FollowPage::CompareCut(const LeafPlace& from,
+                                            const HeldCut& cut) {
+  if (IsFull()) {
+    answer_.next = from;
+    return false;
+  }
+  if (ask_.names_only) {
+    bytes_ += BytesOfName(cut.object);
+    answer_.objects.push_back({cut.object});
+    return true;
+  }
+  Partition& partition = core_.Get(PartitionOf(
+      cut.object.bucket, cut.object.key, core_.placement.partitions()));
+  absl::StatusOr<Run> run = ReadRun(partition, from, cut.last, ask_.page_bytes);
+  partition.Note(run.status());
+  DOVETAIL_RETURN_IF_ERROR(run.status());
+  if (run->cut_short) {
+    DOVETAIL_MARK("follow: a page ends inside an object");
+    answer_.next = {cut.object, run->followed.last};
+  } else if (run->sum == cut.sum) {
+    return true;
+  }
+  bytes_ += BytesOfName(cut.object) + run->bytes + from.after.bytes().size() +
+            run->followed.last.bytes().size();
+  Finish(partition, std::move(run->followed));
+  return !run->cut_short;
+}
+
+absl::StatusOr<FollowPage::Run> FollowPage::ReadRun(Partition& partition,
+                                                    const LeafPlace& from,
+                                                    const crdt::Path& last,
+                                                    size_t bytes_max) {
+  Run run{{from.object, true, from.after, last}};
+  std::vector<FollowedLeaf>& leaves = run.followed.leaves;
+  ++work_;
+  DOVETAIL_RETURN_IF_ERROR(partition.rows().objects().Scan(
+      from.object, {}, from.after,
+      [&](const crdt::Path& path, const crdt::Leaf& leaf) {
+        if (last != crdt::Path() && path > last) return false;
+        run.cut_short = leaves.size() >= kPageWorkMax || run.bytes >= bytes_max;
+        if (run.cut_short) return false;
+        leaves.push_back({path, FitForAnswer(leaf)});
+        const LeafWeight weight =
+            Weigh(from.object.type, path, leaves.back().leaf);
+        run.sum += weight.sum;
+        run.bytes += weight.bytes;
+        return true;
+      }));
+  work_ += leaves.size() / 2 + (run.bytes >> 10);
+  if (run.cut_short) run.followed.last = leaves.back().path;
+  return run;
+}
+
+void FollowPage::Finish(const Partition& partition, FollowedObject followed) {
+  std::vector<FollowedLeaf>& leaves = followed.leaves;
+  std::sort(leaves.begin(), leaves.end(), IsByPath);
+  const crdt::Superseded& superseded = partition.context().superseded;
+  if (!superseded.empty() &&
+      !DOVETAIL_MUTANT("follow: what is superseded early is not told")) {
+    const std::string rows = MakeObjectKey(followed.object).LeafKey({});
+    const auto add = [&](absl::string_view row_key, crdt::Dot dot) {
+      const FollowedLeaf gone{crdt::Path::FromTrustedBytes(
+          std::string(row_key.substr(rows.size())))};
+      auto it = std::lower_bound(leaves.begin(), leaves.end(), gone, IsByPath);
+      if (bytes_ > kPageBytesHardMax) return;  // forged tokens made so many
+      if (it == leaves.end() || it->path != gone.path) {
+        const bool inside =
+            followed.complete && gone.path > followed.after &&
+            (followed.last == crdt::Path() || gone.path <= followed.last);
+        if (!inside) return;
+        it = leaves.insert(it, gone);
+      }
+      it->superseded.push_back(dot);
+      bytes_ += crdt::kDotBytesMax + gone.path.bytes().size();
+    };
+    superseded.Between(rows, RangeEnd(rows)).ForEach(add);
+  }
+  answer_.objects.push_back(std::move(followed));
+}
+
+}  // namespace dovetail::replica

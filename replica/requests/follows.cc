@@ -1,0 +1,359 @@
+#include "replica/requests/follows.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/hooks.h"
+#include "replica/requests/follow_page.h"
+#include "replica/retry_after.h"
+
+namespace dovetail::replica {
+namespace {
+
+using Verdict = FollowAnswer::Verdict;
+
+// For the answer of another node, beside the time that it may hold the call.
+constexpr absl::Duration kFollowPatience = absl::Seconds(5);
+// A turn answers calls until they have read so many rows.
+constexpr size_t kFollowWorkPerTurn = 512;
+constexpr size_t kEntriesPerRow = 32;  // of the journal, in time
+constexpr absl::Duration kRestPerRow = absl::Microseconds(8);
+constexpr size_t kFollowsPassedMax = 65'536;
+
+absl::Status TooManyFollows() {
+  return WithRetryAfter(
+      absl::ResourceExhaustedError(
+          "overloaded: too many edges follow at this node; try again shortly"),
+      absl::Seconds(1));
+}
+
+}  // namespace
+
+// --- The way to an owner ---
+
+void Follows::Start(FollowRequest request) {
+  const auto fail = [&](absl::Status why) {
+    core_.output.follows.push_back({request.id, std::move(why)});
+  };
+  const FollowAsk& ask = request.ask;
+  if (!core_.Owns(ask.lead)) {
+    return fail(absl::InvalidArgumentError(
+        absl::StrCat("there is no partition ", Index(ask.lead))));
+  }
+  const absl::StatusOr<NodeId> owner = PickOwner(ask);
+  if (!owner.ok()) return fail(owner.status());
+  if (*owner == core_.identity.self) {
+    return Enqueue({{*owner, request.follower},
+                    {{}, static_cast<uint64_t>(request.id)},
+                    std::move(request.ask)});
+  }
+  if (passed_.size() >= kFollowsPassedMax) return fail(TooManyFollows());
+  DOVETAIL_MARK("follow: passed on to an owner");
+  const ReadTicket ticket{core_.identity.actor, next_ticket_++};
+  passed_[ticket.sequence] = {request.id, *owner,
+                              core_.steady + ask.wait + kFollowPatience};
+  core_.Send(*owner, ask.lead,
+             FollowQuery{ticket, request.follower, ask.Encode()});
+}
+
+absl::StatusOr<NodeId> Follows::PickOwner(const FollowAsk& ask) {
+  std::vector<NodeId> owners;
+  absl::Status why = LookAt(ask.lead);
+  if (why.ok()) owners.push_back(core_.identity.self);
+  for (const NodeId owner : core_.OtherOwners(ask.lead)) {
+    if (core_.answer_follows.contains(owner)) {
+      owners.push_back(owner);
+    } else if (core_.IsUp(owner)) {
+      why = absl::UnavailableError(
+          absl::StrCat(core_.placement.NameOf(owner),
+                       " runs an earlier release, which edges cannot follow"));
+    }
+  }
+  if (owners.empty()) {
+    return absl::UnavailableError(
+        absl::StrCat("no owner of partition ", Index(ask.lead),
+                     " in reach can answer: ", why.message()));
+  }
+  const bool known = ask.journal != 0 && std::find(owners.begin(), owners.end(),
+                                                   ask.node) != owners.end();
+  return known ? ask.node : owners[ask.attempt % owners.size()];
+}
+
+void Follows::OnQuery(NodeId from, PartitionId partition,
+                      const FollowQuery& query) {
+  absl::StatusOr<FollowAsk> ask = FollowAsk::Decode(query.ask);
+  if (!ask.ok() || ask->lead != partition) {
+    return core_.Send(
+        from, partition,
+        FollowQueryAnswer{query.ticket,
+                          absl::InvalidArgumentError("it is malformed"), ""});
+  }
+  Enqueue({{from, query.follower}, query.ticket, *std::move(ask)});
+}
+
+void Follows::OnAnswer(NodeId from, FollowQueryAnswer answer) {
+  const auto it = passed_.find(answer.ticket.sequence);
+  if (answer.ticket.incarnation != core_.identity.actor ||
+      it == passed_.end() || it->second.owner != from) {
+    return;
+  }
+  if (answer.status.ok()) return EndPassed(it->first, std::move(answer.answer));
+  EndPassed(it->first,
+            absl::UnavailableError(absl::StrCat(
+                core_.placement.NameOf(from), ": ", answer.status.message())));
+}
+
+void Follows::EndPassed(uint64_t sequence, absl::StatusOr<std::string> answer) {
+  core_.output.follows.push_back(
+      {passed_.extract(sequence).mapped().id, std::move(answer)});
+}
+
+void Follows::OnPeerDown(NodeId peer, Now now) {
+  for (auto& [sequence, passed] : passed_) {
+    if (passed.owner == peer) passed.deadline = now.steady;
+  }
+  Round(now);
+}
+
+void Follows::Round(Now now) {
+  for (auto it = passed_.begin(); it != passed_.end();) {
+    const auto [sequence, passed] = *it++;
+    if (passed.deadline > now.steady) continue;
+    EndPassed(sequence,
+              absl::UnavailableError(absl::StrCat(
+                  core_.placement.NameOf(passed.owner), " has not answered")));
+  }
+  if (held_.empty()) return;
+  for (const auto& partition : core_.partitions) {
+    LookAt(partition->id()).IgnoreError();  // held calls are woken by it
+  }
+}
+
+// --- At the owner ---
+
+void Follows::Enqueue(FollowCall call) {
+  call.bytes = MemoryOf(call.ask);
+  const bool full = bytes_ + call.bytes > kFollowsBytesMax;
+  bytes_ += call.bytes;
+  if (full) return Reply(call, TooManyFollows());
+  // A follower that asks again has given up the call that is held here.
+  if (call.ask.journal == JournalName() && !call.ask.compare) {
+    held_.Wake(call.follower);
+  }
+  line_.push_back(std::move(call));
+}
+
+void Follows::OnTimers(Now now) { held_.WakeDue(now.steady); }
+
+bool Follows::MayServe() const {
+  return !line_.empty() && unsynced_bytes_ < kFollowsBytesMax / 4;
+}
+
+absl::Duration Follows::next_deadline() const {
+  return std::min(MayServe() ? free_at_ : absl::InfiniteDuration(),
+                  held_.next_deadline());
+}
+
+uint64_t Follows::JournalName() const {
+  const uint64_t life = DOVETAIL_MUTANT("follow: a position without its life")
+                            ? Index(core_.identity.self) << 32
+                            : crdt::ActorBits(core_.identity.actor);
+  return (life + core_.identity.shard) | uint64_t{1} << 63;
+}
+
+absl::Status Follows::LookAt(PartitionId id) {
+  const Partition& partition = core_.Get(id);
+  absl::Status answers = core_.Readable(id);
+  if (!core_.IsOwner(id)) {
+    answers = absl::UnavailableError("this node does not own it");
+  } else if (answers.ok() &&
+             (core_.StandingOf(id) == Standing::kPartial ||
+              !partition.repair().exact() || partition.state().unlisted())) {
+    answers = absl::UnavailableError("it is being brought up to date here");
+  }
+  Seen& seen = seen_[id];
+  const bool leapt =
+      std::exchange(seen.leaps, partition.leaps()) != partition.leaps();
+  if (leapt) core_.journal.Interrupt(id);
+  if (std::exchange(seen.answers, answers.ok()) && (leapt || !answers.ok())) {
+    held_.WakeAll();
+  }
+  return answers;
+}
+
+void Follows::Serve() {
+  if (std::exchange(fsyncs_, core_.stats.fsyncs) != core_.stats.fsyncs) {
+    ReleaseSynced();
+  }
+  const Journal& journal = core_.journal;
+  const uint64_t woken = std::exchange(woken_until_, journal.position());
+  // They learn a newer position before the journal forgets theirs.
+  if (std::exchange(quarters_, journal.quarters()) != journal.quarters()) {
+    held_.WakeAll();
+  }
+  if (!held_.empty() && woken != journal.position()) {
+    for (const PartitionId id :
+         std::set<PartitionId>(core_.touched.begin(), core_.touched.end())) {
+      journal.ForEachAfter(id, woken, [&](const Journal::Entry& entry) {
+        entry.ForEachName([&](const Journal::Name& name) {
+          held_.WakeFor(id, name.bucket, name.key);
+        });
+        return !held_.empty();
+      });
+    }
+  }
+  size_t work = 0;
+  while (work < kFollowWorkPerTurn && MayServe() && core_.steady >= free_at_) {
+    const uint64_t entries = journal.entries_read();
+    FollowCall call = std::move(line_.front());
+    line_.pop_front();
+    work += 4 + call.ask.parts.size() / 8;
+    work += Answer(std::move(call));
+    work += (journal.entries_read() - entries) / kEntriesPerRow;
+  }
+  // A search through all of a journal is not repeated at once, whoever asks.
+  if (work > 4 * kFollowWorkPerTurn) {
+    free_at_ = core_.steady + kRestPerRow * static_cast<int64_t>(work);
+  }
+}
+
+size_t Follows::Answer(FollowCall call) {
+  FollowAnswer answer;
+  const absl::StatusOr<size_t> work = Fill(call.ask, answer);
+  if (!work.ok()) {
+    Reply(call, absl::UnavailableError(work.status().message()));
+    return kFollowWorkPerTurn;
+  }
+  const bool quiet =
+      !call.ask.compare && answer.objects.empty() &&
+      answer.parts.size() == call.ask.parts.size() &&
+      std::all_of(answer.parts.begin(), answer.parts.end(), [](const auto& it) {
+        return it.verdict == Verdict::kTold && it.unseen.empty();
+      });
+  if (quiet && call.ask.wait > absl::ZeroDuration()) {
+    DOVETAIL_MARK("follow: a call is held");
+    held_.Hold(std::move(call), core_.steady);
+    return *work;
+  }
+  Unsynced waits{std::move(call), answer.Encode(), {}, core_.stats.fsyncs};
+  for (FollowAnswer::Part& part : answer.parts) {
+    if (part.verdict == Verdict::kBehind ||
+        part.events.IsSubsetOf(core_.Get(part.partition).log().durable()) ||
+        DOVETAIL_MUTANT("follow: answers before it is durable")) {
+      continue;
+    }
+    waits.events[part.partition] = std::move(part.events);
+  }
+  if (waits.answer.size() > kFollowBytesMax) {
+    Reply(waits.call,
+          absl::ResourceExhaustedError(absl::StrCat(
+              "the events of a partition, or one counter, take more than ",
+              kFollowBytesMax, " bytes (kFollowBytesMax)")));
+  } else if (waits.events.empty()) {
+    Reply(waits.call, std::move(waits.answer));
+  } else {
+    unsynced_bytes_ += waits.answer.size();
+    unsynced_.push_back(std::move(waits));
+  }
+  return *work;
+}
+
+absl::StatusOr<size_t> Follows::Fill(const FollowAsk& ask,
+                                     FollowAnswer& answer) {
+  DOVETAIL_RETURN_IF_ERROR(LookAt(ask.lead));
+  FollowPage page(core_, ask, answer);
+  std::set<PartitionId> told;
+  size_t event_bytes = 0;
+  for (const FollowAsk::Part& asked : ask.parts) {
+    const PartitionId id = asked.partition;
+    if (id != ask.lead && (event_bytes > kFollowEventBytesMax ||
+                           !core_.Owns(id) || !LookAt(id).ok())) {
+      continue;
+    }
+    FollowAnswer::Part& part = answer.parts.emplace_back(Judge(ask, asked));
+    if (part.verdict == Verdict::kTold) told.insert(id);
+    if (part.verdict == Verdict::kTold && !ask.compare) {
+      part.unseen = part.events;
+      part.unseen.UnionWith(asked.unseen);
+      DOVETAIL_RETURN_IF_ERROR(page.AddChanges(part));
+    }
+    event_bytes += WireBytesOf(part.events) + WireBytesOf(part.unseen);
+  }
+  if (ask.compare && !told.empty()) {
+    DOVETAIL_RETURN_IF_ERROR(page.AddDifferences(told));
+  }
+  answer.node = core_.identity.self;
+  answer.journal = JournalName();
+  answer.position = core_.journal.position();
+  return page.work() + event_bytes / 256;
+}
+
+FollowAnswer::Part Follows::Judge(const FollowAsk& ask,
+                                  const FollowAsk::Part& part) {
+  const PartitionId id = part.partition;
+  FollowAnswer::Part judged{id};
+  if (part.position != 0) {
+    if (ask.journal != JournalName() ||
+        !core_.journal.Reaches(id, part.position)) {
+      return {id, Verdict::kSendEvents};
+    }
+    core_.journal.ForEachAfter(id, part.position, [&](const auto& entry) {
+      judged.events.InsertRun(entry.events);
+      return true;
+    });
+    return judged;
+  }
+  const crdt::EventSet& applied = core_.Get(id).context().applied;
+  if (part.shown.IsSubsetOf(applied) ||
+      DOVETAIL_MUTANT("follow: any owner answers")) {
+    judged.events = applied.Minus(part.shown);
+    return judged;
+  }
+  DOVETAIL_MARK("follow: an owner is behind its follower");
+  for (const NodeId peer : core_.OwnersAndBefore(id)) {
+    if (core_.IsUp(peer)) pull_(peer, id);
+  }
+  judged = {id, Verdict::kBehind, part.shown.Minus(applied)};
+  if (!core_.placement.moves()) {
+    const absl::Span<const NodeId> owners = core_.placement.Owners(id);
+    judged.owners.assign(owners.begin(), owners.end());
+  }
+  return judged;
+}
+
+void Follows::ReleaseSynced() {
+  for (Unsynced& it : std::exchange(unsynced_, {})) {
+    std::erase_if(it.events, [this](const auto& of) {
+      return of.second.IsSubsetOf(core_.Get(of.first).log().durable());
+    });
+    // The first fsync may have begun before the answer was made.
+    if (!it.events.empty() && core_.stats.fsyncs < it.since + 2) {
+      unsynced_.push_back(std::move(it));
+      continue;
+    }
+    unsynced_bytes_ -= it.answer.size();
+    if (it.events.empty()) {
+      Reply(it.call, std::move(it.answer));
+    } else {
+      Reply(it.call, absl::UnavailableError("a partition has left this node"));
+    }
+  }
+}
+
+void Follows::Reply(const FollowCall& call,
+                    absl::StatusOr<std::string> answer) {
+  bytes_ -= call.bytes;
+  const NodeId gateway = call.follower.first;
+  if (gateway == core_.identity.self) {
+    core_.output.follows.push_back(
+        {RequestId{call.ticket.sequence}, std::move(answer)});
+    return;
+  }
+  const absl::Status status = answer.status();
+  core_.Send(
+      gateway, call.ask.lead,
+      FollowQueryAnswer{call.ticket, status, std::move(answer).value_or("")});
+}
+
+}  // namespace dovetail::replica

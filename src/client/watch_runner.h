@@ -1,0 +1,58 @@
+// Drives a replica::NameWatch over a connection of its own, on the thread of
+// that connection.
+#ifndef DOVETAIL_SRC_CLIENT_WATCH_RUNNER_H_
+#define DOVETAIL_SRC_CLIENT_WATCH_RUNNER_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "replica/name_watch.h"
+#include "src/client/once_session.h"
+#include "src/client/watch.h"
+
+namespace dovetail::internal {
+
+class WatchRunner {
+ public:
+  // Sends an encoded question by the caller, which goes from node to node until
+  // one answers or the time is over; calls back on the caller's thread.
+  using Ask = std::function<void(
+      std::string ask, absl::Duration timeout,
+      absl::AnyInvocable<void(absl::StatusOr<std::string>)> done)>;
+
+  WatchRunner(std::unique_ptr<Caller> caller, Ask ask,
+              const replica::Subscription& keys, uint32_t partitions,
+              std::function<void(const Changes&)> changed);
+  ~WatchRunner() { caller_->Stop(); }
+
+  // Errors: as of Client::Watch.
+  absl::Status Start(absl::string_view cursor);
+  absl::Status trouble() const;
+
+ private:
+  void Turn();
+  void OnAnswer(uint64_t call, const absl::StatusOr<std::string>& answer);
+
+  const std::unique_ptr<Caller> caller_;
+  const Ask ask_;
+  const replica::Subscription keys_;
+  const std::function<void(const Changes&)> changed_;
+  replica::NameWatch watch_;
+  bool ended_ = false;
+  absl::Duration turn_at_ = absl::InfiniteDuration();
+
+  mutable std::mutex mutex_;
+  absl::Status trouble_;
+};
+
+}  // namespace dovetail::internal
+
+#endif  // DOVETAIL_SRC_CLIENT_WATCH_RUNNER_H_

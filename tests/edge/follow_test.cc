@@ -1,0 +1,321 @@
+// One device and the owners that it follows: what travels, and when.
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_format.h"
+#include "crdt/limits.h"
+#include "replica/requests/follows.h"
+#include "tests/edge/link.h"
+
+namespace dovetail::replica {
+namespace {
+
+using crdt::Type;
+
+struct Shop {
+  explicit Shop(uint32_t nodes = 1, uint32_t partitions = 1,
+                ShardOptions options = {})
+      : cluster(nodes, partitions, options) {
+    link.Connect(0);
+  }
+  void Write(crdt::Operation operation, uint32_t node = 0) {
+    REQUIRE(cluster.Write(node, std::move(operation)).ok());
+  }
+  void Follow(const char* prefix) {
+    REQUIRE(till.mirror->Subscribe({"b", prefix}).ok());
+    REQUIRE(link.Fetch());
+  }
+  // Until the next call no journal reaches back.
+  void RestartNode() {
+    cluster.Crash(0);
+    REQUIRE(cluster.Start(0).ok());
+    link.Connect(0);
+  }
+  void AddMany(const char* set, int from, int until) {
+    for (int first = from; first < until; first += 1000) {
+      std::vector<std::string> elements;
+      for (int i = first; i < std::min(until, first + 1000); ++i) {
+        elements.push_back(absl::StrFormat("e%06d", i));
+      }
+      Write(AddTo(set, std::move(elements)));
+    }
+  }
+  uint64_t LeavesOf(const char* set) {
+    return till.mirror->rows()
+        .objects()
+        .ExpiryOf({"b", set, Type::kSet})
+        ->leaves;
+  }
+
+  Cluster cluster;
+  uint64_t actors = 0;
+  Till till{actors};
+  TillLink link{cluster, till};
+};
+
+TEST_CASE("Follow: a read tells absent from not held and from not read yet") {
+  Shop shop(1, 4);
+  const Subscriptions& book = shop.till.mirror->subscriptions();
+  REQUIRE(shop.till.mirror->Subscribe({"b", "cart/"}).ok());
+  CHECK(book.HeldOf("b", "cart/1") == Held::kNotReadYet);
+  CHECK(book.HeldOf("b", "cart") == Held::kNotHeld);
+  CHECK(book.HeldOf("c", "cart/1") == Held::kNotHeld);
+  REQUIRE(shop.link.Fetch());
+  CHECK(book.HeldOf("b", "cart/1") == Held::kWhole);
+  REQUIRE(shop.till.mirror->Subscribe({"b", ""}).ok());
+  CHECK(book.HeldOf("b", "cart/1") == Held::kWhole);
+  CHECK(book.HeldOf("b", "other") == Held::kNotReadYet);
+  REQUIRE(shop.till.mirror->Unsubscribe({"b", "cart/"}).ok());
+  CHECK(absl::IsInvalidArgument(shop.till.mirror->Unsubscribe({"b", "cart/"})));
+  CHECK(absl::IsInvalidArgument(shop.till.mirror->Subscribe({"", ""})));
+  for (size_t i = 1; i < kSubscriptionsMax; ++i) {
+    REQUIRE(shop.till.mirror->Subscribe({"c", absl::StrCat(i)}).ok());
+  }
+  CHECK(absl::IsResourceExhausted(shop.till.mirror->Subscribe({"d", ""})));
+}
+
+TEST_CASE("Follow: a held call is answered by a change of its keys alone") {
+  Shop shop(1, 16);
+  shop.Follow("cart/");
+  shop.link.Run(absl::Seconds(1));
+  const size_t answered = shop.link.answered;
+  for (const char* key : {"cars", "cart", "cart0", "a", "z"}) {
+    shop.Write(Count(key, 1));
+  }
+  shop.link.Run(absl::Seconds(20));
+  CHECK(shop.link.answered == answered);
+  shop.Write(Count("cart/1", 1));
+  shop.link.Run(absl::Milliseconds(60));
+  CHECK(shop.till.Show(Type::kCounter, "cart/1") == "1");
+  shop.link.Run(absl::Seconds(60));
+  CHECK(shop.link.answered == answered + 3);  // the change, and two time-outs
+}
+
+TEST_CASE("Follow: each of several nested prefixes wakes its follower") {
+  const std::vector<std::string> prefixes = {"",    "a",  "aa", "ab", "aba",
+                                             "abc", "ac", "b",  "ba"};
+  for (const char* key : {"a", "abb", "abcd", "ad", "b", "c", "0"}) {
+    std::deque<FollowCall> line;
+    HeldFollows held(line);
+    std::set<uint64_t> expected;
+    for (uint64_t i = 0; i < prefixes.size(); ++i) {
+      FollowCall call;
+      call.follower.second = i;
+      call.ask.subscriptions = {{"b", prefixes[i]}};
+      call.ask.parts = {{PartitionId{3}}};
+      held.Hold(std::move(call), absl::ZeroDuration());
+      if (absl::StartsWith(key, prefixes[i])) expected.insert(i);
+    }
+    held.WakeFor(PartitionId{2}, "b", key);
+    held.WakeFor(PartitionId{3}, "c", key);
+    CHECK(line.empty());
+    held.WakeFor(PartitionId{3}, "b", key);
+    std::set<uint64_t> woken;
+    for (const FollowCall& call : line) woken.insert(call.follower.second);
+    CHECK(woken == expected);
+  }
+}
+
+TEST_CASE("Follow: what was missed costs the bytes of what matters") {
+  Shop shop(1, 16);
+  shop.Follow("mine/");
+  const std::string value(100, 'v');
+  for (int i = 0; i < 20'000; ++i) {
+    shop.Write(
+        WriteTo(absl::StrCat(i % 100 == 0 ? "mine/" : "else/", i), value));
+  }
+  shop.link.bytes = shop.link.comparisons = 0;
+  REQUIRE(shop.link.Fetch());
+  CHECK(shop.link.comparisons == 0);
+  CHECK(shop.till.Show(Type::kRegister, "mine/19900").size() > value.size());
+  CHECK(shop.link.bytes < 2 * value.size() * 200);
+}
+
+TEST_CASE("Follow: a large set comes in pages, and one change as one cut") {
+  Shop shop;
+  shop.AddMany("large", 0, 20'000);
+  shop.Follow("");
+  CHECK(shop.LeavesOf("large") == 20'000);
+  CHECK(shop.link.comparisons >= 20'000 / 1024);
+  shop.Write(RemoveFrom("large", {"e012345"}));
+  shop.RestartNode();
+  shop.link.bytes = 0;
+  REQUIRE(shop.link.Fetch());
+  CHECK(shop.LeavesOf("large") == 19'999);
+  CHECK(shop.link.bytes < 20'000);
+
+  SUBCASE("it goes by the journal") {}
+  SUBCASE("it goes by comparing") {
+    shop.Write(Count("other", 1));
+    shop.RestartNode();
+  }
+  shop.cluster.Begin(0, {Op(Type::kSet, crdt::Verb::kDelete, "large")});
+  shop.cluster.Advance(absl::Seconds(1));
+  REQUIRE(shop.link.Fetch());
+  CHECK(shop.LeavesOf("large") == 0);
+}
+
+TEST_CASE("Follow: a comparison goes on after a restart, and misses nothing") {
+  Shop shop;
+  shop.AddMany("large", 0, 5000);
+  REQUIRE(shop.till.mirror->Subscribe({"b", ""}).ok());
+  while (shop.LeavesOf("large") < 2000) shop.link.Run(absl::Milliseconds(1));
+  const uint64_t before = shop.LeavesOf("large");
+  REQUIRE(before < 5000);
+  shop.till.Restart();
+  shop.link.Connect(0);
+  shop.Write(RemoveFrom("large", {"e000001"}));
+  shop.link.bytes = 0;
+  REQUIRE(shop.link.Fetch());
+  REQUIRE(shop.link.Fetch());
+  CHECK(shop.LeavesOf("large") == 4999);
+  CHECK(shop.link.bytes < 25 * (5000 - before));
+}
+
+TEST_CASE("Follow: a batch arrives whole, however small the pages are") {
+  Shop shop;
+  shop.till.download.page_bytes_min = shop.till.download.page_bytes_max = 1;
+  shop.till.Restart();
+  shop.Follow("");
+  for (int i = 0; i < 5; ++i) {
+    shop.cluster.Begin(0, {Count(absl::StrCat("{s}from", i), -1),
+                           Count(absl::StrCat("{s}to", i), 1)});
+  }
+  size_t pages = 0;
+  for (int step = 0; step < 50; ++step) {
+    shop.link.Download();
+    const size_t changed = shop.till.WorkOff(shop.cluster.now()).size();
+    CHECK(changed % 2 == 0);
+    pages += changed / 2;
+    shop.cluster.Advance(absl::Milliseconds(10));
+  }
+  CHECK(pages == 5);
+}
+
+TEST_CASE("Follow: of values that no answer holds, the winner arrives") {
+  Shop shop(4);
+  shop.Follow("");
+  for (uint32_t node = 0; node < 4; ++node) {
+    shop.cluster.SetClock(node, absl::Milliseconds(node == 2 ? 100 : 0));
+    const char letter = static_cast<char>('a' + node);
+    shop.Write(WriteTo("r", std::string(crdt::kValueBytesMax, letter)), node);
+  }
+  shop.cluster.DeliverAll();
+  shop.Write(Count("z", 1));
+  REQUIRE(shop.link.Fetch());
+  CHECK(shop.till.Read(Type::kRegister, "r").view.values.at(0)[0] == 'c');
+  CHECK(shop.till.Show(Type::kCounter, "z") == "1");
+}
+
+TEST_CASE("Follow: a device with a full disk takes the answer in later") {
+  Shop shop;
+  shop.Follow("");
+  shop.Write(Count("c", 1));
+  shop.till.medium().FailCommit(1, absl::ResourceExhaustedError("it is full"));
+  CHECK_FALSE(shop.link.Fetch(absl::Milliseconds(500)));
+  CHECK(shop.till.downloader->trouble().message() == "it is full");
+  CHECK(shop.till.Show(Type::kCounter, "c") == "0");
+  shop.link.Run(absl::Seconds(3));
+  CHECK(shop.till.Show(Type::kCounter, "c") == "1");
+  CHECK(shop.till.downloader->trouble().ok());
+}
+
+TEST_CASE("Follow: what shows nothing on the device is compared too") {
+  Shop shop;
+  crdt::Operation removal = Op(Type::kRemoveSet, crdt::Verb::kRemove, "s");
+  removal.elements = {"x"};
+  shop.Follow("");
+  shop.Write(removal);
+  REQUIRE(shop.link.Fetch());
+  ObjectRows& rows = shop.till.mirror->rows().objects();
+  REQUIRE(rows.Exists(removal.object).value());
+  REQUIRE(shop.till.mirror->Unsubscribe({"b", ""}).ok());
+  shop.till.WorkOff(shop.cluster.now());
+  CHECK_FALSE(rows.Exists(removal.object).value());
+}
+
+TEST_CASE("Follow: rows that no event explains are mended within a day") {
+  Shop shop;
+  shop.Write(Count("c", 1));
+  shop.Follow("");
+  MirrorRows& rows = shop.till.mirror->rows();
+  const auto nothing = [](FollowedLeaf&) { return absl::OkStatus(); };
+  REQUIRE(rows.Replace({{"b", "c", Type::kCounter}, true}, nothing).ok());
+  REQUIRE(rows.turn().Commit(CommitMode::kWritten).ok());
+  REQUIRE(shop.link.Fetch());
+  CHECK(shop.till.Show(Type::kCounter, "c") == "0");
+  shop.cluster.Advance(absl::Hours(24));
+  REQUIRE(shop.link.Fetch());
+  CHECK(shop.till.Show(Type::kCounter, "c") == "1");
+}
+
+TEST_CASE("Follow: saved writes are bounded, and go with the subscriptions") {
+  Shop shop;
+  shop.till.download.saved_bytes_max = 200'000;
+  shop.till.Restart();
+  shop.link.Connect(0);
+  shop.Follow("");
+  for (int i = 0; i < 600; ++i) {
+    shop.till.Do(WriteTo("r", std::string(1000, 'v')));
+  }
+  shop.link.Run(absl::Seconds(2));
+  const SavedCounts& saved = shop.till.mirror->pending().saved();
+  CHECK(shop.till.counts().writes() == 0);
+  CHECK(saved.bytes > 0);
+  CHECK(saved.bytes <= 200'000);
+  REQUIRE(shop.till.mirror->Unsubscribe({"b", ""}).ok());
+  shop.till.WorkOff(shop.cluster.now());
+  CHECK(shop.till.medium().keys(Family::kLog).empty());
+  CHECK(shop.till.medium().keys(Family::kRows).empty());
+}
+
+TEST_CASE("Follow: a node of an earlier release is never asked") {
+  Cluster cluster(OwnedByThree(), {});
+  for (uint32_t owner = 0; owner < 3; ++owner) {
+    cluster.at(3).HandlePeerUp(NodeId{owner}, cluster.now(),
+                               cluster.actor(owner), true, false);
+  }
+  FollowAsk ask;
+  ask.subscriptions = {{"b", ""}};
+  ask.parts = {{PartitionId{0}}};
+  const auto reply = cluster.TakeFollow(cluster.Follow(3, 1, ask));
+  REQUIRE(reply.has_value());
+  CHECK(absl::StrContains(reply->answer.status().message(), "earlier release"));
+  for (const Cluster::InFlight& sent : cluster.network()) {
+    CHECK_FALSE(std::holds_alternative<FollowQuery>(sent.message.body));
+  }
+}
+
+TEST_CASE("Follow: calls beyond a shard's room are refused, and it returns") {
+  Cluster cluster(1);
+  FollowAsk ask;
+  ask.subscriptions.assign(kSubscriptionsMax, {"b", std::string(4000, 'k')});
+  ask.parts = {{PartitionId{0}}};
+  ask.wait = absl::Seconds(10);
+  for (int round = 0; round < 2; ++round) {
+    size_t held = 0;
+    std::optional<FollowReply> reply;
+    while (!(reply = cluster.TakeFollow(cluster.Follow(0, ++held, ask)))) {
+      REQUIRE(held < 100);
+    }
+    CHECK(held == kFollowsBytesMax / MemoryOf(ask) + 1);
+    CHECK(absl::IsResourceExhausted(reply->answer.status()));
+    cluster.Advance(absl::Seconds(11));
+  }
+}
+
+TEST_CASE(
+    "Follow: a question about keys outside of its subscriptions is none") {
+  FollowAsk ask;
+  ask.subscriptions = {{"b", "mine/"}};
+  ask.parts = {{PartitionId{0}}};
+  ask.compare.emplace().cuts = {{{"b", "mine/1", Type::kSet}, {}, 7}};
+  CHECK(FollowAsk::Decode(ask.Encode()).value() == ask);
+  ask.compare->cuts.push_back({{"b", "yours/1", Type::kSet}, {}, 7});
+  CHECK(absl::StrContains(FollowAsk::Decode(ask.Encode()).status().message(),
+                          "outside of the subscriptions"));
+}
+
+}  // namespace
+}  // namespace dovetail::replica

@@ -1,0 +1,245 @@
+#include "tests/sim/judge/edge_watch.h"
+
+#include <algorithm>
+#include <map>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/counter.h"
+#include "replica/hash.h"
+#include "tests/edge/device.h"
+#include "tests/sim/judge/checker.h"
+#include "tests/sim/world/seat.h"
+
+namespace dovetail::sim {
+namespace {
+
+constexpr int64_t kEdgeSums = 4;
+constexpr int64_t kEdgeAdditionsMax = 30 * kEdgeSums;
+
+crdt::ObjectId EdgeSum(int64_t addition) {
+  return {EdgeWatch::kBucket, absl::StrCat("sum", addition % kEdgeSums),
+          crdt::Type::kCounter};
+}
+int64_t ShiftOfAddition(int64_t addition) { return addition / kEdgeSums * 2; }
+crdt::ObjectId EdgeList() {
+  return {EdgeWatch::kBucket, "list", crdt::Type::kSet};
+}
+
+using LeavesByPath = std::map<crdt::Path, crdt::Leaf>;
+
+LeavesByPath LeavesAt(Device& device, const crdt::ObjectId& object) {
+  LeavesByPath leaves;
+  const auto add = [&](const crdt::Path& path, const crdt::Leaf& leaf) {
+    return leaves.emplace(path, leaf).second;
+  };
+  DOVETAIL_CHECK(
+      device.mirror->rows().objects().Scan(object, {}, {}, add).ok());
+  return leaves;
+}
+
+std::vector<std::string> ElementsAt(Device& device) {
+  std::vector<std::string> elements;
+  for (const auto& [path, leaf] : LeavesAt(device, EdgeList())) {
+    elements.push_back(
+        *crdt::ParseLeafPath(crdt::Type::kSet, path.bytes())->element);
+  }
+  return elements;
+}
+
+// Those of the subscribed objects on `disk` that show anything.
+std::map<crdt::ObjectId, LeavesByPath> VisibleOn(
+    SimDisk disk, const replica::KeyRange& range,
+    const replica::SubscribedKeys& keys) {
+  SimStorage storage(disk);
+  replica::RowStore rows(storage, 0);
+  std::map<crdt::ObjectId, LeavesByPath> visible;
+  const auto add = [&](const crdt::ObjectId& object, const crdt::Path& path,
+                       const crdt::Leaf& leaf) {
+    if (keys.Has(object.bucket, object.key) &&
+        crdt::IsVisible(crdt::LeafTypeOf(object.type, path.bytes()), leaf)) {
+      visible[object][path] = leaf;
+    }
+  };
+  DOVETAIL_CHECK(replica::ForEachLeaf(rows, range, add).ok());
+  return visible;
+}
+
+}  // namespace
+
+replica::PartitionId EdgeWatch::Home(const crdt::ObjectId& object) const {
+  return replica::PartitionOf(object.bucket, object.key, cluster_.partitions());
+}
+
+uint32_t EdgeWatch::OwnerOf(replica::PartitionId partition) const {
+  return SeatOf(cluster_.placement().Owners(partition).front());
+}
+
+std::optional<crdt::Operation> EdgeWatch::DrawEdit(Device& device,
+                                                   Stream& chance) {
+  crdt::Operation edit;
+  edit.verb = crdt::Verb::kAdd;
+  const uint64_t what = chance.Below(3);
+  if (what == 0 && additions_ < kEdgeAdditionsMax) {
+    edit.object = EdgeSum(additions_);
+    edit.amount = int64_t{1} << ShiftOfAddition(additions_++);
+    return edit;
+  }
+  edit.object = EdgeList();
+  if (what != 2) {
+    edit.elements = {absl::StrCat("e", ++elements_)};
+    return edit;
+  }
+  const std::vector<std::string> there = ElementsAt(device);
+  if (there.empty()) return std::nullopt;
+  edit.verb = crdt::Verb::kRemove;
+  edit.elements = {chance.Pick(there)};
+  return edit;
+}
+
+void EdgeWatch::OnEdited(const crdt::Operation& edit, bool fsync,
+                         Memory& memory) const {
+  if (edit.object.type == crdt::Type::kCounter) {
+    memory.additions.insert(additions_ - 1);
+    memory.own.insert(additions_ - 1);
+  } else {
+    memory.seen.insert(edit.elements.front());
+    if (edit.verb == crdt::Verb::kRemove) memory.gone.insert(edit.elements[0]);
+  }
+  if (fsync) memory.synced = memory.own;
+}
+
+void EdgeWatch::Judge(Device& device, const std::set<crdt::ObjectId>& changed,
+                      Memory& memory, Stream& chance) {
+  if (device.downloader->Counts().anew > 0) {
+    may_go_back_ = true;
+    if (!checker_.MayLoseSynced()) {
+      return checker_.OnViolation(
+          "a device takes events for lost, and no disk was");
+    }
+  }
+  for (const crdt::ObjectId& object : changed) JudgeByOracle(device, object);
+  for (const crdt::ObjectId& object : checker_.SomeObjects(chance)) {
+    JudgeByOracle(device, object);
+  }
+  JudgeEdits(device, memory);
+}
+
+void EdgeWatch::JudgeByOracle(Device& device, const crdt::ObjectId& object) {
+  const replica::Subscriptions& book = device.mirror->subscriptions();
+  const replica::FollowCursor& cursor = book.CursorOf(Home(object));
+  if (book.HeldOf(object.bucket, object.key) != replica::Held::kWhole ||
+      cursor.compares || !cursor.unseen.empty() ||
+      checker_.MayHaveStrayed(Home(object))) {
+    return;
+  }
+  const std::optional<std::string> expected =
+      checker_.ViewAfter(object, cursor.shown);
+  if (!expected) return;
+  crdt::ReadSpec spec;
+  spec.object = object;
+  const auto read = device.mirror->Read(spec, /*wall_ms=*/0);
+  if (!read.ok()) return checker_.OnViolation(read.status().ToString());
+  if (read->more || crdt::ToString(read->view) == *expected) return;
+  checker_.OnViolation(absl::StrCat("a device shows ", crdt::ToString(object),
+                                    " as ", crdt::ToString(read->view),
+                                    "; the events say ", *expected));
+}
+
+void EdgeWatch::JudgeEdits(Device& device, Memory& memory) {
+  for (int64_t sum = 0; sum < kEdgeSums; ++sum) {
+    if (checker_.MayHaveStrayed(Home(EdgeSum(sum)))) continue;
+    const LeavesByPath leaves = LeavesAt(device, EdgeSum(sum));
+    const int64_t value =
+        leaves.empty() ? 0 : crdt::CounterValue(leaves.begin()->second);
+    for (int64_t addition = sum; addition < additions_; addition += kEdgeSums) {
+      const int64_t times = value >> ShiftOfAddition(addition) & 3;
+      const bool due = memory.additions.contains(addition) && !may_go_back_;
+      if (times > 1 || (times == 0 && due)) {
+        return checker_.OnViolation(absl::StrCat(
+            "a device counts addition ", addition, " ", times, " times"));
+      }
+      if (times == 1) memory.additions.insert(addition);
+    }
+  }
+  if (may_go_back_ || checker_.MayHaveStrayed(Home(EdgeList()))) return;
+  const std::vector<std::string> there = ElementsAt(device);
+  for (const std::string& element : there) {
+    if (memory.gone.contains(element)) {
+      return checker_.OnViolation(
+          absl::StrCat("a device shows ", element, " again, which it saw go"));
+    }
+    memory.seen.insert(element);
+  }
+  for (const std::string& element : memory.seen) {
+    if (!std::binary_search(there.begin(), there.end(), element)) {
+      memory.gone.insert(element);
+    }
+  }
+}
+
+// --- The end ---
+
+bool EdgeWatch::CanSettle() const {
+  for (uint32_t p = 0; p < cluster_.partitions(); ++p) {
+    if (checker_.Unfinished(replica::PartitionId{static_cast<uint16_t>(p)})) {
+      return false;
+    }
+  }
+  return true;
+}
+
+void EdgeWatch::ReadAnewWhatWasDamaged(Device& device) const {
+  for (uint32_t p = 0; p < device.mirror->partitions(); ++p) {
+    const replica::PartitionId partition{static_cast<uint16_t>(p)};
+    if (!checker_.MayHaveStrayed(partition)) continue;
+    DOVETAIL_CHECK(device.mirror->subscriptions().ReadAnew(partition).ok());
+  }
+}
+
+std::string EdgeWatch::Lacks(Device& device) const {
+  // Lies may have taken the room for a removal of what was lost.
+  if (device.counts().writes() > 0 && plan_.options.lies_permille == 0) {
+    return absl::StrCat("cannot send: ", device.uploader->trouble().ToString());
+  }
+  if (device.downloader->NextWork() < absl::InfiniteDuration()) return "works";
+  for (uint32_t p = 0; p < cluster_.partitions(); ++p) {
+    const replica::PartitionId id{static_cast<uint16_t>(p)};
+    const replica::FollowCursor& cursor =
+        device.mirror->subscriptions().CursorOf(id);
+    if (cursor.compares || !cursor.unseen.empty() ||
+        cursor.shown !=
+            cluster_.ShardOf(OwnerOf(id), id).ContextOf(id).applied) {
+      return absl::StrCat("is behind in partition ", p, ": ",
+                          device.downloader->trouble().ToString());
+    }
+  }
+  return "";
+}
+
+void EdgeWatch::JudgeAtTheEnd(Device& device, Memory& memory) {
+  JudgeEdits(device, memory);
+  const replica::SubscribedKeys& keys = device.mirror->subscriptions().keys();
+  const bool unsent = device.counts().writes() > 0 ||
+                      device.mirror->pending().saved().shown_until <
+                          device.mirror->pending().saved().end;
+  for (uint32_t p = 0; p < cluster_.partitions(); ++p) {
+    const replica::PartitionId id{static_cast<uint16_t>(p)};
+    const replica::KeyRange rows =
+        replica::RowsOfPartition(id, cluster_.partitions());
+    auto here =
+        VisibleOn(static_cast<MemoryDisk&>(*device.disk).disk(), rows, keys);
+    auto there = VisibleOn(cluster_.node(OwnerOf(id)).disk, rows, keys);
+    const auto own = [&](const auto& it) {
+      return unsent && it.first.bucket == kBucket;
+    };
+    std::erase_if(here, own);
+    std::erase_if(there, own);
+    if (here == there) continue;
+    return checker_.OnViolation(absl::StrCat(
+        "a device has the events of partition ", p,
+        ", and other rows: ", here.size(), " objects for ", there.size()));
+  }
+}
+
+}  // namespace dovetail::sim

@@ -1,0 +1,86 @@
+// What must hold of the devices of a simulation (world/sim_edges.h).
+//
+// In the bucket of the plan: wherever a device has fetched all that it was
+// shown, it shows what the oracle says of those events.
+//
+// In their own bucket each addition to a counter is another power of four, and
+// each element is added once. So a device can be seen to count nothing twice,
+// to keep what it has written or shown, and to bring back nothing that it saw
+// go. It may take events for lost only if the plan can lose what was fsynced.
+//
+// At the end the rows of each device are those of the owners.
+#ifndef DOVETAIL_TESTS_SIM_JUDGE_EDGE_WATCH_H_
+#define DOVETAIL_TESTS_SIM_JUDGE_EDGE_WATCH_H_
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "crdt/operation.h"
+#include "replica/request.h"
+#include "tests/sim/drawing/plan.h"
+#include "tests/sim/stream.h"
+
+namespace dovetail::sim {
+
+class Checker;
+class SimCluster;
+struct Device;
+
+class EdgeWatch {
+ public:
+  static constexpr char kBucket[] = "edges";
+  // Their requests have numbers of their own.
+  static constexpr uint64_t kFirstRequest = uint64_t{1} << 56;
+  static bool IsEdges(replica::RequestId id) {
+    return static_cast<uint64_t>(id) >= kFirstRequest &&
+           static_cast<uint64_t>(id) < 2 * kFirstRequest;
+  }
+
+  // What the disk of a device has to show.
+  struct Memory {
+    std::set<int64_t> additions;  // by their numbers
+    std::set<int64_t> synced;     // its own ones that outlive a power failure
+    std::set<int64_t> own;
+    std::set<std::string> seen;  // elements
+    std::set<std::string> gone;
+    void LosePower() { *this = {synced, synced, synced, {}, {}}; }
+  };
+
+  // All references must outlive it.
+  EdgeWatch(const Plan& plan, SimCluster& cluster, Checker& checker)
+      : plan_(plan), cluster_(cluster), checker_(checker) {}
+
+  std::optional<crdt::Operation> DrawEdit(Device& device, Stream& chance);
+  void OnEdited(const crdt::Operation& edit, bool fsync, Memory& memory) const;
+  // It may then forget a safe write before an answer has shown it.
+  void OnDiskFull() { may_go_back_ = true; }
+  void Judge(Device& device, const std::set<crdt::ObjectId>& changed,
+             Memory& memory, Stream& chance);
+
+  // --- The end; the nodes agree ---
+  // False if the plan has left a partition that no owner can answer for.
+  bool CanSettle() const;
+  // As a device does once a day.
+  void ReadAnewWhatWasDamaged(Device& device) const;
+  std::string Lacks(Device& device) const;
+  void JudgeAtTheEnd(Device& device, Memory& memory);
+
+ private:
+  void JudgeByOracle(Device& device, const crdt::ObjectId& object);
+  void JudgeEdits(Device& device, Memory& memory);
+  replica::PartitionId Home(const crdt::ObjectId& object) const;
+  uint32_t OwnerOf(replica::PartitionId partition) const;
+
+  const Plan& plan_;
+  SimCluster& cluster_;
+  Checker& checker_;
+  int64_t additions_ = 0;
+  int64_t elements_ = 0;
+  bool may_go_back_ = false;
+};
+
+}  // namespace dovetail::sim
+
+#endif  // DOVETAIL_TESTS_SIM_JUDGE_EDGE_WATCH_H_

@@ -1,0 +1,49 @@
+#include "tests/sim/world/shard_options.h"
+
+namespace dovetail::sim {
+
+replica::ShardOptions ToShardOptions(const PlanOptions& plan) {
+  replica::ShardOptions options;
+  options.row_cache_bytes = static_cast<size_t>(plan.row_cache_bytes);
+  options.inline_leaves_max = static_cast<size_t>(plan.inline_leaves_max);
+  options.inline_bytes_max = static_cast<size_t>(plan.inline_bytes_max);
+  options.background_fsync = plan.background_fsync != 0;
+  options.fsync_period = absl::Microseconds(plan.fsync_period_us);
+  options.sync_period_min = absl::Microseconds(plan.sync_period_min_us);
+  options.sync_period_max = absl::Microseconds(plan.sync_period_max_us);
+  options.sync_chunk_bytes = static_cast<size_t>(plan.sync_chunk_bytes);
+  options.log_bytes_max = static_cast<uint64_t>(plan.log_bytes_max);
+  options.range_chunk_bytes = static_cast<size_t>(plan.range_chunk_bytes);
+  options.transfers_at_once = static_cast<size_t>(plan.transfers_at_once);
+  options.transfer_bytes_per_second =
+      static_cast<uint64_t>(plan.transfer_bytes_per_second);
+  options.checkpoint_deltas = static_cast<uint64_t>(plan.checkpoint_deltas);
+  options.truncate_entries_per_turn =
+      static_cast<size_t>(plan.truncate_entries_per_turn);
+  options.read_hedge_after = absl::Microseconds(plan.read_hedge_after_us);
+  options.write_hedge_after = absl::Microseconds(plan.write_hedge_after_us);
+  options.hint_bytes_max = static_cast<size_t>(plan.hint_bytes_max);
+  options.superseded_dots_max = static_cast<size_t>(plan.superseded_dots_max);
+  options.hint_age_max = absl::Microseconds(plan.hint_age_max_us);
+  options.newborn_patience = absl::Microseconds(plan.newborn_patience_us);
+  options.empty_rows_per_turn = static_cast<size_t>(plan.empty_rows_per_turn);
+  options.log_age_max = absl::Microseconds(plan.log_age_max_us);
+  options.truncate_again_after =
+      absl::Microseconds(plan.truncate_again_after_us);
+  options.scrub_rows_per_round =
+      static_cast<uint64_t>(plan.scrub_rows_per_round);
+  options.big_leaf_rows = static_cast<uint64_t>(plan.big_leaf_rows);
+  options.piece_bits = static_cast<int>(plan.piece_bits);
+  options.divide_rows_per_round =
+      static_cast<uint64_t>(plan.divide_rows_per_round);
+  options.expiry_grace = absl::Milliseconds(plan.expiry_grace_ms);
+  options.expiry_clock_agreement = absl::Milliseconds(plan.expiry_agreement_ms);
+  options.quorums_default =
+      plan.strict != 0 ? replica::Quorums::kStrict : replica::Quorums::kSloppy;
+  options.requests_in_flight_max =
+      static_cast<size_t>(plan.requests_in_flight_max);
+  options.journal_bytes_max = static_cast<size_t>(plan.journal_bytes_max);
+  return options;
+}
+
+}  // namespace dovetail::sim
