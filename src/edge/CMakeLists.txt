@@ -1,6 +1,7 @@
 # What a program links to be an edge: the client library, and RocksDB.
-add_library(dovetail_edge STATIC directory.cc edge.cc uplink.cc)
+add_library(dovetail_edge STATIC c/dovetail_edge.cc directory.cc edge.cc uplink.cc)
 target_include_directories(dovetail_edge PUBLIC
+  $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/c>
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 target_link_libraries(dovetail_edge
   PUBLIC dovetail_client
@@ -9,7 +10,7 @@ target_link_libraries(dovetail_edge
 add_library(dovetail::edge ALIAS dovetail_edge)
 
 # For find_package(dovetail COMPONENTS edge), beside the component `client`.
-install(FILES include/dovetail/edge.h
+install(FILES include/dovetail/edge.h c/dovetail_edge.h
         DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dovetail COMPONENT edge)
 install(FILES edge.h
         DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dovetail/src/edge COMPONENT edge)

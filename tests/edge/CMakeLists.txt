@@ -13,6 +13,11 @@ find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 if(NOT DOVETAIL_SANITIZE)  # it looks at memory, too
   real_test("edits of devices reach a secured cluster, each once"
             devices_test.py)
+  add_executable(edge_c_program c_program.c)
+  target_link_libraries(edge_c_program PRIVATE dovetail_edge)
+  target_compile_options(edge_c_program PRIVATE -std=c99 -Wall -Wpedantic -Werror)
+  real_test("devices mirror what they subscribe to, in C too"
+            subscriptions_test.py)
   real_test("an upload outlasts a rate limit, and stops of either end"
             hardship_test.py stops)
   real_test("a device with a full disk reads and sends" hardship_test.py full)

@@ -1,0 +1,377 @@
+// dovetail_edge.h in terms of edge.h.
+#include "src/edge/c/dovetail_edge.h"
+
+#include <deque>
+#include <memory>
+#include <new>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/types/span.h"
+#include "crdt/check.h"
+#include "src/edge/edge.h"
+
+struct dovetail_edge {
+  std::unique_ptr<dovetail::Edge> edge;
+};
+
+namespace dovetail::c_interface {
+namespace {
+
+static_assert(DOVETAIL_PERSIST - DOVETAIL_ADD ==
+              static_cast<int>(crdt::Verb::kPersist));
+static_assert(DOVETAIL_MAP == static_cast<int>(Type::kMap));
+
+// --- Results ---
+
+// Owns what the members of its base point to.
+struct OwnedResult : dovetail_result {
+  std::string words;
+  View view;
+  std::deque<std::vector<dovetail_bytes>> value_lists;
+  std::deque<std::vector<dovetail_value>> field_lists;
+};
+
+constexpr dovetail_result kNoMemory{
+    DOVETAIL_RESOURCE_EXHAUSTED, "out of memory", {}, false, 0, 0};
+constexpr dovetail_result kException{
+    DOVETAIL_INTERNAL, "a C++ exception was thrown", {}, false, 0, 0};
+
+dovetail_bytes Lend(const std::string& bytes) {
+  return {bytes.c_str(), bytes.size()};
+}
+
+dovetail_value Lend(const View& view, OwnedResult& owner) {
+  std::vector<dovetail_bytes>& values = owner.value_lists.emplace_back();
+  for (const std::string& value : view.values) values.push_back(Lend(value));
+  std::vector<dovetail_value>& fields = owner.field_lists.emplace_back();
+  for (const auto& [field, inner] : view.fields) {
+    fields.push_back(Lend(inner, owner));
+    fields.back().name = {Lend(field.name), static_cast<int>(field.type)};
+  }
+  return {{{"", 0}, static_cast<int>(view.type)},
+          view.present,
+          view.flag,
+          view.number,
+          values.data(),
+          values.size(),
+          fields.data(),
+          fields.size()};
+}
+
+int HeldOf(Held held) {
+  if (held == Held::kWhole) return DOVETAIL_HELD;
+  return held == Held::kNotHeld ? DOVETAIL_NOT_HELD : DOVETAIL_NOT_READ_YET;
+}
+
+// No exception may reach a caller in C.
+template <class Call>
+const dovetail_result* ResultOf(Call call) noexcept {
+  try {
+    auto result = std::make_unique<OwnedResult>();
+    const absl::Status status = call(*result);
+    result->words = std::string(status.message());
+    result->code = static_cast<int>(status.code());
+    result->message = result->words.c_str();
+    result->value = Lend(result->view, *result);
+    return result.release();
+  } catch (const std::bad_alloc&) {
+    return &kNoMemory;
+  } catch (...) {
+    return &kException;
+  }
+}
+
+// --- Arguments ---
+
+absl::Status Null(const char* what) {
+  return absl::InvalidArgumentError(absl::StrCat(what, " is a null pointer"));
+}
+
+template <class Call>
+const dovetail_result* WithEdge(dovetail_edge* edge, Call call) noexcept {
+  return ResultOf([&](OwnedResult& result) -> absl::Status {
+    return edge == nullptr ? Null("the edge") : call(*edge->edge, result);
+  });
+}
+
+absl::Status Copy(dovetail_bytes bytes, std::string& to) {
+  if (bytes.size == 0) return absl::OkStatus();
+  if (bytes.data == nullptr) return Null("the data of bytes with a size");
+  to.assign(bytes.data, bytes.size);
+  return absl::OkStatus();
+}
+
+absl::Status Copy(int type, Type& to) {
+  if (type < DOVETAIL_REGISTER || type > DOVETAIL_MAP) {
+    return absl::InvalidArgumentError(absl::StrCat(type, " is no type"));
+  }
+  to = static_cast<Type>(type);
+  return absl::OkStatus();
+}
+
+absl::Status Copy(const dovetail_name& name, Field& to) {
+  DOVETAIL_RETURN_IF_ERROR(Copy(name.name, to.name));
+  return Copy(name.type, to.type);
+}
+
+absl::Status Copy(const dovetail_change& change, Mutation& to);
+
+template <class From, class To>
+absl::Status CopyAll(const From* first, size_t count, std::vector<To>& to) {
+  if (first == nullptr && count > 0) return Null("a list with a count");
+  for (const From& one : absl::MakeSpan(first, count)) {
+    DOVETAIL_RETURN_IF_ERROR(Copy(one, to.emplace_back()));
+  }
+  return absl::OkStatus();
+}
+
+// Into a mutation, or a read.
+template <class To>
+absl::Status CopyPlace(const dovetail_place* place, To& to) {
+  if (place == nullptr) return Null("the place");
+  DOVETAIL_RETURN_IF_ERROR(Copy(place->bucket, to.object.bucket));
+  DOVETAIL_RETURN_IF_ERROR(Copy(place->key, to.object.key));
+  DOVETAIL_RETURN_IF_ERROR(Copy(place->type, to.object.type));
+  return CopyAll(place->path, place->path_count, to.fields);
+}
+
+absl::Status Copy(const dovetail_change& change, Mutation& to) {
+  DOVETAIL_RETURN_IF_ERROR(CopyPlace(&change.place, to));
+  if (change.verb < DOVETAIL_ADD || change.verb > DOVETAIL_PERSIST) {
+    return absl::InvalidArgumentError(absl::StrCat(change.verb, " is no verb"));
+  }
+  to.verb = static_cast<crdt::Verb>(change.verb - DOVETAIL_ADD);
+  to.amount = change.amount;
+  if (change.verb == DOVETAIL_REMOVE_FIELD) {
+    DOVETAIL_RETURN_IF_ERROR(Copy(change.field, to.child));
+  }
+  DOVETAIL_RETURN_IF_ERROR(Copy(change.value, to.value));
+  return CopyAll(change.elements, change.element_count, to.elements);
+}
+
+EdgeOptions OptionsOf(const dovetail_edge_options& given) {
+  EdgeOptions options;
+  if (given.cluster != nullptr) options.cluster = given.cluster;
+  if (given.name != nullptr) options.name = given.name;
+  if (given.nodes != nullptr) {
+    options.nodes = absl::StrSplit(given.nodes, ',', absl::SkipEmpty());
+  }
+  if (given.identity != nullptr) options.identity = given.identity;
+  options.sync_by_itself = !given.sync_on_request_only;
+  if (given.pending_bytes_max != 0) {
+    options.pending_bytes_max = given.pending_bytes_max;
+  }
+  return options;
+}
+
+// `call` gets the edge, the bucket, the prefix and the result.
+template <class Call>
+const dovetail_result* WithKeys(dovetail_edge* edge, dovetail_bytes bucket,
+                                dovetail_bytes prefix, Call call) noexcept {
+  return WithEdge(edge, [&](Edge& it, OwnedResult& result) -> absl::Status {
+    std::string name, start;
+    DOVETAIL_RETURN_IF_ERROR(Copy(bucket, name));
+    DOVETAIL_RETURN_IF_ERROR(Copy(prefix, start));
+    return call(it, name, start, result);
+  });
+}
+
+// --- Reads ---
+
+absl::Status CopyPage(const dovetail_page& page, crdt::ReadSpec& to) {
+  to.limit = page.limit;
+  if (page.after == nullptr) return absl::OkStatus();
+  const Type type = to.fields.empty() ? to.object.type : to.fields.back().type;
+  return type == Type::kMap
+             ? Copy(*page.after, to.after_field.emplace())
+             : Copy(page.after->name, to.after_element.emplace());
+}
+
+absl::Status ReadInto(Edge& edge, replica::ReadRequest request,
+                      OwnedResult& result) {
+  DOVETAIL_ASSIGN_OR_RETURN(auto answer, edge.Execute(std::move(request)));
+  auto& reply = std::get<replica::ReadReply>(answer);
+  result.view = std::move(reply.result.view);
+  result.more = reply.result.more;
+  result.expires_ms = reply.result.expires_ms;
+  result.held = HeldOf(reply.receipt.held);
+  return absl::OkStatus();
+}
+
+absl::Status ListInto(Edge& edge, const std::string& bucket,
+                      const std::string& prefix, const dovetail_page& page,
+                      OwnedResult& result) {
+  std::optional<ObjectId> after;
+  if (page.after != nullptr) {
+    Field last;
+    DOVETAIL_RETURN_IF_ERROR(Copy(*page.after, last));
+    after = ObjectId{bucket, std::move(last.name), last.type};
+  }
+  // First, so that it claims no more than the listing had.
+  result.held = HeldOf(edge.Holds(bucket, prefix));
+  DOVETAIL_ASSIGN_OR_RETURN(Listing listing,
+                            edge.List(bucket, prefix, after, page.limit));
+  for (ObjectId& object : listing.objects) {
+    result.view.fields.emplace_back(Field{std::move(object.key), object.type},
+                                    View());
+  }
+  result.more = listing.more;
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+// With C linkage these are the functions of the header, in whatever namespace.
+extern "C" {
+
+dovetail_bytes dovetail_text(const char* zero_terminated) {
+  if (zero_terminated == nullptr) return {};
+  return {zero_terminated, absl::string_view(zero_terminated).size()};
+}
+
+void dovetail_result_free(const dovetail_result* result) {
+  if (result == &kNoMemory || result == &kException) return;
+  delete static_cast<const OwnedResult*>(result);
+}
+
+const dovetail_result* dovetail_edge_open(const char* directory,
+                                          const dovetail_edge_options* options,
+                                          dovetail_edge** edge) {
+  return ResultOf([&](OwnedResult&) -> absl::Status {
+    if (edge == nullptr) return Null("the place for the edge");
+    *edge = nullptr;
+    if (directory == nullptr) return Null("the directory");
+    DOVETAIL_ASSIGN_OR_RETURN(
+        auto opened,
+        Edge::Open(directory,
+                   options == nullptr ? EdgeOptions() : OptionsOf(*options)));
+    *edge = new dovetail_edge{std::move(opened)};
+    return absl::OkStatus();
+  });
+}
+
+void dovetail_edge_close(dovetail_edge* edge) { delete edge; }
+
+const dovetail_result* dovetail_edge_subscribe(dovetail_edge* edge,
+                                               dovetail_bytes bucket,
+                                               dovetail_bytes prefix) {
+  return WithKeys(edge, bucket, prefix,
+                  [](Edge& it, auto& name, auto& start, OwnedResult&) {
+                    return it.Subscribe(name, start);
+                  });
+}
+
+const dovetail_result* dovetail_edge_unsubscribe(dovetail_edge* edge,
+                                                 dovetail_bytes bucket,
+                                                 dovetail_bytes prefix) {
+  return WithKeys(edge, bucket, prefix,
+                  [](Edge& it, auto& name, auto& start, OwnedResult&) {
+                    return it.Unsubscribe(name, start);
+                  });
+}
+
+const dovetail_result* dovetail_edge_write(dovetail_edge* edge,
+                                           const dovetail_change* changes,
+                                           size_t count, bool fsync) {
+  return WithEdge(edge, [&](Edge& it, OwnedResult&) -> absl::Status {
+    replica::WriteRequest request;
+    DOVETAIL_RETURN_IF_ERROR(CopyAll(changes, count, request.operations));
+    CallOptions options;
+    if (fsync) options.durability = Durability::kFsync;
+    return it.Execute(std::move(request), options).status();
+  });
+}
+
+const dovetail_result* dovetail_edge_read(dovetail_edge* edge,
+                                          const dovetail_place* place,
+                                          const dovetail_page* page) {
+  return WithEdge(edge, [&](Edge& it, OwnedResult& result) -> absl::Status {
+    replica::ReadRequest request;
+    DOVETAIL_RETURN_IF_ERROR(CopyPlace(place, request.spec));
+    if (page != nullptr) {
+      DOVETAIL_RETURN_IF_ERROR(CopyPage(*page, request.spec));
+    }
+    return ReadInto(it, std::move(request), result);
+  });
+}
+
+const dovetail_result* dovetail_edge_contains(dovetail_edge* edge,
+                                              const dovetail_place* set,
+                                              dovetail_bytes element) {
+  return WithEdge(edge, [&](Edge& it, OwnedResult& result) -> absl::Status {
+    replica::ReadRequest request;
+    DOVETAIL_RETURN_IF_ERROR(CopyPlace(set, request.spec));
+    DOVETAIL_RETURN_IF_ERROR(Copy(element, request.spec.element.emplace()));
+    return ReadInto(it, std::move(request), result);
+  });
+}
+
+const dovetail_result* dovetail_edge_list(dovetail_edge* edge,
+                                          dovetail_bytes bucket,
+                                          dovetail_bytes prefix,
+                                          const dovetail_page* page) {
+  const dovetail_page part = page == nullptr ? dovetail_page() : *page;
+  return WithKeys(edge, bucket, prefix,
+                  [&](Edge& it, auto& name, auto& start, OwnedResult& result) {
+                    return ListInto(it, name, start, part, result);
+                  });
+}
+
+const dovetail_result* dovetail_edge_sync(dovetail_edge* edge,
+                                          uint64_t timeout_ms) {
+  return WithEdge(edge, [&](Edge& it, OwnedResult&) {
+    return it.SyncNow(absl::Milliseconds(static_cast<double>(timeout_ms)));
+  });
+}
+
+const dovetail_result* dovetail_edge_status(dovetail_edge* edge,
+                                            dovetail_sync_status* status) {
+  return WithEdge(edge, [&](Edge& it, OwnedResult&) {
+    if (status == nullptr) return Null("the status");
+    const EdgeStatus now = it.Status();
+    *status = {now.waiting,
+               now.taken,
+               now.refused,
+               now.pending_bytes,
+               0,
+               now.partitions,
+               now.partitions_behind,
+               !now.connected_to.empty()};
+    for (const EdgeSubscription& one : now.subscriptions) {
+      status->subscriptions_refused += one.refusal.ok() ? 0 : 1;
+    }
+    return now.trouble;
+  });
+}
+
+const dovetail_result* dovetail_edge_watch(dovetail_edge* edge,
+                                           dovetail_bytes bucket,
+                                           dovetail_bytes prefix,
+                                           dovetail_changed changed,
+                                           void* context, uint64_t* id) {
+  const auto tell = [changed, context](const ObjectId& object) {
+    const dovetail_place place{Lend(object.bucket), Lend(object.key),
+                               static_cast<int>(object.type), nullptr, 0};
+    changed(context, &place);
+  };
+  return WithKeys(edge, bucket, prefix,
+                  [&](Edge& it, auto& name, auto& start, OwnedResult&) {
+                    if (changed == nullptr) return Null("the callback");
+                    const Edge::WatchId made = it.Watch(name, start, tell);
+                    if (id != nullptr) *id = static_cast<uint64_t>(made);
+                    return absl::OkStatus();
+                  });
+}
+
+void dovetail_edge_unwatch(dovetail_edge* edge, uint64_t id) {
+  if (edge != nullptr) edge->edge->Unwatch(Edge::WatchId{id});
+}
+
+}  // extern "C"
+}  // namespace dovetail::c_interface
