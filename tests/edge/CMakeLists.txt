@@ -18,6 +18,7 @@ if(NOT DOVETAIL_SANITIZE)  # it looks at memory, too
   target_compile_options(edge_c_program PRIVATE -std=c99 -Wall -Wpedantic -Werror)
   real_test("devices mirror what they subscribe to, in C too"
             subscriptions_test.py)
+  real_test("the demo of edges finds every edit, once" ../demo/edge_demo.py)
   real_test("an upload outlasts a rate limit, and stops of either end"
             hardship_test.py stops)
   real_test("a device with a full disk reads and sends" hardship_test.py full)
