@@ -8,13 +8,13 @@ add_test(NAME "tidy: each rule finds a planted fault"
 add_test(NAME "demo: its checks find planted faults"
          COMMAND ${Python3_EXECUTABLE} -B
                  ${PROJECT_SOURCE_DIR}/tests/demo/demo_test.py)
-# With an empty cache it takes a minute, so it should not begin last.
+# With an empty cache it takes ten minutes, so it should not begin last.
 if(NOT DOVETAIL_SANITIZE)
   add_test(NAME "lint: clang-tidy and flake8 find no bug"
            COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tests/lint.py
                    --build ${PROJECT_BINARY_DIR})
   set_tests_properties("lint: clang-tidy and flake8 find no bug" PROPERTIES
-                       TIMEOUT 900 SKIP_RETURN_CODE 77 COST 1000)
+                       TIMEOUT 1800 SKIP_RETURN_CODE 77 COST 1000)
 endif()
 # Real processes: they want the machine for themselves.
 if(TARGET dovetaild AND TARGET dovetail)
