@@ -52,6 +52,20 @@ class Twin {
     return leaves;
   }
 
+  // Whether any delta at all has superseded a value that is in `leaves` and not
+  // of `events`.
+  bool AnySuperseded(const crdt::ObjectId& object, const Leaves& leaves,
+                     const crdt::EventSet& events) const {
+    for (const auto& [name, change] : changes_.at(object)) {
+      const auto leaf = leaves.find(change.path);
+      if (leaf == leaves.end()) continue;
+      for (const crdt::Dot dot : change.superseded) {
+        if (leaf->second.Contains(dot) && !events.Contains(dot)) return true;
+      }
+    }
+    return false;
+  }
+
  private:
   using Changes =
       std::map<std::pair<crdt::DotRun, crdt::Path>, crdt::DeltaLeaf>;

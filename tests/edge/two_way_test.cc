@@ -239,6 +239,10 @@ class TwoWay {
       if (laid && (passed_by || !seat.steady || dropped_.contains(object))) {
         continue;
       }
+      // So does one that it saw removed, if a restore has lost it and the
+      // removal.
+      if (restored_ && twin_.AnySuperseded(object, expected, cursor.shown))
+        continue;
       INFO(crdt::ToString(object), " has ", rows.size(), " leaves for ",
            expected.size());
       REQUIRE(std::all_of(rows.begin(), rows.end(), [&](const auto& row) {
