@@ -36,6 +36,7 @@ void PutSavedCounts(const SavedCounts& saved, WriteBatch& batch) {
   batch.Put(Family::kMeta, kSavedCountsKey, bytes);
 }
 
+static_assert(kSavedPrefix.size() == kPendingPrefix.size());
 uint64_t PlaceOf(absl::string_view key) {
   return ReadBigEndian(key.substr(kPendingPrefix.size()));
 }
@@ -43,6 +44,22 @@ uint64_t PlaceOf(absl::string_view key) {
 absl::Status Unreadable(absl::string_view key, const absl::Status& why) {
   return absl::DataLossError(absl::StrCat("pending write ", PlaceOf(key),
                                           " does not decode: ", why.message()));
+}
+
+// The pending or saved writes from the key `begin` up to `end`.
+absl::Status ScanWrites(Storage& storage, const std::string& begin,
+                        const std::string& end,
+                        absl::FunctionRef<bool(LoggedWrite&&)> visit) {
+  absl::Status damage;
+  DOVETAIL_RETURN_IF_ERROR(storage.Scan(
+      Family::kLog, begin, end,
+      [&](absl::string_view key, absl::string_view value) {
+        absl::StatusOr<PendingWrite> write = PendingWrite::Decode(value);
+        if (!write.ok()) damage = Unreadable(key, write.status());
+        return write.ok() &&
+               visit({PlaceOf(key), value.size(), *std::move(write)});
+      }));
+  return damage;
 }
 
 absl::Status CheckSendable(const PendingWrite& write, size_t bytes) {
@@ -125,18 +142,12 @@ absl::Status PendingLog::CommitWith(const PendingWrite& write, RowStore& rows,
 
 absl::Status PendingLog::Scan(uint64_t from,
                               absl::FunctionRef<bool(LoggedWrite&&)> visit) {
-  absl::Status damage;
   bool at_begin = from <= begin_;
-  DOVETAIL_RETURN_IF_ERROR(storage_.Scan(
-      Family::kLog, PendingKey(std::max(from, begin_)), PendingKey(end_),
-      [&](absl::string_view key, absl::string_view value) {
-        if (std::exchange(at_begin, false)) begin_ = PlaceOf(key);
-        absl::StatusOr<PendingWrite> write = PendingWrite::Decode(value);
-        if (!write.ok()) damage = Unreadable(key, write.status());
-        return write.ok() &&
-               visit({PlaceOf(key), value.size(), *std::move(write)});
-      }));
-  return damage;
+  return ScanWrites(storage_, PendingKey(std::max(from, begin_)),
+                    PendingKey(end_), [&](LoggedWrite&& logged) {
+                      if (std::exchange(at_begin, false)) begin_ = logged.place;
+                      return visit(std::move(logged));
+                    });
 }
 
 absl::Status PendingLog::Remove(const std::vector<LoggedWrite>& safe) {
@@ -214,16 +225,7 @@ absl::Status PendingLog::ScanSaved(
     uint64_t from, absl::FunctionRef<bool(LoggedWrite&&)> visit) {
   from = std::max(from, saved_begin_);
   if (from >= saved_.end) return absl::OkStatus();
-  absl::Status damage;
-  DOVETAIL_RETURN_IF_ERROR(storage_.Scan(
-      Family::kLog, SavedKey(from), SavedKey(saved_.end),
-      [&](absl::string_view key, absl::string_view value) {
-        absl::StatusOr<PendingWrite> write = PendingWrite::Decode(value);
-        if (!write.ok()) damage = Unreadable(key, write.status());
-        return write.ok() &&
-               visit({PlaceOf(key), value.size(), *std::move(write)});
-      }));
-  return damage;
+  return ScanWrites(storage_, SavedKey(from), SavedKey(saved_.end), visit);
 }
 
 absl::Status PendingLog::ChangeSaved(const SavedChange& change) {
