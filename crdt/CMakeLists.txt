@@ -27,6 +27,8 @@ add_library(dovetail_crdt STATIC
   token.cc
   type.cc
   view_text.cc
+  packed_runs.cc
+  shared_runs.cc
 )
 target_link_libraries(dovetail_crdt
   PUBLIC absl::status absl::statusor absl::strings absl::inlined_vector

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <optional>
 
 #include "crdt/check.h"
 #include "crdt/codec.h"
@@ -82,6 +83,8 @@ Intervals Common(const Intervals& a, const Intervals& b) {
   return out;
 }
 
+bool IsClient(ActorId actor) { return KindOf(actor) != ActorKind::kNode; }
+
 void CheckRun(const DotRun& run) {
   DOVETAIL_CHECK(run.first >= 1);
   DOVETAIL_CHECK(run.count >= 1);
@@ -91,32 +94,47 @@ void CheckRun(const DotRun& run) {
 }  // namespace
 
 bool EventSet::Contains(Dot dot) const {
-  const auto actor = intervals_.find(dot.actor);
-  if (actor == intervals_.end()) return false;
+  if (IsClient(dot.actor)) return RunOf(dot).has_value();
+  const auto actor = nodes_.find(dot.actor);
+  if (actor == nodes_.end()) return false;
   const auto it = NotBefore(actor->second, dot.counter);
   return it != actor->second.end() && it->first <= dot.counter;
 }
 
+std::optional<DotRun> EventSet::RunOf(Dot dot) const {
+  if (IsClient(dot.actor)) {
+    const std::optional<DotRun> found = clients_.FirstFrom(dot);
+    return found && found->Contains(dot) ? found : std::nullopt;
+  }
+  const auto actor = nodes_.find(dot.actor);
+  if (actor == nodes_.end()) return std::nullopt;
+  const auto it = NotBefore(actor->second, dot.counter);
+  if (it == actor->second.end() || it->first > dot.counter) return std::nullopt;
+  return DotRun{dot.actor, it->first, it->last - it->first + 1};
+}
+
 bool EventSet::ContainsRun(const DotRun& run) const {
   CheckRun(run);
-  const auto actor = intervals_.find(run.actor);
-  if (actor == intervals_.end()) return false;
-  const auto it = NotBefore(actor->second, run.first);
-  return it != actor->second.end() && it->first <= run.first &&
-         it->last >= run.last();
+  const std::optional<DotRun> found = RunOf({run.actor, run.first});
+  return found && found->last() >= run.last();
 }
 
 bool EventSet::IntersectsRun(const DotRun& run) const {
   CheckRun(run);
-  const auto actor = intervals_.find(run.actor);
-  if (actor == intervals_.end()) return false;
+  if (IsClient(run.actor)) {
+    const auto found = clients_.FirstFrom({run.actor, run.first});
+    return found && found->actor == run.actor && found->first <= run.last();
+  }
+  const auto actor = nodes_.find(run.actor);
+  if (actor == nodes_.end()) return false;
   const auto it = NotBefore(actor->second, run.first);
   return it != actor->second.end() && it->first <= run.last();
 }
 
 void EventSet::InsertRun(const DotRun& run) {
   CheckRun(run);
-  Intervals& intervals = intervals_[run.actor];
+  if (IsClient(run.actor)) return clients_.Insert(run);
+  Intervals& intervals = nodes_[run.actor];
   Interval merged{run.first, run.last()};
   // All that overlap or touch melt into one: [begin, end).
   const auto begin = intervals.begin() +
@@ -138,58 +156,67 @@ void EventSet::InsertRun(const DotRun& run) {
 
 void EventSet::EraseRun(const DotRun& run) {
   CheckRun(run);
-  const auto actor = intervals_.find(run.actor);
-  if (actor == intervals_.end()) return;
+  if (IsClient(run.actor)) return clients_.Erase(run);
+  const auto actor = nodes_.find(run.actor);
+  if (actor == nodes_.end()) return;
   actor->second = Without(actor->second, {{run.first, run.last()}});
-  if (actor->second.empty()) intervals_.erase(actor);
+  if (actor->second.empty()) nodes_.erase(actor);
 }
 
 void EventSet::UnionWith(const EventSet& other) {
-  for (const auto& [actor, theirs] : other.intervals_) {
-    const auto [it, inserted] = intervals_.try_emplace(actor, theirs);
+  for (const auto& [actor, theirs] : other.nodes_) {
+    const auto [it, inserted] = nodes_.try_emplace(actor, theirs);
     if (!inserted) it->second = Unite(it->second, theirs);
   }
+  if (!other.clients_.empty()) clients_ = clients_.Plus(other.clients_);
 }
 
 void EventSet::Subtract(const EventSet& other) {
-  for (const auto& [actor, theirs] : other.intervals_) {
-    const auto it = intervals_.find(actor);
-    if (it == intervals_.end()) continue;
+  for (const auto& [actor, theirs] : other.nodes_) {
+    const auto it = nodes_.find(actor);
+    if (it == nodes_.end()) continue;
     Intervals left = Without(it->second, theirs);
     if (left.empty()) {
-      intervals_.erase(it);
+      nodes_.erase(it);
     } else {
       it->second = std::move(left);
     }
   }
+  if (!other.clients_.empty()) clients_ = clients_.Minus(other.clients_);
 }
 
 EventSet EventSet::Minus(const EventSet& other) const {
   EventSet out;
-  for (const auto& [actor, mine] : intervals_) {
-    const auto it = other.intervals_.find(actor);
+  for (const auto& [actor, mine] : nodes_) {
+    const auto it = other.nodes_.find(actor);
     Intervals left =
-        it == other.intervals_.end() ? mine : Without(mine, it->second);
-    if (!left.empty()) out.intervals_.emplace(actor, std::move(left));
+        it == other.nodes_.end() ? mine : Without(mine, it->second);
+    if (!left.empty()) out.nodes_.emplace(actor, std::move(left));
   }
+  out.clients_ = clients_.Minus(other.clients_);
   return out;
 }
 
 EventSet EventSet::Intersect(const EventSet& other) const {
   EventSet out;
-  for (const auto& [actor, mine] : intervals_) {
-    const auto it = other.intervals_.find(actor);
-    if (it == other.intervals_.end()) continue;
+  for (const auto& [actor, mine] : nodes_) {
+    const auto it = other.nodes_.find(actor);
+    if (it == other.nodes_.end()) continue;
     Intervals common = Common(mine, it->second);
-    if (!common.empty()) out.intervals_.emplace(actor, std::move(common));
+    if (!common.empty()) out.nodes_.emplace(actor, std::move(common));
   }
+  // Mostly the smaller one is a part of the other, and so the result.
+  const bool fewer = clients_.run_count() <= other.clients_.run_count();
+  const SharedRuns& few = fewer ? clients_ : other.clients_;
+  if (few.empty()) return out;
+  out.clients_ = few.Minus(few.Minus(fewer ? other.clients_ : clients_));
   return out;
 }
 
 bool EventSet::IsSubsetOf(const EventSet& other) const {
-  for (const auto& [actor, mine] : intervals_) {
-    const auto it = other.intervals_.find(actor);
-    if (it == other.intervals_.end()) return false;
+  for (const auto& [actor, mine] : nodes_) {
+    const auto it = other.nodes_.find(actor);
+    if (it == other.nodes_.end()) return false;
     auto theirs = it->second.begin();
     for (const Interval& interval : mine) {
       while (theirs != it->second.end() && theirs->last < interval.last) {
@@ -200,12 +227,17 @@ bool EventSet::IsSubsetOf(const EventSet& other) const {
       }
     }
   }
-  return true;
+  return clients_.Minus(other.clients_).empty();
+}
+
+void EventSet::ShareWith(const EventSet& other) {
+  const SharedRuns& theirs = other.clients_;
+  clients_ = theirs.Minus(theirs.Minus(clients_)).Plus(clients_.Minus(theirs));
 }
 
 size_t EventSet::interval_count() const {
-  size_t count = 0;
-  for (const auto& [actor, intervals] : intervals_) count += intervals.size();
+  size_t count = clients_.run_count();
+  for (const auto& [actor, intervals] : nodes_) count += intervals.size();
   return count;
 }
 
@@ -220,34 +252,38 @@ uint64_t EventSet::dot_count() const {
 
 EventSet EventSet::OfActor(ActorId actor) const {
   EventSet out;
-  const auto it = intervals_.find(actor);
-  if (it != intervals_.end()) out.intervals_.insert(*it);
+  const auto it = nodes_.find(actor);
+  if (it != nodes_.end()) out.nodes_.insert(*it);
+  std::vector<DotRun> runs;
+  clients_.ForEachFrom({actor, 0}, [&](const DotRun& run) {
+    if (run.actor == actor) runs.push_back(run);
+    return run.actor == actor;
+  });
+  out.clients_ = SharedRuns(runs);
   return out;
 }
 
 void EventSet::ForEachRun(absl::FunctionRef<bool(const DotRun&)> visit) const {
-  for (const auto& [actor, intervals] : intervals_) {
+  for (const auto& [actor, intervals] : nodes_) {
     for (const auto& [first, last] : intervals) {
       if (!visit({actor, first, last - first + 1})) return;
     }
   }
-}
-
-void EventSet::AppendTo(Writer& out) const {
-  out.Varint(intervals_.size());
-  for (const auto& [actor, intervals] : intervals_) {
-    AppendActor(out, actor);
-    out.Varint(intervals.size());
-    uint64_t least = 1;  // the least counter the next interval may start at
-    for (const auto& [first, last] : intervals) {
-      out.Varint(first - least);
-      out.Varint(last - first);
-      least = last + 2;  // wraps only after the last interval
-    }
-  }
+  clients_.ForEachFrom(Dot(), visit);
 }
 
 namespace {
+
+void AppendIntervals(Writer& out, ActorId actor, const Intervals& intervals) {
+  AppendActor(out, actor);
+  out.Varint(intervals.size());
+  uint64_t least = 1;  // the least counter the next interval may start at
+  for (const auto& [first, last] : intervals) {
+    out.Varint(first - least);
+    out.Varint(last - first);
+    least = last + 2;  // wraps only after the last interval
+  }
+}
 
 Intervals ReadIntervals(Reader& in) {
   const size_t count = in.Count(2);
@@ -277,21 +313,48 @@ Intervals ReadIntervals(Reader& in) {
 
 }  // namespace
 
+void EventSet::AppendTo(Writer& out) const {
+  out.Varint(actor_count());
+  for (const auto& [actor, intervals] : nodes_) {
+    AppendIntervals(out, actor, intervals);
+  }
+  ActorId client{};
+  Intervals intervals;
+  clients_.ForEachFrom(Dot(), [&](const DotRun& run) {
+    if (run.actor != client && !intervals.empty()) {
+      AppendIntervals(out, client, intervals);
+      intervals.clear();
+    }
+    client = run.actor;
+    intervals.push_back({run.first, run.last()});
+    return true;
+  });
+  if (!intervals.empty()) AppendIntervals(out, client, intervals);
+}
+
 absl::StatusOr<EventSet> EventSet::ReadFrom(Reader& in) {
   EventSet out;
+  std::vector<DotRun> of_clients;
   const size_t actors = in.Count(11);
+  ActorId before{};
   for (size_t i = 0; i < actors && in.ok(); ++i) {
     const ActorId actor = ReadActor(in);
-    if (in.ok() && !out.intervals_.empty() &&
-        actor <= out.intervals_.rbegin()->first) {
+    if (in.ok() && i > 0 && actor <= before) {
       in.Fail("actors are not in ascending order");
     }
+    before = actor;
     Intervals intervals = ReadIntervals(in);
     if (!in.ok()) break;
-    out.intervals_.emplace_hint(out.intervals_.end(), actor,
-                                std::move(intervals));
+    if (!IsClient(actor)) {
+      out.nodes_.emplace_hint(out.nodes_.end(), actor, std::move(intervals));
+      continue;
+    }
+    for (const auto& [first, last] : intervals) {
+      of_clients.push_back({actor, first, last - first + 1});
+    }
   }
   if (!in.ok()) return in.status();
+  out.clients_ = SharedRuns(of_clients);
   return out;
 }
 

@@ -8,6 +8,10 @@
 // Canonical: intervals are never empty, never touch, and an actor without
 // events has no entry, so equal sets compare and encode equal.
 //
+// Processes of nodes are few and write all the time: their intervals are
+// changed in place. Those of all other actors are shared between copies
+// (shared_runs.h).
+//
 // Source: Almeida, Shoker, Baquero, "Delta State Replicated Data Types",
 // arXiv:1603.01529, section 7.2 (causal contexts and their compression).
 #ifndef DOVETAIL_CRDT_EVENT_SET_H_
@@ -16,6 +20,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +28,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "crdt/dot.h"
+#include "crdt/shared_runs.h"
 
 namespace dovetail::crdt {
 
@@ -45,20 +51,24 @@ class EventSet {
   bool Contains(Dot dot) const;
   bool ContainsRun(const DotRun& run) const;
   bool IntersectsRun(const DotRun& run) const;
+  // The longest run that has it.
+  std::optional<DotRun> RunOf(Dot dot) const;
   void Insert(Dot dot) { InsertRun({dot.actor, dot.counter, 1}); }
   // Requires: run.first >= 1, run.count >= 1, no overflow of the counter.
   void InsertRun(const DotRun& run);
   void EraseRun(const DotRun& run);
 
-  // Set algebra. Cost: O(intervals of both).
+  // Set algebra. Cost: O(intervals of both that they do not share).
   void UnionWith(const EventSet& other);
   void Subtract(const EventSet& other);
   EventSet Minus(const EventSet& other) const;
   EventSet Intersect(const EventSet& other) const;
   bool IsSubsetOf(const EventSet& other) const;
+  // Changes no event: what is equal in both is kept once from now on.
+  void ShareWith(const EventSet& other);
 
-  bool empty() const { return intervals_.empty(); }
-  size_t actor_count() const { return intervals_.size(); }
+  bool empty() const { return nodes_.empty() && clients_.empty(); }
+  size_t actor_count() const { return nodes_.size() + clients_.actor_count(); }
   size_t interval_count() const;
   uint64_t dot_count() const;
   // The events of one actor alone.
@@ -80,7 +90,8 @@ class EventSet {
  private:
   // Invariant: every vector is non-empty, sorted, and neighbours are at least
   // two counters apart.
-  std::map<ActorId, std::vector<Interval>> intervals_;
+  std::map<ActorId, std::vector<Interval>> nodes_;
+  SharedRuns clients_;
 };
 
 // Any set of dots that can answer "is this dot covered?": what the causal join
