@@ -144,12 +144,9 @@ absl::StatusOr<MirrorRows::Replaced> MirrorRows::Replace(
   std::vector<FollowedLeaf> dropped;
   if (followed.complete) {
     auto named = leaves.begin();
-    DOVETAIL_RETURN_IF_ERROR(objects_.Scan(
-        followed.object, {}, followed.after,
+    DOVETAIL_RETURN_IF_ERROR(objects_.ScanBetween(
+        followed.object, followed.after, followed.last,
         [&](const crdt::Path& path, const crdt::Leaf&) {
-          if (followed.last != crdt::Path() && path > followed.last) {
-            return false;
-          }
           while (named != leaves.end() && named->path < path) ++named;
           if (named == leaves.end() || named->path != path) {
             dropped.push_back({path});

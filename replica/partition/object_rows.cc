@@ -191,6 +191,21 @@ absl::StatusOr<Leaf> ObjectRows::Get(const ObjectId& object, const Path& path) {
 absl::Status ObjectRows::Scan(
     const ObjectId& object, const Path& prefix, const Path& after,
     absl::FunctionRef<bool(const Path&, const Leaf&)> visit) {
+  return ScanUpTo(object, prefix, after, Path(), visit);
+}
+
+absl::Status ObjectRows::ScanBetween(
+    const ObjectId& object, const Path& after, const Path& last,
+    absl::FunctionRef<bool(const Path&, const Leaf&)> visit) {
+  return ScanUpTo(
+      object, Path(), after, last, [&](const Path& path, const Leaf& leaf) {
+        return (last == Path() || path <= last) && visit(path, leaf);
+      });
+}
+
+absl::Status ObjectRows::ScanUpTo(
+    const ObjectId& object, const Path& prefix, const Path& after,
+    const Path& last, absl::FunctionRef<bool(const Path&, const Leaf&)> visit) {
   DOVETAIL_ASSIGN_OR_RETURN(Located* const at, Locate(object));
   if (!at->header.exploded) {
     // Taken out, since `visit` may ask for another object.
@@ -203,11 +218,15 @@ absl::Status ObjectRows::Scan(
   if (!after.bytes().empty()) {
     begin = std::max(begin, RangeEnd(at->key.LeafKey(after)));
   }
+  const bool bounded =
+      last != Path() && !DOVETAIL_MUTANT("rows: a scan has no end");
+  const std::string end =
+      bounded ? at->key.LeafKey(last) + '\0' : RangeEnd(first);
+  if (begin >= end) return absl::OkStatus();
   const size_t path_at = at->key.prefix.size() + 1;
   absl::Status damage;
   DOVETAIL_RETURN_IF_ERROR(rows_.Scan(
-      begin, RangeEnd(first),
-      [&](absl::string_view row_key, absl::string_view value) {
+      begin, end, [&](absl::string_view row_key, absl::string_view value) {
         const Path path =
             Path::FromTrustedBytes(std::string(row_key.substr(path_at)));
         const absl::StatusOr<Leaf> leaf =

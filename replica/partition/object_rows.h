@@ -60,6 +60,14 @@ class ObjectRows final : public crdt::StateView {
       absl::FunctionRef<bool(const crdt::Path&, const crdt::Leaf&)> visit)
       override;
 
+  // The leaves after `after` and up to `last`; an empty path is no bound. To
+  // stop a Scan there would not do: RocksDB passes over every row that was
+  // removed, up to the next one that is there.
+  absl::Status ScanBetween(
+      const crdt::ObjectId& object, const crdt::Path& after,
+      const crdt::Path& last,
+      absl::FunctionRef<bool(const crdt::Path&, const crdt::Leaf&)> visit);
+
   // Whether anything of `object` is visible. Cost: a row, or none if hot.
   absl::StatusOr<bool> IsListed(const crdt::ObjectId& object);
   // Whether it has any leaf, visible or not.
@@ -99,6 +107,10 @@ class ObjectRows final : public crdt::StateView {
   // changes, and only if it is small, for there is one of these in every
   // partition.
   absl::StatusOr<Located*> Locate(const crdt::ObjectId& object);
+  absl::Status ScanUpTo(
+      const crdt::ObjectId& object, const crdt::Path& prefix,
+      const crdt::Path& after, const crdt::Path& last,
+      absl::FunctionRef<bool(const crdt::Path&, const crdt::Leaf&)> visit);
   absl::StatusOr<crdt::Leaf> ReadLeafRow(const Located& at,
                                          const crdt::Path& path,
                                          crdt::Type leaf_type);

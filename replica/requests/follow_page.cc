@@ -244,10 +244,9 @@ absl::StatusOr<FollowPage::Run> FollowPage::ReadRun(Partition& partition,
   Run run{{from.object, true, from.after, last}};
   std::vector<FollowedLeaf>& leaves = run.followed.leaves;
   ++work_;
-  DOVETAIL_RETURN_IF_ERROR(partition.rows().objects().Scan(
-      from.object, {}, from.after,
+  DOVETAIL_RETURN_IF_ERROR(partition.rows().objects().ScanBetween(
+      from.object, from.after, last,
       [&](const crdt::Path& path, const crdt::Leaf& leaf) {
-        if (last != crdt::Path() && path > last) return false;
         run.cut_short = leaves.size() >= kPageWorkMax || run.bytes >= bytes_max;
         if (run.cut_short) return false;
         leaves.push_back({path, FitForAnswer(leaf)});

@@ -7,6 +7,7 @@
 #include "crdt/limits.h"
 #include "replica/requests/follows.h"
 #include "tests/edge/link.h"
+#include "tests/sim/disks/passing_storage.h"
 
 namespace dovetail::replica {
 namespace {
@@ -90,6 +91,67 @@ TEST_CASE("Follow: a held call is answered by a change of its keys alone") {
   CHECK(shop.till.Show(Type::kCounter, "cart/1") == "1");
   shop.link.Run(absl::Seconds(60));
   CHECK(shop.link.answered == answered + 3);  // the change, and two time-outs
+}
+
+// RocksDB keeps a mark for each row that was removed, and a scan passes over
+// all of them up to its end or its next row. This counts them.
+class Graveyard : public sim::PassingStorage {
+ public:
+  using PassingStorage::PassingStorage;
+  absl::Status Scan(
+      Family family, absl::string_view begin, absl::string_view end,
+      absl::FunctionRef<bool(absl::string_view, absl::string_view)> visit)
+      override {
+    std::string until(end);
+    const absl::Status scanned = PassingStorage::Scan(
+        family, begin, end,
+        [&](absl::string_view key, absl::string_view value) {
+          if (visit(key, value)) return true;
+          until = std::string(key);
+          return false;
+        });
+    for (auto it = removed.lower_bound(std::string(begin));
+         family == Family::kRows && it != removed.end() && *it < until; ++it) {
+      ++passed;
+    }
+    return scanned;
+  }
+
+  std::set<std::string> removed;
+  size_t passed = 0;
+};
+
+TEST_CASE("Follow: a comparison passes over each removed row once") {
+  Shop shop;
+  shop.AddMany("big", 0, 3000);
+  shop.Follow("");
+  sim::SimDisk& disk = shop.cluster.disk(0);
+  const auto before = disk.keys(Family::kRows);
+  for (int i = 0; i < 2900; ++i) {
+    shop.Write(RemoveFrom("big", {absl::StrFormat("e%06d", i)}));
+  }
+  shop.cluster.Crash(0);
+  sim::SimStorage storage(disk);
+  Graveyard graves(storage);
+  for (const auto& [key, value] : before) {
+    if (!disk.keys(Family::kRows).contains(key)) graves.removed.insert(key);
+  }
+  const ShardOptions options;
+  Shard shard(options, shop.cluster.placement(), {{}, crdt::ActorId{99}},
+              graves);
+  REQUIRE(shard.Open(shop.cluster.now()).ok());
+  FollowAsk ask;
+  ask.subscriptions = {{"b", ""}};
+  ask.parts = {{}};
+  ask.compare = shop.till.mirror->rows()
+                    .PageOf(
+                        SubscribedKeys(ask.subscriptions), std::nullopt,
+                        [](const auto&) { return true; }, 1 << 20)
+                    .value();
+  shard.HandleFollow({{}, 1, ask}, shop.cluster.now());
+  shard.EndTurn(shop.cluster.now());
+  CHECK(graves.passed >= 1000);
+  CHECK(graves.passed <= graves.removed.size());
 }
 
 TEST_CASE("Follow: each of several nested prefixes wakes its follower") {
