@@ -170,6 +170,8 @@ class Bender {
   void Bend(Replicate& it) { BendDelta(it.delta); }
   void Bend(Ack& it) { OneOf(it.events, it.synced, it.ring); }
   void Bend(Refuse& it) { OneOf(it.events, it.reason); }
+  void Bend(Abridgement& it) { OneOf(it.base, it.becomes, it.gone); }
+  void Bend(BaseUnknown& it) { Bend(it.base); }
   void Bend(Summary& it) {
     if (choices_.Flip()) {
       Bend(it.applied);
@@ -177,7 +179,7 @@ class Bender {
       return;
     }
     OneOf(it.applied, it.durable, it.answer, it.pull, it.periodic, it.ring,
-          it.state, it.standing, it.wall_ms);
+          it.state, it.standing, it.wall_ms, it.abridged);
   }
   void Bend(SyncDeltas& it) {
     if (it.deltas.empty() || choices_.Flip()) {
@@ -193,7 +195,7 @@ class Bender {
   void Bend(RangePart& it) { OneOf(it.differ, it.rows, it.rest, it.equal); }
   void Bend(RangeAnswer& it) {
     if (choices_.Flip()) return Bend(it.parts);
-    OneOf(it.status, it.context_same, it.context, it.ahead);
+    OneOf(it.status, it.context_same, it.context, it.ahead, it.abridged);
   }
   void Bend(RollQuestion& it) {
     OneOf(it.asker, it.call, it.again, it.ring, it.about);
@@ -217,7 +219,7 @@ class Bender {
   }
   void Bend(ReadAnswer& it) {
     OneOf(it.ticket, it.status, it.same, it.page.end, it.page.truncated,
-          it.context, it.standing, it.ring);
+          it.context, it.standing, it.ring, it.abridged);
   }
   void Bend(ListQuery& it) {
     OneOf(it.request.bucket, it.request.prefix, it.request.after,

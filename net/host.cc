@@ -287,7 +287,8 @@ class Host::Lane {
     } else if (const auto* change = std::get_if<PeerChange>(&input)) {
       if (change->up) {
         shard_.HandlePeerUp(change->peer, now, change->incarnation,
-                            change->answers_rolls, change->answers_follows);
+                            change->answers_rolls, change->answers_follows,
+                            change->knows_abridged);
       } else {
         shard_.HandlePeerDown(change->peer, now);
       }
@@ -504,10 +505,10 @@ void Host::Deliver(NodeId from, std::vector<Message> messages) {
 }
 
 void Host::PeerUp(NodeId peer, crdt::ActorId incarnation, bool answers_rolls,
-                  bool answers_follows) {
+                  bool answers_follows, bool knows_abridged) {
   for (const auto& lane : lanes_) {
-    lane->Push(
-        PeerChange{peer, true, incarnation, answers_rolls, answers_follows});
+    lane->Push(PeerChange{peer, true, incarnation, answers_rolls,
+                          answers_follows, knows_abridged});
   }
 }
 void Host::PeerDown(NodeId peer) {

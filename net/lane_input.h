@@ -32,6 +32,7 @@ struct PeerChange {
   crdt::ActorId incarnation{};
   bool answers_rolls = false;
   bool answers_follows = false;
+  bool knows_abridged = false;
 };
 struct NewPlacement {
   std::shared_ptr<const replica::Placement> placement;

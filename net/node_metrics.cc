@@ -186,6 +186,33 @@ constexpr ShardNumber kShardNumbers[] = {
     {"dovetail_partitions_emptying",
      "Partitions dropped here that are not completely removed yet.",
      &ShardStats::emptying},
+    {"dovetail_context_intervals",
+     "Intervals in the contexts of all partitions: about one for each start of "
+     "a node, session or edge, in each partition that it wrote to.",
+     &ShardStats::context_intervals},
+    {"dovetail_whole_summaries_total",
+     "Large contexts sent to peers whole, and not as what has changed.",
+     &ShardStats::whole_summaries},
+    {"dovetail_unknown_bases_total",
+     "Messages from peers dropped because they build on one that was lost.",
+     &ShardStats::bases_unknown},
+    {"dovetail_follows_held",
+     "Calls of edges and watches that wait for a change.",
+     &ShardStats::follows_held},
+    {"dovetail_follow_memory_bytes",
+     "Bytes of the calls of edges and watches, and of their answers.",
+     &ShardStats::follow_bytes},
+    {"dovetail_follow_bytes_sent_total", "Bytes sent to edges and watches.",
+     &ShardStats::follow_bytes_sent},
+    {"dovetail_follows_refused_total",
+     "Calls of edges and watches refused because there were too many.",
+     &ShardStats::follows_refused},
+    {"dovetail_journal_bytes", "Bytes of the names of the latest changes.",
+     &ShardStats::journal_bytes},
+    {"dovetail_journal_misses_total",
+     "Partitions that an edge or watch had to compare, because the journal did "
+     "not reach back far enough (journal_mb).",
+     &ShardStats::journal_misses},
 };
 
 void AddProcess(const NodeMetrics& metrics, Families& families) {

@@ -196,6 +196,7 @@ void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
   peer.incarnation = hello.incarnation;
   peer.answers_rolls = hello.answers_rolls;
   peer.answers_follows = hello.answers_follows;
+  peer.knows_abridged = hello.knows_abridged;
   peer.knows_rights = hello.knows_rights;
   UpdateUp(peer, "");
 }
@@ -502,6 +503,10 @@ bool PeerLinks::answers_rolls(NodeId peer) const {
 bool PeerLinks::answers_follows(NodeId peer) const {
   const Peer* known = impl_->Find(peer);
   return known != nullptr && known->answers_follows;
+}
+bool PeerLinks::knows_abridged(NodeId peer) const {
+  const Peer* known = impl_->Find(peer);
+  return known != nullptr && known->knows_abridged;
 }
 absl::Time PeerLinks::identity_ends(NodeId peer) const {
   const Peer* known = impl_->Find(peer);

@@ -147,6 +147,7 @@ class PeerLinks {
   // Whether its hello says so.
   bool answers_rolls(replica::NodeId peer) const;
   bool answers_follows(replica::NodeId peer) const;
+  bool knows_abridged(replica::NodeId peer) const;
   bool knows_rights(replica::NodeId peer) const;
   // Where it listens; port 0 has become a number.
   const Endpoint& endpoint() const;

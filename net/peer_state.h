@@ -43,6 +43,7 @@ struct Peer {
   crdt::ActorId incarnation{};
   bool answers_rolls = false;
   bool answers_follows = false;
+  bool knows_abridged = false;
   bool knows_rights = false;
   PeerLinkStats stats;
 };

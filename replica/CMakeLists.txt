@@ -108,6 +108,7 @@ add_library(dovetail_replica STATIC
   requests/follow_page.cc
   requests/follows.cc
   requests/held_follows.cc
+  abridger.cc
 )
 target_link_libraries(dovetail_replica
   PUBLIC dovetail_replica_common absl::btree

@@ -56,6 +56,23 @@ struct Refuse {
   absl::Status reason;
 };
 
+// In a message whose E is told by its difference from a base, the E of an
+// earlier summary (abridger.h): the field of E has only what is beyond that.
+// Only to nodes that have said that they know it.
+struct Abridgement {
+  crdt::ActorId process{};   // the sender's; it numbers its bases
+  uint64_t base = 0;         // 0: the empty set
+  uint64_t becomes = 0;      // of a summary that is a base itself, its number
+  crdt::EventSet gone = {};  // in the base, and not in E
+};
+
+// Replica → who has sent it an Abridgement: "I have no such base". Lost: the
+// next one that it cannot read does it.
+struct BaseUnknown {
+  crdt::ActorId process{};
+  uint64_t base = 0;
+};
+
 // Any replica → any owner, on reconnect, after a failed send, when told to by a
 // reader, and periodically: "this is what I have applied". The receiver
 // streams what the sender lacks, and answers with its own summary if it lacks
@@ -81,6 +98,8 @@ struct Summary {
   // The sender's wall clock, in milliseconds since 1970 (peer_clocks.h); 0: not
   // said.
   uint64_t wall_ms = 0;
+  // With it, `durable` has the events that are not.
+  std::optional<Abridgement> abridged = std::nullopt;
 };
 
 // Replica → owner, in answer to a Summary: deltas from the log that the
@@ -127,6 +146,7 @@ struct ReadAnswer {
   // this one does not know yet whom it has to ask.
   Standing standing = Standing::kComplete;
   RingStamp ring;
+  std::optional<Abridgement> abridged = std::nullopt;
 };
 
 // A listing is of all partitions: its messages travel as partition 0's, whose
@@ -240,6 +260,7 @@ struct RangeAnswer {
   // to date by ranges itself, and waits for them (RangeProgress::ahead).
   crdt::EventSet ahead = {};
   std::vector<RangePart> parts;
+  std::optional<Abridgement> abridged = std::nullopt;
 };
 
 // Who is over? RollQuestion and RollAnswer (roll_message.h) go to nodes alone
@@ -267,7 +288,7 @@ struct Message {
                ReadAnswer, ListQuery, ListAnswer, PresenceQuery, PresenceAnswer,
                CoverQuery, CoverAnswer, Forward, Forwarded, RangeQuery,
                RangeAnswer, RollQuestion, RollAnswer, FollowQuery,
-               FollowQueryAnswer>
+               FollowQueryAnswer, BaseUnknown>
       body;
 };
 

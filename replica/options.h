@@ -120,6 +120,10 @@ struct ShardOptions {
   // the receiver reads and writes, while requests wait: 5 to 10 ms.
   size_t sync_chunk_bytes = 64 << 10;
 
+  // An E of so many intervals is told to peers by what has changed in it
+  // (abridger.h). 64: 700 bytes, more than the rest of a summary.
+  size_t abridged_intervals_min = 64;
+
   // Rows that damage took here and that no other owner within reach can give
   // back are lost: an operator has said so. Otherwise their partition waits for
   // somebody who has them, and answers no reads.

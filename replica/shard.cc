@@ -213,6 +213,7 @@ void Shard::HandleMessage(NodeId from, Message message, Now now) {
   // A peer with another idea of the cluster: nothing here can answer it.
   if (!state_->core.Owns(message.partition)) return;
   state_->core.SetTime(now);
+  if (!state_->abridger.Expand(from, message)) return;
   state_->OnMessage(from, std::move(message), now);
 }
 
@@ -263,6 +264,8 @@ void Shard::State::OnMessage(NodeId from, Message message, Now now) {
     follows.OnQuery(from, partition, *follow);
   } else if (auto* followed = std::get_if<FollowQueryAnswer>(&body)) {
     follows.OnAnswer(from, std::move(*followed));
+  } else if (const auto* unknown = std::get_if<BaseUnknown>(&body)) {
+    abridger.OnBaseUnknown(from, partition, *unknown);
   } else {
     lists.OnPresence(std::get<PresenceAnswer>(body), now);
   }
@@ -436,12 +439,15 @@ void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
 }
 
 void Shard::HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation,
-                         bool answers_rolls, bool answers_follows) {
+                         bool answers_rolls, bool answers_follows,
+                         bool knows_abridged) {
   state_->core.SetTime(now);
   state_->core.peers_up.insert_or_assign(peer, incarnation);
   if (answers_rolls) state_->core.answer_rolls.insert(peer);
   state_->core.answer_follows.erase(peer);
   if (answers_follows) state_->core.answer_follows.insert(peer);
+  state_->core.know_abridged.erase(peer);
+  if (knows_abridged) state_->core.know_abridged.insert(peer);
   state_->core.peer_times.Forget(peer);
   for (ShardPart* part : state_->parts) part->OnPeerUp(peer, now);
 }
@@ -451,6 +457,7 @@ void Shard::HandlePeerDown(NodeId peer, Now now) {
   state_->core.peers_up.erase(peer);
   state_->core.answer_rolls.erase(peer);
   state_->core.answer_follows.erase(peer);
+  state_->core.know_abridged.erase(peer);
   state_->core.peer_times.Forget(peer);
   for (ShardPart* part : state_->parts) part->OnPeerDown(peer, now);
 }

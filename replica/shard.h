@@ -103,9 +103,11 @@ class Shard {
   // or refused a send: what it lacks is found at the next reconnect.
   // `incarnation` is the actor of the peer's process. The link to an earlier
   // one is closed, and what came by it was handed in before. `answers_rolls`:
-  // it has said that it knows RollQuestion; `answers_follows`: FollowQuery.
+  // it has said that it knows RollQuestion; `answers_follows`: FollowQuery;
+  // `knows_abridged`: Abridgement.
   void HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation = {},
-                    bool answers_rolls = false, bool answers_follows = false);
+                    bool answers_rolls = false, bool answers_follows = false,
+                    bool knows_abridged = false);
   void HandlePeerDown(NodeId peer, Now now);
   void HandleTimers(Now now);
   // The ring has changed. Requests in flight are asked anew of those who own it

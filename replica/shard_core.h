@@ -70,6 +70,7 @@ struct ShardCore {
   std::map<NodeId, crdt::ActorId> peers_up;  // with their incarnations
   std::set<NodeId> answer_rolls;             // those of them that do
   std::set<NodeId> answer_follows;
+  std::set<NodeId> know_abridged;
   bool IsUp(NodeId node) const {
     return node == identity.self || peers_up.contains(node);
   }

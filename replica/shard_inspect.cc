@@ -62,6 +62,7 @@ ShardStats Shard::stats() const {
       stats.hints += partition->log().entries();
     }
     stats.held += partition->context().applied.empty() ? 0 : 1;
+    stats.context_intervals += partition->context().applied.interval_count();
     const bool complete = state_->core.StandingOf(id) == Standing::kComplete;
     stats.incomplete += owner && !complete ? 1 : 0;
     stats.ids_reused += partition->ids_reused();
@@ -70,6 +71,9 @@ ShardStats Shard::stats() const {
     stats.emptying += partition->state().emptying() ? 1 : 0;
   }
   stats.hint_bytes = state_->core.HintBytes();
+  stats.follows_held = state_->follows.held();
+  stats.follow_bytes = state_->follows.bytes();
+  stats.journal_bytes = state_->core.journal.bytes();
   stats.transfer_pace = state_->ranges.pace().bytes_per_second();
   stats.transfer_yields = state_->ranges.pace().yields() +
                           state_->range_source.pace().yields() +

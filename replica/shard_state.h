@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "replica/abridger.h"
 #include "replica/repair/filling.h"
 #include "replica/repair/hints.h"
 #include "replica/repair/lost_tables.h"
@@ -88,8 +89,12 @@ struct Shard::State {
                    const crdt::ObjectId& object,
                    Now now) { RemoveExpired(id, partition, object, now); }),
         retirer(core),
-        follows(core, [this](NodeId peer, PartitionId partition) {
-          sync.PullFrom(peer, partition);
+        follows(core,
+                [this](NodeId peer, PartitionId partition) {
+                  sync.PullFrom(peer, partition);
+                }),
+        abridger(core, [this](NodeId peer, PartitionId partition) {
+          sync.TellAgain(peer, partition);
         }) {}
 
   absl::Status LoadClock();
@@ -146,6 +151,7 @@ struct Shard::State {
   // whether there may be more to remove than one turn does.
   bool TruncateIdleOrFull(bool regular);
   void TruncateSome(bool regular, Now now);
+  // Returns what it has cost, in entries; about `max` at the most.
   size_t Truncate(Partition& partition, size_t max);
   // What may go of its log, and what an owner may lack of that.
   struct Removable {
@@ -173,14 +179,15 @@ struct Shard::State {
   Reaper reaper;
   Retirer retirer;
   Follows follows;
+  Abridger abridger;
   // In the order in which they hear of events. By a new placement the first
   // says what this node's word is worth, and the second forgets what peers have
   // said, before anybody asks. What `reaper` begins `writes` does not go on
   // with in the same turn.
-  const std::array<ShardPart*, 16> parts = {
-      &filling, &sync,    &writes,      &sessions, &reads,  &forwards,
-      &lists,   &hints,   &lost_tables, &scrub,    &ranges, &range_source,
-      &reaper,  &retirer, &diary,       &follows};
+  const std::array<ShardPart*, 17> parts = {
+      &filling, &sync,    &writes,      &sessions, &reads,   &forwards,
+      &lists,   &hints,   &lost_tables, &scrub,    &ranges,  &range_source,
+      &reaper,  &retirer, &diary,       &follows,  &abridger};
 
   // Partitions to be brought up to date by ranges, and by whom, while as many
   // are as may be at once.
@@ -202,6 +209,9 @@ struct Shard::State {
   // Deltas ever applied per partition at the last maintenance round: one that
   // did not move is idle.
   std::map<PartitionId, uint64_t> sequence_at_round;
+  std::set<PartitionId> idle;  // at the last round, and not yet truncated
+  // Before that no checkpoint is written for being idle.
+  std::map<PartitionId, absl::Duration> next_checkpoint;
   // Deltas of others that this turn applied: refused if the commit fails.
   struct Applied {
     NodeId from{};

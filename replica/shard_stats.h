@@ -70,6 +70,16 @@ struct ShardStats {
   // 1 while something that may have expired stays, since this node's clock
   // does not agree with those of enough owners.
   uint64_t expiry_held_back = 0;
+  uint64_t context_intervals = 0;  // in the E of all partitions, now
+  uint64_t whole_summaries = 0;    // sent, of a large E (abridger.h)
+  uint64_t bases_unknown = 0;      // messages that could not be expanded
+  // Of edges and watches (follow_message.h).
+  uint64_t follows_held = 0;  // calls that wait for a change, now
+  uint64_t follow_bytes = 0;  // of calls and answers in memory, now
+  uint64_t follow_bytes_sent = 0;
+  uint64_t follows_refused = 0;  // for lack of memory
+  uint64_t journal_misses = 0;   // partitions that followers had to compare
+  uint64_t journal_bytes = 0;    // now
 };
 
 // A partition that this node owns and does not yet have all of.

@@ -12,6 +12,15 @@
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
+namespace {
+
+// A checkpoint has all of E. So many of its intervals cost as much as removing
+// an entry from the log; and with so many, one for being idle waits a round
+// more: it writes 1 KB a second then, however many have written to a partition.
+constexpr size_t kCheckpointIntervalsPerEntry = 32;
+constexpr size_t kCheckpointIntervalsPerRound = 100;
+
+}  // namespace
 
 Output Shard::EndTurn(Now now) {
   State& s = *state_;
@@ -78,6 +87,7 @@ Output Shard::EndTurn(Now now) {
   core.output.messages.reserve(out.messages.size());
   core.output.replies.reserve(out.replies.size());
   if (DOVETAIL_SIMULATED) BendMessages(out.messages, core.output.messages);
+  s.abridger.Abridge(out.messages);
   return out;
 }
 
@@ -364,18 +374,26 @@ bool Shard::State::TruncateIdleOrFull(bool regular) {
   }
   const bool may_remove = budget > 0;
   for (const auto& partition : core.partitions) {
-    bool idle = false;
+    const PartitionId id = partition->id();
     if (regular) {
-      uint64_t& seen = sequence_at_round[partition->id()];
-      idle = seen == partition->log().sequence();
-      seen = partition->log().sequence();
+      const uint64_t sequence = partition->log().sequence();
+      const bool still =
+          std::exchange(sequence_at_round[id], sequence) == sequence;
+      idle.erase(id);
+      if (still && (partition->log().since_checkpoint() == 0 ||
+                    core.steady >= next_checkpoint[id])) {
+        idle.insert(id);
+      }
     }
+    const bool is_idle = idle.contains(id);
     const bool full =
         partition->log().entries() >= core.options.checkpoint_deltas ||
         log_bytes > core.options.log_bytes_max ||
         DOVETAIL_BUGGIFY("truncate: neither idle nor full");
-    DOVETAIL_MARK_IF("truncate: full and never idle", full && !idle);
-    if (budget > 0 && (idle || full)) budget -= Truncate(*partition, budget);
+    DOVETAIL_MARK_IF("truncate: full and never idle", full && !is_idle);
+    if (budget == 0 || !(is_idle || full)) continue;
+    budget -= std::min(budget, Truncate(*partition, budget));
+    if (budget > 0) idle.erase(id);
   }
   return may_remove && budget == 0;
 }
@@ -389,6 +407,7 @@ size_t Shard::State::Truncate(Partition& partition, size_t max) {
   const uint64_t kept_before =
       partition.log().events().Intersect(removable.given_up).dot_count();
   const uint64_t bytes_before = partition.log().bytes();
+  const uint64_t unchecked = partition.log().since_checkpoint();
   absl::StatusOr<size_t> removed = partition.Truncate(removable.events, max);
   if (!removed.ok()) {
     DOVETAIL_MARK("truncate: the log cannot be read");
@@ -399,7 +418,13 @@ size_t Shard::State::Truncate(Partition& partition, size_t max) {
   core.stats.log_given_up +=
       kept_before -
       partition.log().events().Intersect(removable.given_up).dot_count();
-  return *removed;
+  if (partition.log().since_checkpoint() == unchecked) return *removed;
+  const size_t intervals = partition.context().applied.interval_count();
+  next_checkpoint[partition.id()] =
+      core.steady +
+      core.options.sync_period_min *
+          static_cast<int64_t>(intervals / kCheckpointIntervalsPerRound);
+  return *removed + intervals / kCheckpointIntervalsPerEntry;
 }
 
 void Shard::TruncateLogs() {

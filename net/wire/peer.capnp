@@ -62,6 +62,8 @@ struct Hello {
   knowsRights @15 :Bool;
   # It understands followQuery and followAnswer.
   answersFollows @16 :Bool;
+  # It understands Abridged and baseUnknown.
+  knowsAbridged @17 :Bool;
 }
 
 struct PeerMessage {
@@ -95,6 +97,7 @@ struct PeerMessage {
       stateLow @66 :UInt64;
       standing @68 :UInt8;  # replica/standing.h
       wallMs @71 :UInt64;  # the sender's clock; 0: not said
+      abridged @107 :Abridged;  # with it, `durable` is what is not
     }
     syncDeltas :group {
       deltas @11 :List(Data);
@@ -121,6 +124,7 @@ struct PeerMessage {
       epoch @70 :UInt64;
       ringHigh @76 :UInt64;  # as in ack
       ringLow @77 :UInt64;
+      abridged @108 :Abridged;
     }
     listQuery :group {
       ticket @24 :ReadTicket;
@@ -193,6 +197,7 @@ struct PeerMessage {
       supersededAt @89 :Data;  # of all leaves; both as in readAnswer
       parts @63 :Data;
       ahead @87 :Data;  # absent: none
+      abridged @109 :Abridged;
     }
     # These two only if the other's hello says that it knows them.
     rollQuestion :group {
@@ -221,7 +226,21 @@ struct PeerMessage {
       status @105 :Status;
       answer @106 :Data;
     }
+    baseUnknown :group {
+      process @110 :UInt64;
+      base @111 :UInt64;
+    }
   }
+}
+
+# In place of `applied`, which is absent then: a node that does not know this
+# refuses the frame, and never takes the difference for the whole.
+struct Abridged {
+  process @0 :UInt64;  # an actor
+  base @1 :UInt64;
+  becomes @2 :UInt64;
+  more @3 :Data;  # event sets, both
+  gone @4 :Data;
 }
 
 # Names one question of a roll call (replica/roll_message.h).

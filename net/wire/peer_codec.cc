@@ -147,8 +147,23 @@ void Encode(const crdt::LeafPage& page, peer_wire::LeafPage::Builder out) {
 }
 
 template <class Body>
-void EncodeContext(const crdt::Context& context, Body& body) {
-  body.setApplied(AsData(context.applied.Encode()));
+void EncodeApplied(const crdt::EventSet& applied,
+                   const std::optional<replica::Abridgement>& abridged,
+                   Body& body) {
+  if (!abridged) return body.setApplied(AsData(applied.Encode()));
+  auto out = body.initAbridged();
+  out.setProcess(crdt::ActorBits(abridged->process));
+  out.setBase(abridged->base);
+  out.setBecomes(abridged->becomes);
+  out.setMore(AsData(applied.Encode()));
+  out.setGone(AsData(abridged->gone.Encode()));
+}
+
+// Of a read or range answer.
+template <class Answer, class Body>
+void EncodeContext(const Answer& answer, Body& body) {
+  const crdt::Context& context = answer.context;
+  EncodeApplied(context.applied, answer.abridged, body);
   body.setSuperseded(AsData(context.superseded.dots().Encode()));
   if (context.superseded.empty()) return;
   std::string bytes;
@@ -187,7 +202,7 @@ struct BodyEncoder {
   }
   void operator()(const replica::Summary& m) {
     auto body = out.initSummary();
-    body.setApplied(AsData(m.applied.Encode()));
+    EncodeApplied(m.applied, m.abridged, body);
     body.setDurable(AsData(m.durable.Encode()));
     body.setAnswer(m.answer);
     body.setPeriodic(m.periodic);
@@ -224,8 +239,9 @@ struct BodyEncoder {
     if (!m.status.ok()) return;
     body.setStanding(static_cast<uint8_t>(m.standing));
     if (!m.same) Encode(m.page, body.initPage());
-    if (m.same && m.context == crdt::Context()) return;  // it was not wanted
-    EncodeContext(m.context, body);
+    // It was not wanted.
+    if (m.same && !m.abridged && m.context == crdt::Context()) return;
+    EncodeContext(m, body);
   }
   void operator()(const replica::ListQuery& m) {
     auto body = out.initListQuery();
@@ -316,7 +332,7 @@ struct BodyEncoder {
     Encode(m.status, body.initStatus());
     if (!m.status.ok()) return;
     if (!m.context_same) {
-      EncodeContext(m.context, body);
+      EncodeContext(m, body);
     }
     if (!m.ahead.empty()) body.setAhead(AsData(m.ahead.Encode()));
     body.setParts(AsData(replica::EncodeRangeParts(m.parts)));
@@ -339,6 +355,11 @@ struct BodyEncoder {
     Encode(m.status, body.initStatus());
     body.setAnswer(AsData(m.answer));
   }
+  void operator()(const replica::BaseUnknown& m) {
+    auto body = out.initBaseUnknown();
+    body.setProcess(crdt::ActorBits(m.process));
+    body.setBase(m.base);
+  }
 };
 
 size_t EstimateBytes(const crdt::EventSet& events) {
@@ -350,14 +371,20 @@ size_t EstimateBytes(const crdt::Superseded& superseded) {
          (crdt::kDotBytesMax + 4) * superseded.size();
 }
 
+size_t EstimateBytes(const std::optional<replica::Abridgement>& abridged) {
+  return abridged ? 64 + EstimateBytes(abridged->gone) : 0;
+}
+
 struct BlobBytes {
+  size_t operator()(const replica::BaseUnknown&) { return 0; }
   size_t operator()(const replica::Replicate& m) { return m.delta.size(); }
   size_t operator()(const replica::Ack&) { return 0; }
   size_t operator()(const replica::Refuse& m) {
     return m.reason.message().size();
   }
   size_t operator()(const replica::Summary& m) {
-    return EstimateBytes(m.applied) + EstimateBytes(m.durable);
+    return EstimateBytes(m.applied) + EstimateBytes(m.durable) +
+           EstimateBytes(m.abridged);
   }
   size_t operator()(const replica::SyncDeltas& m) {
     size_t bytes = 0;
@@ -375,6 +402,7 @@ struct BlobBytes {
   size_t operator()(const replica::ReadAnswer& m) {
     size_t bytes = m.status.message().size() + m.page.end.bytes().size() +
                    EstimateBytes(m.context.applied) +
+                   EstimateBytes(m.abridged) +
                    EstimateBytes(m.context.superseded);
     for (const auto& [path, leaf] : m.page.leaves.children()) {
       bytes += path.bytes().size() + kPageLeafBytes;
@@ -460,6 +488,7 @@ struct BlobBytes {
   size_t operator()(const replica::RangeAnswer& m) {
     size_t bytes = 64 + m.status.message().size() +
                    EstimateBytes(m.context.applied) +
+                   EstimateBytes(m.abridged) +
                    EstimateBytes(m.context.superseded) + EstimateBytes(m.ahead);
     for (const replica::RangePart& part : m.parts) {
       bytes += replica::BytesOf(part);
@@ -490,6 +519,7 @@ std::string EncodeHello(const PeerHello& hello) {
   out.setExpands(hello.expands);
   out.setAnswersRolls(hello.answers_rolls);
   out.setAnswersFollows(hello.answers_follows);
+  out.setKnowsAbridged(hello.knows_abridged);
   out.setReplaces(hello.replaces);
   out.setKnowsRights(hello.knows_rights);
   return ToSmallFrame(message);

@@ -51,6 +51,7 @@ struct PeerHello {
   bool replaces = false;
   bool knows_rights = true;     // of a configuration (rights_table.h)
   bool answers_follows = true;  // replica::FollowQuery
+  bool knows_abridged = true;   // replica::Abridgement
   friend bool operator==(const PeerHello&, const PeerHello&) = default;
 };
 struct PeerRefusal {

@@ -168,9 +168,10 @@ replica::RingStamp DecodeRing(Body in) {
 absl::StatusOr<replica::Summary> DecodeSummary(
     peer_wire::PeerMessage::Summary::Reader in) {
   replica::Summary summary;
-  DOVETAIL_ASSIGN_OR_RETURN(summary.applied, DecodeEvents(in.getApplied()));
+  DOVETAIL_ASSIGN_OR_RETURN(summary.applied,
+                            peer_parts::DecodeApplied(in, summary.abridged));
   DOVETAIL_ASSIGN_OR_RETURN(summary.durable, DecodeEvents(in.getDurable()));
-  if (!summary.durable.IsSubsetOf(summary.applied)) {
+  if (!summary.abridged && !summary.durable.IsSubsetOf(summary.applied)) {
     return Malformed("a summary with durable events that are not applied");
   }
   summary.answer = in.getAnswer();
@@ -202,9 +203,11 @@ absl::StatusOr<replica::SyncDeltas> DecodeSyncDeltas(
 
 // Of a read or range answer.
 template <class Body>
-absl::StatusOr<crdt::Context> DecodeContext(Body in) {
+absl::StatusOr<crdt::Context> DecodeContext(
+    Body in, std::optional<replica::Abridgement>& abridged) {
   crdt::Context context;
-  DOVETAIL_ASSIGN_OR_RETURN(context.applied, DecodeEvents(in.getApplied()));
+  DOVETAIL_ASSIGN_OR_RETURN(context.applied,
+                            peer_parts::DecodeApplied(in, abridged));
   if (in.hasSupersededAt()) {
     crdt::Reader reader(AsView(in.getSupersededAt()));
     reader.ExpectVersion();
@@ -250,7 +253,8 @@ absl::StatusOr<replica::RangeAnswer> DecodeRangeAnswer(
   if (!answer.status.ok()) return answer;
   answer.context_same = !in.hasApplied() && !in.hasSuperseded();
   if (!answer.context_same) {
-    DOVETAIL_ASSIGN_OR_RETURN(answer.context, DecodeContext(in));
+    DOVETAIL_ASSIGN_OR_RETURN(answer.context,
+                              DecodeContext(in, answer.abridged));
   }
   if (in.hasAhead()) {
     DOVETAIL_ASSIGN_OR_RETURN(answer.ahead, DecodeEvents(in.getAhead()));
@@ -274,7 +278,7 @@ absl::StatusOr<replica::ReadAnswer> DecodeReadAnswer(
   } else if (!in.hasApplied() && !in.hasSuperseded()) {
     return answer;
   }
-  DOVETAIL_ASSIGN_OR_RETURN(answer.context, DecodeContext(in));
+  DOVETAIL_ASSIGN_OR_RETURN(answer.context, DecodeContext(in, answer.abridged));
   return answer;
 }
 
@@ -464,6 +468,8 @@ absl::StatusOr<decltype(Message::body)> DecodeBody(
       return peer_parts::DecodeFollowQuery(in.getFollowQuery());
     case peer_wire::PeerMessage::FOLLOW_ANSWER:
       return peer_parts::DecodeFollowAnswer(in.getFollowAnswer());
+    case peer_wire::PeerMessage::BASE_UNKNOWN:
+      return peer_parts::DecodeBaseUnknown(in.getBaseUnknown());
   }
   return Malformed("an unknown message");
 }
@@ -515,6 +521,7 @@ absl::StatusOr<PeerHello> DecodeHello(peer_wire::Hello::Reader in) {
   hello.expands = in.getExpands();
   hello.answers_rolls = in.getAnswersRolls();
   hello.answers_follows = in.getAnswersFollows();
+  hello.knows_abridged = in.getKnowsAbridged();
   hello.replaces = in.getReplaces();
   hello.knows_rights = in.getKnowsRights();
   return hello;

@@ -95,6 +95,22 @@ absl::StatusOr<crdt::ObjectId> DecodeObject(peer_wire::Object::Reader in) {
   return object;
 }
 
+absl::StatusOr<crdt::EventSet> DecodeAbridged(peer_wire::Abridged::Reader in,
+                                              replica::Abridgement& out) {
+  DOVETAIL_ASSIGN_OR_RETURN(out.process, DecodeActor(in.getProcess()));
+  out.base = in.getBase();
+  out.becomes = in.getBecomes();
+  DOVETAIL_ASSIGN_OR_RETURN(out.gone, DecodeEvents(in.getGone()));
+  return DecodeEvents(in.getMore());
+}
+
+absl::StatusOr<replica::BaseUnknown> DecodeBaseUnknown(
+    peer_wire::PeerMessage::BaseUnknown::Reader in) {
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::ActorId process,
+                            DecodeActor(in.getProcess()));
+  return replica::BaseUnknown{process, in.getBase()};
+}
+
 absl::StatusOr<replica::FollowQuery> DecodeFollowQuery(
     peer_wire::PeerMessage::FollowQuery::Reader in) {
   replica::FollowQuery query;

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -38,6 +39,18 @@ absl::StatusOr<replica::ReadTicket> DecodeTicket(
     peer_wire::ReadTicket::Reader in);
 absl::StatusOr<crdt::Type> DecodeType(uint8_t byte);
 absl::StatusOr<crdt::ObjectId> DecodeObject(peer_wire::Object::Reader in);
+
+// Returns what it has in place of E.
+absl::StatusOr<crdt::EventSet> DecodeAbridged(peer_wire::Abridged::Reader in,
+                                              replica::Abridgement& out);
+template <class Body>
+absl::StatusOr<crdt::EventSet> DecodeApplied(
+    Body in, std::optional<replica::Abridgement>& abridged) {
+  if (!in.hasAbridged()) return DecodeEvents(in.getApplied());
+  return DecodeAbridged(in.getAbridged(), abridged.emplace());
+}
+absl::StatusOr<replica::BaseUnknown> DecodeBaseUnknown(
+    peer_wire::PeerMessage::BaseUnknown::Reader in);
 
 // What these two carry stays bytes here.
 absl::StatusOr<replica::FollowQuery> DecodeFollowQuery(

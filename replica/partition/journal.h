@@ -57,6 +57,7 @@ class Journal {
   // Grows by one whenever a quarter of it has been written anew.
   uint64_t quarters() const { return written_ / (bytes_max_ / 4 + 1); }
 
+  size_t bytes() const { return bytes_; }
   // By the calls below: a measure of their work.
   uint64_t entries_read() const { return entries_read_; }
 

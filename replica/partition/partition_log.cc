@@ -14,32 +14,55 @@
 namespace dovetail::replica {
 namespace {
 
-// Visits the log entries that begin at an event of `wanted`, with the size of
-// their values, in (actor, counter) order, until `visit` returns false.
-absl::Status ScanLog(
-    Storage& storage, PartitionId partition, const crdt::EventSet& wanted,
-    absl::FunctionRef<bool(const LogEntry&, size_t value_bytes)> visit) {
+// From so many intervals on, one scan over all of them is cheaper than one for
+// each, though it passes over what was removed in between.
+constexpr size_t kOneScanIntervalsMin = 256;
+
+using VisitEntry = absl::FunctionRef<bool(const LogEntry&, size_t value_bytes)>;
+
+// Visits the log entries from `first` to `last`, with the size of their values,
+// until `visit` returns false. Returns whether it has not.
+absl::StatusOr<bool> ScanEntries(Storage& storage, PartitionId partition,
+                                 crdt::Dot first, crdt::Dot last,
+                                 VisitEntry visit) {
   absl::Status damage;
   bool go_on = true;
+  const absl::Status scanned = storage.Scan(
+      Family::kLog, LogKey(partition, first), LogKey(partition, last) + '\0',
+      [&](absl::string_view key, absl::string_view value) {
+        const absl::StatusOr<LogEntry> entry = DecodeLogEntry(key, value);
+        damage = entry.status();
+        return go_on = entry.ok() && visit(*entry, value.size());
+      });
+  damage.Update(scanned);
+  DOVETAIL_RETURN_IF_ERROR(damage);
+  return go_on;
+}
+
+// The same for those that begin at an event of `wanted`, in (actor, counter)
+// order. `logged` are the events of the log.
+absl::Status ScanLog(Storage& storage, PartitionId partition,
+                     const crdt::EventSet& wanted, const crdt::EventSet& logged,
+                     VisitEntry visit) {
+  const size_t intervals = wanted.interval_count();
+  const bool at_once = (intervals >= kOneScanIntervalsMin &&
+                        2 * wanted.dot_count() >= logged.dot_count()) ||
+                       DOVETAIL_BUGGIFY("log: one scan for all that is wanted");
+  std::optional<crdt::Dot> first;
+  size_t seen = 0;
+  absl::StatusOr<bool> goes_on = true;
   wanted.ForEachRun([&](const crdt::DotRun& run) {
-    const std::string begin = LogKey(partition, {run.actor, run.first});
-    std::string end = LogKey(partition, {run.actor, run.last()});
-    end.push_back('\0');
-    absl::Status scanned = storage.Scan(
-        Family::kLog, begin, end,
-        [&](absl::string_view key, absl::string_view value) {
-          absl::StatusOr<LogEntry> entry = DecodeLogEntry(key, value);
-          if (!entry.ok()) {
-            damage = entry.status();
-            return false;
-          }
-          go_on = visit(*entry, value.size());
-          return go_on;
+    if (!at_once || !first) first = {run.actor, run.first};
+    if (at_once && ++seen < intervals) return true;
+    goes_on = ScanEntries(
+        storage, partition, *first, {run.actor, run.last()},
+        [&](const LogEntry& entry, size_t value_bytes) {
+          return !wanted.Contains({entry.events.actor, entry.events.first}) ||
+                 visit(entry, value_bytes);
         });
-    damage.Update(scanned);
-    return go_on && damage.ok();
+    return goes_on.value_or(false);
   });
-  return damage;
+  return goes_on.status();
 }
 
 }  // namespace
@@ -62,7 +85,8 @@ absl::StatusOr<size_t> PartitionLog::Truncate(const crdt::EventSet& stable,
   std::vector<crdt::DotRun> gone;
   uint64_t bytes = 0;
   const absl::Status scanned = ScanLog(
-      storage_, id_, stable, [&](const LogEntry& entry, size_t value_bytes) {
+      storage_, id_, stable, events_,
+      [&](const LogEntry& entry, size_t value_bytes) {
         DOVETAIL_MARK_IF("truncate: no more in this turn", gone.size() >= max);
         if (gone.size() >= max) return false;
         if (!stable.ContainsRun(entry.events)) return true;
@@ -85,9 +109,10 @@ absl::Status PartitionLog::Read(
     const crdt::EventSet& wanted,
     absl::FunctionRef<bool(const crdt::DotRun&, absl::string_view)> visit)
     const {
-  return ScanLog(storage_, id_, wanted, [&](const LogEntry& entry, size_t) {
-    return visit(entry.events, entry.delta);
-  });
+  return ScanLog(storage_, id_, wanted, events_,
+                 [&](const LogEntry& entry, size_t) {
+                   return visit(entry.events, entry.delta);
+                 });
 }
 
 void PartitionLog::Checkpoint(PartitionRows& rows) {

@@ -142,6 +142,10 @@ class Sync final : public ShardPart {
   uint64_t LackingOf(PartitionId partition) const;
   // A summary of the partition to everybody whom it concerns.
   void TellAll(PartitionId partition);
+  // One that takes the place of a summary that did not reach `peer`.
+  void TellAgain(NodeId peer, PartitionId partition) {
+    SendSummary(peer, partition, /*answer=*/true, /*periodic=*/false);
+  }
   // How far each other owner is behind this node, by NodeId. Cost: O(intervals
   // of both) for each partition and owner.
   std::vector<SyncLag> Lags() const;

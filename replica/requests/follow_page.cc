@@ -96,6 +96,7 @@ absl::Status FollowPage::AddChanges(FollowAnswer::Part& part) {
   DOVETAIL_RETURN_IF_ERROR(status);
   if (!reaches || bytes_ > kPageBytesHardMax) {
     DOVETAIL_MARK("follow: the journal does not reach");
+    ++core_.stats.journal_misses;
     bytes_ = bytes_before;
     work_ += kPageWorkMax / 64;
     part.verdict = FollowAnswer::Verdict::kCompare;

@@ -136,6 +136,7 @@ void Follows::Enqueue(FollowCall call) {
   call.bytes = MemoryOf(call.ask);
   const bool full = bytes_ + call.bytes > kFollowsBytesMax;
   bytes_ += call.bytes;
+  core_.stats.follows_refused += full ? 1 : 0;
   if (full) return Reply(call, TooManyFollows());
   // A follower that asks again has given up the call that is held here.
   if (call.ask.journal == JournalName() && !call.ask.compare) {
@@ -275,7 +276,9 @@ absl::StatusOr<size_t> Follows::Fill(const FollowAsk& ask,
     if (part.verdict == Verdict::kTold) told.insert(id);
     if (part.verdict == Verdict::kTold && !ask.compare) {
       part.unseen = part.events;
-      part.unseen.UnionWith(asked.unseen);
+      if (!DOVETAIL_MUTANT("follow: a position without the events beside it")) {
+        part.unseen.UnionWith(asked.unseen);
+      }
       DOVETAIL_RETURN_IF_ERROR(page.AddChanges(part));
     }
     event_bytes += WireBytesOf(part.events) + WireBytesOf(part.unseen);
@@ -344,6 +347,7 @@ void Follows::ReleaseSynced() {
 void Follows::Reply(const FollowCall& call,
                     absl::StatusOr<std::string> answer) {
   bytes_ -= call.bytes;
+  if (answer.ok()) core_.stats.follow_bytes_sent += answer->size();
   const NodeId gateway = call.follower.first;
   if (gateway == core_.identity.self) {
     core_.output.follows.push_back(

@@ -46,6 +46,8 @@ class Follows final : public ShardPart {
   void OnAnswer(NodeId from, FollowQueryAnswer answer);
   // Requires: the turn is committed, and `touched` still names its partitions.
   void Serve();
+  size_t held() const { return held_.size(); }
+  size_t bytes() const { return bytes_ + unsynced_bytes_; }
   bool WaitsForFsync() const { return !unsynced_.empty(); }
 
   void OnPeerDown(NodeId peer, Now now) override;

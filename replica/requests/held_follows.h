@@ -41,6 +41,7 @@ class HeldFollows {
   void WakeDue(absl::Duration now);
   void WakeAll() { WakeDue(absl::InfiniteDuration()); }
 
+  size_t size() const { return held_.size(); }
   bool empty() const { return held_.empty(); }
   absl::Duration next_deadline() const {
     return due_.empty() ? absl::InfiniteDuration() : due_.begin()->first;

@@ -186,6 +186,10 @@ std::vector<Setting> SettingsOfUse() {
        [](C& c, S& t) { return SetNumber(c.block_cache_mb, t, 8, 1 << 20); }},
       {{"row_cache_mb", "memory for hot rows, in MiB (default 64)"},
        [](C& c, S& t) { return SetNumber(c.row_cache_mb, t, 1, 1 << 20); }},
+      {{"journal_mb",
+        "memory for the names of the latest changes, from which edges\n"
+        "and watches are served, in MiB (default 32)"},
+       [](C& c, S& t) { return SetNumber(c.journal_mb, t, 1, 1 << 14); }},
       {{"memory_budget_mb",
         "turn clients away before the node uses more memory, in MiB\n"
         "(default: three quarters of what there is)"},

@@ -60,6 +60,7 @@ struct Config {
   uint32_t w = 0;
   uint32_t block_cache_mb = 128;
   uint32_t row_cache_mb = 64;
+  uint32_t journal_mb = 32;
   uint32_t memory_budget_mb = 0;  // 0: MemoryBudgetDefault()
   uint32_t disk_reserve_mb = 256;
   absl::Duration fsync_period = absl::Seconds(1);

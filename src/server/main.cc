@@ -333,6 +333,8 @@ net::Node::Config NodeConfig(const Config& config, const ClusterState& state,
   out.shard.request_timeout_default = config.request_timeout;
   out.shard.row_cache_bytes =
       (size_t{config.row_cache_mb} << 20) / config.shards;
+  out.shard.journal_bytes_max =
+      (size_t{config.journal_mb} << 20) / config.shards;
   out.shard.fsync_period = config.fsync_period;
   out.shard.accept_loss = config.accept_loss;
   out.shard.newborn_patience = kNewbornPatience;

@@ -149,6 +149,43 @@ TEST_CASE("Peer codec: the call of a follower and its answer come back") {
   CHECK(answer.answer == "a");
 }
 
+TEST_CASE("Peer codec: no earlier release takes a difference for the whole") {
+  replica::Abridgement abridged{crdt::ActorId{5}, 7, 8};
+  abridged.gone.Insert({crdt::ActorId{1}, 3});
+  replica::Summary summary;
+  summary.durable.Insert({crdt::ActorId{2}, 1});
+  replica::ReadAnswer read;
+  read.same = true;
+  replica::RangeAnswer ranges;
+  summary.abridged = read.abridged = ranges.abridged = abridged;
+  const auto check = [&](const auto& body) {
+    const Message back = RoundTrip({{}, body});
+    const auto& its =
+        std::get<std::decay_t<decltype(body)>>(back.body).abridged;
+    REQUIRE(its.has_value());
+    CHECK((its->process == abridged.process && its->base == 7 &&
+           its->becomes == 8 && its->gone == abridged.gone));
+  };
+  check(summary);
+  check(read);
+  check(ranges);
+  RoundTrip({{}, replica::BaseUnknown{crdt::ActorId{5}, 7}});
+  // What such a release sees of them.
+  const std::string none = crdt::EventSet().Encode();
+  const auto events = kj::arrayPtr(none.data(), none.size()).asBytes();
+  CheckRefused({
+      {"peer frame", [&](auto m) { m.initSummary().setDurable(events); }},
+      {"peer frame",
+       [&](auto m) {
+         auto answer = m.initReadAnswer();
+         answer.setSame(true);
+         answer.setSuperseded(events);
+       }},
+      {"peer frame",
+       [&](auto m) { m.initRangeAnswer().setSuperseded(events); }},
+  });
+}
+
 TEST_CASE("Peer codec: roll calls that nobody sends are refused") {
   CheckRefused({
       {"more members than a ring has",

@@ -72,8 +72,8 @@ void Cluster::Part(uint32_t a, uint32_t b) {
 }
 
 void Cluster::Meet(uint32_t a, uint32_t b) {
-  at(a).HandlePeerUp(NodeId{b}, NowAt(a), nodes_[b].actor, true, true);
-  at(b).HandlePeerUp(NodeId{a}, NowAt(b), nodes_[a].actor, true, true);
+  at(a).HandlePeerUp(NodeId{b}, NowAt(a), nodes_[b].actor, true, true, true);
+  at(b).HandlePeerUp(NodeId{a}, NowAt(b), nodes_[a].actor, true, true, true);
   EndTurn(a);
   EndTurn(b);
 }
@@ -93,8 +93,8 @@ absl::Status Cluster::Start(uint32_t node) {
   for (uint32_t peer = 0; peer < size(); ++peer) {
     if (peer == node || !running(peer)) continue;
     n.shard->HandlePeerUp(NodeId{peer}, NowAt(node), nodes_[peer].actor, true,
-                          true);
-    at(peer).HandlePeerUp(NodeId{node}, NowAt(peer), n.actor, true, true);
+                          true, true);
+    at(peer).HandlePeerUp(NodeId{node}, NowAt(peer), n.actor, true, true, true);
     EndTurn(peer);
   }
   EndTurn(node);

@@ -101,5 +101,41 @@ TEST_CASE("Sources: two that are being filled give each other the rest") {
   }
 }
 
+// Its rows show events of a source that has gone, and its context does not.
+TEST_CASE("Sources: one that is half filled says what its rows are ahead by") {
+  ShardOptions options;
+  options.range_chunk_bytes = 100;
+  Cluster cluster(3, 1, options);
+  REQUIRE(cluster.Write(0, Count("early", 1)).ok());
+  REQUIRE(cluster.Settle().has_value());
+  cluster.Crash(2);
+  cluster.disk(2).Wipe();
+  for (int i = 0; i < 100; ++i) {
+    REQUIRE(cluster.Write(0, Count("late" + std::to_string(i), 1)).ok());
+  }
+  cluster.network().clear();
+  cluster.ForgetLog(0);
+  cluster.StartRanges(1, 0);
+  while (cluster.at(1).stats().range_rows < 10) {
+    cluster.Advance(absl::Milliseconds(1));
+    if (!cluster.network().empty()) cluster.Deliver(0);
+  }
+  cluster.Crash(0);
+  cluster.network().clear();
+  REQUIRE(cluster.Start(2).ok());
+  for (int i = 0; cluster.at(2).stats().range_syncs_done == 0; ++i) {
+    REQUIRE(i < 10'000);
+    cluster.Advance(absl::Milliseconds(1));
+    cluster.DeliverAll();
+  }
+  REQUIRE(cluster.at(2).Digests()[0].events == 1);
+  REQUIRE(cluster.at(2).Digests()[0].row_entries > 1);
+  RequestOptions here = Cluster::R(1);
+  here.here = true;
+  crdt::ReadSpec spec;
+  spec.object = {"b", "late0", crdt::Type::kCounter};
+  CHECK(absl::IsUnavailable(cluster.Read(2, spec, here).status()));
+}
+
 }  // namespace
 }  // namespace dovetail::replica

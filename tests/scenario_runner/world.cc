@@ -205,7 +205,8 @@ void World::TellReachable(NodeId who, const Traffic& traffic) {
     if (Reaches({who, peer})) {
       ShardOf(who).HandlePeerUp(peer, NowOf(At(who)), {},
                                 /*answers_rolls=*/false,
-                                /*answers_follows=*/true);
+                                /*answers_follows=*/true,
+                                /*knows_abridged=*/true);
     } else {
       ShardOf(who).HandlePeerDown(peer, NowOf(At(who)));
     }

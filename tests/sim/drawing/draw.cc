@@ -58,6 +58,15 @@ void DrawEdges(Plan& plan) {
   if (chance.OneIn(3)) {
     plan.options.journal_bytes_max = chance.LogBetween(1'000, 50'000);
   }
+  // So that their nodes get by ranges what no journal has.
+  if (chance.OneIn(3))
+    plan.options.log_bytes_max = chance.LogBetween(100, 1'000);
+}
+
+// In half of them a few writers count as many.
+void DrawAbridging(Plan& plan) {
+  Stream chance(plan.seed, "abridging");
+  if (chance.Half()) plan.options.abridged_intervals_min = chance.Between(1, 5);
 }
 
 // Half of the clusters have nodes that own only a part.
@@ -362,6 +371,7 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   DrawTransfers(transfers, plan.options);
   DrawLies(plan);
   DrawEdges(plan);
+  DrawAbridging(plan);
   const bool calm = chance.OneIn(10);
   // Where every copy may go, or be damaged, nobody knows what still expires.
   const bool may_expire = profile != "loss" && profile != "damage";

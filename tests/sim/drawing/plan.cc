@@ -167,6 +167,7 @@ const std::vector<OptionField>& OptionFields() {
       {"superseded_dots_max", &O::superseded_dots_max},
       {"edges", &O::edges},
       {"journal_bytes_max", &O::journal_bytes_max},
+      {"abridged_intervals_min", &O::abridged_intervals_min},
       {"duration_us", &O::duration_us},
       {"may_lose", &O::may_lose},
       {"core", &O::core},

@@ -43,6 +43,8 @@ replica::ShardOptions ToShardOptions(const PlanOptions& plan) {
   options.requests_in_flight_max =
       static_cast<size_t>(plan.requests_in_flight_max);
   options.journal_bytes_max = static_cast<size_t>(plan.journal_bytes_max);
+  options.abridged_intervals_min =
+      static_cast<size_t>(plan.abridged_intervals_min);
   return options;
 }
 

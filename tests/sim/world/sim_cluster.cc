@@ -363,7 +363,9 @@ void SimCluster::Turn(uint32_t id, uint32_t lane_index) {
     PassOnTold(id, shard);
   }
   replica::Output output = shard.EndTurn(now);
-  observer_.OnTurn(id, shard, output);
+  replica::Output shown = output;
+  for (Envelope& envelope : shown.messages) whole_.MakeWhole(envelope.message);
+  observer_.OnTurn(id, shard, shown);
   trace_.Add(scheduler_.now_us(), "turn", id, inputs,
              output.messages.size() + (output.replies.size() << 20), [&] {
                return absl::StrCat("node ", id, " lane ", lane_index, ": ",
@@ -428,9 +430,13 @@ void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
     observer_.BeforeRequest(id, shard, *request);
     shard.HandleRequest(std::move(*request), now);
   } else if (auto* peer = std::get_if<PeerInput>(&input)) {
-    const Message copy = peer->message;
+    Message copy = peer->message;
+    const bool abridged = whole_.MakeWhole(copy);
+    const uint64_t unknown = abridged ? shard.stats().bases_unknown : 0;
     observer_.BeforeMessage(id, shard, copy);
     shard.HandleMessage(peer->from, std::move(peer->message), now);
+    if (abridged && shard.stats().bases_unknown > unknown)
+      return;  // as if lost
     observer_.AfterMessage(id, shard, SeatOf(peer->from), copy);
   } else if (auto* follow = std::get_if<replica::FollowRequest>(&input)) {
     shard.HandleFollow(std::move(*follow), now);
@@ -457,8 +463,11 @@ void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
   } else {
     const auto& change = std::get<PeerChange>(input);
     if (change.incarnation != crdt::ActorId{}) {
+      // Some processes stand for an earlier release.
+      const bool knows_abridged = crdt::ActorBits(change.incarnation) % 7 != 0;
       shard.HandlePeerUp(change.peer, now, change.incarnation,
-                         /*answers_rolls=*/true, /*answers_follows=*/true);
+                         /*answers_rolls=*/true, /*answers_follows=*/true,
+                         knows_abridged);
     } else {
       observer_.BeforePeerDown(id, shard);
       shard.HandlePeerDown(change.peer, now);
@@ -537,7 +546,9 @@ std::vector<std::pair<uint32_t, std::string>> SimCluster::Encode(
     const replica::RingStamp& ring) {
   std::vector<std::vector<const Message*>> by_peer(size());
   for (const Envelope& envelope : messages) {
-    if (observer_.OnSend(id, envelope)) {
+    Envelope shown = envelope;
+    whole_.MakeWhole(shown.message);
+    if (observer_.OnSend(id, shown)) {
       by_peer[SeatOf(envelope.to)].push_back(&envelope.message);
     }
   }

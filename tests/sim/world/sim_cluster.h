@@ -23,6 +23,7 @@
 #include "tests/sim/world/network.h"
 #include "tests/sim/world/node.h"
 #include "tests/sim/world/scheduler.h"
+#include "tests/sim/world/whole_messages.h"
 
 namespace dovetail::sim {
 
@@ -270,6 +271,7 @@ class SimCluster {
   std::vector<Node> nodes_;
   Stream chance_;
   uint64_t turns_ = 0;
+  WholeMessages whole_;
 };
 
 }  // namespace dovetail::sim
