@@ -27,6 +27,7 @@ add_library(dovetail_crdt STATIC
   token.cc
   type.cc
   view_text.cc
+  last_word.cc
   packed_runs.cc
   shared_runs.cc
 )

@@ -10,9 +10,9 @@
 // has every addition to it that exists: what arrives later was then among what
 // the reset took back. That is its writer, for nobody else extends it; and,
 // once its writer has ended, a replica that knows to have all of it
-// (EntryWriters). A reset that may retire what it observed does so at once. By
-// a token or under an operation id it never does: these come to the same delta
-// everywhere.
+// (EntryWriters, last_word.h). A reset that may retire what it observed does so
+// at once. By a token or under an operation id it never does: these come to the
+// same delta everywhere.
 //
 // Anomaly: the value saturates at the ends of int64; the entries do not.
 // Source: the causal counters of Almeida, Shoker, Baquero (arXiv:1603.01529),

@@ -144,7 +144,13 @@ absl::StatusOr<SessionWriter::Prepared> SessionWriter::Prepare(
   if (!built.delta) return prepared;
   next_ += built.delta->events.count;
   Remember(*built.delta, prepared.written);
+  last_word_.Note(*built.delta);
   return prepared;
+}
+
+std::optional<SessionWriter::Prepared> SessionWriter::PrepareLastWord() const {
+  if (!last_word_.IsDue()) return std::nullopt;
+  return Prepared{{last_word_.id(), {}}, {last_word_.operation()}, {}};
 }
 
 void SessionWriter::CarryOwn(Operation& operation) const {

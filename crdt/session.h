@@ -37,6 +37,7 @@
 #include "crdt/delta.h"
 #include "crdt/dot.h"
 #include "crdt/hlc.h"
+#include "crdt/last_word.h"
 #include "crdt/leaf.h"
 #include "crdt/operation.h"
 #include "crdt/path.h"
@@ -99,6 +100,9 @@ class SessionWriter {
   // unused, and what it wrote to is begun anew: were the refusal wrong, a
   // later addition would drown in the entry.
   void Forget(const Prepared& prepared);
+  // What to send when the session ends, if anything (last_word.h). Nothing may
+  // be prepared after it.
+  std::optional<Prepared> PrepareLastWord() const;
 
   // Leaves remembered at the most; past it all are forgotten, which costs an
   // entry more for each counter that is written again. About 1 MiB.
@@ -112,6 +116,7 @@ class SessionWriter {
   uint64_t next_ = 1;
   // Counters and set elements: the live dots of this session.
   std::map<LeafKey, Leaf> own_;
+  LastWord last_word_;
 };
 
 }  // namespace dovetail::crdt

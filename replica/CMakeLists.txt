@@ -128,6 +128,8 @@ add_library(dovetail_replica_edge STATIC
   edge/overlay.cc
   edge/saved_review.cc
   edge/subscriptions.cc
+  edge/discard.cc
+  edge/mirror_take_back.cc
 )
 target_link_libraries(dovetail_replica_edge
   PUBLIC dovetail_replica

@@ -184,7 +184,7 @@ add_test_executable(planted_tests
   replica/storm_test.cc replica/superseded_test.cc
   replica/transfer_pace_test.cc replica/two_rings_test.cc
   sim/marks.cc sim/world/swim_world.cc
-  edge/follow_test.cc edge/two_way_test.cc
+  edge/follow_test.cc edge/last_word_test.cc edge/two_way_test.cc
   replica/many_writers_test.cc replica/random_operation.cc)
 target_link_libraries(planted_tests PRIVATE dovetail_replica_edge_sim
   dovetail_sim_support_sim dovetail_sim_hooks dovetail_flags

@@ -68,6 +68,8 @@ class Downloader {
   // caller that waits. Requires: there are such. Errors: of the storage.
   absl::Status SweepSome(std::set<crdt::ObjectId>& changed);
 
+  // That write has left the log, and is laid over nothing any more.
+  void OnDiscarded(uint64_t place) { overlay_.Forget(place); }
   // Has the next answers confirm all that is saved so far.
   void DoubtSaved();
   // Has everything asked for at once, refused subscriptions too.

@@ -11,6 +11,7 @@
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "replica/edge/observe.h"
+#include "replica/edge/overlay.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
 
@@ -58,7 +59,23 @@ absl::Status Mirror::Open() {
   }
   DOVETAIL_RETURN_IF_ERROR(subscriptions_.Open());
   pending_.set_saves(!subscriptions_.all().empty());
-  return pending_.Open();
+  DOVETAIL_RETURN_IF_ERROR(pending_.Open());
+  if (DOVETAIL_MUTANT("edge: keeps its actor")) return GoOnAsLastWriter();
+  return absl::OkStatus();
+}
+
+absl::Status Mirror::GoOnAsLastWriter() {
+  if (partitions_ == 0) return absl::OkStatus();
+  const auto note = [this](LoggedWrite&& logged) {
+    const crdt::Delta delta = DeltaOf(logged.write).value();
+    if (delta.events.first >> kGuessedRangeBits != 0) return true;
+    writer_ = {delta.events.actor, logged.write.secret};
+    uint64_t& next = NumberingOf(*PartitionOfAll(logged.write.operations)).next;
+    next = std::max(next, delta.events.last() + 1);
+    return true;
+  };
+  DOVETAIL_RETURN_IF_ERROR(pending_.ScanSaved(0, note));
+  return pending_.Scan(0, note);
 }
 
 absl::Status Mirror::Subscribe(const Subscription& subscription) {
@@ -91,18 +108,35 @@ absl::Status Mirror::LearnPartitions(uint32_t partitions) {
   if (absl::IsResourceExhausted(kept)) return absl::OkStatus();
   if (!kept.ok()) return kept;
   partitions_ = partitions;
-  writer_.reset();  // its numbers go by the guess
+  const absl::Status ended = EndWriter();  // its numbers go by the guess
+  return absl::IsResourceExhausted(ended) ? absl::OkStatus() : ended;
+}
+
+absl::Status Mirror::EndWriter() {
+  const std::optional<EdgeWriter> writer = std::exchange(writer_, std::nullopt);
+  if (!writer) return absl::OkStatus();
+  for (const auto& [partition, numbering] : numberings_) {
+    const crdt::LastWord& word = numbering.last_word;
+    if (!word.IsDue()) continue;
+    DOVETAIL_RETURN_IF_ERROR(
+        pending_.CommitWith({PendingWrite::State::kLastWord,
+                             {},
+                             writer->secret,
+                             {word.id(), {}},
+                             {word.operation()}},
+                            rows_.turn(), CommitMode::kWritten));
+  }
   return absl::OkStatus();
 }
 
-uint64_t& Mirror::NextEvent(PartitionId partition) {
+Mirror::Numbering& Mirror::NumberingOf(PartitionId partition) {
   if (!writer_) {
     writer_ = options_.draw_writer();
-    next_events_.clear();
+    numberings_.clear();
   }
   const uint64_t range =
       partitions_ == 0 ? uint64_t{Index(partition)} << kGuessedRangeBits : 0;
-  return next_events_.try_emplace(partition, range + 1).first->second;
+  return numberings_.try_emplace(partition, Numbering{range + 1}).first->second;
 }
 
 absl::StatusOr<PartitionId> Mirror::PartitionOfAll(
@@ -160,16 +194,18 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
       Observed observed,
       Observe(rows_.objects(), write.operations, write.removed_until));
 
-  uint64_t& next = NextEvent(partition);
+  Numbering& numbering = NumberingOf(partition);
   PendingWrite made;
   made.secret = writer_->secret;
   // No hybrid clock: tokens order the writes of a device, and a clock that was
   // once years ahead would stay there.
-  made.id = {{writer_->actor, next}, {wall_ms, 0}};
+  made.id = {{writer_->actor, numbering.next}, {wall_ms, 0}};
   made.operations = std::move(observed.operations);
   OwnEntries own(storage_, writer_->actor);
   for (crdt::Operation& one : made.operations) {
-    if (AddsToCounter(one)) DOVETAIL_RETURN_IF_ERROR(own.Carry(one));
+    if (AddsToCounter(one)) {
+      DOVETAIL_RETURN_IF_ERROR(own.Carry(one, rows_.objects()));
+    }
   }
   DOVETAIL_ASSIGN_OR_RETURN(
       const crdt::SessionDelta built,
@@ -187,7 +223,8 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
       writer_.reset();  // the batch may turn up at a restart, with its numbers
       return MarkMaybe(std::move(committed));
     }
-    next += built.delta->events.count;
+    numbering.next += built.delta->events.count;
+    numbering.last_word.Note(*built.delta);
     ++write.reply.deltas;
   } else if (synced) {
     // That it is gone already may not be on disk yet.

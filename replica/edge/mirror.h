@@ -26,6 +26,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "crdt/delta.h"
+#include "crdt/last_word.h"
 #include "replica/edge/mirror_rows.h"
 #include "replica/edge/own_entries.h"
 #include "replica/edge/pending.h"
@@ -86,6 +87,12 @@ class Mirror {
   // Likewise in steps: any number of expired objects may lie before a page.
   absl::Status Step(LocalList& list, uint64_t wall_ms);
 
+  // Removes pending writes, and what they wrote from the rows (discard.h).
+  absl::Status TakeBack(const std::vector<LoggedWrite>& newest_first);
+  // For a clean stop: logs the last words of its actor (crdt/last_word.h). A
+  // later write has another. After an error some are missing, as after a crash.
+  absl::Status EndWriter();
+
   // What a node says, before anything is sent to it. Errors: FailedPrecondition
   // if another number was said before: that was another cluster.
   absl::Status LearnPartitions(uint32_t partitions);
@@ -109,8 +116,14 @@ class Mirror {
   absl::StatusOr<bool> DropExpired(LocalWrite& write, uint64_t wall_ms);
   absl::Status DropPart(const crdt::ObjectId& object, crdt::Path& after);
   absl::Status Apply(const crdt::Delta& delta, OwnEntries& own);
-  // The number of the next event there; draws a writer if there is none.
-  uint64_t& NextEvent(PartitionId partition);
+  struct Numbering {
+    uint64_t next = 0;  // event
+    crdt::LastWord last_word = {};
+  };
+  // Draws a writer if there is none.
+  Numbering& NumberingOf(PartitionId partition);
+  // A planted bug.
+  absl::Status GoOnAsLastWriter();
 
   Storage& storage_;
   const MirrorOptions options_;
@@ -119,7 +132,7 @@ class Mirror {
   PendingLog pending_;
   uint32_t partitions_ = 0;
   std::optional<EdgeWriter> writer_;
-  std::map<PartitionId, uint64_t> next_events_;  // of that writer
+  std::map<PartitionId, Numbering> numberings_;  // of that writer
 };
 
 }  // namespace dovetail::replica

@@ -65,6 +65,7 @@ absl::StatusOr<bool> Overlay::CatchUp() {
     if (bytes >= kIndexedBytesPerStep) until = std::min(until, logged.place);
     if (logged.place >= until) return false;
     bytes += logged.bytes;
+    if (logged.write.state == PendingWrite::State::kLastWord) return true;
     const absl::StatusOr<crdt::Delta> delta = DeltaOf(logged.write);
     damage.Update(delta.status());
     if (!delta.ok()) return false;

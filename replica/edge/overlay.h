@@ -41,6 +41,8 @@ class Overlay {
 
   // The write at `place` is no longer laid over.
   void Lift(uint64_t place, const crdt::Delta& delta);
+  // Neither is one that the log has lost; the index keeps its place in vain.
+  void Forget(uint64_t place) { built_.erase(place); }
   // Gives its memory back; CatchUp begins anew.
   void Clear();
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
+#include "crdt/hooks.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
@@ -60,10 +61,14 @@ absl::StatusOr<crdt::Leaf> OwnEntries::Get(const std::string& key) {
   return read_[key] = std::move(own);
 }
 
-absl::Status OwnEntries::Carry(crdt::Operation& addition) {
+absl::Status OwnEntries::Carry(crdt::Operation& addition,
+                               crdt::StateView& rows) {
   const crdt::Path path = crdt::Path::OfFields(addition.fields);
-  DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf own,
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::Leaf own,
                             Get(OwnEntryKey(addition.object, path)));
+  if (DOVETAIL_MUTANT("edge: an entry is extended from the mirror")) {
+    DOVETAIL_ASSIGN_OR_RETURN(own, rows.Get(addition.object, path));
+  }
   if (own.empty()) return absl::OkStatus();
   addition.observed = {addition.object, path, {}};
   addition.observed->Observe(path, crdt::Type::kCounter, own);

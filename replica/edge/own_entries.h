@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "crdt/delta.h"
 #include "crdt/operation.h"
+#include "crdt/state_view.h"
 #include "replica/store/row_store.h"
 #include "replica/store/storage.h"
 
@@ -29,8 +30,9 @@ class OwnEntries {
   OwnEntries(Storage& storage, crdt::ActorId actor)
       : storage_(storage), actor_(actor) {}
 
-  // Gives an addition the entry that it extends, if there is one.
-  absl::Status Carry(crdt::Operation& addition);
+  // Gives an addition the entry that it extends, if there is one. Only a
+  // planted bug looks at `rows`.
+  absl::Status Carry(crdt::Operation& addition, crdt::StateView& rows);
   // Adds to the turn of `rows` what a delta makes of the entry in a counter.
   absl::Status Note(const crdt::DotRun& events, const crdt::DeltaLeaf& counter,
                     RowStore& rows);

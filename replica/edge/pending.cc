@@ -97,10 +97,17 @@ size_t BytesInCall(const PendingWrite& write, size_t bytes) {
   return bytes;
 }
 
-uint64_t& PendingLog::CountOf(PendingWrite::State state) {
-  return state == PendingWrite::State::kWaiting ? counts_.waiting
-         : state == PendingWrite::State::kTaken ? counts_.taken
-                                                : counts_.refused;
+void PendingLog::Count(PendingWrite::State state, size_t bytes, int sign) {
+  using State = PendingWrite::State;
+  const auto one = static_cast<uint64_t>(sign);
+  if (state == State::kLastWord) {
+    counts_.last_words += one;
+    return;
+  }
+  counts_.bytes += one * bytes;
+  (state == State::kWaiting ? counts_.waiting
+   : state == State::kTaken ? counts_.taken
+                            : counts_.refused) += one;
 }
 
 absl::Status PendingLog::Open() {
@@ -112,8 +119,7 @@ absl::Status PendingLog::Open() {
           damage = Unreadable(key, PendingWrite::Decode(value).status());
           return false;
         }
-        ++CountOf(static_cast<PendingWrite::State>(value[1]));
-        counts_.bytes += value.size();
+        Count(static_cast<PendingWrite::State>(value[1]), value.size(), 1);
         end_ = PlaceOf(key) + 1;
         return true;
       }));
@@ -135,9 +141,32 @@ absl::Status PendingLog::CommitWith(const PendingWrite& write, RowStore& rows,
   // The place is spent also if this fails: the batch may turn up at a restart.
   rows.PutOther(Family::kLog, PendingKey(end_++), std::move(encoded));
   DOVETAIL_RETURN_IF_ERROR(rows.Commit(mode));
-  ++CountOf(write.state);
-  counts_.bytes += bytes;
+  Count(write.state, bytes, 1);
   return absl::OkStatus();
+}
+
+absl::Status PendingLog::CommitWithout(const std::vector<LoggedWrite>& gone,
+                                       RowStore& rows) {
+  for (const LoggedWrite& logged : gone) {
+    rows.DeleteOther(Family::kLog, PendingKey(logged.place));
+  }
+  DOVETAIL_RETURN_IF_ERROR(rows.Commit(CommitMode::kWritten));
+  for (const LoggedWrite& logged : gone) {
+    Count(logged.write.state, logged.bytes, -1);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::optional<LoggedWrite>> PendingLog::FindPending(
+    uint64_t place) {
+  std::optional<LoggedWrite> found;
+  DOVETAIL_RETURN_IF_ERROR(ScanWrites(storage_, PendingKey(place),
+                                      PendingKey(place + 1),
+                                      [&](LoggedWrite&& logged) {
+                                        found = std::move(logged);
+                                        return false;
+                                      }));
+  return found;
 }
 
 absl::Status PendingLog::Scan(uint64_t from,
@@ -162,10 +191,9 @@ absl::Status PendingLog::Remove(const std::vector<LoggedWrite>& safe) {
   }
   DOVETAIL_RETURN_IF_ERROR(status);
   for (const LoggedWrite& logged : safe) {
-    --CountOf(logged.write.state);
-    counts_.bytes -= logged.bytes;
+    Count(logged.write.state, logged.bytes, -1);
   }
-  if (counts_.writes() == 0) begin_ = end_;
+  if (counts_.writes() + counts_.last_words == 0) begin_ = end_;
   return absl::OkStatus();
 }
 
@@ -182,9 +210,8 @@ absl::Status PendingLog::SetState(LoggedWrite& logged,
   WriteBatch batch;
   batch.Put(Family::kLog, PendingKey(logged.place), encoded);
   DOVETAIL_RETURN_IF_ERROR(storage_.Commit(batch, CommitMode::kWritten));
-  --CountOf(logged.write.state);
-  ++CountOf(state);
-  counts_.bytes = counts_.bytes - logged.bytes + encoded.size();
+  Count(logged.write.state, logged.bytes, -1);
+  Count(state, encoded.size(), 1);
   logged.bytes = encoded.size();
   logged.write = std::move(changed);
   return absl::OkStatus();
@@ -208,6 +235,7 @@ absl::Status PendingLog::Save(const std::vector<LoggedWrite>& safe,
                               WriteBatch batch) {
   SavedCounts saved = saved_;
   for (const LoggedWrite& logged : safe) {
+    if (logged.write.state == PendingWrite::State::kLastWord) continue;
     const std::string encoded = logged.write.Encode();
     batch.Put(Family::kLog, SavedKey(logged.place), encoded);
     saved.end = std::max(saved.end, logged.place + 1);

@@ -34,6 +34,9 @@ struct PendingWrite {
     kWaiting = 0,
     kTaken = 1,    // a node has it, but no majority on disk
     kRefused = 2,  // the node that was asked last does not take it
+    // No write of the user's (crdt/last_word.h): one node is enough for it, and
+    // if that refuses it, it is dropped.
+    kLastWord = 3,
   };
   State state = State::kWaiting;
   absl::Status refusal;
@@ -60,7 +63,8 @@ struct PendingCounts {
   uint64_t waiting = 0;
   uint64_t taken = 0;
   uint64_t refused = 0;
-  uint64_t bytes = 0;
+  uint64_t bytes = 0;  // of these three
+  uint64_t last_words = 0;
   uint64_t writes() const { return waiting + taken + refused; }
   friend bool operator==(const PendingCounts&, const PendingCounts&) = default;
 };
@@ -94,6 +98,11 @@ class PendingLog {
   absl::Status CommitWith(const PendingWrite& write, RowStore& rows,
                           CommitMode mode);
 
+  // The same with these writes leaving the log for good.
+  absl::Status CommitWithout(const std::vector<LoggedWrite>& gone,
+                             RowStore& rows);
+
+  absl::StatusOr<std::optional<LoggedWrite>> FindPending(uint64_t place);
   // Visits the writes from place `from` on until `visit` returns false.
   absl::Status Scan(uint64_t from,
                     absl::FunctionRef<bool(LoggedWrite&&)> visit);
@@ -119,7 +128,8 @@ class PendingLog {
   const PendingCounts& counts() const { return counts_; }
 
  private:
-  uint64_t& CountOf(PendingWrite::State state);
+  // One more of that state and size, or with -1 one less.
+  void Count(PendingWrite::State state, size_t bytes, int sign);
   absl::Status OpenSaved();
   absl::Status Save(const std::vector<LoggedWrite>& safe, WriteBatch batch);
 

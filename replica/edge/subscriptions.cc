@@ -7,6 +7,7 @@
 #include "crdt/codec.h"
 #include "crdt/hooks.h"
 #include "crdt/text.h"
+#include "replica/hash.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
@@ -212,6 +213,29 @@ absl::Status Subscriptions::ReadAnew(PartitionId partition) {
   FollowCursor cursor = CursorOf(partition);
   cursor.BeginComparing();
   return CommitWith({{partition, std::move(cursor)}});
+}
+
+absl::Status Subscriptions::Refill(const std::set<crdt::ObjectId>& objects,
+                                   uint32_t partitions) {
+  if (partitions == 0) return absl::OkStatus();  // nothing was ever fetched
+  std::set<PartitionId> theirs;
+  std::optional<Book> book;
+  for (const crdt::ObjectId& object : objects) {
+    if (!keys_.Has(object.bucket, object.key)) continue;
+    theirs.insert(PartitionOf(object.bucket, object.key, partitions));
+    for (const auto& [one, entry] : all()) {
+      if (entry.state != State::kWhole || one.bucket != object.bucket ||
+          !object.key.starts_with(one.prefix)) {
+        continue;
+      }
+      if (!book) book = book_;
+      book->entries[one].state = State::kFilling;
+    }
+  }
+  for (const PartitionId partition : theirs) {
+    DOVETAIL_RETURN_IF_ERROR(ReadAnew(partition));
+  }
+  return book ? Save(*std::move(book), CommitMode::kWritten) : absl::OkStatus();
 }
 
 }  // namespace dovetail::replica

@@ -65,6 +65,9 @@ class Subscriptions {
   absl::Status CommitWith(FollowCursors changed);
   // Rows of the partition are about to be wrong: it is compared from the start.
   absl::Status ReadAnew(PartitionId partition);
+  // The same for these objects, whose subscriptions are not whole until then.
+  absl::Status Refill(const std::set<crdt::ObjectId>& objects,
+                      uint32_t partitions);
   // Those partitions, since the last call.
   std::set<PartitionId> TakeReadAnew() { return std::exchange(read_anew_, {}); }
 

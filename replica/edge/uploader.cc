@@ -63,6 +63,7 @@ absl::StatusOr<Uploader::Outcome> Uploader::OutcomeOf(const Try& all) {
   Outcome outcome = absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(log_.Scan(0, [&](LoggedWrite&& oldest) {
     if (oldest.place >= all.end) return false;
+    if (oldest.write.state == State::kLastWord) return true;
     outcome.reset();
     if (oldest.write.state == State::kRefused) outcome = oldest.write.refusal;
     return false;
@@ -177,6 +178,10 @@ absl::Status Uploader::Read(absl::Duration now) {
       return false;
     }
     actor = write.id.first.actor;
+    if (write.state == State::kLastWord) {
+      to_one.push_back(std::move(logged));
+      return true;
+    }
     const bool refused = write.state == State::kRefused;
     if (refused || IsParked(write)) {
       Park(write, now);
@@ -222,6 +227,15 @@ PartitionId Uploader::PartitionOfWrite(const PendingWrite& write) const {
 
 // --- Answers ---
 
+void Uploader::OnDiscarded(uint64_t place) {
+  for (auto& [id, flight] : flights_) {
+    if (flight.writes.front().place <= place &&
+        place <= flight.writes.back().place) {
+      flight.discarded.insert(place);
+    }
+  }
+}
+
 void Uploader::OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
                         absl::Duration now) {
   auto found = flights_.extract(call);
@@ -233,7 +247,11 @@ void Uploader::OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
   std::vector<LoggedWrite> safe, to_one;
   for (size_t i = 0; i < results.size(); ++i) {
     LoggedWrite& logged = flight.writes[i];
-    if (!results[i].ok()) {
+    if (flight.discarded.contains(logged.place)) continue;
+    if (logged.write.state == State::kLastWord &&
+        (results[i].ok() || IsRefusal(results[i]))) {
+      safe.push_back(std::move(logged));
+    } else if (!results[i].ok()) {
       if (OnFailed(logged, results[i], now) && flight.to_majority) {
         to_one.push_back(std::move(logged));
       }

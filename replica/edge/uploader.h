@@ -68,6 +68,9 @@ class Uploader {
   void OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
                 absl::Duration now);
 
+  // That write has left the log: an answer to it says nothing.
+  void OnDiscarded(uint64_t place);
+
   // When Next has something to do, unless an answer or a write comes before.
   absl::Duration NextTurn(absl::Duration now) const;
   // A pass is due that had better go to the next gateway.
@@ -93,6 +96,7 @@ class Uploader {
     bool to_majority = true;
     bool sent = false;
     std::vector<LoggedWrite> writes;
+    absl::btree_set<uint64_t> discarded = {};  // places
   };
   struct Pass {
     uint64_t number = 0;

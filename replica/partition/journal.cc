@@ -9,6 +9,7 @@
 #include "crdt/codec.h"
 #include "crdt/dot_codec.h"
 #include "crdt/hooks.h"
+#include "crdt/last_word.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
@@ -60,6 +61,7 @@ void Journal::Append(PartitionId partition, const crdt::Delta& delta,
   crdt::Writer names(&names_);
   const crdt::ObjectId* previous = nullptr;
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
+    if (crdt::IsLastWord(delta)) break;
     const bool same = previous != nullptr && *previous == leaf.object;
     previous = &leaf.object;
     AppendChanged(names, same ? nullptr : previous, leaf.path);

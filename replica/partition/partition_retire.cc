@@ -13,6 +13,7 @@
 #include "crdt/check.h"
 #include "crdt/counter.h"
 #include "crdt/hooks.h"
+#include "crdt/last_word.h"
 #include "crdt/limits.h"
 #include "crdt/mutate.h"
 #include "replica/partition/partition.h"
@@ -32,14 +33,16 @@ bool IsOfNode(crdt::Dot entry) {
 
 bool Partition::IsOver(crdt::Dot entry) const {
   // While rows are on their way they may show less than E says.
-  return entries_.over.contains(entry.actor) && !repair_.lacks_rows();
+  if (repair_.lacks_rows()) return false;
+  return IsOfNode(entry) ? entries_.over.contains(entry.actor)
+                         : crdt::HasEnded(entry, context().applied);
 }
 
 void EntryNotes::NoteReset(const crdt::ObjectId& object, const crdt::Path& path,
                            const crdt::Leaf& leaf) {
   if (crdt::LeafTypeOf(object.type, path.bytes()) != crdt::Type::kCounter ||
       reset_rows.size() >= kResetRowsMax ||
-      crdt::EntriesToRetire(leaf, IsOfNode).empty()) {
+      crdt::EntriesToRetire(leaf, [](crdt::Dot) { return true; }).empty()) {
     return;
   }
   reset_rows.push_back(MakeObjectKey(object).LeafKey(path));

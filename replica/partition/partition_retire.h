@@ -37,7 +37,7 @@ struct EntryNotes {
   // Processes of nodes that have ended, of which all that exists is here
   // (roll_call.h).
   std::set<crdt::ActorId> over;
-  // Keys of rows that were left with a wholly reset entry of a node.
+  // Keys of rows that were left with a wholly reset entry.
   std::vector<std::string> reset_rows;
   // If that is so of this leaf.
   void NoteReset(const crdt::ObjectId& object, const crdt::Path& path,

@@ -1,5 +1,5 @@
-// Takes away what is left of counters that were reset: entries of nodes'
-// processes that show nothing any more (crdt/counter.h).
+// Takes away what is left of counters that were reset: entries that show
+// nothing any more (crdt/counter.h).
 //
 //   Round      once a second: takes the rows that partitions have noted, and
 //              retires what was reset `kRetireAfter` ago
@@ -9,6 +9,8 @@
 // partition. Those of processes that are over are retired by complete owners,
 // once a roll has been called (roll_caller.h): by the first one in reach, and
 // by the others only if it has left them for a while; two at once do no harm.
+// Those of sessions and devices are retired by whoever has their last word
+// (crdt/last_word.h).
 // What is forgotten here is found again by the scrub, which reads all rows.
 #ifndef DOVETAIL_REPLICA_REPAIR_RETIRE_H_
 #define DOVETAIL_REPLICA_REPAIR_RETIRE_H_

@@ -38,6 +38,8 @@ struct EdgeWords {
   size_t limit = 100;
   std::string bucket;
   std::string prefix;
+  std::string key;
+  bool all = false;
 };
 
 // On the command line, and not just in the environment.
@@ -232,6 +234,54 @@ Exit ShowRefused(Edge& edge, size_t limit, const Output& output) {
   return Exit::kOk;
 }
 
+Exit DiscardRefused(Edge& edge, EdgeWords& words, const Output& output) {
+  Unguard(words.bucket);
+  Unguard(words.key);
+  if (!words.all && words.key.empty()) {
+    output.error << "dovetail: name a bucket and a key, or say --all; "
+                    "`dovetail edge refused` lists them\n";
+    return Exit::kUsage;
+  }
+  const absl::StatusOr<uint64_t> writes =
+      words.all ? edge.DiscardAll() : edge.Discard(words.bucket, words.key);
+  if (!writes.ok()) {
+    return Fail(output, OperationKind::kMutation,
+                net::MarkMaybe(writes.status()));
+  }
+  output.NoteEffect();
+  const uint64_t left = edge.Status().refused;
+  if (output.json) {
+    output.out << Dump(
+        {{"ok", true}, {"discarded", *writes}, {"refused", left}});
+  } else {
+    output.out << "ok, " << *writes << " discarded, " << left
+               << " still refused";
+  }
+  output.out << "\n";
+  return Exit::kOk;
+}
+
+template <class Add>
+void AddRefusalCommands(const Add& add,
+                        const std::shared_ptr<EdgeWords>& words) {
+  add("refused", "list the writes that the cluster refuses, with the reasons",
+      [words](Edge& edge, const Output& output) {
+        return ShowRefused(edge, words->limit, output);
+      })
+      ->add_option("--limit", words->limit, "list at most this many")
+      ->capture_default_str()
+      ->check(CLI::PositiveNumber);
+  CLI::App* const discard =
+      add("discard", "give up refused writes, and those that wait behind them",
+          [words](Edge& edge, const Output& output) {
+            return DiscardRefused(edge, *words, output);
+          });
+  CLI::Option* const bucket =
+      discard->add_option("BUCKET", words->bucket, "the bucket");
+  discard->add_option("KEY", words->key, "the key that they change");
+  discard->add_flag("--all", words->all, "of all keys")->excludes(bucket);
+}
+
 template <class Add>
 void AddSubscribeCommands(const Add& add,
                           const std::shared_ptr<EdgeWords>& words) {
@@ -308,13 +358,7 @@ void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
       });
   AddSubscribeCommands(add, words);
   add("status", "show pending writes and subscriptions", ShowEdge);
-  add("refused", "list the writes that the cluster refuses, with the reasons",
-      [words](Edge& edge, const Output& output) {
-        return ShowRefused(edge, words->limit, output);
-      })
-      ->add_option("--limit", words->limit, "list at most this many")
-      ->capture_default_str()
-      ->check(CLI::PositiveNumber);
+  AddRefusalCommands(add, words);
 }
 
 absl::Status CheckEdgeOption(const CLI::App& app, const SharedOptions& shared) {

@@ -20,10 +20,11 @@
 //
 // What it costs: 16 bytes and more in the context of each partition that it
 // wrote to, on every node, for ever, and an entry of some 32 bytes in each
-// counter it added to (one more after each failure). So make one session for a
-// process, not one for an operation. It has a thread and a connection of its
-// own. It keeps nothing on disk: what is in doubt when the process ends stays
-// in doubt.
+// counter it added to (one more after each failure), which goes after a reset
+// only if the session was destroyed with nothing in doubt. So make one session
+// for a process, not one for an operation. It has a thread and a connection of
+// its own. It keeps nothing on disk: what is in doubt when the process ends
+// stays in doubt.
 //
 // Safe for use from any thread, but Resolve() and the destructor must not run
 // inside a callback.
@@ -75,7 +76,8 @@ class OnceSession {
   // Made by Client::ExactlyOnceSession().
   OnceSession(std::unique_ptr<internal::Caller> caller, crdt::ActorId session,
               uint32_t partitions);
-  // What is unanswered fails with Unavailable.
+  // What is unanswered fails with Unavailable. After additions to counters it
+  // tells the cluster that it has ended, for half a second at the most.
   ~OnceSession();
   OnceSession(const OnceSession&) = delete;
   OnceSession& operator=(const OnceSession&) = delete;

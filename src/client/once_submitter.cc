@@ -1,6 +1,7 @@
 #include "src/client/once_submitter.h"
 
 #include <algorithm>
+#include <future>
 #include <utility>
 #include <variant>
 
@@ -23,6 +24,9 @@ constexpr int kAttempts = 4;
 constexpr absl::Duration kAttemptMin = absl::Milliseconds(200);
 // Waiting in one partition; one more fails.
 constexpr size_t kWaitingMax = 10'000;
+
+// Last words only save space, so an end does not wait long for them.
+constexpr absl::Duration kLastWordsTimeout = absl::Milliseconds(500);
 
 // Only these say for certain that the operation had no effect, here or later.
 bool HadNoEffect(const absl::Status& status) {
@@ -70,6 +74,7 @@ OnceSubmitter::OnceSubmitter(std::unique_ptr<Caller> caller,
 
 OnceSubmitter::~OnceSubmitter() {
   closing_ = true;
+  SayLastWords();
   caller_->Stop();
   // The client's thread has ended: what it leaves is failed here.
   const absl::Status closed = absl::UnavailableError(
@@ -83,6 +88,25 @@ OnceSubmitter::~OnceSubmitter() {
                     : absl::UnavailableError("the session was closed"));
     }
   }
+}
+
+void OnceSubmitter::SayLastWords() {
+  // The wait ends when the last holder of the promise lets go of it.
+  auto unanswered = std::make_shared<std::promise<void>>();
+  const std::future<void> answered = unanswered->get_future();
+  caller_->Post([this, unanswered = std::move(unanswered)] {
+    ended_ = true;
+    CallOptions options;
+    options.write = Level::One();
+    options.timeout = kLastWordsTimeout;
+    for (const auto& [id, lane] : lanes_) {
+      const std::optional<Prepared> word = lane.writer.PrepareLastWord();
+      if (!word || !lane.jobs.empty()) continue;
+      caller_->Submit(replica::WriteRequest{word->operations, word->id},
+                      options, [unanswered](const Result&) {});
+    }
+  });
+  answered.wait_for(absl::ToChronoNanoseconds(kLastWordsTimeout));
 }
 
 void OnceSubmitter::Submit(Operation operation, const CallOptions& options,
@@ -121,6 +145,8 @@ absl::StatusOr<OnceSubmitter::LaneId> OnceSubmitter::LaneOf(
 void OnceSubmitter::Enqueue(std::unique_ptr<Job> job) {
   const absl::StatusOr<LaneId> lane = LaneOf(job->request);
   if (!lane.ok()) return job->done(lane.status());
+  if (ended_)
+    return job->done(absl::UnavailableError("the session was closed"));
   if (in_doubt_.size() >= OnceSession::kInDoubtMax) {
     return job->done(absl::ResourceExhaustedError(
         absl::StrCat(in_doubt_.size(),

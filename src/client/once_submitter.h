@@ -82,6 +82,8 @@ class OnceSubmitter final : public Submitter {
                 void (OnceSubmitter::*next)(LaneId));
   void Finish(LaneId id, Result result);
   absl::Duration AttemptTimeout(const Job& job) const;
+  // Of the lanes in which nothing is under way; waits a moment for the answers.
+  void SayLastWords();
 
   const std::unique_ptr<Caller> caller_;
   const crdt::ActorId session_;
@@ -91,6 +93,7 @@ class OnceSubmitter final : public Submitter {
   std::atomic<size_t> in_doubt_count_{0};
   crdt::HybridClock clock_;
   std::atomic<bool> closing_{false};
+  bool ended_ = false;  // it has said its last words
 };
 
 }  // namespace dovetail::internal

@@ -15,6 +15,7 @@
 #include "crdt/check.h"
 #include "crdt/text.h"
 #include "net/tls/session_owner.h"
+#include "replica/edge/discard.h"
 #include "src/client/answers.h"
 #include "src/client/saved_session.h"
 #include "src/edge/edge_state.h"
@@ -129,6 +130,7 @@ class Edge::Impl final : public internal::Submitter {
   absl::StatusOr<bool> CatchUp(
       const std::vector<replica::SessionToken>& session,
       absl::Duration timeout);
+  absl::StatusOr<uint64_t> Discard(std::optional<replica::Discard::Key> only);
   void Wake() {
     loop_->Post([this] { uplink_->Hurry(); });
   }
@@ -188,6 +190,11 @@ void Edge::Impl::Run(std::promise<void> running) {
   running.set_value();
   EachSecond();
   loop.Run();
+  {
+    const auto lock = state.Lock();
+    // Nobody is left to tell, and no write depends on it.
+    state.mirror->EndWriter().IgnoreError();
+  }
   SyncDisk();
   stop_returned.wait();
 }
@@ -321,6 +328,25 @@ absl::StatusOr<Edge::Impl::Synced> Edge::Impl::Sync(absl::Duration timeout) {
     // Else the cluster had lost writes, which are pending again.
     if (!down || downloader.Counts().resent == resent) return Synced{*up, down};
   }
+}
+
+absl::StatusOr<uint64_t> Edge::Impl::Discard(
+    std::optional<replica::Discard::Key> only) {
+  replica::Discard discard(*state.mirror, *state.uploader, *state.downloader,
+                           std::move(only));
+  const absl::Cleanup wake = [this] { Wake(); };
+  while (!discard.done()) {
+    std::set<ObjectId> changed;
+    {
+      const auto lock = state.Lock();
+      state.unsynced = true;
+      DOVETAIL_RETURN_IF_ERROR(discard.Step(changed));
+    }
+    for (const ObjectId& object : changed) state.watchers.Tell(object);
+  }
+  // Else a power failure could bring them back, and they might be sent.
+  DOVETAIL_RETURN_IF_ERROR(state.storage->Sync());
+  return discard.writes();
 }
 
 // --- Edge ---
@@ -490,6 +516,15 @@ absl::StatusOr<std::vector<RefusedWrite>> Edge::Refused(size_t limit) {
     }));
   }
   return found;
+}
+
+absl::StatusOr<uint64_t> Edge::Discard(absl::string_view bucket,
+                                       absl::string_view key) {
+  return impl_->Discard({{std::string(bucket), std::string(key)}});
+}
+
+absl::StatusOr<uint64_t> Edge::DiscardAll() {
+  return impl_->Discard(std::nullopt);
 }
 
 }  // namespace dovetail

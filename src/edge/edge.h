@@ -167,6 +167,14 @@ class Edge {
   EdgeStatus Status();
   // The oldest ones.
   absl::StatusOr<std::vector<RefusedWrite>> Refused(size_t limit = 100);
+  // Gives up the refused writes that change that key, and the later writes of
+  // their objects, which build on them; returns how many in all. What they
+  // wrote is gone here at once, what they replaced returns with the next sync.
+  // One that some node has taken all the same takes effect.
+  // Errors, after which the oldest are left: of the disk.
+  absl::StatusOr<uint64_t> Discard(absl::string_view bucket,
+                                   absl::string_view key);
+  absl::StatusOr<uint64_t> DiscardAll();
 
  private:
   class Impl;

@@ -175,6 +175,25 @@ TEST_CASE("OnceSession: what cannot be is refused at once, without doubt") {
   CHECK(session->in_doubt() == 0);
 }
 
+TEST_CASE("OnceSession: it ends with a last word where it has counted") {
+  FakeNode node;
+  auto [client, session] = Open({node.address()});
+  REQUIRE(session->bucket("b").counter("{t}c").Add(1).ok());
+  REQUIRE(session->bucket("b").counter("{t}d").Add(1).ok());
+  REQUIRE(session->bucket("b").set("s").Add("x").ok());
+  SUBCASE("which changes nothing") {
+    session.reset();
+    CHECK(node.keys() == std::vector<std::string>{"{t}c", "{t}d", "s", "{t}c"});
+    CHECK(Counter(*client, "{t}c") == 1);
+  }
+  SUBCASE("and does not wait long for a silent node") {
+    node.SetBehaviour(Behaviour::kSilent);
+    const auto began = std::chrono::steady_clock::now();
+    session.reset();
+    CHECK(std::chrono::steady_clock::now() - began < std::chrono::seconds(5));
+  }
+}
+
 TEST_CASE("OnceSession: what waits when it is closed is answered") {
   FakeNode node;
   auto [client, session] = Open({node.address()});

@@ -100,6 +100,20 @@ static void Mistakes(void) {
   EXPECT(bad, dovetail_edge_watch(edge, T("shop"), T(""), NULL, NULL, NULL));
 }
 
+static void Discarding(void) {
+  const dovetail_change forbidden = {
+      {T("vault"), T("gold"), DOVETAIL_COUNTER}, DOVETAIL_ADD, .amount = 1};
+  for (int all = 0; all < 2; ++all) {
+    EXPECT(DOVETAIL_OK, Write(forbidden));
+    EXPECT(DOVETAIL_FAILED_PRECONDITION, dovetail_edge_sync(edge, 60000));
+    EXPECT(DOVETAIL_OK,
+           all ? dovetail_edge_discard_all(edge)
+               : dovetail_edge_discard(edge, T("vault"), T("gold")));
+    CHECK(last->value.number == 1);
+    EXPECT(DOVETAIL_OK, dovetail_edge_sync(edge, 60000));
+  }
+}
+
 static void Ring(void* bell, const dovetail_place* object) {
   CHECK(object->type == DOVETAIL_COUNTER);
   sem_post(bell);
@@ -127,6 +141,7 @@ int main(int argc, char** argv) {
 
   EXPECT(DOVETAIL_OK, dovetail_edge_open(argv[1], NULL, &edge));
   EXPECT(DOVETAIL_OK, dovetail_edge_sync(edge, 60000));
+  Discarding();
   CHECK(!Read(At("c/bell", DOVETAIL_COUNTER)).present);
   CHECK(last->held == DOVETAIL_HELD);
   sem_t bell;

@@ -92,6 +92,19 @@ def refusals(shop: Shop) -> None:
     shop.run("counter read prices tea", "^7$")
 
 
+def discarding(shop: Shop) -> None:
+    shop.run("--edge till counter add vault gold 5")
+    shop.run("--edge till set add vault keys mine")
+    shop.run("edge sync till", "2 refused", 1)
+    shop.run("--edge till counter add vault gold 2")
+    shop.run("edge discard till vault", "name a bucket and a key", 2)
+    shop.run("edge discard till vault keys --all", "excludes", 2)
+    shop.run("edge discard till vault gold", "ok, 2 discarded, 1 still refused")
+    shop.run("edge discard till --all --json", '"discarded":1,"refused":0')
+    shop.run("--edge till keys vault", "^dovetail: note")
+    shop.run("edge sync till", "ok, 0 sent")
+
+
 def identities(shop: Shop) -> None:
     """A device works before it has a certificate, and while that is no good."""
     shop.run("edge open van --cluster demo --name van --identity van.pem")
@@ -166,7 +179,8 @@ def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
           Cluster(str(binaries), directory) as nodes):
         shop = Shop(nodes)
         shop.grant("shop")
-        for story in (copies, refusals, identities, poor_link, minority):
+        for story in (copies, refusals, discarding, identities, poor_link,
+                      minority):
             story(shop)
     table = subprocess.check_output(
         [binaries / "dovetail-edge-table", directory, str(WRITES)], text=True)

@@ -154,6 +154,24 @@ TEST_CASE("Follow: a comparison passes over each removed row once") {
   CHECK(graves.passed <= graves.removed.size());
 }
 
+TEST_CASE("Follow: a sum goes on from what was added, not from what is shown") {
+  Shop shop;
+  const crdt::ObjectId counter{"b", "c", Type::kCounter};
+  MirrorRows& rows = shop.till.mirror->rows();
+  shop.till.Do(Count("c", 1));
+  const crdt::Leaf older = rows.objects().Get(counter, {}).value();
+  shop.till.Do(Count("c", 20));
+  // As from an owner that lags, after a full disk has kept no safe write.
+  const auto set_back = [&](crdt::Leaf& leaf) {
+    leaf = older;
+    return absl::OkStatus();
+  };
+  REQUIRE(rows.Update(counter, {}, set_back).ok());
+  shop.till.Do(Count("c", 300));
+  shop.link.Run(absl::Seconds(1));
+  CHECK(shop.cluster.Show(0, Type::kCounter, "c") == "321");
+}
+
 TEST_CASE("Follow: each of several nested prefixes wakes its follower") {
   const std::vector<std::string> prefixes = {"",    "a",  "aa", "ab", "aba",
                                              "abc", "ac", "b",  "ba"};

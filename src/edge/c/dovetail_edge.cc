@@ -182,6 +182,12 @@ const dovetail_result* WithKeys(dovetail_edge* edge, dovetail_bytes bucket,
   });
 }
 
+absl::Status CountInto(const absl::StatusOr<uint64_t>& count,
+                       OwnedResult& result) {
+  if (count.ok()) result.view.number = static_cast<int64_t>(*count);
+  return count.status();
+}
+
 // --- Reads ---
 
 absl::Status CopyPage(const dovetail_page& page, crdt::ReadSpec& to) {
@@ -347,6 +353,21 @@ const dovetail_result* dovetail_edge_status(dovetail_edge* edge,
       status->subscriptions_refused += one.refusal.ok() ? 0 : 1;
     }
     return now.trouble;
+  });
+}
+
+const dovetail_result* dovetail_edge_discard(dovetail_edge* edge,
+                                             dovetail_bytes bucket,
+                                             dovetail_bytes key) {
+  return WithKeys(edge, bucket, key,
+                  [](Edge& it, auto& name, auto& whole, OwnedResult& result) {
+                    return CountInto(it.Discard(name, whole), result);
+                  });
+}
+
+const dovetail_result* dovetail_edge_discard_all(dovetail_edge* edge) {
+  return WithEdge(edge, [](Edge& it, OwnedResult& result) {
+    return CountInto(it.DiscardAll(), result);
   });
 }
 

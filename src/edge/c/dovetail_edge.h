@@ -183,6 +183,13 @@ typedef struct dovetail_sync_status {
 const dovetail_result* dovetail_edge_status(dovetail_edge* edge,
                                             dovetail_sync_status* status);
 
+// Give up refused writes: those of one key, or all. `value.number` of the
+// result says how many went.
+const dovetail_result* dovetail_edge_discard(dovetail_edge* edge,
+                                             dovetail_bytes bucket,
+                                             dovetail_bytes key);
+const dovetail_result* dovetail_edge_discard_all(dovetail_edge* edge);
+
 // `object` lives for the call, which may come on another thread.
 typedef void (*dovetail_changed)(void* context, const dovetail_place* object);
 const dovetail_result* dovetail_edge_watch(dovetail_edge* edge,

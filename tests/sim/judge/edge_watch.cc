@@ -38,6 +38,12 @@ LeavesByPath LeavesAt(Device& device, const crdt::ObjectId& object) {
   return leaves;
 }
 
+int64_t TimesCounted(int64_t addition, const LeavesByPath& sum) {
+  const int64_t value =
+      sum.empty() ? 0 : crdt::CounterValue(sum.begin()->second);
+  return value >> ShiftOfAddition(addition) & 3;
+}
+
 std::vector<std::string> ElementsAt(Device& device) {
   std::vector<std::string> elements;
   for (const auto& [path, leaf] : LeavesAt(device, EdgeList())) {
@@ -79,6 +85,16 @@ std::optional<crdt::Operation> EdgeWatch::DrawEdit(Device& device,
                                                    Stream& chance) {
   crdt::Operation edit;
   edit.verb = crdt::Verb::kAdd;
+  if (chance.OneIn(10)) {  // half of the sums are reset now and then
+    const int64_t sum = chance.Between(0, 1);
+    edit.object = EdgeSum(sum);
+    edit.verb = crdt::Verb::kReset;
+    const LeavesByPath leaves = LeavesAt(device, edit.object);
+    for (int64_t addition = sum; addition < additions_; addition += kEdgeSums) {
+      if (TimesCounted(addition, leaves) > 0) taken_back_.insert(addition);
+    }
+    return edit;
+  }
   const uint64_t what = chance.Below(3);
   if (what == 0 && additions_ < kEdgeAdditionsMax) {
     edit.object = EdgeSum(additions_);
@@ -99,6 +115,7 @@ std::optional<crdt::Operation> EdgeWatch::DrawEdit(Device& device,
 
 void EdgeWatch::OnEdited(const crdt::Operation& edit, bool fsync,
                          Memory& memory) const {
+  if (edit.verb == crdt::Verb::kReset) return;
   if (edit.object.type == crdt::Type::kCounter) {
     memory.additions.insert(additions_ - 1);
     memory.own.insert(additions_ - 1);
@@ -150,11 +167,10 @@ void EdgeWatch::JudgeEdits(Device& device, Memory& memory) {
   for (int64_t sum = 0; sum < kEdgeSums; ++sum) {
     if (checker_.MayHaveStrayed(Home(EdgeSum(sum)))) continue;
     const LeavesByPath leaves = LeavesAt(device, EdgeSum(sum));
-    const int64_t value =
-        leaves.empty() ? 0 : crdt::CounterValue(leaves.begin()->second);
     for (int64_t addition = sum; addition < additions_; addition += kEdgeSums) {
-      const int64_t times = value >> ShiftOfAddition(addition) & 3;
-      const bool due = memory.additions.contains(addition) && !may_go_back_;
+      const int64_t times = TimesCounted(addition, leaves);
+      const bool due = memory.additions.contains(addition) && !may_go_back_ &&
+                       !taken_back_.contains(addition);
       if (times > 1 || (times == 0 && due)) {
         return checker_.OnViolation(absl::StrCat(
             "a device counts addition ", addition, " ", times, " times"));
@@ -199,7 +215,8 @@ void EdgeWatch::ReadAnewWhatWasDamaged(Device& device) const {
 
 std::string EdgeWatch::Lacks(Device& device) const {
   // Lies may have taken the room for a removal of what was lost.
-  if (device.counts().writes() > 0 && plan_.options.lies_permille == 0) {
+  if (device.counts().writes() + device.counts().last_words > 0 &&
+      plan_.options.lies_permille == 0) {
     return absl::StrCat("cannot send: ", device.uploader->trouble().ToString());
   }
   if (device.downloader->NextWork() < absl::InfiniteDuration()) return "works";

@@ -6,7 +6,9 @@
 // In their own bucket each addition to a counter is another power of four, and
 // each element is added once. So a device can be seen to count nothing twice,
 // to keep what it has written or shown, and to bring back nothing that it saw
-// go. It may take events for lost only if the plan can lose what was fsynced.
+// go. An addition may vanish only by the reset of a device that showed it,
+// whatever entries are retired. A device may take events for lost only if the
+// plan can lose what was fsynced.
 //
 // At the end the rows of each device are those of the owners.
 #ifndef DOVETAIL_TESTS_SIM_JUDGE_EDGE_WATCH_H_
@@ -77,6 +79,7 @@ class EdgeWatch {
   SimCluster& cluster_;
   Checker& checker_;
   int64_t additions_ = 0;
+  std::set<int64_t> taken_back_;  // additions
   int64_t elements_ = 0;
   bool may_go_back_ = false;
 };

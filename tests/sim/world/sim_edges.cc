@@ -110,6 +110,7 @@ void SimEdges::ChangeSubscription(Seat& seat) {
 
 void SimEdges::Restart(Seat& seat) {
   HangUp(seat);
+  if (chance_.Half()) Expect(seat.device.mirror->EndWriter());
   seat.device.Stop();
   const uint64_t how = chance_.Below(5);
   if (how == 0) {

@@ -1,0 +1,68 @@
+// Mirror: writes that are discarded leave the rows and the log.
+#include <algorithm>
+#include <set>
+
+#include "crdt/check.h"
+#include "replica/edge/mirror.h"
+#include "replica/edge/overlay.h"
+
+namespace dovetail::replica {
+namespace {
+
+// A write that extends or resets a counter's entry carries what that was.
+const crdt::Tally* TallyBefore(const PendingWrite& write,
+                               const crdt::DeltaLeaf& leaf, crdt::Dot entry) {
+  for (const crdt::Operation& one : write.operations) {
+    if (one.object != leaf.object || !one.observed) continue;
+    const auto seen = one.observed->leaves.find(leaf.path);
+    if (seen == one.observed->leaves.end()) continue;
+    const crdt::ObservedLeaf& it = seen->second;
+    const auto at = static_cast<size_t>(std::ranges::find(it.dots, entry) -
+                                        it.dots.begin());
+    if (at < it.tallies.size()) return &it.tallies[at];
+  }
+  return nullptr;
+}
+
+absl::Status TakeOutOfRows(const PendingWrite& write, MirrorRows& rows) {
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::Delta delta, DeltaOf(write));
+  for (const crdt::DeltaLeaf& leaf : delta.leaves) {
+    const auto take_out = [&](crdt::Leaf& held) {
+      for (const auto& [dot, payload] : leaf.store.entries()) {
+        if (!held.Contains(dot)) continue;
+        if (const crdt::Tally* before = TallyBefore(write, leaf, dot)) {
+          held.Set(dot, *before);
+        } else {
+          held.Erase(dot);
+        }
+      }
+      return absl::OkStatus();
+    };
+    DOVETAIL_RETURN_IF_ERROR(rows.Update(leaf.object, leaf.path, take_out));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status Mirror::TakeBack(const std::vector<LoggedWrite>& newest_first) {
+  // Its own sums have these additions in them, and its numbers get gaps.
+  writer_.reset();
+  std::set<crdt::ObjectId> objects;
+  for (const LoggedWrite& logged : newest_first) {
+    for (const crdt::Operation& one : logged.write.operations) {
+      objects.insert(one.object);
+    }
+  }
+  DOVETAIL_RETURN_IF_ERROR(subscriptions_.Refill(objects, partitions_));
+  rows_.turn().Mark();
+  for (const LoggedWrite& logged : newest_first) {
+    absl::Status status = TakeOutOfRows(logged.write, rows_);
+    if (status.ok()) continue;
+    rows_.turn().RollBack();
+    return status;
+  }
+  return pending_.CommitWithout(newest_first, rows_.turn());
+}
+
+}  // namespace dovetail::replica
