@@ -26,6 +26,9 @@ add_executable(dovetail-edge-table edge_table.cc)
 target_link_libraries(dovetail-edge-table
   PRIVATE dovetail_bench_lib dovetail_edge dovetail_flags)
 
+add_executable(dovetail-writers writers.cc)
+target_link_libraries(dovetail-writers PRIVATE dovetail_client dovetail_flags)
+
 add_executable(dovetail-ring-table ring_table.cc)
 target_link_libraries(dovetail-ring-table
   PRIVATE dovetail_replica dovetail_flags)
@@ -36,6 +39,12 @@ if(PROJECT_IS_TOP_LEVEL)
            COMMAND ${Python3_EXECUTABLE} -B
                    ${CMAKE_CURRENT_SOURCE_DIR}/large_objects.py
                    --bin $<TARGET_FILE_DIR:dovetail-bench> --elements 5000)
+  add_test(NAME "the table of many writers can be made"
+           COMMAND ${Python3_EXECUTABLE} -B
+                   ${CMAKE_CURRENT_SOURCE_DIR}/many_writers.py
+                   --bin $<TARGET_FILE_DIR:dovetail-writers>
+                   --devices 1500 --turns 1 --seconds 1)
   set_tests_properties("the table of large objects can be made"
+                       "the table of many writers can be made"
                        PROPERTIES TIMEOUT 240)
 endif()

@@ -143,7 +143,8 @@ class Cluster:
     connections are encrypted."""
 
     def __init__(self, binaries, directory, settings="", names=NAMES,
-                 places=(Place(),), secured=True, shards=1):
+                 places=(Place(),), secured=True, shards=1,
+                 partitions=PARTITIONS):
         self.binaries = binaries
         self.directory = directory
         self.taken = set()
@@ -167,7 +168,7 @@ class Cluster:
                     peer_listen=node.peer_address, data_dir=node.data,
                     identity=(f'identity = "{node.identity}"' if secured
                               else "# no identity"),
-                    partitions=PARTITIONS, shards=shards, settings=settings,
+                    partitions=partitions, shards=shards, settings=settings,
                     members=members))
 
     def __enter__(self):
