@@ -89,7 +89,7 @@ absl::Status DecodeError(wire::Error::Reader in) {
     if (field.ok()) status = crdt::WithOversizeField(std::move(status), *field);
   }
   if (after > absl::ZeroDuration() && !maybe &&
-      absl::IsResourceExhausted(status)) {
+      (absl::IsResourceExhausted(status) || absl::IsUnavailable(status))) {
     return replica::WithRetryAfter(std::move(status), after);
   }
   if (!in.getMaybe() || MayHaveTakenEffect(status)) return status;

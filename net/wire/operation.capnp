@@ -175,8 +175,8 @@ struct Error {
   message @1 :Text;
   # The operation was a mutation and may have taken effect, or may still.
   maybe @2 :Bool;
-  # Of resourceExhausted for overload, else 0: when to ask again, about. It had
-  # no effect.
+  # Of resourceExhausted for overload, and of unavailable where that passes in
+  # a moment; else 0: when to ask again, about. It had no effect.
   retryAfterMs @3 :UInt32;
   # Of resourceExhausted for a read of a map, else without a name: the field
   # that is too large for an answer by itself. Read it alone, in pages, and the

@@ -394,6 +394,15 @@ TEST_CASE("Client: what waits for a node fails at its deadline, unsent") {
   CHECK_FALSE(MayHaveTakenEffect(again.status()));
 }
 
+TEST_CASE("Client: it asks again a node that has just started") {
+  FakeNode node;
+  auto db = Open({node.address()});
+  node.Refuse(2, replica::WithRetryAfter(absl::UnavailableError("alone"),
+                                         absl::Milliseconds(1)));
+  CHECK(db->bucket("b").counter("c").Add(1).status().ToString() == "OK");
+  CHECK(db->bucket("b").counter("c").Read()->value == 1);
+}
+
 TEST_CASE("Client: what an overloaded node refused is sent again in time") {
   FakeNode node;
   auto db = Open({node.address()});

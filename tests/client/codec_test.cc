@@ -401,7 +401,10 @@ TEST_CASE("Client codec: a hint to ask again is for what had no effect") {
   CHECK(received(busy, false, 4'000'000'000) == replica::kRetryAfterMax);
   CHECK_FALSE(received(busy, false, 0).has_value());
   CHECK_FALSE(received(busy, true, 5).has_value());
-  CHECK_FALSE(received(wire::ErrorCode::UNAVAILABLE, false, 5).has_value());
+  const auto alone = wire::ErrorCode::UNAVAILABLE;
+  CHECK(received(alone, false, 5) == absl::Milliseconds(5));
+  CHECK_FALSE(received(alone, true, 5).has_value());
+  CHECK_FALSE(received(wire::ErrorCode::DATA_LOSS, false, 5).has_value());
 }
 
 TEST_CASE("Client codec: an error names the field that no answer can hold") {
