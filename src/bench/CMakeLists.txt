@@ -7,7 +7,7 @@ target_link_libraries(dovetail_bench_lib
   PUBLIC dovetail_client
   PRIVATE Threads::Threads dovetail_flags)
 
-add_executable(dovetail-bench main.cc)
+add_executable(dovetail-bench main.cc other_store.cc)
 target_link_libraries(dovetail-bench
   PRIVATE dovetail_bench_lib dovetail_cli CLI11::CLI11
           nlohmann_json::nlohmann_json dovetail_flags)
@@ -44,6 +44,10 @@ if(PROJECT_IS_TOP_LEVEL)
                    ${CMAKE_CURRENT_SOURCE_DIR}/many_writers.py
                    --bin $<TARGET_FILE_DIR:dovetail-writers>
                    --devices 1500 --turns 1 --seconds 1)
+  add_test(NAME "other stores are asked, counted and compared as documented"
+           COMMAND ${Python3_EXECUTABLE} -B
+                   ${PROJECT_SOURCE_DIR}/tests/demo/other_store_test.py
+                   $<TARGET_FILE:dovetail-bench>)
   set_tests_properties("the table of large objects can be made"
                        "the table of many writers can be made"
                        PROPERTIES TIMEOUT 240)

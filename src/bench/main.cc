@@ -2,7 +2,9 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <functional>
 #include <iostream>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
@@ -11,6 +13,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "crdt/check.h"
+#include "src/bench/other_store.h"
 #include "src/bench/runner.h"
 #include "src/bench/workload.h"
 #include "src/cli/words.h"
@@ -41,6 +44,7 @@ Example:
 
 struct Words {
   std::string nodes = "127.0.0.1:7101";
+  std::string store = "dovetail";
   std::string workload = "a";
   std::string r = "default";
   std::string w = "default";
@@ -225,6 +229,11 @@ void AddOptions(CLI::App& app, Words& words, RunOptions& options) {
                  "nodes to connect to, HOST:PORT[,...]")
       ->envname("DOVETAIL_NODES")
       ->capture_default_str();
+  app.add_option(
+         "--store", words.store,
+         "what the nodes are: dovetail; or, to compare, redis (a primary;\n"
+         "each write waits for one replica) or etcd")
+      ->capture_default_str();
   AddLoadOptions(app, words, options);
   app.add_flag("--route", options.route,
                "send each operation directly to an owner of its key");
@@ -249,6 +258,27 @@ void AddOptions(CLI::App& app, Words& words, RunOptions& options) {
   app.add_flag("--json", words.json, "print one JSON object for each phase");
 }
 
+// The two phases, at whatever store.
+struct Phases {
+  std::function<absl::StatusOr<Report>()> load;
+  std::function<absl::StatusOr<Report>()> run;
+};
+
+absl::StatusOr<Phases> PhasesOf(const Words& words, const Workload& workload,
+                                const RunOptions& options) {
+  const uint64_t records = words.records;
+  if (words.store != "dovetail") {
+    DOVETAIL_ASSIGN_OR_RETURN(const OtherStore store,
+                              OtherStoreFor(words.store, workload, options));
+    return Phases{[=] { return LoadOther(store, options, workload, records); },
+                  [=] { return RunOther(store, options, workload, records); }};
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(const std::shared_ptr<Runner> runner,
+                            Runner::Open(options));
+  return Phases{[=] { return runner->Load(workload, records); },
+                [=] { return runner->Run(workload, records); }};
+}
+
 int Main(int argc, char** argv) {
   CLI::App app{"dovetail-bench: measure a Dovetail cluster", "dovetail-bench"};
   Words words;
@@ -259,29 +289,25 @@ int Main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;
   }
-  const auto fail = [](const absl::Status& status, int exit) {
+  const auto fail = [](const absl::Status& status) {
     std::cerr << "dovetail-bench: " << status.message() << "\n";
-    return exit;
+    return absl::IsUnavailable(status) ? 3 : 2;
   };
   const auto workload = WorkloadByName(words.workload);
-  if (!workload.ok()) return fail(workload.status(), 2);
+  if (!workload.ok()) return fail(workload.status());
   if (const auto status = Finish(words, options); !status.ok()) {
-    return fail(status, 2);
+    return fail(status);
   }
-  auto runner = Runner::Open(options);
-  if (!runner.ok()) {
-    return fail(runner.status(), absl::IsUnavailable(runner.status()) ? 3 : 2);
-  }
+  const auto phases = PhasesOf(words, *workload, options);
+  if (!phases.ok()) return fail(phases.status());
   bool failed = false;
-  if (!words.skip_load) {
-    const Report report = (*runner)->Load(*workload, words.records);
-    PrintReport("load", report, options, words);
-    failed = failed || !report.errors.empty();
-  }
-  if (!words.skip_run) {
-    const Report report = (*runner)->Run(*workload, words.records);
-    PrintReport("run", report, options, words);
-    failed = failed || !report.errors.empty();
+  for (const bool loads : {true, false}) {
+    if (loads ? words.skip_load : words.skip_run) continue;
+    const absl::StatusOr<Report> report =
+        loads ? phases->load() : phases->run();
+    if (!report.ok()) return fail(report.status());
+    PrintReport(loads ? "load" : "run", *report, options, words);
+    failed = failed || !report->errors.empty();
   }
   return failed ? 1 : 0;
 }

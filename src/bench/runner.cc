@@ -34,14 +34,14 @@ Operation WriteOf(Mutation mutation) {
   return request;
 }
 
+}  // namespace
+
 absl::Duration OwnCpu() {
   struct rusage usage {};
   getrusage(RUSAGE_SELF, &usage);
   return absl::DurationFromTimeval(usage.ru_utime) +
          absl::DurationFromTimeval(usage.ru_stime);
 }
-
-}  // namespace
 
 absl::StatusOr<absl::Duration> CpuTime(const std::vector<int>& pids) {
   const auto ticks_per_second = static_cast<double>(sysconf(_SC_CLK_TCK));

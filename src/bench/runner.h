@@ -88,6 +88,8 @@ class Runner {
 // CPU time of the processes so far, their children not included. Errors:
 // InvalidArgument (no such process).
 absl::StatusOr<absl::Duration> CpuTime(const std::vector<int>& pids);
+// Of this process.
+absl::Duration OwnCpu();
 
 }  // namespace dovetail::bench
 

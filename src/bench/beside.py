@@ -1,0 +1,189 @@
+#!/usr/bin/env python3
+"""How fast is Dovetail beside another store, or beside another build?
+
+  python3 src/bench/beside.py --bin build/release/bin --beside redis|etcd|DIR
+
+Starts three nodes of each on loopback, without encryption. They take turns
+under the same load, since machines change their speed. Prints the medians of
+the turns, and of the ratios within each turn.
+
+  redis   a primary and two replicas, append-only files fsynced each second;
+          each SET is followed by WAIT 1
+  etcd    three members as they come, so each write is fsynced; through the JSON
+          gateway
+  DIR     the programs of another build of Dovetail
+"""
+
+import argparse
+import contextlib
+import json
+import os
+import shutil
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, os.pardir, os.pardir, "tests", "demo"))
+from cluster import Cluster, ClusterError, free_port  # noqa: E402
+
+START_SECONDS_MAX = 60
+PROGRAMS = {"redis": "redis-server", "etcd": "etcd"}
+LOADS = {
+    "192 in flight": ["--connections", "3", "--in-flight", "64"],
+    "8 in flight": ["--connections", "1", "--in-flight", "8"],
+    "1 in flight": ["--connections", "1", "--in-flight", "1"],
+}
+
+Report = dict[str, Any]
+
+
+@dataclass
+class Store:
+    name: str
+    bench: list[str]  # the command that measures it
+
+    def run(self, arguments: list[str]) -> Report:
+        done = subprocess.run([*self.bench, "--json", *arguments],
+                              capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise ClusterError(f"{self.name}: {done.stdout}{done.stderr}")
+        return json.loads(done.stdout.splitlines()[-1])
+
+
+def bench_of(binaries: str, addresses: list[str], pids: list[int]) -> list[str]:
+    return [os.path.join(binaries, "dovetail-bench"), "--nodes",
+            ",".join(addresses), "--server-pids", ",".join(map(str, pids))]
+
+
+def start_dovetail(stack: contextlib.ExitStack, name: str,
+                   binaries: str) -> Store:
+    directory = stack.enter_context(tempfile.TemporaryDirectory())
+    nodes = stack.enter_context(
+        Cluster(binaries, directory, secured=False)).nodes
+    return Store(name, bench_of(binaries, [node.address for node in nodes],
+                                [node.process.pid for node in nodes]))
+
+
+def redis_commands() -> tuple[list[str], list[list[str]]]:
+    """The addresses for clients, and how each process is started."""
+    taken: set[int] = set()
+    ports = [str(free_port(taken)) for _ in range(3)]
+    return [f"127.0.0.1:{ports[0]}"], [
+        ["redis-server", "--bind", "127.0.0.1", "--port", port, "--save", "",
+         "--appendonly", "yes", "--repl-diskless-sync-delay", "0",
+         *([] if port == ports[0] else ["--replicaof", "127.0.0.1", ports[0]])]
+        for port in ports]
+
+
+def etcd_commands() -> tuple[list[str], list[list[str]]]:
+    taken: set[int] = set()
+    clients = [f"127.0.0.1:{free_port(taken)}" for _ in range(3)]
+    peers = [f"http://127.0.0.1:{free_port(taken)}" for _ in range(3)]
+    members = ",".join(f"m{i}={peer}" for i, peer in enumerate(peers))
+    return clients, [
+        ["etcd", "--name", f"m{i}", "--initial-cluster", members,
+         "--listen-client-urls", f"http://{clients[i]}",
+         "--advertise-client-urls", f"http://{clients[i]}",
+         "--listen-peer-urls", peers[i],
+         "--initial-advertise-peer-urls", peers[i]] for i in range(3)]
+
+
+def start_other(stack: contextlib.ExitStack, name: str, binaries: str) -> Store:
+    if shutil.which(PROGRAMS[name]) is None:
+        raise ClusterError(f"{PROGRAMS[name]} is not installed; Debian has it "
+                           f"in the package {name}-server")
+    addresses, commands = (
+        redis_commands() if name == "redis" else etcd_commands())
+    log = stack.enter_context(tempfile.TemporaryFile("w+"))
+    processes = []
+    for command in commands:
+        directory = stack.enter_context(tempfile.TemporaryDirectory())
+        process = stack.enter_context(subprocess.Popen(
+            ["setpriv", "--pdeathsig", "KILL", *command], cwd=directory,
+            stdin=subprocess.DEVNULL, stdout=log, stderr=log))
+        stack.callback(process.kill)
+        processes.append(process)
+    store = Store(name, [
+        *bench_of(binaries, addresses, [process.pid for process in processes]),
+        "--store", name])
+    deadline = time.monotonic() + START_SECONDS_MAX
+    while True:  # only a write that is replicated proves that it is ready
+        try:
+            store.run(["--records", "1", "--in-flight", "1", "--skip-run"])
+            return store
+        except ClusterError as error:
+            ended = any(process.poll() is not None for process in processes)
+            if ended or time.monotonic() > deadline:
+                log.seek(0)
+                raise ClusterError(f"{error}{log.read()[-2000:]}") from None
+            time.sleep(0.1)
+
+
+def figures_of(report: Report) -> dict[str, Callable[[Report], float]]:
+    figures: dict[str, Callable[[Report], float]] = {
+        "operations a second": lambda it: it["operations_per_second"],
+        "servers' CPU each, us": lambda it: it["server_cpu_us_per_operation"],
+        "p99, us": lambda it: it["latency_us"]["p99"]}
+    for kind in report["by_kind_us"]:
+        figures[f"p50 of {kind}, us"] = (
+            lambda it, kind=kind: it["by_kind_us"][kind]["p50"])
+    return figures
+
+
+def compare(stores: list[Store], load: str, arguments: list[str],
+            turns: int) -> None:
+    pairs = [[store.run(["--skip-load", *arguments]) for store in stores]
+             for _ in range(turns)]
+    print(f"\n{load:26}{stores[0].name:>10}{stores[1].name:>10}{'ratio':>8}")
+    for name, figure in figures_of(pairs[0][0]).items():
+        ours, theirs = (statistics.median(figure(pair[i]) for pair in pairs)
+                        for i in (0, 1))
+        ratios = [figure(a) / figure(b) for a, b in pairs if figure(b) > 0]
+        ratio = f"{statistics.median(ratios):.2f}" if ratios else "-"
+        print(f"  {name:24}{ours:10,.0f}{theirs:10,.0f}{ratio:>8}", flush=True)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("--bin", required=True)
+    parser.add_argument("--beside", required=True, metavar="redis|etcd|DIR")
+    parser.add_argument("--workload", default="a")
+    parser.add_argument("--records", type=int, default=10_000)
+    parser.add_argument("--turns", type=int, default=5)
+    parser.add_argument("--seconds", type=float, default=3, help="of a turn")
+    words = parser.parse_args()
+    if words.turns < 1 or not words.seconds > 0:
+        parser.error("--turns and --seconds must be above 0")
+    if words.beside not in PROGRAMS and not os.path.isfile(
+            os.path.join(words.beside, "dovetaild")):
+        parser.error(f"{words.beside} is neither redis nor etcd, nor a "
+                     "directory with dovetaild")
+    common = ["--workload", words.workload, "--records", str(words.records)]
+    try:
+        with contextlib.ExitStack() as stack:
+            stores = [start_dovetail(stack, "dovetail", words.bin),
+                      start_other(stack, words.beside, words.bin)
+                      if words.beside in PROGRAMS
+                      else start_dovetail(stack, "other", words.beside)]
+            for store in stores:
+                store.run([*common, "--skip-run"])
+            for load, shape in LOADS.items():
+                compare(stores, load,
+                        [*common, *shape, "--seconds", str(words.seconds)],
+                        words.turns)
+    except ClusterError as error:
+        print(f"bench: {error}", file=sys.stderr)
+        return 1
+    print("bench: done")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
