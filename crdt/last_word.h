@@ -39,7 +39,7 @@ class LastWord {
   uint64_t last_ = 0;
 };
 
-// Such a delta changes no row.
+// By its looks. An honest one changes no row.
 bool IsLastWord(const Delta& delta);
 
 // Whether `applied` has every addition to `entry` that there will ever be: all

@@ -29,8 +29,7 @@ class PackedRuns {
             Load(first + first_bytes_, count_bytes_) + 1};
   }
   DotRun front() const { return (*this)[0]; }
-  DotRun back() const { return (*this)[size() - 1]; }
-  // The last dot of back(), without a look at the runs.
+  // The last dot, without a look at the runs.
   Dot end() const { return end_; }
 
   // How many runs from `index` on are those of `other` from `its_index` on.

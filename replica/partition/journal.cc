@@ -56,12 +56,14 @@ bool Journal::ForEachIn(const Block& block, Visit visit) const {
 }
 
 void Journal::Append(PartitionId partition, const crdt::Delta& delta,
-                     const crdt::Superseded& superseded) {
+                     const crdt::Superseded& superseded, bool changed_rows) {
+  // A client may send a real removal that looks like a last word.
+  const bool nameless = !changed_rows && crdt::IsLastWord(delta);
   names_.clear();
   crdt::Writer names(&names_);
   const crdt::ObjectId* previous = nullptr;
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
-    if (crdt::IsLastWord(delta)) break;
+    if (nameless) break;
     const bool same = previous != nullptr && *previous == leaf.object;
     previous = &leaf.object;
     AppendChanged(names, same ? nullptr : previous, leaf.path);

@@ -47,7 +47,7 @@ class Journal {
   // `superseded` is X before the delta: an event also changes the leaves at
   // which it was expected.
   void Append(PartitionId partition, const crdt::Delta& delta,
-              const crdt::Superseded& superseded);
+              const crdt::Superseded& superseded, bool changed_rows);
   // The partition's events have changed in another way than by a delta:
   // earlier positions say nothing about them any more.
   void Interrupt(PartitionId partition);

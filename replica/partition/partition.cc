@@ -140,7 +140,9 @@ absl::StatusOr<ApplyOutcome> Partition::Apply(const crdt::Delta& delta,
       DOVETAIL_MUTANT("log: deltas of others are not kept")) {
     store_.DeleteOther(Family::kLog, LogKey(id_, first));
   }
-  if (journal_ != nullptr) journal_->Append(id_, delta, context().superseded);
+  if (journal_ != nullptr) {
+    journal_->Append(id_, delta, context().superseded, !changes.empty());
+  }
   AddToContext(delta);
   rows_.AddToSums(changes);
   if (crdt::KindOf(delta.events.actor) == crdt::ActorKind::kSession) {

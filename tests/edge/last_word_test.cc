@@ -141,5 +141,28 @@ TEST_CASE("Last word: no watch hears of it") {
   CHECK(answer.objects.empty());
 }
 
+TEST_CASE("Last word: a real removal that looks like one is told") {
+  Counted it;
+  const Prepared add =
+      it.writer.Prepare({AddTo("c", {"last word"})}, {}).value();
+  it.Send(add);
+  FollowAsk ask;
+  ask.subscriptions = {{"b", ""}};
+  ask.parts = {{{}, 0, it.cluster.at(kA).ContextOf({}).applied}};
+  ask.names_only = true;
+  Prepared removal = it.writer.PrepareLastWord().value();
+  for (auto& [path, seen] : removal.operations[0].observed->leaves) {
+    seen.dots = {add.id.first};
+  }
+  it.Send(removal);
+  REQUIRE(it.cluster.Show(kA, crdt::Type::kSet, "c") == "{}");
+  const RequestId id = it.cluster.Follow(kA, 1, ask);
+  Live(it.cluster, 1);
+  const FollowAnswer answer =
+      FollowAnswer::Decode(it.cluster.TakeFollow(id).value().answer.value())
+          .value();
+  CHECK(answer.objects.size() == 1);
+}
+
 }  // namespace
 }  // namespace dovetail::replica
