@@ -93,13 +93,7 @@ void CheckRun(const DotRun& run) {
 
 }  // namespace
 
-bool EventSet::Contains(Dot dot) const {
-  if (IsClient(dot.actor)) return RunOf(dot).has_value();
-  const auto actor = nodes_.find(dot.actor);
-  if (actor == nodes_.end()) return false;
-  const auto it = NotBefore(actor->second, dot.counter);
-  return it != actor->second.end() && it->first <= dot.counter;
-}
+bool EventSet::Contains(Dot dot) const { return RunOf(dot).has_value(); }
 
 std::optional<DotRun> EventSet::RunOf(Dot dot) const {
   if (IsClient(dot.actor)) {
@@ -248,6 +242,12 @@ uint64_t EventSet::dot_count() const {
     return true;
   });
   return count;
+}
+
+EventSet EventSet::OfClients() const {
+  EventSet clients;
+  clients.clients_ = clients_;
+  return clients;
 }
 
 EventSet EventSet::OfActor(ActorId actor) const {

@@ -73,6 +73,8 @@ class EventSet {
   uint64_t dot_count() const;
   // The events of one actor alone.
   EventSet OfActor(ActorId actor) const;
+  // Those of all but processes of nodes; it shares their memory.
+  EventSet OfClients() const;
 
   // Visits maximal runs in (actor, counter) order; stops when `visit` returns
   // false.

@@ -179,7 +179,7 @@ class Bender {
       return;
     }
     OneOf(it.applied, it.durable, it.answer, it.pull, it.periodic, it.ring,
-          it.state, it.standing, it.wall_ms, it.abridged);
+          it.state, it.standing, it.wall_ms, it.abridged, it.seals);
   }
   void Bend(SyncDeltas& it) {
     if (it.deltas.empty() || choices_.Flip()) {
@@ -219,7 +219,7 @@ class Bender {
   }
   void Bend(ReadAnswer& it) {
     OneOf(it.ticket, it.status, it.same, it.page.end, it.page.truncated,
-          it.context, it.standing, it.ring, it.abridged);
+          it.context, it.standing, it.ring, it.abridged, it.seals);
   }
   void Bend(ListQuery& it) {
     OneOf(it.request.bucket, it.request.prefix, it.request.after,

@@ -60,7 +60,8 @@ ShardOptions OptionsOf(Choices& choices) {
     options.big_leaf_rows = 2;
     options.piece_bits = 1;
   }
-  if (choices.Flip()) options.abridged_intervals_min = 1;
+  if (choices.Flip())
+    options.abridged_intervals_min = options.seal_intervals_min = 1;
   return options;
 }
 

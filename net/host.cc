@@ -287,8 +287,7 @@ class Host::Lane {
     } else if (const auto* change = std::get_if<PeerChange>(&input)) {
       if (change->up) {
         shard_.HandlePeerUp(change->peer, now, change->incarnation,
-                            change->answers_rolls, change->answers_follows,
-                            change->knows_abridged);
+                            change->knows);
       } else {
         shard_.HandlePeerDown(change->peer, now);
       }
@@ -504,16 +503,14 @@ void Host::Deliver(NodeId from, std::vector<Message> messages) {
   }
 }
 
-void Host::PeerUp(NodeId peer, crdt::ActorId incarnation, bool answers_rolls,
-                  bool answers_follows, bool knows_abridged) {
+void Host::PeerUp(NodeId peer, crdt::ActorId incarnation,
+                  replica::PeerKnows knows) {
   for (const auto& lane : lanes_) {
-    lane->Push(PeerChange{peer, true, incarnation, answers_rolls,
-                          answers_follows, knows_abridged});
+    lane->Push(PeerChange{peer, true, incarnation, knows});
   }
 }
 void Host::PeerDown(NodeId peer) {
-  for (const auto& lane : lanes_)
-    lane->Push(PeerChange{peer, false, {}, false});
+  for (const auto& lane : lanes_) lane->Push(PeerChange{peer});
 }
 
 void Host::SetPlacement(replica::Placement placement,

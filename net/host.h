@@ -144,8 +144,7 @@ class Host {
   void Deliver(replica::NodeId from, std::vector<replica::Message> messages);
   // Never dropped.
   void PeerUp(replica::NodeId peer, crdt::ActorId incarnation,
-              bool answers_rolls = false, bool answers_follows = false,
-              bool knows_abridged = false);
+              replica::PeerKnows knows = {});
   void PeerDown(replica::NodeId peer);
   // The ring has changed. Never dropped. Requires: as many partitions.
   void SetPlacement(replica::Placement placement,

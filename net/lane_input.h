@@ -30,9 +30,7 @@ struct PeerChange {
   replica::NodeId peer{};
   bool up = false;
   crdt::ActorId incarnation{};
-  bool answers_rolls = false;
-  bool answers_follows = false;
-  bool knows_abridged = false;
+  replica::PeerKnows knows = {};
 };
 struct NewPlacement {
   std::shared_ptr<const replica::Placement> placement;

@@ -263,8 +263,7 @@ absl::Status Node::Impl::StartCluster() {
   };
   events.on_up = [this](NodeId peer) {
     const PeerLinks& links = cluster_->links();
-    host_->PeerUp(peer, links.incarnation(peer), links.answers_rolls(peer),
-                  links.answers_follows(peer), links.knows_abridged(peer));
+    host_->PeerUp(peer, links.incarnation(peer), links.knows(peer));
   };
   events.on_down = [this](NodeId peer) { host_->PeerDown(peer); };
   events.log = hooks_.log;

@@ -194,9 +194,8 @@ void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
   Peer& peer = Get(id);
   peer.client_address = hello.client_address;
   peer.incarnation = hello.incarnation;
-  peer.answers_rolls = hello.answers_rolls;
-  peer.answers_follows = hello.answers_follows;
-  peer.knows_abridged = hello.knows_abridged;
+  peer.knows = {hello.answers_rolls, hello.answers_follows,
+                hello.knows_abridged, hello.knows_seals};
   peer.knows_rights = hello.knows_rights;
   UpdateUp(peer, "");
 }
@@ -496,17 +495,9 @@ crdt::ActorId PeerLinks::incarnation(NodeId peer) const {
   const Peer* known = impl_->Find(peer);
   return known == nullptr ? crdt::ActorId{} : known->incarnation;
 }
-bool PeerLinks::answers_rolls(NodeId peer) const {
+replica::PeerKnows PeerLinks::knows(NodeId peer) const {
   const Peer* known = impl_->Find(peer);
-  return known != nullptr && known->answers_rolls;
-}
-bool PeerLinks::answers_follows(NodeId peer) const {
-  const Peer* known = impl_->Find(peer);
-  return known != nullptr && known->answers_follows;
-}
-bool PeerLinks::knows_abridged(NodeId peer) const {
-  const Peer* known = impl_->Find(peer);
-  return known != nullptr && known->knows_abridged;
+  return known == nullptr ? replica::PeerKnows() : known->knows;
 }
 absl::Time PeerLinks::identity_ends(NodeId peer) const {
   const Peer* known = impl_->Find(peer);

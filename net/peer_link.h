@@ -50,6 +50,7 @@
 #include "net/tls/tls_context.h"
 #include "net/wire/peer_codec.h"
 #include "replica/ids.h"
+#include "replica/peer_knows.h"
 
 namespace dovetail::net {
 
@@ -144,10 +145,8 @@ class PeerLinks {
   absl::Time identity_ends(replica::NodeId peer) const;
   // The actor of its process, as it said last; 0 before it was greeted.
   crdt::ActorId incarnation(replica::NodeId peer) const;
-  // Whether its hello says so.
-  bool answers_rolls(replica::NodeId peer) const;
-  bool answers_follows(replica::NodeId peer) const;
-  bool knows_abridged(replica::NodeId peer) const;
+  // What its hello says.
+  replica::PeerKnows knows(replica::NodeId peer) const;
   bool knows_rights(replica::NodeId peer) const;
   // Where it listens; port 0 has become a number.
   const Endpoint& endpoint() const;

@@ -41,9 +41,7 @@ struct Peer {
   // As it said last.
   std::string client_address;
   crdt::ActorId incarnation{};
-  bool answers_rolls = false;
-  bool answers_follows = false;
-  bool knows_abridged = false;
+  replica::PeerKnows knows;
   bool knows_rights = false;
   PeerLinkStats stats;
 };

@@ -21,6 +21,7 @@ add_library(dovetail_replica_common STATIC
   follower.cc
   name_watch.cc
   subscription.cc
+  seal.cc
 )
 target_link_libraries(dovetail_replica_common
   PUBLIC dovetail_crdt absl::flat_hash_map absl::time
@@ -109,6 +110,7 @@ add_library(dovetail_replica STATIC
   requests/follows.cc
   requests/held_follows.cc
   abridger.cc
+  requests/sealer.cc
 )
 target_link_libraries(dovetail_replica
   PUBLIC dovetail_replica_common absl::btree

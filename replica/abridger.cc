@@ -61,7 +61,7 @@ bool Abridger::IsSettled(const Told& told) const {
 
 Abridger::Told* Abridger::ToldTo(const Key& key) {
   const auto told = told_.find(key);
-  if (told == told_.end() || !core_.know_abridged.contains(key.second) ||
+  if (told == told_.end() || !core_.Knows(key.second).abridged ||
       told->second.bases.peer != core_.peers_up.at(key.second)) {
     return nullptr;
   }
@@ -94,7 +94,7 @@ bool Abridger::AbridgeSummary(const Key& key, Summary& summary) {
   if (told == nullptr) {
     if (!TakeRoomForWhole(key, summary.applied)) return false;
     ++core_.stats.whole_summaries;
-    if (!core_.know_abridged.contains(key.second)) return true;
+    if (!core_.Knows(key.second).abridged) return true;
     told = &(told_[key] = {{core_.peers_up.at(key.second)},
                            -absl::InfiniteDuration(),
                            next_number_});
@@ -183,8 +183,10 @@ bool Abridger::Expand(NodeId from, Message& message) {
   if (how && how->base != 0) {
     const crdt::EventSet* const base = FindBase(key, *how);
     crdt::EventSet whole;
-    if (base != nullptr) whole = base->Minus(how->gone);
-    whole.UnionWith(*applied);
+    if (base != nullptr) {
+      whole = base->Minus(how->gone);
+      whole.UnionWith(*applied);
+    }
     if (base == nullptr || !IsPlausible(message, whole)) {
       ++core_.stats.bases_unknown;
       return false;

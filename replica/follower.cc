@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/hooks.h"
 #include "replica/retry_after.h"
+#include "replica/seal.h"
 
 namespace dovetail::replica {
 
@@ -104,6 +105,24 @@ absl::Status Follower::trouble() const {
   return first;
 }
 
+std::optional<crdt::EventSet> Follower::Unseal(PartitionId partition,
+                                               const crdt::EventSet& seen) {
+  Track::Seals& known = tracks_.at(partition).seals;
+  const crdt::EventSet seals = SealsIn(seen);
+  if (seals.empty()) return seen;
+  if (!seals.IsSubsetOf(known.opened)) {
+    known.wanted.UnionWith(seals);
+    return std::nullopt;
+  }
+  crdt::EventSet events = seen.Minus(seals);
+  events.UnionWith(known.events);
+  return events;
+}
+
+void Follower::ForgetSeals() {
+  for (auto& [partition, track] : tracks_) track.seals = {};
+}
+
 // --- Questions ---
 
 bool Follower::HasRoomForCall() const {
@@ -150,6 +169,7 @@ void Follower::Launch(FollowAsk ask, absl::Duration now) {
     Track& track = tracks_.at(part.partition);
     track.call = next_call_;
     track.voided = false;
+    track.seals.asked = track.seals.wanted;
     part = {part.partition, part.position};
   }
   if (ask.compare) ask.compare->cuts = std::vector<HeldCut>();
@@ -180,12 +200,15 @@ FollowAsk Follower::AskAbout(PartitionId lead, absl::Duration now) {
          cursor.from != leads.from || event_bytes > kFollowEventBytesMax)) {
       continue;
     }
-    FollowAsk::Part& part =
-        ask.parts.emplace_back(FollowAsk::Part{partition, track.position});
-    if (track.position == 0) part.shown = cursor.shown;
+    FollowAsk::Part& part = ask.parts.emplace_back(FollowAsk::Part{partition});
+    if (track.seals.wanted.empty()) part.position = track.position;
+    if (part.position == 0) {
+      part.shown = cursor.shown;
+      part.shown.UnionWith(track.seals.wanted);
+    }
     if (!cursor.compares) part.unseen = cursor.unseen;
     event_bytes += WireBytesOf(part.shown) + WireBytesOf(part.unseen);
-    holds = holds && track.level_at >= wanted_ && track.position != 0 &&
+    holds = holds && track.level_at >= wanted_ && part.position != 0 &&
             cursor.unseen.empty();
   }
   if (holds) ask.wait = options_.wait;
@@ -316,6 +339,11 @@ void Follower::MoveTrack(uint64_t call, const FollowAnswer::Part& part,
   track.trouble = absl::OkStatus();
   if (flight.ask.compare && !flight.ask.compare->from) track.compare_at = call;
   const FollowCursor& cursor = CursorOf(part.partition);
+  if (!track.seals.asked.empty()) {
+    track.seals.wanted.Subtract(track.seals.asked);
+    track.seals.opened.UnionWith(track.seals.asked);
+    track.seals.events.UnionWith(cursor.shown);
+  }
   if (part.verdict == FollowAnswer::Verdict::kCompare) {
     // Where the journal outruns each comparison, these come with pauses.
     if (track.level_at >= wanted_ && track.level_at == track.compare_at &&
@@ -351,6 +379,7 @@ crdt::EventSet Follower::OnBehind(const Flight& flight,
       "them"));
   track.lacking[flight.answer->node] = part.events;
   crdt::EventSet lost = part.owners.empty() ? crdt::EventSet() : part.events;
+  lost.Subtract(SealsIn(lost));  // they are a session's, and were never shown
   for (const NodeId owner : part.owners) {
     const auto said = track.lacking.find(owner);
     if (said != track.lacking.end()) {

@@ -109,6 +109,13 @@ class Follower {
   bool IsLevel(PartitionId partition, uint64_t call) const {
     return tracks_.at(partition).level_at >= call;
   }
+  // The events of a session's token, with at least those that its seals
+  // (seal.h) stand for in their place. None yet: only an owner that has these
+  // seals may answer the next question. Requires: Follows(partition).
+  std::optional<crdt::EventSet> Unseal(PartitionId partition,
+                                       const crdt::EventSet& seen);
+  // Nobody waits for that any more.
+  void ForgetSeals();
   bool Follows(PartitionId partition) const {
     return tracks_.contains(partition);
   }
@@ -135,6 +142,12 @@ class Follower {
     uint64_t compare_at = 0;  // the call that began its comparison
     std::map<NodeId, crdt::EventSet> lacking;  // by owners that were behind
     absl::Status trouble;
+    struct Seals {
+      crdt::EventSet wanted;
+      crdt::EventSet asked;   // in `call`
+      crdt::EventSet opened;  // an owner had these, and no more than `events`
+      crdt::EventSet events;
+    } seals;
 
     void Displace() { journal = position = 0; }
   };

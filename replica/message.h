@@ -100,6 +100,8 @@ struct Summary {
   uint64_t wall_ms = 0;
   // With it, `durable` has the events that are not.
   std::optional<Abridgement> abridged = std::nullopt;
+  // That the sender has (seal.h), if the receiver knows seals.
+  crdt::EventSet seals = {};
 };
 
 // Replica → owner, in answer to a Summary: deltas from the log that the
@@ -147,6 +149,8 @@ struct ReadAnswer {
   Standing standing = Standing::kComplete;
   RingStamp ring;
   std::optional<Abridgement> abridged = std::nullopt;
+  // With the context: as in Summary.
+  crdt::EventSet seals = {};
 };
 
 // A listing is of all partitions: its messages travel as partition 0's, whose

@@ -123,6 +123,10 @@ struct ShardOptions {
   // An E of so many intervals is told to peers by what has changed in it
   // (abridger.h). 64: 700 bytes, more than the rest of a summary.
   size_t abridged_intervals_min = 64;
+  // So many intervals of clients are named by a seal in session tokens
+  // (seal.h). 128: 1.4 KB, so that a listing can carry the tokens of 256
+  // partitions.
+  size_t seal_intervals_min = 128;
 
   // Rows that damage took here and that no other owner within reach can give
   // back are lost: an operator has said so. Otherwise their partition waits for

@@ -99,15 +99,19 @@ std::string EncodeSession(const std::vector<SessionToken>& tokens) {
   return bytes;
 }
 
-crdt::EventSet AppliedAt(const crdt::Context& context) {
+crdt::EventSet AppliedAt(const crdt::Context& context,
+                         const crdt::EventSet& seals) {
   crdt::EventSet applied = context.applied;
+  applied.UnionWith(seals);
   if (SupersededCounts()) applied.UnionWith(context.superseded.dots());
   return applied;
 }
 
 crdt::EventSet MissingAt(const crdt::Context& context,
+                         const crdt::EventSet& seals,
                          const crdt::EventSet& seen) {
   crdt::EventSet missing = seen.Minus(context.applied);
+  missing.Subtract(seals);
   if (SupersededCounts()) missing.Subtract(context.superseded.dots());
   return missing;
 }

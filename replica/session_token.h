@@ -6,7 +6,8 @@
 // half may not be here (docs/ARCHITECTURE.md, "Two sets").
 //
 //   a read's    the E of all whose answers were joined: what is missing from
-//               the answer was seen too, as deleted
+//               the answer was seen too, as deleted. Many events of clients are
+//               named by a seal (seal.h)
 //   a write's   the events that it minted
 //
 // and with either the highest timestamp, for the order of concurrent writes to
@@ -33,8 +34,8 @@
 
 namespace dovetail::replica {
 
-// One token, encoded. 256 KiB: some 20,000 starts of processes and edges that
-// ever wrote to the partition.
+// One token, encoded. 256 KiB: some 20,000 writers to the partition that no
+// seal stands for.
 inline constexpr size_t kSessionTokenBytesMax = 256 << 10;
 // All tokens that come with one listing, encoded: list_session_bytes_max. 1
 // MiB: 256 bytes, or some 15 writers, for each of 4,096 partitions; a quarter
@@ -65,11 +66,13 @@ struct SessionToken {
 // Tokens of several partitions, as a saved session has them.
 std::string EncodeSession(const std::vector<SessionToken>& tokens);
 
-// What a replica with this context has applied, of all that it knows of: what
-// sessions are checked against.
-crdt::EventSet AppliedAt(const crdt::Context& context);
+// What a replica with this context has applied, of all that it knows of, and
+// its seals: what sessions are checked against.
+crdt::EventSet AppliedAt(const crdt::Context& context,
+                         const crdt::EventSet& seals);
 // What such a replica lacks of `seen`.
 crdt::EventSet MissingAt(const crdt::Context& context,
+                         const crdt::EventSet& seals,
                          const crdt::EventSet& seen);
 
 // About what a token takes in memory.

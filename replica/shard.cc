@@ -227,8 +227,10 @@ void Shard::State::OnMessage(NodeId from, Message message, Now now) {
   } else if (const auto* refuse = std::get_if<Refuse>(&body)) {
     writes.OnRefuse(from, partition, *refuse);
   } else if (const auto* summary = std::get_if<Summary>(&body)) {
+    sealer.OnSummary(from, partition, *summary);
     sync.OnSummary(from, partition, *summary, now);
     filling.OnWord(partition);
+    if (!summary->seals.empty()) sessions.OnApplied(partition, now);
   } else if (const auto* chunk = std::get_if<SyncDeltas>(&body)) {
     OnSyncDeltas(from, partition, *chunk, now);
   } else if (const auto* query = std::get_if<ReadQuery>(&body)) {
@@ -439,15 +441,10 @@ void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
 }
 
 void Shard::HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation,
-                         bool answers_rolls, bool answers_follows,
-                         bool knows_abridged) {
+                         PeerKnows knows) {
   state_->core.SetTime(now);
   state_->core.peers_up.insert_or_assign(peer, incarnation);
-  if (answers_rolls) state_->core.answer_rolls.insert(peer);
-  state_->core.answer_follows.erase(peer);
-  if (answers_follows) state_->core.answer_follows.insert(peer);
-  state_->core.know_abridged.erase(peer);
-  if (knows_abridged) state_->core.know_abridged.insert(peer);
+  state_->core.said_it_knows.insert_or_assign(peer, knows);
   state_->core.peer_times.Forget(peer);
   for (ShardPart* part : state_->parts) part->OnPeerUp(peer, now);
 }
@@ -455,9 +452,6 @@ void Shard::HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation,
 void Shard::HandlePeerDown(NodeId peer, Now now) {
   state_->core.SetTime(now);
   state_->core.peers_up.erase(peer);
-  state_->core.answer_rolls.erase(peer);
-  state_->core.answer_follows.erase(peer);
-  state_->core.know_abridged.erase(peer);
   state_->core.peer_times.Forget(peer);
   for (ShardPart* part : state_->parts) part->OnPeerDown(peer, now);
 }

@@ -40,6 +40,7 @@
 #include "replica/measure/transfer_pace.h"
 #include "replica/message.h"
 #include "replica/options.h"
+#include "replica/peer_knows.h"
 #include "replica/placement.h"
 #include "replica/request.h"
 #include "replica/shard_stats.h"
@@ -102,12 +103,9 @@ class Shard {
   // The link to `peer` came up: summaries are exchanged at once. It went down
   // or refused a send: what it lacks is found at the next reconnect.
   // `incarnation` is the actor of the peer's process. The link to an earlier
-  // one is closed, and what came by it was handed in before. `answers_rolls`:
-  // it has said that it knows RollQuestion; `answers_follows`: FollowQuery;
-  // `knows_abridged`: Abridgement.
+  // one is closed, and what came by it was handed in before.
   void HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation = {},
-                    bool answers_rolls = false, bool answers_follows = false,
-                    bool knows_abridged = false);
+                    PeerKnows knows = {});
   void HandlePeerDown(NodeId peer, Now now);
   void HandleTimers(Now now);
   // The ring has changed. Requests in flight are asked anew of those who own it

@@ -8,7 +8,6 @@
 #include <deque>
 #include <map>
 #include <memory>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -68,9 +67,12 @@ struct ShardCore {
 
   // Nodes that can be reached.
   std::map<NodeId, crdt::ActorId> peers_up;  // with their incarnations
-  std::set<NodeId> answer_rolls;             // those of them that do
-  std::set<NodeId> answer_follows;
-  std::set<NodeId> know_abridged;
+  // In its last hello, also of who is out of reach now.
+  std::map<NodeId, PeerKnows> said_it_knows;
+  // Nothing, unless it can be reached.
+  PeerKnows Knows(NodeId node) const {
+    return peers_up.contains(node) ? said_it_knows.at(node) : PeerKnows();
+  }
   bool IsUp(NodeId node) const {
     return node == identity.self || peers_up.contains(node);
   }

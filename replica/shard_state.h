@@ -24,6 +24,7 @@
 #include "replica/requests/forwarder.h"
 #include "replica/requests/list_coordinator.h"
 #include "replica/requests/read_coordinator.h"
+#include "replica/requests/sealer.h"
 #include "replica/requests/session_wait.h"
 #include "replica/requests/write_coordinator.h"
 #include "replica/shard.h"
@@ -36,9 +37,11 @@ struct Shard::State {
   State(const ShardOptions& options, const Placement& placement,
         const Identity& identity, Storage& storage)
       : core(options, placement, identity, storage),
-        writes(core),
+        sealer(core,
+               [this](PartitionId partition) { sync.TellAll(partition); }),
+        writes(core, sealer),
         reads(
-            core,
+            core, sealer,
             [this](NodeId peer, PartitionId partition) {
               sync.Nudge(peer, partition);
             },
@@ -163,6 +166,7 @@ struct Shard::State {
   void LookAtLogs(Now now);
 
   ShardCore core;
+  Sealer sealer;
   WriteCoordinator writes;
   ReadCoordinator reads;
   SessionWait sessions;
@@ -184,10 +188,10 @@ struct Shard::State {
   // says what this node's word is worth, and the second forgets what peers have
   // said, before anybody asks. What `reaper` begins `writes` does not go on
   // with in the same turn.
-  const std::array<ShardPart*, 17> parts = {
-      &filling, &sync,    &writes,      &sessions, &reads,   &forwards,
-      &lists,   &hints,   &lost_tables, &scrub,    &ranges,  &range_source,
-      &reaper,  &retirer, &diary,       &follows,  &abridger};
+  const std::array<ShardPart*, 18> parts = {
+      &filling, &sync,    &writes,      &sessions, &reads,    &forwards,
+      &lists,   &hints,   &lost_tables, &scrub,    &ranges,   &range_source,
+      &reaper,  &retirer, &diary,       &follows,  &abridger, &sealer};
 
   // Partitions to be brought up to date by ranges, and by whom, while as many
   // are as may be at once.

@@ -64,6 +64,8 @@ struct Hello {
   answersFollows @16 :Bool;
   # It understands Abridged and baseUnknown.
   knowsAbridged @17 :Bool;
+  # It checks session tokens against seals, and takes over those of others.
+  knowsSeals @18 :Bool;
 }
 
 struct PeerMessage {
@@ -98,6 +100,7 @@ struct PeerMessage {
       standing @68 :UInt8;  # replica/standing.h
       wallMs @71 :UInt64;  # the sender's clock; 0: not said
       abridged @107 :Abridged;  # with it, `durable` is what is not
+      seals @112 :Data;  # an event set; absent: none
     }
     syncDeltas :group {
       deltas @11 :List(Data);
@@ -125,6 +128,7 @@ struct PeerMessage {
       ringHigh @76 :UInt64;  # as in ack
       ringLow @77 :UInt64;
       abridged @108 :Abridged;
+      seals @113 :Data;  # as in summary
     }
     listQuery :group {
       ticket @24 :ReadTicket;

@@ -212,6 +212,7 @@ struct BodyEncoder {
     body.setStateLow(m.state.low);
     body.setStanding(static_cast<uint8_t>(m.standing));
     body.setWallMs(m.wall_ms);
+    if (!m.seals.empty()) body.setSeals(AsData(m.seals.Encode()));
   }
   void operator()(const replica::SyncDeltas& m) {
     auto body = out.initSyncDeltas();
@@ -242,6 +243,7 @@ struct BodyEncoder {
     // It was not wanted.
     if (m.same && !m.abridged && m.context == crdt::Context()) return;
     EncodeContext(m, body);
+    if (!m.seals.empty()) body.setSeals(AsData(m.seals.Encode()));
   }
   void operator()(const replica::ListQuery& m) {
     auto body = out.initListQuery();
@@ -384,7 +386,7 @@ struct BlobBytes {
   }
   size_t operator()(const replica::Summary& m) {
     return EstimateBytes(m.applied) + EstimateBytes(m.durable) +
-           EstimateBytes(m.abridged);
+           EstimateBytes(m.seals) + EstimateBytes(m.abridged);
   }
   size_t operator()(const replica::SyncDeltas& m) {
     size_t bytes = 0;
@@ -401,7 +403,7 @@ struct BlobBytes {
   }
   size_t operator()(const replica::ReadAnswer& m) {
     size_t bytes = m.status.message().size() + m.page.end.bytes().size() +
-                   EstimateBytes(m.context.applied) +
+                   EstimateBytes(m.seals) + EstimateBytes(m.context.applied) +
                    EstimateBytes(m.abridged) +
                    EstimateBytes(m.context.superseded);
     for (const auto& [path, leaf] : m.page.leaves.children()) {
@@ -520,6 +522,7 @@ std::string EncodeHello(const PeerHello& hello) {
   out.setAnswersRolls(hello.answers_rolls);
   out.setAnswersFollows(hello.answers_follows);
   out.setKnowsAbridged(hello.knows_abridged);
+  out.setKnowsSeals(hello.knows_seals);
   out.setReplaces(hello.replaces);
   out.setKnowsRights(hello.knows_rights);
   return ToSmallFrame(message);

@@ -52,6 +52,7 @@ struct PeerHello {
   bool knows_rights = true;     // of a configuration (rights_table.h)
   bool answers_follows = true;  // replica::FollowQuery
   bool knows_abridged = true;   // replica::Abridgement
+  bool knows_seals = true;      // replica/seal.h
   friend bool operator==(const PeerHello&, const PeerHello&) = default;
 };
 struct PeerRefusal {

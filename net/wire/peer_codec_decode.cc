@@ -36,6 +36,7 @@ using peer_parts::DecodeActor;
 using peer_parts::DecodeBytes;
 using peer_parts::DecodeEvents;
 using peer_parts::DecodeObject;
+using peer_parts::DecodeSeals;
 using peer_parts::DecodeStatus;
 using peer_parts::DecodeText;
 using peer_parts::DecodeTicket;
@@ -184,6 +185,7 @@ absl::StatusOr<replica::Summary> DecodeSummary(
     return Malformed("a clock that cannot be");
   }
   summary.wall_ms = in.getWallMs();
+  DOVETAIL_ASSIGN_OR_RETURN(summary.seals, DecodeSeals(in.getSeals()));
   return summary;
 }
 
@@ -279,6 +281,7 @@ absl::StatusOr<replica::ReadAnswer> DecodeReadAnswer(
     return answer;
   }
   DOVETAIL_ASSIGN_OR_RETURN(answer.context, DecodeContext(in, answer.abridged));
+  DOVETAIL_ASSIGN_OR_RETURN(answer.seals, DecodeSeals(in.getSeals()));
   return answer;
 }
 
@@ -522,6 +525,7 @@ absl::StatusOr<PeerHello> DecodeHello(peer_wire::Hello::Reader in) {
   hello.answers_rolls = in.getAnswersRolls();
   hello.answers_follows = in.getAnswersFollows();
   hello.knows_abridged = in.getKnowsAbridged();
+  hello.knows_seals = in.getKnowsSeals();
   hello.replaces = in.getReplaces();
   hello.knows_rights = in.getKnowsRights();
   return hello;

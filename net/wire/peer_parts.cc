@@ -7,6 +7,7 @@
 #include "crdt/limits.h"
 #include "net/wire/peer_codec.h"
 #include "replica/follow_message.h"
+#include "replica/seal.h"
 
 namespace dovetail::net::peer_parts {
 
@@ -93,6 +94,13 @@ absl::StatusOr<crdt::ObjectId> DecodeObject(peer_wire::Object::Reader in) {
       object.key, DecodeBytes(in.getKey(), "a key", crdt::kKeyBytesMax));
   DOVETAIL_ASSIGN_OR_RETURN(object.type, DecodeType(in.getType()));
   return object;
+}
+
+absl::StatusOr<crdt::EventSet> DecodeSeals(capnp::Data::Reader data) {
+  if (data.size() == 0) return crdt::EventSet();
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::EventSet seals, DecodeEvents(data));
+  if (seals != replica::SealsIn(seals)) return Malformed("events as seals");
+  return seals;
 }
 
 absl::StatusOr<crdt::EventSet> DecodeAbridged(peer_wire::Abridged::Reader in,

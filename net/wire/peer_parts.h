@@ -40,6 +40,9 @@ absl::StatusOr<replica::ReadTicket> DecodeTicket(
 absl::StatusOr<crdt::Type> DecodeType(uint8_t byte);
 absl::StatusOr<crdt::ObjectId> DecodeObject(peer_wire::Object::Reader in);
 
+// No bytes: none.
+absl::StatusOr<crdt::EventSet> DecodeSeals(capnp::Data::Reader data);
+
 // Returns what it has in place of E.
 absl::StatusOr<crdt::EventSet> DecodeAbridged(peer_wire::Abridged::Reader in,
                                               replica::Abridgement& out);

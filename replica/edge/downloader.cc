@@ -57,6 +57,16 @@ bool Downloader::IsLevel(uint64_t since) {
          follower_.CountBehind(since) == 0;
 }
 
+bool Downloader::HasFetched(PartitionId partition, const crdt::EventSet& seen) {
+  Notice();
+  if (!follower_.Follows(partition)) return true;
+  const std::optional<crdt::EventSet> events =
+      follower_.Unseal(partition, seen);
+  const FollowCursor& cursor = subscriptions_.CursorOf(partition);
+  return events && !cursor.compares &&
+         events->IsSubsetOf(cursor.shown.Minus(cursor.unseen));
+}
+
 absl::Status Downloader::trouble() const {
   return disk_trouble_.ok() ? follower_.trouble() : disk_trouble_;
 }

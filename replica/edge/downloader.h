@@ -76,6 +76,10 @@ class Downloader {
   uint64_t TryAll();
   // Whether the mirror has all that its owners had at that TryAll.
   bool IsLevel(uint64_t since);
+  // Whether it has all that a session has seen of a partition, as far as that
+  // is subscribed. Seals in it are asked about until ForgetSeals().
+  bool HasFetched(PartitionId partition, const crdt::EventSet& seen);
+  void ForgetSeals() { follower_.ForgetSeals(); }
 
   // Why it does not get on, until it does.
   absl::Status trouble() const;

@@ -127,6 +127,12 @@ class Partition {
   // Where there may be such, and whose; the shard's to see to (retire.h).
   EntryNotes& entries() { return entries_; }
 
+  // Requires: all events that they stand for are applied (replica/seal.h).
+  void AddSeals(const crdt::EventSet& seals) {
+    known_.AddSeals(seals);
+    ++version_;  // peers are told
+  }
+
   // Writes what changed outside rows and log (X) into the turn; call once at
   // its end.
   void FlushTurn();
@@ -163,6 +169,7 @@ class Partition {
   // --- Reads, as of this turn ---
 
   const crdt::Context& context() const { return known_.get(); }
+  const crdt::EventSet& seals() const { return known_.seals(); }
   // What is known here before its event (PartitionContext::Early).
   crdt::EventSet EarlyDots() const { return known_.Early(); }
   // Nothing was ever applied here, or all of it was given up.

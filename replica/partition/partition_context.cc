@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "crdt/codec.h"
 #include "crdt/hooks.h"
 #include "replica/store/keys.h"
 
@@ -95,6 +96,11 @@ void PartitionContext::KnowLive(absl::string_view row_key, crdt::Dot dot) {
   alive_changed_ = true;
 }
 
+void PartitionContext::AddSeals(const crdt::EventSet& seals) {
+  seals_.UnionWith(seals);
+  seals_changed_ = true;
+}
+
 void PartitionContext::Flush() {
   const auto write = [&](std::string key, const crdt::EventSet& dots) {
     if (dots.empty()) {
@@ -107,22 +113,45 @@ void PartitionContext::Flush() {
     write(SupersededKey(id_), context_.superseded.anywhere());
   }
   if (std::exchange(alive_changed_, false)) write(AliveKey(id_), alive_);
+  if (!std::exchange(seals_changed_, false)) return;
+  std::string value;
+  crdt::Writer out(&value);
+  out.Byte(crdt::kCodecVersion);
+  out.Varint(context_.applied.dot_count());
+  seals_.AppendTo(out);
+  rows_.PutOther(Family::kMeta, SealsKey(id_), std::move(value));
 }
 
 void PartitionContext::Forget() {
   ++leaps_;
   context_ = {};
   Count();
-  alive_ = {};
-  alive_changed_ = anywhere_changed_ = false;
+  alive_ = seals_ = {};
+  alive_changed_ = anywhere_changed_ = seals_changed_ = false;
 }
 
 void PartitionContext::DeletePieces() {
   rows_.DeleteOther(Family::kMeta, SupersededKey(id_));
   rows_.DeleteOther(Family::kMeta, AliveKey(id_));
+  if (!seals_.empty()) rows_.DeleteOther(Family::kMeta, SealsKey(id_));
+}
+
+absl::Status PartitionContext::LoadSeals(Storage& storage) {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> value,
+                            storage.Get(Family::kMeta, SealsKey(id_)));
+  if (!value) return absl::OkStatus();
+  crdt::Reader in(*value);
+  in.ExpectVersion();
+  const uint64_t events = in.Varint();
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::EventSet seals, crdt::EventSet::ReadFrom(in));
+  DOVETAIL_RETURN_IF_ERROR(in.Finish());
+  // An earlier release that gives the partition up leaves this row behind.
+  if (events <= context_.applied.dot_count()) seals_ = std::move(seals);
+  return absl::OkStatus();
 }
 
 absl::Status PartitionContext::Load(Storage& storage) {
+  DOVETAIL_RETURN_IF_ERROR(LoadSeals(storage));
   DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> anywhere,
                             storage.Get(Family::kMeta, SupersededKey(id_)));
   if (anywhere) {

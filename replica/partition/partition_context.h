@@ -41,6 +41,8 @@ class PartitionContext {
   // Every dot that is known here before its event, whatever the leaf. Equal on
   // replicas with the same events and rows.
   crdt::EventSet Early() const;
+  // All events that these stand for are in E (replica/seal.h).
+  const crdt::EventSet& seals() const { return seals_; }
   // What a pair of X takes beside the name of its leaf.
   static constexpr size_t kPairBytes = 150;
   size_t bytes_in_shard() const { return bytes_.total; }
@@ -66,6 +68,7 @@ class PartitionContext {
   void SupersedeAnywhere(const crdt::EventSet& dots);
   // A row shows it.
   void KnowLive(absl::string_view row_key, crdt::Dot dot);
+  void AddSeals(const crdt::EventSet& seals);
   // Writes what is kept in one piece; call once at the end of a turn.
   void Flush();
 
@@ -81,6 +84,7 @@ class PartitionContext {
   void EventsHaveCome(const crdt::DotRun& events);
   // X has changed.
   void Count();
+  absl::Status LoadSeals(Storage& storage);
 
   const PartitionId id_;
   RowStore& rows_;
@@ -91,6 +95,8 @@ class PartitionContext {
   // Live dots of rows that came by ranges, without their deltas. No join looks
   // at these.
   crdt::EventSet alive_;
+  crdt::EventSet seals_;
+  bool seals_changed_ = false;
   bool alive_changed_ = false;
   bool anywhere_changed_ = false;
 };

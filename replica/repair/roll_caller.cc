@@ -42,7 +42,7 @@ std::optional<Processes> RollCaller::Present() const {
       continue;
     }
     const auto link = core_.peers_up.find(node);
-    if (link == core_.peers_up.end() || !core_.answer_rolls.contains(node)) {
+    if (link == core_.peers_up.end() || !core_.Knows(node).rolls) {
       return std::nullopt;
     }
     present[node] = link->second;

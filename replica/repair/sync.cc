@@ -133,11 +133,17 @@ void Sync::SendSummary(NodeId peer, PartitionId id, bool answer,
   if (DOVETAIL_MUTANT("sync: compares contexts")) {
     applied.UnionWith(partition.context().superseded.dots());
   }
-  core_.Send(peer, id,
-             Summary{std::move(applied), partition.log().durable(),
-                     answer && !DOVETAIL_BUGGIFY("sync: wants no answer"),
-                     core_.IsOwner(id), periodic, core_.placement.ring(),
-                     partition.StateDigest(), standing, core_.time.wall_ms});
+  Summary summary{std::move(applied),
+                  partition.log().durable(),
+                  answer && !DOVETAIL_BUGGIFY("sync: wants no answer"),
+                  core_.IsOwner(id),
+                  periodic,
+                  core_.placement.ring(),
+                  partition.StateDigest(),
+                  standing,
+                  core_.time.wall_ms};
+  if (core_.Knows(peer).seals) summary.seals = partition.seals();
+  core_.Send(peer, id, std::move(summary));
 }
 
 void Sync::TellAll(PartitionId partition) {
@@ -209,7 +215,11 @@ void Sync::Answer(NodeId from, const Partition& partition,
     return SendSummary(from, id, /*answer=*/false, summary.periodic);
   }
   const bool lacks = !summary.applied.IsSubsetOf(partition.context().applied);
-  if (!summary.answer || (!lacks && summary.pull && !filled)) return;
+  const bool wants_seals =
+      core_.Knows(from).seals && !partition.seals().IsSubsetOf(summary.seals);
+  if (!summary.answer || (!lacks && summary.pull && !filled && !wants_seals)) {
+    return;
+  }
   DOVETAIL_MARK_IF("sync: a stand-in hears that all is here",
                    !lacks && !summary.pull);
   if (!lacks || MayPullFrom(from, id, now)) {

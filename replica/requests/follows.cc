@@ -62,7 +62,7 @@ absl::StatusOr<NodeId> Follows::PickOwner(const FollowAsk& ask) {
   absl::Status why = LookAt(ask.lead);
   if (why.ok()) owners.push_back(core_.identity.self);
   for (const NodeId owner : core_.OtherOwners(ask.lead)) {
-    if (core_.answer_follows.contains(owner)) {
+    if (core_.Knows(owner).follows) {
       owners.push_back(owner);
     } else if (core_.IsUp(owner)) {
       why = absl::UnavailableError(
@@ -308,8 +308,9 @@ FollowAnswer::Part Follows::Judge(const FollowAsk& ask,
     return judged;
   }
   const crdt::EventSet& applied = core_.Get(id).context().applied;
-  if (part.shown.IsSubsetOf(applied) ||
-      DOVETAIL_MUTANT("follow: any owner answers")) {
+  crdt::EventSet lacking = part.shown.Minus(applied);
+  lacking.Subtract(core_.Get(id).seals());
+  if (lacking.empty() || DOVETAIL_MUTANT("follow: any owner answers")) {
     judged.events = applied.Minus(part.shown);
     return judged;
   }
@@ -317,7 +318,7 @@ FollowAnswer::Part Follows::Judge(const FollowAsk& ask,
   for (const NodeId peer : core_.OwnersAndBefore(id)) {
     if (core_.IsUp(peer)) pull_(peer, id);
   }
-  judged = {id, Verdict::kBehind, part.shown.Minus(applied)};
+  judged = {id, Verdict::kBehind, std::move(lacking)};
   if (!core_.placement.moves()) {
     const absl::Span<const NodeId> owners = core_.placement.Owners(id);
     judged.owners.assign(owners.begin(), owners.end());

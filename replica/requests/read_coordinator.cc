@@ -69,8 +69,9 @@ void ReadCoordinator::AnswerHere(const Asker& asker,
                       options.durability.value_or(Durability::kWal)),
       *std::move(result)};
   if (request.session) {
-    reply.session = SessionToken{core_.placement.partitions(), partition,
-                                 mine.context().applied, core_.clock.last()};
+    reply.session = SessionToken{
+        core_.placement.partitions(), partition,
+        sealer_.Shorten(partition, mine.context().applied), core_.clock.last()};
   }
   Tell(asker, std::move(reply));
 }
@@ -123,9 +124,10 @@ void ReadCoordinator::Start(Asker asker, const RequestOptions& options,
        (!core_.placement.moves() ||
         core_.StandingOf(partition) == Standing::kComplete ||
         DOVETAIL_MUTANT("moves: who is filled is read as if it had all")));
+  const Partition& mine = core_.Get(partition);
   const bool covered =
-      !request.session || request.session->events.IsSubsetOf(
-                              AppliedAt(core_.Get(partition).context()));
+      !request.session ||
+      MissingAt(mine.context(), mine.seals(), request.session->events).empty();
   if (set->required() == 1 && request.only.empty() && mine_counts &&
       mine_is_enough && covered &&
       !DOVETAIL_BUGGIFY("read: one replica by the long way")) {
@@ -180,7 +182,8 @@ void ReadCoordinator::Launch(Job job) {
   job.several = job.tally.required() > (counts ? 2u : 1u) || job.session ||
                 job.before || !core_.IsOwner(job.partition);
   if (job.session) {
-    job.session->answered = AppliedAt(core_.Get(job.partition).context());
+    const Partition& mine = core_.Get(job.partition);
+    job.session->answered = AppliedAt(mine.context(), mine.seals());
     job.session->again_at = absl::InfiniteDuration();
   }
   job.not_asked = job.others;
@@ -304,6 +307,7 @@ void ReadCoordinator::OnQuery(NodeId from, PartitionId partition,
     if (!answer.same) answer.page = *std::move(page);
     if (!answer.same || query.want_context) {
       answer.context = ContextOf(partition, query.spec.object);
+      if (core_.Knows(from).seals) answer.seals = core_.Get(partition).seals();
     }
   }
   core_.Send(from, partition, std::move(answer));
@@ -338,7 +342,7 @@ void ReadCoordinator::OnAnswer(NodeId from, PartitionId partition,
     return Replace(it, from, std::move(answer.status));
   }
   if (job.session) {
-    job.session->answered.UnionWith(AppliedAt(answer.context));
+    job.session->answered.UnionWith(AppliedAt(answer.context, answer.seals));
   }
   if (!answer.same && !DOVETAIL_MUTANT("read: another answer is not joined")) {
     job.different.emplace_back(

@@ -49,6 +49,7 @@
 #include <vector>
 
 #include "crdt/query.h"
+#include "replica/requests/sealer.h"
 #include "replica/requests/alarms.h"
 #include "replica/requests/quorum.h"
 #include "replica/requests/replica_set.h"
@@ -62,10 +63,13 @@ class ReadCoordinator final : public ShardPart {
  public:
   // `nudge(peer, partition)` asks for a sync with a replica found to differ,
   // `pull(peer, partition)` asks a peer for what is missing here.
-  ReadCoordinator(ShardCore& core,
+  ReadCoordinator(ShardCore& core, Sealer& sealer,
                   std::function<void(NodeId, PartitionId)> nudge,
                   std::function<void(NodeId, PartitionId)> pull)
-      : core_(core), nudge_(std::move(nudge)), pull_(std::move(pull)) {}
+      : core_(core),
+        sealer_(sealer),
+        nudge_(std::move(nudge)),
+        pull_(std::move(pull)) {}
 
   // Whom a read is for: a client, or a node's listing, which is told only
   // whether there is anything.
@@ -109,7 +113,7 @@ class ReadCoordinator final : public ShardPart {
   struct Session {
     Session() {}              // clang 14 refuses emplace() without it, here
     SessionToken seen;        // what the answer has to show
-    crdt::EventSet answered;  // E of those who have answered, united
+    crdt::EventSet answered;  // E and seals of those who have answered
     // What pages that showed nothing and were passed over have told.
     crdt::EventSet passed_over;
     uint64_t missing = 0;  // events that those who answered did not have
@@ -201,6 +205,8 @@ class ReadCoordinator final : public ShardPart {
   bool AnySilent(const Job& job) const;
   absl::Status DeadlineOf(const Job& job) const;
   // For the reply; `page` is what it shows.
+  // The events and seals that the page rests on. Requires: a session.
+  crdt::EventSet BasisOf(const Job& job) const;
   std::optional<SessionToken> TokenOf(const Job& job,
                                       const crdt::LeafPage& page) const;
   void Finish(Jobs::iterator job);
@@ -221,6 +227,7 @@ class ReadCoordinator final : public ShardPart {
   void EraseJob(Jobs::iterator job, const Patience& patience);
 
   ShardCore& core_;
+  Sealer& sealer_;
   std::function<void(NodeId, PartitionId)> nudge_;
   std::function<void(NodeId, PartitionId)> pull_;
   Jobs jobs_;

@@ -254,7 +254,7 @@ absl::StatusOr<LeafPage> ReadCoordinator::JoinPages(const Job& job) {
 void ReadCoordinator::PassOver(Jobs::iterator it, const LeafPage& page) {
   Job rest = std::move(it->second);
   EraseJob(it, rest.patience);
-  if (rest.session) rest.session->passed_over = TokenOf(rest, page)->events;
+  if (rest.session) rest.session->passed_over = BasisOf(rest);
   std::optional<crdt::ReadSpec> after =
       SpecAfter(std::move(rest.spec), page.end);
   DOVETAIL_CHECK(after.has_value());  // CheckPage

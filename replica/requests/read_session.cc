@@ -47,19 +47,22 @@ void ReadCoordinator::AskAgain(Jobs::iterator it) {
   Launch(std::move(again));
 }
 
+crdt::EventSet ReadCoordinator::BasisOf(const Job& job) const {
+  const crdt::EventSet& here = core_.Get(job.partition).context().applied;
+  crdt::EventSet events = job.session->answered;
+  if (DOVETAIL_MUTANT("session: a read's token is what is here")) events = here;
+  // The joined page has the local one of now.
+  if (!job.different.empty()) events.UnionWith(here);
+  events.UnionWith(job.session->passed_over);
+  return events;
+}
+
 std::optional<SessionToken> ReadCoordinator::TokenOf(
     const Job& job, const crdt::LeafPage& page) const {
   if (!job.session) return std::nullopt;
   SessionToken token{core_.placement.partitions(), job.partition,
-                     job.session->answered, core_.clock.last()};
-  if (DOVETAIL_MUTANT("session: a read's token is what is here")) {
-    token.events = core_.Get(job.partition).context().applied;
-  }
-  // The joined page has the local one of now.
-  if (!job.different.empty()) {
-    token.events.UnionWith(core_.Get(job.partition).context().applied);
-  }
-  token.events.UnionWith(job.session->passed_over);
+                     sealer_.Shorten(job.partition, BasisOf(job)),
+                     core_.clock.last()};
   for (const auto& [path, leaf] : page.leaves.children()) {
     for (const crdt::Leaf::Entry& entry : leaf.entries()) {
       if (const auto* stamped = std::get_if<crdt::Stamped>(&entry.second)) {

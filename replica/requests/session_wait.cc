@@ -26,11 +26,11 @@ crdt::Dot LastOf(const crdt::EventSet& events) {
 
 crdt::EventSet SessionWait::MissingFor(const Write& write) const {
   if (!write.request.session) return {};
-  const crdt::Context& mine = core_.Get(write.partition).context();
+  const Partition& mine = core_.Get(write.partition);
   const crdt::EventSet& seen = write.request.session->events;
-  if (seen.IsSubsetOf(mine.applied)) return {};
+  if (seen.IsSubsetOf(mine.context().applied)) return {};
   if (DOVETAIL_MUTANT("session: a write waits for nothing")) return {};
-  return MissingAt(mine, seen);
+  return MissingAt(mine.context(), mine.seals(), seen);
 }
 
 absl::Status SessionWait::CheckRoom(size_t bytes) const {
@@ -84,8 +84,9 @@ void SessionWait::OnCoverQuery(NodeId from, PartitionId partition,
     answer.status = absl::UnavailableError("as if it could not say");
   }
   if (answer.status.ok()) {
+    const Partition& mine = core_.Get(partition);
     answer.missing =
-        MissingAt(core_.Get(partition).context(), query.seen).dot_count();
+        MissingAt(mine.context(), mine.seals(), query.seen).dot_count();
   }
   if (answer.missing > 0) {
     DOVETAIL_MARK("session: a listing asks who lacks what it saw");
@@ -167,10 +168,14 @@ void SessionWait::OnApplied(PartitionId partition, Now now) {
     concerned.clear();
     const auto first = lacking_.lower_bound({partition, crdt::Dot{}});
     if (first == lacking_.end() || first->first.first != partition) return;
-    const crdt::EventSet& applied = core_.Get(partition).context().applied;
+    const Partition& mine = core_.Get(partition);
     for (auto it = first; it != lacking_.end() && it->first.first == partition;
          ++it) {
-      if (!applied.Contains(it->first.second)) continue;
+      const crdt::Dot lacks = it->first.second;
+      if (!mine.context().applied.Contains(lacks) &&
+          !mine.seals().Contains(lacks)) {
+        continue;
+      }
       for (RequestId id : it->second) concerned.emplace_back(partition, id);
     }
     for (const Key& key : concerned) LookAgain(key, now);

@@ -136,7 +136,8 @@ void WriteCoordinator::AddToSession(
   if (!minted ||
       std::find(missed.begin(), missed.end(), true) != missed.end()) {
     // It says that something is not there, as this replica knows it.
-    session.events.UnionWith(core_.Get(job.partition).context().applied);
+    session.events.UnionWith(sealer_.Shorten(
+        job.partition, core_.Get(job.partition).context().applied));
   }
   if (minted && !DOVETAIL_MUTANT("session: a write is not in its token")) {
     session.events.InsertRun(minted->events);

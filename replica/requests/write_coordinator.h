@@ -36,6 +36,7 @@
 #include "replica/requests/alarms.h"
 #include "replica/requests/quorum.h"
 #include "replica/requests/replica_set.h"
+#include "replica/requests/sealer.h"
 #include "replica/shard_core.h"
 #include "replica/shard_part.h"
 
@@ -43,7 +44,8 @@ namespace dovetail::replica {
 
 class WriteCoordinator final : public ShardPart {
  public:
-  explicit WriteCoordinator(ShardCore& core) : core_(core) {}
+  WriteCoordinator(ShardCore& core, Sealer& sealer)
+      : core_(core), sealer_(sealer) {}
 
   // `partition` is that of all operations.
   void Start(RequestId id, const RequestOptions& options, PartitionId partition,
@@ -121,6 +123,7 @@ class WriteCoordinator final : public ShardPart {
                                  const crdt::DotRun& events) const;
 
   ShardCore& core_;
+  Sealer& sealer_;
   Jobs jobs_;
   std::set<std::pair<DeltaName, RequestId>> by_delta_;
   Alarms<RequestId> alarms_;

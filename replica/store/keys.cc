@@ -277,6 +277,10 @@ std::string RangesKey(PartitionId partition) {
   return PartitionMetaKey(partition, 'R');
 }
 
+std::string SealsKey(PartitionId partition) {
+  return PartitionMetaKey(partition, 'Z');
+}
+
 std::string TenureKey(PartitionId partition) {
   return PartitionMetaKey(partition, 'O');
 }

@@ -119,6 +119,7 @@ absl::StatusOr<ParsedSupersededAtKey> ParseSupersededAtKey(
     absl::string_view key);
 std::string EmptyingKey(PartitionId partition);
 std::string RangesKey(PartitionId partition);
+std::string SealsKey(PartitionId partition);
 std::string TenureKey(PartitionId partition);
 std::string SuspectKey(PartitionId partition);
 // A piece of a digest leaf, by the row key where it begins.

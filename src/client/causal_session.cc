@@ -12,6 +12,7 @@
 #include "crdt/check.h"
 #include "replica/cluster/ring.h"
 #include "replica/hash.h"
+#include "replica/seal.h"
 #include "replica/session_token.h"
 #include "src/client/answers.h"
 #include "src/client/saved_session.h"
@@ -52,8 +53,9 @@ class Seen {
     return out;
   }
 
-  // All or nothing.
-  absl::Status Add(const std::vector<SessionToken>& tokens) {
+  // All or nothing. `sent`: with the request that has brought the one token.
+  absl::Status Add(const std::vector<SessionToken>& tokens,
+                   const crdt::EventSet& sent = {}) {
     std::lock_guard<std::mutex> lock(mutex_);
     uint32_t partitions = partitions_;
     for (const SessionToken& token : tokens) {
@@ -68,7 +70,7 @@ class Seen {
     partitions_ = partitions;
     for (const SessionToken& token : tokens) {
       if (token.partitions == 0) continue;
-      events_[token.partition].UnionWith(token.events);
+      replica::AddToken(events_[token.partition], sent, token.events);
       stamp_ = std::max(stamp_, token.stamp);
     }
     return absl::OkStatus();
@@ -103,17 +105,18 @@ class CausalSession::Impl final : public internal::Submitter,
   void Submit(Operation operation, const CallOptions& options,
               absl::AnyInvocable<void(Result)> done) override {
     SessionToken token = seen_->For(ObjectOf(operation));
+    crdt::EventSet sent = token.events;
     std::visit([&](auto& request) { request.session = std::move(token); },
                operation);
-    client_.Submit(
-        std::move(operation), options,
-        [seen = seen_, done = std::move(done)](Result result) mutable {
-          if (auto added = TokenOf(result)) {
-            const absl::Status status = seen->Add({*added});
-            if (!status.ok()) result = net::MarkMaybe(status);
-          }
-          done(std::move(result));
-        });
+    client_.Submit(std::move(operation), options,
+                   [seen = seen_, sent = std::move(sent),
+                    done = std::move(done)](Result result) mutable {
+                     if (auto added = TokenOf(result)) {
+                       const absl::Status status = seen->Add({*added}, sent);
+                       if (!status.ok()) result = net::MarkMaybe(status);
+                     }
+                     done(std::move(result));
+                   });
   }
   void SubmitList(
       replica::ListRequest request, const CallOptions& options,

@@ -77,10 +77,10 @@ absl::Status TimedOut(absl::string_view left, absl::Duration timeout,
 
 // Whether the mirror has these events, wherever it is subscribed.
 absl::StatusOr<bool> HasFetched(
-    replica::Mirror& mirror,
+    internal::EdgeState& state,
     const std::vector<replica::SessionToken>& session) {
-  const uint32_t partitions = mirror.partitions();
-  const replica::Subscriptions& book = mirror.subscriptions();
+  const uint32_t partitions = state.mirror->partitions();
+  bool all = true;
   for (const replica::SessionToken& token : session) {
     if (partitions == 0) return false;
     if (token.partitions != partitions) {
@@ -88,17 +88,10 @@ absl::StatusOr<bool> HasFetched(
           absl::StrCat("the session is of a cluster with ", token.partitions,
                        " partitions; this one has ", partitions));
     }
-    const bool followed = std::ranges::any_of(book.active(), [&](auto& one) {
-      return one.Touches(token.partition, partitions);
-    });
-    const replica::FollowCursor& cursor = book.CursorOf(token.partition);
-    if (followed &&
-        (cursor.compares ||
-         !token.events.IsSubsetOf(cursor.shown.Minus(cursor.unseen)))) {
-      return false;
-    }
+    // Each is looked at, so that all seals are asked about at once.
+    all = state.downloader->HasFetched(token.partition, token.events) && all;
   }
-  return true;
+  return all;
 }
 
 }  // namespace
@@ -279,10 +272,13 @@ absl::StatusOr<bool> Edge::Impl::CatchUp(
   DOVETAIL_ASSIGN_OR_RETURN(const Deadline deadline, DeadlineIn(timeout));
   auto lock = state.Lock();
   ++state.syncs_waiting;
-  const absl::Cleanup leave = [this] { --state.syncs_waiting; };
+  const absl::Cleanup leave = [this] {
+    --state.syncs_waiting;
+    state.downloader->ForgetSeals();
+  };
   absl::StatusOr<bool> fetched;
   const auto over = [&] {
-    fetched = HasFetched(*state.mirror, session);
+    fetched = HasFetched(state, session);
     return !fetched.ok() || *fetched;
   };
   // Events of other keys do not end a held call, so it asks again and again.

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <filesystem>
 #include <future>
+#include <latch>
 #include <memory>
 #include <string>
 #include <thread>
@@ -14,6 +15,8 @@
 #include "absl/strings/str_cat.h"
 #include "dovetail/client.h"
 #include "dovetail/edge.h"
+#include "replica/hash.h"
+#include "replica/seal.h"
 #include "tests/client/scratch_folder.h"
 #include "tests/net/nodes.h"
 
@@ -208,6 +211,53 @@ TEST_CASE("Edge: it catches up with a session, or says that it could not") {
     CHECK(absl::IsInvalidArgument(
         edge->CatchUp(replica::EncodeSession({never}), briefly)));
     CHECK(absl::IsInvalidArgument(edge->CatchUp("none", briefly)));
+  });
+}
+
+TEST_CASE("Edge: it catches up with a session that has seen many writers") {
+  net::Cluster cluster(3);
+  const ScratchFolder folder;
+  const auto edge =
+      MustOpen(folder, {.nodes = {ToString(cluster.node(2).client_endpoint())},
+                        .sync_by_itself = false});
+  CHECK(edge->Subscribe("b", "visits").ok());
+  Beside(cluster, [&] {
+    const auto client =
+        Client::Connect({ToString(cluster.node(0).client_endpoint())},
+                        {.identity = ""})
+            .value();
+    CHECK(edge->SyncNow(absl::Minutes(1)).ok());
+    constexpr uint64_t kWriters = 2500;
+    CallOptions everywhere;
+    everywhere.write = Level::All();
+    everywhere.timeout = absl::Minutes(1);
+    std::latch written(kWriters);
+    for (uint64_t i = 1; i <= kWriters; ++i) {
+      Mutation add;
+      add.object = {"b", "visits", Type::kSet};
+      add.verb = crdt::Verb::kAdd;
+      add.elements = {std::to_string(i)};
+      const crdt::OperationId id{
+          {crdt::MakeActorId(crdt::ActorKind::kSession, i), 1}, {}};
+      client->Submit(replica::WriteRequest{{std::move(add)}, id}, everywhere,
+                     [&](const Result& result) {
+                       CHECK(result.ok());
+                       written.count_down();
+                     });
+    }
+    written.wait();
+    auto session = client->NewSession();
+    CHECK(session.bucket("b").set("visits").Read().ok());
+    CHECK(session.Save().size() < 8 * kWriters);  // else 11 bytes for each
+    CHECK(edge->CatchUp(session.Save(), absl::Minutes(1)).ToString() == "OK");
+    CHECK(edge->bucket("b").set("visits").Read()->value.size() == kWriters);
+
+    replica::SessionToken never{
+        16, replica::PartitionOf("b", "visits", 16), {}, {}};
+    never.events.Insert(replica::SealOf(crdt::ActorId{7}, 1));
+    CHECK(absl::IsDeadlineExceeded(edge->CatchUp(
+        replica::EncodeSession({never}), absl::Milliseconds(250))));
+    CHECK(edge->SyncNow(absl::Minutes(1)).ToString() == "OK");
   });
 }
 

@@ -558,7 +558,7 @@ TEST_CASE("PeerLinks: a peer is up once both connections are to one process") {
   b.DialAs(crdt::ActorId{2}, a);
   RunUntil(loop, [&] { return a.links->up(Id(1)); });
   CHECK(a.links->incarnation(Id(1)) == crdt::ActorId{2});
-  CHECK(a.links->answers_rolls(Id(1)));
+  CHECK(a.links->knows(Id(1)).rolls);
   CHECK(a.events == std::vector<std::string>{"up b"});
 }
 

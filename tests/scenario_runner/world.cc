@@ -203,10 +203,9 @@ void World::TellReachable(NodeId who, const Traffic& traffic) {
     const NodeId peer{i};
     if (peer == who) continue;
     if (Reaches({who, peer})) {
-      ShardOf(who).HandlePeerUp(peer, NowOf(At(who)), {},
-                                /*answers_rolls=*/false,
-                                /*answers_follows=*/true,
-                                /*knows_abridged=*/true);
+      ShardOf(who).HandlePeerUp(
+          peer, NowOf(At(who)), {},
+          {.follows = true, .abridged = true, .seals = true});
     } else {
       ShardOf(who).HandlePeerDown(peer, NowOf(At(who)));
     }

@@ -67,6 +67,9 @@ void DrawEdges(Plan& plan) {
 void DrawAbridging(Plan& plan) {
   Stream chance(plan.seed, "abridging");
   if (chance.Half()) plan.options.abridged_intervals_min = chance.Between(1, 5);
+  // Both are for large contexts.
+  if (plan.options.abridged_intervals_min < 5)
+    plan.options.seal_intervals_min = 1;
 }
 
 // Half of the clusters have nodes that own only a part.

@@ -168,6 +168,7 @@ const std::vector<OptionField>& OptionFields() {
       {"edges", &O::edges},
       {"journal_bytes_max", &O::journal_bytes_max},
       {"abridged_intervals_min", &O::abridged_intervals_min},
+      {"seal_intervals_min", &O::seal_intervals_min},
       {"duration_us", &O::duration_us},
       {"may_lose", &O::may_lose},
       {"core", &O::core},

@@ -104,6 +104,7 @@ struct PlanOptions {
   int64_t edges = 0;
   int64_t journal_bytes_max = 16 << 20;
   int64_t abridged_intervals_min = 64;
+  int64_t seal_intervals_min = 128;
   // Plan time; after it everything heals.
   int64_t duration_us = 20'000'000;
   // 1: faults may take every copy of a write; then the loss must be loud.

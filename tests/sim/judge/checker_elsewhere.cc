@@ -107,10 +107,12 @@ void Checker::BeforePlacement(uint32_t node, Shard& shard) {
 
 // Whatever its session saw, a write must come after: it must have been there.
 void Checker::CheckSession(const Pending& pending) {
-  if (pending.session.IsSubsetOf(pending.visible)) return;
+  const crdt::EventSet seen =
+      cluster_->Unsealed(pending.partition, pending.session);
+  if (seen.IsSubsetOf(pending.visible)) return;
   OnViolation(absl::StrCat(Story(pending), " was taken by node ", pending.at,
                            ", which lacks ",
-                           pending.session.Minus(pending.visible).dot_count(),
+                           seen.Minus(pending.visible).dot_count(),
                            " events that its session had seen"));
 }
 

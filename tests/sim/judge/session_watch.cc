@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "replica/hash.h"
+#include "replica/seal.h"
 
 namespace dovetail::sim {
 
@@ -49,7 +50,13 @@ void SessionWatch::ReadAny(SimCluster& cluster, Stream& chance) {
   request.options.timeout = absl::Seconds(2);
   request.body = std::move(read);
   const RequestId id = request.id;
-  asked_[id] = {which, node, exact, session.seen, cluster.now_us(), partition};
+  asked_[id] = {which,
+                node,
+                exact,
+                session.seen,
+                cluster.now_us(),
+                partition,
+                session.tokens[partition].events};
   if (!cluster.Submit(node, std::move(request))) asked_.erase(id);
 }
 
@@ -106,6 +113,11 @@ std::string SessionWatch::Judge(RequestId id, const replica::ReadReply& reply) {
       absl::StrCat("session ", asked.session, " at node ", asked.node, " ");
   if (!reply.session) return absl::StrCat(story, "got no token");
   Session& session = sessions_[asked.session];
+  // One client is of a release that only unites tokens.
+  if (asked.session != 0) {
+    replica::AddToken(session.tokens[asked.partition].events, asked.sent,
+                      reply.session->events);
+  }
   Merge(session, *reply.session);
   if (asked.exact) {
     const int64_t value = reply.result.view.number;

@@ -76,6 +76,7 @@ class SessionWatch {
     Seen seen;  // when it was asked for
     int64_t at_us = 0;
     replica::PartitionId partition{};
+    crdt::EventSet sent = {};
   };
   struct Write {
     size_t session = 0;

@@ -45,6 +45,7 @@ replica::ShardOptions ToShardOptions(const PlanOptions& plan) {
   options.journal_bytes_max = static_cast<size_t>(plan.journal_bytes_max);
   options.abridged_intervals_min =
       static_cast<size_t>(plan.abridged_intervals_min);
+  options.seal_intervals_min = static_cast<size_t>(plan.seal_intervals_min);
   return options;
 }
 

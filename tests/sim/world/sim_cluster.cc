@@ -464,10 +464,9 @@ void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
     const auto& change = std::get<PeerChange>(input);
     if (change.incarnation != crdt::ActorId{}) {
       // Some processes stand for an earlier release.
-      const bool knows_abridged = crdt::ActorBits(change.incarnation) % 7 != 0;
-      shard.HandlePeerUp(change.peer, now, change.incarnation,
-                         /*answers_rolls=*/true, /*answers_follows=*/true,
-                         knows_abridged);
+      replica::PeerKnows knows = replica::PeerKnows::All();
+      knows.abridged = crdt::ActorBits(change.incarnation) % 7 != 0;
+      shard.HandlePeerUp(change.peer, now, change.incarnation, knows);
     } else {
       observer_.BeforePeerDown(id, shard);
       shard.HandlePeerDown(change.peer, now);
@@ -487,6 +486,9 @@ void SimCluster::PassOnTold(uint32_t id, Shard& shard) {
       observer_.OnPassedOn(id, SeatOf(to), request, ticket);
     } else if (absl::string_view(what) == "forward: taken") {
       observer_.OnTaken(id, shard, request, ticket);
+    } else if (absl::string_view(what) == "seal: stands for") {
+      sealed_[{partition, {crdt::ActorId{values[5]}, values[0]}}].InsertRun(
+          {crdt::ActorId{values[2]}, values[3], values[4]});
     } else {
       const bool more = (values[5] & 2) != 0;
       const bool resumes = (values[5] & 4) != 0;
@@ -499,6 +501,18 @@ void SimCluster::PassOnTold(uint32_t id, Shard& shard) {
     }
   }
   if (!writes.empty()) observer_.OnRan(id, shard, writes);
+}
+
+crdt::EventSet SimCluster::Unsealed(replica::PartitionId partition,
+                                    const crdt::EventSet& seen) const {
+  crdt::EventSet events = seen;
+  for (const auto& [name, meaning] : sealed_) {
+    const crdt::Dot seal = name.second;
+    if (name.first != partition || !seen.Contains(seal)) continue;
+    events.EraseRun({seal.actor, seal.counter, 1});
+    events.UnionWith(meaning);
+  }
+  return events;
 }
 
 void SimCluster::Release(uint32_t id, uint32_t lane_index,

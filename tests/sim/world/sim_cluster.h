@@ -183,6 +183,9 @@ class SimCluster {
 
   uint64_t turns() const { return turns_; }
   int64_t now_us() const { return scheduler_.now_us(); }
+  // With the events that its seals stand for in their place.
+  crdt::EventSet Unsealed(replica::PartitionId partition,
+                          const crdt::EventSet& seen) const;
 
  private:
   bool IsOnlyCopyLost(uint32_t node, replica::PartitionId partition);
@@ -272,6 +275,7 @@ class SimCluster {
   Stream chance_;
   uint64_t turns_ = 0;
   WholeMessages whole_;
+  std::map<std::pair<replica::PartitionId, crdt::Dot>, crdt::EventSet> sealed_;
 };
 
 }  // namespace dovetail::sim

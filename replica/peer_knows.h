@@ -1,0 +1,20 @@
+// What a peer has said in its hello that it understands. A node of the first
+// release knows none of it, and is sent none of it.
+#ifndef DOVETAIL_REPLICA_PEER_KNOWS_H_
+#define DOVETAIL_REPLICA_PEER_KNOWS_H_
+
+namespace dovetail::replica {
+
+struct PeerKnows {
+  bool rolls = false;     // RollQuestion
+  bool follows = false;   // FollowQuery
+  bool abridged = false;  // Abridgement
+  bool seals = false;     // seal.h
+
+  // What a node of this release knows.
+  static constexpr PeerKnows All() { return {true, true, true, true}; }
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_PEER_KNOWS_H_

@@ -1,0 +1,35 @@
+#include "replica/seal.h"
+
+#include <algorithm>
+
+namespace dovetail::replica {
+namespace {
+
+constexpr uint64_t kSealsAbove = uint64_t{1} << 61;
+
+}  // namespace
+
+crdt::Dot SealOf(crdt::ActorId process, uint64_t number) {
+  return {process, kSealsAbove + number};
+}
+
+crdt::EventSet SealsIn(const crdt::EventSet& dots) {
+  crdt::EventSet seals;
+  dots.ForEachRun([&seals](const crdt::DotRun& run) {
+    // The actors of nodes come first.
+    if (crdt::KindOf(run.actor) != crdt::ActorKind::kNode) return false;
+    if (run.last() <= kSealsAbove) return true;
+    const uint64_t first = std::max(run.first, kSealsAbove + 1);
+    seals.InsertRun({run.actor, first, run.last() - first + 1});
+    return true;
+  });
+  return seals;
+}
+
+void AddToken(crdt::EventSet& seen, const crdt::EventSet& sent,
+              const crdt::EventSet& answer) {
+  if (!SealsIn(answer).empty()) seen.Subtract(sent);
+  seen.UnionWith(answer);
+}
+
+}  // namespace dovetail::replica
