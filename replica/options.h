@@ -193,9 +193,9 @@ struct ShardOptions {
   uint64_t checkpoint_deltas = 4096;
   // Log entries removed in one turn at the most, so that truncation never
   // holds up requests.
-  size_t truncate_entries_per_turn = 2048;
+  size_t truncate_entries_per_turn = 512;
   // As long as there is more to remove, again after this: 40,000 a second.
-  absl::Duration truncate_again_after = absl::Milliseconds(50);
+  absl::Duration truncate_again_after = absl::Milliseconds(12);
   // What all owners have is removed from the log; what one of them lacks is
   // kept for it, but not beyond so many bytes in a shard or for longer than so:
   // then an owner that cannot be reached is given up, and beyond twice the

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "crdt/check.h"
@@ -15,6 +16,10 @@ namespace {
 
 // What finding the first row of a place costs, in rows.
 constexpr uint64_t kRowsOfSeek = 100;
+// A round of the slow pass takes so many turns, of no fewer rows than this:
+// requests wait for a turn.
+constexpr uint64_t kSlicesPerRound = 16;
+constexpr uint64_t kSliceRowsMin = 64;
 // Listings run there, too.
 constexpr uint32_t kShardOfIndex = 0;
 
@@ -131,23 +136,51 @@ void Scrub::LookWhereDue(Now now) {
 
 void Scrub::OnTimers(Now now) {
   if (now.steady >= next_look_) LookWhereDue(now);
+  if (now.steady >= next_slice_) LookAtSlice(now);
 }
 
 void Scrub::Round(Now now) {
   LookWhereDue(now);
-  const size_t count = core_.partitions.size();
-  const uint64_t rows = core_.options.scrub_rows_per_round;
-  if (count == 0 || rows == 0) return;
-  LookAtIndex(rows);
-  Partition& partition = *core_.partitions[partition_ % count];
-  const bool skip =
-      partition.state().quarantined() || partition.state().DueForLook() ||
-      partition.state().emptying() || (place_.leaf == 0 && partition.empty());
-  if (!skip) Look(partition, place_, rows);
-  if (skip || place_.at_end() || partition.state().quarantined()) {
-    place_ = {};
-    ++partition_;
+  if (core_.partitions.empty()) return;
+  rows_left_ = entries_left_ = core_.options.scrub_rows_per_round;
+  LookAtSlice(now);
+}
+
+void Scrub::LookAtSlice(Now now) {
+  const uint64_t slice = std::max(
+      kSliceRowsMin, core_.options.scrub_rows_per_round / kSlicesPerRound);
+  if (const uint64_t entries = std::min(slice, entries_left_); entries > 0) {
+    LookAtIndex(entries);
+    entries_left_ = index_at_.empty() ? 0 : entries_left_ - entries;
   }
+  if (rows_left_ > 0) {
+    Partition& partition =
+        *core_.partitions[partition_ % core_.partitions.size()];
+    // Empty leaves count as rows, but are not worth a turn of their own.
+    const bool small =
+        partition.rows().sums().total().count <= static_cast<int64_t>(slice);
+    const uint64_t rows = small ? rows_left_ : std::min(slice, rows_left_);
+    const bool skip =
+        partition.state().quarantined() || partition.state().DueForLook() ||
+        partition.state().emptying() || (place_.leaf == 0 && partition.empty());
+    const ScrubPlace before = place_;
+    const uint64_t left = std::exchange(rows_left_, 0);
+    const bool looked = !skip && Look(partition, place_, rows);
+    if (skip || place_.at_end() || partition.state().quarantined()) {
+      place_ = {};
+      ++partition_;
+    } else if (looked) {
+      // A leaf or piece is read whole, and may be more than a slice.
+      const uint64_t read =
+          RowsBetween(partition, before, place_, core_.placement.partitions())
+              .value_or(rows);
+      rows_left_ = left - std::min(left, std::max(rows, read));
+    }
+  }
+  const absl::Duration pause =
+      core_.options.sync_period_min / (2 * kSlicesPerRound);
+  next_slice_ = rows_left_ + entries_left_ == 0 ? absl::InfiniteDuration()
+                                                : now.steady + pause;
 }
 
 // An entry may outlive its object, if damage took the object and its peers say

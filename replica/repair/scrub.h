@@ -19,6 +19,7 @@
 #ifndef DOVETAIL_REPLICA_REPAIR_SCRUB_H_
 #define DOVETAIL_REPLICA_REPAIR_SCRUB_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -36,7 +37,7 @@ class Scrub final : public ShardPart {
       : core_(core), pace_(core.options, core.identity.shards) {}
 
   // Looks at about ShardOptions::scrub_rows_per_round rows and entries of the
-  // index.
+  // index, in slices over the first half of the round.
   void Round(Now now) override;
   // Goes on where somebody waits for it: ShardOptions::look_rows_per_turn, and
   // no faster than data may move.
@@ -44,7 +45,9 @@ class Scrub final : public ShardPart {
   void OnRequestTimes(const RequestTimes& times) override {
     pace_.OnRequestTimes(times);
   }
-  absl::Duration next_deadline() const override { return next_look_; }
+  absl::Duration next_deadline() const override {
+    return std::min(next_look_, next_slice_);
+  }
   // Goes on with leaves that became big without pieces.
   void DivideLeaves();
   // The index names `object`: is it there? If not, the entry goes.
@@ -64,6 +67,7 @@ class Scrub final : public ShardPart {
   bool Look(Partition& partition, ScrubPlace& place, uint64_t rows);
   // Looks at so many entries of the index, if that is for this shard to do.
   void LookAtIndex(uint64_t entries);
+  void LookAtSlice(Now now);
   void LookWhereDue(Now now);
   // Goes on with that partition; takes what it reads off `rows`.
   void LookAtAll(Partition& partition, uint64_t& rows, Now now);
@@ -72,6 +76,10 @@ class Scrub final : public ShardPart {
   size_t partition_ = 0;  // where the slow pass is
   ScrubPlace place_;
   std::string index_at_;  // the key from which the pass over the index goes on
+  // What this round has yet to look at, and when.
+  uint64_t rows_left_ = 0;
+  uint64_t entries_left_ = 0;
+  absl::Duration next_slice_ = absl::InfiniteDuration();
   std::map<PartitionId, Pass> passes_;
   size_t next_pass_ = 0;  // whose turn it is first
   absl::Duration next_look_ = absl::InfiniteDuration();

@@ -20,6 +20,9 @@ constexpr absl::Duration kStreamPauseMin = absl::Milliseconds(10);
 // In one SyncDeltas, unless a single delta has more: about what
 // sync_chunk_bytes has of small ones.
 constexpr size_t kChunkRows = 500;
+// Of a round of summaries. An idle shard wakes for each slice.
+constexpr size_t kSlicePartitionsMin = 16;
+constexpr size_t kSlicesMax = 16;
 
 // What a planted bug takes a peer for: one that has all events up to the last.
 crdt::EventSet UpToTheLast(const crdt::EventSet& events) {
@@ -415,8 +418,15 @@ bool Sync::HasAllOfWhole(NodeId node, PartitionId partition) const {
 void Sync::OnTimers(Now now) {
   StreamWaiting(now);
   if (now.steady < next_round_) return;
-  next_round_ = now.steady + core_.options.sync_period_min;
-  for (const auto& partition : core_.partitions) {
+  // Each partition once a period, and so few in a turn that no request waits
+  // long.
+  const size_t count = core_.partitions.size();
+  const size_t slices =
+      std::clamp<size_t>(count / kSlicePartitionsMin, 1, kSlicesMax);
+  next_round_ =
+      now.steady + core_.options.sync_period_min / static_cast<int64_t>(slices);
+  for (size_t i = slices_done_++ % slices; i < count; i += slices) {
+    const auto& partition = core_.partitions[i];
     const PartitionId id = partition->id();
     for (NodeId peer : core_.placement.Owners(id)) {
       if (peer == core_.identity.self) continue;

@@ -232,7 +232,8 @@ class Sync final : public ShardPart {
   TransferPace pace_missed_;
   // Who is to be streamed what, in this order.
   std::deque<std::pair<PartitionId, NodeId>> waiting_;
-  absl::Duration next_round_ = absl::InfiniteDuration();
+  absl::Duration next_round_ = absl::InfiniteDuration();  // its next slice
+  size_t slices_done_ = 0;
 };
 
 }  // namespace dovetail::replica

@@ -174,5 +174,24 @@ TEST_CASE("Many writers: a write now and then is no checkpoint each time") {
       crowd.cluster.Settle().has_value());  // the logs are emptied all the same
 }
 
+TEST_CASE("Many writers: a round of summaries is spread over its second") {
+  Crowd crowd(256);
+  for (int i = 0; i < 3000; ++i) crowd.Write();
+  crowd.Carry();
+  std::set<PartitionId> told;
+  for (int ms = 0; ms < 1000; ms += 10) {
+    crowd.cluster.Advance(absl::Milliseconds(10));
+    size_t summaries = 0;
+    for (const Cluster::InFlight& item : crowd.cluster.network()) {
+      if (!Is<Summary>(item) || item.from != NodeId{0}) continue;
+      ++summaries;
+      told.insert(item.message.partition);
+    }
+    CHECK(summaries <= 16);
+    crowd.Carry();
+  }
+  CHECK(told.size() == 256);
+}
+
 }  // namespace
 }  // namespace dovetail::replica

@@ -176,6 +176,23 @@ TEST_CASE("Scrub: an object that gets large again meets the rows it had lost") {
   CHECK(alone.partition->state().quarantined());
 }
 
+TEST_CASE("Scrub: a round is spread over many turns, and does no less") {
+  Cluster cluster(1);
+  for (int i = 0; i < 4096; ++i) {  // about one in each leaf
+    REQUIRE(cluster.Write(0, WriteTo(absl::StrCat("k", i), "v")).ok());
+  }
+  uint64_t leaves = cluster.at(0).stats().scrubbed_leaves;
+  const uint64_t first = leaves;
+  for (int ms = 0; ms < 1900; ms += 10) {
+    cluster.Advance(absl::Milliseconds(10));
+    const uint64_t now = cluster.at(0).stats().scrubbed_leaves;
+    CHECK(now - std::exchange(leaves, now) < 64);
+  }
+  // Of 1,000, a leaf and its row take one each.
+  CHECK(leaves - first > 450);
+  CHECK(leaves - first < 550);
+}
+
 // One node in two shards on one disk, as a host runs it.
 struct Halves {
   Halves() {
