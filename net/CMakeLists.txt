@@ -108,6 +108,7 @@ add_library(dovetail_net STATIC
   wire/compression.cc
   wire/cut_frames.cc
   host.cc
+  syncer.cc
   lane_input.cc
   load_watch.cc
   memory_budget.cc

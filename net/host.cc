@@ -15,6 +15,7 @@
 #include "crdt/check.h"
 #include "net/lane_input.h"
 #include "net/lane_queue.h"
+#include "net/syncer.h"
 #include "net/wire/cut_frames.h"
 #include "net/wire/peer_codec.h"
 #include "replica/hash.h"
@@ -56,11 +57,12 @@ absl::Status Overloaded(const HostOptions& options,
       retry_after);
 }
 
-// For an even share of `inputs` each, which are dear to move.
-std::vector<std::vector<Queued>> RoomByLane(size_t lanes, size_t inputs) {
-  std::vector<std::vector<Queued>> by_lane(lanes);
-  for (std::vector<Queued>& lane : by_lane) lane.reserve(inputs / lanes);
-  return by_lane;
+// An input has hundreds of bytes, and goes through several lines.
+using Boxed = std::unique_ptr<Queued>;
+
+template <class Body>
+Boxed Box(Body&& body, size_t bytes, absl::Duration at, uint64_t source = 0) {
+  return Boxed(new Queued{std::forward<Body>(body), bytes, at, source});
 }
 
 Host::Config WithBackgroundFsync(Host::Config config) {
@@ -69,45 +71,6 @@ Host::Config WithBackgroundFsync(Host::Config config) {
 }
 
 }  // namespace
-
-// The periodic fsync, on a thread of its own: shards go on while the disk
-// works.
-class Host::Syncer {
- public:
-  Syncer(Host& host, replica::Storage& storage)
-      : host_(host), storage_(storage), thread_([this] { Run(); }) {}
-
-  // One fsync, begun after this call; then the lane hears of it.
-  void Request(uint32_t lane) {
-    {
-      std::lock_guard lock(mutex_);
-      lanes_.push_back(lane);
-    }
-    wake_.notify_one();
-  }
-
-  absl::Status Stop() {
-    {
-      std::lock_guard lock(mutex_);
-      stopping_ = true;
-    }
-    wake_.notify_one();
-    if (thread_.joinable()) thread_.join();
-    return status_;
-  }
-
- private:
-  void Run();
-
-  Host& host_;
-  replica::Storage& storage_;
-  absl::Status status_;
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  std::vector<uint32_t> lanes_;
-  bool stopping_ = false;
-  std::thread thread_;  // last: it uses all of the above
-};
 
 // One shard, its queue and its thread.
 class Host::Lane {
@@ -136,36 +99,36 @@ class Host::Lane {
   // Queues messages from the front of `inputs` until the queue is full. Returns
   // how many it took. One lock and one wake for all, so that they can share a
   // turn.
-  size_t TryPush(std::vector<Queued>& inputs) {
+  size_t TryPush(std::vector<Boxed>& inputs) {
     size_t taken = 0;
     {
       std::lock_guard lock(mutex_);
-      for (Queued& input : inputs) {
-        const auto kind = IsSync(input.input)     ? Kind::kSync
-                          : IsAnswer(input.input) ? Kind::kAnswers
-                                                  : Kind::kRequests;
-        const auto source = DeltaSourceOf(input.input);
-        const uint64_t cost = CostOf(input.input);
-        if (!queue_.TryPush(kind, input, input.bytes, cost)) break;
+      for (Boxed& queued : inputs) {
+        const Input& input = queued->input;
+        const auto kind = IsSync(input)     ? Kind::kSync
+                          : IsAnswer(input) ? Kind::kAnswers
+                                            : Kind::kRequests;
+        const auto source = DeltaSourceOf(input);
+        if (!queue_.TryPush(kind, queued, queued->bytes, CostOf(input))) break;
         if (source) ++deltas_waiting_[*source];
         ++taken;
       }
     }
-    if (taken > 0) wake_.notify_one();
+    if (taken > 0 && !RunQuickTurn()) wake_.notify_one();
     return taken;
   }
   // The same for a client's requests; the others are left as they were.
-  size_t TryPushOf(uint64_t source, std::vector<Queued>& inputs) {
+  size_t TryPushOf(uint64_t source, std::vector<Boxed>& inputs) {
     size_t taken = 0;
     {
       std::lock_guard lock(mutex_);
       while (taken < inputs.size() &&
-             queue_.TryPushOf(source, inputs[taken], inputs[taken].bytes,
-                              CostOf(inputs[taken].input))) {
+             queue_.TryPushOf(source, inputs[taken], inputs[taken]->bytes,
+                              CostOf(inputs[taken]->input))) {
         ++taken;
       }
     }
-    if (taken > 0) wake_.notify_one();
+    if (taken > 0 && !RunQuickTurn()) wake_.notify_one();
     return taken;
   }
   // When there will be room again, about: what waits, at the pace of late.
@@ -177,7 +140,7 @@ class Host::Lane {
   void Push(Input&& input) {
     {
       std::lock_guard lock(mutex_);
-      queue_.Push({std::move(input), kInputBytes, {}}, kInputBytes);
+      queue_.Push(Box(std::move(input), kInputBytes, {}), kInputBytes);
     }
     wake_.notify_one();
   }
@@ -206,29 +169,72 @@ class Host::Lane {
   }
 
  private:
-  using Kind = LaneQueue<Queued>::Kind;
+  using Kind = LaneQueue<Boxed>::Kind;
 
   // Waits for inputs, the next deadline or the stop, and takes the inputs of a
   // turn. False: stopping, and nothing is queued any more.
-  bool Take(std::vector<Queued>& turn) {
+  bool Take() {
     std::unique_lock lock(mutex_);
+    EndSenders();
+    while (true) {
+      wakes_at_ = lent_ ? absl::InfiniteDuration() : shard_.next_deadline();
+      const absl::Duration sleep = std::min(wakes_at_ - SteadyNow(), kSleepMax);
+      if (!lent_ && (HasWork() || sleep <= absl::ZeroDuration())) break;
+      asleep_ = true;
+      wake_.wait_for(lock, absl::ToChronoNanoseconds(sleep));
+      asleep_ = false;
+    }
+    turn_left_ = false;
+    TakeQueued();
+    return !turn_.empty() || !stopping_;
+  }
+  // These three with the lock.
+  bool HasWork() { return stopping_ || turn_left_ || queue_.ready(); }
+  void EndSenders() {
     for (const auto& sender : ended_) {
       queue_.EndOf(sender.source, sender.operations);
     }
     ended_.clear();
-    const absl::Duration sleep =
-        std::clamp(shard_.next_deadline() - ReadClocks().steady,
-                   absl::ZeroDuration(), kSleepMax);
-    wake_.wait_for(lock, absl::ToChronoNanoseconds(sleep),
-                   [&] { return stopping_ || queue_.ready(); });
-    queue_.Take(turn);
-    for (const Queued& queued : turn) {
-      const auto source = DeltaSourceOf(queued.input);
+  }
+  void TakeQueued() {
+    const size_t first = turn_.size();
+    queue_.Take(turn_);
+    for (size_t i = first; i < turn_.size(); ++i) {
+      const auto source = DeltaSourceOf(turn_[i]->input);
       if (!source) continue;
       const auto waiting = deltas_waiting_.find(*source);
       if (--waiting->second == 0) deltas_waiting_.erase(waiting);
     }
-    return !turn.empty() || !stopping_;
+  }
+
+  // On the thread that has brought inputs. False: the lane's has to be woken.
+  bool RunQuickTurn() {
+    Now now;
+    {
+      std::lock_guard lock(mutex_);
+      now = ReadClocks();  // in here, or the shard's time could go back
+      if (!asleep_ || lent_ || turn_left_ || stopping_ ||
+          queue_.size() > host_.config_.options.quick_inputs_max ||
+          now.steady < next_quick_turn_ || now.steady >= wakes_at_) {
+        return false;
+      }
+      lent_ = true;
+      TakeQueued();
+    }
+    bool done = std::ranges::all_of(turn_, [this](const Boxed& queued) {
+      return IsQuick(queued->input, shard_);
+    });
+    if (done) HandleTurn(now);
+    done = done && shard_.EndsQuickly() && EndTurn();
+    if (done) Watch();
+    const absl::Duration end = SteadyNow();
+    std::lock_guard lock(mutex_);
+    // The caller has sockets to serve: half of its time is the most.
+    next_quick_turn_ = end + (end - now.steady);
+    lent_ = false;
+    turn_left_ = !done;
+    EndSenders();
+    return !HasWork() && shard_.next_deadline() >= wakes_at_;
   }
   void Pace(absl::Duration turn_took, size_t inputs) {
     if (inputs == 0) return;
@@ -238,27 +244,28 @@ class Host::Lane {
   }
 
   void Run() {
-    std::vector<Queued> turn;
-    while (Take(turn)) {
-      std::vector<ShardTask> queries;
+    while (Take()) {
       const Now now = ReadClocks();
-      for (Queued& queued : turn) {
-        Note(queued);
-        Handle(std::move(queued), now, queries);
-      }
-      const size_t inputs = turn.size();
-      turn.clear();
+      const size_t inputs = turn_.size();
+      HandleTurn(now);
       if (now.steady >= shard_.next_deadline()) shard_.HandleTimers(now);
       if (!EndTurn()) return;
       Pace(SteadyNow() - now.steady, inputs);
       Watch();
-      for (const ShardTask& query : queries) query(shard_);
+      for (const ShardTask& query : std::exchange(queries_, {})) query(shard_);
     }
     shard_.CheckpointAll();
     if (!EndTurn()) return;
     status_ = shard_.SyncToDisk();
   }
 
+  void HandleTurn(Now now) {
+    for (const Boxed& queued : turn_) {
+      Note(*queued);
+      Handle(std::move(*queued), now);
+    }
+    turn_.clear();
+  }
   void Note(const Queued& queued) {
     if (const auto* request = std::get_if<ClientRequest>(&queued.input)) {
       requests_.Begin(*request, queued.at,
@@ -278,7 +285,7 @@ class Host::Lane {
     }
   }
 
-  void Handle(Queued&& queued, Now now, std::vector<ShardTask>& queries) {
+  void Handle(Queued&& queued, Now now) {
     Input& input = queued.input;
     if (auto* request = std::get_if<ClientRequest>(&input)) {
       shard_.HandleRequest(std::move(*request), now, now.steady - queued.at);
@@ -303,7 +310,7 @@ class Host::Lane {
     } else if (std::holds_alternative<Fsynced>(input)) {
       shard_.HandleFsynced();
     } else {
-      queries.push_back(std::get<ShardTask>(std::move(input)));
+      queries_.push_back(std::get<ShardTask>(std::move(input)));
     }
   }
 
@@ -368,8 +375,11 @@ class Host::Lane {
 
   Host& host_;
   const uint32_t index_;
-  Shard shard_;              // on the lane's thread only, once that runs
-  replica::RingStamp ring_;  // of the shard's placement
+  // Down to the mutex: of the lane's thread, or of the one that it is lent to.
+  Shard shard_;
+  std::vector<Boxed> turn_;
+  std::vector<ShardTask> queries_;  // for the end of the turn
+  replica::RingStamp ring_;         // of the shard's placement
   replica::RequestWatch requests_;
   replica::RequestWindow window_;
   std::vector<absl::Duration> asked_at_;  // by peers, in this turn
@@ -379,28 +389,18 @@ class Host::Lane {
 
   std::mutex mutex_;
   std::condition_variable wake_;
-  LaneQueue<Queued> queue_;
+  LaneQueue<Boxed> queue_;
   absl::flat_hash_map<DeltaSource, size_t> deltas_waiting_;  // inputs in it
   absl::Duration input_takes_ = absl::Microseconds(20);      // of late
   bool stopping_ = false;
+  bool asleep_ = false;
+  absl::Duration wakes_at_;  // by itself
+  bool lent_ = false;        // another thread runs a turn
+  bool turn_left_ = false;   // which it could not end
+  absl::Duration next_quick_turn_;
 
   std::thread thread_;
 };
-
-void Host::Syncer::Run() {
-  while (true) {
-    std::vector<uint32_t> lanes;
-    {
-      std::unique_lock lock(mutex_);
-      wake_.wait(lock, [&] { return stopping_ || !lanes_.empty(); });
-      if (stopping_) return;
-      lanes.swap(lanes_);
-    }
-    status_ = storage_.Sync();
-    if (!status_.ok()) return host_.TellFatal(status_);
-    for (uint32_t lane : lanes) host_.lanes_[lane]->Push(Fsynced{});
-  }
-}
 
 Host::Host(const Config& config, OnOutput on_output, OnFatal on_fatal)
     : config_(WithBackgroundFsync(config)),
@@ -431,7 +431,12 @@ absl::StatusOr<std::unique_ptr<Host>> Host::Start(const Config& config,
       return opened;
     }
   }
-  host->syncer_ = std::make_unique<Syncer>(*host, storage);
+  host->syncer_ = std::make_unique<Syncer>(
+      storage,
+      [self = host.get()](uint32_t lane) {
+        self->lanes_[lane]->Push(Fsynced{});
+      },
+      std::bind_front(&Host::TellFatal, host.get()));
   for (const auto& lane : host->lanes_) lane->Start();
   return host;
 }
@@ -456,12 +461,12 @@ uint32_t Host::LaneOf(const ClientRequest& request) const {
 
 std::vector<ClientReply> Host::Submit(std::vector<ClientRequest> requests,
                                       uint64_t source) {
-  auto by_lane = RoomByLane(lanes_.size(), requests.size());
+  auto by_lane = std::vector<std::vector<Boxed>>(lanes_.size());
   const absl::Duration now = SteadyNow();
   for (ClientRequest& request : requests) {
-    std::vector<Queued>& lane = by_lane[LaneOf(request)];
+    std::vector<Boxed>& lane = by_lane[LaneOf(request)];
     const size_t bytes = BytesOf(request);
-    lane.push_back({std::move(request), bytes, now, source});
+    lane.push_back(Box(std::move(request), bytes, now, source));
   }
   std::vector<ClientReply> refused;
   for (size_t i = 0; i < lanes_.size(); ++i) {
@@ -470,7 +475,7 @@ std::vector<ClientReply> Host::Submit(std::vector<ClientRequest> requests,
     const absl::Duration retry_after =
         absl::Ceil(lanes_[i]->RetryAfter(), absl::Milliseconds(1));
     for (; j < by_lane[i].size(); ++j) {
-      refused.push_back({std::get<ClientRequest>(by_lane[i][j].input).id,
+      refused.push_back({std::get<ClientRequest>(by_lane[i][j]->input).id,
                          Overloaded(config_.options, retry_after)});
     }
   }
@@ -482,21 +487,21 @@ absl::Status Host::Follow(replica::FollowRequest request) {
   Lane& lane = *lanes_[replica::Index(request.ask.lead) % shards()];
   const uint64_t source = request.follower;
   const size_t bytes = replica::MemoryOf(request.ask);
-  std::vector<Queued> one;
-  one.push_back({std::move(request), bytes, SteadyNow(), source});
+  std::vector<Boxed> one;
+  one.push_back(Box(std::move(request), bytes, SteadyNow(), source));
   if (lane.TryPushOf(source, one) == 1) return absl::OkStatus();
   ++requests_refused_;
   return Overloaded(config_.options, kRetryAfterMax);
 }
 
 void Host::Deliver(NodeId from, std::vector<Message> messages) {
-  auto by_lane = RoomByLane(lanes_.size(), messages.size());
+  auto by_lane = std::vector<std::vector<Boxed>>(lanes_.size());
   const absl::Duration now = SteadyNow();
   for (Message& message : messages) {
-    std::vector<Queued>& lane =
+    std::vector<Boxed>& lane =
         by_lane[replica::Index(message.partition) % shards()];
     const size_t bytes = EstimateBytes(message);
-    lane.push_back({PeerInput{from, std::move(message)}, bytes, now});
+    lane.push_back(Box(PeerInput{from, std::move(message)}, bytes, now));
   }
   for (size_t i = 0; i < lanes_.size(); ++i) {
     messages_dropped_ += by_lane[i].size() - lanes_[i]->TryPush(by_lane[i]);

@@ -6,6 +6,10 @@
 //                 shard, EndTurn, encode what goes to peers, OnOutput once
 //   one more:     the fsync of each period, so that no shard waits for the disk
 //
+// To wake a shard's thread and to come back from it takes longer than a small
+// read. So while a shard sleeps, the thread that brings a few inputs may run
+// the turn itself, if that needs no storage: it never waits for the disk.
+//
 // What peers answer comes first, for it ends what was begun here, then what
 // they ask for requests of theirs, then some of what brings somebody up to
 // date; an eighth of each turn is kept for clients (lane_queue.h). These wait
@@ -49,6 +53,8 @@
 
 namespace dovetail::net {
 
+class Syncer;
+
 struct HostOptions {
   // Threads, each with the partitions of its number modulo this.
   uint32_t shards = 1;
@@ -69,6 +75,8 @@ struct HostOptions {
   // With answers after 1 ms a shard may do a million operations a second; where
   // regions 100 ms away must answer, ten thousand.
   uint64_t operations_in_flight_max = 1'024;
+  // Inputs of a turn that Submit and Deliver run themselves; 0: they never do.
+  size_t quick_inputs_max = 0;
 };
 
 // What one turn lets out.
@@ -114,7 +122,8 @@ class Host {
     crdt::ActorId actor{};    // recorded already (replica::RecordActor)
     std::string region = {};  // the label of this node
   };
-  // Both are called on shard threads, OnFatal on that of the fsync too. After
+  // Both are called on shard threads, OnOutput with quick_inputs_max also
+  // inside of Submit and Deliver, OnFatal on the thread of the fsync too. After
   // it returns (in tests) that thread does nothing more.
   using OnOutput = std::function<void(HostOutput)>;
   using OnFatal = std::function<void(const absl::Status&)>;
@@ -169,7 +178,6 @@ class Host {
 
  private:
   class Lane;
-  class Syncer;
   Host(const Config& config, OnOutput on_output, OnFatal on_fatal);
   uint32_t LaneOf(const replica::ClientRequest& request) const;
   // Calls OnFatal, the first time.

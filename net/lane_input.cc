@@ -144,6 +144,14 @@ bool IsAnswer(const Input& input) {
   return peer != nullptr && replica::IsAnswer(peer->message);
 }
 
+bool IsQuick(const Input& input, const replica::Shard& shard) {
+  if (const auto* request = std::get_if<ClientRequest>(&input)) {
+    return shard.IsQuick(*request);
+  }
+  const auto* peer = std::get_if<PeerInput>(&input);
+  return peer != nullptr && shard.IsQuick(peer->message);
+}
+
 std::optional<DeltaSource> DeltaSourceOf(const Input& input) {
   const auto* peer = std::get_if<PeerInput>(&input);
   if (peer == nullptr ||

@@ -64,6 +64,8 @@ uint64_t CostOf(const Input& input);
 bool IsSync(const Input& input);
 // Whether a request of this node waits for it.
 bool IsAnswer(const Input& input);
+// As Shard::IsQuick.
+bool IsQuick(const Input& input, const replica::Shard& shard);
 // Whose deltas it brings, and of which partition.
 using DeltaSource = std::pair<replica::NodeId, replica::PartitionId>;
 std::optional<DeltaSource> DeltaSourceOf(const Input& input);

@@ -111,6 +111,7 @@ add_library(dovetail_replica STATIC
   requests/held_follows.cc
   abridger.cc
   requests/sealer.cc
+  shard_quick.cc
 )
 target_link_libraries(dovetail_replica
   PUBLIC dovetail_replica_common absl::btree

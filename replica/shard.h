@@ -125,6 +125,13 @@ class Shard {
   // damaged here. Not remembered over a restart.
   void PauseTransfers(bool paused);
 
+  // Whether handling that input now would neither read nor write the storage:
+  // reads of small objects that are in the cache, and answers of peers.
+  bool IsQuick(const ClientRequest& request) const;
+  bool IsQuick(const Message& message) const;
+  // The same of EndTurn.
+  bool EndsQuickly() const;
+
   // Commits the turn and releases what it may let out.
   Output EndTurn(Now now);
 

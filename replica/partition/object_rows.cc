@@ -23,6 +23,8 @@ using crdt::Path;
 constexpr uint8_t kInline = 0;
 constexpr uint8_t kExploded = 1;
 constexpr uint8_t kExplodedExpires = 2;
+// One leaf is inline however large it is.
+constexpr size_t kSmallRowBytesMax = 16 << 10;
 // Paths on disk come from deltas whose parts were checked against limits.h.
 constexpr size_t kPathBytesMax =
     2 * (crdt::kNestingMax * (crdt::kFieldBytesMax + 3) +
@@ -147,6 +149,12 @@ absl::StatusOr<Leaf> DecodeFoundLeafRow(const ObjectId& object,
 }
 
 }  // namespace
+
+bool IsWholeInCache(const RowStore& rows, const ObjectId& object) {
+  const std::string* row = rows.Cached(MakeObjectKey(object).HeaderKey());
+  return row != nullptr && row->size() > 1 &&
+         row->size() <= kSmallRowBytesMax && (*row)[1] == kInline;
+}
 
 absl::StatusOr<ObjectRows::Located*> ObjectRows::Locate(
     const ObjectId& object) {

@@ -129,6 +129,9 @@ class ObjectRows final : public crdt::StateView {
   uint64_t expiries_set_ = 0;
 };
 
+// Whether all of `object` is one small row, and that is in the cache.
+bool IsWholeInCache(const RowStore& rows, const crdt::ObjectId& object);
+
 // Visits every leaf of the rows in [begin, end), in key order: how a partition
 // is dumped and verified. DataLoss as above.
 absl::Status ForEachLeaf(

@@ -49,6 +49,7 @@ class Follows final : public ShardPart {
   size_t held() const { return held_.size(); }
   size_t bytes() const { return bytes_ + unsynced_bytes_; }
   bool WaitsForFsync() const { return !unsynced_.empty(); }
+  bool HasCallsInLine() const { return !line_.empty(); }
 
   void OnPeerDown(NodeId peer, Now now) override;
   void Round(Now now) override;

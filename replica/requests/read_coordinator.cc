@@ -366,6 +366,12 @@ void ReadCoordinator::OnAnswer(NodeId from, PartitionId partition,
   }
 }
 
+const crdt::ObjectId* ReadCoordinator::ObjectOf(
+    const ReadTicket& ticket) const {
+  const auto it = jobs_.find(ticket.sequence);
+  return it == jobs_.end() ? nullptr : &it->second.spec.object;
+}
+
 void ReadCoordinator::Finish(Jobs::iterator it) {
   Job& job = it->second;
   if (!Covered(job)) return AskMore(it);

@@ -49,10 +49,10 @@
 #include <vector>
 
 #include "crdt/query.h"
-#include "replica/requests/sealer.h"
 #include "replica/requests/alarms.h"
 #include "replica/requests/quorum.h"
 #include "replica/requests/replica_set.h"
+#include "replica/requests/sealer.h"
 #include "replica/ring_stamp.h"
 #include "replica/shard_core.h"
 #include "replica/shard_part.h"
@@ -90,6 +90,8 @@ class ReadCoordinator final : public ShardPart {
   // An owner's part: answers a coordinator's question.
   void OnQuery(NodeId from, PartitionId partition, const ReadQuery& query);
   void OnAnswer(NodeId from, PartitionId partition, ReadAnswer answer);
+  // Of the read that waits for this answer; null if none does.
+  const crdt::ObjectId* ObjectOf(const ReadTicket& ticket) const;
   void OnPeerDown(NodeId peer, Now now) override;
   void OnTimers(Now now) override;
   // Others have to be asked: reads begin anew.

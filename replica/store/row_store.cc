@@ -7,11 +7,24 @@
 
 namespace dovetail::replica {
 
+// A move touches three other rows, none of them in the processor's cache. One
+// that is in the front quarter is in no danger, and stays where it is.
+void RowCache::Use(Rows::iterator row) {
+  if (moves_ - row->moved < by_key_.size() / 4) return;
+  row->moved = ++moves_;
+  rows_.splice(rows_.begin(), rows_, row);
+}
+
 const std::string* RowCache::Find(absl::string_view key) {
   auto it = by_key_.find(key);
   if (it == by_key_.end()) return nullptr;
-  rows_.splice(rows_.begin(), rows_, it->second);
-  return &it->second->second;
+  Use(it->second);
+  return &it->second->value;
+}
+
+const std::string* RowCache::Peek(absl::string_view key) const {
+  const auto it = by_key_.find(key);
+  return it == by_key_.end() ? nullptr : &it->second->value;
 }
 
 void RowCache::Put(absl::string_view key, absl::string_view value) {
@@ -22,23 +35,23 @@ void RowCache::Put(absl::string_view key, absl::string_view value) {
     return;
   }
   if (auto it = by_key_.find(key); it != by_key_.end()) {
-    rows_.splice(rows_.begin(), rows_, it->second);
-    std::string& row = it->second->second;
+    Use(it->second);
+    std::string& row = it->second->value;
     bytes_ += value.size();
     bytes_ -= row.size();
     row.assign(value.data(), value.size());
   } else {
-    rows_.emplace_front(std::string(key), std::string(value));
-    by_key_.emplace(rows_.front().first, rows_.begin());
+    rows_.push_front({std::string(key), std::string(value), ++moves_});
+    by_key_.emplace(rows_.front().key, rows_.begin());
     bytes_ += cost;
   }
   while (
       bytes_ > bytes_max_ ||
       (!rows_.empty() && DOVETAIL_BUGGIFY("cache: a row is evicted early"))) {
     DOVETAIL_MARK("cache: a row is evicted");
-    auto& [old_key, old_value] = rows_.back();
-    bytes_ -= old_key.size() + old_value.size() + kRowOverhead;
-    by_key_.erase(old_key);
+    const Row& old = rows_.back();
+    bytes_ -= old.key.size() + old.value.size() + kRowOverhead;
+    by_key_.erase(old.key);
     rows_.pop_back();
   }
 }
@@ -53,7 +66,7 @@ void RowCache::Erase(absl::string_view key) {
   auto it = by_key_.find(key);
   if (it == by_key_.end()) return;
   const Rows::iterator row = it->second;
-  bytes_ -= row->first.size() + row->second.size() + kRowOverhead;
+  bytes_ -= row->key.size() + row->value.size() + kRowOverhead;
   by_key_.erase(it);
   rows_.erase(row);
 }

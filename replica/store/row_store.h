@@ -34,23 +34,32 @@ class RowCache {
  public:
   explicit RowCache(size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // The row, moved to the front; nullptr if it is not here. Valid until the
+  // The row, which counts as used; nullptr if it is not here. Valid until the
   // next call of Put or Erase.
   const std::string* Find(absl::string_view key);
   void Put(absl::string_view key, absl::string_view value);
+  // As Find, but it does not count as a use.
+  const std::string* Peek(absl::string_view key) const;
   bool Contains(absl::string_view key) const { return by_key_.contains(key); }
   void Erase(absl::string_view key);
   void Clear();
   size_t bytes() const { return bytes_; }
 
  private:
-  using Rows = std::list<std::pair<std::string, std::string>>;
+  struct Row {
+    std::string key;
+    std::string value;
+    uint64_t moved = 0;  // to the front, as of moves_
+  };
+  using Rows = std::list<Row>;
+  void Use(Rows::iterator row);
   // What one row costs beside its bytes: list and hash nodes.
   static constexpr size_t kRowOverhead = 128;
 
   const size_t bytes_max_;
   size_t bytes_ = 0;
-  Rows rows_;  // most recently used first
+  uint64_t moves_ = 0;
+  Rows rows_;  // most recently used first, about
   // Never iterated: its order is not deterministic.
   absl::flat_hash_map<absl::string_view, Rows::iterator> by_key_;
 };
@@ -64,6 +73,10 @@ class RowStore {
   // The row as this turn sees it, nullptr if there is none. Valid until the
   // next call. DataLoss: the row cannot be read, which is not absence.
   absl::StatusOr<const std::string*> Get(absl::string_view key);
+  // As it was last committed, if it is in the cache; else nullptr.
+  const std::string* Cached(absl::string_view key) const {
+    return cache_.Peek(key);
+  }
   void Put(absl::string_view key, std::string value);
   void Delete(absl::string_view key);
   // What this turn writes is not about to be read: of its rows only those stay

@@ -328,6 +328,8 @@ net::Node::Config NodeConfig(const Config& config, const ClusterState& state,
   out.version = kVersion;
   out.actor = actor;
   out.host.shards = config.shards;
+  // Of more, the hand-over is a small part.
+  out.host.quick_inputs_max = 8;
   out.shard.read_default = config.r;
   out.shard.write_default = config.w;
   out.shard.request_timeout_default = config.request_timeout;

@@ -10,6 +10,7 @@
 #include <mutex>
 #include <set>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -39,6 +40,7 @@ class Outlet {
       frames_before_[id] = frames_.size();
       replies_.emplace(id, std::move(reply));
     }
+    if (std::this_thread::get_id() == owner_) here_ += output.replies.size();
     for (auto& frame : output.frames) frames_.push_back(std::move(frame));
     changed_.notify_all();
   }
@@ -51,6 +53,8 @@ class Outlet {
     std::lock_guard lock(mutex_);
     return replies_.size();
   }
+  // Replies that came on the thread of the test.
+  size_t here() const { return here_; }
   // Of the replies so far, as they came.
   std::vector<RequestId> order() {
     std::lock_guard lock(mutex_);
@@ -68,6 +72,8 @@ class Outlet {
   }
 
  private:
+  const std::thread::id owner_ = std::this_thread::get_id();
+  size_t here_ = 0;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::map<RequestId, ClientReply> replies_;
@@ -106,6 +112,47 @@ ClientRequest Read(uint64_t id, const std::string& key) {
   replica::ReadRequest read;
   read.spec.object = {"b", key, crdt::Type::kCounter};
   return {RequestId{id}, {}, read};
+}
+
+TEST_CASE("Host: a caller runs quick turns, and never touches the storage") {
+  Fixture f;
+  auto host = f.Start({.shards = 2, .quick_inputs_max = 8});
+  f.storage.TakeThreads();
+  uint64_t id = 0;
+  int64_t sum = 0;
+  const auto read = [&](const std::string& key) {
+    CHECK(host->Submit({Read(++id, key)}).empty());
+    const auto reply = f.outlet.Wait(RequestId{id});
+    return std::get<replica::ReadReply>(reply.body.value()).result.view.number;
+  };
+  while (f.outlet.here() < 100) {
+    // Nobody waits for it: the read behind it must not overtake it.
+    CHECK(host->Submit({Add(++id, "hot", 1)}).empty());
+    ++sum;
+    for (int i = 0; i < 5; ++i) CHECK(read("hot") == sum);
+    CHECK(read("absent") == 0);
+  }
+  CHECK_FALSE(f.storage.TakeThreads().contains(std::this_thread::get_id()));
+  CHECK(host->Stop().ok());
+}
+
+TEST_CASE("Host: the deadline of a read that a caller began is kept") {
+  Fixture f;
+  auto host = f.Start({.quick_inputs_max = 8}, /*members=*/2);
+  ClientRequest add = Add(1, "hot", 1);
+  add.options.write = replica::Level::Count(1);
+  CHECK(host->Submit({add}).empty());
+  REQUIRE(f.outlet.Wait(RequestId{1}).body.ok());
+  host->PeerUp(NodeId{1}, crdt::ActorId{8});
+  // The peer is silent. A shard that slept on would wake once a second.
+  const absl::Duration began = SteadyNow();
+  for (uint64_t id = 2; id < 62; ++id) {
+    ClientRequest read = Read(id, "hot");
+    read.options.timeout = absl::Milliseconds(2);
+    CHECK(host->Submit({read}).empty());
+    CHECK(absl::IsDeadlineExceeded(f.outlet.Wait(RequestId{id}).body.status()));
+  }
+  CHECK(SteadyNow() - began < absl::Seconds(5));
 }
 
 TEST_CASE(

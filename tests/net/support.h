@@ -7,7 +7,9 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "net/event_loop.h"
@@ -34,27 +36,27 @@ class LockedStorage final : public replica::Storage {
 
   absl::StatusOr<std::optional<std::string>> Get(
       replica::Family family, absl::string_view key) override {
-    std::lock_guard lock(mutex_);
+    const auto lock = Enter();
     return storage_.Get(family, key);
   }
   absl::Status Scan(
       replica::Family family, absl::string_view begin, absl::string_view end,
       absl::FunctionRef<bool(absl::string_view, absl::string_view)> visit)
       override {
-    std::lock_guard lock(mutex_);
+    const auto lock = Enter();
     return storage_.Scan(family, begin, end, visit);
   }
   absl::Status Commit(const replica::WriteBatch& batch,
                       replica::CommitMode mode) override {
-    std::lock_guard lock(mutex_);
+    const auto lock = Enter();
     return storage_.Commit(batch, mode);
   }
   absl::Status Sync() override {
-    std::lock_guard lock(mutex_);
+    const auto lock = Enter();
     return storage_.Sync();
   }
   absl::Status Checkpoint(const std::string& directory) override {
-    std::lock_guard lock(mutex_);
+    const auto lock = Enter();
     return storage_.Checkpoint(directory);
   }
 
@@ -62,9 +64,21 @@ class LockedStorage final : public replica::Storage {
   std::unique_lock<std::mutex> Block() {
     return std::unique_lock<std::mutex>(mutex_);
   }
+  // Those that have called since this was last asked.
+  std::set<std::thread::id> TakeThreads() {
+    const auto lock = Block();
+    return std::exchange(threads_, {});
+  }
 
  private:
+  std::unique_lock<std::mutex> Enter() {
+    auto lock = Block();
+    threads_.insert(std::this_thread::get_id());
+    return lock;
+  }
+
   std::mutex mutex_;
+  std::set<std::thread::id> threads_;
   sim::SimStorage storage_;
 };
 

@@ -125,8 +125,18 @@ void Cluster::Crash(uint32_t node, size_t losing_batches) {
   }
 }
 
+// So every story checks what a shard says of itself.
+void Cluster::HoldToQuick(uint32_t node, bool quick,
+                          absl::FunctionRef<void()> step) {
+  const uint64_t calls = nodes_[node].storage->calls();
+  step();
+  DOVETAIL_CHECK(!quick || nodes_[node].storage->calls() == calls);
+}
+
 void Cluster::EndTurn(uint32_t node) {
-  Output output = at(node).EndTurn(NowAt(node));
+  Output output;
+  HoldToQuick(node, at(node).EndsQuickly(),
+              [&] { output = at(node).EndTurn(NowAt(node)); });
   DOVETAIL_CHECK(output.fatal.ok());
   Node& n = nodes_[node];
   if (std::exchange(n.fsynced, false)) n.shard->HandleFsynced();
@@ -150,7 +160,9 @@ void Cluster::EndTurn(uint32_t node) {
 
 RequestId Cluster::Submit(uint32_t node, Body body, RequestOptions options) {
   const RequestId id{next_request_++};
-  at(node).HandleRequest({id, options, std::move(body)}, NowAt(node));
+  ClientRequest request{id, options, std::move(body)};
+  HoldToQuick(node, at(node).IsQuick(request),
+              [&] { at(node).HandleRequest(std::move(request), NowAt(node)); });
   EndTurn(node);
   return id;
 }
@@ -243,7 +255,9 @@ void Cluster::Deliver(size_t index) {
   network_.erase(network_.begin() + static_cast<std::ptrdiff_t>(index));
   const uint32_t to = sim::SeatOf(item.to);
   if (!running(to)) return;
-  at(to).HandleMessage(item.from, std::move(item.message), NowAt(to));
+  HoldToQuick(to, at(to).IsQuick(item.message), [&] {
+    at(to).HandleMessage(item.from, std::move(item.message), NowAt(to));
+  });
   EndTurn(to);
 }
 

@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "crdt/operation.h"
 #include "crdt/query.h"
@@ -149,6 +150,8 @@ class Cluster {
     bool fsynced = false;
     std::vector<std::string> said;
   };
+  // If it is `quick`, `step` must not touch the storage of the node.
+  void HoldToQuick(uint32_t node, bool quick, absl::FunctionRef<void()> step);
   void EndTurn(uint32_t node);
   Now NowAt(uint32_t node) const {
     const int64_t off = absl::ToInt64Milliseconds(nodes_[node].clock_off);

@@ -226,6 +226,7 @@ absl::Status SimStorage::GiveUp(uint64_t table, uint32_t shard,
 
 absl::StatusOr<std::optional<std::string>> SimStorage::Get(
     Family family, absl::string_view key) {
+  ++calls_;
   DOVETAIL_RETURN_IF_ERROR(ReadTable(family, key));
   if (!disk_.faults_.reads.empty()) {
     const auto fault = disk_.faults_.reads.find({family, std::string(key)});
@@ -244,6 +245,7 @@ absl::Status SimStorage::Scan(
     Family family, absl::string_view begin, absl::string_view end,
     absl::FunctionRef<bool(absl::string_view key, absl::string_view value)>
         visit) {
+  ++calls_;
   // Holds the state on which it began: `visit` may commit.
   const std::shared_ptr<const SimDisk::Keys> keys =
       disk_.families_[Place(family)];
@@ -259,6 +261,7 @@ absl::Status SimStorage::Scan(
 }
 
 absl::Status SimStorage::Commit(const WriteBatch& batch, CommitMode mode) {
+  ++calls_;
   DOVETAIL_RETURN_IF_ERROR(broken_);
   if (batch.empty()) {
     return mode == CommitMode::kSynced ? Sync() : absl::OkStatus();
@@ -276,6 +279,7 @@ absl::Status SimStorage::Commit(const WriteBatch& batch, CommitMode mode) {
 }
 
 absl::Status SimStorage::Sync() {
+  ++calls_;
   DOVETAIL_RETURN_IF_ERROR(broken_);
   DOVETAIL_RETURN_IF_ERROR(TakeSyncFault());
   disk_.undo_.clear();

@@ -168,6 +168,9 @@ class SimStorage final : public replica::Storage {
   std::vector<replica::DamagedTable> DamagedTables() const override;
   absl::Status GiveUp(uint64_t table, uint32_t shard, uint32_t shards) override;
 
+  // Of Get, Scan, Commit and Sync.
+  uint64_t calls() const { return calls_; }
+
  private:
   // DataLoss if `key` lies in a table that cannot be read, which is noted.
   absl::Status ReadTable(replica::Family family, absl::string_view key);
@@ -175,6 +178,7 @@ class SimStorage final : public replica::Storage {
   absl::Status TakeSyncFault();
 
   SimDisk& disk_;
+  uint64_t calls_ = 0;
   // Set by a failure after which no write may be trusted.
   absl::Status broken_;
   // Tables that a read has met, with the shards that trust them no more.

@@ -1,0 +1,41 @@
+// Which inputs a shard can handle from its memory alone. A driver may hand
+// these in on a thread that must never wait for the disk.
+#include <variant>
+
+#include "crdt/type.h"
+#include "replica/message.h"
+#include "replica/partition/object_rows.h"
+#include "replica/request.h"
+#include "replica/shard.h"
+#include "replica/shard_state.h"
+
+namespace dovetail::replica {
+
+bool Shard::IsQuick(const ClientRequest& request) const {
+  const auto* read = std::get_if<ReadRequest>(&request.body);
+  // With a session it may make a seal.
+  return read != nullptr && !read->session &&
+         IsWholeInCache(state_->core.rows, read->spec.object);
+}
+
+bool Shard::IsQuick(const Message& message) const {
+  const auto& body = message.body;
+  // The last one of a synced write may have this node fsync.
+  if (const auto* ack = std::get_if<Ack>(&body)) return !ack->synced;
+  if (const auto* query = std::get_if<ReadQuery>(&body)) {
+    return IsWholeInCache(state_->core.rows, query->spec.object);
+  }
+  const auto* answer = std::get_if<ReadAnswer>(&body);
+  if (answer == nullptr || !answer->same) return false;
+  const crdt::ObjectId* object = state_->reads.ObjectOf(answer->ticket);
+  return object == nullptr || IsWholeInCache(state_->core.rows, *object);
+}
+
+bool Shard::EndsQuickly() const {
+  const State& s = *state_;
+  return !s.core.rows.dirty() && !s.core.turn_synced &&
+         s.core.touched.empty() && s.core.to_self.empty() &&
+         !s.follows.HasCallsInLine();
+}
+
+}  // namespace dovetail::replica
