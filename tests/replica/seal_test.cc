@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
@@ -17,6 +18,7 @@
 #include "crdt/dot.h"
 #include "crdt/session.h"
 #include "replica/message.h"
+#include "replica/placement.h"
 #include "replica/request.h"
 #include "replica/session_token.h"
 #include "tests/replica/cluster.h"
@@ -26,7 +28,8 @@ namespace dovetail::replica {
 namespace {
 
 struct Sealing {
-  Sealing() : cluster(OwnedByThree(), {}) {}
+  explicit Sealing(Placement placement = OwnedByThree())
+      : cluster(std::move(placement), {}) {}
 
   // Each is somebody new, and adds 1 to "c" or writes a key of its own.
   void Write(uint32_t node, int writers, bool counts = false) {
@@ -187,6 +190,29 @@ TEST_CASE("Seals: one that only its maker has is not used") {
   it.cluster.network().clear();
   REQUIRE(it.Read(kA) == "200");
   CHECK_FALSE(it.sealed());
+}
+
+TEST_CASE("Seals: they move with a partition to an owner that is new") {
+  const std::vector<Placement::Member> members = {{NodeId{kA}, "a", "", ""},
+                                                  {NodeId{kB}, "b", "", ""}};
+  Placement::Row row;
+  row.owners = 1;
+  row.nodes = {NodeId{kA}, NodeId{kB}};
+  Sealing it(Placement(1, members, {row}));
+  it.Write(kA, 200, /*counts=*/true);
+  Live(it.cluster, 4);
+  REQUIRE(it.Read(kA) == "200");
+  REQUIRE(it.sealed());
+
+  row.nodes = {NodeId{kB}, NodeId{kA}};
+  Placement::Row moving = row;
+  moving.before = {NodeId{kA}};
+  moving.owners_before = 1;
+  it.cluster.Place(Placement(2, members, {moving}, 1));
+  Live(it.cluster, 10);
+  it.cluster.Place(Placement(2, members, {row}));
+  it.cluster.Crash(kA);
+  CHECK(it.Read(kB) == "200");
 }
 
 TEST_CASE("Seals: none beside an owner of an earlier release") {
