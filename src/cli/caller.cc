@@ -62,9 +62,13 @@ absl::Status Caller::AddFile() {
   DOVETAIL_ASSIGN_OR_RETURN(const auto in, OpenInput(file_));
   DOVETAIL_ASSIGN_OR_RETURN(const std::string saved,
                             ReadToEnd(*in, file_, kSessionFileLimit));
-  if (saved.empty()) return {};
+  // Added again, it would bring back what seals have replaced since.
+  if (saved.empty() || saved == added_) return {};
   const absl::Status status = session_->Restore(saved);
-  if (status.ok()) return status;
+  if (status.ok()) {
+    added_ = saved;
+    return status;
+  }
   return absl::InvalidArgumentError(
       absl::StrCat(file_, " is not a session file: ", status.message()));
 }

@@ -69,6 +69,7 @@ class Caller {
   Held least_held_ = Held::kWhole;
   std::unique_ptr<CausalSession> session_;
   std::string file_;
+  std::string added_;  // what that held when it was last read
   std::map<replica::NodeId, std::string> names_;
   bool nameless_ = false;  // the cluster was asked and did not say
 };

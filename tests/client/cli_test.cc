@@ -441,6 +441,15 @@ struct SessionFile {
   const std::string path = (directory / "session").string();
 };
 
+TEST_CASE("dovetail: a session file drops what a seal has replaced") {
+  Shell shell;
+  SessionFile file;
+  for (int i = 0; i < 4; ++i) {
+    shell.Out("--session " + file.path + " set read crowded k");
+  }
+  CHECK(shell.node.last_session().value().events.dot_count() == 1);
+}
+
 TEST_CASE("dovetail: a session in a file goes on from command to command") {
   Shell shell;
   SessionFile file;

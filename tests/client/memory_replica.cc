@@ -12,6 +12,7 @@
 #include "crdt/session.h"
 #include "crdt/state_view.h"
 #include "replica/hash.h"
+#include "replica/seal.h"
 
 namespace dovetail {
 namespace {
@@ -89,8 +90,7 @@ net::ClientResult MemoryReplica::Write(const replica::WriteRequest& request) {
     reply.deltas = built.delta ? 1 : 0;
     const replica::PartitionId partition =
         PartitionOf(request.operations.front().object);
-    if (built.delta &&
-        !applied_[partition].ContainsRun(built.delta->events)) {
+    if (built.delta && !applied_[partition].ContainsRun(built.delta->events)) {
       Apply(*built.delta);
     }
     return reply;
@@ -145,6 +145,10 @@ net::ClientResult MemoryReplica::Read(const replica::ReadRequest& request) {
   if (request.session) {
     reply.session = TokenFor(request.spec.object);
     reply.session->events = applied_[PartitionOf(request.spec.object)];
+    // As in a partition that many write to: each answer has a new seal.
+    if (request.spec.object.bucket == "crowded") {
+      reply.session->events.Insert(replica::SealOf(crdt::ActorId{1}, ++seals_));
+    }
   }
   return reply;
 }

@@ -31,6 +31,7 @@ class MemoryReplica {
   std::map<crdt::ObjectId, crdt::Store> objects_;
   // By partition: sessions number their events in each from 1.
   std::map<replica::PartitionId, crdt::EventSet> applied_;
+  uint64_t seals_ = 0;
   uint64_t next_counter_ = 1;
   crdt::HybridClock clock_;
 };
