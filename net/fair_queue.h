@@ -129,6 +129,9 @@ class FairQueue {
     StandInOrder(source, line);
   }
 
+  // No client's share is above `operations` from now on.
+  void LimitShares(uint64_t operations) { share_max_ = operations; }
+
   // Nothing waits. Something may be in flight.
   bool empty() const { return size_ == 0; }
   size_t size() const { return size_; }
@@ -172,8 +175,9 @@ class FairQueue {
   }
   // Requires: it is not idle.
   uint64_t ShareOf(const Line& line) const {
-    return std::max<uint64_t>(
-        1, in_flight_max_ / (clients_.size() * line.client->busy));
+    const uint64_t of_client =
+        std::min<uint64_t>(in_flight_max_ / clients_.size(), share_max_);
+    return std::max<uint64_t>(1, of_client / line.client->busy);
   }
   // If there is something in it that may be taken.
   void StandInOrder(uint64_t source, Line& line) {
@@ -203,6 +207,7 @@ class FairQueue {
   const size_t items_max_;
   const size_t bytes_max_;
   const uint64_t in_flight_max_;
+  uint64_t share_max_ = std::numeric_limits<uint64_t>::max();
   std::map<uint64_t, Line> lines_;
   std::map<uint32_t, Client> clients_;
   std::set<Place> order_;  // of lines of which something may be taken

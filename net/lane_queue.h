@@ -15,6 +15,11 @@
 // and were they to wait in line with all others, or as many share a turn as had
 // come, a request that needs three turns would wait for seconds after a heal.
 //
+// While peers' requests are left over after a turn, no client has more than an
+// eighth of what may be in flight. The cores are the limit then, and the nodes
+// get of them as they have in flight: one client that is alone at two nodes
+// would else take twice as much as nine that share the third.
+//
 // Not safe for use from several threads.
 #ifndef DOVETAIL_NET_LANE_QUEUE_H_
 #define DOVETAIL_NET_LANE_QUEUE_H_
@@ -99,6 +104,7 @@ class LaneQueue {
       asked += its;
       cost += its;
     }
+    HeedBacklog();
     size_t sync_bytes = 0;
     while (!sync_.empty() && sync_bytes < options_.sync_bytes &&
            (sync_bytes == 0 || cost + for_clients < most)) {
@@ -129,12 +135,26 @@ class LaneQueue {
  private:
   // Of a turn, at the least, for clients and for what peers ask.
   static constexpr size_t kPart = 8;
+  // For so many turns a backlog counts: it comes in waves, as peers get a core.
+  static constexpr int kPressedTurns = 64;
 
   struct Item {
     T value;
     size_t bytes = 0;
     uint64_t cost = 1;
   };
+
+  // After a turn has taken what it can of peers' requests.
+  void HeedBacklog() {
+    if (!asked_.empty()) {
+      pressed_turns_ = kPressedTurns;
+    } else if (pressed_turns_ > 0) {
+      --pressed_turns_;
+    }
+    const uint64_t all = options_.in_flight_max;
+    clients_.LimitShares(
+        pressed_turns_ == 0 ? all : std::max<uint64_t>(kPart, all / kPart));
+  }
 
   // Puts the first one into the turn; what it costs.
   uint64_t Pop(std::deque<Item>& from, std::vector<T>& turn) {
@@ -150,6 +170,7 @@ class LaneQueue {
   std::deque<Item> answers_;
   std::deque<Item> asked_;
   std::deque<Item> sync_;
+  int pressed_turns_ = 0;
   size_t bytes_ = 0;  // of these
   FairQueue<T> clients_;
 };

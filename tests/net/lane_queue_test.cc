@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -111,6 +112,25 @@ TEST_CASE("LaneQueue: what clients have in flight ends before more begins") {
   CHECK(Turn(queue) == "rrrrrrrr");
   queue.EndOf(1, 1);
   CHECK(Turn(queue) == "rc");
+}
+
+TEST_CASE("LaneQueue: beside a backlog of peers no client has all in flight") {
+  Queue queue({.turn_inputs_max = 80, .in_flight_max = 80});
+  for (int i = 0; i < 200; ++i) REQUIRE(PushOf(queue, 1, "c"));
+  for (int i = 0; i < 71; ++i) REQUIRE(Push(queue, Kind::kRequests, "r"));
+  CHECK(Turn(queue) == std::string(70, 'r') + std::string(10, 'c'));
+  CHECK(Turn(queue) == "r");
+  CHECK_FALSE(queue.ready());
+
+  // Some turns without a backlog, and it has the whole window again.
+  size_t most = 0;
+  for (int turn = 0; turn < 100; ++turn) {
+    queue.EndOf(1, 1);
+    REQUIRE(PushOf(queue, 1, "c"));
+    most = std::max(most, Turn(queue).size());
+    if (turn == 10) CHECK(most == 1);
+  }
+  CHECK(most == 71);
 }
 
 TEST_CASE("LaneQueue: what peers send has a limit, what this node sends none") {
