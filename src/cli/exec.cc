@@ -1,5 +1,6 @@
 #include "src/cli/exec.h"
 
+#include <algorithm>
 #include <condition_variable>
 #include <deque>
 #include <memory>
@@ -23,11 +24,15 @@ namespace {
 // A line longer than this is no operation: twice a frame, for escapes.
 constexpr size_t kLineBytesMax = 8 << 20;
 constexpr size_t kWindowBytesMax = 64 << 20;
+// Each is a row to write. With many more, lines wait at the node until their
+// time is over.
+constexpr size_t kWindowElementsMax = 8'000;
 
 // One line from being read to being printed.
 struct Slot {
   uint64_t line = 0;
   size_t bytes = 0;
+  size_t elements = 0;
   OperationKind kind = OperationKind::kRead;
   std::optional<Result> result;
 };
@@ -44,10 +49,13 @@ class Window {
     std::unique_lock<std::mutex> lock(mutex_);
     room_.wait(lock, [&] {
       return broken_ || slots_.empty() ||
-             (slots_.size() < lines_max_ && bytes_ + slot->bytes <= bytes_max_);
+             (slots_.size() < lines_max_ &&
+              bytes_ + slot->bytes <= bytes_max_ &&
+              elements_ + slot->elements <= kWindowElementsMax);
     });
     if (broken_) return false;
     bytes_ += slot->bytes;
+    elements_ += slot->elements;
     slots_.push_back(std::move(slot));
     return true;
   }
@@ -83,6 +91,7 @@ class Window {
     std::shared_ptr<Slot> slot = std::move(slots_.front());
     slots_.pop_front();
     bytes_ -= slot->bytes;
+    elements_ -= slot->elements;
     room_.notify_one();
     return slot;
   }
@@ -99,6 +108,7 @@ class Window {
   std::condition_variable room_;   // for the reader
   std::deque<std::shared_ptr<Slot>> slots_;
   size_t bytes_ = 0;
+  size_t elements_ = 0;
   bool closed_ = false;
   bool broken_ = false;
 };
@@ -173,6 +183,16 @@ absl::StatusOr<Operation> ParseLine(const std::string& line) {
   return ParseOperation(line);
 }
 
+size_t ElementsOf(const Operation& operation) {
+  const auto* const write = std::get_if<replica::WriteRequest>(&operation);
+  if (write == nullptr) return 0;
+  size_t elements = 0;
+  for (const crdt::Operation& one : write->operations) {
+    elements += std::max<size_t>(1, one.elements.size());
+  }
+  return elements;
+}
+
 // A byte-order mark is all that some editors leave in an empty file.
 bool IsBlank(absl::string_view line) {
   absl::ConsumePrefix(&line, "\xef\xbb\xbf");
@@ -196,7 +216,10 @@ ExecSummary Exec(Caller& caller, std::istream& in, std::ostream& out,
     auto slot = std::make_shared<Slot>();
     slot->line = summary.lines;
     slot->bytes = line.size();
-    if (operation.ok()) slot->kind = KindOf(*operation);
+    if (operation.ok()) {
+      slot->kind = KindOf(*operation);
+      slot->elements = ElementsOf(*operation);
+    }
     if (!window->Append(slot)) break;
     if (!operation.ok()) {
       window->Complete(*slot, operation.status());

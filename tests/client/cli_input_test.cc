@@ -2,8 +2,11 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <istream>
+#include <ostream>
+#include <sstream>
 #include <stdexcept>
 #include <streambuf>
 #include <string>
@@ -134,6 +137,49 @@ TEST_CASE("dovetail exec: an input that fails half-way is no end of it") {
         "dovetail: cannot read standard input: Input/output error; stopped "
         "after line 2\n");
   CHECK(std::count(ran.out.begin(), ran.out.end(), '\n') == 2);
+}
+
+// Gives one line again and again, and counts the lines that are written to it.
+class LeadBuffer : public std::streambuf {
+ public:
+  LeadBuffer(std::string line, int lines)
+      : line_(std::move(line)), lines_(lines) {}
+  // How far reading was ahead of writing, at the most.
+  int lead() const { return lead_; }
+
+ private:
+  int_type underflow() override {
+    if (read_ == lines_) return traits_type::eof();
+    lead_ = std::max(lead_, read_++ - written_);
+    setg(line_.data(), line_.data(), line_.data() + line_.size());
+    return traits_type::to_int_type(line_.front());
+  }
+  int_type overflow(int_type letter) override {
+    written_ += letter == '\n' ? 1 : 0;
+    return letter;
+  }
+
+  std::string line_;
+  const int lines_;
+  int read_ = 0;
+  int lead_ = 0;
+  std::atomic<int> written_ = 0;
+};
+
+TEST_CASE("dovetail exec: few lines are on their way if they are large") {
+  std::string line = R"({"type":"set","verb":"add","bucket":"b","key":"k",)"
+                     R"("elements":["0")";
+  for (int i = 1; i < 1'000; ++i) absl::StrAppend(&line, ",\"", i, "\"");
+  Shell shell;
+  LeadBuffer buffer(line + "]}\n", 100);
+  std::istream in(&buffer);
+  std::ostream out(&buffer);
+  std::ostringstream error;
+  CHECK(RunCommandLine(
+            {"--node", shell.node.address(), "--timeout", "30s", "exec"},
+            {in, out, error}) == 0);
+  // One more is being printed.
+  CHECK(buffer.lead() <= 9);
 }
 
 TEST_CASE("dovetail: a folder is no input, whatever reads it") {
