@@ -23,6 +23,7 @@ add_library(dovetail_crdt STATIC
   session.cc
   set.cc
   state_view.cc
+  string_value.cc
   text.cc
   token.cc
   type.cc

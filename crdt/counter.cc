@@ -18,8 +18,10 @@ std::optional<std::pair<Dot, Tally>> OwnEntry(const DeltaBuilder& builder,
                                               const Leaf& leaf) {
   std::optional<std::pair<Dot, Tally>> own;
   for (const auto& [dot, payload] : leaf.entries()) {
+    const auto* const tally = std::get_if<Tally>(&payload);
+    if (tally == nullptr) continue;
     if (builder.Owns(dot) || DOVETAIL_MUTANT("counter: extends any entry")) {
-      own.emplace(dot, std::get<Tally>(payload));
+      own.emplace(dot, *tally);
     }
   }
   return own;
@@ -62,14 +64,21 @@ absl::Status AddToCounter(DeltaBuilder& builder, const Path& path) {
   return absl::OkStatus();
 }
 
-size_t EntriesToReset(const ObservedLeaf& observed) {
+size_t DotsToRemove(Type leaf_type, const ObservedLeaf& observed) {
+  if (!HasTallies(leaf_type)) return observed.dots.size();
   return static_cast<size_t>(
-      std::count_if(observed.tallies.begin(), observed.tallies.end(),
-                    [](const Tally& tally) { return !tally.fully_reset(); }));
+      std::ranges::count_if(observed.tallies, [&](const Tally& tally) {
+        return !tally.fully_reset() || StandsForText(leaf_type, tally);
+      }));
 }
 
-void ResetCounter(DeltaBuilder& builder, const Path& path,
+size_t EntriesToReset(const ObservedLeaf& observed) {
+  return DotsToRemove(Type::kCounter, observed);
+}
+
+Removal RemovalOf(const DeltaBuilder& builder, Type leaf_type,
                   const ObservedLeaf& observed) {
+  if (!HasTallies(leaf_type)) return {Leaf(), observed.dots};
   DOVETAIL_CHECK(observed.dots.size() == observed.tallies.size());
   const bool by_token = builder.operation().observed.has_value();
   Leaf store;
@@ -77,6 +86,7 @@ void ResetCounter(DeltaBuilder& builder, const Path& path,
   for (size_t i = 0; i < observed.dots.size(); ++i) {
     const Dot dot = observed.dots[i];
     Tally tally = observed.tallies[i];
+    if (StandsForText(leaf_type, tally)) retired.push_back(dot);
     if (tally.fully_reset()) continue;
     if ((!by_token && builder.MayRetire(dot)) ||
         DOVETAIL_MUTANT("counter: a reset retires every entry")) {
@@ -92,32 +102,37 @@ void ResetCounter(DeltaBuilder& builder, const Path& path,
     }
     store.Append(dot, tally);
   }
-  if (store.empty() && retired.empty()) return;
-  builder.Emit(path, std::move(store), std::move(retired));
+  return {std::move(store), std::move(retired)};
 }
 
 std::vector<Dot> EntriesToRetire(const Leaf& leaf,
                                  absl::FunctionRef<bool(Dot)> may_retire) {
   std::vector<Dot> dots;
   for (const auto& [dot, payload] : leaf.entries()) {
-    if (std::get<Tally>(payload).fully_reset() && may_retire(dot)) {
+    const auto* const tally = std::get_if<Tally>(&payload);
+    if (tally != nullptr && tally->fully_reset() && may_retire(dot)) {
       dots.push_back(dot);
     }
   }
   return dots;
 }
 
-int64_t CounterValue(const Leaf& leaf) {
-  absl::int128 value = 0;
+absl::int128 SumOf(const Leaf& leaf) {
+  absl::int128 sum = 0;
   for (const auto& [dot, payload] : leaf.entries()) {
-    const auto& tally = std::get<Tally>(payload);
-    value += absl::int128(tally.added) - absl::int128(tally.reset_added);
-    value -=
-        absl::int128(tally.subtracted) - absl::int128(tally.reset_subtracted);
+    const auto* const tally = std::get_if<Tally>(&payload);
+    if (tally == nullptr) continue;
+    sum += absl::int128(tally->added) - absl::int128(tally->reset_added);
+    sum -=
+        absl::int128(tally->subtracted) - absl::int128(tally->reset_subtracted);
   }
+  return sum;
+}
+
+int64_t CounterValue(const Leaf& leaf) {
   const absl::int128 least = std::numeric_limits<int64_t>::min();
   const absl::int128 greatest = std::numeric_limits<int64_t>::max();
-  return static_cast<int64_t>(std::clamp(value, least, greatest));
+  return static_cast<int64_t>(std::clamp(SumOf(leaf), least, greatest));
 }
 
 }  // namespace dovetail::crdt

@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "absl/numeric/int128.h"
 #include "absl/status/status.h"
 #include "crdt/mutate.h"
 #include "crdt/path.h"
@@ -36,11 +37,19 @@ namespace dovetail::crdt {
 // ResourceExhausted over kTallyMax; those of the state.
 absl::Status AddToCounter(DeltaBuilder& builder, const Path& path);
 
-// How many of the observed entries have something that a reset takes back.
+// How many dots a removal of what was observed at a leaf of any type acts on:
+// all but the entries that are wholly reset.
+size_t DotsToRemove(Type leaf_type, const ObservedLeaf& observed);
+// The same of a counter.
 size_t EntriesToReset(const ObservedLeaf& observed);
-// Takes back what was observed, and retires of that what it may; emits nothing
-// if that is nothing.
-void ResetCounter(DeltaBuilder& builder, const Path& path,
+
+// What removes all that was observed at a leaf of any type: entries are taken
+// back, and retired where they may be; all else is superseded.
+struct Removal {
+  Leaf store;
+  std::vector<Dot> superseded;
+};
+Removal RemovalOf(const DeltaBuilder& builder, Type leaf_type,
                   const ObservedLeaf& observed);
 
 // The wholly reset entries of `leaf` that `may_retire`: what has to be
@@ -48,6 +57,8 @@ void ResetCounter(DeltaBuilder& builder, const Path& path,
 std::vector<Dot> EntriesToRetire(const Leaf& leaf,
                                  absl::FunctionRef<bool(Dot)> may_retire);
 
+// Of all entries.
+absl::int128 SumOf(const Leaf& leaf);
 // The value, saturated at the ends of int64.
 int64_t CounterValue(const Leaf& leaf);
 

@@ -72,7 +72,7 @@ void ReadLeafOfDelta(Reader& in, const DotRun& events, DeltaLeaf& leaf) {
     in.Fail("a leaf changes nothing");
   }
   for (const auto& [dot, payload] : leaf.store.entries()) {
-    if (parsed->leaf_type != Type::kCounter && !events.Contains(dot)) {
+    if (!std::holds_alternative<Tally>(payload) && !events.Contains(dot)) {
       in.Fail("a payload has a dot that is no event of the delta");
     }
   }

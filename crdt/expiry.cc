@@ -7,6 +7,7 @@
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "crdt/path.h"
+#include "crdt/string_value.h"
 
 namespace dovetail::crdt {
 
@@ -22,11 +23,21 @@ uint64_t ExpiresMs(const Leaf& leaf) {
   return latest;
 }
 
+uint64_t ExpiresMsOfString(const Leaf& setting, const Leaf& value) {
+  const uint64_t at_ms = setting.empty() ? UntilOf(value) : ExpiresMs(setting);
+  return at_ms == kExpiresMsMax ? 0 : at_ms;
+}
+
 bool HasExpired(uint64_t expires_ms, uint64_t now_ms) {
   return expires_ms > 0 && expires_ms <= now_ms;
 }
 
 void MakeAbsolute(Operation& operation, uint64_t now_ms) {
+  if (operation.verb == Verb::kPersist &&
+      operation.object.type == Type::kString) {
+    operation.verb = Verb::kExpireAt;
+    operation.amount = static_cast<int64_t>(kExpiresMsMax);
+  }
   // What is no time to live must not become a time.
   if (operation.verb != Verb::kExpireIn || operation.amount < 1) return;
   const auto in_ms = static_cast<uint64_t>(operation.amount);

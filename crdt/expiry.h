@@ -30,12 +30,16 @@ namespace dovetail::crdt {
 // The time that holds, in milliseconds since 1970; 0 if there is none. `leaf`
 // is the one at Path::OfExpiry().
 uint64_t ExpiresMs(const Leaf& leaf);
+// The same of a string, whose own leaf is `value`: a setting goes before the
+// time of its text, and one at kExpiresMsMax means never.
+uint64_t ExpiresMsOfString(const Leaf& setting, const Leaf& value);
 
 // Whether `expires_ms` (0: never) has come at `now_ms` (0: it has not).
 bool HasExpired(uint64_t expires_ms, uint64_t now_ms);
 
 // Makes a time to live into a time, which every replica understands alike.
-// Other operations, and those that are not valid, stay as they are.
+// To persist a string is to set the last time there is, for its text may have
+// one. Other operations, and those that are not valid, stay as they are.
 void MakeAbsolute(Operation& operation, uint64_t now_ms);
 
 // The mutators. Errors: those of the state; InvalidArgument for a time to live

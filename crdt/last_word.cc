@@ -17,10 +17,8 @@ void LastWord::Note(const Delta& delta) {
   last_ = delta.events.last();
   for (const DeltaLeaf& leaf : delta.leaves) {
     if (IsDue()) return;
-    if (LeafTypeOf(leaf.object.type, leaf.path.bytes()) != Type::kCounter) {
-      continue;
-    }
-    for (const auto& [dot, tally] : leaf.store.entries()) {
+    for (const auto& [dot, payload] : leaf.store.entries()) {
+      if (!std::holds_alternative<Tally>(payload)) continue;
       if (!delta.events.Contains(dot)) continue;
       counter_ = leaf.object;
       entry_ = dot;

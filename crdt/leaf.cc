@@ -51,6 +51,16 @@ Expiry ReadExpiry(Reader& in) {
   return expiry;
 }
 
+constexpr uint8_t kTextEntry = 0;
+constexpr uint8_t kTallyEntry = 1;
+
+Text ReadText(Reader& in) {
+  Text text{ReadStamped(in), in.Varint()};
+  if (text.until_ms > kExpiresMsMax)
+    in.Fail("expires at a time that cannot be");
+  return text;
+}
+
 // A reset never exceeds what it reset: true of every tally written, and kept
 // by the join, since both are raised by maximum.
 Tally ReadTally(Reader& in) {
@@ -69,16 +79,35 @@ Tally ReadTally(Reader& in) {
   return tally;
 }
 
+Payload ReadEntryOfString(Reader& in) {
+  const uint8_t kind = in.Byte();
+  if (kind == kTextEntry) return ReadText(in);
+  if (kind != kTallyEntry)
+    in.Fail(absl::StrCat("a string's entry of kind ", kind));
+  return ReadTally(in);
+}
+
 }  // namespace
 
+const Stamped* StampedIn(const Payload& payload) {
+  const auto* const text = std::get_if<Text>(&payload);
+  return text != nullptr ? &text->written : std::get_if<Stamped>(&payload);
+}
+
 bool JoinPayload(Payload& mine, const Payload& theirs) {
-  if (auto* tally = std::get_if<Tally>(&mine)) {
-    const auto* other = std::get_if<Tally>(&theirs);
-    if (other == nullptr) return false;
+  const auto* const other = std::get_if<Tally>(&theirs);
+  auto* const tally = std::get_if<Tally>(&mine);
+  if (tally == nullptr) {
+    return mine == theirs ||
+           (other != nullptr && std::holds_alternative<Text>(mine));
+  }
+  if (other != nullptr) {
     JoinTally(*tally, *other);
     return true;
   }
-  return mine == theirs;
+  if (!std::holds_alternative<Text>(theirs)) return false;
+  mine = theirs;
+  return true;
 }
 
 bool PayloadMatches(Type leaf_type, const Payload& payload) {
@@ -96,6 +125,9 @@ bool PayloadMatches(Type leaf_type, const Payload& payload) {
       return std::holds_alternative<Stamped>(payload);
     case Type::kCounter:
       return std::holds_alternative<Tally>(payload);
+    case Type::kString:
+      return std::holds_alternative<Text>(payload) ||
+             std::holds_alternative<Tally>(payload);
     case Type::kExpiry:
       return std::holds_alternative<Expiry>(payload);
     case Type::kMap:
@@ -113,8 +145,10 @@ bool IsVisible(Type leaf_type, const Leaf& leaf) {
                return std::get<Polarity>(entry.second) == Polarity::kAdded;
              });
     case Type::kCounter:
+    case Type::kString:
       return std::any_of(entries.begin(), entries.end(), [](const auto& entry) {
-        return !std::get<Tally>(entry.second).fully_reset();
+        const auto* const tally = std::get_if<Tally>(&entry.second);
+        return tally == nullptr || !tally->fully_reset();
       });
     case Type::kRegister:
     case Type::kMultiValue:
@@ -139,6 +173,9 @@ size_t PayloadBytesMax(const Payload& payload) {
   if (const auto* stamped = std::get_if<Stamped>(&payload)) {
     return 3 * kVarintBytesMax + stamped->bytes.size();
   }
+  if (const auto* text = std::get_if<Text>(&payload)) {
+    return 4 * kVarintBytesMax + text->written.bytes.size();
+  }
   if (std::holds_alternative<Tally>(payload)) return 4 * kVarintBytesMax;
   return std::holds_alternative<Expiry>(payload) ? kVarintBytesMax : 1;
 }
@@ -161,6 +198,10 @@ void AppendPayload(Writer& out, const Payload& payload) {
       out.Varint(tally.reset_subtracted);
     }
     void operator()(Expiry expiry) const { out.Varint(expiry.at_ms); }
+    void operator()(const Text& text) const {
+      (*this)(text.written);
+      out.Varint(text.until_ms);
+    }
   };
   std::visit(Visitor{out}, payload);
 }
@@ -180,6 +221,8 @@ Payload ReadPayload(Reader& in, Type leaf_type) {
       return ReadStamped(in);
     case Type::kCounter:
       return ReadTally(in);
+    case Type::kString:
+      return ReadEntryOfString(in);
     case Type::kExpiry:
       return ReadExpiry(in);
     case Type::kMap:
@@ -194,6 +237,10 @@ void AppendEntries(Writer& out, Type leaf_type, const Leaf& leaf) {
   for (const auto& [dot, payload] : leaf.entries()) {
     DOVETAIL_CHECK(PayloadMatches(leaf_type, payload));
     AppendDot(out, dot);
+    if (leaf_type == Type::kString) {
+      out.Byte(std::holds_alternative<Text>(payload) ? kTextEntry
+                                                     : kTallyEntry);
+    }
     AppendPayload(out, payload);
   }
 }

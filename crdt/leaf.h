@@ -9,6 +9,7 @@
 //   mv                       Value
 //   register                 Stamped   value with the writer's timestamp
 //   counter                  Tally     joins pointwise, the others do not join
+//   string                   Text or Tally
 //   expiry                   Expiry    when the object expires
 #ifndef DOVETAIL_CRDT_LEAF_H_
 #define DOVETAIL_CRDT_LEAF_H_
@@ -59,10 +60,22 @@ struct Expiry {
   friend auto operator<=>(const Expiry&, const Expiry&) = default;
 };
 
-using Payload = std::variant<Unit, Polarity, Value, Stamped, Tally, Expiry>;
+// What was written to a string.
+struct Text {
+  Stamped written;
+  uint64_t until_ms = 0;  // as Expiry; 0: never
+  friend auto operator<=>(const Text&, const Text&) = default;
+};
+
+using Payload =
+    std::variant<Unit, Polarity, Value, Stamped, Tally, Expiry, Text>;
+
+// Of a register's write or a string's text; else null.
+const Stamped* StampedIn(const Payload& payload);
 
 // Tallies join by pointwise maximum. Every other payload belongs to its dot
-// for good: two different ones under one dot are dot reuse, and false.
+// for good: two different ones under one dot are dot reuse, and false. A tally
+// under the dot of a text was made up by a token, and gives way.
 bool JoinPayload(Payload& mine, const Payload& theirs);
 
 using Leaf = DotFun<Payload>;
@@ -87,7 +100,8 @@ void AppendEntries(Writer& out, Type leaf_type, const Leaf& leaf);
 Leaf ReadEntries(Reader& in, Type leaf_type);
 // At least what AppendPayload appends.
 size_t PayloadBytesMax(const Payload& payload);
-// One payload alone, as it stands inside a leaf.
+// One payload alone, as it stands inside a leaf. In that of a string a byte
+// before it says which kind it is, and ReadPayload begins with that.
 void AppendPayload(Writer& out, const Payload& payload);
 Payload ReadPayload(Reader& in, Type leaf_type);
 

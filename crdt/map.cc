@@ -1,5 +1,7 @@
 #include "crdt/map.h"
 
+#include <utility>
+
 #include "crdt/counter.h"
 #include "crdt/dot_codec.h"
 #include "crdt/expiry.h"
@@ -25,8 +27,8 @@ absl::StatusOr<MutationOutcome> RemoveAll(DeltaBuilder& builder,
   DOVETAIL_RETURN_IF_ERROR(builder.ObserveAll(
       place, resume_after, [&](const Path& path, const ObservedLeaf& leaf) {
         if (path.IsExpiry()) return true;
-        const bool counter = LeafTypeOf(root, path.bytes()) == Type::kCounter;
-        const size_t here = counter ? EntriesToReset(leaf) : leaf.dots.size();
+        const Type type = LeafTypeOf(root, path.bytes());
+        const size_t here = DotsToRemove(type, leaf);
         if (here == 0) return true;
         if (path != place && builder.operation().verb == Verb::kRemoveField &&
             DOVETAIL_MUTANT("map: what is nested in a field stays")) {
@@ -42,12 +44,11 @@ absl::StatusOr<MutationOutcome> RemoveAll(DeltaBuilder& builder,
           return false;
         }
         last = path;
-        DOVETAIL_MARK_IF("clear: a counter on the way is reset", counter);
-        if (counter) {
-          ResetCounter(builder, path, leaf);
-        } else {
-          builder.Emit(path, Leaf(), leaf.dots);
-        }
+        DOVETAIL_MARK_IF("clear: a counter on the way is reset",
+                         type == Type::kCounter);
+        Removal removal = RemovalOf(builder, type, leaf);
+        builder.Emit(path, std::move(removal.store),
+                     std::move(removal.superseded));
         return true;
       }));
   // Last of all, so that what is left of an expired object stays expired.

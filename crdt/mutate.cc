@@ -15,6 +15,7 @@
 #include "crdt/map.h"
 #include "crdt/register.h"
 #include "crdt/set.h"
+#include "crdt/string_value.h"
 
 namespace dovetail::crdt {
 namespace {
@@ -99,7 +100,8 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Dispatch(
   absl::Status status;
   switch (operation_->verb) {
     case Verb::kAdd:
-      status = type == Type::kCounter ? AddToCounter(*this, place)
+      status = type == Type::kCounter  ? AddToCounter(*this, place)
+               : type == Type::kString ? AddToString(*this, place)
                : type == Type::kRemoveSet
                    ? RecordElements(*this, place, Polarity::kAdded)
                    : AddElements(*this, place);
@@ -111,6 +113,7 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Dispatch(
       break;
     case Verb::kWrite:
       status = type == Type::kRegister ? WriteRegister(*this, place)
+               : type == Type::kString ? WriteString(*this, place)
                                        : WriteMultiValue(*this, place);
       break;
     case Verb::kWriteBlind:
@@ -300,7 +303,10 @@ absl::StatusOr<bool> DeltaBuilder::TokenShows(const Path& path,
     }
     const Payload* here = held.Find(dot);
     if (here != nullptr && *here == Payload(Polarity::kRemoved)) return false;
-    if (type == Type::kCounter && leaf.tallies[i].fully_reset()) continue;
+    if (HasTallies(type) && leaf.tallies[i].fully_reset() &&
+        !StandsForText(type, leaf.tallies[i])) {
+      continue;
+    }
     shown = true;
   }
   return shown;

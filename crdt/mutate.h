@@ -1,6 +1,6 @@
 // Operation + state → delta. The one switch over types and verbs is in
 // mutate.cc; what each verb does stands with its type (register.h, set.h,
-// flag.h, counter.h, map.h).
+// flag.h, counter.h, string_value.h, map.h).
 //
 // A DeltaBuilder collects the effects of one operation or of one atomic batch:
 // operations see the effects of those before them, and the result has one leaf

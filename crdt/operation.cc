@@ -1,5 +1,7 @@
 #include "crdt/operation.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/limits.h"
@@ -16,7 +18,8 @@ absl::Status CheckSize(absl::string_view what, size_t bytes, size_t bytes_max,
 }
 
 absl::Status CheckField(const Field& field) {
-  if (field.name.empty()) {
+  // Hashes of Redis have such fields.
+  if (field.name.empty() && field.type != Type::kString) {
     return absl::InvalidArgumentError("field name is empty");
   }
   if (!TypeFromByte(static_cast<uint8_t>(field.type))) {
@@ -36,15 +39,16 @@ absl::Status CheckNesting(size_t depth) {
 bool Fits(Verb verb, Type type) {
   switch (verb) {
     case Verb::kAdd:
-      return HasElements(type) || type == Type::kCounter;
+      return HasElements(type) || HasTallies(type);
     case Verb::kRemove:
       return type == Type::kSet || type == Type::kRemoveSet;
     case Verb::kClear:
       return type == Type::kSet || type == Type::kRemoveSet ||
              type == Type::kRegister || type == Type::kMultiValue ||
-             type == Type::kMap;
+             type == Type::kMap || type == Type::kString;
     case Verb::kWrite:
-      return type == Type::kRegister || type == Type::kMultiValue;
+      return type == Type::kRegister || type == Type::kMultiValue ||
+             type == Type::kString;
     case Verb::kWriteBlind:
       return type == Type::kMultiValue;
     case Verb::kEnable:
@@ -87,10 +91,20 @@ absl::Status CheckWholeObject(const Operation& operation) {
       absl::StrCat(VerbName(operation.verb), " takes no fields"));
 }
 
+absl::Status CheckTime(const Operation& operation) {
+  if (operation.amount < 1 ||
+      operation.amount > static_cast<int64_t>(kExpiresMsMax)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("a time of ", operation.amount, " ms; it is from 1 to ",
+                     kExpiresMsMax));
+  }
+  return CheckWholeObject(operation);
+}
+
 absl::Status CheckArguments(const Operation& operation) {
   switch (operation.verb) {
     case Verb::kAdd:
-      if (operation.target_type() == Type::kCounter) {
+      if (HasTallies(operation.target_type())) {
         if (operation.amount != 0) return absl::OkStatus();
         return absl::InvalidArgumentError("amount is 0");
       }
@@ -99,6 +113,9 @@ absl::Status CheckArguments(const Operation& operation) {
       return CheckElements(operation.elements);
     case Verb::kWrite:
     case Verb::kWriteBlind:
+      if (operation.target_type() == Type::kString && operation.amount != 0) {
+        DOVETAIL_RETURN_IF_ERROR(CheckTime(operation));
+      }
       return CheckSize("value", operation.value.size(), kValueBytesMax,
                        "kValueBytesMax");
     case Verb::kRemoveField:
@@ -106,13 +123,7 @@ absl::Status CheckArguments(const Operation& operation) {
       return CheckNesting(operation.fields.size() + 1);
     case Verb::kExpireIn:
     case Verb::kExpireAt:
-      if (operation.amount < 1 ||
-          operation.amount > static_cast<int64_t>(kExpiresMsMax)) {
-        return absl::InvalidArgumentError(
-            absl::StrCat("a time of ", operation.amount,
-                         " ms; it is from 1 to ", kExpiresMsMax));
-      }
-      return CheckWholeObject(operation);
+      return CheckTime(operation);
     case Verb::kDelete:
     case Verb::kPersist:
       return CheckWholeObject(operation);
@@ -213,6 +224,27 @@ absl::Status ValidateTarget(const ObjectId& object,
     above = field.type;
   }
   return absl::OkStatus();
+}
+
+bool NamesString(const ObjectId& object, const std::vector<Field>& fields) {
+  return object.type == Type::kString ||
+         std::ranges::count(fields, Type::kString, &Field::type) > 0;
+}
+
+bool NamesString(const Operation& operation) {
+  if (NamesString(operation.object, operation.fields) ||
+      operation.child.type == Type::kString) {
+    return true;
+  }
+  if (!operation.observed) return false;
+  const ObservedToken& token = *operation.observed;
+  if (token.object.type != Type::kMap)
+    return token.object.type == Type::kString;
+  const auto scope = ParsePlace(Type::kMap, token.scope.bytes());
+  return (scope.ok() && scope->leaf_type == Type::kString) ||
+         std::ranges::any_of(token.leaves, [](const auto& leaf) {
+           return LeafTypeOf(Type::kMap, leaf.first.bytes()) == Type::kString;
+         });
 }
 
 absl::Status Validate(const Operation& operation) {

@@ -15,16 +15,18 @@
 namespace dovetail::crdt {
 
 enum class Verb : uint8_t {
-  kAdd,         // set, rwset, gset: `elements`; counter: `amount`, any sign
-  kRemove,      // set, rwset: `elements`
-  kClear,       // set, rwset, register, mv, map: all that was observed
-  kWrite,       // register, mv: `value`; supersedes what was observed
-  kWriteBlind,  // mv: `value`; supersedes nothing
-  kEnable,      // ewflag, dwflag
-  kDisable,     // ewflag, dwflag
-  kReset,       // counter
+  kAdd,     // set, rwset, gset: `elements`; counter, string: `amount`
+  kRemove,  // set, rwset: `elements`
+  kClear,   // set, rwset, register, mv, map, string: all observed
+  // Register, mv, string: `value`; supersedes what was observed. A string that
+  // is an object expires at the time `amount`, as of kExpireAt, or never.
+  kWrite,
+  kWriteBlind,   // mv: `value`; supersedes nothing
+  kEnable,       // ewflag, dwflag
+  kDisable,      // ewflag, dwflag
+  kReset,        // counter
   kRemoveField,  // map: `child`, all of it that was observed
-  kDelete,      // the whole object, any type; `fields` must be empty
+  kDelete,       // the whole object, any type; `fields` must be empty
   // The whole object, any type (expiry.h); `fields` must be empty.
   kExpireIn,  // `amount` milliseconds from now
   kExpireAt,  // at the wall clock time `amount`, milliseconds since 1970
@@ -57,6 +59,10 @@ struct Operation {
 // object or of a place that does not contain the target) or ResourceExhausted
 // (a named limit of limits.h, with its name, the value and the limit).
 absl::Status Validate(const Operation& operation);
+
+// Whether it names a string anywhere, in its token too.
+bool NamesString(const Operation& operation);
+bool NamesString(const ObjectId& object, const std::vector<Field>& fields);
 
 // The parts that reads share with mutations.
 absl::Status ValidateTarget(const ObjectId& object,

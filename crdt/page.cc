@@ -19,9 +19,10 @@ constexpr size_t kTokenHeadBytesMax = 16 << 10;
 static_assert(kTokenHeadBytesMax > kBucketBytesMax + kKeyBytesMax);
 
 size_t ShownBytes(Type leaf_type, const Leaf& leaf) {
-  if (leaf_type == Type::kRegister) {
+  if (leaf_type == Type::kRegister || leaf_type == Type::kString) {
     const Stamped* winner = WinnerOf(leaf);
-    return winner == nullptr ? 0 : winner->bytes.size();
+    const size_t digits = leaf_type == Type::kString ? kTallyBytesMax : 0;
+    return digits + (winner == nullptr ? 0 : winner->bytes.size());
   }
   size_t bytes = 0;
   if (leaf_type == Type::kMultiValue) {
@@ -70,7 +71,7 @@ void AddLeaf(PageUnit& unit, Type place_type, Type leaf_type, const Path& path,
     unit.bytes += kFieldOverheadBytes * ComponentsOf(path);
   }
   const size_t dot_bytes =
-      kDotBytesMax + (leaf_type == Type::kCounter ? kTallyBytesMax : 0);
+      kDotBytesMax + (HasTallies(leaf_type) ? kTallyBytesMax : 0);
   unit.token_bytes +=
       path.bytes().size() + kLeafOverheadBytes + dot_bytes * leaf.size();
   unit.oversize = unit.bytes > kReplyBytesMax;

@@ -23,7 +23,6 @@ absl::Status Malformed(absl::string_view why) {
 absl::StatusOr<Field> ConsumeField(absl::string_view& in) {
   std::optional<std::string> name = ConsumeEscaped(in);
   if (!name) return Malformed("malformed field name");
-  if (name->empty()) return Malformed("empty field name");
   if (name->size() > kFieldBytesMax) {
     return Malformed(absl::StrCat("field name is ", name->size(),
                                   " bytes; the limit is ", kFieldBytesMax,
@@ -33,6 +32,9 @@ absl::StatusOr<Field> ConsumeField(absl::string_view& in) {
   const auto byte = static_cast<uint8_t>(in.front());
   const std::optional<Type> type = TypeFromByte(byte);
   if (!type) return Malformed(absl::StrCat("unknown type ", byte));
+  if (name->empty() && type != Type::kString) {
+    return Malformed("empty field name");
+  }
   in.remove_prefix(1);
   return Field{*std::move(name), *type};
 }

@@ -12,6 +12,7 @@
 #include "crdt/operation.h"
 #include "crdt/page.h"
 #include "crdt/register.h"
+#include "crdt/string_value.h"
 
 namespace dovetail::crdt {
 namespace {
@@ -50,6 +51,11 @@ void ShowLeaf(View& view, const Leaf& leaf) {
       return;
     case Type::kCounter:
       view.number = CounterValue(leaf);
+      return;
+    case Type::kString:
+      if (std::optional<std::string> value = StringValue(leaf)) {
+        view.values = {*std::move(value)};
+      }
       return;
     case Type::kSet:
     case Type::kRemoveSet:
@@ -175,6 +181,10 @@ absl::StatusOr<ReadResult> Query(StateView& state, const ReadSpec& spec,
   DOVETAIL_ASSIGN_OR_RETURN(const Leaf expiry,
                             state.Get(spec.object, Path::OfExpiry()));
   result.expires_ms = ExpiresMs(expiry);
+  if (spec.object.type == Type::kString) {
+    DOVETAIL_ASSIGN_OR_RETURN(const Leaf value, state.Get(spec.object, Path()));
+    result.expires_ms = ExpiresMsOfString(expiry, value);
+  }
   if (HasExpired(result.expires_ms, now_ms)) {
     DOVETAIL_MARK("expiry: a read finds that it is over");
     result.expired = true;

@@ -20,21 +20,8 @@ absl::StatusOr<Before> ObserveBefore(DeltaBuilder& builder, const Path& path,
   DOVETAIL_ASSIGN_OR_RETURN(const Leaf held, builder.Read(path));
   Before before;
   if (!blind) before.observed = builder.Observe(path, held).dots;
-  size_t siblings = 0;
-  for (const auto& [dot, payload] : held.entries()) {
-    if (!std::binary_search(before.observed.begin(), before.observed.end(),
-                            dot)) {
-      ++siblings;
-    } else if (const auto* stamped = std::get_if<Stamped>(&payload)) {
-      before.stamp_max = std::max(before.stamp_max, stamped->stamp);
-    }
-  }
-  DOVETAIL_MARK_IF("register: values stay beside the new one", siblings > 0);
-  if (siblings >= kSiblingsMax) {
-    return absl::ResourceExhaustedError(absl::StrCat(
-        siblings, " concurrent values would stay; the limit is ", kSiblingsMax,
-        " (kSiblingsMax): read, then write with what was observed"));
-  }
+  DOVETAIL_ASSIGN_OR_RETURN(before.stamp_max,
+                            LatestReplaced(held, before.observed));
   return before;
 }
 
@@ -50,6 +37,26 @@ absl::Status WriteValue(DeltaBuilder& builder, const Path& path, bool blind) {
 }
 
 }  // namespace
+
+absl::StatusOr<Timestamp> LatestReplaced(const Leaf& held,
+                                         const std::vector<Dot>& observed) {
+  Timestamp latest;
+  size_t siblings = 0;
+  for (const auto& [dot, payload] : held.entries()) {
+    if (!std::binary_search(observed.begin(), observed.end(), dot)) {
+      siblings += std::holds_alternative<Tally>(payload) ? 0 : 1;
+    } else if (const Stamped* stamped = StampedIn(payload)) {
+      latest = std::max(latest, stamped->stamp);
+    }
+  }
+  DOVETAIL_MARK_IF("register: values stay beside the new one", siblings > 0);
+  if (siblings >= kSiblingsMax) {
+    return absl::ResourceExhaustedError(absl::StrCat(
+        siblings, " concurrent values would stay; the limit is ", kSiblingsMax,
+        " (kSiblingsMax): read, then write with what was observed"));
+  }
+  return latest;
+}
 
 absl::Status WriteRegister(DeltaBuilder& builder, const Path& path) {
   DOVETAIL_ASSIGN_OR_RETURN(Before before,
@@ -71,7 +78,8 @@ absl::Status WriteMultiValueBlind(DeltaBuilder& builder, const Path& path) {
 const Stamped* WinnerOf(const Leaf& leaf) {
   const Stamped* winner = nullptr;
   for (const auto& [dot, payload] : leaf.entries()) {
-    const auto& stamped = std::get<Stamped>(payload);
+    if (StampedIn(payload) == nullptr) continue;
+    const Stamped& stamped = *StampedIn(payload);
     DOVETAIL_MARK_IF("register: equal timestamps",
                      winner != nullptr && stamped.stamp == winner->stamp);
     // Dots ascend, so at equal stamps the greater dot comes later and wins.

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "crdt/mutate.h"
 #include "crdt/path.h"
 
@@ -28,7 +29,12 @@ absl::Status WriteRegister(DeltaBuilder& builder, const Path& path);
 absl::Status WriteMultiValue(DeltaBuilder& builder, const Path& path);
 absl::Status WriteMultiValueBlind(DeltaBuilder& builder, const Path& path);
 
-// The write that a reader of a register sees; null if there is none.
+// The latest timestamp of the writes in `held` that a new one replaces, or
+// zero. Errors: ResourceExhausted if kSiblingsMax others would stay.
+absl::StatusOr<Timestamp> LatestReplaced(const Leaf& held,
+                                         const std::vector<Dot>& observed);
+
+// The write that a reader of a register or string sees; null if there is none.
 const Stamped* WinnerOf(const Leaf& leaf);
 // The values of an mv in byte order, equal ones once.
 std::vector<std::string> SiblingsOf(const Leaf& leaf);

@@ -18,8 +18,7 @@ namespace {
 constexpr uint64_t kSequenceMax = uint64_t{1} << 62;
 
 bool IsCounterAdd(const Operation& operation) {
-  return operation.verb == Verb::kAdd &&
-         operation.target_type() == Type::kCounter;
+  return operation.verb == Verb::kAdd && HasTallies(operation.target_type());
 }
 
 // Shows of all state what the operations carry of the session's own counters.
@@ -167,7 +166,7 @@ void SessionWriter::CarryOwn(Operation& operation) const {
     if (it != own_.end()) token.Observe(path, leaf_type, it->second);
   };
   if (counter) {
-    carry(place, Type::kCounter);
+    carry(place, operation.target_type());
   } else {
     for (const std::string& element : operation.elements) {
       carry(place.Element(element), operation.target_type());
@@ -185,7 +184,7 @@ void SessionWriter::Remember(const Delta& delta,
     for (const Dot dot : leaf.superseded) own.Erase(dot);
     for (const auto& [dot, payload] : leaf.store.entries()) {
       if (dot.actor != session_ || std::holds_alternative<Value>(payload) ||
-          std::holds_alternative<Stamped>(payload) ||
+          StampedIn(payload) != nullptr ||
           std::holds_alternative<Expiry>(payload)) {
         continue;
       }

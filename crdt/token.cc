@@ -9,7 +9,8 @@
 
 // token = version, bucket:bytes, key:bytes, type:8, scope:bytes,
 //         leaves:varint, leaf...
-// leaf  = path after the scope:bytes, dots, for a counter a payload per dot
+// leaf  = path after the scope:bytes, dots, for a counter or string a tally
+//         per dot
 namespace dovetail::crdt {
 namespace {
 
@@ -17,9 +18,10 @@ ObservedLeaf ReadObserved(Reader& in, Type leaf_type) {
   ObservedLeaf observed;
   observed.dots = ReadDots(in);
   if (in.ok() && observed.dots.empty()) in.Fail("a leaf has no dots");
-  if (leaf_type != Type::kCounter) return observed;
+  if (!HasTallies(leaf_type)) return observed;
   for (size_t i = 0; i < observed.dots.size() && in.ok(); ++i) {
-    observed.tallies.push_back(std::get<Tally>(ReadPayload(in, leaf_type)));
+    observed.tallies.push_back(
+        std::get<Tally>(ReadPayload(in, Type::kCounter)));
   }
   return observed;
 }
@@ -77,13 +79,14 @@ void ObservedToken::Observe(const Path& path, Type leaf_type,
 ObservedLeaf ObserveLeaf(Type leaf_type, const Leaf& leaf) {
   ObservedLeaf observed;
   observed.dots = leaf.Dots();
-  if (leaf_type != Type::kCounter && observed.dots.size() > 1 &&
+  if (!HasTallies(leaf_type) && observed.dots.size() > 1 &&
       DOVETAIL_MUTANT("observe: one dot of several")) {
     observed.dots.resize(1);
   }
-  if (leaf_type == Type::kCounter) {
+  if (HasTallies(leaf_type)) {
     for (const auto& [dot, payload] : leaf.entries()) {
-      observed.tallies.push_back(std::get<Tally>(payload));
+      const auto* const tally = std::get_if<Tally>(&payload);
+      observed.tallies.push_back(tally != nullptr ? *tally : Tally());
     }
   }
   return observed;

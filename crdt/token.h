@@ -27,13 +27,18 @@
 
 namespace dovetail::crdt {
 
-// What was seen at one leaf: its dots, sorted; for a counter also the tallies,
-// in the same order (empty for all other types).
+// What was seen at one leaf: its dots, sorted; for a counter or string also
+// the tallies, in the same order (empty for all other types).
 struct ObservedLeaf {
   std::vector<Dot> dots;
   std::vector<Tally> tallies;
   friend bool operator==(const ObservedLeaf&, const ObservedLeaf&) = default;
 };
+
+// In the place of a string's text stands a tally of zeros, which no entry has.
+inline bool StandsForText(Type leaf_type, const Tally& tally) {
+  return leaf_type == Type::kString && tally == Tally();
+}
 
 ObservedLeaf ObserveLeaf(Type leaf_type, const Leaf& leaf);
 

@@ -21,6 +21,7 @@ enum class Type : uint8_t {
   kDisableFlag = 7,  // disable wins
   kCounter = 8,
   kMap = 9,
+  kString = 10,  // a text that can be added to
   // Of one leaf of any object, never of an object or a field: when it expires
   // (expiry.h). No name, and no byte that TypeFromByte knows.
   kExpiry = 255,
@@ -28,11 +29,12 @@ enum class Type : uint8_t {
 
 // In the order of their bytes.
 inline constexpr Type kAllTypes[] = {
-    Type::kRegister, Type::kMultiValue, Type::kSet,
-    Type::kRemoveSet, Type::kGrowSet,   Type::kEnableFlag,
-    Type::kDisableFlag, Type::kCounter, Type::kMap};
+    Type::kRegister, Type::kMultiValue, Type::kSet,         Type::kRemoveSet,
+    Type::kGrowSet,  Type::kEnableFlag, Type::kDisableFlag, Type::kCounter,
+    Type::kMap,      Type::kString};
 
-// The name users write: register mv set rwset gset ewflag dwflag counter map.
+// The name users write: register mv set rwset gset ewflag dwflag counter map
+// string.
 absl::string_view TypeName(Type type);
 std::optional<Type> TypeFromName(absl::string_view name);
 std::optional<Type> TypeFromByte(uint8_t byte);
@@ -41,6 +43,11 @@ std::optional<Type> TypeFromByte(uint8_t byte);
 constexpr bool HasElements(Type type) {
   return type == Type::kSet || type == Type::kRemoveSet ||
          type == Type::kGrowSet;
+}
+
+// Whether it takes amounts, which its leaves keep in an entry for each writer.
+constexpr bool HasTallies(Type type) {
+  return type == Type::kCounter || type == Type::kString;
 }
 
 // The identity of an object: the type is part of it, so two clients that

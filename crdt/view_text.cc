@@ -23,6 +23,7 @@ std::string Braced(const std::vector<std::string>& items,
 std::string ToString(const View& view) {
   switch (view.type) {
     case Type::kRegister:
+    case Type::kString:
       return view.values.empty() ? "absent" : QuoteJson(view.values.front());
     case Type::kMultiValue:
       return Braced(view.values, QuoteJson);

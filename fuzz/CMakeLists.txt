@@ -27,7 +27,8 @@ set_target_properties(dovetail_fuzz_cluster PROPERTIES UNITY_BUILD OFF)
 if(DOVETAIL_FUZZ)
   # Coverage guides by what is fuzzed, not by what checks it.
   foreach(library IN ITEMS crdt replica_common replica client_codec peer_codec
-                           transport net server backup cli replica_edge)
+                           transport net server backup cli replica_edge
+                           redis_commands redis)
     target_compile_options(dovetail_${library} PRIVATE -fsanitize=fuzzer-no-link)
   endforeach()
 endif()
@@ -47,6 +48,8 @@ dovetail_fuzz(cluster_config dovetail_replica)
 dovetail_fuzz(client_call dovetail_net dovetail_fuzz_cluster)
 dovetail_fuzz(follow_call dovetail_net dovetail_replica_edge dovetail_fuzz_cluster)
 dovetail_fuzz(parse_file dovetail_server dovetail_cli dovetail_backup)
+dovetail_fuzz(redis_client dovetail_redis dovetail_fuzz_cluster)
+dovetail_fuzz(command_message dovetail_redis_commands dovetail_fuzz_cluster)
 dovetail_fuzz(lying_peer dovetail_peer_codec dovetail_fuzz_cluster)
 target_sources(fuzz_lying_peer PRIVATE lie.cc)
 # Each of its two files knows another class of the name Cluster.

@@ -132,6 +132,7 @@ class Bender {
   void Bend(crdt::Value& it) { Bend(it.bytes); }
   void Bend(crdt::Timestamp& it) { OneOf(it.wall_ms, it.logical); }
   void Bend(crdt::Stamped& it) { OneOf(it.stamp, it.bytes); }
+  void Bend(crdt::Text& it) { OneOf(it.written, it.until_ms); }
   void Bend(crdt::Expiry& it) { Bend(it.at_ms); }
   void Bend(crdt::Tally& it) {
     OneOf(it.added, it.subtracted, it.reset_added, it.reset_subtracted);
@@ -172,6 +173,7 @@ class Bender {
   void Bend(Refuse& it) { OneOf(it.events, it.reason); }
   void Bend(Abridgement& it) { OneOf(it.base, it.becomes, it.gone); }
   void Bend(BaseUnknown& it) { Bend(it.base); }
+  void Bend(CommandMessage& it) { Bend(it.bytes); }
   void Bend(Summary& it) {
     if (choices_.Flip()) {
       Bend(it.applied);

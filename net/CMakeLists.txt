@@ -101,7 +101,9 @@ add_library(dovetail_net STATIC
   client_share.cc
   cluster_driver.cc
   cluster_view.cc
+  command_port.cc
   entrance.cc
+  redis_admin.cc
   admin_words.cc
   gate.cc
   follow_calls.cc

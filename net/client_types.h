@@ -127,6 +127,8 @@ struct ClusterView {
   bool transfers_paused = false;
   // Some of those who talk to that node unencrypted though it has an identity.
   std::vector<std::string> plain_clients;
+  // ClusterConfig::redis. Not in `config`, which clients of all releases read.
+  bool redis = false;
   friend bool operator==(const ClusterView&, const ClusterView&) = default;
 };
 
@@ -158,9 +160,14 @@ struct PauseTransfers {
   bool paused = true;
   friend bool operator==(PauseTransfers, PauseTransfers) = default;
 };
+// Opens the cluster for clients of Redis, for ever.
+struct EnableRedis {
+  friend bool operator==(EnableRedis, EnableRedis) = default;
+};
 // A replica::NamedChange stages a change of a member.
-using ClusterAdmin = std::variant<StageJoins, replica::NamedChange, AbortStaged,
-                                  ShowPlan, CommitPlan, PauseTransfers>;
+using ClusterAdmin =
+    std::variant<StageJoins, replica::NamedChange, AbortStaged, ShowPlan,
+                 CommitPlan, PauseTransfers, EnableRedis>;
 
 // What comes to a node and goes from it.
 struct PlanNode {

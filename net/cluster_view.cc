@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "crdt/check.h"
+#include "net/repeated_log.h"
 #include "replica/cluster/plan_estimate.h"
 
 namespace dovetail::net {
@@ -195,6 +196,7 @@ ClusterView ViewOf(const replica::Cluster& cluster, absl::Duration now) {
   // Clients go by the ring, also those that know no properties of buckets.
   view.config = replica::EncodeClusterConfig(
       {cluster.config().ring, cluster.config().staged, {}, {}, {}});
+  view.redis = cluster.config().redis;
   view.members = MembersOf(cluster, now);
   view.transfers_paused = cluster.config().transfers.paused;
   if (cluster.superseded().has_value()) {
@@ -232,6 +234,22 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
   Show(plan, view);
   ShowCost(plan, cluster, view);
   return view;
+}
+
+absl::Status CheckAllKnow(const replica::Cluster& cluster, absl::Duration now,
+                          absl::string_view what,
+                          absl::FunctionRef<bool(NodeId)> knows) {
+  const NodeId self = cluster.membership().self().info.id;
+  for (const ClusterMember& member : MembersOf(cluster, now)) {
+    if (member.id == self || knows(member.id)) continue;
+    if (!member.in_ring && !member.reachable) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "node ", Shown(member.name),
+        member.reachable ? " runs" : " cannot be reached, and may run",
+        " an earlier release, which does not know ", what,
+        member.reachable ? ": upgrade it first" : ": start it first"));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace dovetail::net

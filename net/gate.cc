@@ -143,6 +143,18 @@ absl::StatusOr<Allowed<ListCall>> Gate::Pass(ListCall call) {
   return Allowed(std::move(call));
 }
 
+absl::StatusOr<Allowed<CommandCall>> Gate::Pass(CommandCall call,
+                                                const crdt::CommandSet& set) {
+  if (free_) return Allowed(std::move(call));
+  for (const absl::string_view key : set.KeysOf(call.words)) {
+    for (const Right right : {Right::kRead, Right::kWrite, Right::kDelete}) {
+      if ((call.needs & static_cast<replica::RightsMask>(right)) == 0) continue;
+      DOVETAIL_RETURN_IF_ERROR(Check(right, call.bucket, key));
+    }
+  }
+  return Allowed(std::move(call));
+}
+
 // A follower learns which keys there are, and their values.
 std::vector<replica::FollowAnswer::Refusal> Gate::RefusalsOf(
     const std::vector<replica::Subscription>& subscriptions) {

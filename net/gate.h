@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "crdt/command_set.h"
 #include "crdt/dot.h"
 #include "net/client_types.h"
 #include "net/tls/identity.h"
@@ -50,6 +51,13 @@ struct MakeBackup {
   std::string name;
 };
 
+// One command (crdt/command_set.h), and what it needs on each of its keys.
+struct CommandCall {
+  std::string bucket;
+  crdt::Words words;
+  replica::RightsMask needs = replica::kAllRights;
+};
+
 // The rules as this node has them now. On the thread of the loop.
 struct Rulebook {
   std::vector<replica::RightsRule> rules;
@@ -76,6 +84,9 @@ class Gate {
   // Operations that are not allowed become errors; the others go on.
   Allowed<ExecuteCall> Pass(ExecuteCall call);
   absl::StatusOr<Allowed<ListCall>> Pass(ListCall call);
+  // `set` says which of its words are keys.
+  absl::StatusOr<Allowed<CommandCall>> Pass(CommandCall call,
+                                            const crdt::CommandSet& set);
   // Errors: one of the subscriptions is refused; RefusalsOf says which.
   absl::StatusOr<Allowed<replica::FollowAsk>> Pass(replica::FollowAsk ask);
   std::vector<replica::FollowAnswer::Refusal> RefusalsOf(

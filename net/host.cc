@@ -46,25 +46,6 @@ Now ReadClocks() {
   return {SteadyNow(), static_cast<uint64_t>(wall.count())};
 }
 
-absl::Status Overloaded(const HostOptions& options,
-                        absl::Duration retry_after) {
-  return replica::WithRetryAfter(
-      absl::ResourceExhaustedError(absl::StrCat(
-          "overloaded: close to ", options.queue_inputs_max,
-          " inputs (queue_inputs_max) or ", options.queue_bytes_max,
-          " bytes (queue_bytes_max) wait for one shard; try again in ",
-          absl::FormatDuration(retry_after))),
-      retry_after);
-}
-
-// An input has hundreds of bytes, and goes through several lines.
-using Boxed = std::unique_ptr<Queued>;
-
-template <class Body>
-Boxed Box(Body&& body, size_t bytes, absl::Duration at, uint64_t source = 0) {
-  return Boxed(new Queued{std::forward<Body>(body), bytes, at, source});
-}
-
 Host::Config WithBackgroundFsync(Host::Config config) {
   config.shard.background_fsync = true;
   return config;
@@ -91,7 +72,10 @@ class Host::Lane {
              .bytes_max = host.config_.options.queue_bytes_max,
              .in_flight_max = host.config_.options.operations_in_flight_max}) {}
 
-  absl::Status Open() { return shard_.Open(ReadClocks()); }
+  absl::Status Open() {
+    if (host_.config_.redis) shard_.OpenForRedis();
+    return shard_.Open(ReadClocks());
+  }
   void Start() {
     thread_ = std::thread([this] { Run(); });
   }
@@ -307,6 +291,11 @@ class Host::Lane {
       // It may be held for long, and must not take a place of requests.
       ended_.push_back({queued.source, CostOf(input)});
       shard_.HandleFollow(std::move(*follow), now);
+    } else if (auto* commands = std::get_if<replica::CommandRequest>(&input)) {
+      commands_[commands->id] = {queued.source, CostOf(input)};
+      shard_.HandleCommands(std::move(*commands), now, now.steady - queued.at);
+    } else if (std::holds_alternative<OpenedForRedis>(input)) {
+      shard_.OpenForRedis();
     } else if (std::holds_alternative<Fsynced>(input)) {
       shard_.HandleFsynced();
     } else {
@@ -331,10 +320,14 @@ class Host::Lane {
         ended_.push_back(ended->sender);
       }
     }
+    for (const replica::CommandReply& reply : output.commands) {
+      ended_.push_back(commands_.extract(reply.id).mapped());
+    }
     DropEarlySummaries(output.messages);
     DeliverOwn(output.messages);
     if (output.messages.empty() && output.replies.empty() &&
-        output.notices.empty() && output.follows.empty()) {
+        output.notices.empty() && output.follows.empty() &&
+        output.commands.empty()) {
       return true;
     }
     HostOutput out;
@@ -344,6 +337,7 @@ class Host::Lane {
     host_.messages_unsent_ += unsent;
     out.replies = std::move(output.replies);
     out.follows = std::move(output.follows);
+    out.commands = std::move(output.commands);
     host_.on_output_(std::move(out));
     return true;
   }
@@ -382,6 +376,8 @@ class Host::Lane {
   replica::RingStamp ring_;         // of the shard's placement
   replica::RequestWatch requests_;
   replica::RequestWindow window_;
+  absl::flat_hash_map<replica::RequestId, replica::RequestWatch::Sender>
+      commands_;                          // in flight
   std::vector<absl::Duration> asked_at_;  // by peers, in this turn
   // In the last turn; the queue is to hear of them.
   std::vector<replica::RequestWatch::Sender> ended_;
@@ -408,7 +404,8 @@ Host::Host(const Config& config, OnOutput on_output, OnFatal on_fatal)
           config.placement.partitions())),
       moving_(std::make_shared<replica::MovingShards>(config.options.shards)),
       on_output_(std::move(on_output)),
-      on_fatal_(std::move(on_fatal)) {
+      on_fatal_(std::move(on_fatal)),
+      redis_(config.redis) {
   DOVETAIL_CHECK(config.options.shards > 0);
 }
 
@@ -444,42 +441,61 @@ absl::StatusOr<std::unique_ptr<Host>> Host::Start(const Config& config,
 Host::~Host() { Stop().IgnoreError(); }
 
 uint32_t Host::LaneOf(const ClientRequest& request) const {
-  const crdt::ObjectId* object = nullptr;
-  if (const auto* write = std::get_if<replica::WriteRequest>(&request.body)) {
-    // A batch over several partitions is refused by whichever shard gets it.
-    if (!write->operations.empty()) object = &write->operations.front().object;
-  } else if (const auto* read =
-                 std::get_if<replica::ReadRequest>(&request.body)) {
-    object = &read->spec.object;
-  }
+  const crdt::ObjectId* const object = ObjectOf(request);
   // The index of objects is the node's: any shard can list it.
   if (object == nullptr) return 0;
   return replica::Index(replica::PartitionOf(object->bucket, object->key,
-                                             config_.placement.partitions())) %
+                                             config_.placement.partitions(),
+                                             redis_)) %
          shards();
 }
 
-std::vector<ClientReply> Host::Submit(std::vector<ClientRequest> requests,
-                                      uint64_t source) {
+uint32_t Host::LaneOf(const replica::CommandRequest& request) const {
+  return replica::Index(request.partition) % shards();
+}
+
+template <class Request, class Refuse>
+void Host::Queue(std::vector<Request> requests, uint64_t source,
+                 Refuse refuse) {
   auto by_lane = std::vector<std::vector<Boxed>>(lanes_.size());
   const absl::Duration now = SteadyNow();
-  for (ClientRequest& request : requests) {
+  for (Request& request : requests) {
     std::vector<Boxed>& lane = by_lane[LaneOf(request)];
     const size_t bytes = BytesOf(request);
     lane.push_back(Box(std::move(request), bytes, now, source));
   }
-  std::vector<ClientReply> refused;
   for (size_t i = 0; i < lanes_.size(); ++i) {
     size_t j = lanes_[i]->TryPushOf(source, by_lane[i]);
     if (j == by_lane[i].size()) continue;
-    const absl::Duration retry_after =
-        absl::Ceil(lanes_[i]->RetryAfter(), absl::Milliseconds(1));
+    const absl::Status why =
+        Overloaded(config_.options,
+                   absl::Ceil(lanes_[i]->RetryAfter(), absl::Milliseconds(1)));
+    requests_refused_ += by_lane[i].size() - j;
     for (; j < by_lane[i].size(); ++j) {
-      refused.push_back({std::get<ClientRequest>(by_lane[i][j]->input).id,
-                         Overloaded(config_.options, retry_after)});
+      refuse(std::get<Request>(by_lane[i][j]->input), why);
     }
   }
-  requests_refused_ += refused.size();
+}
+
+std::vector<ClientReply> Host::Submit(std::vector<ClientRequest> requests,
+                                      uint64_t source) {
+  std::vector<ClientReply> refused;
+  Queue(std::move(requests), source,
+        [&](const ClientRequest& request, const absl::Status& why) {
+          refused.push_back({request.id, why});
+        });
+  return refused;
+}
+
+std::vector<replica::CommandReply> Host::SubmitCommands(
+    std::vector<replica::CommandRequest> requests, uint64_t source) {
+  std::vector<replica::CommandReply> refused;
+  Queue(std::move(requests), source,
+        [&](const replica::CommandRequest& request, const absl::Status& why) {
+          refused.push_back(
+              {request.id,
+               replica::CommandAnswers(request.batch.commands.size(), why)});
+        });
   return refused;
 }
 
@@ -528,6 +544,11 @@ void Host::SetPlacement(replica::Placement placement,
 
 void Host::SetBuckets(std::shared_ptr<const replica::BucketDefaults> buckets) {
   for (const auto& lane : lanes_) lane->Push(NewBuckets{buckets});
+}
+
+void Host::OpenForRedis() {
+  for (const auto& lane : lanes_) lane->Push(OpenedForRedis{});
+  redis_ = true;
 }
 
 void Host::Query(uint32_t shard, std::function<void(Shard&)> query) {

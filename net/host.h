@@ -86,6 +86,7 @@ struct HostOutput {
   std::vector<replica::ClientReply> replies;
   std::vector<std::string> notices;  // for the log
   std::vector<replica::FollowReply> follows = {};
+  std::vector<replica::CommandReply> commands = {};
 };
 
 // Counters since the start.
@@ -121,6 +122,7 @@ class Host {
     replica::NodeId self{};
     crdt::ActorId actor{};    // recorded already (replica::RecordActor)
     std::string region = {};  // the label of this node
+    bool redis = false;       // ClusterConfig::redis
   };
   // Both are called on shard threads, OnOutput with quick_inputs_max also
   // inside of Submit and Deliver, OnFatal on the thread of the fsync too. After
@@ -147,6 +149,9 @@ class Host {
   // this source, with a hint when to try again (replica/retry_after.h).
   std::vector<replica::ClientReply> Submit(
       std::vector<replica::ClientRequest> requests, uint64_t source = 0);
+  // The same for commands, which are answered in HostOutput::commands.
+  std::vector<replica::CommandReply> SubmitCommands(
+      std::vector<replica::CommandRequest> requests, uint64_t source);
   // The same for a call of a follower, which is its source. Errors: it is
   // refused.
   absl::Status Follow(replica::FollowRequest request);
@@ -160,6 +165,9 @@ class Host {
                     const replica::RingStamp& ring);
   // The properties of buckets have changed. Never dropped.
   void SetBuckets(std::shared_ptr<const replica::BucketDefaults> buckets);
+  // The cluster is opened for clients of Redis. Never dropped.
+  void OpenForRedis();
+  bool redis() const { return redis_; }
   // Runs `query` on the shard's thread between two turns, after all that peers
   // sent before it; clients' requests may still be waiting.
   void Query(uint32_t shard, std::function<void(replica::Shard&)> query);
@@ -180,6 +188,10 @@ class Host {
   class Lane;
   Host(const Config& config, OnOutput on_output, OnFatal on_fatal);
   uint32_t LaneOf(const replica::ClientRequest& request) const;
+  uint32_t LaneOf(const replica::CommandRequest& request) const;
+  // Queues what there is room for, and tells `refuse` of each other one.
+  template <class Request, class Refuse>
+  void Queue(std::vector<Request> requests, uint64_t source, Refuse refuse);
   // Calls OnFatal, the first time.
   void TellFatal(const absl::Status& why);
 
@@ -189,6 +201,7 @@ class Host {
   const OnOutput on_output_;
   const OnFatal on_fatal_;
   std::atomic<bool> fatal_told_ = false;
+  std::atomic<bool> redis_;
   std::vector<std::unique_ptr<Lane>> lanes_;
   std::unique_ptr<Syncer> syncer_;
   std::atomic<uint64_t> requests_refused_{0};

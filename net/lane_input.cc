@@ -4,8 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "crdt/delta_size.h"
+#include "replica/commands/command_message.h"
 #include "replica/measure/request_window.h"
+#include "replica/retry_after.h"
 #include "replica/session_token.h"
 
 namespace dovetail::net {
@@ -80,6 +83,8 @@ size_t BytesOf(const replica::ListRequest& list) {
 // So many bytes count as one more element: a turn then has 4 MiB of them, and
 // what a shard has in flight fits the queue to a peer.
 constexpr size_t kBytesPerElement = 16 << 10;
+// Commands that were passed on are not decoded to be counted.
+constexpr size_t kPassedBytesPerElement = 256;
 
 uint64_t CostOfDelta(const std::string& delta) {
   return crdt::LeavesOf(delta) + delta.size() / kBytesPerElement;
@@ -99,15 +104,47 @@ uint64_t CostOfBody(const Body& body) {
 
 }  // namespace
 
+absl::Status Overloaded(const HostOptions& options,
+                        absl::Duration retry_after) {
+  return replica::WithRetryAfter(
+      absl::ResourceExhaustedError(absl::StrCat(
+          "overloaded: close to ", options.queue_inputs_max,
+          " inputs (queue_inputs_max) or ", options.queue_bytes_max,
+          " bytes (queue_bytes_max) wait for one shard; try again in ",
+          absl::FormatDuration(retry_after))),
+      retry_after);
+}
+
+const crdt::ObjectId* ObjectOf(const ClientRequest& request) {
+  if (const auto* write = std::get_if<replica::WriteRequest>(&request.body)) {
+    return write->operations.empty() ? nullptr
+                                     : &write->operations.front().object;
+  }
+  const auto* read = std::get_if<replica::ReadRequest>(&request.body);
+  return read == nullptr ? nullptr : &read->spec.object;
+}
+
 size_t BytesOf(const ClientRequest& request) {
   return kInputBytes +
          std::visit([](const auto& body) { return BytesOf(body); },
                     request.body);
 }
 
+size_t BytesOf(const replica::CommandRequest& request) {
+  return kInputBytes + replica::BytesOf(request.batch);
+}
+
 uint64_t CostOf(const Input& input) {
   if (const auto* request = std::get_if<ClientRequest>(&input)) {
     return CostOfBody(request->body);
+  }
+  if (const auto* request = std::get_if<replica::CommandRequest>(&input)) {
+    // Most commands have a name and a key, and an element for each other word.
+    uint64_t elements = BytesOf(*request) / kBytesPerElement;
+    for (const crdt::Words& words : request->batch.commands) {
+      elements += std::max<size_t>(3, words.size()) - 2;
+    }
+    return std::max<uint64_t>(1, elements);
   }
   const auto* peer = std::get_if<PeerInput>(&input);
   if (peer == nullptr) return 1;
@@ -117,6 +154,9 @@ uint64_t CostOf(const Input& input) {
   }
   if (const auto* forward = std::get_if<replica::Forward>(&body)) {
     return CostOfBody(forward->body);
+  }
+  if (const auto* word = std::get_if<replica::CommandMessage>(&body)) {
+    return 1 + word->bytes.size() / kPassedBytesPerElement;
   }
   if (const auto* sync = std::get_if<replica::SyncDeltas>(&body)) {
     uint64_t leaves = 0;
@@ -141,7 +181,10 @@ bool IsSync(const Input& input) {
 
 bool IsAnswer(const Input& input) {
   const auto* peer = std::get_if<PeerInput>(&input);
-  return peer != nullptr && replica::IsAnswer(peer->message);
+  if (peer == nullptr) return false;
+  const auto* word = std::get_if<replica::CommandMessage>(&peer->message.body);
+  return word != nullptr ? replica::IsAnswer(*word)
+                         : replica::IsAnswer(peer->message);
 }
 
 bool IsQuick(const Input& input, const replica::Shard& shard) {

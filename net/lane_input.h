@@ -12,6 +12,7 @@
 #include <variant>
 
 #include "absl/time/time.h"
+#include "net/host.h"
 #include "replica/bucket_properties.h"
 #include "replica/ids.h"
 #include "replica/message.h"
@@ -40,10 +41,12 @@ struct NewBuckets {
   std::shared_ptr<const replica::BucketDefaults> buckets;
 };
 struct Fsynced {};
+struct OpenedForRedis {};
 using ShardTask = std::function<void(replica::Shard&)>;
 using Input =
     std::variant<replica::ClientRequest, PeerInput, PeerChange, NewPlacement,
-                 NewBuckets, Fsynced, ShardTask, replica::FollowRequest>;
+                 NewBuckets, Fsynced, ShardTask, replica::FollowRequest,
+                 replica::CommandRequest, OpenedForRedis>;
 struct Queued {
   Input input;
   size_t bytes = 0;
@@ -51,11 +54,25 @@ struct Queued {
   uint64_t source = 0;  // of a client's request: whose it is
 };
 
+// An input has hundreds of bytes, and goes through several lines.
+using Boxed = std::unique_ptr<Queued>;
+template <class Body>
+Boxed Box(Body&& body, size_t bytes, absl::Duration at, uint64_t source = 0) {
+  return Boxed(new Queued{std::forward<Body>(body), bytes, at, source});
+}
+
+// For a request that finds no room in the queue.
+absl::Status Overloaded(const HostOptions& options, absl::Duration retry_after);
+// By which it finds its shard; null for a listing. A batch over several
+// partitions is refused by whichever shard gets it.
+const crdt::ObjectId* ObjectOf(const replica::ClientRequest& request);
+
 // What a queued input takes beside what it carries.
 inline constexpr size_t kInputBytes = 256;
 // About what a request takes in memory, with all that its client sent: the
 // queue's bound is one of bytes, whatever they are.
 size_t BytesOf(const replica::ClientRequest& request);
+size_t BytesOf(const replica::CommandRequest& request);
 // In elements that it changes, or reads and other small things; at least 1.
 // A large value counts as many.
 uint64_t CostOf(const Input& input);

@@ -14,6 +14,7 @@
 #include "net/cluster_view.h"
 #include "net/load_watch.h"
 #include "net/node_metrics.h"
+#include "net/redis_admin.h"
 #include "net/rights_admin.h"
 #include "net/ring_waits.h"
 #include "net/shard_answers.h"
@@ -61,6 +62,7 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
   BackupRunner& backups() { return *backups_; }
   ClusterDriver& cluster() { return *cluster_; }
   Host& host() { return *host_; }
+  CommandPort& commands() { return *commands_; }
   MetricsServer& metrics() { return *metrics_; }
 
  private:
@@ -104,6 +106,7 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
   const absl::Time started_at_;
   ShardAnswers shard_answers_{loop_};
   std::unique_ptr<Host> host_;
+  std::unique_ptr<CommandPort> commands_;
   std::unique_ptr<RpcServer> rpc_;
   std::unique_ptr<ClusterDriver> cluster_;
   std::unique_ptr<MetricsServer> metrics_;
@@ -127,26 +130,18 @@ absl::Status Node::Impl::Start(replica::Storage& storage) {
 
 absl::Status Node::Impl::StartHost(replica::Storage& storage) {
   const replica::CommittedRing& committed = *config_.config.ring;
-  DOVETAIL_ASSIGN_OR_RETURN(const replica::Ring ring,
-                            replica::Ring::Compute(committed.ring()));
+  DOVETAIL_ASSIGN_OR_RETURN(const replica::Placement placement,
+                            replica::PlacementOf(committed));
   placed_ = committed.stamp();
-  placed_moves_ = committed.before().has_value();
-  std::optional<replica::Ring> before;
-  std::vector<NodeId> gone;
-  if (placed_moves_) {
-    DOVETAIL_ASSIGN_OR_RETURN(before,
-                              replica::Ring::Compute(committed.before()->ring));
-    gone = committed.before()->gone;
-  }
-  const Host::Config config{
-      .options = config_.host,
-      .shard = config_.shard,
-      .placement = replica::PlacementOf(ring, committed.lineage(),
-                                        before ? &*before : nullptr, gone),
-      .ring = placed_,
-      .self = self_,
-      .actor = config_.actor,
-      .region = config_.region};
+  placed_moves_ = placement.moves();
+  const Host::Config config{.options = config_.host,
+                            .shard = config_.shard,
+                            .placement = placement,
+                            .ring = placed_,
+                            .self = self_,
+                            .actor = config_.actor,
+                            .region = config_.region,
+                            .redis = config_.config.redis};
   // Turns end on shard threads; sockets belong to the loop's.
   auto on_output = [this, weak = weak_from_this()](HostOutput output) {
     auto shared = std::make_shared<HostOutput>(std::move(output));
@@ -156,6 +151,8 @@ absl::Status Node::Impl::StartHost(replica::Storage& storage) {
   };
   DOVETAIL_ASSIGN_OR_RETURN(
       host_, Host::Start(config, storage, on_output, hooks_.fatal));
+  commands_ =
+      std::make_unique<CommandPort>(loop_, *host_, placement.partitions());
   return absl::OkStatus();
 }
 
@@ -258,6 +255,7 @@ absl::Status Node::Impl::StartCluster() {
           i, [paused](replica::Shard& shard) { shard.PauseTransfers(paused); });
     }
   };
+  events.on_redis = [this] { host_->OpenForRedis(); };
   events.on_messages = [this](NodeId from, auto messages) {
     host_->Deliver(from, std::move(messages));
   };
@@ -313,6 +311,7 @@ void Node::Impl::OnOutput(HostOutput output) {
     }
   }
   if (rpc_ == nullptr) return;
+  commands_->OnOutput(output);
   rpc_->OnReplies(std::move(output.replies));
   rpc_->OnFollowReplies(std::move(output.follows));
 }
@@ -402,6 +401,12 @@ void Node::Impl::View(bool whole,
 void Node::Impl::Admin(
     ClusterAdmin admin,
     std::function<void(const absl::StatusOr<PlanView>&)> done) {
+  if (std::holds_alternative<EnableRedis>(admin)) {
+    return OpenForRedis(
+        *cluster_, *commands_, [this, done](absl::Status opened) {
+          opened.ok() ? Admin(ShowPlan{}, done) : done(std::move(opened));
+        });
+  }
   // What the others said of their data may be a moment old; what this node
   // says, not.
   LookForData([this, admin = std::move(admin), done] {
@@ -552,6 +557,7 @@ absl::Status Node::Impl::Stop() {
   load_.reset();
   metrics_.reset();
   rpc_.reset();
+  commands_.reset();
   cluster_.reset();
   return host_ == nullptr ? absl::OkStatus() : host_->Stop();
 }
@@ -588,5 +594,7 @@ const Endpoint& Node::metrics_endpoint() const {
 PeerLinks& Node::peers() { return impl_->cluster().links(); }
 ClusterDriver& Node::cluster() { return impl_->cluster(); }
 Host& Node::host() { return impl_->host(); }
+RpcServer& Node::clients() { return impl_->rpc(); }
+CommandPort& Node::commands() { return impl_->commands(); }
 
 }  // namespace dovetail::net

@@ -19,6 +19,7 @@
 #include "crdt/dot.h"
 #include "net/client_types.h"
 #include "net/cluster_driver.h"
+#include "net/command_port.h"
 #include "net/endpoint.h"
 #include "net/event_loop.h"
 #include "net/host.h"
@@ -123,6 +124,8 @@ class Node {
   PeerLinks& peers();
   ClusterDriver& cluster();
   Host& host();
+  RpcServer& clients();
+  CommandPort& commands();
 
  private:
   class Impl;

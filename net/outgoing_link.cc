@@ -132,8 +132,8 @@ absl::Status OutgoingLink::OnFrame(const PeerConnection* from,
   if (hello == nullptr || from != next_.get()) {
     return absl::InvalidArgumentError("it sent an unexpected frame");
   }
-  const absl::Status fits =
-      CheckGreeting(*hello, self, shared_.config.needs_rights);
+  const absl::Status fits = CheckGreeting(
+      *hello, self, shared_.config.needs_rights, shared_.config.needs_redis);
   if (!fits.ok()) return fits;
   if (hello->node != peer_) {
     return absl::FailedPreconditionError(absl::StrCat(

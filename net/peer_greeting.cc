@@ -7,7 +7,7 @@
 namespace dovetail::net {
 
 absl::Status CheckGreeting(const PeerHello& hello, const PeerHello& self,
-                           bool needs_rights) {
+                           bool needs_rights, bool needs_redis) {
   const auto differs = [](absl::string_view what, const auto& theirs,
                           const auto& ours) {
     return absl::FailedPreconditionError(
@@ -28,6 +28,12 @@ absl::Status CheckGreeting(const PeerHello& hello, const PeerHello& self,
         absl::StrCat("node ", Shown(hello.name),
                      " runs an earlier release, which does not know the rights "
                      "that this cluster has given: upgrade it"));
+  }
+  if (needs_redis && !hello.knows_redis) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("node ", Shown(hello.name),
+                     " runs an earlier release, and this cluster is open for "
+                     "Redis: upgrade it"));
   }
   if (hello.node != replica::NodeIdOf(hello.cluster, hello.name)) {
     return absl::FailedPreconditionError(

@@ -9,10 +9,10 @@
 namespace dovetail::net {
 
 // What is wrong with `hello`, for the other end and for people:
-// FailedPrecondition. `self` is how this node introduces itself; `needs_rights`
+// FailedPrecondition. `self` is how this node introduces itself; the others
 // as in PeerLinks::Config.
 absl::Status CheckGreeting(const PeerHello& hello, const PeerHello& self,
-                           bool needs_rights);
+                           bool needs_rights, bool needs_redis);
 // Whether `hello` is of whom the certificate of its connection names; null:
 // there is none. Errors: FailedPrecondition.
 absl::Status CheckIdentity(const PeerHello& hello, const IdentityName* proved);

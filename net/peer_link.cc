@@ -62,6 +62,7 @@ class PeerLinks::Impl : public std::enable_shared_from_this<PeerLinks::Impl> {
   }
   const Endpoint& endpoint() const { return listener_->endpoint(); }
   void NeedRights() { config_.needs_rights = true; }
+  void NeedRedis() { config_.needs_redis = true; }
 
  private:
   // Peers are never removed.
@@ -195,7 +196,7 @@ void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
   peer.client_address = hello.client_address;
   peer.incarnation = hello.incarnation;
   peer.knows = {hello.answers_rolls, hello.answers_follows,
-                hello.knows_abridged, hello.knows_seals};
+                hello.knows_abridged, hello.knows_seals, hello.knows_redis};
   peer.knows_rights = hello.knows_rights;
   UpdateUp(peer, "");
 }
@@ -283,7 +284,8 @@ absl::Status PeerLinks::Impl::OnNewcomerFrame(Arrival& arrival,
     return absl::InvalidArgumentError("it did not begin with a greeting");
   }
   PeerConnection* const connection = arrival.connection;
-  absl::Status fits = CheckGreeting(*hello, config_.self, config_.needs_rights);
+  absl::Status fits = CheckGreeting(*hello, config_.self, config_.needs_rights,
+                                    config_.needs_redis);
   if (fits.ok()) fits = CheckIdentity(*hello, connection->channel().peer());
   if (fits.ok()) fits = CheckUnique(*hello);
   if (!fits.ok()) {
@@ -505,6 +507,7 @@ absl::Time PeerLinks::identity_ends(NodeId peer) const {
                           : known->outgoing->identity_ends();
 }
 void PeerLinks::NeedRights() { impl_->NeedRights(); }
+void PeerLinks::NeedRedis() { impl_->NeedRedis(); }
 bool PeerLinks::knows_rights(NodeId peer) const {
   const Peer* known = impl_->Find(peer);
   return known != nullptr && known->stats.up && known->knows_rights;

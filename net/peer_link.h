@@ -93,6 +93,8 @@ class PeerLinks {
     // Nodes that know no rules of who may do what are refused: they would let
     // everybody do everything, and close links on which they hear of rules.
     bool needs_rights = false;
+    // The same once the cluster is opened for Redis.
+    bool needs_redis = false;
   };
   // All are called on the loop's thread, never inside a call of Send().
   struct Events {
@@ -129,8 +131,9 @@ class PeerLinks {
   // Before all that waits.
   void SendFirst(replica::NodeId to, std::string frame);
 
-  // From now on: needs_rights.
+  // From now on: needs_rights, needs_redis.
   void NeedRights();
+  void NeedRedis();
 
   // What this node carries, for the peers: it goes out with each keepalive
   // from now on.

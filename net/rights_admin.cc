@@ -18,19 +18,9 @@ namespace {
 absl::Status CheckAllKnowRights(ClusterDriver& driver) {
   const replica::Cluster& cluster = driver.cluster();
   if (!cluster.config().rights.unused()) return absl::OkStatus();
-  const replica::NodeId self = cluster.membership().self().info.id;
-  for (const ClusterMember& member : MembersOf(cluster, driver.now())) {
-    if (member.id == self || driver.links().knows_rights(member.id)) continue;
-    if (!member.in_ring && !member.reachable) continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        "node ", Shown(member.name),
-        member.reachable
-            ? " runs an earlier release, which does not know rights: upgrade it"
-            : " cannot be reached, and may run an earlier release, which does "
-              "not know rights: start it",
-        " first"));
-  }
-  return absl::OkStatus();
+  return CheckAllKnow(
+      cluster, driver.now(), "rights",
+      [&](replica::NodeId node) { return driver.links().knows_rights(node); });
 }
 
 }  // namespace

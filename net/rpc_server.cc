@@ -91,12 +91,14 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
   const MemoryNumbers& memory() const { return serving_.memory.numbers(); }
   const RateNumbers& rates() const { return serving_.rates.numbers(); }
   std::vector<std::string> PlainClients(size_t max) const;
+  Gate GateOf(Channel& channel);
+  ClientShares& shares() { return shares_; }
+  absl::Status Admit(const ClientShare& client, Usage usage);
 
  private:
   struct Connection;
 
   void OnChannel(Channel channel);
-  Gate GateOf(Channel& channel);
   void Refuse(absl::string_view why);
   void LogClosed(absl::string_view why);
   // Closes the connection that has been silent longest, if it may be closed.
@@ -307,6 +309,14 @@ Gate RpcServer::Impl::GateOf(Channel& channel) {
               });
 }
 
+absl::Status RpcServer::Impl::Admit(const ClientShare& client, Usage usage) {
+  DOVETAIL_RETURN_IF_ERROR(serving_.memory.Admit(client));
+  if (!serving_.rates.Limits(client)) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(serving_.rates.Admit(client.who(), SteadyNow()));
+  serving_.rates.Charge(client.who(), usage, SteadyNow());
+  return absl::OkStatus();
+}
+
 void RpcServer::Impl::CloseWhoDoesNotEndFrames() {
   for (auto it = by_silence_.begin(); it != by_silence_.end();) {
     Connection& one = **it++;
@@ -444,5 +454,13 @@ std::vector<std::string> RpcServer::PlainClients(size_t max) const {
 size_t RpcServer::connections() const { return impl_->connections(); }
 const MemoryNumbers& RpcServer::memory() const { return impl_->memory(); }
 const RateNumbers& RpcServer::rates() const { return impl_->rates(); }
+
+Gate RpcServer::GateOf(Channel& channel) { return impl_->GateOf(channel); }
+std::shared_ptr<ClientShare> RpcServer::ShareOf(const Channel& channel) {
+  return impl_->shares().Of(channel.peer());
+}
+absl::Status RpcServer::Admit(const ClientShare& client, Usage usage) {
+  return impl_->Admit(client, usage);
+}
 
 }  // namespace dovetail::net

@@ -29,6 +29,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "net/channel.h"
 #include "net/client_rates.h"
 #include "net/client_types.h"
 #include "net/endpoint.h"
@@ -145,6 +146,14 @@ class RpcServer {
   // What the shards answered, on the loop's thread.
   void OnReplies(std::vector<replica::ClientReply> replies);
   void OnFollowReplies(std::vector<replica::FollowReply> replies);
+
+  // For clients of another protocol (src/redis/): an identity has the same
+  // rights, share and limits there as here.
+  Gate GateOf(Channel& channel);
+  std::shared_ptr<ClientShare> ShareOf(const Channel& channel);
+  // Counts what `client` is about to send to the shards. Errors:
+  // ResourceExhausted, with a hint when to ask again; then it is not counted.
+  absl::Status Admit(const ClientShare& client, Usage usage);
 
   // Where it listens: port 0 has become a number.
   const Endpoint& endpoint() const;

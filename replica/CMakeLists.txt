@@ -85,7 +85,15 @@ add_library(dovetail_replica STATIC
   requests/read_pages.cc
   requests/read_session.cc
   repair/reaper.cc
+  requests/redis_opening.cc
   requests/replica_set.cc
+  commands/command_message.cc
+  commands/command_router.cc
+  commands/command_runner.cc
+  commands/command_writes.cc
+  commands/grants.cc
+  commands/working_state.cc
+  commands/homes.cc
   repair/retire.cc
   measure/request_stats.cc
   measure/request_window.cc
@@ -114,7 +122,7 @@ add_library(dovetail_replica STATIC
   shard_quick.cc
 )
 target_link_libraries(dovetail_replica
-  PUBLIC dovetail_replica_common absl::btree
+  PUBLIC dovetail_replica_common absl::btree absl::cleanup
   PRIVATE $<BUILD_INTERFACE:dovetail_flags>)
 
 # A device, as deterministic as a node.

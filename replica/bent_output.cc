@@ -76,6 +76,8 @@ struct Loses {
   bool operator()(const BaseUnknown&) const {
     return DOVETAIL_BUGGIFY("link: a BaseUnknown is lost");
   }
+  // The network of tests/homes/ loses these.
+  bool operator()(const CommandMessage&) const { return false; }
 };
 
 struct Repeats {

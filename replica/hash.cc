@@ -3,14 +3,50 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include <array>
 #include <bit>
 #include <string>
 
 #include "absl/container/fixed_array.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
 
 namespace dovetail::replica {
+namespace {
+
+constexpr absl::string_view kRedisPrefix = "redis:";
+constexpr int kSlotBits = 14;
+
+// CRC-16/XMODEM, as in the specification of Redis Cluster, appendix A.
+constexpr std::array<uint16_t, 256> kCrcOfByte = [] {
+  std::array<uint16_t, 256> table{};
+  for (uint32_t byte = 0; byte < table.size(); ++byte) {
+    uint32_t crc = byte << 8;
+    for (int bit = 0; bit < 8; ++bit) {
+      crc = (crc << 1) ^ ((crc & 0x8000) != 0 ? 0x1021 : 0);
+    }
+    table[byte] = static_cast<uint16_t>(crc);
+  }
+  return table;
+}();
+
+absl::string_view PlacedPartOf(absl::string_view key) {
+  const size_t open = key.find('{');
+  if (open == absl::string_view::npos) return key;
+  const size_t close = key.find('}', open + 1);
+  if (close == absl::string_view::npos || close == open + 1) return key;
+  return key.substr(open + 1, close - open - 1);
+}
+
+Hash128 WithSlot(Hash128 hash, absl::string_view key) {
+  hash.high = (uint64_t{SlotOf(key)} << (64 - kSlotBits)) |
+              (hash.high & (~uint64_t{0} >> kSlotBits));
+  return hash;
+}
+
+}  // namespace
 
 Hash128 HashBytes(absl::string_view bytes) {
   const XXH128_hash_t hash = XXH3_128bits(bytes.data(), bytes.size());
@@ -18,14 +54,7 @@ Hash128 HashBytes(absl::string_view bytes) {
 }
 
 Hash128 HashKey(absl::string_view bucket, absl::string_view key) {
-  absl::string_view placed = key;
-  const size_t open = key.find('{');
-  if (open != absl::string_view::npos) {
-    const size_t close = key.find('}', open + 1);
-    if (close != absl::string_view::npos && close > open + 1) {
-      placed = key.substr(open + 1, close - open - 1);
-    }
-  }
+  const absl::string_view placed = PlacedPartOf(key);
   absl::FixedArray<char, 256> input(4 + bucket.size() + placed.size());
   char* at = input.data();
   const auto size = static_cast<uint32_t>(bucket.size());
@@ -57,6 +86,42 @@ PartitionId PartitionOfHash(const Hash128& hash, uint32_t partitions) {
 PartitionId PartitionOf(absl::string_view bucket, absl::string_view key,
                         uint32_t partitions) {
   return PartitionOfHash(HashKey(bucket, key), partitions);
+}
+
+std::string RedisBucket(int database) {
+  return absl::StrCat(kRedisPrefix, database);
+}
+
+bool IsRedisBucket(absl::string_view bucket) {
+  if (!absl::ConsumePrefix(&bucket, kRedisPrefix)) return false;
+  const bool two_digits = bucket.size() == 2 && bucket[0] == '1';
+  return (bucket.size() == 1 || two_digits) && bucket.back() >= '0' &&
+         bucket.back() <= (two_digits ? '5' : '9');
+}
+
+uint16_t SlotOf(absl::string_view key) {
+  uint32_t crc = 0;
+  for (const char c : PlacedPartOf(key)) {
+    crc =
+        (crc << 8) ^ kCrcOfByte[((crc >> 8) ^ static_cast<uint8_t>(c)) & 0xff];
+  }
+  return static_cast<uint16_t>(crc & ((1 << kSlotBits) - 1));
+}
+
+PartitionId PartitionOf(absl::string_view bucket, absl::string_view key,
+                        uint32_t partitions, bool by_slot) {
+  return PartitionOfHash(by_slot && IsRedisBucket(bucket)
+                             ? WithSlot({}, key)
+                             : HashKey(bucket, key),
+                         partitions);
+}
+
+Hash128 HashKeyIn(absl::string_view bucket, absl::string_view key,
+                  PartitionId partition, uint32_t partitions) {
+  const Hash128 hash = HashKey(bucket, key);
+  return IsRedisBucket(bucket) && PartitionOfHash(hash, partitions) != partition
+             ? WithSlot(hash, key)
+             : hash;
 }
 
 Hash128 Add(const Hash128& a, const Hash128& b) {

@@ -4,6 +4,7 @@
 #define DOVETAIL_REPLICA_HASH_H_
 
 #include <cstdint>
+#include <string>
 
 #include "absl/strings/string_view.h"
 #include "replica/ids.h"
@@ -22,6 +23,22 @@ Hash128 HashKey(absl::string_view bucket, absl::string_view key);
 PartitionId PartitionOfHash(const Hash128& hash, uint32_t partitions);
 PartitionId PartitionOf(absl::string_view bucket, absl::string_view key,
                         uint32_t partitions);
+
+// The buckets "redis:0" to "redis:15" are the databases of Redis clients. Once
+// a cluster is opened for these, their keys are placed `by_slot`: the top 14
+// bits of the hash are the slot that Redis Cluster gives the key, so that a
+// partition is a range of slots. Other buckets are placed as ever.
+inline constexpr int kRedisDatabases = 16;
+std::string RedisBucket(int database);
+bool IsRedisBucket(absl::string_view bucket);
+uint16_t SlotOf(absl::string_view key);
+PartitionId PartitionOf(absl::string_view bucket, absl::string_view key,
+                        uint32_t partitions, bool by_slot);
+// The hash by which `partition` keeps the key: HashKey if that puts it there,
+// else the one by slot. So what a replica holds does not depend on whether it
+// has heard of the opening. If neither puts it there, the result says so.
+Hash128 HashKeyIn(absl::string_view bucket, absl::string_view key,
+                  PartitionId partition, uint32_t partitions);
 
 // Whom a name means: the high half of the hash of the length-prefixed names of
 // the cluster and of the node, or the low one in place of a 0, or else 1.

@@ -286,13 +286,19 @@ struct FollowQueryAnswer {
   std::string answer;  // FollowAnswer::Encode()
 };
 
+// About the home of a partition, and the commands that run there
+// (commands/command_message.h). Only to nodes that have said that they know it.
+struct CommandMessage {
+  std::string bytes;
+};
+
 struct Message {
   PartitionId partition{};
   std::variant<Replicate, Ack, Refuse, Summary, SyncDeltas, ReadQuery,
                ReadAnswer, ListQuery, ListAnswer, PresenceQuery, PresenceAnswer,
                CoverQuery, CoverAnswer, Forward, Forwarded, RangeQuery,
                RangeAnswer, RollQuestion, RollAnswer, FollowQuery,
-               FollowQueryAnswer, BaseUnknown>
+               FollowQueryAnswer, BaseUnknown, CommandMessage>
       body;
 };
 

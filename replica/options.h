@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "absl/time/time.h"
+#include "crdt/command_set.h"
 #include "replica/request.h"
 
 namespace dovetail::replica {
@@ -209,6 +210,17 @@ struct ShardOptions {
   // The names of the leaves that changed last, for edges (journal.h). 16 MiB:
   // some 300,000 small writes.
   size_t journal_bytes_max = 16 << 20;
+
+  // What the words of commands mean; must outlive the shard. Null: it runs
+  // none.
+  const crdt::CommandSet* commands = nullptr;
+  // An owner that has answered a home grants no other one anything for so long
+  // (commands/homes.h). A partition whose home has died is without one as long.
+  absl::Duration home_lease = absl::Milliseconds(500);
+  // With sloppy quorums a home does without a majority of the owners once no
+  // peer was lost for so long. A node that wakes from a pause finds its links
+  // closed, and must have them again before that.
+  absl::Duration home_alone_after = absl::Seconds(1);
 };
 
 }  // namespace dovetail::replica

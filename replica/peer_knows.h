@@ -10,9 +10,10 @@ struct PeerKnows {
   bool follows = false;   // FollowQuery
   bool abridged = false;  // Abridgement
   bool seals = false;     // seal.h
+  bool redis = false;     // strings, slots, CommandMessage
 
   // What a node of this release knows.
-  static constexpr PeerKnows All() { return {true, true, true, true}; }
+  static constexpr PeerKnows All() { return {true, true, true, true, true}; }
 };
 
 }  // namespace dovetail::replica

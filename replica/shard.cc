@@ -11,6 +11,7 @@
 #include "replica/hash.h"
 #include "replica/maybe.h"
 #include "replica/requests/bucket_defaults.h"
+#include "replica/requests/redis_opening.h"
 #include "replica/retry_after.h"
 #include "replica/shard_state.h"
 #include "replica/store/keys.h"
@@ -47,6 +48,7 @@ absl::Status Shard::Open(Now now) {
     DOVETAIL_RETURN_IF_ERROR(loaded);
   }
   DOVETAIL_RETURN_IF_ERROR(state_->LoadClock());
+  DOVETAIL_RETURN_IF_ERROR(state_->commands.homes().Open());
   // What was recovered may sit in the operating system's cache alone.
   state_->unsynced = true;
   state_->next_fsync = now.steady + state_->core.options.fsync_period;
@@ -67,6 +69,9 @@ void Shard::HandleRequest(ClientRequest request, Now now,
   State& s = *state_;
   s.core.SetTime(now);
   RequestOptions& options = request.options;
+  if (absl::Status known = CheckOpening(s.core, request); !known.ok()) {
+    return s.core.Reply(request.id, std::move(known));
+  }
   if (absl::Status fits = ApplyBucketDefaults(s.core, request); !fits.ok()) {
     return s.core.Reply(request.id, std::move(fits));
   }
@@ -109,9 +114,8 @@ void Shard::HandleRequest(ClientRequest request, Now now,
       return s.core.Reply(request.id, std::move(valid));
     }
     const PartitionId partition =
-        PartitionOf(read->spec.object.bucket, read->spec.object.key,
-                    s.core.placement.partitions());
-    DOVETAIL_CHECK(s.core.Owns(partition));
+        s.core.PartitionOf(read->spec.object.bucket, read->spec.object.key);
+    if (!s.core.Owns(partition)) return s.core.Reply(request.id, JustOpened());
     s.Coordinate(std::move(request), partition, now);
   } else {
     auto& list = std::get<ListRequest>(request.body);
@@ -127,6 +131,12 @@ void Shard::HandleRequest(ClientRequest request, Now now,
 void Shard::HandleFollow(FollowRequest request, Now now) {
   state_->core.SetTime(now);
   state_->follows.Start(std::move(request));
+}
+
+void Shard::HandleCommands(CommandRequest request, Now now,
+                           absl::Duration waited) {
+  state_->core.SetTime(now);
+  state_->commands.Start(std::move(request), waited);
 }
 
 size_t Shard::State::RequestsInFlight() const {
@@ -167,6 +177,8 @@ void Shard::State::SetTimesOfExpiry(WriteRequest& write) const {
   const uint64_t now_ms =
       write.id ? write.id->stamp.wall_ms : core.peer_clocks.Time(core.time);
   for (crdt::Operation& operation : write.operations) {
+    // Its sender has counted the events of a `persist` as it stands.
+    if (write.id && operation.verb == crdt::Verb::kPersist) continue;
     crdt::MakeAbsolute(operation, now_ms);
   }
 }
@@ -193,8 +205,7 @@ absl::StatusOr<PartitionId> Shard::State::PartitionOfWrite(
   for (const crdt::Operation& operation : write.operations) {
     DOVETAIL_RETURN_IF_ERROR(crdt::Validate(operation));
     const PartitionId its =
-        PartitionOf(operation.object.bucket, operation.object.key,
-                    core.placement.partitions());
+        core.PartitionOf(operation.object.bucket, operation.object.key);
     if (partition && *partition != its) {
       DOVETAIL_MARK("request: a batch over several partitions");
       return absl::InvalidArgumentError(
@@ -205,7 +216,7 @@ absl::StatusOr<PartitionId> Shard::State::PartitionOfWrite(
     }
     partition = its;
   }
-  DOVETAIL_CHECK(core.Owns(*partition));
+  if (!core.Owns(*partition)) return JustOpened();
   return *partition;
 }
 
@@ -228,6 +239,7 @@ void Shard::State::OnMessage(NodeId from, Message message, Now now) {
     writes.OnRefuse(from, partition, *refuse);
   } else if (const auto* summary = std::get_if<Summary>(&body)) {
     sealer.OnSummary(from, partition, *summary);
+    commands.homes().OnSummary(from, partition, *summary);
     sync.OnSummary(from, partition, *summary, now);
     filling.OnWord(partition);
     if (!summary->seals.empty()) sessions.OnApplied(partition, now);
@@ -268,6 +280,8 @@ void Shard::State::OnMessage(NodeId from, Message message, Now now) {
     follows.OnAnswer(from, std::move(*followed));
   } else if (const auto* unknown = std::get_if<BaseUnknown>(&body)) {
     abridger.OnBaseUnknown(from, partition, *unknown);
+  } else if (const auto* word = std::get_if<CommandMessage>(&body)) {
+    commands.OnMessage(from, partition, *word);
   } else {
     lists.OnPresence(std::get<PresenceAnswer>(body), now);
   }
@@ -282,8 +296,7 @@ void Shard::State::OnForward(NodeId from, PartitionId partition,
     const auto& read = std::get<ReadRequest>(forward.body);
     absl::Status valid = crdt::Validate(read.spec);
     if (valid.ok()) {
-      its = PartitionOf(read.spec.object.bucket, read.spec.object.key,
-                        core.placement.partitions());
+      its = core.PartitionOf(read.spec.object.bucket, read.spec.object.key);
     } else {
       its = valid;
     }
@@ -312,8 +325,8 @@ void Shard::State::OnPresenceQuery(NodeId from, PartitionId partition,
   read.spec.object = std::move(query.object);
   read.spec.limit = 1;
   absl::Status refused = crdt::Validate(read.spec);
-  if (refused.ok() && PartitionOf(read.spec.object.bucket, read.spec.object.key,
-                                  core.placement.partitions()) != partition) {
+  if (refused.ok() && core.PartitionOf(read.spec.object.bucket,
+                                       read.spec.object.key) != partition) {
     refused = absl::InvalidArgumentError(
         "the query names an object of another partition");
   }
@@ -373,7 +386,7 @@ void ShardCore::Reply(RequestId id, absl::Status error) {
 
 void ShardCore::ReceiveStamps(const crdt::Leaf& leaf, Now now) {
   for (const auto& [dot, payload] : leaf.entries()) {
-    const auto* stamped = std::get_if<crdt::Stamped>(&payload);
+    const crdt::Stamped* const stamped = crdt::StampedIn(payload);
     if (stamped != nullptr && !clock.Receive(stamped->stamp, now.wall_ms)) {
       ++stats.clock_refusals;
     }
@@ -471,6 +484,8 @@ void Shard::HandlePlacement(Placement placement, Now now) {
 void Shard::HandleBuckets(std::shared_ptr<const BucketDefaults> buckets) {
   state_->core.buckets = std::move(buckets);
 }
+
+void Shard::OpenForRedis() { state_->core.redis = true; }
 
 void Shard::StartSync(NodeId peer, Now now) {
   state_->core.SetTime(now);

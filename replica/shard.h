@@ -32,6 +32,7 @@
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
 #include "replica/bucket_properties.h"
+#include "replica/command_request.h"
 #include "replica/follow_message.h"
 #include "replica/ids.h"
 #include "replica/measure/node_load.h"
@@ -62,6 +63,7 @@ struct Output {
   // Lines for the log of the node (repair_diary.h).
   std::vector<std::string> notices;
   std::vector<FollowReply> follows = {};
+  std::vector<CommandReply> commands = {};
 };
 
 class Shard {
@@ -99,6 +101,9 @@ class Shard {
                      absl::Duration waited = absl::ZeroDuration());
   // For the shard of `ask.lead`. Each gets one reply, in Output::follows.
   void HandleFollow(FollowRequest request, Now now);
+  // For the shard of its partition. Each gets one reply, in Output::commands.
+  void HandleCommands(CommandRequest request, Now now,
+                      absl::Duration waited = absl::ZeroDuration());
   void HandleMessage(NodeId from, Message message, Now now);
   // The link to `peer` came up: summaries are exchanged at once. It went down
   // or refused a send: what it lacks is found at the next reconnect.
@@ -114,6 +119,8 @@ class Shard {
   void HandlePlacement(Placement placement, Now now);
   // The properties of buckets have changed, for requests that come from now on.
   void HandleBuckets(std::shared_ptr<const BucketDefaults> buckets);
+  // The cluster is opened for clients of Redis (ClusterConfig::redis).
+  void OpenForRedis();
   // The Sync() that an Output asked for has returned OK.
   void HandleFsynced();
 

@@ -13,6 +13,7 @@
 
 #include "absl/types/span.h"
 #include "crdt/hlc.h"
+#include "replica/hash.h"
 #include "replica/measure/peer_clocks.h"
 #include "replica/measure/peer_times.h"
 #include "replica/partition/journal.h"
@@ -63,6 +64,17 @@ struct ShardCore {
   const Partition& Get(PartitionId partition) const {
     DOVETAIL_CHECK(Owns(partition));
     return *partitions[Index(partition) / identity.shards];
+  }
+
+  // The cluster is opened for clients of Redis: all of its members know strings
+  // and commands, and the keys of their databases are placed by slot.
+  bool redis = false;
+  PartitionId PartitionOf(absl::string_view bucket,
+                          absl::string_view key) const {
+    return replica::PartitionOf(bucket, key, placement.partitions(), redis);
+  }
+  ObjectKey KeyOf(PartitionId partition, const crdt::ObjectId& object) const {
+    return MakeObjectKey(object, partition, placement.partitions());
   }
 
   // Nodes that can be reached.
@@ -192,6 +204,12 @@ struct ShardCore {
     return static_cast<uint64_t>(id) >= kOwnRequests;
   }
   std::vector<RequestId> own_done;
+  // The writes of commands have ids with 101 at the top. Their replies are
+  // taken out of the output (commands/command_runner.h).
+  static constexpr uint64_t kWritesOfCommands = uint64_t{5} << 61;
+  static bool IsWriteOfCommand(RequestId id) {
+    return static_cast<uint64_t>(id) >> 61 == kWritesOfCommands >> 61;
+  }
   // What came of reads that asked whether an object may be removed.
   struct Reaped {
     PartitionId partition{};

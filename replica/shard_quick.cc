@@ -11,11 +11,23 @@
 
 namespace dovetail::replica {
 
+namespace {
+
+bool IsInCache(const ShardCore& core, const crdt::ObjectId& object) {
+  // For most buckets the partition makes no difference to the key.
+  const PartitionId partition =
+      IsRedisBucket(object.bucket) ? core.PartitionOf(object.bucket, object.key)
+                                   : PartitionId{0};
+  return IsWholeInCache(core.rows, core.KeyOf(partition, object));
+}
+
+}  // namespace
+
 bool Shard::IsQuick(const ClientRequest& request) const {
   const auto* read = std::get_if<ReadRequest>(&request.body);
   // With a session it may make a seal.
   return read != nullptr && !read->session &&
-         IsWholeInCache(state_->core.rows, read->spec.object);
+         IsInCache(state_->core, read->spec.object);
 }
 
 bool Shard::IsQuick(const Message& message) const {
@@ -23,19 +35,19 @@ bool Shard::IsQuick(const Message& message) const {
   // The last one of a synced write may have this node fsync.
   if (const auto* ack = std::get_if<Ack>(&body)) return !ack->synced;
   if (const auto* query = std::get_if<ReadQuery>(&body)) {
-    return IsWholeInCache(state_->core.rows, query->spec.object);
+    return IsInCache(state_->core, query->spec.object);
   }
   const auto* answer = std::get_if<ReadAnswer>(&body);
   if (answer == nullptr || !answer->same) return false;
   const crdt::ObjectId* object = state_->reads.ObjectOf(answer->ticket);
-  return object == nullptr || IsWholeInCache(state_->core.rows, *object);
+  return object == nullptr || IsInCache(state_->core, *object);
 }
 
 bool Shard::EndsQuickly() const {
   const State& s = *state_;
   return !s.core.rows.dirty() && !s.core.turn_synced &&
          s.core.touched.empty() && s.core.to_self.empty() &&
-         !s.follows.HasCallsInLine();
+         !s.follows.HasCallsInLine() && !s.commands.HasWork();
 }
 
 }  // namespace dovetail::replica

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "replica/abridger.h"
+#include "replica/commands/command_router.h"
 #include "replica/repair/filling.h"
 #include "replica/repair/hints.h"
 #include "replica/repair/lost_tables.h"
@@ -96,6 +97,10 @@ struct Shard::State {
                 [this](NodeId peer, PartitionId partition) {
                   sync.PullFrom(peer, partition);
                 }),
+        commands(core, writes,
+                 [this](NodeId peer, PartitionId partition) {
+                   sync.PullFrom(peer, partition);
+                 }),
         abridger(core, [this](NodeId peer, PartitionId partition) {
           sync.TellAgain(peer, partition);
         }) {}
@@ -183,15 +188,18 @@ struct Shard::State {
   Reaper reaper;
   Retirer retirer;
   Follows follows;
+  CommandRouter commands;
   Abridger abridger;
   // In the order in which they hear of events. By a new placement the first
   // says what this node's word is worth, and the second forgets what peers have
   // said, before anybody asks. What `reaper` begins `writes` does not go on
   // with in the same turn.
-  const std::array<ShardPart*, 18> parts = {
-      &filling, &sync,    &writes,      &sessions, &reads,    &forwards,
-      &lists,   &hints,   &lost_tables, &scrub,    &ranges,   &range_source,
-      &reaper,  &retirer, &diary,       &follows,  &abridger, &sealer};
+  const std::array<ShardPart*, 21> parts = {
+      &filling,  &sync,         &writes, &sessions,         &reads,
+      &forwards, &lists,        &hints,  &lost_tables,      &scrub,
+      &ranges,   &range_source, &reaper, &retirer,          &diary,
+      &follows,  &abridger,     &sealer, &commands.homes(), &commands.runner(),
+      &commands};
 
   // Partitions to be brought up to date by ranges, and by whom, while as many
   // are as may be at once.

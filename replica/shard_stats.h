@@ -80,6 +80,11 @@ struct ShardStats {
   uint64_t follows_refused = 0;  // for lack of memory
   uint64_t journal_misses = 0;   // partitions that followers had to compare
   uint64_t journal_bytes = 0;    // now
+  // Of clients of Redis (commands/homes.h).
+  uint64_t commands_run = 0;
+  uint64_t commands_passed = 0;  // batches, to another node
+  uint64_t homes_taken = 0;      // under a new term
+  uint64_t homes_unsure = 0;     // of these, without a majority that has all
 };
 
 // A partition that this node owns and does not yet have all of.

@@ -26,6 +26,7 @@ Output Shard::EndTurn(Now now) {
   State& s = *state_;
   ShardCore& core = s.core;
   core.SetTime(now);
+  s.commands.BeforeCommit();
   while (!core.to_self.empty()) {
     Message message = std::move(core.to_self.front());
     core.to_self.pop_front();
@@ -81,6 +82,7 @@ Output Shard::EndTurn(Now now) {
   s.applied_in_turn.clear();
   core.stats.cache_hits = core.rows.hits();
   core.stats.cache_misses = core.rows.misses();
+  if (core.output.fatal.ok()) s.commands.AfterCommit(core.output);
   s.forwards.Divert(core.output);
   Output out = std::exchange(core.output, {});
   // Both are dear to move, and the next turn is mostly like this one.

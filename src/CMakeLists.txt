@@ -14,4 +14,5 @@ add_subdirectory(cli)
 add_subdirectory(bench)
 # --- End of the client's side ------------------------------------------------
 # --- The nodes' side ---------------------------------------------------------
+add_subdirectory(redis)
 add_subdirectory(server)

@@ -117,6 +117,8 @@ set_tests_properties("real: TLS is turned on and off under load and no call fail
                      PROPERTIES TIMEOUT 240)
 add_subdirectory(scenario_runner)
 add_subdirectory(sim)
+add_subdirectory(redis)
+add_subdirectory(homes)
 dovetail_test(replica_storage_tests
   SOURCES
     replica/rocks_fsync_test.cc
@@ -186,7 +188,7 @@ add_test_executable(planted_tests
   sim/marks.cc sim/world/swim_world.cc
   edge/follow_test.cc edge/last_word_test.cc edge/two_way_test.cc
   replica/many_writers_test.cc replica/random_operation.cc
-  replica/seal_test.cc)
+  replica/grants_test.cc replica/seal_test.cc)
 target_link_libraries(planted_tests PRIVATE dovetail_replica_edge_sim
   dovetail_sim_support_sim dovetail_sim_hooks dovetail_flags
   doctest::doctest)

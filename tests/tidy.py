@@ -41,6 +41,8 @@ ROOMS = {
     "replica/measure": set(),
     "replica/partition": {"replica/store"},
     "replica/requests": {"replica/store", "replica/partition"},
+    "replica/commands": {"replica/store", "replica/partition",
+                         "replica/requests"},
     "replica/edge": {"replica/store", "replica/partition"},
     "replica/repair": {"replica/store", "replica/partition",
                        "replica/measure"},

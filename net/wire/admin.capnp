@@ -112,6 +112,7 @@ struct ClusterView {
   # Some of those who talk to the answering node unencrypted though it has an
   # identity: address and name.
   plainClients @11 :List(Text);
+  redis @12 :Bool;  # the cluster is opened for clients of Redis
 }
 
 struct ClusterMember {
@@ -179,6 +180,7 @@ struct ClusterAdmin {
     remove @9 :Text;  # as leave; its disk is lost
     pause @10 :Void;  # transfers rest, in the whole cluster
     resume @11 :Void;
+    enableRedis @13 :Void;  # opens the cluster for clients of Redis, for ever
   }
   force @12 :Bool;  # beside commit: though data is still on its way
 }

@@ -100,7 +100,7 @@ void EncodeAction(const crdt::Operation& operation,
   const unsigned elements = Size(operation.elements.size());
   switch (operation.verb) {
     case Verb::kAdd:
-      if (operation.target_type() == crdt::Type::kCounter) {
+      if (crdt::HasTallies(operation.target_type())) {
         return out.setIncrement(operation.amount);
       }
       return EncodeBytes(operation.elements, out.initAdd(elements));

@@ -166,7 +166,7 @@ absl::Status DecodeAction(wire::Mutation::Action::Reader in,
   };
   switch (in.which()) {
     case wire::Mutation::Action::ADD: {
-      if (out.target_type() == crdt::Type::kCounter) {
+      if (crdt::HasTallies(out.target_type())) {
         return absl::InvalidArgumentError(
             "`add` is for elements; use `increment` for a counter");
       }
@@ -178,8 +178,9 @@ absl::Status DecodeAction(wire::Mutation::Action::Reader in,
       return set(Verb::kRemove);
     }
     case wire::Mutation::Action::INCREMENT: {
-      if (out.target_type() != crdt::Type::kCounter) {
-        return absl::InvalidArgumentError("`increment` is only for counters");
+      if (!crdt::HasTallies(out.target_type())) {
+        return absl::InvalidArgumentError(
+            "`increment` is only for counters and strings");
       }
       out.amount = in.getIncrement();
       return set(Verb::kAdd);

@@ -237,6 +237,7 @@ void EncodeClusterView(const ClusterView& view,
   out.setHintBytes(view.hint_bytes);
   out.setDataBytes(view.data_bytes);
   out.setTransfersPaused(view.transfers_paused);
+  out.setRedis(view.redis);
   EncodeNames(view.plain_clients,
               out.initPlainClients(Size(view.plain_clients.size())));
 }
@@ -260,6 +261,7 @@ absl::StatusOr<ClusterView> DecodeClusterView(wire::ClusterView::Reader in) {
     view.hint_bytes = in.getHintBytes();
     view.data_bytes = in.getDataBytes();
     view.transfers_paused = in.getTransfersPaused();
+    view.redis = in.getRedis();
     for (const auto client : in.getPlainClients()) {
       view.plain_clients.push_back(AsString(client));
     }
@@ -307,6 +309,8 @@ void EncodeClusterAdmin(const ClusterAdmin& admin,
     out.setForce(commit->force);
   } else if (const auto* pause = std::get_if<PauseTransfers>(&admin)) {
     pause->paused ? out.setPause() : out.setResume();
+  } else if (std::holds_alternative<EnableRedis>(admin)) {
+    out.setEnableRedis();
   } else {
     out.setPlan();
   }
@@ -321,6 +325,8 @@ absl::StatusOr<ClusterAdmin> DecodeClusterAdmin(wire::ClusterAdmin::Reader in) {
         return AbortStaged{};
       case wire::ClusterAdmin::COMMIT:
         return CommitPlan{in.getCommit(), in.getForce()};
+      case wire::ClusterAdmin::ENABLE_REDIS:
+        return EnableRedis{};
       case wire::ClusterAdmin::PAUSE:
         return PauseTransfers{true};
       case wire::ClusterAdmin::RESUME:

@@ -21,6 +21,7 @@ enum ObjectType {
   disableFlag @7;
   counter @8;
   map @9;
+  string @10;
 }
 
 struct Object {

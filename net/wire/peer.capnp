@@ -66,6 +66,9 @@ struct Hello {
   knowsAbridged @17 :Bool;
   # It checks session tokens against seals, and takes over those of others.
   knowsSeals @18 :Bool;
+  # It understands strings, placement by slot, `commands`, and a configuration
+  # that is opened for Redis.
+  knowsRedis @19 :Bool;
 }
 
 struct PeerMessage {
@@ -234,6 +237,7 @@ struct PeerMessage {
       process @110 :UInt64;
       base @111 :UInt64;
     }
+    commands @114 :Data;  # docs/formats.md, "Commands between nodes"
   }
 }
 

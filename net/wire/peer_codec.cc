@@ -122,6 +122,7 @@ crdt::Type TypeOfPayload(const crdt::Payload& payload) {
     }
     crdt::Type operator()(const crdt::Tally&) { return crdt::Type::kCounter; }
     crdt::Type operator()(crdt::Expiry) { return crdt::Type::kExpiry; }
+    crdt::Type operator()(const crdt::Text&) { return crdt::Type::kString; }
   };
   return std::visit(Visitor{}, payload);
 }
@@ -133,7 +134,11 @@ void Encode(const crdt::LeafPage& page, peer_wire::LeafPage::Builder out) {
   std::string bytes;
   for (const auto& [path, leaf] : leaves) {
     DOVETAIL_CHECK(!leaf.empty());
-    const crdt::Type type = TypeOfPayload(leaf.entries().front().second);
+    // A string's tallies may stand on either side of its texts.
+    crdt::Type type = crdt::Type::kCounter;
+    for (const auto& [dot, payload] : leaf.entries()) {
+      if (type == crdt::Type::kCounter) type = TypeOfPayload(payload);
+    }
     bytes.clear();
     crdt::Writer writer(&bytes);
     crdt::AppendLeaf(writer, type, leaf);
@@ -357,6 +362,9 @@ struct BodyEncoder {
     Encode(m.status, body.initStatus());
     body.setAnswer(AsData(m.answer));
   }
+  void operator()(const replica::CommandMessage& m) {
+    out.setCommands(AsData(m.bytes));
+  }
   void operator()(const replica::BaseUnknown& m) {
     auto body = out.initBaseUnknown();
     body.setProcess(crdt::ActorBits(m.process));
@@ -379,6 +387,7 @@ size_t EstimateBytes(const std::optional<replica::Abridgement>& abridged) {
 
 struct BlobBytes {
   size_t operator()(const replica::BaseUnknown&) { return 0; }
+  size_t operator()(const replica::CommandMessage& m) { return m.bytes.size(); }
   size_t operator()(const replica::Replicate& m) { return m.delta.size(); }
   size_t operator()(const replica::Ack&) { return 0; }
   size_t operator()(const replica::Refuse& m) {
@@ -412,7 +421,7 @@ struct BlobBytes {
         bytes += 64;
         if (const auto* value = std::get_if<crdt::Value>(&payload)) {
           bytes += value->bytes.size();
-        } else if (const auto* stamped = std::get_if<crdt::Stamped>(&payload)) {
+        } else if (const crdt::Stamped* stamped = crdt::StampedIn(payload)) {
           bytes += stamped->bytes.size();
         }
       }
@@ -523,6 +532,7 @@ std::string EncodeHello(const PeerHello& hello) {
   out.setAnswersFollows(hello.answers_follows);
   out.setKnowsAbridged(hello.knows_abridged);
   out.setKnowsSeals(hello.knows_seals);
+  out.setKnowsRedis(hello.knows_redis);
   out.setReplaces(hello.replaces);
   out.setKnowsRights(hello.knows_rights);
   return ToSmallFrame(message);

@@ -53,6 +53,7 @@ struct PeerHello {
   bool answers_follows = true;  // replica::FollowQuery
   bool knows_abridged = true;   // replica::Abridgement
   bool knows_seals = true;      // replica/seal.h
+  bool knows_redis = true;      // PeerKnows::redis
   friend bool operator==(const PeerHello&, const PeerHello&) = default;
 };
 struct PeerRefusal {

@@ -471,6 +471,10 @@ absl::StatusOr<decltype(Message::body)> DecodeBody(
       return peer_parts::DecodeFollowQuery(in.getFollowQuery());
     case peer_wire::PeerMessage::FOLLOW_ANSWER:
       return peer_parts::DecodeFollowAnswer(in.getFollowAnswer());
+    case peer_wire::PeerMessage::COMMANDS: {
+      const auto bytes = in.getCommands().asChars();
+      return replica::CommandMessage{{bytes.begin(), bytes.end()}};
+    }
     case peer_wire::PeerMessage::BASE_UNKNOWN:
       return peer_parts::DecodeBaseUnknown(in.getBaseUnknown());
   }
@@ -526,6 +530,7 @@ absl::StatusOr<PeerHello> DecodeHello(peer_wire::Hello::Reader in) {
   hello.answers_follows = in.getAnswersFollows();
   hello.knows_abridged = in.getKnowsAbridged();
   hello.knows_seals = in.getKnowsSeals();
+  hello.knows_redis = in.getKnowsRedis();
   hello.replaces = in.getReplaces();
   hello.knows_rights = in.getKnowsRights();
   return hello;

@@ -322,6 +322,10 @@ void Cluster::OnChanged(bool new_ring, std::optional<NodeId> but,
   }
   TellBuckets();
   TellRights();
+  if (config_.redis && !std::exchange(told_redis_, true)) {
+    events_.push_back(ClusterEvent::OpenedForRedis{});
+    Log("the cluster is open for clients of Redis");
+  }
   if (config_.transfers.paused != told_paused_) {
     told_paused_ = config_.transfers.paused;
     events_.push_back(ClusterEvent::PauseTransfers{told_paused_});

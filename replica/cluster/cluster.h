@@ -81,6 +81,8 @@ struct ClusterEvent {
   struct PauseTransfers {
     bool paused = false;
   };
+  // ClusterConfig::redis has become true, or is at the start.
+  struct OpenedForRedis {};
   // Repeated when a link comes up again.
   struct Reachable {
     NodeId node{};
@@ -97,8 +99,9 @@ struct ClusterEvent {
   struct LogLine {
     std::string text;
   };
-  using Any = std::variant<NewRing, NewBuckets, NewRights, PauseTransfers,
-                           Reachable, Unreachable, KnownPeer, LogLine>;
+  using Any =
+      std::variant<NewRing, NewBuckets, NewRights, PauseTransfers, Reachable,
+                   Unreachable, KnownPeer, LogLine, OpenedForRedis>;
 };
 
 // To a node there is a link to.
@@ -198,6 +201,8 @@ class Cluster {
 
   // For the whole cluster. `wall_ms`: as above.
   void PauseTransfers(bool paused, uint64_t wall_ms, absl::Duration now);
+  // Requires: all members know it, and its databases hold nothing.
+  void OpenForRedis(absl::Duration now);
 
   // --- Outputs: events first, then the configuration to persist, then what
   // goes to others ---
@@ -276,6 +281,7 @@ class Cluster {
   std::map<NodeId, Talk> talks_;
   LoadTable loads_;
   bool told_paused_ = false;
+  bool told_redis_ = false;
   std::vector<RightsRule> told_rights_;
   bool unsaved_ = false;
   std::vector<ClusterEvent::Any> events_;

@@ -17,6 +17,8 @@ namespace {
 constexpr uint8_t kNoRing = 0;
 constexpr uint8_t kRingAlone = 1;
 constexpr uint8_t kRingAndBefore = 2;
+// Stands before one of these.
+constexpr uint8_t kOpenedForRedis = 0x52;
 
 void AppendId(crdt::Writer& out, NodeId id) {
   out.Fixed64(static_cast<uint64_t>(id));
@@ -475,6 +477,7 @@ ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
     mine.rights = std::move(rights);
     result.changed = true;
   }
+  if (theirs.redis && !mine.redis) mine.redis = result.changed = true;
   if (mine.transfers < theirs.transfers) {
     mine.transfers = theirs.transfers;
     result.changed = true;
@@ -486,6 +489,7 @@ std::string EncodeClusterConfig(const ClusterConfig& config) {
   std::string bytes;
   crdt::Writer out(&bytes);
   out.Byte(crdt::kCodecVersion);
+  if (config.redis) out.Byte(kOpenedForRedis);
   if (config.ring.has_value()) {
     out.Byte(config.ring->before().has_value() ? kRingAndBefore : kRingAlone);
     AppendCommittedRing(out, *config.ring);
@@ -513,7 +517,9 @@ absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
   crdt::Reader in(bytes);
   in.ExpectVersion();
   ClusterConfig config;
-  const uint8_t rings = in.Byte();
+  uint8_t rings = in.Byte();
+  config.redis = rings == kOpenedForRedis;
+  if (config.redis) rings = in.Byte();
   if (rings > kRingAndBefore) in.Fail("an unknown kind of ring");
   if (rings != kNoRing && in.ok()) {
     config.ring = ReadCommittedRing(in, rings == kRingAndBefore);

@@ -189,6 +189,9 @@ struct ClusterConfig {
   BucketTable buckets;
   TransferSwitch transfers;
   RightsTable rights;
+  // Opened for clients of Redis, which is for ever: there are strings, and the
+  // keys of their databases are placed by slot (replica/hash.h).
+  bool redis = false;
 
   uint64_t epoch() const { return ring.has_value() ? ring->epoch() : 0; }
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;

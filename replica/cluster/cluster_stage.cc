@@ -151,4 +151,9 @@ void Cluster::PauseTransfers(bool paused, uint64_t wall_ms,
   OnChanged(/*new_ring=*/false, std::nullopt, now);
 }
 
+void Cluster::OpenForRedis(absl::Duration now) {
+  config_.redis = true;
+  OnChanged(/*new_ring=*/false, std::nullopt, now);
+}
+
 }  // namespace dovetail::replica

@@ -47,4 +47,12 @@ Placement PlacementOf(const Ring& ring, const RingLineage& lineage,
                                      : Placement::Transfers::kDone);
 }
 
+absl::StatusOr<Placement> PlacementOf(const CommittedRing& committed) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Ring ring, Ring::Compute(committed.ring()));
+  const std::optional<RingBefore>& moves_from = committed.before();
+  if (!moves_from) return PlacementOf(ring, committed.lineage());
+  DOVETAIL_ASSIGN_OR_RETURN(const Ring before, Ring::Compute(moves_from->ring));
+  return PlacementOf(ring, committed.lineage(), &before, moves_from->gone);
+}
+
 }  // namespace dovetail::replica

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <vector>
 
+#include "replica/cluster/cluster_config.h"
 #include "replica/cluster/ring.h"
 #include "replica/placement.h"
 #include "replica/ring_stamp.h"
@@ -25,6 +26,9 @@ inline constexpr size_t kStandInsMax = 16;
 Placement PlacementOf(const Ring& ring, const RingLineage& lineage,
                       const Ring* before = nullptr,
                       const std::vector<NodeId>& gone = {});
+
+// The same of a ring as a node finds it at its start. Errors: of Ring::Compute.
+absl::StatusOr<Placement> PlacementOf(const CommittedRing& committed);
 
 }  // namespace dovetail::replica
 

@@ -244,7 +244,7 @@ absl::Status Mirror::Apply(const crdt::Delta& delta, OwnEntries& own) {
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
     const crdt::Type type =
         crdt::LeafTypeOf(leaf.object.type, leaf.path.bytes());
-    if (type == crdt::Type::kCounter) {
+    if (crdt::HasTallies(type)) {
       DOVETAIL_RETURN_IF_ERROR(own.Note(delta.events, leaf, rows_.turn()));
     }
     const bool bounded = type == crdt::Type::kRegister ||

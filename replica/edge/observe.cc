@@ -36,6 +36,9 @@ std::vector<Path> PlacesOf(const Operation& operation) {
   }
   const Path place = Path::OfFields(operation.fields);
   if (verb == Verb::kRemoveField) return {place.ChildField(operation.child)};
+  if (verb == Verb::kWrite && operation.object.type == crdt::Type::kString) {
+    return {place, Path::OfExpiry()};
+  }
   if (RemovesAll(verb) || !crdt::HasElements(operation.target_type())) {
     return {place};
   }
@@ -106,8 +109,7 @@ absl::StatusOr<bool> ObservePart(crdt::StateView& state,
   size_t bytes = 0;
   bool more = false;
   const auto take = [&](const Path& path, ObservedLeaf leaf) {
-    const size_t here =
-        leaf.tallies.empty() ? leaf.dots.size() : crdt::EntriesToReset(leaf);
+    const size_t here = crdt::DotsToRemove(TypeAt(token, path), leaf);
     if (path.IsExpiry() || here == 0) return true;
     dots += leaf.dots.size();
     bytes += path.bytes().size();
@@ -179,7 +181,7 @@ absl::StatusOr<bool> SetToken(crdt::StateView& state,
 
 bool AddsToCounter(const Operation& operation) {
   return operation.verb == Verb::kAdd &&
-         operation.target_type() == crdt::Type::kCounter;
+         crdt::HasTallies(operation.target_type());
 }
 
 absl::StatusOr<Observed> Observe(crdt::StateView& state,

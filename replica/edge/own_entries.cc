@@ -37,7 +37,7 @@ absl::Status JoinOwn(const crdt::DotRun& events, const crdt::DeltaLeaf& leaf,
 
 void ForgetOwnEntry(const crdt::ObjectId& object, const crdt::Path& path,
                     RowStore& rows) {
-  if (crdt::LeafTypeOf(object.type, path.bytes()) != crdt::Type::kCounter) {
+  if (!crdt::HasTallies(crdt::LeafTypeOf(object.type, path.bytes()))) {
     return;
   }
   rows.DeleteOther(Family::kMeta, OwnEntryKey(object, path));
@@ -80,6 +80,9 @@ absl::Status OwnEntries::Note(const crdt::DotRun& events,
   std::string key = OwnEntryKey(counter.object, counter.path);
   DOVETAIL_ASSIGN_OR_RETURN(crdt::Leaf own, Get(key));
   DOVETAIL_RETURN_IF_ERROR(JoinOwn(events, counter, own));
+  for (const auto& [dot, payload] : counter.store.entries()) {
+    if (std::holds_alternative<crdt::Text>(payload)) own.Erase(dot);
+  }
   if (own.empty()) {
     rows.DeleteOther(Family::kMeta, std::move(key));
     return absl::OkStatus();

@@ -92,6 +92,19 @@ crdt::Store ReadInline(crdt::Reader& in, crdt::Type type) {
   return leaves;
 }
 
+// Of an object whose leaves stand in its header, as those of a string do.
+uint64_t ExpiresMsOf(crdt::Type type, const crdt::Store& leaves) {
+  static const Leaf& none = *new Leaf();
+  const auto at = [&](const Path& path) -> const Leaf& {
+    const Leaf* const leaf = leaves.Find(path);
+    return leaf == nullptr ? none : *leaf;
+  };
+  const Leaf& setting = at(Path::OfExpiry());
+  return type == crdt::Type::kString
+             ? crdt::ExpiresMsOfString(setting, at(Path()))
+             : crdt::ExpiresMs(setting);
+}
+
 absl::StatusOr<ObjectHeader> DecodeHeader(const ObjectId& object,
                                           absl::string_view row) {
   ObjectHeader header;
@@ -105,8 +118,8 @@ absl::StatusOr<ObjectHeader> DecodeHeader(const ObjectId& object,
       if (crdt::IsVisible(crdt::LeafTypeOf(object.type, path.bytes()), leaf)) {
         ++header.visible;
       }
-      if (path.IsExpiry()) header.expires_ms = crdt::ExpiresMs(leaf);
     }
+    header.expires_ms = ExpiresMsOf(object.type, header.leaves);
   } else if (form == kExploded || form == kExplodedExpires) {
     header.exploded = true;
     header.visible = in.Varint();
@@ -150,8 +163,8 @@ absl::StatusOr<Leaf> DecodeFoundLeafRow(const ObjectId& object,
 
 }  // namespace
 
-bool IsWholeInCache(const RowStore& rows, const ObjectId& object) {
-  const std::string* row = rows.Cached(MakeObjectKey(object).HeaderKey());
+bool IsWholeInCache(const RowStore& rows, const ObjectKey& object) {
+  const std::string* row = rows.Cached(object.HeaderKey());
   return row != nullptr && row->size() > 1 &&
          row->size() <= kSmallRowBytesMax && (*row)[1] == kInline;
 }
@@ -164,7 +177,7 @@ absl::StatusOr<ObjectRows::Located*> ObjectRows::Locate(
   }
   keep_located_ = false;
   located_.object = object;
-  located_.key = MakeObjectKey(object);
+  located_.key = KeyOf(object);
   located_.header = ObjectHeader();
   located_.changes = rows_.changes();
   DOVETAIL_ASSIGN_OR_RETURN(const std::string* row,
@@ -318,6 +331,7 @@ absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
     }
   } else {
     header.leaves.Set(path, std::move(after));
+    header.expires_ms = ExpiresMsOf(object.type, header.leaves);
     DOVETAIL_RETURN_IF_ERROR(WriteHeader(*at, digest_leaf));
   }
   DOVETAIL_MARK_IF("rows: leaves that nobody can see",
@@ -344,7 +358,7 @@ void ObjectRows::WriteIndex(const Located& at, uint32_t partitions,
   }
   if (expires_ms == expired_before) return;
   const PartitionId partition =
-      PartitionOf(object.bucket, object.key, partitions);
+      PartitionOfHash({at.key.hash_high, 0}, partitions);
   if (expired_before > 0) {
     rows_.DeleteOther(Family::kMeta,
                       ExpiryKey(partition, expired_before, object));
@@ -366,8 +380,9 @@ absl::Status ObjectRows::WriteHeader(Located& at, uint16_t digest_leaf) {
   if (!header.exploded) {
     std::string bytes = EncodeInline(at.object.type, header.leaves);
     const bool small = bytes.size() <= options_.inline_bytes_max;
-    // A single leaf gains nothing by a row of its own.
-    if (header.count == 1 ||
+    // A single leaf gains nothing by a row of its own. When a string expires
+    // depends on both of its leaves.
+    if (header.count == 1 || at.object.type == crdt::Type::kString ||
         (header.count <= options_.inline_leaves_max && small &&
          !DOVETAIL_BUGGIFY("rows: a small object gets a row per leaf")) ||
         DOVETAIL_BUGGIFY("rows: a large object stays in one")) {
@@ -470,10 +485,12 @@ absl::Status ForEachLeafIn(RowStore& rows, const KeyRange& range,
     // The leaves from there on may stand in the header, before them; but what
     // is no row key lies between two objects.
     const absl::StatusOr<ParsedRowKey> parsed = ParseRowKey(range.begin);
-    const std::string header_key =
-        parsed.ok() ? MakeObjectKey(parsed->object).HeaderKey() : "";
+    std::string header_key;
     const std::string* value = nullptr;
     if (parsed.ok()) {
+      const size_t prefix =
+          range.begin.size() - parsed->path.bytes().size() - 1;
+      header_key = ObjectKey{range.begin.substr(0, prefix), 0}.HeaderKey();
       DOVETAIL_ASSIGN_OR_RETURN(value, rows.Get(header_key));
     }
     if (value != nullptr) {

@@ -48,9 +48,18 @@ struct ObjectHeader {
 // All rows that do not decode are DataLoss.
 class ObjectRows final : public crdt::StateView {
  public:
-  // References must outlive the object.
-  ObjectRows(RowStore& rows, const ShardOptions& options, Pieces& pieces)
-      : rows_(rows), options_(options), pieces_(pieces) {}
+  // Of one partition, or by default of all. References must outlive the object.
+  ObjectRows(RowStore& rows, const ShardOptions& options, Pieces& pieces,
+             PartitionId partition = {}, uint32_t partitions = 1)
+      : rows_(rows),
+        options_(options),
+        pieces_(pieces),
+        partition_(partition),
+        partitions_(partitions) {}
+
+  ObjectKey KeyOf(const crdt::ObjectId& object) const {
+    return MakeObjectKey(object, partition_, partitions_);
+  }
 
   absl::StatusOr<crdt::Leaf> Get(const crdt::ObjectId& object,
                                  const crdt::Path& path) override;
@@ -124,13 +133,15 @@ class ObjectRows final : public crdt::StateView {
   RowStore& rows_;
   const ShardOptions& options_;
   Pieces& pieces_;
+  const PartitionId partition_;
+  const uint32_t partitions_;
   Located located_;
   bool keep_located_ = false;
   uint64_t expiries_set_ = 0;
 };
 
 // Whether all of `object` is one small row, and that is in the cache.
-bool IsWholeInCache(const RowStore& rows, const crdt::ObjectId& object);
+bool IsWholeInCache(const RowStore& rows, const ObjectKey& object);
 
 // Visits every leaf of the rows in [begin, end), in key order: how a partition
 // is dumped and verified. DataLoss as above.

@@ -120,7 +120,9 @@ absl::StatusOr<ApplyOutcome> Partition::Apply(const crdt::Delta& delta,
         " claim to be of this incarnation, which has not minted them"));
   }
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
-    if (PartitionOf(leaf.object.bucket, leaf.object.key, partitions_) != id_) {
+    const Hash128 hash =
+        HashKeyIn(leaf.object.bucket, leaf.object.key, id_, partitions_);
+    if (PartitionOfHash(hash, partitions_) != id_) {
       return absl::InvalidArgumentError(absl::StrCat(
           crdt::ToString(leaf.object), " is not in partition ", Index(id_)));
     }
@@ -170,7 +172,7 @@ absl::Status Partition::ApplyLeaf(const crdt::DotRun& events,
   const crdt::DeltaLeafContext their_context(events, leaf);
   std::string row_key;  // empty: nothing depends on it
   if (progress_.active || !context().superseded.empty()) {
-    const ObjectKey key = MakeObjectKey(leaf.object);
+    const ObjectKey key = rows_.KeyOf(leaf.object);
     row_key = key.LeafKey(leaf.path);
     if (progress_.active) {
       DOVETAIL_RETURN_IF_ERROR(repair_.Watch(key, leaf.object, leaf.path));
@@ -183,7 +185,7 @@ absl::Status Partition::ApplyLeaf(const crdt::DotRun& events,
             mine, Known{context(), progress_, row_key}, leaf, their_context);
         if (DOVETAIL_SIMULATED) SpoilJoin(leaf, mine);
         if (joined == crdt::JoinResult::kOk) {
-          entries_.NoteReset(leaf.object, leaf.path, mine);
+          rows_.NoteReset(leaf.object, leaf.path, mine);
           return absl::OkStatus();
         }
         return absl::DataLossError(
@@ -211,7 +213,7 @@ absl::Status Partition::DropPlanted(const crdt::Delta& delta,
     if (written != delta.leaves.end() && written->store.Contains(dot)) continue;
     if (progress_.active) {
       DOVETAIL_RETURN_IF_ERROR(
-          repair_.Watch(MakeObjectKey(row.object), row.object, row.path));
+          repair_.Watch(rows_.KeyOf(row.object), row.object, row.path));
     }
     DOVETAIL_RETURN_IF_ERROR(rows_.objects().Update(
         row.object, row.path, partitions_,
@@ -239,7 +241,7 @@ void Partition::AddToContext(const crdt::Delta& delta) {
       DOVETAIL_MARK_IF("token: it names an event that has not come here",
                        delta.events.actor == actor_);
       if (row_key.empty()) {
-        row_key = MakeObjectKey(leaf.object).LeafKey(leaf.path);
+        row_key = rows_.KeyOf(leaf.object).LeafKey(leaf.path);
       }
       known_.Supersede(row_key, dot);
     };

@@ -19,6 +19,12 @@ bool SaysWhenItExpires(crdt::Verb verb) {
          verb == crdt::Verb::kPersist;
 }
 
+// Such a write removes the time that was there, and may bring one.
+bool ReplacesTime(const crdt::Operation& operation) {
+  return operation.verb == crdt::Verb::kWrite &&
+         operation.object.type == crdt::Type::kString;
+}
+
 // Whether it may leave something where nothing was. With a token also these
 // others act where the object is not: on what its reader saw elsewhere.
 bool CanBegin(const crdt::Operation& operation) {
@@ -92,6 +98,9 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
         (!not_observed[i] || operations[i].verb == crdt::Verb::kPersist)) {
       said.insert(operations[i].object);
     }
+    if (ReplacesTime(operations[i]) && operations[i].amount != 0) {
+      said.insert(operations[i].object);
+    }
   }
   for (size_t i = 0; i < operations.size(); ++i) {
     const crdt::ObjectId& object = operations[i].object;
@@ -108,6 +117,7 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
                               rows_.objects().ExpiryOf(object));
     const bool here = shown || expiring.expires_ms > 0;
     const bool begins_anew =
+        ReplacesTime(operations[i]) ||
         std::any_of(expired.small.begin(), expired.small.end(),
                     [&](const auto& gone) { return gone.object == object; });
     if (here && !begins_anew) continue;

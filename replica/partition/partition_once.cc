@@ -119,7 +119,7 @@ absl::Status Partition::CheckTokenRoom(
     const auto count = [&](crdt::Dot dot) {
       if (context().applied.Contains(dot) || delta.events.Contains(dot)) return;
       if (row_key.empty()) {
-        row_key = MakeObjectKey(leaf.object).LeafKey(leaf.path);
+        row_key = rows_.KeyOf(leaf.object).LeafKey(leaf.path);
       }
       if (superseded.Contains(row_key, dot)) return;
       ++dots;

@@ -177,7 +177,7 @@ KeyRange PartitionRows::PiecesFrom(uint32_t leaf, absl::string_view from,
 // their turn.
 absl::Status PartitionRows::CountBeyond(uint32_t leaf, const std::string& from,
                                         Remains& remains) {
-  const ObjectKey key = MakeObjectKey(remains.object);
+  const ObjectKey key = KeyOf(remains.object);
   const std::string end = RangeEnd(key.prefix);
   const Pieces::Cut& pieces = pieces_.Of(leaf);
   ObjectHeader& there = remains.there;
@@ -213,9 +213,9 @@ absl::StatusOr<bool> PartitionRows::PiecesFit(uint32_t leaf,
   bool judged = false;
   const auto add = [&](const FoundRow& row) {
     object->Add(row);
-    const ObjectKey key = MakeObjectKey(*row.object);
+    const ObjectKey key = KeyOf(*row.object);
     for (const auto& [path, value] : row.leaves) {
-      entries_.NoteReset(*row.object, path, value);
+      NoteReset(*row.object, path, value);
       const std::string at = key.LeafKey(path);
       if (at < range.begin || !BeforeEnd(at, range.end)) continue;
       const crdt::Type type = crdt::LeafTypeOf(row.object->type, path.bytes());
@@ -238,7 +238,7 @@ absl::StatusOr<bool> PartitionRows::PiecesFit(uint32_t leaf,
                               ParseRowKey(range.begin));
     object.emplace(first.object);
     judged = true;
-    const std::string header = MakeObjectKey(first.object).HeaderKey();
+    const std::string header = KeyOf(first.object).HeaderKey();
     DOVETAIL_RETURN_IF_ERROR(
         ForEachRow(rows_, {header, header + '\0'}, [&](FoundRow&& row) {
           fit &= row.object.has_value();
@@ -323,7 +323,7 @@ absl::Status PartitionRows::CountAtEnds(
   for (const std::string& place : {range.begin, range.end}) {
     if (!IsMiddleOfObject(place)) continue;
     DOVETAIL_ASSIGN_OR_RETURN(const ParsedRowKey parsed, ParseRowKey(place));
-    const ObjectKey key = MakeObjectKey(parsed.object);
+    const ObjectKey key = KeyOf(parsed.object);
     Remains& remains = objects[key.HeaderKey()];
     // What stands in its header is all that it has.
     if (remains.inline_rows) continue;

@@ -103,10 +103,10 @@ absl::Status PartitionRepair::CheckSource(const crdt::Context& theirs) const {
   return absl::OkStatus();
 }
 
-absl::Status PartitionRepair::CheckRows(const KeyRange& range,
-                                        const std::vector<RangeRow>& rows) {
+absl::Status PartitionRepair::CheckRows(
+    const KeyRange& range, const std::vector<RangeRow>& rows) const {
   for (const RangeRow& row : rows) {
-    const std::string key = MakeObjectKey(row.object).LeafKey(row.path);
+    const std::string key = rows_.KeyOf(row.object).LeafKey(row.path);
     if (key < range.begin || !BeforeEnd(key, range.end)) {
       return absl::InvalidArgumentError(
           absl::StrCat("the source sent a row of ", crdt::ToString(row.object),
@@ -118,7 +118,7 @@ absl::Status PartitionRepair::CheckRows(const KeyRange& range,
 
 absl::StatusOr<PartitionRepair::SourceRows> PartitionRepair::NamedRows(
     const std::vector<RangeRow>& theirs,
-    const std::vector<std::string>& differ) {
+    const std::vector<std::string>& differ) const {
   SourceRows rows;
   for (const std::string& key : differ) {
     DOVETAIL_ASSIGN_OR_RETURN(ParsedRowKey parsed, ParseRowKey(key));
@@ -126,7 +126,7 @@ absl::StatusOr<PartitionRepair::SourceRows> PartitionRepair::NamedRows(
                                crdt::Leaf()});
   }
   for (const RangeRow& row : theirs) {
-    rows.insert_or_assign(MakeObjectKey(row.object).LeafKey(row.path), row);
+    rows.insert_or_assign(rows_.KeyOf(row.object).LeafKey(row.path), row);
   }
   return rows;
 }

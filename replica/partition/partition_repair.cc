@@ -32,7 +32,7 @@ bool PartitionRepair::KnowsAll(const FoundRow& row) const {
   for (const auto& [path, leaf] : row.leaves) {
     for (const auto& [dot, payload] : leaf.entries()) {
       if (!context().applied.Contains(dot) &&
-          !known_.MayShow(MakeObjectKey(*row.object).LeafKey(path), dot)) {
+          !known_.MayShow(rows_.KeyOf(*row.object).LeafKey(path), dot)) {
         return false;
       }
     }
@@ -48,7 +48,7 @@ absl::StatusOr<uint64_t> PartitionRepair::ClearDamage(const KeyRange& damaged) {
   std::map<std::string, Remains> objects;  // by header key
   const auto look = [&](FoundRow&& row) {
     if (!row.object || !KnowsAll(row)) return gone.push_back(row.key);
-    Remains& remains = objects[MakeObjectKey(*row.object).HeaderKey()];
+    Remains& remains = objects[rows_.KeyOf(*row.object).HeaderKey()];
     // Written since the header was lost.
     if (remains.inline_rows) return gone.push_back(row.key);
     remains.object = *row.object;
@@ -57,7 +57,7 @@ absl::StatusOr<uint64_t> PartitionRepair::ClearDamage(const KeyRange& damaged) {
   if (IsMiddleOfObject(range.begin)) {
     DOVETAIL_ASSIGN_OR_RETURN(const ParsedRowKey first,
                               ParseRowKey(range.begin));
-    const std::string header = MakeObjectKey(first.object).HeaderKey();
+    const std::string header = rows_.KeyOf(first.object).HeaderKey();
     DOVETAIL_RETURN_IF_ERROR(ForEachRow(store_, {header, header + '\0'}, look));
   }
   DOVETAIL_RETURN_IF_ERROR(ForEachRow(store_, range, look));
@@ -73,7 +73,7 @@ absl::StatusOr<uint64_t> PartitionRepair::ClearDamage(const KeyRange& damaged) {
     // rows that are there, wherever they are.
     const bool all_rows_stand = gone.empty() && change == LeafSum{};
     if (!remains.header || (all_rows_stand && !remains.Fits())) {
-      const std::string prefix = MakeObjectKey(remains.object).prefix;
+      const std::string prefix = rows_.KeyOf(remains.object).prefix;
       progress_.lost.Insert({prefix, RangeEnd(prefix)});
     }
     FitHeader(key, remains);
@@ -170,7 +170,7 @@ PartitionRepair::ReplayOver(const crdt::Context& theirs, bool partly) const {
         if (!delta.ok()) return false;
         read.InsertRun(events);
         for (crdt::DeltaLeaf& leaf : delta->leaves) {
-          const std::string key = MakeObjectKey(leaf.object).LeafKey(leaf.path);
+          const std::string key = rows_.KeyOf(leaf.object).LeafKey(leaf.path);
           replay[key].emplace_back(events, std::move(leaf));
         }
         return true;

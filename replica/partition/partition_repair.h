@@ -158,14 +158,14 @@ class PartitionRepair {
   const crdt::Context& context() const { return known_.get(); }
   // Writes the header, and what the indexes are to have, for what is there.
   void FitHeader(const std::string& header, const Remains& remains);
-  static absl::Status CheckRows(const KeyRange& range,
-                                const std::vector<RangeRow>& rows);
+  absl::Status CheckRows(const KeyRange& range,
+                         const std::vector<RangeRow>& rows) const;
   // What a source holds of the rows that it named: `theirs`, and nothing of
   // those at `differ` beyond them. By row key.
   using SourceRows = std::map<std::string, RangeRow>;
-  static absl::StatusOr<SourceRows> NamedRows(
+  absl::StatusOr<SourceRows> NamedRows(
       const std::vector<RangeRow>& theirs,
-      const std::vector<std::string>& differ);
+      const std::vector<std::string>& differ) const;
   // What rows of a source show whose events may still have to come: known once
   // all of them are joined. A row's key, and a dot; borrows the keys.
   using LiveDots = std::vector<std::pair<absl::string_view, crdt::Dot>>;

@@ -38,14 +38,14 @@ bool Partition::IsOver(crdt::Dot entry) const {
                          : crdt::HasEnded(entry, context().applied);
 }
 
-void EntryNotes::NoteReset(const crdt::ObjectId& object, const crdt::Path& path,
-                           const crdt::Leaf& leaf) {
-  if (crdt::LeafTypeOf(object.type, path.bytes()) != crdt::Type::kCounter ||
-      reset_rows.size() >= kResetRowsMax ||
+void PartitionRows::NoteReset(const crdt::ObjectId& object,
+                              const crdt::Path& path, const crdt::Leaf& leaf) {
+  if (!crdt::HasTallies(crdt::LeafTypeOf(object.type, path.bytes())) ||
+      entries_.reset_rows.size() >= kResetRowsMax ||
       crdt::EntriesToRetire(leaf, [](crdt::Dot) { return true; }).empty()) {
     return;
   }
-  reset_rows.push_back(MakeObjectKey(object).LeafKey(path));
+  entries_.reset_rows.push_back(KeyOf(object).LeafKey(path));
 }
 
 absl::StatusOr<Retired> Partition::Retire(absl::Span<const std::string> rows) {

@@ -39,9 +39,6 @@ struct EntryNotes {
   std::set<crdt::ActorId> over;
   // Keys of rows that were left with a wholly reset entry.
   std::vector<std::string> reset_rows;
-  // If that is so of this leaf.
-  void NoteReset(const crdt::ObjectId& object, const crdt::Path& path,
-                 const crdt::Leaf& leaf);
 };
 
 // A row that keeps such entries, since nobody here knows whether these writers

@@ -126,8 +126,8 @@ void PartitionRows::AddRow(const FoundLeaf& found, uint64_t salt, AskRows& list,
 }
 
 LeafSum PartitionRows::SumOfRow(const FoundLeaf& found) const {
-  return ChangeOfLeaf(MakeObjectKey(found.object).prefix, found.path,
-                      crdt::Leaf(), found.leaf);
+  return ChangeOfLeaf(KeyOf(found.object).prefix, found.path, crdt::Leaf(),
+                      found.leaf);
 }
 
 // --- Answering ---------------------------------------------------------------

@@ -47,13 +47,20 @@ class PartitionRows {
         state_(state),
         entries_(entries),
         pieces_(id, partitions, options),
-        objects_(rows, options, pieces_) {}
+        objects_(rows, options, pieces_, id, partitions) {}
 
   // The same rows as values. What is changed there is to be added to the sums.
   ObjectRows& objects() { return objects_; }
+  ObjectKey KeyOf(const crdt::ObjectId& object) const {
+    return objects_.KeyOf(object);
+  }
   const DigestSums& sums() const { return sums_; }
   DigestSums& sums() { return sums_; }
   KeyRange RowRange() const { return RowsOfPartition(id_, partitions_); }
+
+  // Tells `entries` if this leaf is left with an entry that is wholly reset.
+  void NoteReset(const crdt::ObjectId& object, const crdt::Path& path,
+                 const crdt::Leaf& leaf);
 
   // --- Changes; they become part of the turn ---
   // The sums and pieces of what was done to rows.

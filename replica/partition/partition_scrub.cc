@@ -40,7 +40,7 @@ absl::StatusOr<std::vector<bool>> PartitionRows::CompareRows(LeafSpan leaves,
     }
     current->Add(row);
     for (auto& [path, value] : row.leaves) {
-      entries_.NoteReset(*row.object, path, value);
+      NoteReset(*row.object, path, value);
       found[leaf].Merge(SumOfRow({"", *row.object, path, value}));
     }
     if (row.header && row.decoded.visible > 0) {

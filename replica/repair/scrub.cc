@@ -206,14 +206,13 @@ void Scrub::LookAtIndex(uint64_t entries) {
   // From the start again at the end, or where the disk does not let go.
   index_at_ = entries > 0 || !scanned.ok() ? "" : last + '\0';
   for (crdt::ObjectId& object : objects) {
-    const PartitionId id =
-        PartitionOf(object.bucket, object.key, core_.placement.partitions());
+    const PartitionId id = core_.PartitionOf(object.bucket, object.key);
     if (core_.Owns(id)) {
       LookAtEntry(object);
       continue;
     }
     const auto header =
-        core_.storage.Get(Family::kRows, MakeObjectKey(object).HeaderKey());
+        core_.storage.Get(Family::kRows, core_.KeyOf(id, object).HeaderKey());
     if (header.ok() && *header &&
         ShowsAnything(object, **header).value_or(false)) {
       continue;
@@ -226,8 +225,7 @@ void Scrub::LookAtIndex(uint64_t entries) {
 }
 
 void Scrub::LookAtEntry(const crdt::ObjectId& object) {
-  const PartitionId id =
-      PartitionOf(object.bucket, object.key, core_.placement.partitions());
+  const PartitionId id = core_.PartitionOf(object.bucket, object.key);
   if (!core_.Owns(id)) return;
   Partition& partition = core_.Get(id);
   // What this turn wrote is not in the index yet.

@@ -93,16 +93,30 @@ absl::Status ApplyToWrite(const ShardCore& core, const WriteRequest& write,
     Fill(PropertiesIn(core, *buckets.begin()), options);
   } else if (buckets.size() > 1) {
     const crdt::ObjectId& object = write.operations.front().object;
-    Fill(Strictest(core,
-                   PartitionOf(object.bucket, object.key,
-                               core.placement.partitions()),
-                   buckets),
+    Fill(Strictest(core, core.PartitionOf(object.bucket, object.key), buckets),
          options);
   }
   return absl::OkStatus();
 }
 
 }  // namespace
+
+RequestOptions DefaultsOf(const ShardCore& core, const std::string& bucket) {
+  RequestOptions options;
+  Fill(PropertiesIn(core, bucket), options);
+  Fill({.read = {},
+        .write = {},
+        .quorums = core.options.quorums_default,
+        .durability = {},
+        .timeout = core.options.request_timeout_default},
+       options);
+  return options;
+}
+
+absl::Status CheckValueSize(const ShardCore& core,
+                            const crdt::Operation& operation) {
+  return CheckSize(PropertiesIn(core, operation.object.bucket), operation);
+}
 
 absl::Status ApplyBucketDefaults(const ShardCore& core,
                                  ClientRequest& request) {

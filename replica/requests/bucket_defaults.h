@@ -16,6 +16,12 @@ namespace dovetail::replica {
 // ResourceExhausted: a value or element is over its bucket's value_bytes_max.
 absl::Status ApplyBucketDefaults(const ShardCore& core, ClientRequest& request);
 
+// Of a request in `bucket` that says nothing: with quorums and a timeout.
+RequestOptions DefaultsOf(const ShardCore& core, const std::string& bucket);
+// Errors: ResourceExhausted, over the value_bytes_max of its bucket.
+absl::Status CheckValueSize(const ShardCore& core,
+                            const crdt::Operation& operation);
+
 }  // namespace dovetail::replica
 
 #endif  // DOVETAIL_REPLICA_REQUESTS_BUCKET_DEFAULTS_H_

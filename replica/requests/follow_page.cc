@@ -32,13 +32,12 @@ constexpr size_t kPageBytesHardMax = kFollowBytesMax - 3 * kFollowEventBytesMax;
 // the follower then replaces just these.
 crdt::Leaf FitForAnswer(const crdt::Leaf& leaf) {
   if (leaf.size() < 2) return leaf;
-  const bool stamped =
-      std::holds_alternative<crdt::Stamped>(leaf.entries().front().second);
-  const crdt::Stamped* const winner = stamped ? crdt::WinnerOf(leaf) : nullptr;
+  const crdt::Stamped* const winner = crdt::WinnerOf(leaf);
   size_t bytes = winner == nullptr ? 0 : winner->bytes.size();
   crdt::Leaf fit;
   for (const auto& [dot, payload] : leaf.entries()) {
-    const bool wins = stamped && &std::get<crdt::Stamped>(payload) == winner;
+    const bool stamped = crdt::StampedIn(payload) != nullptr;
+    const bool wins = stamped && crdt::StampedIn(payload) == winner;
     const size_t more = crdt::kDotBytesMax + crdt::PayloadBytesMax(payload);
     const bool value = stamped || std::holds_alternative<crdt::Value>(payload);
     if (value && !wins && bytes + more > kFollowedLeafBytesMax) continue;
@@ -268,7 +267,8 @@ void FollowPage::Finish(const Partition& partition, FollowedObject followed) {
   const crdt::Superseded& superseded = partition.context().superseded;
   if (!superseded.empty() &&
       !DOVETAIL_MUTANT("follow: what is superseded early is not told")) {
-    const std::string rows = MakeObjectKey(followed.object).LeafKey({});
+    const std::string rows =
+        partition.rows().KeyOf(followed.object).LeafKey({});
     const auto add = [&](absl::string_view row_key, crdt::Dot dot) {
       const FollowedLeaf gone{crdt::Path::FromTrustedBytes(
           std::string(row_key.substr(rows.size())))};

@@ -6,6 +6,7 @@
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "replica/requests/follow_page.h"
+#include "replica/requests/redis_opening.h"
 #include "replica/retry_after.h"
 
 namespace dovetail::replica {
@@ -40,6 +41,9 @@ void Follows::Start(FollowRequest request) {
   if (!core_.Owns(ask.lead)) {
     return fail(absl::InvalidArgumentError(
         absl::StrCat("there is no partition ", Index(ask.lead))));
+  }
+  if (absl::Status known = CheckOpening(core_, ask); !known.ok()) {
+    return fail(std::move(known));
   }
   const absl::StatusOr<NodeId> owner = PickOwner(ask);
   if (!owner.ok()) return fail(owner.status());

@@ -362,8 +362,8 @@ void ListCoordinator::Gather(Job& job) const {
         !DOVETAIL_MUTANT("list: pages are not cut at the least end")) {
       return;
     }
-    const PartitionId partition = PartitionOf(job.request.bucket, object.key,
-                                              core_.placement.partitions());
+    const PartitionId partition =
+        core_.PartitionOf(job.request.bucket, object.key);
     const auto owns = [&](NodeId node) {
       return core_.placement.Concerns(node, partition);
     };
@@ -411,8 +411,8 @@ void ListCoordinator::AskPresence(uint64_t sequence, const Job& job,
   query.place = static_cast<uint32_t>(place);
   query.object = {job.request.bucket, object.key, object.type};
   query.timeout = job.patience.deadline - now.steady;
-  const PartitionId partition = PartitionOf(
-      query.object.bucket, query.object.key, core_.placement.partitions());
+  const PartitionId partition =
+      core_.PartitionOf(query.object.bucket, query.object.key);
   query.required = job.required[Index(partition)];
   const auto seen = job.seen.find(partition);
   if (seen != job.seen.end() &&

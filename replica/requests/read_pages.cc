@@ -58,7 +58,7 @@ std::optional<crdt::ReadSpec> SpecAfter(crdt::ReadSpec spec,
 // A page that grows by those of others. `known`: all that the owners of the
 // pages so far know of the object.
 struct Joined {
-  crdt::ObjectId object;
+  ObjectKey key;
   LeafPage page;
   crdt::Context known;
 
@@ -68,7 +68,6 @@ struct Joined {
       page.truncated = true;
       page.end = theirs.end;
     }
-    const ObjectKey key = MakeObjectKey(object);
     const crdt::JoinResult result =
         DOVETAIL_MUTANT("read: joins under the events alone")
             ? crdt::Join(page.leaves, known.applied, theirs.leaves,
@@ -152,7 +151,7 @@ crdt::Context ReadCoordinator::ContextOf(PartitionId partition,
   const crdt::Context& all = core_.Get(partition).context();
   crdt::Context context{all.applied, {}};
   if (!all.superseded.empty()) {
-    const std::string begin = MakeObjectKey(object).prefix;
+    const std::string begin = core_.KeyOf(partition, object).prefix;
     context.superseded = all.superseded.Between(begin, RangeEnd(begin));
   }
   return context;
@@ -210,6 +209,7 @@ absl::StatusOr<LeafPage> ReadCoordinator::JoinPages(const Job& job) {
                             LocalPage(job.partition, job.spec));
   states.front().context = ContextOf(job.partition, job.spec.object);
   states.front().exact = core_.Get(job.partition).repair().exact();
+  const ObjectKey key = core_.KeyOf(job.partition, job.spec.object);
   for (const auto& [peer, answer] : job.different) {
     const auto same = std::find_if(
         states.begin(), states.end(), [&theirs = answer](const Answer& it) {
@@ -221,11 +221,10 @@ absl::StatusOr<LeafPage> ReadCoordinator::JoinPages(const Job& job) {
       continue;
     }
     if (const auto differs = UnitePages(same->page, answer.page)) {
-      HaveLookedAt(peer, job.partition,
-                   MakeObjectKey(job.spec.object).LeafKey(*differs));
+      HaveLookedAt(peer, job.partition, key.LeafKey(*differs));
     }
   }
-  Joined joined{job.spec.object, std::move(states.front().page),
+  Joined joined{key, std::move(states.front().page),
                 std::move(states.front().context)};
   if (DOVETAIL_MUTANT("read: joins without contexts")) joined.known = {};
   crdt::JoinResult result = crdt::JoinResult::kOk;

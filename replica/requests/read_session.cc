@@ -65,7 +65,7 @@ std::optional<SessionToken> ReadCoordinator::TokenOf(
                      core_.clock.last()};
   for (const auto& [path, leaf] : page.leaves.children()) {
     for (const crdt::Leaf::Entry& entry : leaf.entries()) {
-      if (const auto* stamped = std::get_if<crdt::Stamped>(&entry.second)) {
+      if (const crdt::Stamped* stamped = crdt::StampedIn(entry.second)) {
         token.stamp = std::max(token.stamp, stamped->stamp);
       }
     }

@@ -376,6 +376,13 @@ void WriteCoordinator::ContinueOne(Now now) {
       continue;
     }
     went_on = true;
+    // A client of Redis has no timeout to give, and waits as long as it goes
+    // on.
+    if (ShardCore::IsWriteOfCommand(id)) {
+      Patience& patience = job->second.patience;
+      alarms_.Clear(id, patience);
+      patience.deadline = now.steady + job->second.options.timeout;
+    }
     if (Mint(id, job->second, now)) {
       OnVerdict(job, job->second.tally.verdict(), absl::OkStatus());
     } else {

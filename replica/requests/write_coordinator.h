@@ -50,6 +50,11 @@ class WriteCoordinator final : public ShardPart {
   // `partition` is that of all operations.
   void Start(RequestId id, const RequestOptions& options, PartitionId partition,
              WriteRequest request, Now now);
+  // Whether that write is under way and has more to do at this replica.
+  bool GoesOn(RequestId id) const {
+    const auto job = jobs_.find(id);
+    return job != jobs_.end() && job->second.more;
+  }
   void OnAck(NodeId from, PartitionId partition, const Ack& ack);
   void OnRefuse(NodeId from, PartitionId partition, const Refuse& refuse);
   // Its acknowledgements will not come.

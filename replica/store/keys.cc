@@ -86,8 +86,14 @@ std::string ObjectKey::LeafKey(const crdt::Path& path) const {
 }
 
 ObjectKey MakeObjectKey(const crdt::ObjectId& object) {
+  return MakeObjectKey(object, PartitionId{0}, 1);
+}
+
+ObjectKey MakeObjectKey(const crdt::ObjectId& object, PartitionId partition,
+                        uint32_t partitions) {
   ObjectKey key;
-  key.hash_high = HashKey(object.bucket, object.key).high;
+  key.hash_high =
+      HashKeyIn(object.bucket, object.key, partition, partitions).high;
   key.prefix.reserve(kHashBytes + object.bucket.size() + object.key.size() + 8);
   AppendBigEndian(key.prefix, key.hash_high >> 16, kHashBytes);
   AppendIdentity(key.prefix, object);
@@ -283,6 +289,10 @@ std::string SealsKey(PartitionId partition) {
 
 std::string TenureKey(PartitionId partition) {
   return PartitionMetaKey(partition, 'O');
+}
+
+std::string TermKey(PartitionId partition) {
+  return PartitionMetaKey(partition, 'H');
 }
 
 std::string SuspectKey(PartitionId partition) {

@@ -10,14 +10,15 @@
 //          'X' such dots of nodes that did not say where   'A' live dots
 //          'D' being emptied  'R' progress of a sync by ranges  'O' tenure
 //          'T' its rows may have gone with a table
+//          'H' the greatest term of a home that was granted
 //          'P' leaf:16 begin   a piece of a large digest leaf (pieces.h)
 //          'E' at_ms:64 index   what expires, in order of time
 //          'n' | 'a' | ordinal:32 actor        'n' | 'h' | shard:32 clock
 //   index  esc(bucket) 00 01 | esc(key) 00 01 | type:8
 //          value: nothing, or at_ms:64 when the object expires
 //
-// `hash` is the front of HashKey(bucket, key), big-endian: its top bits are the
-// partition, the next 12 the digest leaf. All integers are big-endian.
+// `hash` is the front of HashKeyIn(bucket, key), big-endian: its top bits are
+// the partition, the next 12 the digest leaf. All integers are big-endian.
 #ifndef DOVETAIL_REPLICA_STORE_KEYS_H_
 #define DOVETAIL_REPLICA_STORE_KEYS_H_
 
@@ -44,6 +45,10 @@ struct ObjectKey {
   std::string LeafKey(const crdt::Path& path) const;
   // All rows of the object lie in [prefix, RangeEnd(prefix)).
 };
+// In that partition.
+ObjectKey MakeObjectKey(const crdt::ObjectId& object, PartitionId partition,
+                        uint32_t partitions);
+// Where keys are never placed by slot: at an edge.
 ObjectKey MakeObjectKey(const crdt::ObjectId& object);
 
 // The smallest string greater than every string that starts with `prefix`;
@@ -121,6 +126,7 @@ std::string EmptyingKey(PartitionId partition);
 std::string RangesKey(PartitionId partition);
 std::string SealsKey(PartitionId partition);
 std::string TenureKey(PartitionId partition);
+std::string TermKey(PartitionId partition);
 std::string SuspectKey(PartitionId partition);
 // A piece of a digest leaf, by the row key where it begins.
 std::string PiecesPrefix(PartitionId partition);

@@ -178,6 +178,7 @@ Json StatusJson(const Seen& seen) {
                {"hint_bytes", seen.view.hint_bytes},
                {"data_bytes", seen.view.data_bytes},
                {"transfers_paused", seen.view.transfers_paused},
+               {"redis", seen.view.redis},
                {"plain_clients", seen.view.plain_clients}};
   if (seen.view.superseded_epoch != 0) {
     json["superseded"] = {{"epoch", seen.view.superseded_epoch},
@@ -402,8 +403,8 @@ Exit RunClusterWhere(Client& client, const std::string& bucket,
                      const std::string& key, const Output& output) {
   const auto seen = See(client);
   if (!seen.ok()) return Fail(output, OperationKind::kRead, seen.status());
-  const replica::PartitionId partition =
-      replica::PartitionOf(bucket, key, seen->ring.partitions());
+  const replica::PartitionId partition = replica::PartitionOf(
+      bucket, key, seen->ring.partitions(), seen->view.redis);
   const replica::Placement placement = replica::PlacementOf(
       seen->ring,
       {.ring = {seen->ring.epoch(), {}}, .parent = {}, .grandparent = {}});
@@ -450,6 +451,9 @@ Exit RunClusterAdmin(Client& client, const ClusterAdmin& admin,
                        ? "transfers by ranges are paused, on each node as soon "
                          "as it hears of this\n"
                        : "transfers by ranges continue\n");
+  } else if (std::holds_alternative<net::EnableRedis>(admin)) {
+    output.out << "the cluster is open for Redis; nodes take its clients at "
+                  "their redis_listen\n";
   } else {
     PrintPlan(*plan, committed, RegionsAfter(client, *plan), output.out);
   }

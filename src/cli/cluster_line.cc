@@ -150,6 +150,10 @@ void ClusterLine::AddChanges() {
         [] { return net::PauseTransfers{true}; });
   Admin("resume", "resume transfers by ranges",
         [] { return net::PauseTransfers{false}; });
+  Admin("enable-redis",
+        "open the cluster for strings and clients of Redis; from then on\n"
+        "it cannot go back to an earlier release",
+        [] { return net::EnableRedis{}; });
 }
 
 void ClusterLine::AddLocal() {
@@ -174,6 +178,12 @@ void ClusterLine::AddLocal() {
           "client port of the first node; the other nodes use the next\n"
           "ones. Ports between nodes are 500 higher")
       ->capture_default_str();
+  start
+      ->add_option(
+          "--redis-port", local.redis_port,
+          "port of the first node for clients of Redis, such as 6379;\n"
+          "then: dovetail cluster enable-redis")
+      ->check(CLI::Range(1u, 65'535 - kLocalNodesMax));
   start->callback([choose = choose_local_, &local] {
     choose(
         [&local](const Output& output) { return StartLocal(local, output); });

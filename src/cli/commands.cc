@@ -104,6 +104,10 @@ absl::StatusOr<std::vector<ObjectId>> TypesSeen(Caller& caller,
     request.spec.object = {bucket, key, type};
     request.spec.limit = 1;
     const Result result = caller.Run(request, call);
+    // A cluster that has no strings refuses to be asked for one.
+    if (type == Type::kString && absl::IsInvalidArgument(result.status())) {
+      continue;
+    }
     if (!result.ok()) return result.status();
     if (!std::get<replica::ReadReply>(*result).result.view.present) continue;
     out.push_back(request.spec.object);

@@ -78,6 +78,7 @@ void ObjectLines::AddView(const Place& place, const View& view) {
   if (!view.present) return;
   switch (view.type) {
     case Type::kRegister:
+    case Type::kString:
     case Type::kMultiValue:
       return AddValues(place, view.values);
     case Type::kSet:

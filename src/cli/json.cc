@@ -36,6 +36,7 @@ std::string FieldOut(const Field& field) {
 Json ViewOut(const View& view) {
   switch (view.type) {
     case Type::kRegister:
+    case Type::kString:
       return view.values.empty() ? Json(nullptr) : BytesOut(view.values[0]);
     case Type::kMultiValue:
     case Type::kSet:

@@ -141,6 +141,10 @@ std::vector<std::string> ArgumentsOf(const LocalCluster& cluster, uint32_t i,
     arguments.push_back("--member");
     arguments.push_back(std::move(member));
   }
+  if (cluster.redis_port > 0) {
+    arguments.push_back("--redis-listen");
+    arguments.push_back(absl::StrCat("127.0.0.1:", cluster.redis_port + i));
+  }
   if (cluster.replicas > 0) {
     arguments.push_back("--replicas");
     arguments.push_back(absl::StrCat(cluster.replicas));

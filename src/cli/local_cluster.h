@@ -19,6 +19,7 @@ struct LocalCluster {
   uint32_t replicas = 0;      // 0: the default of dovetaild
   uint32_t zones = 0;         // 0: none; else z1, z2, … in turn
   uint16_t base_port = 7101;  // of the first node for clients, and so on
+  uint16_t redis_port = 0;    // the same for clients of Redis; 0: none
 };
 
 // Starts nodes n1, n2, … and waits until each answers. Refused while any of

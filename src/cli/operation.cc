@@ -69,7 +69,7 @@ absl::Status CheckGiven(Verb verb, Type type, const Arguments& arguments) {
                         : verb == Verb::kExpireAt ? "needs at_ms"
                                                   : "takes no time");
   }
-  const bool counts = verb == Verb::kAdd && type == Type::kCounter;
+  const bool counts = verb == Verb::kAdd && crdt::HasTallies(type);
   const bool has_elements =
       (verb == Verb::kAdd || verb == Verb::kRemove) && !counts;
   const bool has_value = verb == Verb::kWrite || verb == Verb::kWriteBlind;
@@ -144,7 +144,7 @@ absl::StatusOr<Arguments> ArgumentsFromWords(
     DOVETAIL_RETURN_IF_ERROR(one("element"));
     out.element = words.front();
     verb = "read";
-  } else if (verb == "add" && type == Type::kCounter) {
+  } else if (verb == "add" && crdt::HasTallies(type)) {
     DOVETAIL_RETURN_IF_ERROR(one("amount"));
     DOVETAIL_ASSIGN_OR_RETURN(out.amount, ParseAmount(words.front()));
   } else if (type == Type::kMap &&

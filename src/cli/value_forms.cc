@@ -10,7 +10,8 @@
 namespace dovetail::cli {
 
 bool HoldsBytes(Type type) {
-  return type == Type::kRegister || type == Type::kMultiValue;
+  return type == Type::kRegister || type == Type::kMultiValue ||
+         type == Type::kString;
 }
 
 bool IsWrite(absl::string_view verb) {

@@ -303,6 +303,12 @@ requires Reads<M> {
                   &internal::ToNumber);
 }
 
+template <Mode M>
+auto BasicString<M>::Add(int64_t amount, const Options& options) const
+    -> Mutated {
+  return BasicCounter<M>(this->place_).Add(amount, options);
+}
+
 // --- Maps and buckets ------------------------------------------------------
 
 template <Mode M>
@@ -379,6 +385,10 @@ BasicCounter<M> Children<M>::counter(absl::string_view name) const {
   return BasicCounter<M>(ChildAt(name, Type::kCounter));
 }
 template <Mode M>
+BasicString<M> Children<M>::string(absl::string_view name) const {
+  return BasicString<M>(ChildAt(name, Type::kString));
+}
+template <Mode M>
 BasicMap<M> Children<M>::map(absl::string_view name) const {
   return BasicMap<M>(ChildAt(name, Type::kMap));
 }
@@ -408,6 +418,7 @@ BatchBucket Batch::bucket(absl::string_view name) {
   template class BasicFlag<mode, Type::kEnableFlag>;  \
   template class BasicFlag<mode, Type::kDisableFlag>; \
   template class BasicCounter<mode>;                  \
+  template class BasicString<mode>;                   \
   template class Children<mode>;                      \
   template class BasicMap<mode>;                      \
   template class BasicBucket<mode>

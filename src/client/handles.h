@@ -250,6 +250,20 @@ class BasicCounter : public Handle<M> {
       const ReadOptions& options = {}) const requires Reads<M>;
 };
 
+// A text that can be added to while it is an integer, as in Redis. A write
+// replaces what it has observed, and when the string was to expire; additions
+// that it had not seen stay. The cluster has to be opened for Redis.
+template <Mode M>
+class BasicString : public BasicRegister<M> {
+ public:
+  using BasicRegister<M>::BasicRegister;
+  using typename Handle<M>::Options;
+  using typename Handle<M>::Mutated;
+
+  // As a counter's. InvalidArgument if the node holds what is no integer.
+  Mutated Add(int64_t amount, const Options& options = {}) const;
+};
+
 template <Mode M>
 class BasicMap;
 
@@ -266,6 +280,7 @@ class Children {
   BasicFlag<M, Type::kEnableFlag> ewflag(absl::string_view name) const;
   BasicFlag<M, Type::kDisableFlag> dwflag(absl::string_view name) const;
   BasicCounter<M> counter(absl::string_view name) const;
+  BasicString<M> string(absl::string_view name) const;
   BasicMap<M> map(absl::string_view name) const;
 
  protected:
@@ -322,6 +337,7 @@ using GrowSet = BasicGrowSet<Blocking>;
 using EnableFlag = BasicFlag<Blocking, Type::kEnableFlag>;
 using DisableFlag = BasicFlag<Blocking, Type::kDisableFlag>;
 using Counter = BasicCounter<Blocking>;
+using String = BasicString<Blocking>;
 using Map = BasicMap<Blocking>;
 using Bucket = BasicBucket<Blocking>;
 using AsyncBucket = BasicBucket<Async>;

@@ -6,16 +6,17 @@ add_library(dovetail_server STATIC
   memory.cc
   node_file.cc
   notify.cc
+  ports.cc
   process.cc
   start.cc
 )
 target_link_libraries(dovetail_server
   PUBLIC dovetail_net dovetail_client
-  PRIVATE dovetail_files dovetail_flags)
+  PRIVATE dovetail_files spdlog::spdlog dovetail_flags)
 
 add_executable(dovetaild main.cc)
 target_link_libraries(dovetaild
-  PRIVATE dovetail_backup dovetail_server dovetail_replica_rocks spdlog::spdlog dovetail_flags)
+  PRIVATE dovetail_backup dovetail_redis dovetail_server dovetail_replica_rocks spdlog::spdlog dovetail_flags)
 # A node allocates and frees many small strings on several threads; jemalloc
 # does that for less CPU (docs/decisions.md). Sanitizers bring their own.
 if(NOT DOVETAIL_SANITIZE)

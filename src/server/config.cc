@@ -133,6 +133,13 @@ std::vector<Setting> SettingsOfPlace() {
       {{"metrics_listen",
         "HOST:PORT for Prometheus: http://HOST:PORT/metrics (default: none)"},
        [](C& c, S& t) { return SetText(c.metrics_listen, t); }},
+      {{"redis_listen",
+        "HOST:PORT for clients of Redis (default: none); see\n"
+        "dovetail cluster enable-redis"},
+       [](C& c, S& t) { return SetText(c.redis_listen, t); }},
+      {{"redis_flush",
+        "true: FLUSHDB and FLUSHALL delete all keys (default false)"},
+       [](C& c, S& t) { return SetFlag(c.redis_flush, t); }},
       {{"data_dir", "directory for this node's data; created if it is missing"},
        [](C& c, S& t) { return SetText(c.data_dir, t); }},
       {{"partitions",

@@ -52,6 +52,8 @@ struct Config {
   std::string listen;          // HOST:PORT
   std::string peer_listen;     // HOST:PORT
   std::string metrics_listen;  // HOST:PORT; empty: no metrics
+  std::string redis_listen;    // HOST:PORT; empty: no clients of Redis
+  bool redis_flush = false;
   std::string data_dir;
   uint32_t partitions = 0;  // 0: kPartitionsDefault, or what the cluster has
   uint32_t replicas = 0;    // N of a new cluster; 0: 3, or as there are members
@@ -93,6 +95,7 @@ struct Config {
   net::Endpoint client_endpoint;
   net::Endpoint peer_endpoint;
   std::optional<net::Endpoint> metrics_endpoint;
+  std::optional<net::Endpoint> redis_endpoint;
 };
 
 // The settings that a file and flags share: key in the file, flag (the same

@@ -192,6 +192,11 @@ absl::Status Check(Config& config) {
                                            config.metrics_listen, config,
                                            config.metrics_endpoint.emplace()));
   }
+  if (!config.redis_listen.empty()) {
+    DOVETAIL_RETURN_IF_ERROR(CheckEndpoint("redis_listen", config.redis_listen,
+                                           config,
+                                           config.redis_endpoint.emplace()));
+  }
   if (!joins) return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(CheckDialable("listen", config.client_endpoint));
   return CheckDialable("peer_listen", config.peer_endpoint);

@@ -33,15 +33,17 @@
 #include "crdt/check.h"
 #include "net/event_loop.h"
 #include "net/node.h"
-#include "net/socket.h"
 #include "replica/shard.h"
 #include "replica/store/rocks_storage.h"
 #include "src/backup/backup.h"
+#include "src/redis/commands/command_table.h"
+#include "src/redis/door.h"
 #include "src/server/config.h"
 #include "src/server/identity_watch.h"
 #include "src/server/memory.h"
 #include "src/server/node_file.h"
 #include "src/server/notify.h"
+#include "src/server/ports.h"
 #include "src/server/process.h"
 #include "src/server/start.h"
 
@@ -81,6 +83,8 @@ void StartLog(const std::string& level) {
   spdlog::set_default_logger(logger);
   spdlog::set_level(spdlog::level::from_str(level));
 }
+
+void Log(absl::string_view line) { spdlog::info("{}", std::string(line)); }
 
 int Fail(int code, absl::string_view line) {
   std::fprintf(stderr, "dovetaild: %s\n", std::string(line).c_str());
@@ -307,6 +311,7 @@ net::Node::Config NodeConfig(const Config& config, const ClusterState& state,
                              crdt::ActorId actor, size_t connections_max) {
   net::Node::Config out;
   out.rpc.connections_max = connections_max;
+  out.shard.commands = &redis::Commands();
   out.rpc.identity_rate = {config.identity_operations_per_second,
                            int64_t{config.identity_mb_per_second} << 20};
   out.rpc.memory_budget_bytes =
@@ -413,33 +418,11 @@ class Reloading {
   boost::asio::signal_set hangups_;
 };
 
-int Serve(const Config& config, ClusterState state,
-          replica::RocksStorage& storage, size_t connections_max,
-          const Credentials& credentials) {
-  net::EventLoop loop;
-  std::optional<Reloading> reloading;
-  if (credentials.trust != nullptr) reloading.emplace(loop, credentials);
-  std::unique_ptr<net::Node> node;
-  boost::asio::signal_set signals(loop.context(), SIGTERM, SIGINT);
-  signals.async_wait([&](const boost::system::error_code& error, int signal) {
-    if (error) return;
-    Announce(ServiceState::kStopping,
-             signal == SIGTERM ? "stopping: SIGTERM" : "stopping: SIGINT");
-    signals.async_wait([&](const boost::system::error_code& again, int) {
-      if (!again) loop.Stop();  // a second signal: without waiting
-    });
-    node->Drain(kDrainMax, [&] { loop.Stop(); });
-  });
-
-  const auto actor = DrawActor();
-  if (!actor.ok()) return Fail(kExitFailed, actor.status().message());
-  const absl::Status recorded = replica::RecordActor(storage, *actor);
-  if (!recorded.ok()) return Fail(kExitFailed, recorded.message());
-
+// The references must outlive the node.
+net::Node::Hooks HooksOf(const Config& config, ClusterState& state,
+                         replica::RocksStorage& storage) {
   net::Node::Hooks hooks;
-  hooks.log = [](absl::string_view line) {
-    spdlog::info("{}", std::string(line));
-  };
+  hooks.log = Log;
   hooks.fatal = [](const absl::Status& why) {
     spdlog::critical("exiting, because the log cannot be written to disk: {}",
                      std::string(why.message()));
@@ -447,11 +430,6 @@ int Serve(const Config& config, ClusterState state,
   };
   hooks.backup = [&](const std::string& name) {
     return MakeBackup(config, storage, name);
-  };
-  hooks.handed_over = [&] {
-    spdlog::info("restored: the owners have all the data of {}",
-                 config.restore);
-    node->Drain(kDrainMax, [&] { loop.Stop(); });
   };
   hooks.memory_used = MemoryInUse;
   hooks.storage = [&storage] { return StorageNumbers(storage); };
@@ -466,6 +444,65 @@ int Serve(const Config& config, ClusterState state,
     }
     return SaveClusterState(config.data_dir, state);
   };
+  return hooks;
+}
+
+// Null if the node takes no clients of Redis.
+absl::StatusOr<std::unique_ptr<redis::Door>> OpenDoor(
+    net::EventLoop& loop, net::Node& node, const Config& config,
+    std::shared_ptr<net::Trust> trust, size_t connections_max) {
+  if (!config.redis_endpoint) return nullptr;
+  DOVETAIL_ASSIGN_OR_RETURN(
+      auto door, redis::Door::Open(loop, node,
+                                   {.listen = *config.redis_endpoint,
+                                    .trust = std::move(trust),
+                                    .connections_max = connections_max,
+                                    .may_flush = config.redis_flush,
+                                    .version = kVersion,
+                                    .log = Log}));
+  spdlog::info("clients of Redis: {}", ToString(door->endpoint()));
+  return door;
+}
+
+// Ends the loop once the clients at both ports have their answers.
+void Drain(net::EventLoop& loop, net::Node& node, redis::Door* door) {
+  const auto ended = [&loop, left = std::make_shared<int>(door ? 2 : 1)] {
+    if (--*left == 0) loop.Stop();
+  };
+  if (door != nullptr) door->Drain(kDrainMax, ended);
+  node.Drain(kDrainMax, ended);
+}
+
+int Serve(const Config& config, ClusterState state,
+          replica::RocksStorage& storage, size_t connections_max,
+          const Credentials& credentials) {
+  net::EventLoop loop;
+  std::optional<Reloading> reloading;
+  if (credentials.trust != nullptr) reloading.emplace(loop, credentials);
+  std::unique_ptr<net::Node> node;
+  std::unique_ptr<redis::Door> door;
+  boost::asio::signal_set signals(loop.context(), SIGTERM, SIGINT);
+  signals.async_wait([&](const boost::system::error_code& error, int signal) {
+    if (error) return;
+    Announce(ServiceState::kStopping,
+             signal == SIGTERM ? "stopping: SIGTERM" : "stopping: SIGINT");
+    signals.async_wait([&](const boost::system::error_code& again, int) {
+      if (!again) loop.Stop();  // a second signal: without waiting
+    });
+    Drain(loop, *node, door.get());
+  });
+
+  const auto actor = DrawActor();
+  if (!actor.ok()) return Fail(kExitFailed, actor.status().message());
+  const absl::Status recorded = replica::RecordActor(storage, *actor);
+  if (!recorded.ok()) return Fail(kExitFailed, recorded.message());
+
+  net::Node::Hooks hooks = HooksOf(config, state, storage);
+  hooks.handed_over = [&] {
+    spdlog::info("restored: the owners have all the data of {}",
+                 config.restore);
+    node->Drain(kDrainMax, [&] { loop.Stop(); });
+  };
   net::Node::Config node_config =
       NodeConfig(config, state, *actor, connections_max);
   node_config.trust = credentials.trust;
@@ -473,43 +510,17 @@ int Serve(const Config& config, ClusterState state,
       net::Node::Open(loop, std::move(node_config), storage, std::move(hooks));
   if (!opened.ok()) return Fail(kExitFailed, opened.status().message());
   node = *std::move(opened);  // before the loop runs, and with it the signals
+  auto its_door =
+      OpenDoor(loop, *node, config, credentials.trust, connections_max);
+  if (!its_door.ok()) return Fail(kExitFailed, its_door.status().message());
+  door = *std::move(its_door);
   loop.Post([line = ReadyLine(config, state, *node, *actor)] {
     Announce(ServiceState::kReady, line);
   });
   loop.Run();
 
+  door.reset();
   return Stop(*node);
-}
-
-// A node that cannot listen must not have claimed its data directory.
-absl::Status CheckPorts(const Config& config) {
-  net::EventLoop loop;
-  const auto ignore = [](net::Socket) {};
-  // Open together: two of them may be the same.
-  const auto clients =
-      net::Listener::Open(loop, config.client_endpoint, ignore);
-  if (!clients.ok()) return clients.status();
-  const auto nodes = net::Listener::Open(loop, config.peer_endpoint, ignore);
-  if (!nodes.ok() || !config.metrics_endpoint) return nodes.status();
-  const auto metrics =
-      net::Listener::Open(loop, *config.metrics_endpoint, ignore);
-  if (metrics.ok()) return absl::OkStatus();
-  return absl::Status(
-      metrics.status().code(),
-      absl::StrCat("metrics_listen: ", metrics.status().message()));
-}
-
-DescriptorShares ShareOutDescriptors() {
-  const uint64_t descriptors = RaiseDescriptorLimit();
-  const size_t wanted = net::RpcServerOptions().connections_max;
-  const DescriptorShares shares = ShareDescriptors(descriptors, wanted);
-  if (shares.client_connections < wanted) {
-    spdlog::warn(
-        "accepting at most {} clients at once, not {}: this process may open "
-        "only {} files (ulimit -Hn)",
-        shares.client_connections, wanted, descriptors);
-  }
-  return shares;
 }
 
 int Main(int argc, char** argv) {
@@ -539,7 +550,7 @@ int Main(int argc, char** argv) {
   if (!closed.ok()) spdlog::warn("{}", std::string(closed.message()));
   const absl::Status copied = CopyBackup(*config);
   if (!copied.ok()) return Fail(kExitFailed, copied.message());
-  const DescriptorShares shares = ShareOutDescriptors();
+  const DescriptorShares shares = ShareOutDescriptors(*config);
   auto storage = OpenStorage(*config, shares.table_files);
   if (!storage.ok()) return Fail(kExitFailed, storage.status().message());
   const absl::Status saved = SaveClusterState(config->data_dir, *state);

@@ -42,7 +42,7 @@ bool IsCanonical(const ObservedToken& token) {
   for (const auto& [path, leaf] : token.leaves) {
     if (leaf.dots.empty() || !Ascend(leaf.dots)) return false;
     const bool counter =
-        LeafTypeOf(token.object.type, path.bytes()) == Type::kCounter;
+        HasTallies(LeafTypeOf(token.object.type, path.bytes()));
     if (leaf.tallies.size() != (counter ? leaf.dots.size() : 0)) return false;
     if (!path.HasPrefix(token.scope)) return false;
   }

@@ -25,6 +25,7 @@ Operation Begin(Type type) {
   switch (type) {
     case Type::kRegister:
     case Type::kMultiValue:
+    case Type::kString:
       return WriteOf(type, Verb::kWrite, "v");
     case Type::kSet:
     case Type::kRemoveSet:

@@ -222,7 +222,7 @@ TEST_CASE("Schedules: the states that matter do occur") {
   for (const Subject& subject : Subjects()) {
     CAPTURE(subject.name);
     Occurrences count;
-    for (int i = 0; i < 20; ++i) {
+    for (int i = 0; i < 30; ++i) {
       std::vector<Move> schedule(50);
       for (Move& move : schedule) {
         for (uint8_t* field : {&move.kind, &move.who, &move.target, &move.verb,

@@ -169,7 +169,7 @@ bool Spec::Run(size_t replica, GroupId group, const Step& step) {
   Fact fact;
   switch (operation.verb) {
     case Verb::kAdd:
-      if (type != Type::kCounter) return RunOnElements(replica, group, step);
+      if (!HasTallies(type)) return RunOnElements(replica, group, step);
       WriteAmount(group, place, operation.amount);
       return true;
     case Verb::kRemove:
@@ -193,7 +193,7 @@ bool Spec::Run(size_t replica, GroupId group, const Step& step) {
       if (operation.verb == Verb::kWrite) observe(operation.fields);
       fact.kind = Fact::Kind::kWrite;
       fact.value = operation.value;
-      fact.stamp = type == Type::kRegister ? step.stamp : 0;
+      fact.stamp = type == Type::kMultiValue ? 0 : step.stamp;
       Write(group, place, fact);
       return true;
     case Verb::kEnable:
@@ -277,6 +277,21 @@ void Spec::ViewValues(const Sight& here, View& view) const {
   view.values.push_back(facts_[last].value);
 }
 
+// Texts of the model are integers.
+void Spec::ViewString(const Sight& here, View& view) const {
+  Sight texts = here;
+  int64_t sum = 0;
+  for (FactId id : here) {
+    if (facts_[id].kind != Fact::Kind::kAmount) continue;
+    texts.erase(id);
+    sum += facts_[id].amount;
+  }
+  ViewValues(texts, view);
+  if (view.present) sum += std::stoll(view.values.front());
+  view.present = !here.empty();
+  if (view.present) view.values = {std::to_string(sum)};
+}
+
 View Spec::ViewOf(const Sight& live, const ObjectId& object,
                   const std::vector<Field>& fields) const {
   View view;
@@ -309,6 +324,9 @@ View Spec::ViewOf(const Sight& live, const ObjectId& object,
     case Type::kCounter:
       view.present = !here.empty();
       for (FactId id : here) view.number += facts_[id].amount;
+      break;
+    case Type::kString:
+      ViewString(here, view);
       break;
     case Type::kExpiry:
       break;  // of no object

@@ -150,6 +150,7 @@ class Spec {
               const std::vector<Field>& fields) const;
   void ViewSet(const Sight& here, View& view) const;
   void ViewValues(const Sight& here, View& view) const;
+  void ViewString(const Sight& here, View& view) const;
 
   std::vector<Fact> facts_;
   std::vector<Group> groups_;

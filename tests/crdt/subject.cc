@@ -31,6 +31,9 @@ std::vector<Verb> VerbsOf(const Target& target) {
     case Type::kCounter:
       verbs = {Verb::kAdd, Verb::kAdd, Verb::kAdd, Verb::kReset};
       break;
+    case Type::kString:
+      verbs = {Verb::kWrite, Verb::kAdd, Verb::kAdd, Verb::kClear};
+      break;
     case Type::kMap:
       verbs = {Verb::kRemoveField, Verb::kRemoveField, Verb::kRemoveField,
                Verb::kClear};
@@ -122,6 +125,9 @@ Operation OperationOf(const Subject& subject, const Move& move) {
   } else if (operation.verb == Verb::kWrite ||
              operation.verb == Verb::kWriteBlind) {
     operation.value = std::string(1, static_cast<char>('p' + move.detail % 6));
+    if (target.type() == Type::kString) {
+      operation.value = std::to_string(100 * (move.detail % 6));
+    }
   } else if (operation.verb == Verb::kRemoveField) {
     // The fields that some target has right below this one.
     std::vector<Field> children;

@@ -31,12 +31,23 @@ std::set<Dot> DotsIn(const EventSet& events) {
   return dots;
 }
 
+// Its tallies, or all else.
+Leaf PartOf(const Leaf& leaf, bool tallies) {
+  Leaf part;
+  for (const auto& [dot, payload] : leaf.entries()) {
+    if (std::holds_alternative<Tally>(payload) == tallies) {
+      part.Append(dot, payload);
+    }
+  }
+  return part;
+}
+
 // What the naive fact must look like in a row.
 bool Matches(const Fact& naive, const Payload& real) {
   const Type type = naive.place.leaf_type();
   const auto* polarity = std::get_if<Polarity>(&real);
   const auto* value = std::get_if<Value>(&real);
-  const auto* stamped = std::get_if<Stamped>(&real);
+  const Stamped* stamped = StampedIn(real);
   switch (naive.kind) {
     case Fact::Kind::kMark:
       return std::holds_alternative<Unit>(real);
@@ -47,7 +58,7 @@ bool Matches(const Fact& naive, const Payload& real) {
     case Fact::Kind::kPutOut:
       return polarity != nullptr && *polarity == Polarity::kRemoved;
     case Fact::Kind::kWrite:
-      return type == Type::kRegister
+      return type != Type::kMultiValue
                  ? stamped != nullptr && stamped->bytes == naive.value &&
                        stamped->stamp == Timestamp{naive.stamp, 0}
                  : value != nullptr && value->bytes == naive.value;
@@ -122,9 +133,8 @@ std::string World::CheckNewDelta(GroupId group, const Delta& delta) {
   }
   if (*decoded != delta) return "P14: decode of encode is another delta";
   for (const DeltaLeaf& leaf : delta.leaves) {
-    const bool counter =
-        LeafTypeOf(leaf.object.type, leaf.path.bytes()) == Type::kCounter;
     for (const auto& [dot, payload] : leaf.store.entries()) {
+      const bool counter = std::holds_alternative<Tally>(payload);
       // A counter entry grows under its dot; all else belongs to it for good.
       const std::string bytes = counter ? "" : BytesOf(payload);
       const auto entry = std::pair(RowKey(leaf.object, leaf.path), bytes);
@@ -152,12 +162,9 @@ std::string World::NameDots(GroupId group, const Delta& delta) {
     facts[{fact.place.object, PathOf(fact.place)}].push_back(id);
   }
   for (const DeltaLeaf& leaf : delta.leaves) {
-    if (LeafTypeOf(leaf.object.type, leaf.path.bytes()) == Type::kCounter) {
-      continue;
-    }
     // Dots are minted in the order of the operations.
     const std::vector<FactId>& here = facts[{leaf.object, leaf.path}];
-    const std::vector<Dot> dots = leaf.store.Dots();
+    const std::vector<Dot> dots = PartOf(leaf.store, /*tallies=*/false).Dots();
     if (dots.size() != here.size()) {
       return "a delta writes other payloads than its mutation at " +
              At(leaf.object, leaf.path);
@@ -178,9 +185,13 @@ std::string World::CheckSuperseded(GroupId group, const Delta& delta) const {
     expected.emplace(row, dots_.at(id));
   }
   for (const DeltaLeaf& leaf : delta.leaves) {
-    const bool counter =
-        LeafTypeOf(leaf.object.type, leaf.path.bytes()) == Type::kCounter;
+    const bool tallies =
+        HasTallies(LeafTypeOf(leaf.object.type, leaf.path.bytes()));
     for (Dot dot : leaf.superseded) {
+      const bool counter = tallies && std::none_of(dots_.begin(), dots_.end(),
+                                                   [&](const auto& it) {
+                                                     return it.second == dot;
+                                                   });
       if (!counter) {
         actual.emplace(RowKey(leaf.object, leaf.path), dot);
       } else if (dot.actor != delta.events.actor) {
@@ -326,12 +337,14 @@ std::string World::CheckRows(size_t replica) const {
     expected[{fact.place.object, PathOf(fact.place)}].push_back(id);
   }
   for (const auto& [object, store] : replicas_[replica].objects()) {
-    for (const auto& [path, leaf] : store.children()) {
+    for (const auto& [path, whole] : store.children()) {
       const RowKey row(object, path);
-      if (LeafTypeOf(object.type, path.bytes()) == Type::kCounter) {
-        std::string wrong = CheckCounterRow(row, leaf, live);
+      const bool tallies = HasTallies(LeafTypeOf(object.type, path.bytes()));
+      const Leaf leaf = tallies ? PartOf(whole, /*tallies=*/false) : whole;
+      if (tallies) {
+        std::string wrong = CheckCounterRow(row, PartOf(whole, true), live);
         if (!wrong.empty()) return wrong + " at " + At(object, path);
-        continue;
+        if (leaf.empty()) continue;
       }
       auto it = expected.find(row);
       if (it == expected.end()) return "P11: a dead row at " + At(object, path);

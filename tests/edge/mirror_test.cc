@@ -27,6 +27,17 @@ std::vector<Operation> RandomBatch(Rng& rng) {
   return batch;
 }
 
+// Registers and counters become strings, of integers that can be added to.
+void MakeStrings(std::vector<Operation>& batch, Rng& rng) {
+  for (Operation& one : batch) {
+    Type& type = one.fields.empty() ? one.object.type : one.fields.back().type;
+    if (type != Type::kRegister && type != Type::kCounter) continue;
+    type = Type::kString;
+    if (one.verb == crdt::Verb::kReset) one.verb = crdt::Verb::kClear;
+    if (one.verb == crdt::Verb::kWrite) one.value = absl::StrCat(rng.Below(99));
+  }
+}
+
 void CheckShows(Cluster& cluster, Type type, const crdt::ReadResult& expected) {
   crdt::ReadSpec spec;
   spec.object = {"b", "k", type};
@@ -42,9 +53,11 @@ TEST_CASE("Mirror: a write does what it does at a node, here and when sent") {
     uint64_t actors = 0;
     Till till(actors);
     Cluster direct(1);
+    direct.at(0).OpenForRedis();
     for (int step = 0; step < 300; ++step) {
       if (rng.OneIn(40)) till.Restart();
-      const std::vector<Operation> batch = RandomBatch(rng);
+      std::vector<Operation> batch = RandomBatch(rng);
+      if (rng.OneIn(2)) MakeStrings(batch, rng);
       std::string verbs;
       for (const Operation& one : batch) {
         absl::StrAppend(&verbs, " ", crdt::VerbName(one.verb));
@@ -59,6 +72,7 @@ TEST_CASE("Mirror: a write does what it does at a node, here and when sent") {
     }
     // In any order, and some twice.
     Cluster later(1);
+    later.at(0).OpenForRedis();
     for (std::vector<WriteRequest> left = till.Pending(); !left.empty();) {
       const auto one = left.begin() + rng.Below(left.size());
       REQUIRE(

@@ -152,6 +152,10 @@ void Cluster::EndTurn(uint32_t node) {
   for (const FollowReply& reply : output.follows) {
     DOVETAIL_CHECK(follow_replies_.emplace(reply.id, reply).second);
   }
+  for (CommandReply& reply : output.commands) {
+    DOVETAIL_CHECK(
+        command_replies_.emplace(reply.id, std::move(reply.answers)).second);
+  }
   for (ClientReply& reply : output.replies) {
     const RequestId id = reply.id;
     replies_.insert_or_assign(id, std::move(reply));
@@ -219,6 +223,17 @@ std::optional<FollowReply> Cluster::TakeFollow(RequestId id) {
   auto reply = follow_replies_.extract(id);
   if (reply.empty()) return std::nullopt;
   return std::move(reply.mapped());
+}
+
+CommandAnswers Cluster::RunCommands(uint32_t node, PartitionId partition,
+                                    CommandBatch batch) {
+  const RequestId id{next_request_++};
+  at(node).HandleCommands({id, partition, std::move(batch)}, NowAt(node));
+  EndTurn(node);
+  for (DeliverAll(); !command_replies_.contains(id); DeliverAll()) {
+    Advance(absl::Milliseconds(10));
+  }
+  return std::move(command_replies_.extract(id).mapped());
 }
 
 absl::StatusOr<WriteReply> Cluster::Write(uint32_t node,

@@ -82,6 +82,9 @@ class Cluster {
   uint64_t NewFollower() { return next_request_++; }
   RequestId Follow(uint32_t node, uint64_t follower, FollowAsk ask);
   std::optional<FollowReply> TakeFollow(RequestId id);
+  // Delivers everything, and lets time pass, until they are answered.
+  CommandAnswers RunCommands(uint32_t node, PartitionId partition,
+                             CommandBatch batch);
   // Begin and Take, for what is answered in its own turn.
   absl::StatusOr<WriteReply> Write(uint32_t node, crdt::Operation operation,
                                    RequestOptions options = W(1));
@@ -165,6 +168,7 @@ class Cluster {
   std::deque<InFlight> network_;
   std::map<RequestId, ClientReply> replies_;
   std::map<RequestId, FollowReply> follow_replies_;
+  std::map<RequestId, CommandAnswers> command_replies_;
   uint64_t next_request_ = 1;
   uint64_t next_actor_ = 1;
   absl::Duration steady_;

@@ -60,6 +60,8 @@ Operation RandomOperation(Rng& rng) {
       operation.child = {absl::StrCat("f", rng.Below(2)),
                          crdt::kAllTypes[rng.Below(9)]};
       break;
+    case Type::kString:  // not among the nine: it needs a cluster that is
+                         // opened
     case Type::kExpiry:
       break;  // of no object
   }

@@ -140,7 +140,7 @@ absl::Status ParseArguments(const Words& args, Operation& operation) {
   switch (operation.verb) {
     case Verb::kAdd:
       if (crdt::HasElements(type)) return ParseElementsInto(args, operation);
-      if (type == Type::kCounter) {
+      if (crdt::HasTallies(type)) {
         DOVETAIL_RETURN_IF_ERROR(ExpectArguments(args, 1));
         const std::optional<int64_t> amount = ParseNumber(args[0]);
         if (!amount) {

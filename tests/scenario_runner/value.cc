@@ -88,6 +88,7 @@ absl::StatusOr<View> ParseScalar(const Word& word, Type type) {
       view.flag = word.Is("true");
       return view;
     case Type::kRegister:
+    case Type::kString:
     case Type::kMultiValue:
       view.values.push_back(word.text);
       return view;
@@ -189,6 +190,7 @@ bool Matches(const View& literal, const View& actual) {
     case Type::kDisableFlag:
       return literal.present ? literal.flag == actual.flag : !actual.present;
     case Type::kRegister:
+    case Type::kString:
     case Type::kMultiValue:
     case Type::kSet:
     case Type::kRemoveSet:

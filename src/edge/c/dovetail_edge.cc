@@ -26,6 +26,7 @@ namespace {
 static_assert(DOVETAIL_PERSIST - DOVETAIL_ADD ==
               static_cast<int>(crdt::Verb::kPersist));
 static_assert(DOVETAIL_MAP == static_cast<int>(Type::kMap));
+static_assert(DOVETAIL_STRING == static_cast<int>(Type::kString));
 
 // --- Results ---
 
@@ -108,7 +109,7 @@ absl::Status Copy(dovetail_bytes bytes, std::string& to) {
 }
 
 absl::Status Copy(int type, Type& to) {
-  if (type < DOVETAIL_REGISTER || type > DOVETAIL_MAP) {
+  if (type < DOVETAIL_REGISTER || type > DOVETAIL_STRING) {
     return absl::InvalidArgumentError(absl::StrCat(type, " is no type"));
   }
   to = static_cast<Type>(type);

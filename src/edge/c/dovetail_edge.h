@@ -49,7 +49,8 @@ enum {
   DOVETAIL_EWFLAG = 6,
   DOVETAIL_DWFLAG = 7,
   DOVETAIL_COUNTER = 8,
-  DOVETAIL_MAP = 9
+  DOVETAIL_MAP = 9,
+  DOVETAIL_STRING = 10
 };
 
 // Verbs, with the member of dovetail_change that each takes. What removes or

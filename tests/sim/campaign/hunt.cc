@@ -304,7 +304,8 @@ bool TakesMany(const std::string& mutant) {
          mutant.starts_with("moves: ") || mutant.starts_with("expiry: ") ||
          mutant.starts_with("reaper: ") || mutant.starts_with("roll: ") ||
          mutant.starts_with("edge: ") || mutant.starts_with("follow: ") ||
-         mutant.starts_with("journal: ");
+         mutant.starts_with("journal: ") || mutant.starts_with("home: ") ||
+         mutant.starts_with("commands: ");
 }
 
 absl::StatusOr<std::vector<std::string>> ChooseMutants(

@@ -76,11 +76,28 @@ std::string TestThatCatches(const std::string& mutant) {
   return "";
 }
 
+std::string SeedOfHomesThatCatches(const std::string& mutant) {
+  const fs::path program =
+      fs::read_symlink("/proc/self/exe").replace_filename("dovetail-home-sim");
+  const std::string line = absl::StrCat("\n", mutant, " | ");
+  if (ReadAll("tests/homes/planted.txt").find(line) == std::string::npos) {
+    return "";
+  }
+  const std::string command =
+      absl::StrCat(Quoted(program.string()), " --seeds=500 --hunt ",
+                   Quoted(mutant), " >/dev/null 2>&1");
+  return std::system(command.c_str()) == 0 ? "dovetail-home-sim" : "";
+}
+
 }  // namespace
 
 std::string CatcherOf(const std::string& mutant) {
-  const std::string plan = PlanThatCatches(mutant);
-  return plan.empty() ? TestThatCatches(mutant) : plan;
+  for (const auto find :
+       {PlanThatCatches, TestThatCatches, SeedOfHomesThatCatches}) {
+    std::string catcher = find(mutant);
+    if (!catcher.empty()) return catcher;
+  }
+  return "";
 }
 
 }  // namespace dovetail::sim

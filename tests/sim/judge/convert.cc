@@ -61,6 +61,7 @@ oracle::Kind ToOracle(crdt::Type type) {
       return oracle::Kind::kCounter;
     case crdt::Type::kMap:
       return oracle::Kind::kMap;
+    case crdt::Type::kString:  // drawn by tests/homes/
     case crdt::Type::kExpiry:
       break;  // of no object
   }

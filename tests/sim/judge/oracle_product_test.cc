@@ -389,7 +389,19 @@ uint64_t FromEnvironment(const char* name, uint64_t otherwise) {
   return value == nullptr ? otherwise : std::strtoull(value, nullptr, 0);
 }
 
+// The oracle knows none; the model of tests/crdt/ does.
+Subject WithoutStrings(Subject subject) {
+  std::erase_if(subject.targets, [](const auto& target) {
+    return target.type() == crdt::Type::kString;
+  });
+  std::erase_if(subject.objects, [](const crdt::ObjectId& object) {
+    return object.type == crdt::Type::kString;
+  });
+  return subject;
+}
+
 void RunSeeds(const std::string& subject) {
+  const Subject judged = WithoutStrings(crdt::model::SubjectNamed(subject));
   const uint64_t one = FromEnvironment("DOVETAIL_SEED", 0);
   const uint64_t first = one == 0 ? 1 : one;
   const uint64_t count = one == 0 ? FromEnvironment("DOVETAIL_SEEDS", 50) : 1;
@@ -398,7 +410,7 @@ void RunSeeds(const std::string& subject) {
     INFO("replay: DOVETAIL_SEED=" << seed << " build/dev/bin/sim_oracle_tests "
                                   << "-tc='Oracle and product: " << subject
                                   << "*'");
-    Schedule(crdt::model::SubjectNamed(subject), seed, tally).Run(300);
+    Schedule(judged, seed, tally).Run(300);
   }
   const auto n = [](uint64_t value) {
     return static_cast<unsigned long long>(value);

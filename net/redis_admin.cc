@@ -1,0 +1,40 @@
+#include "net/redis_admin.h"
+
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "net/cluster_view.h"
+#include "net/peer_link.h"
+
+namespace dovetail::net {
+
+void OpenForRedis(ClusterDriver& cluster, CommandPort& port,
+                  std::function<void(absl::Status)> done) {
+  if (cluster.cluster().config().redis) return done(absl::OkStatus());
+  const auto check_members = [&cluster] {
+    return CheckAllKnow(
+        cluster.cluster(), cluster.now(), "Redis", [&](replica::NodeId node) {
+          return cluster.links().up(node) && cluster.links().knows(node).redis;
+        });
+  };
+  if (absl::Status known = check_members(); !known.ok()) return done(known);
+  port.FindDatabaseInUse([&cluster, check_members, done = std::move(done)](
+                             const absl::StatusOr<std::string>& in_use) {
+    if (!in_use.ok()) return done(in_use.status());
+    if (!in_use->empty()) {
+      return done(absl::FailedPreconditionError(
+          absl::StrCat("bucket ", *in_use,
+                       " holds objects, and its keys would be placed anew: "
+                       "export it, delete "
+                       "them, enable Redis, and load it again")));
+    }
+    if (absl::Status known = check_members(); !known.ok()) return done(known);
+    done(cluster.Do([](replica::Cluster& its, absl::Duration now) {
+      its.OpenForRedis(now);
+      return absl::OkStatus();
+    }));
+  });
+}
+
+}  // namespace dovetail::net

@@ -1,0 +1,111 @@
+#include "replica/commands/command_writes.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/limits.h"
+#include "crdt/mutate.h"
+#include "replica/commands/working_state.h"
+
+namespace dovetail::replica {
+namespace {
+
+using crdt::Operation;
+
+// The rest of a delta is for what is superseded.
+constexpr size_t kWriteBytesMax = crdt::kDeltaBytesMax / 6 * 5;
+// Of a write that need not be one delta: a turn stays some milliseconds.
+constexpr size_t kWriteLeavesMax = 2'000;
+
+size_t PathBytes(const std::string& name) {
+  return name.size() + static_cast<size_t>(std::ranges::count(name, '\0'));
+}
+
+// nullopt: it takes several deltas.
+absl::StatusOr<std::optional<size_t>> BytesOfDelete(const Operation& gone,
+                                                    ObjectRows& rows) {
+  DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring object,
+                            rows.ExpiryOf(gone.object));
+  if (!object.large) return BytesOf(gone) + object.leaves * kLeafBytes;
+  if (object.visible > crdt::kDotsPerClearDelta) return std::nullopt;
+  const auto no_stamp = [](crdt::Timestamp observed) { return observed; };
+  crdt::DeltaBuilder builder(rows, {kSupposingActor, 1}, no_stamp);
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::MutationOutcome outcome,
+                            builder.Add(gone));
+  if (outcome.more) return std::nullopt;
+  const std::optional<crdt::Delta> delta = builder.Finish();
+  return (delta ? delta->Encode().size() : 0) + object.leaves * kLeafBytes;
+}
+
+void DropWhatIsDeletedLater(std::vector<Operation>& operations) {
+  std::map<crdt::ObjectId, size_t> last_delete;
+  for (size_t i = 1; i < operations.size(); ++i) {
+    if (operations[i].verb == crdt::Verb::kDelete) {
+      last_delete[operations[i].object] = i;
+    }
+  }
+  if (last_delete.empty()) return;
+  std::vector<Operation> kept;
+  for (size_t i = 0; i < operations.size(); ++i) {
+    const auto deleted = last_delete.find(operations[i].object);
+    if (deleted != last_delete.end() && i < deleted->second) continue;
+    kept.push_back(std::move(operations[i]));
+  }
+  operations = std::move(kept);
+}
+
+}  // namespace
+
+size_t BytesOf(const Operation& operation) {
+  size_t bytes = operation.object.key.size() + operation.value.size() +
+                 PathBytes(operation.child.name) + kLeafBytes;
+  for (const crdt::Field& field : operation.fields) {
+    bytes += PathBytes(field.name);
+  }
+  for (const std::string& element : operation.elements) {
+    bytes += PathBytes(element) + kLeafBytes;
+  }
+  return bytes;
+}
+
+absl::StatusOr<std::deque<WriteRequest>> CutIntoWrites(
+    std::vector<Operation> operations, ObjectRows& rows, bool one_delta) {
+  DropWhatIsDeletedLater(operations);
+  std::deque<WriteRequest> writes;
+  WriteRequest* open = nullptr;
+  size_t bytes = 0;
+  size_t leaves = 0;
+  for (Operation& operation : operations) {
+    std::optional<size_t> its_bytes = BytesOf(operation);
+    if (operation.verb == crdt::Verb::kDelete) {
+      DOVETAIL_ASSIGN_OR_RETURN(its_bytes, BytesOfDelete(operation, rows));
+    }
+    if (!its_bytes) {
+      writes.emplace_front().operations.push_back(std::move(operation));
+      continue;
+    }
+    const size_t its_leaves = std::max<size_t>(1, operation.elements.size());
+    bytes += *its_bytes;
+    leaves += its_leaves;
+    if (open != nullptr && one_delta && bytes > kWriteBytesMax) {
+      return absl::ResourceExhaustedError(absl::StrCat(
+          "the transaction writes too much to one partition; the limit is ",
+          kWriteBytesMax, " bytes, with ", kLeafBytes, " for each value"));
+    }
+    if (open == nullptr || bytes > kWriteBytesMax ||
+        (!one_delta && leaves > kWriteLeavesMax)) {
+      open = &writes.emplace_back();
+      bytes = *its_bytes;
+      leaves = its_leaves;
+    }
+    open->operations.push_back(std::move(operation));
+  }
+  return writes;
+}
+
+}  // namespace dovetail::replica

@@ -1,0 +1,27 @@
+// Cuts what commands want written into writes that one delta each can hold.
+#ifndef DOVETAIL_REPLICA_COMMANDS_COMMAND_WRITES_H_
+#define DOVETAIL_REPLICA_COMMANDS_COMMAND_WRITES_H_
+
+#include <deque>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "crdt/operation.h"
+#include "replica/partition/object_rows.h"
+#include "replica/request.h"
+
+namespace dovetail::replica {
+
+// About what it takes in a delta, if it is no delete.
+size_t BytesOf(const crdt::Operation& operation);
+
+// Mostly one. The delete of an object that takes several deltas is a write of
+// its own, and comes first; what came before it in that object is left out.
+// Errors: ResourceExhausted if the rest has to be `one_delta` and is too much;
+// those of `rows`.
+absl::StatusOr<std::deque<WriteRequest>> CutIntoWrites(
+    std::vector<crdt::Operation> operations, ObjectRows& rows, bool one_delta);
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_COMMANDS_COMMAND_WRITES_H_

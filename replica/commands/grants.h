@@ -1,0 +1,86 @@
+// What an owner has promised to homes (homes.h).
+//
+//  - It grants a term unless it has granted a greater one, and has it on stable
+//    storage before it says so.
+//  - After each grant it grants no other node anything for home_lease. A new
+//    process does not know when its last one did, and waits as long.
+//  - It confirms a call once it has all events that the call names.
+//  - A start may have lost the end of the log. It says so in each grant until
+//  it
+//    has all that each of the other owners had when it first heard from them.
+#ifndef DOVETAIL_REPLICA_COMMANDS_GRANTS_H_
+#define DOVETAIL_REPLICA_COMMANDS_GRANTS_H_
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "crdt/event_set.h"
+#include "replica/commands/command_message.h"
+#include "replica/shard_core.h"
+
+namespace dovetail::replica {
+
+// Asks a peer for what this node lacks of a partition.
+using PullFrom = std::function<void(NodeId, PartitionId)>;
+
+class Grants {
+ public:
+  Grants(ShardCore& core, PullFrom pull)
+      : core_(core), pull_(std::move(pull)) {}
+
+  // Errors: of the storage; DataLoss.
+  absl::Status Open();
+
+  const Term& granted(PartitionId partition) const;
+  // Whether `term` could be granted now, or why not.
+  HomeAnswer::Kind Judge(PartitionId partition, const Term& term) const;
+  // Requires: Judge says so.
+  void Grant(PartitionId partition, const Term& term);
+  // Whether this node may lack what it has once acknowledged.
+  bool Doubts(PartitionId partition);
+
+  // Answers it, at once or when the events have come. `own`: the term that this
+  // node is claiming, if any. Returns whether the caller's is granted.
+  bool OnCall(NodeId from, PartitionId partition, HomeCall call,
+              const Term& own);
+  void OnSummary(NodeId from, PartitionId partition,
+                 const crdt::EventSet& applied);
+  void OnApplied(PartitionId partition);
+  void OnTurnCommitted() { stored_in_turn_.clear(); }
+  // Returns the partitions whose terms are not on disk after all.
+  std::vector<PartitionId> OnTurnFailed();
+
+ private:
+  struct Promise {
+    Term term;
+    bool stored = true;
+    absl::Duration until;
+    // Calls whose events have not all come: the oldest, so that one is answered
+    // however quickly others follow, and the newest.
+    std::vector<HomeCall> unmet;
+  };
+  // What the other owners had when they were first heard, less what has come.
+  struct Doubt {
+    bool over = false;
+    std::map<NodeId, crdt::EventSet> lacks;
+  };
+
+  absl::Duration PromisedUntil(PartitionId partition) const;
+  void Confirm(PartitionId partition, HomeCall call);
+  void Send(NodeId to, PartitionId partition, HomeAnswer answer);
+
+  ShardCore& core_;
+  const PullFrom pull_;
+  std::map<PartitionId, Promise> promises_;
+  std::map<PartitionId, Doubt> doubts_;
+  std::vector<PartitionId> stored_in_turn_;
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_COMMANDS_GRANTS_H_

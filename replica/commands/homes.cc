@@ -1,0 +1,424 @@
+#include "replica/commands/homes.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/hooks.h"
+
+namespace dovetail::replica {
+namespace {
+
+using Kind = HomeAnswer::Kind;
+
+// A call is sent again after so long, and then less and less often.
+constexpr absl::Duration kCallAgainMin = absl::Milliseconds(25);
+constexpr absl::Duration kCallAgainMax = absl::Milliseconds(100);
+// Of the owners' promise, which they count by clocks of their own.
+constexpr double kLeasePart = 0.9;
+
+}  // namespace
+
+Homes::Home& Homes::At(PartitionId partition) {
+  const auto [home, is_new] = homes_.try_emplace(partition);
+  const Term& granted = grants_.granted(partition);
+  if (is_new && granted.number > 0) home->second.hint = granted.node;
+  return home->second;
+}
+
+bool Homes::Reaches(NodeId node) const {
+  return node == core_.identity.self || core_.Knows(node).redis;
+}
+
+bool Homes::IsMajority(PartitionId partition, Test counts) const {
+  const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
+  return 2 * std::ranges::count_if(owners, counts) > std::ssize(owners);
+}
+
+bool Homes::AreMajorities(PartitionId partition, Test counts) const {
+  // Without those whose disks are lost.
+  const absl::Span<const NodeId> before = core_.placement.Before(partition);
+  const size_t needed = std::min<size_t>(
+      before.size(), core_.placement.replicas_before(partition) / 2 + 1);
+  return IsMajority(partition, counts) &&
+         (static_cast<size_t>(std::ranges::count_if(before, counts)) >=
+              needed ||
+          DOVETAIL_MUTANT("home: the owners before are not asked"));
+}
+
+bool Homes::IsCutOff(PartitionId partition) const {
+  const absl::Duration since = std::max(last_loss_, core_.opened);
+  return core_.steady >= since + core_.options.home_alone_after &&
+         !AreMajorities(partition, [&](NodeId node) { return Reaches(node); });
+}
+
+bool Homes::Serves(PartitionId partition, bool strict) const {
+  const auto found = homes_.find(partition);
+  if (found == homes_.end()) return false;
+  const Home& home = found->second;
+  return core_.steady < home.lease_until && (home.sure || !strict) &&
+         core_.Readable(partition).ok();
+}
+
+std::optional<NodeId> Homes::Candidate(PartitionId partition, const Home& home,
+                                       const Asker& asker) const {
+  const NodeId self = core_.identity.self;
+  const auto may_be = [&](NodeId node) {
+    if (!core_.placement.Owns(node, partition)) return false;
+    if (node == self) return core_.Readable(partition).ok();
+    return asker.may_pass && node != asker.came_from && Reaches(node);
+  };
+  const auto is_whole = [&](NodeId node) {
+    return may_be(node) && core_.IsProbablyWhole(node, partition);
+  };
+  if (home.hint && is_whole(*home.hint)) return home.hint;
+  const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
+  auto found = std::ranges::find_if(owners, is_whole);
+  if (found == owners.end()) found = std::ranges::find_if(owners, may_be);
+  return found == owners.end() ? std::nullopt : std::optional(*found);
+}
+
+absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
+                                                  const Asker& asker) {
+  const NodeId self = core_.identity.self;
+  Home& home = At(partition);
+  if (Serves(partition, asker.strict)) {
+    // Reads alone must not let the lease run out.
+    const absl::Duration half = core_.options.home_lease / 2;
+    if (home.sure && core_.steady > home.called_at + half) {
+      to_call_.insert(partition);
+    }
+    return self;
+  }
+  const std::optional<NodeId> candidate =
+      home.claim ? self : Candidate(partition, home, asker);
+  if (!candidate) {
+    if (core_.IsOwner(partition)) return core_.Readable(partition);
+    return absl::UnavailableError(absl::StrCat(
+        "no owner of partition ", Index(partition), " can be reached"));
+  }
+  if (*candidate != self) return candidate;
+  if (asker.strict && IsCutOff(partition)) {
+    return absl::UnavailableError(absl::StrCat(
+        "most owners of partition ", Index(partition),
+        " cannot be reached, and the bucket's quorums are strict"));
+  }
+  // A home that is not sure tries again when its lease is over.
+  if (!home.claim && core_.steady < home.lease_until) {
+    alarms_.Set(partition, home.patience, home.lease_until);
+    return std::nullopt;
+  }
+  if (!home.claim) BeginClaim(partition, home);
+  home.claim->wanted_until = core_.steady + 2 * kCallAgainMax;
+  home.claim->sloppy = home.claim->sloppy || !asker.strict;
+  TryToServe(partition, home);
+  return Serves(partition, asker.strict) ? candidate : std::nullopt;
+}
+
+void Homes::HeardOf(PartitionId partition, NodeId home) {
+  if (Reaches(home) && home != core_.identity.self) At(partition).hint = home;
+}
+
+void Homes::BeginClaim(PartitionId partition, Home& home) {
+  const Term& granted = grants_.granted(partition);
+  if (home.term.number == 0 || home.term != granted ||
+      home.greatest > home.term.number) {
+    StepDown(partition, home);
+    home.greatest = std::max(home.greatest, granted.number) + 1;
+    home.term = {home.greatest, core_.identity.self, core_.identity.actor};
+  }
+  home.claim = Claim{home.round + 1, core_.steady, core_.steady, false, {}};
+  home.patience.pause = kCallAgainMin;
+  to_call_.insert(partition);
+}
+
+void Homes::TryToServe(PartitionId partition, Home& home) {
+  const NodeId self = core_.identity.self;
+  if (!home.claim || grants_.Judge(partition, home.term) != Kind::kGranted) {
+    return;
+  }
+  const crdt::EventSet& applied = core_.Get(partition).context().applied;
+  // Who has granted it, and has nothing that is lacking here; and its doubt.
+  std::map<NodeId, bool> caught_up = {{self, grants_.Doubts(partition)}};
+  absl::Duration sent = core_.steady;
+  for (const auto& [node, peer] : home.peers) {
+    if (!peer.grant) continue;
+    if (peer.grant->applied.IsSubsetOf(applied) ||
+        DOVETAIL_MUTANT("home: serves before it has caught up")) {
+      caught_up[node] = peer.grant->doubts;
+      sent = std::min(sent, peer.grant->call.sent);
+    }
+  }
+  const auto counts = [&](NodeId node) { return caught_up.contains(node); };
+  const std::vector<NodeId> others = core_.OwnersAndBefore(partition);
+  const bool sure = std::ranges::all_of(others, counts) ||
+                    AreMajorities(partition, [&](NodeId node) {
+                      return counts(node) && !caught_up.at(node);
+                    });
+  const bool all_in_reach = std::ranges::all_of(
+      others, [&](NodeId node) { return counts(node) || !Reaches(node); });
+  const bool will_do =
+      home.claim->sloppy && all_in_reach &&
+      (AreMajorities(partition, counts) || IsCutOff(partition));
+  if (!sure && !will_do) return;
+  if (home.term != grants_.granted(partition)) {
+    if (!core_.RoomOnDisk().ok()) return;
+    ++core_.stats.homes_taken;
+    core_.stats.homes_unsure += sure ? 0 : 1;
+  }
+  grants_.Grant(partition, home.term);
+  for (auto& [node, peer] : home.peers) {
+    if (peer.grant) peer.has.UnionWith(peer.grant->applied);
+    peer.grant.reset();
+  }
+  home.claim.reset();
+  home.hint = self;
+  home.sure = sure;
+  home.at_claim = applied;
+  home.lease_until = DOVETAIL_MUTANT("home: a lease never ends")
+                         ? absl::InfiniteDuration()
+                         : sent + core_.options.home_lease * kLeasePart;
+  changed_.insert(partition);
+}
+
+void Homes::GoOnClaiming(PartitionId partition, Home& home) {
+  const Claim claim = *home.claim;
+  const bool for_long =
+      core_.steady > claim.began + 2 * core_.options.home_lease;
+  if (claim.promised && (Reaches(claim.promised->second) || for_long)) {
+    // If that home cannot be reached from here, it can from who hears it.
+    StepDown(partition, home);
+    home.hint = Reaches(claim.promised->second) ? claim.promised->second
+                                                : claim.promised->first;
+    return;
+  }
+  if (core_.steady > claim.wanted_until) return StepDown(partition, home);
+  home.claim->promised.reset();
+  if (home.greatest > home.term.number ||
+      home.term < grants_.granted(partition)) {
+    BeginClaim(partition, home);
+    home.claim = {
+        home.round + 1, claim.began, claim.wanted_until, claim.sloppy, {}};
+  }
+  for (auto& [node, peer] : home.peers) {
+    if (!peer.grant) continue;
+    // A grant as old as that would give a lease that is over.
+    if (core_.steady > peer.grant->call.sent + core_.options.home_lease / 2) {
+      peer.grant.reset();
+    }
+  }
+  to_call_.insert(partition);
+  TryToServe(partition, home);
+}
+
+void Homes::StepDown(PartitionId partition, Home& home) {
+  home.term = {};
+  home.claim.reset();
+  home.lease_until = -absl::InfiniteDuration();
+  home.at_claim = {};
+  home.marked = 0;
+  home.peers.clear();
+  changed_.insert(partition);
+}
+
+Homes::Mark Homes::MarkTurn(PartitionId partition) {
+  Home& home = At(partition);
+  home.marked = home.round + 1;
+  home.marked_at = core_.steady;
+  home.patience.pause = kCallAgainMin;
+  to_call_.insert(partition);
+  return {home.term, home.marked};
+}
+
+Homes::Confirmed Homes::Judge(PartitionId partition, const Mark& mark,
+                              bool strict) const {
+  if (DOVETAIL_MUTANT("home: answers without a confirmation")) {
+    return Confirmed::kYes;
+  }
+  const Home& home = homes_.at(partition);
+  if (mark.term != home.term || mark.term.number == 0) return Confirmed::kNever;
+  const auto has_confirmed = [&](NodeId node) {
+    const auto peer = home.peers.find(node);
+    return node == core_.identity.self ||
+           (peer != home.peers.end() && peer->second.round >= mark.round);
+  };
+  if (IsMajority(partition, has_confirmed)) return Confirmed::kYes;
+  if (!IsCutOff(partition)) return Confirmed::kNotYet;
+  if (strict) return Confirmed::kNever;
+  const bool all_in_reach = std::ranges::all_of(
+      core_.placement.Owners(partition),
+      [&](NodeId node) { return has_confirmed(node) || !Reaches(node); });
+  return all_in_reach ? Confirmed::kYes : Confirmed::kNotYet;
+}
+
+void Homes::OnCall(NodeId from, PartitionId partition, HomeCall call) {
+  Home& home = At(partition);
+  const Term own = home.claim ? home.term : Term();
+  if (!grants_.OnCall(from, partition, std::move(call), own)) return;
+  if (home.term.number > 0) StepDown(partition, home);
+  home.hint = from;
+}
+
+void Homes::OnAnswer(NodeId from, PartitionId partition, HomeAnswer answer) {
+  Home& home = At(partition);
+  const HomeCall& call = answer.call;
+  const auto process = core_.peers_up.find(from);
+  if (call.term != home.term || home.term.number == 0 ||
+      call.round > home.round || process == core_.peers_up.end() ||
+      process->second != call.receiver) {
+    return;
+  }
+  if (answer.kind != Kind::kGranted) {
+    return OnRefused(from, partition, home, answer);
+  }
+  Peer& peer = home.peers[from];
+  if (!call.claims) return OnConfirmed(partition, home, peer, call);
+  if (!home.claim || call.round < home.claim->first_round) return;
+  if (!answer.applied.IsSubsetOf(core_.Get(partition).context().applied)) {
+    pull_(from, partition);
+  }
+  peer.grant = std::move(answer);
+  TryToServe(partition, home);
+}
+
+void Homes::OnConfirmed(PartitionId partition, Home& home, Peer& peer,
+                        const HomeCall& call) {
+  peer.has.UnionWith(call.needs);
+  if (call.round <= peer.round) return;
+  peer.round = call.round;
+  peer.round_sent = call.sent;
+  changed_.insert(partition);
+  if (!home.sure || core_.steady >= home.lease_until) return;
+  const bool by_most = IsMajority(partition, [&](NodeId node) {
+    const auto other = home.peers.find(node);
+    return node == core_.identity.self ||
+           (other != home.peers.end() && other->second.round_sent >= call.sent);
+  });
+  if (!by_most) return;
+  home.lease_until = std::max(
+      home.lease_until, call.sent + core_.options.home_lease * kLeasePart);
+}
+
+void Homes::OnRefused(NodeId from, PartitionId partition, Home& home,
+                      const HomeAnswer& answer) {
+  if (answer.kind == Kind::kFilling) {
+    crdt::EventSet& has = home.peers[from].has;
+    if (home.at_claim.IsSubsetOf(has)) return;
+    has.UnionWith(home.at_claim);
+    to_call_.insert(partition);
+    return;
+  }
+  if (home.term < answer.granted) {
+    // Also an equal number is outbid by the next one alone.
+    home.greatest =
+        std::max({home.greatest, answer.granted.number, home.term.number + 1});
+  }
+  if (answer.kind == Kind::kPromised && answer.granted.number > 0 &&
+      answer.granted.node != core_.identity.self && home.claim) {
+    home.claim->promised = {from, answer.granted.node};
+  }
+}
+
+void Homes::LookAtApplied() {
+  if (homes_.empty()) return;
+  for (size_t i = 0; i < core_.touched.size(); ++i) {
+    const PartitionId partition = core_.touched[i];
+    if (i > 0 && partition == core_.touched[i - 1]) continue;
+    grants_.OnApplied(partition);
+    const auto home = homes_.find(partition);
+    if (home != homes_.end()) TryToServe(partition, home->second);
+  }
+}
+
+void Homes::SendCalls() {
+  for (const PartitionId partition : std::exchange(to_call_, {})) {
+    Home& home = homes_.at(partition);
+    if (home.term.number == 0) continue;
+    // It is one of the owners that confirm, and promises as they do.
+    const bool has_served = home.term == grants_.granted(partition);
+    if (has_served && !home.claim) grants_.Grant(partition, home.term);
+    home.called_at = core_.steady;
+    HomeCall call{
+        home.term, core_.placement.ring(), {}, ++home.round, core_.steady};
+    const crdt::EventSet& applied = core_.Get(partition).context().applied;
+    for (const NodeId node : core_.OwnersAndBefore(partition)) {
+      if (!Reaches(node)) continue;
+      const Peer& peer = home.peers[node];
+      call.receiver = core_.peers_up.at(node);
+      if (home.claim && !peer.grant) {
+        call.claims = true;
+        call.needs = {};
+        core_.Send(node, partition, Encode(call));
+      } else if (home.claim && !peer.grant->applied.IsSubsetOf(applied)) {
+        pull_(node, partition);
+      }
+      const bool wanted = !home.claim || peer.round < home.marked;
+      if (has_served && wanted && core_.placement.Owns(node, partition)) {
+        call.claims = false;
+        call.needs = applied.Minus(peer.has);
+        core_.Send(node, partition, Encode(call));
+      }
+    }
+    alarms_.Set(partition, home.patience,
+                core_.steady + std::max(kCallAgainMin, home.patience.pause));
+  }
+}
+
+void Homes::OnTimers(Now now) {
+  while (const std::optional<PartitionId> partition = alarms_.Take(now)) {
+    Home& home = homes_.at(*partition);
+    home.patience.pause = std::min(2 * home.patience.pause, kCallAgainMax);
+    changed_.insert(*partition);
+    if (home.claim) {
+      GoOnClaiming(*partition, home);
+    } else if (home.marked > 0 &&
+               now.steady <
+                   home.marked_at + core_.options.request_timeout_max &&
+               Judge(*partition, {home.term, home.marked}, /*strict=*/false) ==
+                   Confirmed::kNotYet) {
+      // Who has granted a greater term will never confirm this one.
+      if (home.greatest > home.term.number && now.steady >= home.lease_until) {
+        StepDown(*partition, home);
+      } else {
+        to_call_.insert(*partition);
+      }
+    }
+  }
+}
+
+void Homes::OnPeerChanged(NodeId peer) {
+  for (auto& [partition, home] : homes_) {
+    if (!core_.placement.Concerns(peer, partition)) continue;
+    home.peers.erase(peer);
+    changed_.insert(partition);
+    if (home.claim) to_call_.insert(partition);
+  }
+}
+
+void Homes::OnPeerUp(NodeId peer, Now /*now*/) {
+  OnPeerChanged(peer);
+  for (auto& [partition, home] : homes_) {
+    if (!home.sure && core_.placement.Concerns(peer, partition)) {
+      home.lease_until = -absl::InfiniteDuration();
+    }
+  }
+}
+
+void Homes::OnPeerDown(NodeId peer, Now now) {
+  last_loss_ = now.steady;
+  OnPeerChanged(peer);
+}
+
+void Homes::OnRing(Now /*now*/) {
+  if (DOVETAIL_MUTANT("home: a term holds for every ring")) return;
+  for (auto& [partition, home] : homes_) StepDown(partition, home);
+}
+
+void Homes::OnTurnFailed(const FailedTurn& /*why*/) {
+  for (const PartitionId partition : grants_.OnTurnFailed()) {
+    StepDown(partition, At(partition));
+  }
+}
+
+}  // namespace dovetail::replica

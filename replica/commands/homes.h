@@ -1,0 +1,163 @@
+// Which owner runs the commands of a partition? One at a time, so that the
+// cluster answers as one Redis would while nobody is cut off.
+//
+// There is no election and no leader's log: data goes its ordinary way, and is
+// never refused. Only answers depend on who the home is.
+//
+//   claim     An owner that has a command and knows of no home in reach asks
+//   the
+//             owners for a term (grants.h). It is the home once a majority has
+//             granted it and it has applied all that these had; while data
+//             moves, a majority of the owners before, too. It grants itself
+//             last, so a claim that fails disturbs nobody.
+//   confirm   After each turn that wrote it calls them again. A write is
+//             answered once a majority has confirmed that the term stands and
+//             that it has all the home had: the next home will have it, too.
+//   lease     Each confirmation lets it serve for a little less than home_lease
+//             from the call on, reads too. After that it claims again, which
+//             costs no fsync if nobody else has.
+//
+// A home is *sure* if its majority had lost nothing (Grants::Doubts). With
+// sloppy quorums one that is not serves all the same, with all owners in reach,
+// and in a cut each side has one. It claims again after each lease.
+//
+// A term holds for one ring. An owner that is being filled confirms without
+// what the home had at its claim, which the owners before have.
+#ifndef DOVETAIL_REPLICA_COMMANDS_HOMES_H_
+#define DOVETAIL_REPLICA_COMMANDS_HOMES_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "replica/commands/command_message.h"
+#include "replica/commands/grants.h"
+#include "replica/requests/alarms.h"
+#include "replica/shard_core.h"
+#include "replica/shard_part.h"
+
+namespace dovetail::replica {
+
+class Homes final : public ShardPart {
+ public:
+  Homes(ShardCore& core, const PullFrom& pull)
+      : core_(core), pull_(pull), grants_(core, pull) {}
+
+  absl::Status Open() { return grants_.Open(); }
+
+  // Who wants to know where commands are to go.
+  struct Asker {
+    bool strict = false;
+    std::optional<NodeId> came_from =
+        std::nullopt;  // they do not go back there
+    bool may_pass = true;
+  };
+  // This node, another, or nobody yet: then this one claims, and the partition
+  // is soon among TakeChanged(). Errors: Unavailable, DataLoss.
+  absl::StatusOr<std::optional<NodeId>> Find(PartitionId partition,
+                                             const Asker& asker);
+  // Whether this node may run a command now.
+  bool Serves(PartitionId partition, bool strict) const;
+  // Commands of this node were run there.
+  void HeardOf(PartitionId partition, NodeId home);
+
+  // Stands for all that this turn has applied to a partition.
+  struct Mark {
+    Term term;
+    uint64_t round = 0;
+  };
+  Mark MarkTurn(PartitionId partition);
+  enum class Confirmed : uint8_t { kYes, kNotYet, kNever };
+  Confirmed Judge(PartitionId partition, const Mark& mark, bool strict) const;
+
+  // Partitions for which Find or Judge may say something else by now.
+  std::set<PartitionId> TakeChanged() { return std::exchange(changed_, {}); }
+  bool HasWork() const { return !changed_.empty() || !to_call_.empty(); }
+
+  void OnCall(NodeId from, PartitionId partition, HomeCall call);
+  void OnAnswer(NodeId from, PartitionId partition, HomeAnswer answer);
+  void OnSummary(NodeId from, PartitionId partition, const Summary& summary) {
+    grants_.OnSummary(from, partition, summary.applied);
+  }
+  // Near the end of a turn, in this order; commands may run in between.
+  void LookAtApplied();
+  void SendCalls();
+  void OnTurnCommitted() { grants_.OnTurnCommitted(); }
+
+  void OnPeerUp(NodeId peer, Now now) override;
+  void OnPeerDown(NodeId peer, Now now) override;
+  void OnRing(Now now) override;
+  void OnTimers(Now now) override;
+  void OnTurnFailed(const FailedTurn& why) override;
+  absl::Duration next_deadline() const override { return alarms_.next(); }
+
+ private:
+  // Another owner's process, as the home knows it in this term.
+  struct Peer {
+    crdt::EventSet has;
+    uint64_t round = 0;  // the last that it has confirmed
+    absl::Duration round_sent = -absl::InfiniteDuration();
+    // Its grant of the claim under way.
+    std::optional<HomeAnswer> grant;
+  };
+  struct Claim {
+    uint64_t first_round = 0;
+    absl::Duration began;
+    absl::Duration wanted_until;
+    bool sloppy = false;  // somebody waits who would do without a sure home
+    // An owner that has promised another node, and that one.
+    std::optional<std::pair<NodeId, NodeId>> promised;
+  };
+  struct Home {
+    std::optional<NodeId> hint;  // where it probably is
+    uint64_t greatest = 0;       // number of a term that was heard of
+    Term term;                   // of this process; number 0: it has none
+    std::optional<Claim> claim;
+    bool sure = false;
+    absl::Duration lease_until = -absl::InfiniteDuration();
+    crdt::EventSet at_claim;  // E
+    uint64_t round = 0;       // of the last call
+    absl::Duration called_at;
+    uint64_t marked = 0;  // the last round that a write waits for
+    absl::Duration marked_at;
+    std::map<NodeId, Peer> peers;
+    Patience patience;
+  };
+  using Test = absl::FunctionRef<bool(NodeId)>;
+
+  Home& At(PartitionId partition);
+  bool Reaches(NodeId node) const;
+  bool IsMajority(PartitionId partition, Test counts) const;
+  // Of the owners, and of those before.
+  bool AreMajorities(PartitionId partition, Test counts) const;
+  // No majority is in reach, and none is about to be.
+  bool IsCutOff(PartitionId partition) const;
+  std::optional<NodeId> Candidate(PartitionId partition, const Home& home,
+                                  const Asker& asker) const;
+  void BeginClaim(PartitionId partition, Home& home);
+  void TryToServe(PartitionId partition, Home& home);
+  void GoOnClaiming(PartitionId partition, Home& home);
+  void OnConfirmed(PartitionId partition, Home& home, Peer& peer,
+                   const HomeCall& call);
+  void OnRefused(NodeId from, PartitionId partition, Home& home,
+                 const HomeAnswer& answer);
+  void StepDown(PartitionId partition, Home& home);
+  void OnPeerChanged(NodeId peer);
+
+  ShardCore& core_;
+  const PullFrom pull_;
+  Grants grants_;
+  std::map<PartitionId, Home> homes_;
+  std::set<PartitionId> changed_;
+  std::set<PartitionId> to_call_;
+  Alarms<PartitionId> alarms_;
+  absl::Duration last_loss_ = -absl::InfiniteDuration();  // of a peer
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_COMMANDS_HOMES_H_

@@ -1,0 +1,26 @@
+// What may be asked before a cluster is opened for clients of Redis, and what
+// after it (ShardCore::redis).
+//
+// Before: nothing that names a string, for a member may not know the type.
+// After: in the databases of Redis nothing that rests on the client's own idea
+// of a key's partition, for clients do not place keys by slot.
+#ifndef DOVETAIL_REPLICA_REQUESTS_REDIS_OPENING_H_
+#define DOVETAIL_REPLICA_REQUESTS_REDIS_OPENING_H_
+
+#include "absl/status/status.h"
+#include "replica/follow_message.h"
+#include "replica/request.h"
+#include "replica/shard_core.h"
+
+namespace dovetail::replica {
+
+// Errors: InvalidArgument.
+absl::Status CheckOpening(const ShardCore& core, const ClientRequest& request);
+absl::Status CheckOpening(const ShardCore& core, const FollowAsk& ask);
+
+// For a request that was given to a shard by the placement of a moment ago.
+absl::Status JustOpened();
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_REQUESTS_REDIS_OPENING_H_

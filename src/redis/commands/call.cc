@@ -1,0 +1,229 @@
+#include "src/redis/commands/call.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cmath>
+#include <cstdio>
+#include <cstdlib>
+#include <variant>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/expiry.h"
+#include "crdt/limits.h"
+#include "crdt/string_value.h"
+
+namespace dovetail::redis {
+namespace {
+
+using crdt::Type;
+using crdt::Verb;
+
+// Of the greatest long double, with its 17 decimals.
+constexpr size_t kDecimalBytesMax = 5 << 10;
+// A tally below it takes any amount below it.
+constexpr uint64_t kOrdinaryAmount = crdt::kTallyMax / 2;
+
+}  // namespace
+
+absl::Status Refusal(absl::string_view text) {
+  return absl::AbortedError(text);
+}
+
+bool IsRefusal(const absl::Status& status) { return absl::IsAborted(status); }
+
+absl::Status SyntaxError() { return Refusal("ERR syntax error"); }
+
+absl::Status WrongArity(absl::string_view name) {
+  return Refusal(
+      absl::StrCat("ERR wrong number of arguments for '", name, "' command"));
+}
+
+absl::StatusOr<int64_t> ParseInteger(absl::string_view word) {
+  if (const std::optional<int64_t> number = crdt::IntegerOf(word)) {
+    return *number;
+  }
+  return Refusal("ERR value is not an integer or out of range");
+}
+
+absl::StatusOr<int64_t> AddIntegers(int64_t a, int64_t b) {
+  int64_t sum = 0;
+  if (!__builtin_add_overflow(a, b, &sum)) return sum;
+  return Refusal("ERR increment or decrement would overflow");
+}
+
+std::optional<long double> DecimalOf(const std::string& word) {
+  if (word.empty() || word.size() >= kDecimalBytesMax ||
+      absl::ascii_isspace(static_cast<unsigned char>(word.front()))) {
+    return std::nullopt;
+  }
+  char* end = nullptr;
+  errno = 0;
+  const long double number = std::strtold(word.c_str(), &end);
+  const bool out_of_range =
+      errno == ERANGE &&
+      (std::isinf(number) || std::fpclassify(number) == FP_ZERO);
+  if (end != word.c_str() + word.size() || out_of_range || std::isnan(number)) {
+    return std::nullopt;
+  }
+  return number;
+}
+
+Answer AddDecimals(long double a, long double b) {
+  const long double sum = a + b;
+  if (!std::isfinite(sum)) {
+    return Refusal("ERR increment would produce NaN or Infinity");
+  }
+  std::string text(kDecimalBytesMax, '\0');
+  const int bytes = std::snprintf(text.data(), text.size(), "%.17Lf", sum);
+  DOVETAIL_CHECK(bytes > 0 && static_cast<size_t>(bytes) < text.size());
+  text.resize(static_cast<size_t>(bytes));
+  text.resize(text.find_last_not_of('0') + 1);
+  if (text.back() == '.') text.pop_back();
+  return text == "-0" ? "0" : text;
+}
+
+absl::string_view NameOfType(Type type) {
+  if (type == Type::kMap) return "hash";
+  return type == Type::kString || type == Type::kSet ? crdt::TypeName(type)
+                                                     : "";
+}
+
+uint64_t StoredTime(int64_t at_ms) {
+  return std::min(static_cast<uint64_t>(at_ms), crdt::kExpiresMsMax - 1);
+}
+
+bool Call::Is(size_t i, absl::string_view option) const {
+  return absl::EqualsIgnoreCase(words()[i], option);
+}
+
+absl::StatusOr<Object> Call::Look(const std::string& key, Type type) {
+  Object object{{command_.bucket, key, type}};
+  // No such key can be there, and none is written: that says why.
+  if (key.empty() || key.size() > crdt::kKeyBytesMax) return object;
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::Objects::Outline outline,
+                            objects_.OutlineOf(object.id));
+  if (outline.size == 0 || crdt::HasExpired(outline.expires_ms, now_ms())) {
+    return object;
+  }
+  object.size = outline.size;
+  if (outline.expires_ms != crdt::kExpiresMsMax) {
+    object.expires_ms = outline.expires_ms;
+  }
+  return object;
+}
+
+absl::StatusOr<Object> Call::Find(const std::string& key, Type type) {
+  DOVETAIL_ASSIGN_OR_RETURN(Object object, Look(key, type));
+  if (object.size > 0) return object;
+  for (const Type other : kKeyTypes) {
+    if (other == type) continue;
+    DOVETAIL_ASSIGN_OR_RETURN(const Object instead, Look(key, other));
+    if (instead.size == 0) continue;
+    return Refusal(
+        "WRONGTYPE Operation against a key holding the wrong kind of value");
+  }
+  return object;
+}
+
+absl::StatusOr<std::vector<Object>> Call::FindAll(const std::string& key) {
+  std::vector<Object> all;
+  for (const Type type : kKeyTypes) {
+    DOVETAIL_ASSIGN_OR_RETURN(Object object, Look(key, type));
+    if (object.size > 0) all.push_back(std::move(object));
+  }
+  return all;
+}
+
+absl::StatusOr<Cell> Call::Read(const Object& object,
+                                std::vector<crdt::Field> fields) {
+  Cell cell{object.id, std::move(fields), std::nullopt};
+  if (object.size == 0) return cell;
+  if (cell.fields.empty()) cell.expires_ms = object.expires_ms;
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const crdt::Leaf leaf,
+      objects_.Get(object.id, crdt::Path::OfFields(cell.fields)));
+  cell.value = crdt::StringValue(leaf);
+  cell.has_room = std::ranges::all_of(leaf.entries(), [](const auto& entry) {
+    const auto* const tally = std::get_if<crdt::Tally>(&entry.second);
+    return tally == nullptr ||
+           std::max(tally->added, tally->subtracted) < kOrdinaryAmount;
+  });
+  return cell;
+}
+
+absl::StatusOr<Cell> Call::Read(const Object& string) {
+  return Read(string, std::vector<crdt::Field>());
+}
+
+absl::StatusOr<Cell> Call::Read(const Object& hash, const std::string& field) {
+  return Read(hash, std::vector<crdt::Field>{{field, Type::kString}});
+}
+
+absl::StatusOr<Cell> Call::FindString(const std::string& key) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Object string, Find(key, Type::kString));
+  return Read(string);
+}
+
+crdt::Operation& Call::Do(const crdt::ObjectId& object, Verb verb) {
+  crdt::Operation& operation = operations_.emplace_back();
+  operation.object = object;
+  operation.verb = verb;
+  return operation;
+}
+
+void Call::Write(const Cell& cell, std::string value) {
+  crdt::Operation& write = Do(cell.object, Verb::kWrite);
+  write.fields = cell.fields;
+  write.value = std::move(value);
+  write.amount = static_cast<int64_t>(cell.expires_ms);
+}
+
+void Call::Add(const Cell& cell, int64_t amount, int64_t sum) {
+  constexpr auto kMost = static_cast<int64_t>(kOrdinaryAmount);
+  if (amount == 0 && cell.value) return;
+  // What no entry can take is written: exact here, though not beside a cut.
+  if (amount == 0 || !cell.has_room || amount >= kMost || amount <= -kMost) {
+    return Write(cell, absl::StrCat(sum));
+  }
+  crdt::Operation& add = Do(cell.object, Verb::kAdd);
+  add.fields = cell.fields;
+  add.amount = amount;
+}
+
+absl::Status Call::Replace(const std::string& key, std::string value,
+                           uint64_t expires_ms) {
+  for (const Type type : kKeyTypes) {
+    if (type == Type::kString) continue;
+    DOVETAIL_ASSIGN_OR_RETURN(const Object other, Look(key, type));
+    if (other.size > 0) Do(other.id, Verb::kDelete);
+  }
+  Write({{command_.bucket, key, Type::kString}, {}, std::nullopt, expires_ms},
+        std::move(value));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> Call::Delete(const std::string& key) {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::vector<Object> all, FindAll(key));
+  for (const Object& object : all) Do(object.id, Verb::kDelete);
+  return !all.empty();
+}
+
+void Call::Expire(const Object& object, int64_t at_ms) {
+  if (at_ms <= static_cast<int64_t>(now_ms())) {
+    Do(object.id, Verb::kDelete);
+    return;
+  }
+  Do(object.id, Verb::kExpireAt).amount =
+      static_cast<int64_t>(StoredTime(at_ms));
+}
+
+// The last time there is: it wins over a concurrent EXPIRE.
+void Call::Persist(const Object& object) {
+  Do(object.id, Verb::kExpireAt).amount =
+      static_cast<int64_t>(crdt::kExpiresMsMax);
+}
+
+}  // namespace dovetail::redis

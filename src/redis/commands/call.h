@@ -1,0 +1,128 @@
+// One command while it is planned: its words, the keys as Redis sees them, and
+// the operations that it comes to. Reads do not see these operations.
+//
+// A key of Redis is up to three objects: a string, a map of strings (a hash)
+// and a set. There are several only if they were begun on two sides of a cut. A
+// command works on the one of its type, and is refused only if that is absent
+// and another is there.
+#ifndef DOVETAIL_SRC_REDIS_COMMANDS_CALL_H_
+#define DOVETAIL_SRC_REDIS_COMMANDS_CALL_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "crdt/command_set.h"
+#include "crdt/type.h"
+#include "replica/splitmix.h"
+#include "src/redis/commands/command_table.h"
+#include "src/redis/resp.h"
+
+namespace dovetail::redis {
+
+// An error of the user's, in the words of Redis. Nothing is written.
+absl::Status Refusal(absl::string_view text);
+bool IsRefusal(const absl::Status& status);
+absl::Status SyntaxError();
+absl::Status WrongArity(absl::string_view name);
+
+// Errors of both: a Refusal.
+absl::StatusOr<int64_t> ParseInteger(absl::string_view word);
+absl::StatusOr<int64_t> AddIntegers(int64_t a, int64_t b);
+// As Redis reads and prints the numbers of INCRBYFLOAT.
+std::optional<long double> DecimalOf(const std::string& word);
+Answer AddDecimals(long double a, long double b);
+
+// In the order in which TYPE looks for them.
+inline constexpr crdt::Type kKeyTypes[] = {crdt::Type::kString,
+                                           crdt::Type::kMap, crdt::Type::kSet};
+// "string", "hash", "set"; empty for a type that Redis does not see.
+absl::string_view NameOfType(crdt::Type type);
+
+// What is under a key, of one type.
+struct Object {
+  crdt::ObjectId id;
+  uint64_t size = 0;        // 0: absent, or expired
+  uint64_t expires_ms = 0;  // 0: never, or absent
+};
+
+// A string: an object, or the field of a hash.
+struct Cell {
+  crdt::ObjectId object;
+  std::vector<crdt::Field> fields;
+  std::optional<std::string> value;
+  uint64_t expires_ms = 0;  // of an object
+  bool has_room = true;     // in its tallies, for any ordinary amount
+};
+
+class Call {
+ public:
+  // Both must outlive it.
+  Call(const crdt::Command& command, crdt::Objects& objects)
+      : command_(command), objects_(objects), random_(command.chance) {}
+
+  const Words& words() const { return command_.words; }
+  size_t size() const { return words().size(); }
+  const std::string& operator[](size_t i) const { return words()[i]; }
+  // Whether word `i` is `option`, in capitals or not.
+  bool Is(size_t i, absl::string_view option) const;
+  Protocol protocol() const { return static_cast<Protocol>(command_.dialect); }
+  uint64_t now_ms() const { return command_.now_ms; }
+  bool in_transaction() const { return command_.in_transaction; }
+  replica::SplitMix& random() { return random_; }
+  crdt::Objects& objects() { return objects_; }
+
+  // Whatever else is under the key.
+  absl::StatusOr<Object> Look(const std::string& key, crdt::Type type);
+  // Errors: WRONGTYPE.
+  absl::StatusOr<Object> Find(const std::string& key, crdt::Type type);
+  // Those that are there, in the order of kKeyTypes.
+  absl::StatusOr<std::vector<Object>> FindAll(const std::string& key);
+  absl::StatusOr<Cell> Read(const Object& string);
+  absl::StatusOr<Cell> Read(const Object& hash, const std::string& field);
+  // Find and Read.
+  absl::StatusOr<Cell> FindString(const std::string& key);
+
+  crdt::Operation& Do(const crdt::ObjectId& object, crdt::Verb verb);
+  // It expires when it did.
+  void Write(const Cell& cell, std::string value);
+  // `sum` is what it comes to here.
+  void Add(const Cell& cell, int64_t amount, int64_t sum);
+  // Makes the key this string, whatever it was. `expires_ms`: 0 for never.
+  absl::Status Replace(const std::string& key, std::string value,
+                       uint64_t expires_ms);
+  // Whether anything was there.
+  absl::StatusOr<bool> Delete(const std::string& key);
+  // A time that has come deletes it.
+  void Expire(const Object& object, int64_t at_ms);
+  void Persist(const Object& object);
+  void EndWithPage() { partial_ = true; }
+
+  crdt::CommandPlan PlanWith(std::string answer) && {
+    return {std::move(answer), std::move(operations_), partial_};
+  }
+
+ private:
+  absl::StatusOr<Cell> Read(const Object& object,
+                            std::vector<crdt::Field> fields);
+
+  const crdt::Command& command_;
+  crdt::Objects& objects_;
+  replica::SplitMix random_;
+  std::vector<crdt::Operation> operations_;
+  bool partial_ = false;
+};
+
+// What can be stored of a time after 1970: one that is beyond the year 9999
+// becomes the last moment before "never".
+uint64_t StoredTime(int64_t at_ms);
+
+}  // namespace dovetail::redis
+
+#endif  // DOVETAIL_SRC_REDIS_COMMANDS_CALL_H_

@@ -1,0 +1,72 @@
+// What hashes and sets have in common: members in the order of their names, of
+// which a shard goes through a bounded number in one turn.
+#ifndef DOVETAIL_SRC_REDIS_COMMANDS_COLLECTION_H_
+#define DOVETAIL_SRC_REDIS_COMMANDS_COLLECTION_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "src/redis/commands/call.h"
+#include "src/redis/resp.h"
+
+namespace dovetail::redis {
+
+// Of what one command reads or draws in one piece.
+inline constexpr size_t kMembersAtOnceMax = 100'000;
+inline constexpr size_t kMemberBytesAtOnceMax = 4 << 20;
+
+struct Member {
+  std::string name;
+  std::string value;  // in a hash
+};
+using Members = std::vector<Member>;
+
+// The first `count`, or fewer if they are large.
+absl::StatusOr<Members> ReadSome(Call& call, const Object& object,
+                                 size_t count);
+// Errors of these: a Refusal over one of the limits.
+absl::StatusOr<Members> ReadWhole(Call& call, const Object& object);
+// So many different ones, or all. Evenly drawn from up to 1,000; from more they
+// are neighbours at a place that is drawn.
+absl::StatusOr<Members> Draw(Call& call, const Object& object, uint64_t count);
+// As SRANDMEMBER: of a negative count so many, which need not differ.
+absl::StatusOr<Members> DrawAsAsked(Call& call, const Object& object,
+                                    int64_t count);
+// Errors: a Refusal.
+absl::StatusOr<int64_t> ParseCountToDraw(const std::string& word);
+absl::Status TooMuchAtOnce();
+
+// Writes them, however many they are.
+void AddMembers(Call& call, const crdt::ObjectId& object, Members members);
+// Requires: they differ, and are there. With the last the object goes, and so
+// does its time to live.
+void RemoveMembers(Call& call, const Object& object, Members members);
+
+// SMEMBERS, HGETALL, HKEYS and HVALS. A large object is answered in pages,
+// which the door asks for one after the other and puts together.
+Answer ReadAll(Call& call);
+struct Page {
+  Shape shape = Shape::kArray;
+  uint64_t count = 0;
+  absl::string_view items;                // in RESP
+  std::optional<absl::string_view> last;  // its name, if there is more
+};
+// nullopt: `answer` is whole, and in RESP.
+std::optional<Page> PageIn(absl::string_view answer);
+// What asks for the page after `last` of what `asked` was answered.
+Words NextPage(const Words& asked, absl::string_view last);
+
+// What asks for about `count` members, after the one named. Its answer is an
+// array: "1" if there is more, else "0"; then names, or names and values.
+Words ScanStep(crdt::Type type, const std::string& key, uint64_t count,
+               const std::optional<std::string>& after);
+
+}  // namespace dovetail::redis
+
+#endif  // DOVETAIL_SRC_REDIS_COMMANDS_COLLECTION_H_

@@ -1,0 +1,83 @@
+// The commands of Redis that have keys, by name.
+#ifndef DOVETAIL_SRC_REDIS_COMMANDS_COMMAND_TABLE_H_
+#define DOVETAIL_SRC_REDIS_COMMANDS_COMMAND_TABLE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "crdt/command_set.h"
+#include "replica/rights.h"
+
+namespace dovetail::redis {
+
+using crdt::Words;
+
+class Call;
+// In RESP. Errors: a Refusal (call.h), which becomes one in RESP; the
+// storage's.
+using Answer = absl::StatusOr<std::string>;
+
+// What it does to its keys. Each needs the right to read them, too: nearly all
+// answers say something of what was there.
+enum class Effect : uint8_t {
+  kReads,
+  kWrites,
+  kAnnounces,  // writes what others wait for (pipeline.h)
+  kDeletes,    // whole keys, now or later
+  kMoves,      // writes and deletes
+};
+
+// What becomes of keys in several partitions.
+enum class Across : uint8_t {
+  kRefused,
+  kEach,   // an array with what it answers for each key
+  kSum,    // of what it answers in each partition
+  kAllOk,  // the same, of "OK"
+};
+
+struct KeyPlaces {
+  int first = 1;
+  int last = 1;  // -1: the last word
+  int step = 1;
+};
+
+struct CommandRow {
+  absl::string_view name;  // in small letters
+  int arity = 0;           // words; if negative, so many at least
+  Effect effect = Effect::kReads;
+  Answer (*run)(Call&) = nullptr;
+  KeyPlaces keys = {};
+  Across across = Across::kRefused;
+};
+
+// Those of each family.
+absl::Span<const CommandRow> BitCommands();
+absl::Span<const CommandRow> HashCommands();
+absl::Span<const CommandRow> KeyCommands();
+absl::Span<const CommandRow> SetCommands();
+absl::Span<const CommandRow> StringCommands();
+// Which the door sends for others, and no client does (collection.h).
+absl::Span<const CommandRow> PageCommands();
+inline constexpr absl::string_view kOwnPrefix = "dovetail.";
+
+// All of these, by name.
+const std::vector<const CommandRow*>& AllCommands();
+// Null if there is none. `name` is in small letters.
+const CommandRow* FindCommand(absl::string_view name);
+
+bool FitsArity(int arity, size_t words);
+// And keys that go with values have theirs.
+bool FitsArity(const CommandRow& row, size_t words);
+replica::RightsMask RightsFor(Effect effect);
+
+// For shards. The first word of a command is its name in small letters.
+const crdt::CommandSet& Commands();
+
+}  // namespace dovetail::redis
+
+#endif  // DOVETAIL_SRC_REDIS_COMMANDS_COMMAND_TABLE_H_

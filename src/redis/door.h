@@ -1,0 +1,62 @@
+// Where clients of Redis connect. It takes TLS and plain connections as the
+// node's own port does, and an identity has the same rights and limits at both.
+// On the thread of the node's loop.
+#ifndef DOVETAIL_SRC_REDIS_DOOR_H_
+#define DOVETAIL_SRC_REDIS_DOOR_H_
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "net/endpoint.h"
+#include "net/event_loop.h"
+#include "net/node.h"
+#include "net/tls/tls_context.h"
+
+namespace dovetail::redis {
+
+struct DoorOptions {
+  net::Endpoint listen;
+  std::shared_ptr<net::Trust> trust;  // null: all connections are plain
+  size_t connections_max = 10'000;
+  // Of one identity, with those at the node's own port.
+  size_t identity_connections_max = 2'000;
+  // Of commands and answers in all connections. Beyond it the client with most
+  // loses its largest connection.
+  size_t bytes_max = 512 << 20;
+  bool may_flush = false;
+  std::string version;
+  std::function<void(absl::string_view)> log;
+};
+
+class Door {
+ public:
+  // `loop` and `node` must outlive it, and the node must not be stopped before
+  // it goes. Errors: of Listener::Open.
+  static absl::StatusOr<std::unique_ptr<Door>> Open(net::EventLoop& loop,
+                                                    net::Node& node,
+                                                    DoorOptions options);
+  // Closes all connections.
+  ~Door();
+  Door(const Door&) = delete;
+  Door& operator=(const Door&) = delete;
+
+  // Takes no more connections, and ends each when what it has begun is
+  // answered. `done` runs once: when all have ended, or after `max`.
+  void Drain(absl::Duration max, std::function<void()> done);
+
+  const net::Endpoint& endpoint() const;
+
+ private:
+  class Impl;
+  explicit Door(std::shared_ptr<Impl> impl);
+  std::shared_ptr<Impl> impl_;
+};
+
+}  // namespace dovetail::redis
+
+#endif  // DOVETAIL_SRC_REDIS_DOOR_H_

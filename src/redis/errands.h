@@ -1,0 +1,84 @@
+// Commands that the door carries out in several rounds of others, or of
+// listings: SCAN, KEYS, SINTER and the like. A connection does nothing else
+// meanwhile. Other clients do, so none of them sees one moment.
+#ifndef DOVETAIL_SRC_REDIS_ERRANDS_H_
+#define DOVETAIL_SRC_REDIS_ERRANDS_H_
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "src/redis/backend.h"
+#include "src/redis/pipeline.h"
+
+namespace dovetail::redis {
+
+// One such command while it is under way. It outlives what it is called back
+// by.
+class Errand {
+ public:
+  // The references must outlive it.
+  Errand(Words words, int database, Protocol protocol, Pipeline& pipeline,
+         Backend& backend);
+
+  const Words& words() const { return words_; }
+  Protocol protocol() const { return protocol_; }
+  Backend& backend() { return backend_; }
+  // Of what follows.
+  void Select(int database);
+
+  // Runs them side by side. Their answers are in RESP2. The first that is an
+  // error ends the errand.
+  void Ask(std::vector<Words> commands,
+           std::function<void(std::vector<std::string>&)> done);
+
+  struct Keys {
+    std::vector<std::string> keys;    // each once
+    std::optional<std::string> last;  // if there is more: to go on after
+  };
+  // About `count`, of the types of Redis, or of the one called `type`.
+  void List(const std::string& prefix, const std::optional<std::string>& after,
+            size_t count, const std::string& type,
+            std::function<void(Keys)> done);
+
+  // It keeps these until its end.
+  void Hold(const std::vector<std::string>& keys) {
+    bytes_ += replica::BytesOf(keys);
+  }
+  void End(std::string answer) { answer_ = std::move(answer); }
+  void Fail(const absl::Status& why) { End(AnswerOf(why)); }
+  // Once it has ended.
+  std::optional<std::string>& answer() { return answer_; }
+  size_t bytes() const { return bytes_; }
+
+ private:
+  const Words words_;
+  const Protocol protocol_;
+  std::string bucket_;
+  Pipeline& pipeline_;
+  Backend& backend_;
+  std::optional<std::string> answer_;
+  size_t bytes_ = 0;  // of answers that it holds
+};
+
+struct ErrandRow {
+  absl::string_view name;
+  int arity = 0;  // as in CommandRow
+  // Errors: those that it has for the client at once.
+  absl::Status (*start)(Errand&) = nullptr;
+};
+// Null if there is none.
+const ErrandRow* FindErrand(absl::string_view name);
+std::vector<const ErrandRow*> AllErrands();
+// Those of each family.
+absl::Span<const ErrandRow> ScanErrands();
+absl::Span<const ErrandRow> SetErrands();
+
+}  // namespace dovetail::redis
+
+#endif  // DOVETAIL_SRC_REDIS_ERRANDS_H_

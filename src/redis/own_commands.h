@@ -1,0 +1,43 @@
+// Commands that the connection answers by itself, without any key.
+#ifndef DOVETAIL_SRC_REDIS_OWN_COMMANDS_H_
+#define DOVETAIL_SRC_REDIS_OWN_COMMANDS_H_
+
+#include <optional>
+#include <string>
+
+#include "absl/strings/string_view.h"
+#include "src/redis/backend.h"
+#include "src/redis/commands/command_table.h"
+#include "src/redis/resp.h"
+
+namespace dovetail::redis {
+
+// What a client has chosen for its connection.
+struct Choices {
+  int database = 0;
+  Protocol protocol = Protocol::kResp2;
+  std::string name;
+};
+
+struct OwnCall {
+  const Words& words;
+  Choices& choices;
+  const Backend& backend;
+};
+
+struct OwnRow {
+  absl::string_view name;
+  int arity = 0;  // as in CommandRow
+  Answer (*run)(const OwnCall&) = nullptr;
+  bool in_transactions = true;
+};
+// Null if there is none.
+const OwnRow* FindOwnCommand(absl::string_view name);
+
+// For a command that is in no table: what to do instead, if it makes no sense
+// here, and else the words of Redis, in which clients look for "unknown".
+absl::Status NoSuchCommand(const Words& words);
+
+}  // namespace dovetail::redis
+
+#endif  // DOVETAIL_SRC_REDIS_OWN_COMMANDS_H_

@@ -1,0 +1,301 @@
+#include "src/redis/pipeline.h"
+
+#include <algorithm>
+#include <iterator>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "replica/maybe.h"
+#include "replica/retry_after.h"
+
+namespace dovetail::redis {
+namespace {
+
+// Beyond one of them the connection is not read from. Clients write a pipeline
+// to its end before they read, so much may stay unread.
+constexpr size_t kOpenUnitsMax = 1'024;
+constexpr size_t kOpenBytesMax = 16 << 20;
+constexpr size_t kUnreadBytesMax = 64 << 20;
+
+constexpr size_t kBatchesMax = 256;
+constexpr size_t kBatchCommandsMax = 256;
+constexpr size_t kBatchBytesMax = 1 << 20;
+// Of the answers to a batch that is not the oldest.
+constexpr size_t kLittleBytes = 64 << 10;
+// What an answer takes beside its text while it waits for its turn.
+constexpr size_t kSlotBytes = 128;
+constexpr int kRefusalsMax = 2;
+
+}  // namespace
+
+std::shared_ptr<Pipeline::Slot> Pipeline::NewSlot(const Pieces& pieces) {
+  auto slot = std::make_shared<Slot>();
+  slot->across = pieces.row->across;
+  slot->missing = slot->across == Across::kEach ? 1 : pieces.each.size();
+  answer_bytes_ += kSlotBytes;
+  return slot;
+}
+
+Pipeline::Unit Pipeline::UnitOf(const Pieces& pieces, Piece piece,
+                                std::shared_ptr<Slot> slot) {
+  Unit unit;
+  unit.partition = piece.partition;
+  unit.protocol = pieces.protocol;
+  unit.bytes = replica::BytesOf(piece.call->words);
+  unit.announces = pieces.row->effect == Effect::kAnnounces;
+  unit.is_awaited = !unit.announces && pieces.row->effect != Effect::kReads;
+  unit.commands.push_back({std::move(piece.call), std::move(slot)});
+  return unit;
+}
+
+std::vector<Pipeline::Unit> Pipeline::UnitsOf(Step step) {
+  std::vector<Unit> units;
+  auto* const pieces = std::get_if<Pieces>(&step);
+  if (pieces == nullptr) {
+    order_.push_back(std::make_shared<Slot>());
+    order_.back()->text = std::get<std::string>(std::move(step));
+    answer_bytes_ += kSlotBytes + order_.back()->text.size();
+    return units;
+  }
+  const bool each = pieces->row->across == Across::kEach;
+  if (each) Add(ArrayHeader(pieces->each.size()));
+  for (Piece& piece : pieces->each) {
+    if (each || units.empty()) order_.push_back(NewSlot(*pieces));
+    units.push_back(UnitOf(*pieces, std::move(piece), order_.back()));
+  }
+  return units;
+}
+
+void Pipeline::Add(Step step) {
+  for (Unit& unit : UnitsOf(std::move(step))) Queue(std::move(unit));
+}
+
+void Pipeline::AddTransaction(std::vector<Step> steps) {
+  std::vector<Unit> parts;
+  std::map<std::pair<replica::PartitionId, std::string>, size_t> places;
+  for (Step& step : steps) {
+    for (Unit& unit : UnitsOf(std::move(step))) {
+      const auto [place, is_new] = places.try_emplace(
+          {unit.partition, unit.commands.front().call->bucket}, parts.size());
+      if (is_new) {
+        parts.push_back(std::move(unit));
+        continue;
+      }
+      Unit& part = parts[place->second];
+      part.commands.push_back(std::move(unit.commands.front()));
+      part.bytes += unit.bytes;
+      part.announces = part.announces || unit.announces;
+      part.is_awaited = part.is_awaited || unit.is_awaited;
+    }
+  }
+  std::stable_partition(parts.begin(), parts.end(),
+                        [](const Unit& part) { return !part.announces; });
+  for (Unit& part : parts) {
+    part.transaction = true;
+    part.is_awaited = part.is_awaited || part.announces;
+    Queue(std::move(part));
+  }
+}
+
+void Pipeline::Ask(Pieces pieces, std::function<void(std::string)> done) {
+  const std::shared_ptr<Slot> slot = NewSlot(pieces);
+  slot->done = std::move(done);
+  for (Piece& piece : pieces.each)
+    Queue(UnitOf(pieces, std::move(piece), slot));
+}
+
+void Pipeline::Queue(Unit unit) {
+  unit.number = next_number_++;
+  open_.insert(open_.end(), unit.number);
+  if (unit.is_awaited) awaited_.insert(awaited_.end(), unit.number);
+  command_bytes_ += unit.bytes;
+  Line& line = lines_[unit.partition];
+  if (line.sent == 0) ready_.insert(unit.partition);
+  line.units.push_back(std::move(unit));
+}
+
+bool Pipeline::IsFull(size_t unsent) const {
+  return open_.size() >= kOpenUnitsMax || command_bytes_ >= kOpenBytesMax ||
+         unsent + answer_bytes_ >= kUnreadBytesMax;
+}
+
+bool Pipeline::MayGo(const Unit& unit) const {
+  if (unit.number == *open_.begin()) return true;
+  return !unit.needs_room && answer_bytes_ < kUnreadBytesMax &&
+         (!unit.announces || awaited_.empty() ||
+          *awaited_.begin() >= unit.number);
+}
+
+std::optional<net::CommandPort::Run> Pipeline::BatchOf(Line& line) {
+  const Unit& first = line.units.front();
+  const auto kind = [](const Unit& unit) {
+    return std::tie(unit.commands.front().call->bucket, unit.protocol);
+  };
+  size_t count = 0;
+  size_t bytes = 0;
+  for (const Unit& unit : line.units) {
+    const bool joins = !first.transaction && !unit.transaction &&
+                       kind(unit) == kind(first) && count < kBatchCommandsMax &&
+                       bytes + unit.bytes <= kBatchBytesMax;
+    if ((count > 0 && !joins) || !MayGo(unit)) break;
+    ++count;
+    bytes += unit.bytes;
+  }
+  if (count == 0) return std::nullopt;
+  const absl::Status admitted =
+      backend_.Admit({first.transaction ? std::ssize(first.commands)
+                                        : static_cast<int64_t>(count),
+                      static_cast<int64_t>(bytes)});
+  if (!admitted.ok()) {
+    Pause(replica::RetryAfterOf(admitted).value_or(absl::Seconds(1)));
+    return std::nullopt;
+  }
+  net::CommandPort::Run run;
+  run.partition = first.partition;
+  run.batch.dialect = static_cast<uint8_t>(first.protocol);
+  run.batch.chance = backend_.Draw();
+  run.batch.transaction = first.transaction;
+  run.batch.first_whole = first.number == *open_.begin();
+  if (!run.batch.first_whole) run.batch.answer_bytes_max = kLittleBytes;
+  for (line.sent = 0; line.sent < count; ++line.sent) {
+    for (const Command& command : line.units[line.sent].commands) {
+      run.commands.push_back(command.call);
+    }
+  }
+  run.done = [this,
+              partition = run.partition](replica::CommandAnswers answers) {
+    OnAnswers(partition, std::move(answers));
+  };
+  return run;
+}
+
+void Pipeline::Send(size_t unsent) {
+  if (unsent >= kUnreadBytesMax) return;
+  std::vector<net::CommandPort::Run> runs;
+  for (auto it = ready_.begin(); it != ready_.end() && !paused_;) {
+    Line& line = lines_.at(*it);
+    const bool oldest = line.units.front().number == *open_.begin();
+    std::optional<net::CommandPort::Run> run =
+        batches_ < kBatchesMax || oldest ? BatchOf(line) : std::nullopt;
+    it = run ? ready_.erase(it) : std::next(it);
+    if (!run) continue;
+    ++batches_;
+    runs.push_back(*std::move(run));
+  }
+  if (!runs.empty()) backend_.Submit(std::move(runs));
+}
+
+void Pipeline::Pause(absl::Duration pause) {
+  if (std::exchange(paused_, true)) return;
+  backend_.After(pause, [this] { paused_ = false; });
+}
+
+bool Pipeline::TriesAgain(Unit& unit, const absl::Status& refusal) {
+  const std::optional<absl::Duration> pause = replica::RetryAfterOf(refusal);
+  if (!pause || replica::MayHaveTakenEffect(refusal) ||
+      unit.refusals++ == kRefusalsMax) {
+    return false;
+  }
+  Pause(*pause);
+  return true;
+}
+
+void Pipeline::OnAnswers(replica::PartitionId partition,
+                         replica::CommandAnswers answers) {
+  --batches_;
+  Line& line = lines_.at(partition);
+  if (answers.empty()) {
+    line.units.front().needs_room = true;
+  } else if (std::ranges::all_of(answers,
+                                 [&](const auto& answer) {
+                                   return answer.status() ==
+                                          answers.front().status();
+                                 }) &&
+             TriesAgain(line.units.front(), answers.front().status())) {
+    answers.clear();
+  }
+  // Slots are filled last: that may add to the lines.
+  std::vector<std::pair<std::shared_ptr<Slot>, std::string>> filled;
+  for (auto next = answers.begin(); next != answers.end();) {
+    Unit& unit = line.units.front();
+    const std::optional<Page> page =
+        next->ok() && !unit.transaction ? PageIn(**next) : std::nullopt;
+    if (page) {
+      std::optional<std::string> whole = Gather(unit, *page);
+      if (!whole) break;
+      *next = *std::move(whole);
+    }
+    for (Command& command : unit.commands) {
+      filled.emplace_back(
+          std::move(command.slot),
+          next->ok() ? *std::move(*next) : AnswerOf(next->status()));
+      ++next;
+    }
+    open_.erase(unit.number);
+    awaited_.erase(unit.number);
+    command_bytes_ -= unit.bytes;
+    line.units.pop_front();
+  }
+  line.sent = 0;
+  if (line.units.empty()) {
+    lines_.erase(partition);
+  } else {
+    ready_.insert(partition);
+  }
+  for (auto& [slot, answer] : filled) Fill(*slot, std::move(answer));
+}
+
+std::optional<std::string> Pipeline::Gather(Unit& unit, const Page& page) {
+  Command& command = unit.commands.front();
+  Slot& slot = *command.slot;
+  slot.text.append(page.items.data(), page.items.size());
+  slot.sum += static_cast<int64_t>(page.count);
+  answer_bytes_ += page.items.size();
+  if (!page.last) {
+    return Header(page.shape, static_cast<size_t>(slot.sum), unit.protocol) +
+           slot.text;
+  }
+  if (slot.text.size() > kAnswerBytesMax) {
+    return Error(absl::StrCat("ERR the answer is too large; the limit is ",
+                              kAnswerBytesMax,
+                              " bytes (kAnswerBytesMax): use SSCAN or HSCAN"));
+  }
+  absl::StatusOr<net::Allowed<net::CommandCall>> next = backend_.gate().Pass(
+      {command.call->bucket, NextPage(command.call->words, *page.last),
+       command.call->needs},
+      Commands());
+  if (!next.ok()) return AnswerOf(next.status());
+  command.call = *std::move(next);
+  unit.needs_room = true;
+  return std::nullopt;
+}
+
+void Pipeline::Fill(Slot& slot, std::string answer) {
+  answer_bytes_ -= slot.text.size();
+  const bool combines =
+      slot.across == Across::kSum || slot.across == Across::kAllOk;
+  // Of several pieces the first error stays.
+  if (!combines || slot.text.empty() || !IsError(slot.text)) {
+    const bool adds = slot.across == Across::kSum && !IsError(answer);
+    slot.text =
+        adds ? Integer(slot.sum += NumberIn(answer)) : std::move(answer);
+  }
+  if (--slot.missing > 0 || !slot.done) {
+    answer_bytes_ += slot.text.size();
+    return;
+  }
+  answer_bytes_ -= kSlotBytes;
+  slot.done(std::move(slot.text));
+}
+
+void Pipeline::TakeAnswers(std::string& out) {
+  for (; !order_.empty() && order_.front()->missing == 0; order_.pop_front()) {
+    std::string& text = order_.front()->text;
+    answer_bytes_ -= kSlotBytes + text.size();
+    out.empty() && text.size() > out.capacity() ? out = std::move(text)
+                                                : out += text;
+  }
+}
+
+}  // namespace dovetail::redis

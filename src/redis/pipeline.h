@@ -1,0 +1,128 @@
+// The commands of one connection on their way, and their answers in order.
+//
+// Commands on one partition run in order, and those that wait for it go as one
+// batch; partitions work side by side. What announces something, as SADD does,
+// waits until the other writes before it are answered: who finds the member
+// finds what it names. The parts of a transaction that announce go last, and
+// one by one.
+//
+// Nobody knows how long an answer will be. So each batch but that of the oldest
+// command may answer only a little; a command that needs more is not run, and
+// is sent again when it is the oldest.
+#ifndef DOVETAIL_SRC_REDIS_PIPELINE_H_
+#define DOVETAIL_SRC_REDIS_PIPELINE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "src/redis/backend.h"
+#include "src/redis/commands/collection.h"
+#include "src/redis/split.h"
+
+namespace dovetail::redis {
+
+// Of one answer that is put together from pages.
+inline constexpr size_t kAnswerBytesMax = 128 << 20;
+
+// An answer that is known, or a command.
+using Step = std::variant<std::string, Pieces>;
+
+class Pipeline {
+ public:
+  // `backend` must outlive it.
+  explicit Pipeline(Backend& backend) : backend_(backend) {}
+
+  void Add(Step step);
+  // Those of one partition are run and written as one.
+  void AddTransaction(std::vector<Step> steps);
+  // Its answer goes to `done`, and not to the client. Requires: not
+  // Across::kEach.
+  void Ask(Pieces pieces, std::function<void(std::string)> done);
+
+  // Sends what may go. `unsent`: bytes of answers that the client has not
+  // taken.
+  void Send(size_t unsent);
+  // Appends the answers whose turn it is.
+  void TakeAnswers(std::string& out);
+
+  // No command is without its answer.
+  bool idle() const { return open_.empty(); }
+  // No more is to be added for now.
+  bool IsFull(size_t unsent) const;
+  size_t bytes() const { return command_bytes_ + answer_bytes_; }
+
+ private:
+  // The place of one answer.
+  struct Slot {
+    std::string text;
+    size_t missing = 0;  // pieces
+    Across across = Across::kRefused;
+    int64_t sum = 0;  // or the items of its pages
+    std::function<void(std::string)> done;
+  };
+  struct Command {
+    net::Allowed<net::CommandCall> call;
+    std::shared_ptr<Slot> slot;
+  };
+  // What is run together or not at all.
+  struct Unit {
+    uint64_t number = 0;  // in the order in which they were added
+    replica::PartitionId partition{};
+    Protocol protocol = Protocol::kResp2;
+    std::vector<Command> commands;
+    size_t bytes = 0;
+    bool transaction = false;
+    bool announces = false;
+    bool is_awaited = false;  // by what announces
+    bool needs_room = false;
+    int refusals = 0;
+  };
+  // Of one partition. The first `sent` are in flight.
+  struct Line {
+    std::deque<Unit> units;
+    size_t sent = 0;
+  };
+
+  std::shared_ptr<Slot> NewSlot(const Pieces& pieces);
+  // A unit for each piece.
+  std::vector<Unit> UnitsOf(Step step);
+  static Unit UnitOf(const Pieces& pieces, Piece piece,
+                     std::shared_ptr<Slot> slot);
+  void Queue(Unit unit);
+  bool MayGo(const Unit& unit) const;
+  // nullopt: its first unit has to wait.
+  std::optional<net::CommandPort::Run> BatchOf(Line& line);
+  void OnAnswers(replica::PartitionId partition,
+                 replica::CommandAnswers answers);
+  // Whether the unit is to be sent again after a pause.
+  bool TriesAgain(Unit& unit, const absl::Status& refusal);
+  void Pause(absl::Duration pause);
+  // The whole answer, or nullopt: `unit` now asks for the next page.
+  std::optional<std::string> Gather(Unit& unit, const Page& page);
+  void Fill(Slot& slot, std::string answer);
+
+  Backend& backend_;
+  std::deque<std::shared_ptr<Slot>> order_;
+  std::map<replica::PartitionId, Line> lines_;
+  std::set<replica::PartitionId> ready_;  // with units, and none in flight
+  uint64_t next_number_ = 1;
+  std::set<uint64_t> open_;
+  std::set<uint64_t> awaited_;
+  size_t batches_ = 0;  // in flight
+  bool paused_ = false;
+  size_t command_bytes_ = 0;
+  size_t answer_bytes_ = 0;
+};
+
+}  // namespace dovetail::redis
+
+#endif  // DOVETAIL_SRC_REDIS_PIPELINE_H_

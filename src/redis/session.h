@@ -1,0 +1,82 @@
+// One connection of a client of Redis, without its socket: bytes in, bytes out.
+//
+//   session.Feed(bytes);                 while wants_bytes()
+//   session.Work(out, unsent);           after that, and after each callback
+//   ... send `out`; close once it is sent and over()
+#ifndef DOVETAIL_SRC_REDIS_SESSION_H_
+#define DOVETAIL_SRC_REDIS_SESSION_H_
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "src/redis/backend.h"
+#include "src/redis/errands.h"
+#include "src/redis/own_commands.h"
+#include "src/redis/pipeline.h"
+#include "src/redis/resp_parser.h"
+
+namespace dovetail::redis {
+
+// Of the commands between MULTI and EXEC, as they lie in memory.
+inline constexpr size_t kTransactionBytesMax = 128 << 20;
+
+class Session {
+ public:
+  // `backend` must outlive it.
+  explicit Session(Backend& backend) : backend_(backend), pipeline_(backend) {}
+
+  void Feed(absl::string_view bytes);
+  // The client sends no more. What it has sent is carried out.
+  void EndOfInput() { input_ended_ = true; }
+  // The node stops: what has begun is answered, and what has come is refused.
+  void Stop() { stops_ = input_ended_ = true; }
+
+  // Goes on as far as it can, and appends the answers that are due. `sending`:
+  // bytes of earlier ones that are on their way to the client.
+  void Work(std::string& out, size_t sending);
+
+  bool wants_bytes() const { return starved_ && !input_ended_ && !quits_; }
+  bool over() const;
+  // In memory.
+  size_t bytes() const;
+
+ private:
+  struct Transaction {
+    std::vector<Step> steps;
+    size_t bytes = 0;
+    bool spoilt = false;  // a command was refused
+    int database_before = 0;
+  };
+
+  void Handle(Words words);
+  // MULTI and its kin; nullopt if it is none of them.
+  std::optional<std::string> Control(const Words& words);
+  std::string Exec();
+  void DropTransaction();
+  // Errors: why it cannot be run at all. nullopt: it has become `errand_`.
+  absl::StatusOr<std::optional<Step>> Prepare(Words words,
+                                              const std::string& as_sent);
+  void Refuse(std::string error);
+  // Whether the commands behind it may go on.
+  bool GoOnWithErrand();
+
+  Backend& backend_;
+  RespParser parser_;
+  Pipeline pipeline_;
+  Choices choices_;
+  std::optional<Transaction> transaction_;
+  std::optional<Errand> errand_;
+  const ErrandRow* to_start_ = nullptr;  // once all before it are answered
+  bool starved_ = true;
+  bool input_ended_ = false;
+  bool quits_ = false;
+  bool stops_ = false;
+};
+
+}  // namespace dovetail::redis
+
+#endif  // DOVETAIL_SRC_REDIS_SESSION_H_

@@ -1,0 +1,71 @@
+#include "src/redis/split.h"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <utility>
+
+#include "crdt/check.h"
+#include "src/redis/commands/call.h"
+
+namespace dovetail::redis {
+namespace {
+
+using Parts = std::vector<std::pair<replica::PartitionId, Words>>;
+
+absl::StatusOr<Parts> Whole(Words words, const Backend& backend) {
+  const std::vector<absl::string_view> keys = Commands().KeysOf(words);
+  const replica::PartitionId partition = backend.PartitionOf(keys.front());
+  if (std::any_of(keys.begin() + 1, keys.end(), [&](absl::string_view key) {
+        return backend.PartitionOf(key) != partition;
+      })) {
+    return Refusal(
+        "CROSSSLOT Keys in request don't hash to the same slot: this command "
+        "needs them in one partition; use a {tag}");
+  }
+  Parts one;
+  one.emplace_back(partition, std::move(words));
+  return one;
+}
+
+Parts ByKeys(const CommandRow& row, Words words, const Backend& backend) {
+  Parts parts;
+  std::map<replica::PartitionId, size_t> places;
+  for (auto key = words.begin() + 1; key != words.end(); key += row.keys.step) {
+    const replica::PartitionId partition = backend.PartitionOf(*key);
+    const size_t place =
+        row.across == Across::kEach
+            ? parts.size()
+            : places.try_emplace(partition, parts.size()).first->second;
+    if (place == parts.size()) parts.emplace_back(partition, Words{words[0]});
+    std::move(key, key + row.keys.step,
+              std::back_inserter(parts[place].second));
+  }
+  return parts;
+}
+
+}  // namespace
+
+absl::StatusOr<Pieces> Split(const CommandRow& row, Words words,
+                             const std::string& bucket, Protocol protocol,
+                             Backend& backend) {
+  DOVETAIL_ASSIGN_OR_RETURN(Parts parts,
+                            row.across == Across::kRefused
+                                ? Whole(std::move(words), backend)
+                                : ByKeys(row, std::move(words), backend));
+  Pieces pieces{&row, protocol, {}};
+  for (auto& [partition, its_words] : parts) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        net::Allowed<net::CommandCall> call,
+        backend.gate().Pass(
+            {bucket, std::move(its_words), RightsFor(row.effect)}, Commands()));
+    pieces.each.push_back({partition, std::move(call)});
+  }
+  return pieces;
+}
+
+std::string AnswerOf(const absl::Status& error) {
+  return IsRefusal(error) ? Error(error.message()) : ErrorOf(error);
+}
+
+}  // namespace dovetail::redis

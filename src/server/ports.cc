@@ -1,0 +1,53 @@
+#include "src/server/ports.h"
+
+#include <spdlog/spdlog.h>
+
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "net/event_loop.h"
+#include "net/rpc_server.h"
+#include "net/socket.h"
+
+namespace dovetail::server {
+
+absl::Status CheckPorts(const Config& config) {
+  const std::pair<const char*, std::optional<net::Endpoint>> ports[] = {
+      {"", config.client_endpoint},
+      {"", config.peer_endpoint},
+      {"metrics_listen: ", config.metrics_endpoint},
+      {"redis_listen: ", config.redis_endpoint}};
+  net::EventLoop loop;
+  // Open together: two of them may be the same.
+  std::vector<std::unique_ptr<net::Listener>> open;
+  for (const auto& [setting, endpoint] : ports) {
+    if (!endpoint) continue;
+    auto listener = net::Listener::Open(loop, *endpoint, [](net::Socket) {});
+    if (!listener.ok()) {
+      return {listener.status().code(),
+              absl::StrCat(setting, listener.status().message())};
+    }
+    open.push_back(*std::move(listener));
+  }
+  return absl::OkStatus();
+}
+
+DescriptorShares ShareOutDescriptors(const Config& config) {
+  const uint64_t descriptors = RaiseDescriptorLimit();
+  const size_t wanted = net::RpcServerOptions().connections_max;
+  const size_t ports = config.redis_endpoint ? 2 : 1;
+  DescriptorShares shares = ShareDescriptors(descriptors, ports * wanted);
+  shares.client_connections /= ports;
+  if (shares.client_connections < wanted) {
+    spdlog::warn(
+        "accepting at most {} clients at once, not {}: this process may open "
+        "only {} files (ulimit -Hn)",
+        shares.client_connections, wanted, descriptors);
+  }
+  return shares;
+}
+
+}  // namespace dovetail::server

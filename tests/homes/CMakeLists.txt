@@ -1,0 +1,28 @@
+dovetail_simulated(dovetail_redis_commands)
+
+add_library(dovetail_home_world STATIC judge.cc run.cc world.cc)
+target_compile_definitions(dovetail_home_world PRIVATE DOVETAIL_SIMULATION)
+target_link_libraries(dovetail_home_world
+  PUBLIC dovetail_redis_commands_sim dovetail_sim_support_sim dovetail_sim_hooks
+  PRIVATE dovetail_flags)
+
+find_package(CLI11 REQUIRED)
+add_executable(dovetail-home-sim main.cc)
+target_link_libraries(dovetail-home-sim
+  PRIVATE dovetail_home_world CLI11::CLI11 dovetail_flags)
+
+dovetail_test(home_tests
+  SOURCES ../doctest_main.cc message_test.cc stories_test.cc
+  LIBRARIES dovetail_home_world)
+
+add_test(NAME "homes: random faults give no wrong answer"
+         COMMAND dovetail-home-sim --seeds=45)
+# One a line, with a seed that catches it.
+file(STRINGS planted.txt planted REGEX "^[^#]")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS planted.txt)
+foreach(line IN LISTS planted)
+  string(REGEX MATCH "^(.*) \\| (.*)$" line "${line}")
+  add_test(NAME "homes: \"${CMAKE_MATCH_1}\" is caught"
+           COMMAND dovetail-home-sim --from=${CMAKE_MATCH_2} --seeds=500
+                   --hunt=${CMAKE_MATCH_1})
+endforeach()

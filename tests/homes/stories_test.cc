@@ -1,0 +1,288 @@
+// What docs/redis.md promises of cuts, and what only whole nodes can show.
+#include <doctest/doctest.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "crdt/limits.h"
+#include "replica/hash.h"
+#include "src/redis/resp.h"
+#include "tests/homes/world.h"
+
+namespace dovetail::homes {
+namespace {
+
+using crdt::Type;
+
+class Story : public World {
+ public:
+  explicit Story(const Setup& setup) : World(setup) {
+    RunFor(absl::Seconds(3));
+  }
+  Story() : Story(Setup()) {}
+
+  // Answers on one line: "$1 a", ":7".
+  std::shared_ptr<std::string> Begin(size_t node, replica::CommandBatch batch) {
+    auto said = std::make_shared<std::string>();
+    Send(node, std::move(batch),
+         [said](const std::optional<replica::CommandAnswers>& answers) {
+           REQUIRE(answers.has_value());
+           for (const auto& answer : *answers) {
+             *said += answer.ok() ? *answer : redis::ErrorOf(answer.status());
+           }
+           *said = absl::StrReplaceAll(*said, {{"\r\n", " "}});
+           said->pop_back();
+         });
+    return said;
+  }
+  std::string Wait(const std::shared_ptr<std::string>& said) {
+    while (said->empty()) RunFor(absl::Milliseconds(1));
+    return *said;
+  }
+  // Commands with "; " between them.
+  static replica::CommandBatch Batch(const std::string& text) {
+    replica::CommandBatch batch;
+    for (const absl::string_view command : absl::StrSplit(text, "; ")) {
+      batch.commands.push_back(absl::StrSplit(command, ' '));
+    }
+    return batch;
+  }
+  std::string Do(size_t node, const std::string& text) {
+    return Wait(Begin(node, Batch(text)));
+  }
+  std::string Transact(size_t node, const std::string& text) {
+    replica::CommandBatch batch = Batch(text);
+    batch.transaction = true;
+    return Wait(Begin(node, std::move(batch)));
+  }
+  void Fill(const std::string& set, int members) {
+    replica::CommandBatch batch = Batch("sadd " + set);
+    for (int i = 0; i < members; ++i) {
+      batch.commands.front().push_back(absl::StrCat("m", i));
+    }
+    REQUIRE(Wait(Begin(0, std::move(batch))) == absl::StrCat(":", members));
+  }
+
+  // Node 0 from the others.
+  void SetCut(bool cut) {
+    RunFor(absl::Milliseconds(100));
+    for (const size_t peer : {size_t{1}, size_t{2}}) {
+      cut ? Break(0, peer) : Mend(0, peer);
+      cut ? Break(peer, 0) : Mend(peer, 0);
+    }
+    RunFor(absl::Seconds(4));
+  }
+  uint64_t Deltas() { return shard(1).stats().deltas_applied; }
+  size_t Rows() {
+    size_t rows = 0;
+    for (uint16_t p = 0; p < 4; ++p) {
+      rows += shard(0).DumpRows(replica::PartitionId{p})->size();
+    }
+    return rows;
+  }
+};
+
+struct Row {
+  const char* before;
+  const char* first;   // on one side
+  const char* second;  // on the other, later
+  const char* then;
+  const char* answer;
+};
+
+TEST_CASE("Redis: what two sides of a cut have written comes together") {
+  const Row rows[] = {
+      {"set n 5", "set n 10", "incr n", "get n", "$2 11"},
+      {"incrby n 5", "del n", "incr n", "get n", "$1 1"},
+      {"set n 5", "incrby n 2", "incrby n 3", "get n", "$2 10"},
+      {"set n 5", "set n word", "incr n", "get n; incr n",
+       "$4 word -ERR value is not an integer or out of range"},
+      {"hset h f 5", "hset h f 10", "hincrby h f 1", "hget h f", "$2 11"},
+      {"del k", "set k b ex 60", "set k a", "get k; ttl k", "$1 a :-1"},
+      {"del k", "set k a", "set k b exat 1900000000", "get k; expiretime k",
+       "$1 b :1900000000"},
+      {"set k v", "expireat k 1900000050", "expireat k 1900000010",
+       "expiretime k", ":1900000050"},
+      {"sadd k x; expire k 99", "persist k", "expire k 50", "ttl k", ":-1"},
+      {"sadd k y", "set k v", "sadd k x",
+       "get k; smembers k; type k; del k; exists k",
+       "$1 v *1 $1 x +string :1 :0"},
+      {"sadd k x y", "del k", "sadd k y z", "smembers k", "*2 $1 y $1 z"},
+      {"del l", "set l 1 nx", "set l 2 nx", "get l", "$1 2"},
+      {"set k a", "append k b", "append k c", "get k", "$2 ac"},
+  };
+  for (const Row& row : rows) {
+    CAPTURE(std::string(row.first));
+    Story story({.w = 1});
+    story.Do(0, row.before);
+    story.SetCut(true);
+    CHECK_FALSE(redis::IsError(story.Do(0, row.first)));
+    CHECK_FALSE(redis::IsError(story.Do(1, row.second)));
+    story.SetCut(false);
+    CHECK(story.Differences() == "");
+    CHECK(story.Do(2, row.then) == std::string(row.answer));
+  }
+}
+
+TEST_CASE("Redis: a side with fewer nodes than W reads, and does not write") {
+  Story story;
+  CHECK(story.Do(0, "incr n") == ":1");
+  story.SetCut(true);
+  CHECK(absl::StartsWith(story.Do(0, "incr n"), "-NOREPLICAS"));
+  CHECK(story.Do(0, "get n") == "$1 1");
+  story.SetCut(false);
+  CHECK(story.Do(0, "incr n") == ":2");
+}
+
+TEST_CASE("Redis: with strict quorums the smaller side is refused") {
+  Story story({.strict = true, .w = 1});
+  CHECK(story.Do(0, "incr n") == ":1");
+  story.SetCut(true);
+  CHECK(absl::StartsWith(story.Do(0, "incr n"), "-NOREPLICAS most owners"));
+  CHECK(absl::StartsWith(story.Do(0, "get n"), "-NOREPLICAS most owners"));
+  CHECK(story.Do(1, "incr n") == ":2");
+  story.SetCut(false);
+  CHECK(story.Do(0, "incr n") == ":3");
+}
+
+TEST_CASE("Redis: a home that dies is replaced within its lease") {
+  for (size_t dies = 0; dies < 3; ++dies) {
+    Story story;
+    CHECK(story.Do(0, "incr n") == ":1");
+    story.Kill(dies, /*power=*/false);
+    story.RunFor(absl::Milliseconds(10));
+    const absl::Duration began = story.now();
+    CHECK(story.Do((dies + 1) % 3, "incr n") == ":2");
+    CHECK(story.now() - began < absl::Milliseconds(650));
+  }
+}
+
+TEST_CASE("Redis: a home that is asked now and then takes no new term") {
+  Story story;
+  const auto terms = [&] {
+    return story.shard(0).stats().homes_taken +
+           story.shard(1).stats().homes_taken +
+           story.shard(2).stats().homes_taken;
+  };
+  for (size_t i = 1; i <= 9; ++i) {
+    CHECK(story.Do(i % 3, "incr n") == absl::StrCat(":", i));
+    story.RunFor(absl::Seconds(2));
+  }
+  CHECK(terms() == 1);
+}
+
+TEST_CASE("Redis: a transaction sees itself, and is one delta") {
+  Story story;
+  story.Fill("{t}s", 200);
+  story.RunFor(absl::Seconds(1));
+  const uint64_t before = story.Deltas();
+  CHECK(
+      story.Transact(0,
+                     "incr {t}n; incr {t}n; del {t}s; sadd {t}s a b; srem "
+                     "{t}s a; smembers {t}s; get {t}s; set {t}s x; get {t}n") ==
+      ":1 :2 :1 :2 :1 *1 $1 b -WRONGTYPE Operation against a key holding the "
+      "wrong kind of value +OK $1 2");
+  story.RunFor(absl::Seconds(1));
+  CHECK(story.Deltas() == before + 1);
+  CHECK(story.Do(2, "get {t}s; get {t}n") == "$1 x $1 2");
+}
+
+TEST_CASE("Redis: a transaction that cannot be written writes nothing") {
+  Story story;
+  const std::string large(crdt::kValueBytesMax, 'x');
+  const std::string said =
+      story.Transact(0, absl::StrCat("set {t}a ", large, "; set {t}b ", large,
+                                     "; set {t}c ", large));
+  CHECK(absl::StartsWith(said, "-ERR the transaction writes too much"));
+  CHECK(story.Rows() == 0);
+}
+
+TEST_CASE("Redis: a large key is replaced as one, while other keys go on") {
+  Story story;
+  story.Fill("{t}s", 30'000);
+  const auto replaced = story.Begin(0, Story::Batch("set {t}s v"));
+  story.RunFor(absl::Milliseconds(10));
+  const auto seen = story.Begin(1, Story::Batch("type {t}s"));
+  CHECK(story.Do(2, "incr {t}n") == ":1");
+  CHECK(replaced->empty());
+  CHECK(story.Wait(seen) == "+string");
+  CHECK(story.Wait(replaced) == "+OK");
+  story.RunFor(absl::Seconds(2));
+  CHECK(story.Rows() == 2);
+}
+
+TEST_CASE("Redis: a few words that change much are not all run in one turn") {
+  Story story;
+  story.Do(0, "setbit k 8000000 1");
+  std::string flips = "setbit k 0 1";
+  for (int i = 0; i < 200; ++i) absl::StrAppend(&flips, "; setbit k 0 ", i % 2);
+  CHECK(story.Do(0, flips) == ":0");
+  CHECK(absl::StrContains(story.Transact(0, flips), "(kWorkBytesMax)"));
+  CHECK(story.Do(0, "bitcount k") == ":2");
+}
+
+TEST_CASE("Redis: a rate limiter leaves nothing, also of processes that died") {
+  Story story;
+  for (size_t round = 0; round < 3; ++round) {
+    for (int key = 0; key < 20; ++key) {
+      const std::string name = absl::StrCat("ip", key);
+      CHECK(story.Transact(
+                round, absl::StrCat("incr ", name, "; expire ", name, " 20")) ==
+            absl::StrCat(":", round + 1, " :1"));
+    }
+    story.Kill(round, /*power=*/false);
+    story.RunFor(absl::Milliseconds(20));
+    story.Start(round);
+    story.RunFor(absl::Seconds(3));
+  }
+  story.RunFor(absl::Minutes(10));
+  CHECK(story.Differences() == "");
+  CHECK(story.Rows() == 0);
+}
+
+TEST_CASE("Redis: a lost disk gets back what is placed by slot") {
+  Story story;
+  story.Fill("s", 500);
+  for (int key = 0; key < 50; ++key) story.Do(0, absl::StrCat("incr k", key));
+  story.RunFor(absl::Seconds(30));  // the logs are empty
+  story.Kill(0, /*power=*/true);
+  story.disk(0).Wipe();
+  story.Start(0);
+  story.RunFor(absl::Seconds(60));
+  story.shard(0).ScrubAll({story.now(), 0});
+  story.RunFor(absl::Seconds(5));
+  CHECK(story.Differences() == "");
+  CHECK(story.Rows() == 550);
+}
+
+TEST_CASE("Redis: ordinary clients find the same objects") {
+  Story story;
+  const crdt::ObjectId object{replica::RedisBucket(0), "n", Type::kString};
+  story.Do(0, "set n 5");
+  crdt::Operation add;
+  add.object = object;
+  add.amount = 2;
+  replica::WriteRequest write{{add}};
+  CHECK(story.Ask(1, {{}, {}, write}).body.ok());
+  story.RunFor(absl::Milliseconds(20));
+  CHECK(story.Do(2, "incr n") == ":8");
+  replica::ReadRequest read;
+  read.spec.object = object;
+  const replica::ClientReply reply = story.Ask(2, {{}, {}, read});
+  REQUIRE(reply.body.ok());
+  CHECK(ToString(std::get<replica::ReadReply>(*reply.body).result.view) ==
+        "\"8\"");
+
+  write.id = {{crdt::MakeActorId(crdt::ActorKind::kSession, 1), 1}, {}};
+  CHECK(absl::StrContains(story.Ask(1, {{}, {}, write}).body.status().message(),
+                          "is a database of Redis"));
+}
+
+}  // namespace
+}  // namespace dovetail::homes

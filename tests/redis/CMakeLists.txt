@@ -1,0 +1,20 @@
+dovetail_test(redis_tests
+  SOURCES ../doctest_main.cc parser_test.cc session_test.cc
+  LIBRARIES dovetail_redis)
+
+# redis_test(SENTENCE FILE ARGUMENTS...)
+function(redis_test sentence file)
+  add_test(NAME "redis: ${sentence}"
+           COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}
+                   --bin $<TARGET_FILE_DIR:dovetaild> ${ARGN})
+  set_tests_properties("redis: ${sentence}" PROPERTIES
+                       TIMEOUT 240 SKIP_RETURN_CODE 77)
+endfunction()
+
+redis_test("random commands are answered as redis-server does"
+           oracle_test.py --commands 30000)
+redis_test("clients get in by certificate, and do what was granted"
+           clients_test.py)
+redis_test("large keys, large pipelines and bad input" limits_test.py)
+redis_test("no number is given twice while nodes die, pause and stop"
+           failover_test.py)

@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+"""Random commands get the same bytes from redis-server and from a cluster.
+
+  python3 tests/redis/oracle_test.py --bin build/dev/bin [--commands 1000000]
+
+They go in pipelines and transactions, in both protocols, to each node in turn.
+Members of sets and hashes are compared whatever their order.
+"""
+
+import os
+import random
+import shutil
+import subprocess
+import sys
+import time
+from typing import Iterator
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import random_commands  # noqa: E402
+from wire import Client, RedisCluster, free_port, harness  # noqa: E402
+
+PIPELINE_MAX = 60
+
+
+def comparable(command: list[bytes], parts: list[bytes]) -> list[bytes]:
+    name = command[0]
+    if name == b"exec":  # which item is whose would take a parser
+        return [parts[0], *sorted(parts[1:])] if command[1:] else parts
+    if name not in random_commands.UNORDERED:
+        return parts
+    head = 3 if name.endswith(b"scan") else 1
+    step = 2 if name in random_commands.PAIRS else 1
+    return parts[:head] + sorted(b"".join(parts[i:i + step])
+                                 for i in range(head, len(parts), step))
+
+
+def draw_pipeline(chance: random.Random) -> list[list[bytes]]:
+    commands = []
+    for _ in range(1 + chance.randrange(PIPELINE_MAX)):
+        if chance.random() < 0.05:
+            commands += random_commands.draw_transaction(chance)
+        else:
+            commands.append(random_commands.draw(chance))
+    return commands
+
+
+def compare(ours: Client, theirs: Client, commands: list[list[bytes]]
+            ) -> Iterator[str]:
+    ours.send(commands)
+    theirs.send(commands)
+    unordered = False
+    for i, command in enumerate(commands):
+        unordered = command[0] != b"multi" and (
+            unordered or command[0] in random_commands.UNORDERED)
+        kind = command + [b"unordered"] * (unordered and command == [b"exec"])
+        got, wanted = (comparable(kind, one.read()) for one in (ours, theirs))
+        if got != wanted:
+            yield f"{command}: {got}, and not {wanted}"
+            yield f"after {commands[max(0, i - 8):i]}"
+            return
+
+
+def connect(port: int) -> Client:
+    deadline = time.monotonic() + 10
+    while True:
+        try:
+            return Client(port)
+        except ConnectionRefusedError:
+            harness.require(time.monotonic() < deadline,
+                            "redis-server does not start")
+            time.sleep(0.05)
+
+
+def compare_all(cluster: RedisCluster, port: int, seed: int, count: int
+                ) -> Iterator[str]:
+    chance = random.Random(seed)
+    pairs = []
+    for node in cluster.nodes:
+        for protocol in (2, 3):
+            pairs.append((cluster.client(node), connect(port)))
+            for client in pairs[-1]:
+                client.call("hello", protocol)
+    done = 0
+    while done < count:
+        commands = draw_pipeline(chance)
+        findings = list(compare(*chance.choice(pairs), commands))
+        if findings:
+            yield from findings
+            return
+        done += len(commands)
+    print(f"  {done} commands")
+
+
+def play(options: "harness.argparse.Namespace", directory: str
+         ) -> Iterator[str]:
+    with RedisCluster(options.bin, directory) as cluster:
+        cluster.enable()
+        port = free_port(cluster.taken)
+        with subprocess.Popen(
+                ["setpriv", "--pdeathsig", "KILL", "redis-server", "--port",
+                 str(port), "--bind", "127.0.0.1", "--save", "", "--dir",
+                 directory], stdout=subprocess.DEVNULL) as server:
+            try:
+                yield from compare_all(cluster, port, options.seed,
+                                       options.commands)
+            finally:
+                server.kill()
+
+
+def main() -> int:
+    parser = harness.parser_of(__doc__)
+    harness.add_seed(parser)
+    parser.add_argument("--commands", type=int, default=30_000)
+    if shutil.which("redis-server") is None:
+        harness.skip("there is no redis-server")
+    return harness.run("oracle", parser, play)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

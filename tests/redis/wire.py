@@ -1,0 +1,106 @@
+"""A client of Redis that shows the bytes, and clusters that take such ones."""
+
+import os
+import socket
+import ssl
+import sys
+import time
+from typing import Optional, Sequence, Union
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, os.pardir, "real"))
+import harness  # noqa: E402
+from cluster import Cluster, Node, free_port  # noqa: E402
+
+Word = Union[bytes, str, int]
+Command = Sequence[Word]
+SECONDS_MAX = 90
+
+
+def encode(command: Command) -> bytes:
+    words = [w if isinstance(w, bytes) else str(w).encode() for w in command]
+    return b"*%d\r\n" % len(words) + b"".join(
+        b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
+
+
+class Client:
+    """`identity`: the file of a certificate; else it speaks plain."""
+
+    def __init__(self, port: int, identity: Optional[str] = None) -> None:
+        self.socket = socket.create_connection(("127.0.0.1", port), SECONDS_MAX)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if identity:
+            context = ssl.create_default_context(cafile=identity)
+            context.check_hostname = False
+            context.load_cert_chain(identity)
+            self.socket = context.wrap_socket(self.socket)
+        self.file = self.socket.makefile("rb")
+
+    def close(self) -> None:
+        self.file.close()
+        self.socket.close()
+
+    def send(self, commands: Sequence[Command]) -> None:
+        self.socket.sendall(b"".join(encode(one) for one in commands))
+
+    def read(self) -> list[bytes]:
+        """One answer: its first line, then each item or header within it."""
+        parts = []
+        missing = 1
+        while missing > 0:
+            line = self.file.readline()
+            if not line:
+                raise ConnectionError("the server has closed the connection")
+            missing -= 1
+            if line[:1] in b"$=" and line != b"$-1\r\n":
+                line += self.file.read(int(line[1:]) + 2)
+            elif line[:1] in b"*~%":
+                missing += max(0, int(line[1:])) * (2 if line[0] == 37 else 1)
+            parts.append(line)
+        return parts
+
+    def call(self, *command: Word) -> bytes:
+        self.send([command])
+        return b"".join(self.read())
+
+    def expect(self, begins: bytes, *command: Word) -> None:
+        answer = self.call(*command)
+        harness.require(answer.startswith(begins),
+                        f"{str(command)[:80]} gave {answer[:200]!r}")
+
+
+class RedisCluster(Cluster):
+    """Its nodes listen for clients of Redis, too."""
+
+    def __init__(self, binaries: str, directory: str,
+                 names: Sequence[str] = ("a", "b", "c"), secured: bool = False,
+                 shards: int = 2, partitions: int = 16) -> None:
+        super().__init__(binaries, directory, "redis_flush = true", names,
+                         secured=secured, shards=shards, partitions=partitions)
+        self.ports = {node.name: free_port(self.taken) for node in self.nodes}
+        for node in self.nodes:
+            with open(node.config, "r+", encoding="utf-8") as file:
+                rest = file.read()
+                file.seek(0)
+                file.write(f'redis_listen = "127.0.0.1:{self.port(node)}"\n'
+                           + rest)
+
+    def port(self, node: Node) -> int:
+        return self.ports[node.name]
+
+    def client(self, node: Node) -> Client:
+        return Client(self.port(node), os.environ["DOVETAIL_IDENTITY"])
+
+    def enable(self) -> None:
+        """Until every node has heard of it, and has every other in reach."""
+        deadline = time.monotonic() + 20
+        while self.run(["cluster", "enable-redis"], self.nodes[0],
+                       check=time.monotonic() > deadline).returncode != 0:
+            time.sleep(0.1)
+        for node in self.nodes:
+            client = self.client(node)
+            while client.call("exists", *range(100)) != b":0\r\n":
+                harness.require(time.monotonic() < deadline + 20,
+                                f"node {node.name} takes no commands")
+                time.sleep(0.05)
+            client.close()

@@ -1,0 +1,142 @@
+// What an owner answers to those who want to be the home.
+#include <doctest/doctest.h>
+
+#include <optional>
+#include <variant>
+
+#include "absl/strings/match.h"
+#include "replica/commands/command_message.h"
+#include "tests/replica/cluster.h"
+
+namespace dovetail::replica {
+namespace {
+
+using Kind = HomeAnswer::Kind;
+
+// Node 0 is the owner; the test speaks for the others.
+struct Owner {
+  Owner() { cluster.Advance(absl::Seconds(1)); }
+
+  HomeCall CallOf(uint32_t node, uint64_t number) {
+    return {{number, NodeId{node}, cluster.actor(node)},
+            cluster.placement().ring(),
+            cluster.actor(0),
+            1,
+            {}};
+  }
+  std::optional<Kind> Heard() {
+    std::optional<Kind> kind;
+    std::erase_if(cluster.network(), [&](const Cluster::InFlight& item) {
+      const auto* word = std::get_if<CommandMessage>(&item.message.body);
+      if (word == nullptr) return false;
+      last = std::get<HomeAnswer>(Decode(*word).value());
+      kind = last.kind;
+      return true;
+    });
+    return kind;
+  }
+  std::optional<Kind> Ask(const HomeCall& call) {
+    cluster.network().push_front(
+        {call.term.node, NodeId{0}, {{}, Encode(call)}});
+    cluster.Deliver(0);
+    return Heard();
+  }
+
+  Cluster cluster{3};
+  HomeAnswer last;
+};
+
+TEST_CASE("Grants: one node for a lease, and never a lesser term") {
+  Owner owner;
+  CHECK((owner.Ask(owner.CallOf(1, 5)) == Kind::kGranted));
+  CHECK((owner.Ask(owner.CallOf(2, 6)) == Kind::kPromised));
+  CHECK((owner.Ask(owner.CallOf(1, 7)) == Kind::kGranted));
+  owner.cluster.Advance(absl::Seconds(1));
+  CHECK((owner.Ask(owner.CallOf(2, 6)) == Kind::kOutbid));
+  CHECK((owner.Ask(owner.CallOf(2, 8)) == Kind::kGranted));
+}
+
+TEST_CASE("Grants: they outlast a loss of power") {
+  Owner owner;
+  CHECK((owner.Ask(owner.CallOf(1, 5)) == Kind::kGranted));
+  owner.cluster.Crash(0, owner.cluster.disk(0).unsynced_batches());
+  REQUIRE(owner.cluster.Start(0).ok());
+  CHECK((owner.Ask(owner.CallOf(2, 6)) == Kind::kPromised));
+  owner.cluster.Advance(absl::Seconds(1));
+  CHECK((owner.Ask(owner.CallOf(2, 4)) == Kind::kOutbid));
+}
+
+TEST_CASE("Grants: none is told that is not on disk") {
+  Owner owner;
+  owner.cluster.disk(0).FailCommit(1, absl::ResourceExhaustedError("full"));
+  CHECK_FALSE(owner.Ask(owner.CallOf(1, 5)).has_value());
+  owner.cluster.Advance(absl::Seconds(1));
+  CHECK((owner.Ask(owner.CallOf(1, 5)) == Kind::kGranted));
+  owner.cluster.Crash(0, owner.cluster.disk(0).unsynced_batches());
+  REQUIRE(owner.cluster.Start(0).ok());
+  owner.cluster.Advance(absl::Seconds(1));
+  CHECK((owner.Ask(owner.CallOf(2, 4)) == Kind::kOutbid));
+}
+
+TEST_CASE("Grants: who has started doubts until it has heard from all") {
+  Owner owner;
+  owner.cluster.Crash(0, owner.cluster.disk(0).unsynced_batches());
+  REQUIRE(owner.cluster.Start(0).ok());
+  HomeCall claim = owner.CallOf(1, 5);
+  claim.claims = true;
+  owner.cluster.network().clear();
+  owner.cluster.Advance(absl::Seconds(1));
+  REQUIRE((owner.Ask(claim) == Kind::kGranted));
+  CHECK(owner.last.doubts);
+  for (int second = 0; second < 30; ++second) {
+    owner.cluster.Advance(absl::Seconds(1));
+    owner.cluster.DeliverAll();
+  }
+  REQUIRE((owner.Ask(claim) == Kind::kGranted));
+  CHECK_FALSE(owner.last.doubts);
+}
+
+TEST_CASE("Grants: a term is for one ring") {
+  Owner owner;
+  HomeCall call = owner.CallOf(1, 5);
+  ++call.ring.epoch;
+  CHECK((owner.Ask(call) == Kind::kOtherRing));
+}
+
+TEST_CASE("Grants: a call is confirmed when its events have come") {
+  Owner owner;
+  REQUIRE(owner.cluster.Write(1, Count("n", 1)).ok());
+  owner.cluster.network().clear();
+  HomeCall call = owner.CallOf(1, 5);
+  call.needs = owner.cluster.at(1).ContextOf({}).applied;
+  CHECK_FALSE(owner.Ask(call).has_value());
+  owner.cluster.DeliverAll([](const Cluster::InFlight& item) {
+    return std::holds_alternative<CommandMessage>(item.message.body);
+  });
+  CHECK((owner.Heard() == Kind::kGranted));
+}
+
+TEST_CASE("Redis: no string is named to peers before the cluster is opened") {
+  Cluster cluster(3, 8);
+  crdt::Operation write = Op(crdt::Type::kString, crdt::Verb::kWrite, "k");
+  CHECK(absl::StrContains(cluster.Write(0, write).status().message(),
+                          "enable-redis"));
+  crdt::ReadSpec spec;
+  spec.object = write.object;
+  CHECK(absl::IsInvalidArgument(cluster.Read(0, spec, Cluster::R(3)).status()));
+  const RequestId listing =
+      cluster.BeginList(0, {"b", "", write.object}, Cluster::R(3));
+  CHECK(absl::IsInvalidArgument(cluster.Take(listing).value().body.status()));
+  CHECK(cluster.network().empty());
+
+  // Who has not heard of the opening yet takes what comes of it.
+  cluster.at(0).OpenForRedis();
+  for (const char* key : {"a", "b", "c"}) {
+    write.object = {"redis:0", key, crdt::Type::kString};
+    REQUIRE(cluster.Write(0, write).ok());
+  }
+  CHECK(cluster.Settle().has_value());
+}
+
+}  // namespace
+}  // namespace dovetail::replica
