@@ -177,6 +177,12 @@ TEST_CASE("Redis: a home that is asked now and then takes no new term") {
   CHECK(terms() == 1);
 }
 
+TEST_CASE("Redis: a time that is over does not end what comes after it") {
+  Story story;
+  CHECK(story.Transact(0, "set n 5 exat 1; incr n") == "+OK :1");
+  CHECK(story.Do(0, "get n; ttl n") == "$1 1 :-1");
+}
+
 TEST_CASE("Redis: a transaction sees itself, and is one delta") {
   Story story;
   story.Fill("{t}s", 200);

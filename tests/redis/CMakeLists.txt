@@ -12,7 +12,7 @@ function(redis_test sentence file)
 endfunction()
 
 redis_test("random commands are answered as redis-server does"
-           oracle_test.py --commands 30000)
+           oracle_test.py --commands 30000 --seed 296912271)
 redis_test("clients get in by certificate, and do what was granted"
            clients_test.py)
 redis_test("large keys, large pipelines and bad input" limits_test.py)

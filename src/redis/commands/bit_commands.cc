@@ -86,12 +86,12 @@ absl::StatusOr<Range> ParseRange(const Call& call, size_t at) {
   if (call.size() > at) {
     DOVETAIL_ASSIGN_OR_RETURN(range.first, ParseInteger(call[at]));
   }
-  if (call.size() > at + 1) {
-    DOVETAIL_ASSIGN_OR_RETURN(range.last, ParseInteger(call[at + 1]));
-  }
   if (call.size() > at + 2) {
     range.in_bits = call.Is(at + 2, "bit");
     if (!range.in_bits && !call.Is(at + 2, "byte")) return SyntaxError();
+  }
+  if (call.size() > at + 1) {
+    DOVETAIL_ASSIGN_OR_RETURN(range.last, ParseInteger(call[at + 1]));
   }
   return range;
 }
@@ -100,8 +100,13 @@ Answer BitCount(Call& call) {
   DOVETAIL_ASSIGN_OR_RETURN(const Cell cell, call.FindString(call[1]));
   if (!cell.value) return Count(0);
   if (call.size() == 3) return SyntaxError();
+  if (call.size() == 4 || call.size() == 5) {
+    // Redis says so before it looks at the unit.
+    DOVETAIL_ASSIGN_OR_RETURN(const int64_t first, ParseInteger(call[2]));
+    DOVETAIL_ASSIGN_OR_RETURN(const int64_t last, ParseInteger(call[3]));
+    if (first < 0 && last < first) return Count(0);
+  }
   DOVETAIL_ASSIGN_OR_RETURN(const Range range, ParseRange(call, 2));
-  if (range.first < 0 && range.last < range.first) return Count(0);
   const std::string& bytes = *cell.value;
   uint64_t count = 0;
   for (auto [bit, end] = range.Within(bytes.size()); bit < end;) {

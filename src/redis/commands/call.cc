@@ -195,11 +195,14 @@ void Call::Add(const Cell& cell, int64_t amount, int64_t sum) {
 
 absl::Status Call::Replace(const std::string& key, std::string value,
                            uint64_t expires_ms) {
+  // A text that has expired would take along what a transaction adds to it.
+  const bool over = expires_ms > 0 && expires_ms <= now_ms();
   for (const Type type : kKeyTypes) {
-    if (type == Type::kString) continue;
+    if (type == Type::kString && !over) continue;
     DOVETAIL_ASSIGN_OR_RETURN(const Object other, Look(key, type));
     if (other.size > 0) Do(other.id, Verb::kDelete);
   }
+  if (over) return absl::OkStatus();
   Write({{command_.bucket, key, Type::kString}, {}, std::nullopt, expires_ms},
         std::move(value));
   return absl::OkStatus();
