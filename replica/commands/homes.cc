@@ -158,8 +158,12 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
                     });
   const bool all_in_reach = std::ranges::all_of(
       others, [&](NodeId node) { return counts(node) || !Reaches(node); });
+  // Just after a start, an owner that is out of reach may be well, and the only
+  // one that has what was lost here.
+  const bool links_are_made =
+      core_.steady >= core_.opened + core_.options.home_alone_after;
   const bool will_do =
-      home.claim->sloppy && all_in_reach &&
+      home.claim->sloppy && all_in_reach && links_are_made &&
       (AreMajorities(partition, counts) || IsCutOff(partition));
   if (!sure && !will_do) return;
   if (home.term != grants_.granted(partition)) {
