@@ -18,7 +18,10 @@ add_library(dovetail_crdt STATIC
   operation.cc
   page.cc
   path.cc
+  position.cc
   query.cc
+  score.cc
+  order.cc
   register.cc
   session.cc
   set.cc

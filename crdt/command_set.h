@@ -5,10 +5,13 @@
 #ifndef DOVETAIL_CRDT_COMMAND_SET_H_
 #define DOVETAIL_CRDT_COMMAND_SET_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "crdt/operation.h"
@@ -29,6 +32,28 @@ class Objects : public StateView {
   };
   // Cost: a row, whatever the size.
   virtual absl::StatusOr<Outline> OutlineOf(const ObjectId& object) = 0;
+
+  // Of a sorted set or list (order.h). Cost of both: O(log size), and what is
+  // visited. Their errors have to be passed on as they are.
+  // How many of its order keys are less than that.
+  virtual absl::StatusOr<uint64_t> RankOf(const ObjectId& object,
+                                          absl::string_view order_key) = 0;
+  // Visits them from that rank on, up or down, until `visit` returns false.
+  virtual absl::Status WalkOrder(
+      const ObjectId& object, uint64_t rank, bool down,
+      absl::FunctionRef<bool(absl::string_view)> visit) = 0;
+
+  // The same for as long as nothing under the key changes, and then never
+  // again. It may also change without a reason, as with a new home.
+  virtual std::string Watch(const std::string& bucket,
+                            const std::string& key) = 0;
+
+  // From now on it shows what `operation` would leave. Errors: those that it
+  // would get when it is written.
+  virtual absl::Status Suppose(const Operation& operation) = 0;
+  // Counts what a command has done by itself, as so many bytes that are read.
+  // Errors: ResourceExhausted, it has done too much.
+  virtual absl::Status AddWork(size_t bytes) = 0;
 };
 
 struct Command {
@@ -46,6 +71,13 @@ struct CommandPlan {
   std::vector<Operation> operations = {};
   // The answer is a page. The commands behind it wait until the rest is read.
   bool partial = false;
+  // Objects::Suppose has had all operations, and they are to be one delta.
+  bool supposed = false;
+  // Nothing of its transaction is done, and all of it gets this answer.
+  bool vetoes = false;
+  // The answer is kept until something under its first key changes, or for a
+  // second. Only of a command that is alone in its batch.
+  bool waits = false;
 };
 
 class CommandSet {
@@ -56,7 +88,7 @@ class CommandSet {
   virtual std::vector<absl::string_view> KeysOf(const Words& words) const = 0;
   // Whether it may change anything. Requires: it has keys.
   virtual bool Writes(const Words& words) const = 0;
-  // Changes nothing. Requires: it has keys. Errors: those of `objects`.
+  // Writes nothing. Requires: it has keys. Errors: those of `objects`.
   virtual absl::StatusOr<CommandPlan> Plan(const Command& command,
                                            Objects& objects) const = 0;
 };

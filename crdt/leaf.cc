@@ -126,11 +126,14 @@ bool PayloadMatches(Type leaf_type, const Payload& payload) {
     case Type::kCounter:
       return std::holds_alternative<Tally>(payload);
     case Type::kString:
+    case Type::kScore:
       return std::holds_alternative<Text>(payload) ||
              std::holds_alternative<Tally>(payload);
     case Type::kExpiry:
       return std::holds_alternative<Expiry>(payload);
     case Type::kMap:
+    case Type::kSortedSet:
+    case Type::kList:
       return false;
   }
   return false;
@@ -146,6 +149,7 @@ bool IsVisible(Type leaf_type, const Leaf& leaf) {
              });
     case Type::kCounter:
     case Type::kString:
+    case Type::kScore:
       return std::any_of(entries.begin(), entries.end(), [](const auto& entry) {
         const auto* const tally = std::get_if<Tally>(&entry.second);
         return tally == nullptr || !tally->fully_reset();
@@ -160,9 +164,11 @@ bool IsVisible(Type leaf_type, const Leaf& leaf) {
     case Type::kExpiry:
       return false;
     case Type::kMap:
+    case Type::kSortedSet:
+    case Type::kList:
       break;
   }
-  DOVETAIL_CHECK(leaf_type != Type::kMap);
+  DOVETAIL_CHECK(!HasFields(leaf_type));
   return false;
 }
 
@@ -222,10 +228,13 @@ Payload ReadPayload(Reader& in, Type leaf_type) {
     case Type::kCounter:
       return ReadTally(in);
     case Type::kString:
+    case Type::kScore:
       return ReadEntryOfString(in);
     case Type::kExpiry:
       return ReadExpiry(in);
     case Type::kMap:
+    case Type::kSortedSet:
+    case Type::kList:
       break;
   }
   in.Fail("a map has no payloads of its own");
@@ -237,7 +246,7 @@ void AppendEntries(Writer& out, Type leaf_type, const Leaf& leaf) {
   for (const auto& [dot, payload] : leaf.entries()) {
     DOVETAIL_CHECK(PayloadMatches(leaf_type, payload));
     AppendDot(out, dot);
-    if (leaf_type == Type::kString) {
+    if (HasTexts(leaf_type)) {
       out.Byte(std::holds_alternative<Text>(payload) ? kTextEntry
                                                      : kTallyEntry);
     }

@@ -9,7 +9,7 @@
 //   mv                       Value
 //   register                 Stamped   value with the writer's timestamp
 //   counter                  Tally     joins pointwise, the others do not join
-//   string                   Text or Tally
+//   string score             Text or Tally
 //   expiry                   Expiry    when the object expires
 #ifndef DOVETAIL_CRDT_LEAF_H_
 #define DOVETAIL_CRDT_LEAF_H_

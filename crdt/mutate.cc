@@ -100,8 +100,8 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Dispatch(
   absl::Status status;
   switch (operation_->verb) {
     case Verb::kAdd:
-      status = type == Type::kCounter  ? AddToCounter(*this, place)
-               : type == Type::kString ? AddToString(*this, place)
+      status = type == Type::kString ? AddToString(*this, place)
+               : HasTallies(type)    ? AddToCounter(*this, place)
                : type == Type::kRemoveSet
                    ? RecordElements(*this, place, Polarity::kAdded)
                    : AddElements(*this, place);
@@ -113,7 +113,7 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Dispatch(
       break;
     case Verb::kWrite:
       status = type == Type::kRegister ? WriteRegister(*this, place)
-               : type == Type::kString ? WriteString(*this, place)
+               : HasTexts(type)        ? WriteString(*this, place)
                                        : WriteMultiValue(*this, place);
       break;
     case Verb::kWriteBlind:

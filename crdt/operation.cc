@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/limits.h"
+#include "crdt/score.h"
 
 namespace dovetail::crdt {
 namespace {
@@ -15,18 +16,6 @@ absl::Status CheckSize(absl::string_view what, size_t bytes, size_t bytes_max,
   return absl::ResourceExhaustedError(
       absl::StrCat(what, " is ", bytes, " bytes; the limit is ", bytes_max,
                    " (", limit, ")"));
-}
-
-absl::Status CheckField(const Field& field) {
-  // Hashes of Redis have such fields.
-  if (field.name.empty() && field.type != Type::kString) {
-    return absl::InvalidArgumentError("field name is empty");
-  }
-  if (!TypeFromByte(static_cast<uint8_t>(field.type))) {
-    return absl::InvalidArgumentError("field is of an unknown type");
-  }
-  return CheckSize("field name", field.name.size(), kFieldBytesMax,
-                   "kFieldBytesMax");
 }
 
 absl::Status CheckNesting(size_t depth) {
@@ -45,10 +34,10 @@ bool Fits(Verb verb, Type type) {
     case Verb::kClear:
       return type == Type::kSet || type == Type::kRemoveSet ||
              type == Type::kRegister || type == Type::kMultiValue ||
-             type == Type::kMap || type == Type::kString;
+             HasFields(type) || HasTexts(type);
     case Verb::kWrite:
       return type == Type::kRegister || type == Type::kMultiValue ||
-             type == Type::kString;
+             HasTexts(type);
     case Verb::kWriteBlind:
       return type == Type::kMultiValue;
     case Verb::kEnable:
@@ -57,7 +46,7 @@ bool Fits(Verb verb, Type type) {
     case Verb::kReset:
       return type == Type::kCounter;
     case Verb::kRemoveField:
-      return type == Type::kMap;
+      return HasFields(type);
     case Verb::kDelete:
     case Verb::kExpireIn:
     case Verb::kExpireAt:
@@ -113,13 +102,17 @@ absl::Status CheckArguments(const Operation& operation) {
       return CheckElements(operation.elements);
     case Verb::kWrite:
     case Verb::kWriteBlind:
-      if (operation.target_type() == Type::kString && operation.amount != 0) {
+      if (HasTexts(operation.target_type()) && operation.amount != 0) {
         DOVETAIL_RETURN_IF_ERROR(CheckTime(operation));
+      }
+      if (operation.target_type() == Type::kScore) {
+        return CheckWrittenScore(operation.value);
       }
       return CheckSize("value", operation.value.size(), kValueBytesMax,
                        "kValueBytesMax");
     case Verb::kRemoveField:
-      DOVETAIL_RETURN_IF_ERROR(CheckField(operation.child));
+      DOVETAIL_RETURN_IF_ERROR(
+          CheckField(operation.target_type(), operation.child));
       return CheckNesting(operation.fields.size() + 1);
     case Verb::kExpireIn:
     case Verb::kExpireAt:
@@ -213,14 +206,14 @@ absl::Status ValidateTarget(const ObjectId& object,
   if (!TypeFromByte(static_cast<uint8_t>(object.type))) {
     return absl::InvalidArgumentError("object is of an unknown type");
   }
+  if (object.type == Type::kScore) {
+    return absl::InvalidArgumentError(
+        "a score is no object, but part of a zset");
+  }
   DOVETAIL_RETURN_IF_ERROR(CheckNesting(fields.size()));
   Type above = object.type;
   for (const Field& field : fields) {
-    if (above != Type::kMap) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("a ", TypeName(above), " has no fields"));
-    }
-    DOVETAIL_RETURN_IF_ERROR(CheckField(field));
+    DOVETAIL_RETURN_IF_ERROR(CheckField(above, field));
     above = field.type;
   }
   return absl::OkStatus();

@@ -15,17 +15,18 @@
 namespace dovetail::crdt {
 
 enum class Verb : uint8_t {
-  kAdd,     // set, rwset, gset: `elements`; counter, string: `amount`
+  kAdd,     // set, rwset, gset: `elements`; counter, string, score: `amount`
   kRemove,  // set, rwset: `elements`
-  kClear,   // set, rwset, register, mv, map, string: all observed
-  // Register, mv, string: `value`; supersedes what was observed. A string that
-  // is an object expires at the time `amount`, as of kExpireAt, or never.
+  kClear,   // all but gset, flags and counter: all observed
+  // Register, mv, string, score: `value`; supersedes what was observed. A
+  // string that is an object expires at the time `amount`, as of kExpireAt, or
+  // never.
   kWrite,
   kWriteBlind,   // mv: `value`; supersedes nothing
   kEnable,       // ewflag, dwflag
   kDisable,      // ewflag, dwflag
   kReset,        // counter
-  kRemoveField,  // map: `child`, all of it that was observed
+  kRemoveField,  // map, zset, list: `child`, all of it that was observed
   kDelete,       // the whole object, any type; `fields` must be empty
   // The whole object, any type (expiry.h); `fields` must be empty.
   kExpireIn,  // `amount` milliseconds from now

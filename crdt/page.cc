@@ -19,9 +19,9 @@ constexpr size_t kTokenHeadBytesMax = 16 << 10;
 static_assert(kTokenHeadBytesMax > kBucketBytesMax + kKeyBytesMax);
 
 size_t ShownBytes(Type leaf_type, const Leaf& leaf) {
-  if (leaf_type == Type::kRegister || leaf_type == Type::kString) {
+  if (leaf_type == Type::kRegister || HasTexts(leaf_type)) {
     const Stamped* winner = WinnerOf(leaf);
-    const size_t digits = leaf_type == Type::kString ? kTallyBytesMax : 0;
+    const size_t digits = HasTexts(leaf_type) ? kTallyBytesMax : 0;
     return digits + (winner == nullptr ? 0 : winner->bytes.size());
   }
   size_t bytes = 0;
@@ -43,7 +43,7 @@ size_t FieldBytes(const Path& place, const Path& path) {
 
 // The end of the unit that the leaf at `path` belongs to.
 Path UnitEnd(Type place_type, const Path& place, const Path& path) {
-  if (place_type == Type::kMap) {
+  if (HasFields(place_type)) {
     return Path::FromTrustedBytes(
         path.bytes().substr(0, FieldBytes(place, path)));
   }
@@ -67,7 +67,7 @@ void AddLeaf(PageUnit& unit, Type place_type, Type leaf_type, const Path& path,
   unit.visible = unit.visible || IsVisible(leaf_type, leaf);
   unit.bytes +=
       path.bytes().size() + ShownBytes(leaf_type, leaf) + kLeafOverheadBytes;
-  if (place_type == Type::kMap) {
+  if (HasFields(place_type)) {
     unit.bytes += kFieldOverheadBytes * ComponentsOf(path);
   }
   const size_t dot_bytes =

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/limits.h"
+#include "crdt/position.h"
 #include "crdt/text.h"
 
 namespace dovetail::crdt {
@@ -20,35 +21,36 @@ absl::Status Malformed(absl::string_view why) {
   return absl::InvalidArgumentError(absl::StrCat("path: ", why));
 }
 
-absl::StatusOr<Field> ConsumeField(absl::string_view& in) {
+absl::StatusOr<Field> ConsumeField(Type above, absl::string_view& in) {
   std::optional<std::string> name = ConsumeEscaped(in);
   if (!name) return Malformed("malformed field name");
-  if (name->size() > kFieldBytesMax) {
-    return Malformed(absl::StrCat("field name is ", name->size(),
-                                  " bytes; the limit is ", kFieldBytesMax,
-                                  " (kFieldBytesMax)"));
-  }
   if (in.empty()) return Malformed("ends before the type of a field");
   const auto byte = static_cast<uint8_t>(in.front());
   const std::optional<Type> type = TypeFromByte(byte);
   if (!type) return Malformed(absl::StrCat("unknown type ", byte));
-  if (name->empty() && type != Type::kString) {
-    return Malformed("empty field name");
-  }
   in.remove_prefix(1);
-  return Field{*std::move(name), *type};
+  Field field{*std::move(name), *type};
+  const absl::Status fits = CheckField(above, field);
+  if (!fits.ok()) return Malformed(fits.message());
+  return field;
+}
+
+bool CanHold(Type above, Type type) {
+  if (IsOrdered(above)) return type == FieldTypeIn(above);
+  return !IsOrdered(type) && type != Type::kScore;
 }
 
 // Takes apart as much as there is, up to a whole leaf path.
 absl::StatusOr<ParsedPath> Parse(Type root, absl::string_view in) {
   ParsedPath parsed;
   parsed.leaf_type = root;
-  while (parsed.leaf_type == Type::kMap && !in.empty()) {
+  if (root == Type::kScore) return Malformed("a score is no object");
+  while (HasFields(parsed.leaf_type) && !in.empty()) {
     if (parsed.fields.size() == kNestingMax) {
       return Malformed(absl::StrCat("more than ", kNestingMax,
                                     " fields deep (kNestingMax)"));
     }
-    DOVETAIL_ASSIGN_OR_RETURN(Field field, ConsumeField(in));
+    DOVETAIL_ASSIGN_OR_RETURN(Field field, ConsumeField(parsed.leaf_type, in));
     parsed.leaf_type = field.type;
     parsed.fields.push_back(std::move(field));
   }
@@ -137,6 +139,41 @@ bool Path::HasPrefix(const Path& prefix) const {
   return absl::StartsWith(bytes_, prefix.bytes_);
 }
 
+absl::Status CheckField(Type above, const Field& field) {
+  if (!HasFields(above)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("a ", TypeName(above), " has no fields"));
+  }
+  // Hashes and sorted sets of Redis have such names.
+  if (field.name.empty() && !HasTexts(field.type)) {
+    return absl::InvalidArgumentError("field name is empty");
+  }
+  if (!TypeFromByte(static_cast<uint8_t>(field.type))) {
+    return absl::InvalidArgumentError("field is of an unknown type");
+  }
+  if (!CanHold(above, field.type)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "a ", TypeName(above), " has no field of type ", TypeName(field.type)));
+  }
+  const bool member = field.type == Type::kScore;
+  const size_t bytes_max = NameBytesMax(field.type);
+  if (field.name.size() > bytes_max) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat(member ? "member" : "field name", " is ",
+                     field.name.size(), " bytes; the limit is ", bytes_max,
+                     member ? " (kElementBytesMax)" : " (kFieldBytesMax)"));
+  }
+  if (above == Type::kList && !IsPosition(field.name)) {
+    return absl::InvalidArgumentError(
+        "a position in a list is groups of 32 digits, 0 to 9 and a to f");
+  }
+  return absl::OkStatus();
+}
+
+size_t NameBytesMax(Type of_field) {
+  return of_field == Type::kScore ? kElementBytesMax : kFieldBytesMax;
+}
+
 absl::StatusOr<ParsedPath> ParseLeafPath(Type root, absl::string_view bytes) {
   if (bytes == kExpiryPath) {
     ParsedPath expiry;
@@ -144,7 +181,7 @@ absl::StatusOr<ParsedPath> ParseLeafPath(Type root, absl::string_view bytes) {
     return expiry;
   }
   DOVETAIL_ASSIGN_OR_RETURN(ParsedPath parsed, Parse(root, bytes));
-  if (parsed.leaf_type == Type::kMap) return Malformed("ends at a map");
+  if (HasFields(parsed.leaf_type)) return Malformed("ends at a map");
   if (HasElements(parsed.leaf_type) && !parsed.element) {
     return Malformed("ends before an element");
   }
@@ -158,7 +195,7 @@ absl::StatusOr<ParsedPath> ParsePlace(Type root, absl::string_view bytes) {
 Type LeafTypeOf(Type root, absl::string_view bytes) {
   if (bytes == kExpiryPath) return Type::kExpiry;
   Type type = root;
-  while (type == Type::kMap) {
+  while (HasFields(type)) {
     SkipEscaped(bytes);
     DOVETAIL_CHECK(!bytes.empty());
     type = static_cast<Type>(bytes.front());

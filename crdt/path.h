@@ -7,8 +7,8 @@
 //   element   = escaped(element) 00 01
 //   escaped   = each byte as it is, but 00 as 00 FF
 //
-// What follows a field is decided by its type: map → a field, a set of any
-// kind → one element, all others → the end. Hence every path belongs to
+// What follows is decided by the type: map, zset or list → a field, a set of
+// any kind → one element, all others → the end. Hence every path belongs to
 // exactly one leaf of one type, and no path is a prefix of another leaf's.
 //   set at the top:          "milk" 00 01
 //   map field "tags" (set):  "tags" 00 01 03 "red" 00 01
@@ -62,6 +62,11 @@ class Path {
  private:
   std::string bytes_;
 };
+
+// Whether what has the type `above` can have that field. Errors:
+// InvalidArgument; ResourceExhausted for a name that is too long.
+absl::Status CheckField(Type above, const Field& field);
+size_t NameBytesMax(Type of_field);
 
 // A leaf path taken apart.
 struct ParsedPath {

@@ -12,6 +12,7 @@
 #include "crdt/operation.h"
 #include "crdt/page.h"
 #include "crdt/register.h"
+#include "crdt/score.h"
 #include "crdt/string_value.h"
 
 namespace dovetail::crdt {
@@ -32,7 +33,7 @@ absl::Status CheckElement(const std::string& element) {
 
 // The value of a place without children; an empty leaf if it is absent.
 void ShowLeaf(View& view, const Leaf& leaf) {
-  if (view.type == Type::kMap) return;
+  if (HasFields(view.type)) return;
   view.present = IsVisible(view.type, leaf);
   switch (view.type) {
     case Type::kRegister:
@@ -57,10 +58,15 @@ void ShowLeaf(View& view, const Leaf& leaf) {
         view.values = {*std::move(value)};
       }
       return;
+    case Type::kScore:
+      if (view.present) view.values = {ScoreText(ScoreOf(leaf))};
+      return;
     case Type::kSet:
     case Type::kRemoveSet:
     case Type::kGrowSet:
     case Type::kMap:
+    case Type::kSortedSet:
+    case Type::kList:
     case Type::kExpiry:
       return;
   }
@@ -79,7 +85,7 @@ absl::Status Oversize(const ReadSpec& spec, const PageUnit& unit) {
       ToString(spec.object), ": reading \"",
       DebugString(spec.object.type, unit.end), "\" takes more than ",
       kReplyBytesMax, " bytes (kReplyBytesMax); read its parts in pages"));
-  if (PlaceType(spec) != Type::kMap) return status;
+  if (!HasFields(PlaceType(spec))) return status;
   absl::string_view rest = unit.end.bytes();
   rest.remove_prefix(Path::OfFields(spec.fields).bytes().size());
   return WithOversizeField(std::move(status), TakeField(rest));
@@ -90,7 +96,7 @@ absl::Status Oversize(const ReadSpec& spec, const PageUnit& unit) {
 // field comes together.
 void AddToView(View& root, absl::string_view rest, const Leaf& leaf) {
   View* view = &root;
-  while (view->type == Type::kMap) {
+  while (HasFields(view->type)) {
     Field field = TakeField(rest);
     view->present = true;
     if (view->fields.empty() || view->fields.back().first != field) {
@@ -141,10 +147,6 @@ absl::Status Validate(const ReadSpec& spec) {
     DOVETAIL_RETURN_IF_ERROR(CheckElement(*spec.after_element));
   }
   if (spec.after_field) {
-    if (type != Type::kMap) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("a ", TypeName(type), " has no fields"));
-    }
     std::vector<Field> fields = spec.fields;
     fields.push_back(*spec.after_field);
     DOVETAIL_RETURN_IF_ERROR(ValidateTarget(spec.object, fields));

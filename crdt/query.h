@@ -40,10 +40,10 @@ struct View {
   bool present = false;
   bool flag = false;   // ewflag, dwflag; `contains`
   int64_t number = 0;  // counter, saturated at the ends of int64
-  // register, string: at most one; mv: all concurrent values in byte order;
-  // sets: the elements in byte order.
+  // register, string, score: at most one; mv: all concurrent values in byte
+  // order; sets: the elements in byte order.
   std::vector<std::string> values;
-  std::vector<std::pair<Field, View>> fields;  // map, in field order
+  std::vector<std::pair<Field, View>> fields;  // map, zset, list; in order
   friend bool operator==(const View&, const View&) = default;
 };
 

@@ -37,7 +37,7 @@ struct ObservedLeaf {
 
 // In the place of a string's text stands a tally of zeros, which no entry has.
 inline bool StandsForText(Type leaf_type, const Tally& tally) {
-  return leaf_type == Type::kString && tally == Tally();
+  return HasTexts(leaf_type) && tally == Tally();
 }
 
 ObservedLeaf ObserveLeaf(Type leaf_type, const Leaf& leaf);

@@ -28,6 +28,12 @@ absl::string_view TypeName(Type type) {
       return "map";
     case Type::kString:
       return "string";
+    case Type::kSortedSet:
+      return "zset";
+    case Type::kList:
+      return "list";
+    case Type::kScore:
+      return "score";
     case Type::kExpiry:
       return "expiry";
   }
@@ -38,14 +44,14 @@ std::optional<Type> TypeFromName(absl::string_view name) {
   for (const Type type : kAllTypes) {
     if (TypeName(type) == name) return type;
   }
+  if (name == TypeName(Type::kScore)) return Type::kScore;
   return std::nullopt;
 }
 
 std::optional<Type> TypeFromByte(uint8_t byte) {
-  for (const Type type : kAllTypes) {
-    if (static_cast<uint8_t>(type) == byte) return type;
-  }
-  return std::nullopt;
+  const auto type = static_cast<Type>(byte);
+  if (type < Type::kRegister || type > Type::kScore) return std::nullopt;
+  return type;
 }
 
 std::string ToString(const ObjectId& object) {

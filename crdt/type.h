@@ -21,20 +21,23 @@ enum class Type : uint8_t {
   kDisableFlag = 7,  // disable wins
   kCounter = 8,
   kMap = 9,
-  kString = 10,  // a text that can be added to
+  kString = 10,     // a text that can be added to
+  kSortedSet = 11,  // members with scores (score.h)
+  kList = 12,       // values at positions (position.h)
+  kScore = 13,      // of the fields of a sorted set, and of nothing else
   // Of one leaf of any object, never of an object or a field: when it expires
   // (expiry.h). No name, and no byte that TypeFromByte knows.
   kExpiry = 255,
 };
 
-// In the order of their bytes.
+// Of objects, in the order of their bytes.
 inline constexpr Type kAllTypes[] = {
     Type::kRegister, Type::kMultiValue, Type::kSet,         Type::kRemoveSet,
     Type::kGrowSet,  Type::kEnableFlag, Type::kDisableFlag, Type::kCounter,
-    Type::kMap,      Type::kString};
+    Type::kMap,      Type::kString,     Type::kSortedSet,   Type::kList};
 
 // The name users write: register mv set rwset gset ewflag dwflag counter map
-// string.
+// string zset list score.
 absl::string_view TypeName(Type type);
 std::optional<Type> TypeFromName(absl::string_view name);
 std::optional<Type> TypeFromByte(uint8_t byte);
@@ -45,9 +48,27 @@ constexpr bool HasElements(Type type) {
          type == Type::kGrowSet;
 }
 
+// Sorted sets and lists are maps with fields of one type: scores under the
+// names of members, registers under positions. They are objects, and never
+// fields.
+constexpr bool IsOrdered(Type type) {
+  return type == Type::kSortedSet || type == Type::kList;
+}
+constexpr Type FieldTypeIn(Type ordered) {
+  return ordered == Type::kList ? Type::kRegister : Type::kScore;
+}
+constexpr bool HasFields(Type type) {
+  return type == Type::kMap || IsOrdered(type);
+}
+
+// Whether its leaves keep stamped texts beside their tallies.
+constexpr bool HasTexts(Type type) {
+  return type == Type::kString || type == Type::kScore;
+}
+
 // Whether it takes amounts, which its leaves keep in an entry for each writer.
 constexpr bool HasTallies(Type type) {
-  return type == Type::kCounter || type == Type::kString;
+  return type == Type::kCounter || HasTexts(type);
 }
 
 // The identity of an object: the type is part of it, so two clients that

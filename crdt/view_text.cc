@@ -18,6 +18,14 @@ std::string Braced(const std::vector<std::string>& items,
       "}");
 }
 
+void AppendMember(std::string* out, const std::pair<Field, View>& member) {
+  absl::StrAppend(out, Word(member.first.name), ": ", ToString(member.second));
+}
+
+void AppendItem(std::string* out, const std::pair<Field, View>& item) {
+  *out += ToString(item.second);
+}
+
 }  // namespace
 
 std::string ToString(const View& view) {
@@ -47,6 +55,14 @@ std::string ToString(const View& view) {
                                           ToString(child));
                         }),
           "}");
+    case Type::kScore:
+      return view.values.empty() ? "absent" : view.values.front();
+    case Type::kSortedSet:
+      return absl::StrCat("{", absl::StrJoin(view.fields, ", ", AppendMember),
+                          "}");
+    case Type::kList:
+      return absl::StrCat("[", absl::StrJoin(view.fields, ", ", AppendItem),
+                          "]");
     case Type::kExpiry:
       break;
   }

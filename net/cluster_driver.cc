@@ -211,9 +211,10 @@ void ClusterDriver::Impl::Handle(const ClusterEvent::Any& event) {
   } else if (const auto* pause =
                  std::get_if<ClusterEvent::PauseTransfers>(&event)) {
     events_.on_pause(pause->paused);
-  } else if (std::holds_alternative<ClusterEvent::OpenedForRedis>(event)) {
-    links_->NeedRedis();
-    if (events_.on_redis) events_.on_redis();
+  } else if (const auto* opened =
+                 std::get_if<ClusterEvent::OpenedForRedis>(&event)) {
+    links_->NeedRedis(opened->lists);
+    if (events_.on_redis) events_.on_redis(opened->lists);
   } else if (const auto* up = std::get_if<ClusterEvent::Reachable>(&event)) {
     events_.on_up(up->node);
   } else if (const auto* down =

@@ -31,7 +31,7 @@ void CommandPort::Submit(std::vector<Run> runs, uint64_t source) {
       run.batch.commands.push_back((*std::move(command)).words);
     }
     runs_.emplace(id, std::move(run.done));
-    requests.push_back({id, run.partition, std::move(run.batch)});
+    requests.push_back({id, run.partition, std::move(run.batch), run.waits});
   }
   HostOutput refusals;
   refusals.commands = host_.SubmitCommands(std::move(requests), source);

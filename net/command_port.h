@@ -31,6 +31,7 @@ class CommandPort {
 
   // Whether the cluster is opened for Redis, as far as this node has heard.
   bool is_open() const { return host_.redis(); }
+  bool has_lists() const { return host_.lists(); }
   replica::PartitionId PartitionOf(absl::string_view key) const;
 
   struct Run {
@@ -39,6 +40,7 @@ class CommandPort {
     std::vector<Allowed<CommandCall>> commands;
     replica::CommandBatch batch;
     OnAnswers done;
+    bool waits = false;  // as in CommandRequest
   };
   // `source`: as in Host::Submit. Each `done` runs once, never inside the call,
   // unless the node stops first.

@@ -155,6 +155,11 @@ absl::StatusOr<Allowed<CommandCall>> Gate::Pass(CommandCall call,
   return Allowed(std::move(call));
 }
 
+absl::StatusOr<Allowed<ChannelCall>> Gate::Pass(ChannelCall call) {
+  DOVETAIL_RETURN_IF_ERROR(Check(call.needs, kChannelBucket, call.channel));
+  return Allowed(std::move(call));
+}
+
 // A follower learns which keys there are, and their values.
 std::vector<replica::FollowAnswer::Refusal> Gate::RefusalsOf(
     const std::vector<replica::Subscription>& subscriptions) {

@@ -58,6 +58,14 @@ struct CommandCall {
   replica::RightsMask needs = replica::kAllRights;
 };
 
+// A channel of Redis's pub/sub, or what all that match a pattern begin with.
+// Rules name them as keys of this bucket.
+inline constexpr char kChannelBucket[] = "redis:channels";
+struct ChannelCall {
+  std::string channel;
+  replica::Right needs = replica::Right::kWrite;
+};
+
 // The rules as this node has them now. On the thread of the loop.
 struct Rulebook {
   std::vector<replica::RightsRule> rules;
@@ -87,6 +95,7 @@ class Gate {
   // `set` says which of its words are keys.
   absl::StatusOr<Allowed<CommandCall>> Pass(CommandCall call,
                                             const crdt::CommandSet& set);
+  absl::StatusOr<Allowed<ChannelCall>> Pass(ChannelCall call);
   // Errors: one of the subscriptions is refused; RefusalsOf says which.
   absl::StatusOr<Allowed<replica::FollowAsk>> Pass(replica::FollowAsk ask);
   std::vector<replica::FollowAnswer::Refusal> RefusalsOf(

@@ -73,7 +73,7 @@ class Host::Lane {
              .in_flight_max = host.config_.options.operations_in_flight_max}) {}
 
   absl::Status Open() {
-    if (host_.config_.redis) shard_.OpenForRedis();
+    if (host_.config_.redis) shard_.OpenForRedis(/*lists=*/false);
     return shard_.Open(ReadClocks());
   }
   void Start() {
@@ -292,10 +292,11 @@ class Host::Lane {
       ended_.push_back({queued.source, CostOf(input)});
       shard_.HandleFollow(std::move(*follow), now);
     } else if (auto* commands = std::get_if<replica::CommandRequest>(&input)) {
-      commands_[commands->id] = {queued.source, CostOf(input)};
+      (commands->waits ? ended_.emplace_back() : commands_[commands->id]) = {
+          queued.source, CostOf(input)};
       shard_.HandleCommands(std::move(*commands), now, now.steady - queued.at);
-    } else if (std::holds_alternative<OpenedForRedis>(input)) {
-      shard_.OpenForRedis();
+    } else if (const auto* opened = std::get_if<OpenedForRedis>(&input)) {
+      shard_.OpenForRedis(opened->lists);
     } else if (std::holds_alternative<Fsynced>(input)) {
       shard_.HandleFsynced();
     } else {
@@ -321,7 +322,8 @@ class Host::Lane {
       }
     }
     for (const replica::CommandReply& reply : output.commands) {
-      ended_.push_back(commands_.extract(reply.id).mapped());
+      if (auto one = commands_.extract(reply.id))
+        ended_.push_back(one.mapped());
     }
     DropEarlySummaries(output.messages);
     DeliverOwn(output.messages);
@@ -546,9 +548,10 @@ void Host::SetBuckets(std::shared_ptr<const replica::BucketDefaults> buckets) {
   for (const auto& lane : lanes_) lane->Push(NewBuckets{buckets});
 }
 
-void Host::OpenForRedis() {
-  for (const auto& lane : lanes_) lane->Push(OpenedForRedis{});
+void Host::OpenForRedis(bool lists) {
+  for (const auto& lane : lanes_) lane->Push(OpenedForRedis{lists});
   redis_ = true;
+  lists_ = lists;
 }
 
 void Host::Query(uint32_t shard, std::function<void(Shard&)> query) {

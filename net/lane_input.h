@@ -41,7 +41,9 @@ struct NewBuckets {
   std::shared_ptr<const replica::BucketDefaults> buckets;
 };
 struct Fsynced {};
-struct OpenedForRedis {};
+struct OpenedForRedis {
+  bool lists = false;
+};
 using ShardTask = std::function<void(replica::Shard&)>;
 using Input =
     std::variant<replica::ClientRequest, PeerInput, PeerChange, NewPlacement,

@@ -255,7 +255,7 @@ absl::Status Node::Impl::StartCluster() {
           i, [paused](replica::Shard& shard) { shard.PauseTransfers(paused); });
     }
   };
-  events.on_redis = [this] { host_->OpenForRedis(); };
+  events.on_redis = [this](bool lists) { host_->OpenForRedis(lists); };
   events.on_messages = [this](NodeId from, auto messages) {
     host_->Deliver(from, std::move(messages));
   };

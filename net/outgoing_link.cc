@@ -133,7 +133,7 @@ absl::Status OutgoingLink::OnFrame(const PeerConnection* from,
     return absl::InvalidArgumentError("it sent an unexpected frame");
   }
   const absl::Status fits = CheckGreeting(
-      *hello, self, shared_.config.needs_rights, shared_.config.needs_redis);
+      *hello, self, shared_.config.needs_rights, shared_.config.needs);
   if (!fits.ok()) return fits;
   if (hello->node != peer_) {
     return absl::FailedPreconditionError(absl::StrCat(
@@ -196,6 +196,8 @@ void OutgoingLink::RetryLater(const absl::Status& why) {
 bool OutgoingLink::Send(absl::string_view frame, Place place) {
   if (now_ == nullptr) return false;
   if (place == Place::kFirst) return now_->SendFirst(frame);
+  if (place == Place::kIfRoom)
+    return !now_->is_half_full() && now_->Send(frame);
   if (now_->Send(frame)) return true;
   gap_ = true;
   return false;

@@ -48,7 +48,8 @@ struct LinkShared {
 
 class OutgoingLink : public std::enable_shared_from_this<OutgoingLink> {
  public:
-  enum class Place { kFirst, kInOrder };
+  // kIfRoom: in order, unless half of the queue is taken.
+  enum class Place { kFirst, kInOrder, kIfRoom };
   struct Events {
     // The peer has said who it is, and takes frames from now on; again whenever
     // the connection was replaced.

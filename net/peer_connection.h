@@ -61,6 +61,9 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   void Close();
 
   bool open() const { return open_; }
+  bool is_half_full() const {
+    return pending_.size() + writing_.size() > queue_bytes_max_ / 2;
+  }
   Channel& channel() { return channel_; }
   // Since the start: of frames, and what they became on the wire.
   uint64_t bytes_queued() const { return bytes_queued_; }

@@ -7,7 +7,7 @@
 namespace dovetail::net {
 
 absl::Status CheckGreeting(const PeerHello& hello, const PeerHello& self,
-                           bool needs_rights, bool needs_redis) {
+                           bool needs_rights, const replica::PeerKnows& needs) {
   const auto differs = [](absl::string_view what, const auto& theirs,
                           const auto& ours) {
     return absl::FailedPreconditionError(
@@ -29,7 +29,8 @@ absl::Status CheckGreeting(const PeerHello& hello, const PeerHello& self,
                      " runs an earlier release, which does not know the rights "
                      "that this cluster has given: upgrade it"));
   }
-  if (needs_redis && !hello.knows_redis) {
+  if ((needs.redis && !hello.knows_redis) ||
+      (needs.lists && !hello.knows_lists)) {
     return absl::FailedPreconditionError(
         absl::StrCat("node ", Shown(hello.name),
                      " runs an earlier release, and this cluster is open for "

@@ -5,6 +5,7 @@
 #include "absl/status/status.h"
 #include "net/tls/identity.h"
 #include "net/wire/peer_codec.h"
+#include "replica/peer_knows.h"
 
 namespace dovetail::net {
 
@@ -12,7 +13,7 @@ namespace dovetail::net {
 // FailedPrecondition. `self` is how this node introduces itself; the others
 // as in PeerLinks::Config.
 absl::Status CheckGreeting(const PeerHello& hello, const PeerHello& self,
-                           bool needs_rights, bool needs_redis);
+                           bool needs_rights, const replica::PeerKnows& needs);
 // Whether `hello` is of whom the certificate of its connection names; null:
 // there is none. Errors: FailedPrecondition.
 absl::Status CheckIdentity(const PeerHello& hello, const IdentityName* proved);

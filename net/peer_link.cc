@@ -62,7 +62,12 @@ class PeerLinks::Impl : public std::enable_shared_from_this<PeerLinks::Impl> {
   }
   const Endpoint& endpoint() const { return listener_->endpoint(); }
   void NeedRights() { config_.needs_rights = true; }
-  void NeedRedis() { config_.needs_redis = true; }
+  void NeedRedis(bool lists) {
+    config_.needs = {.redis = true, .lists = lists};
+  }
+  void Publish(const Publication& publication);
+
+  std::function<void(const Publication&)> hear_publication;
 
  private:
   // Peers are never removed.
@@ -195,8 +200,9 @@ void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
   Peer& peer = Get(id);
   peer.client_address = hello.client_address;
   peer.incarnation = hello.incarnation;
-  peer.knows = {hello.answers_rolls, hello.answers_follows,
-                hello.knows_abridged, hello.knows_seals, hello.knows_redis};
+  peer.knows = {hello.answers_rolls,  hello.answers_follows,
+                hello.knows_abridged, hello.knows_seals,
+                hello.knows_redis,    hello.knows_lists};
   peer.knows_rights = hello.knows_rights;
   UpdateUp(peer, "");
 }
@@ -284,8 +290,8 @@ absl::Status PeerLinks::Impl::OnNewcomerFrame(Arrival& arrival,
     return absl::InvalidArgumentError("it did not begin with a greeting");
   }
   PeerConnection* const connection = arrival.connection;
-  absl::Status fits = CheckGreeting(*hello, config_.self, config_.needs_rights,
-                                    config_.needs_redis);
+  absl::Status fits =
+      CheckGreeting(*hello, config_.self, config_.needs_rights, config_.needs);
   if (fits.ok()) fits = CheckIdentity(*hello, connection->channel().peer());
   if (fits.ok()) fits = CheckUnique(*hello);
   if (!fits.ok()) {
@@ -390,6 +396,10 @@ absl::Status PeerLinks::Impl::OnPeerFrame(Peer& peer, PeerFrame frame) {
   if (auto* gossip = std::get_if<PeerGossip>(&frame)) {
     return events_.on_gossip(peer.id, std::move(*gossip));
   }
+  if (const auto* publication = std::get_if<Publication>(&frame)) {
+    if (hear_publication) hear_publication(*publication);
+    return absl::OkStatus();
+  }
   if (auto* keepalive = std::get_if<PeerKeepalive>(&frame)) {
     if (keepalive->load.has_value() && events_.on_load) {
       events_.on_load(peer.id, *std::move(keepalive->load));
@@ -456,6 +466,15 @@ void PeerLinks::Impl::Send(NodeId to, absl::string_view frame, Place place) {
                                        : peer.stats.frames_dropped);
 }
 
+void PeerLinks::Impl::Publish(const Publication& publication) {
+  std::string frame;
+  for (auto& [id, peer] : peers_) {
+    if (!peer.knows.lists) continue;
+    if (frame.empty()) frame = EncodePublication(publication);
+    Send(id, frame, Place::kIfRoom);
+  }
+}
+
 absl::StatusOr<std::unique_ptr<PeerLinks>> PeerLinks::Open(EventLoop& loop,
                                                            Config config,
                                                            Events events) {
@@ -507,7 +526,13 @@ absl::Time PeerLinks::identity_ends(NodeId peer) const {
                           : known->outgoing->identity_ends();
 }
 void PeerLinks::NeedRights() { impl_->NeedRights(); }
-void PeerLinks::NeedRedis() { impl_->NeedRedis(); }
+void PeerLinks::NeedRedis(bool lists) { impl_->NeedRedis(lists); }
+void PeerLinks::Publish(const Publication& publication) {
+  impl_->Publish(publication);
+}
+void PeerLinks::OnPublication(std::function<void(const Publication&)> hear) {
+  impl_->hear_publication = std::move(hear);
+}
 bool PeerLinks::knows_rights(NodeId peer) const {
   const Peer* known = impl_->Find(peer);
   return known != nullptr && known->stats.up && known->knows_rights;

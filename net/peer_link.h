@@ -94,7 +94,7 @@ class PeerLinks {
     // everybody do everything, and close links on which they hear of rules.
     bool needs_rights = false;
     // The same once the cluster is opened for Redis.
-    bool needs_redis = false;
+    replica::PeerKnows needs = {};
   };
   // All are called on the loop's thread, never inside a call of Send().
   struct Events {
@@ -131,9 +131,15 @@ class PeerLinks {
   // Before all that waits.
   void SendFirst(replica::NodeId to, std::string frame);
 
-  // From now on: needs_rights, needs_redis.
+  // To all peers that know publications. One for which much is waiting loses
+  // it, so that publications never crowd out what replicas say to each other.
+  void Publish(const Publication& publication);
+  // Who is given those of the peers; may be empty.
+  void OnPublication(std::function<void(const Publication&)> hear);
+
+  // From now on: needs_rights, needs.
   void NeedRights();
-  void NeedRedis();
+  void NeedRedis(bool lists);
 
   // What this node carries, for the peers: it goes out with each keepalive
   // from now on.

@@ -11,16 +11,18 @@ namespace dovetail::net {
 
 void OpenForRedis(ClusterDriver& cluster, CommandPort& port,
                   std::function<void(absl::Status)> done) {
-  if (cluster.cluster().config().redis) return done(absl::OkStatus());
+  if (cluster.cluster().config().lists) return done(absl::OkStatus());
   const auto check_members = [&cluster] {
     return CheckAllKnow(
-        cluster.cluster(), cluster.now(), "Redis", [&](replica::NodeId node) {
-          return cluster.links().up(node) && cluster.links().knows(node).redis;
+        cluster.cluster(), cluster.now(), "all that clients of Redis need",
+        [&](replica::NodeId node) {
+          return cluster.links().up(node) && cluster.links().knows(node).lists;
         });
   };
   if (absl::Status known = check_members(); !known.ok()) return done(known);
-  port.FindDatabaseInUse([&cluster, check_members, done = std::move(done)](
-                             const absl::StatusOr<std::string>& in_use) {
+  const bool placed_by_slot = cluster.cluster().config().redis;
+  auto open = [&cluster, check_members, done = std::move(done)](
+                  const absl::StatusOr<std::string>& in_use) {
     if (!in_use.ok()) return done(in_use.status());
     if (!in_use->empty()) {
       return done(absl::FailedPreconditionError(
@@ -34,7 +36,9 @@ void OpenForRedis(ClusterDriver& cluster, CommandPort& port,
       its.OpenForRedis(now);
       return absl::OkStatus();
     }));
-  });
+  };
+  placed_by_slot ? open(std::string())
+                 : port.FindDatabaseInUse(std::move(open));
 }
 
 }  // namespace dovetail::net

@@ -55,7 +55,10 @@ add_library(dovetail_replica STATIC
   cluster/membership.cc
   cluster/membership_exchange.cc
   cluster/membership_probe.cc
+  partition/key_watches.cc
   partition/object_rows.cc
+  partition/order_tree.cc
+  partition/stored_order.cc
   partition/partition.cc
   partition/partition_context.cc
   partition/partition_disk.cc

@@ -40,6 +40,9 @@ struct CommandRequest {
   RequestId id{};
   PartitionId partition{};
   CommandBatch batch;
+  // It may be parked (crdt::CommandPlan::waits), and so takes no place of
+  // others.
+  bool waits = false;
 };
 
 // Of the first commands; those behind them were not run, and may be sent again.

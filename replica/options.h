@@ -214,6 +214,10 @@ struct ShardOptions {
   // What the words of commands mean; must outlive the shard. Null: it runs
   // none.
   const crdt::CommandSet* commands = nullptr;
+  // Of a node in the tree that orders a large sorted set or list. At least 3.
+  size_t order_node_entries = 48;
+  // So many members are put into such a tree in one turn when it is made anew.
+  size_t order_members_per_turn = 2'000;
   // An owner that has answered a home grants no other one anything for so long
   // (commands/homes.h). A partition whose home has died is without one as long.
   absl::Duration home_lease = absl::Milliseconds(500);

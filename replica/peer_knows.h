@@ -11,9 +11,12 @@ struct PeerKnows {
   bool abridged = false;  // Abridgement
   bool seals = false;     // seal.h
   bool redis = false;     // strings, slots, CommandMessage
+  bool lists = false;     // zsets, lists and their commands; publications
 
   // What a node of this release knows.
-  static constexpr PeerKnows All() { return {true, true, true, true, true}; }
+  static constexpr PeerKnows All() {
+    return {true, true, true, true, true, true};
+  }
 };
 
 }  // namespace dovetail::replica

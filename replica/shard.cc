@@ -115,7 +115,9 @@ void Shard::HandleRequest(ClientRequest request, Now now,
     }
     const PartitionId partition =
         s.core.PartitionOf(read->spec.object.bucket, read->spec.object.key);
-    if (!s.core.Owns(partition)) return s.core.Reply(request.id, JustOpened());
+    if (!s.core.Owns(partition)) {
+      return s.core.Reply(request.id, JustOpened(read->spec.object.bucket));
+    }
     s.Coordinate(std::move(request), partition, now);
   } else {
     auto& list = std::get<ListRequest>(request.body);
@@ -216,7 +218,9 @@ absl::StatusOr<PartitionId> Shard::State::PartitionOfWrite(
     }
     partition = its;
   }
-  if (!core.Owns(*partition)) return JustOpened();
+  if (!core.Owns(*partition)) {
+    return JustOpened(write.operations.front().object.bucket);
+  }
   return *partition;
 }
 
@@ -485,7 +489,10 @@ void Shard::HandleBuckets(std::shared_ptr<const BucketDefaults> buckets) {
   state_->core.buckets = std::move(buckets);
 }
 
-void Shard::OpenForRedis() { state_->core.redis = true; }
+void Shard::OpenForRedis(bool lists) {
+  state_->core.redis = true;
+  state_->core.lists = lists;
+}
 
 void Shard::StartSync(NodeId peer, Now now) {
   state_->core.SetTime(now);

@@ -119,8 +119,8 @@ class Shard {
   void HandlePlacement(Placement placement, Now now);
   // The properties of buckets have changed, for requests that come from now on.
   void HandleBuckets(std::shared_ptr<const BucketDefaults> buckets);
-  // The cluster is opened for clients of Redis (ClusterConfig::redis).
-  void OpenForRedis();
+  // The cluster is opened for clients of Redis (ClusterConfig::redis, ::lists).
+  void OpenForRedis(bool lists = true);
   // The Sync() that an Output asked for has returned OK.
   void HandleFsynced();
 

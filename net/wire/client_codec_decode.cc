@@ -49,9 +49,13 @@ absl::StatusOr<crdt::Type> DecodeType(wire::ObjectType type) {
 
 absl::StatusOr<crdt::Field> DecodeField(wire::Field::Reader in) {
   crdt::Field field;
+  const bool member = in.getType() == wire::ObjectType::SCORE;
   DOVETAIL_ASSIGN_OR_RETURN(
-      field.name, DecodeBytes(in.getName(), "field", "field_bytes_max",
-                              crdt::kFieldBytesMax));
+      field.name, member
+                      ? DecodeBytes(in.getName(), "member", "element_bytes_max",
+                                    crdt::kElementBytesMax)
+                      : DecodeBytes(in.getName(), "field", "field_bytes_max",
+                                    crdt::kFieldBytesMax));
   DOVETAIL_ASSIGN_OR_RETURN(field.type, DecodeType(in.getType()));
   return field;
 }

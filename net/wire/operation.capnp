@@ -22,6 +22,9 @@ enum ObjectType {
   counter @8;
   map @9;
   string @10;
+  sortedSet @11;  # a map of scores, by member
+  list @12;       # a map of registers, by position (docs/formats.md)
+  score @13;      # written as a decimal number; increments are millionths
 }
 
 struct Object {

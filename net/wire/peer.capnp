@@ -26,6 +26,8 @@ struct PeerFrame {
     # From the dialer, if the other's hello says that it knows them: a piece of
     # a zstd stream over frames, cut anywhere (docs/formats.md, "Frames").
     compressed @11 :Data;
+    # From the dialer, if the other's hello says `knowsLists`.
+    published @12 :Publication;
   }
   # Beside messages: the committed ring by which the sender placed them.
   ringEpoch @7 :UInt64;
@@ -69,6 +71,15 @@ struct Hello {
   # It understands strings, placement by slot, `commands`, and a configuration
   # that is opened for Redis.
   knowsRedis @19 :Bool;
+  # It understands sorted sets, lists, `published`, the commands that came with
+  # them, and a configuration that is opened for these.
+  knowsLists @20 :Bool;
+}
+
+# What a client of Redis has published, for the subscribers at the receiver.
+struct Publication {
+  channel @0 :Data;
+  message @1 :Data;
 }
 
 struct PeerMessage {

@@ -16,6 +16,7 @@
 #include "crdt/leaf.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/peer.capnp.h"
+#include "net/wire/peer_hello.h"
 #include "net/wire/peer_rolls.h"
 #include "net/wire/wire_data.h"
 
@@ -517,24 +518,7 @@ size_t EstimateBytes(const Message& message) {
 std::string EncodeHello(const PeerHello& hello) {
   capnp::MallocMessageBuilder message(128);
   auto out = message.initRoot<peer_wire::PeerFrame>().initHello();
-  out.setProtocol(hello.protocol);
-  out.setCluster(AsText(hello.cluster));
-  out.setNode(replica::Index(hello.node));
-  out.setPartitions(hello.partitions);
-  out.setIncarnation(crdt::ActorBits(hello.incarnation));
-  out.setName(AsText(hello.name));
-  out.setPeerAddress(AsText(hello.peer_address));
-  out.setClientAddress(AsText(hello.client_address));
-  out.setZone(AsText(hello.zone));
-  out.setRegion(AsText(hello.region));
-  out.setExpands(hello.expands);
-  out.setAnswersRolls(hello.answers_rolls);
-  out.setAnswersFollows(hello.answers_follows);
-  out.setKnowsAbridged(hello.knows_abridged);
-  out.setKnowsSeals(hello.knows_seals);
-  out.setKnowsRedis(hello.knows_redis);
-  out.setReplaces(hello.replaces);
-  out.setKnowsRights(hello.knows_rights);
+  peer_parts::EncodeHello(hello, out);
   return ToSmallFrame(message);
 }
 
@@ -556,6 +540,17 @@ std::string EncodeCompressed(absl::string_view batch) {
   capnp::MallocMessageBuilder message(
       static_cast<unsigned>(batch.size() / sizeof(capnp::word) + 16));
   message.initRoot<peer_wire::PeerFrame>().setCompressed(AsData(batch));
+  return ToSmallFrame(message);
+}
+
+std::string EncodePublication(const Publication& publication) {
+  capnp::MallocMessageBuilder message(static_cast<unsigned>(
+      (publication.channel.size() + publication.message.size()) /
+          sizeof(capnp::word) +
+      16));
+  auto out = message.initRoot<peer_wire::PeerFrame>().initPublished();
+  out.setChannel(AsData(publication.channel));
+  out.setMessage(AsData(publication.message));
   return ToSmallFrame(message);
 }
 

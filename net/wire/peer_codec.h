@@ -54,6 +54,7 @@ struct PeerHello {
   bool knows_abridged = true;   // replica::Abridgement
   bool knows_seals = true;      // replica/seal.h
   bool knows_redis = true;      // PeerKnows::redis
+  bool knows_lists = true;      // PeerKnows::lists
   friend bool operator==(const PeerHello&, const PeerHello&) = default;
 };
 struct PeerRefusal {
@@ -82,11 +83,20 @@ struct PeerCompressed {
   friend bool operator==(const PeerCompressed&,
                          const PeerCompressed&) = default;
 };
-using PeerFrame = std::variant<PeerHello, PeerRefusal, PeerMessages,
-                               PeerKeepalive, PeerGossip, PeerCompressed>;
+// What a client of Redis has published.
+struct Publication {
+  std::string channel;
+  std::string message;
+  friend bool operator==(const Publication&, const Publication&) = default;
+};
+using PeerFrame =
+    std::variant<PeerHello, PeerRefusal, PeerMessages, PeerKeepalive,
+                 PeerGossip, PeerCompressed, Publication>;
 
 inline constexpr size_t kClusterNameBytesMax = 256;
 inline constexpr size_t kAddressBytesMax = 300;
+inline constexpr size_t kChannelBytesMax = 1 << 10;
+inline constexpr size_t kPublishedBytesMax = 1 << 20;
 // The text of a status or a refusal; what is longer is cut where it is sent.
 inline constexpr size_t kStatusBytesMax = 4 << 10;
 
@@ -95,6 +105,8 @@ std::string EncodeRefusal(const PeerRefusal& refusal);
 std::string EncodeKeepalive(const PeerKeepalive& keepalive);
 
 std::string EncodeCompressed(absl::string_view batch);
+// Requires: it is within the limits above.
+std::string EncodePublication(const Publication& publication);
 
 // Errors of both: ResourceExhausted if it is over kPeerFrameBytesMax.
 absl::StatusOr<std::string> EncodeGossip(const PeerGossip& gossip);

@@ -24,6 +24,7 @@
 #include "net/wire/client_codec.h"
 #include "net/wire/peer.capnp.h"
 #include "net/wire/peer_codec.h"
+#include "net/wire/peer_hello.h"
 #include "net/wire/peer_parts.h"
 #include "net/wire/peer_rolls.h"
 #include "replica/store/keys.h"
@@ -67,9 +68,10 @@ absl::StatusOr<std::string> DecodeDelta(capnp::Data::Reader in) {
 
 absl::StatusOr<crdt::Field> DecodeField(peer_wire::Field::Reader in) {
   crdt::Field field;
-  DOVETAIL_ASSIGN_OR_RETURN(
-      field.name, DecodeBytes(in.getName(), "a field", crdt::kFieldBytesMax));
   DOVETAIL_ASSIGN_OR_RETURN(field.type, DecodeType(in.getType()));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      field.name,
+      DecodeBytes(in.getName(), "a field", crdt::NameBytesMax(field.type)));
   return field;
 }
 
@@ -115,7 +117,7 @@ absl::StatusOr<crdt::Leaf> DecodeLeaf(peer_wire::PageLeaf::Reader in) {
   if (in.getType() != static_cast<uint8_t>(type)) {
     DOVETAIL_ASSIGN_OR_RETURN(type, DecodeType(in.getType()));
   }
-  if (type == crdt::Type::kMap) return Malformed("a leaf of a map");
+  if (crdt::HasFields(type)) return Malformed("a leaf of a map");
   crdt::Reader reader(AsView(in.getLeaf()));
   crdt::Leaf leaf = crdt::ReadLeaf(reader, type);
   const absl::Status status = reader.Finish();
@@ -500,40 +502,15 @@ absl::StatusOr<std::vector<replica::Message>> DecodeMessages(
   return messages;
 }
 
-absl::StatusOr<PeerHello> DecodeHello(peer_wire::Hello::Reader in) {
-  PeerHello hello;
-  hello.protocol = in.getProtocol();
+absl::StatusOr<Publication> DecodePublication(
+    peer_wire::Publication::Reader in) {
+  Publication out;
   DOVETAIL_ASSIGN_OR_RETURN(
-      hello.cluster,
-      DecodeText(in.getCluster(), "a cluster name", kClusterNameBytesMax));
-  hello.node = replica::NodeId{in.getNode()};
-  hello.partitions = in.getPartitions();
-  DOVETAIL_ASSIGN_OR_RETURN(hello.incarnation,
-                            DecodeActor(in.getIncarnation()));
+      out.channel, DecodeBytes(in.getChannel(), "a channel", kChannelBytesMax));
   DOVETAIL_ASSIGN_OR_RETURN(
-      hello.name,
-      DecodeText(in.getName(), "a name", replica::kMemberTextBytesMax));
-  DOVETAIL_ASSIGN_OR_RETURN(
-      hello.peer_address,
-      DecodeText(in.getPeerAddress(), "an address", kAddressBytesMax));
-  DOVETAIL_ASSIGN_OR_RETURN(
-      hello.client_address,
-      DecodeText(in.getClientAddress(), "an address", kAddressBytesMax));
-  DOVETAIL_ASSIGN_OR_RETURN(
-      hello.zone,
-      DecodeText(in.getZone(), "a zone", replica::kMemberTextBytesMax));
-  DOVETAIL_ASSIGN_OR_RETURN(
-      hello.region,
-      DecodeText(in.getRegion(), "a region", replica::kMemberTextBytesMax));
-  hello.expands = in.getExpands();
-  hello.answers_rolls = in.getAnswersRolls();
-  hello.answers_follows = in.getAnswersFollows();
-  hello.knows_abridged = in.getKnowsAbridged();
-  hello.knows_seals = in.getKnowsSeals();
-  hello.knows_redis = in.getKnowsRedis();
-  hello.replaces = in.getReplaces();
-  hello.knows_rights = in.getKnowsRights();
-  return hello;
+      out.message,
+      DecodeBytes(in.getMessage(), "a message", kPublishedBytesMax));
+  return out;
 }
 
 absl::StatusOr<PeerFrame> Decode(peer_wire::PeerFrame::Reader in,
@@ -541,7 +518,7 @@ absl::StatusOr<PeerFrame> Decode(peer_wire::PeerFrame::Reader in,
   using Kind = replica::ClusterEnvelope::Kind;
   switch (in.which()) {
     case peer_wire::PeerFrame::HELLO:
-      return DecodeHello(in.getHello());
+      return peer_parts::DecodeHello(in.getHello());
     case peer_wire::PeerFrame::REFUSED: {
       PeerRefusal refusal;
       DOVETAIL_ASSIGN_OR_RETURN(
@@ -573,6 +550,8 @@ absl::StatusOr<PeerFrame> Decode(peer_wire::PeerFrame::Reader in,
       return PeerGossip{Kind::kConfigRequest, ""};
     case peer_wire::PeerFrame::COMPRESSED:
       return PeerCompressed{std::string(AsView(in.getCompressed()))};
+    case peer_wire::PeerFrame::PUBLISHED:
+      return DecodePublication(in.getPublished());
   }
   return Malformed("an unknown kind of frame");
 }

@@ -81,8 +81,10 @@ struct ClusterEvent {
   struct PauseTransfers {
     bool paused = false;
   };
-  // ClusterConfig::redis has become true, or is at the start.
-  struct OpenedForRedis {};
+  // ClusterConfig::redis or ::lists has become true, or is at the start.
+  struct OpenedForRedis {
+    bool lists = false;
+  };
   // Repeated when a link comes up again.
   struct Reachable {
     NodeId node{};
@@ -201,7 +203,8 @@ class Cluster {
 
   // For the whole cluster. `wall_ms`: as above.
   void PauseTransfers(bool paused, uint64_t wall_ms, absl::Duration now);
-  // Requires: all members know it, and its databases hold nothing.
+  // And for lists. Requires: all members know both; its databases hold nothing,
+  // unless it is open for Redis already.
   void OpenForRedis(absl::Duration now);
 
   // --- Outputs: events first, then the configuration to persist, then what
@@ -282,6 +285,7 @@ class Cluster {
   LoadTable loads_;
   bool told_paused_ = false;
   bool told_redis_ = false;
+  bool told_lists_ = false;
   std::vector<RightsRule> told_rights_;
   bool unsaved_ = false;
   std::vector<ClusterEvent::Any> events_;

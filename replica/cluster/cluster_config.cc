@@ -17,8 +17,9 @@ namespace {
 constexpr uint8_t kNoRing = 0;
 constexpr uint8_t kRingAlone = 1;
 constexpr uint8_t kRingAndBefore = 2;
-// Stands before one of these.
+// One of them may stand before these.
 constexpr uint8_t kOpenedForRedis = 0x52;
+constexpr uint8_t kOpenedForLists = 0x53;
 
 void AppendId(crdt::Writer& out, NodeId id) {
   out.Fixed64(static_cast<uint64_t>(id));
@@ -478,6 +479,7 @@ ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
     result.changed = true;
   }
   if (theirs.redis && !mine.redis) mine.redis = result.changed = true;
+  if (theirs.lists && !mine.lists) mine.lists = result.changed = true;
   if (mine.transfers < theirs.transfers) {
     mine.transfers = theirs.transfers;
     result.changed = true;
@@ -489,7 +491,7 @@ std::string EncodeClusterConfig(const ClusterConfig& config) {
   std::string bytes;
   crdt::Writer out(&bytes);
   out.Byte(crdt::kCodecVersion);
-  if (config.redis) out.Byte(kOpenedForRedis);
+  if (config.redis) out.Byte(config.lists ? kOpenedForLists : kOpenedForRedis);
   if (config.ring.has_value()) {
     out.Byte(config.ring->before().has_value() ? kRingAndBefore : kRingAlone);
     AppendCommittedRing(out, *config.ring);
@@ -518,7 +520,8 @@ absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
   in.ExpectVersion();
   ClusterConfig config;
   uint8_t rings = in.Byte();
-  config.redis = rings == kOpenedForRedis;
+  config.lists = rings == kOpenedForLists;
+  config.redis = config.lists || rings == kOpenedForRedis;
   if (config.redis) rings = in.Byte();
   if (rings > kRingAndBefore) in.Fail("an unknown kind of ring");
   if (rings != kNoRing && in.ok()) {

@@ -192,6 +192,8 @@ struct ClusterConfig {
   // Opened for clients of Redis, which is for ever: there are strings, and the
   // keys of their databases are placed by slot (replica/hash.h).
   bool redis = false;
+  // And then for sorted sets, lists, pub/sub and scripts, which came later.
+  bool lists = false;
 
   uint64_t epoch() const { return ring.has_value() ? ring->epoch() : 0; }
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;

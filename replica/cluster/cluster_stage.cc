@@ -152,7 +152,7 @@ void Cluster::PauseTransfers(bool paused, uint64_t wall_ms,
 }
 
 void Cluster::OpenForRedis(absl::Duration now) {
-  config_.redis = true;
+  config_.redis = config_.lists = true;
   OnChanged(/*new_ring=*/false, std::nullopt, now);
 }
 

@@ -2,13 +2,11 @@
 
 #include <algorithm>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "replica/commands/command_writes.h"
-#include "replica/commands/working_state.h"
 #include "replica/maybe.h"
-#include "replica/requests/bucket_defaults.h"
+#include "replica/retry_after.h"
 
 namespace dovetail::replica {
 namespace {
@@ -18,6 +16,9 @@ constexpr size_t kBatchWorkBytes = 1 << 20;
 constexpr size_t kTurnWorkBytes = 4 << 20;
 // Half of what may wait for a shard of a peer.
 constexpr size_t kOpenBytesMax = 32 << 20;
+// Who has asked may have gone, and a change may pass by a home that is
+// replaced.
+constexpr absl::Duration kParkedMax = absl::Seconds(1);
 
 void Fail(CommandAnswers& answers, size_t first, size_t end,
           const absl::Status& why) {
@@ -75,16 +76,17 @@ void CommandRunner::Run(uint64_t id, Job& job) {
                homes_.Serves(job.partition, IsStrict(job));
     if (!job.runs || Waits(id, job, span)) return;
     Partition& partition = core_.Get(job.partition);
-    absl::StatusOr<std::vector<crdt::Operation>> operations = Plan(job, span);
-    if (operations.ok() && operations->empty()) {
+    absl::StatusOr<Planned> planned = Plan(id, job, span);
+    if (planned.ok() && planned->again) return;
+    if (planned.ok() && planned->operations.empty()) {
       read_in_turn_.emplace_back(id, Span{span.first, job.answers.size()});
       continue;
     }
     absl::StatusOr<std::deque<WriteRequest>> steps =
-        operations.ok()
-            ? CutIntoWrites(*std::move(operations), partition.rows().objects(),
-                            job.batch.transaction)
-            : operations.status();
+        planned.ok()
+            ? CutIntoWrites(std::move(planned->operations),
+                            partition.rows().objects(), planned->one_delta)
+            : planned.status();
     if (!steps.ok()) {
       partition.Note(steps.status());
       Fail(job.answers, span.first, span.end, steps.status());
@@ -96,52 +98,112 @@ void CommandRunner::Run(uint64_t id, Job& job) {
   }
 }
 
-absl::Status CommandRunner::CheckWritable(
-    const crdt::Operation& operation) const {
-  DOVETAIL_RETURN_IF_ERROR(crdt::Validate(operation));
-  return CheckValueSize(core_, operation);
-}
-
-absl::StatusOr<std::vector<crdt::Operation>> CommandRunner::Plan(Job& job,
-                                                                 Span span) {
-  const CommandBatch& batch = job.batch;
-  const uint64_t now_ms = core_.peer_clocks.Time(core_.time);
-  WorkingState state(core_.Get(job.partition).rows().objects(), now_ms);
-  std::vector<crdt::Operation> operations;
-  const absl::Cleanup count_work = [&] {
+absl::StatusOr<CommandRunner::Planned> CommandRunner::Plan(uint64_t id,
+                                                           Job& job,
+                                                           Span span) {
+  WorkingState state(core_, core_.Get(job.partition).rows().objects(),
+                     core_.peer_clocks.Time(core_.time), watches_made_);
+  const size_t answer_bytes = job.answer_bytes;
+  absl::StatusOr<Planned> planned = PlanOver(state, id, job, span);
+  if (!state.lacks_order()) {
     job.work += state.work();
     turn_work_ += state.work();
-  };
+    return planned;
+  }
+  job.answers.resize(span.first);
+  job.answer_bytes = answer_bytes;
+  turn_work_ += kTurnWorkBytes;
+  to_go_on_.insert(id);
+  read_in_turn_.emplace_back(id,
+                             span);  // it ends if the step cannot be written
+  return Planned{{}, false, true};
+}
+
+absl::StatusOr<CommandRunner::Planned> CommandRunner::PlanOver(
+    WorkingState& state, uint64_t id, Job& job, Span span) {
+  const CommandBatch& batch = job.batch;
+  Planned planned{{}, batch.transaction};
   for (size_t i = span.first; i < span.end; ++i) {
     DOVETAIL_ASSIGN_OR_RETURN(
         crdt::CommandPlan plan,
         core_.options.commands->Plan(
-            {batch.bucket, batch.commands[i], batch.dialect, now_ms,
+            {batch.bucket, batch.commands[i], batch.dialect, state.now_ms(),
              batch.chance + i, batch.transaction},
             state));
+    if (plan.vetoes) {
+      job.answers.resize(span.first);
+      job.answers.resize(span.end, plan.answer);
+      return Planned();
+    }
     job.answer_bytes += kWordBytes + plan.answer.size();
     const bool must_run = batch.first_whole && span.first == 0;
     if (job.answer_bytes > batch.answer_bytes_max && !must_run) {
       job.runs = false;
       job.answers.resize(span.first);
-      return std::vector<crdt::Operation>();
+      return Planned();
     }
     if (job.answer_bytes > kCommandBatchBytesMax) {
       return absl::ResourceExhaustedError(absl::StrCat(
           "too much is read of one partition at once; the limit is ",
           kCommandBatchBytesMax, " bytes"));
     }
+    const bool is_seen = i + 1 < span.end && !plan.supposed;
     for (crdt::Operation& operation : plan.operations) {
-      DOVETAIL_RETURN_IF_ERROR(CheckWritable(operation));
       DOVETAIL_RETURN_IF_ERROR(state.AddWork(BytesOf(operation)));
-      if (i + 1 < span.end) DOVETAIL_RETURN_IF_ERROR(state.Suppose(operation));
-      operations.push_back(std::move(operation));
+      DOVETAIL_RETURN_IF_ERROR(is_seen ? state.Suppose(operation)
+                                       : state.Check(operation));
+      planned.operations.push_back(std::move(operation));
+    }
+    planned.one_delta = planned.one_delta || plan.supposed;
+    if (plan.waits && batch.commands.size() == 1) {
+      DOVETAIL_RETURN_IF_ERROR(Park(id, job));
     }
     job.answers.emplace_back(std::move(plan.answer));
     job.runs = !plan.partial;
     ++core_.stats.commands_run;
   }
-  return operations;
+  return planned;
+}
+
+absl::Status CommandRunner::Park(uint64_t id, Job& job) {
+  if (parked_count_ >= core_.options.requests_in_flight_max / 4) {
+    return WithRetryAfter(
+        absl::ResourceExhaustedError("overloaded: too many commands wait"),
+        kParkedMax);
+  }
+  const Key key = KeysOf(job, {0, 1}).front();
+  job.parked_at = KeyWatches::PrintOf(key.first, key.second);
+  core_.Get(job.partition).rows().objects().watches().Await(*job.parked_at);
+  parked_[job.partition].emplace(*job.parked_at, id);
+  ++parked_count_;
+  job.patience.deadline = core_.steady + kParkedMax;
+  alarms_.Set(id, job.patience, absl::InfiniteDuration());
+  return absl::OkStatus();
+}
+
+void CommandRunner::Unpark(uint64_t id, Job& job) {
+  to_look_at_.insert(id);
+  if (!job.parked_at) return;
+  const uint64_t print = *std::exchange(job.parked_at, std::nullopt);
+  core_.Get(job.partition).rows().objects().watches().EndAwait(print);
+  const auto here = parked_.find(job.partition);
+  here->second.erase({print, id});
+  if (here->second.empty()) parked_.erase(here);
+  --parked_count_;
+}
+
+void CommandRunner::WakeParked() {
+  std::set<uint64_t> woken;
+  for (const auto& [partition, parked] : parked_) {
+    for (const uint64_t print :
+         core_.Get(partition).rows().objects().watches().TakeChanged()) {
+      for (auto it = parked.lower_bound({print, 0});
+           it != parked.end() && it->first == print; ++it) {
+        woken.insert(it->second);
+      }
+    }
+  }
+  for (const uint64_t id : woken) Unpark(id, jobs_.at(id));
 }
 
 void CommandRunner::StartStep(uint64_t id, Job& job) {
@@ -213,7 +275,8 @@ void CommandRunner::OnWritten(RequestId id, absl::Status status) {
 }
 
 bool CommandRunner::Conclude(Job& job) {
-  if (job.runs || job.holds || job.writes_open > 0) return false;
+  if (job.runs || job.holds || job.writes_open > 0 || job.parked_at)
+    return false;
   const auto stands = [&](Span span) { return job.answers[span.first].ok(); };
   if (std::ranges::none_of(job.written, stands)) return true;
   const Homes::Confirmed confirmed =
@@ -239,6 +302,7 @@ std::vector<std::pair<uint64_t, CommandAnswers>> CommandRunner::Finish(
   turn_work_ = 0;
   if (jobs_.empty()) return done;
   read_in_turn_.clear();
+  WakeParked();
   std::erase_if(output.replies, [this](const ClientReply& reply) {
     if (!ShardCore::IsWriteOfCommand(reply.id)) return false;
     OnWritten(reply.id, reply.body.status());
@@ -257,7 +321,7 @@ std::vector<std::pair<uint64_t, CommandAnswers>> CommandRunner::Finish(
 
 void CommandRunner::OnTimers(Now now) {
   while (const std::optional<uint64_t> id = alarms_.Take(now)) {
-    to_look_at_.insert(*id);
+    Unpark(*id, jobs_.at(*id));
   }
 }
 

@@ -8,6 +8,9 @@
 // A write that takes several deltas takes several turns. Other commands on its
 // keys wait until it is done, and those on other keys do not.
 //
+// A command that waits for its key to change has its answer already, and is
+// *parked* with it. It holds nothing meanwhile.
+//
 // How much a command reads and writes does not show in its words, so it is
 // counted here: a batch ends early when it has done enough, and others wait
 // when a turn has, or when many bytes are on their way to the owners.
@@ -26,6 +29,7 @@
 
 #include "replica/command_request.h"
 #include "replica/commands/homes.h"
+#include "replica/commands/working_state.h"
 #include "replica/requests/alarms.h"
 #include "replica/requests/write_coordinator.h"
 #include "replica/shard_core.h"
@@ -76,8 +80,14 @@ class CommandRunner final : public ShardPart {
     bool holds = false;
     size_t writes_open = 0;
     std::vector<Span> written;
-    std::optional<Homes::Mark> mark;  // of its last write
+    std::optional<Homes::Mark> mark;    // of its last write
+    std::optional<uint64_t> parked_at;  // the print of its key
     Patience patience;
+  };
+  struct Planned {
+    std::vector<crdt::Operation> operations;
+    bool one_delta = false;
+    bool again = false;  // in the next turn; nothing has come of it
   };
   struct Write {
     uint64_t job = 0;
@@ -95,8 +105,12 @@ class CommandRunner final : public ShardPart {
   bool Waits(uint64_t id, const Job& job, Span span);
   std::vector<Key> KeysOf(const Job& job, Span span) const;
   // Adds their answers, unless there is no room for these.
-  absl::StatusOr<std::vector<crdt::Operation>> Plan(Job& job, Span span);
-  absl::Status CheckWritable(const crdt::Operation& operation) const;
+  absl::StatusOr<Planned> Plan(uint64_t id, Job& job, Span span);
+  absl::StatusOr<Planned> PlanOver(WorkingState& state, uint64_t id, Job& job,
+                                   Span span);
+  absl::Status Park(uint64_t id, Job& job);
+  void Unpark(uint64_t id, Job& job);
+  void WakeParked();
   void StartStep(uint64_t id, Job& job);
   void MarkWritten(uint64_t id, Job& job);
   void LetGo(Job& job);
@@ -117,6 +131,10 @@ class CommandRunner final : public ShardPart {
   size_t turn_work_ = 0;
   std::set<uint64_t> to_go_on_;
   std::set<uint64_t> to_look_at_;
+  // By partition: prints of keys, and jobs.
+  std::map<PartitionId, std::set<std::pair<uint64_t, uint64_t>>> parked_;
+  size_t parked_count_ = 0;
+  uint64_t watches_made_ = 0;
   // Commands that this turn answered from its rows alone.
   std::vector<std::pair<uint64_t, Span>> read_in_turn_;
   Alarms<uint64_t> alarms_;

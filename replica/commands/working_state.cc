@@ -9,6 +9,8 @@
 #include "crdt/delta.h"
 #include "crdt/expiry.h"
 #include "crdt/mutate.h"
+#include "crdt/order.h"
+#include "replica/requests/bucket_defaults.h"
 
 namespace dovetail::replica {
 
@@ -17,6 +19,11 @@ using crdt::ObjectId;
 using crdt::Path;
 
 namespace {
+
+// What it is like to go from the root of a tree to a leaf, and on to the next
+// key.
+constexpr size_t kWayDownBytes = 512;
+constexpr size_t kOrderKeyBytes = 16;
 
 size_t WorkOf(const Path& path, const Leaf& leaf) {
   size_t bytes = kLeafBytes + path.bytes().size();
@@ -56,7 +63,13 @@ absl::Status WorkingState::Scan(
   return within;
 }
 
+absl::Status WorkingState::Check(const crdt::Operation& operation) const {
+  DOVETAIL_RETURN_IF_ERROR(crdt::Validate(operation));
+  return CheckValueSize(core_, operation);
+}
+
 absl::Status WorkingState::Suppose(const crdt::Operation& operation) {
+  DOVETAIL_RETURN_IF_ERROR(Check(operation));
   const ObjectId& object = operation.object;
   DOVETAIL_ASSIGN_OR_RETURN(const Outline outline, OutlineOf(object));
   Changed& changed =
@@ -65,6 +78,8 @@ absl::Status WorkingState::Suppose(const crdt::Operation& operation) {
   const bool deletes = operation.verb == crdt::Verb::kDelete;
   if (deletes || crdt::HasExpired(outline.expires_ms, now_ms_)) {
     changed = {true, 0, {}};
+    orders_.erase(object);
+    orders_.try_emplace(object);
   }
   if (deletes) return absl::OkStatus();
   // A write replaces all that is here, so its timestamp decides nothing.
@@ -75,17 +90,102 @@ absl::Status WorkingState::Suppose(const crdt::Operation& operation) {
   if (!delta) return absl::OkStatus();
   next_event_ += delta->events.count;
   for (const crdt::DeltaLeaf& part : delta->leaves) {
-    DOVETAIL_ASSIGN_OR_RETURN(Leaf leaf, Get(object, part.path));
-    const crdt::Type type = crdt::LeafTypeOf(object.type, part.path.bytes());
-    changed.size -= crdt::IsVisible(type, leaf) ? 1 : 0;
-    for (const crdt::Dot dot : part.superseded) leaf.Erase(dot);
-    for (const auto& [dot, payload] : part.store.entries()) {
-      leaf.Set(dot, payload);
-    }
-    changed.size += crdt::IsVisible(type, leaf) ? 1 : 0;
-    changed.leaves[part.path] = std::move(leaf);
+    DOVETAIL_RETURN_IF_ERROR(SupposeLeaf(part, changed));
   }
   return absl::OkStatus();
+}
+
+absl::Status WorkingState::SupposeLeaf(const crdt::DeltaLeaf& part,
+                                       Changed& changed) {
+  const crdt::Type root = part.object.type;
+  DOVETAIL_ASSIGN_OR_RETURN(const Leaf before, Get(part.object, part.path));
+  Leaf after = before;
+  for (const crdt::Dot dot : part.superseded) after.Erase(dot);
+  for (const auto& [dot, payload] : part.store.entries())
+    after.Set(dot, payload);
+  if (crdt::IsOrdered(root)) {
+    DOVETAIL_RETURN_IF_ERROR(WithTree(part.object, [&](OrderTree& tree) {
+      return tree.Replace(crdt::OrderKeyOf(root, part.path, before),
+                          crdt::OrderKeyOf(root, part.path, after));
+    }));
+  }
+  const crdt::Type type = crdt::LeafTypeOf(root, part.path.bytes());
+  changed.size -= crdt::IsVisible(type, before) ? 1 : 0;
+  changed.size += crdt::IsVisible(type, after) ? 1 : 0;
+  changed.leaves[part.path] = std::move(after);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> WorkingState::Order::Get(uint64_t number) {
+  const auto found = nodes.find(number);
+  if (found != nodes.end()) return found->second;
+  return stored ? stored->Get(number) : std::string();
+}
+
+absl::Status WorkingState::LoadOrder(const ObjectId& object, Order& order) {
+  DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring there,
+                            rows_.ExpiryOf(object));
+  if (!there.large) {
+    OrderTree tree(order, order.root, core_.options.order_node_entries);
+    absl::Status put;
+    DOVETAIL_RETURN_IF_ERROR(rows_.Scan(
+        object, Path(), Path(), [&](const Path& path, const Leaf& leaf) {
+          put = tree.Replace(std::nullopt,
+                             crdt::OrderKeyOf(object.type, path, leaf));
+          return put.ok();
+        }));
+    return put;
+  }
+  StoredOrder& stored = order.stored.emplace(rows_.OrderOf(object));
+  order.root = stored.root();
+  if (stored.IsWhole(there.visible)) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(stored.BuildSome(rows_, there.visible));
+  lacks_order_ = true;
+  return absl::UnavailableError("the order of a key is being made anew");
+}
+
+absl::Status WorkingState::WithTree(
+    const ObjectId& object, absl::FunctionRef<absl::Status(OrderTree&)> use) {
+  DOVETAIL_RETURN_IF_ERROR(AddWork(kWayDownBytes));
+  const auto [found, is_new] = orders_.try_emplace(object);
+  Order& order = found->second;
+  if (is_new) DOVETAIL_RETURN_IF_ERROR(LoadOrder(object, order));
+  OrderTree tree(order, order.root, core_.options.order_node_entries);
+  absl::Status used = use(tree);
+  if (!absl::IsDataLoss(used) || !order.stored) return used;
+  order.stored->GiveUp();
+  lacks_order_ = true;
+  return used;
+}
+
+absl::StatusOr<uint64_t> WorkingState::RankOf(const ObjectId& object,
+                                              absl::string_view order_key) {
+  absl::StatusOr<uint64_t> rank;
+  DOVETAIL_RETURN_IF_ERROR(WithTree(object, [&](OrderTree& tree) {
+    rank = tree.RankOf(order_key);
+    return rank.status();
+  }));
+  return rank;
+}
+
+absl::Status WorkingState::WalkOrder(
+    const ObjectId& object, uint64_t rank, bool down,
+    absl::FunctionRef<bool(absl::string_view)> visit) {
+  absl::Status within;
+  DOVETAIL_RETURN_IF_ERROR(WithTree(object, [&](OrderTree& tree) {
+    return tree.Walk(rank, down, [&](absl::string_view key) {
+      within = AddWork(kOrderKeyBytes + key.size());
+      return within.ok() && visit(key);
+    });
+  }));
+  return within;
+}
+
+std::string WorkingState::Watch(const std::string& bucket,
+                                const std::string& key) {
+  return absl::StrCat(
+      crdt::ActorBits(core_.identity.actor), ".",
+      rows_.watches().Watch(KeyWatches::PrintOf(bucket, key), ++watches_made_));
 }
 
 absl::StatusOr<crdt::Objects::Outline> WorkingState::OutlineOf(

@@ -6,11 +6,16 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "crdt/command_set.h"
+#include "crdt/delta.h"
 #include "replica/partition/object_rows.h"
+#include "replica/shard_core.h"
 
 namespace dovetail::replica {
 
@@ -22,18 +27,32 @@ inline constexpr size_t kWorkBytesMax = 64 << 20;
 
 class WorkingState final : public crdt::Objects {
  public:
-  // `rows` must outlive it, and not change once anything is supposed.
-  WorkingState(ObjectRows& rows, uint64_t now_ms)
-      : rows_(rows), now_ms_(now_ms) {}
+  // The references must outlive it, and `rows` not change once anything is
+  // supposed. `watches_made` counts those of this process.
+  WorkingState(const ShardCore& core, ObjectRows& rows, uint64_t now_ms,
+               uint64_t& watches_made)
+      : core_(core),
+        rows_(rows),
+        now_ms_(now_ms),
+        watches_made_(watches_made) {}
 
-  // From now on it shows what `operation` would leave. Errors: of
-  // DeltaBuilder::Add.
-  absl::Status Suppose(const crdt::Operation& operation);
+  absl::Status Check(const crdt::Operation& operation) const;
+  absl::Status Suppose(const crdt::Operation& operation) override;
 
   // Errors, also of all that reads: ResourceExhausted beyond kWorkBytesMax.
-  absl::Status AddWork(size_t bytes);
+  absl::Status AddWork(size_t bytes) override;
   size_t work() const { return work_; }
+  uint64_t now_ms() const { return now_ms_; }
+  // A call has failed because the order of an object is being made anew. It has
+  // done a step of that, so it is to be tried again in the next turn.
+  bool lacks_order() const { return lacks_order_; }
 
+  absl::StatusOr<uint64_t> RankOf(const crdt::ObjectId& object,
+                                  absl::string_view order_key) override;
+  absl::Status WalkOrder(
+      const crdt::ObjectId& object, uint64_t rank, bool down,
+      absl::FunctionRef<bool(absl::string_view)> visit) override;
+  std::string Watch(const std::string& bucket, const std::string& key) override;
   absl::StatusOr<Outline> OutlineOf(const crdt::ObjectId& object) override;
   absl::StatusOr<crdt::Leaf> Get(const crdt::ObjectId& object,
                                  const crdt::Path& path) override;
@@ -50,6 +69,22 @@ class WorkingState final : public crdt::Objects {
     std::map<crdt::Path, crdt::Leaf> leaves;  // empty ones too
   };
 
+  // The tree of an object: what is supposed, over the stored one if there is
+  // one.
+  struct Order final : TreeNodes {
+    absl::StatusOr<std::string> Get(uint64_t number) override;
+    void Put(uint64_t number, std::string node) override {
+      nodes[number] = std::move(node);
+    }
+    std::optional<StoredOrder> stored;
+    std::map<uint64_t, std::string> nodes;
+    TreeRoot root;
+  };
+
+  absl::Status LoadOrder(const crdt::ObjectId& object, Order& order);
+  absl::Status WithTree(const crdt::ObjectId& object,
+                        absl::FunctionRef<absl::Status(OrderTree&)> use);
+  absl::Status SupposeLeaf(const crdt::DeltaLeaf& part, Changed& changed);
   absl::StatusOr<crdt::Leaf> Find(const crdt::ObjectId& object,
                                   const crdt::Path& path);
   absl::Status Walk(
@@ -57,8 +92,12 @@ class WorkingState final : public crdt::Objects {
       const crdt::Path& after,
       absl::FunctionRef<bool(const crdt::Path&, const crdt::Leaf&)> visit);
 
+  const ShardCore& core_;
   ObjectRows& rows_;
   const uint64_t now_ms_;
+  uint64_t& watches_made_;
+  std::map<crdt::ObjectId, Order> orders_;
+  bool lacks_order_ = false;
   std::map<crdt::ObjectId, Changed> changed_;
   uint64_t next_event_ = 1;
   size_t work_ = 0;

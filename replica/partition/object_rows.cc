@@ -10,6 +10,7 @@
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
+#include "crdt/order.h"
 #include "replica/hash.h"
 #include "replica/store/key_ranges.h"
 
@@ -161,6 +162,11 @@ absl::StatusOr<Leaf> DecodeFoundLeafRow(const ObjectId& object,
   return DecodeLeafRow(object, parsed->leaf_type, row);
 }
 
+// Only commands ask for it.
+bool HasStoredOrder(const ObjectId& object) {
+  return crdt::IsOrdered(object.type) && IsRedisBucket(object.bucket);
+}
+
 }  // namespace
 
 bool IsWholeInCache(const RowStore& rows, const ObjectKey& object) {
@@ -292,7 +298,7 @@ absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
   Leaf after = before;
   DOVETAIL_RETURN_IF_ERROR(change(after));
   if (after == before) return absl::OkStatus();
-
+  watches_.OnChange(object.bucket, object.key);
   const uint16_t digest_leaf = DigestLeafOf(key.hash_high, partitions);
   const LeafSum of_sum = ChangeOfLeaf(key.prefix, path, before, after);
   AddChange(digest_leaf, of_sum, changes);
@@ -314,6 +320,7 @@ absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
   header.count += after.empty() ? 0 : 1;
   header.count -= before.empty() ? 0 : 1;
   if (header.exploded) {
+    KeepOrder(*at, path, before, after);
     if (after.empty()) {
       DOVETAIL_MARK("rows: a leaf of a large object is gone");
       if (!DOVETAIL_MUTANT("rows: a leaf of a large object stays")) {
@@ -341,6 +348,15 @@ absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
   WriteIndex(*at, partitions, was_listed, expired_before);
   at->changes = rows_.changes();
   return absl::OkStatus();
+}
+
+void ObjectRows::KeepOrder(const Located& at, const Path& path,
+                           const Leaf& before, const Leaf& after) {
+  if (!HasStoredOrder(at.object)) return;
+  StoredOrder order = OrderOf(at.object);
+  order.Replace(path, crdt::OrderKeyOf(at.object.type, path, before),
+                crdt::OrderKeyOf(at.object.type, path, after));
+  if (at.header.visible == 0) order.Clear();
 }
 
 void ObjectRows::WriteIndex(const Located& at, uint32_t partitions,
@@ -426,6 +442,14 @@ void ObjectRows::Explode(Located& at) {
     rows_.Put(
         at.key.LeafKey(path),
         EncodeLeafRow(crdt::LeafTypeOf(at.object.type, path.bytes()), leaf));
+  }
+  if (HasStoredOrder(at.object)) {
+    StoredOrder order = OrderOf(at.object);
+    order.Clear();
+    for (const auto& [path, leaf] : at.header.leaves.children()) {
+      order.Replace(path, std::nullopt,
+                    crdt::OrderKeyOf(at.object.type, path, leaf));
+    }
   }
   at.header.leaves = crdt::Store();
   at.header.exploded = true;

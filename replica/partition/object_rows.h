@@ -29,7 +29,9 @@
 #include "crdt/state_view.h"
 #include "crdt/type.h"
 #include "replica/options.h"
+#include "replica/partition/key_watches.h"
 #include "replica/partition/pieces.h"
+#include "replica/partition/stored_order.h"
 #include "replica/store/digest.h"
 #include "replica/store/keys.h"
 #include "replica/store/row_store.h"
@@ -55,7 +57,8 @@ class ObjectRows final : public crdt::StateView {
         options_(options),
         pieces_(pieces),
         partition_(partition),
-        partitions_(partitions) {}
+        partitions_(partitions),
+        watches_(kWatchesMax / partitions) {}
 
   ObjectKey KeyOf(const crdt::ObjectId& object) const {
     return MakeObjectKey(object, partition_, partitions_);
@@ -93,16 +96,25 @@ class ObjectRows final : public crdt::StateView {
   // Counts entries by time that were written.
   uint64_t expiries_set() const { return expiries_set_; }
 
+  // Of a large sorted set or list in a database of Redis.
+  StoredOrder OrderOf(const crdt::ObjectId& object) {
+    return {rows_, options_, partition_, object};
+  }
+  KeyWatches& watches() { return watches_; }
+
   // Replaces the leaf at `path` by what `change` makes of it, keeping header,
-  // index and `changes` of the sums right, and noting those of pieces. An error
-  // of `change` is returned as it is and leaves this object's rows alone. Cost:
-  // a small object, one row read and written; a large one, two.
+  // index, order and `changes` of the sums right, and noting those of pieces.
+  // An error of `change` is returned as it is and leaves this object's rows
+  // alone. Cost: a small object, one row read and written; a large one, two.
   absl::Status Update(const crdt::ObjectId& object, const crdt::Path& path,
                       uint32_t partitions,
                       absl::FunctionRef<absl::Status(crdt::Leaf&)> change,
                       SumChanges& changes);
 
  private:
+  // In all partitions of a node: some 30 MB.
+  static constexpr size_t kWatchesMax = 256 << 10;
+
   // An object's header, found and decoded.
   struct Located {
     crdt::ObjectId object;
@@ -129,12 +141,16 @@ class ObjectRows final : public crdt::StateView {
   void WriteIndex(const Located& at, uint32_t partitions, bool was_listed,
                   uint64_t expired_before);
   void Explode(Located& at);
+  // Before the header is written, and with its counts as they will be.
+  void KeepOrder(const Located& at, const crdt::Path& path,
+                 const crdt::Leaf& before, const crdt::Leaf& after);
 
   RowStore& rows_;
   const ShardOptions& options_;
   Pieces& pieces_;
   const PartitionId partition_;
   const uint32_t partitions_;
+  KeyWatches watches_;
   Located located_;
   bool keep_located_ = false;
   uint64_t expiries_set_ = 0;

@@ -61,11 +61,12 @@ absl::StatusOr<size_t> Partition::EmptySome(size_t max) {
   const auto all_of = [](Family family, const std::string& prefix) {
     return std::pair(family, KeyRange{prefix, RangeEnd(prefix)});
   };
-  const std::array<std::pair<Family, KeyRange>, 5> places = {
+  const std::array<std::pair<Family, KeyRange>, 6> places = {
       {{Family::kRows, rows},
        all_of(Family::kLog, LogPrefix(id_)),
        all_of(Family::kMeta, SupersededAtPrefix(id_)),
        all_of(Family::kMeta, ExpiryPrefix(id_)),
+       all_of(Family::kMeta, OrderPrefix(id_)),
        all_of(Family::kMeta, PiecesPrefix(id_))}};
   size_t removed = 0;
   bool goes_on = emptied_.place > 0 || !emptied_.to.empty();
@@ -98,6 +99,12 @@ absl::StatusOr<std::vector<std::string>> Partition::EmptyRange(
     keys.emplace_back(key);
     return keys.size() < max;
   };
+  if (family == Family::kMeta && range.begin.starts_with(OrderPrefix(id_))) {
+    RowStore& trees = store_.derived();
+    DOVETAIL_RETURN_IF_ERROR(trees.Scan(range.begin, range.end, collect));
+    for (const std::string& key : keys) trees.Delete(key);
+    return keys;
+  }
   if (family != Family::kRows) {
     DOVETAIL_RETURN_IF_ERROR(
         storage_.Scan(family, range.begin, range.end, collect));

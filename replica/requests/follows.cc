@@ -12,8 +12,6 @@
 namespace dovetail::replica {
 namespace {
 
-using Verdict = FollowAnswer::Verdict;
-
 // For the answer of another node, beside the time that it may hold the call.
 constexpr absl::Duration kFollowPatience = absl::Seconds(5);
 // A turn answers calls until they have read so many rows.
@@ -234,7 +232,7 @@ size_t Follows::Answer(FollowCall call) {
       !call.ask.compare && answer.objects.empty() &&
       answer.parts.size() == call.ask.parts.size() &&
       std::all_of(answer.parts.begin(), answer.parts.end(), [](const auto& it) {
-        return it.verdict == Verdict::kTold && it.unseen.empty();
+        return it.verdict == FollowAnswer::Verdict::kTold && it.unseen.empty();
       });
   if (quiet && call.ask.wait > absl::ZeroDuration()) {
     DOVETAIL_MARK("follow: a call is held");
@@ -243,7 +241,7 @@ size_t Follows::Answer(FollowCall call) {
   }
   Unsynced waits{std::move(call), answer.Encode(), {}, core_.stats.fsyncs};
   for (FollowAnswer::Part& part : answer.parts) {
-    if (part.verdict == Verdict::kBehind ||
+    if (part.verdict == FollowAnswer::Verdict::kBehind ||
         part.events.IsSubsetOf(core_.Get(part.partition).log().durable()) ||
         DOVETAIL_MUTANT("follow: answers before it is durable")) {
       continue;
@@ -277,8 +275,8 @@ absl::StatusOr<size_t> Follows::Fill(const FollowAsk& ask,
       continue;
     }
     FollowAnswer::Part& part = answer.parts.emplace_back(Judge(ask, asked));
-    if (part.verdict == Verdict::kTold) told.insert(id);
-    if (part.verdict == Verdict::kTold && !ask.compare) {
+    if (part.verdict == FollowAnswer::Verdict::kTold) told.insert(id);
+    if (part.verdict == FollowAnswer::Verdict::kTold && !ask.compare) {
       part.unseen = part.events;
       if (!DOVETAIL_MUTANT("follow: a position without the events beside it")) {
         part.unseen.UnionWith(asked.unseen);
@@ -303,7 +301,7 @@ FollowAnswer::Part Follows::Judge(const FollowAsk& ask,
   if (part.position != 0) {
     if (ask.journal != JournalName() ||
         !core_.journal.Reaches(id, part.position)) {
-      return {id, Verdict::kSendEvents};
+      return {id, FollowAnswer::Verdict::kSendEvents};
     }
     core_.journal.ForEachAfter(id, part.position, [&](const auto& entry) {
       judged.events.InsertRun(entry.events);
@@ -322,7 +320,7 @@ FollowAnswer::Part Follows::Judge(const FollowAsk& ask,
   for (const NodeId peer : core_.OwnersAndBefore(id)) {
     if (core_.IsUp(peer)) pull_(peer, id);
   }
-  judged = {id, Verdict::kBehind, std::move(lacking)};
+  judged = {id, FollowAnswer::Verdict::kBehind, std::move(lacking)};
   if (!core_.placement.moves()) {
     const absl::Span<const NodeId> owners = core_.placement.Owners(id);
     judged.owners.assign(owners.begin(), owners.end());

@@ -43,7 +43,7 @@ std::optional<crdt::ReadSpec> SpecAfter(crdt::ReadSpec spec,
     spec.after_element = *std::move(name);
     return spec;
   }
-  if (type != crdt::Type::kMap || rest.size() != 1) return std::nullopt;
+  if (!crdt::HasFields(type) || rest.size() != 1) return std::nullopt;
   const std::optional<crdt::Type> field_type =
       crdt::TypeFromByte(static_cast<uint8_t>(rest.front()));
   if (!field_type) return std::nullopt;

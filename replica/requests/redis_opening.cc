@@ -18,6 +18,13 @@ absl::Status NoStringsYet() {
       "admin can add them: dovetail cluster enable-redis");
 }
 
+absl::Status CheckKnown(const ShardCore& core, crdt::Type of_object) {
+  if (core.lists || of_object <= crdt::Type::kString) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "this cluster has no sorted sets and lists yet; once all nodes run this "
+      "release, an admin can add them: dovetail cluster enable-redis");
+}
+
 absl::Status CheckNoDatabase(const std::string& bucket) {
   if (!IsRedisBucket(bucket)) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
@@ -26,8 +33,10 @@ absl::Status CheckNoDatabase(const std::string& bucket) {
       "not work there"));
 }
 
-absl::Status Check(bool opened, const WriteRequest& write) {
+absl::Status Check(const ShardCore& core, const WriteRequest& write) {
+  const bool opened = core.redis;
   for (const crdt::Operation& operation : write.operations) {
+    DOVETAIL_RETURN_IF_ERROR(CheckKnown(core, operation.object.type));
     if (!opened && crdt::NamesString(operation)) return NoStringsYet();
     if (opened && (write.id || write.session)) {
       DOVETAIL_RETURN_IF_ERROR(CheckNoDatabase(operation.object.bucket));
@@ -36,9 +45,10 @@ absl::Status Check(bool opened, const WriteRequest& write) {
   return absl::OkStatus();
 }
 
-absl::Status Check(bool opened, const ReadRequest& read) {
+absl::Status Check(const ShardCore& core, const ReadRequest& read) {
   const crdt::ReadSpec& spec = read.spec;
-  if (opened) {
+  DOVETAIL_RETURN_IF_ERROR(CheckKnown(core, spec.object.type));
+  if (core.redis) {
     return read.session ? CheckNoDatabase(spec.object.bucket)
                         : absl::OkStatus();
   }
@@ -48,15 +58,17 @@ absl::Status Check(bool opened, const ReadRequest& read) {
   return string ? NoStringsYet() : absl::OkStatus();
 }
 
-absl::Status Check(bool opened, const ListRequest& list) {
-  const bool string = list.after && list.after->type == crdt::Type::kString;
-  return string && !opened ? NoStringsYet() : absl::OkStatus();
+absl::Status Check(const ShardCore& core, const ListRequest& list) {
+  if (!list.after) return absl::OkStatus();
+  if (list.after->type == crdt::Type::kString && !core.redis)
+    return NoStringsYet();
+  return CheckKnown(core, list.after->type);
 }
 
 }  // namespace
 
 absl::Status CheckOpening(const ShardCore& core, const ClientRequest& request) {
-  return std::visit([&](const auto& body) { return Check(core.redis, body); },
+  return std::visit([&](const auto& body) { return Check(core, body); },
                     request.body);
 }
 
@@ -68,7 +80,11 @@ absl::Status CheckOpening(const ShardCore& core, const FollowAsk& ask) {
   return absl::OkStatus();
 }
 
-absl::Status JustOpened() {
+absl::Status JustOpened(const std::string& bucket) {
+  if (!IsRedisBucket(bucket)) {  // no other keys ever move
+    return absl::InvalidArgumentError(
+        "the request names a key of another partition");
+  }
   return WithRetryAfter(
       absl::UnavailableError("the cluster was opened for Redis just now, and "
                              "the key has another partition; try again"),

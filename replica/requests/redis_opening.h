@@ -7,6 +7,8 @@
 #ifndef DOVETAIL_REPLICA_REQUESTS_REDIS_OPENING_H_
 #define DOVETAIL_REPLICA_REQUESTS_REDIS_OPENING_H_
 
+#include <string>
+
 #include "absl/status/status.h"
 #include "replica/follow_message.h"
 #include "replica/request.h"
@@ -19,7 +21,7 @@ absl::Status CheckOpening(const ShardCore& core, const ClientRequest& request);
 absl::Status CheckOpening(const ShardCore& core, const FollowAsk& ask);
 
 // For a request that was given to a shard by the placement of a moment ago.
-absl::Status JustOpened();
+absl::Status JustOpened(const std::string& bucket);
 
 }  // namespace dovetail::replica
 

@@ -326,6 +326,14 @@ absl::StatusOr<ParsedPieceKey> ParsePieceKey(absl::string_view key) {
   return parsed;
 }
 
+std::string OrderPrefix(PartitionId partition) {
+  return PartitionMetaKey(partition, 'N');
+}
+
+std::string OrderPrefix(PartitionId partition, const crdt::ObjectId& object) {
+  return OrderPrefix(partition) + IndexKey(object);
+}
+
 std::string ExpiryPrefix(PartitionId partition) {
   return PartitionMetaKey(partition, 'E');
 }

@@ -13,7 +13,9 @@
 //          'H' the greatest term of a home that was granted
 //          'P' leaf:16 begin   a piece of a large digest leaf (pieces.h)
 //          'E' at_ms:64 index   what expires, in order of time
-//          'n' | 'a' | ordinal:32 actor        'n' | 'h' | shard:32 clock
+//          'N' index node:64    the order of a large zset or list
+//          (order_tree.h) 'n' | 'a' | ordinal:32 actor        'n' | 'h' |
+//          shard:32 clock
 //   index  esc(bucket) 00 01 | esc(key) 00 01 | type:8
 //          value: nothing, or at_ms:64 when the object expires
 //
@@ -146,6 +148,10 @@ std::string MemberActorPrefix();
 crdt::ActorId ActorOfMemberKey(absl::string_view key);
 std::string ClockKey(uint32_t shard);
 std::string ClockPrefix();
+
+// What the keys of all trees of order begin with, and those of one.
+std::string OrderPrefix(PartitionId partition);
+std::string OrderPrefix(PartitionId partition, const crdt::ObjectId& object);
 
 // What expires in a partition, by time: one entry for each object that has a
 // time, none else.

@@ -71,6 +71,11 @@ void RowCache::Erase(absl::string_view key) {
   rows_.erase(row);
 }
 
+RowStore::RowStore(Storage& storage, size_t cache_bytes)
+    : RowStore(storage, Family::kRows, cache_bytes) {
+  derived_.reset(new RowStore(storage, Family::kMeta, cache_bytes / 4));
+}
+
 absl::StatusOr<const std::string*> RowStore::Get(absl::string_view key) {
   if (auto it = turn_.find(key); it != turn_.end()) {
     return it->second ? &*it->second : nullptr;
@@ -81,8 +86,7 @@ absl::StatusOr<const std::string*> RowStore::Get(absl::string_view key) {
     return row;
   }
   ++misses_;
-  absl::StatusOr<std::optional<std::string>> row =
-      storage_.Get(Family::kRows, key);
+  absl::StatusOr<std::optional<std::string>> row = storage_.Get(family_, key);
   DOVETAIL_MARK_IF("rows: one cannot be read", !row.ok());
   if (!row.ok() && DOVETAIL_MUTANT("rows: what cannot be read is not there")) {
     return nullptr;
@@ -124,8 +128,7 @@ absl::Status RowStore::Scan(
     }
   };
   DOVETAIL_RETURN_IF_ERROR(storage_.Scan(
-      Family::kRows, begin, end,
-      [&](absl::string_view key, absl::string_view value) {
+      family_, begin, end, [&](absl::string_view key, absl::string_view value) {
         visit_written(key);
         if (go_on && written != written_end && written->first == key) {
           DOVETAIL_MARK("rows: a scan meets a row of its turn");
@@ -149,10 +152,18 @@ bool RowStore::PutsOther(Family family, absl::string_view key) const {
 
 void RowStore::Mark() {
   undo_.clear();
+  derived_->undo_.clear();
   other_mark_ = other_.size();
 }
 
 void RowStore::RollBack() {
+  UndoTurn();
+  derived_->UndoTurn();
+  DOVETAIL_CHECK(other_.size() >= other_mark_);
+  other_.Truncate(other_mark_);
+}
+
+void RowStore::UndoTurn() {
   ++changes_;
   for (auto undo = undo_.rbegin(); undo != undo_.rend(); ++undo) {
     if (undo->before) {
@@ -163,24 +174,33 @@ void RowStore::RollBack() {
     }
   }
   undo_.clear();
-  DOVETAIL_CHECK(other_.size() >= other_mark_);
-  other_.Truncate(other_mark_);
 }
 
 absl::Status RowStore::Commit(CommitMode mode) {
-  ++changes_;
-  WriteBatch& batch = other_;
-  const size_t rows_begin = batch.size();
-  for (auto& [key, value] : turn_) {
-    batch.Add({Family::kRows, key, std::move(value)});
-  }
-  const absl::Status status = storage_.Commit(batch, mode);
+  const size_t derived_first = other_.size();
+  derived_->MoveTurnTo(other_);
+  const size_t rows_first = other_.size();
+  MoveTurnTo(other_);
+  const absl::Status status = storage_.Commit(other_, mode);
   DOVETAIL_MARK_IF("rows: a commit failed", !status.ok());
-  for (size_t i = rows_begin; i < batch.size(); ++i) {
+  derived_->EndTurn(other_, derived_first, status.ok());
+  EndTurn(other_, rows_first, status.ok());
+  other_.Clear();
+  other_mark_ = 0;
+  return status;
+}
+
+void RowStore::MoveTurnTo(WriteBatch& batch) {
+  for (auto& [key, value] : turn_) batch.Add({family_, key, std::move(value)});
+}
+
+void RowStore::EndTurn(const WriteBatch& batch, size_t first, bool committed) {
+  ++changes_;
+  for (size_t i = first; i < first + turn_.size(); ++i) {
     const WriteBatch::Entry& row = batch.entries()[i];
     // A failed batch may or may not be on disk: forget what was cached too.
     const bool keep =
-        status.ok() || DOVETAIL_MUTANT("cache: keeps a failed write");
+        committed || DOVETAIL_MUTANT("cache: keeps a failed write");
     if (keep && row.value && (!keeps_cache_ || cache_.Contains(row.key)) &&
         !DOVETAIL_BUGGIFY("cache: keeps no write")) {
       cache_.Put(row.key, *row.value);
@@ -189,11 +209,8 @@ absl::Status RowStore::Commit(CommitMode mode) {
     }
   }
   turn_.clear();
-  other_.Clear();
   keeps_cache_ = false;
   undo_.clear();
-  other_mark_ = 0;
-  return status;
 }
 
 }  // namespace dovetail::replica

@@ -15,6 +15,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -67,8 +68,11 @@ class RowCache {
 class RowStore {
  public:
   // `storage` must outlive the store.
-  RowStore(Storage& storage, size_t cache_bytes)
-      : storage_(storage), cache_(cache_bytes) {}
+  RowStore(Storage& storage, size_t cache_bytes);
+
+  // The same for what is derived from rows, and read back as they are. It lies
+  // in the meta family, and is marked, rolled back and committed with them.
+  RowStore& derived() { return *derived_; }
 
   // The row as this turn sees it, nullptr if there is none. Valid until the
   // next call. DataLoss: the row cannot be read, which is not absence.
@@ -107,13 +111,16 @@ class RowStore {
   void Mark();
   void RollBack();
 
-  bool dirty() const { return !turn_.empty() || !other_.empty(); }
+  bool dirty() const {
+    return !turn_.empty() || !other_.empty() || !derived_->turn_.empty();
+  }
   // Commits the turn as one batch. On failure all of it is forgotten.
   absl::Status Commit(CommitMode mode);
 
   // Rows in the storage may have changed by themselves.
   void ForgetCached() {
     cache_.Clear();
+    derived_->cache_.Clear();
     ++changes_;
   }
 
@@ -132,9 +139,17 @@ class RowStore {
     std::string key;
     std::optional<std::optional<std::string>> before;
   };
+  RowStore(Storage& storage, Family family, size_t cache_bytes)
+      : storage_(storage), family_(family), cache_(cache_bytes) {}
   void Write(absl::string_view key, std::optional<std::string> value);
+  void UndoTurn();
+  void MoveTurnTo(WriteBatch& batch);
+  // Its rows are those of `batch` from `first` on.
+  void EndTurn(const WriteBatch& batch, size_t first, bool committed);
 
   Storage& storage_;
+  const Family family_;
+  std::unique_ptr<RowStore> derived_;  // null in that one
   RowCache cache_;
   Turn turn_;
   WriteBatch other_;

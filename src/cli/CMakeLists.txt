@@ -22,6 +22,7 @@ add_library(dovetail_cli STATIC
   json_line.cc
   local_cluster.cc
   operation.cc
+  ordered_verbs.cc
   output_file.cc
   progress.cc
   read_ahead.cc

@@ -151,7 +151,7 @@ void ClusterLine::AddChanges() {
   Admin("resume", "resume transfers by ranges",
         [] { return net::PauseTransfers{false}; });
   Admin("enable-redis",
-        "open the cluster for strings and clients of Redis; from then on\n"
+        "open the cluster for Redis, its clients and types; from then on\n"
         "it cannot go back to an earlier release",
         [] { return net::EnableRedis{}; });
 }

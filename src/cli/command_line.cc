@@ -170,9 +170,10 @@ void CommandLine::AddTypes() {
         // A value may come from a file instead.
         command->add_option(row.words, words_.rest)->required(!IsWrite(verb));
       }
-      if (IsWrite(verb)) words_.forms.AddFileTo(command);
+      if (IsWrite(verb) && HoldsBytes(type)) words_.forms.AddFileTo(command);
       if (verb == "read") {
-        if (crdt::HasElements(type)) AddPageOptions(command);
+        if (crdt::HasElements(type) || crdt::IsOrdered(type))
+          AddPageOptions(command);
         command->add_flag("--token-out", words_.token_out,
                           "print a token of what was read, for --token");
         if (HoldsBytes(type)) words_.forms.AddRawTo(command);

@@ -104,8 +104,8 @@ absl::StatusOr<std::vector<ObjectId>> TypesSeen(Caller& caller,
     request.spec.object = {bucket, key, type};
     request.spec.limit = 1;
     const Result result = caller.Run(request, call);
-    // A cluster that has no strings refuses to be asked for one.
-    if (type == Type::kString && absl::IsInvalidArgument(result.status())) {
+    // A cluster that is not opened for Redis refuses to be asked for its types.
+    if (type >= Type::kString && absl::IsInvalidArgument(result.status())) {
       continue;
     }
     if (!result.ok()) return result.status();
@@ -347,7 +347,7 @@ Exit RunKeys(Caller& caller, const KeysOptions& options,
              const CallOptions& call, const Output& output) {
   std::optional<ObjectId> after;
   if (options.after.has_value()) {
-    // Without a type: after the last of them.
+    // Without a type: after the last that every cluster knows.
     after = ObjectId{options.bucket, *options.after,
                      options.after_type.value_or(Type::kMap)};
   }
@@ -361,6 +361,8 @@ Exit RunKeys(Caller& caller, const KeysOptions& options,
       return Fail(output, OperationKind::kRead, page.status());
     }
     for (const ObjectId& object : page->objects) {
+      if (!options.after_type && object.key == options.after) continue;
+      left -= std::min<uint64_t>(left, 1);
       if (output.json) {
         output.out << ObjectJson(object) << "\n";
       } else {
@@ -368,7 +370,6 @@ Exit RunKeys(Caller& caller, const KeysOptions& options,
                    << crdt::TypeName(object.type) << "\n";
       }
     }
-    left -= std::min<uint64_t>(left, page->objects.size());
     more = page->more && !page->objects.empty();
     if (!page->objects.empty()) after = page->objects.back();
   }

@@ -98,6 +98,17 @@ void ObjectLines::AddView(const Place& place, const View& view) {
         AddView({field.type, Join(place.path, field)}, child);
       }
       return;
+    case Type::kSortedSet:
+    case Type::kList:
+      for (const auto& [field, child] : view.fields) {
+        Append({absl::StrCat(
+                    Head(place, view.type == Type::kList ? "write" : "add"),
+                    ",\"elements\":[", Bytes(field.name),
+                    "],\"value\":", Bytes(child.values.at(0)), "}"),
+                1, 0, 0});
+      }
+      return;
+    case Type::kScore:
     case Type::kExpiry:
       return;  // of no object
   }

@@ -46,8 +46,11 @@ With `path`, which is optional, the object is a map. Verbs: add remove clear
 write write-blind enable disable reset remove-field delete expire expire-at
 persist read. Other members: "amount" (counter add), "value" (write), "field"
 (remove-field), "ttl_ms" (expire), "at_ms" (expire-at, since 1970), "token"; for
-reads "element", "after", "limit", "want_token". Write bytes that are not UTF-8
-as {"base64":"..."}. Results are printed one per line, in the order of the input:
+reads "element", "after", "limit", "want_token". A zset has add, increment and
+remove, with the member in "elements" and the number as a text in "value"; a list
+has push-back, push-front, write and remove, with a position in "elements". Write
+bytes that are not UTF-8 as {"base64":"..."}. Results are printed one per line, in
+the order of the input:
   {"line":1,"ok":true,"not_observed":false,"acks":2}
   {"line":2,"ok":true,"present":true,"value":["x","y"]}
   {"line":3,"ok":false,"code":"UNAVAILABLE","message":"...","maybe":true}
@@ -119,6 +122,22 @@ std::vector<TypeRow> TypeRows() {
        {{"write", "VALUE", "write a value; it ends a time to live"},
         {"add", "AMOUNT", "add a number; a negative one is subtracted"},
         read_value,
+        clear}},
+      {"zset",
+       "members with scores, as the sorted sets of Redis",
+       {{"add", "MEMBER_SCORE", "add a member, or set its score"},
+        {"increment", "MEMBER_AMOUNT", "add a number to the score of a member"},
+        {"remove", "MEMBER", "remove what was observed of a member"},
+        {"read", "",
+         "read the members by name, or a page with --after and --limit"},
+        clear}},
+      {"list",
+       "values in order, as the lists of Redis",
+       {{"push-back", "VALUE", "add a value at the end"},
+        {"push-front", "VALUE", "add a value at the beginning"},
+        {"write", "POSITION_VALUE", "replace the value at a position"},
+        {"remove", "POSITION", "remove the value at a position"},
+        {"read", "", "read the values; --json shows their positions"},
         clear}},
       {"mv",
        "registers that keep concurrent values",

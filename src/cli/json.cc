@@ -37,6 +37,7 @@ Json ViewOut(const View& view) {
   switch (view.type) {
     case Type::kRegister:
     case Type::kString:
+    case Type::kScore:
       return view.values.empty() ? Json(nullptr) : BytesOut(view.values[0]);
     case Type::kMultiValue:
     case Type::kSet:
@@ -60,6 +61,14 @@ Json ViewOut(const View& view) {
       auto& members = out.get_ref<Json::object_t&>();
       for (const auto& [field, child] : view.fields) {
         members.emplace_back(FieldOut(field), ViewOut(child));
+      }
+      return out;
+    }
+    case Type::kSortedSet:
+    case Type::kList: {
+      Json out = Json::array();
+      for (const auto& [field, child] : view.fields) {
+        out.push_back(Json::array({BytesOut(field.name), ViewOut(child)}));
       }
       return out;
     }

@@ -7,6 +7,7 @@
 #include "crdt/operation.h"
 #include "crdt/query.h"
 #include "crdt/text.h"
+#include "src/cli/ordered_verbs.h"
 #include "src/cli/words.h"
 
 namespace dovetail::cli {
@@ -48,6 +49,9 @@ absl::StatusOr<Operation> MakeRead(const Target& target,
     if (target.type() == Type::kMap) {
       DOVETAIL_ASSIGN_OR_RETURN(read.spec.after_field,
                                 ParseField(*arguments.after));
+    } else if (crdt::IsOrdered(target.type())) {
+      read.spec.after_field = {*arguments.after,
+                               crdt::FieldTypeIn(target.type())};
     } else {
       read.spec.after_element = arguments.after;
     }
@@ -89,18 +93,32 @@ absl::Status CheckGiven(Verb verb, Type type, const Arguments& arguments) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<Operation> AsWrite(Mutation mutation) {
+  DOVETAIL_RETURN_IF_ERROR(crdt::Validate(mutation));
+  replica::WriteRequest request;
+  request.operations.push_back(std::move(mutation));
+  return request;
+}
+
 }  // namespace
 
 absl::StatusOr<Operation> MakeOperation(const Target& target,
                                         absl::string_view verb_name,
                                         const Arguments& arguments) {
   if (verb_name == "read") return MakeRead(target, arguments);
+  if (target.fields.empty() && IsVerbOfMember(target.type(), verb_name)) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        Mutation mutation,
+        MutationOfMember(target.object, verb_name, arguments));
+    return AsWrite(std::move(mutation));
+  }
   const auto verb = VerbFromName(verb_name);
   if (!verb.has_value()) {
     return absl::InvalidArgumentError(absl::StrCat(
         "no such verb: ", crdt::QuoteJson(verb_name),
         "; verbs are read, add, remove, clear, write, write-blind, enable, "
-        "disable, reset, remove-field, delete, expire, expire-at, persist"));
+        "disable, reset, remove-field, delete, expire, expire-at, persist, "
+        "increment, push-back, push-front"));
   }
   DOVETAIL_RETURN_IF_ERROR(CheckGiven(*verb, target.type(), arguments));
   Mutation mutation;
@@ -112,10 +130,7 @@ absl::StatusOr<Operation> MakeOperation(const Target& target,
   mutation.amount = arguments.amount.value_or(arguments.time_ms.value_or(0));
   mutation.child = arguments.field.value_or(Field{});
   mutation.observed = arguments.token;
-  DOVETAIL_RETURN_IF_ERROR(crdt::Validate(mutation));
-  replica::WriteRequest request;
-  request.operations.push_back(std::move(mutation));
-  return request;
+  return AsWrite(std::move(mutation));
 }
 
 absl::Status AddTtl(absl::string_view ttl, Operation& operation) {
@@ -131,6 +146,7 @@ absl::Status AddTtl(absl::string_view ttl, Operation& operation) {
 
 absl::StatusOr<Arguments> ArgumentsFromWords(
     Type type, std::string& verb, absl::Span<const std::string> words) {
+  if (IsVerbOfMember(type, verb)) return ArgumentsOfMember(type, verb, words);
   Arguments out;
   const auto one = [&](absl::string_view what) -> absl::Status {
     if (words.size() == 1) return absl::OkStatus();

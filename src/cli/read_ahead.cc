@@ -36,7 +36,7 @@ Answer Patiently(Answer answer, const Ask& ask) {
 replica::ReadRequest FirstRead(const ObjectId& id) {
   replica::ReadRequest request;
   request.spec.object = id;
-  if (crdt::HasElements(id.type) || id.type == Type::kMap) {
+  if (crdt::HasElements(id.type) || crdt::HasFields(id.type)) {
     request.spec.limit = kFirstPage;
   }
   return request;

@@ -5,6 +5,7 @@
 
 #include "absl/status/status.h"
 #include "crdt/check.h"
+#include "crdt/score.h"
 
 namespace dovetail::internal {
 namespace {
@@ -31,6 +32,11 @@ Reading<T> About(replica::ReadReply& reply) {
   out.token = std::move(reply.result.token);
   out.receipt = std::move(reply.receipt);
   return out;
+}
+
+std::optional<double> ScoreIn(const View& view) {
+  return view.values.empty() ? std::nullopt
+                             : crdt::ParseScore(view.values.front());
 }
 
 }  // namespace
@@ -92,6 +98,37 @@ absl::StatusOr<Reading<View>> ToView(Result result) {
                             Take<replica::ReadReply>(std::move(result)));
   auto out = About<View>(reply);
   out.value = std::move(reply.result.view);
+  return out;
+}
+
+absl::StatusOr<Reading<std::optional<double>>> ToScore(Result result) {
+  DOVETAIL_ASSIGN_OR_RETURN(auto reply,
+                            Take<replica::ReadReply>(std::move(result)));
+  auto out = About<std::optional<double>>(reply);
+  out.value = ScoreIn(reply.result.view);
+  return out;
+}
+
+absl::StatusOr<Reading<std::vector<ScoredMember>>> ToScoredMembers(
+    Result result) {
+  DOVETAIL_ASSIGN_OR_RETURN(auto reply,
+                            Take<replica::ReadReply>(std::move(result)));
+  auto out = About<std::vector<ScoredMember>>(reply);
+  for (auto& [field, view] : reply.result.view.fields) {
+    out.value.push_back({std::move(field.name), ScoreIn(view).value_or(0)});
+  }
+  return out;
+}
+
+absl::StatusOr<Reading<std::vector<ListItem>>> ToListItems(Result result) {
+  DOVETAIL_ASSIGN_OR_RETURN(auto reply,
+                            Take<replica::ReadReply>(std::move(result)));
+  auto out = About<std::vector<ListItem>>(reply);
+  for (auto& [field, view] : reply.result.view.fields) {
+    view.values.resize(1);
+    out.value.push_back(
+        {std::move(field.name), std::move(view.values.front())});
+  }
   return out;
 }
 

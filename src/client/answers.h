@@ -24,6 +24,10 @@ absl::StatusOr<Reading<std::vector<std::string>>> ToValues(Result result);
 absl::StatusOr<Reading<bool>> ToFlag(Result result);
 absl::StatusOr<Reading<int64_t>> ToNumber(Result result);
 absl::StatusOr<Reading<View>> ToView(Result result);
+absl::StatusOr<Reading<std::optional<double>>> ToScore(Result result);
+absl::StatusOr<Reading<std::vector<ScoredMember>>> ToScoredMembers(
+    Result result);
+absl::StatusOr<Reading<std::vector<ListItem>>> ToListItems(Result result);
 
 // Runs a batch at `submitter`.
 std::future<absl::StatusOr<BatchWritten>> RunBatch(Submitter& submitter,

@@ -4,7 +4,9 @@
 #include <type_traits>
 #include <variant>
 
+#include "crdt/score.h"
 #include "src/client/answers.h"
+#include "src/client/new_position.h"
 
 namespace dovetail {
 namespace {
@@ -122,6 +124,20 @@ typename M::template Answer<Reading<T>> Fetch(
   if constexpr (Reads<M>) {
     return Run<M, Reading<T>>(place, std::move(request), call, convert);
   }
+}
+
+Place Below(Place place, absl::string_view name, Type type) {
+  place.fields.push_back({std::string(name), type});
+  return place;
+}
+
+replica::ReadRequest NewReadOfFields(const Place& place, const Page& page,
+                                     Type of_fields,
+                                     const ReadOptions& options) {
+  replica::ReadRequest request = NewRead(place, options);
+  if (page.after) request.spec.after_field = {*page.after, of_fields};
+  request.spec.limit = page.limit;
+  return request;
 }
 
 std::vector<std::string> One(absl::string_view element) {
@@ -309,6 +325,94 @@ auto BasicString<M>::Add(int64_t amount, const Options& options) const
   return BasicCounter<M>(this->place_).Add(amount, options);
 }
 
+// --- Sorted sets and lists -------------------------------------------------
+
+template <Mode M>
+auto BasicSortedSet<M>::Add(absl::string_view member, double score,
+                            const Options& options) const -> Mutated {
+  return MutateValue<M>(Below(this->place_, member, Type::kScore), Verb::kWrite,
+                        crdt::ScoreText(score), options);
+}
+
+template <Mode M>
+auto BasicSortedSet<M>::AddMillionths(absl::string_view member,
+                                      int64_t millionths,
+                                      const Options& options) const -> Mutated {
+  return BasicCounter<M>(Below(this->place_, member, Type::kScore))
+      .Add(millionths, options);
+}
+
+template <Mode M>
+auto BasicSortedSet<M>::Remove(absl::string_view member,
+                               const Options& options) const -> Mutated {
+  return BasicMap<M>(this->place_)
+      .Remove({std::string(member), Type::kScore}, options);
+}
+
+template <Mode M>
+auto BasicSortedSet<M>::Clear(const Options& options) const -> Mutated {
+  return BasicMap<M>(this->place_).Clear(options);
+}
+
+template <Mode M>
+auto BasicSortedSet<M>::Score(absl::string_view member,
+                              const ReadOptions& options) const
+    -> ReadingOf<std::optional<double>>
+requires Reads<M> {
+  return Fetch<M>(this->place_,
+                  NewRead(Below(this->place_, member, Type::kScore), options),
+                  options, &internal::ToScore);
+}
+
+template <Mode M>
+auto BasicSortedSet<M>::Read(const Page& page, const ReadOptions& options) const
+    -> ReadingOf<std::vector<ScoredMember>>
+requires Reads<M> {
+  return Fetch<M>(this->place_,
+                  NewReadOfFields(this->place_, page, Type::kScore, options),
+                  options, &internal::ToScoredMembers);
+}
+
+template <Mode M>
+auto BasicList<M>::PushBack(absl::string_view value,
+                            const Options& options) const -> Mutated {
+  return Write(internal::NewPosition(crdt::End::kBack), value, options);
+}
+
+template <Mode M>
+auto BasicList<M>::PushFront(absl::string_view value,
+                             const Options& options) const -> Mutated {
+  return Write(internal::NewPosition(crdt::End::kFront), value, options);
+}
+
+template <Mode M>
+auto BasicList<M>::Write(absl::string_view position, absl::string_view value,
+                         const Options& options) const -> Mutated {
+  return MutateValue<M>(Below(this->place_, position, Type::kRegister),
+                        Verb::kWrite, value, options);
+}
+
+template <Mode M>
+auto BasicList<M>::Remove(absl::string_view position,
+                          const Options& options) const -> Mutated {
+  return BasicMap<M>(this->place_)
+      .Remove({std::string(position), Type::kRegister}, options);
+}
+
+template <Mode M>
+auto BasicList<M>::Clear(const Options& options) const -> Mutated {
+  return BasicMap<M>(this->place_).Clear(options);
+}
+
+template <Mode M>
+auto BasicList<M>::Read(const Page& page, const ReadOptions& options) const
+    -> ReadingOf<std::vector<ListItem>>
+requires Reads<M> {
+  return Fetch<M>(this->place_,
+                  NewReadOfFields(this->place_, page, Type::kRegister, options),
+                  options, &internal::ToListItems);
+}
+
 // --- Maps and buckets ------------------------------------------------------
 
 template <Mode M>
@@ -337,9 +441,7 @@ requires Reads<M> {
 
 template <Mode M>
 Place BasicMap<M>::ChildAt(absl::string_view name, Type type) const {
-  Place child = this->place_;
-  child.fields.push_back({std::string(name), type});
-  return child;
+  return Below(this->place_, name, type);
 }
 
 template <Mode M>
@@ -348,6 +450,15 @@ Place BasicBucket<M>::ChildAt(absl::string_view name, Type type) const {
   child.object.key = std::string(name);
   child.object.type = type;
   return child;
+}
+
+template <Mode M>
+BasicSortedSet<M> BasicBucket<M>::zset(absl::string_view key) const {
+  return BasicSortedSet<M>(ChildAt(key, Type::kSortedSet));
+}
+template <Mode M>
+BasicList<M> BasicBucket<M>::list(absl::string_view key) const {
+  return BasicList<M>(ChildAt(key, Type::kList));
 }
 
 template <Mode M>
@@ -419,6 +530,8 @@ BatchBucket Batch::bucket(absl::string_view name) {
   template class BasicFlag<mode, Type::kDisableFlag>; \
   template class BasicCounter<mode>;                  \
   template class BasicString<mode>;                   \
+  template class BasicSortedSet<mode>;                \
+  template class BasicList<mode>;                     \
   template class Children<mode>;                      \
   template class BasicMap<mode>;                      \
   template class BasicBucket<mode>

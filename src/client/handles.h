@@ -264,6 +264,63 @@ class BasicString : public BasicRegister<M> {
   Mutated Add(int64_t amount, const Options& options = {}) const;
 };
 
+// Members with scores. Of concurrent writes of a score the later one counts,
+// and increments that it had not seen stay; a removal takes what it has
+// observed. The cluster has to be opened for Redis, whose clients can also read
+// by score.
+template <Mode M>
+class BasicSortedSet : public Handle<M> {
+ public:
+  using Handle<M>::Handle;
+  using typename Handle<M>::Options;
+  using typename Handle<M>::Mutated;
+  template <class T>
+  using ReadingOf = typename Handle<M>::template ReadingOf<T>;
+
+  // Sets its score, which must not be NaN. Cost of all: the same for any size.
+  Mutated Add(absl::string_view member, double score,
+              const Options& options = {}) const;
+  // As a counter's Add, in millionths. A member that is absent begins at 0.
+  Mutated AddMillionths(absl::string_view member, int64_t millionths,
+                        const Options& options = {}) const;
+  Mutated Remove(absl::string_view member, const Options& options = {}) const;
+  Mutated Clear(const Options& options = {}) const;
+  // nullopt: it is no member.
+  ReadingOf<std::optional<double>> Score(
+      absl::string_view member,
+      const ReadOptions& options = {}) const requires Reads<M>;
+  // One page, in the byte order of the members.
+  ReadingOf<std::vector<ScoredMember>> Read(
+      const Page& page = {},
+      const ReadOptions& options = {}) const requires Reads<M>;
+};
+
+// Values in order, each at a position of its own (crdt/position.h). Pushes of
+// one process keep their order; those of several come in the order of their
+// clocks. The cluster has to be opened for Redis, whose clients can also pop.
+template <Mode M>
+class BasicList : public Handle<M> {
+ public:
+  using Handle<M>::Handle;
+  using typename Handle<M>::Options;
+  using typename Handle<M>::Mutated;
+  template <class T>
+  using ReadingOf = typename Handle<M>::template ReadingOf<T>;
+
+  // Cost of all: the same for any size.
+  Mutated PushBack(absl::string_view value, const Options& options = {}) const;
+  Mutated PushFront(absl::string_view value, const Options& options = {}) const;
+  // As a register's. It outlasts a concurrent removal.
+  Mutated Write(absl::string_view position, absl::string_view value,
+                const Options& options = {}) const;
+  Mutated Remove(absl::string_view position, const Options& options = {}) const;
+  Mutated Clear(const Options& options = {}) const;
+  // One page, from the front; `page.after` is a position.
+  ReadingOf<std::vector<ListItem>> Read(
+      const Page& page = {},
+      const ReadOptions& options = {}) const requires Reads<M>;
+};
+
 template <Mode M>
 class BasicMap;
 
@@ -324,6 +381,9 @@ class BasicBucket final : public Children<M> {
   // `place` has the bucket, no key.
   explicit BasicBucket(internal::Place place) : place_(std::move(place)) {}
 
+  BasicSortedSet<M> zset(absl::string_view key) const;
+  BasicList<M> list(absl::string_view key) const;
+
  private:
   internal::Place ChildAt(absl::string_view name, Type type) const override;
   internal::Place place_;
@@ -338,6 +398,8 @@ using EnableFlag = BasicFlag<Blocking, Type::kEnableFlag>;
 using DisableFlag = BasicFlag<Blocking, Type::kDisableFlag>;
 using Counter = BasicCounter<Blocking>;
 using String = BasicString<Blocking>;
+using SortedSet = BasicSortedSet<Blocking>;
+using ItemList = BasicList<Blocking>;
 using Map = BasicMap<Blocking>;
 using Bucket = BasicBucket<Blocking>;
 using AsyncBucket = BasicBucket<Async>;

@@ -109,6 +109,18 @@ struct FieldPage {
   uint64_t limit = 0;
 };
 
+struct ScoredMember {
+  std::string member;
+  double score = 0;
+  friend bool operator==(const ScoredMember&, const ScoredMember&) = default;
+};
+
+struct ListItem {
+  std::string position;  // stays the same for as long as the item is there
+  std::string value;
+  friend bool operator==(const ListItem&, const ListItem&) = default;
+};
+
 // --- Answers ---------------------------------------------------------------
 
 // Of a mutation that was acknowledged as its options asked.

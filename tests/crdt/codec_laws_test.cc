@@ -49,13 +49,16 @@ Decoder LeafDecoder(Type type) {
     case Type::kGrowSet:
     case Type::kEnableFlag:
     case Type::kDisableFlag:
-    case Type::kMap:  // has no leaves of its own
+    case Type::kMap:  // have no leaves of their own
+    case Type::kSortedSet:
+    case Type::kList:
       return DecodeLeafCanonically<Type::kSet>;
     case Type::kRemoveSet:
       return DecodeLeafCanonically<Type::kRemoveSet>;
     case Type::kCounter:
       return DecodeLeafCanonically<Type::kCounter>;
     case Type::kString:
+    case Type::kScore:
       return DecodeLeafCanonically<Type::kString>;
     case Type::kExpiry:
       return DecodeLeafCanonically<Type::kExpiry>;

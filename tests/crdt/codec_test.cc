@@ -114,7 +114,12 @@ TEST_CASE("Path: what is no leaf path is refused") {
   CHECK(refused(Type::kSet, ""));
   CHECK(refused(Type::kCounter, "x"));
   CHECK(refused(Type::kMap, field("f", 0)));
+  CHECK(refused(Type::kMap, field("f", 14)));
   CHECK(refused(Type::kMap, field("f", 11)));
+  CHECK(refused(Type::kMap, field("f", 13)));
+  CHECK(refused(Type::kList, field("f", 1)));
+  CHECK(refused(Type::kSortedSet, field("f", 10)));
+  CHECK(refused(Type::kScore, ""));
   CHECK(refused(Type::kMap, field("", 1)));
   CHECK(refused(Type::kMap, field("f", 9)));
   CHECK(refused(Type::kMap, field("f", 3)));

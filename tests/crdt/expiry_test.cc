@@ -39,6 +39,12 @@ Operation Begin(Type type) {
       return Amount(type, 5);
     case Type::kMap:
       return In({{"f", Type::kCounter}}, Amount(type, 5));
+    case Type::kSortedSet:
+      return In({{"m", Type::kScore}}, WriteOf(type, Verb::kWrite, "1.5"));
+    case Type::kList:
+      return In({{std::string(32, '8'), Type::kRegister}},
+                WriteOf(type, Verb::kWrite, "v"));
+    case Type::kScore:
     case Type::kExpiry:
       break;  // of no object
   }

@@ -41,6 +41,9 @@ Replica Joined(Replica a, const Replica& b);
   DOVETAIL_LAW_OF("ewflag", sentence, runs, law)       \
   DOVETAIL_LAW_OF("dwflag", sentence, runs, law)       \
   DOVETAIL_LAW_OF("counter", sentence, runs, law)      \
+  DOVETAIL_LAW_OF("string", sentence, runs, law)       \
+  DOVETAIL_LAW_OF("zset", sentence, (runs) / 2, law)   \
+  DOVETAIL_LAW_OF("list", sentence, (runs) / 2, law)   \
   DOVETAIL_LAW_OF("map", sentence, runs, law)          \
   DOVETAIL_LAW_OF("nested", sentence, (runs) / 2, law) \
   DOVETAIL_LAW_OF("mixed", sentence, (runs) / 2, law)

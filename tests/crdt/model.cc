@@ -4,6 +4,8 @@
 #include <map>
 #include <tuple>
 
+#include "crdt/score.h"
+
 namespace dovetail::crdt::model {
 namespace {
 
@@ -287,9 +289,13 @@ void Spec::ViewString(const Sight& here, View& view) const {
     sum += facts_[id].amount;
   }
   ViewValues(texts, view);
-  if (view.present) sum += std::stoll(view.values.front());
+  const int64_t text = view.present ? std::stoll(view.values.front()) : 0;
   view.present = !here.empty();
-  if (view.present) view.values = {std::to_string(sum)};
+  if (!view.present) return;
+  view.values = {view.type == Type::kString
+                     ? std::to_string(text + sum)
+                     : ScoreText(static_cast<double>(text) +
+                                 static_cast<double>(sum) / 1e6)};
 }
 
 View Spec::ViewOf(const Sight& live, const ObjectId& object,
@@ -326,11 +332,14 @@ View Spec::ViewOf(const Sight& live, const ObjectId& object,
       for (FactId id : here) view.number += facts_[id].amount;
       break;
     case Type::kString:
+    case Type::kScore:
       ViewString(here, view);
       break;
     case Type::kExpiry:
       break;  // of no object
     case Type::kMap:
+    case Type::kSortedSet:
+    case Type::kList:
       for (const Field& child : children) {
         std::vector<Field> below = fields;
         below.push_back(child);

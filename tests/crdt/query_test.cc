@@ -158,13 +158,15 @@ TEST_CASE("Validate: each type has its verbs and no others") {
   const std::vector<std::string> allowed{
       "..cw.....diop", "..cwb....diop", "arc......diop", "arc......diop",
       "a........diop", ".....ed..diop", ".....ed..diop", "a......r.diop",
-      "..c.....fdiop", "a.cw.....diop"};
+      "..c.....fdiop", "a.cw.....diop", "..c.....fdiop", "..c.....fdiop"};
   for (size_t t = 0; t < std::size(kAllTypes); ++t) {
     for (size_t v = 0; v <= static_cast<size_t>(Verb::kPersist); ++v) {
       Operation operation = Op(kAllTypes[t], static_cast<Verb>(v));
       operation.elements = {"x"};
       operation.amount = 1;
-      operation.child = {"f", Type::kSet};
+      operation.child = {std::string(32, 'f'), IsOrdered(kAllTypes[t])
+                                                   ? FieldTypeIn(kAllTypes[t])
+                                                   : Type::kSet};
       CHECK(Validate(operation).ok() == (allowed[t][v] != '.'));
     }
   }

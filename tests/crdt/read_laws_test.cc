@@ -57,7 +57,7 @@ std::string ReadInPages(const Replica& replica, const Target& target,
 std::string PagesMakeTheWhole(World& world, uint32_t salt) {
   for (const Replica& replica : world.replicas()) {
     for (const Target& target : world.subject().targets) {
-      if (!HasElements(target.type()) && target.type() != Type::kMap) continue;
+      if (!HasElements(target.type()) && !HasFields(target.type())) continue;
       View pages;
       std::string wrong = ReadInPages(replica, target, 1 + salt % 3, pages);
       if (!wrong.empty()) return wrong;

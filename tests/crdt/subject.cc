@@ -32,9 +32,12 @@ std::vector<Verb> VerbsOf(const Target& target) {
       verbs = {Verb::kAdd, Verb::kAdd, Verb::kAdd, Verb::kReset};
       break;
     case Type::kString:
+    case Type::kScore:
       verbs = {Verb::kWrite, Verb::kAdd, Verb::kAdd, Verb::kClear};
       break;
     case Type::kMap:
+    case Type::kSortedSet:
+    case Type::kList:
       verbs = {Verb::kRemoveField, Verb::kRemoveField, Verb::kRemoveField,
                Verb::kClear};
       break;
@@ -67,7 +70,7 @@ std::vector<Subject> MakeSubjects() {
   for (const Type type : kAllTypes) {
     const Field field{"f", type};
     const ObjectId object{"default", "k", type};
-    if (type == Type::kMap) continue;
+    if (HasFields(type)) continue;
     subjects.push_back(Make(std::string(TypeName(type)), {{object, {}}}));
     flat.push_back({map, {field}});
     mixed.push_back({object, {}});
@@ -80,6 +83,14 @@ std::vector<Subject> MakeSubjects() {
   subjects.push_back(Make("map", flat));
   subjects.push_back(Make("nested", nested));
   subjects.push_back(Make("mixed", mixed));
+  for (const Type type : {Type::kSortedSet, Type::kList}) {
+    const ObjectId object{"default", "k", type};
+    const auto at = [&](char digit) {
+      return Target{object, {{std::string(32, digit), FieldTypeIn(type)}}};
+    };
+    subjects.push_back(Make(std::string(TypeName(type)),
+                            {{object, {}}, at('1'), at('1'), at('2')}));
+  }
   return subjects;
 }
 
@@ -125,7 +136,7 @@ Operation OperationOf(const Subject& subject, const Move& move) {
   } else if (operation.verb == Verb::kWrite ||
              operation.verb == Verb::kWriteBlind) {
     operation.value = std::string(1, static_cast<char>('p' + move.detail % 6));
-    if (target.type() == Type::kString) {
+    if (HasTexts(target.type())) {
       operation.value = std::to_string(100 * (move.detail % 6));
     }
   } else if (operation.verb == Verb::kRemoveField) {

@@ -38,6 +38,27 @@ void MakeStrings(std::vector<Operation>& batch, Rng& rng) {
   }
 }
 
+// All but what deletes and sets times is done to a sorted set or a list
+// instead.
+void MakeOrdered(std::vector<Operation>& batch, Rng& rng) {
+  const Type type = rng.OneIn(2) ? Type::kSortedSet : Type::kList;
+  for (Operation& one : batch) {
+    one.object.type = type;
+    if (one.verb >= Verb::kDelete) continue;
+    const crdt::Field field{std::string(32, "123"[rng.Below(3)]),
+                            crdt::FieldTypeIn(type)};
+    const uint64_t choice = rng.Below(4);
+    one = Op(type,
+             choice == 0                               ? Verb::kRemoveField
+             : choice == 1 && type == Type::kSortedSet ? Verb::kAdd
+                                                       : Verb::kWrite,
+             "k");
+    one.value = absl::StrCat(rng.Below(99));
+    one.amount = one.verb == Verb::kAdd ? 500'000 : 0;
+    choice == 0 ? one.child = field : one.fields.emplace_back(field);
+  }
+}
+
 void CheckShows(Cluster& cluster, Type type, const crdt::ReadResult& expected) {
   crdt::ReadSpec spec;
   spec.object = {"b", "k", type};
@@ -58,6 +79,7 @@ TEST_CASE("Mirror: a write does what it does at a node, here and when sent") {
       if (rng.OneIn(40)) till.Restart();
       std::vector<Operation> batch = RandomBatch(rng);
       if (rng.OneIn(2)) MakeStrings(batch, rng);
+      if (rng.OneIn(4)) MakeOrdered(batch, rng);
       std::string verbs;
       for (const Operation& one : batch) {
         absl::StrAppend(&verbs, " ", crdt::VerbName(one.verb));

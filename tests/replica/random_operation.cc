@@ -62,6 +62,9 @@ Operation RandomOperation(Rng& rng) {
       break;
     case Type::kString:  // not among the nine: it needs a cluster that is
                          // opened
+    case Type::kSortedSet:
+    case Type::kList:
+    case Type::kScore:
     case Type::kExpiry:
       break;  // of no object
   }

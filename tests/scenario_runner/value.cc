@@ -96,6 +96,9 @@ absl::StatusOr<View> ParseScalar(const Word& word, Type type) {
     case Type::kRemoveSet:
     case Type::kGrowSet:
     case Type::kMap:
+    case Type::kSortedSet:
+    case Type::kList:
+    case Type::kScore:
     case Type::kExpiry:
       break;
   }
@@ -197,6 +200,9 @@ bool Matches(const View& literal, const View& actual) {
     case Type::kGrowSet:
       return literal.values == actual.values;
     case Type::kMap:
+    case Type::kSortedSet:
+    case Type::kList:
+    case Type::kScore:
     case Type::kExpiry:
       break;
   }

@@ -26,7 +26,7 @@ namespace {
 static_assert(DOVETAIL_PERSIST - DOVETAIL_ADD ==
               static_cast<int>(crdt::Verb::kPersist));
 static_assert(DOVETAIL_MAP == static_cast<int>(Type::kMap));
-static_assert(DOVETAIL_STRING == static_cast<int>(Type::kString));
+static_assert(DOVETAIL_SCORE == static_cast<int>(Type::kScore));
 
 // --- Results ---
 
@@ -109,7 +109,7 @@ absl::Status Copy(dovetail_bytes bytes, std::string& to) {
 }
 
 absl::Status Copy(int type, Type& to) {
-  if (type < DOVETAIL_REGISTER || type > DOVETAIL_STRING) {
+  if (type < DOVETAIL_REGISTER || type > DOVETAIL_SCORE) {
     return absl::InvalidArgumentError(absl::StrCat(type, " is no type"));
   }
   to = static_cast<Type>(type);
@@ -195,7 +195,7 @@ absl::Status CopyPage(const dovetail_page& page, crdt::ReadSpec& to) {
   to.limit = page.limit;
   if (page.after == nullptr) return absl::OkStatus();
   const Type type = to.fields.empty() ? to.object.type : to.fields.back().type;
-  return type == Type::kMap
+  return crdt::HasFields(type)
              ? Copy(*page.after, to.after_field.emplace())
              : Copy(page.after->name, to.after_element.emplace());
 }

@@ -50,7 +50,11 @@ enum {
   DOVETAIL_DWFLAG = 7,
   DOVETAIL_COUNTER = 8,
   DOVETAIL_MAP = 9,
-  DOVETAIL_STRING = 10
+  DOVETAIL_STRING = 10,
+  // Maps of scores by member, and of registers by position (docs/formats.md).
+  DOVETAIL_ZSET = 11,
+  DOVETAIL_LIST = 12,
+  DOVETAIL_SCORE = 13
 };
 
 // Verbs, with the member of dovetail_change that each takes. What removes or

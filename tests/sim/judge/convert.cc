@@ -62,6 +62,9 @@ oracle::Kind ToOracle(crdt::Type type) {
     case crdt::Type::kMap:
       return oracle::Kind::kMap;
     case crdt::Type::kString:  // drawn by tests/homes/
+    case crdt::Type::kSortedSet:
+    case crdt::Type::kList:
+    case crdt::Type::kScore:
     case crdt::Type::kExpiry:
       break;  // of no object
   }

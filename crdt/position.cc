@@ -1,0 +1,90 @@
+#include "crdt/position.h"
+
+#include <algorithm>
+#include <charconv>
+#include <limits>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/limits.h"
+
+namespace dovetail::crdt {
+namespace {
+
+constexpr size_t kRankDigits = 16;
+constexpr size_t kPartDigits = 2 * kRankDigits;
+constexpr uint64_t kMiddleRank = uint64_t{1} << 63;
+constexpr uint64_t kRankMax = std::numeric_limits<uint64_t>::max();
+// From one insertion to the next beside it: room to halve 32 times.
+constexpr uint64_t kRankStep = uint64_t{1} << 32;
+
+uint64_t RankOf(absl::string_view part) {
+  uint64_t rank = 0;
+  std::from_chars(part.data(), part.data() + kRankDigits, rank, 16);
+  return rank;
+}
+
+std::string PartOf(uint64_t rank, uint64_t tag) {
+  return absl::StrCat(absl::Hex(rank, absl::kZeroPad16),
+                      absl::Hex(tag, absl::kZeroPad16));
+}
+
+// Between the ranks of two parts, of which one or both may be missing.
+std::optional<uint64_t> RankBetween(absl::string_view low_part,
+                                    absl::string_view high_part) {
+  const uint64_t low = low_part.empty() ? 0 : RankOf(low_part);
+  const uint64_t high = high_part.empty() ? kRankMax : RankOf(high_part);
+  if (high - low < 2) return std::nullopt;
+  const uint64_t half = (high - low) / 2;
+  if (low_part.empty() == high_part.empty()) return low + half;
+  return low_part.empty() ? high - std::min(half, kRankStep)
+                          : low + std::min(half, kRankStep);
+}
+
+}  // namespace
+
+bool IsPosition(absl::string_view name) {
+  return !name.empty() && name.size() % kPartDigits == 0 &&
+         std::ranges::all_of(name, [](char c) {
+           return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f');
+         });
+}
+
+absl::StatusOr<std::string> PositionAt(End end, absl::string_view outermost,
+                                       uint64_t now_us, uint64_t tag) {
+  const bool back = end == End::kBack;
+  now_us = std::min(now_us, kMiddleRank - 1);
+  const uint64_t by_time = back ? kMiddleRank + now_us : kMiddleRank - now_us;
+  if (outermost.empty()) return PartOf(by_time, tag);
+  const uint64_t rank = RankOf(outermost);
+  if (back) {
+    return rank < kRankMax ? PartOf(std::max(by_time, rank + 1), tag)
+                           : PositionBetween(outermost, "", tag);
+  }
+  return rank > 0 ? PartOf(std::min(by_time, rank - 1), tag)
+                  : PositionBetween("", outermost, tag);
+}
+
+// Part by part: where no rank lies between, it takes the part of `before` and
+// goes on below it. An empty one is no bound.
+absl::StatusOr<std::string> PositionBetween(absl::string_view before,
+                                            absl::string_view after,
+                                            uint64_t tag) {
+  std::string position;
+  while (position.size() < kFieldBytesMax) {
+    const absl::string_view low = before.substr(0, kPartDigits);
+    const absl::string_view high = after.substr(0, kPartDigits);
+    if (const std::optional<uint64_t> rank = RankBetween(low, high)) {
+      return position + PartOf(*rank, tag);
+    }
+    const std::string part = low.empty() ? PartOf(0, 0) : std::string(low);
+    if (after == part) break;  // nothing comes before the least
+    position += part;
+    before.remove_prefix(low.size());
+    after = high == part ? after.substr(kPartDigits) : "";
+  }
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "the list has no room at that place: a position has at most ",
+      kFieldBytesMax, " bytes (kFieldBytesMax)"));
+}
+
+}  // namespace dovetail::crdt

@@ -1,0 +1,26 @@
+#include "src/client/new_position.h"
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <random>
+
+#include "absl/time/clock.h"
+
+namespace dovetail::internal {
+
+std::string NewPosition(crdt::End end) {
+  static std::atomic<int64_t> last_us = 0;
+  const int64_t now_us = absl::ToUnixMicros(absl::Now());
+  int64_t before = last_us.load();
+  while (!last_us.compare_exchange_weak(before, std::max(now_us, before + 1))) {
+  }
+  // Drawn each time: a process that forks would share a generator with its
+  // child.
+  thread_local std::random_device chance;
+  const uint64_t tag = uint64_t{chance()} << 32 | chance();
+  return *crdt::PositionAt(
+      end, "", static_cast<uint64_t>(std::max(now_us, before + 1)), tag);
+}
+
+}  // namespace dovetail::internal

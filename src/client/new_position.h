@@ -1,0 +1,16 @@
+// Positions for what this process pushes to lists that it has not read.
+#ifndef DOVETAIL_SRC_CLIENT_NEW_POSITION_H_
+#define DOVETAIL_SRC_CLIENT_NEW_POSITION_H_
+
+#include <string>
+
+#include "crdt/position.h"
+
+namespace dovetail::internal {
+
+// Beyond all that this process has made for that end. From any thread.
+std::string NewPosition(crdt::End end);
+
+}  // namespace dovetail::internal
+
+#endif  // DOVETAIL_SRC_CLIENT_NEW_POSITION_H_
