@@ -105,6 +105,7 @@ add_library(dovetail_net STATIC
   command_port.cc
   entrance.cc
   redis_admin.cc
+  leave_homes.cc
   admin_words.cc
   gate.cc
   follow_calls.cc

@@ -489,6 +489,8 @@ void Shard::HandleBuckets(std::shared_ptr<const BucketDefaults> buckets) {
   state_->core.buckets = std::move(buckets);
 }
 
+bool Shard::LeaveHomes() { return state_->commands.Leave(); }
+
 void Shard::OpenForRedis(bool lists) {
   state_->core.redis = true;
   state_->core.lists = lists;

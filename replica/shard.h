@@ -121,6 +121,10 @@ class Shard {
   void HandleBuckets(std::shared_ptr<const BucketDefaults> buckets);
   // The cluster is opened for clients of Redis (ClusterConfig::redis, ::lists).
   void OpenForRedis(bool lists = true);
+  // The node is about to stop, so it passes commands on to other owners, and
+  // their senders learn of these. Returns whether none is under way, and none
+  // has come since the last call: then nobody is left in doubt by the stop.
+  bool LeaveHomes();
   // The Sync() that an Output asked for has returned OK.
   void HandleFsynced();
 

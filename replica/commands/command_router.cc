@@ -227,6 +227,12 @@ void CommandRouter::End(uint64_t sequence, Job& job, CommandAnswers answers,
   done_.push_back(sequence);
 }
 
+bool CommandRouter::Leave() {
+  homes_.Leave();
+  return std::exchange(sequence_at_leave_, next_sequence_) == next_sequence_ &&
+         jobs_.empty();
+}
+
 void CommandRouter::BeforeCommit() {
   homes_.LookAtApplied();
   for (const PartitionId partition : homes_.TakeChanged()) {

@@ -38,6 +38,8 @@ class CommandRouter final : public ShardPart {
   void Start(CommandRequest request, absl::Duration waited);
   void OnMessage(NodeId from, PartitionId partition,
                  const CommandMessage& message);
+  // As Shard::LeaveHomes.
+  bool Leave();
   void BeforeCommit();
   // Puts what is done into `output`, whether the commit has failed or not.
   void AfterCommit(Output& output);
@@ -90,6 +92,7 @@ class CommandRouter final : public ShardPart {
   CommandRunner runner_;
   std::map<uint64_t, Job> jobs_;
   uint64_t next_sequence_ = 1;
+  uint64_t sequence_at_leave_ = 0;  // when it was last asked to
   std::set<std::pair<PartitionId, uint64_t>> waiting_;  // for a home
   std::vector<uint64_t> done_;
   Alarms<uint64_t> alarms_;

@@ -6,8 +6,8 @@
 //    process does not know when its last one did, and waits as long.
 //  - It confirms a call once it has all events that the call names.
 //  - A start may have lost the end of the log. It says so in each grant until
-//  it
-//    has all that each of the other owners had when it first heard from them.
+//    it has all that each of the other owners had when it first heard from
+//    them.
 #ifndef DOVETAIL_REPLICA_COMMANDS_GRANTS_H_
 #define DOVETAIL_REPLICA_COMMANDS_GRANTS_H_
 

@@ -72,9 +72,13 @@ std::optional<NodeId> Homes::Candidate(PartitionId partition, const Home& home,
   const auto is_whole = [&](NodeId node) {
     return may_be(node) && core_.IsProbablyWhole(node, partition);
   };
-  if (home.hint && is_whole(*home.hint)) return home.hint;
+  const auto is_best = [&](NodeId node) {
+    return is_whole(node) && !(leaves_ && node == self);
+  };
+  if (home.hint && is_best(*home.hint)) return home.hint;
   const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
-  auto found = std::ranges::find_if(owners, is_whole);
+  auto found = std::ranges::find_if(owners, is_best);
+  if (found == owners.end()) found = std::ranges::find_if(owners, is_whole);
   if (found == owners.end()) found = std::ranges::find_if(owners, may_be);
   return found == owners.end() ? std::nullopt : std::optional(*found);
 }
@@ -114,6 +118,14 @@ absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
   home.claim->sloppy = home.claim->sloppy || !asker.strict;
   TryToServe(partition, home);
   return Serves(partition, asker.strict) ? candidate : std::nullopt;
+}
+
+void Homes::Leave() {
+  if (std::exchange(leaves_, true)) return;
+  for (auto& [partition, home] : homes_) {
+    home.lease_until = -absl::InfiniteDuration();
+    if (home.claim) StepDown(partition, home);
+  }
 }
 
 void Homes::HeardOf(PartitionId partition, NodeId home) {

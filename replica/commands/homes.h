@@ -5,9 +5,8 @@
 // never refused. Only answers depend on who the home is.
 //
 //   claim     An owner that has a command and knows of no home in reach asks
-//   the
-//             owners for a term (grants.h). It is the home once a majority has
-//             granted it and it has applied all that these had; while data
+//             the owners for a term (grants.h). It is the home once a majority
+//             has granted it and it has applied all that these had; while data
 //             moves, a majority of the owners before, too. It grants itself
 //             last, so a claim that fails disturbs nobody.
 //   confirm   After each turn that wrote it calls them again. A write is
@@ -62,6 +61,9 @@ class Homes final : public ShardPart {
                                              const Asker& asker);
   // Whether this node may run a command now.
   bool Serves(PartitionId partition, bool strict) const;
+  // From now on it is a home only where no other owner can be. What it has
+  // written is still confirmed.
+  void Leave();
   // Commands of this node were run there.
   void HeardOf(PartitionId partition, NodeId home);
 
@@ -154,6 +156,7 @@ class Homes final : public ShardPart {
   std::map<PartitionId, Home> homes_;
   std::set<PartitionId> changed_;
   std::set<PartitionId> to_call_;
+  bool leaves_ = false;
   Alarms<PartitionId> alarms_;
   absl::Duration last_loss_ = -absl::InfiniteDuration();  // of a peer
 };

@@ -32,6 +32,7 @@
 #include "absl/strings/str_replace.h"
 #include "crdt/check.h"
 #include "net/event_loop.h"
+#include "net/leave_homes.h"
 #include "net/node.h"
 #include "replica/shard.h"
 #include "replica/store/rocks_storage.h"
@@ -464,13 +465,15 @@ absl::StatusOr<std::unique_ptr<redis::Door>> OpenDoor(
   return door;
 }
 
-// Ends the loop once the clients at both ports have their answers.
+// Ends the loop once the clients at both ports have their answers, and those of
+// other nodes are served elsewhere.
 void Drain(net::EventLoop& loop, net::Node& node, redis::Door* door) {
-  const auto ended = [&loop, left = std::make_shared<int>(door ? 2 : 1)] {
+  const auto ended = [&loop, left = std::make_shared<int>(door ? 3 : 2)] {
     if (--*left == 0) loop.Stop();
   };
   if (door != nullptr) door->Drain(kDrainMax, ended);
   node.Drain(kDrainMax, ended);
+  net::LeaveHomes(loop, node.host(), kDrainMax, ended);
 }
 
 int Serve(const Config& config, ClusterState state,
