@@ -25,6 +25,7 @@ replica::ShardOptions Options() {
   replica::ShardOptions options;
   options.commands = &Commands();
   options.inline_leaves_max = 3;
+  options.order_node_entries = 3;
   return options;
 }
 
@@ -43,6 +44,7 @@ class LoneNode final : public Backend {
     return true;
   }
   replica::Shard& shard() { return cluster_.at(0); }
+  bool receipts = false;
 
   bool IsOpen() const override { return true; }
   replica::PartitionId PartitionOf(absl::string_view key) const override {
@@ -70,7 +72,12 @@ class LoneNode final : public Backend {
   }
   absl::Status Admit(net::Usage /*usage*/) override { return absl::OkStatus(); }
   net::Gate& gate() override { return gate_; }
-  Cursors& cursors() override { return cursors_; }
+  bool HasLists() const override { return true; }
+  bool KeepsReceipts() const override { return receipts; }
+  Commons& commons() override { return commons_; }
+  Channels& channels() override { return channels_; }
+  void PassOn(const net::Publication& /*publication*/) override {}
+  void Wake() override {}
   void After(absl::Duration /*pause*/, std::function<void()> task) override {
     tasks_.push_back(std::move(task));
   }
@@ -84,7 +91,13 @@ class LoneNode final : public Backend {
  private:
   replica::Cluster cluster_{1, kPartitions, Options()};
   net::Gate gate_{nullptr, std::make_shared<net::Rulebook>(), nullptr};
-  Cursors cursors_{0};
+  // The input has ended, so who is blocked leaves at once.
+  Commons commons_{"", Cursors(0),
+                   std::make_shared<Waiters>(Waiters::Ways{
+                       [](const net::CommandPort::Run&) {},
+                       [](absl::Duration, const std::function<void()>&) {},
+                       absl::ZeroDuration})};
+  Channels channels_;
   std::deque<std::function<void()>> tasks_;
   uint64_t drawn_ = 0;
 };
@@ -94,6 +107,7 @@ class LoneNode final : public Backend {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   dovetail::redis::LoneNode node;
+  node.receipts = size % 4 == 0;
   dovetail::redis::Session session(node);
   session.Feed({reinterpret_cast<const char*>(data), size});
   session.EndOfInput();

@@ -1,32 +1,55 @@
+# Built as C++, so that its errors run our destructors. Global: the simulator
+# compiles the commands once more.
+find_package(PkgConfig REQUIRED)
+pkg_check_modules(LUA REQUIRED IMPORTED_TARGET GLOBAL lua5.1-c++)
+
 # What the commands of Redis mean: functions of a replica's state.
 add_library(dovetail_redis_commands STATIC
   commands/bit_commands.cc
   commands/call.cc
   commands/collection.cc
+  commands/combining.cc
   commands/command_table.cc
   commands/hash_commands.cc
   commands/key_commands.cc
+  commands/list_commands.cc
+  commands/lua_sandbox.cc
+  commands/lua_values.cc
+  commands/ordered.cc
+  commands/pop_commands.cc
+  commands/range_commands.cc
+  commands/receipts.cc
+  commands/script_commands.cc
   commands/set_commands.cc
+  commands/sorted_set_commands.cc
   commands/string_commands.cc
+  commands/watch_commands.cc
   resp.cc
 )
 target_link_libraries(dovetail_redis_commands
   PUBLIC dovetail_replica_common
-  PRIVATE dovetail_flags)
+  PRIVATE OpenSSL::Crypto PkgConfig::LUA dovetail_flags)
 
 # Where its clients come in.
 add_library(dovetail_redis STATIC
+  blocking_errands.cc
+  channel_errands.cc
+  channels.cc
   cursors.cc
   door.cc
   errands.cc
   glob.cc
   own_commands.cc
   pipeline.cc
+  pipeline_transaction.cc
   resp_parser.cc
   scan_errands.cc
+  scripts.cc
   session.cc
   set_errands.cc
+  sorted_set_errands.cc
   split.cc
+  waiters.cc
 )
 target_link_libraries(dovetail_redis
   PUBLIC dovetail_redis_commands dovetail_net

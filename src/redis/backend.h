@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -15,7 +16,10 @@
 #include "net/client_rates.h"
 #include "net/command_port.h"
 #include "net/gate.h"
+#include "src/redis/channels.h"
 #include "src/redis/cursors.h"
+#include "src/redis/scripts.h"
+#include "src/redis/waiters.h"
 
 namespace dovetail::redis {
 
@@ -23,11 +27,21 @@ namespace dovetail::redis {
 struct Facts {
   uint64_t connection = 0;  // its number
   size_t connections = 0;
+  size_t blocked = 0;  // of them
   uint16_t port = 0;
   absl::Duration uptime;
   absl::Time now;
   std::string version;  // ours
   bool may_flush = false;
+};
+
+// What the connections of one identity share at a node, so that no other
+// identity can use it up.
+struct Commons {
+  std::string identity;
+  Cursors cursors;
+  std::shared_ptr<Waiters> waiters;
+  Scripts scripts = {};
 };
 
 class Backend {
@@ -36,6 +50,10 @@ class Backend {
 
   // As net::CommandPort.
   virtual bool IsOpen() const = 0;
+  virtual bool HasLists() const = 0;
+  // Whether commands that fail with a home are sent again
+  // (commands/receipts.h).
+  virtual bool KeepsReceipts() const = 0;
   virtual replica::PartitionId PartitionOf(absl::string_view key) const = 0;
   virtual void Submit(std::vector<net::CommandPort::Run> runs) = 0;
   virtual void List(net::Allowed<net::ListCall> call,
@@ -44,7 +62,13 @@ class Backend {
   virtual absl::Status Admit(net::Usage usage) = 0;
 
   virtual net::Gate& gate() = 0;
-  virtual Cursors& cursors() = 0;
+  virtual Commons& commons() = 0;
+  virtual Channels& channels() = 0;
+  // To the other nodes.
+  virtual void PassOn(const net::Publication& publication) = 0;
+  // Something has come for the connection other than by a callback of these: it
+  // is to work, after this call.
+  virtual void Wake() = 0;
   virtual void After(absl::Duration pause, std::function<void()> task) = 0;
   virtual uint64_t Draw() = 0;
   virtual Facts facts() const = 0;

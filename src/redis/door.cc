@@ -12,6 +12,7 @@
 #include "crdt/check.h"
 #include "net/channel.h"
 #include "net/entrance.h"
+#include "net/peer_link.h"
 #include "net/repeated_log.h"
 #include "net/socket.h"
 #include "net/steady_now.h"
@@ -49,6 +50,8 @@ class Door::Impl : public std::enable_shared_from_this<Impl> {
 
   void OnChannel(net::Channel channel);
   void Drop(uint64_t connection);
+  std::shared_ptr<Commons> CommonsOf(net::ClientShare& share);
+  size_t CountBlocked() const;
   void ShedLargest();
   void Sweep();
   void EndDrain();
@@ -62,10 +65,11 @@ class Door::Impl : public std::enable_shared_from_this<Impl> {
   net::Endpoint endpoint_;
   std::unique_ptr<net::Entrance> entrance_;
   std::unique_ptr<net::Listener> listener_;
+  Channels channels_;
   std::map<uint64_t, std::shared_ptr<Connection>> connections_;
   uint64_t next_connection_ = 1;
-  size_t bytes_ = 0;                        // of all connections
-  std::map<std::string, Cursors> cursors_;  // by identity
+  size_t bytes_ = 0;  // of all connections
+  std::map<std::string, std::shared_ptr<Commons>> commons_;  // by identity
   std::function<void()> drained_;
 };
 
@@ -81,6 +85,7 @@ class Door::Impl::Connection final
         channel_(std::move(channel)),
         share_(std::move(share)),
         source_(share_->NewSource()),
+        commons_(door.CommonsOf(*share_)),
         gate_(door.node_.clients().GateOf(channel_)),
         chance_(door.random_()) {
     ++share_->connections;
@@ -93,6 +98,7 @@ class Door::Impl::Connection final
   }
   void Close() {
     closed_ = true;
+    session_.Close();
     --share_->connections;
     door_.bytes_ -= bytes_;
     channel_.Close();
@@ -103,6 +109,10 @@ class Door::Impl::Connection final
 
  private:
   bool IsOpen() const override { return port().is_open(); }
+  bool HasLists() const override { return port().has_lists(); }
+  bool KeepsReceipts() const override {
+    return door_.options_.receipts && HasLists();
+  }
   replica::PartitionId PartitionOf(absl::string_view key) const override {
     return port().PartitionOf(key);
   }
@@ -120,10 +130,12 @@ class Door::Impl::Connection final
     return door_.node_.clients().Admit(*share_, usage);
   }
   net::Gate& gate() override { return gate_; }
-  Cursors& cursors() override {
-    return door_.cursors_.try_emplace(share_->who(), door_.random_())
-        .first->second;
+  Commons& commons() override { return *commons_; }
+  Channels& channels() override { return door_.channels_; }
+  void PassOn(const net::Publication& publication) override {
+    door_.node_.peers().Publish(publication);
   }
+  void Wake() override { WorkSoon(); }
   void After(absl::Duration pause, std::function<void()> task) override {
     door_.loop_.After(pause, WhileOpen(std::move(task)));
   }
@@ -131,6 +143,7 @@ class Door::Impl::Connection final
   Facts facts() const override {
     return {number_,
             door_.connections_.size(),
+            door_.CountBlocked(),
             door_.endpoint_.port,
             net::SteadyNow() - door_.opened_,
             absl::Now(),
@@ -158,6 +171,7 @@ class Door::Impl::Connection final
   net::Channel channel_;
   const std::shared_ptr<net::ClientShare> share_;
   const uint64_t source_;
+  const std::shared_ptr<Commons> commons_;
   net::Gate gate_;
   replica::SplitMix chance_;
   Session session_{*this};
@@ -182,6 +196,13 @@ void Door::Impl::Connection::WorkSoon() {
 
 void Door::Impl::Connection::Work() {
   session_.Work(unsent_, sending_.size());
+  if (session_.dropped()) {
+    door_.log_.Say(
+        "subscriber",
+        absl::StrCat("closed a subscriber from ", channel_.from(),
+                     ": it does not read its messages as fast as they come"));
+    return door_.Drop(number_);
+  }
   if (sending_.empty() && !unsent_.empty()) Write();
   if (session_.over() && sending_.empty()) {
     if (heard_end_) return door_.Drop(number_);
@@ -239,8 +260,40 @@ absl::Status Door::Impl::Listen() {
           [this](net::Socket socket) { entrance_->Admit(std::move(socket)); },
           refuse));
   endpoint_ = listener_->endpoint();
+  node_.peers().OnPublication(
+      [weak = weak_from_this()](const net::Publication& publication) {
+        if (const auto self = weak.lock()) self->channels_.Deliver(publication);
+      });
   Sweep();
   return absl::OkStatus();
+}
+
+std::shared_ptr<Commons> Door::Impl::CommonsOf(net::ClientShare& share) {
+  std::shared_ptr<Commons>& commons = commons_[share.who()];
+  if (commons != nullptr) return commons;
+  const auto submit = [weak = weak_from_this(),
+                       source = share.NewSource()](net::CommandPort::Run run) {
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    std::vector<net::CommandPort::Run> one;
+    one.push_back(std::move(run));
+    self->node_.commands().Submit(std::move(one), source);
+  };
+  const auto after = [&loop = loop_](absl::Duration pause,
+                                     std::function<void()> task) {
+    loop.After(pause, std::move(task));
+  };
+  commons = std::make_shared<Commons>(Commons{
+      share.who(), Cursors(random_()),
+      std::make_shared<Waiters>(Waiters::Ways{submit, after, net::SteadyNow})});
+  return commons;
+}
+
+size_t Door::Impl::CountBlocked() const {
+  size_t blocked = 0;
+  for (const auto& [identity, commons] : commons_)
+    blocked += commons->waiters->size();
+  return blocked;
 }
 
 void Door::Impl::OnChannel(net::Channel channel) {
@@ -291,10 +344,12 @@ void Door::Impl::ShedLargest() {
 }
 
 void Door::Impl::Sweep() {
-  for (auto it = cursors_.begin(); it != cursors_.end();) {
-    it->second.ForgetOld(net::SteadyNow() - opened_);
-    it = it->second.empty() ? cursors_.erase(it) : std::next(it);
-  }
+  std::erase_if(commons_, [this](const auto& entry) {
+    Commons& commons = *entry.second;
+    commons.cursors.ForgetOld(net::SteadyNow() - opened_);
+    return entry.second.use_count() == 1 && commons.cursors.empty() &&
+           commons.scripts.empty();
+  });
   const absl::Time now = absl::Now();
   for (auto it = connections_.begin();
        options_.trust != nullptr && it != connections_.end();) {

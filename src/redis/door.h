@@ -29,6 +29,7 @@ struct DoorOptions {
   // loses its largest connection.
   size_t bytes_max = 512 << 20;
   bool may_flush = false;
+  bool receipts = false;  // Backend::KeepsReceipts
   std::string version;
   std::function<void(absl::string_view)> log;
 };

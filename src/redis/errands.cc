@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "crdt/limits.h"
 #include "replica/hash.h"
 #include "src/redis/commands/call.h"
@@ -12,16 +13,48 @@ namespace dovetail::redis {
 namespace {
 
 constexpr size_t kListedAtOnceMax = 10'000;
+constexpr size_t kAddBytesMax = 512 << 10;
 
 }  // namespace
 
-Errand::Errand(Words words, int database, Protocol protocol, Pipeline& pipeline,
-               Backend& backend)
+Errand::Errand(Words words, const Choices& choices, Watched& watched,
+               Subscriber& subscriber, Pipeline& pipeline, Backend& backend)
     : words_(std::move(words)),
-      protocol_(protocol),
-      bucket_(replica::RedisBucket(database)),
+      protocol_(choices.protocol),
+      bucket_(replica::RedisBucket(choices.database)),
+      watched_(watched),
+      subscriber_(subscriber),
       pipeline_(pipeline),
       backend_(backend) {}
+
+absl::StatusOr<Pieces> Errand::Prepare(Words command, Protocol protocol) {
+  const CommandRow& row = *FindCommand(command.front());
+  return Split(row, std::move(command), bucket_, protocol, backend_);
+}
+
+void Errand::AskAsClient(Words command, std::function<void(std::string)> done) {
+  absl::StatusOr<Pieces> pieces = Prepare(std::move(command), protocol_);
+  if (!pieces.ok()) return Fail(pieces.status());
+  pipeline_.Ask(*std::move(pieces), std::move(done));
+}
+
+void Errand::Replace(const char* command, Words words, size_t step) {
+  std::vector<Words> writes = {{"del", words_[1]}};
+  size_t bytes = kAddBytesMax;
+  for (size_t i = 0; i < words.size(); ++i) {
+    if (i % step == 0 &&
+        (bytes >= kAddBytesMax ||
+         writes.back().size() >= crdt::kElementsPerOperationMax)) {
+      writes.push_back({command, words_[1]});
+      bytes = 0;
+    }
+    bytes += writes.back().emplace_back(std::move(words[i])).size();
+  }
+  Ask(std::move(writes),
+      [this, count = words.size() / step](const std::vector<std::string>&) {
+        End(Count(count));
+      });
+}
 
 void Errand::Select(int database) { bucket_ = replica::RedisBucket(database); }
 
@@ -35,9 +68,7 @@ void Errand::Ask(std::vector<Words> commands,
   // None is sent unless all are allowed.
   std::vector<Pieces> all;
   for (Words& words : commands) {
-    const CommandRow& row = *FindCommand(words.front());
-    absl::StatusOr<Pieces> pieces =
-        Split(row, std::move(words), bucket_, Protocol::kResp2, backend_);
+    absl::StatusOr<Pieces> pieces = Prepare(std::move(words));
     if (!pieces.ok()) return Fail(pieces.status());
     all.push_back(*std::move(pieces));
   }
@@ -63,8 +94,10 @@ void Errand::List(const std::string& prefix,
   net::ListCall call;
   call.request.bucket = bucket_;
   call.request.prefix = prefix.substr(0, crdt::kKeyBytesMax);
-  // No type of an object comes after that one.
-  if (after) call.request.after = {bucket_, *after, crdt::Type::kString};
+  // No type that the cluster has comes after that one.
+  const crdt::Type last =
+      backend_.HasLists() ? crdt::Type::kList : crdt::Type::kString;
+  if (after) call.request.after = {bucket_, *after, last};
   call.request.limit =
       static_cast<uint32_t>(std::clamp<size_t>(count, 1, kListedAtOnceMax));
   absl::StatusOr<net::Allowed<net::ListCall>> allowed =
@@ -90,17 +123,28 @@ void Errand::List(const std::string& prefix,
 
 std::vector<const ErrandRow*> AllErrands() {
   std::vector<const ErrandRow*> rows;
-  for (const auto family : {ScanErrands(), SetErrands()}) {
+  for (const auto family :
+       {BlockingErrands(), ChannelErrands(), ScanErrands(), SetErrands(),
+        SortedSetErrands(), SortedSetScanErrands()}) {
     for (const ErrandRow& row : family) rows.push_back(&row);
   }
   return rows;
 }
 
 const ErrandRow* FindErrand(absl::string_view name) {
-  for (const ErrandRow* row : AllErrands()) {
-    if (row->name == name) return row;
-  }
-  return nullptr;
+  using ByName = absl::flat_hash_map<absl::string_view, const ErrandRow*>;
+  static const ByName& by_name = *[] {
+    auto* const all = new ByName();
+    for (const ErrandRow* row : AllErrands()) all->emplace(row->name, row);
+    return all;
+  }();
+  const auto found = by_name.find(name);
+  return found == by_name.end() ? nullptr : found->second;
+}
+
+bool NeedsLists(const ErrandRow& row) {
+  return std::ranges::count(ScanErrands(), row.name, &ErrandRow::name) == 0 &&
+         std::ranges::count(SetErrands(), row.name, &ErrandRow::name) == 0;
 }
 
 }  // namespace dovetail::redis

@@ -1,11 +1,13 @@
 // Commands that the door carries out in several rounds of others, or of
-// listings: SCAN, KEYS, SINTER and the like. A connection does nothing else
+// listings, or only once all before them are answered: SCAN, SINTER, BLPOP,
+// SUBSCRIBE and the like. A connection does nothing else
 // meanwhile. Other clients do, so none of them sees one moment.
 #ifndef DOVETAIL_SRC_REDIS_ERRANDS_H_
 #define DOVETAIL_SRC_REDIS_ERRANDS_H_
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,6 +16,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "src/redis/backend.h"
+#include "src/redis/own_commands.h"
 #include "src/redis/pipeline.h"
 
 namespace dovetail::redis {
@@ -23,12 +26,18 @@ namespace dovetail::redis {
 class Errand {
  public:
   // The references must outlive it.
-  Errand(Words words, int database, Protocol protocol, Pipeline& pipeline,
-         Backend& backend);
+  Errand(Words words, const Choices& choices, Watched& watched,
+         Subscriber& subscriber, Pipeline& pipeline, Backend& backend);
 
   const Words& words() const { return words_; }
   Protocol protocol() const { return protocol_; }
   Backend& backend() { return backend_; }
+  Watched& watched() { return watched_; }
+  Subscriber& subscriber() { return subscriber_; }
+  // Null unless it is blocked.
+  std::unique_ptr<Waiters::Place>& place() { return place_; }
+  const Waiters::Place* blocked_at() const { return place_.get(); }
+  const std::string& bucket() const { return bucket_; }
   // Of what follows.
   void Select(int database);
 
@@ -36,6 +45,15 @@ class Errand {
   // error ends the errand.
   void Ask(std::vector<Words> commands,
            std::function<void(std::vector<std::string>&)> done);
+
+  // The answer is in the client's protocol, and may be an error.
+  void AskAsClient(Words command, std::function<void(std::string)> done);
+  // Errors: of Split.
+  absl::StatusOr<Pieces> Prepare(Words command,
+                                 Protocol protocol = Protocol::kResp2);
+  // Ends it by deleting its first key and giving that to `command`, with `step`
+  // of `words` for each member. The answer is how many they are.
+  void Replace(const char* command, Words words, size_t step);
 
   struct Keys {
     std::vector<std::string> keys;    // each once
@@ -60,6 +78,9 @@ class Errand {
   const Words words_;
   const Protocol protocol_;
   std::string bucket_;
+  Watched& watched_;
+  Subscriber& subscriber_;
+  std::unique_ptr<Waiters::Place> place_;
   Pipeline& pipeline_;
   Backend& backend_;
   std::optional<std::string> answer_;
@@ -71,6 +92,9 @@ struct ErrandRow {
   int arity = 0;  // as in CommandRow
   // Errors: those that it has for the client at once.
   absl::Status (*start)(Errand&) = nullptr;
+  // A command of the same name does it in a transaction; with this, also if its
+  // keys are in one partition.
+  bool only_apart = false;
 };
 // Null if there is none.
 const ErrandRow* FindErrand(absl::string_view name);
@@ -78,6 +102,12 @@ std::vector<const ErrandRow*> AllErrands();
 // Those of each family.
 absl::Span<const ErrandRow> ScanErrands();
 absl::Span<const ErrandRow> SetErrands();
+// These need a cluster that is opened for lists.
+absl::Span<const ErrandRow> BlockingErrands();
+absl::Span<const ErrandRow> ChannelErrands();
+absl::Span<const ErrandRow> SortedSetErrands();
+absl::Span<const ErrandRow> SortedSetScanErrands();
+bool NeedsLists(const ErrandRow& row);
 
 }  // namespace dovetail::redis
 

@@ -12,6 +12,7 @@
 #include "crdt/string_value.h"
 #include "replica/hash.h"
 #include "src/redis/commands/call.h"
+#include "src/redis/commands/script_commands.h"
 #include "src/redis/errands.h"
 #include "src/redis/glob.h"
 
@@ -36,12 +37,6 @@ absl::string_view UpToZero(absl::string_view word) {
 absl::Status NotHere(absl::string_view what, absl::string_view instead) {
   return Refusal(absl::StrCat("ERR ", absl::AsciiStrToUpper(what),
                               " is not available here: ", instead));
-}
-
-absl::Status NoSuchPart(const Words& words) {
-  return Refusal(absl::StrCat("ERR unknown subcommand '",
-                              words[1].substr(0, kQuotedBytesMax), "'. Try ",
-                              absl::AsciiStrToUpper(words[0]), " HELP."));
 }
 
 Answer Ping(const OwnCall& call) {
@@ -175,7 +170,7 @@ Answer Info(const OwnCall& call) {
                     "\r\ntcp_port:", facts.port, "\r\nuptime_in_seconds:",
                     absl::ToInt64Seconds(facts.uptime))},
       {"Clients", absl::StrCat("connected_clients:", facts.connections,
-                               "\r\nblocked_clients:0")},
+                               "\r\nblocked_clients:", facts.blocked)},
       {"Memory", "maxmemory:0\r\nmaxmemory_policy:noeviction"},
       {"Persistence", "loading:0"},
       {"Replication", "role:master\r\nconnected_slaves:0"},
@@ -195,17 +190,30 @@ Answer Info(const OwnCall& call) {
   return Bulk(text);
 }
 
+constexpr std::pair<const char*, const char*> kSettings[] = {
+    {"appendonly", "yes"}, {"databases", "16"},
+    {"maxmemory", "0"},    {"maxmemory-policy", "noeviction"},
+    {"save", ""},          {"timeout", "0"}};
+static_assert(replica::kRedisDatabases == 16);
+
+bool IsSetTo(const std::string& name, const std::string& value) {
+  return std::ranges::any_of(kSettings, [&](const auto& setting) {
+    return Is(name, setting.first) && Is(value, setting.second);
+  });
+}
+
 // Such settings are about how Redis lays out its memory.
 bool IsOfLayout(const std::string& setting) {
   const std::string name = absl::AsciiStrToLower(setting);
   return absl::StrContains(name, "listpack") ||
          absl::StrContains(name, "ziplist") ||
-         absl::StrContains(name, "intset");
+         absl::StrContains(name, "intset") || name == "list-compress-depth";
 }
 
 Answer Config(const OwnCall& call) {
   const Words& words = call.words;
-  if (words.size() == 4 && Is(words[1], "set") && IsOfLayout(words[2])) {
+  if (words.size() == 4 && Is(words[1], "set") &&
+      (IsOfLayout(words[2]) || IsSetTo(words[2], words[3]))) {
     return kOk;
   }
   if (!Is(words[1], "get")) {
@@ -213,16 +221,9 @@ Answer Config(const OwnCall& call) {
                    "set it in the node's configuration");
   }
   if (words.size() < 3) return WrongArity("config|get");
-  const std::pair<const char*, std::string> settings[] = {
-      {"appendonly", "yes"},
-      {"databases", absl::StrCat(replica::kRedisDatabases)},
-      {"maxmemory", "0"},
-      {"maxmemory-policy", "noeviction"},
-      {"save", ""},
-      {"timeout", "0"}};
   size_t count = 0;
   std::string pairs;
-  for (const auto& [name, value] : settings) {
+  for (const auto& [name, value] : kSettings) {
     if (std::none_of(words.begin() + 2, words.end(),
                      [setting = name](const std::string& pattern) {
                        return Matches(absl::AsciiStrToLower(pattern), setting);
@@ -237,7 +238,27 @@ Answer Config(const OwnCall& call) {
 
 Answer Function(const OwnCall& call) {
   if (Is(call.words[1], "flush")) return kOk;
-  return NotHere("function", "there are no scripts");
+  return NotHere("function", "use EVAL");
+}
+
+Answer Script(const OwnCall& call) {
+  const Words& words = call.words;
+  Scripts& scripts = call.backend.commons().scripts;
+  if (Is(words[1], "load") && words.size() == 3) {
+    DOVETAIL_RETURN_IF_ERROR(CheckScript(words[2]));
+    return Bulk(scripts.Add(words[2]));
+  }
+  if (Is(words[1], "flush") && words.size() <= 3) {
+    scripts = {};
+    return kOk;
+  }
+  if (Is(words[1], "kill"))
+    return Refusal("NOTBUSY No scripts in execution right now.");
+  if (!Is(words[1], "exists") || words.size() < 3) return NoSuchPart(words);
+  std::string answer = ArrayHeader(words.size() - 2);
+  for (size_t i = 2; i < words.size(); ++i)
+    answer += Count(scripts.Find(words[i]) != nullptr ? 1 : 0);
+  return answer;
 }
 
 Answer Cluster(const OwnCall& /*call*/) {
@@ -250,7 +271,8 @@ constexpr OwnRow kOwnRows[] = {
     {"config", -2, Config},     {"echo", 2, Echo},
     {"function", -2, Function}, {"hello", -1, Hello, false},
     {"info", -1, Info},         {"ping", -1, Ping},
-    {"select", 2, Select},      {"time", 1, Time},
+    {"script", -2, Script},     {"select", 2, Select},
+    {"time", 1, Time},
 };
 
 std::vector<std::pair<absl::string_view, std::string>> DescribeAll() {
@@ -260,13 +282,18 @@ std::vector<std::pair<absl::string_view, std::string>> DescribeAll() {
     all.emplace_back(row->name, Describe(row->name, row->arity, row));
   }
   for (const ErrandRow* row : AllErrands()) {
+    if (FindCommand(row->name) != nullptr) continue;
     all.emplace_back(row->name, Describe(row->name, row->arity, nullptr));
   }
   for (const OwnRow& row : kOwnRows) {
     all.emplace_back(row.name, Describe(row.name, row.arity, nullptr));
   }
-  for (const char* name : {"discard", "exec", "multi", "quit", "reset"}) {
+  for (const char* name :
+       {"discard", "exec", "multi", "quit", "reset", "unwatch"}) {
     all.emplace_back(name, Describe(name, 1, nullptr));
+  }
+  for (const char* name : {"evalsha", "evalsha_ro", "publish"}) {
+    all.emplace_back(name, Describe(name, name[0] == 'p' ? 3 : -3, nullptr));
   }
   return all;
 }
@@ -288,6 +315,12 @@ constexpr std::pair<const char*, const char*> kNeverHere[] = {
 const OwnRow* FindOwnCommand(absl::string_view name) {
   const auto* const row = std::ranges::find(kOwnRows, name, &OwnRow::name);
   return row == std::end(kOwnRows) ? nullptr : row;
+}
+
+absl::Status NoSuchPart(const Words& words) {
+  return Refusal(absl::StrCat("ERR unknown subcommand '",
+                              words[1].substr(0, kQuotedBytesMax), "'. Try ",
+                              absl::AsciiStrToUpper(words[0]), " HELP."));
 }
 
 absl::Status NoSuchCommand(const Words& words) {

@@ -2,8 +2,10 @@
 #ifndef DOVETAIL_SRC_REDIS_OWN_COMMANDS_H_
 #define DOVETAIL_SRC_REDIS_OWN_COMMANDS_H_
 
+#include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/strings/string_view.h"
 #include "src/redis/backend.h"
@@ -19,10 +21,18 @@ struct Choices {
   std::string name;
 };
 
+// The keys that a connection watches, with their buckets, and what stands for
+// each as it was then.
+inline constexpr size_t kWatchedKeysMax = 1'000;
+struct Watched {
+  std::map<std::pair<std::string, std::string>, std::string> states;
+  size_t bytes = 0;  // in memory
+};
+
 struct OwnCall {
   const Words& words;
   Choices& choices;
-  const Backend& backend;
+  Backend& backend;
 };
 
 struct OwnRow {
@@ -37,6 +47,8 @@ const OwnRow* FindOwnCommand(absl::string_view name);
 // For a command that is in no table: what to do instead, if it makes no sense
 // here, and else the words of Redis, in which clients look for "unknown".
 absl::Status NoSuchCommand(const Words& words);
+// For a second word that it does not know.
+absl::Status NoSuchPart(const Words& words);
 
 }  // namespace dovetail::redis
 

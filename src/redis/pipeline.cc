@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "replica/maybe.h"
 #include "replica/retry_after.h"
+#include "src/redis/commands/receipts.h"
 
 namespace dovetail::redis {
 namespace {
@@ -26,6 +27,10 @@ constexpr size_t kLittleBytes = 64 << 10;
 // What an answer takes beside its text while it waits for its turn.
 constexpr size_t kSlotBytes = 128;
 constexpr int kRefusalsMax = 2;
+// With receipts. Others give up a node that hangs after some seconds.
+constexpr absl::Duration kFailureLastsMax =
+    absl::Seconds(15);  // well within kReceiptLives
+constexpr absl::Duration kAfterFailure = absl::Milliseconds(50);
 
 }  // namespace
 
@@ -43,8 +48,9 @@ Pipeline::Unit Pipeline::UnitOf(const Pieces& pieces, Piece piece,
   unit.partition = piece.partition;
   unit.protocol = pieces.protocol;
   unit.bytes = replica::BytesOf(piece.call->words);
-  unit.announces = pieces.row->effect == Effect::kAnnounces;
-  unit.is_awaited = !unit.announces && pieces.row->effect != Effect::kReads;
+  const Effect effect = pieces.row->effect;
+  unit.announces = effect == Effect::kAnnounces || effect == Effect::kAnything;
+  unit.is_awaited = effect != Effect::kAnnounces && effect != Effect::kReads;
   unit.commands.push_back({std::move(piece.call), std::move(slot)});
   return unit;
 }
@@ -53,15 +59,21 @@ std::vector<Pipeline::Unit> Pipeline::UnitsOf(Step step) {
   std::vector<Unit> units;
   auto* const pieces = std::get_if<Pieces>(&step);
   if (pieces == nullptr) {
-    order_.push_back(std::make_shared<Slot>());
-    order_.back()->text = std::get<std::string>(std::move(step));
-    answer_bytes_ += kSlotBytes + order_.back()->text.size();
+    Slot& slot = *order_.emplace_back(std::make_shared<Slot>());
+    if (auto* const deed = std::get_if<Deed>(&step)) {
+      command_bytes_ += deed->bytes;
+      slot.deed = std::move(*deed);
+    } else {
+      slot.text = std::get<std::string>(std::move(step));
+    }
+    answer_bytes_ += kSlotBytes + slot.text.size();
     return units;
   }
   const bool each = pieces->row->across == Across::kEach;
   if (each) Add(ArrayHeader(pieces->each.size()));
   for (Piece& piece : pieces->each) {
     if (each || units.empty()) order_.push_back(NewSlot(*pieces));
+    order_.back()->within = each;
     units.push_back(UnitOf(*pieces, std::move(piece), order_.back()));
   }
   return units;
@@ -69,33 +81,6 @@ std::vector<Pipeline::Unit> Pipeline::UnitsOf(Step step) {
 
 void Pipeline::Add(Step step) {
   for (Unit& unit : UnitsOf(std::move(step))) Queue(std::move(unit));
-}
-
-void Pipeline::AddTransaction(std::vector<Step> steps) {
-  std::vector<Unit> parts;
-  std::map<std::pair<replica::PartitionId, std::string>, size_t> places;
-  for (Step& step : steps) {
-    for (Unit& unit : UnitsOf(std::move(step))) {
-      const auto [place, is_new] = places.try_emplace(
-          {unit.partition, unit.commands.front().call->bucket}, parts.size());
-      if (is_new) {
-        parts.push_back(std::move(unit));
-        continue;
-      }
-      Unit& part = parts[place->second];
-      part.commands.push_back(std::move(unit.commands.front()));
-      part.bytes += unit.bytes;
-      part.announces = part.announces || unit.announces;
-      part.is_awaited = part.is_awaited || unit.is_awaited;
-    }
-  }
-  std::stable_partition(parts.begin(), parts.end(),
-                        [](const Unit& part) { return !part.announces; });
-  for (Unit& part : parts) {
-    part.transaction = true;
-    part.is_awaited = part.is_awaited || part.announces;
-    Queue(std::move(part));
-  }
 }
 
 void Pipeline::Ask(Pieces pieces, std::function<void(std::string)> done) {
@@ -116,7 +101,8 @@ void Pipeline::Queue(Unit unit) {
 }
 
 bool Pipeline::IsFull(size_t unsent) const {
-  return open_.size() >= kOpenUnitsMax || command_bytes_ >= kOpenBytesMax ||
+  return guarded_ || open_.size() >= kOpenUnitsMax ||
+         command_bytes_ >= kOpenBytesMax ||
          unsent + answer_bytes_ >= kUnreadBytesMax;
 }
 
@@ -135,20 +121,18 @@ std::optional<net::CommandPort::Run> Pipeline::BatchOf(Line& line) {
   size_t count = 0;
   size_t bytes = 0;
   for (const Unit& unit : line.units) {
-    const bool joins = !first.transaction && !unit.transaction &&
-                       kind(unit) == kind(first) && count < kBatchCommandsMax &&
+    const bool joins = !backend_.KeepsReceipts() && !first.transaction &&
+                       !unit.transaction && kind(unit) == kind(first) &&
+                       count < kBatchCommandsMax &&
                        bytes + unit.bytes <= kBatchBytesMax;
     if ((count > 0 && !joins) || !MayGo(unit)) break;
     ++count;
     bytes += unit.bytes;
   }
   if (count == 0) return std::nullopt;
-  const absl::Status admitted =
-      backend_.Admit({first.transaction ? std::ssize(first.commands)
-                                        : static_cast<int64_t>(count),
-                      static_cast<int64_t>(bytes)});
-  if (!admitted.ok()) {
-    Pause(replica::RetryAfterOf(admitted).value_or(absl::Seconds(1)));
+  if (!Admits({first.transaction ? std::ssize(first.commands)
+                                 : static_cast<int64_t>(count),
+               static_cast<int64_t>(bytes)})) {
     return std::nullopt;
   }
   net::CommandPort::Run run;
@@ -159,8 +143,11 @@ std::optional<net::CommandPort::Run> Pipeline::BatchOf(Line& line) {
   run.batch.first_whole = first.number == *open_.begin();
   if (!run.batch.first_whole) run.batch.answer_bytes_max = kLittleBytes;
   for (line.sent = 0; line.sent < count; ++line.sent) {
-    for (const Command& command : line.units[line.sent].commands) {
-      run.commands.push_back(command.call);
+    Unit& unit = line.units[line.sent];
+    if (backend_.KeepsReceipts() && !unit.repeated_until) AddReceipts(unit);
+    for (const Command& command : unit.commands) {
+      run.commands.push_back(command.with_receipt ? *command.with_receipt
+                                                  : command.call);
     }
   }
   run.done = [this,
@@ -168,6 +155,28 @@ std::optional<net::CommandPort::Run> Pipeline::BatchOf(Line& line) {
     OnAnswers(partition, std::move(answers));
   };
   return run;
+}
+
+void Pipeline::AddReceipts(Unit& unit) {
+  const absl::Duration now = backend_.facts().uptime;
+  unit.repeated_until = now + kFailureLastsMax;
+  if (!unit.is_awaited && !unit.announces) return;  // it only reads
+  if (next_receipt_ == 1) sender_ = backend_.Draw();
+  const uint64_t number = next_receipt_++;
+  for (size_t i = 0; i < unit.commands.size(); ++i) {
+    // It changes with the time, so that no receipt is written over just when it
+    // expires.
+    const std::string sender =
+        absl::StrCat(absl::Hex(sender_), ".", now / kFailureLastsMax, ".", i);
+    const net::CommandCall& call = *unit.commands[i].call;
+    auto allowed = backend_.gate().Pass(
+        {call.bucket, WithReceipt(call.words, sender, number), call.needs},
+        Commands());
+    // If it has lost its right just now it goes as it was allowed, and once.
+    if (!allowed.ok()) unit.repeated_until = -absl::InfiniteDuration();
+    unit.commands[i].with_receipt =
+        allowed.ok() ? *std::move(allowed) : unit.commands[i].call;
+  }
 }
 
 void Pipeline::Send(size_t unsent) {
@@ -191,6 +200,13 @@ void Pipeline::Pause(absl::Duration pause) {
   backend_.After(pause, [this] { paused_ = false; });
 }
 
+bool Pipeline::Admits(net::Usage usage) {
+  const absl::Status admitted = backend_.Admit(usage);
+  if (!admitted.ok())
+    Pause(replica::RetryAfterOf(admitted).value_or(absl::Seconds(1)));
+  return admitted.ok();
+}
+
 bool Pipeline::TriesAgain(Unit& unit, const absl::Status& refusal) {
   const std::optional<absl::Duration> pause = replica::RetryAfterOf(refusal);
   if (!pause || replica::MayHaveTakenEffect(refusal) ||
@@ -201,12 +217,26 @@ bool Pipeline::TriesAgain(Unit& unit, const absl::Status& refusal) {
   return true;
 }
 
+bool Pipeline::OutlastsFailure(Unit& unit,
+                               const replica::CommandAnswers& answers) {
+  if (!unit.repeated_until) return false;
+  const absl::Status& status = answers.front().status();
+  unit.in_doubt = unit.in_doubt || replica::MayHaveTakenEffect(status);
+  const bool may_pass =
+      absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+  if (!may_pass || backend_.facts().uptime > *unit.repeated_until) return false;
+  Pause(kAfterFailure);
+  return true;
+}
+
 void Pipeline::OnAnswers(replica::PartitionId partition,
                          replica::CommandAnswers answers) {
   --batches_;
   Line& line = lines_.at(partition);
   if (answers.empty()) {
     line.units.front().needs_room = true;
+  } else if (OutlastsFailure(line.units.front(), answers)) {
+    answers.clear();
   } else if (std::ranges::all_of(answers,
                                  [&](const auto& answer) {
                                    return answer.status() ==
@@ -219,14 +249,22 @@ void Pipeline::OnAnswers(replica::PartitionId partition,
   std::vector<std::pair<std::shared_ptr<Slot>, std::string>> filled;
   for (auto next = answers.begin(); next != answers.end();) {
     Unit& unit = line.units.front();
-    const std::optional<Page> page =
-        next->ok() && !unit.transaction ? PageIn(**next) : std::nullopt;
+    const Words& asked = unit.commands.front().call->words;
+    std::optional<Page> page =
+        next->ok() && !unit.transaction ? PageIn(**next, asked) : std::nullopt;
+    if (!next->ok() && unit.goes_on && Commands().Writes(asked)) {
+      *next =
+          Error(absl::StrCat("ERR maybe: only some were removed, and then: ",
+                             next->status().message()));
+    }
     if (page) {
-      std::optional<std::string> whole = Gather(unit, *page);
+      std::optional<std::string> whole = Gather(unit, *std::move(page));
       if (!whole) break;
       *next = *std::move(whole);
     }
     for (Command& command : unit.commands) {
+      if (unit.in_doubt && !next->ok())
+        *next = replica::MarkMaybe(next->status());
       filled.emplace_back(
           std::move(command.slot),
           next->ok() ? *std::move(*next) : AnswerOf(next->status()));
@@ -246,28 +284,29 @@ void Pipeline::OnAnswers(replica::PartitionId partition,
   for (auto& [slot, answer] : filled) Fill(*slot, std::move(answer));
 }
 
-std::optional<std::string> Pipeline::Gather(Unit& unit, const Page& page) {
+std::optional<std::string> Pipeline::Gather(Unit& unit, Page page) {
   Command& command = unit.commands.front();
   Slot& slot = *command.slot;
   slot.text.append(page.items.data(), page.items.size());
   slot.sum += static_cast<int64_t>(page.count);
   answer_bytes_ += page.items.size();
-  if (!page.last) {
-    return Header(page.shape, static_cast<size_t>(slot.sum), unit.protocol) +
+  if (page.next.empty()) {
+    const auto count = static_cast<size_t>(slot.sum);
+    return (page.shape ? Header(*page.shape, count, unit.protocol) : "") +
            slot.text;
   }
   if (slot.text.size() > kAnswerBytesMax) {
     return Error(absl::StrCat("ERR the answer is too large; the limit is ",
                               kAnswerBytesMax,
-                              " bytes (kAnswerBytesMax): use SSCAN or HSCAN"));
+                              " bytes (kAnswerBytesMax): read it in parts"));
   }
   absl::StatusOr<net::Allowed<net::CommandCall>> next = backend_.gate().Pass(
-      {command.call->bucket, NextPage(command.call->words, *page.last),
-       command.call->needs},
+      {command.call->bucket, std::move(page.next), command.call->needs},
       Commands());
   if (!next.ok()) return AnswerOf(next.status());
   command.call = *std::move(next);
-  unit.needs_room = true;
+  unit.needs_room = unit.goes_on = true;
+  unit.repeated_until.reset();
   return std::nullopt;
 }
 
@@ -289,10 +328,25 @@ void Pipeline::Fill(Slot& slot, std::string answer) {
   slot.done(std::move(slot.text));
 }
 
+bool Pipeline::TryDeed(Slot& slot) {
+  if (!slot.mute) {
+    if (paused_ || (!open_.empty() && *open_.begin() < slot.deed_after))
+      return false;
+    if (!Admits({1, static_cast<int64_t>(slot.deed->bytes)})) return false;
+    slot.text = slot.deed->run();
+    answer_bytes_ += slot.text.size();
+  }
+  command_bytes_ -= slot.deed->bytes;
+  return true;
+}
+
 void Pipeline::TakeAnswers(std::string& out) {
   for (; !order_.empty() && order_.front()->missing == 0; order_.pop_front()) {
-    std::string& text = order_.front()->text;
+    Slot& slot = *order_.front();
+    if (slot.deed && !TryDeed(slot)) return;
+    std::string& text = slot.text;
     answer_bytes_ -= kSlotBytes + text.size();
+    if (slot.mute) continue;
     out.empty() && text.size() > out.capacity() ? out = std::move(text)
                                                 : out += text;
   }

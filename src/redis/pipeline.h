@@ -9,6 +9,9 @@
 // Nobody knows how long an answer will be. So each batch but that of the oldest
 // command may answer only a little; a command that needs more is not run, and
 // is sent again when it is the oldest.
+//
+// With receipts a batch is one command or transaction, so that one that is sent
+// again is still in order.
 #ifndef DOVETAIL_SRC_REDIS_PIPELINE_H_
 #define DOVETAIL_SRC_REDIS_PIPELINE_H_
 
@@ -33,8 +36,15 @@ namespace dovetail::redis {
 // Of one answer that is put together from pages.
 inline constexpr size_t kAnswerBytesMax = 128 << 20;
 
+// What the node does by itself, once all before it is answered, and in a
+// transaction all of that. It returns its answer.
+struct Deed {
+  size_t bytes = 0;
+  std::function<std::string()> run;
+};
+
 // An answer that is known, or a command.
-using Step = std::variant<std::string, Pieces>;
+using Step = std::variant<std::string, Pieces, Deed>;
 
 class Pipeline {
  public:
@@ -42,8 +52,12 @@ class Pipeline {
   explicit Pipeline(Backend& backend) : backend_(backend) {}
 
   void Add(Step step);
-  // Those of one partition are run and written as one.
-  void AddTransaction(std::vector<Step> steps);
+  // Those of one partition are run and written as one, and all are answered in
+  // one array. `guards` ask whether a watched key is unchanged: unless all say
+  // so, nothing is run and the answer is nil. One partition runs in one turn
+  // with its guards, and first; all other guards are asked just before.
+  void AddTransaction(std::vector<Step> steps, std::vector<Pieces> guards,
+                      Protocol protocol);
   // Its answer goes to `done`, and not to the client. Requires: not
   // Across::kEach.
   void Ask(Pieces pieces, std::function<void(std::string)> done);
@@ -56,6 +70,12 @@ class Pipeline {
 
   // No command is without its answer.
   bool idle() const { return open_.empty(); }
+  // And all answers are taken.
+  bool empty() const { return idle() && order_.empty(); }
+  // What was taken of the answers ends with a whole one.
+  bool is_between_answers() const {
+    return order_.empty() || !order_.front()->within;
+  }
   // No more is to be added for now.
   bool IsFull(size_t unsent) const;
   size_t bytes() const { return command_bytes_ + answer_bytes_; }
@@ -68,10 +88,15 @@ class Pipeline {
     Across across = Across::kRefused;
     int64_t sum = 0;  // or the items of its pages
     std::function<void(std::string)> done;
+    std::optional<Deed> deed;
+    uint64_t deed_after = 0;  // all units below this number
+    bool within = false;      // an array that an earlier slot has begun
+    bool mute = false;        // of a transaction that was not run
   };
   struct Command {
     net::Allowed<net::CommandCall> call;
     std::shared_ptr<Slot> slot;
+    std::optional<net::Allowed<net::CommandCall>> with_receipt = std::nullopt;
   };
   // What is run together or not at all.
   struct Unit {
@@ -85,6 +110,10 @@ class Pipeline {
     bool is_awaited = false;  // by what announces
     bool needs_room = false;
     int refusals = 0;
+    bool goes_on = false;  // it asks for a further page
+    // With receipts: until when it is sent again.
+    std::optional<absl::Duration> repeated_until;
+    bool in_doubt = false;
   };
   // Of one partition. The first `sent` are in flight.
   struct Line {
@@ -92,6 +121,26 @@ class Pipeline {
     size_t sent = 0;
   };
 
+  // A transaction that waits for its guards. Nothing is added meanwhile.
+  struct Guarded {
+    std::shared_ptr<Slot> head;  // of its answer
+    Protocol protocol = Protocol::kResp2;
+    std::vector<Unit> parts;
+    std::vector<Pieces> inner_guards;  // of the first part
+  };
+
+  // In pipeline_transaction.cc.
+  std::vector<Unit> PartsOf(std::vector<Step> steps);
+  void QueueParts(std::vector<Unit> parts, const Slot& head);
+  // Units for them, which share a slot. `next` runs if all say "unchanged".
+  std::vector<Unit> UnitsOfGuards(std::vector<Pieces> guards,
+                                  void (Pipeline::*next)());
+  void RunGuardedPart();
+  void RunOtherParts();
+  void GiveUpGuarded(std::string answer);
+
+  // Whether it was done.
+  bool TryDeed(Slot& slot);
   std::shared_ptr<Slot> NewSlot(const Pieces& pieces);
   // A unit for each piece.
   std::vector<Unit> UnitsOf(Step step);
@@ -101,13 +150,18 @@ class Pipeline {
   bool MayGo(const Unit& unit) const;
   // nullopt: its first unit has to wait.
   std::optional<net::CommandPort::Run> BatchOf(Line& line);
+  // Before it is first sent.
+  void AddReceipts(Unit& unit);
   void OnAnswers(replica::PartitionId partition,
                  replica::CommandAnswers answers);
   // Whether the unit is to be sent again after a pause.
   bool TriesAgain(Unit& unit, const absl::Status& refusal);
+  bool OutlastsFailure(Unit& unit, const replica::CommandAnswers& answers);
   void Pause(absl::Duration pause);
+  // If not, it pauses.
+  bool Admits(net::Usage usage);
   // The whole answer, or nullopt: `unit` now asks for the next page.
-  std::optional<std::string> Gather(Unit& unit, const Page& page);
+  std::optional<std::string> Gather(Unit& unit, Page page);
   void Fill(Slot& slot, std::string answer);
 
   Backend& backend_;
@@ -115,8 +169,11 @@ class Pipeline {
   std::map<replica::PartitionId, Line> lines_;
   std::set<replica::PartitionId> ready_;  // with units, and none in flight
   uint64_t next_number_ = 1;
+  uint64_t next_receipt_ = 1;
+  uint64_t sender_ = 0;  // of receipts; drawn with the first
   std::set<uint64_t> open_;
   std::set<uint64_t> awaited_;
+  std::optional<Guarded> guarded_;
   size_t batches_ = 0;  // in flight
   bool paused_ = false;
   size_t command_bytes_ = 0;

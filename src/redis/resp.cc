@@ -1,6 +1,7 @@
 #include "src/redis/resp.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -65,6 +66,27 @@ void AppendBulk(std::string& out, absl::string_view bytes) {
 
 std::string Nil(Protocol protocol) {
   return protocol == Protocol::kResp3 ? "_\r\n" : "$-1\r\n";
+}
+
+std::string NilArray(Protocol protocol) {
+  return protocol == Protocol::kResp3 ? "_\r\n" : "*-1\r\n";
+}
+
+bool IsNil(absl::string_view answer) {
+  return answer == "_\r\n" || answer == "*-1\r\n" || answer == "$-1\r\n";
+}
+
+std::string DoubleText(double number) {
+  char text[32];
+  return {text, std::to_chars(text, text + sizeof(text), number,
+                              std::chars_format::general, 17)
+                    .ptr};
+}
+
+std::string Double(double number, Protocol protocol) {
+  return protocol == Protocol::kResp3
+             ? absl::StrCat(",", DoubleText(number), "\r\n")
+             : Bulk(DoubleText(number));
 }
 
 std::string BulkOrNil(const std::optional<std::string>& bytes,

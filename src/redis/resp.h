@@ -17,7 +17,7 @@ namespace dovetail::redis {
 enum class Protocol : uint8_t { kResp2 = 2, kResp3 = 3 };
 
 // In RESP2 all are arrays, a map one of keys and values in turn.
-enum class Shape : char { kArray = '*', kSet = '~', kMap = '%' };
+enum class Shape : char { kArray = '*', kSet = '~', kMap = '%', kPush = '>' };
 
 inline constexpr char kOk[] = "+OK\r\n";
 
@@ -35,6 +35,11 @@ std::string Count(uint64_t number);
 std::string Bulk(absl::string_view bytes);
 void AppendBulk(std::string& out, absl::string_view bytes);
 std::string Nil(Protocol protocol);
+std::string NilArray(Protocol protocol);
+bool IsNil(absl::string_view answer);
+// With 17 digits, as Redis 7.0 prints them.
+std::string DoubleText(double number);
+std::string Double(double number, Protocol protocol);
 std::string BulkOrNil(const std::optional<std::string>& bytes,
                       Protocol protocol);
 // Before so many items, or pairs of a map.

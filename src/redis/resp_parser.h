@@ -30,6 +30,8 @@ class RespParser {
 
   // In memory.
   size_t bytes() const { return buffer_.capacity() + command_bytes_; }
+  // Of what it was fed.
+  size_t unread() const { return buffer_.size() - at_; }
 
  private:
   using Result = std::optional<absl::StatusOr<crdt::Words>>;

@@ -61,7 +61,7 @@ absl::StatusOr<Scan> ParseScan(Errand& errand, size_t at) {
     }
   }
   if (cursor == 0) return scan;
-  scan.after = errand.backend().cursors().Find(cursor);
+  scan.after = errand.backend().commons().cursors.Find(cursor);
   if (scan.after) return scan;
   return Refusal(
       "ERR the cursor is of another node, or older than ten minutes; begin "
@@ -106,7 +106,7 @@ std::string ArrayOf(const Items& items) {
 void EndScan(Errand& errand, const Place& last, const std::string& items) {
   Backend& backend = errand.backend();
   const uint64_t cursor =
-      last ? backend.cursors().Add(*last, backend.facts().uptime) : 0;
+      last ? backend.commons().cursors.Add(*last, backend.facts().uptime) : 0;
   errand.End(ArrayHeader(2) + Bulk(absl::StrCat(cursor)) + items);
 }
 
@@ -120,17 +120,19 @@ absl::Status ScanKeys(Errand& errand) {
   return absl::OkStatus();
 }
 
-// SSCAN and HSCAN.
+// SSCAN, HSCAN and ZSCAN.
 absl::Status ScanMembers(Errand& errand) {
   DOVETAIL_ASSIGN_OR_RETURN(const Scan scan, ParseScan(errand, 2));
-  const bool hash = errand.words()[0] == "hscan";
+  const char kind = errand.words()[0].front();
+  const crdt::Type type = kind == 's'   ? crdt::Type::kSet
+                          : kind == 'h' ? crdt::Type::kMap
+                                        : crdt::Type::kSortedSet;
+  const size_t step = kind == 's' ? 1 : 2;
   errand.Ask(
-      {ScanStep(hash ? crdt::Type::kMap : crdt::Type::kSet, errand.words()[1],
-                scan.count, scan.after)},
-      [&errand, hash,
+      {ScanStep(type, errand.words()[1], scan.count, scan.after)},
+      [&errand, step,
        pattern = scan.pattern](std::vector<std::string>& answers) {
         const std::vector<absl::string_view> words = BulksIn(answers.front());
-        const size_t step = hash ? 2 : 1;
         Matcher matcher(pattern);
         std::vector<absl::string_view> items;
         size_t i = 1;
@@ -241,9 +243,13 @@ constexpr ErrandRow kScanRows[] = {
     {"keys", 2, Keys},      {"randomkey", 1, RandomKey},
     {"scan", -2, ScanKeys}, {"sscan", -3, ScanMembers},
 };
+constexpr ErrandRow kSortedSetScanRows[] = {{"zscan", -3, ScanMembers}};
 
 }  // namespace
 
 absl::Span<const ErrandRow> ScanErrands() { return kScanRows; }
+absl::Span<const ErrandRow> SortedSetScanErrands() {
+  return kSortedSetScanRows;
+}
 
 }  // namespace dovetail::redis

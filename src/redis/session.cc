@@ -7,15 +7,27 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "replica/hash.h"
+#include "src/redis/channel_errands.h"
 #include "src/redis/commands/call.h"
+#include "src/redis/commands/lua_sandbox.h"
+#include "src/redis/commands/watch_commands.h"
 
 namespace dovetail::redis {
 namespace {
 
 // What a piece of a command takes in memory beside its words.
 constexpr size_t kPieceBytes = 256;
+// A client that is blocked is read from, or nobody would see that it has gone;
+// but not beyond so much.
+constexpr size_t kBehindBlockedBytesMax = 1 << 20;
+// Of messages that are copied for one connection ahead of its socket.
+constexpr size_t kMessageBytesAhead = 64 << 10;
+
+constexpr char kStopping[] = "LOADING this node is stopping; use another";
 
 size_t BytesOf(const Step& step) {
+  if (const auto* const deed = std::get_if<Deed>(&step))
+    return kPieceBytes + deed->bytes;
   const auto* const pieces = std::get_if<Pieces>(&step);
   if (pieces == nullptr)
     return kPieceBytes + std::get<std::string>(step).size();
@@ -37,40 +49,83 @@ void Session::Feed(absl::string_view bytes) {
   starved_ = false;
 }
 
+bool Session::wants_bytes() const {
+  const bool blocked = errand_ && errand_->blocked_at() != nullptr;
+  return !input_ended_ && !quits_ &&
+         (starved_ || (blocked && parser_.unread() < kBehindBlockedBytesMax));
+}
+
 bool Session::over() const {
-  return (quits_ || (input_ended_ && starved_)) && pipeline_.idle() && !errand_;
+  return (quits_ || (input_ended_ && starved_)) && pipeline_.empty() &&
+         !errand_;
+}
+
+void Session::Close() {
+  errand_.reset();
+  subscriber_.reset();
 }
 
 size_t Session::bytes() const {
-  return parser_.bytes() + pipeline_.bytes() +
+  return parser_.bytes() + pipeline_.bytes() + watched_.bytes +
          (transaction_ ? transaction_->bytes : 0) +
+         (subscriber_ ? subscriber_->bytes() : 0) +
          (errand_ ? errand_->bytes() : 0);
 }
 
 void Session::Work(std::string& out, size_t sending) {
-  pipeline_.TakeAnswers(out);
-  while (GoOnWithErrand() && !quits_ && !starved_ &&
-         !pipeline_.IsFull(sending + out.size())) {
-    std::optional<absl::StatusOr<Words>> next = parser_.Next();
-    if (!next) {
-      starved_ = true;
-    } else if (next->ok()) {
-      Handle(**std::move(next));
-    } else {
-      quits_ = absl::IsInvalidArgument(next->status());
-      Refuse(ErrorOf(next->status()));
+  // Answers that are known at once make room again, and nothing else would say
+  // so.
+  for (bool again = true; again;) {
+    pipeline_.TakeAnswers(out);
+    bool full = false;
+    while (GoOnWithErrand(out) && !quits_ && !starved_ &&
+           !(full = pipeline_.IsFull(sending + out.size()))) {
+      HandleNext();
     }
+    pipeline_.TakeAnswers(out);
+    again = full && !pipeline_.IsFull(sending + out.size());
   }
-  pipeline_.TakeAnswers(out);
+  SendMessages(out, sending);
   pipeline_.Send(sending + out.size());
 }
 
-bool Session::GoOnWithErrand() {
+void Session::HandleNext() {
+  std::optional<absl::StatusOr<Words>> next = parser_.Next();
+  if (!next) {
+    starved_ = true;
+  } else if (next->ok()) {
+    Handle(**std::move(next));
+  } else {
+    quits_ = absl::IsInvalidArgument(next->status());
+    Refuse(ErrorOf(next->status()));
+  }
+}
+
+// Only between two answers: an array may be sent in pieces.
+void Session::SendMessages(std::string& out, size_t sending) {
+  if (!subscriber_ || !pipeline_.is_between_answers() || quits_ || sending > 0)
+    return;
+  const absl::Status may =
+      TakeMessages(*subscriber_, backend_.gate(), choices_.protocol,
+                   out.size() + kMessageBytesAhead, out);
+  if (may.ok()) return;
+  out += AnswerOf(may);
+  quits_ = true;
+}
+
+bool Session::GoOnWithErrand(std::string& out) {
   if (!errand_) return true;
-  if (to_start_ != nullptr && pipeline_.idle()) {
+  if (to_start_ != nullptr) pipeline_.TakeAnswers(out);
+  if (to_start_ != nullptr && pipeline_.empty()) {
     const absl::Status started =
         std::exchange(to_start_, nullptr)->start(*errand_);
     if (!started.ok()) errand_->Fail(started);
+  }
+  const Waiters::Place* const place = errand_->blocked_at();
+  if (input_ended_ && !errand_->answer() && place != nullptr &&
+      !place->has_turn()) {
+    errand_->End(stops_ ? Error(kStopping) : NilArray(choices_.protocol));
+    quits_ = true;  // what is behind it was to come after an element
   }
   if (!errand_->answer()) return false;
   pipeline_.Add(*std::move(errand_->answer()));
@@ -93,9 +148,9 @@ void Session::Handle(Words words) {
     quits_ = true;
     return;
   }
-  if (stops_)
-    return Refuse(Error("LOADING this node is stopping; use another"));
-  if (std::optional<std::string> answer = Control(words)) {
+  if (stops_) return Refuse(Error(kStopping));
+  std::optional<std::string> answer = AnswerOfSubscriber(words);
+  if (answer || (answer = Control(words))) {
     if (!answer->empty()) pipeline_.Add(*std::move(answer));
     return;
   }
@@ -115,14 +170,36 @@ void Session::Handle(Words words) {
   pipeline_.Add("+QUEUED\r\n");
 }
 
+std::optional<std::string> Session::AnswerOfSubscriber(
+    const Words& words) const {
+  const std::string& name = words.front();
+  if (!subscriber_ || subscriber_->size() == 0 ||
+      choices_.protocol == Protocol::kResp3 || name.ends_with("subscribe") ||
+      name == "quit" || name == "reset") {
+    return std::nullopt;
+  }
+  if (name != "ping") {
+    return Error(
+        absl::StrCat("ERR Can't execute '", name.substr(0, 128),
+                     "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT "
+                     "/ RESET are allowed in this context"));
+  }
+  if (words.size() > 2) return std::nullopt;
+  return ArrayHeader(2) + Bulk("pong") +
+         Bulk(words.size() == 2 ? words[1] : "");
+}
+
 std::optional<std::string> Session::Control(const Words& words) {
   const std::string& name = words.front();
   if (name == "quit") {
     quits_ = true;
     return kOk;
   }
+  if (name == "watch" && transaction_ && words.size() > 1) {
+    return Error("ERR WATCH inside MULTI is not allowed");
+  }
   if (name != "multi" && name != "exec" && name != "discard" &&
-      name != "reset") {
+      name != "reset" && name != "unwatch") {
     return std::nullopt;
   }
   if (words.size() > 1) {
@@ -132,7 +209,14 @@ std::optional<std::string> Session::Control(const Words& words) {
   if (name == "reset") {
     transaction_.reset();
     choices_ = {};
+    watched_ = {};
+    subscriber_.reset();
     return "+RESET\r\n";
+  }
+  if (name == "unwatch") {
+    if (transaction_) return std::nullopt;  // EXEC looks at them first
+    watched_ = {};
+    return kOk;
   }
   if (name == "multi") {
     if (transaction_) return Error("ERR MULTI calls can not be nested");
@@ -150,6 +234,7 @@ std::optional<std::string> Session::Control(const Words& words) {
 
 void Session::DropTransaction() {
   choices_.database = transaction_->database_before;
+  watched_ = {};
   transaction_.reset();
 }
 
@@ -158,48 +243,115 @@ std::string Session::Exec() {
     DropTransaction();
     return Error("EXECABORT Transaction discarded because of previous errors.");
   }
-  pipeline_.Add(ArrayHeader(transaction_->steps.size()));
-  pipeline_.AddTransaction(std::move(transaction_->steps));
+  std::vector<Pieces> guards;
+  for (const auto& [key, state] : watched_.states) {
+    absl::StatusOr<Pieces> guard =
+        Split(*FindCommand(kCheckUnchanged),
+              {std::string(kCheckUnchanged), key.second, state}, key.first,
+              choices_.protocol, backend_);
+    if (!guard.ok()) {
+      DropTransaction();
+      return AnswerOf(guard.status());
+    }
+    guards.push_back(*std::move(guard));
+  }
+  pipeline_.AddTransaction(std::move(transaction_->steps), std::move(guards),
+                           choices_.protocol);
   transaction_.reset();
+  watched_ = {};
   return "";
 }
 
-absl::StatusOr<std::optional<Step>> Session::Prepare(
-    Words words, const std::string& as_sent) {
-  const std::string& name = words.front();
-  const CommandRow* const row =
-      absl::StartsWith(name, kOwnPrefix) ? nullptr : FindCommand(name);
-  const OwnRow* const own = row == nullptr ? FindOwnCommand(name) : nullptr;
-  if (own != nullptr) {
-    if (!FitsArity(own->arity, words.size())) return WrongArity(name);
-    if (transaction_ && !own->in_transactions) return NotInTransactions();
-    Answer answer = own->run({words, choices_, backend_});
-    return answer.ok() ? *std::move(answer) : AnswerOf(answer.status());
-  }
-  const ErrandRow* const errand = row == nullptr ? FindErrand(name) : nullptr;
-  if (row == nullptr && errand == nullptr) {
-    words.front() = as_sent;
-    return NoSuchCommand(words);
-  }
-  if (!FitsArity(row != nullptr ? row->arity : errand->arity, words.size())) {
-    return WrongArity(name);
-  }
+absl::Status Session::CheckOpen(bool needs_lists) const {
   if (!backend_.IsOpen()) {
     return Refusal(
         "ERR this cluster is not open for Redis yet; an admin can open it: "
         "dovetail cluster enable-redis");
   }
-  if (errand != nullptr) {
-    if (transaction_) return NotInTransactions();
-    errand_.emplace(std::move(words), choices_.database, choices_.protocol,
-                    pipeline_, backend_);
-    to_start_ = errand;
-    return std::nullopt;
+  if (!needs_lists || backend_.HasLists()) return absl::OkStatus();
+  return Refusal(
+      "ERR this cluster was opened for Redis by a release without this "
+      "command; once "
+      "all nodes run this one, an admin can add it: dovetail cluster "
+      "enable-redis");
+}
+
+bool Session::FindScript(Words& words) {
+  Scripts& scripts = backend_.commons().scripts;
+  if (!words[0].starts_with("evalsha")) {
+    if (words[1].size() <= kScriptBytesMax) scripts.Add(words[1]);
+    return true;
   }
-  // Redis finds a key without its value only when it runs the command.
-  if (!FitsArity(*row, words.size())) return AnswerOf(WrongArity(name));
-  return Split(*row, std::move(words), replica::RedisBucket(choices_.database),
-               choices_.protocol, backend_);
+  const std::string* const script = scripts.Find(words[1]);
+  if (script == nullptr) return false;
+  words[0].erase(4, 3);
+  words[1] = *script;
+  return true;
+}
+
+absl::StatusOr<std::optional<Step>> Session::Prepare(
+    Words words, const std::string& as_sent) {
+  const std::string& name = words.front();
+  if (name == "eval" || name == "eval_ro" || name == "evalsha" ||
+      name == "evalsha_ro") {
+    if (words.size() < 3) return WrongArity(name);
+    if (!FindScript(words))
+      return Error("NOSCRIPT No matching script. Please use EVAL.");
+  }
+  const CommandRow* const row =
+      absl::StartsWith(name, kOwnPrefix) ? nullptr : FindCommand(name);
+  const ErrandRow* const errand = FindErrand(name);
+  if (row != nullptr || errand != nullptr)
+    return PrepareOnKeys(row, errand, std::move(words));
+  if (name == "unwatch") return kOk;
+  if (name == "publish") {
+    if (words.size() != 3) return WrongArity(name);
+    DOVETAIL_RETURN_IF_ERROR(CheckOpen(/*needs_lists=*/true));
+    return Publishing(std::move(words), backend_);
+  }
+  const OwnRow* const own = FindOwnCommand(name);
+  if (own == nullptr) {
+    words.front() = as_sent;
+    return NoSuchCommand(words);
+  }
+  if (!FitsArity(own->arity, words.size())) return WrongArity(name);
+  if (transaction_ && !own->in_transactions) return NotInTransactions();
+  Answer answer = own->run({words, choices_, backend_});
+  return answer.ok() ? *std::move(answer) : AnswerOf(answer.status());
+}
+
+absl::StatusOr<std::optional<Step>> Session::PrepareOnKeys(
+    const CommandRow* row, const ErrandRow* errand, Words words) {
+  if (!FitsArity(row != nullptr ? row->arity : errand->arity, words.size())) {
+    return WrongArity(words.front());
+  }
+  if (!backend_.HasLists()) {
+    DOVETAIL_RETURN_IF_ERROR(
+        CheckOpen(row != nullptr ? NeedsLists(*row) : NeedsLists(*errand)));
+  }
+  if (row != nullptr) {
+    // Redis finds a key without its value, and a wrong count of keys, only when
+    // it runs the command.
+    if (!FitsArity(*row, words.size()))
+      return AnswerOf(WrongArity(words.front()));
+    if (row->keys.count_at > 0 && Commands().KeysOf(words).empty())
+      return AnswerWithoutKeys(*row, words);
+    if (errand == nullptr || transaction_ ||
+        (errand->only_apart && !AreApart(Commands().KeysOf(words), backend_))) {
+      return Split(*row, std::move(words),
+                   replica::RedisBucket(choices_.database), choices_.protocol,
+                   backend_);
+    }
+  }
+  if (transaction_) return NotInTransactions();
+  if (!subscriber_) {
+    subscriber_.emplace(backend_.channels(), backend_.commons().identity,
+                        [this] { backend_.Wake(); });
+  }
+  errand_.emplace(std::move(words), choices_, watched_, *subscriber_, pipeline_,
+                  backend_);
+  to_start_ = errand;
+  return std::nullopt;
 }
 
 }  // namespace dovetail::redis

@@ -39,8 +39,14 @@ class Session {
   // bytes of earlier ones that are on their way to the client.
   void Work(std::string& out, size_t sending);
 
-  bool wants_bytes() const { return starved_ && !input_ended_ && !quits_; }
+  // Leaves all that it shares with other connections. Nothing is called
+  // afterwards.
+  void Close();
+
+  bool wants_bytes() const;
   bool over() const;
+  // It is a subscriber that has not kept up, and is to be closed at once.
+  bool dropped() const { return subscriber_ && subscriber_->dropped(); }
   // In memory.
   size_t bytes() const;
 
@@ -53,21 +59,34 @@ class Session {
   };
 
   void Handle(Words words);
+  void HandleNext();
   // MULTI and its kin; nullopt if it is none of them.
   std::optional<std::string> Control(const Words& words);
   std::string Exec();
   void DropTransaction();
-  // Errors: why it cannot be run at all. nullopt: it has become `errand_`.
+  // In RESP2 a subscriber can do little else. nullopt: this it can.
+  std::optional<std::string> AnswerOfSubscriber(const Words& words) const;
+  // Errors of these: why it cannot be run at all. nullopt: it has become
+  // `errand_`.
   absl::StatusOr<std::optional<Step>> Prepare(Words words,
                                               const std::string& as_sent);
+  absl::StatusOr<std::optional<Step>> PrepareOnKeys(const CommandRow* row,
+                                                    const ErrandRow* errand,
+                                                    Words words);
+  absl::Status CheckOpen(bool needs_lists) const;
+  // Makes an EVALSHA an EVAL. false: the script is not known.
+  bool FindScript(Words& words);
   void Refuse(std::string error);
   // Whether the commands behind it may go on.
-  bool GoOnWithErrand();
+  bool GoOnWithErrand(std::string& out);
+  void SendMessages(std::string& out, size_t sending);
 
   Backend& backend_;
   RespParser parser_;
   Pipeline pipeline_;
   Choices choices_;
+  Watched watched_;
+  std::optional<Subscriber> subscriber_;  // from its first errand on
   std::optional<Transaction> transaction_;
   std::optional<Errand> errand_;
   const ErrandRow* to_start_ = nullptr;  // once all before it are answered

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/match.h"
-#include "crdt/limits.h"
 #include "crdt/string_value.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/errands.h"
@@ -16,7 +15,6 @@ namespace {
 // In order, as sets are read.
 using Names = std::vector<absl::string_view>;
 
-constexpr size_t kAddBytesMax = 512 << 10;
 // They are combined in one round of the loop, which all clients share.
 constexpr int64_t kCombinedMembersMax = 2'000'000;
 
@@ -80,21 +78,7 @@ absl::Status Show(Errand& errand) {
 
 absl::Status Store(Errand& errand) {
   ReadSets(errand, 2, errand.words().size(), [&errand](const Names& names) {
-    const std::string& key = errand.words()[1];
-    std::vector<Words> writes = {{"del", key}};
-    size_t bytes = kAddBytesMax;
-    for (const absl::string_view name : names) {
-      if (bytes >= kAddBytesMax ||
-          writes.back().size() >= crdt::kElementsPerOperationMax) {
-        writes.push_back({"sadd", key});
-        bytes = 0;
-      }
-      bytes += writes.back().emplace_back(name).size();
-    }
-    errand.Ask(std::move(writes), [&errand, count = names.size()](
-                                      const std::vector<std::string>&) {
-      errand.End(Count(count));
-    });
+    errand.Replace("sadd", {names.begin(), names.end()}, 1);
   });
   return absl::OkStatus();
 }

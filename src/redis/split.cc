@@ -15,10 +15,9 @@ using Parts = std::vector<std::pair<replica::PartitionId, Words>>;
 
 absl::StatusOr<Parts> Whole(Words words, const Backend& backend) {
   const std::vector<absl::string_view> keys = Commands().KeysOf(words);
+  if (keys.empty()) return SyntaxError();
   const replica::PartitionId partition = backend.PartitionOf(keys.front());
-  if (std::any_of(keys.begin() + 1, keys.end(), [&](absl::string_view key) {
-        return backend.PartitionOf(key) != partition;
-      })) {
+  if (AreApart(keys, backend)) {
     return Refusal(
         "CROSSSLOT Keys in request don't hash to the same slot: this command "
         "needs them in one partition; use a {tag}");
@@ -62,6 +61,15 @@ absl::StatusOr<Pieces> Split(const CommandRow& row, Words words,
     pieces.each.push_back({partition, std::move(call)});
   }
   return pieces;
+}
+
+bool AreApart(const std::vector<absl::string_view>& keys,
+              const Backend& backend) {
+  if (keys.size() < 2) return false;
+  const replica::PartitionId first = backend.PartitionOf(keys.front());
+  return std::any_of(keys.begin() + 1, keys.end(), [&](absl::string_view key) {
+    return backend.PartitionOf(key) != first;
+  });
 }
 
 std::string AnswerOf(const absl::Status& error) {

@@ -25,11 +25,15 @@ struct Pieces {
   std::vector<Piece> each;  // at least one
 };
 
-// Requires: `words` fit `row`, and begin with its name. Errors: a Refusal
-// (CROSSSLOT); those of the gate.
+// Requires: `words` fit `row`, and begin with its name. Errors: a
+// Refusal (CROSSSLOT); those of the gate.
 absl::StatusOr<Pieces> Split(const CommandRow& row, Words words,
                              const std::string& bucket, Protocol protocol,
                              Backend& backend);
+
+// Whether they lie in more than one partition.
+bool AreApart(const std::vector<absl::string_view>& keys,
+              const Backend& backend);
 
 // In RESP, of any error at the door.
 std::string AnswerOf(const absl::Status& error);

@@ -140,6 +140,10 @@ std::vector<Setting> SettingsOfPlace() {
       {{"redis_flush",
         "true: FLUSHDB and FLUSHALL delete all keys (default false)"},
        [](C& c, S& t) { return SetFlag(c.redis_flush, t); }},
+      {{"redis_receipts",
+        "true: clients of Redis see no error when a node fails; their\n"
+        "writes are slower, and one may take effect twice (default: false)"},
+       [](C& c, S& t) { return SetFlag(c.redis_receipts, t); }},
       {{"data_dir", "directory for this node's data; created if it is missing"},
        [](C& c, S& t) { return SetText(c.data_dir, t); }},
       {{"partitions",

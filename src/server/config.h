@@ -54,6 +54,7 @@ struct Config {
   std::string metrics_listen;  // HOST:PORT; empty: no metrics
   std::string redis_listen;    // HOST:PORT; empty: no clients of Redis
   bool redis_flush = false;
+  bool redis_receipts = false;
   std::string data_dir;
   uint32_t partitions = 0;  // 0: kPartitionsDefault, or what the cluster has
   uint32_t replicas = 0;    // N of a new cluster; 0: 3, or as there are members

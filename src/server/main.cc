@@ -459,6 +459,7 @@ absl::StatusOr<std::unique_ptr<redis::Door>> OpenDoor(
                                     .trust = std::move(trust),
                                     .connections_max = connections_max,
                                     .may_flush = config.redis_flush,
+                                    .receipts = config.redis_receipts,
                                     .version = kVersion,
                                     .log = Log}));
   spdlog::info("clients of Redis: {}", ToString(door->endpoint()));

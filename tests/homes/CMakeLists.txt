@@ -1,6 +1,6 @@
 dovetail_simulated(dovetail_redis_commands)
 
-add_library(dovetail_home_world STATIC judge.cc run.cc world.cc)
+add_library(dovetail_home_world STATIC judge.cc queues.cc run.cc world.cc)
 target_compile_definitions(dovetail_home_world PRIVATE DOVETAIL_SIMULATION)
 target_link_libraries(dovetail_home_world
   PUBLIC dovetail_redis_commands_sim dovetail_sim_support_sim dovetail_sim_hooks
@@ -12,11 +12,14 @@ target_link_libraries(dovetail-home-sim
   PRIVATE dovetail_home_world CLI11::CLI11 dovetail_flags)
 
 dovetail_test(home_tests
-  SOURCES ../doctest_main.cc message_test.cc stories_test.cc
+  SOURCES ../doctest_main.cc message_test.cc ordered_stories_test.cc
+          stories_test.cc
   LIBRARIES dovetail_home_world)
 
 add_test(NAME "homes: random faults give no wrong answer"
          COMMAND dovetail-home-sim --seeds=45)
+add_test(NAME "homes: queues lose nothing, and give nothing twice"
+         COMMAND dovetail-home-sim --queues --seeds=30)
 add_test(NAME "homes: who has lost power waits for its links before it serves"
          COMMAND dovetail-home-sim --from=342 --seeds=1)
 # One a line, with a seed that catches it.

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "tests/homes/judge.h"
+#include "tests/homes/queues.h"
 #include "tests/homes/world.h"
 #include "tests/sim/hooks.h"
 
@@ -38,7 +39,7 @@ Owners DrawOwners(replica::SplitMix& random, size_t nodes) {
   return owners;
 }
 
-World::Setup DrawSetup(uint64_t seed, Kind kind, bool trace) {
+World::Setup DrawSetup(uint64_t seed, Kind kind, const Choices& choices) {
   replica::SplitMix random(~seed);
   World::Setup setup;
   setup.seed = seed;
@@ -46,19 +47,22 @@ World::Setup DrawSetup(uint64_t seed, Kind kind, bool trace) {
   setup.owners = DrawOwners(random, setup.nodes);
   setup.strict = kind == Kind::kStrict;
   setup.mishaps = random.Below(3) == 0 ? 0 : random.Below(60);
-  setup.trace = trace;
+  setup.trace = choices.trace;
+  setup.small_trees = choices.queues;
   return setup;
 }
 
 class Run {
  public:
-  Run(uint64_t seed, const std::string& mutant, bool trace)
+  Run(uint64_t seed, const Choices& choices)
       : kind_(static_cast<Kind>(seed % 3)),
         hooks_(seed, /*buggify=*/kind_ != Kind::kSloppy && seed % 4 == 0,
-               mutant),
-        world_(DrawSetup(seed, kind_, trace)),
+               choices.mutant),
+        world_(DrawSetup(seed, kind_, choices)),
         judge_(kind_ != Kind::kCut),
-        frail_(Below(world_.size())) {}
+        frail_(Below(world_.size())) {
+    if (choices.queues) queues_.emplace(world_, judge_, kind_ != Kind::kCut);
+  }
 
   Verdict Play();
 
@@ -82,6 +86,7 @@ class Run {
   hooks::Run hooks_;
   World world_;
   Judge judge_;
+  std::optional<Queues> queues_;
   // The one machine that loses power where faults come at once: what two owners
   // lose together is not promised.
   const size_t frail_;
@@ -161,6 +166,7 @@ void Run::SendNext() {
 void Run::SendOne() {
   const size_t node = Below(world_.size());
   if (!world_.runs(node)) return;
+  if (queues_) return queues_->SendOne(node);
   replica::CommandBatch batch;
   batch.commands = DrawCommands();
   batch.transaction = Below(4) == 0 || batch.commands.back()[0] == "scard";
@@ -271,7 +277,11 @@ void Run::LookAtEnd() {
     world_.RunFor(kAnswerWithin);
     differences = world_.Differences();
   }
-  if (!differences.empty()) judge_.Fail(differences);
+  if (!differences.empty()) return judge_.Fail(differences);
+  if (!queues_) return;
+  queues_->LookAtEnd();
+  verdict_.answered += queues_->answered();
+  verdict_.failed += queues_->sent() - queues_->answered();
 }
 
 Verdict Run::Play() {
@@ -286,8 +296,8 @@ Verdict Run::Play() {
 
 }  // namespace
 
-Verdict RunSeed(uint64_t seed, const std::string& mutant, bool trace) {
-  return Run(seed, mutant, trace).Play();
+Verdict RunSeed(uint64_t seed, const Choices& choices) {
+  return Run(seed, choices).Play();
 }
 
 }  // namespace dovetail::homes

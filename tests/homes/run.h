@@ -14,8 +14,12 @@ struct Verdict {
   uint64_t failed = 0;
 };
 
-// `mutant`: a planted bug, or empty.
-Verdict RunSeed(uint64_t seed, const std::string& mutant, bool trace);
+struct Choices {
+  std::string mutant;  // a planted bug, or empty
+  bool trace = false;
+  bool queues = false;  // clients are those of queues.h
+};
+Verdict RunSeed(uint64_t seed, const Choices& choices);
 
 }  // namespace dovetail::homes
 

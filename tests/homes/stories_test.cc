@@ -8,85 +8,15 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
 #include "crdt/limits.h"
 #include "replica/hash.h"
 #include "src/redis/resp.h"
-#include "tests/homes/world.h"
+#include "tests/homes/story.h"
 
 namespace dovetail::homes {
 namespace {
 
 using crdt::Type;
-
-class Story : public World {
- public:
-  explicit Story(const Setup& setup) : World(setup) {
-    RunFor(absl::Seconds(3));
-  }
-  Story() : Story(Setup()) {}
-
-  // Answers on one line: "$1 a", ":7".
-  std::shared_ptr<std::string> Begin(size_t node, replica::CommandBatch batch) {
-    auto said = std::make_shared<std::string>();
-    Send(node, std::move(batch),
-         [said](const std::optional<replica::CommandAnswers>& answers) {
-           REQUIRE(answers.has_value());
-           for (const auto& answer : *answers) {
-             *said += answer.ok() ? *answer : redis::ErrorOf(answer.status());
-           }
-           *said = absl::StrReplaceAll(*said, {{"\r\n", " "}});
-           said->pop_back();
-         });
-    return said;
-  }
-  std::string Wait(const std::shared_ptr<std::string>& said) {
-    while (said->empty()) RunFor(absl::Milliseconds(1));
-    return *said;
-  }
-  // Commands with "; " between them.
-  static replica::CommandBatch Batch(const std::string& text) {
-    replica::CommandBatch batch;
-    for (const absl::string_view command : absl::StrSplit(text, "; ")) {
-      batch.commands.push_back(absl::StrSplit(command, ' '));
-    }
-    return batch;
-  }
-  std::string Do(size_t node, const std::string& text) {
-    return Wait(Begin(node, Batch(text)));
-  }
-  std::string Transact(size_t node, const std::string& text) {
-    replica::CommandBatch batch = Batch(text);
-    batch.transaction = true;
-    return Wait(Begin(node, std::move(batch)));
-  }
-  void Fill(const std::string& set, int members) {
-    replica::CommandBatch batch = Batch("sadd " + set);
-    for (int i = 0; i < members; ++i) {
-      batch.commands.front().push_back(absl::StrCat("m", i));
-    }
-    REQUIRE(Wait(Begin(0, std::move(batch))) == absl::StrCat(":", members));
-  }
-
-  // Node 0 from the others.
-  void SetCut(bool cut) {
-    RunFor(absl::Milliseconds(100));
-    for (const size_t peer : {size_t{1}, size_t{2}}) {
-      cut ? Break(0, peer) : Mend(0, peer);
-      cut ? Break(peer, 0) : Mend(peer, 0);
-    }
-    RunFor(absl::Seconds(4));
-  }
-  uint64_t Deltas() { return shard(1).stats().deltas_applied; }
-  size_t Rows() {
-    size_t rows = 0;
-    for (uint16_t p = 0; p < 4; ++p) {
-      rows += shard(0).DumpRows(replica::PartitionId{p})->size();
-    }
-    return rows;
-  }
-};
 
 struct Row {
   const char* before;
@@ -116,6 +46,16 @@ TEST_CASE("Redis: what two sides of a cut have written comes together") {
       {"sadd k x y", "del k", "sadd k y z", "smembers k", "*2 $1 y $1 z"},
       {"del l", "set l 1 nx", "set l 2 nx", "get l", "$1 2"},
       {"set k a", "append k b", "append k c", "get k", "$2 ac"},
+      {"rpush q j", "lpop q", "lpop q", "exists q", ":0"},
+      {"del q", "rpush q a b", "rpush q c d", "lrange q 0 -1",
+       "*4 $1 a $1 b $1 c $1 d"},
+      {"rpush q a b", "lpop q", "lset q 0 x", "lrange q 0 -1", "*2 $1 x $1 b"},
+      {"rpush q a", "del q", "lpush q b", "lrange q 0 -1", "*1 $1 b"},
+      {"zadd z 4 m", "zrem z m", "zincrby z 2 m", "zscore z m", "$1 2"},
+      {"zadd z 4 m", "zincrby z 0.5 m", "zincrby z 2 m",
+       "zrange z 6.5 6.5 byscore", "*1 $1 m"},
+      {"zadd z 4 m", "zadd z gt 9 m", "zadd z gt 7 m", "zscore z m", "$1 9"},
+      {"zadd z 4 m", "zadd z 9 m", "zadd z 7 m", "zscore z m", "$1 7"},
   };
   for (const Row& row : rows) {
     CAPTURE(std::string(row.first));
@@ -250,6 +190,32 @@ TEST_CASE("Redis: a rate limiter leaves nothing, also of processes that died") {
   story.RunFor(absl::Minutes(10));
   CHECK(story.Differences() == "");
   CHECK(story.Rows() == 0);
+}
+
+TEST_CASE("Redis: a home that stops in order leaves nobody in doubt") {
+  for (size_t leaves = 0; leaves < 3; ++leaves) {
+    Story story;
+    int count = 0;
+    const auto count_for = [&](absl::Duration time) {
+      for (const absl::Duration end = story.now() + time; story.now() < end;) {
+        ++count;
+        REQUIRE(story.Do((leaves + 1 + count % 2) % 3, "incr n") ==
+                absl::StrCat(":", count));
+      }
+    };
+    count_for(absl::Seconds(1));
+    for (int asked = 0; !story.shard(leaves).LeaveHomes(); ++asked) {
+      REQUIRE(asked < 20);
+      count_for(absl::Milliseconds(100));
+    }
+    const uint64_t ran = story.shard(leaves).stats().commands_run;
+    count_for(absl::Milliseconds(100));
+    CHECK(story.shard(leaves).stats().commands_run == ran);
+    const auto under_way =
+        story.Begin((leaves + 1) % 3, Story::Batch("incr n"));
+    story.Kill(leaves, /*power=*/false);
+    CHECK(story.Wait(under_way) == absl::StrCat(":", count + 1));
+  }
 }
 
 TEST_CASE("Redis: a lost disk gets back what is placed by slot") {

@@ -32,6 +32,11 @@ World::World(Setup setup)
       placement_(PlacementOf(nullptr)) {
   options_.commands = &redis::Commands();
   options_.write_default = setup_.w;
+  if (setup_.small_trees) {
+    options_.inline_leaves_max = 2;
+    options_.order_node_entries = 3;
+    options_.order_members_per_turn = 4;
+  }
   if (setup_.strict) options_.quorums_default = replica::Quorums::kStrict;
   for (size_t node = 0; node < size(); ++node) Start(node);
 }

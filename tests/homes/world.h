@@ -34,6 +34,8 @@ class World {
     // come late.
     size_t mishaps = 0;
     bool trace = false;
+    // Lists and sorted sets have rows and deep trees with a few members.
+    bool small_trees = false;
   };
   // nullopt: its node has died first.
   using OnAnswers = std::function<void(std::optional<replica::CommandAnswers>)>;
@@ -56,6 +58,9 @@ class World {
   bool runs(size_t node) const { return nodes_[node].shard != nullptr; }
   replica::Shard& shard(size_t node) { return *nodes_[node].shard; }
   sim::SimDisk& disk(size_t node) { return nodes_[node].disk; }
+  // Requires: it runs.
+  replica::Storage& storage(size_t node) { return *nodes_[node].storage; }
+  const replica::ShardOptions& options() const { return options_; }
   // A machine that loses power loses what was not synced, and closes no link.
   void Kill(size_t node, bool power);
   void Start(size_t node);

@@ -18,3 +18,11 @@ redis_test("clients get in by certificate, and do what was granted"
 redis_test("large keys, large pipelines and bad input" limits_test.py)
 redis_test("no number is given twice while nodes die, pause and stop"
            failover_test.py)
+redis_test("large lists and sorted sets, blocked clients and subscribers"
+           ordered_test.py)
+redis_test("receipts change no answer"
+           oracle_test.py --commands 10000 --seed 1 --receipts)
+redis_test("Celery does every job while a node is killed and one restarted"
+           celery_test.py)
+redis_test("a program with ioredis" ioredis_test.py)
+redis_test("a rate limiter leaves nothing" limiter_test.py)

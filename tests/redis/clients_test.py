@@ -12,11 +12,10 @@ import time
 from typing import Iterator
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from wire import Client, RedisCluster, harness  # noqa: E402
+from wire import DEBIAN_PYTHON, Client, RedisCluster, harness  # noqa: E402
 
-DEBIAN_PYTHON = "/usr/bin/python3"  # which has python3-redis
 PROGRAM = """
-import sys, redis
+import sys, threading, redis
 r = redis.Redis(port=int(sys.argv[1]), db=1, ssl=True, ssl_certfile=sys.argv[2],
                 ssl_ca_certs=sys.argv[2], decode_responses=True)
 with r.pipeline() as p:
@@ -29,6 +28,17 @@ assert len(dict(r.hscan_iter("stock", count=300))) == 5000
 assert r.set("lock", "me", nx=True, px=60000) and not r.set("lock", 1, nx=True)
 assert 0 < r.ttl("lock") <= 60 and r.info()["role"] == "master"
 assert r.dbsize() == 52
+with r.lock("mutex", timeout=60):
+    assert not r.lock("mutex").acquire(blocking=False)
+assert not r.exists("mutex")
+def double(p):
+    number = int(p.get("seen:0"))
+    p.multi()
+    p.set("seen:0", 2 * number).rpush("log", number)
+workers = [threading.Thread(target=r.transaction, args=(double, "seen:0"))
+           for _ in range(8)]
+[worker.start() for worker in workers], [worker.join() for worker in workers]
+assert (r.get("seen:0"), r.llen("log")) == ("25600", 8)
 """
 
 
@@ -72,6 +82,46 @@ def use_both_ports(cluster: RedisCluster) -> None:
     says(cluster, "partition 11,", "cluster", "where", "redis:0", "foo")
 
 
+def use_ordered_types(cluster: RedisCluster) -> None:
+    a, b, _ = cluster.nodes
+    client = cluster.client(b)
+    client.expect(b":2", "rpush", "q", "b", "c")
+    client.expect(b":2", "zadd", "z", 1.5, "ann", "-inf", b"\xff")
+    for words in (("list", "push-front", "redis:0", "q", "a"),
+                  ("zset", "increment", "redis:0", "z", "ann", "0.25"),
+                  ("zset", "add", "redis:0", "z", "bob", "7")):
+        cluster.run([*words, "--w", "all"], a)
+    says(cluster, '["a", "b", "c"]', "list", "read", "redis:0", "q")
+    says(cluster, "{ann: 1.75, bob: 7", "zset", "read", "redis:0", "z")
+    says(cluster, "not a score", "zset", "add", "redis:0", "z", "7", "bob")
+    reads = (("lrange", "q", 0, -1), ("zrange", "z", 0, -1, "withscores"))
+    before = [client.call(*read) for read in reads]
+    exported = os.path.join(cluster.directory, "export")
+    cluster.run(["export", "redis:0", "--output", exported], a)
+    client.expect(b":2", "del", "q", "z")
+    cluster.run(["exec", exported, "--w", "all"], a)
+    harness.require([client.call(*read) for read in reads] == before,
+                    "an export does not give back lists and sorted sets")
+    listed = cluster.run(["keys", "redis:0", "--after", "q"], a).stdout
+    harness.require(listed == "z zset\n", f"after q come {listed!r}")
+
+
+def hold_channels_to_rights(cluster: RedisCluster, web: Client) -> None:
+    a = cluster.nodes[0]
+    rule = ["client/web", "read", "redis:channels", "web."]
+    cluster.run(["grant", *rule], a)
+    for refused in (("publish", "web.a", "m"), ("subscribe", "web.a", "other"),
+                    ("psubscribe", "we*"), ("pubsub", "channels")):
+        web.expect(b"-NOPERM", *refused)
+    listener = Client(cluster.port(a),
+                      os.path.join(cluster.authority, "client-web.pem"))
+    listener.expect(b"*3", "psubscribe", "web.*")
+    cluster.run(["revoke", *rule], a)
+    cluster.client(a).expect(b":1", "publish", "web.a", "secret")
+    harness.require(listener.read()[0].startswith(b"-NOPERM"),
+                    "a subscriber goes on after its right is taken")
+
+
 def hold_to_rights(cluster: RedisCluster) -> None:
     a = cluster.nodes[0]
     cluster.ca("issue", "client", "web")
@@ -83,8 +133,17 @@ def hold_to_rights(cluster: RedisCluster) -> None:
     for refused in (("get", "n"), ("mset", "web:k", "w", "n", "0"),
                     ("del", "web:k"), ("expire", "web:k", 0), ("keys", "*"),
                     ("sunionstore", "web:s", "s"), ("flushall",),
-                    ("copy", "{n}", "web:{n}"), ("sscan", "s", 0)):
+                    ("copy", "{n}", "web:{n}"), ("sscan", "s", 0),
+                    ("blpop", "web:q", "q", 0), ("watch", "n"),
+                    ("zunion", 2, "web:z", "z"), ("lmpop", 1, "q", "left"),
+                    ("eval", "return 1", 1, "web:k")):
         web.expect(b"-NOPERM", *refused)
+    web.expect(b"-ERR a script can touch only", "eval_ro",
+               "return redis.call('get', 'n')", 1, "web:k")
+    web.expect(b"-ERR Write commands are not", "eval_ro",
+               "return redis.call('del', KEYS[1])", 1, "web:k")
+    web.expect(b"-ERR unknown command", "dovetail.once", "s", 1, "get", "n")
+    hold_channels_to_rights(cluster, web)
     web.expect(b"-ERR unknown command", "dovetail.scan", "h", "hash", 9)
     web.send([("multi",), ("set", "web:k", "w"), ("incr", "n")])
     for _ in range(3):
@@ -123,6 +182,7 @@ def play(options: "harness.argparse.Namespace", directory: str
     with RedisCluster(options.bin, directory, secured=True) as cluster:
         open_cluster(cluster)
         use_both_ports(cluster)
+        use_ordered_types(cluster)
         hold_to_rights(cluster)
         run_real_clients(cluster)
         cluster.stop_all()

@@ -9,6 +9,7 @@ Members of sets and hashes are compared whatever their order.
 
 import os
 import random
+import re
 import shutil
 import subprocess
 import sys
@@ -20,10 +21,13 @@ import random_commands  # noqa: E402
 from wire import Client, RedisCluster, free_port, harness  # noqa: E402
 
 PIPELINE_MAX = 60
+# Redis says it after the error of a script, and we do not.
+PLACE_IN_SCRIPT = re.compile(rb" script: \w{40}, on @user_script:\d+\.")
 
 
 def comparable(command: list[bytes], parts: list[bytes]) -> list[bytes]:
     name = command[0]
+    parts = [PLACE_IN_SCRIPT.sub(b"", part) for part in parts]
     if name == b"exec":  # which item is whose would take a parser
         return [parts[0], *sorted(parts[1:])] if command[1:] else parts
     if name not in random_commands.UNORDERED:
@@ -93,7 +97,8 @@ def compare_all(cluster: RedisCluster, port: int, seed: int, count: int
 
 def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
-    with RedisCluster(options.bin, directory) as cluster:
+    with RedisCluster(options.bin, directory,
+                      receipts=options.receipts) as cluster:
         cluster.enable()
         port = free_port(cluster.taken)
         with subprocess.Popen(
@@ -111,6 +116,7 @@ def main() -> int:
     parser = harness.parser_of(__doc__)
     harness.add_seed(parser)
     parser.add_argument("--commands", type=int, default=30_000)
+    parser.add_argument("--receipts", action="store_true")
     if shutil.which("redis-server") is None:
         harness.skip("there is no redis-server")
     return harness.run("oracle", parser, play)

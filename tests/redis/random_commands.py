@@ -29,6 +29,40 @@ PLACES = {
     "O": [b"nx", b"XX", b"get", b"keepttl", b"ex"],
     "P": [b"*", b"k*", b"k[0-2]", b"k[^1]", b"?1", b"{t}?", b"\\k*", b"*\xff",
           b"[", b"k[3-1", b"*t*a", b"m*", b"f*"],
+    # Mostly keys that keep their type, and so grow beyond one row.
+    "L": [b"{t}list", b"{t}list", b"list", b"{t}a", b"k0"],
+    "TL": [b"{t}list", b"{t}queue", b"{t}a"],
+    "Z": [b"{t}zset", b"{t}zset", b"zset", b"{t}b", b"k1"],
+    "TZ": [b"{t}zset", b"{t}made", b"{t}b"],
+    "E": [b"e%d" % i for i in range(12)] + [b""],
+    "M": [b"m%d" % i for i in range(300)] + [b"", b"\x00", b"\xff"] * 9,
+    # Sums of these are exact, whatever their order.
+    "S": [b"%d" % i for i in range(-9, 40)]
+    + [b"0.5", b"-2.25", b"1e3", b"inf", b"-inf", b"0.001953125", b"x", b"nan"],
+    "W": [b"1", b"2", b"0.5", b"3", b"inf", b"x"],
+    "R": [b"-inf", b"+inf", b"(inf", b"0", b"(0", b"3", b"(3", b"20", b"(20.5",
+          b"", b"x"],
+    "X": [b"-", b"+", b"[m1", b"(m1", b"[m25", b"(m7", b"[", b"(", b"m", b"++"],
+    "C": [b"0", b"1", b"1", b"2", b"3", b"-1", b"x"],
+    "NK": [b"0", b"1", b"2", b"2", b"9", b"-1", b"x"],
+    "J": [b"0", b"1", b"-1", b"-2", b"17", b"-30", b"70", b"900", b"-900", b"x",
+          b"9223372036854775807", b"-9223372036854775808"],
+    "ZO": [b"nx", b"xx", b"GT", b"lt", b"ch", b"incr"],
+    "LR": [b"left", b"RIGHT", b"left", b"right", b"up"],
+    "MM": [b"min", b"MAX", b"min", b"max", b"left"],
+    "BA": [b"before", b"AFTER", b"before", b"after", b"at"],
+    "AG": [b"sum", b"MIN", b"max", b"avg"],
+    "OP": [b"and", b"or", b"XOR", b"not", b"nand"],
+    "TO": [b"0", b"0.1", b"-1", b"x"],
+    "LUA": [b"return {redis.pcall('lpop', KEYS[1]), ARGV[1], 1.9, true, false}",
+            b"redis.pcall('rpush', KEYS[1], ARGV[1], 7, 0.5) "
+            b"return redis.pcall('lrange', KEYS[1], -4, -1)",
+            b"redis.pcall('zadd', KEYS[1], 2, ARGV[1]) "
+            b"return redis.pcall('zpopmax', KEYS[1], 2)",
+            b"if redis.pcall('get', KEYS[1]) == ARGV[1] then "
+            b"return redis.call('del', KEYS[1]) end return nil",
+            b"return redis.call('set', KEYS[1], ARGV[1]:upper())",
+            b"return redis.error_reply('NO ' .. #KEYS)"],
 }
 LINES = """
 get K; set K V; set K V [O] [O]; set K V exat AT [O]; set K V pxat PAT
@@ -51,31 +85,77 @@ scard K; smembers K; spop K 40; spop K -1; srandmember K 40; smove T T F
 sinter K K [K]; sunion K [K] [K]; sdiff K [K] [K]; sintercard N K [K]
 sintercard 2 K K limit N; sinterstore K K K; sunionstore K K [K]
 sdiffstore K K K; sscan K 0 match P count 100
+lpush L E [E] [E]; rpush L E [E] [E]; rpush L E E E E E E E E E E E E; llen L
+lpush L E E E E E E E E; lpushx L E; rpushx L E [E]; lpop L [C]; rpop L [C]
+lrange L J J; lrange L 0 -1; lindex L J; lset L J E; linsert L BA E E; lrem L C E
+ltrim L C -2; ltrim K J J; lpos L E; lpos L E rank N [count] [C]
+lpos L E count C maxlen J; lmove TL TL LR LR; rpoplpush TL TL
+lmpop NK TL TL LR; lmpop 2 TL TL LR count C
+zadd Z S M; zadd Z S M S M S M S M S M S M S M S M; zadd Z [ZO] [ZO] S M [S] [M]
+zadd Z ZO S M S M; zincrby Z S M; zincrby Z S F; zrem Z M [M] [F]; zcard Z
+zscore Z M; zmscore Z M M F; zrank Z M; zrevrank Z M; zcount Z R R
+zrange Z J J [rev] [withscores]; zrange Z 0 -1 withscores; zrevrange Z J J
+zrange Z R R byscore [rev] [withscores]; zrange Z R R byscore [rev] limit C J
+zrange Z J J [limit] [0] [C]; zrangebyscore Z R R [withscores]
+zrevrangebyscore Z R R limit J C; zremrangebyrank Z C C; zremrangebyrank K J J
+zremrangebyscore Z S 1; zpopmin Z [C]; zpopmax Z [C]; zmpop 2 TZ TZ MM [count] [C]
+zadd names 0 M 0 M 0 M; zrangebylex names X X; zlexcount names X X
+zrevrangebylex names X X limit C C; zrange names X X bylex [rev] [withscores]
+zremrangebylex names [m1 X; zrandmember Z 0 [withscores]; zrandmember k1 1000
+zunion 2 TZ TZ [withscores]; zinter NK TZ TZ [withscores]; zdiff 2 TZ TZ withscores
+zinter 2 TZ TZ weights W W aggregate AG withscores; zintercard 2 TZ TZ limit C
+zunionstore {t}made 2 TZ TZ aggregate AG; zinterstore {t}b 2 TZ T
+zdiffstore {t}made NK TZ TZ; zrangestore {t}made TZ J J [rev]
+zrangestore {t}b TZ R R byscore limit C C; bitop OP T T [T] [T]
+copy TZ {t}made replace; rename {t}queue {t}a; eval LUA 1 L V; eval LUA NK TZ TZ
+publish E V
 ping [V]; echo V; get; hset K F; nosuch [V] [K]; select B
 """
-TEMPLATES = [line.split() for line in re.split(r"[;\n]", LINES) if line.strip()]
+# With keys of several partitions, or what would else be in the way of a MULTI.
+ALONE = """
+lmpop 3 L L L LR; zmpop 2 Z Z MM count C; zunion 2 Z Z weights W W withscores
+zdiff 2 Z K; zinterstore made 2 Z Z; zrangestore made Z J J; zscan k1 0 match m1
+blpop L L -1; lmpop 3 L L left; brpoplpush TL TL x
+"""
+# There they do not wait.
+IN_TRANSACTIONS = """
+blpop TL [TL] TO; brpop TL TO; blmove TL TL LR LR TO; brpoplpush TL TL TO
+blmpop TO 2 TL TL LR count C; bzpopmin TZ [TZ] TO; bzpopmax TZ TO
+bzmpop TO 1 TZ MM
+"""
+
+
+def templates(lines: str) -> list[list[str]]:
+    return [line.split() for line in re.split(r"[;\n]", lines) if line.strip()]
+
+
+TEMPLATES = templates(LINES + ALONE)
+TEMPLATES_IN_TRANSACTIONS = templates(LINES + IN_TRANSACTIONS)
 
 # Whose items come in any order; and of these, where they are pairs.
 UNORDERED = {b"keys", b"hgetall", b"hkeys", b"hvals", b"hrandfield", b"hscan",
              b"smembers", b"spop", b"srandmember", b"sinter", b"sunion",
-             b"sdiff", b"sscan"}
+             b"sdiff", b"sscan", b"zrandmember"}
 PAIRS = {b"hgetall", b"hscan"}
 NOT_IN_TRANSACTIONS = re.compile(
     rb"keys|[hs]scan|sinter.*|sunion.*|sdiff.*")
 
 
-def draw(chance: random.Random) -> list[bytes]:
+def draw(chance: random.Random, among: list[list[str]] = TEMPLATES
+         ) -> list[bytes]:
     command = []
-    for word in chance.choice(TEMPLATES):
-        if word.startswith("[") and chance.random() < 0.5:
-            continue
-        word = word.strip("[]")
+    for word in chance.choice(among):
+        if word.endswith("]"):
+            if chance.random() < 0.5:
+                continue
+            word = word.strip("[]")
         command.append(chance.choice(PLACES.get(word, [word.encode()])))
     return command
 
 
 def draw_transaction(chance: random.Random) -> list[list[bytes]]:
-    inner = [draw(chance) for _ in range(chance.randrange(8))]
+    inner = [draw(chance, TEMPLATES_IN_TRANSACTIONS)
+             for _ in range(chance.randrange(8))]
     return [[b"multi"],
             *(one for one in inner
               if not NOT_IN_TRANSACTIONS.fullmatch(one[0])),

@@ -14,6 +14,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "net/wire/peer_codec.h"
 #include "replica/maybe.h"
 #include "replica/retry_after.h"
 
@@ -65,15 +66,37 @@ class Desk final : public Backend {
   }
   absl::Status Admit(net::Usage /*usage*/) override { return admits; }
   net::Gate& gate() override { return open_gate; }
-  Cursors& cursors() override { return its_cursors; }
+  bool HasLists() const override { return has_lists; }
+  bool KeepsReceipts() const override { return receipts; }
+  Commons& commons() override { return its_commons; }
+  Channels& channels() override { return its_channels; }
+  void PassOn(const net::Publication& publication) override {
+    passed_on += publication.message;
+  }
+  void Wake() override {}
   void After(absl::Duration /*pause*/, std::function<void()> task) override {
     after_pause = std::move(task);
   }
   uint64_t Draw() override { return 0; }
-  Facts facts() const override { return {}; }
+  Facts facts() const override {
+    Facts facts;
+    facts.uptime = uptime;
+    return facts;
+  }
 
   net::Gate open_gate{nullptr, std::make_shared<net::Rulebook>(), nullptr};
-  Cursors its_cursors{0};
+  bool has_lists = true;
+  bool receipts = false;
+  absl::Duration uptime;
+  Commons its_commons{
+      "", Cursors(0),
+      std::make_shared<Waiters>(Waiters::Ways{
+          [this](net::CommandPort::Run run) { question = std::move(run.done); },
+          [](absl::Duration, const std::function<void()>&) {},
+          absl::ZeroDuration})};
+  net::CommandPort::OnAnswers question;  // of the waiters
+  Channels its_channels;
+  std::string passed_on;
   absl::Status admits;
   std::map<char, net::CommandPort::Run> runs;
   net::CommandPort::OnListing listing;
@@ -151,6 +174,30 @@ TEST_CASE(
   CHECK(desk.said == "-TRYAGAIN overloaded\r\n-ERR maybe: overloaded\r\n");
 }
 
+TEST_CASE(
+    "Session: with receipts a write in doubt is asked for again, for a while") {
+  Desk desk;
+  desk.receipts = true;
+  desk.Type("incr a\nget a\n");
+  REQUIRE(desk.runs.at('a').commands.size() == 1);
+  const Words first = desk.runs.at('a').commands.front()->words;
+  CHECK(first.front() == "dovetail.once");
+  desk.uptime += absl::Seconds(10);
+  desk.Answer('a', {replica::MarkMaybe(absl::UnavailableError("gone"))});
+  desk.EndPause();
+  CHECK(desk.runs.at('a').commands.front()->words == first);
+  SUBCASE("it is answered") {
+    desk.Answer('a', {Count(1)});
+    CHECK(desk.said == ":1\r\n");
+  }
+  SUBCASE("the doubt stays") {
+    desk.uptime += absl::Seconds(10);
+    desk.Answer('a', {absl::UnavailableError("cut")});
+    CHECK(desk.said == "-ERR maybe: cut\r\n");
+  }
+  CHECK(desk.InFlight() == "get a");
+}
+
 TEST_CASE("Session: a client beyond its rate waits, and sees no error") {
   Desk desk;
   desk.admits = Overloaded();
@@ -196,6 +243,139 @@ TEST_CASE(
   desk.Answer('a', {Count(1)});
   CHECK(absl::StartsWith(desk.said, ":1\r\n-LOADING"));
   CHECK(desk.session.over());
+}
+
+TEST_CASE("Session: a message is published when what it announces is written") {
+  Desk desk;
+  desk.Type("set a 1\npublish c one\nmulti\npublish c two\nset b 1\nexec\n");
+  CHECK(desk.passed_on == "");
+  desk.Answer('a', {kDone});
+  CHECK(desk.passed_on == "one");
+  desk.Answer('b', {kDone});
+  CHECK(desk.passed_on == "onetwo");
+}
+
+TEST_CASE("Session: a message does not come into the middle of an answer") {
+  Desk desk;
+  desk.Type("hello 3\nsubscribe c\n");
+  desk.said.clear();
+  desk.Type("mget a b\n");
+  desk.Answer('a', {Bulk("a")});
+  CHECK(desk.its_channels.Deliver({"c", "m"}) == 1);
+  desk.Type("");
+  desk.Answer('b', {Bulk("b")});
+  CHECK(desk.said == ArrayHeader(2) + Bulk("a") + Bulk("b") + ">3\r\n" +
+                         Bulk("message") + Bulk("c") + Bulk("m"));
+}
+
+TEST_CASE(
+    "Session: a subscriber that does not read is dropped, and holds nothing") {
+  Desk desk;
+  desk.Type("psubscribe *\n");
+  const net::Publication large{"c", std::string(net::kPublishedBytesMax, 'm')};
+  for (size_t bytes = 0; bytes <= kBacklogBytesMax;
+       bytes += large.message.size()) {
+    desk.its_channels.Deliver(large);
+  }
+  CHECK(desk.session.dropped());
+  desk.session.Close();
+  CHECK(desk.its_channels.Deliver(large) == 0);
+  CHECK(desk.its_channels.patterns() == 0);
+}
+
+void WatchKeys(Desk& desk, const std::string& keys) {
+  desk.Type(absl::StrCat("watch ", keys, "\n"));
+  while (!desk.runs.empty())
+    desk.Answer(desk.runs.begin()->first, {ArrayHeader(1) + Bulk("state")});
+  REQUIRE(std::exchange(desk.said, "") == kDone);
+}
+
+TEST_CASE("Session: a watched key is looked at in the turn that changes it") {
+  Desk desk;
+  WatchKeys(desk, "a b");
+  desk.Type("multi\nset c 1\nincr a\npublish c m\nexec\nget d\n");
+  desk.said.clear();
+  CHECK(desk.InFlight() == "dovetail.unchanged b");
+  desk.Answer('b', {Count(1)});
+  CHECK(desk.InFlight() == "dovetail.unchanged a,incr a");
+  CHECK(desk.runs.at('a').batch.transaction);
+  SUBCASE("it is unchanged") {
+    desk.Answer('a', {Count(1), Count(7)});
+    desk.Answer('c', {kDone});
+    CHECK(desk.said == "*3\r\n+OK\r\n:7\r\n:0\r\n");
+    CHECK(desk.passed_on == "m");
+  }
+  SUBCASE("it has changed") {
+    desk.Answer('a', {Count(0), Count(0)});
+    CHECK(desk.said == "*-1\r\n");
+    CHECK(desk.passed_on == "");
+  }
+  SUBCASE("its home cannot be reached") {
+    desk.Answer('a', replica::CommandAnswers(2, absl::UnavailableError("cut")));
+    CHECK(desk.said == "-NOREPLICAS cut\r\n");
+  }
+  CHECK(desk.InFlight() == "get d");
+}
+
+TEST_CASE(
+    "Session: watched keys of two partitions cannot be changed together") {
+  Desk desk;
+  WatchKeys(desk, "a b");
+  desk.Type("multi\ndecr a\nincr b\nexec\nping\n");
+  CHECK(desk.InFlight() == "");
+  CHECK(absl::StrContains(desk.said, "+QUEUED\r\n-CROSSSLOT"));
+  CHECK(absl::EndsWith(desk.said, "nothing was done\r\n+PONG\r\n"));
+}
+
+TEST_CASE("Session: who is blocked pops by itself, and not once it has gone") {
+  const std::string nil = NilArray(Protocol::kResp2);
+  Desk desk;
+  desk.Type("blpop a 0\nset b 1\n");
+  desk.Answer('a', {nil});
+  CHECK(desk.session.wants_bytes());
+  const auto tell = [&](uint64_t has_members) {
+    REQUIRE(desk.question != nullptr);
+    std::exchange(desk.question, nullptr)({Count(has_members)});
+    desk.session.Work(desk.said, 0);
+  };
+  tell(0);
+  CHECK(desk.InFlight() == "");
+  tell(1);
+  desk.Answer('a', {nil});  // another was quicker
+  CHECK(desk.said == "");
+  SUBCASE("it gets one") {
+    tell(1);
+    desk.Answer('a', {Bulk("job")});
+    CHECK(desk.said == Bulk("job"));
+    CHECK(desk.InFlight() == "set b");
+  }
+  SUBCASE("it goes") {
+    desk.session.EndOfInput();
+    desk.session.Work(desk.said, 0);
+    tell(1);
+    CHECK(desk.InFlight() == "");
+    CHECK(desk.session.over());
+  }
+  SUBCASE("the node stops") {
+    desk.session.Stop();
+    desk.session.Work(desk.said, 0);
+    CHECK(absl::StartsWith(desk.said, "-LOADING"));
+    CHECK(desk.session.over());
+  }
+  CHECK(desk.its_commons.waiters->size() == 0);
+}
+
+TEST_CASE("Session: what came with lists is refused until all nodes know it") {
+  for (const char* command : {"lpush a x\n", "zscan a 0\n", "blpop a 0\n",
+                              "watch a\n", "publish c m\n", "subscribe c\n",
+                              "eval return 0\n", "bitop not a a\n"}) {
+    Desk desk;
+    desk.has_lists = false;
+    desk.Type(command);
+    CHECK(absl::StrContains(desk.said, "dovetail cluster enable-redis"));
+    desk.Type("sadd a x\n");
+    CHECK(desk.InFlight() == "sadd a");
+  }
 }
 
 TEST_CASE("Session: who sends without end is not read from") {

@@ -23,7 +23,8 @@ PASSES = os.path.join(HERE, "suite_passes.txt")
 SOURCES = os.path.abspath(
     os.path.join(HERE, os.pardir, os.pardir, "build", "redis-source"))
 FILES = ("type/string", "type/incr", "type/hash", "type/set", "expire",
-         "keyspace", "scan", "quit", "bitops", "multi")
+         "keyspace", "scan", "quit", "bitops", "multi", "type/list", "type/zset",
+         "pubsub")
 TAGS = ("-slow -needs:debug -needs:repl -needs:config-maxmemory -needs:reset "
         "-needs:save")
 FILE_SECONDS_MAX = 600
@@ -75,12 +76,13 @@ def play(options: "harness.argparse.Namespace", directory: str
     passed: set[str] = set()
     with RedisCluster(options.bin, directory) as cluster:
         cluster.enable()
-        for name in FILES:
+        for name in options.only or FILES:
             passed |= run_file(sources, name, cluster.port(cluster.nodes[0]),
                                options.show)
     with open(PASSES, encoding="utf-8") as file:
         known = set(file.read().splitlines())
-    yield from (f"it fails now: {test}" for test in sorted(known - passed))
+    yield from (f"it fails now: {test}" for test in sorted(known - passed)
+                if test.split(": ")[0] in (options.only or FILES))
     print(f"  {len(passed)} names pass, {len(passed - known)} of them anew")
     if options.record:
         with open(PASSES, "w", encoding="utf-8") as file:
@@ -91,6 +93,7 @@ def main() -> int:
     parser = harness.parser_of(__doc__)
     parser.add_argument("--record", action="store_true")
     parser.add_argument("--show", action="store_true", help="why tests fail")
+    parser.add_argument("--only", nargs="+", choices=FILES, metavar="FILE")
     return harness.run("suite", parser, play)
 
 

@@ -15,6 +15,7 @@ from cluster import Cluster, Node, free_port  # noqa: E402
 Word = Union[bytes, str, int]
 Command = Sequence[Word]
 SECONDS_MAX = 90
+DEBIAN_PYTHON = "/usr/bin/python3"  # which has the modules of its packages
 
 
 def encode(command: Command) -> bytes:
@@ -54,7 +55,7 @@ class Client:
             missing -= 1
             if line[:1] in b"$=" and line != b"$-1\r\n":
                 line += self.file.read(int(line[1:]) + 2)
-            elif line[:1] in b"*~%":
+            elif line[:1] in b"*~%>":
                 missing += max(0, int(line[1:])) * (2 if line[0] == 37 else 1)
             parts.append(line)
         return parts
@@ -74,8 +75,10 @@ class RedisCluster(Cluster):
 
     def __init__(self, binaries: str, directory: str,
                  names: Sequence[str] = ("a", "b", "c"), secured: bool = False,
-                 shards: int = 2, partitions: int = 16) -> None:
-        super().__init__(binaries, directory, "redis_flush = true", names,
+                 shards: int = 2, partitions: int = 16,
+                 receipts: bool = False) -> None:
+        settings = "redis_flush = true" + "\nredis_receipts = true" * receipts
+        super().__init__(binaries, directory, settings, names,
                          secured=secured, shards=shards, partitions=partitions)
         self.ports = {node.name: free_port(self.taken) for node in self.nodes}
         for node in self.nodes:

@@ -141,6 +141,38 @@ Answer BitPos(Call& call) {
                                                        : Integer(-1);
 }
 
+Answer BitOp(Call& call) {
+  const bool inverts = call.Is(1, "not");
+  const bool ands = call.Is(1, "and");
+  const bool ors = call.Is(1, "or");
+  if (!inverts && !ands && !ors && !call.Is(1, "xor")) return SyntaxError();
+  if (inverts && call.size() != 4) {
+    return Refusal("ERR BITOP NOT must be called with a single source key.");
+  }
+  std::string result;
+  for (size_t i = 3; i < call.size(); ++i) {
+    DOVETAIL_ASSIGN_OR_RETURN(const Cell cell, call.FindString(call[i]));
+    std::string next = cell.value.value_or("");
+    result.resize(std::max(result.size(), next.size()));
+    next.resize(result.size());
+    DOVETAIL_RETURN_IF_ERROR(call.objects().AddWork(next.size()));
+    std::ranges::transform(result, next, result.begin(), [&](char a, char b) {
+      return static_cast<char>(inverts         ? ~b
+                               : ands && i > 3 ? a & b
+                               : ors           ? a | b
+                                               : a ^ b);
+    });
+  }
+  const size_t bytes = result.size();
+  DOVETAIL_RETURN_IF_ERROR(bytes == 0
+                               ? call.Delete(call[2]).status()
+                               : call.Replace(call[2], std::move(result), 0));
+  return Count(bytes);
+}
+
+constexpr CommandRow kBitOpRows[] = {
+    {"bitop", -4, Effect::kMoves, BitOp, {2, -1, 1}}};
+
 constexpr CommandRow kBitRows[] = {
     {"bitcount", -2, Effect::kReads, BitCount},
     {"bitpos", -3, Effect::kReads, BitPos},
@@ -151,5 +183,6 @@ constexpr CommandRow kBitRows[] = {
 }  // namespace
 
 absl::Span<const CommandRow> BitCommands() { return kBitRows; }
+absl::Span<const CommandRow> BitOpCommands() { return kBitOpRows; }
 
 }  // namespace dovetail::redis

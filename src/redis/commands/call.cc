@@ -26,6 +26,25 @@ constexpr size_t kDecimalBytesMax = 5 << 10;
 // A tally below it takes any amount below it.
 constexpr uint64_t kOrdinaryAmount = crdt::kTallyMax / 2;
 
+template <class Number>
+std::optional<Number> NumberOf(const std::string& word,
+                               Number (*read)(const char*, char**)) {
+  if (word.empty() || word.size() >= kDecimalBytesMax ||
+      absl::ascii_isspace(static_cast<unsigned char>(word.front()))) {
+    return std::nullopt;
+  }
+  char* end = nullptr;
+  errno = 0;
+  const Number number = read(word.c_str(), &end);
+  const bool out_of_range =
+      errno == ERANGE &&
+      (std::isinf(number) || std::fpclassify(number) == FP_ZERO);
+  if (end != word.c_str() + word.size() || out_of_range || std::isnan(number)) {
+    return std::nullopt;
+  }
+  return number;
+}
+
 }  // namespace
 
 absl::Status Refusal(absl::string_view text) {
@@ -54,21 +73,23 @@ absl::StatusOr<int64_t> AddIntegers(int64_t a, int64_t b) {
   return Refusal("ERR increment or decrement would overflow");
 }
 
+absl::StatusOr<int64_t> ParseAtLeast(absl::string_view word, int64_t least,
+                                     absl::string_view otherwise) {
+  const std::optional<int64_t> number = crdt::IntegerOf(word);
+  if (!number || *number < least) return Refusal(otherwise);
+  return *number;
+}
+
+absl::StatusOr<int64_t> ParseCountToPop(absl::string_view word) {
+  return ParseAtLeast(word, 0, "ERR value is out of range, must be positive");
+}
+
+std::optional<double> DoubleOf(const std::string& word) {
+  return NumberOf(word, std::strtod);
+}
+
 std::optional<long double> DecimalOf(const std::string& word) {
-  if (word.empty() || word.size() >= kDecimalBytesMax ||
-      absl::ascii_isspace(static_cast<unsigned char>(word.front()))) {
-    return std::nullopt;
-  }
-  char* end = nullptr;
-  errno = 0;
-  const long double number = std::strtold(word.c_str(), &end);
-  const bool out_of_range =
-      errno == ERANGE &&
-      (std::isinf(number) || std::fpclassify(number) == FP_ZERO);
-  if (end != word.c_str() + word.size() || out_of_range || std::isnan(number)) {
-    return std::nullopt;
-  }
-  return number;
+  return NumberOf(word, std::strtold);
 }
 
 Answer AddDecimals(long double a, long double b) {
@@ -87,8 +108,22 @@ Answer AddDecimals(long double a, long double b) {
 
 absl::string_view NameOfType(Type type) {
   if (type == Type::kMap) return "hash";
-  return type == Type::kString || type == Type::kSet ? crdt::TypeName(type)
-                                                     : "";
+  return std::ranges::count(kKeyTypes, type) > 0 ? crdt::TypeName(type) : "";
+}
+
+absl::StatusOr<Type> ParseTypeName(absl::string_view name) {
+  for (const Type type : kKeyTypes) {
+    if (NameOfType(type) == name) return type;
+  }
+  return SyntaxError();
+}
+
+bool HasRoom(const crdt::Leaf& leaf) {
+  return std::ranges::all_of(leaf.entries(), [](const auto& entry) {
+    const auto* const tally = std::get_if<crdt::Tally>(&entry.second);
+    return tally == nullptr ||
+           std::max(tally->added, tally->subtracted) < kOrdinaryAmount;
+  });
 }
 
 uint64_t StoredTime(int64_t at_ms) {
@@ -146,11 +181,7 @@ absl::StatusOr<Cell> Call::Read(const Object& object,
       const crdt::Leaf leaf,
       objects_.Get(object.id, crdt::Path::OfFields(cell.fields)));
   cell.value = crdt::StringValue(leaf);
-  cell.has_room = std::ranges::all_of(leaf.entries(), [](const auto& entry) {
-    const auto* const tally = std::get_if<crdt::Tally>(&entry.second);
-    return tally == nullptr ||
-           std::max(tally->added, tally->subtracted) < kOrdinaryAmount;
-  });
+  cell.has_room = HasRoom(leaf);
   return cell;
 }
 
@@ -168,10 +199,15 @@ absl::StatusOr<Cell> Call::FindString(const std::string& key) {
 }
 
 crdt::Operation& Call::Do(const crdt::ObjectId& object, Verb verb) {
-  crdt::Operation& operation = operations_.emplace_back();
+  crdt::Operation& operation = plan_.operations.emplace_back();
   operation.object = object;
   operation.verb = verb;
   return operation;
+}
+
+absl::Status Call::DoAtOnce(crdt::Operation operation) {
+  plan_.supposed = true;
+  return objects_.Suppose(plan_.operations.emplace_back(std::move(operation)));
 }
 
 void Call::Write(const Cell& cell, std::string value) {
@@ -196,7 +232,7 @@ void Call::Add(const Cell& cell, int64_t amount, int64_t sum) {
 absl::Status Call::Replace(const std::string& key, std::string value,
                            uint64_t expires_ms) {
   // A text that has expired would take along what a transaction adds to it.
-  const bool over = expires_ms > 0 && expires_ms <= now_ms();
+  const bool over = crdt::HasExpired(expires_ms, now_ms());
   for (const Type type : kKeyTypes) {
     if (type == Type::kString && !over) continue;
     DOVETAIL_ASSIGN_OR_RETURN(const Object other, Look(key, type));

@@ -1,10 +1,10 @@
 // One command while it is planned: its words, the keys as Redis sees them, and
 // the operations that it comes to. Reads do not see these operations.
 //
-// A key of Redis is up to three objects: a string, a map of strings (a hash)
-// and a set. There are several only if they were begun on two sides of a cut. A
-// command works on the one of its type, and is refused only if that is absent
-// and another is there.
+// A key of Redis is up to five objects: a string, a map of strings (a hash), a
+// set, a sorted set and a list. There are several only if they were begun on
+// two sides of a cut. A command works on the one of its type, and is refused
+// only if that is absent and another is there.
 #ifndef DOVETAIL_SRC_REDIS_COMMANDS_CALL_H_
 #define DOVETAIL_SRC_REDIS_COMMANDS_CALL_H_
 
@@ -35,15 +35,25 @@ absl::Status WrongArity(absl::string_view name);
 // Errors of both: a Refusal.
 absl::StatusOr<int64_t> ParseInteger(absl::string_view word);
 absl::StatusOr<int64_t> AddIntegers(int64_t a, int64_t b);
+// At least `least`; the error is `otherwise`.
+absl::StatusOr<int64_t> ParseAtLeast(absl::string_view word, int64_t least,
+                                     absl::string_view otherwise);
+// How many are to be popped.
+absl::StatusOr<int64_t> ParseCountToPop(absl::string_view word);
+// As Redis reads scores and weights.
+std::optional<double> DoubleOf(const std::string& word);
 // As Redis reads and prints the numbers of INCRBYFLOAT.
 std::optional<long double> DecimalOf(const std::string& word);
 Answer AddDecimals(long double a, long double b);
 
 // In the order in which TYPE looks for them.
-inline constexpr crdt::Type kKeyTypes[] = {crdt::Type::kString,
-                                           crdt::Type::kMap, crdt::Type::kSet};
-// "string", "hash", "set"; empty for a type that Redis does not see.
+inline constexpr crdt::Type kKeyTypes[] = {
+    crdt::Type::kString, crdt::Type::kMap, crdt::Type::kSet,
+    crdt::Type::kSortedSet, crdt::Type::kList};
+// As TYPE says it; empty for a type that Redis does not see.
 absl::string_view NameOfType(crdt::Type type);
+// The other way round. Errors: a Refusal.
+absl::StatusOr<crdt::Type> ParseTypeName(absl::string_view name);
 
 // What is under a key, of one type.
 struct Object {
@@ -51,6 +61,9 @@ struct Object {
   uint64_t size = 0;        // 0: absent, or expired
   uint64_t expires_ms = 0;  // 0: never, or absent
 };
+
+// Whether its tallies take any amount below 2^61.
+bool HasRoom(const crdt::Leaf& leaf);
 
 // A string: an object, or the field of a hash.
 struct Cell {
@@ -68,6 +81,7 @@ class Call {
       : command_(command), objects_(objects), random_(command.chance) {}
 
   const Words& words() const { return command_.words; }
+  const std::string& bucket() const { return command_.bucket; }
   size_t size() const { return words().size(); }
   const std::string& operator[](size_t i) const { return words()[i]; }
   // Whether word `i` is `option`, in capitals or not.
@@ -102,10 +116,17 @@ class Call {
   // A time that has come deletes it.
   void Expire(const Object& object, int64_t at_ms);
   void Persist(const Object& object);
-  void EndWithPage() { partial_ = true; }
+  void EndWithPage() { plan_.partial = true; }
+  // As crdt::CommandPlan has them.
+  void Veto() { plan_.vetoes = true; }
+  void Wait() { plan_.waits = true; }
+  // Of a script: an operation of one of its commands, which the next will see.
+  absl::Status DoAtOnce(crdt::Operation operation);
+  bool has_written() const { return plan_.supposed; }
 
   crdt::CommandPlan PlanWith(std::string answer) && {
-    return {std::move(answer), std::move(operations_), partial_};
+    plan_.answer = std::move(answer);
+    return std::move(plan_);
   }
 
  private:
@@ -115,8 +136,7 @@ class Call {
   const crdt::Command& command_;
   crdt::Objects& objects_;
   replica::SplitMix random_;
-  std::vector<crdt::Operation> operations_;
-  bool partial_ = false;
+  crdt::CommandPlan plan_;
 };
 
 // What can be stored of a time after 1970: one that is beyond the year 9999

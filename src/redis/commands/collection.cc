@@ -11,6 +11,8 @@
 #include "crdt/codec.h"
 #include "crdt/limits.h"
 #include "crdt/path.h"
+#include "crdt/register.h"
+#include "crdt/score.h"
 #include "crdt/string_value.h"
 
 namespace dovetail::redis {
@@ -20,16 +22,15 @@ using crdt::Path;
 using crdt::Type;
 using crdt::Verb;
 
-// Of one page: some milliseconds of a turn.
-constexpr size_t kPageMembers = 10'000;
-constexpr size_t kPageBytes = 1 << 20;
 // Up to so many a scan answers all at once, as Redis does.
 constexpr uint64_t kScannedWhole = 128;
 constexpr uint64_t kEvenlyDrawnMax = 1'000;
 // Of the elements in one operation.
 constexpr size_t kOperationBytes = 256 << 10;
-// No answer in RESP begins with it.
+// No answer in RESP begins with these. A page of the first kind names its last
+// member, one of the second has the words that ask for the next.
 constexpr char kPageMark = 'P';
+constexpr char kOrderPageMark = 'Q';
 constexpr absl::string_view kNextPage = "dovetail.page";
 constexpr absl::string_view kScanStep = "dovetail.scan";
 
@@ -38,16 +39,29 @@ struct Part {
   bool more = false;
 };
 
+// Of the fields that Redis sees in it.
+Type TypeOfMembers(Type object) {
+  return object == Type::kMap ? Type::kString : crdt::FieldTypeIn(object);
+}
+
+std::optional<std::string> ValueOf(Type type, const crdt::Leaf& leaf) {
+  if (type == Type::kString) return crdt::StringValue(leaf);
+  if (!crdt::IsVisible(type, leaf)) return std::nullopt;
+  return type == Type::kScore ? DoubleText(crdt::ScoreOf(leaf))
+                              : crdt::WinnerOf(leaf)->bytes;
+}
+
 // After the member named, up to `count`, and little beyond `bytes`.
 absl::StatusOr<Part> ReadPart(Call& call, const Object& object,
                               const std::optional<std::string>& after,
                               size_t count, size_t bytes) {
   Part part;
   if (object.size == 0) return part;
-  const bool hash = object.id.type == Type::kMap;
-  const Path from = !after ? Path()
-                    : hash ? Path().ChildField({*after, Type::kString})
-                           : Path().Element(*after);
+  const bool has_values = crdt::HasFields(object.id.type);
+  const Type type = TypeOfMembers(object.id.type);
+  const Path from = !after       ? Path()
+                    : has_values ? Path().ChildField({*after, type})
+                                 : Path().Element(*after);
   size_t used = 0;
   DOVETAIL_RETURN_IF_ERROR(call.objects().Scan(
       object.id, Path(), from, [&](const Path& path, const crdt::Leaf& leaf) {
@@ -55,9 +69,9 @@ absl::StatusOr<Part> ReadPart(Call& call, const Object& object,
         std::optional<std::string> name = crdt::ConsumeEscaped(rest);
         if (!name) return true;  // when it expires
         std::optional<std::string> value = "";
-        if (hash) {
-          if (static_cast<Type>(rest.front()) != Type::kString) return true;
-          value = crdt::StringValue(leaf);
+        if (has_values) {
+          if (static_cast<Type>(rest.front()) != type) return true;
+          value = ValueOf(type, leaf);
         }
         if (!value) return true;
         part.more = part.members.size() >= count || used >= bytes;
@@ -144,10 +158,11 @@ Answer ReadNextPage(Call& call) {
 
 // name, key, type, count [, after]
 Answer Scan(Call& call) {
-  const bool hash = call[2] == NameOfType(Type::kMap);
+  DOVETAIL_ASSIGN_OR_RETURN(const Type type, ParseTypeName(call[2]));
+  if (type == Type::kString) return SyntaxError();
+  const bool pairs = type != Type::kSet;
   DOVETAIL_ASSIGN_OR_RETURN(const int64_t count, ParseInteger(call[3]));
-  DOVETAIL_ASSIGN_OR_RETURN(const Object object,
-                            call.Find(call[1], hash ? Type::kMap : Type::kSet));
+  DOVETAIL_ASSIGN_OR_RETURN(const Object object, call.Find(call[1], type));
   DOVETAIL_ASSIGN_OR_RETURN(
       const Part part,
       ReadPart(
@@ -156,11 +171,11 @@ Answer Scan(Call& call) {
               ? kScannedWhole
               : std::clamp<size_t>(static_cast<size_t>(count), 1, kPageMembers),
           kPageBytes));
-  std::string answer = ArrayHeader(1 + part.members.size() * (hash ? 2 : 1));
+  std::string answer = ArrayHeader(1 + part.members.size() * (pairs ? 2 : 1));
   AppendBulk(answer, part.more ? "1" : "0");
   for (const Member& member : part.members) {
     AppendBulk(answer, member.name);
-    if (hash) AppendBulk(answer, member.value);
+    if (pairs) AppendBulk(answer, member.value);
   }
   return answer;
 }
@@ -175,7 +190,7 @@ constexpr CommandRow kPageRows[] = {
 absl::Status TooMuchAtOnce() {
   return Refusal(absl::StrCat(
       "ERR too much for one command here; the limit is ", kMembersAtOnceMax,
-      " members or ", kMemberBytesAtOnceMax, " bytes: use SSCAN or HSCAN"));
+      " members or ", kMemberBytesAtOnceMax, " bytes: take them in parts"));
 }
 
 absl::StatusOr<Members> ReadSome(Call& call, const Object& object,
@@ -250,13 +265,27 @@ absl::StatusOr<int64_t> ParseCountToDraw(const std::string& word) {
                               -kMost, " and ", kMost));
 }
 
+absl::StatusOr<ToDraw> ParseToDraw(const Call& call, absl::string_view with) {
+  constexpr int64_t kPairsMax = std::numeric_limits<int64_t>::max() / 2;
+  ToDraw draw;
+  if (call.size() > 2) {
+    DOVETAIL_ASSIGN_OR_RETURN(draw.count, ParseCountToDraw(call[2]));
+  }
+  draw.with_values = call.size() == 4 && call.Is(3, with);
+  if (call.size() > 3 && !draw.with_values) return SyntaxError();
+  if (draw.with_values && (draw.count < -kPairsMax || draw.count > kPairsMax)) {
+    return Refusal("ERR value is out of range");
+  }
+  return draw;
+}
+
 void AddMembers(Call& call, const crdt::ObjectId& object, Members members) {
   if (object.type == Type::kSet) {
     return DoInParts(call, object, Verb::kAdd, std::move(members));
   }
   for (Member& member : members) {
     crdt::Operation& write = call.Do(object, Verb::kWrite);
-    write.fields = {{std::move(member.name), Type::kString}};
+    write.fields = {{std::move(member.name), TypeOfMembers(object.type)}};
     write.value = std::move(member.value);
   }
 }
@@ -279,18 +308,37 @@ Answer ReadAll(Call& call) {
   return ReadPage(call, call[0], call[1], std::nullopt);
 }
 
-std::optional<Page> PageIn(absl::string_view answer) {
-  if (answer.empty() || answer.front() != kPageMark) return std::nullopt;
+std::optional<Page> PageIn(absl::string_view answer, const Words& asked) {
+  const char mark = answer.empty() ? '\0' : answer.front();
+  if (mark != kPageMark && mark != kOrderPageMark) return std::nullopt;
   crdt::Reader in(answer.substr(1));
-  Page page{static_cast<Shape>(in.Byte()), in.Varint(), {}, std::nullopt};
-  if (in.Byte() != 0) page.last = in.Bytes(crdt::kElementBytesMax);
+  Page page;
+  if (const uint8_t shape = in.Byte(); shape != 0)
+    page.shape = static_cast<Shape>(shape);
+  page.count = in.Varint();
+  if (mark == kOrderPageMark) {
+    page.next.resize(in.Count(1));
+    for (std::string& word : page.next)
+      word = std::string(in.Bytes(answer.size()));
+  } else if (in.Byte() != 0) {
+    page.next = {std::string(kNextPage), asked[1],
+                 asked[0] == kNextPage ? asked[2] : asked[0],
+                 std::string(in.Bytes(crdt::kElementBytesMax))};
+  }
   page.items = answer.substr(answer.size() - in.remaining());
   return page;
 }
 
-Words NextPage(const Words& asked, absl::string_view last) {
-  return {std::string(kNextPage), asked[1],
-          asked[0] == kNextPage ? asked[2] : asked[0], std::string(last)};
+std::string AnswerWith(Call& call, const Page& page) {
+  if (!page.next.empty()) call.EndWithPage();
+  std::string answer;
+  crdt::Writer out(&answer);
+  out.Byte(kOrderPageMark);
+  out.Byte(page.shape ? static_cast<uint8_t>(*page.shape) : 0);
+  out.Varint(page.count);
+  out.Varint(page.next.size());
+  for (const std::string& word : page.next) out.Bytes(word);
+  return absl::StrCat(answer, page.items);
 }
 
 Words ScanStep(Type type, const std::string& key, uint64_t count,

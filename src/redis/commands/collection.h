@@ -1,5 +1,5 @@
-// What hashes and sets have in common: members in the order of their names, of
-// which a shard goes through a bounded number in one turn.
+// What all keys with members have in common: these in the order of their names,
+// of which a shard goes through a bounded number in one turn.
 #ifndef DOVETAIL_SRC_REDIS_COMMANDS_COLLECTION_H_
 #define DOVETAIL_SRC_REDIS_COMMANDS_COLLECTION_H_
 
@@ -20,10 +20,13 @@ namespace dovetail::redis {
 // Of what one command reads or draws in one piece.
 inline constexpr size_t kMembersAtOnceMax = 100'000;
 inline constexpr size_t kMemberBytesAtOnceMax = 4 << 20;
+// Of one page: some milliseconds of a turn.
+inline constexpr size_t kPageMembers = 10'000;
+inline constexpr size_t kPageBytes = 1 << 20;
 
 struct Member {
-  std::string name;
-  std::string value;  // in a hash
+  std::string name;   // in a list: the position
+  std::string value;  // in a sorted set: the score; in a set: nothing
 };
 using Members = std::vector<Member>;
 
@@ -40,6 +43,13 @@ absl::StatusOr<Members> DrawAsAsked(Call& call, const Object& object,
                                     int64_t count);
 // Errors: a Refusal.
 absl::StatusOr<int64_t> ParseCountToDraw(const std::string& word);
+// "count [WITHVALUES]" from word 2 on, with `with` for that option; 1 if
+// absent.
+struct ToDraw {
+  int64_t count = 1;
+  bool with_values = false;
+};
+absl::StatusOr<ToDraw> ParseToDraw(const Call& call, absl::string_view with);
 absl::Status TooMuchAtOnce();
 
 // Writes them, however many they are.
@@ -52,15 +62,15 @@ void RemoveMembers(Call& call, const Object& object, Members members);
 // which the door asks for one after the other and puts together.
 Answer ReadAll(Call& call);
 struct Page {
-  Shape shape = Shape::kArray;
+  std::optional<Shape> shape;  // of all together; without one, `items` is all
   uint64_t count = 0;
-  absl::string_view items;                // in RESP
-  std::optional<absl::string_view> last;  // its name, if there is more
+  absl::string_view items;  // in RESP
+  Words next;               // what asks for the page after it, if there is one
 };
-// nullopt: `answer` is whole, and in RESP.
-std::optional<Page> PageIn(absl::string_view answer);
-// What asks for the page after `last` of what `asked` was answered.
-Words NextPage(const Words& asked, absl::string_view last);
+// nullopt: `answer` is whole, and in RESP. `asked` is what it answers.
+std::optional<Page> PageIn(absl::string_view answer, const Words& asked);
+// Of a command on a sorted set or list.
+std::string AnswerWith(Call& call, const Page& page);
 
 // What asks for about `count` members, after the one named. Its answer is an
 // array: "1" if there is more, else "0"; then names, or names and values.

@@ -1,10 +1,14 @@
 #include "src/redis/commands/command_table.h"
 
 #include <algorithm>
+#include <initializer_list>
+#include <iterator>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
+#include "crdt/string_value.h"
 #include "src/redis/commands/call.h"
+#include "src/redis/commands/receipts.h"
 #include "src/redis/resp.h"
 
 namespace dovetail::redis {
@@ -12,27 +16,36 @@ namespace {
 
 class RedisCommands final : public crdt::CommandSet {
  public:
-  std::vector<absl::string_view> KeysOf(const Words& words) const override {
+  std::vector<absl::string_view> KeysOf(const Words& all) const override {
+    const auto words =
+        absl::MakeConstSpan(all).subspan(HasReceipt(all) ? kReceiptWords : 0);
     const CommandRow* const row =
         words.empty() ? nullptr : FindCommand(words.front());
     std::vector<absl::string_view> keys;
     if (row == nullptr || !FitsArity(*row, words.size())) return keys;
-    const size_t last = row->keys.last < 0
-                            ? words.size() - 1
-                            : static_cast<size_t>(row->keys.last);
-    for (auto i = static_cast<size_t>(row->keys.first); i <= last;
-         i += static_cast<size_t>(row->keys.step)) {
-      keys.emplace_back(words[i]);
+    const KeyPlaces& places = row->keys;
+    const int64_t last =
+        places.last + (places.last < 0 ? std::ssize(words) : 0);
+    for (int64_t i = places.first; i > 0 && i <= last; i += places.step) {
+      keys.emplace_back(words[static_cast<size_t>(i)]);
     }
+    if (places.count_at == 0) return keys;
+    const auto counted = words.begin() + places.count_at + 1;
+    const int64_t count = crdt::IntegerOf(counted[-1]).value_or(-1);
+    if (count == 0 && places.may_count_none) return {""};
+    if (count < 1 || count > words.end() - counted) return {};
+    keys.insert(keys.end(), counted, counted + count);
     return keys;
   }
 
   bool Writes(const Words& words) const override {
-    return FindCommand(words.front())->effect != Effect::kReads;
+    return HasReceipt(words) ||
+           FindCommand(words.front())->effect != Effect::kReads;
   }
 
   absl::StatusOr<crdt::CommandPlan> Plan(
       const crdt::Command& command, crdt::Objects& objects) const override {
+    if (HasReceipt(command.words)) return PlanOnce(command, objects);
     Call call(command, objects);
     Answer answer = FindCommand(command.words.front())->run(call);
     if (answer.ok()) return std::move(call).PlanWith(*std::move(answer));
@@ -41,12 +54,53 @@ class RedisCommands final : public crdt::CommandSet {
   }
 };
 
-std::vector<const CommandRow*> ListCommands() {
+// For a command that is refused before it reads.
+class NoObjects final : public crdt::Objects {
+  using Id = crdt::ObjectId;
+  static absl::Status None() { return SyntaxError(); }
+  absl::StatusOr<crdt::Leaf> Get(const Id&, const crdt::Path&) override {
+    return None();
+  }
+  absl::Status Scan(
+      const Id&, const crdt::Path&, const crdt::Path&,
+      absl::FunctionRef<bool(const crdt::Path&, const crdt::Leaf&)>) override {
+    return None();
+  }
+  absl::StatusOr<Outline> OutlineOf(const Id&) override { return None(); }
+  absl::StatusOr<uint64_t> RankOf(const Id&, absl::string_view) override {
+    return None();
+  }
+  absl::Status WalkOrder(const Id&, uint64_t, bool,
+                         absl::FunctionRef<bool(absl::string_view)>) override {
+    return None();
+  }
+  std::string Watch(const std::string&, const std::string&) override {
+    return "";
+  }
+  absl::Status Suppose(const crdt::Operation&) override { return None(); }
+  absl::Status AddWork(size_t) override { return None(); }
+};
+
+std::vector<const CommandRow*> RowsOf(
+    std::initializer_list<absl::Span<const CommandRow>> families) {
   std::vector<const CommandRow*> rows;
-  for (const auto family : {BitCommands(), HashCommands(), KeyCommands(),
-                            PageCommands(), SetCommands(), StringCommands()}) {
+  for (const auto family : families) {
     for (const CommandRow& row : family) rows.push_back(&row);
   }
+  return rows;
+}
+
+std::vector<const CommandRow*> LaterRows() {
+  return RowsOf({BitOpCommands(), CombiningCommands(), ListCommands(),
+                 OrderPageCommands(), PopCommands(), RangeCommands(),
+                 ScriptCommands(), SortedSetCommands(), WatchCommands()});
+}
+
+std::vector<const CommandRow*> AllRows() {
+  std::vector<const CommandRow*> rows =
+      RowsOf({BitCommands(), HashCommands(), KeyCommands(), PageCommands(),
+              SetCommands(), StringCommands()});
+  for (const CommandRow* row : LaterRows()) rows.push_back(row);
   std::ranges::sort(rows, {}, &CommandRow::name);
   return rows;
 }
@@ -54,7 +108,7 @@ std::vector<const CommandRow*> ListCommands() {
 }  // namespace
 
 const std::vector<const CommandRow*>& AllCommands() {
-  static const auto& rows = *new std::vector(ListCommands());
+  static const auto& rows = *new std::vector(AllRows());
   return rows;
 }
 
@@ -67,6 +121,19 @@ const CommandRow* FindCommand(absl::string_view name) {
   }();
   const auto found = by_name.find(name);
   return found == by_name.end() ? nullptr : found->second;
+}
+
+bool NeedsLists(const CommandRow& row) {
+  static const auto& later = *new std::vector(LaterRows());
+  return std::ranges::count(later, &row) > 0;
+}
+
+std::string AnswerWithoutKeys(const CommandRow& row, const Words& words) {
+  NoObjects nothing;
+  const std::string bucket;
+  const crdt::Command command{bucket, words};
+  Call call(command, nothing);
+  return Error(row.run(call).status().message());
 }
 
 bool FitsArity(int arity, size_t words) {
@@ -87,8 +154,9 @@ replica::RightsMask RightsFor(Effect effect) {
       bit(replica::Right::kRead, true) |
       bit(replica::Right::kWrite,
           effect != Effect::kReads && effect != Effect::kDeletes) |
-      bit(replica::Right::kDelete,
-          effect == Effect::kDeletes || effect == Effect::kMoves));
+      bit(replica::Right::kDelete, effect == Effect::kDeletes ||
+                                       effect == Effect::kMoves ||
+                                       effect == Effect::kAnything));
 }
 
 const crdt::CommandSet& Commands() {

@@ -30,6 +30,7 @@ enum class Effect : uint8_t {
   kAnnounces,  // writes what others wait for (pipeline.h)
   kDeletes,    // whole keys, now or later
   kMoves,      // writes and deletes
+  kAnything,   // all of these
 };
 
 // What becomes of keys in several partitions.
@@ -41,9 +42,12 @@ enum class Across : uint8_t {
 };
 
 struct KeyPlaces {
-  int first = 1;
-  int last = 1;  // -1: the last word
+  int first = 1;  // 0: there are only those that are counted
+  int last = 1;   // -1: the last word
   int step = 1;
+  int count_at = 0;  // a word that says how many more keys follow it
+  // It may say 0. Such a command runs where the empty key would be.
+  bool may_count_none = false;
 };
 
 struct CommandRow {
@@ -63,6 +67,17 @@ absl::Span<const CommandRow> SetCommands();
 absl::Span<const CommandRow> StringCommands();
 // Which the door sends for others, and no client does (collection.h).
 absl::Span<const CommandRow> PageCommands();
+// These came later, and need a cluster that is opened for lists.
+absl::Span<const CommandRow> BitOpCommands();
+absl::Span<const CommandRow> CombiningCommands();
+absl::Span<const CommandRow> ListCommands();
+absl::Span<const CommandRow> OrderPageCommands();
+absl::Span<const CommandRow> PopCommands();
+absl::Span<const CommandRow> RangeCommands();
+absl::Span<const CommandRow> ScriptCommands();
+absl::Span<const CommandRow> SortedSetCommands();
+absl::Span<const CommandRow> WatchCommands();
+bool NeedsLists(const CommandRow& row);
 inline constexpr absl::string_view kOwnPrefix = "dovetail.";
 
 // All of these, by name.
@@ -74,6 +89,10 @@ bool FitsArity(int arity, size_t words);
 // And keys that go with values have theirs.
 bool FitsArity(const CommandRow& row, size_t words);
 replica::RightsMask RightsFor(Effect effect);
+
+// The answer to a command whose count of keys is wrong. Requires: it fits
+// `row`.
+std::string AnswerWithoutKeys(const CommandRow& row, const Words& words);
 
 // For shards. The first word of a command is its name in small letters.
 const crdt::CommandSet& Commands();

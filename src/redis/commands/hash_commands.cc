@@ -1,5 +1,4 @@
 // Hashes: maps whose fields are strings.
-#include <limits>
 #include <optional>
 #include <set>
 #include <string>
@@ -113,19 +112,11 @@ Answer HIncrByFloat(Call& call) {
 }
 
 Answer HRandField(Call& call) {
-  constexpr int64_t kPairsMax = std::numeric_limits<int64_t>::max() / 2;
-  int64_t count = 1;
-  if (call.size() > 2) {
-    DOVETAIL_ASSIGN_OR_RETURN(count, ParseCountToDraw(call[2]));
-  }
-  const bool values = call.size() == 4 && call.Is(3, "withvalues");
-  if (call.size() > 3 && !values) return SyntaxError();
-  if (values && (count < -kPairsMax || count > kPairsMax)) {
-    return Refusal("ERR value is out of range");
-  }
+  DOVETAIL_ASSIGN_OR_RETURN(const ToDraw draw, ParseToDraw(call, "withvalues"));
+  const bool values = draw.with_values;
   DOVETAIL_ASSIGN_OR_RETURN(const Object hash, FindHash(call));
   DOVETAIL_ASSIGN_OR_RETURN(const Members drawn,
-                            DrawAsAsked(call, hash, count));
+                            DrawAsAsked(call, hash, draw.count));
   if (call.size() == 2) {
     return drawn.empty() ? Nil(call.protocol()) : Bulk(drawn.front().name);
   }

@@ -7,7 +7,6 @@
 
 #include "crdt/check.h"
 #include "crdt/path.h"
-#include "crdt/string_value.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/collection.h"
 #include "src/redis/commands/command_table.h"
@@ -83,13 +82,10 @@ Answer SCard(Call& call) {
 
 Answer SPop(Call& call) {
   if (call.size() > 3) return SyntaxError();
-  const std::optional<int64_t> count =
-      call.size() == 3 ? crdt::IntegerOf(call[2]) : 1;
-  if (!count || *count < 0) {
-    return Refusal("ERR value is out of range, must be positive");
-  }
+  DOVETAIL_ASSIGN_OR_RETURN(const int64_t count,
+                            ParseCountToPop(call.size() == 3 ? call[2] : "1"));
   DOVETAIL_ASSIGN_OR_RETURN(const Object set, FindSet(call));
-  DOVETAIL_ASSIGN_OR_RETURN(Members drawn, DrawAsAsked(call, set, *count));
+  DOVETAIL_ASSIGN_OR_RETURN(Members drawn, DrawAsAsked(call, set, count));
   std::string answer = call.size() == 3
                            ? Names(Shape::kSet, drawn, call.protocol())
                        : drawn.empty() ? Nil(call.protocol())

@@ -1,0 +1,24 @@
+// Answers in RESP as values of Lua, and back, by the rules of Redis. All of
+// them may raise errors of Lua.
+#ifndef DOVETAIL_SRC_REDIS_COMMANDS_LUA_VALUES_H_
+#define DOVETAIL_SRC_REDIS_COMMANDS_LUA_VALUES_H_
+
+#include <string>
+
+#include "absl/strings/string_view.h"
+#include "src/redis/resp.h"
+
+struct lua_State;
+
+namespace dovetail::redis {
+
+// {kind = text}, which is how "err" and "ok" are told from strings.
+void PushTagged(lua_State* lua, const char* kind, absl::string_view text);
+// Takes one answer from the front of `resp`, which a command has made in RESP2.
+void PushAnswer(lua_State* lua, absl::string_view& resp);
+// Of the value on top of the stack, which it leaves there.
+std::string AnswerOfValue(lua_State* lua, Protocol protocol);
+
+}  // namespace dovetail::redis
+
+#endif  // DOVETAIL_SRC_REDIS_COMMANDS_LUA_VALUES_H_

@@ -1,0 +1,88 @@
+// ZUNION, ZRANGESTORE and their kin with keys of several partitions: each is
+// read, they are combined here, and the result is stored.
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/order.h"
+#include "src/redis/commands/combining.h"
+#include "src/redis/errands.h"
+
+namespace dovetail::redis {
+namespace {
+
+// All are held here at once, each with up to some megabytes.
+constexpr size_t kKeysApartMax = 64;
+
+OrderKeys KeysIn(const std::string& answer) {
+  const std::vector<absl::string_view> keys = BulksIn(answer);
+  return {keys.begin(), keys.end()};
+}
+
+void StoreSorted(Errand& errand, const OrderKeys& keys) {
+  Words words;
+  for (const std::string& key : keys) {
+    words.push_back(DoubleText(crdt::ScoreInKey(key)));
+    words.emplace_back(crdt::MemberInKey(key));
+  }
+  errand.Replace("zadd", std::move(words), 2);
+}
+
+absl::Status CombineApart(Errand& errand) {
+  DOVETAIL_ASSIGN_OR_RETURN(const auto places, SourcesOf(errand.words()));
+  if (places.second - places.first > kKeysApartMax) {
+    return Refusal(
+        absl::StrCat("ERR too many keys of several partitions; the limit is ",
+                     kKeysApartMax, " (kKeysApartMax)"));
+  }
+  std::vector<Words> reads;
+  for (size_t i = places.first; i < places.second; ++i) {
+    reads.push_back({std::string(kAllToCombine), errand.words()[i]});
+  }
+  errand.Ask(
+      std::move(reads), [&errand](const std::vector<std::string>& answers) {
+        size_t members = 0;
+        for (const std::string& answer : answers)
+          members += static_cast<size_t>(NumberIn(answer));
+        if (const absl::Status fits = CheckCombinable(members); !fits.ok())
+          return errand.Fail(fits);
+        std::vector<OrderKeys> sources;
+        sources.reserve(answers.size());
+        for (const std::string& answer : answers)
+          sources.push_back(KeysIn(answer));
+        absl::StatusOr<Combined> combined =
+            CombineScored(errand.words(), sources, errand.protocol());
+        if (!combined.ok()) return errand.Fail(combined.status());
+        combined->answer.empty() ? StoreSorted(errand, combined->keys)
+                                 : errand.End(std::move(combined->answer));
+      });
+  return absl::OkStatus();
+}
+
+absl::Status StoreRangeApart(Errand& errand) {
+  Words read(errand.words().begin() + 1, errand.words().end());
+  read.front() = std::string(kRangeToStore);
+  errand.Ask({std::move(read)},
+             [&errand](const std::vector<std::string>& answers) {
+               StoreSorted(errand, KeysIn(answers.front()));
+             });
+  return absl::OkStatus();
+}
+
+constexpr ErrandRow kSortedSetErrandRows[] = {
+    {"zdiff", -3, CombineApart, true},
+    {"zdiffstore", -4, CombineApart, true},
+    {"zinter", -3, CombineApart, true},
+    {"zintercard", -3, CombineApart, true},
+    {"zinterstore", -4, CombineApart, true},
+    {"zrangestore", -5, StoreRangeApart, true},
+    {"zunion", -3, CombineApart, true},
+    {"zunionstore", -4, CombineApart, true},
+};
+
+}  // namespace
+
+absl::Span<const ErrandRow> SortedSetErrands() { return kSortedSetErrandRows; }
+
+}  // namespace dovetail::redis
