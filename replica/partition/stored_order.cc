@@ -38,9 +38,9 @@ StoredOrder::StoredOrder(RowStore& rows, const ShardOptions& options,
         std::string(in.Bytes(crdt::kPathBytesMax)));
   }
   if (in.Finish().ok() && root_.next_node > 0) return;
-  root_ = {};  // its nodes are written over
-  swept_ = first_node_ = 1;
-  built_until_ = crdt::Path();
+  root_ = {};
+  swept_ = 1;
+  GiveUp();
 }
 
 std::string StoredOrder::KeyOf(uint64_t number) const {

@@ -41,9 +41,9 @@ inline Operation Amount(Type type, int64_t amount) {
   operation.amount = amount;
   return operation;
 }
-// The same operation, below fields of a map.
+// The same operation, below fields of a map, or of its sorted set or list.
 inline Operation In(std::vector<Field> fields, Operation operation) {
-  operation.object.type = Type::kMap;
+  if (!IsOrdered(operation.object.type)) operation.object.type = Type::kMap;
   operation.fields = std::move(fields);
   return operation;
 }
@@ -64,7 +64,7 @@ class ToyReplica {
 
   Store store;
   EventSet context;
-  uint64_t wall_ms = 0;  // of the stamps it gives
+  uint64_t wall_ms = 0;     // of the stamps it gives
   MutationOutcome outcome;  // of the latest operation
 
   ActorId actor() const { return actor_; }

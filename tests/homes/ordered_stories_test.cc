@@ -129,8 +129,10 @@ TEST_CASE("Redis: with a receipt a pop loses nothing, whenever its home dies") {
       auto said = story.Begin(door, pop);
       story.RunFor(absl::Microseconds(after_us));
       story.Kill(home, /*power=*/false);
-      for (; redis::IsError(story.Wait(said)); ++in_doubt)
+      for (; redis::IsError(story.Wait(said)); ++in_doubt) {
+        REQUIRE_MESSAGE(in_doubt < 1'000, *said);
         said = story.Begin(door, pop);
+      }
       CHECK(*said == "$5 first");
       story.Start(home);
       story.RunFor(absl::Seconds(5));

@@ -100,8 +100,9 @@ void World::Send(size_t node, replica::CommandBatch batch, OnAnswers done) {
   batch.chance = random_.Next();
   replica::CommandRequest request{
       replica::RequestId{next_id_++},
-      replica::PartitionOf(batch.bucket, batch.commands.front()[1],
-                           placement_.partitions(), /*by_slot=*/true),
+      replica::PartitionOf(
+          batch.bucket, redis::Commands().KeysOf(batch.commands.front()).at(0),
+          placement_.partitions(), /*by_slot=*/true),
       std::move(batch)};
   nodes_[node].open.emplace(request.id, std::move(done));
   Give(node, [request = std::move(request), at = now_](Shard& shard, Now now) {

@@ -75,7 +75,7 @@ def use_large_key(client: Client, kind: str, members: int) -> Iterator[str]:
     timed("all of it", lambda: read_whole(client, kind, key, members))
     yield from compare_costs(client, kind, members)
     if kind == "list":
-        timed("LTRIM", lambda: client.expect(b"+OK", "ltrim", key, 5_000, 5_002))
+        timed("LTRIM", lambda: client.expect(b"+OK", "ltrim", key, 5000, 5002))
         client.expect(b"*3\r\n$4\r\n5200\r\n", "lrange", key, 0, -1)
     else:
         timed("ZREMRANGEBYRANK", lambda: client.expect(

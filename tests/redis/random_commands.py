@@ -87,8 +87,8 @@ sintercard 2 K K limit N; sinterstore K K K; sunionstore K K [K]
 sdiffstore K K K; sscan K 0 match P count 100
 lpush L E [E] [E]; rpush L E [E] [E]; rpush L E E E E E E E E E E E E; llen L
 lpush L E E E E E E E E; lpushx L E; rpushx L E [E]; lpop L [C]; rpop L [C]
-lrange L J J; lrange L 0 -1; lindex L J; lset L J E; linsert L BA E E; lrem L C E
-ltrim L C -2; ltrim K J J; lpos L E; lpos L E rank N [count] [C]
+lrange L J J; lrange L 0 -1; lindex L J; lset L J E; linsert L BA E E
+lrem L C E; ltrim L C -2; ltrim K J J; lpos L E; lpos L E rank N [count] [C]
 lpos L E count C maxlen J; lmove TL TL LR LR; rpoplpush TL TL
 lmpop NK TL TL LR; lmpop 2 TL TL LR count C
 zadd Z S M; zadd Z S M S M S M S M S M S M S M S M; zadd Z [ZO] [ZO] S M [S] [M]
@@ -98,11 +98,13 @@ zrange Z J J [rev] [withscores]; zrange Z 0 -1 withscores; zrevrange Z J J
 zrange Z R R byscore [rev] [withscores]; zrange Z R R byscore [rev] limit C J
 zrange Z J J [limit] [0] [C]; zrangebyscore Z R R [withscores]
 zrevrangebyscore Z R R limit J C; zremrangebyrank Z C C; zremrangebyrank K J J
-zremrangebyscore Z S 1; zpopmin Z [C]; zpopmax Z [C]; zmpop 2 TZ TZ MM [count] [C]
+zremrangebyscore Z S 1; zpopmin Z [C]; zpopmax Z [C]
+zmpop 2 TZ TZ MM [count] [C]
 zadd names 0 M 0 M 0 M; zrangebylex names X X; zlexcount names X X
 zrevrangebylex names X X limit C C; zrange names X X bylex [rev] [withscores]
 zremrangebylex names [m1 X; zrandmember Z 0 [withscores]; zrandmember k1 1000
-zunion 2 TZ TZ [withscores]; zinter NK TZ TZ [withscores]; zdiff 2 TZ TZ withscores
+zunion 2 TZ TZ [withscores]; zinter NK TZ TZ [withscores]
+zdiff 2 TZ TZ withscores
 zinter 2 TZ TZ weights W W aggregate AG withscores; zintercard 2 TZ TZ limit C
 zunionstore {t}made 2 TZ TZ aggregate AG; zinterstore {t}b 2 TZ T
 zdiffstore {t}made NK TZ TZ; zrangestore {t}made TZ J J [rev]
