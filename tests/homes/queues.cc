@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "crdt/check.h"
 #include "crdt/order.h"
 #include "crdt/string_value.h"
@@ -67,10 +68,13 @@ void Queues::Push(size_t node, const std::string& key) {
                            ? crdt::Words{"lmove", key, key, "left", "right"}
                            : crdt::Words{"zincrby", key, "0.5", item});
   }
+  const bool moves = commands.back().front() == "lmove";
   queues_[key].begun.insert(item);
-  Send(node, std::move(commands), [this, key, item](const Answers& answers) {
-    if (answers) queues_[key].pushed.insert(item);
-  });
+  Send(node, std::move(commands),
+       [this, key, item, moves](const Answers& answers) {
+         if (answers) queues_[key].pushed.insert(item);
+         if (!answers && moves) ++queues_[key].moves_in_doubt;
+       });
 }
 
 void Queues::Pop(size_t node, const std::string& key) {
@@ -83,8 +87,7 @@ void Queues::Pop(size_t node, const std::string& key) {
     const std::string item = answers ? FirstIn(answers->front()) : "";
     if (item.empty()) return;
     if (!queue.begun.contains(item)) judge_.Fail(item + " was never pushed");
-    if (!queue.popped.insert(item).second && as_one_redis_)
-      judge_.Fail(item + " is popped twice");
+    if (!queue.popped.insert(item).second) queue.popped_again.push_back(item);
   });
 }
 
@@ -135,6 +138,11 @@ void Queues::SendOne(size_t node) {
 void Queues::LookAtEnd() {
   if (raised_to_.empty()) judge_.Fail("no watched key was ever written");
   for (auto& [key, queue] : queues_) {
+    if (as_one_redis_ && queue.popped_again.size() > queue.moves_in_doubt) {
+      judge_.Fail(absl::StrCat("popped twice from ", key, ": ",
+                               absl::StrJoin(queue.popped_again, " "),
+                               "; moves in doubt: ", queue.moves_in_doubt));
+    }
     std::set<std::string> missing = queue.pushed;
     for (const std::string& item : queue.popped) missing.erase(item);
     bool read = false;

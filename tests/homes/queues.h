@@ -1,11 +1,11 @@
 // Clients of a list, of a sorted set and of a key that they watch, and what
 // must hold of what they are told.
 //
-//   pop      nothing that was not pushed; nothing twice
+//   pop      nothing that was not pushed; nothing twice, but for one for each
+//            move in doubt, which may put back what was popped meanwhile
 //   WATCH    a number that is read, raised and written back is written once
 //   the end  what was pushed is there or was popped, but for one for each pop
-//   whose
-//            answer was lost; every replica's stored order is that of its rows
+//            in doubt; every replica's stored order is that of its rows
 //
 // In a cut with sloppy quorums an item may be popped twice.
 #ifndef DOVETAIL_TESTS_HOMES_QUEUES_H_
@@ -41,7 +41,9 @@ class Queues {
     std::set<std::string> begun;  // to be pushed
     std::set<std::string> pushed;
     std::set<std::string> popped;
+    std::vector<std::string> popped_again;
     size_t lost_pops = 0;
+    size_t moves_in_doubt = 0;
   };
   // nullopt: it may have taken effect. Not called if it has not.
   using Done =
