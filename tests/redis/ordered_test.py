@@ -70,6 +70,7 @@ def compare_costs(client: Client, kind: str, members: int) -> Iterator[str]:
 
 def use_large_key(client: Client, kind: str, members: int) -> Iterator[str]:
     key = f"{{t}}{kind}"
+    client.socket.settimeout(60 + members / 1_000)  # one command removes all
     fill(client, kind, f"{{t}}small-{kind}", SMALL)
     timed(f"a {kind} of {members}", lambda: fill(client, kind, key, members))
     timed("all of it", lambda: read_whole(client, kind, key, members))
