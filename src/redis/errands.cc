@@ -4,10 +4,10 @@
 #include <memory>
 #include <utility>
 
-#include "absl/container/flat_hash_map.h"
 #include "crdt/limits.h"
 #include "replica/hash.h"
 #include "src/redis/commands/call.h"
+#include "src/redis/commands/rows_by_name.h"
 
 namespace dovetail::redis {
 namespace {
@@ -132,14 +132,8 @@ std::vector<const ErrandRow*> AllErrands() {
 }
 
 const ErrandRow* FindErrand(absl::string_view name) {
-  using ByName = absl::flat_hash_map<absl::string_view, const ErrandRow*>;
-  static const ByName& by_name = *[] {
-    auto* const all = new ByName();
-    for (const ErrandRow* row : AllErrands()) all->emplace(row->name, row);
-    return all;
-  }();
-  const auto found = by_name.find(name);
-  return found == by_name.end() ? nullptr : found->second;
+  static const auto& rows = *new RowsByName<ErrandRow>(AllErrands());
+  return rows.Find(name);
 }
 
 bool NeedsLists(const ErrandRow& row) {

@@ -5,10 +5,10 @@
 #include <iterator>
 #include <utility>
 
-#include "absl/container/flat_hash_map.h"
 #include "crdt/string_value.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/receipts.h"
+#include "src/redis/commands/rows_by_name.h"
 #include "src/redis/resp.h"
 
 namespace dovetail::redis {
@@ -113,14 +113,8 @@ const std::vector<const CommandRow*>& AllCommands() {
 }
 
 const CommandRow* FindCommand(absl::string_view name) {
-  using ByName = absl::flat_hash_map<absl::string_view, const CommandRow*>;
-  static const ByName& by_name = *[] {
-    auto* const all = new ByName();
-    for (const CommandRow* row : AllCommands()) all->emplace(row->name, row);
-    return all;
-  }();
-  const auto found = by_name.find(name);
-  return found == by_name.end() ? nullptr : found->second;
+  static const auto& rows = *new RowsByName<CommandRow>(AllCommands());
+  return rows.Find(name);
 }
 
 bool NeedsLists(const CommandRow& row) {

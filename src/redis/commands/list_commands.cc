@@ -151,8 +151,7 @@ Answer LPos(Call& call) {
     if (rank != 0) continue;
     return Refusal(
         "ERR RANK can't be zero: use 1 to start from the first match, 2 from "
-        "the "
-        "second ... or use negative to start from the end of the list");
+        "the second ... or use negative to start from the end of the list");
   }
   DOVETAIL_ASSIGN_OR_RETURN(const Object list, FindList(call));
   DOVETAIL_ASSIGN_OR_RETURN(
