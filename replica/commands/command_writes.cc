@@ -59,6 +59,15 @@ void DropWhatIsDeletedLater(std::vector<Operation>& operations) {
   operations = std::move(kept);
 }
 
+// Of a transaction, which it cannot be part of. It goes last where it can: what
+// comes before it may be the copy that a RENAME has made.
+bool GoesFirst(const std::vector<Operation>& operations, size_t index) {
+  const crdt::ObjectId& object = operations[index].object;
+  return std::any_of(
+      operations.begin() + static_cast<ptrdiff_t>(index) + 1, operations.end(),
+      [&](const Operation& later) { return later.object.key == object.key; });
+}
+
 }  // namespace
 
 size_t BytesOf(const Operation& operation) {
@@ -80,13 +89,17 @@ absl::StatusOr<std::deque<WriteRequest>> CutIntoWrites(
   WriteRequest* open = nullptr;
   size_t bytes = 0;
   size_t leaves = 0;
-  for (Operation& operation : operations) {
+  for (size_t i = 0; i < operations.size(); ++i) {
+    Operation& operation = operations[i];
     std::optional<size_t> its_bytes = BytesOf(operation);
     if (operation.verb == crdt::Verb::kDelete) {
       DOVETAIL_ASSIGN_OR_RETURN(its_bytes, BytesOfDelete(operation, rows));
     }
     if (!its_bytes) {
-      writes.emplace_front().operations.push_back(std::move(operation));
+      const bool first = one_delta && GoesFirst(operations, i);
+      (first ? writes.emplace_front() : writes.emplace_back())
+          .operations.push_back(std::move(operation));
+      if (!one_delta) open = nullptr;
       continue;
     }
     const size_t its_leaves = std::max<size_t>(1, operation.elements.size());

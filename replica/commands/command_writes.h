@@ -16,7 +16,8 @@ namespace dovetail::replica {
 size_t BytesOf(const crdt::Operation& operation);
 
 // Mostly one. The delete of an object that takes several deltas is a write of
-// its own, and comes first; what came before it in that object is left out.
+// its own; what came before it in that object is left out. Beside `one_delta`
+// it comes first if nothing was written before it, or its key is afterwards.
 // Errors: ResourceExhausted if the rest has to be `one_delta` and is too much;
 // those of `rows`.
 absl::StatusOr<std::deque<WriteRequest>> CutIntoWrites(
