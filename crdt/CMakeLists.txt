@@ -12,6 +12,7 @@ add_library(dovetail_crdt STATIC
   expiry.cc
   flag.cc
   hlc.cc
+  hll.cc
   leaf.cc
   map.cc
   mutate.cc
@@ -25,6 +26,7 @@ add_library(dovetail_crdt STATIC
   register.cc
   session.cc
   set.cc
+  sketch.cc
   state_view.cc
   string_value.cc
   text.cc

@@ -47,6 +47,9 @@ class Objects : public StateView {
   // again. It may also change without a reason, as with a new home.
   virtual std::string Watch(const std::string& bucket,
                             const std::string& key) = 0;
+  // How many other owners are known to have all that the connection has written
+  // here. Asking has the others asked.
+  virtual uint32_t CountCopies() = 0;
 
   // From now on it shows what `operation` would leave. Errors: those that it
   // would get when it is written.

@@ -120,6 +120,7 @@ bool PayloadMatches(Type leaf_type, const Payload& payload) {
     case Type::kRemoveSet:
       return std::holds_alternative<Polarity>(payload);
     case Type::kMultiValue:
+    case Type::kHll:
       return std::holds_alternative<Value>(payload);
     case Type::kRegister:
       return std::holds_alternative<Stamped>(payload);
@@ -156,6 +157,7 @@ bool IsVisible(Type leaf_type, const Leaf& leaf) {
       });
     case Type::kRegister:
     case Type::kMultiValue:
+    case Type::kHll:
     case Type::kSet:
     case Type::kGrowSet:
     case Type::kEnableFlag:
@@ -222,6 +224,7 @@ Payload ReadPayload(Reader& in, Type leaf_type) {
     case Type::kRemoveSet:
       return ReadPolarity(in);
     case Type::kMultiValue:
+    case Type::kHll:
       return Value{std::string(in.Bytes(kValueBytesMax))};
     case Type::kRegister:
       return ReadStamped(in);

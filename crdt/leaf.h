@@ -6,7 +6,7 @@
 //
 //   set gset ewflag dwflag   Unit      the dot alone says it
 //   rwset                    Polarity  added or removed
-//   mv                       Value
+//   mv hll                   Value
 //   register                 Stamped   value with the writer's timestamp
 //   counter                  Tally     joins pointwise, the others do not join
 //   string score             Text or Tally

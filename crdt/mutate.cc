@@ -10,6 +10,7 @@
 #include "crdt/dot_codec.h"
 #include "crdt/expiry.h"
 #include "crdt/flag.h"
+#include "crdt/hll.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "crdt/map.h"
@@ -101,6 +102,7 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Dispatch(
   switch (operation_->verb) {
     case Verb::kAdd:
       status = type == Type::kString ? AddToString(*this, place)
+               : type == Type::kHll  ? AddToHll(*this)
                : HasTallies(type)    ? AddToCounter(*this, place)
                : type == Type::kRemoveSet
                    ? RecordElements(*this, place, Polarity::kAdded)
@@ -113,6 +115,7 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Dispatch(
       break;
     case Verb::kWrite:
       status = type == Type::kRegister ? WriteRegister(*this, place)
+               : type == Type::kHll    ? AddToHll(*this)
                : HasTexts(type)        ? WriteString(*this, place)
                                        : WriteMultiValue(*this, place);
       break;

@@ -6,6 +6,7 @@
 #include "crdt/check.h"
 #include "crdt/limits.h"
 #include "crdt/score.h"
+#include "crdt/sketch.h"
 
 namespace dovetail::crdt {
 namespace {
@@ -28,7 +29,7 @@ absl::Status CheckNesting(size_t depth) {
 bool Fits(Verb verb, Type type) {
   switch (verb) {
     case Verb::kAdd:
-      return HasElements(type) || HasTallies(type);
+      return HasElements(type) || HasTallies(type) || type == Type::kHll;
     case Verb::kRemove:
       return type == Type::kSet || type == Type::kRemoveSet;
     case Verb::kClear:
@@ -37,7 +38,7 @@ bool Fits(Verb verb, Type type) {
              HasFields(type) || HasTexts(type);
     case Verb::kWrite:
       return type == Type::kRegister || type == Type::kMultiValue ||
-             HasTexts(type);
+             HasTexts(type) || type == Type::kHll;
     case Verb::kWriteBlind:
       return type == Type::kMultiValue;
     case Verb::kEnable:
@@ -107,6 +108,11 @@ absl::Status CheckArguments(const Operation& operation) {
       }
       if (operation.target_type() == Type::kScore) {
         return CheckWrittenScore(operation.value);
+      }
+      if (operation.target_type() == Type::kHll &&
+          !Sketch::Decode(operation.value)) {
+        return absl::InvalidArgumentError(
+            "not a sketch; a read of an hll gives one");
       }
       return CheckSize("value", operation.value.size(), kValueBytesMax,
                        "kValueBytesMax");

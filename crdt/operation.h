@@ -15,12 +15,13 @@
 namespace dovetail::crdt {
 
 enum class Verb : uint8_t {
-  kAdd,     // set, rwset, gset: `elements`; counter, string, score: `amount`
+  // Set, rwset, gset, hll: `elements`; counter, string, score: `amount`.
+  kAdd,
   kRemove,  // set, rwset: `elements`
-  kClear,   // all but gset, flags and counter: all observed
+  kClear,   // all but gset, flags, counter and hll: all observed
   // Register, mv, string, score: `value`; supersedes what was observed. A
   // string that is an object expires at the time `amount`, as of kExpireAt, or
-  // never.
+  // never. An hll unites the sketch in `value` with its own.
   kWrite,
   kWriteBlind,   // mv: `value`; supersedes nothing
   kEnable,       // ewflag, dwflag

@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "crdt/hll.h"
 #include "crdt/limits.h"
 #include "crdt/position.h"
 #include "crdt/text.h"
@@ -37,7 +38,12 @@ absl::StatusOr<Field> ConsumeField(Type above, absl::string_view& in) {
 
 bool CanHold(Type above, Type type) {
   if (IsOrdered(above)) return type == FieldTypeIn(above);
-  return !IsOrdered(type) && type != Type::kScore;
+  return !IsOrdered(type) && type != Type::kScore && type != Type::kHll;
+}
+
+// The parts of an hll are named as elements are.
+bool EndsInElement(Type leaf_type) {
+  return HasElements(leaf_type) || leaf_type == Type::kHll;
 }
 
 // Takes apart as much as there is, up to a whole leaf path.
@@ -54,9 +60,12 @@ absl::StatusOr<ParsedPath> Parse(Type root, absl::string_view in) {
     parsed.leaf_type = field.type;
     parsed.fields.push_back(std::move(field));
   }
-  if (HasElements(parsed.leaf_type) && !in.empty()) {
+  if (EndsInElement(parsed.leaf_type) && !in.empty()) {
     parsed.element = ConsumeEscaped(in);
     if (!parsed.element) return Malformed("malformed element");
+    if (root == Type::kHll && !IsNameOfPart(*parsed.element)) {
+      return Malformed("no part of an hll");
+    }
     if (parsed.element->size() > kElementBytesMax) {
       return Malformed(absl::StrCat("element is ", parsed.element->size(),
                                     " bytes; the limit is ", kElementBytesMax,
@@ -182,7 +191,7 @@ absl::StatusOr<ParsedPath> ParseLeafPath(Type root, absl::string_view bytes) {
   }
   DOVETAIL_ASSIGN_OR_RETURN(ParsedPath parsed, Parse(root, bytes));
   if (HasFields(parsed.leaf_type)) return Malformed("ends at a map");
-  if (HasElements(parsed.leaf_type) && !parsed.element) {
+  if (EndsInElement(parsed.leaf_type) && !parsed.element) {
     return Malformed("ends before an element");
   }
   return parsed;

@@ -7,6 +7,7 @@
 #include "crdt/check.h"
 #include "crdt/counter.h"
 #include "crdt/expiry.h"
+#include "crdt/hll.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "crdt/operation.h"
@@ -67,6 +68,7 @@ void ShowLeaf(View& view, const Leaf& leaf) {
     case Type::kMap:
     case Type::kSortedSet:
     case Type::kList:
+    case Type::kHll:
     case Type::kExpiry:
       return;
   }
@@ -120,6 +122,12 @@ void Show(const ReadSpec& spec, const Path& place, const PageUnit& unit,
           View& view) {
   if (spec.element) {
     view.flag = view.present = unit.visible;
+    return;
+  }
+  if (view.type == Type::kHll) {  // all of it is one unit
+    Sketch sketch;
+    for (const auto& [path, leaf] : unit.leaves) UniteLeaf(sketch, leaf);
+    view = {view.type, true, false, sketch.Count(), {sketch.Encode()}, {}};
     return;
   }
   for (const auto& [path, leaf] : unit.leaves) {

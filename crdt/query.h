@@ -39,9 +39,9 @@ struct View {
   Type type = Type::kRegister;
   bool present = false;
   bool flag = false;   // ewflag, dwflag; `contains`
-  int64_t number = 0;  // counter, saturated at the ends of int64
+  int64_t number = 0;  // counter, hll; saturated at the ends of int64
   // register, string, score: at most one; mv: all concurrent values in byte
-  // order; sets: the elements in byte order.
+  // order; sets: the elements in byte order; hll: its sketch.
   std::vector<std::string> values;
   std::vector<std::pair<Field, View>> fields;  // map, zset, list; in order
   friend bool operator==(const View&, const View&) = default;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/expiry.h"
+#include "crdt/hll.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "crdt/mutate.h"
@@ -104,7 +105,7 @@ absl::StatusOr<SessionDelta> BuildSessionDelta(
 }
 
 bool NeedsToken(const Operation& operation) {
-  if (operation.observed) return false;
+  if (operation.observed || AddsToHll(operation)) return false;
   switch (operation.verb) {
     case Verb::kAdd:
       // Else the add would stay beside a removal, which wins.

@@ -34,6 +34,8 @@ absl::string_view TypeName(Type type) {
       return "list";
     case Type::kScore:
       return "score";
+    case Type::kHll:
+      return "hll";
     case Type::kExpiry:
       return "expiry";
   }
@@ -50,7 +52,7 @@ std::optional<Type> TypeFromName(absl::string_view name) {
 
 std::optional<Type> TypeFromByte(uint8_t byte) {
   const auto type = static_cast<Type>(byte);
-  if (type < Type::kRegister || type > Type::kScore) return std::nullopt;
+  if (type < Type::kRegister || type > Type::kHll) return std::nullopt;
   return type;
 }
 

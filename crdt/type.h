@@ -25,6 +25,7 @@ enum class Type : uint8_t {
   kSortedSet = 11,  // members with scores (score.h)
   kList = 12,       // values at positions (position.h)
   kScore = 13,      // of the fields of a sorted set, and of nothing else
+  kHll = 14,        // counts different elements (hll.h); never a field
   // Of one leaf of any object, never of an object or a field: when it expires
   // (expiry.h). No name, and no byte that TypeFromByte knows.
   kExpiry = 255,
@@ -34,10 +35,11 @@ enum class Type : uint8_t {
 inline constexpr Type kAllTypes[] = {
     Type::kRegister, Type::kMultiValue, Type::kSet,         Type::kRemoveSet,
     Type::kGrowSet,  Type::kEnableFlag, Type::kDisableFlag, Type::kCounter,
-    Type::kMap,      Type::kString,     Type::kSortedSet,   Type::kList};
+    Type::kMap,      Type::kString,     Type::kSortedSet,   Type::kList,
+    Type::kHll};
 
 // The name users write: register mv set rwset gset ewflag dwflag counter map
-// string zset list score.
+// string zset list score hll.
 absl::string_view TypeName(Type type);
 std::optional<Type> TypeFromName(absl::string_view name);
 std::optional<Type> TypeFromByte(uint8_t byte);

@@ -43,6 +43,7 @@ std::string ToString(const View& view) {
     case Type::kDisableFlag:
       return view.flag ? "true" : "false";
     case Type::kCounter:
+    case Type::kHll:
       return absl::StrCat(view.number);
     case Type::kMap:
       return absl::StrCat(

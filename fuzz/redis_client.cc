@@ -45,6 +45,8 @@ class LoneNode final : public Backend {
   }
   replica::Shard& shard() { return cluster_.at(0); }
   bool receipts = false;
+  bool of_cluster = false;
+  Session* session = nullptr;
 
   bool IsOpen() const override { return true; }
   replica::PartitionId PartitionOf(absl::string_view key) const override {
@@ -57,7 +59,7 @@ class LoneNode final : public Backend {
         run.batch.commands.push_back(command->words);
       }
       tasks_.emplace_back([this, run = std::move(run)] {
-        run.done(cluster_.RunCommands(0, run.partition, run.batch));
+        run.done({{}, cluster_.RunCommands(0, run.partition, run.batch)});
       });
     }
   }
@@ -72,7 +74,18 @@ class LoneNode final : public Backend {
   }
   absl::Status Admit(net::Usage /*usage*/) override { return absl::OkStatus(); }
   net::Gate& gate() override { return gate_; }
-  bool HasLists() const override { return true; }
+  replica::Additions additions() const override {
+    return replica::Additions::kAll;
+  }
+  absl::Status LogIn(const std::string& /*user*/,
+                     const std::string& /*password*/) override {
+    return absl::OkStatus();
+  }
+  void ForEachConnection(Visit visit) override { visit(0, "here", *session); }
+  std::shared_ptr<const SlotMap> slots() override {
+    if (!of_cluster) return nullptr;
+    return std::make_shared<SlotMap>(SlotMap{{{}, {}}, 0, {0, 1}, 1});
+  }
   bool KeepsReceipts() const override { return receipts; }
   Commons& commons() override { return commons_; }
   Channels& channels() override { return channels_; }
@@ -85,6 +98,8 @@ class LoneNode final : public Backend {
   Facts facts() const override {
     Facts facts;
     facts.may_flush = true;
+    facts.replicas = 2;
+    facts.partitions = kPartitions;
     return facts;
   }
 
@@ -108,7 +123,9 @@ class LoneNode final : public Backend {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   dovetail::redis::LoneNode node;
   node.receipts = size % 4 == 0;
+  node.of_cluster = size % 3 == 0;
   dovetail::redis::Session session(node);
+  node.session = &session;
   session.Feed({reinterpret_cast<const char*>(data), size});
   session.EndOfInput();
   for (bool moved = true; moved;) {

@@ -61,6 +61,7 @@ std::string Channel::from() {
 
 std::string Channel::Objection(const Trust& trust, absl::Time now) {
   if (TlsStream* const tls = Tls()) {
+    if (peer() == nullptr) return "";
     if (IsDenied(*trust.denied(), *peer())) return "an admin has denied it";
     return tls->Objection(trust.context(), now);
   }

@@ -78,10 +78,11 @@ class Channel {
     const TlsStream* const tls = Tls();
     return tls == nullptr ? absl::InfiniteFuture() : tls->peer().ends();
   }
-  // Who is at the other end, as a certificate proves. Null: plain.
+  // Who is at the other end, as a certificate proves. Null: plain, or nobody
+  // (EntranceOptions::or_nobody).
   const IdentityName* peer() const {
     const TlsStream* const tls = Tls();
-    return tls == nullptr ? nullptr : &*tls->peer().who();
+    return tls == nullptr || !tls->peer().who() ? nullptr : &*tls->peer().who();
   }
 
  private:

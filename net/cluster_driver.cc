@@ -213,8 +213,8 @@ void ClusterDriver::Impl::Handle(const ClusterEvent::Any& event) {
     events_.on_pause(pause->paused);
   } else if (const auto* opened =
                  std::get_if<ClusterEvent::OpenedForRedis>(&event)) {
-    links_->NeedRedis(opened->lists);
-    if (events_.on_redis) events_.on_redis(opened->lists);
+    links_->NeedRedis(opened->additions);
+    if (events_.on_redis) events_.on_redis(opened->additions);
   } else if (const auto* up = std::get_if<ClusterEvent::Reachable>(&event)) {
     events_.on_up(up->node);
   } else if (const auto* down =

@@ -44,7 +44,7 @@ class ClusterDriver {
     // May be left out.
     std::function<void(const std::vector<replica::RightsRule>&)> on_rights;
     std::function<void(bool paused)> on_pause;
-    std::function<void(bool lists)> on_redis;  // the cluster is opened for it
+    std::function<void(replica::Additions)> on_redis;  // opened for it
     std::function<void(replica::NodeId)> on_up;
     std::function<void(replica::NodeId)> on_down;
     std::function<void(replica::NodeId, std::vector<replica::Message>)>

@@ -80,7 +80,8 @@ void CommandPort::Refuse(HostOutput refusals) {
 
 void CommandPort::OnOutput(HostOutput& output) {
   for (replica::CommandReply& reply : output.commands) {
-    runs_.extract(reply.id).mapped()(std::move(reply.answers));
+    const auto run = runs_.extract(reply.id);
+    run.mapped()(std::move(reply));
   }
   if (listings_.empty()) return;
   std::erase_if(output.replies, [this](replica::ClientReply& reply) {

@@ -22,7 +22,7 @@ namespace dovetail::net {
 
 class CommandPort {
  public:
-  using OnAnswers = std::function<void(replica::CommandAnswers)>;
+  using OnAnswers = std::function<void(replica::CommandReply)>;
   using OnListing = std::function<void(absl::StatusOr<replica::ListReply>)>;
 
   // The references must outlive it.
@@ -31,7 +31,7 @@ class CommandPort {
 
   // Whether the cluster is opened for Redis, as far as this node has heard.
   bool is_open() const { return host_.redis(); }
-  bool has_lists() const { return host_.lists(); }
+  replica::Additions additions() const { return host_.additions(); }
   replica::PartitionId PartitionOf(absl::string_view key) const;
 
   struct Run {

@@ -121,7 +121,7 @@ void Entrance::Impl::OnFirstByte(const GuestPtr& guest) {
 void Entrance::Impl::Greet(const GuestPtr& guest) {
   guest->stream = std::make_shared<TlsStream>(
       std::move(guest->socket), trust_->context(), TlsStream::Side::kAccepted,
-      Expected{roles_, {}, trust_->denied()});
+      Expected{roles_, {}, trust_->denied(), options_.or_nobody});
   guest->stream->Handshake(
       [self = shared_from_this(), guest](const absl::Status& how) {
         if (!guest->gone) self->OnGreeted(guest, how);

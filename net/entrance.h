@@ -27,6 +27,9 @@ struct EntranceOptions {
   // Handshakes at once: many times those of a second within a round trip. For
   // one more the oldest that has said nothing goes, else the oldest.
   size_t waiting_max = 256;
+  // It takes TLS without a certificate, too. Such a channel has no peer, like a
+  // plain one: who gets it has to find out who is there.
+  bool or_nobody = false;
 };
 
 class Entrance {

@@ -73,7 +73,7 @@ class Host::Lane {
              .in_flight_max = host.config_.options.operations_in_flight_max}) {}
 
   absl::Status Open() {
-    if (host_.config_.redis) shard_.OpenForRedis(/*lists=*/false);
+    if (host_.config_.redis) shard_.OpenForRedis(replica::Additions::kNone);
     return shard_.Open(ReadClocks());
   }
   void Start() {
@@ -296,7 +296,7 @@ class Host::Lane {
           queued.source, CostOf(input)};
       shard_.HandleCommands(std::move(*commands), now, now.steady - queued.at);
     } else if (const auto* opened = std::get_if<OpenedForRedis>(&input)) {
-      shard_.OpenForRedis(opened->lists);
+      shard_.OpenForRedis(opened->additions);
     } else if (std::holds_alternative<Fsynced>(input)) {
       shard_.HandleFsynced();
     } else {
@@ -548,10 +548,10 @@ void Host::SetBuckets(std::shared_ptr<const replica::BucketDefaults> buckets) {
   for (const auto& lane : lanes_) lane->Push(NewBuckets{buckets});
 }
 
-void Host::OpenForRedis(bool lists) {
-  for (const auto& lane : lanes_) lane->Push(OpenedForRedis{lists});
+void Host::OpenForRedis(replica::Additions additions) {
+  for (const auto& lane : lanes_) lane->Push(OpenedForRedis{additions});
   redis_ = true;
-  lists_ = lists;
+  additions_ = additions;
 }
 
 void Host::Query(uint32_t shard, std::function<void(Shard&)> query) {

@@ -166,9 +166,9 @@ class Host {
   // The properties of buckets have changed. Never dropped.
   void SetBuckets(std::shared_ptr<const replica::BucketDefaults> buckets);
   // The cluster is opened for clients of Redis. Never dropped.
-  void OpenForRedis(bool lists);
+  void OpenForRedis(replica::Additions additions);
   bool redis() const { return redis_; }
-  bool lists() const { return lists_; }
+  replica::Additions additions() const { return additions_; }
   // Runs `query` on the shard's thread between two turns, after all that peers
   // sent before it; clients' requests may still be waiting.
   void Query(uint32_t shard, std::function<void(replica::Shard&)> query);
@@ -203,7 +203,7 @@ class Host {
   const OnFatal on_fatal_;
   std::atomic<bool> fatal_told_ = false;
   std::atomic<bool> redis_;
-  std::atomic<bool> lists_ = false;
+  std::atomic<replica::Additions> additions_ = replica::Additions::kNone;
   std::vector<std::unique_ptr<Lane>> lanes_;
   std::unique_ptr<Syncer> syncer_;
   std::atomic<uint64_t> requests_refused_{0};

@@ -42,7 +42,7 @@ struct NewBuckets {
 };
 struct Fsynced {};
 struct OpenedForRedis {
-  bool lists = false;
+  replica::Additions additions = replica::Additions::kNone;
 };
 using ShardTask = std::function<void(replica::Shard&)>;
 using Input =

@@ -37,9 +37,8 @@ constexpr absl::Duration kLookForData = absl::Seconds(1);
 constexpr size_t kPlainClientsShown = 20;
 
 uint64_t WallMs() {
-  const int64_t ms =
-      absl::ToUnixMillis(absl::FromChrono(std::chrono::system_clock::now()));
-  return static_cast<uint64_t>(std::max<int64_t>(0, ms));
+  const absl::Time now = absl::FromChrono(std::chrono::system_clock::now());
+  return static_cast<uint64_t>(std::max<int64_t>(0, absl::ToUnixMillis(now)));
 }
 
 }  // namespace
@@ -222,7 +221,8 @@ absl::Status Node::Impl::StartCluster() {
                                        ? ToString(rpc_->endpoint())
                                        : config_.client_address,
                  .zone = config_.zone,
-                 .region = config_.region};
+                 .region = config_.region,
+                 .redis_address = config_.redis_address};
   config.listen = config_.peer_listen;
   config.config = config_.config;
   config.peers = config_.peers;
@@ -255,7 +255,7 @@ absl::Status Node::Impl::StartCluster() {
           i, [paused](replica::Shard& shard) { shard.PauseTransfers(paused); });
     }
   };
-  events.on_redis = [this](bool lists) { host_->OpenForRedis(lists); };
+  events.on_redis = [this](auto additions) { host_->OpenForRedis(additions); };
   events.on_messages = [this](NodeId from, auto messages) {
     host_->Deliver(from, std::move(messages));
   };

@@ -30,7 +30,7 @@ absl::Status CheckGreeting(const PeerHello& hello, const PeerHello& self,
                      "that this cluster has given: upgrade it"));
   }
   if ((needs.redis && !hello.knows_redis) ||
-      (needs.lists && !hello.knows_lists)) {
+      (needs.lists && !hello.knows_lists) || (needs.hll && !hello.knows_hll)) {
     return absl::FailedPreconditionError(
         absl::StrCat("node ", Shown(hello.name),
                      " runs an earlier release, and this cluster is open for "

@@ -62,8 +62,10 @@ class PeerLinks::Impl : public std::enable_shared_from_this<PeerLinks::Impl> {
   }
   const Endpoint& endpoint() const { return listener_->endpoint(); }
   void NeedRights() { config_.needs_rights = true; }
-  void NeedRedis(bool lists) {
-    config_.needs = {.redis = true, .lists = lists};
+  void NeedRedis(replica::Additions additions) {
+    config_.needs = {.redis = true,
+                     .lists = additions >= replica::Additions::kLists,
+                     .hll = additions >= replica::Additions::kHll};
   }
   void Publish(const Publication& publication);
 
@@ -199,10 +201,12 @@ std::shared_ptr<OutgoingLink> PeerLinks::Impl::MakeOutgoing(NodeId id) {
 void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
   Peer& peer = Get(id);
   peer.client_address = hello.client_address;
+  peer.redis_address = hello.redis_address;
   peer.incarnation = hello.incarnation;
   peer.knows = {hello.answers_rolls,  hello.answers_follows,
                 hello.knows_abridged, hello.knows_seals,
-                hello.knows_redis,    hello.knows_lists};
+                hello.knows_redis,    hello.knows_lists,
+                hello.knows_hll};
   peer.knows_rights = hello.knows_rights;
   UpdateUp(peer, "");
 }
@@ -526,7 +530,9 @@ absl::Time PeerLinks::identity_ends(NodeId peer) const {
                           : known->outgoing->identity_ends();
 }
 void PeerLinks::NeedRights() { impl_->NeedRights(); }
-void PeerLinks::NeedRedis(bool lists) { impl_->NeedRedis(lists); }
+void PeerLinks::NeedRedis(replica::Additions additions) {
+  impl_->NeedRedis(additions);
+}
 void PeerLinks::Publish(const Publication& publication) {
   impl_->Publish(publication);
 }
@@ -540,6 +546,10 @@ bool PeerLinks::knows_rights(NodeId peer) const {
 std::string PeerLinks::client_address(NodeId peer) const {
   const Peer* known = impl_->Find(peer);
   return known == nullptr ? "" : known->client_address;
+}
+std::string PeerLinks::redis_address(NodeId peer) const {
+  const Peer* known = impl_->Find(peer);
+  return known == nullptr ? "" : known->redis_address;
 }
 const Endpoint& PeerLinks::endpoint() const { return impl_->endpoint(); }
 

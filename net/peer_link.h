@@ -139,7 +139,7 @@ class PeerLinks {
 
   // From now on: needs_rights, needs.
   void NeedRights();
-  void NeedRedis(bool lists);
+  void NeedRedis(replica::Additions additions);
 
   // What this node carries, for the peers: it goes out with each keepalive
   // from now on.
@@ -150,6 +150,7 @@ class PeerLinks {
   PeerLinkStats stats(replica::NodeId peer) const;
   // Where clients reach `peer`, as it said last; empty before it was greeted.
   std::string client_address(replica::NodeId peer) const;
+  std::string redis_address(replica::NodeId peer) const;
   // When the certificate ends that it showed; never, if the link is plain.
   absl::Time identity_ends(replica::NodeId peer) const;
   // The actor of its process, as it said last; 0 before it was greeted.

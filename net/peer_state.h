@@ -40,6 +40,7 @@ struct Peer {
   uint64_t replaced_at = 0;  // in ticks
   // As it said last.
   std::string client_address;
+  std::string redis_address;
   crdt::ActorId incarnation{};
   replica::PeerKnows knows;
   bool knows_rights = false;

@@ -11,12 +11,14 @@ namespace dovetail::net {
 
 void OpenForRedis(ClusterDriver& cluster, CommandPort& port,
                   std::function<void(absl::Status)> done) {
-  if (cluster.cluster().config().lists) return done(absl::OkStatus());
+  if (cluster.cluster().config().additions == replica::Additions::kAll) {
+    return done(absl::OkStatus());
+  }
   const auto check_members = [&cluster] {
     return CheckAllKnow(
         cluster.cluster(), cluster.now(), "all that clients of Redis need",
         [&](replica::NodeId node) {
-          return cluster.links().up(node) && cluster.links().knows(node).lists;
+          return cluster.links().up(node) && cluster.links().knows(node).hll;
         });
   };
   if (absl::Status known = check_members(); !known.ok()) return done(known);

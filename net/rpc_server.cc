@@ -91,7 +91,7 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
   const MemoryNumbers& memory() const { return serving_.memory.numbers(); }
   const RateNumbers& rates() const { return serving_.rates.numbers(); }
   std::vector<std::string> PlainClients(size_t max) const;
-  Gate GateOf(Channel& channel);
+  Gate GateOf(Channel& channel, const IdentityName* identity);
   ClientShares& shares() { return shares_; }
   absl::Status Admit(const ClientShare& client, Usage usage);
 
@@ -152,9 +152,10 @@ struct RpcServer::Impl::Connection {
                     }}),
         network(stream, capnp::rpc::twoparty::Side::SERVER,
                 ReaderOptionsFor(kClientFrameBytesMax)),
-        rpc(capnp::makeRpcServer(network,
-                                 MakeService(impl.serving_, owed, share,
-                                             impl.GateOf(stream.channel())))) {
+        rpc(capnp::makeRpcServer(
+            network, MakeService(impl.serving_, owed, share,
+                                 impl.GateOf(stream.channel(),
+                                             stream.channel().peer())))) {
     ++share->connections;
     rpc.setFlowLimit(impl.serving_.options.connection_in_flight_bytes_max /
                      sizeof(capnp::word));
@@ -295,13 +296,12 @@ void RpcServer::Impl::OnChannel(Channel channel) {
   connections_.add(gone.attach(kj::mv(connection)));
 }
 
-Gate RpcServer::Impl::GateOf(Channel& channel) {
+Gate RpcServer::Impl::GateOf(Channel& channel, const IdentityName* identity) {
   const std::string where = channel.from();
   // Who comes is in the hands of whoever issues identities, so that these are
   // few enough to count by.
-  const std::string who =
-      channel.peer() == nullptr ? "" : ToString(*channel.peer());
-  return Gate(channel.peer(), serving_.backend.rules,
+  const std::string who = identity == nullptr ? "" : ToString(*identity);
+  return Gate(identity, serving_.backend.rules,
               [this, where, who](const std::string& line) {
                 if (trust_ == nullptr) return;
                 audit_.Say(
@@ -455,9 +455,11 @@ size_t RpcServer::connections() const { return impl_->connections(); }
 const MemoryNumbers& RpcServer::memory() const { return impl_->memory(); }
 const RateNumbers& RpcServer::rates() const { return impl_->rates(); }
 
-Gate RpcServer::GateOf(Channel& channel) { return impl_->GateOf(channel); }
-std::shared_ptr<ClientShare> RpcServer::ShareOf(const Channel& channel) {
-  return impl_->shares().Of(channel.peer());
+Gate RpcServer::GateOf(Channel& channel, const IdentityName* who) {
+  return impl_->GateOf(channel, who);
+}
+std::shared_ptr<ClientShare> RpcServer::ShareOf(const IdentityName* who) {
+  return impl_->shares().Of(who);
 }
 absl::Status RpcServer::Admit(const ClientShare& client, Usage usage) {
   return impl_->Admit(client, usage);

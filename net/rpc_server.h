@@ -149,8 +149,9 @@ class RpcServer {
 
   // For clients of another protocol (src/redis/): an identity has the same
   // rights, share and limits there as here.
-  Gate GateOf(Channel& channel);
-  std::shared_ptr<ClientShare> ShareOf(const Channel& channel);
+  // `who`: null for a plain connection.
+  Gate GateOf(Channel& channel, const IdentityName* who);
+  std::shared_ptr<ClientShare> ShareOf(const IdentityName* who);
   // Counts what `client` is about to send to the shards. Errors:
   // ResourceExhausted, with a hint when to ask again; then it is not counted.
   absl::Status Admit(const ClientShare& client, Usage usage);

@@ -8,7 +8,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/string_view.h"
 #include "crdt/command_set.h"
+#include "crdt/dot.h"
 #include "replica/ids.h"
 #include "replica/request.h"
 
@@ -17,6 +20,15 @@ namespace dovetail::replica {
 // Of the words in one batch, with kWordBytes for each; and of its answers.
 inline constexpr size_t kCommandBatchBytesMax = 8 << 20;
 inline constexpr size_t kWordBytes = 32;
+// Of CommandBatch::own_writes.
+inline constexpr size_t kOwnWritesMax = 8;
+
+// What is on its way from one partition to another lies under such a key
+// (src/redis/commands/parcels.h). Commands alone write there.
+inline constexpr absl::string_view kParcelPrefix = "dovetail:parcel:";
+inline bool IsParcel(absl::string_view key) {
+  return absl::StartsWith(key, kParcelPrefix);
+}
 
 // Commands on keys of one partition, to be run in this order.
 struct CommandBatch {
@@ -31,6 +43,9 @@ struct CommandBatch {
   // with `first_whole`, never before the first.
   size_t answer_bytes_max = kCommandBatchBytesMax / 2;
   bool first_whole = true;
+  // What its connection has written here, as the replies had it. A home that
+  // lacks any of it runs nothing.
+  std::vector<crdt::DotRun> own_writes = {};
   friend bool operator==(const CommandBatch&, const CommandBatch&) = default;
 };
 size_t BytesOf(const crdt::Words& words);
@@ -50,9 +65,19 @@ struct CommandRequest {
 // (maybe.h).
 using CommandAnswers = std::vector<absl::StatusOr<std::string>>;
 
+// What comes of CommandBatch::own_writes, and for those of the next batch.
+struct OwnWrites {
+  bool lacking = false;  // then all answers are errors, and nothing was done
+  // Events of the home up to the last that the batch has made, if the owners
+  // have confirmed these. Else none.
+  crdt::DotRun made = {};
+  friend bool operator==(const OwnWrites&, const OwnWrites&) = default;
+};
+
 struct CommandReply {
   RequestId id{};
   CommandAnswers answers;
+  OwnWrites own_writes = {};
 };
 
 }  // namespace dovetail::replica

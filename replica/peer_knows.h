@@ -3,7 +3,12 @@
 #ifndef DOVETAIL_REPLICA_PEER_KNOWS_H_
 #define DOVETAIL_REPLICA_PEER_KNOWS_H_
 
+#include <cstdint>
+
 namespace dovetail::replica {
+
+// What later releases have added to the door for Redis. Each has all before it.
+enum class Additions : uint8_t { kNone, kLists, kHll, kAll = kHll };
 
 struct PeerKnows {
   bool rolls = false;     // RollQuestion
@@ -12,10 +17,11 @@ struct PeerKnows {
   bool seals = false;     // seal.h
   bool redis = false;     // strings, slots, CommandMessage
   bool lists = false;     // zsets, lists and their commands; publications
+  bool hll = false;       // it, parcels, their commands; a connection's writes
 
   // What a node of this release knows.
   static constexpr PeerKnows All() {
-    return {true, true, true, true, true, true};
+    return {true, true, true, true, true, true, true};
   }
 };
 

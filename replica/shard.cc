@@ -491,9 +491,9 @@ void Shard::HandleBuckets(std::shared_ptr<const BucketDefaults> buckets) {
 
 bool Shard::LeaveHomes() { return state_->commands.Leave(); }
 
-void Shard::OpenForRedis(bool lists) {
+void Shard::OpenForRedis(Additions additions) {
   state_->core.redis = true;
-  state_->core.lists = lists;
+  state_->core.additions = additions;
 }
 
 void Shard::StartSync(NodeId peer, Now now) {

@@ -119,8 +119,8 @@ class Shard {
   void HandlePlacement(Placement placement, Now now);
   // The properties of buckets have changed, for requests that come from now on.
   void HandleBuckets(std::shared_ptr<const BucketDefaults> buckets);
-  // The cluster is opened for clients of Redis (ClusterConfig::redis, ::lists).
-  void OpenForRedis(bool lists = true);
+  // The cluster is opened for clients of Redis (ClusterConfig::redis).
+  void OpenForRedis(Additions additions = Additions::kAll);
   // The node is about to stop, so it passes commands on to other owners, and
   // their senders learn of these. Returns whether none is under way, and none
   // has come since the last call: then nobody is left in doubt by the stop.

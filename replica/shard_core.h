@@ -69,7 +69,7 @@ struct ShardCore {
   // The cluster is opened for clients of Redis: all of its members know strings
   // and commands, and the keys of their databases are placed by slot.
   bool redis = false;
-  bool lists = false;  // and sorted sets and lists
+  Additions additions = Additions::kNone;
   PartitionId PartitionOf(absl::string_view bucket,
                           absl::string_view key) const {
     return replica::PartitionOf(bucket, key, placement.partitions(), redis);

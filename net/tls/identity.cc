@@ -73,14 +73,15 @@ absl::Status CheckChain(const Identity& identity) {
 }
 
 // Who may read it besides its owner.
-absl::Status CheckMode(const std::string& path, const struct stat& file) {
+absl::Status CheckMode(const std::string& path, const struct stat& file,
+                       absl::string_view holds) {
   const mode_t others = file.st_mode & 0077;
   const bool of_root = file.st_uid == 0 && (others & ~0040u) == 0;
   if (others == 0 || of_root) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrFormat(
-      "%s holds a private key, and others may read or change it (mode %04o): "
+      "%s holds %s, and others may read or change it (mode %04o): "
       "run `chmod 600 %s`",
-      path, file.st_mode & 07777, path));
+      path, holds, file.st_mode & 07777, path));
 }
 
 }  // namespace
@@ -205,20 +206,22 @@ absl::StatusOr<Identity> ParseIdentity(absl::string_view pem) {
   return identity;
 }
 
-absl::StatusOr<Identity> ReadIdentity(const std::string& path) {
-  const auto failed = [&path](absl::string_view what) {
+absl::StatusOr<std::string> ReadSecretFile(const std::string& path,
+                                           absl::string_view what,
+                                           absl::string_view holds) {
+  const auto failed = [&](absl::string_view why) {
     return absl::FailedPreconditionError(
-        absl::StrCat("cannot read the identity ", path, ": ", what));
+        absl::StrCat("cannot read ", what, " ", path, ": ", why));
   };
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   if (fd < 0) return failed(std::strerror(errno));
   struct stat file {};
-  std::string pem(kIdentityBytesMax + 1, '\0');
+  std::string bytes(kIdentityBytesMax + 1, '\0');
   size_t size = 0;
   ssize_t got = ::fstat(fd, &file) == 0 ? 1 : -1;
   const bool regular = S_ISREG(file.st_mode);
-  while (regular && got > 0 && size < pem.size()) {
-    got = ::read(fd, pem.data() + size, pem.size() - size);
+  while (regular && got > 0 && size < bytes.size()) {
+    got = ::read(fd, bytes.data() + size, bytes.size() - size);
     if (got > 0) size += static_cast<size_t>(got);
   }
   const int error = errno;
@@ -229,8 +232,14 @@ absl::StatusOr<Identity> ReadIdentity(const std::string& path) {
     return failed(absl::StrCat("it is larger than ", kIdentityBytesMax,
                                " bytes (kIdentityBytesMax)"));
   }
-  DOVETAIL_RETURN_IF_ERROR(CheckMode(path, file));
-  pem.resize(size);
+  DOVETAIL_RETURN_IF_ERROR(CheckMode(path, file, holds));
+  bytes.resize(size);
+  return bytes;
+}
+
+absl::StatusOr<Identity> ReadIdentity(const std::string& path) {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      std::string pem, ReadSecretFile(path, "the identity", "a private key"));
   auto identity = ParseIdentity(pem);
   OPENSSL_cleanse(pem.data(), pem.size());
   if (identity.ok()) return identity;

@@ -75,6 +75,11 @@ absl::StatusOr<Identity> ParseIdentity(absl::string_view pem);
 // than its owner can read it. A group may read the file of root: that is how
 // secrets are mounted.
 absl::StatusOr<Identity> ReadIdentity(const std::string& path);
+// The bytes of that or another file with secrets, by the same rules and with
+// the same limit. `what` it is and what it `holds` are for errors.
+absl::StatusOr<std::string> ReadSecretFile(const std::string& path,
+                                           absl::string_view what,
+                                           absl::string_view holds);
 
 }  // namespace dovetail::net
 

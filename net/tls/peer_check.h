@@ -24,6 +24,8 @@ struct Expected {
   std::vector<Role> roles;          // empty: all
   std::optional<std::string> name;  // whom the dialler wants, if it knows
   std::shared_ptr<const Denied> denied = nullptr;  // null: nobody
+  // Who connects need not show a certificate, and is then nobody.
+  bool or_nobody = false;
 };
 
 class PeerCheck {
@@ -35,6 +37,7 @@ class PeerCheck {
   // verdict. Returns whether the handshake may go on.
   bool OnCertificate(bool valid, X509_STORE_CTX* chain);
 
+  bool needs_certificate() const { return !expected_.or_nobody; }
   // Nullopt until a certificate was taken.
   const std::optional<IdentityName>& who() const { return who_; }
   absl::Time ends() const { return ends_; }

@@ -132,8 +132,11 @@ TlsStream::TlsStream(Socket socket, std::shared_ptr<const TlsContext> context,
   SSL_set_app_data(ssl_.get(), &check_);
   SSL_set_msg_callback(ssl_.get(), OnMessage);
   SSL_set_msg_callback_arg(ssl_.get(), this);
-  SSL_set_verify(ssl_.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
-                 Check);
+  SSL_set_verify(
+      ssl_.get(),
+      SSL_VERIFY_PEER |
+          (check_.needs_certificate() ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+      Check);
   if (side == Side::kAccepted) {
     SSL_set_accept_state(ssl_.get());
   } else {

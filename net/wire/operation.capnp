@@ -25,6 +25,7 @@ enum ObjectType {
   sortedSet @11;  # a map of scores, by member
   list @12;       # a map of registers, by position (docs/formats.md)
   score @13;      # written as a decimal number; increments are millionths
+  hll @14;        # added to as a set, read as a counter; its value is a sketch
 }
 
 struct Object {

@@ -74,6 +74,11 @@ struct Hello {
   # It understands sorted sets, lists, `published`, the commands that came with
   # them, and a configuration that is opened for these.
   knowsLists @20 :Bool;
+  # It understands the type hll, parcels, the commands that came with them, the
+  # writes of a connection in `commands`, and a configuration that has all that.
+  knowsHll @21 :Bool;
+  # HOST:PORT for clients of Redis Cluster; empty if it takes none.
+  redisAddress @22 :Text;
 }
 
 # What a client of Redis has published, for the subscribers at the receiver.

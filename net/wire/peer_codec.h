@@ -55,6 +55,9 @@ struct PeerHello {
   bool knows_seals = true;      // replica/seal.h
   bool knows_redis = true;      // PeerKnows::redis
   bool knows_lists = true;      // PeerKnows::lists
+  bool knows_hll = true;        // PeerKnows::hll
+  // For clients of Redis Cluster; empty: it takes none.
+  std::string redis_address = {};
   friend bool operator==(const PeerHello&, const PeerHello&) = default;
 };
 struct PeerRefusal {

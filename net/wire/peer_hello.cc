@@ -24,6 +24,8 @@ void EncodeHello(const PeerHello& hello, peer_wire::Hello::Builder out) {
   out.setKnowsSeals(hello.knows_seals);
   out.setKnowsRedis(hello.knows_redis);
   out.setKnowsLists(hello.knows_lists);
+  out.setKnowsHll(hello.knows_hll);
+  out.setRedisAddress(AsText(hello.redis_address));
   out.setReplaces(hello.replaces);
   out.setKnowsRights(hello.knows_rights);
 }
@@ -60,6 +62,10 @@ absl::StatusOr<PeerHello> DecodeHello(peer_wire::Hello::Reader in) {
   hello.knows_seals = in.getKnowsSeals();
   hello.knows_redis = in.getKnowsRedis();
   hello.knows_lists = in.getKnowsLists();
+  hello.knows_hll = in.getKnowsHll();
+  DOVETAIL_ASSIGN_OR_RETURN(
+      hello.redis_address,
+      DecodeText(in.getRedisAddress(), "an address", kAddressBytesMax));
   hello.replaces = in.getReplaces();
   hello.knows_rights = in.getKnowsRights();
   return hello;

@@ -322,14 +322,14 @@ void Cluster::OnChanged(bool new_ring, std::optional<NodeId> but,
   }
   TellBuckets();
   TellRights();
-  if (config_.redis != told_redis_ || config_.lists != told_lists_) {
+  if (config_.redis != told_redis_ || config_.additions != told_additions_) {
     told_redis_ = config_.redis;
-    told_lists_ = config_.lists;
-    events_.push_back(ClusterEvent::OpenedForRedis{told_lists_});
-    Log(told_lists_
+    told_additions_ = config_.additions;
+    events_.push_back(ClusterEvent::OpenedForRedis{told_additions_});
+    Log(told_additions_ == Additions::kAll
             ? "the cluster is open for clients of Redis"
-            : "the cluster is open for Redis, but for no lists, sorted "
-              "sets, pub/sub and scripts; see dovetail cluster enable-redis");
+            : "the cluster is open for Redis, but not for all commands of this "
+              "release; see dovetail cluster enable-redis");
   }
   if (config_.transfers.paused != told_paused_) {
     told_paused_ = config_.transfers.paused;

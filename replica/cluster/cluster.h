@@ -81,9 +81,9 @@ struct ClusterEvent {
   struct PauseTransfers {
     bool paused = false;
   };
-  // ClusterConfig::redis or ::lists has become true, or is at the start.
+  // ClusterConfig::redis or ::additions has grown; and at the start.
   struct OpenedForRedis {
-    bool lists = false;
+    Additions additions = Additions::kNone;
   };
   // Repeated when a link comes up again.
   struct Reachable {
@@ -285,7 +285,7 @@ class Cluster {
   LoadTable loads_;
   bool told_paused_ = false;
   bool told_redis_ = false;
-  bool told_lists_ = false;
+  Additions told_additions_ = Additions::kNone;
   std::vector<RightsRule> told_rights_;
   bool unsaved_ = false;
   std::vector<ClusterEvent::Any> events_;

@@ -18,8 +18,7 @@ constexpr uint8_t kNoRing = 0;
 constexpr uint8_t kRingAlone = 1;
 constexpr uint8_t kRingAndBefore = 2;
 // One of them may stand before these.
-constexpr uint8_t kOpenedForRedis = 0x52;
-constexpr uint8_t kOpenedForLists = 0x53;
+constexpr uint8_t kOpenedForRedis = 0x52;  // plus its Additions
 
 void AppendId(crdt::Writer& out, NodeId id) {
   out.Fixed64(static_cast<uint64_t>(id));
@@ -479,7 +478,10 @@ ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
     result.changed = true;
   }
   if (theirs.redis && !mine.redis) mine.redis = result.changed = true;
-  if (theirs.lists && !mine.lists) mine.lists = result.changed = true;
+  if (mine.additions < theirs.additions) {
+    mine.additions = theirs.additions;
+    result.changed = true;
+  }
   if (mine.transfers < theirs.transfers) {
     mine.transfers = theirs.transfers;
     result.changed = true;
@@ -491,7 +493,9 @@ std::string EncodeClusterConfig(const ClusterConfig& config) {
   std::string bytes;
   crdt::Writer out(&bytes);
   out.Byte(crdt::kCodecVersion);
-  if (config.redis) out.Byte(config.lists ? kOpenedForLists : kOpenedForRedis);
+  if (config.redis) {
+    out.Byte(kOpenedForRedis + static_cast<uint8_t>(config.additions));
+  }
   if (config.ring.has_value()) {
     out.Byte(config.ring->before().has_value() ? kRingAndBefore : kRingAlone);
     AppendCommittedRing(out, *config.ring);
@@ -520,9 +524,12 @@ absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
   in.ExpectVersion();
   ClusterConfig config;
   uint8_t rings = in.Byte();
-  config.lists = rings == kOpenedForLists;
-  config.redis = config.lists || rings == kOpenedForRedis;
-  if (config.redis) rings = in.Byte();
+  const auto additions = static_cast<Additions>(rings - kOpenedForRedis);
+  config.redis = rings >= kOpenedForRedis && additions <= Additions::kAll;
+  if (config.redis) {
+    config.additions = additions;
+    rings = in.Byte();
+  }
   if (rings > kRingAndBefore) in.Fail("an unknown kind of ring");
   if (rings != kNoRing && in.ok()) {
     config.ring = ReadCommittedRing(in, rings == kRingAndBefore);

@@ -40,6 +40,7 @@
 #include "replica/cluster/stamp.h"
 #include "replica/cluster/transfer_switch.h"
 #include "replica/ids.h"
+#include "replica/peer_knows.h"
 #include "replica/ring_stamp.h"
 
 namespace dovetail::replica {
@@ -192,8 +193,7 @@ struct ClusterConfig {
   // Opened for clients of Redis, which is for ever: there are strings, and the
   // keys of their databases are placed by slot (replica/hash.h).
   bool redis = false;
-  // And then for sorted sets, lists, pub/sub and scripts, which came later.
-  bool lists = false;
+  Additions additions = Additions::kNone;  // and for these; it only grows
 
   uint64_t epoch() const { return ring.has_value() ? ring->epoch() : 0; }
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;

@@ -152,7 +152,8 @@ void Cluster::PauseTransfers(bool paused, uint64_t wall_ms,
 }
 
 void Cluster::OpenForRedis(absl::Duration now) {
-  config_.redis = config_.lists = true;
+  config_.redis = true;
+  config_.additions = Additions::kAll;
   OnChanged(/*new_ring=*/false, std::nullopt, now);
 }
 

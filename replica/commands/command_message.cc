@@ -61,6 +61,19 @@ ReadTicket ReadTicketOf(Reader& in) {
   return {crdt::ActorId{in.Fixed64()}, in.Varint()};
 }
 
+void AppendRun(Writer& out, const crdt::DotRun& run) {
+  out.Fixed64(crdt::ActorBits(run.actor));
+  out.Varint(run.first);
+  out.Varint(run.count);
+}
+
+crdt::DotRun ReadRunOfWrites(Reader& in) {
+  const crdt::DotRun run{crdt::ActorId{in.Fixed64()}, ReadNumber(in),
+                         ReadNumber(in)};
+  if (run.first == 0 || run.count == 0) in.Fail("a run without events");
+  return run;
+}
+
 void Append(Writer& out, const HomeCall& call) {
   AppendTerm(out, call.term);
   AppendRingStamp(out, call.ring);
@@ -110,6 +123,7 @@ void Append(Writer& out, const PassedCommands& passed) {
     out.Varint(words.size());
     for (const std::string& word : words) out.Bytes(word);
   }
+  for (const crdt::DotRun& run : batch.own_writes) AppendRun(out, run);
 }
 
 CommandBatch ReadBatch(Reader& in) {
@@ -129,6 +143,10 @@ CommandBatch ReadBatch(Reader& in) {
       if (bytes > kCommandBatchBytesMax) in.Fail("the commands are too long");
     }
     if (words.empty()) in.Fail("a command has no name");
+  }
+  while (in.ok() && in.remaining() > 0 &&
+         batch.own_writes.size() < kOwnWritesMax) {
+    batch.own_writes.push_back(ReadRunOfWrites(in));
   }
   return batch;
 }
@@ -154,6 +172,9 @@ void Append(Writer& out, const CommandsDone& done) {
     out.Byte(MayHaveTakenEffect(status) ? 1 : 0);
     AppendTime(out, RetryAfterOf(status).value_or(absl::ZeroDuration()));
   }
+  if (done.own_writes == OwnWrites()) return;
+  out.Byte(done.own_writes.lacking ? 1 : 0);
+  if (!done.own_writes.lacking) AppendRun(out, done.own_writes.made);
 }
 
 absl::StatusOr<std::string> ReadOneAnswer(Reader& in) {
@@ -175,6 +196,9 @@ CommandsDone ReadDone(Reader& in) {
   for (size_t i = 0; i < answers && in.ok(); ++i) {
     done.answers.push_back(ReadOneAnswer(in));
   }
+  if (!in.ok() || in.remaining() == 0) return done;
+  done.own_writes.lacking = ReadFlag(in);
+  if (!done.own_writes.lacking) done.own_writes.made = ReadRunOfWrites(in);
   return done;
 }
 

@@ -83,12 +83,15 @@ struct CommandsDone {
   bool goes_on = false;  // no answers yet, but they are being worked on
   NodeId home{};         // where they ran, or were given up
   CommandAnswers answers = {};
+  OwnWrites own_writes = {};
   friend bool operator==(const CommandsDone&, const CommandsDone&) = default;
 };
 
 using CommandWord =
     std::variant<HomeCall, HomeAnswer, PassedCommands, CommandsDone>;
 
+// Own writes, where there are any, are only for who knows them
+// (PeerKnows::hll).
 CommandMessage Encode(const CommandWord& word);
 // Errors: InvalidArgument.
 absl::StatusOr<CommandWord> Decode(const CommandMessage& message);

@@ -115,6 +115,7 @@ void CommandRouter::Route(uint64_t sequence, Job& job) {
   job.receiver = core_.peers_up.at(job.to);
   job.number = ++numbers_[{job.partition, job.receiver}];
   job.patience.deadline += kWayBack;
+  if (!core_.Knows(job.to).hll) job.batch.own_writes.clear();
   ++core_.stats.commands_passed;
   Pass(sequence, job);
 }
@@ -188,6 +189,7 @@ void CommandRouter::OnDone(NodeId from, CommandsDone done) {
     return alarms_.Set(sequence, job.patience, job.patience.next);
   }
   homes_.HeardOf(job.partition, done.home);
+  job.own_writes = done.own_writes;
   End(sequence, job, std::move(done.answers), done.home);
 }
 
@@ -250,20 +252,25 @@ void CommandRouter::BeforeCommit() {
 
 void CommandRouter::AfterCommit(Output& output) {
   homes_.OnTurnCommitted();
-  for (auto& [sequence, answers] : runner_.Finish(output)) {
-    End(sequence, jobs_.at(sequence), std::move(answers), core_.identity.self);
+  for (CommandRunner::Done& done : runner_.Finish(output)) {
+    Job& job = jobs_.at(done.id);
+    job.own_writes = done.own_writes;
+    End(done.id, job, std::move(done.answers), core_.identity.self);
   }
   for (const uint64_t sequence : std::exchange(done_, {})) {
     Job job = std::move(jobs_.extract(sequence).mapped());
     if (!job.from) {
-      output.commands.push_back({job.id, std::move(job.answers)});
+      output.commands.push_back(
+          {job.id, std::move(job.answers), job.own_writes});
       continue;
     }
     under_way_.erase({job.partition, job.ticket});
+    if (!core_.Knows(*job.from).hll) job.own_writes = {};
     output.messages.push_back(
         {*job.from,
-         {job.partition, Encode(CommandsDone{job.ticket, false, job.home,
-                                             std::move(job.answers)})}});
+         {job.partition,
+          Encode(CommandsDone{job.ticket, false, job.home,
+                              std::move(job.answers), job.own_writes})}});
   }
 }
 

@@ -71,6 +71,7 @@ class CommandRouter final : public ShardPart {
     crdt::ActorId receiver{};
     uint64_t number = 0;
     CommandAnswers answers;
+    OwnWrites own_writes;
     NodeId home{};
   };
 

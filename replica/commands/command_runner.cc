@@ -19,6 +19,8 @@ constexpr size_t kOpenBytesMax = 32 << 20;
 // Who has asked may have gone, and a change may pass by a home that is
 // replaced.
 constexpr absl::Duration kParkedMax = absl::Seconds(1);
+// If they come at all: owners that meet again sync at once.
+constexpr absl::Duration kOwnWritesComeWithin = absl::Milliseconds(250);
 
 void Fail(CommandAnswers& answers, size_t first, size_t end,
           const absl::Status& why) {
@@ -34,6 +36,20 @@ void CommandRunner::Start(uint64_t id, PartitionId partition,
   job.partition = partition;
   job.batch = std::move(batch);
   job.options = options;
+  const crdt::EventSet& applied = core_.Get(partition).context().applied;
+  job.own_writes.lacking = !std::ranges::all_of(
+      job.batch.own_writes,
+      [&](const crdt::DotRun& run) { return applied.ContainsRun(run); });
+  if (job.own_writes.lacking) {
+    job.runs = false;
+    Fail(job.answers, 0, job.batch.commands.size(),
+         WithRetryAfter(
+             absl::UnavailableError(absl::StrCat(
+                 core_.placement.NameOf(core_.identity.self),
+                 ", now the home of partition ", Index(partition),
+                 ", lacks a write of this connection; nothing was done")),
+             kOwnWritesComeWithin));
+  }
   Run(id, job);
 }
 
@@ -101,8 +117,12 @@ void CommandRunner::Run(uint64_t id, Job& job) {
 absl::StatusOr<CommandRunner::Planned> CommandRunner::Plan(uint64_t id,
                                                            Job& job,
                                                            Span span) {
+  const auto count_copies = [&] {
+    return homes_.CountCopies(job.partition, job.batch.own_writes);
+  };
   WorkingState state(core_, core_.Get(job.partition).rows().objects(),
-                     core_.peer_clocks.Time(core_.time), watches_made_);
+                     core_.peer_clocks.Time(core_.time), watches_made_,
+                     count_copies);
   const size_t answer_bytes = job.answer_bytes;
   absl::StatusOr<Planned> planned = PlanOver(state, id, job, span);
   if (!state.lacks_order()) {
@@ -227,6 +247,7 @@ void CommandRunner::MarkWritten(uint64_t id, Job& job) {
   const Homes::Mark mark = homes_.MarkTurn(job.partition);
   // What it wrote in an earlier term is confirmed by no later one.
   if (!job.mark || job.mark->term == mark.term) job.mark = mark;
+  job.last_event = core_.Get(job.partition).last_minted();
   unconfirmed_.emplace(job.partition, id);
   alarms_.Clear(id, job.patience);
   job.patience.deadline = core_.steady + job.options.timeout;
@@ -281,7 +302,14 @@ bool CommandRunner::Conclude(Job& job) {
   if (std::ranges::none_of(job.written, stands)) return true;
   const Homes::Confirmed confirmed =
       homes_.Judge(job.partition, *job.mark, IsStrict(job));
-  if (confirmed == Homes::Confirmed::kYes) return true;
+  if (confirmed == Homes::Confirmed::kYes) {
+    const crdt::Dot last = job.last_event;
+    if (auto run = core_.Get(job.partition).context().applied.RunOf(last)) {
+      job.own_writes.made = {last.actor, run->first,
+                             last.counter - run->first + 1};
+    }
+    return true;
+  }
   if (confirmed == Homes::Confirmed::kNotYet &&
       core_.steady < job.patience.deadline) {
     return false;
@@ -296,9 +324,8 @@ bool CommandRunner::Conclude(Job& job) {
   return true;
 }
 
-std::vector<std::pair<uint64_t, CommandAnswers>> CommandRunner::Finish(
-    Output& output) {
-  std::vector<std::pair<uint64_t, CommandAnswers>> done;
+std::vector<CommandRunner::Done> CommandRunner::Finish(Output& output) {
+  std::vector<Done> done;
   turn_work_ = 0;
   if (jobs_.empty()) return done;
   read_in_turn_.clear();
@@ -313,7 +340,7 @@ std::vector<std::pair<uint64_t, CommandAnswers>> CommandRunner::Finish(
     if (!Conclude(job)) continue;
     alarms_.Clear(id, job.patience);
     unconfirmed_.erase({job.partition, id});
-    done.emplace_back(id, std::move(job.answers));
+    done.push_back({id, std::move(job.answers), job.own_writes});
     jobs_.erase(id);
   }
   return done;

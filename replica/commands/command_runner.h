@@ -49,9 +49,14 @@ class CommandRunner final : public ShardPart {
   void OnHomeChanged(PartitionId partition);
   // Before the commit: goes on with what has waited for a write.
   void GoOn();
+  struct Done {
+    uint64_t id = 0;
+    CommandAnswers answers;
+    OwnWrites own_writes;
+  };
   // After it: takes the replies to its writes out of `output`, and returns the
   // batches that are done.
-  std::vector<std::pair<uint64_t, CommandAnswers>> Finish(Output& output);
+  std::vector<Done> Finish(Output& output);
   bool HasWork() const { return !to_go_on_.empty() || !to_look_at_.empty(); }
 
   void OnTimers(Now now) override;
@@ -80,7 +85,9 @@ class CommandRunner final : public ShardPart {
     bool holds = false;
     size_t writes_open = 0;
     std::vector<Span> written;
-    std::optional<Homes::Mark> mark;    // of its last write
+    std::optional<Homes::Mark> mark;  // of its last write
+    crdt::Dot last_event;             // by then
+    OwnWrites own_writes;
     std::optional<uint64_t> parked_at;  // the print of its key
     Patience patience;
   };

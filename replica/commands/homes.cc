@@ -268,6 +268,24 @@ Homes::Confirmed Homes::Judge(PartitionId partition, const Mark& mark,
   return all_in_reach ? Confirmed::kYes : Confirmed::kNotYet;
 }
 
+uint32_t Homes::CountCopies(PartitionId partition,
+                            const std::vector<crdt::DotRun>& events) {
+  Home& home = At(partition);
+  uint32_t copies = 0;
+  for (const NodeId node : core_.placement.Owners(partition)) {
+    if (node == core_.identity.self || !Reaches(node)) continue;
+    const crdt::EventSet& has = home.peers[node].has;
+    if (std::ranges::all_of(events, [&](const crdt::DotRun& run) {
+          return has.ContainsRun(run);
+        })) {
+      ++copies;
+    } else {
+      to_call_.insert(partition);
+    }
+  }
+  return copies;
+}
+
 void Homes::OnCall(NodeId from, PartitionId partition, HomeCall call) {
   Home& home = At(partition);
   const Term own = home.claim ? home.term : Term();

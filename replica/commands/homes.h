@@ -75,6 +75,10 @@ class Homes final : public ShardPart {
   Mark MarkTurn(PartitionId partition);
   enum class Confirmed : uint8_t { kYes, kNotYet, kNever };
   Confirmed Judge(PartitionId partition, const Mark& mark, bool strict) const;
+  // How many other owners have confirmed that they have these. The others are
+  // asked again.
+  uint32_t CountCopies(PartitionId partition,
+                       const std::vector<crdt::DotRun>& events);
 
   // Partitions for which Find or Judge may say something else by now.
   std::set<PartitionId> TakeChanged() { return std::exchange(changed_, {}); }

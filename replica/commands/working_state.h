@@ -30,11 +30,13 @@ class WorkingState final : public crdt::Objects {
   // The references must outlive it, and `rows` not change once anything is
   // supposed. `watches_made` counts those of this process.
   WorkingState(const ShardCore& core, ObjectRows& rows, uint64_t now_ms,
-               uint64_t& watches_made)
+               uint64_t& watches_made,
+               absl::FunctionRef<uint32_t()> count_copies)
       : core_(core),
         rows_(rows),
         now_ms_(now_ms),
-        watches_made_(watches_made) {}
+        watches_made_(watches_made),
+        count_copies_(count_copies) {}
 
   absl::Status Check(const crdt::Operation& operation) const;
   absl::Status Suppose(const crdt::Operation& operation) override;
@@ -53,6 +55,7 @@ class WorkingState final : public crdt::Objects {
       const crdt::ObjectId& object, uint64_t rank, bool down,
       absl::FunctionRef<bool(absl::string_view)> visit) override;
   std::string Watch(const std::string& bucket, const std::string& key) override;
+  uint32_t CountCopies() override { return count_copies_(); }
   absl::StatusOr<Outline> OutlineOf(const crdt::ObjectId& object) override;
   absl::StatusOr<crdt::Leaf> Get(const crdt::ObjectId& object,
                                  const crdt::Path& path) override;
@@ -96,6 +99,7 @@ class WorkingState final : public crdt::Objects {
   ObjectRows& rows_;
   const uint64_t now_ms_;
   uint64_t& watches_made_;
+  const absl::FunctionRef<uint32_t()> count_copies_;
   std::map<crdt::ObjectId, Order> orders_;
   bool lacks_order_ = false;
   std::map<crdt::ObjectId, Changed> changed_;

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/counter.h"
+#include "crdt/hll.h"
 #include "crdt/limits.h"
 
 namespace dovetail::replica {
@@ -38,6 +39,14 @@ std::vector<Path> PlacesOf(const Operation& operation) {
   if (verb == Verb::kRemoveField) return {place.ChildField(operation.child)};
   if (verb == Verb::kWrite && operation.object.type == crdt::Type::kString) {
     return {place, Path::OfExpiry()};
+  }
+  if (operation.object.type == crdt::Type::kHll && !RemovesAll(verb)) {
+    const crdt::Sketch brought = crdt::SketchOf(operation);
+    std::vector<Path> parts;
+    for (size_t part = 0; part < crdt::kSketchParts; ++part) {
+      if (brought.Has(part)) parts.push_back(crdt::PathOfPart(part));
+    }
+    return parts;
   }
   if (RemovesAll(verb) || !crdt::HasElements(operation.target_type())) {
     return {place};
@@ -143,10 +152,30 @@ absl::StatusOr<bool> ObservePart(crdt::StateView& state,
   return false;
 }
 
+// What the batch has deleted is not carried, or it would be back.
+absl::Status CarryParts(crdt::StateView& state, const std::vector<Path>& parts,
+                        const Touched& touched, Operation& operation) {
+  crdt::Sketch seen;
+  ObservedToken token{operation.object, Path(), {}};
+  for (const Path& path : parts) {
+    if (touched.Covers(path)) continue;
+    DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf leaf,
+                              state.Get(operation.object, path));
+    crdt::UniteLeaf(seen, leaf);
+    token.Observe(path, crdt::Type::kHll, leaf);
+  }
+  crdt::CarrySketch(seen, token, operation);
+  return absl::OkStatus();
+}
+
 // Gives `operation` its token. Returns whether there is more to remove.
 absl::StatusOr<bool> SetToken(crdt::StateView& state,
                               const std::vector<Path>& places, Touched& touched,
                               const Path& after, Operation& operation) {
+  if (crdt::AddsToHll(operation)) {
+    DOVETAIL_RETURN_IF_ERROR(CarryParts(state, places, touched, operation));
+    return false;
+  }
   if (AddsToCounter(operation) || operation.verb == Verb::kWriteBlind) {
     operation.observed.reset();
     return false;
@@ -192,6 +221,9 @@ absl::StatusOr<Observed> Observe(crdt::StateView& state,
   for (size_t i = 0; i < operations.size(); ++i) {
     const Operation& given = operations[i];
     Touched& touched = objects[given.object];
+    if (given.object.type == crdt::Type::kHll) {
+      DOVETAIL_RETURN_IF_ERROR(crdt::Validate(given));  // its sketch is read
+    }
     const std::vector<Path> places = PlacesOf(given);
     Operation& made = out.operations.emplace_back(given);
     DOVETAIL_ASSIGN_OR_RETURN(const bool more,

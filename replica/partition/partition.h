@@ -169,6 +169,8 @@ class Partition {
   // --- Reads, as of this turn ---
 
   const crdt::Context& context() const { return known_.get(); }
+  // By this process; counter 0 before the first.
+  crdt::Dot last_minted() const { return {actor_, next_counter_ - 1}; }
   const crdt::EventSet& seals() const { return known_.seals(); }
   // What is known here before its event (PartitionContext::Early).
   crdt::EventSet EarlyDots() const { return known_.Early(); }

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/operation.h"
+#include "replica/command_request.h"
 #include "replica/hash.h"
 #include "replica/retry_after.h"
 
@@ -19,10 +20,28 @@ absl::Status NoStringsYet() {
 }
 
 absl::Status CheckKnown(const ShardCore& core, crdt::Type of_object) {
-  if (core.lists || of_object <= crdt::Type::kString) return absl::OkStatus();
+  const bool hll = of_object == crdt::Type::kHll;
+  if (of_object <= crdt::Type::kString ||
+      core.additions >= (hll ? Additions::kHll : Additions::kLists)) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(absl::StrCat(
+      "this cluster has no ", hll ? "HyperLogLogs" : "sorted sets and lists",
+      " yet; once all nodes run this release, an admin can add them: dovetail "
+      "cluster enable-redis"));
+}
+
+// Nodes put a parcel where its label says, with nobody's rights.
+absl::Status CheckNoParcel(const ShardCore& core,
+                           const crdt::Operation& operation) {
+  if (core.additions < Additions::kHll || !IsParcel(operation.object.key) ||
+      !IsRedisBucket(operation.object.bucket) ||
+      operation.verb == crdt::Verb::kDelete) {
+    return absl::OkStatus();
+  }
   return absl::InvalidArgumentError(
-      "this cluster has no sorted sets and lists yet; once all nodes run this "
-      "release, an admin can add them: dovetail cluster enable-redis");
+      absl::StrCat("in a database of Redis, keys that begin with ",
+                   kParcelPrefix, " are the nodes' own"));
 }
 
 absl::Status CheckNoDatabase(const std::string& bucket) {
@@ -37,6 +56,7 @@ absl::Status Check(const ShardCore& core, const WriteRequest& write) {
   const bool opened = core.redis;
   for (const crdt::Operation& operation : write.operations) {
     DOVETAIL_RETURN_IF_ERROR(CheckKnown(core, operation.object.type));
+    DOVETAIL_RETURN_IF_ERROR(CheckNoParcel(core, operation));
     if (!opened && crdt::NamesString(operation)) return NoStringsYet();
     if (opened && (write.id || write.session)) {
       DOVETAIL_RETURN_IF_ERROR(CheckNoDatabase(operation.object.bucket));

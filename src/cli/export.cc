@@ -11,6 +11,8 @@
 #include "absl/strings/str_format.h"
 #include "absl/synchronization/notification.h"
 #include "crdt/check.h"
+#include "replica/command_request.h"
+#include "replica/hash.h"
 #include "src/cli/export_lines.h"
 #include "src/cli/progress.h"
 #include "src/cli/read_ahead.h"
@@ -62,6 +64,12 @@ class LineWriter {
   const char* end_ = "";
   absl::Status status_;
 };
+
+// What a move of Redis has left. It is no data, and no client could load it.
+bool IsLabelOfParcel(const ObjectId& id) {
+  return id.type == Type::kRegister && replica::IsRedisBucket(id.bucket) &&
+         replica::IsParcel(id.key);
+}
 
 // Lists the objects ahead of the export, to know how many there are. Counts
 // what one replica knows, which is enough for a bar.
@@ -158,6 +166,7 @@ class Exporter {
     while (true) {
       DOVETAIL_ASSIGN_OR_RETURN(auto object, objects.Next());
       if (!object.has_value()) return lines_.Finish();
+      if (IsLabelOfParcel(object->id)) continue;
       const uint64_t bytes_before = summary_.bytes;
       DOVETAIL_RETURN_IF_ERROR(
           WriteObject(object->id, std::move(object->answer)));

@@ -108,6 +108,10 @@ void ObjectLines::AddView(const Place& place, const View& view) {
                 1, 0, 0});
       }
       return;
+    case Type::kHll:
+      return Append({absl::StrCat(Head(place, "merge"),
+                                  ",\"value\":", Bytes(view.values.at(0)), "}"),
+                     1, 0, 0});
     case Type::kScore:
     case Type::kExpiry:
       return;  // of no object

@@ -48,9 +48,9 @@ persist read. Other members: "amount" (counter add), "value" (write), "field"
 (remove-field), "ttl_ms" (expire), "at_ms" (expire-at, since 1970), "token"; for
 reads "element", "after", "limit", "want_token". A zset has add, increment and
 remove, with the member in "elements" and the number as a text in "value"; a list
-has push-back, push-front, write and remove, with a position in "elements". Write
-bytes that are not UTF-8 as {"base64":"..."}. Results are printed one per line, in
-the order of the input:
+has push-back, push-front, write and remove, with a position in "elements"; an hll
+has add, and merge with the "value" of an export. Write bytes that are not UTF-8 as
+{"base64":"..."}. Results are printed one per line, in the order of the input:
   {"line":1,"ok":true,"not_observed":false,"acks":2}
   {"line":2,"ok":true,"present":true,"value":["x","y"]}
   {"line":3,"ok":false,"code":"UNAVAILABLE","message":"...","maybe":true}
@@ -139,6 +139,9 @@ std::vector<TypeRow> TypeRows() {
         {"remove", "POSITION", "remove the value at a position"},
         {"read", "", "read the values; --json shows their positions"},
         clear}},
+      {"hll",
+       "counts of different elements, as the HyperLogLogs of Redis",
+       {add, {"read", "", "read about how many different ones were added"}}},
       {"mv",
        "registers that keep concurrent values",
        {{"write", "VALUE",

@@ -53,6 +53,7 @@ Json ViewOut(const View& view) {
     case Type::kDisableFlag:
       return view.flag;
     case Type::kCounter:
+    case Type::kHll:
       return view.number;
     case Type::kMap: {
       Json out = Json::object();

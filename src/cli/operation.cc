@@ -112,13 +112,20 @@ absl::StatusOr<Operation> MakeOperation(const Target& target,
         MutationOfMember(target.object, verb_name, arguments));
     return AsWrite(std::move(mutation));
   }
-  const auto verb = VerbFromName(verb_name);
+  const bool hll = target.type() == Type::kHll;
+  if (hll &&
+      (verb_name == "write" || (verb_name == "merge" && arguments.token))) {
+    return absl::InvalidArgumentError(
+        "an hll is not replaced: `merge` a sketch into it, without a token");
+  }
+  const auto verb =
+      VerbFromName(hll && verb_name == "merge" ? "write" : verb_name);
   if (!verb.has_value()) {
     return absl::InvalidArgumentError(absl::StrCat(
         "no such verb: ", crdt::QuoteJson(verb_name),
         "; verbs are read, add, remove, clear, write, write-blind, enable, "
         "disable, reset, remove-field, delete, expire, expire-at, persist, "
-        "increment, push-back, push-front"));
+        "increment, push-back, push-front, merge"));
   }
   DOVETAIL_RETURN_IF_ERROR(CheckGiven(*verb, target.type(), arguments));
   Mutation mutation;

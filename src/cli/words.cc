@@ -55,7 +55,7 @@ absl::StatusOr<Type> ParseType(absl::string_view word) {
   }
   return NotA("type", word,
               "types are register, mv, set, rwset, gset, ewflag, dwflag, "
-              "counter, map, string, zset, list");
+              "counter, map, string, zset, list, hll");
 }
 
 absl::StatusOr<Field> ParseField(absl::string_view word) {

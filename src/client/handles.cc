@@ -413,6 +413,37 @@ requires Reads<M> {
                   options, &internal::ToListItems);
 }
 
+// --- HyperLogLogs ----------------------------------------------------------
+
+template <Mode M>
+auto BasicHll<M>::Add(absl::string_view element, const Options& options) const
+    -> Mutated {
+  return AddAll(One(element), options);
+}
+
+template <Mode M>
+auto BasicHll<M>::AddAll(std::vector<std::string> elements,
+                         const Options& options) const -> Mutated {
+  return BasicGrowSet<M>(this->place_).AddAll(std::move(elements), options);
+}
+
+template <Mode M>
+auto BasicHll<M>::Merge(absl::string_view sketch, const Options& options) const
+    -> Mutated {
+  Options without_token = options;  // with one it would replace
+  without_token.token.reset();
+  return MutateValue<M>(this->place_, Verb::kWrite, sketch, without_token);
+}
+
+template <Mode M>
+auto BasicHll<M>::Count(const ReadOptions& options) const -> ReadingOf<int64_t>
+requires Reads<M> { return BasicCounter<M>(this->place_).Read(options); }
+
+template <Mode M>
+auto BasicHll<M>::Sketch(const ReadOptions& options) const
+    -> ReadingOf<std::optional<std::string>>
+requires Reads<M> { return BasicRegister<M>(this->place_).Read(options); }
+
 // --- Maps and buckets ------------------------------------------------------
 
 template <Mode M>
@@ -459,6 +490,10 @@ BasicSortedSet<M> BasicBucket<M>::zset(absl::string_view key) const {
 template <Mode M>
 BasicList<M> BasicBucket<M>::list(absl::string_view key) const {
   return BasicList<M>(ChildAt(key, Type::kList));
+}
+template <Mode M>
+BasicHll<M> BasicBucket<M>::hll(absl::string_view key) const {
+  return BasicHll<M>(ChildAt(key, Type::kHll));
 }
 
 template <Mode M>
@@ -532,6 +567,7 @@ BatchBucket Batch::bucket(absl::string_view name) {
   template class BasicString<mode>;                   \
   template class BasicSortedSet<mode>;                \
   template class BasicList<mode>;                     \
+  template class BasicHll<mode>;                      \
   template class Children<mode>;                      \
   template class BasicMap<mode>;                      \
   template class BasicBucket<mode>

@@ -321,6 +321,32 @@ class BasicList : public Handle<M> {
       const ReadOptions& options = {}) const requires Reads<M>;
 };
 
+// Counts different elements within about 1%, in 13 KiB at the most. Nothing
+// that was added anywhere is lost, and nothing counts twice. The cluster has to
+// be opened for Redis.
+template <Mode M>
+class BasicHll : public Handle<M> {
+ public:
+  using Handle<M>::Handle;
+  using typename Handle<M>::Options;
+  using typename Handle<M>::Mutated;
+  template <class T>
+  using ReadingOf = typename Handle<M>::template ReadingOf<T>;
+
+  // None of these looks at a token. In an exactly-once session they read first.
+  Mutated Add(absl::string_view element, const Options& options = {}) const;
+  // At most crdt::kElementsPerOperationMax.
+  Mutated AddAll(std::vector<std::string> elements,
+                 const Options& options = {}) const;
+  // Adds all that another has counted; `sketch` is what Sketch() gave there.
+  Mutated Merge(absl::string_view sketch, const Options& options = {}) const;
+  ReadingOf<int64_t> Count(
+      const ReadOptions& options = {}) const requires Reads<M>;
+  // nullopt: it is absent.
+  ReadingOf<std::optional<std::string>> Sketch(
+      const ReadOptions& options = {}) const requires Reads<M>;
+};
+
 template <Mode M>
 class BasicMap;
 
@@ -383,6 +409,7 @@ class BasicBucket final : public Children<M> {
 
   BasicSortedSet<M> zset(absl::string_view key) const;
   BasicList<M> list(absl::string_view key) const;
+  BasicHll<M> hll(absl::string_view key) const;
 
  private:
   internal::Place ChildAt(absl::string_view name, Type type) const override;
@@ -400,6 +427,7 @@ using Counter = BasicCounter<Blocking>;
 using String = BasicString<Blocking>;
 using SortedSet = BasicSortedSet<Blocking>;
 using ItemList = BasicList<Blocking>;
+using Hll = BasicHll<Blocking>;
 using Map = BasicMap<Blocking>;
 using Bucket = BasicBucket<Blocking>;
 using AsyncBucket = BasicBucket<Async>;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "crdt/check.h"
+#include "crdt/hll.h"
 #include "crdt/limits.h"
 #include "crdt/path.h"
 #include "replica/hash.h"
@@ -48,6 +49,26 @@ bool IsOfExpiry(const Mutation& operation) {
          operation.verb == crdt::Verb::kPersist;
 }
 
+// Whether operation `index` is to carry what its hll has (crdt::CarrySketch):
+// not what the batch has deleted before it.
+bool NeedsSketch(const std::vector<Mutation>& batch, size_t index) {
+  return crdt::AddsToHll(batch[index]) && crdt::Validate(batch[index]).ok() &&
+         std::none_of(batch.begin(),
+                      batch.begin() + static_cast<ptrdiff_t>(index),
+                      [&](const Mutation& earlier) {
+                        return earlier.verb == crdt::Verb::kDelete &&
+                               earlier.object == batch[index].object;
+                      });
+}
+
+absl::Status CarryRead(const crdt::ReadResult& read, Mutation& operation) {
+  const std::vector<std::string>& values = read.view.values;
+  const auto seen = crdt::Sketch::Decode(values.empty() ? "" : values.front());
+  if (!seen) return absl::InvalidArgumentError("the node gave no sketch");
+  crdt::CarrySketch(*seen, *read.token, operation);
+  return absl::OkStatus();
+}
+
 std::vector<replica::ReadRequest> ReadsFor(const Mutation& operation) {
   replica::ReadRequest read;
   read.spec.object = operation.object;
@@ -57,7 +78,7 @@ std::vector<replica::ReadRequest> ReadsFor(const Mutation& operation) {
     read.spec.fields.push_back(operation.child);
   }
   if (IsOfExpiry(operation)) read.spec.limit = 1;
-  if (operation.elements.empty()) return {read};
+  if (operation.elements.empty() || crdt::AddsToHll(operation)) return {read};
   std::vector<replica::ReadRequest> reads;
   for (const std::string& element : operation.elements) {
     read.spec.element = element;
@@ -184,7 +205,9 @@ void OnceSubmitter::ReadTokens(LaneId id, Job& job) {
   std::vector<std::pair<size_t, replica::ReadRequest>> reads;
   std::vector<Mutation>& operations = job.request.operations;
   for (size_t i = 0; i < operations.size(); ++i) {
-    if (!crdt::NeedsToken(operations[i])) continue;
+    if (!crdt::NeedsToken(operations[i]) && !NeedsSketch(operations, i)) {
+      continue;
+    }
     for (replica::ReadRequest& read : ReadsFor(operations[i])) {
       reads.emplace_back(i, std::move(read));
     }
@@ -207,6 +230,9 @@ void OnceSubmitter::OnToken(LaneId id, size_t operation, Result result) {
     if (read == nullptr || !read->result.token) {
       job.read_status.Update(
           absl::InvalidArgumentError("the node answered without a token"));
+    } else if (crdt::AddsToHll(job.request.operations[operation])) {
+      job.read_status.Update(
+          CarryRead(read->result, job.request.operations[operation]));
     } else if (read->result.more &&
                !IsOfExpiry(job.request.operations[operation])) {
       job.read_status.Update(

@@ -10,12 +10,15 @@ add_library(dovetail_redis_commands STATIC
   commands/collection.cc
   commands/combining.cc
   commands/command_table.cc
+  commands/contents.cc
   commands/hash_commands.cc
+  commands/hll_commands.cc
   commands/key_commands.cc
   commands/list_commands.cc
   commands/lua_sandbox.cc
   commands/lua_values.cc
   commands/ordered.cc
+  commands/parcels.cc
   commands/pop_commands.cc
   commands/range_commands.cc
   commands/receipts.cc
@@ -23,6 +26,7 @@ add_library(dovetail_redis_commands STATIC
   commands/set_commands.cc
   commands/sorted_set_commands.cc
   commands/string_commands.cc
+  commands/tag_beside.cc
   commands/watch_commands.cc
   resp.cc
 )
@@ -35,11 +39,19 @@ add_library(dovetail_redis STATIC
   blocking_errands.cc
   channel_errands.cc
   channels.cc
+  client_commands.cc
+  cluster_commands.cc
+  command_list.cc
+  connection_writes.cc
   cursors.cc
   door.cc
   errands.cc
   glob.cc
+  hll_errands.cc
+  move_errands.cc
   own_commands.cc
+  parcel_sweep.cc
+  passwords.cc
   pipeline.cc
   pipeline_transaction.cc
   resp_parser.cc
@@ -47,8 +59,10 @@ add_library(dovetail_redis STATIC
   scripts.cc
   session.cc
   set_errands.cc
+  slot_map.cc
   sorted_set_errands.cc
   split.cc
+  wait_errand.cc
   waiters.cc
 )
 target_link_libraries(dovetail_redis

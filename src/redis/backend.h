@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
@@ -19,9 +20,12 @@
 #include "src/redis/channels.h"
 #include "src/redis/cursors.h"
 #include "src/redis/scripts.h"
+#include "src/redis/slot_map.h"
 #include "src/redis/waiters.h"
 
 namespace dovetail::redis {
+
+class Session;
 
 // What INFO and the like tell.
 struct Facts {
@@ -33,6 +37,8 @@ struct Facts {
   absl::Time now;
   std::string version;  // ours
   bool may_flush = false;
+  uint32_t replicas = 1;  // of a partition
+  uint32_t partitions = 1;
 };
 
 // What the connections of one identity share at a node, so that no other
@@ -50,7 +56,7 @@ class Backend {
 
   // As net::CommandPort.
   virtual bool IsOpen() const = 0;
-  virtual bool HasLists() const = 0;
+  virtual replica::Additions additions() const = 0;
   // Whether commands that fail with a home are sent again
   // (commands/receipts.h).
   virtual bool KeepsReceipts() const = 0;
@@ -72,6 +78,18 @@ class Backend {
   virtual void After(absl::Duration pause, std::function<void()> task) = 0;
   virtual uint64_t Draw() = 0;
   virtual Facts facts() const = 0;
+
+  // Null unless it has come to the port for clients of Redis Cluster.
+  virtual std::shared_ptr<const SlotMap> slots() { return nullptr; }
+  // Nobody knows who it is. Then it has no gate and no commons.
+  virtual bool NeedsPassword() const { return false; }
+  // `user`: "default" if it has named none. Errors: a Refusal.
+  virtual absl::Status LogIn(const std::string& user,
+                             const std::string& password) = 0;
+  // Visits the connections of its identity at this node, itself too.
+  using Visit = absl::FunctionRef<void(uint64_t number,
+                                       const std::string& address, Session&)>;
+  virtual void ForEachConnection(Visit visit) = 0;
 };
 
 }  // namespace dovetail::redis

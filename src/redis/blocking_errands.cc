@@ -10,6 +10,7 @@
 #include "src/redis/commands/pop_commands.h"
 #include "src/redis/commands/watch_commands.h"
 #include "src/redis/errands.h"
+#include "src/redis/move_errands.h"
 
 namespace dovetail::redis {
 namespace {
@@ -48,12 +49,17 @@ bool IsTriedWhole(Errand& errand) {
   return !AreApart(Commands().KeysOf(errand.words()), errand.backend());
 }
 
-Words TryOf(Errand& errand, size_t key) {
-  return IsTriedWhole(errand) ? errand.words() : OnOneKey(errand.words(), key);
+void TryKey(Errand& errand, size_t key, std::function<void(std::string)> done) {
+  const Words& words = errand.words();
+  if (IsTriedWhole(errand)) return errand.AskAsClient(words, std::move(done));
+  if (words[0] == "blmove" || words[0] == "brpoplpush") {
+    return MoveItem(errand, done);
+  }
+  errand.AskAsClient(OnOneKey(words, key), std::move(done));
 }
 
 void TakeTurn(Errand& errand, size_t key) {
-  errand.AskAsClient(TryOf(errand, key), [&errand](std::string answer) {
+  TryKey(errand, key, [&errand](std::string answer) {
     IsNil(answer) ? errand.place()->Missed() : errand.End(std::move(answer));
   });
   errand.backend().Wake();
@@ -91,7 +97,7 @@ absl::Status Block(Errand& errand) {
 }
 
 void TryInTurn(Errand& errand, size_t key) {
-  errand.AskAsClient(TryOf(errand, key), [&errand, key](std::string answer) {
+  TryKey(errand, key, [&errand, key](std::string answer) {
     if (IsNil(answer) && key + 1 < PoppedKeysOf(errand.words()).end &&
         !IsTriedWhole(errand))
       return TryInTurn(errand, key + 1);
@@ -149,7 +155,7 @@ constexpr ErrandRow kBlockingRows[] = {
     {"blpop", -3, PopFirstThere},       {"brpop", -3, PopFirstThere},
     {"brpoplpush", 4, PopFirstThere},   {"bzmpop", -5, PopFirstThere},
     {"bzpopmax", -3, PopFirstThere},    {"bzpopmin", -3, PopFirstThere},
-    {"lmpop", -4, PopFirstThere, true}, {"watch", -2, Watch},
+    {"lmpop", -4, PopFirstThere, true}, {"watch", -2, Watch, false, {1, -1, 1}},
     {"zmpop", -4, PopFirstThere, true},
 };
 

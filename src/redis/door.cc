@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <boost/asio/buffer.hpp>
 #include <map>
+#include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -17,6 +19,8 @@
 #include "net/socket.h"
 #include "net/steady_now.h"
 #include "replica/splitmix.h"
+#include "src/redis/commands/call.h"
+#include "src/redis/passwords.h"
 #include "src/redis/session.h"
 
 namespace dovetail::redis {
@@ -29,6 +33,10 @@ constexpr absl::Duration kSweepEvery = absl::Seconds(1);
 // Closing a socket with unread bytes resets it, and may cost the client its
 // last answers. So it is read from until the client closes, or for so long.
 constexpr absl::Duration kLinger = absl::Seconds(1);
+// Of a *stranger*, who has yet to give a password.
+constexpr size_t kStrangerBytesMax = 4 << 10;
+constexpr absl::Duration kStrangerStaysMax = absl::Seconds(10);
+constexpr absl::Duration kSlotMapHolds = absl::Milliseconds(250);
 
 }  // namespace
 
@@ -48,7 +56,26 @@ class Door::Impl : public std::enable_shared_from_this<Impl> {
  private:
   class Connection;
 
-  void OnChannel(net::Channel channel);
+  struct Port {
+    std::unique_ptr<net::Entrance> entrance;
+    std::unique_ptr<net::Listener> listener;
+  };
+
+  absl::Status OpenPort(const net::Endpoint& endpoint, bool of_cluster);
+  void OnChannel(net::Channel channel, bool of_cluster);
+  // Errors: a Refusal.
+  absl::StatusOr<Passwords::Entry> CheckPassword(const std::string& user,
+                                                 const std::string& password,
+                                                 const std::string& from);
+  net::IdentityName ClientNamed(const std::string& name) const {
+    return {options_.cluster, net::Role::kClient, name};
+  }
+  bool IsDenied(const std::string& client) const {
+    return options_.trust != nullptr &&
+           net::IsDenied(*options_.trust->denied(), ClientNamed(client));
+  }
+  void ReadPasswordsAgain();
+  std::shared_ptr<const SlotMap> Slots();
   void Drop(uint64_t connection);
   std::shared_ptr<Commons> CommonsOf(net::ClientShare& share);
   size_t CountBlocked() const;
@@ -63,11 +90,15 @@ class Door::Impl : public std::enable_shared_from_this<Impl> {
   const absl::Duration opened_ = net::SteadyNow();
   absl::BitGen random_;
   net::Endpoint endpoint_;
-  std::unique_ptr<net::Entrance> entrance_;
-  std::unique_ptr<net::Listener> listener_;
+  std::vector<Port> ports_;
+  std::optional<Passwords> passwords_;
+  absl::StatusOr<Passwords> last_read_;
+  std::shared_ptr<const SlotMap> slots_;
+  absl::Duration slots_made_;
   Channels channels_;
   std::map<uint64_t, std::shared_ptr<Connection>> connections_;
   uint64_t next_connection_ = 1;
+  std::set<uint64_t> strangers_;
   size_t bytes_ = 0;  // of all connections
   std::map<std::string, std::shared_ptr<Commons>> commons_;  // by identity
   std::function<void()> drained_;
@@ -78,19 +109,22 @@ class Door::Impl::Connection final
     : public Backend,
       public std::enable_shared_from_this<Connection> {
  public:
-  Connection(Impl& door, uint64_t number, net::Channel channel,
-             std::shared_ptr<net::ClientShare> share)
+  Connection(Impl& door, uint64_t number, net::Channel channel, bool of_cluster)
       : door_(door),
         number_(number),
         channel_(std::move(channel)),
-        share_(std::move(share)),
-        source_(share_->NewSource()),
-        commons_(door.CommonsOf(*share_)),
-        gate_(door.node_.clients().GateOf(channel_)),
+        of_cluster_(of_cluster),
         chance_(door.random_()) {
-    ++share_->connections;
+    error_code gone;
+    const auto from = channel_.socket().remote_endpoint(gone);
+    address_ = ToString(net::Endpoint{from.address().to_string(), from.port()});
   }
 
+  // `who`: null if it is plain, and needs no password. Returns why not; then it
+  // stays a stranger.
+  std::string Become(const net::IdentityName* who);
+  // Why it may not go on; empty: it may.
+  std::string Objection(absl::Time now);
   void Work();
   void Stop() {
     session_.Stop();
@@ -99,7 +133,7 @@ class Door::Impl::Connection final
   void Close() {
     closed_ = true;
     session_.Close();
-    --share_->connections;
+    if (share_ != nullptr) --share_->connections;
     door_.bytes_ -= bytes_;
     channel_.Close();
   }
@@ -109,9 +143,9 @@ class Door::Impl::Connection final
 
  private:
   bool IsOpen() const override { return port().is_open(); }
-  bool HasLists() const override { return port().has_lists(); }
+  replica::Additions additions() const override { return port().additions(); }
   bool KeepsReceipts() const override {
-    return door_.options_.receipts && HasLists();
+    return door_.options_.receipts && additions() >= replica::Additions::kLists;
   }
   replica::PartitionId PartitionOf(absl::string_view key) const override {
     return port().PartitionOf(key);
@@ -129,7 +163,7 @@ class Door::Impl::Connection final
   absl::Status Admit(net::Usage usage) override {
     return door_.node_.clients().Admit(*share_, usage);
   }
-  net::Gate& gate() override { return gate_; }
+  net::Gate& gate() override { return gate_.value(); }
   Commons& commons() override { return *commons_; }
   Channels& channels() override { return door_.channels_; }
   void PassOn(const net::Publication& publication) override {
@@ -148,7 +182,20 @@ class Door::Impl::Connection final
             net::SteadyNow() - door_.opened_,
             absl::Now(),
             door_.options_.version,
-            door_.options_.may_flush};
+            door_.options_.may_flush,
+            door_.node_.cluster().cluster().ring().replicas(),
+            door_.node_.cluster().cluster().ring().partitions()};
+  }
+  std::shared_ptr<const SlotMap> slots() override {
+    return of_cluster_ ? door_.Slots() : nullptr;
+  }
+  bool NeedsPassword() const override { return !gate_; }
+  absl::Status LogIn(const std::string& user,
+                     const std::string& password) override;
+  void ForEachConnection(Visit visit) override {
+    for (const auto& [number, one] : door_.connections_) {
+      if (one->share_ == share_) visit(number, one->address_, one->session_);
+    }
   }
 
   net::CommandPort& port() const { return door_.node_.commands(); }
@@ -169,10 +216,16 @@ class Door::Impl::Connection final
   Impl& door_;
   const uint64_t number_;
   net::Channel channel_;
-  const std::shared_ptr<net::ClientShare> share_;
-  const uint64_t source_;
-  const std::shared_ptr<Commons> commons_;
-  net::Gate gate_;
+  const bool of_cluster_;
+  const absl::Duration came_ = net::SteadyNow();
+  std::string address_;
+  // Once it is known who it is.
+  std::shared_ptr<net::ClientShare> share_;
+  uint64_t source_ = 0;
+  std::shared_ptr<Commons> commons_;
+  std::optional<net::Gate> gate_;
+  std::optional<Passwords::Entry> password_;  // if it is known by one
+  size_t bytes_read_ = 0;
   replica::SplitMix chance_;
   Session session_{*this};
   std::vector<char> chunk_ = std::vector<char>(kReadBytes);
@@ -185,6 +238,54 @@ class Door::Impl::Connection final
   bool lingers_ = false;
   bool closed_ = false;
 };
+
+std::string Door::Impl::Connection::Become(const net::IdentityName* who) {
+  std::shared_ptr<net::ClientShare> share = door_.node_.clients().ShareOf(who);
+  if (!share->who().empty() &&
+      share->connections >= door_.options_.identity_connections_max) {
+    const std::string why = absl::StrCat(
+        share->who(), " has ", share->connections,
+        " connections here, which is the limit (identity_connections_max)");
+    door_.log_.Say("identity", "refused a client of Redis: " + why);
+    return why;
+  }
+  share_ = std::move(share);
+  ++share_->connections;
+  source_ = share_->NewSource();
+  commons_ = door_.CommonsOf(*share_);
+  gate_.emplace(door_.node_.clients().GateOf(channel_, who));
+  door_.strangers_.erase(number_);
+  return "";
+}
+
+absl::Status Door::Impl::Connection::LogIn(const std::string& user,
+                                           const std::string& password) {
+  DOVETAIL_ASSIGN_OR_RETURN(Passwords::Entry entry,
+                            door_.CheckPassword(user, password, address_));
+  const net::IdentityName who = door_.ClientNamed(entry.name);
+  if (share_ != nullptr && share_->who() != ToString(who)) {
+    return Refusal(absl::StrCat("ERR this connection is ", share_->who(),
+                                "; to be another, connect anew"));
+  }
+  const std::string full = share_ == nullptr ? Become(&who) : "";
+  if (!full.empty()) return Refusal("ERR " + full);
+  if (channel_.peer() == nullptr) password_ = std::move(entry);
+  return absl::OkStatus();
+}
+
+std::string Door::Impl::Connection::Objection(absl::Time now) {
+  if (NeedsPassword() && net::SteadyNow() > came_ + kStrangerStaysMax) {
+    return absl::StrCat(address_, " has given no password in time");
+  }
+  if (password_ && !door_.passwords_->Has(*password_)) {
+    return absl::StrCat("the password of ", share_->who(), " holds no more");
+  }
+  if (password_ && door_.IsDenied(password_->name)) {
+    return "an admin has denied it";
+  }
+  const net::Trust* const trust = door_.options_.trust.get();
+  return trust == nullptr ? "" : channel_.Objection(*trust, now);
+}
 
 void Door::Impl::Connection::WorkSoon() {
   if (std::exchange(will_work_, true)) return;
@@ -202,6 +303,9 @@ void Door::Impl::Connection::Work() {
         absl::StrCat("closed a subscriber from ", channel_.from(),
                      ": it does not read its messages as fast as they come"));
     return door_.Drop(number_);
+  }
+  if (NeedsPassword() && bytes_read_ > kStrangerBytesMax && !lingers_) {
+    session_.EndOfInput();  // it is told what it lacks
   }
   if (sending_.empty() && !unsent_.empty()) Write();
   if (session_.over() && sending_.empty()) {
@@ -229,6 +333,7 @@ void Door::Impl::Connection::Read() {
           self->heard_end_ = true;
           self->session_.EndOfInput();
         } else if (!self->lingers_) {
+          self->bytes_read_ += bytes;
           self->session_.Feed({self->chunk_.data(), bytes});
         }
         self->Work();
@@ -246,20 +351,39 @@ void Door::Impl::Connection::Write() {
                  });
 }
 
-absl::Status Door::Impl::Listen() {
+absl::Status Door::Impl::OpenPort(const net::Endpoint& endpoint,
+                                  bool of_cluster) {
   const auto refuse = [this](absl::string_view why) {
     log_.Say("entrance", absl::StrCat("refused a client of Redis: ", why));
   };
-  entrance_ = std::make_unique<net::Entrance>(
+  Port& port = ports_.emplace_back();
+  port.entrance = std::make_unique<net::Entrance>(
       loop_, options_.trust, std::vector<net::Role>(),
-      [this](net::Channel channel) { OnChannel(std::move(channel)); }, refuse);
+      [this, of_cluster](net::Channel channel) {
+        OnChannel(std::move(channel), of_cluster);
+      },
+      refuse, net::EntranceOptions{.or_nobody = passwords_.has_value()});
   DOVETAIL_ASSIGN_OR_RETURN(
-      listener_,
-      net::Listener::Open(
-          loop_, options_.listen,
-          [this](net::Socket socket) { entrance_->Admit(std::move(socket)); },
-          refuse));
-  endpoint_ = listener_->endpoint();
+      port.listener, net::Listener::Open(
+                         loop_, endpoint,
+                         [&entrance = *port.entrance](net::Socket socket) {
+                           entrance.Admit(std::move(socket));
+                         },
+                         refuse));
+  return absl::OkStatus();
+}
+
+absl::Status Door::Impl::Listen() {
+  if (!options_.password_file.empty()) {
+    DOVETAIL_ASSIGN_OR_RETURN(passwords_,
+                              Passwords::Read(options_.password_file));
+  }
+  DOVETAIL_RETURN_IF_ERROR(OpenPort(options_.listen, /*of_cluster=*/false));
+  endpoint_ = ports_.front().listener->endpoint();
+  if (options_.cluster_listen) {
+    DOVETAIL_RETURN_IF_ERROR(
+        OpenPort(*options_.cluster_listen, /*of_cluster=*/true));
+  }
   node_.peers().OnPublication(
       [weak = weak_from_this()](const net::Publication& publication) {
         if (const auto self = weak.lock()) self->channels_.Deliver(publication);
@@ -296,29 +420,78 @@ size_t Door::Impl::CountBlocked() const {
   return blocked;
 }
 
-void Door::Impl::OnChannel(net::Channel channel) {
-  std::shared_ptr<net::ClientShare> share = node_.clients().ShareOf(channel);
-  if (connections_.size() >= options_.connections_max) {
-    return log_.Say(
-        "full", absl::StrCat("refused a client of Redis: ", connections_.size(),
-                             " are connected, which is the limit"));
+std::shared_ptr<const SlotMap> Door::Impl::Slots() {
+  if (slots_ != nullptr && net::SteadyNow() < slots_made_ + kSlotMapHolds) {
+    return slots_;
   }
-  if (!share->who().empty() &&
-      share->connections >= options_.identity_connections_max) {
-    return log_.Say(
-        "identity",
-        absl::StrCat("refused a connection of ", share->who(), ": it has ",
-                     share->connections,
-                     " here, which is the limit (identity_connections_max)"));
+  slots_made_ = net::SteadyNow();
+  slots_ = std::make_shared<const SlotMap>(SlotMap::Of(
+      node_.cluster().cluster().ring(),
+      {options_.node, *options_.cluster_listen},
+      [this](replica::NodeId node) -> std::optional<net::Endpoint> {
+        auto endpoint = net::ParseEndpoint(node_.peers().redis_address(node));
+        if (!endpoint.ok() || !node_.peers().up(node)) return std::nullopt;
+        return *std::move(endpoint);
+      }));
+  return slots_;
+}
+
+absl::StatusOr<Passwords::Entry> Door::Impl::CheckPassword(
+    const std::string& user, const std::string& password,
+    const std::string& from) {
+  if (!passwords_) {
+    return Refusal(
+        "ERR AUTH called without any password configured: this node has no "
+        "redis_password_file");
+  }
+  std::optional<Passwords::Entry> entry = passwords_->Find(user, password);
+  if (entry && !IsDenied(entry->name)) return *std::move(entry);
+  log_.Say("password",
+           absl::StrCat("audit: refused the password of a client of "
+                        "Redis (from ",
+                        from, ")"));
+  return Refusal(
+      "WRONGPASS invalid username-password pair or user is disabled.");
+}
+
+void Door::Impl::ReadPasswordsAgain() {
+  absl::StatusOr<Passwords> read = Passwords::Read(options_.password_file);
+  const bool is_same = std::exchange(last_read_, read) == read;
+  if (!read.ok() && !is_same) {
+    options_.log(absl::StrCat(read.status().message(),
+                              "; the passwords stay as they were"));
+  }
+  // Read once, it may be a file that is just being written.
+  if (!read.ok() || !is_same || *read == *passwords_) return;
+  passwords_ = *std::move(read);
+  options_.log(absl::StrCat("read ", options_.password_file, " again; it has ",
+                            passwords_->size(), " passwords"));
+}
+
+void Door::Impl::OnChannel(net::Channel channel, bool of_cluster) {
+  if (connections_.size() >= options_.connections_max) {
+    log_.Say("full",
+             absl::StrCat("refused a client of Redis: ", connections_.size(),
+                          " are connected, which is the limit"));
+    // Who has no password keeps nobody out.
+    if (strangers_.empty()) return;
+    Drop(*strangers_.begin());
   }
   const uint64_t number = next_connection_++;
   const auto connection = std::make_shared<Connection>(
-      *this, number, std::move(channel), std::move(share));
+      *this, number, std::move(channel), of_cluster);
+  const net::IdentityName* const proved = connection->channel().peer();
+  if (passwords_ && proved == nullptr) {
+    strangers_.insert(number);
+  } else if (!connection->Become(proved).empty()) {
+    return;
+  }
   connections_.emplace(number, connection);
   connection->Work();
 }
 
 void Door::Impl::Drop(uint64_t connection) {
+  strangers_.erase(connection);
   connections_.extract(connection).mapped()->Close();
   if (connections_.empty()) EndDrain();
 }
@@ -351,11 +524,10 @@ void Door::Impl::Sweep() {
            commons.scripts.empty();
   });
   const absl::Time now = absl::Now();
-  for (auto it = connections_.begin();
-       options_.trust != nullptr && it != connections_.end();) {
+  if (passwords_) ReadPasswordsAgain();
+  for (auto it = connections_.begin(); it != connections_.end();) {
     const auto& [number, connection] = *it++;
-    const std::string why =
-        connection->channel().Objection(*options_.trust, now);
+    const std::string why = connection->Objection(now);
     if (why.empty()) continue;
     log_.Say("closed", absl::StrCat("closed a client of Redis: ", why));
     Drop(number);
@@ -366,8 +538,7 @@ void Door::Impl::Sweep() {
 }
 
 void Door::Impl::Drain(absl::Duration max, std::function<void()> done) {
-  listener_.reset();
-  entrance_.reset();
+  ports_.clear();
   drained_ = std::move(done);
   for (const auto& [number, connection] : connections_) connection->Stop();
   loop_.After(connections_.empty() ? absl::ZeroDuration() : max,
@@ -381,8 +552,7 @@ void Door::Impl::EndDrain() {
 }
 
 void Door::Impl::Close() {
-  listener_.reset();
-  entrance_.reset();
+  ports_.clear();
   drained_ = nullptr;
   while (!connections_.empty()) Drop(connections_.begin()->first);
 }

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -21,6 +22,12 @@ namespace dovetail::redis {
 
 struct DoorOptions {
   net::Endpoint listen;
+  // For clients of Redis Cluster; it is what they are told, too.
+  std::optional<net::Endpoint> cluster_listen;
+  // Empty: there are none (passwords.h). Else who has no certificate needs one.
+  std::string password_file;
+  std::string cluster;
+  replica::NodeId node{};
   std::shared_ptr<net::Trust> trust;  // null: all connections are plain
   size_t connections_max = 10'000;
   // Of one identity, with those at the node's own port.
@@ -37,7 +44,7 @@ struct DoorOptions {
 class Door {
  public:
   // `loop` and `node` must outlive it, and the node must not be stopped before
-  // it goes. Errors: of Listener::Open.
+  // it goes. Errors: of Listener::Open and Passwords::Read.
   static absl::StatusOr<std::unique_ptr<Door>> Open(net::EventLoop& loop,
                                                     net::Node& node,
                                                     DoorOptions options);

@@ -12,8 +12,16 @@
 namespace dovetail::redis {
 namespace {
 
+using replica::Additions;
+
 constexpr size_t kListedAtOnceMax = 10'000;
 constexpr size_t kAddBytesMax = 512 << 10;
+
+bool IsShown(const std::string& key, const Backend& backend,
+             const SlotMap* slots) {
+  if (replica::IsParcel(key)) return backend.additions() < Additions::kHll;
+  return slots == nullptr || slots->IsHere(backend.PartitionOf(key));
+}
 
 }  // namespace
 
@@ -56,7 +64,32 @@ void Errand::Replace(const char* command, Words words, size_t step) {
       });
 }
 
-void Errand::Select(int database) { bucket_ = replica::RedisBucket(database); }
+void Errand::Try(Words command, const std::function<void(std::string)>& done) {
+  absl::StatusOr<Pieces> pieces = Prepare(std::move(command));
+  if (!pieces.ok()) return done(AnswerOf(pieces.status()));
+  pipeline_.Ask(*std::move(pieces), done);
+}
+
+void Errand::Pause(absl::Duration pause, std::string answer,
+                   std::function<void()> task) {
+  interrupted_ = std::make_shared<std::string>(std::move(answer));
+  backend_.After(pause, [this, pauses = std::weak_ptr(interrupted_),
+                         task = std::move(task)] {
+    if (pauses.expired()) return;
+    interrupted_.reset();
+    task();
+  });
+}
+
+bool Errand::is_idle() const {
+  return !answer_ && waits() && (place_ == nullptr || !place_->has_turn());
+}
+
+void Errand::Interrupt() {
+  End(interrupted_ ? *interrupted_ : NilArray(protocol_));
+  interrupted_.reset();
+  place_.reset();
+}
 
 void Errand::Ask(std::vector<Words> commands,
                  std::function<void(std::vector<std::string>&)> done) {
@@ -95,8 +128,10 @@ void Errand::List(const std::string& prefix,
   call.request.bucket = bucket_;
   call.request.prefix = prefix.substr(0, crdt::kKeyBytesMax);
   // No type that the cluster has comes after that one.
-  const crdt::Type last =
-      backend_.HasLists() ? crdt::Type::kList : crdt::Type::kString;
+  constexpr crdt::Type kLastOf[] = {crdt::Type::kString, crdt::Type::kList,
+                                    crdt::Type::kHll};
+  static_assert(std::size(kLastOf) == 1 + static_cast<size_t>(Additions::kAll));
+  const crdt::Type last = kLastOf[static_cast<size_t>(backend_.additions())];
   if (after) call.request.after = {bucket_, *after, last};
   call.request.limit =
       static_cast<uint32_t>(std::clamp<size_t>(count, 1, kListedAtOnceMax));
@@ -108,11 +143,13 @@ void Errand::List(const std::string& prefix,
                     absl::StatusOr<replica::ListReply> page) {
                   if (!page.ok()) return Fail(page.status());
                   Keys keys;
+                  const auto slots = backend_.slots();
                   if (page->more && !page->objects.empty())
                     keys.last = page->objects.back().key;
                   for (crdt::ObjectId& object : page->objects) {
                     const absl::string_view its = NameOfType(object.type);
                     if (its.empty() || (!type.empty() && its != type)) continue;
+                    if (!IsShown(object.key, backend_, slots.get())) continue;
                     if (!keys.keys.empty() && keys.keys.back() == object.key)
                       continue;
                     keys.keys.push_back(std::move(object.key));
@@ -124,8 +161,9 @@ void Errand::List(const std::string& prefix,
 std::vector<const ErrandRow*> AllErrands() {
   std::vector<const ErrandRow*> rows;
   for (const auto family :
-       {BlockingErrands(), ChannelErrands(), ScanErrands(), SetErrands(),
-        SortedSetErrands(), SortedSetScanErrands()}) {
+       {BlockingErrands(), ChannelErrands(), HllErrands(), MoveErrands(),
+        ScanErrands(), SetErrands(), SortedSetErrands(), SortedSetScanErrands(),
+        WaitErrands()}) {
     for (const ErrandRow& row : family) rows.push_back(&row);
   }
   return rows;
@@ -136,9 +174,14 @@ const ErrandRow* FindErrand(absl::string_view name) {
   return rows.Find(name);
 }
 
-bool NeedsLists(const ErrandRow& row) {
-  return std::ranges::count(ScanErrands(), row.name, &ErrandRow::name) == 0 &&
-         std::ranges::count(SetErrands(), row.name, &ErrandRow::name) == 0;
+Additions AdditionsFor(const ErrandRow& row) {
+  const auto is_in = [&](absl::Span<const ErrandRow> family) {
+    return std::ranges::count(family, row.name, &ErrandRow::name) > 0;
+  };
+  if (is_in(ScanErrands()) || is_in(SetErrands())) return Additions::kNone;
+  return is_in(HllErrands()) || is_in(MoveErrands()) || is_in(WaitErrands())
+             ? Additions::kHll
+             : Additions::kLists;
 }
 
 }  // namespace dovetail::redis

@@ -36,10 +36,11 @@ class Errand {
   Subscriber& subscriber() { return subscriber_; }
   // Null unless it is blocked.
   std::unique_ptr<Waiters::Place>& place() { return place_; }
-  const Waiters::Place* blocked_at() const { return place_.get(); }
+  Pipeline& pipeline() { return pipeline_; }
+  ConnectionWrites& writes() { return pipeline_.writes(); }
   const std::string& bucket() const { return bucket_; }
   // Of what follows.
-  void Select(int database);
+  void Select(std::string bucket) { bucket_ = std::move(bucket); }
 
   // Runs them side by side. Their answers are in RESP2. The first that is an
   // error ends the errand.
@@ -48,6 +49,8 @@ class Errand {
 
   // The answer is in the client's protocol, and may be an error.
   void AskAsClient(Words command, std::function<void(std::string)> done);
+  // The same in RESP2, and `done` is also told if it is not allowed.
+  void Try(Words command, const std::function<void(std::string)>& done);
   // Errors: of Split.
   absl::StatusOr<Pieces> Prepare(Words command,
                                  Protocol protocol = Protocol::kResp2);
@@ -59,10 +62,20 @@ class Errand {
     std::vector<std::string> keys;    // each once
     std::optional<std::string> last;  // if there is more: to go on after
   };
-  // About `count`, of the types of Redis, or of the one called `type`.
+  // About `count`, of the types of Redis, or of the one called `type`. A client
+  // of Redis Cluster asks every node, so each shows it those of its own slots.
   void List(const std::string& prefix, const std::optional<std::string>& after,
             size_t count, const std::string& type,
             std::function<void(Keys)> done);
+
+  // Runs `task` after a while. Should the client go before, or the node stop,
+  // it ends with `answer`.
+  void Pause(absl::Duration pause, std::string answer,
+             std::function<void()> task);
+  // Whether it pauses or is blocked, with nothing under way; and ends it so.
+  bool is_idle() const;
+  void Interrupt();
+  bool waits() const { return place_ != nullptr || interrupted_ != nullptr; }
 
   // It keeps these until its end.
   void Hold(const std::vector<std::string>& keys) {
@@ -84,7 +97,8 @@ class Errand {
   Pipeline& pipeline_;
   Backend& backend_;
   std::optional<std::string> answer_;
-  size_t bytes_ = 0;  // of answers that it holds
+  std::shared_ptr<std::string> interrupted_;  // its answer, during a pause
+  size_t bytes_ = 0;                          // of answers that it holds
 };
 
 struct ErrandRow {
@@ -95,6 +109,7 @@ struct ErrandRow {
   // A command of the same name does it in a transaction; with this, also if its
   // keys are in one partition.
   bool only_apart = false;
+  KeyPlaces keys = {0, 0, 0};  // for COMMAND, if there is no such command
 };
 // Null if there is none.
 const ErrandRow* FindErrand(absl::string_view name);
@@ -102,12 +117,16 @@ std::vector<const ErrandRow*> AllErrands();
 // Those of each family.
 absl::Span<const ErrandRow> ScanErrands();
 absl::Span<const ErrandRow> SetErrands();
-// These need a cluster that is opened for lists.
+// These came with Additions::kLists,
 absl::Span<const ErrandRow> BlockingErrands();
 absl::Span<const ErrandRow> ChannelErrands();
 absl::Span<const ErrandRow> SortedSetErrands();
 absl::Span<const ErrandRow> SortedSetScanErrands();
-bool NeedsLists(const ErrandRow& row);
+// and these with Additions::kHll.
+absl::Span<const ErrandRow> HllErrands();
+absl::Span<const ErrandRow> MoveErrands();
+absl::Span<const ErrandRow> WaitErrands();
+replica::Additions AdditionsFor(const ErrandRow& row);
 
 }  // namespace dovetail::redis
 

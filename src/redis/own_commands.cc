@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -13,7 +12,6 @@
 #include "replica/hash.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/script_commands.h"
-#include "src/redis/errands.h"
 #include "src/redis/glob.h"
 
 namespace dovetail::redis {
@@ -23,7 +21,6 @@ namespace {
 constexpr char kRedisVersion[] = "7.0.15";
 // Of what an error quotes.
 constexpr size_t kQuotedBytesMax = 128;
-constexpr size_t kNameBytesMax = 1 << 10;
 
 bool Is(const std::string& word, absl::string_view option) {
   return absl::EqualsIgnoreCase(word, option);
@@ -32,11 +29,6 @@ bool Is(const std::string& word, absl::string_view option) {
 // As Redis quotes it.
 absl::string_view UpToZero(absl::string_view word) {
   return word.substr(0, word.find('\0'));
-}
-
-absl::Status NotHere(absl::string_view what, absl::string_view instead) {
-  return Refusal(absl::StrCat("ERR ", absl::AsciiStrToUpper(what),
-                              " is not available here: ", instead));
 }
 
 Answer Ping(const OwnCall& call) {
@@ -48,6 +40,9 @@ Answer Echo(const OwnCall& call) { return Bulk(call.words[1]); }
 
 Answer Select(const OwnCall& call) {
   DOVETAIL_ASSIGN_OR_RETURN(const int64_t number, ParseInteger(call.words[1]));
+  if (number != 0 && call.backend.slots() != nullptr) {
+    return Refusal("ERR SELECT is not allowed in cluster mode");
+  }
   if (number < 0 || number >= replica::kRedisDatabases) {
     return Refusal("ERR DB index is out of range");
   }
@@ -61,20 +56,23 @@ Answer Time(const OwnCall& call) {
          Bulk(absl::StrCat(micros % 1'000'000));
 }
 
-absl::Status NoPasswords() {
-  return NotHere("auth", "a client is known by its certificate (dovetail ca)");
+absl::Status LogIn(const OwnCall& call, const std::string& user,
+                   const std::string& password) {
+  absl::Status known = call.backend.LogIn(user, password);
+  call.choices.wrong_passwords += known.ok() ? 0 : 1;
+  return known;
 }
 
-Answer Auth(const OwnCall& /*call*/) { return NoPasswords(); }
+Answer Auth(const OwnCall& call) {
+  const Words& words = call.words;
+  if (words.size() > 3) return SyntaxError();
+  DOVETAIL_RETURN_IF_ERROR(
+      LogIn(call, words.size() == 3 ? words[1] : "default", words.back()));
+  return kOk;
+}
 
-absl::Status CheckName(const std::string& name) {
-  if (name.size() <= kNameBytesMax &&
-      std::ranges::all_of(name, [](char c) { return c >= '!' && c <= '~'; })) {
-    return absl::OkStatus();
-  }
-  return Refusal(
-      "ERR Client names cannot contain spaces, newlines or special "
-      "characters.");
+const char* ModeOf(const OwnCall& call) {
+  return call.backend.slots() == nullptr ? "standalone" : "cluster";
 }
 
 Answer Hello(const OwnCall& call) {
@@ -91,82 +89,36 @@ Answer Hello(const OwnCall& call) {
     chosen.protocol = static_cast<Protocol>(*version);
   }
   for (size_t i = 2; i < words.size(); i += 2) {
-    if (Is(words[i], "auth")) return NoPasswords();
+    if (Is(words[i], "auth") && i + 2 < words.size()) {
+      DOVETAIL_RETURN_IF_ERROR(LogIn(call, words[i + 1], words[i + 2]));
+      ++i;
+      continue;
+    }
     if (!Is(words[i], "setname") || i + 1 == words.size()) {
       return Refusal(absl::StrCat("ERR Syntax error in HELLO option '",
                                   words[i].substr(0, kQuotedBytesMax), "'"));
     }
-    DOVETAIL_RETURN_IF_ERROR(CheckName(chosen.name = words[i + 1]));
+    DOVETAIL_RETURN_IF_ERROR(CheckClientName(chosen.name = words[i + 1]));
+  }
+  if (call.backend.NeedsPassword()) {
+    return Refusal("NOAUTH say who you are: HELLO 3 AUTH user password");
   }
   call.choices = chosen;
   return absl::StrCat(
       Header(Shape::kMap, 7, chosen.protocol), Bulk("server"), Bulk("redis"),
       Bulk("version"), Bulk(kRedisVersion), Bulk("proto"),
       Count(static_cast<uint64_t>(chosen.protocol)), Bulk("id"),
-      Count(call.backend.facts().connection), Bulk("mode"), Bulk("standalone"),
+      Count(call.backend.facts().connection), Bulk("mode"), Bulk(ModeOf(call)),
       Bulk("role"), Bulk("master"), Bulk("modules"), ArrayHeader(0));
-}
-
-Answer Client(const OwnCall& call) {
-  const Words& words = call.words;
-  std::string& name = call.choices.name;
-  if (Is(words[1], "id") && words.size() == 2) {
-    return Count(call.backend.facts().connection);
-  }
-  if (Is(words[1], "getname") && words.size() == 2) {
-    return name.empty() ? Nil(call.choices.protocol) : Bulk(name);
-  }
-  if (Is(words[1], "setname") && words.size() == 3) {
-    DOVETAIL_RETURN_IF_ERROR(CheckName(words[2]));
-    name = words[2];
-    return kOk;
-  }
-  return NoSuchPart(words);
-}
-
-std::string Describe(absl::string_view name, int arity, const CommandRow* row) {
-  const KeyPlaces keys = row != nullptr ? row->keys : KeyPlaces{0, 0, 0};
-  const std::string flags = row == nullptr ? ArrayHeader(0)
-                            : row->effect == Effect::kReads
-                                ? ArrayHeader(1) + "+readonly\r\n"
-                                : ArrayHeader(1) + "+write\r\n";
-  return absl::StrCat(ArrayHeader(7), Bulk(name), Integer(arity), flags,
-                      Integer(keys.first), Integer(keys.last),
-                      Integer(keys.step), ArrayHeader(0));
-}
-
-std::vector<std::pair<absl::string_view, std::string>> DescribeAll();
-
-Answer Command(const OwnCall& call) {
-  const Words& words = call.words;
-  const auto all = DescribeAll();
-  std::string answer;
-  if (words.size() == 1) {
-    answer = ArrayHeader(all.size());
-    for (const auto& [name, text] : all) answer += text;
-  } else if (Is(words[1], "count")) {
-    answer = Count(all.size());
-  } else if (Is(words[1], "docs")) {
-    answer = Header(Shape::kMap, 0, call.choices.protocol);
-  } else if (Is(words[1], "info")) {
-    answer = ArrayHeader(words.size() - 2);
-    for (size_t i = 2; i < words.size(); ++i) {
-      const auto found = std::ranges::find_if(
-          all, [&](const auto& one) { return Is(words[i], one.first); });
-      answer += found == all.end() ? Nil(call.choices.protocol) : found->second;
-    }
-  } else {
-    return NoSuchPart(words);
-  }
-  return answer;
 }
 
 Answer Info(const OwnCall& call) {
   const Facts facts = call.backend.facts();
   const std::pair<const char*, std::string> sections[] = {
       {"Server",
-       absl::StrCat("redis_version:", kRedisVersion, "\r\ndovetail_version:",
-                    facts.version, "\r\nredis_mode:standalone\r\narch_bits:64",
+       absl::StrCat("redis_version:", kRedisVersion,
+                    "\r\ndovetail_version:", facts.version,
+                    "\r\nredis_mode:", ModeOf(call), "\r\narch_bits:64",
                     "\r\ntcp_port:", facts.port, "\r\nuptime_in_seconds:",
                     absl::ToInt64Seconds(facts.uptime))},
       {"Clients", absl::StrCat("connected_clients:", facts.connections,
@@ -174,7 +126,8 @@ Answer Info(const OwnCall& call) {
       {"Memory", "maxmemory:0\r\nmaxmemory_policy:noeviction"},
       {"Persistence", "loading:0"},
       {"Replication", "role:master\r\nconnected_slaves:0"},
-      {"Cluster", "cluster_enabled:0"}};
+      {"Cluster",
+       absl::StrCat("cluster_enabled:", call.backend.slots() ? 1 : 0)}};
   std::string text;
   for (const auto& [title, lines] : sections) {
     const auto asks_for_it = [name = title](const std::string& word) {
@@ -217,8 +170,7 @@ Answer Config(const OwnCall& call) {
     return kOk;
   }
   if (!Is(words[1], "get")) {
-    return NotHere("config " + words[1].substr(0, kQuotedBytesMax),
-                   "set it in the node's configuration");
+    return NotHere("config " + words[1], "set it in the node's configuration");
   }
   if (words.size() < 3) return WrongArity("config|get");
   size_t count = 0;
@@ -261,42 +213,24 @@ Answer Script(const OwnCall& call) {
   return answer;
 }
 
-Answer Cluster(const OwnCall& /*call*/) {
-  return Refusal("ERR This instance has cluster support disabled");
-}
-
 constexpr OwnRow kOwnRows[] = {
-    {"auth", -2, Auth, false},  {"client", -2, Client, false},
-    {"cluster", -2, Cluster},   {"command", -1, Command},
-    {"config", -2, Config},     {"echo", 2, Echo},
-    {"function", -2, Function}, {"hello", -1, Hello, false},
-    {"info", -1, Info},         {"ping", -1, Ping},
-    {"script", -2, Script},     {"select", 2, Select},
+    {"asking", 1, RunCluster},
+    {"auth", -2, Auth, false, true},
+    {"client", -2, RunClient, false, true},
+    {"cluster", -2, RunCluster, true, true},
+    {"command", -1, RunCommand, true, true},
+    {"config", -2, Config},
+    {"echo", 2, Echo},
+    {"function", -2, Function},
+    {"hello", -1, Hello, false, true},
+    {"info", -1, Info},
+    {"ping", -1, Ping},
+    {"readonly", 1, RunCluster},
+    {"readwrite", 1, RunCluster},
+    {"script", -2, Script, true, true},
+    {"select", 2, Select},
     {"time", 1, Time},
 };
-
-std::vector<std::pair<absl::string_view, std::string>> DescribeAll() {
-  std::vector<std::pair<absl::string_view, std::string>> all;
-  for (const CommandRow* row : AllCommands()) {
-    if (absl::StartsWith(row->name, kOwnPrefix)) continue;
-    all.emplace_back(row->name, Describe(row->name, row->arity, row));
-  }
-  for (const ErrandRow* row : AllErrands()) {
-    if (FindCommand(row->name) != nullptr) continue;
-    all.emplace_back(row->name, Describe(row->name, row->arity, nullptr));
-  }
-  for (const OwnRow& row : kOwnRows) {
-    all.emplace_back(row.name, Describe(row.name, row.arity, nullptr));
-  }
-  for (const char* name :
-       {"discard", "exec", "multi", "quit", "reset", "unwatch"}) {
-    all.emplace_back(name, Describe(name, 1, nullptr));
-  }
-  for (const char* name : {"evalsha", "evalsha_ro", "publish"}) {
-    all.emplace_back(name, Describe(name, name[0] == 'p' ? 3 : -3, nullptr));
-  }
-  return all;
-}
 
 // Names, and what to do instead.
 constexpr std::pair<const char*, const char*> kNeverHere[] = {
@@ -312,9 +246,17 @@ constexpr std::pair<const char*, const char*> kNeverHere[] = {
 
 }  // namespace
 
+absl::Span<const OwnRow> OwnCommands() { return kOwnRows; }
+
 const OwnRow* FindOwnCommand(absl::string_view name) {
   const auto* const row = std::ranges::find(kOwnRows, name, &OwnRow::name);
   return row == std::end(kOwnRows) ? nullptr : row;
+}
+
+absl::Status NotHere(absl::string_view what, absl::string_view instead) {
+  return Refusal(absl::StrCat(
+      "ERR ", absl::AsciiStrToUpper(what.substr(0, kQuotedBytesMax)),
+      " is not available here: ", instead));
 }
 
 absl::Status NoSuchPart(const Words& words) {

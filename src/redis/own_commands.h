@@ -19,6 +19,7 @@ struct Choices {
   int database = 0;
   Protocol protocol = Protocol::kResp2;
   std::string name;
+  int wrong_passwords = 0;
 };
 
 // The keys that a connection watches, with their buckets, and what stands for
@@ -40,7 +41,10 @@ struct OwnRow {
   int arity = 0;  // as in CommandRow
   Answer (*run)(const OwnCall&) = nullptr;
   bool in_transactions = true;
+  // It may take the loop a millisecond, so other connections go on after it.
+  bool dear = false;
 };
+absl::Span<const OwnRow> OwnCommands();
 // Null if there is none.
 const OwnRow* FindOwnCommand(absl::string_view name);
 
@@ -49,6 +53,14 @@ const OwnRow* FindOwnCommand(absl::string_view name);
 absl::Status NoSuchCommand(const Words& words);
 // For a second word that it does not know.
 absl::Status NoSuchPart(const Words& words);
+// For what makes no sense here.
+absl::Status NotHere(absl::string_view what, absl::string_view instead);
+
+// In client_commands.cc, cluster_commands.cc and command_list.cc.
+Answer RunClient(const OwnCall& call);
+absl::Status CheckClientName(const std::string& name);
+Answer RunCluster(const OwnCall& call);
+Answer RunCommand(const OwnCall& call);
 
 }  // namespace dovetail::redis
 

@@ -27,7 +27,8 @@ constexpr size_t kLittleBytes = 64 << 10;
 // What an answer takes beside its text while it waits for its turn.
 constexpr size_t kSlotBytes = 128;
 constexpr int kRefusalsMax = 2;
-// With receipts. Others give up a node that hangs after some seconds.
+// For what may be sent again. Others give up a node that hangs after some
+// seconds.
 constexpr absl::Duration kFailureLastsMax =
     absl::Seconds(15);  // well within kReceiptLives
 constexpr absl::Duration kAfterFailure = absl::Milliseconds(50);
@@ -121,9 +122,9 @@ std::optional<net::CommandPort::Run> Pipeline::BatchOf(Line& line) {
   size_t count = 0;
   size_t bytes = 0;
   for (const Unit& unit : line.units) {
-    const bool joins = !backend_.KeepsReceipts() && !first.transaction &&
-                       !unit.transaction && kind(unit) == kind(first) &&
-                       count < kBatchCommandsMax &&
+    const bool joins = !backend_.KeepsReceipts() && !first.goes_on &&
+                       !first.transaction && !unit.transaction &&
+                       kind(unit) == kind(first) && count < kBatchCommandsMax &&
                        bytes + unit.bytes <= kBatchBytesMax;
     if ((count > 0 && !joins) || !MayGo(unit)) break;
     ++count;
@@ -142,6 +143,7 @@ std::optional<net::CommandPort::Run> Pipeline::BatchOf(Line& line) {
   run.batch.transaction = first.transaction;
   run.batch.first_whole = first.number == *open_.begin();
   if (!run.batch.first_whole) run.batch.answer_bytes_max = kLittleBytes;
+  run.batch.own_writes = writes_.In(first.partition);
   for (line.sent = 0; line.sent < count; ++line.sent) {
     Unit& unit = line.units[line.sent];
     if (backend_.KeepsReceipts() && !unit.repeated_until) AddReceipts(unit);
@@ -150,9 +152,8 @@ std::optional<net::CommandPort::Run> Pipeline::BatchOf(Line& line) {
                                                   : command.call);
     }
   }
-  run.done = [this,
-              partition = run.partition](replica::CommandAnswers answers) {
-    OnAnswers(partition, std::move(answers));
+  run.done = [this, partition = run.partition](replica::CommandReply reply) {
+    OnAnswers(partition, std::move(reply));
   };
   return run;
 }
@@ -229,21 +230,30 @@ bool Pipeline::OutlastsFailure(Unit& unit,
   return true;
 }
 
+bool Pipeline::AreFinal(Unit& first, const replica::CommandAnswers& answers) {
+  const absl::Status& status = answers.front().status();
+  const auto fails_alike = [&](const auto& one) {
+    return one.status() == status;
+  };
+  return status.ok() || !(OutlastsFailure(first, answers) ||
+                          (std::ranges::all_of(answers, fails_alike) &&
+                           TriesAgain(first, status)));
+}
+
 void Pipeline::OnAnswers(replica::PartitionId partition,
-                         replica::CommandAnswers answers) {
+                         replica::CommandReply reply) {
   --batches_;
   Line& line = lines_.at(partition);
+  replica::CommandAnswers& answers = reply.answers;
+  if (reply.own_writes.made.count > 0) {
+    writes_.Add(partition, reply.own_writes.made);
+  }
   if (answers.empty()) {
     line.units.front().needs_room = true;
-  } else if (OutlastsFailure(line.units.front(), answers)) {
+  } else if (!AreFinal(line.units.front(), answers)) {
     answers.clear();
-  } else if (std::ranges::all_of(answers,
-                                 [&](const auto& answer) {
-                                   return answer.status() ==
-                                          answers.front().status();
-                                 }) &&
-             TriesAgain(line.units.front(), answers.front().status())) {
-    answers.clear();
+  } else if (reply.own_writes.lacking) {
+    writes_.GiveUp(partition);
   }
   // Slots are filled last: that may add to the lines.
   std::vector<std::pair<std::shared_ptr<Slot>, std::string>> filled;
@@ -306,7 +316,11 @@ std::optional<std::string> Pipeline::Gather(Unit& unit, Page page) {
   if (!next.ok()) return AnswerOf(next.status());
   command.call = *std::move(next);
   unit.needs_room = unit.goes_on = true;
+  // A further page names keys and no ranks, so to run it twice does no harm.
   unit.repeated_until.reset();
+  if (!backend_.KeepsReceipts()) {
+    unit.repeated_until = backend_.facts().uptime + kFailureLastsMax;
+  }
   return std::nullopt;
 }
 

@@ -29,6 +29,7 @@
 
 #include "src/redis/backend.h"
 #include "src/redis/commands/collection.h"
+#include "src/redis/connection_writes.h"
 #include "src/redis/split.h"
 
 namespace dovetail::redis {
@@ -78,7 +79,10 @@ class Pipeline {
   }
   // No more is to be added for now.
   bool IsFull(size_t unsent) const;
-  size_t bytes() const { return command_bytes_ + answer_bytes_; }
+  size_t bytes() const {
+    return command_bytes_ + answer_bytes_ + writes_.bytes();
+  }
+  ConnectionWrites& writes() { return writes_; }
 
  private:
   // The place of one answer.
@@ -111,7 +115,7 @@ class Pipeline {
     bool needs_room = false;
     int refusals = 0;
     bool goes_on = false;  // it asks for a further page
-    // With receipts: until when it is sent again.
+    // With receipts, or if it goes on: until when it is sent again.
     std::optional<absl::Duration> repeated_until;
     bool in_doubt = false;
   };
@@ -152,8 +156,9 @@ class Pipeline {
   std::optional<net::CommandPort::Run> BatchOf(Line& line);
   // Before it is first sent.
   void AddReceipts(Unit& unit);
-  void OnAnswers(replica::PartitionId partition,
-                 replica::CommandAnswers answers);
+  void OnAnswers(replica::PartitionId partition, replica::CommandReply reply);
+  // Whether `answers` stand, or the first unit is to be sent again.
+  bool AreFinal(Unit& first, const replica::CommandAnswers& answers);
   // Whether the unit is to be sent again after a pause.
   bool TriesAgain(Unit& unit, const absl::Status& refusal);
   bool OutlastsFailure(Unit& unit, const replica::CommandAnswers& answers);
@@ -165,6 +170,7 @@ class Pipeline {
   void Fill(Slot& slot, std::string answer);
 
   Backend& backend_;
+  ConnectionWrites writes_;
   std::deque<std::shared_ptr<Slot>> order_;
   std::map<replica::PartitionId, Line> lines_;
   std::set<replica::PartitionId> ready_;  // with units, and none in flight

@@ -207,7 +207,7 @@ void DeleteKeys(Errand& errand, const Place& after, int next) {
     const auto go_on = [&errand, next, last = page.last] {
       if (last) return DeleteKeys(errand, last, next);
       if (next == replica::kRedisDatabases) return errand.End(kOk);
-      errand.Select(next);
+      errand.Select(replica::RedisBucket(next));
       DeleteKeys(errand, std::nullopt, next + 1);
     };
     if (page.keys.empty()) return go_on();
@@ -232,18 +232,19 @@ absl::Status Flush(Errand& errand) {
                                 "true in the node's configuration"));
   }
   const bool all = words[0] == "flushall";
-  if (all) errand.Select(0);
+  if (all) errand.Select(replica::RedisBucket(0));
   DeleteKeys(errand, std::nullopt, all ? 1 : replica::kRedisDatabases);
   return absl::OkStatus();
 }
 
 constexpr ErrandRow kScanRows[] = {
     {"dbsize", 1, DbSize},  {"flushall", -1, Flush},
-    {"flushdb", -1, Flush}, {"hscan", -3, ScanMembers},
+    {"flushdb", -1, Flush}, {"hscan", -3, ScanMembers, false, {}},
     {"keys", 2, Keys},      {"randomkey", 1, RandomKey},
-    {"scan", -2, ScanKeys}, {"sscan", -3, ScanMembers},
+    {"scan", -2, ScanKeys}, {"sscan", -3, ScanMembers, false, {}},
 };
-constexpr ErrandRow kSortedSetScanRows[] = {{"zscan", -3, ScanMembers}};
+constexpr ErrandRow kSortedSetScanRows[] = {
+    {"zscan", -3, ScanMembers, false, {}}};
 
 }  // namespace
 

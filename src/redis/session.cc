@@ -23,6 +23,9 @@ constexpr size_t kBehindBlockedBytesMax = 1 << 20;
 // Of messages that are copied for one connection ahead of its socket.
 constexpr size_t kMessageBytesAhead = 64 << 10;
 
+// Then it has to connect anew, which costs it a handshake.
+constexpr int kWrongPasswordsMax = 3;
+
 constexpr char kStopping[] = "LOADING this node is stopping; use another";
 
 size_t BytesOf(const Step& step) {
@@ -50,7 +53,7 @@ void Session::Feed(absl::string_view bytes) {
 }
 
 bool Session::wants_bytes() const {
-  const bool blocked = errand_ && errand_->blocked_at() != nullptr;
+  const bool blocked = errand_ && errand_->waits();
   return !input_ended_ && !quits_ &&
          (starved_ || (blocked && parser_.unread() < kBehindBlockedBytesMax));
 }
@@ -65,6 +68,34 @@ void Session::Close() {
   subscriber_.reset();
 }
 
+std::string Session::Describe() const {
+  const size_t subscriptions = subscriber_ ? subscriber_->size() : 0;
+  const char* const flag = errand_ && errand_->waits() ? "b"
+                           : transaction_              ? "x"
+                           : subscriptions > 0         ? "P"
+                                                       : "N";
+  return absl::StrCat(
+      "name=", choices_.name, " flags=", flag, " db=", choices_.database,
+      " sub=", subscriptions,
+      " multi=", transaction_ ? std::ssize(transaction_->steps) : -1,
+      " tot-mem=", bytes(), " resp=", static_cast<int>(choices_.protocol));
+}
+
+bool Session::Unblock(bool with_error) {
+  if (!errand_ || !errand_->is_idle()) return false;
+  errand_->Interrupt();
+  if (with_error) {
+    errand_->End(Error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
+  }
+  backend_.Wake();
+  return true;
+}
+
+void Session::Dismiss() {
+  quits_ = input_ended_ = true;
+  backend_.Wake();
+}
+
 size_t Session::bytes() const {
   return parser_.bytes() + pipeline_.bytes() + watched_.bytes +
          (transaction_ ? transaction_->bytes : 0) +
@@ -75,16 +106,18 @@ size_t Session::bytes() const {
 void Session::Work(std::string& out, size_t sending) {
   // Answers that are known at once make room again, and nothing else would say
   // so.
+  yields_ = false;
   for (bool again = true; again;) {
     pipeline_.TakeAnswers(out);
     bool full = false;
-    while (GoOnWithErrand(out) && !quits_ && !starved_ &&
+    while (GoOnWithErrand(out) && !quits_ && !starved_ && !yields_ &&
            !(full = pipeline_.IsFull(sending + out.size()))) {
       HandleNext();
     }
     pipeline_.TakeAnswers(out);
     again = full && !pipeline_.IsFull(sending + out.size());
   }
+  if (yields_) backend_.Wake();
   SendMessages(out, sending);
   pipeline_.Send(sending + out.size());
 }
@@ -95,6 +128,7 @@ void Session::HandleNext() {
     starved_ = true;
   } else if (next->ok()) {
     Handle(**std::move(next));
+    quits_ = quits_ || choices_.wrong_passwords >= kWrongPasswordsMax;
   } else {
     quits_ = absl::IsInvalidArgument(next->status());
     Refuse(ErrorOf(next->status()));
@@ -121,10 +155,9 @@ bool Session::GoOnWithErrand(std::string& out) {
         std::exchange(to_start_, nullptr)->start(*errand_);
     if (!started.ok()) errand_->Fail(started);
   }
-  const Waiters::Place* const place = errand_->blocked_at();
-  if (input_ended_ && !errand_->answer() && place != nullptr &&
-      !place->has_turn()) {
-    errand_->End(stops_ ? Error(kStopping) : NilArray(choices_.protocol));
+  if (input_ended_ && errand_->is_idle()) {
+    errand_->Interrupt();
+    if (stops_) errand_->End(Error(kStopping));
     quits_ = true;  // what is behind it was to come after an element
   }
   if (!errand_->answer()) return false;
@@ -149,6 +182,7 @@ void Session::Handle(Words words) {
     return;
   }
   if (stops_) return Refuse(Error(kStopping));
+  if (backend_.NeedsPassword()) return HandleOfStranger(words);
   std::optional<std::string> answer = AnswerOfSubscriber(words);
   if (answer || (answer = Control(words))) {
     if (!answer->empty()) pipeline_.Add(*std::move(answer));
@@ -168,6 +202,19 @@ void Session::Handle(Words words) {
                      kTransactionBytesMax, " bytes (kTransactionBytesMax)")));
   }
   pipeline_.Add("+QUEUED\r\n");
+}
+
+void Session::HandleOfStranger(const Words& words) {
+  const std::string& name = words.front();
+  if (name == "quit") return pipeline_.Add(*Control(words));
+  const OwnRow* const own = FindOwnCommand(name);
+  Answer answer = Refusal("NOAUTH Authentication required.");
+  if (name == "auth" || name == "hello") {
+    answer = FitsArity(own->arity, words.size())
+                 ? own->run({words, choices_, backend_})
+                 : WrongArity(name);
+  }
+  pipeline_.Add(answer.ok() ? *std::move(answer) : AnswerOf(answer.status()));
 }
 
 std::optional<std::string> Session::AnswerOfSubscriber(
@@ -208,7 +255,7 @@ std::optional<std::string> Session::Control(const Words& words) {
   }
   if (name == "reset") {
     transaction_.reset();
-    choices_ = {};
+    choices_ = {.name = "", .wrong_passwords = choices_.wrong_passwords};
     watched_ = {};
     subscriber_.reset();
     return "+RESET\r\n";
@@ -262,20 +309,6 @@ std::string Session::Exec() {
   return "";
 }
 
-absl::Status Session::CheckOpen(bool needs_lists) const {
-  if (!backend_.IsOpen()) {
-    return Refusal(
-        "ERR this cluster is not open for Redis yet; an admin can open it: "
-        "dovetail cluster enable-redis");
-  }
-  if (!needs_lists || backend_.HasLists()) return absl::OkStatus();
-  return Refusal(
-      "ERR this cluster was opened for Redis by a release without this "
-      "command; once "
-      "all nodes run this one, an admin can add it: dovetail cluster "
-      "enable-redis");
-}
-
 bool Session::FindScript(Words& words) {
   Scripts& scripts = backend_.commons().scripts;
   if (!words[0].starts_with("evalsha")) {
@@ -306,7 +339,7 @@ absl::StatusOr<std::optional<Step>> Session::Prepare(
   if (name == "unwatch") return kOk;
   if (name == "publish") {
     if (words.size() != 3) return WrongArity(name);
-    DOVETAIL_RETURN_IF_ERROR(CheckOpen(/*needs_lists=*/true));
+    DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_, replica::Additions::kLists));
     return Publishing(std::move(words), backend_);
   }
   const OwnRow* const own = FindOwnCommand(name);
@@ -316,6 +349,7 @@ absl::StatusOr<std::optional<Step>> Session::Prepare(
   }
   if (!FitsArity(own->arity, words.size())) return WrongArity(name);
   if (transaction_ && !own->in_transactions) return NotInTransactions();
+  yields_ = own->dear;
   Answer answer = own->run({words, choices_, backend_});
   return answer.ok() ? *std::move(answer) : AnswerOf(answer.status());
 }
@@ -325,9 +359,9 @@ absl::StatusOr<std::optional<Step>> Session::PrepareOnKeys(
   if (!FitsArity(row != nullptr ? row->arity : errand->arity, words.size())) {
     return WrongArity(words.front());
   }
-  if (!backend_.HasLists()) {
-    DOVETAIL_RETURN_IF_ERROR(
-        CheckOpen(row != nullptr ? NeedsLists(*row) : NeedsLists(*errand)));
+  const bool has_all = backend_.additions() == replica::Additions::kAll;
+  if (!has_all && row != nullptr) {
+    DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_, AdditionsFor(*row)));
   }
   if (row != nullptr) {
     // Redis finds a key without its value, and a wrong count of keys, only when
@@ -342,6 +376,9 @@ absl::StatusOr<std::optional<Step>> Session::PrepareOnKeys(
                    replica::RedisBucket(choices_.database), choices_.protocol,
                    backend_);
     }
+  }
+  if (!has_all) {
+    DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_, AdditionsFor(*errand)));
   }
   if (transaction_) return NotInTransactions();
   if (!subscriber_) {

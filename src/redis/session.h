@@ -43,6 +43,13 @@ class Session {
   // afterwards.
   void Close();
 
+  // For CLIENT, also of another connection.
+  std::string Describe() const;
+  // Whether it was blocked.
+  bool Unblock(bool with_error);
+  // It is closed once what it has begun is answered.
+  void Dismiss();
+
   bool wants_bytes() const;
   bool over() const;
   // It is a subscriber that has not kept up, and is to be closed at once.
@@ -66,6 +73,8 @@ class Session {
   void DropTransaction();
   // In RESP2 a subscriber can do little else. nullopt: this it can.
   std::optional<std::string> AnswerOfSubscriber(const Words& words) const;
+  // Before it has given its password.
+  void HandleOfStranger(const Words& words);
   // Errors of these: why it cannot be run at all. nullopt: it has become
   // `errand_`.
   absl::StatusOr<std::optional<Step>> Prepare(Words words,
@@ -73,7 +82,6 @@ class Session {
   absl::StatusOr<std::optional<Step>> PrepareOnKeys(const CommandRow* row,
                                                     const ErrandRow* errand,
                                                     Words words);
-  absl::Status CheckOpen(bool needs_lists) const;
   // Makes an EVALSHA an EVAL. false: the script is not known.
   bool FindScript(Words& words);
   void Refuse(std::string error);
@@ -91,6 +99,7 @@ class Session {
   std::optional<Errand> errand_;
   const ErrandRow* to_start_ = nullptr;  // once all before it are answered
   bool starved_ = true;
+  bool yields_ = false;  // to other connections, before its next command
   bool input_ended_ = false;
   bool quits_ = false;
   bool stops_ = false;

@@ -107,11 +107,16 @@ absl::Status InterCard(Errand& errand) {
   return absl::OkStatus();
 }
 
+constexpr KeyPlaces kSetKeys = {1, -1, 1};
+
 constexpr ErrandRow kSetRows[] = {
-    {"sdiff", -2, Show},        {"sdiffstore", -3, Store},
-    {"sinter", -2, Show},       {"sintercard", -3, InterCard},
-    {"sinterstore", -3, Store}, {"sunion", -2, Show},
-    {"sunionstore", -3, Store},
+    {"sdiff", -2, Show, false, kSetKeys},
+    {"sdiffstore", -3, Store, false, kSetKeys},
+    {"sinter", -2, Show, false, kSetKeys},
+    {"sintercard", -3, InterCard, false, {0, 0, 1, 1}},
+    {"sinterstore", -3, Store, false, kSetKeys},
+    {"sunion", -2, Show, false, kSetKeys},
+    {"sunionstore", -3, Store, false, kSetKeys},
 };
 
 }  // namespace

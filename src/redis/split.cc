@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "src/redis/commands/call.h"
 
@@ -19,7 +20,8 @@ absl::StatusOr<Parts> Whole(Words words, const Backend& backend) {
   const replica::PartitionId partition = backend.PartitionOf(keys.front());
   if (AreApart(keys, backend)) {
     return Refusal(
-        "CROSSSLOT Keys in request don't hash to the same slot: this command "
+        "CROSSSLOT Keys in request don't hash to the same slot: here this "
+        "command "
         "needs them in one partition; use a {tag}");
   }
   Parts one;
@@ -48,6 +50,12 @@ Parts ByKeys(const CommandRow& row, Words words, const Backend& backend) {
 absl::StatusOr<Pieces> Split(const CommandRow& row, Words words,
                              const std::string& bucket, Protocol protocol,
                              Backend& backend) {
+  if (std::ranges::any_of(words, replica::IsParcel) &&
+      backend.additions() >= replica::Additions::kHll &&
+      std::ranges::any_of(Commands().KeysOf(words), replica::IsParcel)) {
+    return Refusal(absl::StrCat("ERR keys that begin with ",
+                                replica::kParcelPrefix, " are the nodes' own"));
+  }
   DOVETAIL_ASSIGN_OR_RETURN(Parts parts,
                             row.across == Across::kRefused
                                 ? Whole(std::move(words), backend)
@@ -61,6 +69,20 @@ absl::StatusOr<Pieces> Split(const CommandRow& row, Words words,
     pieces.each.push_back({partition, std::move(call)});
   }
   return pieces;
+}
+
+absl::Status CheckOpen(const Backend& backend, replica::Additions needed) {
+  if (!backend.IsOpen()) {
+    return Refusal(
+        "ERR this cluster is not open for Redis yet; an admin can open it: "
+        "dovetail cluster enable-redis");
+  }
+  if (backend.additions() >= needed) return absl::OkStatus();
+  return Refusal(
+      "ERR this cluster was opened for Redis by a release that could not do "
+      "this; once all nodes run this one, an admin can add it: dovetail "
+      "cluster "
+      "enable-redis");
 }
 
 bool AreApart(const std::vector<absl::string_view>& keys,

@@ -26,10 +26,13 @@ struct Pieces {
 };
 
 // Requires: `words` fit `row`, and begin with its name. Errors: a
-// Refusal (CROSSSLOT); those of the gate.
+// Refusal (CROSSSLOT, or the key of a parcel); those of the gate.
 absl::StatusOr<Pieces> Split(const CommandRow& row, Words words,
                              const std::string& bucket, Protocol protocol,
                              Backend& backend);
+
+// Errors: a Refusal that says how the cluster is opened for it.
+absl::Status CheckOpen(const Backend& backend, replica::Additions needed);
 
 // Whether they lie in more than one partition.
 bool AreApart(const std::vector<absl::string_view>& keys,

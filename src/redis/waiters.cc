@@ -69,8 +69,8 @@ void Waiters::Keep(const Name& name) {
   run.commands.push_back(line.question.call);
   run.waits = true;
   run.done = [weak = weak_from_this(),
-              name](const replica::CommandAnswers& answers) {
-    if (const auto self = weak.lock()) self->OnAnswers(name, answers);
+              name](const replica::CommandReply& reply) {
+    if (const auto self = weak.lock()) self->OnAnswers(name, reply.answers);
   };
   ways_.submit(std::move(run));
 }

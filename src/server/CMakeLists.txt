@@ -14,7 +14,7 @@ target_link_libraries(dovetail_server
   PUBLIC dovetail_net dovetail_client
   PRIVATE dovetail_files spdlog::spdlog dovetail_flags)
 
-add_executable(dovetaild main.cc)
+add_executable(dovetaild main.cc redis_service.cc)
 target_link_libraries(dovetaild
   PRIVATE dovetail_backup dovetail_redis dovetail_server dovetail_replica_rocks spdlog::spdlog dovetail_flags)
 # A node allocates and frees many small strings on several threads; jemalloc

@@ -137,6 +137,14 @@ std::vector<Setting> SettingsOfPlace() {
         "HOST:PORT for clients of Redis (default: none); see\n"
         "dovetail cluster enable-redis"},
        [](C& c, S& t) { return SetText(c.redis_listen, t); }},
+      {{"redis_cluster_listen",
+        "HOST:PORT for clients of Redis Cluster, beside redis_listen\n"
+        "(default: none)"},
+       [](C& c, S& t) { return SetText(c.redis_cluster_listen, t); }},
+      {{"redis_password_file",
+        "lines of NAME PASSWORD: clients of Redis without a certificate\n"
+        "need one, and are then client/NAME (default: none)"},
+       [](C& c, S& t) { return SetText(c.redis_password_file, t); }},
       {{"redis_flush",
         "true: FLUSHDB and FLUSHALL delete all keys (default false)"},
        [](C& c, S& t) { return SetFlag(c.redis_flush, t); }},

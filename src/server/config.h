@@ -49,10 +49,12 @@ struct Config {
   std::vector<std::string> join;
   std::string zone;  // of this node
   std::string region;
-  std::string listen;          // HOST:PORT
-  std::string peer_listen;     // HOST:PORT
-  std::string metrics_listen;  // HOST:PORT; empty: no metrics
-  std::string redis_listen;    // HOST:PORT; empty: no clients of Redis
+  std::string listen;                // HOST:PORT
+  std::string peer_listen;           // HOST:PORT
+  std::string metrics_listen;        // HOST:PORT; empty: no metrics
+  std::string redis_listen;          // HOST:PORT; empty: no clients of Redis
+  std::string redis_cluster_listen;  // the same of Redis Cluster
+  std::string redis_password_file;
   bool redis_flush = false;
   bool redis_receipts = false;
   std::string data_dir;
@@ -97,6 +99,7 @@ struct Config {
   net::Endpoint peer_endpoint;
   std::optional<net::Endpoint> metrics_endpoint;
   std::optional<net::Endpoint> redis_endpoint;
+  std::optional<net::Endpoint> redis_cluster_endpoint;
 };
 
 // The settings that a file and flags share: key in the file, flag (the same

@@ -132,6 +132,31 @@ absl::Status CheckDialable(absl::string_view key,
                                  "connect to; set this machine's address"));
 }
 
+absl::Status CheckRedis(Config& config) {
+  constexpr char kOfCluster[] = "redis_cluster_listen";
+  const bool of_cluster = !config.redis_cluster_listen.empty();
+  if (config.redis_listen.empty()) {
+    if (!of_cluster && config.redis_password_file.empty()) {
+      return absl::OkStatus();
+    }
+    return Wrong(of_cluster ? kOfCluster : "redis_password_file",
+                 "it needs redis_listen");
+  }
+  DOVETAIL_RETURN_IF_ERROR(CheckEndpoint("redis_listen", config.redis_listen,
+                                         config,
+                                         config.redis_endpoint.emplace()));
+  if (!of_cluster) return absl::OkStatus();
+  net::Endpoint& told = config.redis_cluster_endpoint.emplace();
+  DOVETAIL_RETURN_IF_ERROR(
+      CheckEndpoint(kOfCluster, config.redis_cluster_listen, config, told));
+  if (told.port != 0 && CheckDialable(kOfCluster, told).ok()) {
+    return absl::OkStatus();
+  }
+  return Wrong(kOfCluster,
+               absl::StrCat("clients are sent to ", ToString(told),
+                            "; set this machine's address and a port"));
+}
+
 }  // namespace
 
 absl::Status Check(Config& config) {
@@ -192,11 +217,7 @@ absl::Status Check(Config& config) {
                                            config.metrics_listen, config,
                                            config.metrics_endpoint.emplace()));
   }
-  if (!config.redis_listen.empty()) {
-    DOVETAIL_RETURN_IF_ERROR(CheckEndpoint("redis_listen", config.redis_listen,
-                                           config,
-                                           config.redis_endpoint.emplace()));
-  }
+  DOVETAIL_RETURN_IF_ERROR(CheckRedis(config));
   if (!joins) return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(CheckDialable("listen", config.client_endpoint));
   return CheckDialable("peer_listen", config.peer_endpoint);

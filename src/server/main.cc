@@ -38,7 +38,7 @@
 #include "replica/store/rocks_storage.h"
 #include "src/backup/backup.h"
 #include "src/redis/commands/command_table.h"
-#include "src/redis/door.h"
+#include "src/redis/passwords.h"
 #include "src/server/config.h"
 #include "src/server/identity_watch.h"
 #include "src/server/memory.h"
@@ -46,6 +46,7 @@
 #include "src/server/notify.h"
 #include "src/server/ports.h"
 #include "src/server/process.h"
+#include "src/server/redis_service.h"
 #include "src/server/start.h"
 
 namespace dovetail::server {
@@ -328,6 +329,9 @@ net::Node::Config NodeConfig(const Config& config, const ClusterState& state,
   out.incarnation = state.incarnation;
   out.client_address = state.self.client_address;
   out.peer_address = state.self.peer_address;
+  if (config.redis_cluster_endpoint) {
+    out.redis_address = ToString(*config.redis_cluster_endpoint);
+  }
   out.listen = config.client_endpoint;
   out.peer_listen = config.peer_endpoint;
   out.metrics_listen = config.metrics_endpoint;
@@ -448,24 +452,6 @@ net::Node::Hooks HooksOf(const Config& config, ClusterState& state,
   return hooks;
 }
 
-// Null if the node takes no clients of Redis.
-absl::StatusOr<std::unique_ptr<redis::Door>> OpenDoor(
-    net::EventLoop& loop, net::Node& node, const Config& config,
-    std::shared_ptr<net::Trust> trust, size_t connections_max) {
-  if (!config.redis_endpoint) return nullptr;
-  DOVETAIL_ASSIGN_OR_RETURN(
-      auto door, redis::Door::Open(loop, node,
-                                   {.listen = *config.redis_endpoint,
-                                    .trust = std::move(trust),
-                                    .connections_max = connections_max,
-                                    .may_flush = config.redis_flush,
-                                    .receipts = config.redis_receipts,
-                                    .version = kVersion,
-                                    .log = Log}));
-  spdlog::info("clients of Redis: {}", ToString(door->endpoint()));
-  return door;
-}
-
 // Ends the loop once the clients at both ports have their answers, and those of
 // other nodes are served elsewhere.
 void Drain(net::EventLoop& loop, net::Node& node, redis::Door* door) {
@@ -484,7 +470,7 @@ int Serve(const Config& config, ClusterState state,
   std::optional<Reloading> reloading;
   if (credentials.trust != nullptr) reloading.emplace(loop, credentials);
   std::unique_ptr<net::Node> node;
-  std::unique_ptr<redis::Door> door;
+  RedisService service;
   boost::asio::signal_set signals(loop.context(), SIGTERM, SIGINT);
   signals.async_wait([&](const boost::system::error_code& error, int signal) {
     if (error) return;
@@ -493,7 +479,7 @@ int Serve(const Config& config, ClusterState state,
     signals.async_wait([&](const boost::system::error_code& again, int) {
       if (!again) loop.Stop();  // a second signal: without waiting
     });
-    Drain(loop, *node, door.get());
+    Drain(loop, *node, service.door.get());
   });
 
   const auto actor = DrawActor();
@@ -514,16 +500,20 @@ int Serve(const Config& config, ClusterState state,
       net::Node::Open(loop, std::move(node_config), storage, std::move(hooks));
   if (!opened.ok()) return Fail(kExitFailed, opened.status().message());
   node = *std::move(opened);  // before the loop runs, and with it the signals
-  auto its_door =
-      OpenDoor(loop, *node, config, credentials.trust, connections_max);
-  if (!its_door.ok()) return Fail(kExitFailed, its_door.status().message());
-  door = *std::move(its_door);
+  redis::DoorOptions door;
+  door.trust = credentials.trust;
+  door.connections_max = connections_max;
+  door.version = kVersion;
+  door.log = Log;
+  auto begun = OpenRedisService(loop, *node, config, std::move(door));
+  if (!begun.ok()) return Fail(kExitFailed, begun.status().message());
+  service = *std::move(begun);
   loop.Post([line = ReadyLine(config, state, *node, *actor)] {
     Announce(ServiceState::kReady, line);
   });
   loop.Run();
 
-  door.reset();
+  service = {};
   return Stop(*node);
 }
 
@@ -540,6 +530,10 @@ int Main(int argc, char** argv) {
   // Before anything is claimed or written.
   const absl::Status free = CheckPorts(*config);
   if (!free.ok()) return Fail(kExitFailed, free.message());
+  if (!config->redis_password_file.empty()) {
+    const auto read = redis::Passwords::Read(config->redis_password_file);
+    if (!read.ok()) return Fail(kExitConfig, read.status().message());
+  }
 
   auto state = StartState(
       *config, known, WallMilliseconds(), [](absl::string_view text) {

@@ -19,7 +19,8 @@ absl::Status CheckPorts(const Config& config) {
       {"", config.client_endpoint},
       {"", config.peer_endpoint},
       {"metrics_listen: ", config.metrics_endpoint},
-      {"redis_listen: ", config.redis_endpoint}};
+      {"redis_listen: ", config.redis_endpoint},
+      {"redis_cluster_listen: ", config.redis_cluster_endpoint}};
   net::EventLoop loop;
   // Open together: two of them may be the same.
   std::vector<std::unique_ptr<net::Listener>> open;

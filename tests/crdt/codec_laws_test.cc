@@ -44,6 +44,7 @@ Decoder LeafDecoder(Type type) {
     case Type::kRegister:
       return DecodeLeafCanonically<Type::kRegister>;
     case Type::kMultiValue:
+    case Type::kHll:
       return DecodeLeafCanonically<Type::kMultiValue>;
     case Type::kSet:
     case Type::kGrowSet:

@@ -114,7 +114,10 @@ TEST_CASE("Path: what is no leaf path is refused") {
   CHECK(refused(Type::kSet, ""));
   CHECK(refused(Type::kCounter, "x"));
   CHECK(refused(Type::kMap, field("f", 0)));
+  CHECK(refused(Type::kMap, field("f", 15)));
   CHECK(refused(Type::kMap, field("f", 14)));
+  CHECK(refused(Type::kHll, ""));
+  CHECK(refused(Type::kHll, Path().Element("q").bytes()));
   CHECK(refused(Type::kMap, field("f", 11)));
   CHECK(refused(Type::kMap, field("f", 13)));
   CHECK(refused(Type::kList, field("f", 1)));

@@ -30,6 +30,7 @@ Operation Begin(Type type) {
     case Type::kSet:
     case Type::kRemoveSet:
     case Type::kGrowSet:
+    case Type::kHll:
       return Elements(type, Verb::kAdd, {"x"});
     case Type::kEnableFlag:
       return Op(type, Verb::kEnable);

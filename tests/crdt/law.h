@@ -44,6 +44,7 @@ Replica Joined(Replica a, const Replica& b);
   DOVETAIL_LAW_OF("string", sentence, runs, law)       \
   DOVETAIL_LAW_OF("zset", sentence, (runs) / 2, law)   \
   DOVETAIL_LAW_OF("list", sentence, (runs) / 2, law)   \
+  DOVETAIL_LAW_OF("hll", sentence, (runs) / 4, law)    \
   DOVETAIL_LAW_OF("map", sentence, runs, law)          \
   DOVETAIL_LAW_OF("nested", sentence, (runs) / 2, law) \
   DOVETAIL_LAW_OF("mixed", sentence, (runs) / 2, law)

@@ -4,6 +4,7 @@
 #include <map>
 #include <tuple>
 
+#include "crdt/hll.h"
 #include "crdt/score.h"
 
 namespace dovetail::crdt::model {
@@ -161,6 +162,23 @@ bool Spec::RunOnElements(size_t replica, GroupId group, const Step& step) {
   return did;
 }
 
+bool Spec::RunOnHll(size_t replica, GroupId group, const Step& step) {
+  const Step blind{step.operation};
+  std::map<std::string, Fact> parts;
+  for (const std::string& element : step.operation.elements) {
+    parts[NameOfPart(Sketch::PartOf(element))].counted.insert(element);
+  }
+  for (auto& [part, fact] : parts) {
+    const Sight replaced = SightOf(replica, blind, {}, &part);
+    for (FactId id : replaced) {
+      fact.counted.insert(facts_[id].counted.begin(), facts_[id].counted.end());
+    }
+    Observe(group, replaced, blind);
+    Write(group, {step.operation.object, {}, part}, fact);
+  }
+  return true;
+}
+
 bool Spec::Run(size_t replica, GroupId group, const Step& step) {
   const Operation& operation = step.operation;
   const Type type = operation.target_type();
@@ -171,6 +189,7 @@ bool Spec::Run(size_t replica, GroupId group, const Step& step) {
   Fact fact;
   switch (operation.verb) {
     case Verb::kAdd:
+      if (type == Type::kHll) return RunOnHll(replica, group, step);
       if (!HasTallies(type)) return RunOnElements(replica, group, step);
       WriteAmount(group, place, operation.amount);
       return true;
@@ -279,6 +298,16 @@ void Spec::ViewValues(const Sight& here, View& view) const {
   view.values.push_back(facts_[last].value);
 }
 
+void Spec::ViewHll(const Sight& here, View& view) const {
+  Sketch sketch;
+  for (FactId id : here) {
+    for (const std::string& element : facts_[id].counted) sketch.Add(element);
+  }
+  view.present = !here.empty();
+  view.number = sketch.Count();
+  if (view.present) view.values = {sketch.Encode()};
+}
+
 // Texts of the model are integers.
 void Spec::ViewString(const Sight& here, View& view) const {
   Sight texts = here;
@@ -334,6 +363,9 @@ View Spec::ViewOf(const Sight& live, const ObjectId& object,
     case Type::kString:
     case Type::kScore:
       ViewString(here, view);
+      break;
+    case Type::kHll:
+      ViewHll(here, view);
       break;
     case Type::kExpiry:
       break;  // of no object

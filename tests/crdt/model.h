@@ -15,6 +15,8 @@
 //   rwset     an element with a live add and no live remove
 //   ewflag    a live enable; dwflag: no live disable
 //   counter   the sum of the amounts known to the set that no reset saw
+//   hll       what its live facts have counted; an add takes over what it
+//             replaces in its parts, and looks at no token
 //   map       its fields with something live in them, recursively
 //
 // A mutation sees what is live at its replica or, with a token, exactly what
@@ -60,9 +62,10 @@ struct Fact {
   size_t replica = 0;
   Place place;
   Kind kind = Kind::kMark;
-  std::string value;   // kWrite
-  uint64_t stamp = 0;  // kWrite to a register
-  int64_t amount = 0;  // kAmount, and the first amount of its entry:
+  std::set<std::string> counted;  // by a part of an hll
+  std::string value;              // kWrite
+  uint64_t stamp = 0;             // kWrite to a register
+  int64_t amount = 0;             // kAmount, and the first amount of its entry:
   FactId entry = 0;
 };
 
@@ -134,6 +137,7 @@ class Spec {
   // The step's effect on `group`, which the replica already counts as reached.
   // Returns whether it did anything.
   bool Run(size_t replica, GroupId group, const Step& step);
+  bool RunOnHll(size_t replica, GroupId group, const Step& step);
   bool RunOnElements(size_t replica, GroupId group, const Step& step);
   void Write(GroupId group, const Place& place, Fact fact);
   void WriteAmount(GroupId group, const Place& place, int64_t amount);
@@ -150,6 +154,7 @@ class Spec {
               const std::vector<Field>& fields) const;
   void ViewSet(const Sight& here, View& view) const;
   void ViewValues(const Sight& here, View& view) const;
+  void ViewHll(const Sight& here, View& view) const;
   void ViewString(const Sight& here, View& view) const;
 
   std::vector<Fact> facts_;

@@ -158,7 +158,8 @@ TEST_CASE("Validate: each type has its verbs and no others") {
   const std::vector<std::string> allowed{
       "..cw.....diop", "..cwb....diop", "arc......diop", "arc......diop",
       "a........diop", ".....ed..diop", ".....ed..diop", "a......r.diop",
-      "..c.....fdiop", "a.cw.....diop", "..c.....fdiop", "..c.....fdiop"};
+      "..c.....fdiop", "a.cw.....diop", "..c.....fdiop", "..c.....fdiop",
+      "a..w.....diop"};
   for (size_t t = 0; t < std::size(kAllTypes); ++t) {
     for (size_t v = 0; v <= static_cast<size_t>(Verb::kPersist); ++v) {
       Operation operation = Op(kAllTypes[t], static_cast<Verb>(v));

@@ -22,6 +22,7 @@ std::vector<Verb> VerbsOf(const Target& target) {
                Verb::kClear};
       break;
     case Type::kGrowSet:
+    case Type::kHll:
       verbs = {Verb::kAdd, Verb::kAdd, Verb::kAdd};
       break;
     case Type::kEnableFlag:
@@ -72,6 +73,7 @@ std::vector<Subject> MakeSubjects() {
     const ObjectId object{"default", "k", type};
     if (HasFields(type)) continue;
     subjects.push_back(Make(std::string(TypeName(type)), {{object, {}}}));
+    if (type == Type::kHll) continue;  // never a field
     flat.push_back({map, {field}});
     mixed.push_back({object, {}});
     nested.push_back({map, {outer, field}});
@@ -124,7 +126,10 @@ Operation OperationOf(const Subject& subject, const Move& move) {
   operation.verb = verbs[move.verb % verbs.size()];
   const std::vector<std::string>& elements = Elements();
   if (operation.verb == Verb::kDelete) return operation;
-  if (HasElements(target.type()) && operation.verb != Verb::kClear) {
+  if (target.type() == Type::kHll) {  // enough that several share a part
+    operation.elements = {std::to_string(move.detail % 8),
+                          std::to_string(move.detail / 8)};
+  } else if (HasElements(target.type()) && operation.verb != Verb::kClear) {
     operation.elements.push_back(elements[move.detail % elements.size()]);
     const size_t second = move.detail / elements.size() % elements.size();
     if (move.detail >= 128 && second != move.detail % elements.size()) {

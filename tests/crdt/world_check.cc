@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "crdt/query.h"
+#include "crdt/sketch.h"
 #include "tests/crdt/world.h"
 
 namespace dovetail::crdt::model {
@@ -48,6 +49,11 @@ bool Matches(const Fact& naive, const Payload& real) {
   const auto* polarity = std::get_if<Polarity>(&real);
   const auto* value = std::get_if<Value>(&real);
   const Stamped* stamped = StampedIn(real);
+  if (type == Type::kHll) {
+    Sketch sketch;
+    for (const std::string& element : naive.counted) sketch.Add(element);
+    return value != nullptr && value->bytes == sketch.Encode();
+  }
   switch (naive.kind) {
     case Fact::Kind::kMark:
       return std::holds_alternative<Unit>(real);
@@ -72,7 +78,9 @@ bool Matches(const Fact& naive, const Payload& real) {
 
 Path PathOf(const Place& place) {
   const Path path = Path::OfFields(place.fields);
-  return HasElements(place.leaf_type()) ? path.Element(place.element) : path;
+  return HasElements(place.leaf_type()) || place.leaf_type() == Type::kHll
+             ? path.Element(place.element)
+             : path;
 }
 
 std::string Differences(const Replica& a, const Replica& b) {

@@ -59,6 +59,16 @@ void MakeOrdered(std::vector<Operation>& batch, Rng& rng) {
   }
 }
 
+// The same to an hll, of so few elements that they meet in its parts.
+void MakeHll(std::vector<Operation>& batch, Rng& rng) {
+  for (Operation& one : batch) {
+    one.object.type = Type::kHll;
+    if (one.verb >= Verb::kDelete) continue;
+    one = Op(Type::kHll, Verb::kAdd, "k");
+    one.elements = {absl::StrCat(rng.Below(60)), absl::StrCat(rng.Below(9))};
+  }
+}
+
 void CheckShows(Cluster& cluster, Type type, const crdt::ReadResult& expected) {
   crdt::ReadSpec spec;
   spec.object = {"b", "k", type};
@@ -80,6 +90,7 @@ TEST_CASE("Mirror: a write does what it does at a node, here and when sent") {
       std::vector<Operation> batch = RandomBatch(rng);
       if (rng.OneIn(2)) MakeStrings(batch, rng);
       if (rng.OneIn(4)) MakeOrdered(batch, rng);
+      if (rng.OneIn(5)) MakeHll(batch, rng);
       std::string verbs;
       for (const Operation& one : batch) {
         absl::StrAppend(&verbs, " ", crdt::VerbName(one.verb));

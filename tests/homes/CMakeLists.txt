@@ -1,6 +1,7 @@
 dovetail_simulated(dovetail_redis_commands)
 
-add_library(dovetail_home_world STATIC judge.cc queues.cc run.cc world.cc)
+add_library(dovetail_home_world STATIC
+  faults.cc judge.cc queues.cc run.cc world.cc)
 target_compile_definitions(dovetail_home_world PRIVATE DOVETAIL_SIMULATION)
 target_link_libraries(dovetail_home_world
   PUBLIC dovetail_redis_commands_sim dovetail_sim_support_sim dovetail_sim_hooks
@@ -15,6 +16,12 @@ dovetail_test(home_tests
   SOURCES ../doctest_main.cc message_test.cc ordered_stories_test.cc
           stories_test.cc
   LIBRARIES dovetail_home_world)
+
+# Connections need the gate, which has no simulated variant.
+dovetail_test(door_tests
+  SOURCES ../doctest_main.cc ../replica/random_operation.cc door_runs_test.cc
+          door_stories_test.cc doors.cc faults.cc world.cc
+  LIBRARIES dovetail_redis dovetail_sim_support)
 
 add_test(NAME "homes: random faults give no wrong answer"
          COMMAND dovetail-home-sim --seeds=45)

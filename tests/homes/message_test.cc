@@ -49,6 +49,22 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("CommandMessage: own writes stand behind what all releases know") {
+  const crdt::DotRun run{crdt::ActorId{5}, 1, 9};
+  std::vector<CommandWord> words = Examples();
+  std::get<PassedCommands>(words[2]).batch.own_writes = {run, run};
+  std::get<CommandsDone>(words[3]).own_writes.made = run;
+  for (const size_t i : {size_t{2}, size_t{3}}) {
+    CHECK(Encode(words[i]).bytes.starts_with(Encode(Examples()[i]).bytes));
+    CHECK((Decode(Encode(words[i])).value() == words[i]));
+  }
+  auto& own_writes = std::get<PassedCommands>(words[2]).batch.own_writes;
+  own_writes.assign(kOwnWritesMax + 1, run);
+  CHECK_FALSE(Decode(Encode(words[2])).ok());
+  own_writes = {{run.actor, 0, 1}};
+  CHECK_FALSE(Decode(Encode(words[2])).ok());
+}
+
 TEST_CASE("CommandMessage: many empty words are refused before they are made") {
   PassedCommands passed = std::get<PassedCommands>(Examples()[2]);
   passed.batch.commands = {crdt::Words(kCommandBatchBytesMax / kWordBytes + 1)};

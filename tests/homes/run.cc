@@ -1,14 +1,13 @@
 #include "tests/homes/run.h"
 
-#include <algorithm>
 #include <functional>
-#include <numeric>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "tests/homes/faults.h"
 #include "tests/homes/judge.h"
 #include "tests/homes/queues.h"
 #include "tests/homes/world.h"
@@ -17,36 +16,13 @@
 namespace dovetail::homes {
 namespace {
 
-enum class Kind : uint8_t { kSloppy, kStrict, kCut };
-constexpr const char* kKindNames[] = {"sloppy", "strict", "cut"};
-
 constexpr size_t kClients = 5;
-constexpr size_t kFaults = 6;
 constexpr const char* kCounters[] = {"n1", "n2"};
-// After a fault, until the cluster can take the next as the only one: summaries
-// have gone round, and logs are synced.
-constexpr absl::Duration kRecovery = absl::Seconds(4);
 // For a node that runs: the timeout, and the way back of each hop.
 constexpr absl::Duration kAnswerWithin = absl::Seconds(30);
 
-Owners DrawOwners(replica::SplitMix& random, size_t nodes) {
-  Owners owners(2, std::vector<size_t>(nodes));
-  for (std::vector<size_t>& row : owners) {
-    std::iota(row.begin(), row.end(), 0);
-    random.DrawToFront(row, nodes);
-    row.resize(3);
-  }
-  return owners;
-}
-
-World::Setup DrawSetup(uint64_t seed, Kind kind, const Choices& choices) {
-  replica::SplitMix random(~seed);
-  World::Setup setup;
-  setup.seed = seed;
-  setup.nodes = 3 + random.Below(4);
-  setup.owners = DrawOwners(random, setup.nodes);
-  setup.strict = kind == Kind::kStrict;
-  setup.mishaps = random.Below(3) == 0 ? 0 : random.Below(60);
+World::Setup SetupOf(uint64_t seed, Kind kind, const Choices& choices) {
+  World::Setup setup = DrawSetup(seed, kind);
   setup.trace = choices.trace;
   setup.small_trees = choices.queues;
   return setup;
@@ -55,31 +31,24 @@ World::Setup DrawSetup(uint64_t seed, Kind kind, const Choices& choices) {
 class Run {
  public:
   Run(uint64_t seed, const Choices& choices)
-      : kind_(static_cast<Kind>(seed % 3)),
+      : kind_(KindOf(seed)),
         hooks_(seed, /*buggify=*/kind_ != Kind::kSloppy && seed % 4 == 0,
                choices.mutant),
-        world_(DrawSetup(seed, kind_, choices)),
+        world_(SetupOf(seed, kind_, choices)),
         judge_(kind_ != Kind::kCut),
-        frail_(Below(world_.size())) {
+        faults_(world_, kind_, [this] { SendOne(); }) {
     if (choices.queues) queues_.emplace(world_, judge_, kind_ != Kind::kCut);
   }
 
   Verdict Play();
 
  private:
-  using Undo = std::function<void()>;
-
   size_t Below(size_t n) { return world_.random().Below(n); }
   std::vector<crdt::Words> DrawCommands();
   void SendNext();
   void SendOne();
   void Send(size_t node, replica::CommandBatch batch,
             std::function<void()> done);
-  size_t DrawVictim();
-  Undo Die(size_t node);
-  Undo Cut(size_t node, size_t peers, bool both_ways);
-  Undo BeginFault();
-  void PlayFaults();
   void LookAtEnd();
 
   const Kind kind_;
@@ -87,9 +56,7 @@ class Run {
   World world_;
   Judge judge_;
   std::optional<Queues> queues_;
-  // The one machine that loses power where faults come at once: what two owners
-  // lose together is not promised.
-  const size_t frail_;
+  Faults faults_;
   bool sends_ = true;
   size_t open_ = 0;
   uint64_t next_name_ = 1;
@@ -173,83 +140,6 @@ void Run::SendOne() {
   Send(node, std::move(batch), [] {});
 }
 
-// Mostly one that is a home, or soon will be.
-size_t Run::DrawVictim() {
-  return world_.owners()[Below(2)][Below(2) * Below(3)];
-}
-
-Run::Undo Run::Die(size_t node) {
-  if (!world_.runs(node)) return [] {};
-  if (Below(2) == 0) {  // in the middle of much that only some have heard
-    world_.Fade(node);
-    for (size_t i = 0; i < 30; ++i) {
-      SendOne();
-      world_.RunFor(world_.Between(0, 2));
-    }
-  }
-  world_.Kill(node, (kind_ == Kind::kSloppy || node == frail_) && Below(3) > 0);
-  return [this, node] { world_.Start(node); };
-}
-
-// From so many of the others.
-Run::Undo Run::Cut(size_t node, size_t peers, bool both_ways) {
-  std::vector<std::pair<size_t, size_t>> links;
-  const size_t first = Below(world_.size() - 1);
-  const bool outwards = Below(2) == 0;
-  for (size_t i = 0; i < peers; ++i) {
-    const size_t peer =
-        (node + 1 + (first + i) % (world_.size() - 1)) % world_.size();
-    if (outwards || both_ways) links.emplace_back(node, peer);
-    if (!outwards || both_ways) links.emplace_back(peer, node);
-  }
-  for (const auto& [from, to] : links) world_.Break(from, to);
-  return [this, links] {
-    for (const auto& [from, to] : links) world_.Mend(from, to);
-  };
-}
-
-Run::Undo Run::BeginFault() {
-  const size_t node = DrawVictim();
-  switch (Below(kind_ == Kind::kSloppy ? 6 : 9)) {
-    case 0:
-    case 1:
-      return Die(node);
-    case 2:
-      world_.Pause(node);
-      return [this, node] { world_.Resume(node); };
-    case 3:
-      return Cut(node, 1, Below(2) == 0);
-    case 4:
-      world_.disk(node).FailCommit(
-          1 + Below(5), absl::ResourceExhaustedError("the disk is full"));
-      return [] {};
-    case 5:
-      if (world_.moves()) return [] {};
-      world_.ChangeRing(DrawOwners(world_.random(), world_.size()));
-      for (size_t i = 0; i < 100; ++i) {
-        world_.After(world_.Between(0, 1'500), [this] { SendOne(); });
-      }
-      return [] {};
-    case 6:
-      return Die(frail_);
-    default:
-      return Cut(node, world_.size() - 1, Below(2) == 0);
-  }
-}
-
-void Run::PlayFaults() {
-  const bool alone = kind_ == Kind::kSloppy;
-  for (size_t i = 0; i < (alone ? kFaults / 2 : kFaults * 2); ++i) {
-    const absl::Duration lasts = world_.Between(0, Below(3) == 0 ? 300 : 3'500);
-    world_.After(lasts, BeginFault());
-    world_.RunFor(alone ? lasts + kRecovery : world_.Between(0, 2'500));
-  }
-  world_.RunFor(absl::Seconds(4));
-  sends_ = false;
-  hooks_.SetBuggify(false);
-  world_.EndMishaps();
-}
-
 void Run::LookAtEnd() {
   world_.RunFor(kAnswerWithin);
   if (open_ > 0) return judge_.Fail("a command is never answered");
@@ -287,7 +177,9 @@ void Run::LookAtEnd() {
 Verdict Run::Play() {
   for (size_t i = 0; i < kClients; ++i) SendNext();
   world_.RunFor(kind_ == Kind::kSloppy ? kRecovery : absl::Seconds(2));
-  PlayFaults();
+  faults_.Play();
+  sends_ = false;
+  hooks_.SetBuggify(false);
   if (judge_.finding().empty()) LookAtEnd();
   verdict_.kind = kKindNames[static_cast<size_t>(kind_)];
   verdict_.finding = judge_.finding();

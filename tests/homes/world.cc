@@ -98,25 +98,48 @@ void World::Send(size_t node, replica::CommandBatch batch, OnAnswers done) {
   batch.bucket = replica::RedisBucket(0);
   batch.dialect = static_cast<uint8_t>(redis::Protocol::kResp2);
   batch.chance = random_.Next();
-  replica::CommandRequest request{
-      replica::RequestId{next_id_++},
-      replica::PartitionOf(
-          batch.bucket, redis::Commands().KeysOf(batch.commands.front()).at(0),
-          placement_.partitions(), /*by_slot=*/true),
-      std::move(batch)};
+  const PartitionId partition = replica::PartitionOf(
+      batch.bucket, redis::Commands().KeysOf(batch.commands.front()).at(0),
+      placement_.partitions(), /*by_slot=*/true);
+  Submit(node, partition, std::move(batch),
+         [done = std::move(done)](auto reply) {
+           reply ? done(std::move(reply->answers)) : done(std::nullopt);
+         });
+}
+
+void World::Send(size_t node, PartitionId partition,
+                 replica::CommandBatch batch,
+                 std::function<void(replica::CommandReply)> done) {
+  Submit(node, partition, std::move(batch),
+         [done = std::move(done)](auto reply) {
+           if (reply) done(*std::move(reply));
+         });
+}
+
+void World::Submit(size_t node, PartitionId partition,
+                   replica::CommandBatch batch, OnReply done) {
+  replica::CommandRequest request{replica::RequestId{next_id_++}, partition,
+                                  std::move(batch)};
   nodes_[node].open.emplace(request.id, std::move(done));
   Give(node, [request = std::move(request), at = now_](Shard& shard, Now now) {
     shard.HandleCommands(request, now, now.steady - at);
   });
 }
 
-replica::ClientReply World::Ask(size_t node, replica::ClientRequest request) {
-  const replica::RequestId id{next_id_++};
-  request.id = id;
+void World::Begin(size_t node, replica::ClientRequest request,
+                  std::function<void(replica::ClientReply)> done) {
+  request.id = replica::RequestId{next_id_++};
+  asked_.emplace(request.id, std::move(done));
   Give(node,
        [request](Shard& shard, Now now) { shard.HandleRequest(request, now); });
-  while (!replies_.contains(id)) RunFor(absl::Milliseconds(1));
-  return std::move(replies_.extract(id).mapped());
+}
+
+replica::ClientReply World::Ask(size_t node, replica::ClientRequest request) {
+  std::optional<replica::ClientReply> reply;
+  Begin(node, std::move(request),
+        [&](replica::ClientReply it) { reply = std::move(it); });
+  while (!reply) RunFor(absl::Milliseconds(1));
+  return *std::move(reply);
 }
 
 void World::Give(size_t node, Input input) {
@@ -157,12 +180,13 @@ void World::Release(size_t node, replica::Output output) {
   }
   for (replica::ClientReply& reply : output.replies) {
     DOVETAIL_CHECK(reply.id < replica::RequestId{next_id_});
-    replies_.emplace(reply.id, std::move(reply));
+    const auto asked = asked_.extract(reply.id);
+    asked.mapped()(std::move(reply));
   }
   for (replica::CommandReply& reply : output.commands) {
     const auto open = nodes_[node].open.extract(reply.id);
     DOVETAIL_CHECK(!open.empty());  // it is answered twice
-    open.mapped()(std::move(reply.answers));
+    open.mapped()(std::move(reply));
   }
   Wake(node, nodes_[node].inputs.empty() ? shard(node).next_deadline() : now_);
 }

@@ -52,10 +52,18 @@ class World {
 
   // In database 0. Requires: it runs; all keys are of one partition.
   void Send(size_t node, replica::CommandBatch batch, OnAnswers done);
+  // As a door does. `done` is not called if the node dies.
+  void Send(size_t node, replica::PartitionId partition,
+            replica::CommandBatch batch,
+            std::function<void(replica::CommandReply)> done);
+  void Begin(size_t node, replica::ClientRequest request,
+             std::function<void(replica::ClientReply)> done);
   // A request of the ordinary kind, and time until it is answered.
   replica::ClientReply Ask(size_t node, replica::ClientRequest request);
 
   bool runs(size_t node) const { return nodes_[node].shard != nullptr; }
+  // Another with each start.
+  crdt::ActorId process(size_t node) const { return nodes_[node].actor; }
   replica::Shard& shard(size_t node) { return *nodes_[node].shard; }
   sim::SimDisk& disk(size_t node) { return nodes_[node].disk; }
   // Requires: it runs.
@@ -84,6 +92,7 @@ class World {
 
  private:
   using Input = std::function<void(replica::Shard&, replica::Now)>;
+  using OnReply = std::function<void(std::optional<replica::CommandReply>)>;
   struct Node {
     sim::SimDisk disk;
     std::unique_ptr<sim::SimStorage> storage;
@@ -94,7 +103,7 @@ class World {
     bool pauses = false;
     bool fades = false;
     std::optional<replica::Output> paused_with;
-    std::map<replica::RequestId, OnAnswers> open;
+    std::map<replica::RequestId, OnReply> open;
     uint64_t placement = 0;  // the last that it was told
   };
   // Between two processes. Both ends are told when it goes up or down.
@@ -106,6 +115,8 @@ class World {
 
   replica::Now Clocks() const;
   replica::Placement PlacementOf(const Owners* before) const;
+  void Submit(size_t node, replica::PartitionId partition,
+              replica::CommandBatch batch, OnReply done);
   void Give(size_t node, Input input);
   void Wake(size_t node, absl::Duration at);
   void Turn(size_t node);
@@ -132,7 +143,8 @@ class World {
   replica::Placement placement_;
   uint64_t placements_ = 0;
   uint64_t next_id_ = 1;
-  std::map<replica::RequestId, replica::ClientReply> replies_;
+  std::map<replica::RequestId, std::function<void(replica::ClientReply)>>
+      asked_;
 };
 
 }  // namespace dovetail::homes

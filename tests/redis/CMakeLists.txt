@@ -1,5 +1,5 @@
 dovetail_test(redis_tests
-  SOURCES ../doctest_main.cc parser_test.cc session_test.cc
+  SOURCES ../doctest_main.cc parser_test.cc passwords_test.cc session_test.cc
   LIBRARIES dovetail_redis)
 
 # redis_test(SENTENCE FILE ARGUMENTS...)
@@ -15,6 +15,8 @@ redis_test("random commands are answered as redis-server does"
            oracle_test.py --commands 30000 --seed 296912271)
 redis_test("clients get in by certificate, and do what was granted"
            clients_test.py)
+redis_test("clients get in by password, and strangers do not" passwords_test.py)
+redis_test("clients of Redis Cluster find their nodes" slots_test.py)
 redis_test("large keys, large pipelines and bad input" limits_test.py)
 redis_test("no number is given twice while nodes die, pause and stop"
            failover_test.py)

@@ -94,14 +94,19 @@ def use_ordered_types(cluster: RedisCluster) -> None:
     says(cluster, '["a", "b", "c"]', "list", "read", "redis:0", "q")
     says(cluster, "{ann: 1.75, bob: 7", "zset", "read", "redis:0", "z")
     says(cluster, "not a score", "zset", "add", "redis:0", "z", "7", "bob")
-    reads = (("lrange", "q", 0, -1), ("zrange", "z", 0, -1, "withscores"))
+    cluster.run(["hll", "add", "redis:0", "p", "ann", "bob", "--w", "all"], a)
+    client.expect(b":0", "pfadd", "p", "bob")
+    client.expect(b":1", "pfadd", "p", "cy")
+    says(cluster, "3", "hll", "read", "redis:0", "p")
+    reads = (("lrange", "q", 0, -1), ("zrange", "z", 0, -1, "withscores"),
+             ("pfcount", "p"))
     before = [client.call(*read) for read in reads]
     exported = os.path.join(cluster.directory, "export")
     cluster.run(["export", "redis:0", "--output", exported], a)
-    client.expect(b":2", "del", "q", "z")
+    client.expect(b":3", "del", "p", "q", "z")
     cluster.run(["exec", exported, "--w", "all"], a)
     harness.require([client.call(*read) for read in reads] == before,
-                    "an export does not give back lists and sorted sets")
+                    "an export does not give back what it had")
     listed = cluster.run(["keys", "redis:0", "--after", "q"], a).stdout
     harness.require(listed == "z zset\n", f"after q come {listed!r}")
 

@@ -66,7 +66,7 @@ def use_large_values(client: Client) -> None:
             (("sadd", "s", *range(70_000)), b"kCommandWordsMax"),
             (("sadd", "s", "x", "m" * 70_000), b"kElementBytesMax"),
             (("set", "", "v"), b"key is empty"),
-            (("rename", "a", "c"), b"CROSSSLOT")):
+            (("msetnx", "a", 1, "c", 1), b"CROSSSLOT")):
         answer = client.call(*refused)
         harness.require(answer.startswith(b"-") and limit in answer,
                         f"over {limit!r}: {answer[:200]!r}")

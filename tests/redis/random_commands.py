@@ -34,6 +34,9 @@ PLACES = {
     "TL": [b"{t}list", b"{t}queue", b"{t}a"],
     "Z": [b"{t}zset", b"{t}zset", b"zset", b"{t}b", b"k1"],
     "TZ": [b"{t}zset", b"{t}made", b"{t}b"],
+    # No command on strings gets them: to Redis they are such.
+    "H": [b"{t}h", b"{t}hh", b"h0", b"h1", b"h2"],
+    "TH": [b"{t}h", b"{t}hh"],
     "E": [b"e%d" % i for i in range(12)] + [b""],
     "M": [b"m%d" % i for i in range(300)] + [b"", b"\x00", b"\xff"] * 9,
     # Sums of these are exact, whatever their order.
@@ -111,6 +114,9 @@ zdiffstore {t}made NK TZ TZ; zrangestore {t}made TZ J J [rev]
 zrangestore {t}b TZ R R byscore limit C C; bitop OP T T [T] [T]
 copy TZ {t}made replace; rename {t}queue {t}a; eval LUA 1 L V; eval LUA NK TZ TZ
 publish E V
+pfadd H [M] [M] [M]; pfadd H M M M M M M M M; pfcount H; pfcount TH TH
+pfmerge TH [TH] [TH]; rename TH TH; copy TH TH replace; del H; type H
+expireat H AT; pexpiretime H; sadd H F; pfcount Z
 ping [V]; echo V; get; hset K F; nosuch [V] [K]; select B
 """
 # With keys of several partitions, or what would else be in the way of a MULTI.
@@ -118,6 +124,9 @@ ALONE = """
 lmpop 3 L L L LR; zmpop 2 Z Z MM count C; zunion 2 Z Z weights W W withscores
 zdiff 2 Z K; zinterstore made 2 Z Z; zrangestore made Z J J; zscan k1 0 match m1
 blpop L L -1; lmpop 3 L L left; brpoplpush TL TL x
+rename K K; renamenx K K; copy K K [replace]; rename L K; rename Z K; rename K Z
+smove K K F; lmove L L LR LR; rpoplpush L L; rpoplpush L K; blmove L L LR up 0
+pfcount H H [H]; pfmerge H H [H]; rename H H; copy H H
 """
 # There they do not wait.
 IN_TRANSACTIONS = """

@@ -17,6 +17,7 @@
 #include "net/wire/peer_codec.h"
 #include "replica/maybe.h"
 #include "replica/retry_after.h"
+#include "src/redis/commands/call.h"
 
 namespace dovetail::redis {
 namespace {
@@ -26,7 +27,9 @@ class Desk final : public Backend {
  public:
   void Type(absl::string_view bytes) {
     session.Feed(bytes);
-    session.Work(said, 0);
+    do {
+      session.Work(said, 0);
+    } while (std::exchange(woken, false));
   }
   // "set a,get a; get b"
   std::string InFlight() const {
@@ -39,9 +42,10 @@ class Desk final : public Backend {
     }
     return absl::StrJoin(batches, "; ");
   }
-  void Answer(char partition, replica::CommandAnswers answers) {
+  void Answer(char partition, replica::CommandAnswers answers,
+              replica::OwnWrites own_writes = {}) {
     REQUIRE(runs.contains(partition));
-    runs.extract(partition).mapped().done(std::move(answers));
+    runs.extract(partition).mapped().done({{}, std::move(answers), own_writes});
     session.Work(said, 0);
   }
   void EndPause() {
@@ -66,14 +70,22 @@ class Desk final : public Backend {
   }
   absl::Status Admit(net::Usage /*usage*/) override { return admits; }
   net::Gate& gate() override { return open_gate; }
-  bool HasLists() const override { return has_lists; }
+  replica::Additions additions() const override { return opened_for; }
+  bool NeedsPassword() const override { return stranger; }
+  absl::Status LogIn(const std::string& /*user*/,
+                     const std::string& password) override {
+    if (password != "right") return Refusal("WRONGPASS");
+    stranger = false;
+    return absl::OkStatus();
+  }
+  void ForEachConnection(Visit visit) override { visit(0, "here", session); }
   bool KeepsReceipts() const override { return receipts; }
   Commons& commons() override { return its_commons; }
   Channels& channels() override { return its_channels; }
   void PassOn(const net::Publication& publication) override {
     passed_on += publication.message;
   }
-  void Wake() override {}
+  void Wake() override { woken = true; }
   void After(absl::Duration /*pause*/, std::function<void()> task) override {
     after_pause = std::move(task);
   }
@@ -81,11 +93,15 @@ class Desk final : public Backend {
   Facts facts() const override {
     Facts facts;
     facts.uptime = uptime;
+    facts.replicas = 3;
+    facts.partitions = 256;
     return facts;
   }
 
   net::Gate open_gate{nullptr, std::make_shared<net::Rulebook>(), nullptr};
-  bool has_lists = true;
+  replica::Additions opened_for = replica::Additions::kAll;
+  bool stranger = false;
+  bool woken = false;
   bool receipts = false;
   absl::Duration uptime;
   Commons its_commons{
@@ -335,7 +351,7 @@ TEST_CASE("Session: who is blocked pops by itself, and not once it has gone") {
   CHECK(desk.session.wants_bytes());
   const auto tell = [&](uint64_t has_members) {
     REQUIRE(desk.question != nullptr);
-    std::exchange(desk.question, nullptr)({Count(has_members)});
+    std::exchange(desk.question, nullptr)({{}, {Count(has_members)}});
     desk.session.Work(desk.said, 0);
   };
   tell(0);
@@ -370,12 +386,73 @@ TEST_CASE("Session: what came with lists is refused until all nodes know it") {
                               "watch a\n", "publish c m\n", "subscribe c\n",
                               "eval return 0\n", "bitop not a a\n"}) {
     Desk desk;
-    desk.has_lists = false;
+    desk.opened_for = replica::Additions::kNone;
     desk.Type(command);
     CHECK(absl::StrContains(desk.said, "dovetail cluster enable-redis"));
     desk.Type("sadd a x\n");
     CHECK(desk.InFlight() == "sadd a");
   }
+}
+
+TEST_CASE("Session: so is what came with the hll, and no more") {
+  Desk desk;
+  desk.opened_for = replica::Additions::kLists;
+  for (const char* command : {"pfadd a x\n", "wait 1 0\n", "rename a b\n",
+                              "smove a b x\n", "brpoplpush a b 0\n"}) {
+    desk.Type(command);
+    CHECK(absl::StrContains(std::exchange(desk.said, ""), "enable-redis"));
+  }
+  desk.Type("rename a a2\nlpush b x\n");
+  CHECK(desk.InFlight() == "rename a");
+}
+
+TEST_CASE("Session: a stranger can give a password, three times, and no more") {
+  Desk desk;
+  desk.stranger = true;
+  desk.Type("get a\nmulti\nreset\nclient list\nhello 3\nauth wrong\n");
+  CHECK(desk.InFlight() == "");
+  CHECK_FALSE(absl::StrContains(std::exchange(desk.said, ""), "+"));
+  SUBCASE("it is right") {
+    desk.Type("hello 3 auth web right setname n\nget a\n");
+    CHECK(absl::StartsWith(desk.said, "%7"));
+    CHECK(desk.InFlight() == "get a");
+  }
+  SUBCASE("it guesses") {
+    desk.Type("auth web wrong\nhello 2 auth web wrong\nauth right\nget a\n");
+    CHECK(desk.said == "-WRONGPASS\r\n-WRONGPASS\r\n");
+    CHECK(desk.session.over());
+  }
+}
+
+TEST_CASE("Session: a WAIT without end does end with its client or its node") {
+  Desk desk;
+  desk.Type("incr a\nwait 2 0\n");
+  desk.Answer('a', {Count(1)}, {false, {crdt::ActorId{1}, 1, 1}});
+  CHECK(desk.runs.at('a').batch.own_writes.size() == 1);
+  desk.Answer('a', {Count(1)});
+  desk.said.clear();
+  CHECK(desk.session.wants_bytes());
+  SUBCASE("the client") {
+    desk.session.EndOfInput();
+    desk.session.Work(desk.said, 0);
+    CHECK(desk.said == ":1\r\n");
+  }
+  SUBCASE("the node") {
+    desk.session.Stop();
+    desk.session.Work(desk.said, 0);
+    CHECK(absl::StartsWith(desk.said, "-LOADING"));
+  }
+  desk.EndPause();
+  CHECK(desk.session.over());
+}
+
+TEST_CASE("Session: others go on between commands that are dear to the loop") {
+  Desk desk;
+  desk.session.Feed("ping\nclient kill id 7\nclient kill id 7\n");
+  desk.session.Work(desk.said, 0);
+  CHECK(desk.said == "+PONG\r\n:0\r\n");
+  CHECK(desk.woken);
+  CHECK_FALSE(desk.session.wants_bytes());
 }
 
 TEST_CASE("Session: who sends without end is not read from") {

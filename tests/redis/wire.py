@@ -25,15 +25,20 @@ def encode(command: Command) -> bytes:
 
 
 class Client:
-    """`identity`: the file of a certificate; else it speaks plain."""
+    """`identity`: the file of a certificate; else it speaks plain.
 
-    def __init__(self, port: int, identity: Optional[str] = None) -> None:
+    Unless it `shows` the certificate, it only trusts that file's authority.
+    """
+
+    def __init__(self, port: int, identity: Optional[str] = None,
+                 shows: bool = True) -> None:
         self.socket = socket.create_connection(("127.0.0.1", port), SECONDS_MAX)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if identity:
             context = ssl.create_default_context(cafile=identity)
             context.check_hostname = False
-            context.load_cert_chain(identity)
+            if shows:
+                context.load_cert_chain(identity)
             self.socket = context.wrap_socket(self.socket)
         self.file = self.socket.makefile("rb")
 
@@ -76,16 +81,20 @@ class RedisCluster(Cluster):
     def __init__(self, binaries: str, directory: str,
                  names: Sequence[str] = ("a", "b", "c"), secured: bool = False,
                  shards: int = 2, partitions: int = 16,
-                 receipts: bool = False) -> None:
-        settings = "redis_flush = true" + "\nredis_receipts = true" * receipts
+                 receipts: bool = False, settings: str = "") -> None:
+        settings += "\nredis_flush = true"
+        settings += "\nredis_receipts = true" * receipts
         super().__init__(binaries, directory, settings, names,
                          secured=secured, shards=shards, partitions=partitions)
         self.ports = {node.name: free_port(self.taken) for node in self.nodes}
+        self.cluster_ports = {name: free_port(self.taken) for name in names}
         for node in self.nodes:
             with open(node.config, "r+", encoding="utf-8") as file:
                 rest = file.read()
                 file.seek(0)
                 file.write(f'redis_listen = "127.0.0.1:{self.port(node)}"\n'
+                           'redis_cluster_listen = "127.0.0.1:'
+                           f'{self.cluster_ports[node.name]}"\n'
                            + rest)
 
     def port(self, node: Node) -> int:

@@ -65,6 +65,7 @@ Operation RandomOperation(Rng& rng) {
     case Type::kSortedSet:
     case Type::kList:
     case Type::kScore:
+    case Type::kHll:
     case Type::kExpiry:
       break;  // of no object
   }

@@ -53,7 +53,7 @@ absl::StatusOr<Predicate> ParsePredicate(Cursor& cursor, Type type) {
     } while (cursor.Consume("|"));
     return equals;
   }
-  if (type != Type::kCounter) {
+  if (type != Type::kCounter && type != Type::kHll) {
     return CannotParse("=, size, contains or lacks is missing");
   }
   ComparesTo compares;

@@ -139,7 +139,9 @@ absl::Status ParseArguments(const Words& args, Operation& operation) {
   const Type type = operation.target_type();
   switch (operation.verb) {
     case Verb::kAdd:
-      if (crdt::HasElements(type)) return ParseElementsInto(args, operation);
+      if (crdt::HasElements(type) || type == Type::kHll) {
+        return ParseElementsInto(args, operation);
+      }
       if (crdt::HasTallies(type)) {
         DOVETAIL_RETURN_IF_ERROR(ExpectArguments(args, 1));
         const std::optional<int64_t> amount = ParseNumber(args[0]);

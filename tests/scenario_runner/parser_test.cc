@@ -371,11 +371,11 @@ TEST_CASE("Parser: changes of the ring") {
 TEST_CASE(
     "Parser: what comes later is not supported, nonsense does not parse") {
   for (const char* line :
-       {"A bounded add k 10", "A bounded transfer k 3 to=B", "A hll add k x",
+       {"A bounded add k 10", "A bounded transfer k 3 to=B",
         "A zset add k member 2.5", "A list insert k 0 \"v\"",
         "A map k/z:zset add m 1", "expect A bounded k rights = 4",
         "expect A list k = [\"a\", \"b\"]", "expect A zset k = [a 1, b 2.5]",
-        "expect A hll k within 2% of 1000", "A delete k:list"}) {
+        "A delete k:list"}) {
     INFO("line: " << line);
     CHECK(Unsupported(line));
   }

@@ -72,7 +72,8 @@ absl::StatusOr<View> ParseScalar(const Word& word, Type type) {
   if (word.Is("absent")) return view;
   view.present = true;
   switch (type) {
-    case Type::kCounter: {
+    case Type::kCounter:
+    case Type::kHll: {
       const std::optional<int64_t> number = ParseNumber(word);
       if (!number) {
         return CannotParse(absl::StrCat("\"", word.text, "\" is no number"));
@@ -109,7 +110,7 @@ absl::StatusOr<View> ParseScalar(const Word& word, Type type) {
 }  // namespace
 
 absl::StatusOr<Type> ParseType(const Word& word) {
-  for (const absl::string_view later : {"bounded", "hll", "zset", "list"}) {
+  for (const absl::string_view later : {"bounded", "zset", "list"}) {
     if (word.Is(later)) return NotSupported(later);
   }
   const std::optional<Type> type =
@@ -187,6 +188,7 @@ bool Matches(const View& literal, const View& actual) {
   DOVETAIL_CHECK(literal.type == actual.type);
   switch (literal.type) {
     case Type::kCounter:
+    case Type::kHll:
       return literal.present ? literal.number == actual.number
                              : !actual.present;
     case Type::kEnableFlag:

@@ -27,6 +27,7 @@ static_assert(DOVETAIL_PERSIST - DOVETAIL_ADD ==
               static_cast<int>(crdt::Verb::kPersist));
 static_assert(DOVETAIL_MAP == static_cast<int>(Type::kMap));
 static_assert(DOVETAIL_SCORE == static_cast<int>(Type::kScore));
+static_assert(DOVETAIL_HLL == static_cast<int>(Type::kHll));
 
 // --- Results ---
 
@@ -109,7 +110,7 @@ absl::Status Copy(dovetail_bytes bytes, std::string& to) {
 }
 
 absl::Status Copy(int type, Type& to) {
-  if (type < DOVETAIL_REGISTER || type > DOVETAIL_SCORE) {
+  if (type < DOVETAIL_REGISTER || type > DOVETAIL_HLL) {
     return absl::InvalidArgumentError(absl::StrCat(type, " is no type"));
   }
   to = static_cast<Type>(type);

@@ -54,7 +54,8 @@ enum {
   // Maps of scores by member, and of registers by position (docs/formats.md).
   DOVETAIL_ZSET = 11,
   DOVETAIL_LIST = 12,
-  DOVETAIL_SCORE = 13
+  DOVETAIL_SCORE = 13,
+  DOVETAIL_HLL = 14  // added to as a set, read as a counter
 };
 
 // Verbs, with the member of dovetail_change that each takes. What removes or

@@ -108,6 +108,7 @@ Answer AddDecimals(long double a, long double b) {
 
 absl::string_view NameOfType(Type type) {
   if (type == Type::kMap) return "hash";
+  if (type == Type::kHll) return "string";  // which it is in Redis
   return std::ranges::count(kKeyTypes, type) > 0 ? crdt::TypeName(type) : "";
 }
 

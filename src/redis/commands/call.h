@@ -1,10 +1,10 @@
 // One command while it is planned: its words, the keys as Redis sees them, and
 // the operations that it comes to. Reads do not see these operations.
 //
-// A key of Redis is up to five objects: a string, a map of strings (a hash), a
-// set, a sorted set and a list. There are several only if they were begun on
-// two sides of a cut. A command works on the one of its type, and is refused
-// only if that is absent and another is there.
+// A key of Redis is up to six objects: a string, a map of strings (a hash), a
+// set, a sorted set, a list and an hll. There are several only if they were
+// begun on two sides of a cut. A command works on the one of its type, and is
+// refused only if that is absent and another is there.
 #ifndef DOVETAIL_SRC_REDIS_COMMANDS_CALL_H_
 #define DOVETAIL_SRC_REDIS_COMMANDS_CALL_H_
 
@@ -48,8 +48,8 @@ Answer AddDecimals(long double a, long double b);
 
 // In the order in which TYPE looks for them.
 inline constexpr crdt::Type kKeyTypes[] = {
-    crdt::Type::kString, crdt::Type::kMap, crdt::Type::kSet,
-    crdt::Type::kSortedSet, crdt::Type::kList};
+    crdt::Type::kString,    crdt::Type::kMap,  crdt::Type::kSet,
+    crdt::Type::kSortedSet, crdt::Type::kList, crdt::Type::kHll};
 // As TYPE says it; empty for a type that Redis does not see.
 absl::string_view NameOfType(crdt::Type type);
 // The other way round. Errors: a Refusal.

@@ -39,11 +39,6 @@ struct Part {
   bool more = false;
 };
 
-// Of the fields that Redis sees in it.
-Type TypeOfMembers(Type object) {
-  return object == Type::kMap ? Type::kString : crdt::FieldTypeIn(object);
-}
-
 std::optional<std::string> ValueOf(Type type, const crdt::Leaf& leaf) {
   if (type == Type::kString) return crdt::StringValue(leaf);
   if (!crdt::IsVisible(type, leaf)) return std::nullopt;
@@ -186,6 +181,10 @@ constexpr CommandRow kPageRows[] = {
 };
 
 }  // namespace
+
+Type TypeOfMembers(Type object) {
+  return object == Type::kMap ? Type::kString : crdt::FieldTypeIn(object);
+}
 
 absl::Status TooMuchAtOnce() {
   return Refusal(absl::StrCat(

@@ -30,6 +30,9 @@ struct Member {
 };
 using Members = std::vector<Member>;
 
+// Of the fields that Redis sees in a hash, sorted set or list.
+crdt::Type TypeOfMembers(crdt::Type object);
+
 // The first `count`, or fewer if they are large.
 absl::StatusOr<Members> ReadSome(Call& call, const Object& object,
                                  size_t count);

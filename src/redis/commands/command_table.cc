@@ -21,21 +21,8 @@ class RedisCommands final : public crdt::CommandSet {
         absl::MakeConstSpan(all).subspan(HasReceipt(all) ? kReceiptWords : 0);
     const CommandRow* const row =
         words.empty() ? nullptr : FindCommand(words.front());
-    std::vector<absl::string_view> keys;
-    if (row == nullptr || !FitsArity(*row, words.size())) return keys;
-    const KeyPlaces& places = row->keys;
-    const int64_t last =
-        places.last + (places.last < 0 ? std::ssize(words) : 0);
-    for (int64_t i = places.first; i > 0 && i <= last; i += places.step) {
-      keys.emplace_back(words[static_cast<size_t>(i)]);
-    }
-    if (places.count_at == 0) return keys;
-    const auto counted = words.begin() + places.count_at + 1;
-    const int64_t count = crdt::IntegerOf(counted[-1]).value_or(-1);
-    if (count == 0 && places.may_count_none) return {""};
-    if (count < 1 || count > words.end() - counted) return {};
-    keys.insert(keys.end(), counted, counted + count);
-    return keys;
+    if (row == nullptr || !FitsArity(*row, words.size())) return {};
+    return KeysInPlaces(row->keys, words);
   }
 
   bool Writes(const Words& words) const override {
@@ -77,6 +64,7 @@ class NoObjects final : public crdt::Objects {
   std::string Watch(const std::string&, const std::string&) override {
     return "";
   }
+  uint32_t CountCopies() override { return 0; }
   absl::Status Suppose(const crdt::Operation&) override { return None(); }
   absl::Status AddWork(size_t) override { return None(); }
 };
@@ -90,17 +78,22 @@ std::vector<const CommandRow*> RowsOf(
   return rows;
 }
 
-std::vector<const CommandRow*> LaterRows() {
+std::vector<const CommandRow*> RowsWithLists() {
   return RowsOf({BitOpCommands(), CombiningCommands(), ListCommands(),
                  OrderPageCommands(), PopCommands(), RangeCommands(),
                  ScriptCommands(), SortedSetCommands(), WatchCommands()});
+}
+
+std::vector<const CommandRow*> RowsWithHll() {
+  return RowsOf({CopiesCommands(), HllCommands(), ParcelCommands()});
 }
 
 std::vector<const CommandRow*> AllRows() {
   std::vector<const CommandRow*> rows =
       RowsOf({BitCommands(), HashCommands(), KeyCommands(), PageCommands(),
               SetCommands(), StringCommands()});
-  for (const CommandRow* row : LaterRows()) rows.push_back(row);
+  for (const CommandRow* row : RowsWithLists()) rows.push_back(row);
+  for (const CommandRow* row : RowsWithHll()) rows.push_back(row);
   std::ranges::sort(rows, {}, &CommandRow::name);
   return rows;
 }
@@ -117,9 +110,12 @@ const CommandRow* FindCommand(absl::string_view name) {
   return rows.Find(name);
 }
 
-bool NeedsLists(const CommandRow& row) {
-  static const auto& later = *new std::vector(LaterRows());
-  return std::ranges::count(later, &row) > 0;
+replica::Additions AdditionsFor(const CommandRow& row) {
+  static const auto& with_lists = *new std::vector(RowsWithLists());
+  static const auto& with_hll = *new std::vector(RowsWithHll());
+  return std::ranges::count(with_hll, &row) > 0     ? replica::Additions::kHll
+         : std::ranges::count(with_lists, &row) > 0 ? replica::Additions::kLists
+                                                    : replica::Additions::kNone;
 }
 
 std::string AnswerWithoutKeys(const CommandRow& row, const Words& words) {
@@ -128,6 +124,22 @@ std::string AnswerWithoutKeys(const CommandRow& row, const Words& words) {
   const crdt::Command command{bucket, words};
   Call call(command, nothing);
   return Error(row.run(call).status().message());
+}
+
+std::vector<absl::string_view> KeysInPlaces(
+    const KeyPlaces& places, absl::Span<const std::string> words) {
+  std::vector<absl::string_view> keys;
+  const int64_t last = places.last + (places.last < 0 ? std::ssize(words) : 0);
+  for (int64_t i = places.first; i > 0 && i <= last; i += places.step) {
+    keys.emplace_back(words[static_cast<size_t>(i)]);
+  }
+  if (places.count_at == 0) return keys;
+  const auto counted = words.begin() + places.count_at + 1;
+  const int64_t count = crdt::IntegerOf(counted[-1]).value_or(-1);
+  if (count == 0 && places.may_count_none) return {""};
+  if (count < 1 || count > words.end() - counted) return {};
+  keys.insert(keys.end(), counted, counted + count);
+  return keys;
 }
 
 bool FitsArity(int arity, size_t words) {

@@ -11,6 +11,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "crdt/command_set.h"
+#include "replica/peer_knows.h"
 #include "replica/rights.h"
 
 namespace dovetail::redis {
@@ -67,7 +68,7 @@ absl::Span<const CommandRow> SetCommands();
 absl::Span<const CommandRow> StringCommands();
 // Which the door sends for others, and no client does (collection.h).
 absl::Span<const CommandRow> PageCommands();
-// These came later, and need a cluster that is opened for lists.
+// These came with Additions::kLists,
 absl::Span<const CommandRow> BitOpCommands();
 absl::Span<const CommandRow> CombiningCommands();
 absl::Span<const CommandRow> ListCommands();
@@ -77,7 +78,12 @@ absl::Span<const CommandRow> RangeCommands();
 absl::Span<const CommandRow> ScriptCommands();
 absl::Span<const CommandRow> SortedSetCommands();
 absl::Span<const CommandRow> WatchCommands();
-bool NeedsLists(const CommandRow& row);
+// and these with Additions::kHll.
+absl::Span<const CommandRow> CopiesCommands();
+absl::Span<const CommandRow> HllCommands();
+absl::Span<const CommandRow> ParcelCommands();
+// What a cluster has to be opened for.
+replica::Additions AdditionsFor(const CommandRow& row);
 inline constexpr absl::string_view kOwnPrefix = "dovetail.";
 
 // All of these, by name.
@@ -85,6 +91,9 @@ const std::vector<const CommandRow*>& AllCommands();
 // Null if there is none. `name` is in small letters.
 const CommandRow* FindCommand(absl::string_view name);
 
+// Empty if their count is wrong. Requires: the places are there.
+std::vector<absl::string_view> KeysInPlaces(
+    const KeyPlaces& places, absl::Span<const std::string> words);
 bool FitsArity(int arity, size_t words);
 // And keys that go with values have theirs.
 bool FitsArity(const CommandRow& row, size_t words);

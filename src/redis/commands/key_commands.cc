@@ -1,4 +1,6 @@
 // What concerns a key whatever its type: all objects under it together.
+#include "src/redis/commands/key_commands.h"
+
 #include <algorithm>
 #include <limits>
 #include <set>
@@ -6,11 +8,12 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/collection.h"
-#include "src/redis/commands/command_table.h"
+#include "src/redis/commands/contents.h"
 
 namespace dovetail::redis {
 namespace {
@@ -126,23 +129,8 @@ Answer Persist(Call& call) {
 
 // To the second key of the command, in the place of what is there.
 absl::Status CopyAll(Call& call, const Objects& all) {
-  DOVETAIL_RETURN_IF_ERROR(call.Delete(call[2]).status());
-  for (const Object& object : all) {
-    crdt::ObjectId copy = object.id;
-    copy.key = call[2];
-    if (copy.type == crdt::Type::kString) {
-      DOVETAIL_ASSIGN_OR_RETURN(Cell cell, call.Read(object));
-      cell.object = copy;
-      call.Write(cell, cell.value.value_or(""));
-      continue;
-    }
-    DOVETAIL_ASSIGN_OR_RETURN(Members members, ReadWhole(call, object));
-    AddMembers(call, copy, std::move(members));
-    if (object.expires_ms > 0) {
-      call.Expire({copy}, static_cast<int64_t>(object.expires_ms));
-    }
-  }
-  return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(Contents contents, ReadContents(call, all));
+  return ReplaceWith(call, call[2], std::move(contents));
 }
 
 // RENAME and RENAMENX.
@@ -160,20 +148,14 @@ Answer Rename(Call& call) {
 }
 
 Answer Copy(Call& call) {
-  for (size_t i = 3; i < call.size(); ++i) {
-    if (call.Is(i, "db") && i + 1 < call.size()) {
-      return Refusal(
-          "ERR COPY to another database is not available here: copy the key by "
-          "reading and writing it");
-    }
-    if (!call.Is(i, "replace")) return SyntaxError();
-  }
+  DOVETAIL_ASSIGN_OR_RETURN(const bool replaces,
+                            ParseCopyOptions(call.words()));
   if (call[1] == call[2]) {
     return Refusal("ERR source and destination objects are the same");
   }
   DOVETAIL_ASSIGN_OR_RETURN(const Objects all, call.FindAll(call[1]));
   DOVETAIL_ASSIGN_OR_RETURN(const Objects there, call.FindAll(call[2]));
-  if (all.empty() || (!there.empty() && call.size() == 3)) return Count(0);
+  if (all.empty() || (!there.empty() && !replaces)) return Count(0);
   DOVETAIL_RETURN_IF_ERROR(CopyAll(call, all));
   return Count(1);
 }
@@ -187,9 +169,11 @@ Answer Usage(Call& call) {
   uint64_t bytes = call[2].size();
   for (const Object& object : all) {
     bytes += object.size * kLeafBytes;
-    if (object.id.type == crdt::Type::kString) {
-      DOVETAIL_ASSIGN_OR_RETURN(const Cell cell, call.Read(object));
-      bytes += cell.value.value_or("").size();
+    if (object.id.type == crdt::Type::kString ||
+        object.id.type == crdt::Type::kHll) {
+      DOVETAIL_ASSIGN_OR_RETURN(const Contents one,
+                                ReadContents(call, {object}));
+      bytes += one.front().members.front().value.size();
       continue;
     }
     DOVETAIL_ASSIGN_OR_RETURN(const Members some,
@@ -226,6 +210,18 @@ constexpr CommandRow kKeyRows[] = {
 };
 
 }  // namespace
+
+absl::StatusOr<bool> ParseCopyOptions(const Words& words) {
+  for (size_t i = 3; i < words.size(); ++i) {
+    if (absl::EqualsIgnoreCase(words[i], "db") && i + 1 < words.size()) {
+      return Refusal(
+          "ERR COPY to another database is not available here: copy the key by "
+          "reading and writing it");
+    }
+    if (!absl::EqualsIgnoreCase(words[i], "replace")) return SyntaxError();
+  }
+  return words.size() > 3;
+}
 
 absl::Span<const CommandRow> KeyCommands() { return kKeyRows; }
 

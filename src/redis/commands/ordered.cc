@@ -98,7 +98,7 @@ Answer GoOnRemoving(Call& call) {
     DOVETAIL_ASSIGN_OR_RETURN(ranges.emplace_back(),
                               RanksInBounds(call, object, at));
   }
-  return RemoveRanks(call, object, std::move(ranges), call[3]);
+  return RemoveRanks(call, object, ranges, call[3]);
 }
 
 constexpr CommandRow kOrderPageRows[] = {
@@ -247,14 +247,15 @@ absl::Status RemoveKeys(Call& call, const Object& object,
   return absl::OkStatus();
 }
 
-Answer RemoveRanks(Call& call, const Object& object, std::vector<Ranks> ranges,
+Answer RemoveRanks(Call& call, const Object& object,
+                   const std::vector<Ranks>& ranges,
                    const std::string& answer) {
   const Amount most =
       call.in_transaction() ? kAtOnce : Amount{kRemovedInOneStep, kPageBytes};
   OrderKeys keys;
   Words next = StepOf(kRemovalStep, object, answer);
   const size_t without_bounds = next.size();
-  for (Ranks& ranks : ranges) {
+  for (Ranks ranks : ranges) {
     DOVETAIL_ASSIGN_OR_RETURN(OrderKeys some,
                               SomeKeys(call, object, ranks, false,
                                        {most.count - keys.size(), most.bytes}));
@@ -265,6 +266,16 @@ Answer RemoveRanks(Call& call, const Object& object, std::vector<Ranks> ranges,
   }
   if (next.size() == without_bounds) next.clear();
   if (!next.empty() && call.in_transaction()) return TooMuchAtOnce();
+  // Only a step that names keys can be sent again when it fails. So the first,
+  // which may name ranks, removes nothing.
+  if (!next.empty() && call[0] != kRemovalStep) {
+    keys.clear();
+    next.resize(without_bounds);
+    for (const Ranks ranks : ranges) {
+      if (ranks.size() == 0) continue;
+      DOVETAIL_RETURN_IF_ERROR(AppendBounds(call, object, ranks, next));
+    }
+  }
   DOVETAIL_RETURN_IF_ERROR(RemoveKeys(call, object, keys));
   return next.empty()
              ? answer

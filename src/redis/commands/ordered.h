@@ -59,8 +59,8 @@ absl::Status RemoveKeys(Call& call, const Object& object,
                         const OrderKeys& keys);
 // Removes them, many in several steps, and then answers `answer`. Requires:
 // they do not overlap.
-Answer RemoveRanks(Call& call, const Object& object, std::vector<Ranks> ranges,
-                   const std::string& answer);
+Answer RemoveRanks(Call& call, const Object& object,
+                   const std::vector<Ranks>& ranges, const std::string& answer);
 
 }  // namespace dovetail::redis
 

@@ -9,8 +9,8 @@
 #include "crdt/limits.h"
 #include "crdt/register.h"
 #include "crdt/string_value.h"
-#include "replica/hash.h"
 #include "src/redis/commands/command_table.h"
+#include "src/redis/commands/tag_beside.h"
 #include "src/redis/resp.h"
 
 namespace dovetail::redis {
@@ -18,31 +18,9 @@ namespace {
 
 // name, sender, number, command...
 constexpr absl::string_view kOnce = "dovetail.once";
-// Keys that share one of so many partitions share one of any fewer.
-constexpr uint32_t kFinestPartitions = 4'096;
 
 // receipt = number:varint, partial:8, answer
 constexpr size_t kKeptAnswerBytesMax = crdt::kValueBytesMax - 16;
-
-size_t FinestPartitionOf(absl::string_view key) {
-  return replica::Index(replica::PartitionOf("redis:0", key, kFinestPartitions,
-                                             /*by_slot=*/true));
-}
-
-// The key's own tag would not do: it may have none, and a brace in it.
-const std::string& TagBeside(absl::string_view key) {
-  static const auto& tags = *[] {
-    auto* const all = new std::vector<std::string>(kFinestPartitions);
-    for (uint32_t number = 0, found = 0; found < kFinestPartitions; ++number) {
-      std::string tag = absl::StrCat("{", number, "}");
-      std::string& its = (*all)[FinestPartitionOf(tag)];
-      found += its.empty() ? 1 : 0;
-      if (its.empty()) its = std::move(tag);
-    }
-    return all;
-  }();
-  return tags[FinestPartitionOf(key)];
-}
 
 void WriteReceipt(const crdt::ObjectId& receipt, uint64_t number,
                   uint64_t now_ms, crdt::CommandPlan& plan) {

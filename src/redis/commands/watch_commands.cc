@@ -37,14 +37,19 @@ Answer AwaitMembers(Call& call) {
   return Count(object.size == 0 ? 0 : 1);
 }
 
+Answer CountCopies(Call& call) { return Count(call.objects().CountCopies()); }
+
 constexpr CommandRow kWatchRows[] = {
     {kAwaitMembers, 3, Effect::kReads, AwaitMembers},
     {kCheckUnchanged, 3, Effect::kReads, CheckUnchanged},
     {kWatchKey, 2, Effect::kReads, WatchKey},
 };
+constexpr CommandRow kCopiesRows[] = {
+    {kCountCopies, 2, Effect::kReads, CountCopies}};
 
 }  // namespace
 
 absl::Span<const CommandRow> WatchCommands() { return kWatchRows; }
+absl::Span<const CommandRow> CopiesCommands() { return kCopiesRows; }
 
 }  // namespace dovetail::redis

@@ -65,6 +65,7 @@ oracle::Kind ToOracle(crdt::Type type) {
     case crdt::Type::kSortedSet:
     case crdt::Type::kList:
     case crdt::Type::kScore:
+    case crdt::Type::kHll:
     case crdt::Type::kExpiry:
       break;  // of no object
   }

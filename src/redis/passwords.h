@@ -1,0 +1,49 @@
+// The file of passwords by which clients of Redis are known that have no
+// certificate. Each line is the name of a client and, after a blank, its
+// password. A name may have several, so that one can take over from another.
+#ifndef DOVETAIL_SRC_REDIS_PASSWORDS_H_
+#define DOVETAIL_SRC_REDIS_PASSWORDS_H_
+
+#include <array>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+
+namespace dovetail::redis {
+
+// Anybody who reaches the port can guess, so it has to be of no use.
+inline constexpr size_t kPasswordBytesMin = 16;
+
+class Passwords {
+ public:
+  struct Entry {
+    std::string name;
+    std::array<unsigned char, 32> digest{};  // SHA-256
+    friend bool operator==(const Entry&, const Entry&) = default;
+  };
+
+  // Errors, which quote no password: InvalidArgument with the line.
+  static absl::StatusOr<Passwords> Parse(absl::string_view text);
+  // Errors: as above, and of net::ReadSecretFile.
+  static absl::StatusOr<Passwords> Read(const std::string& path);
+
+  // The user "default" is whoever has that password. The time that it takes
+  // says nothing of what is right.
+  std::optional<Entry> Find(absl::string_view user,
+                            absl::string_view password) const;
+  bool Has(const Entry& entry) const;
+  size_t size() const { return entries_.size(); }
+
+  friend bool operator==(const Passwords&, const Passwords&) = default;
+
+ private:
+  std::vector<Entry> entries_;
+};
+
+}  // namespace dovetail::redis
+
+#endif  // DOVETAIL_SRC_REDIS_PASSWORDS_H_
