@@ -194,7 +194,9 @@ class Door::Impl::Connection final
                      const std::string& password) override;
   void ForEachConnection(Visit visit) override {
     for (const auto& [number, one] : door_.connections_) {
-      if (one->share_ == share_) visit(number, one->address_, one->session_);
+      // Not by their shares: each plain connection has its own.
+      if (one->commons_ != commons_) continue;
+      visit(number, one->address_, one->session_);
     }
   }
 

@@ -82,11 +82,10 @@ std::string Session::Describe() const {
 }
 
 bool Session::Unblock(bool with_error) {
-  if (!errand_ || !errand_->is_idle()) return false;
-  errand_->Interrupt();
-  if (with_error) {
-    errand_->End(Error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
-  }
+  if (!errand_ || errand_->answer()) return false;
+  const std::string& name = errand_->words().front();
+  if (name.front() != 'b' && name != "wait") return false;
+  unblocked_ = with_error;
   backend_.Wake();
   return true;
 }
@@ -155,6 +154,12 @@ bool Session::GoOnWithErrand(std::string& out) {
         std::exchange(to_start_, nullptr)->start(*errand_);
     if (!started.ok()) errand_->Fail(started);
   }
+  if (unblocked_ && errand_->is_idle()) {
+    errand_->Interrupt();
+    if (*unblocked_) {
+      errand_->End(Error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
+    }
+  }
   if (input_ended_ && errand_->is_idle()) {
     errand_->Interrupt();
     if (stops_) errand_->End(Error(kStopping));
@@ -163,6 +168,7 @@ bool Session::GoOnWithErrand(std::string& out) {
   if (!errand_->answer()) return false;
   pipeline_.Add(*std::move(errand_->answer()));
   errand_.reset();
+  unblocked_.reset();
   return true;
 }
 

@@ -45,7 +45,8 @@ class Session {
 
   // For CLIENT, also of another connection.
   std::string Describe() const;
-  // Whether it was blocked.
+  // Whether it is at a command that blocks. What is under way ends first, and
+  // may give it an element.
   bool Unblock(bool with_error);
   // It is closed once what it has begun is answered.
   void Dismiss();
@@ -98,6 +99,8 @@ class Session {
   std::optional<Transaction> transaction_;
   std::optional<Errand> errand_;
   const ErrandRow* to_start_ = nullptr;  // once all before it are answered
+  // CLIENT UNBLOCK has come for the errand; true: it is to get an error.
+  std::optional<bool> unblocked_;
   bool starved_ = true;
   bool yields_ = false;  // to other connections, before its next command
   bool input_ended_ = false;

@@ -446,6 +446,17 @@ TEST_CASE("Session: a WAIT without end does end with its client or its node") {
   CHECK(desk.session.over());
 }
 
+TEST_CASE("Session: who is unblocked while it tries does not wait afterwards") {
+  Desk desk;
+  desk.Type("blpop a 0\nblpop b 0\n");
+  CHECK(desk.session.Unblock(/*with_error=*/true));
+  desk.Answer('a', {NilArray(Protocol::kResp2)});
+  CHECK(absl::StartsWith(std::exchange(desk.said, ""), "-UNBLOCKED"));
+  desk.Answer('b', {NilArray(Protocol::kResp2)});
+  CHECK(desk.said == "");
+  CHECK(desk.its_commons.waiters->size() == 1);
+}
+
 TEST_CASE("Session: others go on between commands that are dear to the loop") {
   Desk desk;
   desk.session.Feed("ping\nclient kill id 7\nclient kill id 7\n");

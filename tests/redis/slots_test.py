@@ -67,6 +67,9 @@ def play(options: "harness.argparse.Namespace", directory: str
         alone.expect(b"+OK", "set", "k1", 1)
         alone.expect(b"+OK", "mset", *(f"k{i}" for i in range(200)))
         alone.expect(b":2", "wait", 2, 0)
+        number = int(alone.call("client", "id")[1:])
+        client.expect(b":1", "client", "kill", "id", number)  # both are plain
+        alone = cluster.client(cluster.nodes[0])
         cluster.kill(cluster.nodes[2])
         use_cluster(ports[:2])
         alone.expect(b"+OK", "set", "k1", 1)

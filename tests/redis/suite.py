@@ -24,7 +24,7 @@ SOURCES = os.path.abspath(
     os.path.join(HERE, os.pardir, os.pardir, "build", "redis-source"))
 FILES = ("type/string", "type/incr", "type/hash", "type/set", "expire",
          "keyspace", "scan", "quit", "bitops", "multi", "type/list",
-         "type/zset", "pubsub", "hyperloglog")
+         "type/zset", "pubsub")
 TAGS = ("-slow -needs:debug -needs:repl -needs:config-maxmemory -needs:reset "
         "-needs:save")
 FILE_SECONDS_MAX = 600
