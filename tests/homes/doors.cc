@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "crdt/check.h"
 #include "replica/hash.h"
 
 namespace dovetail::homes {
@@ -101,7 +102,11 @@ void Connection::Say(const std::string& command,
 std::string Connection::Do(const std::string& command) {
   std::string answer = "(closed)";
   Say(command, [&](std::string said) { answer = std::move(said); });
-  while (is_busy() && is_open()) world_.RunFor(absl::Milliseconds(1));
+  const absl::Duration deadline = world_.now() + absl::Minutes(2);
+  while (is_busy() && is_open()) {
+    DOVETAIL_CHECK(world_.now() < deadline);  // it is never answered
+    world_.RunFor(absl::Milliseconds(1));
+  }
   return answer;
 }
 
