@@ -78,9 +78,7 @@ Answer GetKeys(absl::Span<const std::string> words) {
   places.may_count_none = false;
   const std::vector<absl::string_view> keys = KeysInPlaces(places, words);
   if (keys.empty()) return Refusal("ERR The command has no key arguments");
-  std::string answer = ArrayHeader(keys.size());
-  for (const absl::string_view key : keys) AppendBulk(answer, key);
-  return answer;
+  return ArrayOf(keys);
 }
 
 }  // namespace

@@ -64,6 +64,8 @@ void Errand::Replace(const char* command, Words words, size_t step) {
       });
 }
 
+void Errand::Select(int database) { bucket_ = replica::RedisBucket(database); }
+
 void Errand::Try(Words command, const std::function<void(std::string)>& done) {
   absl::StatusOr<Pieces> pieces = Prepare(std::move(command));
   if (!pieces.ok()) return done(AnswerOf(pieces.status()));

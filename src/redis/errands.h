@@ -40,7 +40,7 @@ class Errand {
   ConnectionWrites& writes() { return pipeline_.writes(); }
   const std::string& bucket() const { return bucket_; }
   // Of what follows.
-  void Select(std::string bucket) { bucket_ = std::move(bucket); }
+  void Select(int database);
 
   // Runs them side by side. Their answers are in RESP2. The first that is an
   // error ends the errand.

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <vector>
@@ -45,6 +46,13 @@ std::string BulkOrNil(const std::optional<std::string>& bytes,
 // Before so many items, or pairs of a map.
 std::string Header(Shape shape, size_t count, Protocol protocol);
 std::string ArrayHeader(size_t count);
+// Of bulk strings.
+template <class Items = std::initializer_list<absl::string_view>>
+std::string ArrayOf(const Items& items) {
+  std::string answer = ArrayHeader(items.size());
+  for (const auto& item : items) AppendBulk(answer, item);
+  return answer;
+}
 
 // Of answers that this code has made, which they require.
 int64_t NumberIn(absl::string_view integer);  // or the length of an array

@@ -96,13 +96,6 @@ void Filter(const std::string& pattern, Errand::Keys& page) {
   page.keys = std::move(taken);
 }
 
-template <class Items>
-std::string ArrayOf(const Items& items) {
-  std::string answer = ArrayHeader(items.size());
-  for (const auto& item : items) AppendBulk(answer, item);
-  return answer;
-}
-
 void EndScan(Errand& errand, const Place& last, const std::string& items) {
   Backend& backend = errand.backend();
   const uint64_t cursor =
@@ -207,7 +200,7 @@ void DeleteKeys(Errand& errand, const Place& after, int next) {
     const auto go_on = [&errand, next, last = page.last] {
       if (last) return DeleteKeys(errand, last, next);
       if (next == replica::kRedisDatabases) return errand.End(kOk);
-      errand.Select(replica::RedisBucket(next));
+      errand.Select(next);
       DeleteKeys(errand, std::nullopt, next + 1);
     };
     if (page.keys.empty()) return go_on();
@@ -232,7 +225,7 @@ absl::Status Flush(Errand& errand) {
                                 "true in the node's configuration"));
   }
   const bool all = words[0] == "flushall";
-  if (all) errand.Select(replica::RedisBucket(0));
+  if (all) errand.Select(0);
   DeleteKeys(errand, std::nullopt, all ? 1 : replica::kRedisDatabases);
   return absl::OkStatus();
 }

@@ -21,8 +21,7 @@ absl::StatusOr<Parts> Whole(Words words, const Backend& backend) {
   if (AreApart(keys, backend)) {
     return Refusal(
         "CROSSSLOT Keys in request don't hash to the same slot: here this "
-        "command "
-        "needs them in one partition; use a {tag}");
+        "command needs them in one partition; use a {tag}");
   }
   Parts one;
   one.emplace_back(partition, std::move(words));
@@ -81,8 +80,7 @@ absl::Status CheckOpen(const Backend& backend, replica::Additions needed) {
   return Refusal(
       "ERR this cluster was opened for Redis by a release that could not do "
       "this; once all nodes run this one, an admin can add it: dovetail "
-      "cluster "
-      "enable-redis");
+      "cluster enable-redis");
 }
 
 bool AreApart(const std::vector<absl::string_view>& keys,

@@ -72,7 +72,7 @@ Answer PfAdd(Call& call) {
 
 Answer PfCount(Call& call) {
   DOVETAIL_ASSIGN_OR_RETURN(const Sketch all, UnionOfKeys(call, 1));
-  return call[0] == kReadSketch ? ArrayHeader(1) + Bulk(all.Encode())
+  return call[0] == kReadSketch ? ArrayOf({all.Encode()})
                                 : Integer(all.Count());
 }
 

@@ -91,16 +91,12 @@ absl::Status Pack(Call& call, Contents contents) {
   return absl::OkStatus();
 }
 
-std::string OneWord(absl::string_view word) {
-  return ArrayHeader(1) + Bulk(word);
-}
-
 // kTakeKey and kReadContents.
 Answer TakeKey(Call& call) {
   DOVETAIL_ASSIGN_OR_RETURN(const Objects all, call.FindAll(call[1]));
   if (all.empty()) return Nil(Protocol::kResp2);
   DOVETAIL_ASSIGN_OR_RETURN(Contents contents, ReadContents(call, all));
-  std::string answer = OneWord(Encode(contents));
+  std::string answer = ArrayOf({Encode(contents)});
   if (call[0] == kReadContents) return answer;
   DOVETAIL_RETURN_IF_ERROR(Pack(call, std::move(contents)));
   for (const Object& object : all) call.Do(object.id, crdt::Verb::kDelete);
@@ -118,7 +114,7 @@ Answer TakeItem(Call& call) {
                             ItemsAt(call, list, RanksAt(end, 1, list.size)));
   DOVETAIL_RETURN_IF_ERROR(Pack(call, {{list.id.type, list.expires_ms, item}}));
   DOVETAIL_RETURN_IF_ERROR(RemoveKeys(call, list, {item.front().name}));
-  return OneWord(item.front().value);
+  return ArrayOf({item.front().value});
 }
 
 Answer TakeMember(Call& call) {
@@ -132,7 +128,7 @@ Answer TakeMember(Call& call) {
   const Members member = {{call[3], ""}};
   DOVETAIL_RETURN_IF_ERROR(Pack(call, {{set.id.type, set.expires_ms, member}}));
   RemoveMembers(call, set, member);
-  return OneWord(call[3]);
+  return ArrayOf({call[3]});
 }
 
 Answer PutContents(Call& call) {
@@ -188,7 +184,7 @@ Answer EndParcel(Call& call) {
 
 Answer SourceIfDue(Call& call) {
   DOVETAIL_ASSIGN_OR_RETURN(const auto label, ReadLabel(call, call[1]));
-  return label && label->due_ms <= call.now_ms() ? OneWord(label->source)
+  return label && label->due_ms <= call.now_ms() ? ArrayOf({label->source})
                                                  : ArrayHeader(0);
 }
 

@@ -5,13 +5,14 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "replica/cluster/ring.h"
 #include "replica/hash.h"
 
 namespace dovetail::redis {
 namespace {
 
 // Keys that share one of so many partitions share one of any fewer.
-constexpr uint32_t kFinestPartitions = 4'096;
+constexpr uint32_t kFinestPartitions = replica::kPartitionsMax;
 
 size_t FinestPartitionOf(absl::string_view key) {
   return replica::Index(replica::PartitionOf("redis:0", key, kFinestPartitions,

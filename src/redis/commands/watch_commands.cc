@@ -21,7 +21,7 @@ absl::StatusOr<std::string> StateOfKey(Call& call) {
 
 Answer WatchKey(Call& call) {
   DOVETAIL_ASSIGN_OR_RETURN(const std::string state, StateOfKey(call));
-  return ArrayHeader(1) + Bulk(state);
+  return ArrayOf({state});
 }
 
 Answer CheckUnchanged(Call& call) {
