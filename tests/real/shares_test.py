@@ -1,12 +1,16 @@
 #!/usr/bin/env python3
 """One greedy client on many connections takes nothing from the polite ones.
 
-  python3 tests/real/shares_test.py --bin build/dev/bin [--rate 600]
+  python3 tests/real/shares_test.py --bin build/dev/bin [--plain]
 
 Nine programs with identities of their own send operations by the clock; a tenth
 keeps thousands in flight on 50 connections. Each of the nine has to get its
 part of what it sends done all the same, in one of a few turns: other work on
 the machine may spoil any.
+
+Polite is who asks for a small part of what there is. So each turn first
+measures what the greedy one gets alone, and the rate follows from that: a fixed
+one can be more than all that a slow machine does.
 """
 
 import os
@@ -24,6 +28,9 @@ POLITE = 9
 GREEDY_CONNECTIONS = 50
 IN_FLIGHT = 512         # of each of these
 KEPT_MIN = 0.8          # of its own rate
+# Of what the greedy one gets alone. Were each of its connections a client, each
+# polite one would get half of this.
+POLITE_PART = 1 / 40
 TURNS_MAX = 4
 
 
@@ -38,10 +45,21 @@ def start(cluster: Cluster, who: str, seconds: float, *flags: str,
     return process
 
 
+def start_greedy(cluster: Cluster, seconds: float
+                 ) -> "harness.subprocess.Popen[str]":
+    return start(cluster, "greedy", seconds, "--connections",
+                 str(GREEDY_CONNECTIONS), "--in-flight", str(IN_FLIGHT))
+
+
+def polite_rate(cluster: Cluster) -> int:
+    alone = report_of(start_greedy(cluster, 2))["operations_per_second"]
+    print(f"  greedy, alone: {alone:.0f} operations/s", flush=True)
+    return max(1, round(alone * POLITE_PART))
+
+
 def turn(cluster: Cluster, rate: int, seconds: float) -> list[float]:
     """What each polite one got done, as a part of what it sent."""
-    greedy = start(cluster, "greedy", seconds + 4, "--connections",
-                   str(GREEDY_CONNECTIONS), "--in-flight", str(IN_FLIGHT))
+    greedy = start_greedy(cluster, seconds + 4)
     try:
         time.sleep(1.5)
         polite = [start(cluster, f"p{i}", seconds, "--rate", str(rate),
@@ -51,8 +69,9 @@ def turn(cluster: Cluster, rate: int, seconds: float) -> list[float]:
         other = report_of(greedy)["operations_per_second"]
     finally:
         greedy.kill()
-    print(f"  polite: {', '.join(f'{part:.0%}' for part in kept)}; greedy: "
-          f"{other:.0f} operations/s", flush=True)
+    parts = ", ".join(f"{part:.0%}" for part in kept)
+    print(f"  polite, of {rate} a second: {parts}; greedy: {other:.0f}",
+          flush=True)
     return kept
 
 
@@ -64,7 +83,8 @@ def play(options: "harness.argparse.Namespace", directory: str
                 cluster.ca("issue", "client", who)
             cluster.run(["grant", "client/*", "all", "*"], cluster.nodes[0])
         for _ in range(TURNS_MAX):
-            kept = turn(cluster, options.rate, options.seconds)
+            kept = turn(cluster, options.rate or polite_rate(cluster),
+                        options.seconds)
             if kept[0] >= KEPT_MIN:
                 return
         yield f"a polite client got {kept[0]:.0%} of what it sent done"
@@ -72,8 +92,9 @@ def play(options: "harness.argparse.Namespace", directory: str
 
 def main() -> int:
     parser = harness.parser_of(__doc__)
-    parser.add_argument("--rate", type=int, default=600,
-                        help="of each polite client, operations a second")
+    parser.add_argument("--rate", type=int,
+                        help="of each polite client, operations a second; "
+                        "else by what the cluster can do")
     parser.add_argument("--seconds", type=float, default=4)
     parser.add_argument("--plain", action="store_true",
                         help="without identities, to see the difference")
