@@ -17,6 +17,8 @@ if(NOT DOVETAIL_SANITIZE)
   real_test("slow sockets are closed in time" flood_test.py slow)
   real_test("calls that are never finished do not pile up"
             flood_test.py questions)
+  real_test("writes that wait for what never was starve nobody"
+            flood_test.py sessions)
   real_test("large writes on many connections stay within the memory budget"
             flood_test.py values)
   set_tests_properties(

@@ -11,11 +11,14 @@ import argparse
 import collections
 import contextlib
 import itertools
+import json
 import os
+import pathlib
 import resource
 import socket
 import ssl
 import struct
+import subprocess
 import sys
 import time
 from typing import Callable, Iterator
@@ -28,6 +31,7 @@ from shares_test import start
 
 RATE = 200
 SLOW_SOCKETS = 2000
+WAITING_WRITES = 1000
 BUDGET_MIB = 704  # the least for the usual caches
 # Far above what a busy machine does, far below what a starved client sees.
 MEDIAN_US_MAX = 100_000
@@ -120,10 +124,40 @@ def values(cluster: Cluster, going: Going) -> str:
     return described("large values", reports[-1]).strip()
 
 
+def sessions(cluster: Cluster, going: Going) -> str:
+    """Writes of a session that has seen the event of an actor who never was."""
+    node = cluster.nodes[0]
+    identity = os.path.join(cluster.authority, "client-x.pem")
+    file = pathlib.Path(node.data + ".session")
+    flags = ["--identity", identity, "--session", str(file)]
+    cluster.run([*flags, "counter", "add", "x", "k", "1"], node)
+    forged = bytearray(file.read_bytes())
+    forged[-7] ^= 1  # it ends with an actor of 8 bytes and one interval
+    write = {"type": "counter", "verb": "add", "bucket": "x", "key": "k",
+             "amount": 1}
+    refused = 0
+    while going() or refused == 0:
+        file.write_bytes(forged)
+        done = subprocess.run(
+            cluster.exec_at(node, *flags, "--in-flight", str(WAITING_WRITES)),
+            input=(json.dumps(write) + "\n") * WAITING_WRITES, text=True,
+            capture_output=True, check=False, timeout=60)
+        results = [json.loads(line) for line in done.stdout.splitlines()]
+        harness.require([one["ok"] for one in results]
+                        == [False] * WAITING_WRITES, "not all have failed")
+        # Some wait as long for their turn, behind the others.
+        refused += sum("session has seen" in one["message"] for one in results)
+        harness.require(refused > 0, f"none has waited: {results[0]}")
+    left = cluster.run(["counter", "read", "x", "k"], node).stdout
+    harness.require(left.strip() == "1", f"some were written: {left}")
+    return f"{refused} writes that waited in vain"
+
+
 # With the memory that the node may gain by each, in MiB.
 FLOODS = {"handshakes": (handshakes, GROWTH_MIB_MAX),
           "slow": (slow, GROWTH_MIB_MAX),
           "questions": (questions, 256),
+          "sessions": (sessions, GROWTH_MIB_MAX),
           "values": (values, BUDGET_MIB)}
 
 
