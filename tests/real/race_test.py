@@ -3,8 +3,8 @@
 
   python3 tests/real/race_test.py --bin build/tsan/bin [--seconds 60]
 
-Under clients of all kinds, each node in turn is inspected, backed up, told to
-read its identity again, stopped and started.
+Under clients of all kinds, those of Redis too, each node in turn is inspected,
+backed up, told to read its identity again, stopped and started.
 """
 
 import argparse
@@ -14,14 +14,20 @@ import pathlib
 import random
 import signal
 import sys
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from typing import Iterator
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
+sys.path.insert(0, os.path.join(HERE, os.pardir, "redis"))
 import harness  # noqa: E402
 import clients  # noqa: E402
+import random_commands  # noqa: E402
 from cluster import START_SECONDS_MAX, Cluster, Node  # noqa: E402
+from wire import RedisCluster  # noqa: E402
 
 
 def bother(cluster: Cluster, node: Node, turn: int) -> None:
@@ -35,8 +41,37 @@ def bother(cluster: Cluster, node: Node, turn: int) -> None:
     harness.heal(cluster)
 
 
+def bother_in_turns(cluster: Cluster, seconds: float) -> None:
+    end = time.monotonic() + seconds
+    for turn, node in enumerate(itertools.cycle(cluster.nodes)):
+        time.sleep(3)  # of load alone
+        if time.monotonic() > end:
+            return
+        bother(cluster, node, turn)
+
+
+def speak_redis(cluster: RedisCluster, node: Node,
+                over: threading.Event) -> int:
+    """How many commands were answered without an error."""
+    chance = random.Random(node.name)
+    answered = 0
+    while not over.is_set():
+        commands = [random_commands.draw(chance) for _ in range(50)]
+        commands += random_commands.draw_transaction(chance)
+        commands += [["blpop", "list", "0.01"], ["publish", "news", "x"],
+                     ["eval", "return redis.call('incr', KEYS[1])", 1, "n"],
+                     ["wait", 1, 10], ["subscribe", "news"]]
+        try:
+            with closing(cluster.client(node)) as client:
+                client.send(commands)
+                answered += sum(client.read()[0][:1] != b"-" for _ in commands)
+        except OSError:  # its node is being restarted
+            over.wait(0.1)
+    return answered
+
+
 def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
-    cluster = Cluster(options.bin, directory, shards=2)
+    cluster = RedisCluster(options.bin, directory, secured=True, shards=2)
     with cluster, open(os.path.join(directory, "clients.log"), "wb") as log:
         recorder = harness.recorder_in(directory, cluster)
         loads = [clients.Load(cluster, node, "quorum", clients.of_all_kinds(
@@ -44,12 +79,19 @@ def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
             for node in cluster.nodes]
         for load in loads:
             load.start()
-        end = time.monotonic() + options.seconds
-        for turn, node in enumerate(itertools.cycle(cluster.nodes)):
-            time.sleep(3)  # of load alone
-            if time.monotonic() > end:
-                break
-            bother(cluster, node, turn)
+        cluster.enable()
+        over = threading.Event()
+        with ThreadPoolExecutor(len(cluster.nodes)) as pool:
+            speakers = [pool.submit(speak_redis, cluster, node, over)
+                        for node in cluster.nodes]
+            try:
+                bother_in_turns(cluster, options.seconds)
+            finally:
+                over.set()
+        answered = [speaker.result() for speaker in speakers]
+        print(f"commands of Redis that each node answered: {answered}")
+        if not all(answered):
+            yield "a node has answered no command of Redis"
         yield from harness.judge(cluster, loads, recorder)
         print(harness.summary(recorder))
         cluster.stop_all()
