@@ -45,6 +45,14 @@ void ParcelSweep::ListMore() {
 }
 
 void ParcelSweep::OnListing(const absl::StatusOr<replica::ListReply>& page) {
+  if (page.ok()) {
+    unlisted_.erase(database_);
+  } else if (!absl::IsUnavailable(page.status()) &&
+             unlisted_.insert(database_).second) {
+    ways_.log(absl::StrCat("cannot look for unfinished moves in ",
+                           replica::RedisBucket(database_),
+                           ", and will try again: ", page.status().message()));
+  }
   if (!page.ok()) return GoOn();
   for (const crdt::ObjectId& object : page->objects) {
     const bool is_label = object.type == crdt::Type::kRegister;

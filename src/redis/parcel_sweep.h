@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "absl/time/time.h"
@@ -50,6 +51,7 @@ class ParcelSweep : public std::enable_shared_from_this<ParcelSweep> {
   int database_ = 0;
   std::optional<crdt::ObjectId> after_;  // if there is more in it
   std::deque<std::string> parcels_;
+  std::set<int> unlisted_;  // databases of which the log has said so
 };
 
 }  // namespace dovetail::redis
