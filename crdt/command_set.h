@@ -32,6 +32,11 @@ class Objects : public StateView {
   };
   // Cost: a row, whatever the size.
   virtual absl::StatusOr<Outline> OutlineOf(const ObjectId& object) = 0;
+  // Those of `types` of which there may be an object under the key; of the
+  // others there is none. Cost: a row for each, or one in all for a hot key.
+  virtual absl::StatusOr<TypeBits> TypesUnder(const std::string& bucket,
+                                              const std::string& key,
+                                              TypeBits types) = 0;
 
   // Of a sorted set or list (order.h). Cost of both: O(log size), and what is
   // visited. Their errors have to be passed on as they are.

@@ -3,6 +3,7 @@
 #define DOVETAIL_CRDT_TYPE_H_
 
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <string>
 
@@ -37,6 +38,13 @@ inline constexpr Type kAllTypes[] = {
     Type::kGrowSet,  Type::kEnableFlag, Type::kDisableFlag, Type::kCounter,
     Type::kMap,      Type::kString,     Type::kSortedSet,   Type::kList,
     Type::kHll};
+
+// Some types of objects: the bit of each one's byte is set.
+using TypeBits = uint16_t;
+constexpr TypeBits BitOf(Type type) {
+  return static_cast<TypeBits>(1u << static_cast<uint8_t>(type));
+}
+static_assert(BitOf(std::end(kAllTypes)[-1]) != 0);
 
 // The name users write: register mv set rwset gset ewflag dwflag counter map
 // string zset list score hll.

@@ -98,7 +98,7 @@ void CommandRunner::Run(uint64_t id, Job& job) {
       read_in_turn_.emplace_back(id, Span{span.first, job.answers.size()});
       continue;
     }
-    absl::StatusOr<std::deque<WriteRequest>> steps =
+    absl::StatusOr<std::list<WriteRequest>> steps =
         planned.ok()
             ? CutIntoWrites(std::move(planned->operations),
                             partition.rows().objects(), planned->one_delta)

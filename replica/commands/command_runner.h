@@ -19,7 +19,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <map>
 #include <optional>
 #include <set>
@@ -79,7 +79,7 @@ class CommandRunner final : public ShardPart {
     bool runs = true;  // else it waits for its writes at the most
     // Of `current`, which holds its keys meanwhile: what is yet to be started,
     // and the write that it waits for.
-    std::deque<WriteRequest> steps;
+    std::list<WriteRequest> steps;
     std::optional<RequestId> step;
     Span current;
     bool holds = false;

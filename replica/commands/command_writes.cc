@@ -82,10 +82,10 @@ size_t BytesOf(const Operation& operation) {
   return bytes;
 }
 
-absl::StatusOr<std::deque<WriteRequest>> CutIntoWrites(
+absl::StatusOr<std::list<WriteRequest>> CutIntoWrites(
     std::vector<Operation> operations, ObjectRows& rows, bool one_delta) {
   DropWhatIsDeletedLater(operations);
-  std::deque<WriteRequest> writes;
+  std::list<WriteRequest> writes;
   WriteRequest* open = nullptr;
   size_t bytes = 0;
   size_t leaves = 0;

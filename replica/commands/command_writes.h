@@ -2,7 +2,7 @@
 #ifndef DOVETAIL_REPLICA_COMMANDS_COMMAND_WRITES_H_
 #define DOVETAIL_REPLICA_COMMANDS_COMMAND_WRITES_H_
 
-#include <deque>
+#include <list>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -20,7 +20,7 @@ size_t BytesOf(const crdt::Operation& operation);
 // it comes first if nothing was written before it, or its key is afterwards.
 // Errors: ResourceExhausted if the rest has to be `one_delta` and is too much;
 // those of `rows`.
-absl::StatusOr<std::deque<WriteRequest>> CutIntoWrites(
+absl::StatusOr<std::list<WriteRequest>> CutIntoWrites(
     std::vector<crdt::Operation> operations, ObjectRows& rows, bool one_delta);
 
 }  // namespace dovetail::replica

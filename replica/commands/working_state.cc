@@ -1,6 +1,7 @@
 #include "replica/commands/working_state.h"
 
 #include <algorithm>
+#include <bit>
 #include <optional>
 #include <utility>
 
@@ -206,6 +207,22 @@ absl::StatusOr<crdt::Objects::Outline> WorkingState::OutlineOf(
   }
   DOVETAIL_ASSIGN_OR_RETURN(const Leaf value, Get(object, Path()));
   return Outline{changed->second.size, crdt::ExpiresMsOfString(setting, value)};
+}
+
+absl::StatusOr<crdt::TypeBits> WorkingState::TypesUnder(
+    const std::string& bucket, const std::string& key, crdt::TypeBits types) {
+  DOVETAIL_RETURN_IF_ERROR(
+      AddWork(kLeafBytes * static_cast<size_t>(std::popcount(types))));
+  const ObjectId first{bucket, key, crdt::kAllTypes[0]};
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::TypeBits found,
+                            rows_.TypesBeside(first, types));
+  for (auto it = changed_.lower_bound(first);
+       it != changed_.end() && it->first.bucket == bucket &&
+       it->first.key == key;
+       ++it) {
+    found |= crdt::BitOf(it->first.type);
+  }
+  return found & types;
 }
 
 absl::StatusOr<Leaf> WorkingState::Find(const ObjectId& object,

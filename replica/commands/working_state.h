@@ -57,6 +57,9 @@ class WorkingState final : public crdt::Objects {
   std::string Watch(const std::string& bucket, const std::string& key) override;
   uint32_t CountCopies() override { return count_copies_(); }
   absl::StatusOr<Outline> OutlineOf(const crdt::ObjectId& object) override;
+  absl::StatusOr<crdt::TypeBits> TypesUnder(const std::string& bucket,
+                                            const std::string& key,
+                                            crdt::TypeBits types) override;
   absl::StatusOr<crdt::Leaf> Get(const crdt::ObjectId& object,
                                  const crdt::Path& path) override;
   absl::Status Scan(

@@ -84,6 +84,11 @@ class ObjectRows final : public crdt::StateView {
   absl::StatusOr<bool> IsListed(const crdt::ObjectId& object);
   // Whether it has any leaf, visible or not.
   absl::StatusOr<bool> Exists(const crdt::ObjectId& object);
+  // As RowStore::TypesBeside.
+  absl::StatusOr<crdt::TypeBits> TypesBeside(const crdt::ObjectId& object,
+                                             crdt::TypeBits types) {
+    return rows_.TypesBeside(KeyOf(object).HeaderKey(), types);
+  }
 
   // When it expires (0: never), and whether it is a large one.
   struct Expiring {

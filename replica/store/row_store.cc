@@ -4,8 +4,16 @@
 
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "replica/store/keys.h"
 
 namespace dovetail::replica {
+namespace {
+
+// Only the key of a header ends with a zero, and before that is the type
+// (keys.h). No type is 0: there the cache notes which ones are absent.
+char& TypeIn(std::string& header_key) { return header_key.end()[-2]; }
+
+}  // namespace
 
 // A move touches three other rows, none of them in the processor's cache. One
 // that is in the front quarter is in no danger, and stays where it is.
@@ -98,7 +106,50 @@ absl::StatusOr<const std::string*> RowStore::Get(absl::string_view key) {
   return &scratch_;
 }
 
+absl::StatusOr<crdt::TypeBits> RowStore::TypesBeside(std::string header_key,
+                                                     crdt::TypeBits types) {
+  TypeIn(header_key) = 0;
+  if (const std::string* note = cache_.Find(header_key)) {
+    return types & ~ReadBigEndian(*note);
+  }
+  crdt::TypeBits absent = 0;
+  for (const crdt::Type type : crdt::kAllTypes) {
+    if ((types & crdt::BitOf(type)) == 0) continue;
+    TypeIn(header_key) = static_cast<char>(type);
+    DOVETAIL_ASSIGN_OR_RETURN(const std::string* row, Get(header_key));
+    // What this turn has deleted is back if the turn fails.
+    if (row == nullptr && !turn_.contains(header_key)) {
+      absent |= crdt::BitOf(type);
+    }
+  }
+  TypeIn(header_key) = 0;
+  NoteAbsent(header_key, absent);
+  return types & ~absent;
+}
+
+void RowStore::NoteAbsent(absl::string_view note_key, crdt::TypeBits absent) {
+  std::string note;
+  AppendBigEndian(note, absent, sizeof(absent));
+  cache_.Put(note_key, note);
+  notes_absence_ = true;
+}
+
+// Before the commit, and whatever becomes of that: to know less does no harm.
+void RowStore::ForgetAbsence(absl::string_view key) {
+  if (!notes_absence_ || key.size() < kRowKeyBytesMin || key.back() != 0)
+    return;
+  std::string note_key(key);
+  const std::optional<crdt::Type> type = crdt::TypeFromByte(
+      static_cast<uint8_t>(std::exchange(TypeIn(note_key), 0)));
+  const std::string* const note = cache_.Peek(note_key);
+  if (!type || note == nullptr) return;
+  const auto absent = static_cast<crdt::TypeBits>(ReadBigEndian(*note));
+  if ((absent & crdt::BitOf(*type)) == 0) return;
+  NoteAbsent(note_key, absent ^ crdt::BitOf(*type));
+}
+
 void RowStore::Put(absl::string_view key, std::string value) {
+  ForgetAbsence(key);
   Write(key, std::move(value));
 }
 

@@ -8,7 +8,8 @@
 //
 // The cache exists because the read before the write costs twice the write
 // (docs/benchmarks.md). It holds encoded rows, evicts the least recently used,
-// and is bounded in bytes.
+// and is bounded in bytes. A key of Redis may be of six types, so it also
+// holds of which types such a key has no object.
 #ifndef DOVETAIL_REPLICA_STORE_ROW_STORE_H_
 #define DOVETAIL_REPLICA_STORE_ROW_STORE_H_
 
@@ -27,6 +28,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "crdt/type.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::replica {
@@ -77,6 +79,10 @@ class RowStore {
   // The row as this turn sees it, nullptr if there is none. Valid until the
   // next call. DataLoss: the row cannot be read, which is not absence.
   absl::StatusOr<const std::string*> Get(absl::string_view key);
+  // Those of `types` that may have a header under the bucket and key of
+  // `header_key`. Errors: as of Get.
+  absl::StatusOr<crdt::TypeBits> TypesBeside(std::string header_key,
+                                             crdt::TypeBits types);
   // As it was last committed, if it is in the cache; else nullptr.
   const std::string* Cached(absl::string_view key) const {
     return cache_.Peek(key);
@@ -142,6 +148,8 @@ class RowStore {
   RowStore(Storage& storage, Family family, size_t cache_bytes)
       : storage_(storage), family_(family), cache_(cache_bytes) {}
   void Write(absl::string_view key, std::optional<std::string> value);
+  void NoteAbsent(absl::string_view note_key, crdt::TypeBits absent);
+  void ForgetAbsence(absl::string_view key);
   void UndoTurn();
   void MoveTurnTo(WriteBatch& batch);
   // Its rows are those of `batch` from `first` on.
@@ -156,7 +164,8 @@ class RowStore {
   std::vector<Undo> undo_;
   size_t other_mark_ = 0;
   std::string scratch_;
-  bool keeps_cache_ = false;  // in this turn
+  bool keeps_cache_ = false;    // in this turn
+  bool notes_absence_ = false;  // ever
   uint64_t changes_ = 0;
   uint64_t hits_ = 0;
   uint64_t misses_ = 0;

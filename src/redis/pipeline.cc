@@ -144,8 +144,9 @@ std::optional<net::CommandPort::Run> Pipeline::BatchOf(Line& line) {
   run.batch.first_whole = first.number == *open_.begin();
   if (!run.batch.first_whole) run.batch.answer_bytes_max = kLittleBytes;
   run.batch.own_writes = writes_.In(first.partition);
+  auto next = line.units.begin();
   for (line.sent = 0; line.sent < count; ++line.sent) {
-    Unit& unit = line.units[line.sent];
+    Unit& unit = *next++;
     if (backend_.KeepsReceipts() && !unit.repeated_until) AddReceipts(unit);
     for (const Command& command : unit.commands) {
       run.commands.push_back(command.with_receipt ? *command.with_receipt

@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -121,7 +122,7 @@ class Pipeline {
   };
   // Of one partition. The first `sent` are in flight.
   struct Line {
-    std::deque<Unit> units;
+    std::list<Unit> units;  // mostly one, for which a deque is dear
     size_t sent = 0;
   };
 

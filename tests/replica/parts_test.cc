@@ -13,6 +13,7 @@
 #include "replica/store/keys.h"
 #include "replica/store/log_entry.h"
 #include "replica/store/row_store.h"
+#include "tests/replica/random_operation.h"
 #include "tests/sim/disks/sim_disk.h"
 
 namespace dovetail::replica {
@@ -270,6 +271,56 @@ TEST_CASE("RowStore: a partition that comes by ranges leaves the cache alone") {
   REQUIRE(rows.Commit(CommitMode::kWritten).ok());
   CHECK(**rows.Get("later") == "1");
   CHECK(rows.misses() == 1);
+}
+
+std::string HeaderOf(const std::string& key, crdt::Type type) {
+  return MakeObjectKey({"redis:0", key, type}).HeaderKey();
+}
+
+TEST_CASE("RowStore: which types a hot key lacks is not read again") {
+  using crdt::Type;
+  sim::SimDisk disk;
+  sim::SimStorage storage(disk);
+  RowStore rows(storage, 1 << 20);
+  const crdt::TypeBits both = BitOf(Type::kSet) | BitOf(Type::kList);
+  const std::string header = HeaderOf("k", Type::kString);
+  CHECK(*rows.TypesBeside(header, both) == 0);
+  rows.Put(header, "row");
+  REQUIRE(rows.Commit(CommitMode::kWritten).ok());
+  CHECK(*rows.TypesBeside(header, both) == 0);
+  rows.Put(HeaderOf("k", Type::kList), "row");
+  CHECK(*rows.TypesBeside(header, both) == BitOf(Type::kList));
+  CHECK(rows.misses() == 2);
+}
+
+TEST_CASE("RowStore: a type that is there never counts as absent") {
+  constexpr crdt::Type kTypes[] = {crdt::Type::kSet, crdt::Type::kHll};
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    CAPTURE(seed);
+    Rng rng(seed);
+    sim::SimDisk disk;
+    sim::SimStorage storage(disk);
+    RowStore rows(storage, 2'000);
+    for (int step = 0; step < 200; ++step) {
+      const std::string key = absl::StrCat(rng.Below(8));
+      const crdt::Type type = kTypes[rng.Below(2)];
+      const std::string header = HeaderOf(key, type);
+      const uint64_t choice = rng.Below(12);
+      if (choice < 2) {
+        rows.Put(header, "row");
+      } else if (choice < 5) {
+        rows.Delete(header);
+      } else if (choice == 5) {
+        rng.OneIn(2) ? rows.Mark() : rows.RollBack();
+      } else if (choice == 6 && rows.dirty()) {
+        const bool fails = rng.OneIn(2);
+        if (fails) disk.FailCommit(1, absl::ResourceExhaustedError("full"));
+        REQUIRE(rows.Commit(CommitMode::kWritten).ok() != fails);
+      } else if (*rows.TypesBeside(header, BitOf(type)) == 0) {
+        REQUIRE(*rows.Get(header) == nullptr);
+      }
+    }
+  }
 }
 
 TEST_CASE("RowCache: stays within its bytes and drops the least recent") {

@@ -26,6 +26,11 @@ constexpr size_t kDecimalBytesMax = 5 << 10;
 // A tally below it takes any amount below it.
 constexpr uint64_t kOrdinaryAmount = crdt::kTallyMax / 2;
 
+// No other key can be there, and none is written: that says why.
+bool CanBeKey(const std::string& key) {
+  return !key.empty() && key.size() <= crdt::kKeyBytesMax;
+}
+
 template <class Number>
 std::optional<Number> NumberOf(const std::string& word,
                                Number (*read)(const char*, char**)) {
@@ -137,8 +142,7 @@ bool Call::Is(size_t i, absl::string_view option) const {
 
 absl::StatusOr<Object> Call::Look(const std::string& key, Type type) {
   Object object{{command_.bucket, key, type}};
-  // No such key can be there, and none is written: that says why.
-  if (key.empty() || key.size() > crdt::kKeyBytesMax) return object;
+  if (!CanBeKey(key)) return object;
   DOVETAIL_ASSIGN_OR_RETURN(const crdt::Objects::Outline outline,
                             objects_.OutlineOf(object.id));
   if (outline.size == 0 || crdt::HasExpired(outline.expires_ms, now_ms())) {
@@ -154,19 +158,27 @@ absl::StatusOr<Object> Call::Look(const std::string& key, Type type) {
 absl::StatusOr<Object> Call::Find(const std::string& key, Type type) {
   DOVETAIL_ASSIGN_OR_RETURN(Object object, Look(key, type));
   if (object.size > 0) return object;
-  for (const Type other : kKeyTypes) {
-    if (other == type) continue;
-    DOVETAIL_ASSIGN_OR_RETURN(const Object instead, Look(key, other));
-    if (instead.size == 0) continue;
-    return Refusal(
-        "WRONGTYPE Operation against a key holding the wrong kind of value");
-  }
-  return object;
+  DOVETAIL_ASSIGN_OR_RETURN(const std::vector<Object> others,
+                            FindAllBut(key, crdt::BitOf(type)));
+  if (others.empty()) return object;
+  return Refusal(
+      "WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 
 absl::StatusOr<std::vector<Object>> Call::FindAll(const std::string& key) {
+  return FindAllBut(key, 0);
+}
+
+absl::StatusOr<std::vector<Object>> Call::FindAllBut(const std::string& key,
+                                                     crdt::TypeBits but) {
   std::vector<Object> all;
+  if (!CanBeKey(key)) return all;
+  crdt::TypeBits types = 0;
+  for (const Type type : kKeyTypes) types |= crdt::BitOf(type);
+  DOVETAIL_ASSIGN_OR_RETURN(
+      types, objects_.TypesUnder(command_.bucket, key, types & ~but));
   for (const Type type : kKeyTypes) {
+    if ((types & crdt::BitOf(type)) == 0) continue;
     DOVETAIL_ASSIGN_OR_RETURN(Object object, Look(key, type));
     if (object.size > 0) all.push_back(std::move(object));
   }
@@ -234,11 +246,10 @@ absl::Status Call::Replace(const std::string& key, std::string value,
                            uint64_t expires_ms) {
   // A text that has expired would take along what a transaction adds to it.
   const bool over = crdt::HasExpired(expires_ms, now_ms());
-  for (const Type type : kKeyTypes) {
-    if (type == Type::kString && !over) continue;
-    DOVETAIL_ASSIGN_OR_RETURN(const Object other, Look(key, type));
-    if (other.size > 0) Do(other.id, Verb::kDelete);
-  }
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const std::vector<Object> others,
+      FindAllBut(key, over ? 0 : crdt::BitOf(Type::kString)));
+  for (const Object& other : others) Do(other.id, Verb::kDelete);
   if (over) return absl::OkStatus();
   Write({{command_.bucket, key, Type::kString}, {}, std::nullopt, expires_ms},
         std::move(value));

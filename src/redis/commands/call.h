@@ -130,6 +130,9 @@ class Call {
   }
 
  private:
+  absl::StatusOr<std::vector<Object>> FindAllBut(const std::string& key,
+                                                 crdt::TypeBits but);
+
   absl::StatusOr<Cell> Read(const Object& object,
                             std::vector<crdt::Field> fields);
 

@@ -54,6 +54,11 @@ class NoObjects final : public crdt::Objects {
     return None();
   }
   absl::StatusOr<Outline> OutlineOf(const Id&) override { return None(); }
+  absl::StatusOr<crdt::TypeBits> TypesUnder(const std::string&,
+                                            const std::string&,
+                                            crdt::TypeBits) override {
+    return None();
+  }
   absl::StatusOr<uint64_t> RankOf(const Id&, absl::string_view) override {
     return None();
   }
