@@ -1,6 +1,7 @@
 # The scenario language and its runner.
 add_library(dovetail_scenario_parser STATIC
   lexer.cc
+  ordered.cc
   parse_expect.cc
   parse_operation.cc
   parser.cc

@@ -95,7 +95,7 @@ absl::StatusOr<View> Runner::ReadView(const std::vector<std::string>& who,
           "a page with nothing in it that says there is more");
     }
     if (limit > 0) spec.limit = limit - SizeOf(*all);
-    if (all->type == crdt::Type::kMap) {
+    if (crdt::HasFields(all->type)) {
       spec.after_field = all->fields.back().first;
     } else {
       spec.after_element = all->values.back();

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "tests/scenario_runner/ordered.h"
 #include "tests/scenario_runner/parser.h"
 #include "tests/scenario_runner/value.h"
 
@@ -133,6 +134,18 @@ absl::Status ParseElementsInto(const Words& args, Operation& operation) {
   return absl::OkStatus();
 }
 
+// A string may say when it expires: until=MILLISECONDS, since 1970.
+absl::Status ParseValueInto(const Words& args, Operation& operation) {
+  constexpr absl::string_view kUntil = "until=";
+  const bool expires =
+      operation.target_type() == Type::kString && args.size() == 2 &&
+      HasBarePrefix(args[1], kUntil) &&
+      absl::SimpleAtoi(args[1].text.substr(kUntil.size()), &operation.amount);
+  DOVETAIL_RETURN_IF_ERROR(ExpectArguments(args, expires ? 2 : 1));
+  operation.value = args[0].text;
+  return absl::OkStatus();
+}
+
 // Fills in what comes after verb and key. Whether verb and type go together is
 // for the store to say.
 absl::Status ParseArguments(const Words& args, Operation& operation) {
@@ -164,9 +177,7 @@ absl::Status ParseArguments(const Words& args, Operation& operation) {
       return CannotParse(absl::StrCat(crdt::TypeName(type), " has no remove"));
     case Verb::kWrite:
     case Verb::kWriteBlind:
-      DOVETAIL_RETURN_IF_ERROR(ExpectArguments(args, 1));
-      operation.value = args[0].text;
-      return absl::OkStatus();
+      return ParseValueInto(args, operation);
     case Verb::kClear:
     case Verb::kEnable:
     case Verb::kDisable:
@@ -217,18 +228,20 @@ absl::StatusOr<Sentence> ParseSentence(const Words& words, size_t begin) {
   return sentence;
 }
 
-absl::StatusOr<Operation> ToOperation(const Sentence& sentence) {
-  Operation operation;
+absl::Status FillStep(const Sentence& sentence, OperationStep& step) {
+  Operation& operation = step.operation;
   operation.object.key = sentence.place.key;
   operation.object.type = sentence.root;
   operation.fields = sentence.place.fields;
+  if (crdt::IsOrdered(sentence.root)) {
+    return ParseOrderedVerb(sentence.verb, sentence.args, step);
+  }
   const std::optional<Verb> verb = VerbOf(sentence.verb);
   if (!verb) {
     return CannotParse(absl::StrCat("no verb \"", sentence.verb.text, "\""));
   }
   operation.verb = *verb;
-  DOVETAIL_RETURN_IF_ERROR(ParseArguments(sentence.args, operation));
-  return operation;
+  return ParseArguments(sentence.args, operation);
 }
 
 absl::StatusOr<crdt::ReadSpec> ToReadSpec(const Sentence& sentence) {
@@ -288,7 +301,7 @@ absl::StatusOr<OperationStep> ParseStep(const Words& words, size_t begin,
   } else {
     DOVETAIL_ASSIGN_OR_RETURN(const Sentence sentence,
                               ParseSentence(words, begin));
-    DOVETAIL_ASSIGN_OR_RETURN(step.operation, ToOperation(sentence));
+    DOVETAIL_RETURN_IF_ERROR(FillStep(sentence, step));
     tail_begin = sentence.tail;
   }
   DOVETAIL_ASSIGN_OR_RETURN(tail, ParseTail(words, tail_begin));

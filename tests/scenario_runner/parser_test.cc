@@ -372,10 +372,7 @@ TEST_CASE(
     "Parser: what comes later is not supported, nonsense does not parse") {
   for (const char* line :
        {"A bounded add k 10", "A bounded transfer k 3 to=B",
-        "A zset add k member 2.5", "A list insert k 0 \"v\"",
-        "A map k/z:zset add m 1", "expect A bounded k rights = 4",
-        "expect A list k = [\"a\", \"b\"]", "expect A zset k = [a 1, b 2.5]",
-        "A delete k:list"}) {
+        "expect A bounded k rights = 4", "A delete k:bounded"}) {
     INFO("line: " << line);
     CHECK(Unsupported(line));
   }
@@ -384,6 +381,11 @@ TEST_CASE(
                            "A set add",
                            "A set add k",
                            "A set frobnicate k x",
+                           "A zset add k member",
+                           "A zset incr k member much",
+                           "A list insert k first v",
+                           "A map k/z:zset add m 1",
+                           "expect A zset k = [a]",
                            "A blob add k x",
                            "X set add k x",
                            "A counter add k 1 op=7",

@@ -8,6 +8,7 @@
 #include "crdt/check.h"
 #include "crdt/limits.h"
 #include "replica/store/keys.h"
+#include "tests/scenario_runner/ordered.h"
 
 namespace dovetail::scenario {
 
@@ -224,6 +225,15 @@ Judgement Runner::Do(const Operate& statement) {
     Judgement complaint;
     std::optional<crdt::Operation> operation = Complete(step, complaint);
     if (!operation) return complaint;
+    if (step.item) {
+      crdt::ReadSpec list;
+      list.object = operation->object;
+      const auto seen = ReadView({statement.who}, std::move(list));
+      const absl::Status placed =
+          seen.ok() ? PlaceItem(*seen, *step.item, ++items_placed_, *operation)
+                    : seen.status();
+      if (!placed.ok()) return JudgeStatus(current_, statement.terms, placed);
+    }
     AppendInParts(*std::move(operation), request.operations);
   }
   absl::StatusOr<replica::WriteReply> reply;

@@ -163,6 +163,7 @@ class Runner {
   std::map<uint64_t, crdt::SessionWriter::Prepared> identified_;
   std::map<replica::PartitionId, crdt::SessionWriter> writers_;
   crdt::HybridClock client_clock_;
+  uint64_t items_placed_ = 0;
   std::map<std::string, std::unique_ptr<sim::Disk>> backups_;
   uint64_t edge_actors_ = 0;
   std::map<std::string, sim::Device> edges_;

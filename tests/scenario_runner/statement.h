@@ -51,9 +51,16 @@ struct RequestTerms {
 
 // Buckets and observed tokens are filled in when it runs: both belong to the
 // story so far.
+// A place in a list, as the writer sees it when the statement runs.
+struct ListItem {
+  uint32_t index = 0;
+  bool is_new = false;  // before the one that is there
+};
+
 struct OperationStep {
   crdt::Operation operation;
   std::string token;  // empty: none
+  std::optional<ListItem> item = std::nullopt;
 };
 
 // One operation, or several as one batch.

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "tests/scenario_runner/ordered.h"
 
 namespace dovetail::scenario {
 namespace {
@@ -103,16 +104,15 @@ absl::StatusOr<View> ParseScalar(const Word& word, Type type) {
     case Type::kExpiry:
       break;
   }
-  return CannotParse(absl::StrCat("a ", crdt::TypeName(type),
-                                  " is written in braces, or is absent"));
+  return CannotParse(absl::StrCat("a ", crdt::TypeName(type), " is written in ",
+                                  crdt::IsOrdered(type) ? "brackets" : "braces",
+                                  ", or is absent"));
 }
 
 }  // namespace
 
 absl::StatusOr<Type> ParseType(const Word& word) {
-  for (const absl::string_view later : {"bounded", "zset", "list"}) {
-    if (word.Is(later)) return NotSupported(later);
-  }
+  if (word.Is("bounded")) return NotSupported("bounded");
   const std::optional<Type> type =
       word.has_quotes ? std::nullopt : crdt::TypeFromName(word.text);
   if (!type) return CannotParse(absl::StrCat("no type \"", word.text, "\""));
@@ -131,6 +131,9 @@ absl::StatusOr<Field> ParseField(const Word& word) {
 }
 
 absl::StatusOr<View> ParseView(Cursor& cursor, Type type) {
+  if (crdt::IsOrdered(type) && cursor.Consume("[")) {
+    return ParseOrderedView(cursor, type);
+  }
   const bool braces = type == Type::kMap || type == Type::kMultiValue ||
                       crdt::HasElements(type);
   if (!braces || !cursor.Consume("{")) {
@@ -201,9 +204,10 @@ bool Matches(const View& literal, const View& actual) {
     case Type::kRemoveSet:
     case Type::kGrowSet:
       return literal.values == actual.values;
-    case Type::kMap:
     case Type::kSortedSet:
     case Type::kList:
+      return MatchesOrdered(literal, actual);
+    case Type::kMap:
     case Type::kScore:
     case Type::kExpiry:
       break;
