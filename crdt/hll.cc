@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "crdt/check.h"
+#include "crdt/hooks.h"
 
 namespace dovetail::crdt {
 
@@ -52,7 +53,9 @@ absl::Status AddToHll(DeltaBuilder& builder) {
     DOVETAIL_ASSIGN_OR_RETURN(const Leaf held, builder.Read(path));
     ObservedLeaf replaced =
         sees ? ObserveLeaf(Type::kHll, held) : builder.Observe(path, held);
-    if (sees) UniteLeaf(all, held);
+    if (sees && !DOVETAIL_MUTANT("hll: an add forgets its part")) {
+      UniteLeaf(all, held);
+    }
     builder.Emit(path, Leaf(builder.Mint(), Value{all.EncodePart(part)}),
                  std::move(replaced.dots));
   }

@@ -8,6 +8,7 @@
 #include "absl/numeric/int128.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/counter.h"
+#include "crdt/hooks.h"
 #include "crdt/text.h"
 
 namespace dovetail::crdt {
@@ -38,7 +39,7 @@ double WrittenScore(const Leaf& leaf) {
     absl::string_view text = written->bytes;
     const char bound = TakeBound(text);
     const double number = ParseScore(text).value_or(0);
-    if (bound == kAtLeast) {
+    if (bound == kAtLeast && !DOVETAIL_MUTANT("score: a least one is as any")) {
       least = std::max(least.value_or(number), number);
     } else if (bound == kAtMost) {
       most = std::min(most.value_or(number), number);

@@ -9,6 +9,7 @@
 #include "crdt/check.h"
 #include "crdt/counter.h"
 #include "crdt/expiry.h"
+#include "crdt/hooks.h"
 #include "crdt/register.h"
 
 namespace dovetail::crdt {
@@ -30,6 +31,9 @@ absl::Status WriteString(DeltaBuilder& builder, const Path& path) {
   DOVETAIL_ASSIGN_OR_RETURN(const Timestamp latest,
                             LatestReplaced(held, observed.dots));
   Removal removal = RemovalOf(builder, Type::kString, observed);
+  if (DOVETAIL_MUTANT("string: a write keeps what others added")) {
+    removal.store = Leaf();
+  }
   const Operation& write = builder.operation();
   removal.store.Set(builder.Mint(), Text{{builder.Stamp(latest), write.value},
                                          static_cast<uint64_t>(write.amount)});
@@ -66,7 +70,10 @@ uint64_t UntilOf(const Leaf& leaf) {
   const Stamped* const winner = WinnerOf(leaf);
   for (const auto& [dot, payload] : leaf.entries()) {
     const auto* const text = std::get_if<Text>(&payload);
-    if (text != nullptr && &text->written == winner) return text->until_ms;
+    if (text != nullptr && (&text->written == winner ||
+                            DOVETAIL_MUTANT("string: expires with any text"))) {
+      return text->until_ms;
+    }
   }
   return 0;
 }

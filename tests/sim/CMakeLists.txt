@@ -51,6 +51,7 @@ target_compile_definitions(sim_hooks_tests PRIVATE DOVETAIL_SIMULATION)
 # The oracle knows nothing of the product: std only.
 add_library(dovetail_oracle STATIC
   judge/oracle.cc
+  judge/oracle_draft.cc
   judge/oracle_history.cc
   judge/oracle_types.cc)
 target_link_libraries(dovetail_oracle PRIVATE dovetail_flags)
@@ -85,6 +86,7 @@ add_library(dovetail_simulator STATIC
   drawing/draw_crowds.cc
   drawing/draw_faults.cc
   drawing/draw_operations.cc
+  drawing/draw_redis_types.cc
   judge/expiry_watch.cc
   judge/final_check.cc
   campaign/hunt.cc

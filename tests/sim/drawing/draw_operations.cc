@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "tests/sim/drawing/draw.h"
+#include "tests/sim/drawing/draw_redis_types.h"
 
 namespace dovetail::sim {
 namespace {
@@ -26,7 +27,12 @@ constexpr std::array<const char*, 9> kTypes = {"register", "mv",      "set",
 constexpr size_t kMap = 8;
 
 bool HasPages(const std::string& type) {
-  return type == "set" || type == "rwset" || type == "gset" || type == "map";
+  return type == "set" || type == "rwset" || type == "gset" || type == "map" ||
+         type == "zset" || type == "list";
+}
+
+bool IsOfRedis(const std::string& type) {
+  return std::ranges::count(kRedisTypes, type) > 0;
 }
 
 // Where an operation goes: an object and, in a map, a way into it.
@@ -54,6 +60,7 @@ class OperationDrawer {
       if (chance_.Half()) types_.emplace_back(type);
     }
     if (types_.empty()) types_.emplace_back(kTypes[chance_.Below(9)]);
+    if (plan_.options.redis != 0) AddRedisTypes();
     keys_ = static_cast<uint32_t>(chance_.LogBetween(1, 12));
     elements_ = static_cast<uint32_t>(chance_.LogBetween(2, 60));
     token_permille_ = chance_.Half() ? chance_.Between(50, 700) : 0;
@@ -118,6 +125,21 @@ class OperationDrawer {
   }
 
  private:
+  // First, for the objects that expire take the first ones.
+  void AddRedisTypes() {
+    Stream chance(plan_.seed, "types of redis");
+    if (chance.Half()) types_ = {"map"};
+    for (int i = 0; i < 3; ++i) {
+      types_.insert(types_.begin(), kRedisTypes[chance.Below(4)]);
+    }
+  }
+
+  // Below `count` of kTypes; or a string, as the fields of a hash are.
+  std::string FieldType(size_t count) {
+    if (plan_.options.redis != 0 && one_.Half()) return "string";
+    return kTypes[one_.Below(count)];
+  }
+
   void Draw(int64_t at) {
     if (one_.Permille(tight_permille_)) return DrawTight(at);
     if (nodes_ > 2 && one_.Permille(cross_permille_)) return DrawCross(at);
@@ -131,7 +153,8 @@ class OperationDrawer {
     // A register's timestamps would be the client's; the fields of a map are
     // whatever it draws.
     const bool bare = target.type != "register" && target.path.empty() &&
-                      target.type != "map" && target.type != "counter";
+                      target.type != "map" && target.type != "counter" &&
+                      !IsOfRedis(target.type);
     if (bare && !token.empty()) return AddOnce(at, sentence);
     Add(at, sentence);
   }
@@ -149,8 +172,7 @@ class OperationDrawer {
     target.inner = target.type;
     for (int depth = 0; target.inner == "map" && depth < 3; ++depth) {
       // Deeper levels are maps less often, so that leaves are reached.
-      const std::string inner =
-          depth == 2 ? kTypes[one_.Below(kMap)] : kTypes[one_.Below(9)];
+      const std::string inner = FieldType(depth == 2 ? kMap : 9);
       if (depth > 0 || one_.Permille(850)) {
         absl::StrAppend(&target.path, "/f", one_.Below(3), ":", inner);
         target.inner = inner;
@@ -193,6 +215,10 @@ class OperationDrawer {
       return text;
     };
     const std::string& type = t.inner;
+    if (IsOfRedis(type)) {
+      const auto drawn = DrawForRedisType(type, elements_, number_, one_);
+      return say(drawn.verb, drawn.arguments);
+    }
     const std::string value = absl::StrCat("v", number_, ".", one_.Below(100));
     if (type == "register") {
       return one_.OneIn(6) ? say("clear", "") : say("write", value);
@@ -222,8 +248,7 @@ class OperationDrawer {
     // A map: take out one of its fields. Cleared as a whole now and then.
     if (one_.OneIn(8)) return say("clear", "");
     const uint64_t name = one_.Below(3);
-    const std::string field =
-        absl::StrCat("f", name, ":", kTypes[one_.Below(9)]);
+    const std::string field = absl::StrCat("f", name, ":", FieldType(9));
     return t.path.empty() ? absl::StrCat("map ", t.key, " remove ", field)
                           : say("remove", field);
   }
@@ -313,13 +338,16 @@ class OperationDrawer {
     target.key = absl::StrCat("x", number);
     target.type = target.inner = types_[number % types_.size()];
     if (target.type == "map") {
-      target.inner = kTypes[one_.Below(kMap)];
+      target.inner = FieldType(kMap);
       target.path = absl::StrCat("/f", one_.Below(2), ":", target.inner);
     }
     const std::string object = absl::StrCat(target.key, ":", target.type);
     const std::string expire = absl::StrCat(
         "expire ", object, " ", one_.LogBetween(20, lives_ms_max_), "ms");
-    const std::string sentence = Sentence(target);
+    std::string sentence = Sentence(target);
+    if (sentence.starts_with("string write")) {
+      sentence += DrawUntil(at, lives_ms_max_, one_);
+    }
     const uint64_t kind = one_.Below(20);
     const uint32_t node = one_.Below32(nodes_);
     if (kind < 4) return TakeToken(at, target.type, target.key);
@@ -533,6 +561,7 @@ class OperationDrawer {
 
 void DrawOperations(Plan& plan, bool expires) {
   OperationDrawer(plan, expires).Run();
+  if (plan.options.redis != 0) DrawRivals(plan, expires);
 }
 
 }  // namespace dovetail::sim

@@ -70,7 +70,7 @@ void Liars::LieAny(SimCluster& cluster, Stream& chance) {
   crdt::Operation operation;
   operation.object = {kBucket, absl::StrCat(kKeys, chance.Below(kKeyCount)),
                       Type::kCounter};
-  const uint64_t kind = chance.Below(4);
+  const uint64_t kind = chance.Below(cluster.has_redis_types() ? 8 : 4);
   std::vector<Path> leaves = {Path()};
   if (kind == 0) {
     operation.object.type = Type::kRegister;
@@ -81,13 +81,19 @@ void Liars::LieAny(SimCluster& cluster, Stream& chance) {
     operation.object.type = Type::kMap;
     leaves = {Path::OfFields({{"m", Type::kCounter}}),
               Path::OfFields({{"n", Type::kCounter}})};
+  } else if (kind > 3) {
+    operation.object.type = Type::kString;
   }
   operation.verb = crdt::Verb::kDelete;
   if (!cluster.node(node).running()) return;
   const PartitionId partition = replica::PartitionOf(
       operation.object.bucket, operation.object.key, cluster.partitions());
   // Some leave their keys to be written, so that there is something beside.
-  if (chance.OneIn(4)) {
+  if (operation.object.type == Type::kString && chance.Half()) {
+    // Lies then claim that its text is an amount.
+    operation.verb = crdt::Verb::kWrite;
+    operation.value = "7";
+  } else if (chance.OneIn(4)) {
     operation.object.type = Type::kCounter;
     operation.verb = crdt::Verb::kAdd;
     operation.amount = 1;
@@ -103,8 +109,8 @@ void Liars::LieAny(SimCluster& cluster, Stream& chance) {
     for (const Path& path : leaves) {
       crdt::ObservedLeaf& seen = token.leaves[path];
       seen.dots = dots;
-      if (crdt::LeafTypeOf(operation.object.type, path.bytes()) ==
-          Type::kCounter) {
+      if (crdt::HasTallies(
+              crdt::LeafTypeOf(operation.object.type, path.bytes()))) {
         seen.tallies.assign(dots.size(), crdt::Tally{5, 0, 0, 0});
       }
     }

@@ -28,6 +28,10 @@
 
 namespace dovetail::sim {
 
+// What a wall clock that is right says when a plan begins. It is in 2023, so
+// that clocks can go back by years.
+inline constexpr int64_t kEpochMs = 1'700'000'000'000;
+
 // After a core is left alone, and its nodes know (PlanOptions::core): from then
 // on their requests must succeed.
 inline constexpr int64_t kCoreSettlesUs = 5'000'000;
@@ -105,6 +109,8 @@ struct PlanOptions {
   int64_t journal_bytes_max = 16 << 20;
   int64_t abridged_intervals_min = 64;
   int64_t seal_intervals_min = 128;
+  // 1: the cluster has the types of Redis: string, zset, list and hll.
+  int64_t redis = 0;
   // Plan time; after it everything heals.
   int64_t duration_us = 20'000'000;
   // 1: faults may take every copy of a write; then the loss must be loud.

@@ -46,6 +46,29 @@ bool TakesWrites(const PlanEvent& event) {
   }
 }
 
+// Whether `batch` adds to a string to which the plan ever writes a word.
+bool MayAddToWord(const std::vector<oracle::Mutation>& batch,
+                  const std::vector<std::optional<scenario::Action>>& actions) {
+  const auto is_added_to = [&](const scenario::OperationStep& step) {
+    const oracle::Mutation write = ToOracle(step.operation);
+    return write.verb == oracle::Verb::kWrite &&
+           write.target_kind() == oracle::Kind::kString &&
+           !oracle::IntegerIn(write.value) &&
+           std::ranges::any_of(batch, [&](const oracle::Mutation& add) {
+             return add.verb == oracle::Verb::kAdd &&
+                    add.object.key == write.object.key &&
+                    add.object.kind == write.object.kind &&
+                    add.fields == write.fields;
+           });
+  };
+  return std::ranges::any_of(actions, [&](const auto& action) {
+    const auto* const operate =
+        action ? std::get_if<scenario::Operate>(&*action) : nullptr;
+    return operate != nullptr &&
+           std::ranges::any_of(operate->steps, is_added_to);
+  });
+}
+
 // What the reply shows, against what it should: a page may stop early.
 bool Shows(const crdt::ReadResult& result, const oracle::View& expected,
            const std::optional<std::string>& element) {
@@ -232,6 +255,10 @@ void Checker::OnError(const Pending& pending, const absl::Status& status) {
   ++stats_.failed;
   const bool few_at_once = plan_.options.requests_in_flight_max <
                            PlanOptions().requests_in_flight_max;
+  if (absl::IsInvalidArgument(status) &&
+      MayAddToWord(pending.batch, actions_)) {
+    return;
+  }
   if (MustSucceed(pending) && !Excuses(pending, status)) {
     return OnViolation(absl::StrCat(
         Story(pending),

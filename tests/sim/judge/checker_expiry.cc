@@ -51,10 +51,20 @@ bool RemovesOnly(const crdt::Delta& delta) {
 bool RetiresOnly(const crdt::Delta& delta) {
   return std::all_of(
       delta.leaves.begin(), delta.leaves.end(), [](const auto& leaf) {
-        return leaf.store.empty() &&
-               crdt::LeafTypeOf(leaf.object.type, leaf.path.bytes()) ==
-                   crdt::Type::kCounter;
+        return leaf.store.empty() && crdt::HasTallies(crdt::LeafTypeOf(
+                                         leaf.object.type, leaf.path.bytes()));
       });
+}
+
+// The time of a string may stand in its text, and go with that.
+bool TakesTime(const crdt::DeltaLeaf& leaf,
+               const std::vector<oracle::Oracle::Setting>& settings) {
+  return std::ranges::any_of(settings, [&](const auto& one) {
+    return std::ranges::any_of(leaf.superseded, [&](crdt::Dot dot) {
+      return crdt::ActorBits(dot.actor) == one.actor &&
+             dot.counter == one.counter;
+    });
+  });
 }
 
 }  // namespace
@@ -77,7 +87,9 @@ void Checker::LearnWhatExpires(const scenario::Action& action) {
   const auto* operate = std::get_if<scenario::Operate>(&action);
   if (operate == nullptr) return;
   for (const scenario::OperationStep& step : operate->steps) {
-    if (step.operation.verb != crdt::Verb::kExpireIn) continue;
+    const crdt::Verb verb = step.operation.verb;
+    const bool until = verb == crdt::Verb::kWrite && step.operation.amount > 0;
+    if (verb != crdt::Verb::kExpireIn && !until) continue;
     crdt::ObjectId object = step.operation.object;
     object.bucket = kBucket;
     expiring_.insert(PartitionOf(object));
@@ -94,6 +106,10 @@ uint64_t Checker::ExpiresFrom(const Pending& pending) const {
   if (pending.ticket || pending.handled_us < scheduler_.now_us()) return 0;
   int64_t least = INT64_MAX;
   for (const oracle::Mutation& mutation : pending.batch) {
+    if (mutation.verb == oracle::Verb::kWrite &&
+        mutation.object.kind == oracle::Kind::kString) {
+      return 0;  // its text may have any time, or lose to one that has
+    }
     if (mutation.verb != oracle::Verb::kExpire) continue;
     least = std::min(least, mutation.amount);
   }
@@ -219,11 +235,14 @@ bool Checker::Attribute(const Reaped& reaped, bool in_time) {
   DOVETAIL_CHECK(entry.ok());
   const auto delta = crdt::Delta::Decode(entry->delta);
   DOVETAIL_CHECK(delta.ok() && !delta->leaves.empty());
-  if (RetiresOnly(*delta)) {
+  const crdt::ObjectId& object = delta->leaves.front().object;
+  const auto settings =
+      OracleOf(reaped.partition)
+          .SettingsOf(ToOracle(object), ToOracle(reaped.before));
+  if (RetiresOnly(*delta) && !TakesTime(delta->leaves.front(), settings)) {
     OnRetired(reaped, *delta);
     return true;
   }
-  const crdt::ObjectId& object = delta->leaves.front().object;
   if (expiring_objects_.contains(object) && RemovesOnly(*delta)) {
     OnRemoval(reaped, object, in_time);
   } else {

@@ -24,6 +24,14 @@ crdt::EventSet Of(const crdt::DotRun& run) {
   return events;
 }
 
+// Only commands write a text with a time, and they are run where they write. So
+// a write that is passed on has no place for one.
+void ForgetTimesOfTexts(std::vector<oracle::Mutation>& batch) {
+  for (oracle::Mutation& mutation : batch) {
+    if (mutation.verb == oracle::Verb::kWrite) mutation.amount = 0;
+  }
+}
+
 }  // namespace
 
 void Checker::OnTaken(uint32_t node, Shard& shard, replica::RequestId id,
@@ -101,6 +109,7 @@ void Checker::RanFor(uint32_t node, Pending& pending, const Ran& ran,
     if (!minted) return;
     return OnViolation(absl::StrCat(Story(pending), " took effect"));
   }
+  if (node != pending.node) ForgetTimesOfTexts(pending.batch);
   pending.at = node;
   pending.visible = visible;
   pending.unknown = pending.unknown || !IsKnown(node, pending);
@@ -146,6 +155,10 @@ void Checker::Mints(uint32_t node, Pending& pending, const Ran& ran) {
                            ToOracle(pending.visible));
   } else {
     done.insert(done.end(), pending.batch.begin(), pending.batch.end());
+  }
+  if (!pending.unknown && expected.refused) {
+    return OnViolation(
+        absl::StrCat(Story(pending), " adds to a string that is no number"));
   }
   if (!pending.unknown && run.count != expected.events) {
     return OnViolation(absl::StrCat(Story(pending), " minted ", run.count,

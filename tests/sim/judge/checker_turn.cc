@@ -91,7 +91,7 @@ void Checker::NoteReceived(uint32_t node, PartitionId partition,
   InTurn received{node, partition, delta->events, oracle::Stamp()};
   for (const crdt::DeltaLeaf& leaf : delta->leaves) {
     for (const auto& [dot, payload] : leaf.store.entries()) {
-      const auto* stamped = std::get_if<crdt::Stamped>(&payload);
+      const auto* stamped = crdt::StampedIn(payload);
       if (stamped == nullptr) continue;
       const crdt::Timestamp& stamp = stamped->stamp;
       if (stamp.wall_ms > wall + crdt::HybridClock::kDriftMaxMs) continue;
@@ -184,7 +184,7 @@ bool Checker::ReadStamps(uint32_t node, PartitionId partition,
                                     expiry->at_ms);
         continue;
       }
-      const auto* stamped = std::get_if<crdt::Stamped>(&payload);
+      const auto* stamped = crdt::StampedIn(payload);
       if (stamped == nullptr) continue;
       const oracle::Stamp stamp{stamped->stamp.wall_ms, stamped->stamp.logical};
       stamps.emplace_back(dot.counter, stamp);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "crdt/check.h"
+#include "crdt/sketch.h"
 
 namespace dovetail::sim {
 namespace {
@@ -61,11 +62,16 @@ oracle::Kind ToOracle(crdt::Type type) {
       return oracle::Kind::kCounter;
     case crdt::Type::kMap:
       return oracle::Kind::kMap;
-    case crdt::Type::kString:  // drawn by tests/homes/
+    case crdt::Type::kString:
+      return oracle::Kind::kString;
     case crdt::Type::kSortedSet:
+      return oracle::Kind::kSortedSet;
     case crdt::Type::kList:
+      return oracle::Kind::kList;
     case crdt::Type::kScore:
+      return oracle::Kind::kScore;
     case crdt::Type::kHll:
+      return oracle::Kind::kHll;
     case crdt::Type::kExpiry:
       break;  // of no object
   }
@@ -103,6 +109,11 @@ oracle::Mutation ToOracle(const crdt::Operation& operation) {
   mutation.fields = ToOracle(operation.fields);
   mutation.verb = ToOracle(operation.verb);
   mutation.elements = operation.elements;
+  if (operation.object.type == crdt::Type::kHll) {
+    for (const std::string& element : operation.elements) {
+      mutation.parts.push_back(crdt::Sketch::PartOf(element));
+    }
+  }
   mutation.value = operation.value;
   mutation.amount = operation.amount;
   mutation.child = {operation.child.name, ToOracle(operation.child.type)};
@@ -124,7 +135,8 @@ std::vector<oracle::Listed> ToOracle(const crdt::ObservedToken& token) {
     for (size_t i = 0; i < leaf.dots.size(); ++i) {
       const crdt::Dot dot = leaf.dots[i];
       const uint64_t actor = crdt::ActorBits(dot.actor);
-      if (leaf.tallies.empty()) {
+      // In the place of a text stands a tally of zeros.
+      if (leaf.tallies.empty() || leaf.tallies[i] == crdt::Tally()) {
         list.push_back({actor, dot.counter, 0, 0});
         continue;
       }

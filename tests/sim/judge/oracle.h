@@ -18,7 +18,8 @@
 // Not modelled: clears of more than 1,000 dots, which take several deltas, but
 // for those of a set that is no part of a map (the process ends); other limits
 // (an operation that is refused is none: do not record it); tokens of a page
-// that was not all of its place; counters near the ends of int64.
+// that was not all of its place; counters near the ends of int64; scores
+// that are no quarters; an hll with so many elements that it only estimates.
 #ifndef DOVETAIL_TESTS_SIM_JUDGE_ORACLE_H_
 #define DOVETAIL_TESTS_SIM_JUDGE_ORACLE_H_
 
@@ -92,8 +93,8 @@ class Oracle {
   // What a token of that sight must list, in order.
   std::vector<Listed> ListOf(SightId sight) const;
 
-  // The timestamp that a write to a register was given, which may be known
-  // only after Record.
+  // The timestamp that a write to a register or string was given, which may be
+  // known only after Record.
   void SetStamp(const Object& object, uint64_t actor, uint64_t counter,
                 Stamp stamp);
   // Likewise the time that a kExpire set, in wall clock milliseconds. Until
@@ -111,7 +112,9 @@ class Oracle {
   // When it expires for whoever has applied `visible`, 0: never. Time hides it
   // then, and nothing else: Read shows what is there.
   uint64_t ExpiresAt(const Object& object, const Events& visible) const;
-  // The times set that nothing in `visible` has replaced, each by its event.
+  // The times set that nothing in `visible` has replaced, each by its event. Of
+  // a string without any, that of its text.
+  static constexpr uint64_t kNever = UINT64_MAX;
   struct Setting {
     uint64_t actor = 0;
     uint64_t counter = 0;

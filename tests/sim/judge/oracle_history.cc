@@ -1,6 +1,8 @@
 #include "tests/sim/judge/oracle_history.h"
 
 #include <algorithm>
+#include <charconv>
+#include <cstdlib>
 #include <tuple>
 #include <utility>
 
@@ -9,7 +11,41 @@ namespace {
 
 bool IsSet(Kind kind) {
   return kind == Kind::kSet || kind == Kind::kRemoveSet ||
-         kind == Kind::kGrowSet;
+         kind == Kind::kGrowSet || kind == Kind::kHll;
+}
+
+// The latest text, and if that is a number, with what was added.
+std::string StringOf(const std::vector<const Fact*>& texts, int64_t added) {
+  const std::string text = texts.empty() ? "0" : Latest(texts)->value;
+  const std::optional<int64_t> number = IntegerIn(text);
+  return number ? std::to_string(*number + added) : text;
+}
+
+// The latest plain text, raised to each ">" and then lowered to each "<".
+std::string ScoreOf(const std::vector<const Fact*>& texts, int64_t millionths) {
+  constexpr int64_t kMillion = 1'000'000;
+  const auto units_in = [](const std::string& text) {
+    Require(IntegerIn(text).has_value(), "scores are written as integers");
+    return *IntegerIn(text);
+  };
+  std::vector<const Fact*> plain = texts;
+  std::erase_if(plain, [](const Fact* text) {
+    return text->value.starts_with('>') || text->value.starts_with('<');
+  });
+  std::optional<int64_t> units;
+  if (!plain.empty()) units = units_in(Latest(plain)->value);
+  for (const char bound : {'>', '<'}) {
+    for (const Fact* text : texts) {
+      if (!text->value.starts_with(bound)) continue;
+      const int64_t its = units_in(text->value.substr(1));
+      if (!units || (bound == '>' ? its > *units : its < *units)) units = its;
+    }
+  }
+  const int64_t score = units.value_or(0) * kMillion + millionths;
+  Require(score % (kMillion / 4) == 0, "scores are whole quarters");
+  const char* const decimals[] = {"", ".25", ".5", ".75"};
+  return (score < 0 ? "-" : "") + std::to_string(std::abs(score) / kMillion) +
+         decimals[std::abs(score) % kMillion / (kMillion / 4)];
 }
 
 // What is read where nothing is.
@@ -20,12 +56,76 @@ View Absent(Kind kind) {
   return view;
 }
 
+// Shows what is at one place; false if a reader cannot see it.
+bool Show(const Place& place, const std::vector<const Fact*>& facts,
+          const std::vector<const Tally*>& tallies, View& view) {
+  bool present = !facts.empty();
+  int64_t added = 0;
+  for (const Tally* tally : tallies) {
+    present |= !tally->spent();
+    added += tally->number();
+  }
+  if (!present) return false;
+  std::set<std::string> values;
+  switch (view.kind) {
+    case Kind::kRegister:
+      values = {Latest(facts)->value};
+      break;
+    case Kind::kMultiValue:
+      for (const Fact* fact : facts) values.insert(fact->value);
+      break;
+    case Kind::kSet:
+    case Kind::kRemoveSet:
+    case Kind::kGrowSet:
+      if (std::ranges::any_of(facts, &Fact::put_out)) return false;
+      values = {place.element};
+      break;
+    case Kind::kEnableFlag:
+    case Kind::kDisableFlag:
+      view.flag = view.kind == Kind::kEnableFlag;
+      break;
+    case Kind::kCounter:
+      view.number = added;
+      break;
+    case Kind::kString:
+      values = {StringOf(facts, added)};
+      break;
+    case Kind::kScore:
+      values = {ScoreOf(facts, added)};
+      break;
+    case Kind::kHll:
+      for (const Fact* fact : facts) {
+        values.insert(fact->counted.begin(), fact->counted.end());
+      }
+      break;
+    case Kind::kMap:
+    case Kind::kSortedSet:
+    case Kind::kList:
+      Require(false, "nothing lies in a map but its fields");
+  }
+  view.values.assign(values.begin(), values.end());
+  return true;
+}
+
 }  // namespace
 
 bool StartsWith(const std::vector<Field>& fields,
                 const std::vector<Field>& prefix) {
   return fields.size() >= prefix.size() &&
          std::equal(prefix.begin(), prefix.end(), fields.begin());
+}
+
+const Fact* Latest(const std::vector<const Fact*>& facts) {
+  const auto last = std::ranges::max_element(facts, {}, [](const Fact* fact) {
+    return std::tie(fact->stamp, fact->actor, fact->counter);
+  });
+  return last == facts.end() ? nullptr : *last;
+}
+
+std::optional<int64_t> IntegerIn(const std::string& text) {
+  int64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return std::to_string(number) == text ? std::optional(number) : std::nullopt;
 }
 
 void Tally::Join(const Tally& other) {
@@ -65,14 +165,15 @@ void History::SetTime(uint64_t actor, uint64_t counter, uint64_t at_ms) {
   }
 }
 
-std::vector<const Fact*> History::Settings(const Live& live) const {
-  std::vector<const Fact*> settings;
-  const size_t at = Find({{}, "", true});
-  if (at == place_count()) return settings;
+std::vector<const Fact*> History::LiveAt(const Place& place,
+                                         const Live& live) const {
+  std::vector<const Fact*> facts;
+  const size_t at = Find(place);
+  if (at == place_count()) return facts;
   for (const size_t fact : facts_at(at)) {
-    if (live.facts[fact]) settings.push_back(&facts_[fact]);
+    if (live.facts[fact]) facts.push_back(&facts_[fact]);
   }
-  return settings;
+  return facts;
 }
 
 bool History::IsWithin(const Events& visible) const {
@@ -101,64 +202,6 @@ Live History::LiveFor(const Events& visible) const {
   return live;
 }
 
-bool History::ShowValues(const std::vector<size_t>& facts, View& view) const {
-  if (facts.empty()) return false;
-  if (view.kind == Kind::kRegister) {
-    const auto time = [this](size_t id) {
-      const Fact& fact = facts_[id];
-      return std::tie(fact.stamp, fact.actor, fact.counter);
-    };
-    const size_t last = *std::max_element(
-        facts.begin(), facts.end(),
-        [&](size_t a, size_t b) { return time(a) < time(b); });
-    view.values = {facts_[last].value};
-    return true;
-  }
-  std::set<std::string> values;
-  for (size_t id : facts) values.insert(facts_[id].value);
-  view.values.assign(values.begin(), values.end());
-  return true;
-}
-
-bool History::ShowElement(const Place& place, const std::vector<size_t>& facts,
-                          View& view) const {
-  const bool put_out = std::any_of(facts.begin(), facts.end(), [&](size_t id) {
-    return facts_[id].put_out;
-  });
-  if (facts.empty() || put_out) return false;
-  view.values.push_back(place.element);
-  return true;
-}
-
-bool History::Show(const Place& place, const std::vector<size_t>& facts,
-                   const std::vector<const Tally*>& tallies, View& view) const {
-  switch (view.kind) {
-    case Kind::kRegister:
-    case Kind::kMultiValue:
-      return ShowValues(facts, view);
-    case Kind::kSet:
-    case Kind::kRemoveSet:
-    case Kind::kGrowSet:
-      return ShowElement(place, facts, view);
-    case Kind::kEnableFlag:
-    case Kind::kDisableFlag:
-      view.flag = facts.empty() == (view.kind == Kind::kDisableFlag);
-      return !facts.empty();
-    case Kind::kCounter: {
-      bool present = false;
-      for (const Tally* tally : tallies) {
-        present |= !tally->spent();
-        view.number += tally->number();
-      }
-      return present;
-    }
-    case Kind::kMap:
-      break;
-  }
-  Require(false, "nothing lies in a map but its fields");
-  return false;
-}
-
 View History::Read(const std::vector<Field>& fields, const Live& live) const {
   View view = Absent(KindAt(fields));
   TalliesAt tallies;
@@ -169,9 +212,9 @@ View History::Read(const std::vector<Field>& fields, const Live& live) const {
        it != places_.end() && StartsWith(it->first.fields, fields); ++it) {
     const auto& [place, id] = *it;
     if (place.expiry) continue;
-    std::vector<size_t> facts;
+    std::vector<const Fact*> facts;
     for (size_t fact : sites_[id].facts) {
-      if (live.facts[fact]) facts.push_back(fact);
+      if (live.facts[fact]) facts.push_back(&facts_[fact]);
     }
     View shown = Absent(KindAt(place.fields));
     if (!Show(place, facts, tallies[id], shown)) continue;
@@ -188,12 +231,14 @@ View History::Read(const std::vector<Field>& fields, const Live& live) const {
       at->present = true;
     }
     if (IsSet(at->kind)) {
-      at->values.push_back(std::move(shown.values.front()));
+      at->values.insert(at->values.end(), shown.values.begin(),
+                        shown.values.end());
     } else {
       shown.present = true;
       *at = std::move(shown);
     }
   }
+  if (view.kind == Kind::kHll) std::ranges::sort(view.values);
   return view;
 }
 

@@ -19,6 +19,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -44,8 +45,11 @@ struct Fact {
   bool put_out = false;  // a remove that a remove-wins set remembers
   std::string value;
   Stamp stamp;
-  // When the object expires, in wall clock milliseconds; 0: not known yet.
+  // When the object expires, in wall clock milliseconds. 0 of a setting: not
+  // known yet; of the text of a string: never.
   uint64_t at_ms = 0;
+  bool for_ever = false;               // a setting that persists a string
+  std::set<std::string> counted = {};  // by a part of an hll
 };
 
 struct Entry {
@@ -104,7 +108,10 @@ class History {
   // What is at `fields` for somebody with `live` before him.
   View Read(const std::vector<Field>& fields, const Live& live) const;
   // The times that are set: of several the latest counts.
-  std::vector<const Fact*> Settings(const Live& live) const;
+  std::vector<const Fact*> Settings(const Live& live) const {
+    return LiveAt({{}, "", true}, live);
+  }
+  std::vector<const Fact*> LiveAt(const Place& place, const Live& live) const;
 
   // The place, or place_count() if nothing was ever there.
   size_t Find(const Place& place) const;
@@ -137,12 +144,6 @@ class History {
   Kind KindAt(const std::vector<Field>& fields) const {
     return fields.empty() ? kind_ : fields.back().kind;
   }
-  // Shows what is at one place; false if a reader cannot see it.
-  bool ShowValues(const std::vector<size_t>& facts, View& view) const;
-  bool ShowElement(const Place& place, const std::vector<size_t>& facts,
-                   View& view) const;
-  bool Show(const Place& place, const std::vector<size_t>& facts,
-            const std::vector<const Tally*>& tallies, View& view) const;
 
   Kind kind_;
   std::map<Place, size_t> places_;
@@ -152,6 +153,11 @@ class History {
   std::vector<Part> parts_;
   std::map<uint64_t, size_t> own_from_;
 };
+
+// Of concurrent writes the one that is shown; null if there are none.
+const Fact* Latest(const std::vector<const Fact*>& facts);
+// Of digits as they are printed.
+std::optional<int64_t> IntegerIn(const std::string& text);
 
 // Whether `fields` begins with `prefix`.
 bool StartsWith(const std::vector<Field>& fields,

@@ -148,6 +148,16 @@ const char* NameOf(Kind kind) {
       return "counter";
     case Kind::kMap:
       return "map";
+    case Kind::kString:
+      return "string";
+    case Kind::kSortedSet:
+      return "zset";
+    case Kind::kList:
+      return "list";
+    case Kind::kScore:
+      return "score";
+    case Kind::kHll:
+      return "hll";
   }
   return "unknown";
 }
@@ -174,7 +184,12 @@ std::string Quoted(const std::string& bytes) {
 
 std::string ToString(const View& view) {
   switch (view.kind) {
+    case Kind::kScore:
+      return view.values.empty() ? "absent" : view.values.front();
+    case Kind::kHll:
+      return std::to_string(view.values.size());
     case Kind::kRegister:
+    case Kind::kString:
       return view.values.empty() ? "absent" : Quoted(view.values.front());
     case Kind::kMultiValue:
       return Braced(view.values, Quoted);
@@ -188,14 +203,22 @@ std::string ToString(const View& view) {
     case Kind::kCounter:
       return std::to_string(view.number);
     case Kind::kMap:
+    case Kind::kSortedSet:
+    case Kind::kList:
       break;
   }
   std::vector<std::string> shown;
   for (const auto& [field, child] : view.fields) {
-    shown.push_back(Bare(field.name) + ":" + NameOf(field.kind) + ": " +
+    std::string name = Bare(field.name);
+    if (view.kind == Kind::kMap) name = name + ":" + NameOf(field.kind);
+    shown.push_back((view.kind == Kind::kList ? "" : name + ": ") +
                     ToString(child));
   }
-  return Braced(shown);
+  std::string text = Braced(shown);
+  if (view.kind != Kind::kList) return text;
+  text.front() = '[';
+  text.back() = ']';
+  return text;
 }
 
 std::string ToString(const Object& object) {

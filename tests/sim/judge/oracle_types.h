@@ -25,6 +25,11 @@ enum class Kind : uint8_t {
   kDisableFlag,
   kCounter,
   kMap,
+  kString,
+  kSortedSet,
+  kList,
+  kScore,
+  kHll,
 };
 
 enum class Verb : uint8_t {
@@ -39,7 +44,7 @@ enum class Verb : uint8_t {
   kRemoveField,
   kDelete,
   kExpire,   // the whole object; `amount` ms from now, see SetTime
-  kPersist,  // never
+  kPersist,  // never; of a string that is a time, which wins over all others
 };
 
 struct Field {
@@ -69,10 +74,13 @@ struct Mutation {
   Object object;
   std::vector<Field> fields;  // from the object to what is changed
   Verb verb = Verb::kAdd;
-  std::vector<std::string> elements;  // sets: kAdd, kRemove
+  std::vector<std::string> elements;  // sets, hll: kAdd, kRemove
+  std::vector<size_t> parts;          // hll: in which each of them is counted
   std::string value;                  // kWrite, kWriteBlind
-  int64_t amount = 0;                 // counters: kAdd; never 0; kExpire
-  Field child;                        // kRemoveField
+  // kAdd, of scores in millionths; never 0. kExpire. kWrite of a string: when
+  // it expires, or 0.
+  int64_t amount = 0;
+  Field child;  // kRemoveField
   // Acts on exactly this; without it, on what the replica shows.
   std::optional<SightId> token;
   // kClear: the rest of it, after this element (Expectation::resume_after).
@@ -94,6 +102,8 @@ struct Expectation {
   std::vector<bool> not_observed;
   // A clear of a set that has more to take, beyond this element.
   std::optional<std::string> resume_after;
+  // It adds to a string that is no number, so nothing of it may happen.
+  bool refused = false;
   friend bool operator==(const Expectation&, const Expectation&) = default;
 };
 
@@ -124,8 +134,8 @@ struct View {
   bool present = false;
   bool flag = false;
   int64_t number = 0;  // does not saturate: keep amounts small
-  // register: at most one; mv: distinct values in byte order; sets: elements
-  // in byte order.
+  // register, string, score: at most one; mv: distinct values in byte order;
+  // sets, hll: elements in byte order.
   std::vector<std::string> values;
   std::vector<std::pair<Field, View>> fields;
   friend bool operator==(const View&, const View&) = default;

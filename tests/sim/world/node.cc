@@ -2,11 +2,9 @@
 
 #include <algorithm>
 
+#include "tests/sim/drawing/plan.h"
+
 namespace dovetail::sim {
-namespace {
-// Somewhere in 2023, so that clocks can go back by years.
-constexpr int64_t kEpochMs = 1'700'000'000'000;
-}  // namespace
 
 absl::Status DiskDoor::Commit(const replica::WriteBatch& batch,
                               replica::CommitMode mode) {

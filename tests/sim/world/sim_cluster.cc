@@ -131,6 +131,7 @@ absl::Status SimCluster::Open(uint32_t id) {
         process.door);
     lane.placement = placement;
     lane.ring = ring;
+    if (plan_.options.redis != 0) lane.shard->OpenForRedis();
     DOVETAIL_RETURN_IF_ERROR(lane.shard->Open(NowAt(node)));
     process.lanes.push_back(std::move(lane));
   }

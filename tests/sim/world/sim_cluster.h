@@ -89,6 +89,7 @@ class SimCluster {
 
   uint32_t size() const { return static_cast<uint32_t>(nodes_.size()); }
   uint32_t partitions() const { return placement_->partitions(); }
+  bool has_redis_types() const { return plan_.options.redis != 0; }
   // The newest; a node may not have heard of it yet.
   const replica::Placement& placement() const { return *placement_; }
   const replica::Placement& PlacementAt(uint32_t node,
