@@ -155,7 +155,9 @@ class OperationDrawer {
     const bool bare = target.type != "register" && target.path.empty() &&
                       target.type != "map" && target.type != "counter" &&
                       !IsOfRedis(target.type);
-    if (bare && !token.empty()) return AddOnce(at, sentence);
+    const bool adds =
+        said.starts_with("string add") || said.starts_with("zset incr");
+    if (token.empty() ? adds : bare) return AddOnce(at, sentence);
     Add(at, sentence);
   }
 

@@ -2,9 +2,9 @@
 // and again, by later lines of the plan, at other nodes. The oracle knows each
 // once, from the session's own point of view.
 //
-// Additions to counters, sets and grow-only sets and blind writes carry all
-// that they act on; others need a token. No registers: their timestamps are the
-// session's, which has no clock here.
+// Amounts, additions to sets and grow-only sets, and blind writes carry all
+// that they act on; others need a token. No registers: their timestamps are
+// the session's, which has no clock here.
 #include <algorithm>
 #include <utility>
 
@@ -103,8 +103,8 @@ bool Checker::Misuse(const OnceSent& sent, replica::WriteRequest& write,
   std::vector<crdt::Operation> others = sent.prepared.operations;
   crdt::Operation& first = others.front();
   if (first.verb != crdt::Verb::kAdd) return false;
-  if (first.object.type == crdt::Type::kCounter) {
-    ++first.amount;
+  if (crdt::HasTallies(first.target_type())) {
+    first.amount *= 2;
   } else {
     first.elements.back() += "!";
   }
