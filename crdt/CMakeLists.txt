@@ -26,6 +26,7 @@ add_library(dovetail_crdt STATIC
   register.cc
   session.cc
   set.cc
+  siblings.cc
   sketch.cc
   state_view.cc
   string_value.cc

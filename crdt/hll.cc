@@ -6,6 +6,7 @@
 
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "crdt/siblings.h"
 
 namespace dovetail::crdt {
 
@@ -53,6 +54,7 @@ absl::Status AddToHll(DeltaBuilder& builder) {
     DOVETAIL_ASSIGN_OR_RETURN(const Leaf held, builder.Read(path));
     ObservedLeaf replaced =
         sees ? ObserveLeaf(Type::kHll, held) : builder.Observe(path, held);
+    DOVETAIL_RETURN_IF_ERROR(CheckSiblings(Type::kHll, held, replaced.dots));
     if (sees && !DOVETAIL_MUTANT("hll: an add forgets its part")) {
       UniteLeaf(all, held);
     }

@@ -38,7 +38,7 @@ void UniteLeaf(Sketch& sketch, const Leaf& leaf);
 bool AddsToHll(const Operation& operation);
 // What it brings. Requires: it is a valid add or write.
 Sketch SketchOf(const Operation& operation);
-// Errors: those of the state.
+// Errors: those of the state, and of siblings.h.
 absl::Status AddToHll(DeltaBuilder& builder);
 
 // An operation with an id sees no state, so each would leave an entry of its

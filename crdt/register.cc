@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
 #include "crdt/hooks.h"
-#include "crdt/limits.h"
+#include "crdt/siblings.h"
 
 namespace dovetail::crdt {
 namespace {
@@ -40,20 +40,13 @@ absl::Status WriteValue(DeltaBuilder& builder, const Path& path, bool blind) {
 
 absl::StatusOr<Timestamp> LatestReplaced(const Leaf& held,
                                          const std::vector<Dot>& observed) {
+  DOVETAIL_RETURN_IF_ERROR(CheckSiblings(Type::kRegister, held, observed));
   Timestamp latest;
-  size_t siblings = 0;
   for (const auto& [dot, payload] : held.entries()) {
-    if (!std::binary_search(observed.begin(), observed.end(), dot)) {
-      siblings += std::holds_alternative<Tally>(payload) ? 0 : 1;
-    } else if (const Stamped* stamped = StampedIn(payload)) {
+    const Stamped* const stamped = StampedIn(payload);
+    if (stamped != nullptr && std::ranges::binary_search(observed, dot)) {
       latest = std::max(latest, stamped->stamp);
     }
-  }
-  DOVETAIL_MARK_IF("register: values stay beside the new one", siblings > 0);
-  if (siblings >= kSiblingsMax) {
-    return absl::ResourceExhaustedError(absl::StrCat(
-        siblings, " concurrent values would stay; the limit is ", kSiblingsMax,
-        " (kSiblingsMax): read, then write with what was observed"));
   }
   return latest;
 }

@@ -10,6 +10,7 @@
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
+#include "crdt/siblings.h"
 #include "replica/edge/observe.h"
 #include "replica/edge/overlay.h"
 #include "replica/hash.h"
@@ -247,17 +248,12 @@ absl::Status Mirror::Apply(const crdt::Delta& delta, OwnEntries& own) {
     if (crdt::HasTallies(type)) {
       DOVETAIL_RETURN_IF_ERROR(own.Note(delta.events, leaf, rows_.turn()));
     }
-    const bool bounded = type == crdt::Type::kRegister ||
-                         type == crdt::Type::kMultiValue ||
-                         type == crdt::Type::kExpiry;
     const auto join = [&](crdt::Leaf& held) -> absl::Status {
-      DOVETAIL_RETURN_IF_ERROR(JoinOwn(delta.events, leaf, held));
-      if (!bounded || leaf.store.empty() || held.size() <= crdt::kSiblingsMax) {
-        return absl::OkStatus();
+      if (crdt::AddsSibling(type, leaf)) {
+        DOVETAIL_RETURN_IF_ERROR(
+            crdt::CheckSiblings(type, held, leaf.superseded));
       }
-      return absl::ResourceExhaustedError(absl::StrCat(
-          held.size(), " concurrent values would stay; the limit is ",
-          crdt::kSiblingsMax, " (kSiblingsMax): write without a token"));
+      return JoinOwn(delta.events, leaf, held);
     };
     DOVETAIL_RETURN_IF_ERROR(rows_.Update(leaf.object, leaf.path, join));
   }

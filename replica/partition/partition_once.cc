@@ -9,6 +9,7 @@
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
+#include "crdt/siblings.h"
 #include "replica/partition/partition.h"
 
 namespace dovetail::replica {
@@ -76,26 +77,13 @@ absl::Status Partition::CheckOnce(const crdt::Delta& delta) {
     }
     const crdt::Type type =
         crdt::LeafTypeOf(leaf.object.type, leaf.path.bytes());
-    if (leaf.store.empty() ||
-        (type != crdt::Type::kRegister && type != crdt::Type::kMultiValue &&
-         type != crdt::Type::kExpiry)) {
-      continue;
-    }
+    if (!crdt::AddsSibling(type, leaf)) continue;
     // As the mutators do, which see nothing of what is here.
     DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf held,
                               rows_.objects().Get(leaf.object, leaf.path));
-    const auto siblings = std::count_if(
-        held.entries().begin(), held.entries().end(), [&](const auto& entry) {
-          return !std::binary_search(leaf.superseded.begin(),
-                                     leaf.superseded.end(), entry.first);
-        });
-    if (static_cast<size_t>(siblings) < crdt::kSiblingsMax) continue;
-    DOVETAIL_MARK("once: too many concurrent values");
-    return absl::ResourceExhaustedError(
-        absl::StrCat(siblings, " concurrent values would stay; the limit is ",
-                     crdt::kSiblingsMax,
-                     " (kSiblingsMax); read the values, then write with the "
-                     "token of that read"));
+    absl::Status room = crdt::CheckSiblings(type, held, leaf.superseded);
+    DOVETAIL_MARK_IF("once: too many concurrent values", !room.ok());
+    DOVETAIL_RETURN_IF_ERROR(room);
   }
   return absl::OkStatus();
 }

@@ -117,6 +117,18 @@ TEST_CASE("Hll: a write that carries what it has seen replaces just that") {
   for (const auto& [path, leaf] : a.store.children()) CHECK(leaf.size() == 2);
 }
 
+TEST_CASE("Hll: writes with an old token end while it can still be read") {
+  ToyReplica a(1);
+  Operation write =
+      WriteOf(Type::kHll, Verb::kWrite, SketchOfNumbers(0, 100'000).Encode());
+  write.observed = ReadHll(a).token;
+  for (int i = 0; i < 110; ++i) a.Do(write);
+  CHECK(absl::IsResourceExhausted(a.Try({write}).status()));
+  CHECK(ReadHll(a).view.values.at(0) == write.value);
+  a.Do(AddNumbers(0, 1'000));
+  CHECK(a.Try({write}).ok());
+}
+
 TEST_CASE("Hll: it is no field, and takes nothing but a sketch") {
   ToyReplica a(1);
   for (const Operation& wrong : {In({{"f", Type::kHll}}, AddNumbers(0, 1)),

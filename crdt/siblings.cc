@@ -1,0 +1,59 @@
+#include "crdt/siblings.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/hooks.h"
+#include "crdt/limits.h"
+#include "crdt/sketch.h"
+
+namespace dovetail::crdt {
+namespace {
+
+// What a value takes beside its bytes.
+constexpr size_t kSiblingBytes = 128;
+static_assert(kSketchParts * kPartSiblingsBytesMax <= kReplyBytesMax / 4 * 3);
+
+bool IsValue(const Leaf::Entry& entry) {
+  return !std::holds_alternative<Tally>(entry.second);
+}
+
+}  // namespace
+
+absl::Status CheckSiblings(Type leaf_type, const Leaf& held,
+                           const std::vector<Dot>& replaced) {
+  size_t siblings = 0;
+  size_t bytes = 0;
+  for (const Leaf::Entry& entry : held.entries()) {
+    if (!IsValue(entry) || std::ranges::binary_search(replaced, entry.first)) {
+      continue;
+    }
+    ++siblings;
+    const auto* const value = std::get_if<Value>(&entry.second);
+    bytes += kSiblingBytes + (value == nullptr ? 0 : value->bytes.size());
+  }
+  DOVETAIL_MARK_IF("register: values stay beside the new one", siblings > 0);
+  if (leaf_type == Type::kHll) {
+    if (bytes < kPartSiblingsBytesMax) return absl::OkStatus();
+    return absl::ResourceExhaustedError(
+        absl::StrCat(siblings, " concurrent writes of ", bytes,
+                     " bytes would stay in a part of the hll; the limit is ",
+                     kPartSiblingsBytesMax,
+                     " (kPartSiblingsBytesMax): read, then add again"));
+  }
+  if (siblings < kSiblingsMax) return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat(
+      siblings, " concurrent values would stay; the limit is ", kSiblingsMax,
+      " (kSiblingsMax): read, then write with what was observed"));
+}
+
+bool AddsSibling(Type leaf_type, const DeltaLeaf& change) {
+  const bool has_values = leaf_type == Type::kRegister ||
+                          leaf_type == Type::kMultiValue ||
+                          leaf_type == Type::kExpiry ||
+                          leaf_type == Type::kHll || HasTexts(leaf_type);
+  return has_values && std::ranges::any_of(change.store.entries(), IsValue);
+}
+
+}  // namespace dovetail::crdt
