@@ -135,7 +135,7 @@ absl::StatusOr<View> ParseOrderedView(Cursor& cursor, Type type) {
     if (!view.fields.empty() && !cursor.Consume(",")) {
       return CannotParse("a comma or a closing bracket is missing");
     }
-    auto& [field, child] = view.fields.emplace_back();
+    auto& [field, child] = view.fields.emplace_back(crdt::Field(), View());
     DOVETAIL_ASSIGN_OR_RETURN(Word word, cursor.NextWord(",]"));
     if (type == Type::kSortedSet) {
       field.name = word.text;
