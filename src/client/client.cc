@@ -155,17 +155,19 @@ class Client::Impl final : public internal::Caller, public internal::Lister {
   // Asks for a T and waits for it.
   template <class T>
   absl::StatusOr<T> Await(
-      std::function<void(Session&, std::function<void(absl::StatusOr<T>)>)>
-          ask) {
+      std::function<void(Session&, std::function<void(absl::StatusOr<T>)>)> ask,
+      bool ends_with_node = false) {
     CheckMayBlock();
     std::promise<absl::StatusOr<T>> promise;
     auto future = promise.get_future();
-    Submit(MakeLookup<T>(
+    auto lookup = MakeLookup<T>(
         std::move(ask),
         [promise = std::move(promise)](absl::StatusOr<T> answer) mutable {
           promise.set_value(std::move(answer));
         },
-        Deadline(absl::ZeroDuration())));
+        Deadline(absl::ZeroDuration()));
+    lookup.ends_with_node = ends_with_node;
+    Submit(std::move(lookup));
     return future.get();
   }
 
@@ -519,7 +521,8 @@ absl::StatusOr<BackupMade> Client::MakeBackup(const std::string& name) {
       [name](Session& session,
              std::function<void(absl::StatusOr<BackupMade>)> then) {
         session.Backup(name, std::move(then));
-      });
+      },
+      /*ends_with_node=*/true);
 }
 
 std::string Client::node() const { return impl_->node(); }

@@ -264,7 +264,15 @@ std::vector<Pending> Dispatcher::TakeBack(Link& lost) {
     }
   }
   lost.calls.clear();
-  for (auto& [id, lookup] : lost.asked) lookups_.push_back(std::move(lookup));
+  for (auto& [id, lookup] : lost.asked) {
+    if (!lookup.ends_with_node) {
+      lookups_.push_back(std::move(lookup));
+      continue;
+    }
+    lookup.fail(net::MarkMaybe(absl::UnavailableError(
+        "the connection ended before the node had answered; its log says how "
+        "far it came")));
+  }
   lost.asked.clear();
   std::reverse(failed.begin(), failed.end());
   return failed;

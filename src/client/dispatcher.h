@@ -67,6 +67,9 @@ struct Lookup {
   absl::Duration deadline;
   std::function<void(absl::Status)> fail;
   uint32_t refused = 0;  // by nodes that were stopping
+  // It is work for the node that it was sent to, and may take minutes. If that
+  // one is lost, nobody is to wait so long for its return.
+  bool ends_with_node = false;
 };
 
 // What has not been sent, or may be sent again.

@@ -6,6 +6,7 @@
 strace holds up the links of which a backup is made, as a slow disk would, for
 longer than anybody waits. The node must end in time and with status 0, whoever
 asked for the backup must be told, and what was acknowledged must be there.
+Who has asked is also told at once if the node is killed.
 """
 
 from __future__ import annotations
@@ -40,21 +41,40 @@ def wait_ended(pid: int, deadline: float) -> None:
         time.sleep(0.02)
 
 
+def begin_backup(cluster: Cluster, name: str, directory: str
+                 ) -> tuple[tracing.Tracer, subprocess.Popen[str]]:
+    node = cluster.nodes[0]
+    tracer = tracing.Tracer(
+        node, f"?link,?linkat:delay_enter={BACKUP_SECONDS}000000", directory)
+    backup = subprocess.Popen(
+        [os.path.join(cluster.binaries, "dovetail"), "--node", node.address,
+         "backup", "create", name],
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    deadline = time.monotonic() + STOP_SECONDS_MAX
+    while f"/{name}/" not in tracer.text():
+        harness.require(time.monotonic() < deadline, "no backup began")
+        time.sleep(0.02)
+    return tracer, backup
+
+
+def kill_in_backup(cluster: Cluster, directory: str) -> None:
+    tracer, backup = begin_backup(cluster, "lost", directory)
+    cluster.nodes[0].process.kill()
+    tracer.stop()
+    try:
+        told, _ = backup.communicate(timeout=STOP_SECONDS_MAX)
+    finally:
+        backup.kill()
+    harness.require(backup.returncode != 0 and "connection" in told,
+                    f"who wanted the backup of a dead node was told: {told}")
+    print(told, flush=True)
+
+
 def play(options: argparse.Namespace, directory: str) -> list[str]:
     with Cluster(options.bin, directory, names=("a",)) as cluster:
         node = cluster.nodes[0]
         cluster.run(["set", "add", "b", "k", "x"], node)
-        tracer = tracing.Tracer(
-            node, f"?link,?linkat:delay_enter={BACKUP_SECONDS}000000",
-            directory)
-        backup = subprocess.Popen(
-            [os.path.join(options.bin, "dovetail"), "--node", node.address,
-             "backup", "create", "slow"],
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        deadline = time.monotonic() + STOP_SECONDS_MAX
-        while "link" not in tracer.text():
-            harness.require(time.monotonic() < deadline, "no backup began")
-            time.sleep(0.02)
+        tracer, backup = begin_backup(cluster, "slow", directory)
         began = time.monotonic()
         node.process.send_signal(signal.SIGTERM)
         # strace may keep what is left of a process that has ended for as long
@@ -72,7 +92,7 @@ def play(options: argparse.Namespace, directory: str) -> list[str]:
         cluster.wait_ready(node)
         shown = cluster.run(["set", "read", "b", "k"], node).stdout.strip()
         harness.require(shown == "{x}", f"after the next start: {shown}")
-        cluster.stop_all()
+        kill_in_backup(cluster, directory)
     return []
 
 
