@@ -57,7 +57,8 @@ struct Pending {
   uint32_t refused = 0;  // times, for overload
 };
 
-// A listing or inspection: it changes nothing, so it may be asked again.
+// A listing, an inspection or a call of an admin. If its node is lost it is
+// asked again, unless it ends with that one.
 struct Lookup {
   // Told how it went. True: the answer is not to be delivered, for another node
   // is asked.

@@ -61,13 +61,13 @@ def kill_in_backup(cluster: Cluster, directory: str) -> None:
     tracer, backup = begin_backup(cluster, "lost", directory)
     cluster.nodes[0].process.kill()
     tracer.stop()
+    cluster.nodes[0].process.wait(STOP_SECONDS_MAX)
     try:
         told, _ = backup.communicate(timeout=STOP_SECONDS_MAX)
     finally:
         backup.kill()
     harness.require(backup.returncode != 0 and "connection" in told,
                     f"who wanted the backup of a dead node was told: {told}")
-    print(told, flush=True)
 
 
 def play(options: argparse.Namespace, directory: str) -> list[str]:
@@ -93,6 +93,9 @@ def play(options: argparse.Namespace, directory: str) -> list[str]:
         shown = cluster.run(["set", "read", "b", "k"], node).stdout.strip()
         harness.require(shown == "{x}", f"after the next start: {shown}")
         kill_in_backup(cluster, directory)
+        cluster.launch(node)
+        cluster.wait_ready(node)
+        cluster.stop_all()
     return []
 
 
