@@ -121,11 +121,15 @@ bool RangeSource::AnotherIsBetter(NodeId from, PartitionId id) const {
   }
   // Nobody fills who owns it no longer, and who asks it knows why.
   if (!core_.IsOwner(id)) return false;
+  // Who has all that the whole have asks for what they lack, too.
+  if (sync_.HasAllOfWhole(from, id) &&
+      !DOVETAIL_MUTANT("ranges: sent to who has no more")) {
+    return false;
+  }
   if (core_.placement.moves()) {
     const bool partial = core_.StandingOf(id) == Standing::kPartial &&
                          !core_.IsProbablyWhole(from, id);
-    return (filling || partial) && core_.AnotherIsWhole(id) &&
-           !sync_.HasAllOfWhole(from, id);
+    return (filling || partial) && core_.AnotherIsWhole(id);
   }
   const std::vector<NodeId> others = core_.OtherOwners(id);
   return filling && std::any_of(others.begin(), others.end(), [&](NodeId node) {

@@ -16,6 +16,7 @@
 //
 // Who is being filled or mended itself is a source where nobody better can be
 // asked: else owners that have all lost something would wait for one another.
+// One that is whole is no better if the asker has all of it already.
 // It tells what it has, with the context of that, which removes nothing but
 // what was removed; who asked knows by the words of others what it still lacks
 // (filling.h). Only what was damaged here, and is not mended yet, says nothing:

@@ -220,6 +220,32 @@ TEST_CASE("Damage: what no owner has is given up, and nothing else is") {
   }
 }
 
+// Each of the two refuses to be the other's source for as long as it waits.
+TEST_CASE("Damage: what two owners had and both lost is given up") {
+  Cluster cluster(3, 1, Accepting(true));
+  REQUIRE(cluster.Write(0, AddTo("l", {"c"})).ok());
+  REQUIRE(cluster.Settle().has_value());
+  REQUIRE(cluster.Write(1, AddTo("l", {"d"})).ok());
+  cluster.DeliverAll([](const auto& item) { return item.to == NodeId{0}; });
+  for (const uint32_t node : {1, 2}) {
+    cluster.ForgetLog(node);
+    cluster.Crash(node);
+    cluster.disk(node).Damage(
+        MakeObjectKey({"b", "l", kSet}).LeafKey(crdt::Path().Element("d")),
+        std::nullopt);
+  }
+  cluster.network().clear();
+  for (const uint32_t node : {1, 2}) {
+    REQUIRE(cluster.Start(node).ok());
+    cluster.Scrub(node);
+  }
+  MinutesPass(cluster);
+  REQUIRE(cluster.Settle(50).has_value());
+  for (const uint32_t node : {0, 1, 2}) {
+    CHECK(cluster.Show(node, kSet, "l") == "{c}");
+  }
+}
+
 // The one was no source while it was being mended, nor the other for it while
 // it was being filled: they waited for one another.
 TEST_CASE("Damage: it is mended though the other owner has lost its disk") {
