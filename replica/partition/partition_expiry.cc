@@ -53,16 +53,16 @@ absl::StatusOr<Partition::Expired> Partition::ExpiredIn(
   }
   std::set<crdt::ObjectId> seen;
   for (const crdt::Operation& operation : operations) {
+    // Each look decodes the row, which may be large.
+    if (operations.size() > 1 && !seen.insert(operation.object).second)
+      continue;
     const absl::StatusOr<ObjectRows::Expiring> here =
         rows_.objects().ExpiryOf(operation.object);
     if (!here.ok()) {
       state_.Note(here.status());
       return here.status();
     }
-    if (!crdt::HasExpired(here->expires_ms, clock.now_ms) ||
-        !seen.insert(operation.object).second) {
-      continue;
-    }
+    if (!crdt::HasExpired(here->expires_ms, clock.now_ms)) continue;
     if (!clock.sure) {
       DOVETAIL_MARK("expiry: a write by a clock that nobody confirms");
       return absl::UnavailableError(absl::StrCat(
