@@ -13,6 +13,23 @@ namespace {
 
 // Leaves half of a delta to what the estimate below does not see.
 constexpr size_t kClearBytesMax = kDeltaBytesMax / 2;
+// Of one counter, in one delta.
+constexpr size_t kEntriesPerResetMax = 50'000;
+static_assert(kEntriesPerResetMax * (kDotBytesMax + 4 * kVarintBytesMax) +
+                  kPathBytesMax <
+              kDeltaBytesMax);
+
+// As many of the entries that are still to be taken back as a delta holds.
+ObservedLeaf FirstToReset(const ObservedLeaf& leaf) {
+  ObservedLeaf part;
+  for (size_t i = 0; i < leaf.dots.size(); ++i) {
+    if (leaf.tallies[i].fully_reset()) continue;
+    part.dots.push_back(leaf.dots[i]);
+    part.tallies.push_back(leaf.tallies[i]);
+    if (part.dots.size() == kEntriesPerResetMax) break;
+  }
+  return part;
+}
 
 }  // namespace
 
@@ -46,10 +63,16 @@ absl::StatusOr<MutationOutcome> RemoveAll(DeltaBuilder& builder,
         last = path;
         DOVETAIL_MARK_IF("clear: a counter on the way is reset",
                          type == Type::kCounter);
-        Removal removal = RemovalOf(builder, type, leaf);
+        // The next delta finds the rest there. A token would show it all again.
+        outcome.more = HasTallies(type) && !builder.operation().observed &&
+                       EntriesToReset(leaf) > kEntriesPerResetMax;
+        if (outcome.more) outcome.resume_after = resume_after;
+        Removal removal = outcome.more
+                              ? RemovalOf(builder, type, FirstToReset(leaf))
+                              : RemovalOf(builder, type, leaf);
         builder.Emit(path, std::move(removal.store),
                      std::move(removal.superseded));
-        return true;
+        return !outcome.more;
       }));
   // Last of all, so that what is left of an expired object stays expired.
   if (place.bytes().empty() && !outcome.more) {
