@@ -70,6 +70,8 @@ class EventSet {
   bool empty() const { return nodes_.empty() && clients_.empty(); }
   size_t actor_count() const { return nodes_.size() + clients_.actor_count(); }
   size_t interval_count() const;
+  // Those of all but processes of nodes. Cost: O(1).
+  size_t client_interval_count() const { return clients_.run_count(); }
   uint64_t dot_count() const;
   // The events of one actor alone.
   EventSet OfActor(ActorId actor) const;

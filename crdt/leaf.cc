@@ -188,6 +188,18 @@ size_t PayloadBytesMax(const Payload& payload) {
   return std::holds_alternative<Expiry>(payload) ? kVarintBytesMax : 1;
 }
 
+size_t EntryBytesMax(const Payload& payload) {
+  return kDotBytesMax + PayloadBytesMax(payload);
+}
+
+size_t EntriesBytesMax(const Leaf& leaf) {
+  size_t bytes = 0;
+  for (const auto& [dot, payload] : leaf.entries()) {
+    bytes += EntryBytesMax(payload);
+  }
+  return bytes;
+}
+
 void AppendPayload(Writer& out, const Payload& payload) {
   struct Visitor {
     Writer& out;

@@ -100,6 +100,9 @@ void AppendEntries(Writer& out, Type leaf_type, const Leaf& leaf);
 Leaf ReadEntries(Reader& in, Type leaf_type);
 // At least what AppendPayload appends.
 size_t PayloadBytesMax(const Payload& payload);
+// The same of an entry with its dot, and of all entries.
+size_t EntryBytesMax(const Payload& payload);
+size_t EntriesBytesMax(const Leaf& leaf);
 // One payload alone, as it stands inside a leaf. In that of a string a byte
 // before it says which kind it is, and ReadPayload begins with that.
 void AppendPayload(Writer& out, const Payload& payload);

@@ -38,6 +38,11 @@ inline constexpr size_t kReplyBytesMax = 2 << 20;
 // Concurrent values of one multi-value register or register; a blind write on
 // top of so many is refused.
 inline constexpr size_t kSiblingsMax = 100;
+// What writes that have not seen each other may leave in one leaf of any type,
+// which every write there reads and stores whole. So many dots one delta can
+// supersede, and so many bytes fit a frame between nodes.
+inline constexpr size_t kLeafDotsMax = 150'000;
+inline constexpr size_t kLeafBytesMax = 12 << 20;
 // When an object may expire: the end of the year 9999, in milliseconds since
 // 1970. A longer time to live is a mistake of units.
 inline constexpr uint64_t kExpiresMsMax = 253'402'300'799'999;

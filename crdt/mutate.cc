@@ -47,12 +47,8 @@ void SortUnique(std::vector<Dot>& dots) {
 
 size_t LeafBytesMax(const Path& path, const Leaf& store,
                     const std::vector<Dot>& superseded) {
-  size_t bytes = path.bytes().size() + 3 * kVarintBytesMax +
-                 kDotBytesMax * (store.size() + superseded.size());
-  for (const auto& [dot, payload] : store.entries()) {
-    bytes += PayloadBytesMax(payload);
-  }
-  return bytes;
+  return path.bytes().size() + 3 * kVarintBytesMax + EntriesBytesMax(store) +
+         kDotBytesMax * superseded.size();
 }
 
 }  // namespace

@@ -74,7 +74,9 @@ void AddLeaf(PageUnit& unit, Type place_type, Type leaf_type, const Path& path,
       kDotBytesMax + (HasTallies(leaf_type) ? kTallyBytesMax : 0);
   unit.token_bytes +=
       path.bytes().size() + kLeafOverheadBytes + dot_bytes * leaf.size();
-  unit.oversize = unit.bytes > kReplyBytesMax;
+  unit.held_bytes += EntriesBytesMax(leaf);
+  unit.oversize = unit.bytes > kReplyBytesMax ||
+                  (unit.held_bytes > kLeafBytesMax && !unit.leaves.empty());
   unit.leaves.emplace_back(path, leaf);
 }
 
@@ -129,6 +131,7 @@ bool PageLimits::Admit(const PageUnit& unit) {
   if (so_far > 0) {
     const bool full = (limit_ > 0 && unit.visible && visible_ == limit_) ||
                       bytes_ + unit.bytes > kReplyBytesMax ||
+                      held_bytes_ + unit.held_bytes > kLeafBytesMax ||
                       (want_token_ && token_bytes_ + unit.token_bytes >
                                           kTokenBytesMax - kTokenHeadBytesMax);
     if (full) return false;
@@ -137,6 +140,7 @@ bool PageLimits::Admit(const PageUnit& unit) {
   visible_ += unit.visible ? 1 : 0;
   bytes_ += unit.bytes;
   token_bytes_ += unit.token_bytes;
+  held_bytes_ += unit.held_bytes;
   return true;
 }
 

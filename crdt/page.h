@@ -21,11 +21,12 @@ struct PageUnit {
   Path end;  // of the element or field; the place itself if it has no units
   std::vector<std::pair<Path, Leaf>> leaves;
   bool visible = false;
-  // Over kReplyBytesMax by itself; `leaves` is then incomplete and this unit
-  // the last.
+  // Over kReplyBytesMax by itself, or of leaves that hold over kLeafBytesMax
+  // together; `leaves` is then incomplete and this unit the last.
   bool oversize = false;
   size_t bytes = 0;        // about what it takes in a reply
   size_t token_bytes = 0;  // at most what it takes in a token
+  size_t held_bytes = 0;   // and in its leaves, which hold more than is shown
 };
 
 // Visits the units that `spec` asks for, in path order, from where its page
@@ -52,6 +53,7 @@ class PageLimits {
   uint64_t visible_ = 0;
   size_t bytes_ = 0;
   size_t token_bytes_ = 0;
+  size_t held_bytes_ = 0;
 };
 
 }  // namespace dovetail::crdt

@@ -83,10 +83,13 @@ Field TakeField(absl::string_view& rest) {
 }
 
 absl::Status Oversize(const ReadSpec& spec, const PageUnit& unit) {
+  const bool shown = unit.bytes > kReplyBytesMax;
   absl::Status status = absl::ResourceExhaustedError(absl::StrCat(
       ToString(spec.object), ": reading \"",
       DebugString(spec.object.type, unit.end), "\" takes more than ",
-      kReplyBytesMax, " bytes (kReplyBytesMax); read its parts in pages"));
+      shown ? kReplyBytesMax : kLeafBytesMax, " bytes (",
+      shown ? "kReplyBytesMax" : "kLeafBytesMax",
+      "); read its parts in pages"));
   if (!HasFields(PlaceType(spec))) return status;
   absl::string_view rest = unit.end.bytes();
   rest.remove_prefix(Path::OfFields(spec.fields).bytes().size());

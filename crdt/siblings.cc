@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "crdt/dot_codec.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "crdt/sketch.h"
@@ -14,6 +15,7 @@ namespace {
 // What a value takes beside its bytes.
 constexpr size_t kSiblingBytes = 128;
 static_assert(kSketchParts * kPartSiblingsBytesMax <= kReplyBytesMax / 4 * 3);
+static_assert(kLeafDotsMax * kDotBytesMax + kPathBytesMax < kDeltaBytesMax);
 
 bool IsValue(const Leaf::Entry& entry) {
   return !std::holds_alternative<Tally>(entry.second);
@@ -54,6 +56,36 @@ bool AddsSibling(Type leaf_type, const DeltaLeaf& change) {
                           leaf_type == Type::kExpiry ||
                           leaf_type == Type::kHll || HasTexts(leaf_type);
   return has_values && std::ranges::any_of(change.store.entries(), IsValue);
+}
+
+absl::Status CheckLeafRoom(const Leaf& held, const DeltaLeaf& change) {
+  const size_t bytes_before = EntriesBytesMax(held);
+  size_t bytes = bytes_before;
+  size_t dots = held.size();
+  for (const Dot dot : change.superseded) {
+    const Payload* const gone = held.Find(dot);
+    if (gone == nullptr) continue;
+    bytes -= EntryBytesMax(*gone);
+    --dots;
+  }
+  for (const auto& [dot, payload] : change.store.entries()) {
+    if (held.Contains(dot)) continue;
+    bytes += EntryBytesMax(payload);
+    ++dots;
+  }
+  const auto refuse = [&](size_t limit, absl::string_view name) {
+    return absl::ResourceExhaustedError(absl::StrCat(
+        ToString(change.object), ": ", dots, " concurrent writes of ", bytes,
+        " bytes would stay at one place; the limit is ", limit, " (", name,
+        "). Writes that are not blind and have no token or id still work"));
+  };
+  if (dots > std::max(kLeafDotsMax, held.size())) {
+    return refuse(kLeafDotsMax, "kLeafDotsMax");
+  }
+  if (bytes > std::max(kLeafBytesMax, bytes_before)) {
+    return refuse(kLeafBytesMax, "kLeafBytesMax");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace dovetail::crdt

@@ -1,4 +1,4 @@
-// How many concurrent values may stay in one leaf. A write replaces only what
+// How many concurrent writes may stay in one leaf. A write replaces only what
 // it has observed, so writes with one old token would grow a row for ever.
 #ifndef DOVETAIL_CRDT_SIBLINGS_H_
 #define DOVETAIL_CRDT_SIBLINGS_H_
@@ -25,6 +25,12 @@ absl::Status CheckSiblings(Type leaf_type, const Leaf& held,
                            const std::vector<Dot>& replaced);
 // Whether a delta that was made without a look at the leaf needs that check.
 bool AddsSibling(Type leaf_type, const DeltaLeaf& change);
+
+// Before `change` is joined to `held`, whatever the type. A leaf that
+// concurrent writes have taken over a limit may still shrink, or stay as large.
+// Cost: O(dots of both). Errors: ResourceExhausted (kLeafDotsMax,
+// kLeafBytesMax).
+absl::Status CheckLeafRoom(const Leaf& held, const DeltaLeaf& change);
 
 }  // namespace dovetail::crdt
 

@@ -192,12 +192,16 @@ class Bender {
   void Bend(AskLeaves& it) { OneOf(it.leaves.first, it.leaves.end, it.prints); }
   void Bend(AskCuts& it) { OneOf(it.begin, it.ends, it.prints); }
   void Bend(AskRows& it) { OneOf(it.range.begin, it.range.end, it.prints); }
-  void Bend(RangeQuery& it) { OneOf(it.asks, it.salt, it.context_print); }
+  void Bend(RowSlice& it) { OneOf(it.row, it.number, it.last); }
+  void Bend(RangeQuery& it) {
+    OneOf(it.asks, it.salt, it.context_print, it.slice);
+  }
   void Bend(RangeRow& it) { OneOf(it.object, it.leaf); }
   void Bend(RangePart& it) { OneOf(it.differ, it.rows, it.rest, it.equal); }
   void Bend(RangeAnswer& it) {
     if (choices_.Flip()) return Bend(it.parts);
-    OneOf(it.status, it.context_same, it.context, it.ahead, it.abridged);
+    OneOf(it.status, it.context_same, it.context, it.ahead, it.abridged,
+          it.slice);
   }
   void Bend(RollQuestion& it) {
     OneOf(it.asker, it.call, it.again, it.ring, it.about);

@@ -54,7 +54,7 @@ ShardOptions OptionsOf(Choices& choices) {
   options.checkpoint_deltas = 1 + choices.Below(30);
   options.expiry_grace = absl::Seconds(1);
   options.scrub_rows_per_round = choices.Below(4);
-  if (choices.Flip()) options.range_chunk_bytes = 1;
+  if (choices.Flip()) options.range_chunk_bytes = options.range_slice_bytes = 1;
   if (choices.Flip()) options.sync_chunk_bytes = 1;
   if (choices.Flip()) {
     options.big_leaf_rows = 2;

@@ -81,6 +81,7 @@ target_link_libraries(dovetail_peer_schema
 add_library(dovetail_peer_codec STATIC
   wire/peer_codec.cc
   wire/peer_codec_decode.cc
+  wire/peer_estimate.cc
   wire/peer_hello.cc
   wire/peer_parts.cc
   wire/peer_rolls.cc

@@ -206,7 +206,7 @@ void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
   peer.knows = {hello.answers_rolls,  hello.answers_follows,
                 hello.knows_abridged, hello.knows_seals,
                 hello.knows_redis,    hello.knows_lists,
-                hello.knows_hll};
+                hello.knows_hll,      hello.knows_slices};
   peer.knows_rights = hello.knows_rights;
   UpdateUp(peer, "");
 }

@@ -103,6 +103,7 @@ add_library(dovetail_replica STATIC
   cluster/ring_plan.cc
   repair/roll_call.cc
   repair/roll_caller.cc
+  repair/row_slices.cc
   store/row_store.cc
   repair/scrub.cc
   requests/session_wait.cc

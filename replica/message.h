@@ -242,14 +242,24 @@ struct Forwarded {
   absl::StatusOr<std::variant<WriteReply, ReadReply>> reply;
 };
 
+// A part of a row that is too large for one answer (repair/row_slices.h). Only
+// to nodes that have said that they know it, and to those that have sent one.
+struct RowSlice {
+  uint64_t row = 0;     // names the row as it was when it was cut
+  uint32_t number = 0;  // from 0
+  bool last = false;    // in an answer
+  friend bool operator==(const RowSlice&, const RowSlice&) = default;
+};
+
 // Replica that lacks what is in no log any more → an owner that has it: "where
-// do we differ, and what do you hold there?" Nothing is remembered at the
-// receiver. Lost: asked again, there or elsewhere (range_sync.h).
+// do we differ, and what do you hold there?" Lost: asked again, there or
+// elsewhere (range_sync.h).
 struct RangeQuery {
   ReadTicket ticket;
   uint64_t salt = 0;           // of the prints
   uint64_t context_print = 0;  // of the context that the asker has of it
   std::vector<RangeAsk> asks;
+  std::optional<RowSlice> slice = std::nullopt;  // in the place of `asks`
 };
 
 // Owner → asker: the answers to the first of its questions, as many as fit in a
@@ -265,6 +275,9 @@ struct RangeAnswer {
   crdt::EventSet ahead = {};
   std::vector<RangePart> parts;
   std::optional<Abridgement> abridged = std::nullopt;
+  // Its last row has only the entries of this slice. Before the last slice it
+  // has nothing but that row.
+  std::optional<RowSlice> slice = std::nullopt;
 };
 
 // Who is over? RollQuestion and RollAnswer (roll_message.h) go to nodes alone

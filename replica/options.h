@@ -71,6 +71,11 @@ struct ShardOptions {
   // And so much memory for it in all partitions of a shard together.
   size_t superseded_shard_bytes_max = 32 << 20;
 
+  // Sessions, starts of edges and gaps in their numbers in the E of a
+  // partition; beyond it no operation with an id adds another. 400,000: at 20
+  // bytes each, the two sets of a summary fit a frame.
+  size_t session_intervals_max = 400'000;
+
   // What a shard may hold for owners that cannot be reached, in bytes of
   // deltas; beyond it, it stands in for nobody else (ResourceExhausted).
   // 256 MiB: about half an hour of 1,000 small writes a second.
@@ -136,6 +141,8 @@ struct ShardOptions {
 
   // Rows in one answer of a sync by ranges, in bytes. 64 KiB: as above.
   size_t range_chunk_bytes = 64 << 10;
+  // A larger row goes in slices of that size (row_slices.h). 1 MiB: one value.
+  size_t range_slice_bytes = 1 << 20;
 
   // Partitions that are brought up to date by ranges at once, in a shard. 4:
   // one more would only wait for the same disks.

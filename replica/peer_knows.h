@@ -18,10 +18,11 @@ struct PeerKnows {
   bool redis = false;     // strings, slots, CommandMessage
   bool lists = false;     // zsets, lists and their commands; publications
   bool hll = false;       // it, parcels, their commands; a connection's writes
+  bool slices = false;    // RowSlice
 
   // What a node of this release knows.
   static constexpr PeerKnows All() {
-    return {true, true, true, true, true, true, true};
+    return {true, true, true, true, true, true, true, true};
   }
 };
 

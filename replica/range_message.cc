@@ -370,12 +370,8 @@ absl::StatusOr<std::vector<RangePart>> DecodeRangeParts(
 }
 
 size_t BytesOf(const RangeRow& row) {
-  size_t bytes = row.object.bucket.size() + row.object.key.size() +
-                 row.path.bytes().size() + 12;
-  for (const auto& [dot, payload] : row.leaf.entries()) {
-    bytes += crdt::kDotBytesMax + crdt::PayloadBytesMax(payload);
-  }
-  return bytes;
+  return row.object.bucket.size() + row.object.key.size() +
+         row.path.bytes().size() + 12 + crdt::EntriesBytesMax(row.leaf);
 }
 
 size_t BytesOf(const RangeAsk& ask) {

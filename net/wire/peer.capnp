@@ -79,6 +79,8 @@ struct Hello {
   knowsHll @21 :Bool;
   # HOST:PORT for clients of Redis Cluster; empty if it takes none.
   redisAddress @22 :Text;
+  # It understands RowSlice.
+  knowsSlices @23 :Bool;
 }
 
 # What a client of Redis has published, for the subscribers at the receiver.
@@ -210,6 +212,7 @@ struct PeerMessage {
       contextPrint @57 :UInt64;
       asks @58 :Data;  # docs/formats.md, "sync by ranges"
       unused @64 :Bool;  # whether the rows had to be vouched for: all are
+      slice @115 :RowSlice;
     }
     rangeAnswer :group {
       ticket @59 :ReadTicket;
@@ -221,6 +224,7 @@ struct PeerMessage {
       parts @63 :Data;
       ahead @87 :Data;  # absent: none
       abridged @109 :Abridged;
+      slice @116 :RowSlice;
     }
     # These two only if the other's hello says that it knows them.
     rollQuestion :group {
@@ -265,6 +269,13 @@ struct Abridged {
   becomes @2 :UInt64;
   more @3 :Data;  # event sets, both
   gone @4 :Data;
+}
+
+# A part of a row that is too large for one answer (replica/message.h).
+struct RowSlice {
+  row @0 :UInt64;
+  number @1 :UInt32;
+  last @2 :Bool;
 }
 
 # Names one question of a roll call (replica/roll_message.h).

@@ -25,10 +25,6 @@ namespace {
 
 using replica::Message;
 
-// Structs and pointers of one message without its blobs; generous.
-constexpr size_t kMessageBytes = 256;
-constexpr size_t kPageLeafBytes = 64;
-constexpr size_t kListedBytes = 32;
 constexpr size_t kFrameOverheadBytes = 64;
 
 absl::StatusOr<std::string> ToFrame(capnp::MessageBuilder& message) {
@@ -177,6 +173,15 @@ void EncodeContext(const Answer& answer, Body& body) {
   out.Byte(crdt::kCodecVersion);
   context.superseded.AppendTo(out);
   body.setSupersededAt(AsData(bytes));
+}
+
+template <class Body>
+void EncodeSlice(const std::optional<replica::RowSlice>& slice, Body body) {
+  if (!slice) return;
+  auto out = body.initSlice();
+  out.setRow(slice->row);
+  out.setNumber(slice->number);
+  out.setLast(slice->last);
 }
 
 template <class Body>
@@ -333,6 +338,7 @@ struct BodyEncoder {
     body.setSalt(m.salt);
     body.setContextPrint(m.context_print);
     body.setAsks(AsData(replica::EncodeRangeAsks(m.asks)));
+    EncodeSlice(m.slice, body);
   }
   void operator()(const replica::RangeAnswer& m) {
     auto body = out.initRangeAnswer();
@@ -344,6 +350,7 @@ struct BodyEncoder {
     }
     if (!m.ahead.empty()) body.setAhead(AsData(m.ahead.Encode()));
     body.setParts(AsData(replica::EncodeRangeParts(m.parts)));
+    EncodeSlice(m.slice, body);
   }
   void operator()(const replica::RollQuestion& m) {
     EncodeRollQuestion(m, out.initRollQuestion());
@@ -373,147 +380,7 @@ struct BodyEncoder {
   }
 };
 
-size_t EstimateBytes(const crdt::EventSet& events) {
-  return 24 * events.interval_count() + 16 * events.actor_count() + 16;
-}
-
-size_t EstimateBytes(const crdt::Superseded& superseded) {
-  return EstimateBytes(superseded.dots()) + superseded.leaf_bytes() +
-         (crdt::kDotBytesMax + 4) * superseded.size();
-}
-
-size_t EstimateBytes(const std::optional<replica::Abridgement>& abridged) {
-  return abridged ? 64 + EstimateBytes(abridged->gone) : 0;
-}
-
-struct BlobBytes {
-  size_t operator()(const replica::BaseUnknown&) { return 0; }
-  size_t operator()(const replica::CommandMessage& m) { return m.bytes.size(); }
-  size_t operator()(const replica::Replicate& m) { return m.delta.size(); }
-  size_t operator()(const replica::Ack&) { return 0; }
-  size_t operator()(const replica::Refuse& m) {
-    return m.reason.message().size();
-  }
-  size_t operator()(const replica::Summary& m) {
-    return EstimateBytes(m.applied) + EstimateBytes(m.durable) +
-           EstimateBytes(m.seals) + EstimateBytes(m.abridged);
-  }
-  size_t operator()(const replica::SyncDeltas& m) {
-    size_t bytes = 0;
-    for (const std::string& delta : m.deltas) bytes += delta.size() + 16;
-    return bytes + EstimateBytes(m.unlogged);
-  }
-  size_t operator()(const replica::ReadQuery& m) {
-    size_t bytes = m.spec.object.bucket.size() + m.spec.object.key.size();
-    for (const auto& field : m.spec.fields) bytes += field.name.size() + 32;
-    if (m.spec.element) bytes += m.spec.element->size();
-    if (m.spec.after_element) bytes += m.spec.after_element->size();
-    if (m.spec.after_field) bytes += m.spec.after_field->name.size();
-    return bytes;
-  }
-  size_t operator()(const replica::ReadAnswer& m) {
-    size_t bytes = m.status.message().size() + m.page.end.bytes().size() +
-                   EstimateBytes(m.seals) + EstimateBytes(m.context.applied) +
-                   EstimateBytes(m.abridged) +
-                   EstimateBytes(m.context.superseded);
-    for (const auto& [path, leaf] : m.page.leaves.children()) {
-      bytes += path.bytes().size() + kPageLeafBytes;
-      for (const auto& [dot, payload] : leaf.entries()) {
-        bytes += 64;
-        if (const auto* value = std::get_if<crdt::Value>(&payload)) {
-          bytes += value->bytes.size();
-        } else if (const crdt::Stamped* stamped = crdt::StampedIn(payload)) {
-          bytes += stamped->bytes.size();
-        }
-      }
-    }
-    return bytes;
-  }
-  size_t operator()(const replica::ListQuery& m) {
-    size_t bytes = m.request.bucket.size() + m.request.prefix.size();
-    if (m.request.after) {
-      bytes += m.request.after->bucket.size() + m.request.after->key.size();
-    }
-    return bytes;
-  }
-  size_t operator()(const replica::ListAnswer& m) {
-    size_t bytes =
-        m.status.message().size() + m.unlisted.size() * sizeof(uint16_t);
-    for (const replica::Listed& object : m.objects) {
-      bytes += object.key.size() + kListedBytes;
-    }
-    return bytes;
-  }
-  size_t operator()(const replica::PresenceQuery& m) {
-    return m.object.bucket.size() + m.object.key.size() +
-           (m.session ? EstimateBytes(m.session->events) : 0);
-  }
-  size_t operator()(const replica::PresenceAnswer& m) {
-    return m.status.message().size();
-  }
-  size_t operator()(const replica::CoverQuery& m) {
-    return EstimateBytes(m.seen);
-  }
-  size_t operator()(const replica::CoverAnswer& m) {
-    return m.status.message().size();
-  }
-  size_t operator()(const replica::RollQuestion& m) {
-    return 16 * m.members.size() + 8 * m.about.size();
-  }
-  size_t operator()(const replica::RollAnswer& m) {
-    return EstimateBytes(m.events) + 8 * (m.alive.size() + m.of_members.size());
-  }
-  size_t operator()(const replica::FollowQuery& m) { return m.ask.size(); }
-  size_t operator()(const replica::FollowQueryAnswer& m) {
-    return m.status.message().size() + m.answer.size();
-  }
-  size_t operator()(const replica::Forward& m) {
-    const auto* write = std::get_if<replica::WriteRequest>(&m.body);
-    if (write == nullptr) return 0;
-    size_t bytes = 0;
-    for (const crdt::Operation& operation : write->operations) {
-      bytes += 256 + operation.object.key.size() + operation.value.size();
-      for (const std::string& element : operation.elements) {
-        bytes += 16 + element.size();
-      }
-      if (operation.observed) bytes += 128 * operation.observed->leaves.size();
-    }
-    return bytes;
-  }
-  size_t operator()(const replica::Forwarded& m) {
-    if (!m.reply.ok()) return m.reply.status().message().size();
-    const auto* read = std::get_if<replica::ReadReply>(&*m.reply);
-    if (read == nullptr) return 0;
-    size_t bytes = 0;
-    for (const std::string& value : read->result.view.values) {
-      bytes += 16 + value.size();
-    }
-    return bytes + 256 * read->result.view.fields.size();
-  }
-  size_t operator()(const replica::RangeQuery& m) {
-    size_t bytes = 64;
-    for (const replica::RangeAsk& ask : m.asks) {
-      bytes += replica::BytesOf(ask);
-    }
-    return bytes;
-  }
-  size_t operator()(const replica::RangeAnswer& m) {
-    size_t bytes = 64 + m.status.message().size() +
-                   EstimateBytes(m.context.applied) +
-                   EstimateBytes(m.abridged) +
-                   EstimateBytes(m.context.superseded) + EstimateBytes(m.ahead);
-    for (const replica::RangePart& part : m.parts) {
-      bytes += replica::BytesOf(part);
-    }
-    return bytes;
-  }
-};
-
 }  // namespace
-
-size_t EstimateBytes(const Message& message) {
-  return kMessageBytes + std::visit(BlobBytes{}, message.body);
-}
 
 std::string EncodeHello(const PeerHello& hello) {
   capnp::MallocMessageBuilder message(128);

@@ -238,6 +238,13 @@ absl::StatusOr<crdt::Context> DecodeContext(
   return context;
 }
 
+template <class Body>
+std::optional<replica::RowSlice> DecodeSlice(Body body) {
+  if (!body.hasSlice()) return std::nullopt;
+  const auto in = body.getSlice();
+  return replica::RowSlice{in.getRow(), in.getNumber(), in.getLast()};
+}
+
 absl::StatusOr<replica::RangeQuery> DecodeRangeQuery(
     peer_wire::PeerMessage::RangeQuery::Reader in) {
   replica::RangeQuery query;
@@ -246,6 +253,7 @@ absl::StatusOr<replica::RangeQuery> DecodeRangeQuery(
   query.context_print = in.getContextPrint();
   DOVETAIL_ASSIGN_OR_RETURN(query.asks,
                             replica::DecodeRangeAsks(AsView(in.getAsks())));
+  query.slice = DecodeSlice(in);
   return query;
 }
 
@@ -265,6 +273,7 @@ absl::StatusOr<replica::RangeAnswer> DecodeRangeAnswer(
   }
   DOVETAIL_ASSIGN_OR_RETURN(answer.parts,
                             replica::DecodeRangeParts(AsView(in.getParts())));
+  answer.slice = DecodeSlice(in);
   return answer;
 }
 

@@ -25,6 +25,7 @@ void EncodeHello(const PeerHello& hello, peer_wire::Hello::Builder out) {
   out.setKnowsRedis(hello.knows_redis);
   out.setKnowsLists(hello.knows_lists);
   out.setKnowsHll(hello.knows_hll);
+  out.setKnowsSlices(hello.knows_slices);
   out.setRedisAddress(AsText(hello.redis_address));
   out.setReplaces(hello.replaces);
   out.setKnowsRights(hello.knows_rights);
@@ -63,6 +64,7 @@ absl::StatusOr<PeerHello> DecodeHello(peer_wire::Hello::Reader in) {
   hello.knows_redis = in.getKnowsRedis();
   hello.knows_lists = in.getKnowsLists();
   hello.knows_hll = in.getKnowsHll();
+  hello.knows_slices = in.getKnowsSlices();
   DOVETAIL_ASSIGN_OR_RETURN(
       hello.redis_address,
       DecodeText(in.getRedisAddress(), "an address", kAddressBytesMax));

@@ -253,6 +253,7 @@ absl::Status Mirror::Apply(const crdt::Delta& delta, OwnEntries& own) {
         DOVETAIL_RETURN_IF_ERROR(
             crdt::CheckSiblings(type, held, leaf.superseded));
       }
+      DOVETAIL_RETURN_IF_ERROR(crdt::CheckLeafRoom(held, leaf));
       return JoinOwn(delta.events, leaf, held);
     };
     DOVETAIL_RETURN_IF_ERROR(rows_.Update(leaf.object, leaf.path, join));

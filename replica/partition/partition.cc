@@ -58,6 +58,11 @@ crdt::JoinResult JoinLeaf(crdt::Leaf& mine, const Known& known,
   return crdt::Join(mine, known, leaf.store, theirs);
 }
 
+// Others replace what is here, or extend the one entry of this process.
+bool MayLeaveUnseen(const crdt::Operation& operation) {
+  return operation.observed || operation.verb == crdt::Verb::kWriteBlind;
+}
+
 // Planted bugs in what a join has made of a leaf.
 void SpoilJoin(const crdt::DeltaLeaf& theirs, crdt::Leaf& joined) {
   if (theirs.store.empty() &&
@@ -351,6 +356,9 @@ absl::StatusOr<MutateOutcome> Partition::ApplyMinted(
         crdt::kDeltaBytesMax, " (kDeltaBytesMax)"));
   }
   DOVETAIL_RETURN_IF_ERROR(CheckTokenRoom(operations, *delta));
+  if (std::ranges::any_of(operations, MayLeaveUnseen)) {
+    DOVETAIL_RETURN_IF_ERROR(CheckLeafRoom(*delta));
+  }
   DOVETAIL_CHECK(delta->events.first == next_counter_);
   next_counter_ += delta->events.count;
   DOVETAIL_ASSIGN_OR_RETURN(const ApplyOutcome applied, Apply(*delta, encoded));

@@ -226,6 +226,8 @@ class Partition {
                          const crdt::DeltaLeaf& leaf, SumChanges& changes);
   bool IsOver(crdt::Dot entry) const;
   absl::Status DropPlanted(const crdt::Delta& delta, SumChanges& changes);
+  absl::Status CheckLeafRoom(const crdt::Delta& delta);
+  absl::Status CheckContextRoom(const crdt::DotRun& events) const;
   absl::Status CheckTokenRoom(absl::Span<const crdt::Operation> operations,
                               const crdt::Delta& delta) const;
   // A duplicate must be the delta that was applied, not another one under the

@@ -75,17 +75,50 @@ absl::Status Partition::CheckOnce(const crdt::Delta& delta) {
           absl::StrCat("the token names ", crdt::ToString(dot),
                        ", an event that has not happened"));
     }
+  }
+  DOVETAIL_RETURN_IF_ERROR(CheckContextRoom(delta.events));
+  return CheckLeafRoom(delta);
+}
+
+// For a delta that may have been made without a look at what is here.
+absl::Status Partition::CheckLeafRoom(const crdt::Delta& delta) {
+  const bool of_session = delta.events.actor != actor_;
+  for (const crdt::DeltaLeaf& leaf : delta.leaves) {
+    if (leaf.store.empty()) continue;
+    const absl::StatusOr<crdt::Leaf> held =
+        rows_.objects().Get(leaf.object, leaf.path);
+    if (!held.ok()) {
+      state_.Note(held.status());
+      return held.status();
+    }
     const crdt::Type type =
         crdt::LeafTypeOf(leaf.object.type, leaf.path.bytes());
-    if (!crdt::AddsSibling(type, leaf)) continue;
-    // As the mutators do, which see nothing of what is here.
-    DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf held,
-                              rows_.objects().Get(leaf.object, leaf.path));
-    absl::Status room = crdt::CheckSiblings(type, held, leaf.superseded);
-    DOVETAIL_MARK_IF("once: too many concurrent values", !room.ok());
-    DOVETAIL_RETURN_IF_ERROR(room);
+    // As the mutators do, which see nothing of what is here for a session.
+    if (of_session && crdt::AddsSibling(type, leaf)) {
+      absl::Status room = crdt::CheckSiblings(type, *held, leaf.superseded);
+      DOVETAIL_MARK_IF("once: too many concurrent values", !room.ok());
+      DOVETAIL_RETURN_IF_ERROR(room);
+    }
+    DOVETAIL_RETURN_IF_ERROR(crdt::CheckLeafRoom(*held, leaf));
   }
   return absl::OkStatus();
+}
+
+// Each session, and each gap in its numbers, stays in E for ever, and owners
+// that cannot tell each other their E are never repaired again.
+absl::Status Partition::CheckContextRoom(const crdt::DotRun& events) const {
+  const crdt::EventSet& applied = context().applied;
+  if (applied.client_interval_count() < options_.session_intervals_max ||
+      applied.Contains({events.actor, events.first - 1}) ||
+      applied.Contains({events.actor, events.last() + 1})) {
+    return absl::OkStatus();
+  }
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "partition ", Index(id_), " remembers ", applied.client_interval_count(),
+      " exactly-once sessions, starts of edges and gaps in their numbers; the "
+      "limit is ",
+      options_.session_intervals_max,
+      " (session_intervals_max). Writes without an id still work"));
 }
 
 // What a client names in tokens is remembered until it has happened. Whoever

@@ -5,6 +5,7 @@
 
 #include "crdt/hooks.h"
 #include "replica/repair/range_sync.h"
+#include "replica/splitmix.h"
 
 namespace dovetail::replica {
 namespace {
@@ -19,6 +20,8 @@ constexpr size_t kWaitingMax = 1024;
 // Who still waits has asked again within so many times its patience, however
 // long the way here is.
 constexpr int kPatiences = 2;
+// Between two slices the asker may wait for its pace, and the question here.
+constexpr absl::Duration kSlicesKept = absl::Minutes(1);
 // Less is not worth a timer.
 constexpr absl::Duration kShort = absl::Milliseconds(1);
 
@@ -73,6 +76,19 @@ void RangeSource::OnTimers(Now now) {
 void RangeSource::OnPeerDown(NodeId peer, Now /*now*/) {
   std::erase_if(waiting_, [&](const Waiting& it) { return it.from == peer; });
   std::erase_if(unsynced_, [&](const Unsynced& it) { return it.to == peer; });
+  std::erase_if(sliced_,
+                [&](const auto& it) { return it.first.first == peer; });
+}
+
+void RangeSource::OnTurnFailed(const FailedTurn& /*why*/) {
+  unsynced_.clear();
+  sliced_.clear();
+}
+
+void RangeSource::Round(Now now) {
+  std::erase_if(sliced_, [&](const auto& it) {
+    return now.steady - it.second.asked_at > kSlicesKept;
+  });
 }
 
 void RangeSource::SetDeadline(Now now) {
@@ -158,11 +174,12 @@ absl::Status RangeSource::MayTell(NodeId from, const Partition& partition,
 
 void RangeSource::Answer(NodeId from, PartitionId id, const RangeQuery& query,
                          Now now) {
+  if (query.slice) return AnswerSlice(from, id, query, now);
   Partition& partition = core_.Get(id);
   RangeAnswer answer;
   answer.ticket = query.ticket;
   answer.status = MayTell(from, partition, query);
-  size_t bytes = 0, rows = 0;
+  size_t bytes = 0;
   uint64_t rows_left = kRowsPerAnswer;
   uint64_t sum_rows = DOVETAIL_BUGGIFY("ranges: few rows are read for sums")
                           ? 3
@@ -182,7 +199,6 @@ void RangeSource::Answer(NodeId from, PartitionId id, const RangeQuery& query,
       break;
     }
     bytes += BytesOf(*part);
-    rows += part->rows.size();
     answer.parts.push_back(*std::move(part));
     if (DOVETAIL_BUGGIFY("ranges: one answer at a time")) break;
   }
@@ -198,8 +214,8 @@ void RangeSource::Answer(NodeId from, PartitionId id, const RangeQuery& query,
   } else {
     answer.parts.clear();
   }
-  core_.stats.range_bytes_sent += bytes;
-  pace_.Moved(rows, bytes, now.steady);
+  answer = SliceIfLarge(from, id, std::move(answer), now);
+  CountSent(answer, now);
   if (!answer.status.ok() ||
       partition.context().applied.IsSubsetOf(partition.log().durable()) ||
       DOVETAIL_MUTANT("ranges: answers before it is durable")) {
@@ -213,6 +229,52 @@ void RangeSource::Answer(NodeId from, PartitionId id, const RangeQuery& query,
   }
   core_.turn_synced = true;
   core_.Send(from, id, std::move(answer));
+}
+
+RangeAnswer RangeSource::SliceIfLarge(NodeId to, PartitionId id,
+                                      RangeAnswer answer, Now now) {
+  sliced_.erase({to, id});
+  const size_t slice_bytes = DOVETAIL_BUGGIFY("ranges: a slice for each entry")
+                                 ? 1
+                                 : core_.options.range_slice_bytes;
+  if (!core_.Knows(to).slices || !SlicedAnswer::IsNeeded(answer, slice_bytes)) {
+    return answer;
+  }
+  DOVETAIL_MARK("ranges: a row goes in slices");
+  const uint64_t row =
+      SplitMix(crdt::ActorBits(core_.identity.actor) + ++rows_sliced_).Next();
+  Sliced sliced{{std::move(answer), row, slice_bytes}, now.steady};
+  return sliced_.emplace(std::pair(to, id), std::move(sliced))
+      .first->second.answer.First();
+}
+
+// The first slice has waited for an fsync, and nobody knows the name of the row
+// before that.
+void RangeSource::AnswerSlice(NodeId from, PartitionId id,
+                              const RangeQuery& query, Now now) {
+  std::optional<RangeAnswer> answer;
+  const auto sliced = sliced_.find({from, id});
+  if (sliced != sliced_.end()) {
+    sliced->second.asked_at = now.steady;
+    answer = sliced->second.answer.Slice(*query.slice);
+    if (answer && answer->slice->last) sliced_.erase(sliced);
+  }
+  if (!answer) {
+    answer.emplace().ticket = query.ticket;
+    answer->status = absl::UnavailableError("the row is no longer kept");
+  }
+  CountSent(*answer, now);
+  core_.Send(from, id, *std::move(answer));
+}
+
+void RangeSource::CountSent(const RangeAnswer& answer, Now now) {
+  size_t bytes = 0, rows = 0;
+  for (const RangePart& part : answer.parts) {
+    bytes += BytesOf(part);
+    rows += part.rows.size();
+  }
+  core_.stats.range_bytes_sent += bytes;
+  pace_.Moved(rows, bytes, now.steady);
 }
 
 void RangeSource::OnFsynced() {

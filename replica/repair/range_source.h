@@ -1,5 +1,6 @@
 // Who is asked in a sync by ranges (range_sync.h): answers from what this node
-// holds in that turn, and remembers nothing about who asks.
+// holds in that turn, and remembers nothing about who asks but a row that goes
+// in slices (row_slices.h).
 //
 // What the asker takes for the truth is compared with the digest first: a row
 // that was lost here would be removed there. So an answer is about no more rows
@@ -26,9 +27,12 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
+#include <utility>
 #include <vector>
 
 #include "replica/measure/transfer_pace.h"
+#include "replica/repair/row_slices.h"
 #include "replica/repair/sync.h"
 #include "replica/shard_core.h"
 #include "replica/shard_part.h"
@@ -48,7 +52,9 @@ class RangeSource final : public ShardPart {
   void OnPeerDown(NodeId peer, Now now) override;
   // What was committed when the last fsync began is on stable storage.
   void OnFsynced();
-  void OnTurnFailed(const FailedTurn& /*why*/) override { unsynced_.clear(); }
+  void OnTurnFailed(const FailedTurn& why) override;
+  // Forgets slices that nobody asks for.
+  void Round(Now now) override;
   bool WaitsForFsync() const { return !unsynced_.empty(); }
   // What is asked meanwhile waits.
   absl::Duration next_deadline() const override { return ask_again_at_; }
@@ -74,6 +80,11 @@ class RangeSource final : public ShardPart {
     int fsyncs = 0;  // that have ended since
   };
 
+  struct Sliced {
+    SlicedAnswer answer;
+    absl::Duration asked_at;  // last
+  };
+
   bool MayAnswer(Now now) const;
   void SetDeadline(Now now);
   // Whether what is here is a part, and who asks can get more elsewhere.
@@ -82,6 +93,12 @@ class RangeSource final : public ShardPart {
                        const RangeQuery& query) const;
   void Answer(NodeId from, PartitionId partition, const RangeQuery& query,
               Now now);
+  void AnswerSlice(NodeId from, PartitionId partition, const RangeQuery& query,
+                   Now now);
+  // `answer`, or the first of its slices.
+  RangeAnswer SliceIfLarge(NodeId to, PartitionId partition, RangeAnswer answer,
+                           Now now);
+  void CountSent(const RangeAnswer& answer, Now now);
   // `ask`'s answer, or that to the front of it.
   absl::StatusOr<RangePart> PartOf(Partition& partition, const RangeAsk& ask,
                                    uint64_t salt, size_t bytes_max,
@@ -93,6 +110,8 @@ class RangeSource final : public ShardPart {
   std::deque<Waiting> waiting_;
   absl::Duration ask_again_at_ = absl::InfiniteDuration();
   std::vector<Unsynced> unsynced_;
+  std::map<std::pair<NodeId, PartitionId>, Sliced> sliced_;
+  uint64_t rows_sliced_ = 0;
 };
 
 }  // namespace dovetail::replica

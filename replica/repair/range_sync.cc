@@ -25,6 +25,8 @@ constexpr uint64_t kAheadRoundsMax = 30;
 constexpr uint64_t kLetGoRoundsMax = 10 * kAheadRoundsMax;
 // Rows that are read for one question, about: a few ms.
 constexpr size_t kPrintsPerQuery = 1024;
+// Keys that are named in it, about: one may take 200 KB.
+constexpr size_t kQueryBytesMax = 1 << 20;
 
 }  // namespace
 
@@ -190,6 +192,7 @@ void RangeSync::Open(NodeId source, PartitionId id, Now now,
 void RangeSync::Plan(Session& session, const Partition& partition) {
   session.todo.clear();
   session.asked.clear();
+  session.gathered = {};
   const uint32_t partitions = core_.placement.partitions();
   if (session.kind == Kind::kMend) {
     for (KeyRange& lost : partition.repair().progress().lost.All()) {
@@ -215,6 +218,13 @@ void RangeSync::Plan(Session& session, const Partition& partition) {
 
 void RangeSync::Ask(PartitionId id, Session& session, Now now) {
   Partition& partition = core_.Get(id);
+  session.deadline = now.steady + kPatience;
+  if (session.gathered.next()) {
+    RangeQuery query;
+    query.ticket = {core_.identity.actor, session.sequence};
+    query.slice = session.gathered.next();
+    return core_.Send(session.source, id, std::move(query));
+  }
   if (session.todo.empty()) return Finish(id);
   session.sequence = next_sequence_++;
   session.salt =
@@ -224,9 +234,9 @@ void RangeSync::Ask(PartitionId id, Session& session, Now now) {
   query.salt = session.salt;
   query.context_print = PrintOfContext(session.context);
   partition.repair().WatchAgain();
-  size_t prints = 0;
+  size_t prints = 0, bytes = 0;
   while (!session.todo.empty() && query.asks.size() < kRangePartsMax &&
-         prints < kPrintsPerQuery) {
+         prints < kPrintsPerQuery && bytes < kQueryBytesMax) {
     const Session::Todo todo = std::move(session.todo.front());
     session.todo.pop_front();
     uint8_t print_bytes = todo.print_bytes;
@@ -249,11 +259,11 @@ void RangeSync::Ask(PartitionId id, Session& session, Now now) {
                                todo.print_bytes});
     }
     prints += CostOf(*question);
+    bytes += BytesOf(question->ask);
     query.asks.push_back(question->ask);
     session.asked.push_back(*std::move(question));
     if (DOVETAIL_BUGGIFY("ranges: one question at a time")) break;
   }
-  session.deadline = now.steady + kPatience;
   core_.Send(session.source, id, std::move(query));
 }
 
@@ -267,7 +277,7 @@ void RangeSync::OnAnswer(NodeId from, PartitionId id, RangeAnswer answer,
   const auto it = sessions_.find(id);
   if (it == sessions_.end() || it->second.source != from ||
       answer.ticket != ReadTicket{core_.identity.actor, it->second.sequence} ||
-      it->second.asked.empty()) {
+      it->second.asked.empty() || !it->second.gathered.Awaits(answer)) {
     DOVETAIL_MARK("ranges: an answer that nobody waits for");
     return;
   }
@@ -282,6 +292,7 @@ void RangeSync::OnAnswer(NodeId from, PartitionId id, RangeAnswer answer,
     DOVETAIL_MARK("ranges: a source cannot answer");
     // Who is being filled may wait for this very node to be mended.
     if (session.kind == Kind::kMend && !core_.IsProbablyWhole(from, id) &&
+        !session.gathered.next() &&
         !DOVETAIL_MUTANT("mend: waits for who is being filled")) {
       DOVETAIL_MARK("mend: who is being filled gives nothing back");
       lacking_[id].insert(from);
@@ -292,6 +303,14 @@ void RangeSync::OnAnswer(NodeId from, PartitionId id, RangeAnswer answer,
     DOVETAIL_MARK("ranges: too much has changed since");
     return Resend(id, session, now);
   }
+  const absl::Duration next =
+      session.kind == Kind::kCatchUp ? Pace(id, answer, now) : now.steady;
+  session.failures = 0;
+  if (answer.slice && !session.gathered.Take(answer).ok()) {
+    ++core_.stats.corruptions;
+    return End(id);
+  }
+  if (session.gathered.next()) return AskInTime(id, session, next, now);
   if (!answer.context_same) session.context = std::move(answer.context);
   core_.touched.push_back(id);
   const absl::Status taken = Take(partition, session, answer);
@@ -302,9 +321,12 @@ void RangeSync::OnAnswer(NodeId from, PartitionId id, RangeAnswer answer,
   for (const RangePart& part : answer.parts) {
     for (const RangeRow& row : part.rows) core_.ReceiveStamps(row.leaf, now);
   }
-  session.failures = 0;
+  AskInTime(id, session, next, now);
+}
+
+void RangeSync::AskInTime(PartitionId id, Session& session, absl::Duration next,
+                          Now now) {
   if (session.kind != Kind::kCatchUp) return Ask(id, session, now);
-  const absl::Duration next = Pace(id, answer, now);
   // Less is not worth a timer.
   constexpr absl::Duration kShort = absl::Milliseconds(1);
   if (!paused_ && next <= now.steady + kShort) return Ask(id, session, now);
@@ -551,7 +573,8 @@ void RangeSync::OnTimers(Now now) {
       continue;
     }
     DOVETAIL_MARK("ranges: asked again");
-    Resend(id, session, now);
+    if (!session.gathered.next()) Plan(session, core_.Get(id));
+    Ask(id, session, now);
   }
 }
 

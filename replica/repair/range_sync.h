@@ -1,8 +1,8 @@
 // Bringing a replica up to date where the logs no longer reach: one that was
 // away too long, lost its disk, was set back to an old backup, or is new.
 //
-// The replica (B) asks one that has what it lacks (A), which remembers nothing
-// about it (range_source.h). B compares digest leaves from sums, eight ways at
+// The replica (B) asks one that has what it lacks (A), which need remember
+// nothing (range_source.h). B compares digest leaves from sums, eight ways at
 // a time, then rows within the leaves that differ; only rows that differ
 // travel. Each answer carries A's context of the same moment, and B joins row
 // by row:
@@ -42,6 +42,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "replica/measure/transfer_pace.h"
+#include "replica/repair/row_slices.h"
 #include "replica/shard_core.h"
 #include "replica/shard_part.h"
 
@@ -117,6 +118,7 @@ class RangeSync final : public ShardPart {
     std::vector<RangeQuestion> asked;
     uint64_t sequence = 0;
     uint64_t salt = 0;
+    GatheredRow gathered;  // of the answer to that
     // Of the last answer.
     crdt::Context context;
     // When to ask, or to ask again.
@@ -135,6 +137,9 @@ class RangeSync final : public ShardPart {
   void Plan(Session& session, const Partition& partition);
   void Ask(PartitionId partition, Session& session, Now now);
   void Resend(PartitionId partition, Session& session, Now now);
+  // Asks at once, or when the pace allows it: at `next`.
+  void AskInTime(PartitionId partition, Session& session, absl::Duration next,
+                 Now now);
   absl::Status Take(Partition& partition, Session& session,
                     const RangeAnswer& answer);
   absl::Status TakePart(Partition& partition, Session& session,

@@ -176,6 +176,16 @@ TEST_CASE("Peer codec: a sync by ranges comes back as it went") {
     CHECK(got.context == answer.context);
     CHECK(got.parts == answer.parts);
   }
+  SUBCASE("slices of a row") {
+    replica::RangeQuery query;
+    query.slice = {uint64_t{1} << 63, 3};
+    CHECK(std::get<replica::RangeQuery>(RoundTrip({p, query}).body).slice ==
+          query.slice);
+    replica::RangeAnswer answer;
+    answer.slice = {7, 3, true};
+    CHECK(std::get<replica::RangeAnswer>(RoundTrip({p, answer}).body).slice ==
+          answer.slice);
+  }
   SUBCASE("an answer whose context the asker has") {
     replica::RangeAnswer answer;
     answer.context_same = true;

@@ -43,6 +43,7 @@ real_test("nodes join an empty cluster and a full one, and one that moves is fou
           join_test.py)
 real_test("a backup brings back what was lost and nothing that was removed"
           backup_test.py)
+real_test("a row that is larger than a frame is repaired" large_row_test.py)
 real_test("an export comes back as it was" export_test.py)
 real_test("a cluster grows and shrinks under load and loses nothing" grow_test.py
           --load $<TARGET_FILE:region_load>)
