@@ -56,14 +56,11 @@ bool RetiresOnly(const crdt::Delta& delta) {
       });
 }
 
-// The time of a string may stand in its text, and go with that.
-bool TakesTime(const crdt::DeltaLeaf& leaf,
-               const std::vector<oracle::Oracle::Setting>& settings) {
-  return std::ranges::any_of(settings, [&](const auto& one) {
-    return std::ranges::any_of(leaf.superseded, [&](crdt::Dot dot) {
-      return crdt::ActorBits(dot.actor) == one.actor &&
-             dot.counter == one.counter;
-    });
+// A string has its text, and with it its time, among the entries of counters.
+bool TakesText(const crdt::DeltaLeaf& leaf, const oracle::Oracle& oracle) {
+  return std::ranges::any_of(leaf.superseded, [&](crdt::Dot dot) {
+    return oracle.WroteValue(ToOracle(leaf.object), crdt::ActorBits(dot.actor),
+                             dot.counter);
   });
 }
 
@@ -236,10 +233,9 @@ bool Checker::Attribute(const Reaped& reaped, bool in_time) {
   const auto delta = crdt::Delta::Decode(entry->delta);
   DOVETAIL_CHECK(delta.ok() && !delta->leaves.empty());
   const crdt::ObjectId& object = delta->leaves.front().object;
-  const auto settings =
-      OracleOf(reaped.partition)
-          .SettingsOf(ToOracle(object), ToOracle(reaped.before));
-  if (RetiresOnly(*delta) && !TakesTime(delta->leaves.front(), settings)) {
+  // Not by what the node had applied: its rows may be ahead of that.
+  if (RetiresOnly(*delta) &&
+      !TakesText(delta->leaves.front(), OracleOf(reaped.partition))) {
     OnRetired(reaped, *delta);
     return true;
   }

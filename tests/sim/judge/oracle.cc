@@ -193,4 +193,15 @@ bool Oracle::HasAllWritesOf(const Object& object, const Events& visible) const {
   return it == histories_.end() || it->second.IsWithin(visible);
 }
 
+bool Oracle::WroteValue(const Object& object, uint64_t actor,
+                        uint64_t counter) const {
+  const auto it = histories_.find(object);
+  if (it == histories_.end()) return false;
+  for (size_t id = 0; id < it->second.fact_count(); ++id) {
+    const Fact& fact = it->second.fact(id);
+    if (fact.actor == actor && fact.counter == counter) return true;
+  }
+  return false;
+}
+
 }  // namespace dovetail::oracle

@@ -129,6 +129,8 @@ class Oracle {
   // `visible` has all of them.
   size_t WritesOf(const Object& object) const;
   bool HasAllWritesOf(const Object& object, const Events& visible) const;
+  // Whether that event wrote something there that is no entry of a counter.
+  bool WroteValue(const Object& object, uint64_t actor, uint64_t counter) const;
   // The events of all writes recorded.
   const Events& AllEvents() const { return all_; }
 
