@@ -24,6 +24,9 @@ inline constexpr size_t kPathBytesMax =
 // Operations in one client call, and operations in one atomic batch.
 inline constexpr size_t kOperationsPerCallMax = 10'000;
 inline constexpr size_t kOperationsPerBatchMax = 1'000;
+// Dots that the operations of a batch go through, each time anew; a value
+// counts once more for each 256 bytes. No other request runs meanwhile.
+inline constexpr size_t kDotsPassedPerBatchMax = 4'000'000;
 // Elements in one `set add`/`remove`; also the observed dots that one delta
 // removes: clearing more is a series of deltas.
 inline constexpr size_t kElementsPerOperationMax = 1'000;

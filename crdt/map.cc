@@ -13,11 +13,20 @@ namespace {
 
 // Leaves half of a delta to what the estimate below does not see.
 constexpr size_t kClearBytesMax = kDeltaBytesMax / 2;
-// Of one counter, in one delta.
+// Of a counter whose reset no one delta holds.
 constexpr size_t kEntriesPerResetMax = 50'000;
 static_assert(kEntriesPerResetMax * (kDotBytesMax + 4 * kVarintBytesMax) +
                   kPathBytesMax <
               kDeltaBytesMax);
+
+bool FitsOneDelta(const ObjectId& object, const Path& path,
+                  const Removal& removal) {
+  constexpr size_t kLengthsBytes = 8 * kVarintBytesMax;
+  return object.bucket.size() + object.key.size() + path.bytes().size() +
+             kLengthsBytes + EntriesBytesMax(removal.store) +
+             kDotBytesMax * removal.superseded.size() <=
+         kDeltaBytesMax;
+}
 
 // As many of the entries that are still to be taken back as a delta holds.
 ObservedLeaf FirstToReset(const ObservedLeaf& leaf) {
@@ -63,13 +72,14 @@ absl::StatusOr<MutationOutcome> RemoveAll(DeltaBuilder& builder,
         last = path;
         DOVETAIL_MARK_IF("clear: a counter on the way is reset",
                          type == Type::kCounter);
+        Removal removal = RemovalOf(builder, type, leaf);
         // The next delta finds the rest there. A token would show it all again.
-        outcome.more = HasTallies(type) && !builder.operation().observed &&
-                       EntriesToReset(leaf) > kEntriesPerResetMax;
-        if (outcome.more) outcome.resume_after = resume_after;
-        Removal removal = outcome.more
-                              ? RemovalOf(builder, type, FirstToReset(leaf))
-                              : RemovalOf(builder, type, leaf);
+        if (HasTallies(type) && !builder.operation().observed &&
+            !FitsOneDelta(builder.operation().object, path, removal)) {
+          outcome.more = true;
+          outcome.resume_after = resume_after;
+          removal = RemovalOf(builder, type, FirstToReset(leaf));
+        }
         builder.Emit(path, std::move(removal.store),
                      std::move(removal.superseded));
         return !outcome.more;

@@ -69,6 +69,12 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Add(const Operation& operation,
   DOVETAIL_RETURN_IF_ERROR(Validate(operation));
   operation_ = &operation;
   DOVETAIL_RETURN_IF_ERROR(CheckTokenDots());
+  if (passed_ > kDotsPassedPerBatchMax) {
+    return absl::ResourceExhaustedError(absl::StrCat(
+        "the first ", operations_, " operations of the batch go through ",
+        passed_, " dots; the limit is ", kDotsPassedPerBatchMax,
+        " (kDotsPassedPerBatchMax): split the batch"));
+  }
   ++operations_;
   emitted_ = false;
   const Dot first_of_operation = next_;
@@ -190,8 +196,20 @@ Leaf DeltaBuilder::Working(Leaf leaf, const Pending& pending) {
   return leaf;
 }
 
+void DeltaBuilder::Pass(const Leaf& leaf) {
+  constexpr size_t kBytesPerDot = 256;
+  if (operations_ == 1) return;
+  passed_ += leaf.size() + EntriesBytesMax(leaf) / kBytesPerDot;
+}
+
+void DeltaBuilder::Pass(const Pending& pending) {
+  Pass(pending.store);
+  passed_ += pending.superseded.size();
+}
+
 absl::StatusOr<Leaf> DeltaBuilder::Read(const Path& path) {
   DOVETAIL_ASSIGN_OR_RETURN(Leaf leaf, state_.Get(operation_->object, path));
+  Pass(leaf);
   if (pending_.empty()) return leaf;
   const auto it = pending_.find({operation_->object, path});
   if (it == pending_.end()) return leaf;
@@ -263,11 +281,13 @@ absl::Status DeltaBuilder::ScanAll(
          ++it) {
       if (!in_range(it->first.second)) continue;
       DOVETAIL_MARK("batch: a leaf that only the batch knows of");
+      Pass(it->second);
       go_on = show(it->first.second, Working(Leaf(), it->second));
     }
   };
   DOVETAIL_RETURN_IF_ERROR(state_.Scan(
       object, prefix, after, [&](const Path& path, const Leaf& leaf) {
+        Pass(leaf);
         show_pending_before(&path);
         if (!go_on) return false;
         if (it != pending_.end() && it->first == LeafKey(object, path)) {
@@ -290,6 +310,7 @@ absl::StatusOr<bool> DeltaBuilder::TokenShows(const Path& path,
   Leaf held;
   if (type == Type::kRemoveSet) {
     DOVETAIL_ASSIGN_OR_RETURN(held, state_.Get(operation_->object, path));
+    Pass(held);
   }
   const auto changed = pending_.find({operation_->object, path});
   bool shown = false;
@@ -367,6 +388,7 @@ void DeltaBuilder::Emit(const Path& path, Leaf store,
     return;
   }
   bytes_ -= LeafBytesMax(path, pending.store, pending.superseded);
+  Pass(pending);
 
   // The delta's leaf is the join of what each operation says of it. Whatever
   // one of them wrote and the join has lost stays superseded.

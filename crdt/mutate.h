@@ -73,8 +73,9 @@ class DeltaBuilder {
   // (a batch fails whole).
   // Errors, beside those of Validate(operation) and of the state:
   // InvalidArgument for a token that names events not yet minted;
-  // ResourceExhausted over kDeltaBytesMax, kTallyMax or kSiblingsMax, and for a
-  // clear of more than kDotsPerClearDelta dots beside other operations.
+  // ResourceExhausted over kDeltaBytesMax, kTallyMax, kSiblingsMax or
+  // kDotsPassedPerBatchMax, and for a clear of more than kDotsPerClearDelta
+  // dots beside other operations.
   absl::StatusOr<MutationOutcome> Add(const Operation& operation,
                                       const Path& resume_after = Path());
 
@@ -130,6 +131,9 @@ class DeltaBuilder {
   // operation before has taken it away.
   absl::StatusOr<bool> TokenShows(const Path& path, const ObservedLeaf& leaf);
   size_t ObjectBytesIfNew(const LeafKey& key) const;
+  // What the operation has gone through, for kDotsPassedPerBatchMax.
+  void Pass(const Leaf& leaf);
+  void Pass(const Pending& pending);
   // What `pending` makes of `leaf`.
   static Leaf Working(Leaf leaf, const Pending& pending);
 
@@ -144,6 +148,7 @@ class DeltaBuilder {
   bool more_ = false;     // the only operation has to go on in another delta
   bool emitted_ = false;  // by the current operation
   size_t bytes_ = 0;      // upper bound of the encoded delta
+  size_t passed_ = 0;     // dots, by all operations but the first
   std::map<LeafKey, Pending> pending_;
 };
 

@@ -116,6 +116,7 @@ add_library(dovetail_replica STATIC
   measure/transfer_rates.cc
   requests/write_coordinator.cc
   repair/range_sync_progress.cc
+  repair/range_sync_take.cc
   partition/journal.cc
   store/subscribed_index.cc
   requests/follow_page.cc

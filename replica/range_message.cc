@@ -393,4 +393,16 @@ size_t BytesOf(const RangePart& part) {
   return bytes;
 }
 
+size_t BytesOf(const std::vector<RangePart>& parts) {
+  size_t bytes = 0;
+  for (const RangePart& part : parts) bytes += BytesOf(part);
+  return bytes;
+}
+
+size_t RowsIn(const std::vector<RangePart>& parts) {
+  size_t rows = 0;
+  for (const RangePart& part : parts) rows += part.rows.size();
+  return rows;
+}
+
 }  // namespace dovetail::replica

@@ -109,6 +109,8 @@ std::string EncodeRangeParts(const std::vector<RangePart>& parts);
 size_t BytesOf(const RangeAsk& ask);
 size_t BytesOf(const RangePart& part);
 size_t BytesOf(const RangeRow& row);
+size_t BytesOf(const std::vector<RangePart>& parts);
+size_t RowsIn(const std::vector<RangePart>& parts);
 // Errors: InvalidArgument; nothing that is not canonical is accepted.
 absl::StatusOr<std::vector<RangeAsk>> DecodeRangeAsks(absl::string_view bytes);
 absl::StatusOr<std::vector<RangePart>> DecodeRangeParts(

@@ -59,15 +59,8 @@ struct BlobBytes {
                    EstimateBytes(m.abridged) +
                    EstimateBytes(m.context.superseded);
     for (const auto& [path, leaf] : m.page.leaves.children()) {
-      bytes += path.bytes().size() + kPageLeafBytes;
-      for (const auto& [dot, payload] : leaf.entries()) {
-        bytes += 64;
-        if (const auto* value = std::get_if<crdt::Value>(&payload)) {
-          bytes += value->bytes.size();
-        } else if (const crdt::Stamped* stamped = crdt::StampedIn(payload)) {
-          bytes += stamped->bytes.size();
-        }
-      }
+      bytes +=
+          path.bytes().size() + kPageLeafBytes + crdt::EntriesBytesMax(leaf);
     }
     return bytes;
   }

@@ -54,8 +54,9 @@ absl::StatusOr<Partition::Expired> Partition::ExpiredIn(
   std::set<crdt::ObjectId> seen;
   for (const crdt::Operation& operation : operations) {
     // Each look decodes the row, which may be large.
-    if (operations.size() > 1 && !seen.insert(operation.object).second)
+    if (operations.size() > 1 && !seen.insert(operation.object).second) {
       continue;
+    }
     const absl::StatusOr<ObjectRows::Expiring> here =
         rows_.objects().ExpiryOf(operation.object);
     if (!here.ok()) {

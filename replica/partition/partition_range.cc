@@ -13,8 +13,7 @@
 namespace dovetail::replica {
 namespace {
 
-// What a row is remembered for while an answer is awaited; beyond it the answer
-// is thrown away.
+// Of rows that are remembered while an answer is awaited; one may be larger.
 constexpr size_t kWatchedBytesMax = 4 << 20;
 struct Nothing {
   bool Contains(crdt::Dot) const { return false; }
@@ -62,14 +61,16 @@ void PartitionRepair::StopWatching() {
   watching_ = false;
   watched_.clear();
   watched_bytes_ = 0;
+  watched_until_.reset();
 }
 
 absl::Status PartitionRepair::Watch(const ObjectKey& key,
                                     const crdt::ObjectId& object,
                                     const crdt::Path& path) {
-  if (!watching_ || watched_bytes_ > kWatchedBytesMax) return absl::OkStatus();
+  if (!watching_) return absl::OkStatus();
   std::string row_key = key.LeafKey(path);
-  if (watched_.contains(row_key) || progress_.done.Contains(row_key)) {
+  if (watched_.contains(row_key) || progress_.done.Contains(row_key) ||
+      (watched_until_ && row_key >= *watched_until_)) {
     return absl::OkStatus();
   }
   DOVETAIL_ASSIGN_OR_RETURN(crdt::Leaf before,
@@ -78,13 +79,14 @@ absl::Status PartitionRepair::Watch(const ObjectKey& key,
   watched_bytes_ += row_key.size() + BytesOf(row);
   DOVETAIL_MARK("ranges: a row changes while it is asked about");
   watched_.emplace(std::move(row_key), std::move(row));
+  while (watched_.size() > 1 &&
+         (watched_bytes_ > kWatchedBytesMax ||
+          DOVETAIL_BUGGIFY("ranges: few rows are remembered"))) {
+    auto last = watched_.extract(std::prev(watched_.end()));
+    watched_bytes_ -= last.key().size() + BytesOf(last.mapped());
+    watched_until_ = std::move(last.key());
+  }
   return absl::OkStatus();
-}
-
-bool PartitionRepair::watched_too_much() const {
-  return watched_bytes_ > kWatchedBytesMax ||
-         (DOVETAIL_BUGGIFY("ranges: an answer is thrown away") &&
-          !watched_.empty());
 }
 
 // Nobody else mints under this incarnation (as in Apply). What the source
@@ -117,7 +119,7 @@ absl::Status PartitionRepair::CheckRows(
 }
 
 absl::StatusOr<PartitionRepair::SourceRows> PartitionRepair::NamedRows(
-    const std::vector<RangeRow>& theirs,
+    const KeyRange& range, const std::vector<RangeRow>& theirs,
     const std::vector<std::string>& differ) const {
   SourceRows rows;
   for (const std::string& key : differ) {
@@ -126,7 +128,8 @@ absl::StatusOr<PartitionRepair::SourceRows> PartitionRepair::NamedRows(
                                crdt::Leaf()});
   }
   for (const RangeRow& row : theirs) {
-    rows.insert_or_assign(rows_.KeyOf(row.object).LeafKey(row.path), row);
+    std::string key = rows_.KeyOf(row.object).LeafKey(row.path);
+    if (BeforeEnd(key, range.end)) rows.insert_or_assign(std::move(key), row);
   }
   return rows;
 }
@@ -136,9 +139,8 @@ absl::Status PartitionRepair::JoinRange(const KeyRange& range,
                                         const std::vector<std::string>& differ,
                                         const crdt::Context& context) {
   DOVETAIL_CHECK(progress_.active);
-  DOVETAIL_RETURN_IF_ERROR(CheckRows(range, theirs));
   store_.KeepCache();
-  DOVETAIL_ASSIGN_OR_RETURN(SourceRows rows, NamedRows(theirs, differ));
+  DOVETAIL_ASSIGN_OR_RETURN(SourceRows rows, NamedRows(range, theirs, differ));
   // Of what it did not name it holds what this replica held when it asked.
   for (auto it = watched_.lower_bound(range.begin);
        it != watched_.end() && BeforeEnd(it->first, range.end); ++it) {
@@ -205,8 +207,8 @@ absl::Status PartitionRepair::JoinRow(const std::string& key,
 
 absl::Status PartitionRepair::UniteRange(const KeyRange& range,
                                          const std::vector<RangeRow>& theirs) {
-  DOVETAIL_RETURN_IF_ERROR(CheckRows(range, theirs));
-  DOVETAIL_ASSIGN_OR_RETURN(const SourceRows rows, NamedRows(theirs, {}));
+  DOVETAIL_ASSIGN_OR_RETURN(const SourceRows rows,
+                            NamedRows(range, theirs, {}));
   SumChanges changes;
   LiveDots live;
   store_.Mark();

@@ -221,14 +221,13 @@ absl::StatusOr<bool> PartitionRepair::MendRange(
     const std::vector<RangeRow>& theirs, const std::vector<std::string>& differ,
     const crdt::Context& context, bool accept_loss) {
   DOVETAIL_CHECK(progress_.mending);
-  DOVETAIL_RETURN_IF_ERROR(CheckRows(range, theirs));
   DOVETAIL_ASSIGN_OR_RETURN(const std::optional<Replay> replay,
                             ReplayOver(context, accept_loss));
   if (!replay) {
     DOVETAIL_MARK("mend: the source lacks what no log here has");
     return false;
   }
-  DOVETAIL_ASSIGN_OR_RETURN(SourceRows rows, NamedRows(theirs, differ));
+  DOVETAIL_ASSIGN_OR_RETURN(SourceRows rows, NamedRows(range, theirs, differ));
   // What only this replica's log has may be lost, too.
   for (auto it = replay->lower_bound(range.begin);
        it != replay->end() && BeforeEnd(it->first, range.end); ++it) {

@@ -91,15 +91,22 @@ class PartitionRepair {
   // still be told apart from "what it is now".
   void WatchAgain();
   void StopWatching();
-  // Too much has changed; the answer must not be used.
-  bool watched_too_much() const;
+  // If too much has changed: the row key from which on nothing is remembered,
+  // and the answer must not be used. It is behind the first row that changed.
+  const std::optional<std::string>& watched_until() const {
+    return watched_until_;
+  }
   // Call it before anything of an answer is used. Errors: DataLoss if no honest
   // source can have this context.
   absl::Status CheckSource(const crdt::Context& theirs) const;
+  // The same for its rows. Errors: InvalidArgument if one is not in `range`.
+  absl::Status CheckRows(const KeyRange& range,
+                         const std::vector<RangeRow>& rows) const;
   // Joins what a source holds of `range`, which must have been asked about
-  // since WatchAgain: `theirs`, and nothing of the rows `differ`, and else the
-  // same. `context` is the source's, of the same moment. On an error nothing
-  // of it is done. Errors: InvalidArgument, DataLoss as in Apply.
+  // since WatchAgain: `theirs` as far as they lie there, and nothing of the
+  // rows `differ`, and else the same. `context` is the source's, of the same
+  // moment. On an error nothing of it is done. Errors: InvalidArgument,
+  // DataLoss as in Apply.
   absl::Status JoinRange(const KeyRange& range,
                          const std::vector<RangeRow>& theirs,
                          const std::vector<std::string>& differ,
@@ -158,13 +165,11 @@ class PartitionRepair {
   const crdt::Context& context() const { return known_.get(); }
   // Writes the header, and what the indexes are to have, for what is there.
   void FitHeader(const std::string& header, const Remains& remains);
-  absl::Status CheckRows(const KeyRange& range,
-                         const std::vector<RangeRow>& rows) const;
-  // What a source holds of the rows that it named: `theirs`, and nothing of
-  // those at `differ` beyond them. By row key.
+  // What a source holds of the rows in `range` that it named: `theirs`, and
+  // nothing of those at `differ` beyond them. By row key.
   using SourceRows = std::map<std::string, RangeRow>;
   absl::StatusOr<SourceRows> NamedRows(
-      const std::vector<RangeRow>& theirs,
+      const KeyRange& range, const std::vector<RangeRow>& theirs,
       const std::vector<std::string>& differ) const;
   // What rows of a source show whose events may still have to come: known once
   // all of them are joined. A row's key, and a dot; borrows the keys.
@@ -216,6 +221,7 @@ class PartitionRepair {
   bool watching_ = false;
   std::map<std::string, RangeRow> watched_;
   size_t watched_bytes_ = 0;
+  std::optional<std::string> watched_until_;
 };
 
 }  // namespace dovetail::replica

@@ -137,20 +137,19 @@ bool RangeSource::AnotherIsBetter(NodeId from, PartitionId id) const {
   }
   // Nobody fills who owns it no longer, and who asks it knows why.
   if (!core_.IsOwner(id)) return false;
-  // Who has all that the whole have asks for what they lack, too.
-  if (sync_.HasAllOfWhole(from, id) &&
-      !DOVETAIL_MUTANT("ranges: sent to who has no more")) {
-    return false;
-  }
+  bool better = false;
   if (core_.placement.moves()) {
     const bool partial = core_.StandingOf(id) == Standing::kPartial &&
                          !core_.IsProbablyWhole(from, id);
-    return (filling || partial) && core_.AnotherIsWhole(id);
+    better = (filling || partial) && core_.AnotherIsWhole(id);
+  } else if (filling) {
+    better = std::ranges::any_of(core_.OtherOwners(id), [&](NodeId node) {
+      return core_.IsUp(node) && core_.IsProbablyWhole(node, id);
+    });
   }
-  const std::vector<NodeId> others = core_.OtherOwners(id);
-  return filling && std::any_of(others.begin(), others.end(), [&](NodeId node) {
-           return core_.IsUp(node) && core_.IsProbablyWhole(node, id);
-         });
+  // Who has all that the whole have asks for what they lack, too.
+  return better && (!sync_.HasAllOfWhole(from, id) ||
+                    DOVETAIL_MUTANT("ranges: sent to who has no more"));
 }
 
 absl::Status RangeSource::MayTell(NodeId from, const Partition& partition,
@@ -268,13 +267,9 @@ void RangeSource::AnswerSlice(NodeId from, PartitionId id,
 }
 
 void RangeSource::CountSent(const RangeAnswer& answer, Now now) {
-  size_t bytes = 0, rows = 0;
-  for (const RangePart& part : answer.parts) {
-    bytes += BytesOf(part);
-    rows += part.rows.size();
-  }
+  const size_t bytes = BytesOf(answer.parts);
   core_.stats.range_bytes_sent += bytes;
-  pace_.Moved(rows, bytes, now.steady);
+  pace_.Moved(RowsIn(answer.parts), bytes, now.steady);
 }
 
 void RangeSource::OnFsynced() {

@@ -19,7 +19,9 @@
 //                 that A has seen removed would come back there for ever.
 //   Answers       are about the rows as they were asked about. A row that has
 //                 changed since is joined with what it was then, where A says
-//                 "the same", and with what A has, where it does not.
+//                 "the same", and with what A has, where it does not. If too
+//                 much has changed to be remembered, an answer counts for the
+//                 first of these rows alone, so that writes hold nothing up.
 //
 // A may change between two answers, restart, or be replaced by another source:
 // rows then show more events than B claims in the end (RangeProgress::ahead);
@@ -136,7 +138,6 @@ class RangeSync final : public ShardPart {
             const std::optional<std::string>& until, Kind kind);
   void Plan(Session& session, const Partition& partition);
   void Ask(PartitionId partition, Session& session, Now now);
-  void Resend(PartitionId partition, Session& session, Now now);
   // Asks at once, or when the pace allows it: at `next`.
   void AskInTime(PartitionId partition, Session& session, absl::Duration next,
                  Now now);
@@ -146,8 +147,12 @@ class RangeSync final : public ShardPart {
                         const RangeQuestion& question, const RangePart& part);
   absl::Status TakeRows(Partition& partition, Session& session,
                         const RangeQuestion& question, const RangePart& part);
-  absl::Status TakeEqual(Partition& partition, const Session& session,
-                         const KeyRange& range);
+  absl::Status TakeEqual(Partition& partition, Session& session,
+                         KeyRange range);
+  // Leaves of `range` what an answer can be used for; the rest is asked about
+  // again. False: nothing is left.
+  bool CutToWatched(const Partition& partition, Session& session,
+                    KeyRange& range);
   // Counts what came, and returns when the next question may be asked.
   absl::Duration Pace(PartitionId partition, const RangeAnswer& answer,
                       Now now);

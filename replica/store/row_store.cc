@@ -136,8 +136,9 @@ void RowStore::NoteAbsent(absl::string_view note_key, crdt::TypeBits absent) {
 
 // Before the commit, and whatever becomes of that: to know less does no harm.
 void RowStore::ForgetAbsence(absl::string_view key) {
-  if (!notes_absence_ || key.size() < kRowKeyBytesMin || key.back() != 0)
+  if (!notes_absence_ || key.size() < kRowKeyBytesMin || key.back() != 0) {
     return;
+  }
   std::string note_key(key);
   const std::optional<crdt::Type> type = crdt::TypeFromByte(
       static_cast<uint8_t>(std::exchange(TypeIn(note_key), 0)));

@@ -70,6 +70,32 @@ void CrowdAndWipe(Cluster& cluster, int values, size_t bytes) {
   REQUIRE(cluster.Start(2).ok());
 }
 
+// More than an asker remembers of rows that change.
+void WriteLargeRows(Cluster& cluster) {
+  for (int i = 0; i < 6; ++i) {
+    const std::string value(crdt::kValueBytesMax, 'x');
+    REQUIRE(cluster.Write(0, WriteTo(absl::StrCat("large", i), value)).ok());
+  }
+}
+
+// A counter to which so many sessions have added 1.
+void CrowdCounter(Cluster& cluster, uint64_t writers) {
+  constexpr uint64_t kPerDelta = 10'000;
+  crdt::Delta delta;
+  const crdt::ActorId writer = crdt::MakeActorId(crdt::ActorKind::kSession, 1);
+  for (uint64_t first = 1; first <= writers; first += delta.events.count) {
+    delta.events = {writer, first, std::min(kPerDelta, writers + 1 - first)};
+    delta.leaves = {{Count("c", 1).object, {}, {}, {}}};
+    for (uint64_t i = first; i <= delta.events.last(); ++i) {
+      delta.leaves[0].store.Append({writer, i}, crdt::Tally{.added = 1});
+    }
+    cluster.network().push_back(
+        {NodeId{1}, NodeId{0}, {PartitionId{0}, Replicate{delta.Encode()}}});
+    cluster.DeliverAll();
+  }
+  REQUIRE(cluster.Show(0, Type::kCounter, "c") == absl::StrCat(writers));
+}
+
 // Delivers for half a minute, but what `meddle` returns false for.
 void RunMeddling(Cluster& cluster,
                  const std::function<bool(Message&)>& meddle) {
@@ -86,7 +112,7 @@ void RunMeddling(Cluster& cluster,
 }
 
 // Its answer was over the limit of a frame, and was dropped again and again.
-TEST_CASE("Crowded leaf: a row of any size gets to an empty disk") {
+TEST_CASE("Crowded leaf: a row that no frame holds gets to an empty disk") {
   Cluster cluster(3);
   CrowdAndWipe(cluster, 7, crdt::kValueBytesMax);
   size_t largest = 0;
@@ -227,23 +253,111 @@ TEST_CASE("Crowded leaf: a page ends by what its leaves hold") {
 // One delta had to hold them all, so it could be neither reset nor deleted.
 TEST_CASE("Crowded leaf: a counter of 120,000 writers is reset") {
   Cluster cluster(2);
-  crdt::Delta delta;
-  const crdt::ActorId writer = crdt::MakeActorId(crdt::ActorKind::kSession, 1);
-  for (uint64_t first = 1; first <= 120'000; first += 10'000) {
-    delta.events = {writer, first, 10'000};
-    delta.leaves = {{Count("c", 1).object, {}, {}, {}}};
-    for (uint64_t i = first; i < first + 10'000; ++i) {
-      delta.leaves[0].store.Append({writer, i}, crdt::Tally{.added = 1});
-    }
-    cluster.network().push_back(
-        {NodeId{1}, NodeId{0}, {PartitionId{0}, Replicate{delta.Encode()}}});
-    cluster.DeliverAll();
-  }
-  REQUIRE(cluster.Show(0, Type::kCounter, "c") == "120000");
+  CrowdCounter(cluster, 120'000);
   const RequestId reset =
       cluster.Begin(0, {Op(Type::kCounter, Verb::kReset, "c")});
   CHECK(Outcome(cluster, reset) == absl::OkStatus());
   CHECK(cluster.Show(0, Type::kCounter, "c") == "0");
+}
+
+TEST_CASE("Crowded leaf: a reset that one delta holds may be in a batch") {
+  Cluster cluster(2);
+  CrowdCounter(cluster, 54'000);
+  const RequestId batch = cluster.Begin(
+      0, {Op(Type::kCounter, Verb::kReset, "c"), AddTo("k", {"e"})});
+  CHECK(Outcome(cluster, batch) == absl::OkStatus());
+  CHECK(cluster.Show(0, Type::kCounter, "c") == "0");
+}
+
+// No other request runs meanwhile: these took seconds.
+TEST_CASE("Crowded leaf: a batch cannot go through it again and again") {
+  Cluster cluster(2);
+  std::vector<crdt::Operation> batch(crdt::kOperationsPerBatchMax,
+                                     Count("c", 1));
+  SUBCASE("additions") { CrowdCounter(cluster, 50'000); }
+  SUBCASE("times to live") {
+    CrowdCounter(cluster, 50'000);
+    for (crdt::Operation& operation : batch) {
+      operation.verb = Verb::kExpireIn;
+      operation.amount = 60'000;
+    }
+  }
+  SUBCASE("large values") {
+    for (int i = 0; i < 11; ++i) {
+      REQUIRE(cluster.Write(0, BlindWrite(crdt::kValueBytesMax, 'x')).ok());
+    }
+    batch.assign(batch.size(), Op(Type::kMultiValue, Verb::kWrite, "k"));
+  }
+  SUBCASE("what a token has named") {
+    batch.assign(batch.size(), SeeingNothing(AddTo("k", {"e"})));
+    const crdt::ActorId other = cluster.actor(1);
+    auto& named = batch[0].observed->leaves[crdt::Path().Element("e")].dots;
+    for (uint64_t i = 1; i <= 9'000; ++i) named.push_back({other, i});
+  }
+  const crdt::Context before = cluster.at(0).ContextOf(PartitionId{0});
+  CHECK(RefusedBy(Outcome(cluster, cluster.Begin(0, batch)),
+                  "kDotsPassedPerBatchMax"));
+  CHECK(cluster.at(0).ContextOf(PartitionId{0}) == before);
+  batch.resize(20);
+  CHECK(Outcome(cluster, cluster.Begin(0, batch)) == absl::OkStatus());
+}
+
+TEST_CASE("Crowded leaf: a whole batch adds to a counter of 3,000 writers") {
+  Cluster cluster(2);
+  CrowdCounter(cluster, 3'000);
+  const std::vector<crdt::Operation> batch(crdt::kOperationsPerBatchMax,
+                                           Count("c", 1));
+  CHECK(Outcome(cluster, cluster.Begin(0, batch)) == absl::OkStatus());
+  CHECK(cluster.Show(0, Type::kCounter, "c") == "4000");
+}
+
+// The asker threw each answer away, since too much had changed meanwhile.
+TEST_CASE("Large rows: writing them without a pause holds up no repair") {
+  Cluster cluster(3);
+  WriteLargeRows(cluster);
+  for (int i = 0; i < 50; ++i) {
+    REQUIRE(cluster.Write(0, WriteTo(absl::StrCat("small", i), "v")).ok());
+  }
+  REQUIRE(cluster.Settle(200).has_value());
+  cluster.Crash(2);
+  cluster.disk(2).Wipe();
+  REQUIRE(cluster.Start(2).ok());
+  constexpr int kQuestionsMax = 40;
+  int questions = 0;
+  RunMeddling(cluster, [&](const Message& message) {
+    if (std::holds_alternative<RangeQuery>(message.body) &&
+        ++questions < kQuestionsMax) {
+      WriteLargeRows(cluster);
+    }
+    return true;
+  });
+  CHECK(questions < kQuestionsMax);
+  CHECK(cluster.Differences() == "");
+}
+
+TEST_CASE("Large rows: what came and went behind them stays gone") {
+  Cluster cluster(3);
+  WriteLargeRows(cluster);
+  REQUIRE(cluster.Settle(200).has_value());
+  cluster.StartRanges(2, 0);
+  const auto is_question = [](const Cluster::InFlight& it) {
+    return std::holds_alternative<RangeQuery>(it.message.body);
+  };
+  const auto question = *std::ranges::find_if(cluster.network(), is_question);
+  cluster.network().clear();
+  WriteLargeRows(cluster);
+  constexpr int kSets = 50;
+  for (int i = 0; i < kSets; ++i) {
+    REQUIRE(cluster.Write(0, AddTo(absl::StrCat("set", i), {"e"})).ok());
+  }
+  cluster.DeliverAll();
+  for (int i = 0; i < kSets; ++i) {
+    REQUIRE(cluster.Write(0, RemoveFrom(absl::StrCat("set", i), {"e"})).ok());
+  }
+  // The asker hears of the removals by the answer alone.
+  cluster.network() = {question};
+  RunMeddling(cluster, [](const Message&) { return true; });
+  CHECK(cluster.Differences() == "");
 }
 
 TEST_CASE("Crowded context: sessions and their gaps have an end") {
