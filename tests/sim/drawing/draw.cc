@@ -55,6 +55,9 @@ void DrawEdges(Plan& plan) {
   Stream chance(plan.seed, "devices");
   if (!chance.OneIn(3)) return;
   plan.options.edges = chance.Between(1, 3);
+  if (Stream lying(plan.seed, "lying device"); lying.OneIn(3)) {
+    plan.options.device_lies_permille = lying.LogBetween(2, 60);
+  }
   if (chance.OneIn(3)) {
     plan.options.journal_bytes_max = chance.LogBetween(1'000, 50'000);
   }

@@ -1,13 +1,17 @@
 #include "tests/sim/drawing/liars.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "crdt/check.h"
 #include "crdt/context.h"
+#include "crdt/limits.h"
 #include "crdt/path.h"
+#include "replica/follow_message.h"
 #include "replica/hash.h"
 
 namespace dovetail::sim {
@@ -23,6 +27,8 @@ constexpr const char* kBucket = "lies";
 constexpr const char* kKeys = "lie";
 constexpr uint32_t kKeyCount = 8;
 constexpr int64_t kPauseUs = 20'000;
+// The link of the device; those of honest ones count from 1.
+constexpr uint64_t kFollower = uint64_t{1} << 40;
 
 // An event of somebody else, as the node `at` knows of it.
 Dot AnyDot(SimCluster& cluster, uint32_t at, PartitionId partition,
@@ -56,17 +62,9 @@ Dot AnyDot(SimCluster& cluster, uint32_t at, PartitionId partition,
   return {run.actor, run.first + chance.Below(run.count)};
 }
 
-}  // namespace
-
-bool Liars::IsTheirs(const crdt::ObjectId& object) {
-  return object.bucket == kBucket;
-}
-
-void Liars::LieAny(SimCluster& cluster, Stream& chance) {
-  // A lie makes turns, and turns make lies.
-  if (cluster.now_us() < not_before_us_) return;
-  not_before_us_ = cluster.now_us() + kPauseUs;
-  const uint32_t node = chance.Below32(cluster.size());
+// Nullopt if the node does not run.
+std::optional<crdt::Operation> AnyLie(SimCluster& cluster, uint32_t node,
+                                      Stream& chance) {
   crdt::Operation operation;
   operation.object = {kBucket, absl::StrCat(kKeys, chance.Below(kKeyCount)),
                       Type::kCounter};
@@ -85,7 +83,7 @@ void Liars::LieAny(SimCluster& cluster, Stream& chance) {
     operation.object.type = Type::kString;
   }
   operation.verb = crdt::Verb::kDelete;
-  if (!cluster.node(node).running()) return;
+  if (!cluster.node(node).running()) return std::nullopt;
   const PartitionId partition = replica::PartitionOf(
       operation.object.bucket, operation.object.key, cluster.partitions());
   // Some leave their keys to be written, so that there is something beside.
@@ -116,12 +114,103 @@ void Liars::LieAny(SimCluster& cluster, Stream& chance) {
     }
     operation.observed = std::move(token);
   }
+  return operation;
+}
+
+// Some of what `node` has, or all, and some that it has not.
+crdt::EventSet AnyEvents(SimCluster& cluster, uint32_t node,
+                         PartitionId partition, Stream& chance) {
+  crdt::EventSet events;
+  if (chance.Half()) {
+    events = cluster.ShardOf(node, partition).ContextOf(partition).applied;
+  }
+  for (uint64_t left = chance.Below(4); left > 0; --left) {
+    const Dot dot = AnyDot(cluster, node, partition, chance);
+    events.InsertRun(
+        {dot.actor, dot.counter, chance.OneIn(8) ? uint64_t{1} << 50 : 1});
+  }
+  return events;
+}
+
+}  // namespace
+
+bool Liars::IsTheirs(const crdt::ObjectId& object) {
+  return object.bucket == kBucket;
+}
+
+bool Liars::IsDue(const SimCluster& cluster, int64_t& not_before_us) {
+  if (cluster.now_us() < not_before_us) return false;
+  not_before_us = cluster.now_us() + kPauseUs;
+  return true;
+}
+
+void Liars::LieAny(SimCluster& cluster, Stream& chance) {
+  if (!IsDue(cluster, not_before_us_)) return;
+  const uint32_t node = chance.Below32(cluster.size());
+  std::optional<crdt::Operation> lie = AnyLie(cluster, node, chance);
+  if (lie) Write(cluster, node, {{*std::move(lie)}, {}, {}});
+}
+
+void Liars::LieAsDevice(SimCluster& cluster, Stream& chance) {
+  if (!IsDue(cluster, device_not_before_us_)) return;
+  const uint32_t node = chance.Below32(cluster.size());
+  if (!cluster.node(node).running()) return;
+  if (chance.OneIn(3)) return Follow(cluster, node, chance);
+  if (uploaded_.empty() || !chance.OneIn(4)) {
+    return Upload(cluster, node, chance);
+  }
+  Write(cluster, node, chance.Pick(uploaded_));
+}
+
+void Liars::Upload(SimCluster& cluster, uint32_t node, Stream& chance) {
+  // Near to each other, so that its tokens name events of its own to come. Each
+  // lie takes one event.
+  const Dot first{
+      crdt::MakeActorId(crdt::ActorKind::kSession, 0x11E + chance.Below(2)),
+      1 + chance.Below(8 + 2 * ids_.size())};
+  if (!ids_.insert(first).second) return;
+  const uint64_t wall_ms = cluster.node(node).clock.WallMs(cluster.now_us());
+  const crdt::Timestamp stamp{
+      chance.Pick<uint64_t>({1, wall_ms, wall_ms, crdt::kExpiresMsMax}), 0};
+  uploaded_.push_back(
+      {{*AnyLie(cluster, node, chance)}, crdt::OperationId{first, stamp}, {}});
+  Write(cluster, node, uploaded_.back());
+}
+
+void Liars::Follow(SimCluster& cluster, uint32_t node, Stream& chance) {
+  replica::FollowAsk ask;
+  ask.subscriptions = {{"b", ""}};
+  ask.lead =
+      PartitionId{static_cast<uint16_t>(chance.Below32(cluster.partitions()))};
+  replica::FollowAsk::Part& part = ask.parts.emplace_back();
+  part.partition = ask.lead;
+  if (chance.OneIn(4)) {
+    ask.journal = 1 + chance.Below(4);
+    part.position = 1 + chance.Below(1000);
+  } else {
+    part.shown = AnyEvents(cluster, node, ask.lead, chance);
+    part.unseen =
+        part.shown.Intersect(AnyEvents(cluster, node, ask.lead, chance));
+  }
+  ask.attempt = chance.Below(4);
+  ask.wait = chance.Half() ? absl::ZeroDuration() : absl::Seconds(1);
+  ask.names_only = chance.OneIn(4);
+  if (!ask.names_only && chance.OneIn(3)) ask.compare.emplace();
+  // Only what a node can decode gets to a shard.
+  auto decoded = replica::FollowAsk::Decode(ask.Encode());
+  DOVETAIL_CHECK(decoded.ok());
+  cluster.Follow(node, {replica::RequestId{next_request_++}, kFollower,
+                        *std::move(decoded)});
+}
+
+void Liars::Write(SimCluster& cluster, uint32_t node,
+                  replica::WriteRequest write) {
   replica::ClientRequest request;
   request.id = replica::RequestId{next_request_++};
   request.options.write = replica::Level::Count(1);
   request.options.here = true;
   request.options.timeout = absl::Seconds(2);
-  request.body = replica::WriteRequest{{std::move(operation)}, {}, {}};
+  request.body = std::move(write);
   cluster.Submit(node, std::move(request));
 }
 

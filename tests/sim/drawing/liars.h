@@ -4,10 +4,17 @@
 // ever make. Whatever they say, everybody else must see what they would have
 // seen without them: the oracle is not told of it. Only their own keys are not
 // judged, but for being the same on all nodes.
+//
+// A device that lies sends the same under ids: in any order and with gaps, with
+// any time, again and again and at any node. And it follows what others write
+// with cursors that it has made up. It never uses a number for two operations,
+// after which replicas may differ (docs/semantics.md).
 #ifndef DOVETAIL_TESTS_SIM_DRAWING_LIARS_H_
 #define DOVETAIL_TESTS_SIM_DRAWING_LIARS_H_
 
 #include <cstdint>
+#include <set>
+#include <vector>
 
 #include "crdt/dot.h"
 #include "crdt/operation.h"
@@ -21,6 +28,7 @@ class Liars {
  public:
   // One of them tells a random node something.
   void LieAny(SimCluster& cluster, Stream& chance);
+  void LieAsDevice(SimCluster& cluster, Stream& chance);
 
   // Their requests have numbers of their own.
   static bool IsLiars(replica::RequestId id) {
@@ -32,7 +40,16 @@ class Liars {
  private:
   static constexpr uint64_t kFirstRequest = uint64_t{1} << 59;
 
+  // Whether it is time for another: a lie makes turns, and turns make lies.
+  static bool IsDue(const SimCluster& cluster, int64_t& not_before_us);
+  void Write(SimCluster& cluster, uint32_t node, replica::WriteRequest write);
+  void Upload(SimCluster& cluster, uint32_t node, Stream& chance);
+  void Follow(SimCluster& cluster, uint32_t node, Stream& chance);
+
   int64_t not_before_us_ = 0;
+  int64_t device_not_before_us_ = 0;
+  std::vector<replica::WriteRequest> uploaded_;
+  std::set<crdt::Dot> ids_;  // of these
   uint64_t next_request_ = kFirstRequest;
 };
 

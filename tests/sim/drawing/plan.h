@@ -106,6 +106,7 @@ struct PlanOptions {
   int64_t superseded_dots_max = 10'000;
   // Devices that sync with the cluster (sim_edges.h), and what helps them.
   int64_t edges = 0;
+  int64_t device_lies_permille = 0;  // as lies_permille; only beside devices
   int64_t journal_bytes_max = 16 << 20;
   int64_t abridged_intervals_min = 64;
   int64_t seal_intervals_min = 128;
@@ -121,6 +122,10 @@ struct PlanOptions {
   int64_t core = 0;
   friend bool operator==(const PlanOptions&, const PlanOptions&) = default;
 };
+
+inline bool HasLies(const PlanOptions& options) {
+  return options.lies_permille > 0 || options.device_lies_permille > 0;
+}
 
 // The time that membership takes in addition, to take back what it held of
 // nodes that were cut off.

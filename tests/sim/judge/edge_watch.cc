@@ -216,7 +216,7 @@ void EdgeWatch::ReadAnewWhatWasDamaged(Device& device) const {
 std::string EdgeWatch::Lacks(Device& device) const {
   // Lies may have taken the room for a removal of what was lost.
   if (device.counts().writes() + device.counts().last_words > 0 &&
-      plan_.options.lies_permille == 0) {
+      !HasLies(plan_.options)) {
     return absl::StrCat("cannot send: ", device.uploader->trouble().ToString());
   }
   if (device.downloader->NextWork() < absl::InfiniteDuration()) return "works";

@@ -233,7 +233,7 @@ void Checker::CheckReplicas() {
       return true;
     });
     // What lies have named may never happen.
-    if (!losses_ && node_missing && plan_.options.lies_permille == 0) {
+    if (!losses_ && node_missing && !HasLies(plan_.options)) {
       return OnViolation(absl::StrCat(
           "partition ", p, ": X is not empty although nothing was lost"));
     }

@@ -40,7 +40,8 @@ class Simulation {
         listings_(plan.seed, "listings"),
         sessions_(plan.seed, "sessions"),
         quorums_(plan.seed, "quorums"),
-        lies_(plan.seed, "lies") {
+        lies_(plan.seed, "lies"),
+        device_lies_(plan.seed, "lies of a device") {
     checker_.Attach(cluster_);
   }
 
@@ -80,6 +81,10 @@ class Simulation {
         checker_.QuorumReadAny(quorums_);
       }
       if (lies_.Permille(plan_.options.lies_permille)) checker_.LieAny(lies_);
+      if (plan_.options.edges > 0 &&
+          device_lies_.Permille(plan_.options.device_lies_permille)) {
+        checker_.LieAsDevice(device_lies_);
+      }
     }
   }
 
@@ -541,6 +546,7 @@ class Simulation {
   Stream sessions_;
   Stream quorums_;
   Stream lies_;
+  Stream device_lies_;
   std::vector<PlanEvent> waiting_;  // until transfers are so far
   bool healed_ = false;
   bool core_alone_ = false;  // see RunCore
