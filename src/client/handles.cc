@@ -6,6 +6,7 @@
 
 #include "crdt/score.h"
 #include "src/client/answers.h"
+#include "src/client/awaited.h"
 #include "src/client/new_position.h"
 
 namespace dovetail {
@@ -29,17 +30,20 @@ template <Reads M, class T>
 typename M::template Answer<T> Run(const Place& place, Operation operation,
                                    const CallOptions& options,
                                    absl::StatusOr<T> (*convert)(Result)) {
-  if constexpr (std::same_as<M, Blocking>) place.submitter->CheckMayBlock();
-  std::promise<absl::StatusOr<T>> promise;
-  auto future = promise.get_future();
-  place.submitter->Submit(
-      std::move(operation), options,
-      [promise = std::move(promise), convert](Result result) mutable {
-        promise.set_value(convert(std::move(result)));
-      });
   if constexpr (std::same_as<M, Blocking>) {
-    return future.get();
+    place.submitter->CheckMayBlock();
+    internal::Awaited<Result> answer;
+    place.submitter->Submit(std::move(operation), options,
+                            [&](Result it) { answer.Set(std::move(it)); });
+    return convert(answer.Take());
   } else {
+    std::promise<absl::StatusOr<T>> promise;
+    auto future = promise.get_future();
+    place.submitter->Submit(
+        std::move(operation), options,
+        [promise = std::move(promise), convert](Result result) mutable {
+          promise.set_value(convert(std::move(result)));
+        });
     return future;
   }
 }
@@ -580,14 +584,10 @@ absl::StatusOr<Listing> internal::Lister::ListNow(
     absl::string_view bucket, absl::string_view prefix,
     const std::optional<ObjectId>& after, uint32_t limit,
     const CallOptions& options) {
-  std::promise<absl::StatusOr<Listing>> promise;
-  auto future = promise.get_future();
-  SubmitList(
-      {std::string(bucket), std::string(prefix), after, limit}, options,
-      [promise = std::move(promise)](absl::StatusOr<Listing> page) mutable {
-        promise.set_value(std::move(page));
-      });
-  return future.get();
+  Awaited<absl::StatusOr<Listing>> answer;
+  SubmitList({std::string(bucket), std::string(prefix), after, limit}, options,
+             [&](absl::StatusOr<Listing> it) { answer.Set(std::move(it)); });
+  return answer.Take();
 }
 
 }  // namespace dovetail
