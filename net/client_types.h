@@ -46,6 +46,7 @@ struct Hello {
   std::string node_name;
   uint32_t partitions = 0;  // Q; 0: an older node
   uint64_t epoch = 0;       // of the ring it goes by
+  uint64_t time_ms = 0;     // by the clocks of most nodes; 0: it does not know
 };
 
 struct MemberStatus {

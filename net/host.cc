@@ -40,11 +40,7 @@ constexpr absl::Duration kRetryAfterMin = absl::Milliseconds(5);
 constexpr absl::Duration kRetryAfterMax = absl::Seconds(1);
 static_assert(kRetryAfterMax <= replica::kRetryAfterMax);
 
-Now ReadClocks() {
-  const auto wall = std::chrono::duration_cast<std::chrono::milliseconds>(
-      std::chrono::system_clock::now().time_since_epoch());
-  return {SteadyNow(), static_cast<uint64_t>(wall.count())};
-}
+Now ReadClocks() { return {SteadyNow(), WallMs()}; }
 
 Host::Config WithBackgroundFsync(Host::Config config) {
   config.shard.background_fsync = true;
@@ -232,8 +228,10 @@ class Host::Lane {
       const Now now = ReadClocks();
       const size_t inputs = turn_.size();
       HandleTurn(now);
-      if (now.steady >= shard_.next_deadline()) shard_.HandleTimers(now);
+      const bool due = now.steady >= shard_.next_deadline();
+      if (due) shard_.HandleTimers(now);
       if (!EndTurn()) return;
+      if (due && index_ == 0) host_.NoteTime(shard_.ClusterTimeMs(now), now);
       Pace(SteadyNow() - now.steady, inputs);
       Watch();
       for (const ShardTask& query : std::exchange(queries_, {})) query(shard_);

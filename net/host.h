@@ -178,6 +178,12 @@ class Host {
 
   uint32_t shards() const { return static_cast<uint32_t>(lanes_.size()); }
   HostStats stats() const;
+  // As Shard::ClusterTimeMs, whatever this node's clock has done since.
+  uint64_t ClusterTimeMs() const {
+    const int64_t base = time_base_ms_;
+    const int64_t steady = absl::ToInt64Milliseconds(SteadyNow());
+    return base == kNoTime ? 0 : static_cast<uint64_t>(base + steady);
+  }
 
   // Lets the shards work off what is queued, write checkpoints and sync, then
   // joins the threads. What waits for peers stays unanswered, and so does what
@@ -195,6 +201,13 @@ class Host {
   void Queue(std::vector<Request> requests, uint64_t source, Refuse refuse);
   // Calls OnFatal, the first time.
   void TellFatal(const absl::Status& why);
+  void NoteTime(uint64_t time_ms, replica::Now now) {
+    time_base_ms_ = time_ms == 0 ? kNoTime
+                                 : static_cast<int64_t>(time_ms) -
+                                       absl::ToInt64Milliseconds(now.steady);
+  }
+
+  static constexpr int64_t kNoTime = INT64_MIN;
 
   const Config config_;
   const std::shared_ptr<replica::UnlistedBoard> unlisted_;
@@ -203,6 +216,7 @@ class Host {
   const OnFatal on_fatal_;
   std::atomic<bool> fatal_told_ = false;
   std::atomic<bool> redis_;
+  std::atomic<int64_t> time_base_ms_ = kNoTime;  // at steady time zero
   std::atomic<replica::Additions> additions_ = replica::Additions::kNone;
   std::vector<std::unique_ptr<Lane>> lanes_;
   std::unique_ptr<Syncer> syncer_;

@@ -36,11 +36,6 @@ constexpr absl::Duration kLookForData = absl::Seconds(1);
 // Of those who speak plain to a node with an identity, in one view.
 constexpr size_t kPlainClientsShown = 20;
 
-uint64_t WallMs() {
-  const absl::Time now = absl::FromChrono(std::chrono::system_clock::now());
-  return static_cast<uint64_t>(std::max<int64_t>(0, absl::ToUnixMillis(now)));
-}
-
 }  // namespace
 
 class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
@@ -165,6 +160,7 @@ absl::Status Node::Impl::StartRpc() {
                    .node_name = config_.name,
                    .partitions = config_.config.ring->ring().partitions};
   backend.ring = [this] { return placed_; };
+  backend.time_ms = [this] { return host_->ClusterTimeMs(); };
   backend.catch_up = [this](const replica::RingStamp& ring, auto go) {
     ring_waits_.Add(ring, std::move(go));
     cluster_

@@ -81,7 +81,9 @@ class RpcServer {
   // How calls are answered; all are called on the loop's thread, with what the
   // gate of the connection has let through.
   struct Backend {
-    Hello hello;  // but its epoch
+    Hello hello;  // but its epoch and time
+    // May be left out: it says none.
+    std::function<uint64_t()> time_ms;
     std::function<replica::RingStamp()> ring;
     // Calls `go` when this node goes by `ring` or a newer one, or has asked for
     // it in vain for kRingPatience (node.cc). A request does not fail for it:

@@ -65,6 +65,7 @@ class Service final : public wire::Dovetail::Server {
         {reinterpret_cast<const char*>(secret.begin()), secret.size()});
     Hello hello = serving_.backend.hello;
     hello.epoch = serving_.backend.ring().epoch;
+    if (serving_.backend.time_ms) hello.time_ms = serving_.backend.time_ms();
     EncodeHello(hello, context.getResults());
     return kj::READY_NOW;
   }

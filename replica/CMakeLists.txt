@@ -146,6 +146,7 @@ add_library(dovetail_replica_edge STATIC
   edge/subscriptions.cc
   edge/discard.cc
   edge/mirror_take_back.cc
+  edge/learnt_clock.cc
 )
 target_link_libraries(dovetail_replica_edge
   PUBLIC dovetail_replica

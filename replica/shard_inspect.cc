@@ -134,6 +134,16 @@ std::vector<PeerTime> Shard::PeerAnswerTimes() const {
   return state_->core.peer_times.Measures();
 }
 
+uint64_t Shard::ClusterTimeMs(Now now) const {
+  const ShardCore& core = state_->core;
+  const bool known = std::ranges::any_of(core.partitions, [&](const auto& it) {
+    return core.IsOwner(it->id()) &&
+           core.peer_clocks.KnowsMost(core.identity.self,
+                                      core.placement.Owners(it->id()), now);
+  });
+  return known ? core.peer_clocks.Time(now) : 0;
+}
+
 int64_t Shard::ClockAheadMs(uint64_t wall_ms) const {
   return static_cast<int64_t>(state_->core.clock.last().wall_ms) -
          static_cast<int64_t>(wall_ms);

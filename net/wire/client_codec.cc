@@ -433,6 +433,7 @@ void EncodeHello(const Hello& hello, wire::HelloReply::Builder out) {
   out.setNodeName(AsText(hello.node_name));
   out.setPartitions(hello.partitions);
   out.setEpoch(hello.epoch);
+  out.setTimeMs(hello.time_ms);
 }
 
 void EncodeStatus(const NodeStatus& status, wire::NodeStatus::Builder out) {

@@ -47,6 +47,7 @@ absl::StatusOr<Hello> DecodeHello(wire::HelloReply::Reader in) {
     out.node_name = AsString(in.getNodeName());
     out.partitions = in.getPartitions();
     out.epoch = in.getEpoch();
+    out.time_ms = in.getTimeMs();
     return out;
   });
 }

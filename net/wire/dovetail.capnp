@@ -83,4 +83,7 @@ struct HelloReply {
   nodeName @4 :Text;
   partitions @5 :UInt32;
   epoch @6 :UInt64;  # of the ring that the node goes by
+  # Since 1970, by the middle of the clocks that the node knows of. 0: it knows
+  # too few, or is of an earlier release.
+  timeMs @7 :UInt64;
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "crdt/check.h"
+#include "replica/edge/overlay.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
 #include "replica/retry_after.h"
@@ -248,6 +249,7 @@ void Uploader::OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
   for (size_t i = 0; i < results.size(); ++i) {
     LoggedWrite& logged = flight.writes[i];
     if (flight.discarded.contains(logged.place)) continue;
+    if (results[i].ok()) NoteArrived(logged.write, now);
     if (logged.write.state == State::kLastWord &&
         (results[i].ok() || IsRefusal(results[i]))) {
       safe.push_back(std::move(logged));
@@ -266,6 +268,21 @@ void Uploader::OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
   NoteTrouble(log_.Remove(safe), now);
   Launch(false, std::move(to_one));
   Settle();
+}
+
+void Uploader::NoteArrived(const PendingWrite& write, absl::Duration now) {
+  if (write.state == State::kLastWord) return;
+  const absl::StatusOr<crdt::Delta> delta = DeltaOf(write);
+  if (!delta.ok()) return NoteTrouble(delta.status(), now);
+  arrived_[PartitionOfWrite(write)].InsertRun(delta->events);
+}
+
+std::vector<SessionToken> Uploader::Arrived() const {
+  std::vector<SessionToken> tokens;
+  for (const auto& [partition, events] : arrived_) {
+    tokens.push_back({partitions_, partition, events, {}});
+  }
+  return tokens;
 }
 
 bool Uploader::OnFailed(LoggedWrite& logged, const absl::Status& why,

@@ -29,6 +29,7 @@
 #include "absl/types/span.h"
 #include "replica/edge/pending.h"
 #include "replica/request.h"
+#include "replica/session_token.h"
 
 namespace dovetail::replica {
 
@@ -90,6 +91,8 @@ class Uploader {
   absl::StatusOr<Outcome> OutcomeOf(const Try& all);
   // Why a write could not be made safe, since the last pass that settled.
   const absl::Status& trouble() const { return trouble_; }
+  // The events of all that nodes have taken since the start, by partition.
+  std::vector<SessionToken> Arrived() const;
 
  private:
   struct Flight {
@@ -124,6 +127,7 @@ class Uploader {
   void ComeAgain(absl::Duration at);
   void NoteTrouble(const absl::Status& status, absl::Duration now);
   void Settle();
+  void NoteArrived(const PendingWrite& write, absl::Duration now);
 
   PendingLog& log_;
   const UploadOptions options_;
@@ -143,6 +147,7 @@ class Uploader {
   uint64_t next_call_ = 1;
   std::map<uint64_t, Flight> flights_;
   absl::Status trouble_;
+  std::map<PartitionId, crdt::EventSet> arrived_;
 };
 
 }  // namespace dovetail::replica

@@ -3,6 +3,7 @@ add_library(dovetail_cli STATIC
   bucket_commands.cc
   ca_commands.cc
   caller.cc
+  session_file.cc
   cluster_commands.cc
   cluster_job.cc
   cluster_line.cc

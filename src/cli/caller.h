@@ -62,7 +62,8 @@ class Caller {
   Client& client();
 
  private:
-  absl::Status AddFile();
+  // What the file holds.
+  absl::Status Add(const std::string& saved);
 
   Client* const client_ = nullptr;
   Edge* const edge_ = nullptr;

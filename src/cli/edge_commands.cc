@@ -11,10 +11,13 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "crdt/check.h"
 #include "crdt/text.h"
+#include "net/steady_now.h"
 #include "src/cli/guard.h"
 #include "src/cli/json_tree.h"
 #include "src/cli/progress.h"
+#include "src/cli/session_file.h"
 #include "src/cli/words.h"
 #include "src/edge/edge.h"
 
@@ -30,7 +33,8 @@ Example:
   dovetail edge subscribe till stock
   dovetail --edge till counter add stock apples -2
   dovetail edge sync till
-Only `sync` uses the network. It goes on while it gets on, or for --timeout.)";
+Only `sync` uses the network. It goes on while it gets on, or for --timeout.
+With --session it fetches all that the session has seen, and adds what it sends.)";
 
 struct EdgeWords {
   std::string directory;
@@ -91,6 +95,15 @@ Json SubscriptionsJson(const EdgeStatus& status) {
   return all;
 }
 
+std::string OffText(absl::Duration ahead) {
+  const absl::Duration off = absl::AbsDuration(ahead);
+  const int64_t days = (off + absl::Hours(12)) / absl::Hours(24);
+  return absl::StrCat(
+      days > 2 ? absl::StrCat(days, " days")
+               : absl::FormatDuration(absl::Trunc(off, absl::Seconds(1))),
+      ahead > absl::ZeroDuration() ? " ahead" : " behind");
+}
+
 Exit ShowEdge(Edge& edge, const Output& output) {
   const EdgeStatus status = edge.Status();
   if (output.json) {
@@ -101,6 +114,8 @@ Exit ShowEdge(Edge& edge, const Output& output) {
                         {"taken", status.taken},
                         {"refused", status.refused},
                         {"pending_bytes", status.pending_bytes},
+                        {"clock_ahead_ms",
+                         absl::ToInt64Milliseconds(status.clock_ahead)},
                         {"subscriptions", SubscriptionsJson(status)}})
                << "\n";
     return Exit::kOk;
@@ -115,6 +130,10 @@ Exit ShowEdge(Edge& edge, const Output& output) {
                << " taken by a node, " << status.refused << " refused";
   }
   output.out << "\n";
+  if (status.clock_ahead != absl::ZeroDuration()) {
+    output.out << "clock: " << OffText(status.clock_ahead)
+               << "; the edge goes by the time of the cluster\n";
+  }
   for (const EdgeSubscription& one : status.subscriptions) {
     output.out << "subscribed: " << crdt::Word(one.bucket)
                << (one.prefix.empty() ? "" : " " + crdt::Word(one.prefix))
@@ -146,6 +165,29 @@ absl::Status SyncWhileItGetsOn(Edge& edge) {
   }
 }
 
+// `session`: what the file of --session holds.
+absl::Status SyncAndCatchUp(Edge& edge, absl::Duration timeout,
+                            const std::string& session) {
+  if (timeout <= absl::ZeroDuration()) {
+    DOVETAIL_RETURN_IF_ERROR(SyncWhileItGetsOn(edge));
+    timeout = kSyncPatience;
+  } else {
+    const absl::Duration began = net::SteadyNow();
+    DOVETAIL_RETURN_IF_ERROR(edge.SyncNow(timeout));
+    timeout -= net::SteadyNow() - began;
+  }
+  return session.empty() ? absl::OkStatus() : edge.CatchUp(session, timeout);
+}
+
+// What `file` holds, if the edge can take it. No file: no session.
+absl::StatusOr<std::string> OpenSession(Edge& edge, const std::string& file) {
+  if (file.empty()) return std::string();
+  DOVETAIL_ASSIGN_OR_RETURN(std::string session, ReadSessionFile(file));
+  const absl::Status fits = edge.AddToSession(session).status();
+  if (!fits.ok()) return NoSessionFile(file, fits);
+  return session;
+}
+
 void ShowSyncing(const EdgeStatus& now, uint64_t all, Progress& progress) {
   const char* const link = now.connected_to.empty() ? ", connecting" : "";
   if (now.pending() > now.refused || now.subscriptions.empty()) {
@@ -160,12 +202,17 @@ void ShowSyncing(const EdgeStatus& now, uint64_t all, Progress& progress) {
                              BytesText(now.received_bytes), link));
 }
 
-Exit SyncEdge(Edge& edge, absl::Duration timeout, std::ostream* terminal,
+Exit SyncEdge(Edge& edge, absl::Duration timeout,
+              const std::string& session_file, std::ostream* terminal,
               const Output& output) {
+  const absl::StatusOr<std::string> session = OpenSession(edge, session_file);
+  if (!session.ok()) {
+    Fail(output, OperationKind::kRead, session.status());
+    return Exit::kUsage;
+  }
   const uint64_t all = edge.Status().pending();
   auto syncing = std::async(std::launch::async, [&] {
-    return timeout > absl::ZeroDuration() ? edge.SyncNow(timeout)
-                                          : SyncWhileItGetsOn(edge);
+    return SyncAndCatchUp(edge, timeout, *session);
   });
   Progress progress(terminal);
   for (bool over = false; !over;) {
@@ -175,6 +222,17 @@ Exit SyncEdge(Edge& edge, absl::Duration timeout, std::ostream* terminal,
   }
   progress.Finish();
   const absl::Status synced = syncing.get();
+  // Also after a failure: what has arrived is not sent again.
+  if (!session_file.empty()) {
+    const absl::Status saved = UpdateSessionFile(
+        session_file,
+        [&](const auto& held) { return edge.AddToSession(held); });
+    if (!saved.ok()) {
+      output.error << "dovetail: " << saved.message()
+                   << "; writes that were sent stay in effect\n";
+      if (synced.ok()) return Exit::kMaybe;
+    }
+  }
   if (!synced.ok()) {
     Fail(output, OperationKind::kRead, synced);
     return absl::IsUnavailable(synced) ? Exit::kUnreachable : Exit::kFailed;
@@ -352,7 +410,7 @@ void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
           Fail(output, OperationKind::kRead, call.status());
           return Exit::kUsage;
         }
-        return SyncEdge(edge, call->timeout,
+        return SyncEdge(edge, call->timeout, shared.session,
                         streams.error_is_terminal ? &streams.error : nullptr,
                         output);
       });
@@ -373,7 +431,7 @@ absl::Status CheckEdgeOption(const CLI::App& app, const SharedOptions& shared) {
   }
   if (shared.session.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "an edge always shows its own writes: leave out --session");
+      "an edge always shows its own writes: --session goes with `edge sync`");
 }
 
 Exit RunOnEdge(const SharedOptions& shared, const Job& job,

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <future>
+#include <map>
 #include <set>
 #include <thread>
 #include <utility>
@@ -30,8 +31,6 @@ constexpr size_t kLookBytesMax = 256 << 10;
 constexpr absl::Duration kSyncTimeoutMax = absl::Hours(24 * 365 * 10);
 // Between questions to an owner that lacks what a session has seen.
 constexpr std::chrono::milliseconds kCatchUpPause(100);
-
-using internal::WallMs;
 
 replica::EdgeWriter DrawWriter(const net::IdentityName& who) {
   std::string secret(net::kSessionSecretBytes, '\0');
@@ -75,6 +74,14 @@ absl::Status TimedOut(absl::string_view left, absl::Duration timeout,
              : absl::DeadlineExceededError(words);
 }
 
+absl::Status CheckCluster(const replica::SessionToken& token,
+                          uint32_t partitions) {
+  if (token.partitions == partitions) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("the session is of a cluster with ", token.partitions,
+                   " partitions; this one has ", partitions));
+}
+
 // Whether the mirror has these events, wherever it is subscribed.
 absl::StatusOr<bool> HasFetched(
     internal::EdgeState& state,
@@ -83,11 +90,7 @@ absl::StatusOr<bool> HasFetched(
   bool all = true;
   for (const replica::SessionToken& token : session) {
     if (partitions == 0) return false;
-    if (token.partitions != partitions) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("the session is of a cluster with ", token.partitions,
-                       " partitions; this one has ", partitions));
-    }
+    DOVETAIL_RETURN_IF_ERROR(CheckCluster(token, partitions));
     // Each is looked at, so that all seals are asked about at once.
     all = state.downloader->HasFetched(token.partition, token.events) && all;
   }
@@ -159,6 +162,7 @@ absl::Status Edge::Impl::Open(const std::string& directory,
       replica::MirrorOptions{[this] { return DrawWriter(state.settings.who); },
                              options.partitions, options.pending_bytes_max});
   DOVETAIL_RETURN_IF_ERROR(mirror.Open());
+  DOVETAIL_RETURN_IF_ERROR(state.clock.emplace(*state.storage).Open());
   DOVETAIL_ASSIGN_OR_RETURN(
       state.settings,
       internal::UpdateSettings(*state.storage, options,
@@ -223,7 +227,7 @@ Result Edge::Impl::Execute(Operation operation, const CallOptions& options) {
   replica::ReadReply reply;
   const auto lock = state.Lock();
   DOVETAIL_ASSIGN_OR_RETURN(reply.result,
-                            state.mirror->Read(read->spec, WallMs()));
+                            state.mirror->Read(read->spec, state.TimeMs()));
   const ObjectId& object = read->spec.object;
   reply.receipt.held =
       state.mirror->subscriptions().HeldOf(object.bucket, object.key);
@@ -234,7 +238,7 @@ Result Edge::Impl::Write(replica::LocalWrite write) {
   absl::Status status;
   while (status.ok() && !write.done) {
     const auto lock = state.Lock();
-    status = state.mirror->Step(write, WallMs());
+    status = state.mirror->Step(write, state.TimeMs());
     state.unsynced = true;
     if (std::exchange(state.wake_on_write, false)) {
       loop_->Post([this] { uplink_->Turn(); });
@@ -378,7 +382,8 @@ absl::StatusOr<Listing> Edge::List(absl::string_view bucket,
       {std::string(bucket), std::string(prefix), after, limit}};
   while (!list.done) {
     const auto lock = impl_->state.Lock();
-    DOVETAIL_RETURN_IF_ERROR(impl_->state.mirror->Step(list, WallMs()));
+    DOVETAIL_RETURN_IF_ERROR(
+        impl_->state.mirror->Step(list, impl_->state.TimeMs()));
   }
   return Listing{std::move(list.page.objects), list.page.more};
 }
@@ -462,6 +467,35 @@ absl::Status Edge::CatchUp(absl::string_view session, absl::Duration timeout) {
                   status);
 }
 
+absl::StatusOr<std::string> Edge::AddToSession(absl::string_view session) {
+  std::map<replica::PartitionId, replica::SessionToken> tokens;
+  if (!session.empty()) {
+    DOVETAIL_ASSIGN_OR_RETURN(auto given, internal::ReadSavedSession(session));
+    for (auto& token : given) tokens.emplace(token.partition, std::move(token));
+  }
+  auto lock = impl_->state.Lock();
+  const std::vector<replica::SessionToken> arrived =
+      impl_->state.uploader->Arrived();
+  lock.unlock();
+  for (const auto& [partition, token] : tokens) {
+    if (arrived.empty()) break;
+    DOVETAIL_RETURN_IF_ERROR(CheckCluster(token, arrived.front().partitions));
+  }
+  for (const replica::SessionToken& own : arrived) {
+    replica::SessionToken& token = tokens[own.partition];
+    token.MergeFrom(own);
+    const size_t bytes = token.Encode().size();
+    if (bytes <= replica::kSessionTokenBytesMax) continue;
+    return absl::ResourceExhaustedError(absl::StrCat(
+        "the session would take ", bytes,
+        " bytes for one partition; the limit is ",
+        replica::kSessionTokenBytesMax, " (kSessionTokenBytesMax)"));
+  }
+  std::vector<replica::SessionToken> all;
+  for (auto& [partition, token] : tokens) all.push_back(std::move(token));
+  return replica::EncodeSession(all);
+}
+
 EdgeStatus Edge::Status() {
   internal::EdgeState& state = impl_->state;
   const auto lock = state.Lock();
@@ -471,6 +505,7 @@ EdgeStatus Edge::Status() {
   trouble.Update(state.uploader->trouble());
   trouble.Update(state.downloader->trouble());
   const replica::DownloadCounts down = state.downloader->Counts();
+  const uint64_t wall_ms = net::WallMs();
   return {.name = net::ToString(state.settings.who),
           .nodes = state.settings.nodes,
           .waiting = counts.waiting,
@@ -487,7 +522,9 @@ EdgeStatus Edge::Status() {
           .received_bytes = down.bytes,
           .pages = down.pages,
           .partitions_set_back = down.anew,
-          .resent = down.resent};
+          .resent = down.resent,
+          .clock_ahead = absl::Milliseconds(wall_ms) -
+                         absl::Milliseconds(state.clock->TimeAt(wall_ms))};
 }
 
 absl::StatusOr<std::vector<RefusedWrite>> Edge::Refused(size_t limit) {

@@ -96,13 +96,16 @@ struct EdgeStatus {
   // a restore; and safe writes that were sent again for that.
   uint64_t partitions_set_back = 0;
   uint64_t resent = 0;
+  // How far the clock of the device is ahead of the time that the edge goes by,
+  // which it has learnt from the cluster. Zero if it is about right.
+  absl::Duration clock_ahead = absl::ZeroDuration();
 
   uint64_t pending() const { return waiting + taken + refused; }
 };
 
 struct RefusedWrite {
   std::vector<Mutation> mutations;
-  absl::Time written;  // by the clock of the device
+  absl::Time written;
   absl::Status reason;
 };
 
@@ -164,6 +167,12 @@ class Edge {
   // Errors: InvalidArgument (no session, or one of another cluster); as of
   // SyncNow(), but for refused writes.
   absl::Status CatchUp(absl::string_view session, absl::Duration timeout);
+  // The other way round: `session`, or a new one, with the writes that nodes
+  // have taken from this edge since it was opened. A client that restores it
+  // (CausalSession::Restore) sees them at any node. Call SyncNow() before.
+  // Errors: InvalidArgument, as above; ResourceExhausted (they are of some
+  // 20,000 starts).
+  absl::StatusOr<std::string> AddToSession(absl::string_view session = "");
   EdgeStatus Status();
   // The oldest ones.
   absl::StatusOr<std::vector<RefusedWrite>> Refused(size_t limit = 100);

@@ -2,7 +2,6 @@
 #ifndef DOVETAIL_SRC_EDGE_EDGE_STATE_H_
 #define DOVETAIL_SRC_EDGE_EDGE_STATE_H_
 
-#include <algorithm>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
@@ -12,19 +11,15 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "absl/time/clock.h"
+#include "net/steady_now.h"
 #include "replica/edge/downloader.h"
+#include "replica/edge/learnt_clock.h"
 #include "replica/edge/mirror.h"
 #include "replica/edge/uploader.h"
 #include "src/edge/directory.h"
 #include "src/edge/watchers.h"
 
 namespace dovetail::internal {
-
-inline uint64_t WallMs() {
-  return static_cast<uint64_t>(
-      std::max<int64_t>(absl::ToUnixMillis(absl::Now()), 1));
-}
 
 class EdgeState {
  public:
@@ -43,6 +38,8 @@ class EdgeState {
   Watchers watchers;  // never told under the lock
 
   // Under the lock.
+  uint64_t TimeMs() { return clock->TimeAt(net::WallMs()); }
+  std::optional<replica::LearntClock> clock;
   std::optional<replica::Mirror> mirror;
   std::optional<replica::Uploader> uploader;
   std::optional<replica::Downloader> downloader;

@@ -22,12 +22,21 @@ constexpr absl::Duration kDialPauseMaxInSync = absl::Seconds(1);
 // For an answer, beside the time that its call takes on the slowest link.
 constexpr absl::Duration kSilenceMax = absl::Seconds(10);
 constexpr size_t kSlowestBytesPerSecond = 4 << 10;
+// Between two questions for the time: clocks drift by seconds a day.
+constexpr absl::Duration kTimeKeeps = absl::Hours(1);
+// The same after a node has not known it, as in its first seconds.
+constexpr absl::Duration kTimeUnknownPause = absl::Seconds(10);
 
 static_assert(replica::kPendingWriteBytesMax < net::kClientFrameBytesMax);
 static_assert(replica::kFollowBytesMax < net::kClientFrameBytesMax);
 
 absl::Duration PatienceFor(size_t call_bytes) {
   return kSilenceMax + absl::Seconds(call_bytes / kSlowestBytesPerSecond);
+}
+
+// It stays the same until the clock is set.
+absl::Duration WallAtSteadyZero() {
+  return absl::Milliseconds(net::WallMs()) - net::SteadyNow();
 }
 
 }  // namespace
@@ -109,7 +118,7 @@ void Uplink::Turn() {
 void Uplink::TakeIn(absl::Duration now) {
   auto lock = state_.Lock();
   if (state_.downloader->NextWork() > now) return;
-  const auto changed = state_.downloader->Work({now, WallMs()});
+  const auto changed = state_.downloader->Work({now, state_.TimeMs()});
   const absl::Duration next = state_.downloader->NextWork();
   state_.unsynced = true;
   // A sync ends after the watchers of what it has brought were told.
@@ -125,6 +134,11 @@ void Uplink::TakeIn(absl::Duration now) {
 }
 
 void Uplink::Exchange(absl::Duration now) {
+  if (now >= time_due_at_ ||
+      absl::AbsDuration(WallAtSteadyZero() - wall_at_steady_zero_) >
+          replica::LearntClock::kCloseEnough) {
+    Hello([](const net::Hello&) { return absl::OkStatus(); });
+  }
   auto lock = state_.Lock();
   replica::Uploader& uploader = *state_.uploader;
   replica::Downloader& downloader = *state_.downloader;
@@ -137,7 +151,7 @@ void Uplink::Exchange(absl::Duration now) {
     return TurnAt(now);
   }
   auto calls = uploader.Next(now);
-  const auto follows = downloader.Next({now, WallMs()});
+  const auto follows = downloader.Next({now, state_.TimeMs()});
   const absl::Duration next =
       std::min(uploader.NextTurn(now), downloader.NextTurn());
   // While calls are on their way, new writes gather for the next one.
@@ -187,19 +201,41 @@ void Uplink::Greet(net::Channel channel) {
       loop_, std::move(channel),
       OfThisLink([](absl::Status why) { return why; }));
   secret_.clear();
-  session_->Hello(kClientName, secret_, OfThisLink([this](const auto& hello) {
-                    return OnHello(hello);
+  Hello([this](const net::Hello& hello) { return OnHello(hello); });
+}
+
+void Uplink::Hello(std::function<absl::Status(const net::Hello&)> then) {
+  const absl::Duration sent = net::SteadyNow();
+  time_due_at_ = sent + kTimeUnknownPause;
+  wall_at_steady_zero_ = WallAtSteadyZero();
+  session_->Hello(kClientName, secret_,
+                  OfThisLink([this, sent, then](const auto& hello) {
+                    if (!hello.ok()) return hello.status();
+                    // Of a node that is refused the time counts for nothing.
+                    DOVETAIL_RETURN_IF_ERROR(then(*hello));
+                    OnTime(hello->time_ms, sent);
+                    return absl::OkStatus();
                   }));
 }
 
-absl::Status Uplink::OnHello(const absl::StatusOr<net::Hello>& hello) {
-  DOVETAIL_RETURN_IF_ERROR(hello.status());
-  DOVETAIL_RETURN_IF_ERROR(CheckVersions(*hello));
+void Uplink::OnTime(uint64_t time_ms, absl::Duration asked_at) {
+  if (time_ms == 0) return;
+  time_due_at_ = asked_at + kTimeKeeps;
+  const auto lock = state_.Lock();
+  state_.unsynced = true;
+  const absl::Status kept =
+      state_.clock->Learn(time_ms, net::SteadyNow() - asked_at, net::WallMs());
+  // On a full disk it goes on: sending is what makes room.
+  if (!absl::IsResourceExhausted(kept)) state_.disk_trouble.Update(kept);
+}
+
+absl::Status Uplink::OnHello(const net::Hello& hello) {
+  DOVETAIL_RETURN_IF_ERROR(CheckVersions(hello));
   session_->AwaitFarewell(
       OfThisLink([] { return absl::UnavailableError("it is stopping"); }));
   const auto lock = state_.Lock();
-  DOVETAIL_RETURN_IF_ERROR(state_.mirror->LearnPartitions(hello->partitions));
-  state_.uploader->OnConnected(hello->partitions, heard_at_);
+  DOVETAIL_RETURN_IF_ERROR(state_.mirror->LearnPartitions(hello.partitions));
+  state_.uploader->OnConnected(hello.partitions, heard_at_);
   state_.connected_to = nodes_[node_];
   phase_ = Phase::kConnected;
   return absl::OkStatus();

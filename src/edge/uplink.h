@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <random>
@@ -39,7 +40,10 @@ class Uplink {
   void Exchange(absl::Duration now);
   absl::Status Dial();
   void Greet(net::Channel channel);
-  absl::Status OnHello(const absl::StatusOr<net::Hello>& hello);
+  // It brings the time, too.
+  void Hello(std::function<absl::Status(const net::Hello&)> then);
+  void OnTime(uint64_t time_ms, absl::Duration asked_at);
+  absl::Status OnHello(const net::Hello& hello);
   void Send(replica::UploadCall call);
   absl::Status OnAnswer(uint64_t call, size_t writes,
                         const absl::StatusOr<std::vector<Result>>& answer);
@@ -74,6 +78,8 @@ class Uplink {
   size_t unfinished_bytes_ = 0;  // of the session, at the last turn
   absl::Duration heard_at_;
   absl::Duration dial_at_;
+  absl::Duration time_due_at_;
+  absl::Duration wall_at_steady_zero_;  // when the time was last asked for
   absl::Duration turn_at_ = absl::InfiniteDuration();
   absl::Duration pause_;
   size_t failures_ = 0;  // in a row

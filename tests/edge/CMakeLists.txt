@@ -24,4 +24,6 @@ if(NOT DOVETAIL_SANITIZE)  # it looks at memory, too
   real_test("a device with a full disk reads and sends" hardship_test.py full)
   real_test("a device whose disk fails says so, and loses nothing"
             hardship_test.py failing)
+  real_test("a device with a wrong clock goes by that of the cluster"
+            wrong_clock_test.py --shim $<TARGET_FILE:shifted_clock>)
 endif()

@@ -92,6 +92,17 @@ def refusals(shop: Shop) -> None:
     shop.run("counter read prices tea", "^7$")
 
 
+def sessions(shop: Shop) -> None:
+    shop.run("--edge till counter add shop handed 3")
+    pathlib.Path("no.session").write_text("a letter", encoding="utf-8")
+    shop.run("--session no.session edge sync till", "not a session file", 2)
+    shop.run("--session till.session edge sync till", "ok, 1 sent")
+    harness.require(os.path.getsize("till.session") > 10, "it names no write")
+    shop.run("--session till.session --r 1 counter read shop handed", "^3$")
+    shop.run("--session nowhere/s edge sync till", "cannot write the sess", 4)
+    shop.run("--session till.session --edge till keys shop", "edge sync", 2)
+
+
 def discarding(shop: Shop) -> None:
     shop.run("--edge till counter add vault gold 5")
     shop.run("--edge till set add vault keys mine")
@@ -179,8 +190,8 @@ def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
           Cluster(str(binaries), directory) as nodes):
         shop = Shop(nodes)
         shop.grant("shop")
-        for story in (copies, refusals, discarding, identities, poor_link,
-                      minority):
+        for story in (copies, refusals, sessions, discarding, identities,
+                      poor_link, minority):
             story(shop)
     table = subprocess.check_output(
         [binaries / "dovetail-edge-table", directory, str(WRITES)], text=True)

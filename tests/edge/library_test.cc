@@ -214,6 +214,42 @@ TEST_CASE("Edge: it catches up with a session, or says that it could not") {
   });
 }
 
+TEST_CASE("Edge: a client's session sees what it has sent, at any node") {
+  net::Cluster cluster(3);
+  const ScratchFolder folder;
+  // The first writes are numbered by a wrong guess of the partitions.
+  const auto edge =
+      MustOpen(folder, {.nodes = {ToString(cluster.node(2).client_endpoint())},
+                        .sync_by_itself = false});
+  Beside(cluster, [&] {
+    const auto client =
+        Client::Connect({ToString(cluster.node(0).client_endpoint())},
+                        {.identity = ""})
+            .value();
+    auto own = client->NewSession();
+    CHECK(own.bucket("b").counter("own").Add(1).ok());
+    for (int i = 1; i <= 5; ++i) {
+      CHECK(edge->bucket("b").counter("sold").Add(1).ok());
+      CHECK(edge->SyncNow(absl::Minutes(1)).ok());
+      const std::string saved = edge->AddToSession(own.Save()).value();
+      CHECK(saved.size() > own.Save().size());
+      CHECK(edge->AddToSession(saved).value() == saved);
+      auto session = client->NewSession();
+      CHECK(session.Restore(saved).ok());
+      CHECK(session.bucket("b").counter("sold").Read({Level::One()})->value ==
+            i);
+    }
+    // What is pending is no part of it, or the client would wait for that.
+    const std::string before = edge->AddToSession().value();
+    CHECK(edge->bucket("b").counter("sold").Add(1).ok());
+    CHECK(edge->AddToSession().value() == before);
+    CHECK(absl::IsInvalidArgument(edge->AddToSession("none").status()));
+    replica::SessionToken foreign{32, {}, {}, {}};
+    CHECK(absl::IsInvalidArgument(
+        edge->AddToSession(replica::EncodeSession({foreign})).status()));
+  });
+}
+
 TEST_CASE("Edge: it catches up with a session that has seen many writers") {
   net::Cluster cluster(3);
   const ScratchFolder folder;

@@ -56,6 +56,21 @@ struct Line {
   std::vector<size_t> sizes;
 };
 
+TEST_CASE("Uploader: what has arrived is what a node has taken, and no more") {
+  Line line;
+  line.answers["b"] = absl::PermissionDeniedError("no");
+  line.answers["c"] = absl::UnavailableError("no majority");
+  line.till.Do(AddTo("a", {"x", "y", "z"}));
+  line.Add("bc");
+  const crdt::ActorId actor = line.till.Pending().at(0).id->first.actor;
+  CHECK(line.till.uploader->Arrived().empty());
+  CHECK(line.Sent() == "abcc1");
+  SessionToken taken{1, PartitionId{0}, {}, {}};
+  taken.events.InsertRun({actor, 1, 3});
+  taken.events.Insert({actor, 5});
+  CHECK(line.till.uploader->Arrived() == std::vector{taken});
+}
+
 TEST_CASE("Uploader: calls begin small and grow, and nothing is left") {
   Line line;
   line.Add(std::string(5000, 'a'));
