@@ -16,6 +16,14 @@ if(NOT DOVETAIL_SANITIZE)
   set_tests_properties("lint: clang-tidy and flake8 find no bug" PROPERTIES
                        TIMEOUT 1800 SKIP_RETURN_CODE 77 COST 1000)
 endif()
+# Fuzz targets need clang 14, which comes with the linter. It instantiates members
+# of handles whose constraints do not hold, and g++ does not.
+find_program(CLANG_PROGRAM clang++-14)
+if(CLANG_PROGRAM)
+  add_test(NAME "lint: clang 14 compiles the handles"
+           COMMAND ${CLANG_PROGRAM} -std=c++20 -fsyntax-only -I${PROJECT_SOURCE_DIR}
+                   ${PROJECT_SOURCE_DIR}/src/client/handles.cc)
+endif()
 # Real processes: they want the machine for themselves.
 if(TARGET dovetaild AND TARGET dovetail)
   add_test(NAME "demo: the kill of any node changes nothing"

@@ -441,12 +441,18 @@ auto BasicHll<M>::Merge(absl::string_view sketch, const Options& options) const
 
 template <Mode M>
 auto BasicHll<M>::Count(const ReadOptions& options) const -> ReadingOf<int64_t>
-requires Reads<M> { return BasicCounter<M>(this->place_).Read(options); }
+requires Reads<M> {
+  return Fetch<M>(this->place_, NewRead(this->place_, options), options,
+                  &internal::ToNumber);
+}
 
 template <Mode M>
 auto BasicHll<M>::Sketch(const ReadOptions& options) const
     -> ReadingOf<std::optional<std::string>>
-requires Reads<M> { return BasicRegister<M>(this->place_).Read(options); }
+requires Reads<M> {
+  return Fetch<M>(this->place_, NewRead(this->place_, options), options,
+                  &internal::ToRegister);
+}
 
 // --- Maps and buckets ------------------------------------------------------
 
