@@ -12,6 +12,7 @@
 
 #include "crdt/check.h"
 #include "crdt/counter.h"
+#include "crdt/dot_codec.h"
 #include "crdt/hooks.h"
 #include "crdt/last_word.h"
 #include "crdt/limits.h"
@@ -24,6 +25,11 @@ namespace {
 
 // Of the keys in one delta; as much again is left to dots and lengths.
 constexpr size_t kRetiredKeyBytesMax = crdt::kDeltaBytesMax / 2;
+// Entries that one delta takes away, and after which no further row is read. A
+// row that keeps some is noted again when the delta is applied.
+constexpr size_t kRetiredEntriesMax = 50'000;
+static_assert(kRetiredEntriesMax * crdt::kDotBytesMax <
+              crdt::kDeltaBytesMax / 3);
 
 bool IsOfNode(crdt::Dot entry) {
   return crdt::KindOf(entry.actor) == crdt::ActorKind::kNode;
@@ -61,8 +67,11 @@ absl::StatusOr<Retired> Partition::Retire(absl::Span<const std::string> rows) {
   Retired retired;
   crdt::Delta delta;
   size_t bytes = 0;
+  size_t room = DOVETAIL_MUTANT("retire: any number of entries in one delta")
+                    ? SIZE_MAX
+                    : kRetiredEntriesMax;
   for (const std::string& row : rows) {
-    if (bytes > kRetiredKeyBytesMax) break;
+    if (bytes > kRetiredKeyBytesMax || room == 0) break;
     ++retired.rows;
     DOVETAIL_ASSIGN_OR_RETURN(ParsedRowKey at, ParseRowKey(row));
     const absl::StatusOr<crdt::Leaf> leaf =
@@ -77,6 +86,8 @@ absl::StatusOr<Retired> Partition::Retire(absl::Span<const std::string> rows) {
     }
     if (!kept.writers.empty()) retired.kept.push_back(std::move(kept));
     std::vector<crdt::Dot> gone = crdt::EntriesToRetire(*leaf, may_retire);
+    gone.resize(std::min(gone.size(), room));
+    room -= std::min(leaf->size(), room);
     if (gone.empty()) continue;
     bytes += row.size();
     delta.leaves.push_back({std::move(at.object), std::move(at.path),

@@ -9,6 +9,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "crdt/last_word.h"
 #include "crdt/limits.h"
 #include "doctest/doctest.h"
 #include "tests/replica/cluster.h"
@@ -258,6 +259,39 @@ TEST_CASE("Crowded leaf: a counter of 120,000 writers is reset") {
       cluster.Begin(0, {Op(Type::kCounter, Verb::kReset, "c")});
   CHECK(Outcome(cluster, reset) == absl::OkStatus());
   CHECK(cluster.Show(0, Type::kCounter, "c") == "0");
+}
+
+// One delta took all entries of 1,000 rows. It was too large for peers to take,
+// so they lacked that event for ever.
+TEST_CASE("Crowded leaf: the entries of many ended writers go in parts") {
+  constexpr uint64_t kEntries = 200'000, kPerDelta = 10'000;
+  uint64_t counters = 20;
+  SUBCASE("of many counters") {}
+  SUBCASE("of two") { counters = 2; }
+  Cluster cluster(2);
+  const crdt::ActorId writer = crdt::MakeActorId(crdt::ActorKind::kSession, 1);
+  crdt::LastWord last_word;
+  for (uint64_t i = 0; i < kEntries / kPerDelta; ++i) {
+    // Large numbers take most bytes.
+    crdt::Delta delta{
+        {writer, (uint64_t{1} << 60) + i * kPerDelta, kPerDelta},
+        {{Count(absl::StrCat(i % counters), 1).object, {}, {}, {}}}};
+    for (uint64_t n = delta.events.first; n <= delta.events.last(); ++n) {
+      delta.leaves[0].store.Append({writer, n}, crdt::Tally{1, 0, 1, 0});
+    }
+    last_word.Note(delta);
+    cluster.network().push_back(
+        {NodeId{1}, NodeId{0}, {PartitionId{0}, Replicate{delta.Encode()}}});
+  }
+  cluster.DeliverAll();
+  REQUIRE(WriteAs(cluster, 1, last_word.id().counter, {last_word.operation()})
+              .ok());
+  for (int round = 0; round < 2; ++round) {
+    RunMeddling(cluster, [](const Message&) { return true; });
+  }
+  CHECK(cluster.Differences() == "");
+  CHECK(cluster.at(1).stats().corruptions == 0);
+  CHECK(cluster.at(1).DumpRows({}).value().empty());
 }
 
 TEST_CASE("Crowded leaf: a reset that one delta holds may be in a batch") {

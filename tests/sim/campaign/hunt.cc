@@ -285,6 +285,7 @@ bool TakesMany(const std::string& mutant) {
       "read: passes over one page like the other",
       "read: what is lost counts as removed",
       "register: losers are pruned",
+      "retire: any number of entries in one delta",
       "session: a read's token is what is here",
       "session: checked against what is superseded too",
       "superseded: counts at every leaf of its object",
