@@ -10,6 +10,7 @@
 #include "net/admin_words.h"
 #include "net/repeated_log.h"
 #include "net/tls/session_owner.h"
+#include "replica/hash.h"
 
 namespace dovetail::net {
 namespace {
@@ -52,6 +53,7 @@ Gate::Gate(const IdentityName* who, std::shared_ptr<const Rulebook> rules,
     : identity_(who == nullptr ? std::nullopt : std::optional(*who)),
       free_(NeedsNoRules(who)),
       who_(who == nullptr ? "an unencrypted client" : ToString(*who)),
+      author_(replica::AuthorId{replica::HashBytes(who_).high | 1}),
       rules_(std::move(rules)),
       audit_(std::move(audit)) {}
 
@@ -128,9 +130,10 @@ Allowed<ExecuteCall> Gate::Pass(ExecuteCall call) {
       const absl::Status allowed = Check(*operation);
       if (!allowed.ok()) {
         operation = allowed;
-      } else if (auto* write = std::get_if<replica::WriteRequest>(&*operation);
-                 write != nullptr && !MayRead(*write)) {
-        call.blind.push_back(i);
+      } else if (auto* write =
+                     std::get_if<replica::WriteRequest>(&*operation)) {
+        write->author = author_;
+        if (!MayRead(*write)) call.blind.push_back(i);
       }
     }
   }

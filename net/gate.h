@@ -89,7 +89,8 @@ class Gate {
   // Errors of all: PermissionDenied, which says how to allow it, and nothing
   // about what there is.
 
-  // Operations that are not allowed become errors; the others go on.
+  // Operations that are not allowed become errors; the others go on, and
+  // writes get their author.
   Allowed<ExecuteCall> Pass(ExecuteCall call);
   absl::StatusOr<Allowed<ListCall>> Pass(ListCall call);
   // `set` says which of its words are keys.
@@ -120,8 +121,9 @@ class Gate {
   absl::Status Refuse(absl::string_view what, absl::string_view remedy);
 
   const std::optional<IdentityName> identity_;
-  const bool free_;        // of rules
-  const std::string who_;  // "client/web"
+  const bool free_;                 // of rules
+  const std::string who_;           // "client/web"
+  const replica::AuthorId author_;  // of its writes, unless it is free
   const std::shared_ptr<const Rulebook> rules_;
   const Log audit_;
   replica::RightsOf rights_;

@@ -118,6 +118,7 @@ add_library(dovetail_replica STATIC
   repair/range_sync_progress.cc
   repair/range_sync_take.cc
   partition/journal.cc
+  partition/session_shares.cc
   store/subscribed_index.cc
   requests/follow_page.cc
   requests/follows.cc
@@ -125,6 +126,7 @@ add_library(dovetail_replica STATIC
   abridger.cc
   requests/sealer.cc
   shard_quick.cc
+  repair/reused_numbers.cc
 )
 target_link_libraries(dovetail_replica
   PUBLIC dovetail_replica_common absl::btree absl::cleanup

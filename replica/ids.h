@@ -15,6 +15,10 @@ namespace dovetail::replica {
 // nodes as they like.
 enum class NodeId : uint64_t {};
 
+// Who has sent a write: a hash of the name of a client or edge. Admins, nodes
+// and programs without an identity, which may do everything, are kTrusted.
+enum class AuthorId : uint64_t { kTrusted = 0 };
+
 // Members of a cluster; also the rows of a full exchange of gossip.
 inline constexpr uint32_t kMembersMax = 4096;
 

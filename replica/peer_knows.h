@@ -19,10 +19,11 @@ struct PeerKnows {
   bool lists = false;     // zsets, lists and their commands; publications
   bool hll = false;       // it, parcels, their commands; a connection's writes
   bool slices = false;    // RowSlice
+  bool authors = false;   // WriteRequest::author in a Forward
 
   // What a node of this release knows.
   static constexpr PeerKnows All() {
-    return {true, true, true, true, true, true, true, true};
+    return {true, true, true, true, true, true, true, true, true};
   }
 };
 

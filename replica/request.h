@@ -73,6 +73,7 @@ struct RequestOptions {
   absl::Duration timeout = absl::ZeroDuration();
   // Coordinate at this node whatever it is to the partition, and take what it
   // holds for an answer even if it is no owner: how replicas are inspected.
+  // It has no effect on the write of an author that is not trusted.
   bool here = false;
   // Another node has passed the request on; once is enough.
   bool forwarded = false;
@@ -87,6 +88,8 @@ struct WriteRequest {
   // What the client has seen of the partition: the write comes after it. The
   // reply then has a token too.
   std::optional<SessionToken> session = std::nullopt;
+  // The gate of a node sets it; clients cannot send one.
+  AuthorId author = AuthorId::kTrusted;
 };
 
 struct ReadRequest {

@@ -10,6 +10,7 @@
 #include "crdt/limits.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
+#include "replica/repair/reused_numbers.h"
 #include "replica/requests/bucket_defaults.h"
 #include "replica/requests/redis_opening.h"
 #include "replica/retry_after.h"
@@ -444,6 +445,12 @@ void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
         Apply(partition, *delta, encoded, now);
     progress |= outcome.ok() && *outcome == ApplyOutcome::kApplied;
     DOVETAIL_MARK_IF("sync: a delta that cannot be applied", !outcome.ok());
+    if (absl::IsInvalidArgument(outcome.status())) {
+      for (const crdt::Delta& blank :
+           BlanksFor(*delta, core.Get(partition).context().applied)) {
+        progress |= Apply(partition, blank, blank.Encode(), now).ok();
+      }
+    }
     if (DOVETAIL_BUGGIFY("sync: the rest of a chunk is lost")) break;
   }
   // Without progress asking for more would only repeat this chunk; the next

@@ -81,6 +81,8 @@ struct Hello {
   redisAddress @22 :Text;
   # It understands RowSlice.
   knowsSlices @23 :Bool;
+  # It understands `forward.author`.
+  knowsAuthors @24 :Bool;
 }
 
 # What a client of Redis has published, for the subscribers at the receiver.
@@ -201,6 +203,7 @@ struct PeerMessage {
       number @48 :UInt64;
       receiver @49 :UInt64;
       request @50 :Client.ExecuteRequest;  # of one operation
+      author @117 :UInt64;  # of a write (replica/ids.h)
     }
     forwarded :group {
       ticket @51 :ReadTicket;

@@ -321,6 +321,9 @@ struct BodyEncoder {
     Encode(m.ticket, body.initTicket());
     body.setNumber(m.number);
     body.setReceiver(crdt::ActorBits(m.receiver));
+    if (const auto* write = std::get_if<replica::WriteRequest>(&m.body)) {
+      body.setAuthor(static_cast<uint64_t>(write->author));
+    }
     const ClientOperation operation = std::visit(
         [](const auto& request) { return ClientOperation(request); }, m.body);
     const ClientOperation* const operations[] = {&operation};

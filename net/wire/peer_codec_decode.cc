@@ -404,6 +404,9 @@ absl::StatusOr<replica::Forward> DecodeForward(
   }
   DOVETAIL_ASSIGN_OR_RETURN(ClientOperation operation,
                             std::move(call.operations.front()));
+  if (auto* write = std::get_if<replica::WriteRequest>(&operation)) {
+    write->author = replica::AuthorId{in.getAuthor()};
+  }
   forward.options = call.options;
   forward.body = std::move(operation);
   return forward;

@@ -54,6 +54,7 @@
 #include "replica/partition/pieces.h"
 #include "replica/partition/range_progress.h"
 #include "replica/partition/range_question.h"
+#include "replica/partition/session_shares.h"
 #include "replica/partition/tenure.h"
 #include "replica/range_message.h"
 #include "replica/store/digest.h"
@@ -115,11 +116,12 @@ class Partition {
   // make everywhere, or finds it applied. `stamp` must return id.stamp. What
   // has expired is removed in a delta of this node's, before it.
   // Errors, beside those of BuildSessionDelta: InvalidArgument (the id was
-  // used for another operation, as far back as the log goes).
+  // used for another operation, as far back as the log goes);
+  // ResourceExhausted (no room in E, or none for `author`).
   absl::StatusOr<MutateOutcome> MutateOnce(
       absl::Span<const crdt::Operation> operations, const crdt::OperationId& id,
       absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp,
-      const ExpiryClock& clock = {});
+      const ExpiryClock& clock = {}, AuthorId author = AuthorId::kTrusted);
 
   // Takes away what is left in these rows of counters that were reset, as far
   // as nothing can be added to it any more, in one delta. Errors: as Apply.
@@ -227,7 +229,7 @@ class Partition {
   bool IsOver(crdt::Dot entry) const;
   absl::Status DropPlanted(const crdt::Delta& delta, SumChanges& changes);
   absl::Status CheckLeafRoom(const crdt::Delta& delta);
-  absl::Status CheckContextRoom(const crdt::DotRun& events) const;
+  absl::Status CheckContextRoom(AuthorId author) const;
   absl::Status CheckTokenRoom(absl::Span<const crdt::Operation> operations,
                               const crdt::Delta& delta) const;
   // A duplicate must be the delta that was applied, not another one under the
@@ -264,6 +266,7 @@ class Partition {
   // read before its commit.
   std::map<crdt::DotRun, Hash128> once_in_turn_;
   uint64_t ids_reused_ = 0;
+  SessionShares shares_;
   RangeProgress progress_;
   PartitionState state_;
   PartitionRows rows_;

@@ -39,7 +39,7 @@ class PartitionLog {
   // them; returns how many. Requires: since_checkpoint() == 0, for entries
   // after a checkpoint are all that restores their sums.
   absl::StatusOr<size_t> Truncate(const crdt::EventSet& stable, size_t max);
-  // Visits encoded deltas with an event in `wanted`, in (actor, counter) order,
+  // Visits encoded deltas that begin in `wanted`, in (actor, counter) order,
   // until `visit` returns false.
   absl::Status Read(const crdt::EventSet& wanted,
                     absl::FunctionRef<bool(const crdt::DotRun& events,

@@ -13,11 +13,20 @@
 #include "replica/partition/partition.h"
 
 namespace dovetail::replica {
+namespace {
+
+bool BeginsInterval(const crdt::EventSet& applied, const crdt::DotRun& events) {
+  return !applied.Contains({events.actor, events.first}) &&
+         !applied.Contains({events.actor, events.first - 1}) &&
+         !applied.Contains({events.actor, events.last() + 1});
+}
+
+}  // namespace
 
 absl::StatusOr<MutateOutcome> Partition::MutateOnce(
     absl::Span<const crdt::Operation> operations, const crdt::OperationId& id,
     absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp,
-    const ExpiryClock& clock) {
+    const ExpiryClock& clock, AuthorId author) {
   DOVETAIL_RETURN_IF_ERROR(state_.Allows(Use::kHold));
   DOVETAIL_ASSIGN_OR_RETURN(
       const crdt::SessionDelta built,
@@ -35,6 +44,8 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
         "the operation writes ", encoded.size(), " bytes; the limit is ",
         crdt::kDeltaBytesMax, " (kDeltaBytesMax)"));
   }
+  const bool begins = BeginsInterval(context().applied, events);
+  if (begins) DOVETAIL_RETURN_IF_ERROR(CheckContextRoom(author));
   if (context().applied.ContainsRun(events)) {
     DOVETAIL_MARK("once: a retry of what is applied here");
     if (DOVETAIL_MUTANT("once: a retry is applied anew")) {
@@ -60,6 +71,7 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
   }
   DOVETAIL_ASSIGN_OR_RETURN(const ApplyOutcome applied,
                             Apply(*built.delta, encoded));
+  if (begins) shares_.Count(author);
   outcome.duplicate = applied == ApplyOutcome::kDuplicate;
   outcome.minted = {events, std::move(encoded)};
   return outcome;
@@ -76,7 +88,6 @@ absl::Status Partition::CheckOnce(const crdt::Delta& delta) {
                        ", an event that has not happened"));
     }
   }
-  DOVETAIL_RETURN_IF_ERROR(CheckContextRoom(delta.events));
   return CheckLeafRoom(delta);
 }
 
@@ -106,19 +117,27 @@ absl::Status Partition::CheckLeafRoom(const crdt::Delta& delta) {
 
 // Each session, and each gap in its numbers, stays in E for ever, and owners
 // that cannot tell each other their E are never repaired again.
-absl::Status Partition::CheckContextRoom(const crdt::DotRun& events) const {
-  const crdt::EventSet& applied = context().applied;
-  if (applied.client_interval_count() < options_.session_intervals_max ||
-      applied.Contains({events.actor, events.first - 1}) ||
-      applied.Contains({events.actor, events.last() + 1})) {
+absl::Status Partition::CheckContextRoom(AuthorId author) const {
+  constexpr absl::string_view kIntervals =
+      " exactly-once sessions, starts of edges and gaps in their numbers";
+  const size_t held = context().applied.client_interval_count();
+  if (held >= options_.session_intervals_max) {
+    return absl::ResourceExhaustedError(absl::StrCat(
+        "partition ", Index(id_), " remembers ", held, kIntervals,
+        "; the limit is ", options_.session_intervals_max,
+        " (session_intervals_max). Writes without an id still work"));
+  }
+  const size_t left = options_.session_intervals_max - held;
+  const size_t taken = shares_.TakenBy(author);
+  if (taken * kSessionShare < left ||
+      DOVETAIL_MUTANT("authors: one may take all room")) {
     return absl::OkStatus();
   }
   return absl::ResourceExhaustedError(absl::StrCat(
-      "partition ", Index(id_), " remembers ", applied.client_interval_count(),
-      " exactly-once sessions, starts of edges and gaps in their numbers; the "
-      "limit is ",
-      options_.session_intervals_max,
-      " (session_intervals_max). Writes without an id still work"));
+      "this identity has added ", taken, kIntervals, " to partition ",
+      Index(id_), "; the limit is 1/", kSessionShare, " of the ", left,
+      " that there is still room for (kSessionShare). Keep one session for "
+      "many writes; writes without an id still work"));
 }
 
 // What a client names in tokens is remembered until it has happened. Whoever

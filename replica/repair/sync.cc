@@ -5,6 +5,7 @@
 
 #include "crdt/delta_size.h"
 #include "crdt/hooks.h"
+#include "replica/repair/reused_numbers.h"
 
 namespace dovetail::replica {
 namespace {
@@ -278,23 +279,31 @@ void Sync::Stream(NodeId peer, PartitionId id, crdt::EventSet missing) {
   SyncDeltas chunk;
   size_t bytes = 0, rows = 0;
   crdt::EventSet found;
-  absl::Status read = partition.log().Read(
-      logged, [&](const crdt::DotRun& events, absl::string_view delta) {
-        const size_t its_rows = crdt::LeavesOf(delta);
-        if (!chunk.deltas.empty() &&
-            (bytes + delta.size() > core_.options.sync_chunk_bytes ||
-             rows + its_rows > kChunkRows ||
-             DOVETAIL_BUGGIFY("sync: a small chunk"))) {
-          DOVETAIL_MARK("sync: more than one chunk");
-          chunk.more = true;
-          return false;
-        }
-        bytes += delta.size();
-        rows += its_rows;
-        chunk.deltas.emplace_back(delta);
-        found.InsertRun(events);
-        return true;
-      });
+  const auto take = [&](const crdt::DotRun& events, absl::string_view delta) {
+    const size_t its_rows = crdt::LeavesOf(delta);
+    if (!chunk.deltas.empty() &&
+        (bytes + delta.size() > core_.options.sync_chunk_bytes ||
+         rows + its_rows > kChunkRows ||
+         DOVETAIL_BUGGIFY("sync: a small chunk"))) {
+      DOVETAIL_MARK("sync: more than one chunk");
+      chunk.more = true;
+      return false;
+    }
+    bytes += delta.size();
+    rows += its_rows;
+    chunk.deltas.emplace_back(delta);
+    found.InsertRun(events);
+    return true;
+  };
+  absl::Status read = partition.log().Read(logged, take);
+  if (read.ok() && !chunk.more) {
+    crdt::EventSet unfound = logged.Minus(found);
+    // Entries of this turn are not found either, and need no search.
+    if (std::ranges::count(core_.touched, id) > 0) {
+      unfound = unfound.Intersect(partition.log().settled());
+    }
+    read = ReadStraddling(partition.log(), unfound, take);
+  }
   DOVETAIL_MARK_IF("sync: the log cannot be read", !read.ok());
   if (!read.ok()) ++core_.stats.corruptions;
   chunk.unlogged = missing.Minus(partition.log().events());

@@ -17,6 +17,15 @@ constexpr uint64_t kForwardedBit = uint64_t{1} << 63;
 // Of a request: well above what an owner takes that asks others in turn.
 constexpr absl::Duration kForwardAgainAfter = absl::Milliseconds(200);
 
+// The limits of a row and of a context are checked against what the coordinator
+// holds. A client that chose a node which holds nothing would escape them all.
+bool StaysHere(const ClientRequest& request) {
+  const auto* const write = std::get_if<WriteRequest>(&request.body);
+  return request.options.here &&
+         (write == nullptr || write->author == AuthorId::kTrusted ||
+          DOVETAIL_MUTANT("authors: any may choose a stand-in"));
+}
+
 }  // namespace
 
 std::optional<NodeId> Forwarder::PickOwner(PartitionId partition) const {
@@ -42,7 +51,7 @@ bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
   DOVETAIL_CHECK((static_cast<uint64_t>(request.id) & kForwardedBit) == 0 ||
                  request.options.forwarded);
   const bool mine = core_.IsOwner(partition);
-  if (request.options.here || request.options.forwarded ||
+  if (StaysHere(request) || request.options.forwarded ||
       (mine && core_.StandingOf(partition) != Standing::kPartial)) {
     return false;
   }
@@ -82,7 +91,8 @@ void Forwarder::Send(uint64_t sequence, Job& job, Now now) {
   forward.options.timeout =
       std::max(absl::Milliseconds(1), job.patience.deadline - now.steady);
   if (const auto* write = std::get_if<WriteRequest>(&job.request.body)) {
-    forward.body = *write;
+    auto& sent = forward.body.emplace<WriteRequest>(*write);
+    if (!core_.Knows(job.owner).authors) sent.author = AuthorId::kTrusted;
   } else {
     forward.body = std::get<ReadRequest>(job.request.body);
   }

@@ -36,6 +36,7 @@ void WriteCoordinator::Start(RequestId id, const RequestOptions& options,
   job.operations = std::move(request.operations);
   job.only_expired = ShardCore::IsOwnRequest(id);
   job.once = request.id;
+  job.author = request.author;
   if (request.session) {
     job.reply.session =
         SessionToken{core_.placement.partitions(), partition, {}, {}};
@@ -68,7 +69,7 @@ absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(const Job& job,
           }
           return job.once->stamp;
         },
-        clock);
+        clock, job.author);
   }
   return partition.Mutate(
       job.operations, job.resume_after,

@@ -89,6 +89,7 @@ class WriteCoordinator final : public ShardPart {
     std::vector<crdt::Operation> operations;  // kept while a clear goes on
     bool only_expired = false;                // the reaper's
     std::optional<crdt::OperationId> once;
+    AuthorId author = AuthorId::kTrusted;
     WriteReply reply;
     bool more = false;
     crdt::Path resume_after;

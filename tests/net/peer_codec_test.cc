@@ -133,6 +133,18 @@ TEST_CASE("Peer codec: every message of writes and sync comes back") {
   }
 }
 
+TEST_CASE("Peer codec: a write that is passed on keeps its author") {
+  const PartitionId p{3};
+  crdt::Operation removal;
+  removal.object = {"b", "k", crdt::Type::kSet};
+  removal.verb = crdt::Verb::kDelete;
+  const replica::WriteRequest write{{removal}, {}, {}, replica::AuthorId{7}};
+  const auto m = RoundTrip(
+      {p, replica::Forward{{ActorId{2}, 1}, 1, ActorId{3}, {}, write}});
+  const auto& got = std::get<replica::Forward>(m.body);
+  CHECK(std::get<replica::WriteRequest>(got.body).author == write.author);
+}
+
 TEST_CASE("Peer codec: a sync by ranges comes back as it went") {
   const PartitionId p{3};
   SUBCASE("questions of all kinds") {

@@ -226,6 +226,24 @@ TEST_CASE("Gate: an exactly-once session is its owner's alone") {
   CHECK(crdt::KindOf(SessionOf(all, secret)) == crdt::ActorKind::kSession);
 }
 
+TEST_CASE("Gate: the writes of each client have an author of their own") {
+  const auto rules = Rules();
+  rules->rules.push_back({{"client/*", "open", ""}, replica::kAllRights});
+  const auto author_of = [&](Role role, const char* name) {
+    const IdentityName who{"shop", role, name};
+    ExecuteCall call;
+    call.operations = {
+        replica::WriteRequest{{Change(Verb::kAdd, "open", "k")}}};
+    call = *Gate(&who, rules, nullptr).Pass(std::move(call));
+    return std::get<replica::WriteRequest>(call.operations[0].value()).author;
+  };
+  const replica::AuthorId one = author_of(Role::kClient, "one");
+  CHECK(one != replica::AuthorId::kTrusted);
+  CHECK(one == author_of(Role::kClient, "one"));
+  CHECK(one != author_of(Role::kClient, "two"));
+  CHECK(author_of(Role::kAdmin, "one") == replica::AuthorId::kTrusted);
+}
+
 TEST_CASE("Gate: an edge is refused write by write, and its clock is data") {
   const IdentityName till{"shop", Role::kEdge, "till"};
   const std::string secret(kSessionSecretBytes, 's');

@@ -307,7 +307,8 @@ bool TakesMany(const std::string& mutant) {
          mutant.starts_with("reaper: ") || mutant.starts_with("roll: ") ||
          mutant.starts_with("edge: ") || mutant.starts_with("follow: ") ||
          mutant.starts_with("journal: ") || mutant.starts_with("home: ") ||
-         mutant.starts_with("commands: ");
+         mutant.starts_with("commands: ") || mutant.starts_with("authors: ") ||
+         mutant.starts_with("reuse: ");
 }
 
 absl::StatusOr<std::vector<std::string>> ChooseMutants(

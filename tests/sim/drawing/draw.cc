@@ -40,8 +40,11 @@ void DrawClusterOptions(Stream& chance, PlanOptions& options) {
   options.probe_permille = chance.Between(20, 300);
 }
 
-// In a third of the plans some clients lie.
+// In a third of the plans some clients lie; in a sixth one reuses numbers.
 void DrawLies(Plan& plan) {
+  if (Stream reusing(plan.seed, "reused numbers"); reusing.OneIn(6)) {
+    plan.options.reuses_permille = reusing.LogBetween(2, 60);
+  }
   Stream chance(plan.seed, "liars");
   if (!chance.OneIn(3)) return;
   plan.options.lies_permille = chance.LogBetween(2, 60);

@@ -117,6 +117,26 @@ std::optional<crdt::Operation> AnyLie(SimCluster& cluster, uint32_t node,
   return operation;
 }
 
+// In a string, one dot may so come to name a text and an amount.
+crdt::Operation AnyAddition(const SimCluster& cluster, const std::string& key,
+                            Stream& chance) {
+  crdt::Operation operation;
+  const bool strings = cluster.has_redis_types() && chance.Half();
+  operation.object = {kBucket, key, strings ? Type::kString : Type::kCounter};
+  operation.verb = crdt::Verb::kAdd;
+  if (chance.OneIn(3)) {
+    operation.amount = chance.Between(1, 9);
+  } else if (chance.Half()) {
+    operation.object.type = Type::kSet;
+    operation.elements = {chance.Half() ? "x" : "y"};
+  } else {
+    if (!strings) operation.object.type = Type::kRegister;
+    operation.verb = crdt::Verb::kWrite;
+    operation.value = absl::StrCat(chance.Below(9));
+  }
+  return operation;
+}
+
 // Some of what `node` has, or all, and some that it has not.
 crdt::EventSet AnyEvents(SimCluster& cluster, uint32_t node,
                          PartitionId partition, Stream& chance) {
@@ -160,6 +180,23 @@ void Liars::LieAsDevice(SimCluster& cluster, Stream& chance) {
     return Upload(cluster, node, chance);
   }
   Write(cluster, node, chance.Pick(uploaded_));
+}
+
+void Liars::ReuseNumbers(SimCluster& cluster, Stream& chance) {
+  if (!IsDue(cluster, reuse_not_before_us_)) return;
+  const std::string key = absl::StrCat(kKeys, chance.Below(kKeyCount));
+  next_reused_ += chance.Below(6);
+  for (uint64_t left = 2 + chance.Below(2); left > 0; --left) {
+    const uint32_t node = chance.Below32(cluster.size());
+    if (!cluster.node(node).running()) continue;
+    replica::WriteRequest write;
+    write.id = {{kReuser, next_reused_ + chance.Below(3)}, {1, 0}};
+    write.operations.resize(1 + chance.Below(3));
+    for (crdt::Operation& operation : write.operations) {
+      operation = AnyAddition(cluster, key, chance);
+    }
+    Write(cluster, node, std::move(write));
+  }
 }
 
 void Liars::Upload(SimCluster& cluster, uint32_t node, Stream& chance) {

@@ -7,8 +7,10 @@
 //
 // A device that lies sends the same under ids: in any order and with gaps, with
 // any time, again and again and at any node. And it follows what others write
-// with cursors that it has made up. It never uses a number for two operations,
-// after which replicas may differ (docs/semantics.md).
+// with cursors that it has made up.
+//
+// A third kind sends several nodes different operations under the same numbers,
+// or under runs that overlap. Replicas then differ at its keys for a while.
 #ifndef DOVETAIL_TESTS_SIM_DRAWING_LIARS_H_
 #define DOVETAIL_TESTS_SIM_DRAWING_LIARS_H_
 
@@ -29,6 +31,11 @@ class Liars {
   // One of them tells a random node something.
   void LieAny(SimCluster& cluster, Stream& chance);
   void LieAsDevice(SimCluster& cluster, Stream& chance);
+  void ReuseNumbers(SimCluster& cluster, Stream& chance);
+
+  // The only actor of which a dot may name two events.
+  static constexpr crdt::ActorId kReuser =
+      crdt::MakeActorId(crdt::ActorKind::kSession, 0x11D);
 
   // Their requests have numbers of their own.
   static bool IsLiars(replica::RequestId id) {
@@ -48,6 +55,8 @@ class Liars {
 
   int64_t not_before_us_ = 0;
   int64_t device_not_before_us_ = 0;
+  int64_t reuse_not_before_us_ = 0;
+  uint64_t next_reused_ = 1;
   std::vector<replica::WriteRequest> uploaded_;
   std::set<crdt::Dot> ids_;  // of these
   uint64_t next_request_ = kFirstRequest;

@@ -164,6 +164,7 @@ constexpr OptionField kOptionFields[] = {
     {"superseded_dots_max", &O::superseded_dots_max},
     {"edges", &O::edges},
     {"device_lies_permille", &O::device_lies_permille},
+    {"reuses_permille", &O::reuses_permille},
     {"journal_bytes_max", &O::journal_bytes_max},
     {"redis", &O::redis},
     {"abridged_intervals_min", &O::abridged_intervals_min},

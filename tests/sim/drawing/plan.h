@@ -107,6 +107,7 @@ struct PlanOptions {
   // Devices that sync with the cluster (sim_edges.h), and what helps them.
   int64_t edges = 0;
   int64_t device_lies_permille = 0;  // as lies_permille; only beside devices
+  int64_t reuses_permille = 0;       // and a client that uses numbers twice
   int64_t journal_bytes_max = 16 << 20;
   int64_t abridged_intervals_min = 64;
   int64_t seal_intervals_min = 128;
@@ -124,7 +125,8 @@ struct PlanOptions {
 };
 
 inline bool HasLies(const PlanOptions& options) {
-  return options.lies_permille > 0 || options.device_lies_permille > 0;
+  return options.lies_permille > 0 || options.device_lies_permille > 0 ||
+         options.reuses_permille > 0;
 }
 
 // The time that membership takes in addition, to take back what it held of

@@ -90,6 +90,7 @@ class Checker final : public Observer {
   // A lie about anything, told to a random node.
   void LieAny(Stream& chance) { liars_.LieAny(*cluster_, chance); }
   void LieAsDevice(Stream& chance) { liars_.LieAsDevice(*cluster_, chance); }
+  void ReuseNumbers(Stream& chance) { liars_.ReuseNumbers(*cluster_, chance); }
   // The delta of the first write minted from `from_us` on never reaches `peer`
   // until ReleaseWithheld.
   void Withhold(uint32_t peer, int64_t from_us);

@@ -51,13 +51,14 @@ void Checker::AfterMessage(uint32_t node, Shard& shard, uint32_t from,
                            const replica::Message& message) {
   const crdt::EventSet& applied = shard.ContextOf(message.partition).applied;
   if (std::holds_alternative<replica::Summary>(message.body) && !losses_ &&
-      shard.stats().divergences > 0) {
+      plan_.options.reuses_permille == 0 && shard.stats().divergences > 0) {
     return OnViolation(absl::StrCat(
         "node ", node, " and a peer have applied the same events and hold ",
         "different rows"));
   }
   const auto note = [&](const std::string& delta) {
     const crdt::DotRun events = messages_.EventsOf(delta);
+    if (events.actor == Liars::kReuser) return;  // may have come as blanks
     if (applied.ContainsRun(events) && !before_message_.ContainsRun(events)) {
       NoteReceived(node, message.partition, delta);
     }

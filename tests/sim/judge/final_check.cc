@@ -21,6 +21,23 @@ bool HasRowsOf(const SimDisk& disk, const crdt::ObjectId& object) {
   return row != rows.end() && absl::StartsWith(row->first, prefix);
 }
 
+// Equal events mean that, unless a client has used numbers twice.
+bool RowsAgree(SimCluster& cluster) {
+  for (uint32_t p = 0; p < cluster.partitions(); ++p) {
+    const replica::PartitionId id{static_cast<uint16_t>(p)};
+    const auto owners = cluster.placement().Owners(id);
+    replica::Shard& first = cluster.ShardOf(SeatOf(owners.front()), id);
+    const auto rows = first.DumpRows(id);
+    for (const replica::NodeId owner : owners) {
+      replica::Shard& shard = cluster.ShardOf(SeatOf(owner), id);
+      if (shard.ContextOf(id) != first.ContextOf(id) ||
+          shard.DumpRows(id) != rows)
+        return false;
+    }
+  }
+  return true;
+}
+
 }  // namespace
 
 using replica::NodeId;
@@ -77,6 +94,7 @@ bool Checker::Converged() {
       }
     }
   }
+  if (plan_.options.reuses_permille > 0 && !RowsAgree(*cluster_)) return false;
   const bool truncates = plan_.options.truncate_entries_per_turn > 0;
   if (!truncates) return true;
   // What is stable everywhere leaves the logs.

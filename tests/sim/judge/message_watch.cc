@@ -7,6 +7,7 @@
 #include "crdt/codec.h"
 #include "crdt/delta.h"
 #include "crdt/leaf.h"
+#include "tests/sim/drawing/liars.h"
 #include "tests/sim/trace.h"
 
 namespace dovetail::sim {
@@ -49,6 +50,7 @@ std::string MessageWatch::LookAt(replica::PartitionId partition,
                         delta.status().ToString());
   }
   known_[hash] = delta->events;
+  if (delta->events.actor == Liars::kReuser) return "";
   const Place place{partition, delta->events.actor};
   const crdt::Dot first{delta->events.actor, delta->events.first};
   auto& runs = runs_[place];
@@ -76,6 +78,7 @@ std::string MessageWatch::LookAtPayloads(replica::PartitionId partition,
   for (const crdt::Leaf::Entry& entry : leaf.entries()) {
     // The one payload that grows under its dot.
     if (std::holds_alternative<crdt::Tally>(entry.second)) continue;
+    if (entry.first.actor == Liars::kReuser) continue;
     std::string payload;
     crdt::Writer out(&payload);
     out.Bytes(crdt::ToString(object));

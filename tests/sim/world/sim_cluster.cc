@@ -467,7 +467,7 @@ void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
       // Some processes stand for an earlier release.
       replica::PeerKnows knows = replica::PeerKnows::All();
       knows.abridged = crdt::ActorBits(change.incarnation) % 7 != 0;
-      knows.slices = knows.abridged;
+      knows.slices = knows.authors = knows.abridged;
       shard.HandlePeerUp(change.peer, now, change.incarnation, knows);
     } else {
       observer_.BeforePeerDown(id, shard);

@@ -41,7 +41,8 @@ class Simulation {
         sessions_(plan.seed, "sessions"),
         quorums_(plan.seed, "quorums"),
         lies_(plan.seed, "lies"),
-        device_lies_(plan.seed, "lies of a device") {
+        device_lies_(plan.seed, "lies of a device"),
+        reuses_(plan.seed, "reuses") {
     checker_.Attach(cluster_);
   }
 
@@ -84,6 +85,9 @@ class Simulation {
       if (plan_.options.edges > 0 &&
           device_lies_.Permille(plan_.options.device_lies_permille)) {
         checker_.LieAsDevice(device_lies_);
+      }
+      if (reuses_.Permille(plan_.options.reuses_permille)) {
+        checker_.ReuseNumbers(reuses_);
       }
     }
   }
@@ -547,6 +551,7 @@ class Simulation {
   Stream quorums_;
   Stream lies_;
   Stream device_lies_;
+  Stream reuses_;
   std::vector<PlanEvent> waiting_;  // until transfers are so far
   bool healed_ = false;
   bool core_alone_ = false;  // see RunCore

@@ -1,0 +1,18 @@
+#include "replica/partition/session_shares.h"
+
+namespace dovetail::replica {
+
+void SessionShares::Count(AuthorId author) {
+  if (author == AuthorId::kTrusted) return;
+  ++taken_[author];
+  if (taken_.size() <= kAuthorsMax) return;
+  for (auto& [other, count] : taken_) --count;
+  std::erase_if(taken_, [](const auto& it) { return it.second == 0; });
+}
+
+size_t SessionShares::TakenBy(AuthorId author) const {
+  const auto it = taken_.find(author);
+  return it == taken_.end() ? 0 : it->second;
+}
+
+}  // namespace dovetail::replica
