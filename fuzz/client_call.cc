@@ -1,7 +1,8 @@
 // Any bytes as a call of a client that has rights in the bucket "b" alone:
 // through the decoder and the gate to two replicas. Each operation is answered,
 // the replicas agree afterwards, and another client's bucket is neither shown
-// nor changed, nor does it lose what is written there next.
+// nor changed, nor does it lose what is written there next. Writes with an id
+// go to both replicas in turn, which do not hear of each other's.
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -13,6 +14,7 @@
 #include "fuzz/choices.h"
 #include "fuzz/segment.h"
 #include "net/gate.h"
+#include "net/tls/session_owner.h"
 #include "tests/replica/cluster.h"
 
 namespace dovetail::fuzz {
@@ -23,8 +25,10 @@ using namespace replica;
 // Of a call; more would only take longer.
 constexpr size_t kOperationsRunMax = 8;
 
+net::IdentityName Who() { return {"shop", net::Role::kClient, "web"}; }
+
 net::Gate GateOfClient() {
-  const net::IdentityName who{"shop", net::Role::kClient, "web"};
+  const net::IdentityName who = Who();
   auto rules = std::make_shared<net::Rulebook>();
   rules->rules = {{{"client/web", "b", ""}, kAllRights}};
   return net::Gate(&who, rules, [](const std::string& line) {
@@ -35,6 +39,7 @@ net::Gate GateOfClient() {
 class Shop {
  public:
   Shop() : cluster_(2, 1, Options()) {
+    for (const uint32_t node : {0, 1}) cluster_.at(node).OpenForRedis();
     DOVETAIL_CHECK(cluster_.Write(0, AddTo("k0", {"e0", "e1"})).ok());
     DOVETAIL_CHECK(cluster_.Write(1, Count("k0", 5)).ok());
     DOVETAIL_CHECK(cluster_.Write(1, Foreign("before")).ok());
@@ -42,7 +47,11 @@ class Shop {
   }
 
   void Run(Cluster::Body body, const RequestOptions& options) {
-    const RequestId id = cluster_.Submit(0, std::move(body), options);
+    const auto* const write = std::get_if<WriteRequest>(&body);
+    const bool apart = write != nullptr && write->id.has_value();
+    const uint32_t node = apart ? with_ids_++ % 2 : 0;
+    const RequestId id = cluster_.Submit(node, std::move(body), options);
+    if (apart) cluster_.network().clear();
     cluster_.DeliverAll();
     cluster_.Advance(2 * Options().request_timeout_max);
     const auto reply = cluster_.Take(id);
@@ -56,6 +65,7 @@ class Shop {
   void CheckUnharmed() {
     DOVETAIL_CHECK(cluster_.Write(1, Foreign("later")).ok());
     cluster_.DeliverAll();
+    if (with_ids_ > 0) DOVETAIL_CHECK(cluster_.Settle(100).has_value());
     DOVETAIL_CHECK(cluster_.Differences().empty());
     crdt::ReadSpec spec;
     spec.object = Foreign("").object;
@@ -77,12 +87,37 @@ class Shop {
   }
 
   Cluster cluster_;
+  uint32_t with_ids_ = 0;
 };
+
+// No fuzzer finds the hash that a client's session is: all sessions that the
+// ids and tokens of a call name are that one.
+void NameOwnSession(WriteRequest& write) {
+  static const crdt::ActorId own = net::SessionOf(Who(), "");
+  if (write.id) write.id->first.actor = own;
+  for (crdt::Operation& operation : write.operations) {
+    if (!operation.observed) continue;
+    for (auto& [path, leaf] : operation.observed->leaves) {
+      // Of several the order would be lost.
+      if (leaf.dots.size() == 1 &&
+          crdt::KindOf(leaf.dots[0].actor) == crdt::ActorKind::kSession) {
+        leaf.dots[0].actor = own;
+      }
+    }
+  }
+}
 
 void Execute(absl::string_view bytes) {
   auto decoded = DecodeSegment(net::DecodeExecute, bytes);
   if (!decoded.ok()) return;
-  net::ExecuteCall call = *GateOfClient().Pass(*std::move(decoded));
+  for (auto& operation : decoded->operations) {
+    if (!operation.ok()) continue;
+    if (auto* write = std::get_if<WriteRequest>(&*operation))
+      NameOwnSession(*write);
+  }
+  net::Gate gate = GateOfClient();
+  gate.OnSessionSecret("");
+  net::ExecuteCall call = *gate.Pass(*std::move(decoded));
   std::erase_if(call.operations, [](const auto& it) { return !it.ok(); });
   if (call.operations.empty()) return;
   Shop shop;

@@ -74,6 +74,38 @@ void WriteCalls(const Folder& folder) {
             BucketChange{{}, "b", {{BucketProperty::kTtl, 1000}}}));
 }
 
+// Three operations on one object of each type, under numbers that overlap.
+void WriteCallsWithIds(const Folder& folder) {
+  using crdt::Type;
+  using crdt::Verb;
+  const crdt::ActorId session = crdt::MakeActorId(crdt::ActorKind::kSession, 1);
+  for (const Type type : {Type::kSet, Type::kCounter, Type::kString}) {
+    crdt::Operation add, removal;
+    add.object = removal.object = {"b", "k0", type};
+    add.verb = Verb::kAdd;
+    removal.verb = Verb::kDelete;
+    removal.observed = {removal.object, {}, {}};
+    if (type == Type::kSet) {
+      add.elements = {"e0", "e1"};
+      removal.observed->leaves[crdt::Path().Element("e0")] = {{{session, 1}},
+                                                              {}};
+    } else {
+      add.amount = 1;
+      removal.observed->leaves[{}] = {{{session, 1}}, {{5, 0, 0, 0}}};
+    }
+    const auto id = [&](uint64_t number) {
+      return crdt::OperationId{{session, number}, {1, 0}};
+    };
+    const net::ClientOperation all[] = {WriteRequest{{add}, id(1)},
+                                        WriteRequest{{add, add}, id(1)},
+                                        WriteRequest{{removal, add}, id(3)}};
+    Write(folder / absl::StrCat("ids_", crdt::TypeName(type)),
+          Segment<net::wire::ExecuteRequest>(0, net::EncodeExecute,
+                                             std::vector{all, all + 1, all + 2},
+                                             RequestOptions()));
+  }
+}
+
 void WriteReplies(const Folder& folder) {
   using namespace net;
   ReadReply read;
@@ -173,6 +205,7 @@ void WriteStories(const Folder& folder) {
 
 void WriteNodeSeeds(const Folder& root) {
   WriteCalls(root / "client_call");
+  WriteCallsWithIds(root / "client_call");
   WriteReplies(root / "decode_reply");
   WriteConfigs(root / "cluster_config");
   WriteStored(root / "decode_stored");

@@ -11,6 +11,9 @@ program=build/fuzz/bin/fuzz_$target
 [[ -n ${DOVETAIL_FUZZ_BUILT:-} ]] || exec ./dev fuzz "$@"
 log=build/fuzz/$target.log
 mkdir -p "build/fuzz/corpus/$target"
+if [[ -f fuzz/${target}_seeds.py ]]; then
+  python3 -B "fuzz/${target}_seeds.py" "build/fuzz/corpus/$target"
+fi
 # Entropic scheduling costs more than the runs themselves for join_three. No
 # input of 4 KiB may take 20 s, or a piece of 64 MiB.
 if "$program" -max_total_time="$2" -max_len=4096 -entropic=0 -timeout=20 \
