@@ -43,6 +43,9 @@ namespace dovetail::net {
 constexpr uint64_t SourceOf(uint32_t client, uint32_t connection) {
   return uint64_t{connection} << 32 | client;
 }
+constexpr uint32_t ClientOf(uint64_t source) {
+  return static_cast<uint32_t>(source);
+}
 
 template <class T>
 class FairQueue {
@@ -170,9 +173,6 @@ class FairQueue {
     friend auto operator<=>(const Place&, const Place&) = default;
   };
 
-  static uint32_t ClientOf(uint64_t source) {
-    return static_cast<uint32_t>(source);
-  }
   // Requires: it is not idle.
   uint64_t ShareOf(const Line& line) const {
     const uint64_t of_client =

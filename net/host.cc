@@ -16,6 +16,7 @@
 #include "net/lane_input.h"
 #include "net/lane_queue.h"
 #include "net/syncer.h"
+#include "net/turn_shares.h"
 #include "net/wire/cut_frames.h"
 #include "net/wire/peer_codec.h"
 #include "replica/hash.h"
@@ -156,6 +157,7 @@ class Host::Lane {
   bool Take() {
     std::unique_lock lock(mutex_);
     EndSenders();
+    turn_left_ = shares_.keeps_any();
     while (true) {
       wakes_at_ = lent_ ? absl::InfiniteDuration() : shard_.next_deadline();
       const absl::Duration sleep = std::min(wakes_at_ - SteadyNow(), kSleepMax);
@@ -166,7 +168,7 @@ class Host::Lane {
     }
     turn_left_ = false;
     TakeQueued();
-    return !turn_.empty() || !stopping_;
+    return !turn_.empty() || shares_.keeps_any() || !stopping_;
   }
   // These three with the lock.
   bool HasWork() { return stopping_ || turn_left_ || queue_.ready(); }
@@ -212,7 +214,7 @@ class Host::Lane {
     // The caller has sockets to serve: half of its time is the most.
     next_quick_turn_ = end + (end - now.steady);
     lent_ = false;
-    turn_left_ = !done;
+    turn_left_ = !done || shares_.keeps_any();
     EndSenders();
     return !HasWork() && shard_.next_deadline() >= wakes_at_;
   }
@@ -226,8 +228,7 @@ class Host::Lane {
   void Run() {
     while (Take()) {
       const Now now = ReadClocks();
-      const size_t inputs = turn_.size();
-      HandleTurn(now);
+      const size_t inputs = HandleTurn(now);
       const bool due = now.steady >= shard_.next_deadline();
       if (due) shard_.HandleTimers(now);
       if (!EndTurn()) return;
@@ -241,12 +242,26 @@ class Host::Lane {
     status_ = shard_.SyncToDisk();
   }
 
-  void HandleTurn(Now now) {
-    for (const Boxed& queued : turn_) {
+  // Returns how many inputs it has handled.
+  size_t HandleTurn(Now now) {
+    size_t handled = 0;
+    const auto run = [&](Boxed& queued) {
       Note(*queued);
       Handle(std::move(*queued), now);
+      ++handled;
+    };
+    for (Boxed& queued : turn_) {
+      if (std::holds_alternative<ClientRequest>(queued->input) ||
+          std::holds_alternative<replica::CommandRequest>(queued->input)) {
+        const uint32_t client = ClientOf(queued->source);
+        shares_.RunOrKeep(client, std::move(queued), run);
+      } else {
+        run(queued);
+      }
     }
+    shares_.EndTurn(run);
     turn_.clear();
+    return handled;
   }
   void Note(const Queued& queued) {
     if (const auto* request = std::get_if<ClientRequest>(&queued.input)) {
@@ -271,20 +286,9 @@ class Host::Lane {
     Input& input = queued.input;
     if (auto* request = std::get_if<ClientRequest>(&input)) {
       shard_.HandleRequest(std::move(*request), now, now.steady - queued.at);
-    } else if (auto* peer = std::get_if<PeerInput>(&input)) {
-      shard_.HandleMessage(peer->from, std::move(peer->message), now);
-    } else if (const auto* change = std::get_if<PeerChange>(&input)) {
-      if (change->up) {
-        shard_.HandlePeerUp(change->peer, now, change->incarnation,
-                            change->knows);
-      } else {
-        shard_.HandlePeerDown(change->peer, now);
-      }
     } else if (auto* placement = std::get_if<NewPlacement>(&input)) {
       shard_.HandlePlacement(*placement->placement, now);
       ring_ = placement->ring;
-    } else if (auto* buckets = std::get_if<NewBuckets>(&input)) {
-      shard_.HandleBuckets(std::move(buckets->buckets));
     } else if (auto* follow = std::get_if<replica::FollowRequest>(&input)) {
       // It may be held for long, and must not take a place of requests.
       ended_.push_back({queued.source, CostOf(input)});
@@ -293,12 +297,10 @@ class Host::Lane {
       (commands->waits ? ended_.emplace_back() : commands_[commands->id]) = {
           queued.source, CostOf(input)};
       shard_.HandleCommands(std::move(*commands), now, now.steady - queued.at);
-    } else if (const auto* opened = std::get_if<OpenedForRedis>(&input)) {
-      shard_.OpenForRedis(opened->additions);
-    } else if (std::holds_alternative<Fsynced>(input)) {
-      shard_.HandleFsynced();
+    } else if (auto* query = std::get_if<ShardTask>(&input)) {
+      queries_.push_back(std::move(*query));
     } else {
-      queries_.push_back(std::get<ShardTask>(std::move(input)));
+      TellShard(std::move(input), shard_, now);
     }
   }
 
@@ -372,6 +374,7 @@ class Host::Lane {
   // Down to the mutex: of the lane's thread, or of the one that it is lent to.
   Shard shard_;
   std::vector<Boxed> turn_;
+  TurnShares<Boxed> shares_{SteadyNow};
   std::vector<ShardTask> queries_;  // for the end of the turn
   replica::RingStamp ring_;         // of the shard's placement
   replica::RequestWatch requests_;
@@ -392,7 +395,7 @@ class Host::Lane {
   bool asleep_ = false;
   absl::Duration wakes_at_;  // by itself
   bool lent_ = false;        // another thread runs a turn
-  bool turn_left_ = false;   // which it could not end
+  bool turn_left_ = false;   // which it could not end; or shares_ keeps some
   absl::Duration next_quick_turn_;
 
   std::thread thread_;

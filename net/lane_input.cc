@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "crdt/check.h"
 #include "crdt/delta_size.h"
 #include "replica/commands/command_message.h"
 #include "replica/measure/request_window.h"
@@ -164,6 +165,25 @@ uint64_t CostOf(const Input& input) {
     return std::max<uint64_t>(1, leaves);
   }
   return 1;
+}
+
+void TellShard(Input&& input, replica::Shard& shard, replica::Now now) {
+  if (auto* peer = std::get_if<PeerInput>(&input)) {
+    shard.HandleMessage(peer->from, std::move(peer->message), now);
+  } else if (const auto* change = std::get_if<PeerChange>(&input)) {
+    if (change->up) {
+      shard.HandlePeerUp(change->peer, now, change->incarnation, change->knows);
+    } else {
+      shard.HandlePeerDown(change->peer, now);
+    }
+  } else if (auto* buckets = std::get_if<NewBuckets>(&input)) {
+    shard.HandleBuckets(std::move(buckets->buckets));
+  } else if (const auto* opened = std::get_if<OpenedForRedis>(&input)) {
+    shard.OpenForRedis(opened->additions);
+  } else {
+    DOVETAIL_CHECK(std::holds_alternative<Fsynced>(input));
+    shard.HandleFsynced();
+  }
 }
 
 bool IsSync(const Input& input) {

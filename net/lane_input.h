@@ -89,6 +89,9 @@ bool IsQuick(const Input& input, const replica::Shard& shard);
 using DeltaSource = std::pair<replica::NodeId, replica::PartitionId>;
 std::optional<DeltaSource> DeltaSourceOf(const Input& input);
 
+// For inputs of which the lane keeps nothing: no request, placement or task.
+void TellShard(Input&& input, replica::Shard& shard, replica::Now now);
+
 }  // namespace dovetail::net
 
 #endif  // DOVETAIL_NET_LANE_INPUT_H_

@@ -72,7 +72,7 @@ bool CommandRunner::Waits(uint64_t id, const Job& job, Span span) {
     wait_for_writes_.insert(id);
     return true;
   }
-  if (turn_work_ < kTurnWorkBytes) return false;
+  if (turn_work_ < kTurnWorkBytes && !builds_order_) return false;
   to_go_on_.insert(id);
   return true;
 }
@@ -132,7 +132,7 @@ absl::StatusOr<CommandRunner::Planned> CommandRunner::Plan(uint64_t id,
   }
   job.answers.resize(span.first);
   job.answer_bytes = answer_bytes;
-  turn_work_ += kTurnWorkBytes;
+  builds_order_ = true;
   to_go_on_.insert(id);
   read_in_turn_.emplace_back(id,
                              span);  // it ends if the step cannot be written
@@ -261,6 +261,8 @@ void CommandRunner::LetGo(Job& job) {
 }
 
 void CommandRunner::GoOn() {
+  // Or one dear command in each turn would keep these waiting for ever.
+  turn_work_ = std::min(turn_work_, kTurnWorkBytes - kBatchWorkBytes);
   for (const uint64_t id : std::exchange(to_go_on_, {})) {
     Job& job = jobs_.at(id);
     // Its last delta is of a later turn than its start.
@@ -327,6 +329,7 @@ bool CommandRunner::Conclude(Job& job) {
 std::vector<CommandRunner::Done> CommandRunner::Finish(Output& output) {
   std::vector<Done> done;
   turn_work_ = 0;
+  builds_order_ = false;
   if (jobs_.empty()) return done;
   read_in_turn_.clear();
   WakeParked();

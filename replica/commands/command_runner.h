@@ -136,6 +136,7 @@ class CommandRunner final : public ShardPart {
   std::set<uint64_t> wait_for_writes_;  // that hold their keys, or the room
   size_t open_bytes_ = 0;
   size_t turn_work_ = 0;
+  bool builds_order_ = false;  // in this turn, which then runs nothing more
   std::set<uint64_t> to_go_on_;
   std::set<uint64_t> to_look_at_;
   // By partition: prints of keys, and jobs.

@@ -48,6 +48,7 @@ add_library(dovetail_redis STATIC
   errands.cc
   glob.cc
   hll_errands.cc
+  loop_share.cc
   move_errands.cc
   own_commands.cc
   parcel_sweep.cc

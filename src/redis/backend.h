@@ -19,6 +19,7 @@
 #include "net/gate.h"
 #include "src/redis/channels.h"
 #include "src/redis/cursors.h"
+#include "src/redis/loop_share.h"
 #include "src/redis/scripts.h"
 #include "src/redis/slot_map.h"
 #include "src/redis/waiters.h"
@@ -48,6 +49,7 @@ struct Commons {
   Cursors cursors;
   std::shared_ptr<Waiters> waiters;
   Scripts scripts = {};
+  std::shared_ptr<LoopShare> loop_share = nullptr;
 };
 
 class Backend {
@@ -75,6 +77,8 @@ class Backend {
   // Something has come for the connection other than by a callback of these: it
   // is to work, after this call.
   virtual void Wake() = 0;
+  // It has had the thread for long enough, and is to go on after a Wake().
+  virtual bool IsSpent() const { return false; }
   virtual void After(absl::Duration pause, std::function<void()> task) = 0;
   virtual uint64_t Draw() = 0;
   virtual Facts facts() const = 0;

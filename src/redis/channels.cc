@@ -34,6 +34,18 @@ size_t BytesOfSubscription(const std::string& name) {
 }  // namespace
 
 size_t Channels::Deliver(const net::Publication& publication) {
+  size_t steps = 0;
+  return Deliver(publication, steps);
+}
+
+void Channels::DeliverOfPeer(const net::Publication& publication) {
+  Deliver(publication, peer_steps_);
+  if (peer_steps_ <= kMatchStepsMax) return;
+  peer_steps_ = 0;
+  DropDearestFor(publication.channel);
+}
+
+size_t Channels::Deliver(const net::Publication& publication, size_t& steps) {
   std::shared_ptr<const net::Publication> shared;
   size_t count = 0;
   const auto give = [&](const std::set<Subscriber*>& all,
@@ -54,7 +66,9 @@ size_t Channels::Deliver(const net::Publication& publication) {
     give(found->second, std::nullopt);
   }
   for (const auto& [pattern, all] : by_pattern_) {
-    if (Matches(pattern, publication.channel)) give(all, pattern);
+    if (!Matches(pattern, publication.channel, steps)) continue;
+    give(all, pattern);
+    steps += all.size();
   }
   while (bytes_ > kAllBacklogBytesMax && !behind_.empty()) DropSlowest();
   return count;
@@ -62,6 +76,27 @@ size_t Channels::Deliver(const net::Publication& publication) {
 
 void Channels::DropSlowest() {
   (*std::ranges::max_element(behind_, {}, &Subscriber::backlog_bytes_))->Drop();
+}
+
+void Channels::DropDearestFor(const std::string& channel) {
+  std::pair<size_t, std::string> dearest;
+  for (const auto& [identity, patterns] : by_identity_) {
+    size_t steps = 0;
+    for (const auto& [pattern, uses] : patterns.uses) {
+      if (Matches(pattern, channel, steps)) steps += uses;
+    }
+    dearest = std::max(dearest, {steps, identity});
+  }
+  std::set<Subscriber*> its;
+  for (const auto& [pattern, all] : by_pattern_) {
+    for (Subscriber* one : all) {
+      if (one->identity_ == dearest.second) its.insert(one);
+    }
+  }
+  for (Subscriber* one : its) {
+    one->RemoveAll(/*pattern=*/true);  // it is closed only later
+    one->Drop();
+  }
 }
 
 void Channels::ForEachChannel(
@@ -78,11 +113,14 @@ size_t Channels::SubscribersOf(const std::string& channel) const {
 }
 
 Subscriber::~Subscriber() {
-  for (const bool pattern : {false, true}) {
-    while (!names(pattern).empty())
-      Remove(std::string(*names(pattern).begin()), pattern);
-  }
+  for (const bool pattern : {false, true}) RemoveAll(pattern);
   while (has_message()) TakeMessage();
+}
+
+void Subscriber::RemoveAll(bool pattern) {
+  while (!names(pattern).empty()) {
+    Remove(std::string(*names(pattern).begin()), pattern);
+  }
 }
 
 absl::Status Subscriber::Add(const std::string& name, bool pattern) {

@@ -30,6 +30,9 @@ inline constexpr size_t kAllBacklogBytesMax = 256 << 20;
 // Every message is held against every pattern. So those of one identity may
 // weigh so much: a pattern 16, each byte 1, and each byte behind a * 64.
 inline constexpr size_t kPatternWeightMax = 256 << 10;
+// Bytes that are compared in a second for the messages of other nodes, whose
+// senders cannot be made to wait: a third of that time.
+inline constexpr size_t kMatchStepsMax = 64 << 20;
 
 class Subscriber;
 
@@ -37,6 +40,10 @@ class Channels {
  public:
   // Returns how many are given it.
   size_t Deliver(const net::Publication& publication);
+  // Beyond kMatchStepsMax, the identity whose patterns cost most has its
+  // subscribers to them dropped.
+  void DeliverOfPeer(const net::Publication& publication);
+  void NextSecond() { peer_steps_ = 0; }
 
   // Those with subscribers, from `least` on, until `visit` returns false.
   void ForEachChannel(const std::string& least,
@@ -52,13 +59,16 @@ class Channels {
     size_t weight = 0;
   };
 
+  size_t Deliver(const net::Publication& publication, size_t& steps);
   void DropSlowest();
+  void DropDearestFor(const std::string& channel);
 
   Table by_channel_;
   Table by_pattern_;
   std::map<std::string, Patterns> by_identity_;
   std::set<Subscriber*> behind_;  // with messages
   size_t bytes_ = 0;
+  size_t peer_steps_ = 0;  // in this second
 };
 
 class Subscriber {
@@ -98,6 +108,7 @@ class Subscriber {
   friend class Channels;
   void Give(Message message);
   void Drop();
+  void RemoveAll(bool pattern);
 
   Channels& channels_;
   const std::string identity_;

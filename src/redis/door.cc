@@ -74,11 +74,19 @@ class Door::Impl : public std::enable_shared_from_this<Impl> {
     return options_.trust != nullptr &&
            net::IsDenied(*options_.trust->denied(), ClientNamed(client));
   }
-  void ReadPasswordsAgain();
   std::shared_ptr<const SlotMap> Slots();
   void Drop(uint64_t connection);
   std::shared_ptr<Commons> CommonsOf(net::ClientShare& share);
   size_t CountBlocked() const;
+  auto Timer() {
+    return [&loop = loop_](absl::Duration pause, std::function<void()> task) {
+      loop.After(pause, std::move(task));
+    };
+  }
+  std::shared_ptr<LoopShare> NewLoopShare() {
+    return std::make_shared<LoopShare>(
+        LoopShare::Ways{Timer(), net::SteadyNow});
+  }
   void ShedLargest();
   void Sweep();
   void EndDrain();
@@ -92,7 +100,7 @@ class Door::Impl : public std::enable_shared_from_this<Impl> {
   net::Endpoint endpoint_;
   std::vector<Port> ports_;
   std::optional<Passwords> passwords_;
-  absl::StatusOr<Passwords> last_read_;
+  PasswordWatch password_watch_{options_.password_file};
   std::shared_ptr<const SlotMap> slots_;
   absl::Duration slots_made_;
   Channels channels_;
@@ -125,7 +133,9 @@ class Door::Impl::Connection final
   std::string Become(const net::IdentityName* who);
   // Why it may not go on; empty: it may.
   std::string Objection(absl::Time now);
-  void Work();
+  void WorkInTurn() {
+    InTurn([this] { Work(); });
+  }
   void Stop() {
     session_.Stop();
     WorkSoon();
@@ -170,6 +180,7 @@ class Door::Impl::Connection final
     door_.node_.peers().Publish(publication);
   }
   void Wake() override { WorkSoon(); }
+  bool IsSpent() const override { return loop_share_->IsSpent(); }
   void After(absl::Duration pause, std::function<void()> task) override {
     door_.loop_.After(pause, WhileOpen(std::move(task)));
   }
@@ -201,15 +212,31 @@ class Door::Impl::Connection final
   }
 
   net::CommandPort& port() const { return door_.node_.commands(); }
+  // All that may take long runs by this.
+  template <class Task>
+  void InTurn(Task task) {
+    if (closed_) return;
+    loop_share_->Run(
+        [weak = weak_from_this(), task = std::move(task)]() mutable {
+          const std::shared_ptr<Connection> self = weak.lock();
+          if (self != nullptr && !self->closed_) task();
+        });
+  }
+  // The result is called once.
   template <class... Args>
   std::function<void(Args...)> WhileOpen(std::function<void(Args...)> task) {
-    return [weak = weak_from_this(), task = std::move(task)](Args... args) {
+    return [weak = weak_from_this(),
+            task = std::move(task)](Args... args) mutable {
       const std::shared_ptr<Connection> self = weak.lock();
-      if (self == nullptr || self->closed_) return;
-      task(std::move(args)...);
-      self->WorkSoon();
+      if (self == nullptr) return;
+      self->InTurn([it = self.get(), task = std::move(task),
+                    ... args = std::move(args)]() mutable {
+        task(std::move(args)...);
+        it->WorkSoon();
+      });
     };
   }
+  void Work();
   // Once for all answers of a turn, so that they leave in one piece.
   void WorkSoon();
   void Read();
@@ -221,6 +248,8 @@ class Door::Impl::Connection final
   const bool of_cluster_;
   const absl::Duration came_ = net::SteadyNow();
   std::string address_;
+  // Its own, unless it has an identity.
+  std::shared_ptr<LoopShare> loop_share_ = door_.NewLoopShare();
   // Once it is known who it is.
   std::shared_ptr<net::ClientShare> share_;
   uint64_t source_ = 0;
@@ -255,6 +284,7 @@ std::string Door::Impl::Connection::Become(const net::IdentityName* who) {
   ++share_->connections;
   source_ = share_->NewSource();
   commons_ = door_.CommonsOf(*share_);
+  if (who != nullptr) loop_share_ = commons_->loop_share;
   gate_.emplace(door_.node_.clients().GateOf(channel_, who));
   door_.strangers_.erase(number_);
   return "";
@@ -292,8 +322,10 @@ std::string Door::Impl::Connection::Objection(absl::Time now) {
 void Door::Impl::Connection::WorkSoon() {
   if (std::exchange(will_work_, true)) return;
   door_.loop_.Post([self = shared_from_this()] {
-    self->will_work_ = false;
-    if (!self->closed_) self->Work();
+    self->InTurn([it = self.get()] {
+      it->will_work_ = false;
+      it->Work();
+    });
   });
 }
 
@@ -303,7 +335,8 @@ void Door::Impl::Connection::Work() {
     door_.log_.Say(
         "subscriber",
         absl::StrCat("closed a subscriber from ", channel_.from(),
-                     ": it does not read its messages as fast as they come"));
+                     ": it does not read its messages as fast as they come, or "
+                     "its patterns cannot be matched so fast"));
     return door_.Drop(number_);
   }
   if (NeedsPassword() && bytes_read_ > kStrangerBytesMax && !lingers_) {
@@ -338,7 +371,7 @@ void Door::Impl::Connection::Read() {
           self->bytes_read_ += bytes;
           self->session_.Feed({self->chunk_.data(), bytes});
         }
-        self->Work();
+        self->WorkInTurn();
       });
 }
 
@@ -349,7 +382,7 @@ void Door::Impl::Connection::Write() {
                    if (self->closed_) return;
                    if (error) return self->door_.Drop(self->number_);
                    std::string().swap(self->sending_);
-                   self->Work();
+                   self->WorkInTurn();
                  });
 }
 
@@ -388,7 +421,8 @@ absl::Status Door::Impl::Listen() {
   }
   node_.peers().OnPublication(
       [weak = weak_from_this()](const net::Publication& publication) {
-        if (const auto self = weak.lock()) self->channels_.Deliver(publication);
+        if (const auto self = weak.lock())
+          self->channels_.DeliverOfPeer(publication);
       });
   Sweep();
   return absl::OkStatus();
@@ -405,13 +439,12 @@ std::shared_ptr<Commons> Door::Impl::CommonsOf(net::ClientShare& share) {
     one.push_back(std::move(run));
     self->node_.commands().Submit(std::move(one), source);
   };
-  const auto after = [&loop = loop_](absl::Duration pause,
-                                     std::function<void()> task) {
-    loop.After(pause, std::move(task));
-  };
   commons = std::make_shared<Commons>(Commons{
-      share.who(), Cursors(random_()),
-      std::make_shared<Waiters>(Waiters::Ways{submit, after, net::SteadyNow})});
+      share.who(),
+      Cursors(random_()),
+      std::make_shared<Waiters>(Waiters::Ways{submit, Timer(), net::SteadyNow}),
+      {},
+      NewLoopShare()});
   return commons;
 }
 
@@ -456,20 +489,6 @@ absl::StatusOr<Passwords::Entry> Door::Impl::CheckPassword(
       "WRONGPASS invalid username-password pair or user is disabled.");
 }
 
-void Door::Impl::ReadPasswordsAgain() {
-  absl::StatusOr<Passwords> read = Passwords::Read(options_.password_file);
-  const bool is_same = std::exchange(last_read_, read) == read;
-  if (!read.ok() && !is_same) {
-    options_.log(absl::StrCat(read.status().message(),
-                              "; the passwords stay as they were"));
-  }
-  // Read once, it may be a file that is just being written.
-  if (!read.ok() || !is_same || *read == *passwords_) return;
-  passwords_ = *std::move(read);
-  options_.log(absl::StrCat("read ", options_.password_file, " again; it has ",
-                            passwords_->size(), " passwords"));
-}
-
 void Door::Impl::OnChannel(net::Channel channel, bool of_cluster) {
   if (connections_.size() >= options_.connections_max) {
     log_.Say("full",
@@ -489,7 +508,7 @@ void Door::Impl::OnChannel(net::Channel channel, bool of_cluster) {
     return;
   }
   connections_.emplace(number, connection);
-  connection->Work();
+  connection->WorkInTurn();
 }
 
 void Door::Impl::Drop(uint64_t connection) {
@@ -519,6 +538,7 @@ void Door::Impl::ShedLargest() {
 }
 
 void Door::Impl::Sweep() {
+  channels_.NextSecond();
   std::erase_if(commons_, [this](const auto& entry) {
     Commons& commons = *entry.second;
     commons.cursors.ForgetOld(net::SteadyNow() - opened_);
@@ -526,7 +546,7 @@ void Door::Impl::Sweep() {
            commons.scripts.empty();
   });
   const absl::Time now = absl::Now();
-  if (passwords_) ReadPasswordsAgain();
+  if (passwords_) password_watch_.Update(*passwords_, options_.log);
   for (auto it = connections_.begin(); it != connections_.end();) {
     const auto& [number, connection] = *it++;
     const std::string why = connection->Objection(now);

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/strip.h"
 
 namespace dovetail::redis {
@@ -44,9 +45,16 @@ bool TakeOne(absl::string_view& pattern, char c) {
 }  // namespace
 
 bool Matches(absl::string_view pattern, absl::string_view text) {
+  size_t steps = 0;
+  return Matches(pattern, text, steps);
+}
+
+bool Matches(absl::string_view pattern, absl::string_view text, size_t& steps) {
   // Behind the last star, and what it has not taken. Earlier ones need never
   // take more: this one can.
   std::optional<std::pair<absl::string_view, absl::string_view>> star;
+  const size_t whole = pattern.size();
+  const absl::Cleanup count = [&] { steps += 1 + whole - pattern.size(); };
   while (!text.empty()) {
     if (absl::ConsumePrefix(&pattern, "*")) {
       if (pattern.empty()) return true;
@@ -54,6 +62,7 @@ bool Matches(absl::string_view pattern, absl::string_view text) {
     } else if (TakeOne(pattern, text.front())) {
       text.remove_prefix(1);
     } else if (star) {
+      steps += star->first.size() - pattern.size();
       star->second.remove_prefix(1);
       pattern = star->first;
       text = star->second;

@@ -13,6 +13,8 @@ inline constexpr size_t kPatternBytesMax = 1 << 10;
 
 // Cost: O(pattern × text) at the worst.
 bool Matches(absl::string_view pattern, absl::string_view text);
+// The same, which adds to `steps` about how many bytes it has compared.
+bool Matches(absl::string_view pattern, absl::string_view text, size_t& steps);
 // What all that match begin with.
 std::string FrontOf(absl::string_view pattern);
 

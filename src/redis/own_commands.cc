@@ -21,6 +21,8 @@ namespace {
 constexpr char kRedisVersion[] = "7.0.15";
 // Of what an error quotes.
 constexpr size_t kQuotedBytesMax = 128;
+// Each of its patterns is held against each setting.
+constexpr size_t kConfigBytesMax = 64 << 10;
 
 bool Is(const std::string& word, absl::string_view option) {
   return absl::EqualsIgnoreCase(word, option);
@@ -173,6 +175,10 @@ Answer Config(const OwnCall& call) {
     return NotHere("config " + words[1], "set it in the node's configuration");
   }
   if (words.size() < 3) return WrongArity("config|get");
+  if (replica::BytesOf(words) > kConfigBytesMax) {
+    return Refusal(absl::StrCat("ERR the patterns are too long; the limit is ",
+                                kConfigBytesMax, " bytes (kConfigBytesMax)"));
+  }
   size_t count = 0;
   std::string pairs;
   for (const auto& [name, value] : kSettings) {

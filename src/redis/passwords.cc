@@ -94,4 +94,19 @@ bool Passwords::Has(const Entry& entry) const {
   return std::ranges::count(entries_, entry) > 0;
 }
 
+void PasswordWatch::Update(Passwords& passwords,
+                           absl::FunctionRef<void(absl::string_view)> log) {
+  absl::StatusOr<Passwords> read = Passwords::Read(path_);
+  const bool is_same = std::exchange(last_read_, read) == read;
+  if (!read.ok() && !is_same) {
+    log(absl::StrCat(read.status().message(),
+                     "; the passwords stay as they were"));
+  }
+  // Read once, it may be a file that is just being written.
+  if (!read.ok() || !is_same || *read == passwords) return;
+  passwords = *std::move(read);
+  log(absl::StrCat("read ", path_, " again; it has ", passwords.size(),
+                   " passwords"));
+}
+
 }  // namespace dovetail::redis

@@ -8,8 +8,10 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 
@@ -42,6 +44,19 @@ class Passwords {
 
  private:
   std::vector<Entry> entries_;
+};
+
+// Takes up changes of the file.
+class PasswordWatch {
+ public:
+  explicit PasswordWatch(std::string path) : path_(std::move(path)) {}
+  // To be called each second. A file that is no good changes nothing.
+  void Update(Passwords& passwords,
+              absl::FunctionRef<void(absl::string_view)> log);
+
+ private:
+  const std::string path_;
+  absl::StatusOr<Passwords> last_read_;
 };
 
 }  // namespace dovetail::redis

@@ -347,6 +347,10 @@ bool Pipeline::TryDeed(Slot& slot) {
   if (!slot.mute) {
     if (paused_ || (!open_.empty() && *open_.begin() < slot.deed_after))
       return false;
+    if (backend_.IsSpent()) {
+      backend_.Wake();
+      return false;
+    }
     if (!Admits({1, static_cast<int64_t>(slot.deed->bytes)})) return false;
     slot.text = slot.deed->run();
     answer_bytes_ += slot.text.size();

@@ -112,6 +112,7 @@ void Session::Work(std::string& out, size_t sending) {
     while (GoOnWithErrand(out) && !quits_ && !starved_ && !yields_ &&
            !(full = pipeline_.IsFull(sending + out.size()))) {
       HandleNext();
+      yields_ = yields_ || (!starved_ && backend_.IsSpent());
     }
     pipeline_.TakeAnswers(out);
     again = full && !pipeline_.IsFull(sending + out.size());

@@ -1,5 +1,6 @@
 dovetail_test(redis_tests
-  SOURCES ../doctest_main.cc parser_test.cc passwords_test.cc session_test.cc
+  SOURCES ../doctest_main.cc loop_share_test.cc parser_test.cc passwords_test.cc
+          session_test.cc
   LIBRARIES dovetail_redis)
 
 # redis_test(SENTENCE FILE ARGUMENTS...)
@@ -18,6 +19,7 @@ redis_test("clients get in by certificate, and do what was granted"
 redis_test("clients get in by password, and strangers do not" passwords_test.py)
 redis_test("clients of Redis Cluster find their nodes" slots_test.py)
 redis_test("large keys, large pipelines and bad input" limits_test.py)
+redis_test("dear commands and requests keep nobody else waiting" stall_test.py)
 redis_test("no number is given twice while nodes die, pause and stop"
            failover_test.py)
 redis_test("large lists and sorted sets, blocked clients and subscribers"

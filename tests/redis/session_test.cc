@@ -86,6 +86,7 @@ class Desk final : public Backend {
     passed_on += publication.message;
   }
   void Wake() override { woken = true; }
+  bool IsSpent() const override { return spent; }
   void After(absl::Duration /*pause*/, std::function<void()> task) override {
     after_pause = std::move(task);
   }
@@ -102,6 +103,7 @@ class Desk final : public Backend {
   replica::Additions opened_for = replica::Additions::kAll;
   bool stranger = false;
   bool woken = false;
+  bool spent = false;
   bool receipts = false;
   absl::Duration uptime;
   Commons its_commons{
@@ -476,6 +478,46 @@ TEST_CASE("Session: who sends without end is not read from") {
   desk.Answer('a', {Bulk("")});
   desk.Answer('a', replica::CommandAnswers(100, Bulk("")));
   CHECK(desk.session.wants_bytes());
+}
+
+TEST_CASE("Session: one that has had its time goes on later, in order") {
+  Desk desk;
+  desk.Type("multi\r\npublish c 1\r\npublish c 2\r\n");
+  desk.said.clear();
+  desk.spent = true;
+  desk.session.Feed("exec\r\nping\r\n");
+  desk.session.Work(desk.said, 0);
+  CHECK(desk.said == "*2\r\n");
+  CHECK(desk.woken);
+  desk.spent = false;
+  desk.session.Work(desk.said, 0);
+  CHECK(desk.said == "*2\r\n:0\r\n:0\r\n+PONG\r\n");
+  CHECK(desk.passed_on == "12");
+}
+
+TEST_CASE("Channels: patterns too dear for the messages of peers are dropped") {
+  Channels channels;
+  Subscriber dear(channels, "client/a", [] {});
+  Subscriber by_name(channels, "client/a", [] {});
+  Subscriber modest(channels, "client/b", [] {});
+  const net::Publication publication{std::string(1000, 'a'), "m"};
+  REQUIRE(dear.Add(absl::StrCat("*", std::string(500, 'a'), "b"), true).ok());
+  REQUIRE(by_name.Add(publication.channel, false).ok());
+  REQUIRE(modest.Add("*a", true).ok());
+  const auto two_thirds = [&] {
+    for (size_t steps = 0; steps < kMatchStepsMax / 3 * 2; steps += 500 * 500) {
+      channels.DeliverOfPeer(publication);
+    }
+  };
+  two_thirds();
+  channels.NextSecond();
+  two_thirds();
+  CHECK_FALSE(dear.dropped());
+  two_thirds();
+  CHECK(dear.dropped());
+  CHECK(channels.patterns() == 1);
+  CHECK_FALSE(by_name.dropped());
+  CHECK_FALSE(modest.dropped());
 }
 
 }  // namespace

@@ -16,6 +16,9 @@ namespace {
 // A single instruction may compare megabytes, so counting them bounds nothing.
 // The clock is read after so many, and at each call.
 constexpr int kInstructionsPerLook = 20;
+// The compiler calls no hook, and takes quadratic time for `a or a or ...`. So
+// it is given a script in pieces.
+constexpr size_t kCompiledBytesPerLook = 256;
 
 // Nothing interrupts a function of the library, so these are asked beforehand
 // how long they may take (lstrlib.c, ltablib.c and lbaselib.c of Lua 5.1.5).
@@ -197,13 +200,21 @@ void LuaSandbox::Abort(absl::Status why) {
   lua_error(lua_);
 }
 
+LuaSandbox& LuaSandbox::Of(lua_State* lua) {
+  void* self = nullptr;
+  lua_getallocf(lua, &self);
+  return *static_cast<LuaSandbox*>(self);
+}
+
+bool LuaSandbox::IsOverTime() const {
+  // The first clock is the cheaper one.
+  return std::chrono::steady_clock::now() - began_ >= kScriptTimeMax &&
+         time_used() >= kScriptTimeMax;
+}
+
 void LuaSandbox::CheckLimits() {
   if (!aborted_.ok()) return Abort(aborted_);
-  // The first clock is the cheaper one.
-  if (std::chrono::steady_clock::now() - began_ < kScriptTimeMax ||
-      time_used() < kScriptTimeMax) {
-    return;
-  }
+  if (!IsOverTime()) return;
   Abort(Refusal(absl::StrCat("ERR the script takes too long; the limit is ",
                              kScriptTimeMax.count(),
                              " ms (kScriptTimeMax); nothing was done")));
@@ -212,9 +223,7 @@ void LuaSandbox::CheckLimits() {
 absl::Status LuaSandbox::Run(absl::FunctionRef<void(lua_State*)> use) {
   if (lua_ == nullptr) return aborted_;
   const lua_Hook look = [](lua_State* lua, lua_Debug* /*where*/) {
-    void* self = nullptr;
-    lua_getallocf(lua, &self);
-    static_cast<LuaSandbox*>(self)->CheckLimits();
+    Of(lua).CheckLimits();
   };
   lua_sethook(lua_, look, LUA_MASKCALL | LUA_MASKCOUNT, kInstructionsPerLook);
   const lua_CFunction enter = [](lua_State* lua) {
@@ -257,12 +266,19 @@ void LuaSandbox::Load(lua_State* lua, absl::string_view script) {
   }
   // Bytecode is not verified, and can do anything.
   if (script.substr(0, 1) == "\x1b") luaL_error(lua, "a script has to be text");
+  const lua_Reader next = [](lua_State* its, void* unread, size_t* bytes) {
+    auto& rest = *static_cast<absl::string_view*>(unread);
+    const absl::string_view piece =
+        rest.substr(0, Of(its).IsOverTime() ? 0 : kCompiledBytesPerLook);
+    rest.remove_prefix(*bytes = piece.size());
+    return piece.data();
+  };
   // The parser does not keep the name of its chunk from the collector
   // (CVE-2025-49844).
   lua_gc(lua, LUA_GCSTOP, 0);
-  const int failed =
-      luaL_loadbuffer(lua, script.data(), script.size(), "@user_script");
+  const int failed = lua_load(lua, next, &script, "@user_script");
   lua_gc(lua, LUA_GCRESTART, 0);
+  Of(lua).CheckLimits();  // a script that was cut short may have compiled
   if (failed == 0) return;
   luaL_error(lua, "Error compiling script (new function): %s",
              lua_tostring(lua, -1));

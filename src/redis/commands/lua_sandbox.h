@@ -43,6 +43,8 @@ class LuaSandbox {
 
  private:
   static void* Allocate(void* self, void* block, size_t had, size_t wants);
+  static LuaSandbox& Of(lua_State* lua);
+  bool IsOverTime() const;
   void CheckLimits();
 
   const std::chrono::steady_clock::time_point began_;

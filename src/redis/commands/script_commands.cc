@@ -220,7 +220,8 @@ Answer Eval(Call& call) {
     answer = Error(
         absl::StrCat("ERR ", why == nullptr ? "the script has failed" : why));
   });
-  ran.Update(call.objects().AddWork(
+  // Before its own error, after which a transaction would go on.
+  DOVETAIL_RETURN_IF_ERROR(call.objects().AddWork(
       static_cast<size_t>(script.sandbox.time_used() / kTimeOfByte)));
   // A transaction has seen what it wrote, so all of that has to fail.
   if (IsRefusal(ran) && call.has_written()) {
