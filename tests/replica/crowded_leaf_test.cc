@@ -12,6 +12,7 @@
 #include "crdt/last_word.h"
 #include "crdt/limits.h"
 #include "doctest/doctest.h"
+#include "replica/hash.h"
 #include "tests/replica/cluster.h"
 
 namespace dovetail::replica {
@@ -71,11 +72,15 @@ void CrowdAndWipe(Cluster& cluster, int values, size_t bytes) {
   REQUIRE(cluster.Start(2).ok());
 }
 
-// More than an asker remembers of rows that change.
+// More than an asker remembers of rows that change, in the first quarter of
+// all.
 void WriteLargeRows(Cluster& cluster) {
-  for (int i = 0; i < 6; ++i) {
+  for (int i = 0, written = 0; written < 6; ++i) {
+    const std::string key = absl::StrCat("large", i);
+    if (PartitionOf("b", key, 4) != PartitionId{0}) continue;
+    ++written;
     const std::string value(crdt::kValueBytesMax, 'x');
-    REQUIRE(cluster.Write(0, WriteTo(absl::StrCat("large", i), value)).ok());
+    REQUIRE(cluster.Write(0, WriteTo(key, value)).ok());
   }
 }
 
@@ -390,8 +395,13 @@ TEST_CASE("Large rows: what came and went behind them stays gone") {
   }
   // The asker hears of the removals by the answer alone.
   cluster.network() = {question};
-  RunMeddling(cluster, [](const Message&) { return true; });
-  CHECK(cluster.Differences() == "");
+  RunMeddling(cluster, [](const Message& message) {
+    return !std::holds_alternative<SyncDeltas>(message.body);
+  });
+  for (int i = 0; i < kSets; ++i) {
+    CHECK(cluster.Show(2, Type::kSet, absl::StrCat("set", i)) == "{}");
+  }
+  CHECK(cluster.Settle(200).has_value());
 }
 
 TEST_CASE("Crowded context: sessions and their gaps have an end") {
