@@ -109,7 +109,7 @@ void Reaper::Turn(Now now) {
     if (budget == 0) {
       DOVETAIL_MARK("reaper: the rest waits for another turn");
       if (left_ > 0) next_turn_ = now.steady + kNextTurnAfter;
-      next_partition_ = (next_partition_ + i) % partitions.size();
+      next_partition_ = (next_partition_ + i + 1) % partitions.size();
       break;
     }
   }
@@ -122,12 +122,18 @@ size_t Reaper::AskDue(Partition& partition, uint64_t until_ms, size_t max,
   std::vector<crdt::ObjectId> due;
   std::vector<std::string> stale;
   size_t looked = 0;
-  const KeyRange range = ExpiryRange(id, until_ms);
+  KeyRange range = ExpiryRange(id, until_ms);
+  if (auto at = go_on_at_.extract(id); at && at.mapped() < range.end) {
+    range.begin = std::move(at.mapped());
+  }
   std::vector<std::pair<std::string, absl::StatusOr<ParsedExpiryKey>>> entries;
   const absl::Status scanned = core_.storage.Scan(
       Family::kMeta, range.begin, range.end,
       [&](absl::string_view key, absl::string_view) {
-        if (looked == max) return false;
+        if (looked == max) {
+          go_on_at_[id] = std::string(key);
+          return false;
+        }
         ++looked;
         entries.emplace_back(std::string(key), ParseExpiryKey(key));
         return true;

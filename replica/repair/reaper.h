@@ -26,6 +26,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -76,6 +77,9 @@ class Reaper final : public ShardPart {
   std::function<void(RequestId, PartitionId, const crdt::ObjectId&, Now)>
       remove_;
   std::map<PartitionId, Seen> seen_;
+  // The key in the index by time at which the next turn goes on, so that
+  // objects which cannot be removed keep nobody from those behind them.
+  std::map<PartitionId, std::string> go_on_at_;
   // Asked about, or being removed.
   std::set<crdt::ObjectId> busy_;
   std::map<RequestId, crdt::ObjectId> removing_;

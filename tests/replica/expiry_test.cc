@@ -172,6 +172,25 @@ TEST_CASE("Expiry: an extension that the first owner has missed holds") {
   CHECK(Removed(cluster) == 0);
 }
 
+TEST_CASE("Expiry: what cannot be removed holds up nothing behind it") {
+  Cluster cluster(3, 2);
+  for (int i = 0; i < 500; ++i) {
+    WriteExpiring(cluster, absl::StrCat("stuck", i), absl::Seconds(4));
+  }
+  for (int i = 0; i < 10; ++i) {
+    WriteExpiring(cluster, absl::StrCat("k", i), absl::Seconds(5));
+  }
+  for (int i = 0; i < 30; ++i) {
+    cluster.Advance(absl::Seconds(1));
+    std::erase_if(cluster.network(), [](const InFlight& item) {
+      const auto* query = std::get_if<ReadQuery>(&item.message.body);
+      return query != nullptr && query->spec.object.key.starts_with("stuck");
+    });
+    cluster.DeliverAll();
+  }
+  CHECK(Removed(cluster) == 10);
+}
+
 TEST_CASE("Expiry: a write brings nothing back that has expired") {
   Cluster cluster(3);
   WriteExpiring(cluster, "k", absl::Seconds(5));
