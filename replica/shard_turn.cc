@@ -74,7 +74,7 @@ Output Shard::EndTurn(Now now) {
   if (s.fsync_due && core.output.fatal.ok()) s.AskForFsync();
   core.output.notices = s.diary.EndTurn();
   for (PartitionId partition : core.touched) {
-    core.Get(partition).entries().own_from_before.reset();
+    core.Get(partition).OnTurnEnded();
     core.unlisted->Set(partition, core.Get(partition).state().unlisted());
   }
   core.touched.clear();

@@ -79,6 +79,11 @@ class Partition {
   // Loads checkpoint, log, X and sums. Also after a failed turn: everything
   // but the mint counter goes back to what is on disk.
   absl::Status Load();
+  // Committed or failed: no later Load() takes anything of this turn back.
+  void OnTurnEnded() {
+    entries_.own_from_before.reset();
+    shares_.EndTurn();
+  }
 
   // What it may be used for. All below that changes it, or reads rows, refuses
   // what this does not allow.

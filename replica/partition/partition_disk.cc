@@ -44,6 +44,7 @@ absl::Status Partition::Load() {
     // The turn that let go has failed.
     entries_.own_from = *entries_.own_from_before;
   }
+  shares_.TakeBackTurn();
   known_.Forget();
   entries_.over.clear();
   log_.Reset(0);

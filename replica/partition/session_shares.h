@@ -13,6 +13,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 
 #include "replica/ids.h"
 
@@ -30,8 +31,13 @@ class SessionShares {
   void Count(AuthorId author);
   size_t TakenBy(AuthorId author) const;
 
+  // What a failed turn has counted has not been added.
+  void TakeBackTurn();
+  void EndTurn() { before_turn_.reset(); }
+
  private:
   std::map<AuthorId, size_t> taken_;
+  std::optional<std::map<AuthorId, size_t>> before_turn_;  // if it has counted
 };
 
 }  // namespace dovetail::replica

@@ -79,6 +79,18 @@ TEST_CASE("Session shares: a node that holds nothing is no way round limits") {
   CHECK(shop.intervals() == kRoom);
 }
 
+TEST_CASE("Session shares: retries on a full disk take nothing") {
+  Shop shop;
+  for (size_t i = 0; i < kRoom; ++i) {
+    shop.cluster.disk(0).FailCommit(1, absl::ResourceExhaustedError("full"));
+    const absl::Status status = shop.Write(0, kGreedy, {Session(1), 1});
+    REQUIRE(absl::StrContains(status.message(), "full"));
+    shop.cluster.Advance(absl::Seconds(5));  // until it tries the disk again
+    shop.cluster.DeliverAll();
+  }
+  CHECK(shop.Write(0, kGreedy, {Session(1), 1}) == absl::OkStatus());
+}
+
 TEST_CASE("Session shares: a node that knows no authors is told none") {
   for (const bool knows : {false, true}) {
     Cluster cluster(OwnedByThree(), {});
