@@ -27,6 +27,16 @@ std::optional<std::pair<Dot, Tally>> OwnEntry(const DeltaBuilder& builder,
   return own;
 }
 
+// An entry that this batch has added to is all that its next addition needs,
+// however many other writers the counter has.
+absl::StatusOr<Leaf> ReadForAdding(DeltaBuilder& builder, const Path& path) {
+  if (const Leaf* const written = builder.Written(path)) {
+    const auto own = OwnEntry(builder, *written);
+    if (own && !own->second.fully_reset()) return Leaf(own->first, own->second);
+  }
+  return builder.Read(path);
+}
+
 absl::Status Raise(uint64_t& total, uint64_t amount) {
   if (amount > kTallyMax || total > kTallyMax - amount) {
     return absl::ResourceExhaustedError(
@@ -40,7 +50,7 @@ absl::Status Raise(uint64_t& total, uint64_t amount) {
 }  // namespace
 
 absl::Status AddToCounter(DeltaBuilder& builder, const Path& path) {
-  DOVETAIL_ASSIGN_OR_RETURN(const Leaf leaf, builder.Read(path));
+  DOVETAIL_ASSIGN_OR_RETURN(const Leaf leaf, ReadForAdding(builder, path));
   const int64_t amount = builder.operation().amount;
   // Unsigned negation: the least int64 has no positive twin.
   const auto size = amount < 0 ? -static_cast<uint64_t>(amount)

@@ -69,7 +69,7 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Add(const Operation& operation,
   DOVETAIL_RETURN_IF_ERROR(Validate(operation));
   operation_ = &operation;
   DOVETAIL_RETURN_IF_ERROR(CheckTokenDots());
-  if (passed_ > kDotsPassedPerBatchMax) {
+  if (effort_ == Effort::kLimited && passed_ > kDotsPassedPerBatchMax) {
     return absl::ResourceExhaustedError(absl::StrCat(
         "the first ", operations_, " operations of the batch go through ",
         passed_, " dots; the limit is ", kDotsPassedPerBatchMax,
@@ -217,6 +217,12 @@ absl::StatusOr<Leaf> DeltaBuilder::Read(const Path& path) {
   return Working(std::move(leaf), it->second);
 }
 
+const Leaf* DeltaBuilder::Written(const Path& path) const {
+  if (pending_.empty()) return nullptr;
+  const auto it = pending_.find({operation_->object, path});
+  return it == pending_.end() ? nullptr : &it->second.store;
+}
+
 absl::StatusOr<ObservedLeaf> DeltaBuilder::Observe(const Path& path) {
   if (operation_->observed && !DOVETAIL_MUTANT("token: ignored")) {
     return Observe(path, Leaf());
@@ -332,6 +338,23 @@ absl::StatusOr<bool> DeltaBuilder::TokenShows(const Path& path,
   return shown;
 }
 
+absl::StatusOr<bool> DeltaBuilder::LeavesAnyVisible(uint64_t visible) {
+  if (visible > pending_.size()) return true;
+  const ObjectId& object = operation_->object;
+  uint64_t hidden = 0;
+  for (auto it = pending_.lower_bound({object, Path()});
+       it != pending_.end() && it->first.first == object; ++it) {
+    const Path& path = it->first.second;
+    const Type type = LeafTypeOf(object.type, path.bytes());
+    DOVETAIL_ASSIGN_OR_RETURN(Leaf leaf, state_.Get(object, path));
+    Pass(leaf);
+    Pass(it->second);
+    hidden += IsVisible(type, leaf) ? 1 : 0;
+    if (IsVisible(type, Working(std::move(leaf), it->second))) return true;
+  }
+  return visible > hidden;
+}
+
 absl::StatusOr<bool> DeltaBuilder::ObservesAnything() {
   const ObjectId& object = operation_->object;
   bool shown = false;
@@ -340,6 +363,9 @@ absl::StatusOr<bool> DeltaBuilder::ObservesAnything() {
     return !shown;
   };
   if (!operation_->observed) {
+    DOVETAIL_ASSIGN_OR_RETURN(const std::optional<uint64_t> visible,
+                              state_.CountVisible(object));
+    if (visible) return LeavesAnyVisible(*visible);
     DOVETAIL_RETURN_IF_ERROR(ScanAll(Path(), Path(), look));
     return shown;
   }

@@ -59,6 +59,10 @@ struct EntryWriters {
   }
 };
 
+// Whether a batch is held to kDotsPassedPerBatchMax. The first release had no
+// such limit, so it is for clients that it did not have either.
+enum class Effort : uint8_t { kAny, kLimited };
+
 class DeltaBuilder {
  public:
   // Events are minted from `next_event` on, for `next_event.actor`. `stamp`
@@ -67,6 +71,8 @@ class DeltaBuilder {
   DeltaBuilder(StateView& state, Dot next_event,
                absl::FunctionRef<Timestamp(Timestamp)> stamp,
                const EntryWriters& writers = {});
+
+  void set_effort(Effort effort) { effort_ = effort; }
 
   // Adds `operation`, starting after `resume_after` if it is a clear or delete
   // that goes on. Validates first; on any error the builder must be dropped
@@ -87,6 +93,8 @@ class DeltaBuilder {
 
   // The leaf as the operations before left it.
   absl::StatusOr<Leaf> Read(const Path& path);
+  // The entries that they have written there; null if they did not touch it.
+  const Leaf* Written(const Path& path) const;
   // What the operation observes at `path`: its token's dots if it has a token,
   // else what is there.
   absl::StatusOr<ObservedLeaf> Observe(const Path& path);
@@ -130,6 +138,9 @@ class DeltaBuilder {
   // Whether a reader has been shown what the token lists at `path`, and no
   // operation before has taken it away.
   absl::StatusOr<bool> TokenShows(const Path& path, const ObservedLeaf& leaf);
+  // Whether the object shows anything after the operations so far, if `visible`
+  // of its leaves did before them.
+  absl::StatusOr<bool> LeavesAnyVisible(uint64_t visible);
   size_t ObjectBytesIfNew(const LeafKey& key) const;
   // What the operation has gone through, for kDotsPassedPerBatchMax.
   void Pass(const Leaf& leaf);
@@ -144,6 +155,7 @@ class DeltaBuilder {
   const EntryWriters writers_;
   const Operation* operation_ = nullptr;
   size_t operations_ = 0;
+  Effort effort_ = Effort::kAny;
   bool times_ahead_ = false;
   bool more_ = false;     // the only operation has to go on in another delta
   bool emitted_ = false;  // by the current operation

@@ -76,10 +76,12 @@ absl::Status Validate(const OperationId& id) {
 
 absl::StatusOr<SessionDelta> BuildSessionDeltaOver(
     StateView& state, absl::Span<const Operation> operations,
-    const OperationId& id, absl::FunctionRef<Timestamp(Timestamp)> stamp) {
+    const OperationId& id, absl::FunctionRef<Timestamp(Timestamp)> stamp,
+    Effort effort) {
   DOVETAIL_RETURN_IF_ERROR(Validate(id));
   SessionDelta out;
   DeltaBuilder builder(state, id.first, stamp);
+  builder.set_effort(effort);
   for (const Operation& operation : operations) {
     DOVETAIL_ASSIGN_OR_RETURN(const MutationOutcome outcome,
                               builder.Add(operation));
@@ -99,9 +101,9 @@ absl::StatusOr<SessionDelta> BuildSessionDeltaOver(
 
 absl::StatusOr<SessionDelta> BuildSessionDelta(
     absl::Span<const Operation> operations, const OperationId& id,
-    absl::FunctionRef<Timestamp(Timestamp)> stamp) {
+    absl::FunctionRef<Timestamp(Timestamp)> stamp, Effort effort) {
   CarriedView carried(operations, id.first.actor);
-  return BuildSessionDeltaOver(carried, operations, id, stamp);
+  return BuildSessionDeltaOver(carried, operations, id, stamp, effort);
 }
 
 bool NeedsToken(const Operation& operation) {

@@ -39,6 +39,7 @@
 #include "crdt/hlc.h"
 #include "crdt/last_word.h"
 #include "crdt/leaf.h"
+#include "crdt/mutate.h"
 #include "crdt/operation.h"
 #include "crdt/path.h"
 #include "crdt/state_view.h"
@@ -66,11 +67,13 @@ struct SessionDelta {
 // kDotsPerClearDelta dots, which one delta cannot hold); ResourceExhausted.
 absl::StatusOr<SessionDelta> BuildSessionDelta(
     absl::Span<const Operation> operations, const OperationId& id,
-    absl::FunctionRef<Timestamp(Timestamp)> stamp);
+    absl::FunctionRef<Timestamp(Timestamp)> stamp,
+    Effort effort = Effort::kAny);
 // The same over a given state, which must be the same for equal arguments.
 absl::StatusOr<SessionDelta> BuildSessionDeltaOver(
     StateView& state, absl::Span<const Operation> operations,
-    const OperationId& id, absl::FunctionRef<Timestamp(Timestamp)> stamp);
+    const OperationId& id, absl::FunctionRef<Timestamp(Timestamp)> stamp,
+    Effort effort = Effort::kAny);
 
 // Whether `operation` has to carry the token of a read to act as it does
 // without a session: what it is to remove or to replace must be in there.

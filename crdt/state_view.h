@@ -3,6 +3,9 @@
 #ifndef DOVETAIL_CRDT_STATE_VIEW_H_
 #define DOVETAIL_CRDT_STATE_VIEW_H_
 
+#include <cstdint>
+#include <optional>
+
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -26,6 +29,12 @@ class StateView {
   virtual absl::Status Scan(
       const ObjectId& object, const Path& prefix, const Path& after,
       absl::FunctionRef<bool(const Path&, const Leaf&)> visit) = 0;
+
+  // How many leaves of `object` show something; nullopt: only a scan can tell.
+  virtual absl::StatusOr<std::optional<uint64_t>> CountVisible(
+      const ObjectId& /*object*/) {
+    return std::nullopt;
+  }
 };
 
 // A StateView over one object held in memory; `store` must outlive it.

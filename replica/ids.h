@@ -17,7 +17,12 @@ enum class NodeId : uint64_t {};
 
 // Who has sent a write: a hash of the name of a client or edge. Admins, nodes
 // and programs without an identity, which may do everything, are kTrusted.
-enum class AuthorId : uint64_t { kTrusted = 0 };
+// Hashes are odd. kCommands: any client of Redis.
+enum class AuthorId : uint64_t { kTrusted = 0, kCommands = 2 };
+
+// Tells the clients of one node apart, so that each gets its share of time at
+// other nodes too. Two that happen to have the same have one share together.
+enum class ClientTag : uint16_t { kNone = 0 };
 
 // Members of a cluster; also the rows of a full exchange of gossip.
 inline constexpr uint32_t kMembersMax = 4096;

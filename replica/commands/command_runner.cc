@@ -230,6 +230,7 @@ void CommandRunner::StartStep(uint64_t id, Job& job) {
   const RequestId write{ShardCore::kWritesOfCommands | next_write_++};
   WriteRequest step = std::move(job.steps.front());
   job.steps.pop_front();
+  step.author = AuthorId::kCommands;
   size_t bytes = 0;
   for (const crdt::Operation& one : step.operations) bytes += BytesOf(one);
   open_[write] = {id, job.current, bytes, job.holds};

@@ -208,10 +208,11 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
       DOVETAIL_RETURN_IF_ERROR(own.Carry(one, rows_.objects()));
     }
   }
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const crdt::SessionDelta built,
-      crdt::BuildSessionDelta(made.operations, made.id,
-                              [&](crdt::Timestamp) { return made.id.stamp; }));
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::SessionDelta built,
+                            crdt::BuildSessionDelta(
+                                made.operations, made.id,
+                                [&](crdt::Timestamp) { return made.id.stamp; },
+                                crdt::Effort::kLimited));
   write.done = !observed.more_after;
   const bool synced = write.done && write.durability == Durability::kFsync;
   if (built.delta) {

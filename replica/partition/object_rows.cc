@@ -281,6 +281,12 @@ absl::StatusOr<ObjectRows::Expiring> ObjectRows::ExpiryOf(
                   at->header.visible};
 }
 
+absl::StatusOr<std::optional<uint64_t>> ObjectRows::CountVisible(
+    const ObjectId& object) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Located* at, Locate(object));
+  return at->header.visible;
+}
+
 absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
                                 uint32_t partitions,
                                 absl::FunctionRef<absl::Status(Leaf&)> change,

@@ -71,6 +71,8 @@ class ObjectRows final : public crdt::StateView {
       const crdt::Path& after,
       absl::FunctionRef<bool(const crdt::Path&, const crdt::Leaf&)> visit)
       override;
+  absl::StatusOr<std::optional<uint64_t>> CountVisible(
+      const crdt::ObjectId& object) override;
 
   // The leaves after `after` and up to `last`; an empty path is no bound. To
   // stop a Scan there would not do: RocksDB passes over every row that was

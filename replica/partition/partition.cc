@@ -289,7 +289,7 @@ absl::StatusOr<MutateOutcome> Partition::Mutate(
     absl::Span<const crdt::Operation> operations,
     const crdt::Path& resume_after,
     absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp,
-    const ExpiryClock& clock) {
+    const ExpiryClock& clock, AuthorId author) {
   DOVETAIL_RETURN_IF_ERROR(state_.Allows(Use::kMint));
   if (DOVETAIL_BUGGIFY("mint: some dots are burnt")) next_counter_ += 3;
   MutateOutcome outcome;
@@ -313,6 +313,7 @@ absl::StatusOr<MutateOutcome> Partition::Mutate(
            ? uint64_t{1}
            : entries_.own_from,
        is_over});
+  builder.set_effort(EffortOf(author));
   if (clock.times_ahead) builder.SetTimesAhead();
   for (const crdt::Operation& gone : expired.small) {
     DOVETAIL_RETURN_IF_ERROR(builder.Add(gone).status());

@@ -115,7 +115,7 @@ class Partition {
       absl::Span<const crdt::Operation> operations,
       const crdt::Path& resume_after,
       absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp,
-      const ExpiryClock& clock = {});
+      const ExpiryClock& clock = {}, AuthorId author = AuthorId::kTrusted);
 
   // The same under a client's operation id: applies the one delta that they
   // make everywhere, or finds it applied. `stamp` must return id.stamp. What
@@ -234,6 +234,10 @@ class Partition {
   bool IsOver(crdt::Dot entry) const;
   absl::Status DropPlanted(const crdt::Delta& delta, SumChanges& changes);
   absl::Status CheckLeafRoom(const crdt::Delta& delta);
+  static crdt::Effort EffortOf(AuthorId author) {
+    return author == AuthorId::kTrusted ? crdt::Effort::kAny
+                                        : crdt::Effort::kLimited;
+  }
   absl::Status CheckContextRoom(AuthorId author) const;
   absl::Status CheckTokenRoom(absl::Span<const crdt::Operation> operations,
                               const crdt::Delta& delta) const;

@@ -32,7 +32,7 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
       const crdt::SessionDelta built,
       DOVETAIL_MUTANT("once: context from the coordinator")
           ? crdt::BuildSessionDeltaOver(rows_.objects(), operations, id, stamp)
-          : crdt::BuildSessionDelta(operations, id, stamp));
+          : crdt::BuildSessionDelta(operations, id, stamp, EffortOf(author)));
   MutateOutcome outcome;
   outcome.not_observed = built.not_observed;
   DOVETAIL_MARK_IF("once: it changes nothing", !built.delta);

@@ -84,7 +84,7 @@ absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(const Job& job,
         return core_.clock.Next(now.wall_ms +
                                 (ahead ? crdt::HybridClock::kDriftMaxMs : 0));
       },
-      clock);
+      clock, job.author);
 }
 
 bool WriteCoordinator::Mint(RequestId id, Job& job, Now now) {

@@ -308,17 +308,22 @@ TEST_CASE("Crowded leaf: a reset that one delta holds may be in a batch") {
   CHECK(cluster.Show(0, Type::kCounter, "c") == "0");
 }
 
+absl::Status WriteBy(Cluster& cluster, AuthorId author,
+                     const std::vector<crdt::Operation>& batch) {
+  return Outcome(cluster, cluster.Submit(0, WriteRequest{batch, {}, {}, author},
+                                         Cluster::W(1)));
+}
+
 // No other request runs meanwhile: these took seconds.
 TEST_CASE("Crowded leaf: a batch cannot go through it again and again") {
   Cluster cluster(2);
   std::vector<crdt::Operation> batch(crdt::kOperationsPerBatchMax,
                                      Count("c", 1));
-  SUBCASE("additions") { CrowdCounter(cluster, 50'000); }
   SUBCASE("times to live") {
     CrowdCounter(cluster, 50'000);
-    for (crdt::Operation& operation : batch) {
-      operation.verb = Verb::kExpireIn;
-      operation.amount = 60'000;
+    for (size_t i = 1; i < batch.size(); ++i) {
+      batch[i].verb = Verb::kExpireIn;
+      batch[i].amount = 60'000;
     }
   }
   SUBCASE("large values") {
@@ -334,20 +339,31 @@ TEST_CASE("Crowded leaf: a batch cannot go through it again and again") {
     for (uint64_t i = 1; i <= 9'000; ++i) named.push_back({other, i});
   }
   const crdt::Context before = cluster.at(0).ContextOf(PartitionId{0});
-  CHECK(RefusedBy(Outcome(cluster, cluster.Begin(0, batch)),
+  CHECK(RefusedBy(WriteBy(cluster, AuthorId{1}, batch),
                   "kDotsPassedPerBatchMax"));
   CHECK(cluster.at(0).ContextOf(PartitionId{0}) == before);
   batch.resize(20);
-  CHECK(Outcome(cluster, cluster.Begin(0, batch)) == absl::OkStatus());
+  CHECK(WriteBy(cluster, AuthorId{1}, batch) == absl::OkStatus());
 }
 
-TEST_CASE("Crowded leaf: a whole batch adds to a counter of 3,000 writers") {
+TEST_CASE("Crowded leaf: a whole batch adds to a counter of 50,000 writers") {
   Cluster cluster(2);
-  CrowdCounter(cluster, 3'000);
+  CrowdCounter(cluster, 50'000);
   const std::vector<crdt::Operation> batch(crdt::kOperationsPerBatchMax,
                                            Count("c", 1));
-  CHECK(Outcome(cluster, cluster.Begin(0, batch)) == absl::OkStatus());
-  CHECK(cluster.Show(0, Type::kCounter, "c") == "4000");
+  CHECK(WriteBy(cluster, AuthorId{1}, batch) == absl::OkStatus());
+  CHECK(cluster.Show(0, Type::kCounter, "c") == "51000");
+}
+
+TEST_CASE("Crowded leaf: a batch that the first release took is still taken") {
+  Cluster cluster(2);
+  for (int i = 0; i < 2; ++i) {
+    REQUIRE(cluster.Write(0, BlindWrite(crdt::kValueBytesMax, 'x')).ok());
+  }
+  const std::vector<crdt::Operation> batch(
+      crdt::kOperationsPerBatchMax, Op(Type::kMultiValue, Verb::kWrite, "k"));
+  CHECK(RefusedBy(WriteBy(cluster, AuthorId{1}, batch), "kDotsPassed"));
+  CHECK(WriteBy(cluster, AuthorId::kTrusted, batch) == absl::OkStatus());
 }
 
 // The asker threw each answer away, since too much had changed meanwhile.
