@@ -16,6 +16,7 @@ add_library(dovetail_client STATIC
   slow_nodes.cc
   watch.cc
   saved_session.cc
+  sealed_view.cc
 )
 target_include_directories(dovetail_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)

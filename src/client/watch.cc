@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "crdt/check.h"
+#include "replica/hash.h"
 #include "src/client/steady_clock.h"
 #include "src/client/watch_runner.h"
 
@@ -15,6 +16,21 @@ namespace {
 // A node that has vanished is noticed after both.
 constexpr absl::Duration kWatchHold = absl::Seconds(10);
 constexpr absl::Duration kWatchPatience = absl::Seconds(7);
+
+// The cheapest read in the token's partition that the watch has a right to: a
+// flag under one of the keys that it was told.
+replica::ReadRequest ReadIn(const replica::SessionToken& token,
+                            const std::vector<ObjectId>& told) {
+  const auto object = std::ranges::find_if(told, [&](const ObjectId& one) {
+    return replica::PartitionOf(one.bucket, one.key, token.partitions) ==
+           token.partition;
+  });
+  DOVETAIL_CHECK(object != told.end());
+  replica::ReadRequest read;
+  read.spec.object = {object->bucket, object->key, Type::kEnableFlag};
+  read.session = token;
+  return read;
+}
 
 }  // namespace
 
@@ -49,7 +65,7 @@ absl::Status WatchRunner::Start(absl::string_view cursor) {
 }
 
 void WatchRunner::Turn() {
-  if (ended_) return;
+  if (ended_ || news_) return;
   const absl::Duration now = SteadyNow();
   replica::Follower& follower = watch_.follower();
   if (follower.WantsOtherGateway()) {
@@ -61,7 +77,8 @@ void WatchRunner::Turn() {
          [this, id = call.id](absl::StatusOr<std::string> answer) {
            // Not inside the dispatcher, and not once it is being stopped.
            caller_->Post([this, id, answer = std::move(answer)] {
-             OnAnswer(id, answer);
+             answers_.emplace_back(id, answer);
+             TakeAnswers();
            });
          });
   }
@@ -75,23 +92,54 @@ void WatchRunner::Turn() {
   });
 }
 
-void WatchRunner::OnAnswer(uint64_t call,
-                           const absl::StatusOr<std::string>& answer) {
-  if (ended_) return;
-  std::optional<replica::NameWatch::News> news =
-      watch_.OnAnswer(call, answer, SteadyNow());
-  ended_ = news && !news->refusal.ok();
-  {
-    const absl::Status now =
-        ended_ ? news->refusal : watch_.follower().trouble();
-    const std::lock_guard lock(mutex_);
-    trouble_ = absl::Status(now.code(), now.message());
-  }
-  if (news) {
-    changed_({std::move(news->objects), replica::EncodeSession(news->seen),
-              watch_.Cursor(), news->missed, news->level, news->refusal});
+void WatchRunner::TakeAnswers() {
+  while (!ended_ && !news_ && !answers_.empty()) {
+    const auto [call, answer] = std::move(answers_.front());
+    answers_.pop_front();
+    news_ = watch_.OnAnswer(call, answer, SteadyNow());
+    ended_ = news_ && !news_->refusal.ok();
+    {
+      const absl::Status now =
+          ended_ ? news_->refusal : watch_.follower().trouble();
+      const std::lock_guard lock(mutex_);
+      trouble_ = absl::Status(now.code(), now.message());
+    }
+    if (news_) SealAndTell(0);
   }
   Turn();
+}
+
+void WatchRunner::SealAndTell(size_t token) {
+  const std::vector<replica::SessionToken>& seen = news_->seen;
+  while (token < seen.size() && !SealedView::IsNeededFor(seen[token].events)) {
+    ++token;
+  }
+  if (token == seen.size()) {
+    changed_({std::move(news_->objects), replica::EncodeSession(seen),
+              watch_.Cursor(), news_->missed, news_->level, news_->refusal});
+    return news_.reset();
+  }
+  replica::ReadRequest read = ReadIn(seen[token], news_->objects);
+  read.session->events = sealed_[seen[token].partition].Ask(seen[token].events);
+  CallOptions options;
+  options.read = replica::Level::Count(1);
+  caller_->Submit(std::move(read), options, [this, token](Result result) {
+    caller_->Post([this, token, result = std::move(result)] {
+      OnSealRead(token, result);
+    });
+  });
+}
+
+void WatchRunner::OnSealRead(size_t token, const Result& result) {
+  replica::SessionToken& seen = news_->seen[token];
+  const auto* const reply =
+      result.ok() ? std::get_if<replica::ReadReply>(&*result) : nullptr;
+  const bool done = sealed_[seen.partition].OnAnswer(
+      reply != nullptr && reply->session ? reply->session->events
+                                         : crdt::EventSet(),
+      seen.events);
+  SealAndTell(done ? token + 1 : token);
+  TakeAnswers();
 }
 
 absl::Status WatchRunner::trouble() const {

@@ -4,10 +4,14 @@
 #define DOVETAIL_SRC_CLIENT_WATCH_RUNNER_H_
 
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -16,6 +20,7 @@
 #include "absl/time/time.h"
 #include "replica/name_watch.h"
 #include "src/client/once_session.h"
+#include "src/client/sealed_view.h"
 #include "src/client/watch.h"
 
 namespace dovetail::internal {
@@ -39,13 +44,21 @@ class WatchRunner {
 
  private:
   void Turn();
-  void OnAnswer(uint64_t call, const absl::StatusOr<std::string>& answer);
+  // As far as no news wait for seals.
+  void TakeAnswers();
+  // Tells `news_` once its tokens from this one on are short.
+  void SealAndTell(size_t token);
+  void OnSealRead(size_t token, const Result& result);
 
   const std::unique_ptr<Caller> caller_;
   const Ask ask_;
   const replica::Subscription keys_;
   const std::function<void(const Changes&)> changed_;
   replica::NameWatch watch_;
+  std::deque<std::pair<uint64_t, absl::StatusOr<std::string>>> answers_;
+  // Not told yet. The watch stands still meanwhile, so its cursor is theirs.
+  std::optional<replica::NameWatch::News> news_;
+  std::map<replica::PartitionId, SealedView> sealed_;
   bool ended_ = false;
   absl::Duration turn_at_ = absl::InfiniteDuration();
 
