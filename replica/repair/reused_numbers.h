@@ -6,8 +6,7 @@
 //
 //   the sender     also streams a delta of which the peer has the beginning
 //   the receiver   applies the events that it lacks of it as blanks: deltas
-//   that
-//                  change no row
+//                  that change no row
 //
 // With equal E the owners find that their rows differ, and unite them
 // (range_sync.h), as after two operations under the very same numbers.

@@ -31,7 +31,8 @@ void SharedOptions::AddTo(CLI::App& app) {
       ->capture_default_str();
   app.add_flag("--here", here,
                "accept the connected node's copy as an answer, even if the\n"
-               "node does not own the key");
+               "node does not own the key; writes of clients with an\n"
+               "identity go to an owner all the same");
   app.add_option("--durability", durability,
                  "when to acknowledge a write: wal (in the log, which is\n"
                  "fsynced within a second), fsync (on disk), or default")
