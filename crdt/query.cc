@@ -180,8 +180,10 @@ std::optional<Field> OversizeFieldOf(const absl::Status& status) {
   return Field{text.substr(colon + 1), *TypeFromName(text.substr(0, colon))};
 }
 
-absl::StatusOr<ReadResult> Query(StateView& state, const ReadSpec& spec,
-                                 uint64_t now_ms) {
+namespace {
+
+absl::StatusOr<ReadResult> QueryPage(StateView& state, const ReadSpec& spec,
+                                     uint64_t now_ms, PageLimits::Mode mode) {
   DOVETAIL_RETURN_IF_ERROR(Validate(spec));
   const Path place = Path::OfFields(spec.fields);
   ReadResult result;
@@ -206,7 +208,7 @@ absl::StatusOr<ReadResult> Query(StateView& state, const ReadSpec& spec,
   if (result.token && result.token->scope.bytes().empty()) {
     result.token->Observe(Path::OfExpiry(), Type::kExpiry, expiry);
   }
-  PageLimits page(spec, PageLimits::Mode::kShown);
+  PageLimits page(spec, mode);
   absl::Status status;
   DOVETAIL_RETURN_IF_ERROR(ForEachUnit(state, spec, [&](PageUnit&& unit) {
     if (!page.Admit(unit)) {
@@ -231,8 +233,6 @@ absl::StatusOr<ReadResult> Query(StateView& state, const ReadSpec& spec,
   return result;
 }
 
-namespace {
-
 // A page may be a short one: of one unit, two, or a few. That is drawn once a
 // page and not once a unit, or there would be hardly any others, and a read of
 // a large object would come to hundreds of questions.
@@ -244,6 +244,16 @@ size_t UnitsMax() {
 }
 
 }  // namespace
+
+absl::StatusOr<ReadResult> Query(StateView& state, const ReadSpec& spec,
+                                 uint64_t now_ms) {
+  return QueryPage(state, spec, now_ms, PageLimits::Mode::kShown);
+}
+
+absl::StatusOr<ReadResult> QueryBounded(StateView& state, const ReadSpec& spec,
+                                        uint64_t now_ms) {
+  return QueryPage(state, spec, now_ms, PageLimits::Mode::kBounded);
+}
 
 absl::StatusOr<LeafPage> CollectPage(StateView& state, const ReadSpec& spec) {
   DOVETAIL_RETURN_IF_ERROR(Validate(spec));

@@ -64,6 +64,10 @@ struct ReadResult {
 // pages, is over kReplyBytesMax; whatever `state` returns.
 absl::StatusOr<ReadResult> Query(StateView& state, const ReadSpec& spec,
                                  uint64_t now_ms = 0);
+// The same at the cost of one page: among many removed elements it ends with
+// `more` before it has found anything to show.
+absl::StatusOr<ReadResult> QueryBounded(StateView& state, const ReadSpec& spec,
+                                        uint64_t now_ms);
 
 // A page of a map cannot show the field after the page before it if that alone
 // is over kReplyBytesMax. The error of such a read names the field, in a

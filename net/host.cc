@@ -17,6 +17,7 @@
 #include "net/lane_queue.h"
 #include "net/syncer.h"
 #include "net/turn_shares.h"
+#include "net/waiting_deltas.h"
 #include "net/wire/cut_frames.h"
 #include "net/wire/peer_codec.h"
 #include "replica/hash.h"
@@ -77,28 +78,18 @@ class Host::Lane {
     thread_ = std::thread([this] { Run(); });
   }
 
-  // Queues messages from the front of `inputs` until the queue is full. Returns
-  // how many it took. One lock and one wake for all, so that they can share a
-  // turn.
+  // Queues the messages for which there is room, and returns their number. One
+  // lock and one wake for all, so that they can share a turn.
   size_t TryPush(std::vector<Boxed>& inputs) {
     size_t taken = 0;
     {
       std::lock_guard lock(mutex_);
-      for (Boxed& queued : inputs) {
-        const Input& input = queued->input;
-        const auto kind = IsSync(input)     ? Kind::kSync
-                          : IsAnswer(input) ? Kind::kAnswers
-                                            : Kind::kRequests;
-        const auto source = DeltaSourceOf(input);
-        if (!queue_.TryPush(kind, queued, queued->bytes, CostOf(input))) break;
-        if (source) ++deltas_waiting_[*source];
-        ++taken;
-      }
+      for (Boxed& queued : inputs) taken += TryPushMessage(queued) ? 1 : 0;
     }
     if (taken > 0 && !RunQuickTurn()) wake_.notify_one();
     return taken;
   }
-  // The same for a client's requests; the others are left as they were.
+  // A client's requests, until one finds no room; the others stay as they were.
   size_t TryPushOf(uint64_t source, std::vector<Boxed>& inputs) {
     size_t taken = 0;
     {
@@ -170,7 +161,19 @@ class Host::Lane {
     TakeQueued();
     return !turn_.empty() || shares_.keeps_any() || !stopping_;
   }
-  // These three with the lock.
+  // These four with the lock.
+  bool TryPushMessage(Boxed& queued) {
+    const auto& [input, bytes, at, source] = *queued;  // it stays in its box
+    const auto kind = IsSync(input)     ? Kind::kSync
+                      : IsAnswer(input) ? Kind::kAnswers
+                                        : Kind::kRequests;
+    const bool taken =
+        IsOfClient(input)
+            ? queue_.TryPushOf(source, queued, bytes, CostOf(input))
+            : queue_.TryPush(kind, queued, bytes, CostOf(input));
+    if (taken) deltas_.OnQueued(input);
+    return taken;
+  }
   bool HasWork() { return stopping_ || turn_left_ || queue_.ready(); }
   void EndSenders() {
     for (const auto& sender : ended_) {
@@ -182,10 +185,7 @@ class Host::Lane {
     const size_t first = turn_.size();
     queue_.Take(turn_);
     for (size_t i = first; i < turn_.size(); ++i) {
-      const auto source = DeltaSourceOf(turn_[i]->input);
-      if (!source) continue;
-      const auto waiting = deltas_waiting_.find(*source);
-      if (--waiting->second == 0) deltas_waiting_.erase(waiting);
+      deltas_.OnTaken(turn_[i]->input);
     }
   }
 
@@ -251,8 +251,8 @@ class Host::Lane {
       ++handled;
     };
     for (Boxed& queued : turn_) {
-      if (std::holds_alternative<ClientRequest>(queued->input) ||
-          std::holds_alternative<replica::CommandRequest>(queued->input)) {
+      if (IsOfClient(queued->input)) {
+        TagClient(*queued);
         const uint32_t client = ClientOf(queued->source);
         shares_.RunOrKeep(client, std::move(queued), run);
       } else {
@@ -286,6 +286,11 @@ class Host::Lane {
     Input& input = queued.input;
     if (auto* request = std::get_if<ClientRequest>(&input)) {
       shard_.HandleRequest(std::move(*request), now, now.steady - queued.at);
+    } else if (auto* peer = std::get_if<PeerInput>(&input)) {
+      // From here on it is in flight at its sender alone.
+      if (IsOfClient(input)) ended_.push_back({queued.source, CostOf(input)});
+      shard_.HandleMessage(peer->from, std::move(peer->message), now,
+                           now.steady - queued.at);
     } else if (auto* placement = std::get_if<NewPlacement>(&input)) {
       shard_.HandlePlacement(*placement->placement, now);
       ring_ = placement->ring;
@@ -325,7 +330,10 @@ class Host::Lane {
       if (auto one = commands_.extract(reply.id))
         ended_.push_back(one.mapped());
     }
-    DropEarlySummaries(output.messages);
+    {
+      std::lock_guard lock(mutex_);
+      deltas_.DropEarlySummaries(output.messages);
+    }
     DeliverOwn(output.messages);
     if (output.messages.empty() && output.replies.empty() &&
         output.notices.empty() && output.follows.empty() &&
@@ -342,19 +350,6 @@ class Host::Lane {
     out.commands = std::move(output.commands);
     host_.on_output_(std::move(out));
     return true;
-  }
-
-  // A summary says what is lacking here: to a peer whose deltas of that
-  // partition still wait, it would ask for these once more. What they leave is
-  // asked for after them.
-  void DropEarlySummaries(std::vector<replica::Envelope>& messages) {
-    std::lock_guard lock(mutex_);
-    if (deltas_waiting_.empty()) return;
-    std::erase_if(messages, [&](const replica::Envelope& envelope) {
-      return std::holds_alternative<replica::Summary>(envelope.message.body) &&
-             deltas_waiting_.contains(
-                 {envelope.to, envelope.message.partition});
-    });
   }
 
   // What one shard of this node says to another takes no wire.
@@ -389,8 +384,8 @@ class Host::Lane {
   std::mutex mutex_;
   std::condition_variable wake_;
   LaneQueue<Boxed> queue_;
-  absl::flat_hash_map<DeltaSource, size_t> deltas_waiting_;  // inputs in it
-  absl::Duration input_takes_ = absl::Microseconds(20);      // of late
+  WaitingDeltas deltas_;
+  absl::Duration input_takes_ = absl::Microseconds(20);  // of late
   bool stopping_ = false;
   bool asleep_ = false;
   absl::Duration wakes_at_;  // by itself
@@ -520,7 +515,9 @@ void Host::Deliver(NodeId from, std::vector<Message> messages) {
     std::vector<Boxed>& lane =
         by_lane[replica::Index(message.partition) % shards()];
     const size_t bytes = EstimateBytes(message);
-    lane.push_back(Box(PeerInput{from, std::move(message)}, bytes, now));
+    const uint64_t source = SourceOfPassed(from, message.client);
+    lane.push_back(
+        Box(PeerInput{from, std::move(message)}, bytes, now, source));
   }
   for (size_t i = 0; i < lanes_.size(); ++i) {
     messages_dropped_ += by_lane[i].size() - lanes_[i]->TryPush(by_lane[i]);

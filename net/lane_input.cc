@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/delta_size.h"
+#include "net/fair_queue.h"
 #include "replica/commands/command_message.h"
 #include "replica/measure/request_window.h"
 #include "replica/retry_after.h"
@@ -168,9 +169,7 @@ uint64_t CostOf(const Input& input) {
 }
 
 void TellShard(Input&& input, replica::Shard& shard, replica::Now now) {
-  if (auto* peer = std::get_if<PeerInput>(&input)) {
-    shard.HandleMessage(peer->from, std::move(peer->message), now);
-  } else if (const auto* change = std::get_if<PeerChange>(&input)) {
+  if (const auto* change = std::get_if<PeerChange>(&input)) {
     if (change->up) {
       shard.HandlePeerUp(change->peer, now, change->incarnation, change->knows);
     } else {
@@ -215,13 +214,31 @@ bool IsQuick(const Input& input, const replica::Shard& shard) {
   return peer != nullptr && shard.IsQuick(peer->message);
 }
 
-std::optional<DeltaSource> DeltaSourceOf(const Input& input) {
-  const auto* peer = std::get_if<PeerInput>(&input);
-  if (peer == nullptr ||
-      !std::holds_alternative<replica::SyncDeltas>(peer->message.body)) {
-    return std::nullopt;
+bool IsOfClient(const Input& input) {
+  if (const auto* peer = std::get_if<PeerInput>(&input)) {
+    return peer->message.client != replica::ClientTag::kNone;
   }
-  return DeltaSource(peer->from, peer->message.partition);
+  return std::holds_alternative<ClientRequest>(input) ||
+         std::holds_alternative<replica::CommandRequest>(input);
+}
+
+uint64_t SourceOfPassed(replica::NodeId from, replica::ClientTag client) {
+  // Clients of this node count from 1, and so do their connections.
+  constexpr uint32_t kOfPeer = uint32_t{1} << 31;
+  const auto node = static_cast<uint32_t>(static_cast<uint64_t>(from) << 16);
+  return SourceOf(kOfPeer | node | static_cast<uint16_t>(client), 0);
+}
+
+void TagClient(Queued& queued) {
+  const replica::ClientTag tag{
+      static_cast<uint16_t>(1 + ClientOf(queued.source) % UINT16_MAX)};
+  if (auto* request = std::get_if<ClientRequest>(&queued.input)) {
+    request->options.client = tag;
+  } else if (auto* peer = std::get_if<PeerInput>(&queued.input)) {
+    peer->message.client = tag;
+  } else {
+    std::get<replica::CommandRequest>(queued.input).client = tag;
+  }
 }
 
 }  // namespace dovetail::net

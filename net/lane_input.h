@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <utility>
 #include <variant>
 
@@ -53,7 +52,7 @@ struct Queued {
   Input input;
   size_t bytes = 0;
   absl::Duration at;    // of requests and peers' messages: when it was queued
-  uint64_t source = 0;  // of a client's request: whose it is
+  uint64_t source = 0;  // if IsOfClient: whose it is
 };
 
 // An input has hundreds of bytes, and goes through several lines.
@@ -85,11 +84,14 @@ bool IsSync(const Input& input);
 bool IsAnswer(const Input& input);
 // As Shard::IsQuick.
 bool IsQuick(const Input& input, const replica::Shard& shard);
-// Whose deltas it brings, and of which partition.
-using DeltaSource = std::pair<replica::NodeId, replica::PartitionId>;
-std::optional<DeltaSource> DeltaSourceOf(const Input& input);
+// Whether its time counts as a client's, of this node or of another.
+bool IsOfClient(const Input& input);
+// The line of another node's client; no client of this node has it.
+uint64_t SourceOfPassed(replica::NodeId from, replica::ClientTag client);
+// Says whose it is, for the nodes that get a part of it. Requires: IsOfClient.
+void TagClient(Queued& queued);
 
-// For inputs of which the lane keeps nothing: no request, placement or task.
+// For what this node tells its shards, and of which the lane keeps nothing.
 void TellShard(Input&& input, replica::Shard& shard, replica::Now now);
 
 }  // namespace dovetail::net

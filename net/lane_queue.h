@@ -9,7 +9,8 @@
 //             turn, and no more than sync_bytes of them
 //   the rest  clients' requests, each source in a line of its own
 //             (fair_queue.h) and with a bound on what is in flight of all;
-//             an eighth of a turn is kept for them
+//             an eighth of a turn is kept for them. Requests that peers pass
+//             on for their clients (Message::client) are among these
 //
 // Of each kind in order. A backlog of minutes comes in pieces of 2,000 deltas,
 // and were they to wait in line with all others, or as many share a turn as had

@@ -203,10 +203,11 @@ void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
   peer.client_address = hello.client_address;
   peer.redis_address = hello.redis_address;
   peer.incarnation = hello.incarnation;
-  peer.knows = {
-      hello.answers_rolls, hello.answers_follows, hello.knows_abridged,
-      hello.knows_seals,   hello.knows_redis,     hello.knows_lists,
-      hello.knows_hll,     hello.knows_slices,    hello.knows_authors};
+  peer.knows = {hello.answers_rolls,  hello.answers_follows,
+                hello.knows_abridged, hello.knows_seals,
+                hello.knows_redis,    hello.knows_lists,
+                hello.knows_hll,      hello.knows_slices,
+                hello.knows_authors,  hello.knows_clients};
   peer.knows_rights = hello.knows_rights;
   UpdateUp(peer, "");
 }

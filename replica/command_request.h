@@ -58,6 +58,7 @@ struct CommandRequest {
   // It may be parked (crdt::CommandPlan::waits), and so takes no place of
   // others.
   bool waits = false;
+  ClientTag client = ClientTag::kNone;  // as in RequestOptions
 };
 
 // Of the first commands; those behind them were not run, and may be sent again.

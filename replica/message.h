@@ -313,6 +313,10 @@ struct Message {
                RangeAnswer, RollQuestion, RollAnswer, FollowQuery,
                FollowQueryAnswer, BaseUnknown, CommandMessage>
       body;
+  // Whose request it is, if it may cost the receiver much: a Forward, passed
+  // commands, the ReadQuery for a large page. It waits there in a line of that
+  // client. Only to nodes that have said that they know it.
+  ClientTag client = ClientTag::kNone;
 };
 
 // A message on its way out.

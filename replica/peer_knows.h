@@ -20,10 +20,11 @@ struct PeerKnows {
   bool hll = false;       // it, parcels, their commands; a connection's writes
   bool slices = false;    // RowSlice
   bool authors = false;   // WriteRequest::author in a Forward
+  bool clients = false;   // Message::client
 
   // What a node of this release knows.
   static constexpr PeerKnows All() {
-    return {true, true, true, true, true, true, true, true, true};
+    return {true, true, true, true, true, true, true, true, true, true};
   }
 };
 

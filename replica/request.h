@@ -77,6 +77,8 @@ struct RequestOptions {
   bool here = false;
   // Another node has passed the request on; once is enough.
   bool forwarded = false;
+  // The host sets it; clients cannot send one.
+  ClientTag client = ClientTag::kNone;
 };
 
 // One operation, or several as one atomic batch on one partition.

@@ -18,6 +18,21 @@
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
+namespace {
+
+// Nothing is begun for a client that has given up.
+absl::Status Deduct(absl::Duration waited, RequestOptions& options) {
+  if (waited >= options.timeout) {
+    return absl::DeadlineExceededError(absl::StrCat(
+        "overloaded: it waited ", absl::FormatDuration(waited),
+        " for its turn, longer than its timeout of ",
+        absl::FormatDuration(options.timeout), "; nothing was done"));
+  }
+  options.timeout -= waited;
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 Shard::Shard(const ShardOptions& options, const Placement& placement,
              const Identity& identity, Storage& storage)
@@ -81,15 +96,9 @@ void Shard::HandleRequest(ClientRequest request, Now now,
   }
   options.timeout =
       std::min(options.timeout, s.core.options.request_timeout_max);
-  if (waited >= options.timeout) {
-    return s.core.Reply(
-        request.id,
-        absl::DeadlineExceededError(absl::StrCat(
-            "overloaded: it waited ", absl::FormatDuration(waited),
-            " for its turn, longer than its timeout of ",
-            absl::FormatDuration(options.timeout), "; nothing was done")));
+  if (absl::Status left = Deduct(waited, options); !left.ok()) {
+    return s.core.Reply(request.id, std::move(left));
   }
-  options.timeout -= waited;
   if (DOVETAIL_BUGGIFY("request: almost no time")) {
     options.timeout = std::min(options.timeout, absl::Milliseconds(1));
   }
@@ -225,15 +234,17 @@ absl::StatusOr<PartitionId> Shard::State::PartitionOfWrite(
   return *partition;
 }
 
-void Shard::HandleMessage(NodeId from, Message message, Now now) {
+void Shard::HandleMessage(NodeId from, Message message, Now now,
+                          absl::Duration waited) {
   // A peer with another idea of the cluster: nothing here can answer it.
   if (!state_->core.Owns(message.partition)) return;
   state_->core.SetTime(now);
   if (!state_->abridger.Expand(from, message)) return;
-  state_->OnMessage(from, std::move(message), now);
+  state_->OnMessage(from, std::move(message), now, waited);
 }
 
-void Shard::State::OnMessage(NodeId from, Message message, Now now) {
+void Shard::State::OnMessage(NodeId from, Message message, Now now,
+                             absl::Duration waited) {
   const PartitionId partition = message.partition;
   auto& body = message.body;
   if (const auto* replicate = std::get_if<Replicate>(&body)) {
@@ -265,7 +276,8 @@ void Shard::State::OnMessage(NodeId from, Message message, Now now) {
   } else if (const auto* covers = std::get_if<CoverAnswer>(&body)) {
     lists.OnCoverAnswer(from, *covers, now);
   } else if (auto* forward = std::get_if<Forward>(&body)) {
-    OnForward(from, partition, std::move(*forward), now);
+    forward->options.client = message.client;
+    OnForward(from, partition, std::move(*forward), now, waited);
   } else if (auto* forwarded = std::get_if<Forwarded>(&body)) {
     forwards.OnForwarded(from, partition, std::move(*forwarded));
   } else if (auto* ranges_query = std::get_if<RangeQuery>(&body)) {
@@ -286,14 +298,14 @@ void Shard::State::OnMessage(NodeId from, Message message, Now now) {
   } else if (const auto* unknown = std::get_if<BaseUnknown>(&body)) {
     abridger.OnBaseUnknown(from, partition, *unknown);
   } else if (const auto* word = std::get_if<CommandMessage>(&body)) {
-    commands.OnMessage(from, partition, *word);
+    commands.OnMessage(from, partition, *word, message.client, waited);
   } else {
     lists.OnPresence(std::get<PresenceAnswer>(body), now);
   }
 }
 
 void Shard::State::OnForward(NodeId from, PartitionId partition,
-                             Forward forward, Now now) {
+                             Forward forward, Now now, absl::Duration waited) {
   absl::StatusOr<PartitionId> its = partition;
   if (const auto* write = std::get_if<WriteRequest>(&forward.body)) {
     its = PartitionOfWrite(*write);
@@ -314,6 +326,12 @@ void Shard::State::OnForward(NodeId from, PartitionId partition,
       forwards.OnForward(from, partition, std::move(forward));
   if (!request) return;
   if (!its.ok()) return core.Reply(request->id, its.status());
+  if (DOVETAIL_BUGGIFY("forward: as if it had waited too long")) {
+    waited = request->options.timeout;
+  }
+  if (absl::Status left = Deduct(waited, request->options); !left.ok()) {
+    return core.Reply(request->id, std::move(left));
+  }
   if (auto* write = std::get_if<WriteRequest>(&request->body)) {
     SetTimesOfExpiry(*write);
   }

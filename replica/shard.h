@@ -104,7 +104,9 @@ class Shard {
   // For the shard of its partition. Each gets one reply, in Output::commands.
   void HandleCommands(CommandRequest request, Now now,
                       absl::Duration waited = absl::ZeroDuration());
-  void HandleMessage(NodeId from, Message message, Now now);
+  // `waited` counts against the timeout of a request that was passed on.
+  void HandleMessage(NodeId from, Message message, Now now,
+                     absl::Duration waited = absl::ZeroDuration());
   // The link to `peer` came up: summaries are exchanged at once. It went down
   // or refused a send: what it lacks is found at the next reconnect.
   // `incarnation` is the actor of the peer's process. The link to an earlier

@@ -228,12 +228,17 @@ struct ShardCore {
   // A message to this node about a partition of another shard goes out like
   // those to peers, and the driver brings it there.
   template <class Body>
-  void Send(NodeId to, PartitionId partition, Body body) {
+  void Send(NodeId to, PartitionId partition, Body body,
+            ClientTag client = ClientTag::kNone) {
     if (to == identity.self && Owns(partition)) {
       to_self.push_back(Message{partition, std::move(body)});
       return;
     }
-    output.messages.push_back({to, Message{partition, std::move(body)}});
+    if (client != ClientTag::kNone && !Knows(to).clients) {
+      client = ClientTag::kNone;
+    }
+    output.messages.push_back(
+        {to, Message{partition, std::move(body), client}});
   }
   // In the first second of its life a node reaches few, though all is well: who
   // is refused for that is told to ask again.

@@ -119,10 +119,12 @@ struct Shard::State {
                             PartitionId partition) const;
 
   // --- Messages ---
-  void OnMessage(NodeId from, Message message, Now now);
+  void OnMessage(NodeId from, Message message, Now now,
+                 absl::Duration waited = absl::ZeroDuration());
   void OnPresenceQuery(NodeId from, PartitionId partition, PresenceQuery query,
                        Now now);
-  void OnForward(NodeId from, PartitionId partition, Forward forward, Now now);
+  void OnForward(NodeId from, PartitionId partition, Forward forward, Now now,
+                 absl::Duration waited);
   void OnReplicate(NodeId from, PartitionId partition,
                    const Replicate& replicate, Now now);
   void OnSyncDeltas(NodeId from, PartitionId partition, const SyncDeltas& chunk,

@@ -83,6 +83,8 @@ struct Hello {
   knowsSlices @23 :Bool;
   # It understands `forward.author`.
   knowsAuthors @24 :Bool;
+  # It understands `PeerMessage.client`.
+  knowsClients @25 :Bool;
 }
 
 # What a client of Redis has published, for the subscribers at the receiver.
@@ -93,6 +95,7 @@ struct Publication {
 
 struct PeerMessage {
   partition @0 :UInt16;
+  client @118 :UInt16;  # of the sender, whose request this is; 0: not said
   union {
     replicate :group {
       delta @1 :Data;  # docs/formats.md, "delta"

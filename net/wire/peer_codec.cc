@@ -457,6 +457,7 @@ absl::StatusOr<std::string> EncodeMessages(
   auto list = frame.initMessages(static_cast<unsigned>(messages.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     list[i].setPartition(replica::Index(messages[i]->partition));
+    list[i].setClient(static_cast<uint16_t>(messages[i]->client));
     std::visit(BodyEncoder{list[i]}, messages[i]->body);
   }
   return ToFrame(builder);

@@ -58,6 +58,7 @@ struct PeerHello {
   bool knows_hll = true;        // PeerKnows::hll
   bool knows_slices = true;     // replica::RowSlice
   bool knows_authors = true;    // replica::AuthorId
+  bool knows_clients = true;    // replica::ClientTag
   // For clients of Redis Cluster; empty: it takes none.
   std::string redis_address = {};
   friend bool operator==(const PeerHello&, const PeerHello&) = default;

@@ -507,8 +507,9 @@ absl::StatusOr<std::vector<replica::Message>> DecodeMessages(
     }
     auto body = DecodeBody(entry);
     if (!body.ok()) return body.status();
-    messages.push_back(
-        {replica::PartitionId{entry.getPartition()}, *std::move(body)});
+    messages.push_back({replica::PartitionId{entry.getPartition()},
+                        *std::move(body),
+                        replica::ClientTag{entry.getClient()}});
   }
   if (messages.empty()) return Malformed("no messages");
   return messages;

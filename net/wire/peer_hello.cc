@@ -27,6 +27,7 @@ void EncodeHello(const PeerHello& hello, peer_wire::Hello::Builder out) {
   out.setKnowsHll(hello.knows_hll);
   out.setKnowsSlices(hello.knows_slices);
   out.setKnowsAuthors(hello.knows_authors);
+  out.setKnowsClients(hello.knows_clients);
   out.setRedisAddress(AsText(hello.redis_address));
   out.setReplaces(hello.replaces);
   out.setKnowsRights(hello.knows_rights);
@@ -67,6 +68,7 @@ absl::StatusOr<PeerHello> DecodeHello(peer_wire::Hello::Reader in) {
   hello.knows_hll = in.getKnowsHll();
   hello.knows_slices = in.getKnowsSlices();
   hello.knows_authors = in.getKnowsAuthors();
+  hello.knows_clients = in.getKnowsClients();
   DOVETAIL_ASSIGN_OR_RETURN(
       hello.redis_address,
       DecodeText(in.getRedisAddress(), "an address", kAddressBytesMax));

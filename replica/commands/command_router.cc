@@ -74,6 +74,7 @@ void CommandRouter::Start(CommandRequest request, absl::Duration waited) {
   DOVETAIL_CHECK(core_.Owns(request.partition));
   Job job = NewJob(request.partition, std::move(request.batch));
   job.id = request.id;
+  job.options.client = request.client;
   const absl::Duration time_left = job.options.timeout - waited;
   Begin(std::move(job), time_left);
 }
@@ -128,13 +129,14 @@ void CommandRouter::Pass(uint64_t sequence, Job& job) {
                      static_cast<uint8_t>(job.hops + 1),
                      job.patience.deadline - kWayBack - core_.steady,
                      std::move(job.batch)};
-  core_.Send(job.to, job.partition, Encode(word));
+  core_.Send(job.to, job.partition, Encode(word), job.options.client);
   job.batch = std::move(std::get<PassedCommands>(word).batch);
   alarms_.Set(sequence, job.patience, core_.steady + kPassAgainAfter);
 }
 
 void CommandRouter::OnMessage(NodeId from, PartitionId partition,
-                              const CommandMessage& message) {
+                              const CommandMessage& message, ClientTag client,
+                              absl::Duration waited) {
   absl::StatusOr<CommandWord> word = Decode(message);
   if (!word.ok()) {
     ++core_.stats.corruptions;
@@ -143,14 +145,15 @@ void CommandRouter::OnMessage(NodeId from, PartitionId partition,
   } else if (auto* answer = std::get_if<HomeAnswer>(&*word)) {
     homes_.OnAnswer(from, partition, std::move(*answer));
   } else if (auto* passed = std::get_if<PassedCommands>(&*word)) {
-    OnPassed(from, partition, std::move(*passed));
+    passed->timeout -= waited;
+    OnPassed(from, partition, std::move(*passed), client);
   } else {
     OnDone(from, std::get<CommandsDone>(*std::move(word)));
   }
 }
 
 void CommandRouter::OnPassed(NodeId from, PartitionId partition,
-                             PassedCommands passed) {
+                             PassedCommands passed, ClientTag client) {
   if (passed.receiver != core_.identity.actor) return;
   const crdt::Dot number{passed.ticket.incarnation, passed.number};
   crdt::EventSet& taken = taken_[partition];
@@ -165,6 +168,7 @@ void CommandRouter::OnPassed(NodeId from, PartitionId partition,
   under_way_.emplace(partition, passed.ticket);
   Job job = NewJob(partition, std::move(passed.batch));
   job.from = from;
+  job.options.client = client;
   job.ticket = passed.ticket;
   job.hops = std::min(passed.hops, kHopsMax);
   Begin(std::move(job),

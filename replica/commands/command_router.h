@@ -37,7 +37,8 @@ class CommandRouter final : public ShardPart {
   // `waited`: as in Shard::HandleRequest.
   void Start(CommandRequest request, absl::Duration waited);
   void OnMessage(NodeId from, PartitionId partition,
-                 const CommandMessage& message);
+                 const CommandMessage& message, ClientTag client,
+                 absl::Duration waited);
   // As Shard::LeaveHomes.
   bool Leave();
   void BeforeCommit();
@@ -80,7 +81,8 @@ class CommandRouter final : public ShardPart {
   void Begin(Job job, absl::Duration time_left);
   void Route(uint64_t sequence, Job& job);
   void Pass(uint64_t sequence, Job& job);
-  void OnPassed(NodeId from, PartitionId partition, PassedCommands passed);
+  void OnPassed(NodeId from, PartitionId partition, PassedCommands passed,
+                ClientTag client);
   void OnDone(NodeId from, CommandsDone done);
   bool Writes(const Job& job) const;
   void Fail(uint64_t sequence, Job& job, const absl::Status& why);

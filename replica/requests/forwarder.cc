@@ -96,7 +96,8 @@ void Forwarder::Send(uint64_t sequence, Job& job, Now now) {
   } else {
     forward.body = std::get<ReadRequest>(job.request.body);
   }
-  core_.Send(job.owner, job.partition, std::move(forward));
+  core_.Send(job.owner, job.partition, std::move(forward),
+             job.request.options.client);
   alarms_.Set(sequence, job.patience, now.steady + job.patience.pause);
   job.patience.pause *= 2;
 }

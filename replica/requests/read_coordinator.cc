@@ -18,6 +18,20 @@ bool ShowsNothing(const crdt::ReadSpec& spec, const crdt::View& view) {
   return !spec.element && view.values.empty() && view.fields.empty();
 }
 
+// Whether it takes a replica about a tenth of a millisecond, or more.
+bool IsDear(const LeafPage& page) {
+  constexpr size_t kDotsMax = 128;
+  constexpr size_t kBytesMax = 64 << 10;
+  size_t dots = 0;
+  size_t bytes = 0;
+  for (const auto& [path, leaf] : page.leaves.children()) {
+    dots += leaf.size();
+    bytes += path.bytes().size() + crdt::EntriesBytesMax(leaf);
+    if (dots > kDotsMax || bytes > kBytesMax) return true;
+  }
+  return DOVETAIL_BUGGIFY("read: a small page is taken for a large one");
+}
+
 }  // namespace
 
 void ReadCoordinator::Tell(const Asker& asker,
@@ -43,26 +57,26 @@ void ReadCoordinator::Tell(const Asker& asker,
   core_.Send(listing.node, PartitionId{0}, std::move(answer));
 }
 
-void ReadCoordinator::AnswerHere(const Asker& asker,
-                                 const RequestOptions& options,
-                                 PartitionId partition,
-                                 const ReadRequest& request) {
+std::optional<absl::StatusOr<ReadReply>> ReadCoordinator::AnswerHere(
+    const Asker& asker, const RequestOptions& options, PartitionId partition,
+    const ReadRequest& request) {
   const crdt::ReadSpec& spec = request.spec;
   Partition& mine = core_.Get(partition);
   absl::Status available = core_.Readable(partition);
-  if (!available.ok()) return Tell(asker, std::move(available));
+  if (!available.ok()) return available;
   absl::StatusOr<crdt::ReadResult> result =
-      crdt::Query(mine.rows().objects(), spec, ShownAt(asker));
+      crdt::QueryBounded(mine.rows().objects(), spec, ShownAt(asker));
   if (!result.ok()) {
     if (absl::IsDataLoss(result.status())) ++core_.stats.corruptions;
     mine.Note(result.status());
-    return Tell(asker, result.status());
+    return result.status();
   }
+  if (result->more && ShowsNothing(spec, result->view)) return std::nullopt;
   const std::vector<NodeId> self = {core_.identity.self};
   if (!options.here) {  // else it is this very node that was asked
     absl::Status absence =
         CheckAbsence(partition, spec, result->view, core_.IsOwner(partition));
-    if (!absence.ok()) return Tell(asker, std::move(absence));
+    if (!absence.ok()) return absence;
   }
   ReadReply reply{
       core_.ReceiptOf(partition, self, 1,
@@ -73,7 +87,7 @@ void ReadCoordinator::AnswerHere(const Asker& asker,
         core_.placement.partitions(), partition,
         sealer_.Shorten(partition, mine.context().applied), core_.clock.last()};
   }
-  Tell(asker, std::move(reply));
+  return reply;
 }
 
 absl::Status ReadCoordinator::CheckAbsence(PartitionId partition,
@@ -131,7 +145,9 @@ void ReadCoordinator::Start(Asker asker, const RequestOptions& options,
   if (set->required() == 1 && request.only.empty() && mine_counts &&
       mine_is_enough && covered &&
       !DOVETAIL_BUGGIFY("read: one replica by the long way")) {
-    return AnswerHere(asker, options, partition, request);
+    if (auto reply = AnswerHere(asker, options, partition, request)) {
+      return Tell(asker, *std::move(reply));
+    }
   }
   Job job(*std::move(set));
   job.partition = partition;
@@ -167,6 +183,7 @@ void ReadCoordinator::Launch(Job job) {
   absl::StatusOr<LeafPage> page = LocalPage(job.partition, job.spec);
   if (!page.ok()) return Tell(job.asker, page.status());
   job.digest = DigestOf(job.spec.object.type, *page);
+  job.dear = IsDear(*page);
   job.page = *std::move(page);
   job.tally = job.only ? Tally(static_cast<uint32_t>(job.others.size()) + 1)
                        : job.set.NewTally();
@@ -254,7 +271,8 @@ void ReadCoordinator::Send(uint64_t sequence, const Job& job, NodeId peer) {
   core_.Send(
       peer, job.partition,
       ReadQuery{
-          {core_.identity.actor, sequence}, job.spec, job.digest, job.several});
+          {core_.identity.actor, sequence}, job.spec, job.digest, job.several},
+      job.dear ? job.options.client : ClientTag::kNone);
 }
 
 void ReadCoordinator::Replace(Jobs::iterator it, NodeId peer,
@@ -459,6 +477,7 @@ void ReadCoordinator::OnPeerDown(NodeId peer, Now /*now*/) {
 }
 
 void ReadCoordinator::OnTimers(Now now) {
+  LaunchNextPages(now);
   ScheduleAskingAgain(now);
   while (const auto sequence = alarms_.Take(now)) {
     const auto it = jobs_.find(*sequence);
@@ -479,6 +498,9 @@ void ReadCoordinator::OnTimers(Now now) {
 void ReadCoordinator::OnTurnFailed(const FailedTurn& why) {
   DOVETAIL_MARK_IF("read: a turn failed under it", !jobs_.empty());
   while (!jobs_.empty()) Fail(jobs_.begin(), why.of_reads);
+  for (const Job& job : std::exchange(between_pages_, {})) {
+    Tell(job.asker, why.of_reads);
+  }
 }
 
 }  // namespace dovetail::replica

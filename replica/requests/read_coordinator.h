@@ -35,12 +35,14 @@
 //
 // Pages of a large collection end at different places on different replicas.
 // The joined page ends at the least of them: beyond it, some replica has said
-// nothing, and silence is not absence.
+// nothing, and silence is not absence. A page of nothing but removed elements
+// is passed over; of large ones, one in a turn for each client.
 #ifndef DOVETAIL_REPLICA_REQUESTS_READ_COORDINATOR_H_
 #define DOVETAIL_REPLICA_REQUESTS_READ_COORDINATOR_H_
 
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <optional>
 #include <set>
@@ -100,9 +102,13 @@ class ReadCoordinator final : public ShardPart {
   void OnTurnFailed(const FailedTurn& why) override;
 
   absl::Duration next_deadline() const override {
-    return to_ask_again_.empty() ? alarms_.next() : absl::ZeroDuration();
+    return to_ask_again_.empty() && between_pages_.empty()
+               ? alarms_.next()
+               : absl::ZeroDuration();
   }
-  size_t in_flight() const override { return jobs_.size(); }
+  size_t in_flight() const override {
+    return jobs_.size() + between_pages_.size();
+  }
 
  private:
   struct Answer {
@@ -139,6 +145,7 @@ class ReadCoordinator final : public ShardPart {
     absl::Duration hedge_at;
     crdt::LeafPage page;  // the local one, at the start
     Hash128 digest;
+    bool dear = false;  // that page is a large one
     Tally tally;
     // While the partition moves: who is whole, and who is complete.
     std::optional<Tally> before;
@@ -195,9 +202,10 @@ class ReadCoordinator final : public ShardPart {
   // Only stand-ins have answered, with nothing. Whether an owner may still
   // answer; asks one if none was.
   bool AwaitOwner(Jobs::iterator job);
-  // R = 1, and this node may answer for itself.
-  void AnswerHere(const Asker& asker, const RequestOptions& options,
-                  PartitionId partition, const ReadRequest& request);
+  // R = 1, and this node may answer for itself. nullopt: not from one page.
+  std::optional<absl::StatusOr<ReadReply>> AnswerHere(
+      const Asker& asker, const RequestOptions& options, PartitionId partition,
+      const ReadRequest& request);
   // Whether those who have answered cover the session.
   static bool Covered(const Job& job);
   // They do not: asks who was not asked, or everybody again after a while.
@@ -215,6 +223,8 @@ class ReadCoordinator final : public ShardPart {
   void Fail(Jobs::iterator job, absl::Status why);
   // Goes on after a page that shows nothing.
   void PassOver(Jobs::iterator job, const crdt::LeafPage& page);
+  void LaunchNextPages(Now now);
+  void StartAnew(Job job, Now now);
   absl::StatusOr<crdt::LeafPage> JoinPages(const Job& job);
   static std::optional<crdt::Path> UnitePages(crdt::LeafPage& mine,
                                               const crdt::LeafPage& theirs);
@@ -233,6 +243,7 @@ class ReadCoordinator final : public ShardPart {
   std::function<void(NodeId, PartitionId)> nudge_;
   std::function<void(NodeId, PartitionId)> pull_;
   Jobs jobs_;
+  std::list<Job> between_pages_;  // they have no question out, and no alarm
   uint64_t next_sequence_ = 1;
   Alarms<uint64_t> alarms_;
   // All have answered and do not cover the session: they are asked again.

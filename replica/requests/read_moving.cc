@@ -96,19 +96,25 @@ Verdict ReadCoordinator::VerdictOf(const Job& job) {
 }
 
 void ReadCoordinator::OnRing(Now now) {
+  std::list<Job> between_pages = std::exchange(between_pages_, {});
   for (Jobs jobs = std::exchange(jobs_, {}); auto& [sequence, job] : jobs) {
-    DOVETAIL_MARK("read: begun anew by a newer ring");
     alarms_.Clear(sequence, job.patience);
-    RequestOptions options = job.options;
-    options.timeout =
-        std::max(absl::Milliseconds(1), job.patience.deadline - now.steady);
-    ReadRequest request;
-    request.spec = std::move(job.spec);
-    request.spec.limit = job.limit;
-    request.only = std::move(job.named);
-    if (job.session) request.session = std::move(job.session->seen);
-    Start(job.asker, options, job.partition, std::move(request), now);
+    StartAnew(std::move(job), now);
   }
+  for (Job& job : between_pages) StartAnew(std::move(job), now);
+}
+
+void ReadCoordinator::StartAnew(Job job, Now now) {
+  DOVETAIL_MARK("read: begun anew by a newer ring");
+  RequestOptions options = job.options;
+  options.timeout =
+      std::max(absl::Milliseconds(1), job.patience.deadline - now.steady);
+  ReadRequest request;
+  request.spec = std::move(job.spec);
+  request.spec.limit = job.limit;
+  request.only = std::move(job.named);
+  if (job.session) request.session = std::move(job.session->seen);
+  Start(job.asker, options, job.partition, std::move(request), now);
 }
 
 void ReadCoordinator::AskWanted(uint64_t sequence, Job& job) {

@@ -2,6 +2,7 @@
 // here, checked, joined, and passed over where nothing of them is left.
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -262,7 +263,29 @@ void ReadCoordinator::PassOver(Jobs::iterator it, const LeafPage& page) {
       !DOVETAIL_MUTANT("read: passes over one page like the other")) {
     rest.spec.limit *= 2;
   }
-  Launch(std::move(rest));
+  if (!rest.dear) return Launch(std::move(rest));
+  rest.page = {};
+  rest.different.clear();
+  between_pages_.push_back(std::move(rest));
+}
+
+void ReadCoordinator::LaunchNextPages(Now now) {
+  std::set<ClientTag> served;
+  std::list<Job> due;
+  for (auto next = between_pages_.begin(); next != between_pages_.end();) {
+    const auto job = next++;
+    if (job->patience.deadline <= now.steady) {
+      Tell(job->asker,
+           absl::DeadlineExceededError(absl::StrCat(
+               crdt::ToString(job->spec.object),
+               ": the time ran out while removed elements were passed over; "
+               "allow a longer timeout")));
+      between_pages_.erase(job);
+    } else if (served.insert(job->options.client).second) {
+      due.splice(due.end(), between_pages_, job);
+    }
+  }
+  for (Job& job : due) Launch(std::move(job));
 }
 
 }  // namespace dovetail::replica

@@ -133,14 +133,16 @@ TEST_CASE("Peer codec: every message of writes and sync comes back") {
   }
 }
 
-TEST_CASE("Peer codec: a write that is passed on keeps its author") {
+TEST_CASE("Peer codec: a write that is passed on says whose it is") {
   const PartitionId p{3};
   crdt::Operation removal;
   removal.object = {"b", "k", crdt::Type::kSet};
   removal.verb = crdt::Verb::kDelete;
   const replica::WriteRequest write{{removal}, {}, {}, replica::AuthorId{7}};
-  const auto m = RoundTrip(
-      {p, replica::Forward{{ActorId{2}, 1}, 1, ActorId{3}, {}, write}});
+  const auto m =
+      RoundTrip({p, replica::Forward{{ActorId{2}, 1}, 1, ActorId{3}, {}, write},
+                 replica::ClientTag{65'535}});
+  CHECK(m.client == replica::ClientTag{65'535});
   const auto& got = std::get<replica::Forward>(m.body);
   CHECK(std::get<replica::WriteRequest>(got.body).author == write.author);
 }

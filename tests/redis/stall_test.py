@@ -11,6 +11,7 @@ import argparse
 import contextlib
 import json
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -30,6 +31,10 @@ MANY = 60_000
 LONG = "a" * 1000
 LAST = b"that was all"
 INCR = ("incr", "other")
+# Both clients talk to the one of these that does not own key and tag "t".
+FAR = "abcd"
+FAR_INCR = ("incr", "{t}other")
+TOO_MUCH = re.compile("the limit is|overloaded|in time")
 Line = dict[str, object]
 
 
@@ -46,14 +51,14 @@ class Lines(NamedTuple):
     """The same for `dovetail exec`."""
     dear: list[Line]
     before: list[Line]
+    nodes: str = "a"
+    other: Command = INCR
+    watched: float = WATCHED_SECONDS
     connections = 1
-    nodes = "a"
-    other = INCR
-    watched = WATCHED_SECONDS
 
 
 def line(kind: str, verb: str, **more: object) -> Line:
-    return {"type": kind, "verb": verb, "bucket": "b", "key": "k", **more}
+    return {"type": kind, "verb": verb, "bucket": "redis:0", "key": "t", **more}
 
 
 def by_thousands(kind: str, verb: str) -> list[Line]:
@@ -85,6 +90,14 @@ STORIES: dict[str, Callable[[], Union[Story, Lines]]] = {
                            by_thousands("set", "add")),
     "removed": lambda: Lines([line("rwset", "read")] * 500,
                              by_thousands("rwset", "remove")),
+    "pages_far": lambda: Lines([line("set", "read")] * 5000,
+                               by_thousands("set", "add")[:10], FAR, FAR_INCR,
+                               watched=5),
+    "scripts_far": lambda: Story(
+        [("eval", "while 1 do end", 1, "t")] * 99, connections=60, nodes=FAR,
+        other=FAR_INCR),
+    "lpos_far": lambda: Story([("lpos", "{t}l", "none")] * 99, LIST,
+                              connections=200, nodes=FAR, other=FAR_INCR),
     "expire": lambda: Lines([line("rwset", "expire", ttl_ms=10**9)] * 500,
                             by_thousands("rwset", "remove")),
     "connections": lambda: Story([("script", "load", JUMPS)], connections=60),
@@ -142,16 +155,26 @@ def processor_seconds(pid: int) -> float:
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
+def must_run(client: Client, command: Command) -> None:
+    answer = client.call(*command)
+    # In a new cluster two owners may claim a home, which costs it one term.
+    if b"have not confirmed" in answer:
+        answer = client.call(*command)
+    harness.require(answer[:1] != b"-", f"{command[0]}: {answer!r}")
+
+
 def send(client: Client, commands: bytes) -> None:
     with contextlib.suppress(OSError):  # the node is killed at the end
         client.socket.sendall(commands)
 
 
-def read_to_last(client: Client) -> None:
-    tail = b""
+def read_to_last(client: Client, errors: set[str]) -> None:
     with contextlib.suppress(OSError):
-        while LAST not in tail and (more := client.socket.recv(MIB)):
-            tail = tail[-len(LAST):] + more
+        for answer in client.socket.makefile("rb"):
+            if answer.startswith(b"-"):
+                errors.add(answer.decode(errors="replace").strip())
+            if answer.startswith(LAST):
+                return
 
 
 def run_lines(cluster: RedisCluster, lines: list[Line],
@@ -161,10 +184,21 @@ def run_lines(cluster: RedisCluster, lines: list[Line],
         file.seek(0)
         process = subprocess.Popen(
             [os.path.join(cluster.binaries, "dovetail"), "--node",
-             cluster.nodes[0].address, "--timeout", "60s", "exec"],
+             cluster.nodes[-1].address, "--timeout", "60s", "exec"],
             stdin=file, stdout=subprocess.DEVNULL)
     kept.callback(process.kill)
     return process
+
+
+def wait_for_lines(process: subprocess.Popen, errors: set[str]) -> None:
+    if process.wait() > 0:
+        errors.add("a line has failed")
+
+
+def put_owners_first(cluster: RedisCluster) -> None:
+    said = cluster.run(["cluster", "where", "redis:0", "t"], cluster.nodes[0])
+    names = re.findall(r"\b[a-d]\b", said.stdout.split("partition", 1)[1])
+    cluster.nodes.sort(key=lambda node: names.index(node.name))
 
 
 def start(task: Callable[..., object], *arguments: object) -> threading.Thread:
@@ -174,39 +208,43 @@ def start(task: Callable[..., object], *arguments: object) -> threading.Thread:
 
 
 def begin(cluster: RedisCluster, story: Union[Story, Lines],
-          kept: contextlib.ExitStack) -> threading.Thread:
+          kept: contextlib.ExitStack, errors: set[str]) -> threading.Thread:
     """Returns what ends with the story."""
     if isinstance(story, Lines):
         harness.require(run_lines(cluster, story.before, kept).wait() == 0,
                         "the lines before have failed")
-        return start(run_lines(cluster, story.dear, kept).wait)
+        return start(wait_for_lines, run_lines(cluster, story.dear, kept),
+                     errors)
     clients = [cluster.client(cluster.nodes[0])]
     kept.callback(clients.clear)  # they stay open until then
     for command in story.before:
-        answer = clients[0].call(*command)
-        harness.require(answer[:1] != b"-", f"{command[0]}: {answer!r}")
+        must_run(clients[0], command)
     commands = b"".join(map(encode, [*story.dear, ("echo", LAST)]))
     clients += [cluster.client(cluster.nodes[-1])
                 for _ in range(story.connections)]
     for client in clients[1:]:
         start(send, client, commands)
+    reader = start(read_to_last, clients[1], errors)
     if story.connections > 1 or len(cluster.nodes) > 1:
         return start(time.sleep, story.watched)  # no answer says when
-    return start(read_to_last, clients[1])
+    return reader
 
 
 def longest_wait(cluster: RedisCluster, other: Client,
                  story: Union[Story, Lines], told: threading.Thread) -> float:
-    pid = cluster.nodes[0].process.pid
+    # Any owner may have become the home.
+    watched = cluster.nodes if story.nodes == FAR else cluster.nodes[:1]
+    pids = [node.process.pid for node in watched]
     other.socket.settimeout(PATIENCE_SECONDS)
     longest, end = 0.0, time.monotonic() + story.watched
     while told.is_alive() and time.monotonic() < end:
-        before = processor_seconds(pid)
+        before = {pid: processor_seconds(pid) for pid in pids}
         try:
-            other.expect(b":", *story.other)
+            must_run(other, story.other)
         except socket.timeout:
             return PATIENCE_SECONDS
-        longest = max(longest, processor_seconds(pid) - before)
+        longest = max(longest, *(processor_seconds(pid) - before[pid]
+                                 for pid in pids))
         told.join(0.01)
     return longest
 
@@ -220,11 +258,23 @@ def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
         with RedisCluster(options.bin, folder, story.nodes, secured,
                           shards=1) as cluster:
             cluster.enable()
-            other = Client(cluster.port(cluster.nodes[0]),
-                           cluster.nodes[0].identity if secured else None)
+            door = cluster.nodes[0]
+            if story.nodes == FAR:
+                put_owners_first(cluster)
+                # So a write waits for whichever owner has the work.
+                cluster.run(["bucket", "create", "redis:0", "--w", "all",
+                             "--timeout", "30s"], door)
+                door = cluster.nodes[-1]  # it passes on for both clients
+            other = Client(cluster.port(door),
+                           door.identity if secured else None)
+            errors: set[str] = set()
             with contextlib.ExitStack() as kept:
                 seconds = longest_wait(cluster, other, story,
-                                       begin(cluster, story, kept))
+                                       begin(cluster, story, kept, errors))
+                # What is refused for a slip of the story costs nothing.
+                for error in errors.copy():
+                    if not TOO_MUCH.search(error):
+                        yield f"{name}: {error}"
         print(f"  {name}: {seconds:.2f} s", flush=True)
         if seconds > WAIT_SECONDS_MAX:
             yield f"beside {name} another client has waited {seconds:.1f} s"

@@ -133,10 +133,14 @@ TEST_CASE("Storm: one element behind a thousand removed ones is soon found") {
   spec.limit = 1;
   const RequestId read = cluster.BeginRead(0, spec, Cluster::R(3));
   uint32_t questions = 0;
-  cluster.DeliverAll([&](const Cluster::InFlight& item) {
-    questions += Is<ReadQuery>(item) ? 1 : 0;
-    return Is<Summary>(item) || questions > 3000;
-  });
+  // After a large page the read goes on in a turn of its own.
+  for (int turn = 0; turn < 4; ++turn) {
+    cluster.Advance(absl::Nanoseconds(1));
+    cluster.DeliverAll([&](const Cluster::InFlight& item) {
+      questions += Is<ReadQuery>(item) ? 1 : 0;
+      return Is<Summary>(item) || questions > 3000;
+    });
+  }
   // 1, 2, 4 … of them: ten rounds, two others in each.
   CHECK(questions <= 2 * 11);
   const auto reply = cluster.Take(read);

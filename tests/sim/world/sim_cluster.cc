@@ -428,6 +428,8 @@ int64_t SimCluster::TurnTime(Node& node) {
 
 void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
   if (auto* request = std::get_if<replica::ClientRequest>(&input)) {
+    request->options.client = replica::ClientTag{
+        static_cast<uint16_t>(1 + static_cast<uint64_t>(request->id) % 3)};
     observer_.BeforeRequest(id, shard, *request);
     shard.HandleRequest(std::move(*request), now);
   } else if (auto* peer = std::get_if<PeerInput>(&input)) {
@@ -467,7 +469,7 @@ void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
       // Some processes stand for an earlier release.
       replica::PeerKnows knows = replica::PeerKnows::All();
       knows.abridged = crdt::ActorBits(change.incarnation) % 7 != 0;
-      knows.slices = knows.authors = knows.abridged;
+      knows.slices = knows.authors = knows.clients = knows.abridged;
       shard.HandlePeerUp(change.peer, now, change.incarnation, knows);
     } else {
       observer_.BeforePeerDown(id, shard);
