@@ -155,12 +155,13 @@ def processor_seconds(pid: int) -> float:
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def must_run(client: Client, command: Command) -> None:
+def must_run(client: Client, command: Command, begins: bytes = b"") -> None:
     answer = client.call(*command)
     # In a new cluster two owners may claim a home, which costs it one term.
     if b"have not confirmed" in answer:
         answer = client.call(*command)
-    harness.require(answer[:1] != b"-", f"{command[0]}: {answer!r}")
+    harness.require(answer[:1] != b"-" and answer.startswith(begins),
+                    f"{command[0]}: {answer!r}")
 
 
 def send(client: Client, commands: bytes) -> None:
@@ -240,7 +241,7 @@ def longest_wait(cluster: RedisCluster, other: Client,
     while told.is_alive() and time.monotonic() < end:
         before = {pid: processor_seconds(pid) for pid in pids}
         try:
-            must_run(other, story.other)
+            must_run(other, story.other, b":")
         except socket.timeout:
             return PATIENCE_SECONDS
         longest = max(longest, *(processor_seconds(pid) - before[pid]
