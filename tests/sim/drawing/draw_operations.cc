@@ -425,7 +425,7 @@ class OperationDrawer {
     const std::string key = DrawKey();
     std::string value;
     if (type == "counter") {
-      value = "7";
+      value += "7";  // with `=`, GCC 12 sees an overlap (its bug 105329)
     } else if (type != "ewflag") {
       value = absl::StrCat("x", number_);
     }
