@@ -13,12 +13,13 @@
 
 namespace dovetail::sim {
 
-// Of wall time. A seed takes 50 ms of a core; of 1,500, one in a hundred more
-// than 0.43 s, and the heaviest 0.78 s. A machine may be busy with others.
+// Of computing; it is there for runs that never end. On a slow core a seed of
+// the dev build takes 0.2 s, but one in 10,000 has 600,000 events and takes 37
+// (0x8bc53501109 of "swarm").
 #ifdef __SANITIZE_ADDRESS__
 inline constexpr double kSeedSecondsMax = 600;
 #else
-inline constexpr double kSeedSecondsMax = 30;
+inline constexpr double kSeedSecondsMax = 120;
 #endif
 
 struct SeedResult {
