@@ -157,7 +157,7 @@ def processor_seconds(pid: int) -> float:
 
 def must_run(client: Client, command: Command, begins: bytes = b"") -> None:
     answer = client.call(*command)
-    # In a new cluster two owners may claim a home, which costs it one term.
+    # A home that loses its term says so, as seen just after a cluster's start.
     if b"have not confirmed" in answer:
         answer = client.call(*command)
     harness.require(answer[:1] != b"-" and answer.startswith(begins),
