@@ -181,8 +181,12 @@ TEST_CASE(
       {"local s = 'x' while true do pcall(function() s = s .. s end) end",
        "kScriptMemoryMax"},
       {"local t = {} t[1] = t return t", "the answer is too large"},
-      {"local t = {} for i = 1, 30 do t = {t, t} end return t",
+      {"local t = ('x'):rep(1e4) for i = 1, 30 do t = {t, t} end return t",
        "the answer is too large"},
+      // These keys all hash as 1 does, so it takes long to find the list empty.
+      {"local t = {} for i = 1, 1500 do t[1 - i / 2^21 + i / 2^53] = 0 end "
+       "for i = 1, 19 do t = {t, t} end return t",
+       "kScriptTimeMax"},
       {"redis.pcall('set', KEYS[1], ('x'):rep(2e6))", "kValueBytesMax"},
   };
   Story story;

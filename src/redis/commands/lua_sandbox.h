@@ -38,6 +38,8 @@ class LuaSandbox {
   // Both only within Run. The second leaves the script on the stack.
   static void OpenLibraries(lua_State* lua);
   static void Load(lua_State* lua, absl::string_view script);
+  // Ends the run if it is beyond a limit. For loops that run no code of Lua.
+  static void CheckLimits(lua_State* lua) { Of(lua).CheckLimits(); }
 
   std::chrono::nanoseconds time_used() const;
 

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "src/redis/commands/collection.h"
+#include "src/redis/commands/lua_sandbox.h"
 
 namespace dovetail::redis {
 namespace {
@@ -34,6 +35,9 @@ void AppendValue(lua_State* lua, Protocol protocol, int depth,
 void AppendTable(lua_State* lua, Protocol protocol, int depth,
                  std::string& out) {
   luaL_checkstack(lua, 2, "in an answer");
+  // The size of the answer does not bound its time: keys can be made to
+  // collide.
+  LuaSandbox::CheckLimits(lua);
   if (const std::optional<std::string> text = TagOf(lua, "err")) {
     out += Error(*text);
     return;

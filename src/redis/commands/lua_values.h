@@ -16,7 +16,8 @@ namespace dovetail::redis {
 void PushTagged(lua_State* lua, const char* kind, absl::string_view text);
 // Takes one answer from the front of `resp`, which a command has made in RESP2.
 void PushAnswer(lua_State* lua, absl::string_view& resp);
-// Of the value on top of the stack, which it leaves there.
+// Of the value on top of the stack, which it leaves there. Only within
+// LuaSandbox::Run.
 std::string AnswerOfValue(lua_State* lua, Protocol protocol);
 
 }  // namespace dovetail::redis
