@@ -46,6 +46,7 @@ struct Knobs {
   replica::RingStamp last_list_ring;
   std::vector<replica::SessionToken> last_list_session;
   size_t connections = 0;
+  size_t connections_ended = 0;
 };
 
 std::optional<replica::SessionToken> SessionOfLast(
@@ -357,7 +358,11 @@ void FakeNode::State::HangUp(uint64_t connection) {
 }
 
 void FakeNode::State::Retire(uint64_t connection) {
-  loop->Post([this, connection] { connections.erase(connection); });
+  loop->Post([this, connection] {
+    const size_t ended = connections.erase(connection);
+    std::lock_guard<std::mutex> lock(knobs.mutex);
+    knobs.connections_ended += ended;
+  });
 }
 
 FakeNode::FakeNode(uint16_t port) : state_(std::make_unique<State>()) {
@@ -522,6 +527,11 @@ std::vector<replica::SessionToken> FakeNode::last_list_session() const {
 size_t FakeNode::connections() const {
   std::lock_guard<std::mutex> lock(state_->knobs.mutex);
   return state_->knobs.connections;
+}
+
+size_t FakeNode::connections_ended() const {
+  std::lock_guard<std::mutex> lock(state_->knobs.mutex);
+  return state_->knobs.connections_ended;
 }
 
 }  // namespace dovetail

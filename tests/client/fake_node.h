@@ -96,6 +96,7 @@ class FakeNode {
   // What came with the last listing.
   std::vector<replica::SessionToken> last_list_session() const;
   size_t connections() const;
+  size_t connections_ended() const;
 
  private:
   struct State;

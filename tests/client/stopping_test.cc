@@ -126,20 +126,34 @@ TEST_CASE("Client: what a stopping node owes and cannot give is open") {
 TEST_CASE(
     "Client: what several calls asked of a stopping node keeps its order") {
   FakeNode stopping;
-  FakeNode other;
+  auto other = std::make_unique<FakeNode>();
+  const uint16_t port = other->port();
   ClientOptions options;
   options.operations_per_call_max = 10;
   options.route = false;
-  auto db = Open({stopping.address(), other.address()}, options);
-  stopping.SetBehaviour(Behaviour::kStopping);
-  std::vector<Operation> operations;
+  auto db = Open({stopping.address(), other->address()}, options);
+  // Nothing waits for a refusal that is still on its way, so the next node is
+  // there only once the client has them all, and has hung up.
+  other.reset();
+  stopping.StopListening();
+  std::vector<std::future<Result>> results;
   std::vector<std::string> keys;
-  for (int i = 0; i < 200; ++i) {
-    keys.push_back(absl::StrCat("k", i));
-    operations.push_back(AddOne(keys.back()));
-  }
-  for (const Result& result : db->Execute(operations)) CHECK(result.ok());
-  CHECK(other.keys() == keys);
+  std::promise<void> submitted;
+  // On the client's thread, so that it hears no refusal before it has them all.
+  db->Submit(ReadCounter("c"), {}, [&](const Result&) {
+    stopping.SetBehaviour(Behaviour::kStopping);
+    for (int i = 0; i < 200; ++i) {
+      keys.push_back(absl::StrCat("k", i));
+      results.push_back(Start(*db, AddOne(keys.back())));
+    }
+    submitted.set_value();
+  });
+  submitted.get_future().wait();
+  Await([&] { return stopping.connections_ended() == 1; });
+  CHECK(stopping.call_sizes().size() == 1 + options.calls_in_flight_max);
+  other = std::make_unique<FakeNode>(port);
+  for (auto& result : results) CHECK(result.get().ok());
+  CHECK(other->keys() == keys);
 }
 
 TEST_CASE("Client: the only node may stop and come back") {

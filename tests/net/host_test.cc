@@ -417,7 +417,7 @@ TEST_CASE("Host: a failed background fsync ends it") {
   CHECK_FALSE(host->Stop().ok());
 }
 
-TEST_CASE("Host: a query runs on the shard's thread after what was queued") {
+TEST_CASE("Host: a query runs on the shard's thread and sees what was done") {
   Fixture f;
   auto host = f.Start({.shards = 2});
   std::vector<ClientRequest> requests;
@@ -425,6 +425,8 @@ TEST_CASE("Host: a query runs on the shard's thread after what was queued") {
     requests.push_back(Add(i, "key" + std::to_string(i), 1));
   }
   CHECK(host->Submit(std::move(requests)).empty());
+  // A query may overtake requests of clients.
+  for (uint64_t i = 0; i < 100; ++i) f.outlet.Wait(RequestId{i});
   uint64_t events = 0;
   for (uint32_t shard = 0; shard < 2; ++shard) {
     std::promise<uint64_t> sum;
