@@ -35,10 +35,15 @@ bool Shard::IsQuick(const Message& message) const {
   // The last one of a synced write may have this node fsync.
   if (const auto* ack = std::get_if<Ack>(&body)) return !ack->synced;
   if (const auto* query = std::get_if<ReadQuery>(&body)) {
-    return IsInCache(state_->core, query->spec.object);
+    const ShardCore& core = state_->core;
+    // It is read in the partition that the peer names, right or wrong.
+    return core.Owns(message.partition) &&
+           IsWholeInCache(core.rows,
+                          core.KeyOf(message.partition, query->spec.object));
   }
   const auto* answer = std::get_if<ReadAnswer>(&body);
   if (answer == nullptr || !answer->same) return false;
+  if (state_->reads.MayEndOnDisk(answer->ticket)) return false;
   const crdt::ObjectId* object = state_->reads.ObjectOf(answer->ticket);
   return object == nullptr || IsInCache(state_->core, *object);
 }

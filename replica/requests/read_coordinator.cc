@@ -390,6 +390,12 @@ const crdt::ObjectId* ReadCoordinator::ObjectOf(
   return it == jobs_.end() ? nullptr : &it->second.spec.object;
 }
 
+bool ReadCoordinator::MayEndOnDisk(const ReadTicket& ticket) const {
+  const auto it = jobs_.find(ticket.sequence);
+  return it != jobs_.end() &&
+         (!it->second.different.empty() || it->second.session);
+}
+
 void ReadCoordinator::Finish(Jobs::iterator it) {
   Job& job = it->second;
   if (!Covered(job)) return AskMore(it);

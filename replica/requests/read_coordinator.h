@@ -94,6 +94,9 @@ class ReadCoordinator final : public ShardPart {
   void OnAnswer(NodeId from, PartitionId partition, ReadAnswer answer);
   // Of the read that waits for this answer; null if none does.
   const crdt::ObjectId* ObjectOf(const ReadTicket& ticket) const;
+  // Whether its end may touch more than that object: where replicas differ rows
+  // are checked on disk, and for a session a seal may be made.
+  bool MayEndOnDisk(const ReadTicket& ticket) const;
   void OnPeerDown(NodeId peer, Now now) override;
   void OnTimers(Now now) override;
   // Others have to be asked: reads begin anew.

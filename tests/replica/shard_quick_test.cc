@@ -15,11 +15,13 @@ namespace dovetail::replica {
 namespace {
 
 // A "q" for each step of a read that is quick, a "-" for each other one.
-std::string StepsOfRead(Cluster& cluster, const std::string& key) {
+std::string StepsOfRead(Cluster& cluster, const std::string& key,
+                        bool with_session = false) {
   ReadRequest read;
+  if (with_session) read.session.emplace();
   read.spec.object = {"b", key, crdt::Type::kSet};
   std::string steps = cluster.at(0).IsQuick({{}, {}, read}) ? "q" : "-";
-  const RequestId id = cluster.BeginRead(0, read.spec, Cluster::R(2));
+  const RequestId id = cluster.Submit(0, read, Cluster::R(2));
   while (!cluster.network().empty()) {
     const Cluster::InFlight& next = cluster.network().front();
     const Shard& to = cluster.at(next.to == NodeId{0} ? 0 : 1);
@@ -41,6 +43,7 @@ TEST_CASE("Quick turns: of small objects in the cache, and no others") {
   CHECK(StepsOfRead(cluster, "small") == "qqq");
   CHECK(StepsOfRead(cluster, "large") == "---");
   CHECK(StepsOfRead(cluster, "absent") == "---");
+  CHECK(StepsOfRead(cluster, "small", /*with_session=*/true) == "-q-");
 
   cluster.Crash(1);
   REQUIRE(cluster.Start(1).ok());
