@@ -159,12 +159,17 @@ add_library(dovetail_replica_rocks STATIC
   store/rocks_errors.cc
   store/rocks_hooks.cc
   store/rocks_manifest.cc
+  store/rocks_memtable.cc
   store/rocks_patience.cc
   store/rocks_settings.cc
   store/rocks_stand_ins.cc
   store/rocks_storage.cc
   store/rocks_tables.cc
 )
+# With its assertions Abseil's tree makes up to four comparisons of each one
+# (checked_compare in its btree.h).
+set_source_files_properties(store/rocks_memtable.cc PROPERTIES
+  COMPILE_DEFINITIONS NDEBUG SKIP_UNITY_BUILD_INCLUSION ON)
 target_link_libraries(dovetail_replica_rocks
   PUBLIC dovetail_replica
   PRIVATE $<BUILD_INTERFACE:dovetail_flags> RocksDB::rocksdb absl::cleanup

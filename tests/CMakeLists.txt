@@ -122,6 +122,7 @@ add_subdirectory(homes)
 dovetail_test(replica_storage_tests
   SOURCES
     replica/rocks_fsync_test.cc
+    replica/rocks_memtable_test.cc
     replica/rocks_storage_test.cc
     replica/sim_disk_test.cc
     replica/storage_child.cc

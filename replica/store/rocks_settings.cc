@@ -3,6 +3,7 @@
 #include <cstddef>
 
 #include "replica/store/rocks_hooks.h"
+#include "replica/store/rocks_memtable.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/slice_transform.h"
@@ -105,17 +106,20 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
     result.memtable_whole_key_filtering = true;
     result.memtable_prefix_bloom_size_ratio = 0.01;
   }
-  // Where the last insertion under one prefix went is where the search for the
-  // next one begins; without it each goes down the whole memtable. For the log,
-  // whose entries of one partition and actor ascend, there is hardly any search
-  // left. Rows spread over the hash: 256 places to begin at.
-  // With DB::DeleteRange it would corrupt memtables (before RocksDB 9.2).
-  if (family == Family::kLog || family == Family::kRows) {
-    result.memtable_insert_with_hint_prefix_extractor.reset(
-        rocksdb::NewFixedPrefixTransform(
-            family == Family::kLog ? kLogKeyActorEnd : size_t{1}));
-  }
   result.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  if (options.one_writer) {
+    result.memtable_factory = NewTreeMemtables(1);
+  } else if (family == Family::kRows) {
+    // Their first byte follows the partition, so shards seldom meet at a lock.
+    // In the other families they would.
+    result.memtable_factory = NewTreeMemtables(kMemtableTreesMax);
+  } else if (family == Family::kLog) {
+    // Entries of one partition and actor ascend, so a search of the skip list
+    // that begins at the last of them is over at once. With DB::DeleteRange
+    // this would corrupt memtables (before RocksDB 9.2).
+    result.memtable_insert_with_hint_prefix_extractor.reset(
+        rocksdb::NewFixedPrefixTransform(kLogKeyActorEnd));
+  }
   return result;
 }
 

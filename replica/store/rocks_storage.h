@@ -92,6 +92,8 @@ struct RocksOptions {
   // A test's system, whose file system gets all files, the small ones too.
   // None: the real one, on which what is made is for its owner alone.
   std::shared_ptr<rocksdb::Env> env;
+  // Writers mostly take turns, so locks are cheap (rocks_memtable.h).
+  bool one_writer = false;
 };
 
 // For `status` and metrics; all estimates of RocksDB's own.

@@ -109,6 +109,7 @@ replica::RocksOptions EdgeStorageOptions() {
   options.log_bytes_max = 16 << 20;
   options.open_files_max = 128;
   options.disk_reserve_bytes = 32 << 20;
+  options.one_writer = true;
   return options;
 }
 

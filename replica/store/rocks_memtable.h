@@ -1,0 +1,28 @@
+// Memtables as B-trees.
+//
+// RocksDB's skip list follows a pointer and makes two virtual calls for each
+// comparison, and the packaged library repeats them in assertions. This tree
+// has the first 16 bytes of each key in its nodes, which mostly decide. Logs
+// and tables on disk are the same with either.
+//
+// The price is a lock for each tree. It is held for one insertion or one
+// step of a reader, never while a caller looks at an entry.
+#ifndef DOVETAIL_REPLICA_STORE_ROCKS_MEMTABLE_H_
+#define DOVETAIL_REPLICA_STORE_ROCKS_MEMTABLE_H_
+
+#include <cstddef>
+#include <memory>
+
+#include "rocksdb/memtablerep.h"
+
+namespace dovetail::replica {
+
+inline constexpr size_t kMemtableTreesMax = 256;
+
+// Each has so many trees, which share out keys by their first byte. Requires: 1
+// to kMemtableTreesMax; the family has RocksDB's bytewise comparator.
+std::shared_ptr<rocksdb::MemTableRepFactory> NewTreeMemtables(size_t trees);
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_STORE_ROCKS_MEMTABLE_H_
