@@ -44,6 +44,7 @@ class CarriedView final : public StateView {
   }
 
   absl::StatusOr<Leaf> Get(const ObjectId& object, const Path& path) override {
+    if (own_.empty()) return Leaf();  // without a copy of the name
     const auto it = own_.find({object, path});
     return it == own_.end() ? Leaf() : it->second;
   }

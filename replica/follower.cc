@@ -64,6 +64,11 @@ void Follower::Void(PartitionId partition) {
   if (flights_.at(it->second.call).IsHeld()) Abandon(it->second.call);
 }
 
+void Follower::OnMoreShown(PartitionId partition) {
+  Void(partition);
+  if (Follows(partition)) tracks_.at(partition).position = 0;
+}
+
 void Follower::Abandon(uint64_t call) {
   const auto flight = flights_.extract(call);
   std::erase(answered_, call);

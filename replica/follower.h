@@ -73,6 +73,8 @@ class Follower {
   void Follow(std::vector<Subscription> subscriptions, uint32_t partitions);
   // The caller has changed that cursor: an answer on its way does not count.
   void Void(PartitionId partition);
+  // The same where it has added to `shown`, which no position stands for.
+  void OnMoreShown(PartitionId partition);
   // There is a new connection, or none. Calls of before get no answer any more.
   void OnLinkChanged();
 

@@ -22,6 +22,9 @@ void Downloader::Notice() {
   for (const PartitionId partition : subscriptions_.TakeReadAnew()) {
     follower_.Void(partition);
   }
+  for (const PartitionId partition : subscriptions_.TakeRaised()) {
+    follower_.OnMoreShown(partition);
+  }
   if (mirror_.partitions() == 0 || version_ == subscriptions_.version()) return;
   version_ = subscriptions_.version();
   follower_.Follow(subscriptions_.active(), mirror_.partitions());

@@ -47,7 +47,8 @@ Mirror::Mirror(Storage& storage, MirrorOptions options)
       options_(std::move(options)),
       rows_(storage, options_.cache_bytes),
       subscriptions_(storage, rows_.turn()),
-      pending_(storage, options_.pending_bytes_max) {
+      pending_(storage, options_.pending_bytes_max,
+               [this](const auto& safe) { return InsistOn(safe); }) {
   DOVETAIL_CHECK(IsPartitionCount(options_.partitions_guess));
 }
 
@@ -113,12 +114,27 @@ absl::Status Mirror::LearnPartitions(uint32_t partitions) {
   return absl::IsResourceExhausted(ended) ? absl::OkStatus() : ended;
 }
 
+absl::Status Mirror::InsistOn(const std::vector<LoggedWrite>& safe) {
+  if (partitions_ == 0 ||
+      DOVETAIL_MUTANT("edge: forgets what was never shown")) {
+    return absl::OkStatus();
+  }
+  std::map<PartitionId, crdt::EventSet> events;
+  for (const LoggedWrite& logged : safe) {
+    if (logged.write.state == PendingWrite::State::kLastWord) continue;
+    DOVETAIL_ASSIGN_OR_RETURN(const crdt::Delta delta, DeltaOf(logged.write));
+    const auto& [bucket, key, type] = delta.leaves.front().object;
+    events[PartitionOf(bucket, key, partitions_)].InsertRun(delta.events);
+  }
+  return subscriptions_.Raise(events);
+}
+
 absl::Status Mirror::EndWriter() {
   const std::optional<EdgeWriter> writer = std::exchange(writer_, std::nullopt);
   if (!writer) return absl::OkStatus();
-  for (const auto& [partition, numbering] : numberings_) {
-    const crdt::LastWord& word = numbering.last_word;
-    if (!word.IsDue()) continue;
+  for (const std::unique_ptr<Numbering>& numbering : numberings_) {
+    if (numbering == nullptr || !numbering->last_word.IsDue()) continue;
+    const crdt::LastWord& word = numbering->last_word;
     DOVETAIL_RETURN_IF_ERROR(
         pending_.CommitWith({PendingWrite::State::kLastWord,
                              {},
@@ -135,9 +151,14 @@ Mirror::Numbering& Mirror::NumberingOf(PartitionId partition) {
     writer_ = options_.draw_writer();
     numberings_.clear();
   }
-  const uint64_t range =
-      partitions_ == 0 ? uint64_t{Index(partition)} << kGuessedRangeBits : 0;
-  return numberings_.try_emplace(partition, Numbering{range + 1}).first->second;
+  const uint64_t index = Index(partition);
+  if (index >= numberings_.size()) numberings_.resize(index + 1);
+  std::unique_ptr<Numbering>& numbering = numberings_[index];
+  if (numbering == nullptr) {
+    const uint64_t range = partitions_ == 0 ? index << kGuessedRangeBits : 0;
+    numbering = std::make_unique<Numbering>(Numbering{range + 1});
+  }
+  return *numbering;
 }
 
 absl::StatusOr<PartitionId> Mirror::PartitionOfAll(

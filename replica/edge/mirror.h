@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -89,6 +90,9 @@ class Mirror {
 
   // Removes pending writes, and what they wrote from the rows (discard.h).
   absl::Status TakeBack(const std::vector<LoggedWrite>& newest_first);
+  // These safe writes are not laid over answers any more, so only an owner that
+  // has them may answer from now on.
+  absl::Status InsistOn(const std::vector<LoggedWrite>& safe);
   // For a clean stop: logs the last words of its actor (crdt/last_word.h). A
   // later write has another. After an error some are missing, as after a crash.
   absl::Status EndWriter();
@@ -132,7 +136,8 @@ class Mirror {
   PendingLog pending_;
   uint32_t partitions_ = 0;
   std::optional<EdgeWriter> writer_;
-  std::map<PartitionId, Numbering> numberings_;  // of that writer
+  // Of that writer, by partition; null where it has not written.
+  std::vector<std::unique_ptr<Numbering>> numberings_;
 };
 
 }  // namespace dovetail::replica

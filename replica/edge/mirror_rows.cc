@@ -38,7 +38,9 @@ MirrorRows::MirrorRows(Storage& storage, size_t cache_bytes)
       options_(),
       no_pieces_(PartitionId{0}, 1, options_),
       rows_(storage, cache_bytes),
-      objects_(rows_, options_, no_pieces_) {}
+      objects_(rows_, options_, no_pieces_) {
+  objects_.DoWithoutSums();
+}
 
 absl::StatusOr<bool> MirrorRows::IsHidden(const crdt::ObjectId& object) {
   DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring its,
@@ -50,7 +52,7 @@ absl::Status MirrorRows::Update(
     const crdt::ObjectId& object, const crdt::Path& path,
     absl::FunctionRef<absl::Status(crdt::Leaf&)> change) {
   DOVETAIL_ASSIGN_OR_RETURN(const bool was_hidden, IsHidden(object));
-  SumChanges unused;  // a device is nobody's source, and has no digests
+  SumChanges unused;
   DOVETAIL_RETURN_IF_ERROR(
       objects_.Update(object, path, /*partitions=*/1, change, unused));
   DOVETAIL_ASSIGN_OR_RETURN(const bool hidden, IsHidden(object));

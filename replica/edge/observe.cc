@@ -217,10 +217,13 @@ absl::StatusOr<Observed> Observe(crdt::StateView& state,
                                  absl::Span<const Operation> operations,
                                  const Path& after) {
   Observed out;
-  std::map<crdt::ObjectId, Touched> objects;
+  Touched in_first;  // mostly there is no other object
+  std::map<crdt::ObjectId, Touched> in_others;
   for (size_t i = 0; i < operations.size(); ++i) {
     const Operation& given = operations[i];
-    Touched& touched = objects[given.object];
+    Touched& touched = given.object == operations[0].object
+                           ? in_first
+                           : in_others[given.object];
     if (given.object.type == crdt::Type::kHll) {
       DOVETAIL_RETURN_IF_ERROR(crdt::Validate(given));  // its sketch is read
     }

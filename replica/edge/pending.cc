@@ -187,6 +187,7 @@ absl::Status PendingLog::Remove(const std::vector<LoggedWrite>& safe) {
   const bool saves = saves_ && !safe.empty();
   absl::Status status = saves ? Save(safe, batch) : absl::OkStatus();
   if (!saves || absl::IsResourceExhausted(status)) {
+    DOVETAIL_RETURN_IF_ERROR(forgetting_(safe));
     status = storage_.Commit(batch, CommitMode::kWritten);
   }
   DOVETAIL_RETURN_IF_ERROR(status);
@@ -257,6 +258,7 @@ absl::Status PendingLog::ScanSaved(
 }
 
 absl::Status PendingLog::ChangeSaved(const SavedChange& change) {
+  DOVETAIL_RETURN_IF_ERROR(forgetting_(change.forget));
   SavedCounts saved = saved_;
   saved.shown_until = change.shown_until;
   saved.in_doubt = change.in_doubt;

@@ -11,8 +11,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -85,9 +87,15 @@ struct SavedChange {
 
 class PendingLog {
  public:
+  // Called before safe writes leave the log for good; after an error they stay.
+  using Forgetting =
+      std::function<absl::Status(const std::vector<LoggedWrite>&)>;
+
   // `storage` must outlive it.
-  PendingLog(Storage& storage, uint64_t bytes_max)
-      : storage_(storage), bytes_max_(bytes_max) {}
+  PendingLog(Storage& storage, uint64_t bytes_max, Forgetting forgetting)
+      : storage_(storage),
+        bytes_max_(bytes_max),
+        forgetting_(std::move(forgetting)) {}
 
   // Cost: reads all that is pending.
   absl::Status Open();
@@ -135,6 +143,7 @@ class PendingLog {
 
   Storage& storage_;
   const uint64_t bytes_max_;
+  const Forgetting forgetting_;
   // Nothing is left before it; RocksDB would walk over each write that was.
   uint64_t begin_ = 0;
   uint64_t end_ = 0;

@@ -60,7 +60,11 @@ absl::Status SavedReview::Step(Judge judge) {
     uint64_t next = doubt_from_;
     const auto resend = [&](LoggedWrite&& logged, const crdt::Delta& delta) {
       next = logged.place + 1;
-      if (!IsShown(delta)) change.resend.push_back(std::move(logged));
+      // Where it does not follow, it would never learn of the loss.
+      if (!IsShown(delta) || judge(PartitionOfDelta(delta), logged.place) ==
+                                 Absence::kNotFollowed) {
+        change.resend.push_back(std::move(logged));
+      }
       return true;
     };
     DOVETAIL_ASSIGN_OR_RETURN(change.in_doubt, Walk(doubt_from_, resend));
@@ -77,20 +81,24 @@ absl::Status SavedReview::Step(Judge judge) {
     if (!change.forget.empty()) return Commit(change);
     return absl::DataLossError("saved writes are counted, and not there");
   }
+  std::vector<LoggedWrite> not_followed;
   const auto lift = [&](LoggedWrite&& logged, const crdt::Delta& delta) {
-    const Absence absence = IsShown(delta)
+    const bool shown = IsShown(delta);
+    const Absence absence = shown
                                 ? Absence::kNotFollowed
                                 : judge(PartitionOfDelta(delta), logged.place);
     if (absence == Absence::kTooEarly) return false;
     change.shown_until = logged.place + 1;
     if (absence == Absence::kLost) {
       change.resend.push_back(std::move(logged));
-    } else {
-      overlay_.Lift(logged.place, delta);
+      return true;
     }
+    overlay_.Lift(logged.place, delta);
+    if (!shown) not_followed.push_back(std::move(logged));
     return true;
   };
   DOVETAIL_ASSIGN_OR_RETURN(const bool more, Walk(saved.shown_until, lift));
+  DOVETAIL_RETURN_IF_ERROR(mirror_.InsistOn(not_followed));
   if (change.shown_until != saved.shown_until) {
     DOVETAIL_RETURN_IF_ERROR(Commit(change));
   }

@@ -215,6 +215,26 @@ absl::Status Subscriptions::ReadAnew(PartitionId partition) {
   return CommitWith({{partition, std::move(cursor)}});
 }
 
+absl::Status Subscriptions::Raise(
+    const std::map<PartitionId, crdt::EventSet>& events) {
+  FollowCursors changed;
+  for (const auto& [partition, its] : events) {
+    const crdt::EventSet more = its.Minus(CursorOf(partition).shown);
+    if (more.empty()) continue;
+    FollowCursor& cursor = changed[partition] = CursorOf(partition);
+    cursor.shown.UnionWith(more);
+    // A comparison that has yet to begin finds them anyway.
+    if (!cursor.compares || cursor.from) cursor.unseen.UnionWith(more);
+    raised_.insert(partition);
+  }
+  absl::Status kept = CommitWith(changed);
+  if (!absl::IsResourceExhausted(kept)) return kept;
+  for (auto& [partition, cursor] : changed) {
+    cursors_[partition] = std::move(cursor);
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Subscriptions::Refill(const std::set<crdt::ObjectId>& objects,
                                    uint32_t partitions) {
   if (partitions == 0) return absl::OkStatus();  // nothing was ever fetched

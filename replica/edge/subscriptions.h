@@ -70,6 +70,11 @@ class Subscriptions {
                       uint32_t partitions);
   // Those partitions, since the last call.
   std::set<PartitionId> TakeReadAnew() { return std::exchange(read_anew_, {}); }
+  // Counts `events` as shown, with their changes yet to be fetched. On a full
+  // disk in memory alone: sending has to go on, since that makes room.
+  absl::Status Raise(const std::map<PartitionId, crdt::EventSet>& events);
+  // The partitions for which that was news, since the last call.
+  std::set<PartitionId> TakeRaised() { return std::exchange(raised_, {}); }
 
  private:
   struct Book {
@@ -88,6 +93,7 @@ class Subscriptions {
   uint64_t version_ = 1;
   FollowCursors cursors_;
   std::set<PartitionId> read_anew_;
+  std::set<PartitionId> raised_;
   const FollowCursor new_cursor_;
 };
 

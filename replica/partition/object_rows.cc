@@ -306,7 +306,8 @@ absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
   if (after == before) return absl::OkStatus();
   watches_.OnChange(object.bucket, object.key);
   const uint16_t digest_leaf = DigestLeafOf(key.hash_high, partitions);
-  const LeafSum of_sum = ChangeOfLeaf(key.prefix, path, before, after);
+  const LeafSum of_sum =
+      has_sums_ ? ChangeOfLeaf(key.prefix, path, before, after) : LeafSum();
   AddChange(digest_leaf, of_sum, changes);
   if (pieces_.Has(digest_leaf)) {
     const auto visible = [&](const Leaf& leaf) {

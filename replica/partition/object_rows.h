@@ -108,6 +108,8 @@ class ObjectRows final : public crdt::StateView {
     return {rows_, options_, partition_, object};
   }
   KeyWatches& watches() { return watches_; }
+  // For rows that are nobody's source: Update leaves its `changes` alone.
+  void DoWithoutSums() { has_sums_ = false; }
 
   // Replaces the leaf at `path` by what `change` makes of it, keeping header,
   // index, order and `changes` of the sums right, and noting those of pieces.
@@ -160,6 +162,7 @@ class ObjectRows final : public crdt::StateView {
   KeyWatches watches_;
   Located located_;
   bool keep_located_ = false;
+  bool has_sums_ = true;
   uint64_t expiries_set_ = 0;
 };
 

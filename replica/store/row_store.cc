@@ -42,16 +42,19 @@ void RowCache::Put(absl::string_view key, absl::string_view value) {
     Erase(key);
     return;
   }
-  if (auto it = by_key_.find(key); it != by_key_.end()) {
+  bool is_new = false;
+  const auto it = by_key_.lazy_emplace(key, [&](const auto& construct) {
+    rows_.push_front({std::string(key), std::string(value), ++moves_});
+    construct(rows_.front().key, rows_.begin());
+    bytes_ += cost;
+    is_new = true;
+  });
+  if (!is_new) {
     Use(it->second);
     std::string& row = it->second->value;
     bytes_ += value.size();
     bytes_ -= row.size();
     row.assign(value.data(), value.size());
-  } else {
-    rows_.push_front({std::string(key), std::string(value), ++moves_});
-    by_key_.emplace(rows_.front().key, rows_.begin());
-    bytes_ += cost;
   }
   while (
       bytes_ > bytes_max_ ||

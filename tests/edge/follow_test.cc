@@ -161,7 +161,7 @@ TEST_CASE("Follow: a sum goes on from what was added, not from what is shown") {
   shop.till.Do(Count("c", 1));
   const crdt::Leaf older = rows.objects().Get(counter, {}).value();
   shop.till.Do(Count("c", 20));
-  // As from an owner that lags, after a full disk has kept no safe write.
+  // As after a subscription has ended while only the first one was pending.
   const auto set_back = [&](crdt::Leaf& leaf) {
     leaf = older;
     return absl::OkStatus();
@@ -170,6 +170,50 @@ TEST_CASE("Follow: a sum goes on from what was added, not from what is shown") {
   shop.till.Do(Count("c", 300));
   shop.link.Run(absl::Seconds(1));
   CHECK(shop.cluster.Show(0, Type::kCounter, "c") == "321");
+}
+
+TEST_CASE(
+    "Follow: an own write stays although it is not kept, and an owner lags") {
+  Shop shop(3, 4);
+  Till& till = shop.till;
+  bool full = false;
+  SUBCASE("there was no subscription") {}
+  SUBCASE("it followed another partition") {
+    REQUIRE(PartitionOf("b", "{x}", 4) != PartitionOf("b", "s", 4));
+    shop.Follow("{x}");
+  }
+  SUBCASE("too many writes were saved") {
+    till.download.saved_bytes_max = 1;
+    till.Restart();
+    shop.link.Connect(0);
+    shop.Follow("s");
+  }
+  SUBCASE("the disk was full") {
+    full = true;
+    shop.Follow("s");
+  }
+  shop.cluster.Part(2, 0);
+  shop.cluster.Part(2, 1);
+  till.Do(AddTo("s", {"tea"}));
+  if (full) till.medium().FailCommit(1, absl::ResourceExhaustedError("full"));
+  shop.link.Upload();
+  shop.cluster.DeliverAll([](const auto& it) { return it.to == NodeId{2}; });
+  shop.cluster.network().clear();
+  shop.link.Upload();
+  REQUIRE(till.counts().writes() == 0);
+  if (till.mirror->subscriptions().keys().Has("b", "{x}")) {
+    REQUIRE(shop.link.Fetch());
+  }
+  till.WorkOff(shop.cluster.now());
+
+  till.Restart();
+  shop.link.Connect(2);
+  REQUIRE(till.mirror->Subscribe({"b", ""}).ok());
+  CHECK_FALSE(shop.link.Fetch(absl::Seconds(1)));
+  CHECK(till.Show(Type::kSet, "s") == "{tea}");
+  shop.link.Connect(0);
+  CHECK(shop.link.Fetch());
+  CHECK(till.Show(Type::kSet, "s") == "{tea}");
 }
 
 TEST_CASE("Follow: each of several nested prefixes wakes its follower") {

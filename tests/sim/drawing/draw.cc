@@ -58,6 +58,10 @@ void DrawEdges(Plan& plan) {
   Stream chance(plan.seed, "devices");
   if (!chance.OneIn(3)) return;
   plan.options.edges = chance.Between(1, 3);
+  Stream habits(plan.seed, "habits of devices");
+  plan.options.edges_fill_disks = habits.Between(0, 1);
+  plan.options.edges_roam = habits.Between(0, 1);
+  plan.options.edges_hurry = habits.Between(0, 1);
   if (Stream lying(plan.seed, "lying device"); lying.OneIn(3)) {
     plan.options.device_lies_permille = lying.LogBetween(2, 60);
   }

@@ -106,6 +106,12 @@ struct PlanOptions {
   int64_t superseded_dots_max = 10'000;
   // Devices that sync with the cluster (sim_edges.h), and what helps them.
   int64_t edges = 0;
+  int64_t edges_fill_disks = 1;
+  // They leave their own bucket and come back to it, also amid an upload.
+  int64_t edges_roam = 0;
+  // They write in bursts and as soon as something changes, and single writes of
+  // a call time out.
+  int64_t edges_hurry = 0;
   int64_t device_lies_permille = 0;  // as lies_permille; only beside devices
   int64_t reuses_permille = 0;       // and a client that uses numbers twice
   int64_t journal_bytes_max = 16 << 20;

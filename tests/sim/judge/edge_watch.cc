@@ -81,6 +81,38 @@ uint32_t EdgeWatch::OwnerOf(replica::PartitionId partition) const {
   return SeatOf(cluster_.placement().Owners(partition).front());
 }
 
+void EdgeWatch::Memory::LosePower() {
+  own = synced;
+  additions = {synced.lower_bound(kept_from), synced.end()};
+  seen = gone = {};
+}
+
+crdt::Operation EdgeWatch::NextAddition() {
+  crdt::Operation edit;
+  edit.verb = crdt::Verb::kAdd;
+  edit.object = EdgeSum(additions_);
+  edit.amount = int64_t{1} << ShiftOfAddition(additions_++);
+  return edit;
+}
+
+std::optional<crdt::Operation> EdgeWatch::DrawReaction(
+    const std::set<crdt::ObjectId>& changed) {
+  const int64_t end = std::min(additions_ + kEdgeSums, kEdgeAdditionsMax);
+  for (int64_t next = additions_; next < end; ++next) {
+    if (!changed.contains(EdgeSum(next))) continue;
+    additions_ = next;
+    return NextAddition();
+  }
+  return std::nullopt;
+}
+
+void EdgeWatch::OnSweeping(Device& device, Memory& memory) const {
+  if (!device.mirror->subscriptions().left().contains({kBucket, ""})) return;
+  memory.kept_from = additions_;
+  memory.additions = {};
+  memory.seen = memory.gone = {};
+}
+
 std::optional<crdt::Operation> EdgeWatch::DrawEdit(Device& device,
                                                    Stream& chance) {
   crdt::Operation edit;
@@ -96,11 +128,7 @@ std::optional<crdt::Operation> EdgeWatch::DrawEdit(Device& device,
     return edit;
   }
   const uint64_t what = chance.Below(3);
-  if (what == 0 && additions_ < kEdgeAdditionsMax) {
-    edit.object = EdgeSum(additions_);
-    edit.amount = int64_t{1} << ShiftOfAddition(additions_++);
-    return edit;
-  }
+  if (what == 0 && additions_ < kEdgeAdditionsMax) return NextAddition();
   edit.object = EdgeList();
   if (what != 2) {
     edit.elements = {absl::StrCat("e", ++elements_)};
@@ -164,12 +192,13 @@ void EdgeWatch::JudgeByOracle(Device& device, const crdt::ObjectId& object) {
 }
 
 void EdgeWatch::JudgeEdits(Device& device, Memory& memory) {
+  const bool may_go_back = may_go_back_ || memory.may_go_back;
   for (int64_t sum = 0; sum < kEdgeSums; ++sum) {
     if (checker_.MayHaveStrayed(Home(EdgeSum(sum)))) continue;
     const LeavesByPath leaves = LeavesAt(device, EdgeSum(sum));
     for (int64_t addition = sum; addition < additions_; addition += kEdgeSums) {
       const int64_t times = TimesCounted(addition, leaves);
-      const bool due = memory.additions.contains(addition) && !may_go_back_ &&
+      const bool due = memory.additions.contains(addition) && !may_go_back &&
                        !taken_back_.contains(addition);
       if (times > 1 || (times == 0 && due)) {
         return checker_.OnViolation(absl::StrCat(
@@ -178,7 +207,7 @@ void EdgeWatch::JudgeEdits(Device& device, Memory& memory) {
       if (times == 1) memory.additions.insert(addition);
     }
   }
-  if (may_go_back_ || checker_.MayHaveStrayed(Home(EdgeList()))) return;
+  if (may_go_back || checker_.MayHaveStrayed(Home(EdgeList()))) return;
   const std::vector<std::string> there = ElementsAt(device);
   for (const std::string& element : there) {
     if (memory.gone.contains(element)) {
@@ -235,6 +264,10 @@ std::string EdgeWatch::Lacks(Device& device) const {
 }
 
 void EdgeWatch::JudgeAtTheEnd(Device& device, Memory& memory) {
+  if (!checker_.MayLoseSynced()) {
+    memory.additions.insert(memory.own.begin(), memory.own.end());
+    memory.may_go_back = false;
+  }
   JudgeEdits(device, memory);
   const replica::SubscribedKeys& keys = device.mirror->subscriptions().keys();
   const bool unsent = device.counts().writes() > 0 ||

@@ -10,7 +10,8 @@
 // whatever entries are retired. A device may take events for lost only if the
 // plan can lose what was fsynced.
 //
-// At the end the rows of each device are those of the owners.
+// At the end the rows of each device are those of the owners, and count each of
+// its own additions.
 #ifndef DOVETAIL_TESTS_SIM_JUDGE_EDGE_WATCH_H_
 #define DOVETAIL_TESTS_SIM_JUDGE_EDGE_WATCH_H_
 
@@ -47,7 +48,12 @@ class EdgeWatch {
     std::set<int64_t> own;
     std::set<std::string> seen;  // elements
     std::set<std::string> gone;
-    void LosePower() { *this = {synced, synced, synced, {}, {}}; }
+    // Earlier additions were dropped here, with a subscription.
+    int64_t kept_from = 0;
+    // A full disk and then a start: it may forget what an owner has to have.
+    bool was_full = false;
+    bool may_go_back = false;
+    void LosePower();
   };
 
   // All references must outlive it.
@@ -55,9 +61,12 @@ class EdgeWatch {
       : plan_(plan), cluster_(cluster), checker_(checker) {}
 
   std::optional<crdt::Operation> DrawEdit(Device& device, Stream& chance);
+  // To one of the sums among `changed`, as a watcher of the device would.
+  std::optional<crdt::Operation> DrawReaction(
+      const std::set<crdt::ObjectId>& changed);
   void OnEdited(const crdt::Operation& edit, bool fsync, Memory& memory) const;
-  // It may then forget a safe write before an answer has shown it.
-  void OnDiskFull() { may_go_back_ = true; }
+  // Before a device drops the rows of subscriptions that have ended.
+  void OnSweeping(Device& device, Memory& memory) const;
   void Judge(Device& device, const std::set<crdt::ObjectId>& changed,
              Memory& memory, Stream& chance);
 
@@ -70,6 +79,7 @@ class EdgeWatch {
   void JudgeAtTheEnd(Device& device, Memory& memory);
 
  private:
+  crdt::Operation NextAddition();
   void JudgeByOracle(Device& device, const crdt::ObjectId& object);
   void JudgeEdits(Device& device, Memory& memory);
   replica::PartitionId Home(const crdt::ObjectId& object) const;

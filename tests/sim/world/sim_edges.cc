@@ -30,7 +30,8 @@ void SimEdges::Start() {
     device.download.page_bytes_min = size_t{64} << chance_.Below(9);
     device.download.page_bytes_max = 4 * device.download.page_bytes_min;
     Expect(device.Start());
-    Expect(device.mirror->Subscribe({EdgeWatch::kBucket, ""}));
+    if (!Strikes(plan_.options.edges_roam, 2))
+      Toggle(seat, {EdgeWatch::kBucket, ""});
     if (!chance_.OneIn(3)) Expect(device.mirror->Subscribe({"b", ""}));
     Wake(seat, 0);
   }
@@ -62,7 +63,10 @@ void SimEdges::Act() {
   trace_.Add(now, "edge", seat.number, what, 0,
              [&] { return absl::StrCat("device ", seat.number, ": ", what); });
   if (what < 55) {
-    Write(seat);
+    for (int left = Strikes(plan_.options.edges_hurry, 12) ? 24 : 1; left > 0;
+         --left) {
+      Write(seat, watch_.DrawEdit(seat.device, chance_));
+    }
   } else if (what < 72) {
     HangUp(seat);
     if (what < 62)
@@ -76,8 +80,8 @@ void SimEdges::Act() {
   } else if (what < 98) {
     constexpr int64_t kTenYearsMs = int64_t{3650} * 86'400'000;
     seat.device.clock_offset_ms = chance_.Between(-1, 1) * kTenYearsMs;
-  } else {
-    watch_.OnDiskFull();
+  } else if (plan_.options.edges_fill_disks != 0) {
+    seat.memory.was_full = true;
     static_cast<MemoryDisk&>(*seat.device.disk)
         .disk()
         .FailCommit(1 + chance_.Below(3),
@@ -86,9 +90,12 @@ void SimEdges::Act() {
   Wake(seat, now);
 }
 
-void SimEdges::Write(Seat& seat) {
-  const std::optional<crdt::Operation> edit =
-      watch_.DrawEdit(seat.device, chance_);
+bool SimEdges::Strikes(int64_t habit, uint64_t times) {
+  return habit != 0 && scheduler_.now_us() < plan_.options.duration_us &&
+         chance_.OneIn(times);
+}
+
+void SimEdges::Write(Seat& seat, const std::optional<crdt::Operation>& edit) {
   if (!edit) return;
   const bool fsync = chance_.OneIn(4);
   const absl::Status written = seat.device
@@ -101,11 +108,16 @@ void SimEdges::Write(Seat& seat) {
 }
 
 void SimEdges::ChangeSubscription(Seat& seat) {
-  const replica::Subscription one{
-      "b", chance_.Pick<std::string>({"", "k", "k1", "u", "exact"})};
+  if (Strikes(plan_.options.edges_roam, 3))
+    return Toggle(seat, {EdgeWatch::kBucket, ""});
+  Toggle(seat, {"b", chance_.Pick<std::string>({"", "k", "k1", "u", "exact"})});
+}
+
+void SimEdges::Toggle(Seat& seat, const replica::Subscription& subscription) {
   replica::Mirror& mirror = *seat.device.mirror;
-  Expect(mirror.subscriptions().all().contains(one) ? mirror.Unsubscribe(one)
-                                                    : mirror.Subscribe(one));
+  Expect(mirror.subscriptions().all().contains(subscription)
+             ? mirror.Unsubscribe(subscription)
+             : mirror.Subscribe(subscription));
 }
 
 void SimEdges::Restart(Seat& seat) {
@@ -127,6 +139,7 @@ void SimEdges::Restart(Seat& seat) {
     seat.image = seat.device.disk->Copy();
     seat.in_image = seat.memory;
   }
+  seat.memory.may_go_back = seat.memory.was_full;
   Expect(seat.device.Start());
 }
 
@@ -155,8 +168,14 @@ void SimEdges::Turn(Seat& seat) {
   Device& device = seat.device;
   const replica::Now now = NowAt(seat);
   const bool works = device.downloader->NextWork() <= now.steady;
+  watch_.OnSweeping(device, seat.memory);
   const std::set<crdt::ObjectId> changed = device.downloader->Work(now);
   if (works) watch_.Judge(device, changed, seat.memory, chance_);
+  const bool away =
+      !device.mirror->subscriptions().keys().Has(EdgeWatch::kBucket, "");
+  if (!changed.empty() && Strikes(plan_.options.edges_hurry, away ? 1 : 12)) {
+    Write(seat, watch_.DrawReaction(changed));
+  }
   if (seat.gateway) {
     const Node& node = cluster_.node(*seat.gateway);
     if (!node.running() || node.starts != seat.gateway_starts ||
@@ -235,11 +254,19 @@ void SimEdges::OnReply(const replica::ClientReply& reply) {
   Seat* const seat = Arrive(reply.id, sent);
   if (seat == nullptr) return;
   Upload& upload = seat->uploads.at(sent.call);
-  upload.results[sent.index] = reply.body.status();
+  upload.results[sent.index] =
+      Strikes(plan_.options.edges_hurry, 5)
+          ? absl::DeadlineExceededError("the owners have not answered in time")
+          : reply.body.status();
   if (--upload.missing > 0) return;
   seat->device.uploader->OnAnswer(sent.call, upload.results,
                                   NowAt(*seat).steady);
+  if (Strikes(plan_.options.edges_roam, upload.results.size() > 4 ? 1 : 4)) {
+    Toggle(*seat, {EdgeWatch::kBucket, ""});
+  }
   seat->uploads.erase(sent.call);
+  // The next node may lack what has just become safe.
+  if (Strikes(plan_.options.edges_roam, 2)) HangUp(*seat);
 }
 
 void SimEdges::OnFollowed(const replica::FollowReply& reply) {
@@ -263,6 +290,7 @@ std::string SimEdges::Unsettled() {
   for (Seat& seat : seats_) {
     Device& device = seat.device;
     static_cast<MemoryDisk&>(*device.disk).disk().ClearFaults();
+    Expect(device.mirror->Subscribe({EdgeWatch::kBucket, ""}));
     if (first) watch_.ReadAnewWhatWasDamaged(device);
     std::string its = watch_.Lacks(device);
     if (its.empty()) continue;

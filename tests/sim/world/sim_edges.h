@@ -62,8 +62,11 @@ class SimEdges {
   };
 
   void Act();
-  void Write(Seat& seat);
+  void Write(Seat& seat, const std::optional<crdt::Operation>& edit);
   void ChangeSubscription(Seat& seat);
+  void Toggle(Seat& seat, const replica::Subscription& subscription);
+  // One in `times`, if the devices have that habit and the plan is not over.
+  bool Strikes(int64_t habit, uint64_t times);
   void Restart(Seat& seat);
   void HangUp(Seat& seat);
   void Wake(Seat& seat, int64_t at_us);
