@@ -33,6 +33,20 @@ bool IsPlausible(const Message& message, const crdt::EventSet& applied) {
           context->superseded.dots().Intersect(applied).empty());
 }
 
+// `base` without `gone` and with `more`, made from `like`: it shares the memory
+// of that, and costs what they differ by.
+crdt::EventSet Expanded(const crdt::EventSet& base, const crdt::EventSet& gone,
+                        const crdt::EventSet& more,
+                        const crdt::EventSet& like) {
+  crdt::EventSet lacks = like.Minus(base);
+  lacks.UnionWith(gone);
+  lacks.Subtract(more);
+  crdt::EventSet whole = like.Minus(lacks);
+  whole.UnionWith(base.Minus(like).Minus(gone));
+  whole.UnionWith(more);
+  return whole;
+}
+
 }  // namespace
 
 EventsInMessage EventsIn(Message& message) {
@@ -180,23 +194,27 @@ bool Abridger::Expand(NodeId from, Message& message) {
   if (applied == nullptr) return true;
   const Key key{message.partition, from};
   const std::optional<Abridgement> how = std::exchange(*abridged, std::nullopt);
+  auto* const summary = std::get_if<Summary>(&message.body);
+  // A summary is kept until the next one, and is mostly what is here.
+  const crdt::EventSet* const like =
+      summary == nullptr ? nullptr
+                         : &core_.Get(message.partition).context().applied;
   if (how && how->base != 0) {
     const crdt::EventSet* const base = FindBase(key, *how);
     crdt::EventSet whole;
     if (base != nullptr) {
-      whole = base->Minus(how->gone);
-      whole.UnionWith(*applied);
+      whole =
+          Expanded(*base, how->gone, *applied, like == nullptr ? *base : *like);
     }
     if (base == nullptr || !IsPlausible(message, whole)) {
       ++core_.stats.bases_unknown;
       return false;
     }
     *applied = std::move(whole);
+  } else if (like != nullptr) {
+    applied->ShareWith(*like);
   }
-  auto* const summary = std::get_if<Summary>(&message.body);
   if (summary == nullptr) return true;
-  // It is kept until the next one.
-  applied->ShareWith(core_.Get(message.partition).context().applied);
   if (!how) {
     summary->durable.ShareWith(*applied);
     return true;

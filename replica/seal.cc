@@ -26,6 +26,15 @@ crdt::EventSet SealsIn(const crdt::EventSet& dots) {
   return seals;
 }
 
+bool AreAllSeals(const crdt::EventSet& dots) {
+  bool all = true;
+  dots.ForEachRun([&all](const crdt::DotRun& run) {
+    return all = crdt::KindOf(run.actor) == crdt::ActorKind::kNode &&
+                 run.first > kSealsAbove;
+  });
+  return all;
+}
+
 void AddToken(crdt::EventSet& seen, const crdt::EventSet& sent,
               const crdt::EventSet& answer) {
   if (!SealsIn(answer).empty()) seen.Subtract(sent);

@@ -23,6 +23,7 @@ namespace dovetail::replica {
 crdt::Dot SealOf(crdt::ActorId process, uint64_t number);
 // Cost: O(intervals of nodes).
 crdt::EventSet SealsIn(const crdt::EventSet& dots);
+bool AreAllSeals(const crdt::EventSet& dots);
 
 // Adds the token of an answer to what its session has seen. One with a seal
 // covers what was sent with the request, and takes the place of that: otherwise

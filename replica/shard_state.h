@@ -28,6 +28,7 @@
 #include "replica/requests/sealer.h"
 #include "replica/requests/session_wait.h"
 #include "replica/requests/write_coordinator.h"
+#include "replica/round_slices.h"
 #include "replica/shard.h"
 #include "replica/shard_core.h"
 #include "replica/shard_part.h"
@@ -159,8 +160,8 @@ struct Shard::State {
   void AskForFsync();
   // `regular`: a round in which idle partitions are looked at too. Returns
   // whether there may be more to remove than one turn does.
-  bool TruncateIdleOrFull(bool regular);
-  void TruncateSome(bool regular, Now now);
+  bool TruncateIdleOrFull(SomePartitions partitions, bool regular);
+  void TruncateSome(SomePartitions partitions, bool regular, Now now);
   // Returns what it has cost, in entries; about `max` at the most.
   size_t Truncate(Partition& partition, size_t max);
   // What may go of its log, and what an owner may lack of that.
@@ -169,7 +170,8 @@ struct Shard::State {
     crdt::EventSet given_up;
   };
   Removable RemovableOf(const Partition& partition) const;
-  // Notes since when some owner lacks what is not new.
+  // Those of the slice that is due: notes since when some owner lacks what is
+  // not new, and truncates.
   void LookAtLogs(Now now);
 
   ShardCore core;
@@ -216,6 +218,7 @@ struct Shard::State {
   bool fsync_running = false;
   absl::Duration next_maintenance;
   absl::Duration next_truncation;
+  RoundSlices log_slices{core};
   // Of all logs of partitions that are owned, at the last round.
   uint64_t log_bytes = 0;
   // Since when some owner has lacked what was not new then.

@@ -20,6 +20,13 @@ namespace {
 constexpr size_t kCheckpointIntervalsPerEntry = 32;
 constexpr size_t kCheckpointIntervalsPerRound = 100;
 
+absl::Duration CheckpointPause(const ShardCore& core,
+                               const Partition& partition) {
+  const size_t intervals = partition.context().applied.interval_count();
+  return core.options.sync_period_min *
+         static_cast<int64_t>(intervals / kCheckpointIntervalsPerRound);
+}
+
 }  // namespace
 
 Output Shard::EndTurn(Now now) {
@@ -216,6 +223,7 @@ void Shard::HandleTimers(Now now) {
   State& s = *state_;
   s.core.SetTime(now);
   if (now.steady >= s.next_maintenance) s.Maintain(now);
+  s.LookAtLogs(now);
   for (ShardPart* part : s.parts) part->OnTimers(now);
   s.StartRangesThatWait(now);
   if (now.steady >= s.FsyncDeadline()) {
@@ -228,13 +236,19 @@ void Shard::HandleTimers(Now now) {
     }
   }
   if (DOVETAIL_BUGGIFY("timers: a checkpoint now")) CheckpointAll();
-  if (now.steady >= s.next_truncation) s.TruncateSome(/*regular=*/false, now);
+  if (now.steady >= s.next_truncation) {
+    s.TruncateSome(s.core.partitions, /*regular=*/false, now);
+  }
 }
 
 void Shard::State::Maintain(Now now) {
   next_maintenance = now.steady + core.options.sync_period_min;
+  log_bytes = 0;
+  for (const auto& partition : core.partitions) {
+    if (core.IsOwner(partition->id())) log_bytes += partition->log().bytes();
+  }
+  log_slices.Begin();
   LookAtLogs(now);
-  TruncateSome(/*regular=*/true, now);
   for (ShardPart* part : parts) part->Round(now);
   // Last: what a turn has changed the others leave alone.
   scrub.DivideLeaves();
@@ -258,8 +272,8 @@ absl::Duration Shard::next_deadline() const {
   if (!s.wait_for_room.empty() && s.ranges.HasRoom()) {
     return absl::ZeroDuration();
   }
-  absl::Duration next =
-      std::min({s.FsyncDeadline(), s.next_maintenance, s.next_truncation});
+  absl::Duration next = std::min({s.FsyncDeadline(), s.next_maintenance,
+                                  s.next_truncation, s.log_slices.due()});
   for (const ShardPart* part : s.parts) {
     next = std::min(next, part->next_deadline());
   }
@@ -325,20 +339,18 @@ void Shard::HandleFsynced() {
 }
 
 void Shard::State::LookAtLogs(Now now) {
-  log_bytes = 0;
-  for (const auto& partition : core.partitions) {
+  const SomePartitions slice = log_slices.Take();
+  if (slice.empty()) return;
+  for (const auto& partition : slice) {
     const PartitionId id = partition->id();
-    if (!core.IsOwner(id)) {
-      lacking_since.erase(id);
-      continue;
-    }
-    log_bytes += partition->log().bytes();
-    if (partition->log().settled().IsSubsetOf(sync.StableEvents(id))) {
+    if (!core.IsOwner(id) ||
+        partition->log().settled().IsSubsetOf(sync.StableEvents(id))) {
       lacking_since.erase(id);
     } else {
       lacking_since.try_emplace(id, now.steady);
     }
   }
+  TruncateSome(slice, /*regular=*/true, now);
 }
 
 Shard::State::Removable Shard::State::RemovableOf(
@@ -362,28 +374,38 @@ Shard::State::Removable Shard::State::RemovableOf(
   return removable;
 }
 
-void Shard::State::TruncateSome(bool regular, Now now) {
-  next_truncation = TruncateIdleOrFull(regular)
-                        ? now.steady + core.options.truncate_again_after
-                        : absl::InfiniteDuration();
+void Shard::State::TruncateSome(SomePartitions partitions, bool regular,
+                                Now now) {
+  if (TruncateIdleOrFull(partitions, regular)) {
+    next_truncation = now.steady + core.options.truncate_again_after;
+  } else if (partitions.size() == core.partitions.size()) {
+    next_truncation = absl::InfiniteDuration();
+  }
 }
 
-bool Shard::State::TruncateIdleOrFull(bool regular) {
+bool Shard::State::TruncateIdleOrFull(SomePartitions partitions, bool regular) {
   if (DOVETAIL_BUGGIFY("truncate: nothing in this round")) return false;
   size_t budget = core.options.truncate_entries_per_turn;
   if (DOVETAIL_BUGGIFY("truncate: one entry at the most")) {
     budget = std::min<size_t>(budget, 1);
   }
   const bool may_remove = budget > 0;
-  for (const auto& partition : core.partitions) {
+  for (const auto& partition : partitions) {
     const PartitionId id = partition->id();
     if (regular) {
       const uint64_t sequence = partition->log().sequence();
       const bool still =
           std::exchange(sequence_at_round[id], sequence) == sequence;
       idle.erase(id);
-      if (still && (partition->log().since_checkpoint() == 0 ||
-                    core.steady >= next_checkpoint[id])) {
+      // After a start they are not all due at once.
+      next_checkpoint.try_emplace(
+          id, core.steady + CheckpointPause(core, *partition) * Index(id) /
+                                core.placement.partitions());
+      const uint64_t unchecked = partition->log().since_checkpoint();
+      const bool pays = unchecked * kCheckpointIntervalsPerEntry >=
+                        partition->context().applied.interval_count();
+      if (still &&
+          (unchecked == 0 || pays || core.steady >= next_checkpoint[id])) {
         idle.insert(id);
       }
     }
@@ -423,9 +445,7 @@ size_t Shard::State::Truncate(Partition& partition, size_t max) {
   if (partition.log().since_checkpoint() == unchecked) return *removed;
   const size_t intervals = partition.context().applied.interval_count();
   next_checkpoint[partition.id()] =
-      core.steady +
-      core.options.sync_period_min *
-          static_cast<int64_t>(intervals / kCheckpointIntervalsPerRound);
+      core.steady + CheckpointPause(core, partition);
   return *removed + intervals / kCheckpointIntervalsPerEntry;
 }
 

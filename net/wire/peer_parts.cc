@@ -99,7 +99,7 @@ absl::StatusOr<crdt::ObjectId> DecodeObject(peer_wire::Object::Reader in) {
 absl::StatusOr<crdt::EventSet> DecodeSeals(capnp::Data::Reader data) {
   if (data.size() == 0) return crdt::EventSet();
   DOVETAIL_ASSIGN_OR_RETURN(crdt::EventSet seals, DecodeEvents(data));
-  if (seals != replica::SealsIn(seals)) return Malformed("events as seals");
+  if (!replica::AreAllSeals(seals)) return Malformed("events as seals");
   return seals;
 }
 

@@ -6,6 +6,7 @@
 #include "crdt/delta_size.h"
 #include "crdt/hooks.h"
 #include "replica/repair/reused_numbers.h"
+#include "replica/round_slices.h"
 
 namespace dovetail::replica {
 namespace {
@@ -21,9 +22,6 @@ constexpr absl::Duration kStreamPauseMin = absl::Milliseconds(10);
 // In one SyncDeltas, unless a single delta has more: about what
 // sync_chunk_bytes has of small ones.
 constexpr size_t kChunkRows = 500;
-// Of a round of summaries. An idle shard wakes for each slice.
-constexpr size_t kSlicePartitionsMin = 16;
-constexpr size_t kSlicesMax = 16;
 
 // What a planted bug takes a peer for: one that has all events up to the last.
 crdt::EventSet UpToTheLast(const crdt::EventSet& events) {
@@ -430,11 +428,13 @@ void Sync::OnTimers(Now now) {
   // Each partition once a period, and so few in a turn that no request waits
   // long.
   const size_t count = core_.partitions.size();
-  const size_t slices =
-      std::clamp<size_t>(count / kSlicePartitionsMin, 1, kSlicesMax);
-  next_round_ =
-      now.steady + core_.options.sync_period_min / static_cast<int64_t>(slices);
-  for (size_t i = slices_done_++ % slices; i < count; i += slices) {
+  if (slices_done_ == slices_) {
+    slices_done_ = 0;
+    slices_ = RoundSlices::CountFor(core_.partitions);
+  }
+  next_round_ = now.steady +
+                core_.options.sync_period_min / static_cast<int64_t>(slices_);
+  for (size_t i = slices_done_++; i < count; i += slices_) {
     const auto& partition = core_.partitions[i];
     const PartitionId id = partition->id();
     for (NodeId peer : core_.placement.Owners(id)) {

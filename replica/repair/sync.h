@@ -233,6 +233,7 @@ class Sync final : public ShardPart {
   // Who is to be streamed what, in this order.
   std::deque<std::pair<PartitionId, NodeId>> waiting_;
   absl::Duration next_round_ = absl::InfiniteDuration();  // its next slice
+  size_t slices_ = 0;                                     // of this round
   size_t slices_done_ = 0;
 };
 

@@ -102,11 +102,16 @@ void Sealer::Renew(PartitionId id) {
   }
 }
 
-void Sealer::Round(Now /*now*/) {
+void Sealer::Round(Now now) {
   std::erase_if(offers_, [this](const auto& entry) {
     return Take(entry.first.first, entry.second);
   });
-  for (const auto& partition : core_.partitions) {
+  slices_.Begin();
+  OnTimers(now);
+}
+
+void Sealer::OnTimers(Now /*now*/) {
+  for (const auto& partition : slices_.Take()) {
     const PartitionId id = partition->id();
     if (core_.IsOwner(id)) {
       Renew(id);
@@ -170,6 +175,7 @@ void Sealer::OnSummary(NodeId from, PartitionId id, const Summary& summary) {
   if (const auto earlier = offers_.extract({id, from})) {
     Take(id, earlier.mapped());
   }
+  if (summary.seals.IsSubsetOf(core_.Get(id).seals())) return;
   Offer offer{summary.seals, summary.applied.OfClients()};
   if (Take(id, offer)) return;
   DOVETAIL_MARK("seal: waits for its events");

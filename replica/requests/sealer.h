@@ -27,6 +27,7 @@
 #include "crdt/event_set.h"
 #include "replica/ids.h"
 #include "replica/message.h"
+#include "replica/round_slices.h"
 #include "replica/shard_core.h"
 #include "replica/shard_part.h"
 
@@ -44,6 +45,8 @@ class Sealer final : public ShardPart {
 
   void OnSummary(NodeId from, PartitionId id, const Summary& summary);
   void Round(Now now) override;
+  void OnTimers(Now now) override;
+  absl::Duration next_deadline() const override { return slices_.due(); }
   void OnTurnFailed(const FailedTurn& why) override;
 
  private:
@@ -83,6 +86,7 @@ class Sealer final : public ShardPart {
 
   ShardCore& core_;
   const std::function<void(PartitionId)> tell_;
+  RoundSlices slices_{core_};
   absl::Duration rests_until_ = -absl::InfiniteDuration();
   std::map<PartitionId, Own> own_;
   std::map<std::pair<PartitionId, NodeId>, Offer> offers_;

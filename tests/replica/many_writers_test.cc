@@ -2,6 +2,7 @@
 // wire and on the disk, and what becomes of messages whose base is lost.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -67,6 +68,11 @@ struct Crowd {
       cluster.Advance(absl::Milliseconds(100));
       Carry(lose);
     }
+  }
+  int64_t LogsInUse() {
+    return std::ranges::count_if(cluster.at(0).Digests(), [](const auto& it) {
+      return it.log_entries > 0;
+    });
   }
   // At the node that may lack the last write, from both.
   RequestId ReadLast() {
@@ -175,7 +181,14 @@ TEST_CASE("Many writers: a write now and then is no checkpoint each time") {
 }
 
 TEST_CASE("Many writers: a round of summaries is spread over its second") {
-  Crowd crowd(256);
+  int writers = 2000;
+  size_t at_once = 16;
+  SUBCASE("some") {}
+  SUBCASE("very many") {
+    writers = 100'000;
+    at_once = 4;
+  }
+  Crowd crowd(256, writers);
   for (int i = 0; i < 3000; ++i) crowd.Write();
   crowd.Carry();
   std::set<PartitionId> told;
@@ -187,10 +200,36 @@ TEST_CASE("Many writers: a round of summaries is spread over its second") {
       ++summaries;
       told.insert(item.message.partition);
     }
-    CHECK(summaries <= 16);
+    CHECK(summaries <= at_once);
     crowd.Carry();
   }
   CHECK(told.size() == 256);
+}
+
+TEST_CASE("Many writers: idle logs are emptied a few at a time") {
+  Crowd crowd(256, 0);
+  for (int i = 0; i < 400; ++i) crowd.Write();
+  REQUIRE(crowd.LogsInUse() > 150);
+  for (int ms = 0; ms < 6000; ms += 50) {
+    const auto before = crowd.LogsInUse();
+    crowd.cluster.Advance(absl::Milliseconds(50));
+    crowd.Carry();
+    CHECK(before - crowd.LogsInUse() <= 16);
+  }
+  CHECK(crowd.LogsInUse() == 0);
+}
+
+TEST_CASE("Many writers: after a start the checkpoints do not come at once") {
+  Crowd crowd(4, 8000);
+  crowd.cluster.Crash(0);
+  REQUIRE(crowd.cluster.Start(0).ok());
+  for (int i = 0; i < 40; ++i) crowd.Write();
+  std::set<int64_t> counts;
+  for (int second = 0; second < 25; ++second) {
+    crowd.Live(1);
+    counts.insert(crowd.LogsInUse());
+  }
+  CHECK(counts == std::set<int64_t>{0, 1, 2, 3, 4});
 }
 
 }  // namespace
