@@ -12,7 +12,7 @@ dovetail_test(edge_tests
 find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 if(NOT DOVETAIL_SANITIZE)  # it looks at memory, too
   real_test("edits of devices reach a secured cluster, each once"
-            devices_test.py)
+            devices_test.py --shim $<TARGET_FILE:shifted_clock>)
   add_executable(edge_c_program c_program.c)
   target_link_libraries(edge_c_program PRIVATE dovetail_edge)
   target_compile_options(edge_c_program PRIVATE -std=c99 -Wall -Wpedantic -Werror)

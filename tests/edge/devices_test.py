@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Devices write offline, and their edits reach three secured nodes once each.
 
-  python3 tests/edge/devices_test.py --bin build/dev/bin
+  python3 tests/edge/devices_test.py --bin build/dev/bin \\
+    --shim build/dev/lib/libshifted_clock.so
 """
 
 import argparse
@@ -18,9 +19,11 @@ import subprocess
 import sys
 import threading
 from typing import Iterator
+from unittest import mock
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, os.pardir, "real"))
+import clock_test  # noqa: E402
 import harness  # noqa: E402
 from cluster import Cluster  # noqa: E402
 
@@ -135,6 +138,35 @@ def identities(shop: Shop) -> None:
     shop.run("counter read shop trips", "^11$")
 
 
+def expired(shop: Shop, shim: str) -> None:
+    """The certificate runs out while the device is offline."""
+    shop.open("barge")
+    shop.run("--edge barge counter add shop miles 1")
+    os.remove("ca/edge-barge.pem")
+    clock_test.Clock("past.clock").shift(-20 * clock_test.YEAR)
+    with mock.patch.dict(os.environ, LD_PRELOAD=shim,
+                         SHIFTED_CLOCK="past.clock"):
+        shop.cluster.ca("issue", "edge", "barge")
+    shop.run("--edge barge counter add shop miles 10")
+    shop.run("edge sync barge --timeout 500ms", "certificate expired on", 3)
+    shop.run("--edge barge counter read shop miles", "^11\n")
+    os.remove("ca/edge-barge.pem")
+    shop.cluster.ca("issue", "edge", "barge")
+    shop.run("edge sync barge", "ok, 2 sent")
+    shop.run("counter read shop miles", "^11$")
+
+
+def lost(shop: Shop) -> None:
+    """Who finds the device gets nothing in, and what it had sent stays."""
+    shop.open("phone", shop.cluster.nodes[0].address)
+    shop.run("--edge phone counter add shop calls 1")
+    shop.run("edge sync phone", "ok, 1 sent")
+    shop.run(f"--node {shop.cluster.nodes[0].address} deny edge/phone")
+    shop.run("--edge phone counter add shop calls 10")
+    shop.run("edge sync phone --timeout 1s", "1 write is pending", 3)
+    shop.run("--r all counter read shop calls", "^1$")
+
+
 @contextlib.contextmanager
 def poor_link_to(address: str, down: bool = False) -> Iterator[str]:
     """Its address. `down`: the bytes from the node count."""
@@ -186,12 +218,14 @@ def minority(shop: Shop) -> None:
 
 def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
     binaries = pathlib.Path(options.bin).resolve()
+    shim = os.path.abspath(options.shim)
     with (contextlib.chdir(directory),
           Cluster(str(binaries), directory) as nodes):
         shop = Shop(nodes)
         shop.grant("shop")
+        expired(shop, shim)
         for story in (copies, refusals, sessions, discarding, identities,
-                      poor_link, minority):
+                      lost, poor_link, minority):
             story(shop)
     table = subprocess.check_output(
         [binaries / "dovetail-edge-table", directory, str(WRITES)], text=True)
@@ -200,4 +234,6 @@ def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
 
 
 if __name__ == "__main__":
-    sys.exit(harness.run("devices", harness.parser_of(__doc__), play))
+    parser = harness.parser_of(__doc__)
+    parser.add_argument("--shim", required=True, help="libshifted_clock.so")
+    sys.exit(harness.run("devices", parser, play))
