@@ -24,7 +24,7 @@ endif()
 
 add_executable(dovetail-edge-table edge_table.cc)
 target_link_libraries(dovetail-edge-table
-  PRIVATE dovetail_bench_lib dovetail_edge dovetail_flags)
+  PRIVATE dovetail_bench_lib dovetail_edge dovetail_flags RocksDB::rocksdb)
 
 add_executable(dovetail-writers writers.cc)
 target_link_libraries(dovetail-writers PRIVATE dovetail_client dovetail_flags)
