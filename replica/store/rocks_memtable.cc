@@ -1,6 +1,7 @@
 // What RocksDB expects beyond its header is from db/memtable.cc of 7.8.3.
 #include "replica/store/rocks_memtable.h"
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <bit>
@@ -46,18 +47,19 @@ uint64_t TakeTag(std::string_view& internal_key) {
 }
 
 // The front of a key, filled up with zeros. Heads that differ are in the order
-// of their keys.
-using KeyHead = std::array<uint64_t, 2>;
+// of their keys. A key of the log fits whole.
+using KeyHead = std::array<uint64_t, 3>;
 
 KeyHead HeadOf(std::string_view internal_key) {
   KeyHead head = {};
   const size_t size = internal_key.size() - kTagBytes;
   if (size >= sizeof head) {
-    std::memcpy(head.data(), internal_key.data(), sizeof head);  // two loads
+    std::memcpy(head.data(), internal_key.data(), sizeof head);  // no call
   } else {
     std::memcpy(head.data(), internal_key.data(), size);
   }
-  return {__builtin_bswap64(head[0]), __builtin_bswap64(head[1])};
+  return {__builtin_bswap64(head[0]), __builtin_bswap64(head[1]),
+          __builtin_bswap64(head[2])};
 }
 
 struct TreeEntry {
@@ -84,6 +86,7 @@ struct TreeOrder {
   bool operator()(const A& a, const B& b) const {
     if (a.head[0] != b.head[0]) return a.head[0] < b.head[0];
     if (a.head[1] != b.head[1]) return a.head[1] < b.head[1];
+    if (a.head[2] != b.head[2]) return a.head[2] < b.head[2];
     return IsBefore(a.key(), b.key());
   }
   static bool IsBefore(std::string_view a, std::string_view b) {
@@ -122,15 +125,24 @@ struct LockedTree {
   // A line of the processor's cache is not shared with the next tree.
   alignas(64) mutable std::mutex mutex;
   Entries entries;  // it only grows
+  Entries::const_iterator newest = entries.end();
   // So that a cursor passes an empty tree without its lock.
   std::atomic<bool> used = false;
 };
 
 // In the order of their keys.
-using LockedTrees = std::deque<LockedTree>;
+struct LockedTrees : std::deque<LockedTree> {
+  KeyFront key_front = KeyFront::kHash;
+};
 
 size_t TreeOf(const KeyHead& head, const LockedTrees& trees) {
-  return (head[0] >> 56) * trees.size() / kMemtableTreesMax;
+  const size_t number = head[0] >> 48;
+  // A tree for each of the first 128 partitions, and for 32 of the others.
+  const size_t tree =
+      trees.key_front == KeyFront::kHash
+          ? number >> 8
+          : std::min({number, 124 + number / 32, kMemtableTreesMax - 1});
+  return tree * trees.size() / kMemtableTreesMax;
 }
 
 class TreeCursor : public MemTableRep::Iterator {
@@ -178,7 +190,7 @@ class TreeCursor : public MemTableRep::Iterator {
   void MoveTo(size_t first, Find find) {
     const size_t end = reach_ == Reach::kOneTree ? first + 1 : trees_.size();
     for (tree_ = first; tree_ < end; ++tree_) {
-      const auto& [mutex, entries, used] = trees_[tree_];
+      const auto& [mutex, entries, newest, used] = trees_[tree_];
       if (!used) continue;
       const std::lock_guard lock(mutex);
       const Place place = tree_ == first ? find(entries) : entries.begin();
@@ -188,7 +200,7 @@ class TreeCursor : public MemTableRep::Iterator {
   }
   void MoveBefore(size_t last, Find find) {
     for (tree_ = last + 1; tree_-- > 0;) {
-      const auto& [mutex, entries, used] = trees_[tree_];
+      const auto& [mutex, entries, newest, used] = trees_[tree_];
       if (!used) continue;
       const std::lock_guard lock(mutex);
       const Place place = tree_ == last ? find(entries) : entries.end();
@@ -200,6 +212,8 @@ class TreeCursor : public MemTableRep::Iterator {
     place_ = place;
     size_ = entries.size();
     entry_ = place->entry;
+    // Neighbours by key lie anywhere in the arena.
+    if (++place != entries.end()) __builtin_prefetch(place->entry);
   }
 
   const LockedTrees& trees_;
@@ -230,8 +244,9 @@ class SelfFreeingCursor final : private OwnMemory, public TreeCursor {
 
 class TreeMemtable final : public MemTableRep {
  public:
-  TreeMemtable(rocksdb::Allocator* allocator, size_t trees)
+  TreeMemtable(rocksdb::Allocator* allocator, size_t trees, KeyFront front)
       : MemTableRep(allocator), memory_(*this) {
+    trees_.key_front = front;
     while (trees_.size() < trees) trees_.emplace_back(memory_);
   }
 
@@ -239,8 +254,9 @@ class TreeMemtable final : public MemTableRep {
     const TreeEntry entry(static_cast<const char*>(handle));
     LockedTree& tree = trees_[TreeOf(entry.head, trees_)];
     const std::lock_guard lock(tree.mutex);
-    // No two are equal: each has a sequence number. A log only appends.
-    tree.entries.insert(tree.entries.end(), entry);
+    // No two are equal: each has a sequence number. A log is written and
+    // truncated in order, and then there is no search.
+    tree.newest = tree.entries.insert(tree.newest, entry);
     tree.used.store(true, std::memory_order_release);
   }
   void InsertConcurrently(rocksdb::KeyHandle handle) override {
@@ -281,7 +297,7 @@ class TreeMemtable final : public MemTableRep {
 
 class TreeMemtables final : public rocksdb::MemTableRepFactory {
  public:
-  explicit TreeMemtables(size_t trees) : trees_(trees) {}
+  TreeMemtables(size_t trees, KeyFront front) : trees_(trees), front_(front) {}
 
   using MemTableRepFactory::CreateMemTableRep;
   const char* Name() const override { return "DovetailTree"; }
@@ -290,17 +306,19 @@ class TreeMemtables final : public rocksdb::MemTableRepFactory {
                                  rocksdb::Allocator* allocator,
                                  const rocksdb::SliceTransform* /*prefix*/,
                                  rocksdb::Logger* /*logger*/) override {
-    return new TreeMemtable(allocator, trees_);
+    return new TreeMemtable(allocator, trees_, front_);
   }
 
  private:
   const size_t trees_;
+  const KeyFront front_;
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::MemTableRepFactory> NewTreeMemtables(size_t trees) {
-  return std::make_shared<TreeMemtables>(trees);
+std::shared_ptr<rocksdb::MemTableRepFactory> NewTreeMemtables(size_t trees,
+                                                              KeyFront front) {
+  return std::make_shared<TreeMemtables>(trees, front);
 }
 
 }  // namespace dovetail::replica

@@ -2,7 +2,7 @@
 //
 // RocksDB's skip list follows a pointer and makes two virtual calls for each
 // comparison, and the packaged library repeats them in assertions. This tree
-// has the first 16 bytes of each key in its nodes, which mostly decide. Logs
+// has the first 24 bytes of each key in its nodes, which mostly decide. Logs
 // and tables on disk are the same with either.
 //
 // The price is a lock for each tree. It is held for one insertion or one
@@ -19,9 +19,13 @@ namespace dovetail::replica {
 
 inline constexpr size_t kMemtableTreesMax = 256;
 
-// Each has so many trees, which share out keys by their first byte. Requires: 1
+// What the first two bytes of a family's keys are. Only speed depends on it.
+enum class KeyFront { kHash, kPartition };
+
+// Each has so many trees, which share out keys by their front. Requires: 1
 // to kMemtableTreesMax; the family has RocksDB's bytewise comparator.
-std::shared_ptr<rocksdb::MemTableRepFactory> NewTreeMemtables(size_t trees);
+std::shared_ptr<rocksdb::MemTableRepFactory> NewTreeMemtables(
+    size_t trees, KeyFront front = KeyFront::kHash);
 
 }  // namespace dovetail::replica
 

@@ -1,19 +1,13 @@
 #include "replica/store/rocks_settings.h"
 
-#include <cstddef>
-
 #include "replica/store/rocks_hooks.h"
 #include "replica/store/rocks_memtable.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/filter_policy.h"
-#include "rocksdb/slice_transform.h"
 #include "rocksdb/table.h"
 
 namespace dovetail::replica {
 namespace {
-
-// Where the actor ends in a log key (keys.h): the counter follows.
-constexpr size_t kLogKeyActorEnd = 10;
 
 rocksdb::CompressionType Supported(rocksdb::CompressionType wanted) {
   for (const rocksdb::CompressionType type :
@@ -80,7 +74,9 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
   result.target_file_size_base = options.table_bytes_max;
   result.compression = Supported(rocksdb::kLZ4Compression);
   result.bottommost_compression = Supported(rocksdb::kZSTD);
-  if (result.bottommost_compression == rocksdb::kNoCompression) {
+  // What is in the log is about to be deleted.
+  if (family == Family::kLog ||
+      result.bottommost_compression == rocksdb::kNoCompression) {
     result.bottommost_compression = result.compression;
   }
 
@@ -107,19 +103,13 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
     result.memtable_prefix_bloom_size_ratio = 0.01;
   }
   result.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  if (options.one_writer) {
-    result.memtable_factory = NewTreeMemtables(1);
-  } else if (family == Family::kRows) {
-    // Their first byte follows the partition, so shards seldom meet at a lock.
-    // In the other families they would.
-    result.memtable_factory = NewTreeMemtables(kMemtableTreesMax);
-  } else if (family == Family::kLog) {
-    // Entries of one partition and actor ascend, so a search of the skip list
-    // that begins at the last of them is over at once. With DB::DeleteRange
-    // this would corrupt memtables (before RocksDB 9.2).
-    result.memtable_insert_with_hint_prefix_extractor.reset(
-        rocksdb::NewFixedPrefixTransform(kLogKeyActorEnd));
-  }
+  // Every write has rows and an entry of the log. Their keys begin with the
+  // partition, so shards seldom meet at a lock.
+  const bool many = !options.one_writer &&
+                    (family == Family::kRows || family == Family::kLog);
+  result.memtable_factory = NewTreeMemtables(
+      many ? kMemtableTreesMax : 1,
+      family == Family::kLog ? KeyFront::kPartition : KeyFront::kHash);
   return result;
 }
 

@@ -28,6 +28,10 @@ struct TreeDatabase {
   TreeDatabase() {
     SUBCASE("one tree") {}
     SUBCASE("many trees") { trees = kMemtableTreesMax; }
+    SUBCASE("trees by partition") {
+      trees = kMemtableTreesMax;
+      front = KeyFront::kPartition;
+    }
     Open();
   }
   void Open() {
@@ -37,7 +41,7 @@ struct TreeDatabase {
     options.create_if_missing = true;
     options.fail_if_options_file_error = true;
     options.write_buffer_size = 256 << 10;
-    options.memtable_factory = NewTreeMemtables(trees);
+    options.memtable_factory = NewTreeMemtables(trees, front);
     rocksdb::DB* opened = nullptr;
     REQUIRE(rocksdb::DB::Open(options, "/tree", &opened).ok());
     db.reset(opened);
@@ -49,16 +53,17 @@ struct TreeDatabase {
     return value;
   }
   size_t trees = 1;
+  KeyFront front = KeyFront::kHash;
   std::unique_ptr<rocksdb::Env> env{
       rocksdb::NewMemEnv(rocksdb::Env::Default())};
   std::unique_ptr<rocksdb::DB> db;
 };
 
-// They differ around the ends of both words of a head, and of a length's first
+// They differ around the ends of the words of a head, and of a length's first
 // byte; many only by zeros at their end.
 std::string KeyNearBorder(std::mt19937& chance) {
-  constexpr size_t kStems[] = {0, 6, 14, 118};
-  std::string key(kStems[chance() % 4], chance() % 2 == 0 ? '\0' : '\x80');
+  constexpr size_t kStems[] = {0, 6, 14, 22, 118};
+  std::string key(kStems[chance() % 5], chance() % 2 == 0 ? '\0' : '\x80');
   for (size_t left = chance() % 5; left > 0; --left)
     key += "\0\1\xff"[chance() % 3];
   return key;
