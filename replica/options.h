@@ -203,6 +203,7 @@ struct ShardOptions {
   // holds up requests.
   size_t truncate_entries_per_turn = 512;
   // As long as there is more to remove, again after this: 40,000 a second.
+  // Sooner while deltas come faster than half of that.
   absl::Duration truncate_again_after = absl::Milliseconds(12);
   // What all owners have is removed from the log; what one of them lacks is
   // kept for it, but not beyond so many bytes in a shard or for longer than so:

@@ -218,6 +218,7 @@ struct Shard::State {
   bool fsync_running = false;
   absl::Duration next_maintenance;
   absl::Duration next_truncation;
+  uint64_t applied_at_truncation = 0;  // of the stats
   RoundSlices log_slices{core};
   // Of all logs of partitions that are owned, at the last round.
   uint64_t log_bytes = 0;

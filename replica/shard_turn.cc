@@ -114,6 +114,13 @@ void Shard::State::OnTurnCommitted(bool synced, Now now) {
   if (DOVETAIL_MUTANT("durable: as soon as written")) {
     for (const auto& p : core.partitions) p->log().AllSynced();
   }
+  // By the clock alone, a log would grow without end under faster writes.
+  if (next_truncation != absl::InfiniteDuration() &&
+      2 * (core.stats.deltas_applied - applied_at_truncation) >=
+          core.options.truncate_entries_per_turn &&
+      !DOVETAIL_MUTANT("truncate: by the clock alone")) {
+    next_truncation = std::min(next_truncation, now.steady);
+  }
   writes.OnTurnCommitted();
 }
 
@@ -378,6 +385,7 @@ void Shard::State::TruncateSome(SomePartitions partitions, bool regular,
                                 Now now) {
   if (TruncateIdleOrFull(partitions, regular)) {
     next_truncation = now.steady + core.options.truncate_again_after;
+    applied_at_truncation = core.stats.deltas_applied;
   } else if (partitions.size() == core.partitions.size()) {
     next_truncation = absl::InfiniteDuration();
   }

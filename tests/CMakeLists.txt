@@ -190,7 +190,8 @@ add_test_executable(planted_tests
   edge/follow_test.cc edge/last_word_test.cc edge/two_way_test.cc
   replica/many_writers_test.cc replica/random_operation.cc
   replica/grants_test.cc replica/seal_test.cc replica/crowded_leaf_test.cc
-  replica/reused_numbers_test.cc replica/session_shares_test.cc)
+  replica/reused_numbers_test.cc replica/session_shares_test.cc
+  replica/log_budget_test.cc)
 target_link_libraries(planted_tests PRIVATE dovetail_replica_edge_sim
   dovetail_sim_support_sim dovetail_sim_hooks dovetail_flags
   doctest::doctest)

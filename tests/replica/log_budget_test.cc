@@ -165,5 +165,21 @@ TEST_CASE("Log budget: what is more than one turn removes goes soon after") {
   CHECK(LogBytes(cluster, 0) == 0);
 }
 
+TEST_CASE("Log budget: truncation keeps up with writes of any speed") {
+  constexpr int kSeconds = 12;
+  constexpr size_t kBytesPerSecond = 500 * 500;
+  ShardOptions options;
+  options.checkpoint_deltas = 8;
+  options.truncate_entries_per_turn = 10;
+  options.truncate_again_after = absl::Milliseconds(100);  // a fifth of them
+  Cluster cluster(1, 1, options);
+  for (int i = 0; i < kSeconds * 500; ++i) {
+    Write(cluster, 500, std::nullopt);
+    cluster.Advance(absl::Milliseconds(2));
+  }
+  // Entries stay until an fsync, and until the round after it.
+  CHECK(LogBytes(cluster, 0) < 4 * kBytesPerSecond);
+}
+
 }  // namespace
 }  // namespace dovetail::replica
