@@ -4,15 +4,10 @@
 
 namespace dovetail::crdt {
 
+// Not through a buffer: to read single bytes back as a word stalls.
 void Writer::LongVarint(uint64_t value) {
-  char bytes[kVarintBytesMax];
-  size_t size = 0;
-  while (value >= 0x80) {
-    bytes[size++] = static_cast<char>(value | 0x80);
-    value >>= 7;
-  }
-  bytes[size++] = static_cast<char>(value);
-  out_.append(bytes, size);
+  for (; value >= 0x80; value >>= 7) Byte(static_cast<uint8_t>(value | 0x80));
+  Byte(static_cast<uint8_t>(value));
 }
 
 void Writer::Fixed64(uint64_t value) {

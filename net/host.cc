@@ -335,16 +335,17 @@ class Host::Lane {
       deltas_.DropEarlySummaries(output.messages);
     }
     DeliverOwn(output.messages);
-    if (output.messages.empty() && output.replies.empty() &&
+    HostOutput out;
+    uint64_t unsent = 0;
+    out.frames = CutFrames(output.messages, ring_, unsent);
+    host_.messages_unsent_ += unsent;
+    shard_.Recycle(std::move(output.messages));
+    if (out.frames.empty() && output.replies.empty() &&
         output.notices.empty() && output.follows.empty() &&
         output.commands.empty()) {
       return true;
     }
-    HostOutput out;
     out.notices = std::move(output.notices);
-    uint64_t unsent = 0;
-    out.frames = CutFrames(output.messages, ring_, unsent);
-    host_.messages_unsent_ += unsent;
     out.replies = std::move(output.replies);
     out.follows = std::move(output.follows);
     out.commands = std::move(output.commands);

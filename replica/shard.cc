@@ -157,7 +157,7 @@ size_t Shard::State::RequestsInFlight() const {
   return requests;
 }
 
-void Shard::State::Coordinate(ClientRequest request, PartitionId partition,
+void Shard::State::Coordinate(ClientRequest&& request, PartitionId partition,
                               Now now) {
   const absl::Status fits = std::visit(
       [&](const auto& body) {
@@ -243,7 +243,7 @@ void Shard::HandleMessage(NodeId from, Message message, Now now,
   state_->OnMessage(from, std::move(message), now, waited);
 }
 
-void Shard::State::OnMessage(NodeId from, Message message, Now now,
+void Shard::State::OnMessage(NodeId from, Message&& message, Now now,
                              absl::Duration waited) {
   const PartitionId partition = message.partition;
   auto& body = message.body;

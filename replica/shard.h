@@ -147,6 +147,9 @@ class Shard {
 
   // Commits the turn and releases what it may let out.
   Output EndTurn(Now now);
+  // Its messages may be handed back once they are sent: their memory is used
+  // again.
+  void Recycle(std::vector<Envelope> sent);
 
   // When HandleTimers wants to be called, at the latest.
   absl::Duration next_deadline() const;

@@ -237,8 +237,17 @@ struct ShardCore {
     if (client != ClientTag::kNone && !Knows(to).clients) {
       client = ClientTag::kNone;
     }
-    output.messages.push_back(
-        {to, Message{partition, std::move(body), client}});
+    // Made in its place: a message has hundreds of bytes, whatever its body.
+    struct Made {
+      NodeId to;
+      PartitionId partition;
+      Body& body;
+      ClientTag client;
+      operator Envelope() const {  // NOLINT(google-explicit-constructor)
+        return {to, {partition, std::move(body), client}};
+      }
+    };
+    output.messages.emplace_back(Made{to, partition, body, client});
   }
   // In the first second of its life a node reaches few, though all is well: who
   // is refused for that is told to ask again.

@@ -111,7 +111,7 @@ struct Shard::State {
 
   // --- Requests ---
   // Here, or at an owner.
-  void Coordinate(ClientRequest request, PartitionId partition, Now now);
+  void Coordinate(ClientRequest&& request, PartitionId partition, Now now);
   absl::StatusOr<PartitionId> PartitionOfWrite(const WriteRequest& write);
   // Makes times to live absolute, by the clock of the coordinator and its
   // peers.
@@ -120,7 +120,7 @@ struct Shard::State {
                             PartitionId partition) const;
 
   // --- Messages ---
-  void OnMessage(NodeId from, Message message, Now now,
+  void OnMessage(NodeId from, Message&& message, Now now,
                  absl::Duration waited = absl::ZeroDuration());
   void OnPresenceQuery(NodeId from, PartitionId partition, PresenceQuery query,
                        Now now);

@@ -92,12 +92,20 @@ Output Shard::EndTurn(Now now) {
   if (core.output.fatal.ok()) s.commands.AfterCommit(core.output);
   s.forwards.Divert(core.output);
   Output out = std::exchange(core.output, {});
-  // Both are dear to move, and the next turn is mostly like this one.
-  core.output.messages.reserve(out.messages.size());
+  // They are dear to move, and the next turn with any is mostly like this one.
+  if (out.replies.empty()) core.output.replies.swap(out.replies);
   core.output.replies.reserve(out.replies.size());
   if (DOVETAIL_SIMULATED) BendMessages(out.messages, core.output.messages);
   s.abridger.Abridge(out.messages);
   return out;
+}
+
+void Shard::Recycle(std::vector<Envelope> sent) {
+  constexpr size_t kKeptMax = 1024;
+  std::vector<Envelope>& next = state_->core.output.messages;
+  if (!next.empty() || sent.capacity() > kKeptMax) return;
+  sent.clear();
+  next = std::move(sent);
 }
 
 void Shard::State::OnTurnCommitted(bool synced, Now now) {

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
@@ -26,6 +27,7 @@ namespace {
 using replica::Message;
 
 constexpr size_t kFrameOverheadBytes = 64;
+constexpr size_t kKeptFrameWords = 16 << 10;
 
 absl::StatusOr<std::string> ToFrame(capnp::MessageBuilder& message) {
   const auto segments = message.getSegmentsForOutput();
@@ -448,8 +450,15 @@ absl::StatusOr<std::string> EncodeMessages(
   DOVETAIL_CHECK(!messages.empty());
   size_t estimate = kFrameOverheadBytes;
   for (const Message* message : messages) estimate += EstimateBytes(*message);
-  capnp::MallocMessageBuilder builder(
-      static_cast<unsigned>(estimate / sizeof(capnp::word)));
+  // A builder wants zeros, and restores those that it has used. That is far
+  // less than the estimate.
+  thread_local std::vector<uint64_t> zeros(kKeptFrameWords);
+  const size_t words = estimate / sizeof(capnp::word);
+  auto builder =
+      words > zeros.size()
+          ? capnp::MallocMessageBuilder(static_cast<unsigned>(words))
+          : capnp::MallocMessageBuilder(kj::arrayPtr(
+                reinterpret_cast<capnp::word*>(zeros.data()), zeros.size()));
   auto frame = builder.initRoot<peer_wire::PeerFrame>();
   frame.setRingEpoch(ring.epoch);
   frame.setRingDigestHigh(ring.digest.high);

@@ -175,6 +175,24 @@ bool IsWholeInCache(const RowStore& rows, const ObjectKey& object) {
          row->size() <= kSmallRowBytesMax && (*row)[1] == kInline;
 }
 
+std::optional<SmallRow> SmallRow::Find(RowStore& rows,
+                                       const ObjectKey& object) {
+  const std::string* const row = rows.InMemory(object.HeaderKey());
+  if (row == nullptr || row->size() <= kHeadBytes ||
+      row->size() > kSmallRowBytesMax || (*row)[0] != crdt::kCodecVersion ||
+      (*row)[1] != kInline || ((*row)[2] & 0x80) != 0) {
+    return std::nullopt;
+  }
+  return SmallRow(*row);
+}
+
+std::optional<crdt::Store> SmallRow::Leaves(crdt::Type type) const {
+  crdt::Reader in(row_.substr(2));
+  crdt::Store leaves = ReadInline(in, type);
+  if (!in.Finish().ok()) return std::nullopt;
+  return leaves;
+}
+
 absl::StatusOr<ObjectRows::Located*> ObjectRows::Locate(
     const ObjectId& object) {
   if (keep_located_ && located_.changes == rows_.changes() &&

@@ -169,6 +169,22 @@ class ObjectRows final : public crdt::StateView {
 // Whether all of `object` is one small row, and that is in the cache.
 bool IsWholeInCache(const RowStore& rows, const ObjectKey& object);
 
+// A small object that is one row in memory. Valid until the next call of
+// `rows`.
+class SmallRow {
+ public:
+  static std::optional<SmallRow> Find(RowStore& rows, const ObjectKey& object);
+  // { path leaf }, not checked.
+  absl::string_view encoded_leaves() const { return row_.substr(kHeadBytes); }
+  // nullopt: it does not decode.
+  std::optional<crdt::Store> Leaves(crdt::Type type) const;
+
+ private:
+  static constexpr size_t kHeadBytes = 3;  // with a count of one byte
+  explicit SmallRow(absl::string_view row) : row_(row) {}
+  absl::string_view row_;
+};
+
 // Visits every leaf of the rows in [begin, end), in key order: how a partition
 // is dumped and verified. DataLoss as above.
 absl::Status ForEachLeaf(

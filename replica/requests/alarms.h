@@ -32,10 +32,14 @@ class Alarms {
   void Set(const Id& id, Patience& patience, absl::Duration next) {
     Clear(id, patience);
     patience.next = next;
-    due_.emplace(patience.due(), id);
+    due_.emplace_hint(due_.end(), patience.due(), id);  // mostly the last
   }
   void Clear(const Id& id, const Patience& patience) {
-    due_.erase({patience.due(), id});
+    const std::pair alarm(patience.due(), id);
+    if (due_.empty() || *due_.rbegin() < alarm) return;
+    // Requests mostly end in the order in which they began.
+    const auto it = *due_.begin() == alarm ? due_.begin() : due_.find(alarm);
+    if (it != due_.end()) due_.erase(it);
   }
   // The first that is due, whose alarm is not set any more.
   std::optional<Id> Take(Now now) {

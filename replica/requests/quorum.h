@@ -57,6 +57,7 @@ class Tally {
       ++demand.succeeded;
     }
     asked->state = State::kSucceeded;
+    if (succeeded_.empty()) succeeded_.reserve(required());
     succeeded_.push_back(node);
     return verdict();
   }

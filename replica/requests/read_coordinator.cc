@@ -179,12 +179,11 @@ void ReadCoordinator::Start(Asker asker, const RequestOptions& options,
   Launch(std::move(job));
 }
 
-void ReadCoordinator::Launch(Job job) {
-  absl::StatusOr<LeafPage> page = LocalPage(job.partition, job.spec);
-  if (!page.ok()) return Tell(job.asker, page.status());
-  job.digest = DigestOf(job.spec.object.type, *page);
-  job.dear = IsDear(*page);
-  job.page = *std::move(page);
+void ReadCoordinator::Launch(Job&& job) {
+  if (absl::Status taken = TakeLocalPage(job); !taken.ok()) {
+    return Tell(job.asker, std::move(taken));
+  }
+  job.dear = IsDear(job.page);
   job.tally = job.only ? Tally(static_cast<uint32_t>(job.others.size()) + 1)
                        : job.set.NewTally();
   const NodeId self = core_.identity.self;
@@ -208,7 +207,8 @@ void ReadCoordinator::Launch(Job job) {
   job.different.clear();
   job.same.reset();
   const uint64_t sequence = next_sequence_++;
-  Job& placed = jobs_.emplace(sequence, std::move(job)).first->second;
+  Job& placed =
+      jobs_.emplace_hint(jobs_.end(), sequence, std::move(job))->second;
   AskFirst(sequence, placed);
   SetAlarm(sequence, placed);
   while (!placed.not_asked.empty() &&
@@ -311,6 +311,11 @@ void ReadCoordinator::OnQuery(NodeId from, PartitionId partition,
   answer.ring = core_.placement.ring();
   answer.standing = core_.StandingOf(partition);
   const absl::Status valid = crdt::Validate(query.spec);
+  if (valid.ok() && !query.want_context && IsSameInMemory(partition, query)) {
+    DOVETAIL_MARK("read: the same, by the bytes of a row");
+    answer.same = true;
+    return core_.Send(from, partition, std::move(answer));
+  }
   absl::StatusOr<LeafPage> page =
       valid.ok() ? LocalPage(partition, query.spec) : valid;
   if (!page.ok()) {
@@ -416,10 +421,10 @@ void ReadCoordinator::Finish(Jobs::iterator it) {
     }
   }
   crdt::StoreView view(page.leaves);
-  crdt::ReadSpec shown = job.spec;
-  shown.limit = job.limit;
+  const uint64_t asked_for = std::exchange(job.spec.limit, job.limit);
   absl::StatusOr<crdt::ReadResult> result =
-      crdt::Query(view, shown, ShownAt(job.asker));
+      crdt::Query(view, job.spec, ShownAt(job.asker));
+  job.spec.limit = asked_for;
   if (!result.ok()) return Fail(it, result.status());
   const bool cut = page.truncated && !result->expired;
   result->more = result->more || cut;

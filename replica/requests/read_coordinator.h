@@ -51,6 +51,7 @@
 #include <vector>
 
 #include "crdt/query.h"
+#include "replica/partition/object_rows.h"
 #include "replica/requests/alarms.h"
 #include "replica/requests/quorum.h"
 #include "replica/requests/replica_set.h"
@@ -178,7 +179,7 @@ class ReadCoordinator final : public ShardPart {
                : core_.peer_clocks.Time(core_.time);
   }
   // Reads the page that job.spec names; again for the next one.
-  void Launch(Job job);
+  void Launch(Job&& job);
   // Asks as many as are wanted, and says when more are to be asked.
   void AskFirst(uint64_t sequence, Job& job);
   void Ask(uint64_t sequence, Job& job, NodeId peer);
@@ -238,6 +239,13 @@ class ReadCoordinator final : public ShardPart {
   crdt::Context ContextOf(PartitionId partition, const crdt::ObjectId& object);
   absl::StatusOr<crdt::LeafPage> LocalPage(PartitionId partition,
                                            const crdt::ReadSpec& spec);
+  // Sets the page of the job, and its digest.
+  absl::Status TakeLocalPage(Job& job);
+  // Whether the local page has that digest, as far as a row in memory shows.
+  bool IsSameInMemory(PartitionId partition, const ReadQuery& query);
+  // Of an object that is one page whatever the read's limits.
+  std::optional<SmallRow> RowOfWholePage(PartitionId partition,
+                                         const crdt::ReadSpec& spec);
   // `patience` is its own; the job may have moved out of the map.
   void EraseJob(Jobs::iterator job, const Patience& patience);
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/fixed_array.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
@@ -92,10 +93,22 @@ struct Joined {
   }
 };
 
+constexpr size_t kUsualPageBytes = 512;
+
+// DigestOf the page that has all of its leaves: a row encodes them alike.
+Hash128 DigestOfRow(const SmallRow& row) {
+  const absl::string_view leaves = row.encoded_leaves();
+  absl::FixedArray<char, kUsualPageBytes> bytes(2 + leaves.size());
+  bytes[0] = bytes[1] = 0;  // not truncated, and so without an end
+  leaves.copy(&bytes[2], leaves.size());
+  return HashBytes({bytes.data(), bytes.size()});
+}
+
 }  // namespace
 
 Hash128 DigestOf(crdt::Type type, const LeafPage& page) {
   std::string bytes;
+  bytes.reserve(kUsualPageBytes);
   crdt::Writer out(&bytes);
   out.Byte(page.truncated ? 1 : 0);
   out.Bytes(page.truncated ? page.end.bytes() : std::string());
@@ -145,6 +158,38 @@ absl::StatusOr<LeafPage> ReadCoordinator::LocalPage(
     mine.Note(page.status());
   }
   return page;
+}
+
+std::optional<SmallRow> ReadCoordinator::RowOfWholePage(
+    PartitionId partition, const crdt::ReadSpec& spec) {
+  const crdt::Type type = spec.object.type;
+  if (crdt::HasElements(type) || crdt::HasFields(type) ||
+      !core_.MayAnswer(partition).ok() ||
+      DOVETAIL_BUGGIFY("read: a small row by the long way")) {
+    return std::nullopt;
+  }
+  return SmallRow::Find(core_.rows, core_.KeyOf(partition, spec.object));
+}
+
+absl::Status ReadCoordinator::TakeLocalPage(Job& job) {
+  const crdt::Type type = job.spec.object.type;
+  const std::optional<SmallRow> row = RowOfWholePage(job.partition, job.spec);
+  // Damage is reported by the long way.
+  if (auto leaves = row ? row->Leaves(type) : std::nullopt) {
+    job.page = {};
+    job.page.leaves = *std::move(leaves);
+    job.digest = DigestOfRow(*row);
+    return absl::OkStatus();
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(job.page, LocalPage(job.partition, job.spec));
+  job.digest = DigestOf(type, job.page);
+  return absl::OkStatus();
+}
+
+bool ReadCoordinator::IsSameInMemory(PartitionId partition,
+                                     const ReadQuery& query) {
+  const std::optional<SmallRow> row = RowOfWholePage(partition, query.spec);
+  return row && DigestOfRow(*row) == query.digest;
 }
 
 crdt::Context ReadCoordinator::ContextOf(PartitionId partition,

@@ -167,6 +167,7 @@ void ReplicaSet::ListNodes() {
   const Placement& placement = core.placement;
   const std::string& here = core.Region();
   std::set<std::string> missing_in;
+  other_owners_.reserve(placement.Owners(partition_).size());
   for (NodeId owner : placement.Owners(partition_)) {
     if (owner != core.identity.self) other_owners_.push_back(owner);
     if (core.IsUp(owner)) continue;

@@ -109,6 +109,15 @@ absl::StatusOr<const std::string*> RowStore::Get(absl::string_view key) {
   return &scratch_;
 }
 
+const std::string* RowStore::InMemory(absl::string_view key) {
+  if (auto it = turn_.find(key); it != turn_.end()) {
+    return it->second ? &*it->second : nullptr;
+  }
+  const std::string* const row = cache_.Find(key);
+  if (row != nullptr) ++hits_;
+  return row;
+}
+
 absl::StatusOr<crdt::TypeBits> RowStore::TypesBeside(std::string header_key,
                                                      crdt::TypeBits types) {
   TypeIn(header_key) = 0;
@@ -162,9 +171,9 @@ void RowStore::Delete(absl::string_view key) { Write(key, std::nullopt); }
 void RowStore::Write(absl::string_view key, std::optional<std::string> value) {
   ++changes_;
   auto [it, inserted] = turn_.try_emplace(std::string(key));
-  Undo undo{it->first, std::nullopt};
+  Undo& undo = undo_.emplace_back();
+  undo.row = it;
   if (!inserted) undo.before = std::move(it->second);
-  undo_.push_back(std::move(undo));
   it->second = std::move(value);
 }
 
@@ -223,9 +232,9 @@ void RowStore::UndoTurn() {
   for (auto undo = undo_.rbegin(); undo != undo_.rend(); ++undo) {
     if (undo->before) {
       DOVETAIL_MARK("rows: rolled back to what the turn wrote before");
-      turn_[undo->key] = *std::move(undo->before);
+      undo->row->second = *std::move(undo->before);
     } else {
-      turn_.erase(undo->key);
+      turn_.erase(undo->row);
     }
   }
   undo_.clear();
@@ -238,21 +247,27 @@ absl::Status RowStore::Commit(CommitMode mode) {
   MoveTurnTo(other_);
   const absl::Status status = storage_.Commit(other_, mode);
   DOVETAIL_MARK_IF("rows: a commit failed", !status.ok());
-  derived_->EndTurn(other_, derived_first, status.ok());
-  EndTurn(other_, rows_first, status.ok());
+  const auto written = absl::MakeConstSpan(other_.entries());
+  derived_->EndTurn(written.first(rows_first).subspan(derived_first),
+                    status.ok());
+  EndTurn(written.subspan(rows_first), status.ok());
   other_.Clear();
   other_mark_ = 0;
   return status;
 }
 
 void RowStore::MoveTurnTo(WriteBatch& batch) {
-  for (auto& [key, value] : turn_) batch.Add({family_, key, std::move(value)});
+  undo_.clear();
+  while (!turn_.empty()) {
+    auto row = turn_.extract(turn_.begin());
+    batch.Add({family_, std::move(row.key()), std::move(row.mapped())});
+  }
 }
 
-void RowStore::EndTurn(const WriteBatch& batch, size_t first, bool committed) {
+void RowStore::EndTurn(absl::Span<const WriteBatch::Entry> rows,
+                       bool committed) {
   ++changes_;
-  for (size_t i = first; i < first + turn_.size(); ++i) {
-    const WriteBatch::Entry& row = batch.entries()[i];
+  for (const WriteBatch::Entry& row : rows) {
     // A failed batch may or may not be on disk: forget what was cached too.
     const bool keep =
         committed || DOVETAIL_MUTANT("cache: keeps a failed write");
@@ -263,9 +278,7 @@ void RowStore::EndTurn(const WriteBatch& batch, size_t first, bool committed) {
       cache_.Erase(row.key);
     }
   }
-  turn_.clear();
   keeps_cache_ = false;
-  undo_.clear();
 }
 
 }  // namespace dovetail::replica

@@ -16,18 +16,19 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "absl/types/span.h"
 #include "crdt/type.h"
 #include "replica/store/storage.h"
 
@@ -79,6 +80,8 @@ class RowStore {
   // The row as this turn sees it, nullptr if there is none. Valid until the
   // next call. DataLoss: the row cannot be read, which is not absence.
   absl::StatusOr<const std::string*> Get(absl::string_view key);
+  // The same if that needs no storage; else nullptr, too.
+  const std::string* InMemory(absl::string_view key);
   // Those of `types` that may have a header under the bucket and key of
   // `header_key`. Errors: as of Get.
   absl::StatusOr<crdt::TypeBits> TypesBeside(std::string header_key,
@@ -138,11 +141,19 @@ class RowStore {
   uint64_t misses() const { return misses_; }
 
  private:
-  using Turn = absl::btree_map<std::string, std::optional<std::string>>;
+  // Byte order. Keys of rows begin with a hash, so one byte mostly decides.
+  struct KeyOrder {
+    using is_transparent = void;
+    bool operator()(absl::string_view a, absl::string_view b) const {
+      if (a.empty() || b.empty() || a[0] == b[0]) return a < b;
+      return static_cast<uint8_t>(a[0]) < static_cast<uint8_t>(b[0]);
+    }
+  };
+  using Turn = std::map<std::string, std::optional<std::string>, KeyOrder>;
   // What `turn_` held for a key before the current mark: outer nullopt if
   // nothing.
   struct Undo {
-    std::string key;
+    Turn::iterator row;
     std::optional<std::optional<std::string>> before;
   };
   RowStore(Storage& storage, Family family, size_t cache_bytes)
@@ -152,8 +163,7 @@ class RowStore {
   void ForgetAbsence(absl::string_view key);
   void UndoTurn();
   void MoveTurnTo(WriteBatch& batch);
-  // Its rows are those of `batch` from `first` on.
-  void EndTurn(const WriteBatch& batch, size_t first, bool committed);
+  void EndTurn(absl::Span<const WriteBatch::Entry> rows, bool committed);
 
   Storage& storage_;
   const Family family_;
