@@ -1,7 +1,9 @@
 add_library(dovetail_server STATIC
+  cgroup.cc
   cluster_file.cc
   config.cc
   config_check.cc
+  cores.cc
   identity_watch.cc
   memory.cc
   node_file.cc

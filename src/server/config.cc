@@ -192,7 +192,9 @@ std::vector<Setting> SettingsOfUse() {
   using C = Config;
   using S = const std::string;
   return {
-      {{"shards", "number of threads that work on data (default 2)"},
+      {{"shards",
+        "number of threads that work on data\n"
+        "(default: half of the cores, from 2 to 8)"},
        [](C& c, S& t) { return SetNumber(c.shards, t, 1, kShardsMax); }},
       {{"r",
         "replicas that must answer a read that sets no R (default quorum)"},

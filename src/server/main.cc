@@ -40,6 +40,7 @@
 #include "src/redis/commands/command_table.h"
 #include "src/redis/passwords.h"
 #include "src/server/config.h"
+#include "src/server/cores.h"
 #include "src/server/identity_watch.h"
 #include "src/server/memory.h"
 #include "src/server/node_file.h"
@@ -540,6 +541,7 @@ int Main(int argc, char** argv) {
         Announce(ServiceState::kStarting, std::string(text));
       });
   if (!state.ok()) return Fail(kExitConfig, state.status().message());
+  if (config->shards == 0) config->shards = ShardsDefault(CoresOfMachine());
   if (config->shards > config->partitions) config->shards = config->partitions;
   const absl::Status claimed = ClaimDataDirectory(
       config->data_dir, {config->cluster, config->node, config->partitions});

@@ -7,10 +7,9 @@
 #include <string>
 
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
 #include "src/files/files.h"
+#include "src/server/cgroup.h"
 #include "src/server/config.h"
 
 // Of jemalloc, which builds for sanitizers go without.
@@ -35,21 +34,11 @@ uint64_t Resident() {
 // The limit of the cgroup that this process is in, or of one around it.
 // 0: none.
 uint64_t CgroupLimit() {
-  const auto own = files::ReadFile("/proc/self/cgroup");
-  if (!own.ok()) return 0;
   uint64_t least = 0;
-  for (absl::string_view line : absl::StrSplit(*own, '\n')) {
-    if (!absl::ConsumePrefix(&line, "0::")) continue;  // of version 2
-    std::string path(line);
-    while (true) {
-      const auto text =
-          files::ReadFile(absl::StrCat("/sys/fs/cgroup", path, "/memory.max"));
-      uint64_t bytes = 0;  // "max" is no number
-      if (text.ok() && absl::SimpleAtoi(*text, &bytes)) {
-        least = least == 0 ? bytes : std::min(least, bytes);
-      }
-      if (path.empty()) break;
-      path.resize(path.rfind('/'));
+  for (const std::string& text : ReadOfCgroups("memory.max")) {
+    uint64_t bytes = 0;  // "max" is no number
+    if (absl::SimpleAtoi(text, &bytes)) {
+      least = least == 0 ? bytes : std::min(least, bytes);
     }
   }
   return least;
