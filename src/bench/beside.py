@@ -30,7 +30,9 @@ from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, os.pardir, os.pardir, "tests", "demo"))
+sys.path.insert(0, os.path.join(HERE, os.pardir, os.pardir, "tests", "redis"))
 from cluster import Cluster, ClusterError, free_port  # noqa: E402
+from wire import RedisCluster  # noqa: E402
 
 START_SECONDS_MAX = 60
 PROGRAMS = {"redis": "redis-server", "etcd": "etcd"}
@@ -68,6 +70,17 @@ def start_dovetail(stack: contextlib.ExitStack, name: str,
         Cluster(binaries, directory, secured=False)).nodes
     return Store(name, bench_of(binaries, [node.address for node in nodes],
                                 [node.process.pid for node in nodes]))
+
+
+def start_doors(stack: contextlib.ExitStack, name: str, binaries: str) -> Store:
+    """Clients talk to one of the three, as they do to the primary of Redis."""
+    directory = stack.enter_context(tempfile.TemporaryDirectory())
+    cluster = stack.enter_context(RedisCluster(binaries, directory, shards=1))
+    cluster.enable()
+    return Store(name, [
+        *bench_of(binaries, [f"127.0.0.1:{cluster.port(cluster.nodes[0])}"],
+                  [node.process.pid for node in cluster.nodes]),
+        "--store", "door"])
 
 
 def redis_commands() -> tuple[list[str], list[list[str]]]:
@@ -154,6 +167,8 @@ def main() -> int:
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--bin", required=True)
     parser.add_argument("--beside", required=True, metavar="redis|etcd|DIR")
+    parser.add_argument("--door", action="store_true",
+                        help="ask Dovetail as clients of Redis do")
     parser.add_argument("--workload", default="a")
     parser.add_argument("--records", type=int, default=10_000)
     parser.add_argument("--turns", type=int, default=5)
@@ -166,12 +181,13 @@ def main() -> int:
         parser.error(f"{words.beside} is neither redis nor etcd, nor a "
                      "directory with dovetaild")
     common = ["--workload", words.workload, "--records", str(words.records)]
+    start = start_doors if words.door else start_dovetail
     try:
         with contextlib.ExitStack() as stack:
-            stores = [start_dovetail(stack, "dovetail", words.bin),
+            stores = [start(stack, "dovetail", words.bin),
                       start_other(stack, words.beside, words.bin)
                       if words.beside in PROGRAMS
-                      else start_dovetail(stack, "other", words.beside)]
+                      else start(stack, "other", words.beside)]
             for store in stores:
                 store.run([*common, "--skip-run"])
             for load, shape in LOADS.items():

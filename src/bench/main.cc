@@ -27,6 +27,7 @@ constexpr char kFooter[] = R"(
 First loads the records, then runs the workload on them, and reports each phase.
 Workloads:
   a b c d e f   the YCSB core workloads, on registers; e lists keys
+  update        write registers
   set-add       add elements to sets
   counter-add   add to counters
   map-update    write fields of maps
@@ -231,8 +232,9 @@ void AddOptions(CLI::App& app, Words& words, RunOptions& options) {
       ->capture_default_str();
   app.add_option(
          "--store", words.store,
-         "what the nodes are: dovetail; or, to compare, redis (a primary;\n"
-         "each write waits for one replica) or etcd")
+         "what the nodes are: dovetail; door (its ports for Redis); or,\n"
+         "to compare, redis (a primary; each write waits for one replica)\n"
+         "or etcd")
       ->capture_default_str();
   AddLoadOptions(app, words, options);
   app.add_flag("--route", options.route,

@@ -42,7 +42,7 @@ std::string Bulk(absl::string_view bytes) {
 // A read, if there is no value.
 std::string RequestTo(OtherStore store, const std::string& key,
                       std::optional<absl::string_view> value) {
-  if (store == OtherStore::kRedis) {
+  if (store != OtherStore::kEtcd) {
     return value ? absl::StrCat("*3\r\n", Bulk("SET"), Bulk(key), Bulk(*value))
                  : absl::StrCat("*2\r\n", Bulk("GET"), Bulk(key));
   }
@@ -187,7 +187,7 @@ class OtherPhase {
   }
 
   void OnBytes(Line& line) {
-    const std::optional<bool> well = store_ == OtherStore::kRedis
+    const std::optional<bool> well = store_ != OtherStore::kEtcd
                                          ? VerdictOfRedis(line.answer)
                                          : VerdictOfEtcd(line.answer);
     if (!well) return Listen(line);
@@ -227,9 +227,9 @@ class OtherPhase {
 absl::StatusOr<OtherStore> OtherStoreFor(absl::string_view name,
                                          const Workload& workload,
                                          const RunOptions& options) {
-  if (name != "redis" && name != "etcd") {
+  if (name != "door" && name != "redis" && name != "etcd") {
     return absl::InvalidArgumentError(
-        absl::StrCat("--store is dovetail, redis or etcd, not ", name));
+        absl::StrCat("--store is dovetail, door, redis or etcd, not ", name));
   }
   for (const Share& share : workload.shares) {
     if (share.kind > Kind::kInsert) {
@@ -241,6 +241,7 @@ absl::StatusOr<OtherStore> OtherStoreFor(absl::string_view name,
     return absl::InvalidArgumentError(
         absl::StrCat("--store ", name, " takes no --rate"));
   }
+  if (name == "door") return OtherStore::kDoor;
   return name == "redis" ? OtherStore::kRedis : OtherStore::kEtcd;
 }
 

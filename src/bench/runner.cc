@@ -236,7 +236,7 @@ class Runner::Connection {
       case Kind::kSetAdd:
         mutation.object.type = Type::kSet;
         mutation.verb = crdt::Verb::kAdd;
-        mutation.elements = {std::string(value)};
+        mutation.elements = {chooser_.Element(options_.value_bytes)};
         break;
       case Kind::kCounterAdd:
         mutation.object.type = Type::kCounter;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstring>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -39,6 +40,7 @@ std::vector<Workload> AllWorkloads() {
       {"d", {{Kind::kRead, 95}, {Kind::kInsert, 5}}, Spread::kLatest},
       {"e", {{Kind::kScan, 95}, {Kind::kInsert, 5}}},
       {"f", {{Kind::kRead, 50}, {Kind::kReadModifyWrite, 50}}},
+      {"update", {{Kind::kUpdate, 100}}},
       {"set-add", {{Kind::kSetAdd, 100}}, Spread::kZipfian, Kind::kSetAdd},
       {"counter-add",
        {{Kind::kCounterAdd, 100}},
@@ -152,6 +154,13 @@ absl::string_view Chooser::Value(size_t size) {
   }
   return absl::string_view(bytes_).substr(random_() % (bytes_.size() - size),
                                           size);
+}
+
+std::string Chooser::Element(size_t size) {
+  std::string element(Value(size));
+  const uint64_t own = random_();
+  std::memcpy(element.data(), &own, std::min(size, sizeof own));
+  return element;
 }
 
 std::string RecordKey(uint64_t record) {

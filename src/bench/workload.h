@@ -7,7 +7,7 @@
 //   d  95% read,  5% insert            the latest records most
 //   e  95% scan,  5% insert            zipfian start, 1..100 keys
 //   f  50% read, 50% read-modify-write zipfian
-//   set-add, counter-add, map-update: 100% of that, zipfian
+//   update, set-add, counter-add, map-update: 100% of that, zipfian
 //
 // Source: Cooper et al., "Benchmarking Cloud Serving Systems with YCSB" (2010),
 // sections 4 and 5; the zipfian generator is that of Gray et al., "Quickly
@@ -91,6 +91,8 @@ class Chooser {
   Step Next();
   // `size` bytes that do not compress; valid until the next call.
   absl::string_view Value(size_t size);
+  // Values repeat after some thousands. These do not, so that sets grow.
+  std::string Element(size_t size);
   std::mt19937_64& random() { return random_; }
 
  private:

@@ -9,6 +9,7 @@
 #include <cmath>
 #include <map>
 #include <random>
+#include <set>
 #include <thread>
 #include <vector>
 
@@ -94,9 +95,20 @@ TEST_CASE("Workload: steps come in the shares of the workload") {
   CHECK_FALSE(WorkloadByName("z").ok());
 }
 
+TEST_CASE("Workloads: each element for a set is a new one") {
+  const Workload workload = WorkloadByName("set-add").value();
+  const Zipfian zipfian(1);
+  std::atomic<uint64_t> records = 1;
+  Chooser chooser(workload, zipfian, records, 1);
+  std::set<std::string> elements;
+  for (int i = 0; i < 20'000; ++i) elements.insert(chooser.Element(16));
+  CHECK(elements.size() == 20'000);
+  CHECK(chooser.Element(3).size() == 3);
+}
+
 TEST_CASE("Runner: what it says it did, the node did") {
-  for (const char* name :
-       {"a", "b", "c", "d", "e", "f", "set-add", "counter-add", "map-update"}) {
+  for (const char* name : {"a", "b", "c", "d", "e", "f", "update", "set-add",
+                           "counter-add", "map-update"}) {
     FakeNode node;
     RunOptions options;
     options.nodes = {node.address()};

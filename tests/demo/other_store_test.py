@@ -118,15 +118,24 @@ class OtherStores(unittest.TestCase):
                 done = self.run_at(deaf.getsockname()[1], store, *more)
                 self.assertEqual(done.returncode, status, done.stderr)
 
-    def test_a_build_is_compared_with_another(self) -> None:
-        binaries = os.path.dirname(BENCH)
+    def script(self, name: str, *words: str) -> str:
         done = subprocess.run(
-            [sys.executable, "-B", os.path.join(ROOT, "src/bench/beside.py"),
-             "--bin", binaries, "--beside", binaries, "--records", "100",
-             "--turns", "1", "--seconds", "0.5"],
+            [sys.executable, "-B", os.path.join(ROOT, "src/bench", name),
+             "--bin", os.path.dirname(BENCH), "--turns", "1", *words],
             capture_output=True, text=True, check=False, timeout=120)
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertEqual(done.stdout.count("operations a second"), 3)
+        return done.stdout
+
+    def test_a_build_is_compared_with_another(self) -> None:
+        for how in ([], ["--door"]):
+            said = self.script("beside.py", "--beside", os.path.dirname(BENCH),
+                               "--records", "100", "--seconds", "0.5", *how)
+            self.assertEqual(said.count("operations a second"), 3)
+
+    def test_tables_of_costs_have_their_rows(self) -> None:
+        said = self.script("costs.py", "--scale", "0.001", "sets", "rows")
+        self.assertRegex(said, r"to one of 1,000 +[1-9]")
+        self.assertRegex(said, r"c, 5,000 rows +[1-9]")
 
 
 if __name__ == "__main__":
