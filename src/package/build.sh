@@ -1,15 +1,16 @@
 #!/bin/bash
-# Makes Debian packages of what is built: src/package/build.sh BUILD OUTPUT
+# Makes Debian packages of what is built: src/package/build.sh BUILD OUTPUT [NODE]
 #
 # BUILD is the folder of a build that has dovetail, dovetaild and the client
 # library; the packages go to OUTPUT, whose content is deleted first. What
 # Debian's tools want to find as debian/ is made there, too. The maintainer is
-# $DEBFULLNAME <$DEBEMAIL>.
+# $DEBFULLNAME <$DEBEMAIL>. NODE is a dovetaild to pack in place of the build's.
 set -euo pipefail
-(($# == 2)) || { sed -n 's/^# //; 2p' "$0" >&2; exit 2; }
+(($# == 2 || $# == 3)) || { sed -n 's/^# //; 2p' "$0" >&2; exit 2; }
 package=$(dirname "$(readlink -f "$0")")
 build=$(readlink -f "$1")
 output=$(readlink -m "$2")
+export TUNED_NODE=${3:+$(readlink -m "$3")}
 
 version=$(sed -n 's/^CMAKE_PROJECT_VERSION:.*=//p' "$build/CMakeCache.txt")
 maintainer="${DEBFULLNAME:-Dovetail} <${DEBEMAIL:-nobody@dovetail.invalid}>"

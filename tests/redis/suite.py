@@ -17,6 +17,8 @@ from typing import Iterator
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
+sys.path.insert(0, os.path.join(HERE, os.pardir, os.pardir, "src", "package"))
+from debian_source import fetch_source  # noqa: E402
 from wire import RedisCluster, harness  # noqa: E402
 
 PASSES = os.path.join(HERE, "suite_passes.txt")
@@ -31,24 +33,11 @@ FILE_SECONDS_MAX = 600
 
 
 def fetch() -> str:
-    """The folder of the sources. Apt's own lists are left alone."""
+    """The folder of the sources."""
     found = glob.glob(os.path.join(SOURCES, "redis-7*", "tests"))
     if found:
         return os.path.dirname(found[0])
-    os.makedirs(os.path.join(SOURCES, "lists", "partial"), exist_ok=True)
-    targets = subprocess.run(
-        ["apt-get", "indextargets", "--format", "$(REPO_URI) $(RELEASE)",
-         "Origin: Debian"], capture_output=True, text=True, check=True).stdout
-    with open(os.path.join(SOURCES, "sources.list"), "w",
-              encoding="utf-8") as file:
-        for target in sorted(set(targets.splitlines())):
-            file.write(f"deb-src {target} main\n")
-    apt = ["apt-get", "-qq", "-o", f"Dir::Etc::SourceList={file.name}",
-           "-o", "Dir::Etc::SourceParts=-", "-o", f"Dir::Cache={SOURCES}",
-           "-o", f"Dir::State::Lists={SOURCES}/lists"]
-    for step in (["update"], ["source", "redis"]):
-        subprocess.run(apt + step, cwd=SOURCES, check=True,
-                       stdout=subprocess.DEVNULL)
+    fetch_source("redis", SOURCES)
     return os.path.dirname(
         glob.glob(os.path.join(SOURCES, "redis-7*", "tests"))[0])
 

@@ -1,0 +1,42 @@
+#!/bin/bash
+# Builds build/tuned/bin/dovetaild: with RocksDB built for speed, and compiled
+# by a profile of three nodes under load. Run by `./dev build release --tuned`,
+# in the repository, when build/release is up to date.
+set -euo pipefail
+release=build/release/bin
+tuned=build/tuned/bin
+# Apart from the result, so that a node that counts is never taken for it.
+work=build/tuned/work
+rocksdb=$(python3 -B src/package/tuned_rocksdb.py)
+
+# compile generate|use
+compile() {
+  cmake --preset release -B $work -DDOVETAIL_PROFILE="$1" \
+    -DDOVETAIL_ROCKSDB_LIBRARY="$rocksdb" >/dev/null
+  cmake --build $work -j "$(nproc)" --target dovetaild
+}
+
+is_current() {
+  local input
+  for input in $release/dovetaild "$rocksdb" src/package/tuned*; do
+    [[ $tuned/dovetaild -nt $input ]] || return 1
+  done
+}
+
+mkdir -p $tuned
+cp -f $release/dovetail $release/dovetail-bench $tuned
+is_current && exit
+
+echo "tuned, 1 of 3: a node that counts"
+compile generate
+echo "tuned, 2 of 3: three of them under load, on loopback"
+find $work -name '*.gcda' -delete
+cp $release/dovetail $release/dovetail-bench $work/bin
+python3 -B src/package/tuned_load.py $work/bin
+if [[ -z $(find $work -name '*.gcda') ]]; then
+  echo "tuned_node.sh: the nodes have left no profile; it needs GCC" >&2
+  exit 1
+fi
+echo "tuned, 3 of 3: a node by these counts"
+compile use
+mv $work/bin/dovetaild $tuned
