@@ -255,6 +255,14 @@ void CommandRunner::MarkWritten(uint64_t id, Job& job) {
   alarms_.Set(id, job.patience, absl::InfiniteDuration());
 }
 
+void CommandRunner::EndMark(uint64_t id, const Job& job) {
+  unconfirmed_.erase({job.partition, id});
+  const auto other = unconfirmed_.lower_bound({job.partition, 0});
+  if (other == unconfirmed_.end() || other->first != job.partition) {
+    homes_.OnMarksEnded(job.partition);
+  }
+}
+
 void CommandRunner::LetGo(Job& job) {
   if (!std::exchange(job.holds, false)) return;
   for (const Key& key : KeysOf(job, job.current)) held_.erase(key);
@@ -343,7 +351,7 @@ std::vector<CommandRunner::Done> CommandRunner::Finish(Output& output) {
     Job& job = jobs_.at(id);
     if (!Conclude(job)) continue;
     alarms_.Clear(id, job.patience);
-    unconfirmed_.erase({job.partition, id});
+    if (job.mark) EndMark(id, job);
     done.push_back({id, std::move(job.answers), job.own_writes});
     jobs_.erase(id);
   }

@@ -120,6 +120,7 @@ class CommandRunner final : public ShardPart {
   void WakeParked();
   void StartStep(uint64_t id, Job& job);
   void MarkWritten(uint64_t id, Job& job);
+  void EndMark(uint64_t id, const Job& job);
   void LetGo(Job& job);
   void OnWritten(RequestId write, absl::Status status);
   // Whether it can be answered; then what is not confirmed has become an error.

@@ -58,7 +58,7 @@ bool Homes::Serves(PartitionId partition, bool strict) const {
   if (found == homes_.end()) return false;
   const Home& home = found->second;
   return core_.steady < home.lease_until && (home.sure || !strict) &&
-         core_.Readable(partition).ok();
+         !home.outbid && core_.Readable(partition).ok();
 }
 
 std::optional<NodeId> Homes::Candidate(PartitionId partition, const Home& home,
@@ -108,8 +108,10 @@ absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
         "most owners of partition ", Index(partition),
         " cannot be reached, and the bucket's quorums are strict"));
   }
+  const bool has_lease = !home.claim && core_.steady < home.lease_until;
+  if (has_lease && home.outbid && home.marked > 0) return std::nullopt;
   // A home that is not sure tries again when its lease is over.
-  if (!home.claim && core_.steady < home.lease_until) {
+  if (has_lease && !home.outbid) {
     alarms_.Set(partition, home.patience, home.lease_until);
     return std::nullopt;
   }
@@ -230,6 +232,7 @@ void Homes::GoOnClaiming(PartitionId partition, Home& home) {
 
 void Homes::StepDown(PartitionId partition, Home& home) {
   home.term = {};
+  home.outbid = false;
   home.claim.reset();
   home.lease_until = -absl::InfiniteDuration();
   home.at_claim = {};
@@ -266,6 +269,12 @@ Homes::Confirmed Homes::Judge(PartitionId partition, const Mark& mark,
       core_.placement.Owners(partition),
       [&](NodeId node) { return has_confirmed(node) || !Reaches(node); });
   return all_in_reach ? Confirmed::kYes : Confirmed::kNotYet;
+}
+
+void Homes::OnMarksEnded(PartitionId partition) {
+  Home& home = homes_.at(partition);
+  home.marked = 0;
+  if (home.outbid) changed_.insert(partition);
 }
 
 uint32_t Homes::CountCopies(PartitionId partition,
@@ -323,7 +332,7 @@ void Homes::OnConfirmed(PartitionId partition, Home& home, Peer& peer,
   peer.round = call.round;
   peer.round_sent = call.sent;
   changed_.insert(partition);
-  if (!home.sure || core_.steady >= home.lease_until) return;
+  if (!home.sure || home.outbid || core_.steady >= home.lease_until) return;
   const bool by_most = IsMajority(partition, [&](NodeId node) {
     const auto other = home.peers.find(node);
     return node == core_.identity.self ||
@@ -347,6 +356,7 @@ void Homes::OnRefused(NodeId from, PartitionId partition, Home& home,
     // Also an equal number is outbid by the next one alone.
     home.greatest =
         std::max({home.greatest, answer.granted.number, home.term.number + 1});
+    if (answer.kind == Kind::kOutbid && !home.claim) home.outbid = true;
   }
   if (answer.kind == Kind::kPromised && answer.granted.number > 0 &&
       answer.granted.node != core_.identity.self && home.claim) {

@@ -15,6 +15,9 @@
 //   lease     Each confirmation lets it serve for a little less than home_lease
 //             from the call on, reads too. After that it claims again, which
 //             costs no fsync if nobody else has.
+//   outbid    An owner may have granted a greater term that came to nothing, as
+//             its own in a cut. It confirms no lesser one, so the home lets the
+//             writes under way end, and claims a greater one still.
 //
 // A home is *sure* if its majority had lost nothing (Grants::Doubts). With
 // sloppy quorums one that is not serves all the same, with all owners in reach,
@@ -75,6 +78,8 @@ class Homes final : public ShardPart {
   Mark MarkTurn(PartitionId partition);
   enum class Confirmed : uint8_t { kYes, kNotYet, kNever };
   Confirmed Judge(PartitionId partition, const Mark& mark, bool strict) const;
+  // No mark of the partition will be judged any more.
+  void OnMarksEnded(PartitionId partition);
   // How many other owners have confirmed that they have these. The others are
   // asked again.
   uint32_t CountCopies(PartitionId partition,
@@ -124,6 +129,7 @@ class Homes final : public ShardPart {
     Term term;                   // of this process; number 0: it has none
     std::optional<Claim> claim;
     bool sure = false;
+    bool outbid = false;  // by an owner that is free to grant the next term
     absl::Duration lease_until = -absl::InfiniteDuration();
     crdt::EventSet at_claim;  // E
     uint64_t round = 0;       // of the last call

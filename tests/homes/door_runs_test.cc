@@ -7,6 +7,7 @@
 //   writes  a connection is shown what it was answered for, or told that a home
 //           lacks it; and that only in such a cut
 //   hll     has all that was answered for, on whichever side of a cut
+//   WAIT    counts all owners while all is well, also if the home never rests
 #include <doctest/doctest.h>
 
 #include <map>
@@ -38,7 +39,10 @@ class Clients {
     Faults faults(world_, kind_, [this] { SendOne(); });
     for (int i = 0; i < 4; ++i) SendNext();
     world_.RunFor(kRecovery);
+    WaitForAllCopies();
     faults.Play();
+    world_.RunFor(kRecovery);
+    WaitForAllCopies();
     sends_ = false;
     world_.RunFor(absl::Seconds(60));
     LookAtEnd();
@@ -151,6 +155,12 @@ class Clients {
       const std::string moved = item ? said.substr(said.find(' ') + 1) : name;
       ledger.moved_again += ledger.moved.insert(moved).second ? 0 : 1;
     });
+  }
+
+  void WaitForAllCopies() {
+    const auto client = std::make_shared<Connection>(world_, 0);
+    client->Do("mset {a}copied 1 {b}copied 1");
+    REQUIRE(client->Do("wait 2 10000") == ":2");
   }
 
   std::multiset<std::string> Read(Connection& reader, const std::string& what,

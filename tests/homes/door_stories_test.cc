@@ -1,6 +1,7 @@
 // What takes a connection several steps, with a fault at each of them.
 #include <doctest/doctest.h>
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -177,6 +178,36 @@ TEST_CASE("Doors: WAIT counts the owners that have the writes") {
   CHECK(client->Do("wait 2 0") == ":2");
   CHECK(doors.now() - began >= absl::Seconds(5));
   CHECK(client->Do("wait 3 10") == ":2");
+}
+
+TEST_CASE("Doors: a busy home wins back an owner with a greater term") {
+  Doors doors;
+  size_t answered = 0;
+  const std::function<void()> write = [&] {
+    doors.Send(0, Story::Batch("incr {b}n"), [&](const auto& answers) {
+      REQUIRE_MESSAGE(answers->at(0).ok(), answers->at(0).status());
+      ++answered;
+      doors.After(doors.Between(0, 1), write);
+    });
+  };
+  for (int i = 0; i < 4; ++i) write();
+  doors.RunFor(absl::Milliseconds(100));
+  // Alone, node 2 grants itself a term.
+  for (const size_t peer : {size_t{0}, size_t{1}}) doors.Break(peer, 2);
+  doors.RunFor(absl::Seconds(4));
+  REQUIRE(doors.Do(2, "get {b}") == "$-1");
+  for (const size_t peer : {size_t{0}, size_t{1}}) doors.Mend(peer, 2);
+
+  const auto client = doors.Connect();
+  std::string copies;
+  REQUIRE(client->Do("set {b} together") == "+OK");
+  client->Say("wait 2 5000", [&](const std::string& said) { copies = said; });
+  while (copies.empty()) {
+    answered = 0;
+    doors.RunFor(absl::Milliseconds(50));
+    REQUIRE(answered > 0);
+  }
+  CHECK(copies == ":2");
 }
 
 TEST_CASE("Doors: a connection is told once that a home lacks its write") {
