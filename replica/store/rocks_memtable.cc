@@ -16,8 +16,10 @@
 #include <string_view>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include "absl/container/btree_set.h"
+#include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
 
 namespace dovetail::replica {
@@ -46,33 +48,48 @@ uint64_t TakeTag(std::string_view& internal_key) {
   return tag;
 }
 
-// The front of a key, filled up with zeros. Heads that differ are in the order
-// of their keys. A key of the log fits whole.
-using KeyHead = std::array<uint64_t, 3>;
+std::string_view WithoutTag(std::string_view internal_key) {
+  return internal_key.substr(0, internal_key.size() - kTagBytes);
+}
 
-KeyHead HeadOf(std::string_view internal_key) {
-  KeyHead head = {};
-  const size_t size = internal_key.size() - kTagBytes;
-  if (size >= sizeof head) {
-    std::memcpy(head.data(), internal_key.data(), sizeof head);  // no call
+// The rows of a large object all begin alike. So a head says where a key parts
+// from the *base* of its tree, and to which side, and has the next 22 bytes,
+// filled up with zeros. Heads that differ are in the order of their keys,
+// whatever the base is. A key of the log fits whole.
+using KeyHead = std::array<uint64_t, 3>;
+constexpr size_t kBaseBytesMax = 0x7FFF;
+
+KeyHead HeadOf(std::string_view internal_key, std::string_view base) {
+  std::string_view key = WithoutTag(internal_key);
+  const auto [in_key, in_base] = std::ranges::mismatch(key, base);
+  const bool before =
+      in_base != base.end() &&
+      (in_key == key.end() ||
+       static_cast<uint8_t>(*in_key) < static_cast<uint8_t>(*in_base));
+  const auto shared = static_cast<uint64_t>(in_key - key.begin());
+  key.remove_prefix(shared);
+  KeyHead next = {};
+  if (key.size() >= sizeof next) {
+    std::memcpy(next.data(), key.data(), sizeof next);  // no call
   } else {
-    std::memcpy(head.data(), internal_key.data(), size);
+    std::memcpy(next.data(), key.data(), key.size());
   }
-  return {__builtin_bswap64(head[0]), __builtin_bswap64(head[1]),
-          __builtin_bswap64(head[2])};
+  for (uint64_t& word : next) word = __builtin_bswap64(word);
+  return {(before ? shared : ~shared) << 48 | next[0] >> 16,
+          next[0] << 48 | next[1] >> 16, next[1] << 48 | next[2] >> 16};
 }
 
 struct TreeEntry {
-  explicit TreeEntry(const char* its)
-      : head(HeadOf(InternalKeyIn(its))), entry(its) {}
+  TreeEntry(const char* its, std::string_view base)
+      : head(HeadOf(InternalKeyIn(its), base)), entry(its) {}
   std::string_view key() const { return InternalKeyIn(entry); }
-  KeyHead head;
+  mutable KeyHead head;  // another base changes no order
   const char* entry;
 };
 
 struct SoughtKey {
-  explicit SoughtKey(const rocksdb::Slice& its)
-      : bytes(its.data(), its.size()), head(HeadOf(bytes)) {}
+  SoughtKey(std::string_view its, std::string_view base)
+      : bytes(its), head(HeadOf(its, base)) {}
   std::string_view key() const { return bytes; }
   std::string_view bytes;
   KeyHead head;
@@ -101,8 +118,17 @@ class ArenaMemory final : public std::pmr::memory_resource {
  public:
   explicit ArenaMemory(MemTableRep& table) : table_(table) {}
 
+  // What the arena gave once the memtable is full, RocksDB would count as
+  // active for ever (memtable/alloc_tracker.cc).
+  void LeaveArena() {
+    const std::lock_guard lock(mutex_);
+    left_ = true;
+  }
+
  private:
   void* do_allocate(size_t bytes, size_t alignment) override {
+    const std::lock_guard lock(mutex_);
+    if (left_) return heap_.allocate(bytes, alignment);
     size_t room = bytes + alignment - 1;
     char* begin = nullptr;
     void* at = table_.Allocate(room, &begin);
@@ -115,19 +141,71 @@ class ArenaMemory final : public std::pmr::memory_resource {
   }
 
   MemTableRep& table_;
+  std::mutex mutex_;
+  bool left_ = false;
+  std::pmr::monotonic_buffer_resource heap_;
 };
 
-struct LockedTree {
+// A line of the processor's cache is not shared with the next tree.
+class alignas(64) LockedTree {
+ public:
   using Entries = absl::btree_set<TreeEntry, TreeOrder,
                                   std::pmr::polymorphic_allocator<TreeEntry>>;
-  explicit LockedTree(ArenaMemory& memory) : entries(&memory) {}
+  struct Reading {
+    std::unique_lock<std::mutex> lock;
+    const Entries& entries;
+    std::string_view base;
+  };
 
-  // A line of the processor's cache is not shared with the next tree.
-  alignas(64) mutable std::mutex mutex;
-  Entries entries;  // it only grows
-  Entries::const_iterator newest = entries.end();
+  explicit LockedTree(ArenaMemory& memory) : entries_(&memory) {}
+
+  void Add(const char* entry) {
+    const std::lock_guard lock(mutex_);
+    arrived_.push_back(entry);
+    if (arrived_.size() == kArrivedMax) SortIn();
+    if (!used_) used_ = true;
+  }
+  Reading Read() {
+    std::unique_lock lock(mutex_);
+    if (!arrived_.empty()) SortIn();
+    return {std::move(lock), entries_, base_};
+  }
   // So that a cursor passes an empty tree without its lock.
-  std::atomic<bool> used = false;
+  bool used() const { return used_; }
+
+ private:
+  // A tenth of a millisecond, and about one.
+  static constexpr size_t kArrivedMax = 256;
+  static constexpr size_t kNewBaseEntriesMax = 16'384;
+
+  // No two are equal: each has a sequence number.
+  void SortIn() {
+    for (const char* entry : arrived_) __builtin_prefetch(entry);
+    absl::InlinedVector<TreeEntry, kArrivedMax> sorted;
+    for (const char* entry : arrived_) sorted.emplace_back(entry, base_);
+    arrived_.clear();
+    std::sort(sorted.begin(), sorted.end(), TreeOrder());
+    auto last = entries_.end();
+    for (const TreeEntry& it : sorted) last = entries_.insert(last, it);
+    if (entries_.size() >= new_base_at_ && new_base_at_ <= kNewBaseEntriesMax) {
+      ChooseBase();
+      new_base_at_ *= 8;
+    }
+  }
+  // If most keys begin alike, the one in the middle is among them.
+  void ChooseBase() {
+    const auto middle = std::next(entries_.begin(), std::ssize(entries_) / 2);
+    if (middle->head != std::next(middle, kArrivedMax / 4)->head) return;
+    base_ = WithoutTag(middle->key()).substr(0, kBaseBytesMax);
+    for (const TreeEntry& it : entries_) it.head = HeadOf(it.key(), base_);
+  }
+
+  std::mutex mutex_;
+  std::vector<const char*> arrived_;
+  std::atomic<bool> used_ = false;
+  Entries entries_;  // it only grows
+  std::string_view base_;
+  size_t new_base_at_ = kArrivedMax;
 };
 
 // In the order of their keys.
@@ -135,8 +213,11 @@ struct LockedTrees : std::deque<LockedTree> {
   KeyFront key_front = KeyFront::kHash;
 };
 
-size_t TreeOf(const KeyHead& head, const LockedTrees& trees) {
-  const size_t number = head[0] >> 48;
+size_t TreeOf(std::string_view internal_key, const LockedTrees& trees) {
+  const auto byte = [key = WithoutTag(internal_key)](size_t at) -> size_t {
+    return at < key.size() ? static_cast<uint8_t>(key[at]) : 0;
+  };
+  const size_t number = byte(0) << 8 | byte(1);
   // A tree for each of the first 128 partitions, and for 32 of the others.
   const size_t tree =
       trees.key_front == KeyFront::kHash
@@ -149,61 +230,65 @@ class TreeCursor : public MemTableRep::Iterator {
  public:
   // For a get, no key in another tree is of interest.
   enum class Reach { kAllTrees, kOneTree };
-  explicit TreeCursor(const LockedTrees& trees, Reach reach = Reach::kAllTrees)
+  explicit TreeCursor(LockedTrees& trees, Reach reach = Reach::kAllTrees)
       : trees_(trees), reach_(reach) {}
 
   bool Valid() const override { return entry_ != nullptr; }
   const char* key() const override { return entry_; }
   void Next() override {
-    MoveTo(tree_, [this](const Entries& it) { return std::next(Here(it)); });
+    MoveTo(tree_, [this](const Tree& it) { return std::next(Here(it)); });
   }
   void Prev() override {
-    MoveBefore(tree_, [this](const Entries& it) { return Here(it); });
+    MoveBefore(tree_, [this](const Tree& it) { return Here(it); });
   }
   void Seek(const rocksdb::Slice& key, const char* /*entry*/) override {
-    const SoughtKey sought(key);
-    MoveTo(TreeOf(sought.head, trees_),
-           [&](const Entries& it) { return it.lower_bound(sought); });
+    MoveTo(TreeOf(key.ToStringView(), trees_), [&](const Tree& it) {
+      return it.entries.lower_bound(SoughtKey(key.ToStringView(), it.base));
+    });
   }
   void SeekForPrev(const rocksdb::Slice& key, const char* /*entry*/) override {
-    const SoughtKey sought(key);
-    MoveBefore(TreeOf(sought.head, trees_),
-               [&](const Entries& it) { return it.upper_bound(sought); });
+    MoveBefore(TreeOf(key.ToStringView(), trees_), [&](const Tree& it) {
+      return it.entries.upper_bound(SoughtKey(key.ToStringView(), it.base));
+    });
   }
   void SeekToFirst() override {
-    MoveTo(0, [](const Entries& it) { return it.begin(); });
+    MoveTo(0, [](const Tree& it) { return it.entries.begin(); });
   }
   void SeekToLast() override {
-    MoveBefore(trees_.size() - 1, [](const Entries& it) { return it.end(); });
+    MoveBefore(trees_.size() - 1,
+               [](const Tree& it) { return it.entries.end(); });
   }
 
  private:
+  using Tree = LockedTree::Reading;
   using Entries = LockedTree::Entries;
   using Place = Entries::const_iterator;
-  using Find = absl::FunctionRef<Place(const Entries&)>;
+  using Find = absl::FunctionRef<Place(const Tree&)>;
 
   // An insertion voids all places. Entries stay where they are.
-  Place Here(const Entries& entries) const {
-    return entries.size() == size_ ? place_ : entries.find(TreeEntry(entry_));
+  Place Here(const Tree& tree) const {
+    return tree.entries.size() == size_
+               ? place_
+               : tree.entries.find(TreeEntry(entry_, tree.base));
   }
   // The first entry from that place of the tree `first` on.
   void MoveTo(size_t first, Find find) {
     const size_t end = reach_ == Reach::kOneTree ? first + 1 : trees_.size();
     for (tree_ = first; tree_ < end; ++tree_) {
-      const auto& [mutex, entries, newest, used] = trees_[tree_];
-      if (!used) continue;
-      const std::lock_guard lock(mutex);
-      const Place place = tree_ == first ? find(entries) : entries.begin();
+      if (!trees_[tree_].used()) continue;
+      const Tree tree = trees_[tree_].Read();
+      const Entries& entries = tree.entries;
+      const Place place = tree_ == first ? find(tree) : entries.begin();
       if (place != entries.end()) return StayAt(entries, place);
     }
     entry_ = nullptr;
   }
   void MoveBefore(size_t last, Find find) {
     for (tree_ = last + 1; tree_-- > 0;) {
-      const auto& [mutex, entries, newest, used] = trees_[tree_];
-      if (!used) continue;
-      const std::lock_guard lock(mutex);
-      const Place place = tree_ == last ? find(entries) : entries.end();
+      if (!trees_[tree_].used()) continue;
+      const Tree tree = trees_[tree_].Read();
+      const Entries& entries = tree.entries;
+      const Place place = tree_ == last ? find(tree) : entries.end();
       if (place != entries.begin()) return StayAt(entries, std::prev(place));
     }
     entry_ = nullptr;
@@ -213,10 +298,12 @@ class TreeCursor : public MemTableRep::Iterator {
     size_ = entries.size();
     entry_ = place->entry;
     // Neighbours by key lie anywhere in the arena.
-    if (++place != entries.end()) __builtin_prefetch(place->entry);
+    for (int ahead = 0; ahead < 4 && ++place != entries.end(); ++ahead) {
+      __builtin_prefetch(place->entry);
+    }
   }
 
-  const LockedTrees& trees_;
+  LockedTrees& trees_;
   const Reach reach_;
   size_t tree_ = 0;
   Place place_;
@@ -233,12 +320,12 @@ struct OwnMemory {
 };
 class SelfFreeingCursor final : private OwnMemory, public TreeCursor {
  public:
-  static TreeCursor* Make(const LockedTrees& trees) {
+  static TreeCursor* Make(LockedTrees& trees) {
     return new SelfFreeingCursor(trees);
   }
 
  private:
-  explicit SelfFreeingCursor(const LockedTrees& trees)
+  explicit SelfFreeingCursor(LockedTrees& trees)
       : OwnMemory{this}, TreeCursor(trees) {}
 };
 
@@ -251,23 +338,17 @@ class TreeMemtable final : public MemTableRep {
   }
 
   void Insert(rocksdb::KeyHandle handle) override {
-    const TreeEntry entry(static_cast<const char*>(handle));
-    LockedTree& tree = trees_[TreeOf(entry.head, trees_)];
-    const std::lock_guard lock(tree.mutex);
-    // No two are equal: each has a sequence number. A log is written and
-    // truncated in order, and then there is no search.
-    tree.newest = tree.entries.insert(tree.newest, entry);
-    tree.used.store(true, std::memory_order_release);
+    const auto* const entry = static_cast<const char*>(handle);
+    trees_[TreeOf(InternalKeyIn(entry), trees_)].Add(entry);
   }
   void InsertConcurrently(rocksdb::KeyHandle handle) override {
     Insert(handle);
   }
-  bool Contains(const char* bytes) const override {
-    const TreeEntry entry(bytes);
-    const LockedTree& tree = trees_[TreeOf(entry.head, trees_)];
-    const std::lock_guard lock(tree.mutex);
-    return tree.entries.contains(entry);
+  bool Contains(const char* entry) const override {
+    const auto tree = trees_[TreeOf(InternalKeyIn(entry), trees_)].Read();
+    return tree.entries.contains(TreeEntry(entry, tree.base));
   }
+  void MarkReadOnly() override { memory_.LeaveArena(); }
   size_t ApproximateMemoryUsage() override { return 0; }  // beside the arena
 
   // Only the base class can read a LookupKey. It asks for a cursor and never
@@ -292,7 +373,7 @@ class TreeMemtable final : public MemTableRep {
   static inline thread_local TreeCursor* lent_ = nullptr;
 
   ArenaMemory memory_;
-  LockedTrees trees_;
+  mutable LockedTrees trees_;
 };
 
 class TreeMemtables final : public rocksdb::MemTableRepFactory {

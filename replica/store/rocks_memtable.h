@@ -2,11 +2,14 @@
 //
 // RocksDB's skip list follows a pointer and makes two virtual calls for each
 // comparison, and the packaged library repeats them in assertions. This tree
-// has the first 24 bytes of each key in its nodes, which mostly decide. Logs
+// has 22 bytes of each key in its nodes, which mostly decide. Logs
 // and tables on disk are the same with either.
 //
-// The price is a lock for each tree. It is held for one insertion or one
-// step of a reader, never while a caller looks at an entry.
+// Entries are sorted into their tree many at a time, or when it is read: a
+// single one would find none of its nodes in the processor's cache.
+//
+// The price is a lock for each tree. It is held for that or for one step of a
+// reader, never while a caller looks at an entry.
 #ifndef DOVETAIL_REPLICA_STORE_ROCKS_MEMTABLE_H_
 #define DOVETAIL_REPLICA_STORE_ROCKS_MEMTABLE_H_
 

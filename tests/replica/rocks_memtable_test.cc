@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "rocksdb/db.h"
 #include "rocksdb/env.h"
+#include "rocksdb/write_buffer_manager.h"
 
 namespace dovetail::replica {
 namespace {
@@ -41,6 +42,8 @@ struct TreeDatabase {
     options.create_if_missing = true;
     options.fail_if_options_file_error = true;
     options.write_buffer_size = 256 << 10;
+    options.arena_block_size = 4 << 10;
+    options.write_buffer_manager = memory;
     options.memtable_factory = NewTreeMemtables(trees, front);
     rocksdb::DB* opened = nullptr;
     REQUIRE(rocksdb::DB::Open(options, "/tree", &opened).ok());
@@ -52,6 +55,8 @@ struct TreeDatabase {
     REQUIRE((status.ok() || status.IsNotFound()));
     return value;
   }
+  const std::shared_ptr<rocksdb::WriteBufferManager> memory =
+      std::make_shared<rocksdb::WriteBufferManager>(1 << 30);
   size_t trees = 1;
   KeyFront front = KeyFront::kHash;
   std::unique_ptr<rocksdb::Env> env{
@@ -127,6 +132,39 @@ TEST_CASE(
       REQUIRE(cursor->value().ToString() == at->second);
     }
   }
+}
+
+TEST_CASE("Memtable: keys that mostly begin alike are in order") {
+  TreeDatabase tree;
+  KeysAndValues model;
+  std::mt19937 chance(2);
+  for (int round = 0; round < 12; ++round) {
+    const std::string stem = std::string(40, '\x80') + KeyNearBorder(chance);
+    for (int i = 0; i < 1500; ++i) {
+      const size_t shared = chance() % (4 * stem.size());
+      const std::string key = stem.substr(0, shared) + KeyNearBorder(chance);
+      REQUIRE(tree.db->Put({}, key, model[key] = absl::StrCat(i)).ok());
+    }
+    const RocksCursor cursor(tree.db->NewIterator({}));
+    cursor->SeekToFirst();
+    for (const auto& [key, value] : model) {
+      REQUIRE((cursor->Valid() && cursor->key() == key));
+      REQUIRE(tree.Get(key) == value);
+      cursor->Next();
+    }
+    REQUIRE_FALSE(cursor->Valid());
+  }
+}
+
+TEST_CASE("Memtable: what a flush sorts in is not counted for ever") {
+  TreeDatabase tree;
+  const size_t empty = tree.memory->mutable_memtable_memory_usage();
+  for (int i = 0; i < 250; ++i) {
+    REQUIRE(tree.db->Put({}, absl::StrCat(i), "v").ok());
+  }
+  REQUIRE(tree.db->Flush({}).ok());
+  CHECK(tree.memory->mutable_memtable_memory_usage() == empty);
+  CHECK(tree.Get("249") == "v");
 }
 
 TEST_CASE("Memtable: a scan beside several writers misses nothing") {
