@@ -228,6 +228,9 @@ struct Shard::State {
   // did not move is idle.
   std::map<PartitionId, uint64_t> sequence_at_round;
   std::set<PartitionId> idle;  // at the last round, and not yet truncated
+  // Logs that were full. One that stayed nearly so would need its next
+  // checkpoint, of up to 70 KB, after a few hundred deltas.
+  std::set<PartitionId> emptied_in_part;
   // Before that no checkpoint is written for being idle.
   std::map<PartitionId, absl::Duration> next_checkpoint;
   // Deltas of others that this turn applied: refused if the commit fails.

@@ -431,9 +431,17 @@ bool Shard::State::TruncateIdleOrFull(SomePartitions partitions, bool regular) {
         log_bytes > core.options.log_bytes_max ||
         DOVETAIL_BUGGIFY("truncate: neither idle nor full");
     DOVETAIL_MARK_IF("truncate: full and never idle", full && !is_idle);
-    if (budget == 0 || !(is_idle || full)) continue;
+    if (budget == 0 || !(is_idle || full || emptied_in_part.contains(id))) {
+      continue;
+    }
     budget -= std::min(budget, Truncate(*partition, budget));
-    if (budget > 0) idle.erase(id);
+    if (budget > 0) {
+      idle.erase(id);
+      emptied_in_part.erase(id);
+    } else if (full &&
+               !DOVETAIL_MUTANT("truncate: only until it is not full")) {
+      emptied_in_part.insert(id);
+    }
   }
   return may_remove && budget == 0;
 }

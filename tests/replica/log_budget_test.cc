@@ -1,6 +1,7 @@
 // How long is a log kept for an owner that lacks what is in it?
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <optional>
 #include <string>
 
@@ -179,6 +180,23 @@ TEST_CASE("Log budget: truncation keeps up with writes of any speed") {
   }
   // Entries stay until an fsync, and until the round after it.
   CHECK(LogBytes(cluster, 0) < 4 * kBytesPerSecond);
+}
+
+TEST_CASE("Log budget: a full log is emptied while it is written to") {
+  ShardOptions options;
+  options.checkpoint_deltas = 400;
+  options.truncate_entries_per_turn = 10;
+  Cluster cluster(1, 1, options);
+  uint64_t most = 0;
+  bool emptied = false;
+  for (int i = 0; i < 600; ++i) {
+    Write(cluster, 500, std::nullopt);
+    cluster.Advance(absl::Milliseconds(50));
+    most = std::max(most, LogBytes(cluster, 0));
+    emptied = emptied || LogBytes(cluster, 0) < most / 4;
+  }
+  CHECK(most > 400 * 400);
+  CHECK(emptied);
 }
 
 }  // namespace
