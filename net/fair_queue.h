@@ -31,10 +31,10 @@
 #include <cstdint>
 #include <deque>
 #include <limits>
-#include <map>
 #include <set>
 #include <utility>
 
+#include "absl/container/node_hash_map.h"
 #include "crdt/check.h"
 
 namespace dovetail::net {
@@ -195,7 +195,7 @@ class FairQueue {
   void Forget() {
     if (lines_.size() <= 2 * busy_ + kIdleLinesMax) return;
     const auto erase = [this](bool all) {
-      std::erase_if(lines_, [&](const auto& line) {
+      absl::erase_if(lines_, [&](const auto& line) {
         return line.second.idle() && (all || line.second.given <= given_);
       });
     };
@@ -208,8 +208,8 @@ class FairQueue {
   const size_t bytes_max_;
   const uint64_t in_flight_max_;
   uint64_t share_max_ = std::numeric_limits<uint64_t>::max();
-  std::map<uint64_t, Line> lines_;
-  std::map<uint32_t, Client> clients_;
+  absl::node_hash_map<uint64_t, Line> lines_;
+  absl::node_hash_map<uint32_t, Client> clients_;
   std::set<Place> order_;  // of lines of which something may be taken
   size_t busy_ = 0;        // lines that are not idle
   size_t size_ = 0;

@@ -250,7 +250,8 @@ class Host::Lane {
       Handle(std::move(*queued), now);
       ++handled;
     };
-    for (Boxed& queued : turn_) {
+    for (size_t at = 0; Boxed & queued : turn_) {
+      PrefetchAfter(turn_, at++);
       if (IsOfClient(queued->input)) {
         TagClient(*queued);
         const uint32_t client = ClientOf(queued->source);

@@ -106,6 +106,27 @@ uint64_t CostOfBody(const Body& body) {
 
 }  // namespace
 
+void PrefetchAfter(const std::vector<Boxed>& turn, size_t at) {
+  const auto fetch = [](const void* begin, size_t bytes) {
+    constexpr size_t kLineBytes = 64;
+    for (size_t i = 0; i < std::min(bytes, 8 * kLineBytes); i += kLineBytes) {
+      __builtin_prefetch(static_cast<const char*>(begin) + i);
+    }
+  };
+  if (at + 2 < turn.size()) fetch(turn[at + 2].get(), sizeof(Queued));
+  if (at + 1 >= turn.size()) return;
+  const Input& next = turn[at + 1]->input;
+  if (const auto* peer = std::get_if<PeerInput>(&next)) {
+    const auto* it = std::get_if<replica::Replicate>(&peer->message.body);
+    if (it != nullptr) fetch(it->delta.data(), it->delta.size());
+  } else if (const auto* request = std::get_if<replica::ClientRequest>(&next)) {
+    const auto* it = std::get_if<replica::WriteRequest>(&request->body);
+    if (it == nullptr) return;
+    fetch(it->operations.data(),
+          it->operations.size() * sizeof(crdt::Operation));
+  }
+}
+
 absl::Status Overloaded(const HostOptions& options,
                         absl::Duration retry_after) {
   return replica::WithRetryAfter(

@@ -9,6 +9,7 @@
 #include <memory>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "net/host.h"
@@ -61,6 +62,10 @@ template <class Body>
 Boxed Box(Body&& body, size_t bytes, absl::Duration at, uint64_t source = 0) {
   return Boxed(new Queued{std::forward<Body>(body), bytes, at, source});
 }
+
+// Another core has written them. Fetches those that follow `turn[at]` into the
+// cache of this one.
+void PrefetchAfter(const std::vector<Boxed>& turn, size_t at);
 
 // For a request that finds no room in the queue.
 absl::Status Overloaded(const HostOptions& options, absl::Duration retry_after);

@@ -57,6 +57,7 @@ add_library(dovetail_replica STATIC
   cluster/membership_probe.cc
   partition/key_watches.cc
   partition/object_rows.cc
+  partition/object_rows_walk.cc
   partition/order_tree.cc
   partition/stored_order.cc
   partition/partition.cc

@@ -46,13 +46,16 @@ size_t LeafBytesMax(const Leaf& leaf) {
   return bytes;
 }
 
-std::string EncodeLeafRow(crdt::Type leaf_type, const Leaf& leaf) {
+void PutLeafRow(RowStore& rows, absl::string_view key, crdt::Type leaf_type,
+                const Leaf& leaf) {
   std::string bytes;
   bytes.reserve(1 + LeafBytesMax(leaf));
   crdt::Writer out(&bytes);
   out.Byte(crdt::kCodecVersion);
   crdt::AppendLeaf(out, leaf_type, leaf);
-  return bytes;
+  // Or a set that grows would wash all other rows out of the cache.
+  if (leaf_type == crdt::Type::kSet) return rows.PutCold(key, std::move(bytes));
+  rows.Put(key, std::move(bytes));
 }
 
 std::string EncodeInline(crdt::Type type, const crdt::Store& leaves) {
@@ -106,6 +109,29 @@ uint64_t ExpiresMsOf(crdt::Type type, const crdt::Store& leaves) {
              : crdt::ExpiresMs(setting);
 }
 
+absl::StatusOr<Leaf> DecodeLeafRow(const ObjectId& object, crdt::Type leaf_type,
+                                   absl::string_view row) {
+  crdt::Reader in(row);
+  in.ExpectVersion();
+  Leaf leaf = crdt::ReadLeaf(in, leaf_type);
+  if (absl::Status status = in.Finish(); !status.ok()) {
+    return Damaged("a leaf", object, status);
+  }
+  return leaf;
+}
+
+bool IsSmallAndInline(const std::string* row) {
+  return row != nullptr && row->size() > 1 &&
+         row->size() <= kSmallRowBytesMax && (*row)[1] == kInline;
+}
+
+// Only commands ask for it.
+bool HasStoredOrder(const ObjectId& object) {
+  return crdt::IsOrdered(object.type) && IsRedisBucket(object.bucket);
+}
+
+}  // namespace
+
 absl::StatusOr<ObjectHeader> DecodeHeader(const ObjectId& object,
                                           absl::string_view row) {
   ObjectHeader header;
@@ -141,18 +167,6 @@ absl::StatusOr<ObjectHeader> DecodeHeader(const ObjectId& object,
   return header;
 }
 
-absl::StatusOr<Leaf> DecodeLeafRow(const ObjectId& object, crdt::Type leaf_type,
-                                   absl::string_view row) {
-  crdt::Reader in(row);
-  in.ExpectVersion();
-  Leaf leaf = crdt::ReadLeaf(in, leaf_type);
-  if (absl::Status status = in.Finish(); !status.ok()) {
-    return Damaged("a leaf", object, status);
-  }
-  return leaf;
-}
-
-// The same for a row that a scan came upon, whose path nobody vouches for.
 absl::StatusOr<Leaf> DecodeFoundLeafRow(const ObjectId& object,
                                         const Path& path,
                                         absl::string_view row) {
@@ -162,25 +176,15 @@ absl::StatusOr<Leaf> DecodeFoundLeafRow(const ObjectId& object,
   return DecodeLeafRow(object, parsed->leaf_type, row);
 }
 
-// Only commands ask for it.
-bool HasStoredOrder(const ObjectId& object) {
-  return crdt::IsOrdered(object.type) && IsRedisBucket(object.bucket);
-}
-
-}  // namespace
-
 bool IsWholeInCache(const RowStore& rows, const ObjectKey& object) {
-  const std::string* row = rows.Cached(object.HeaderKey());
-  return row != nullptr && row->size() > 1 &&
-         row->size() <= kSmallRowBytesMax && (*row)[1] == kInline;
+  return IsSmallAndInline(rows.Cached(object.HeaderKey()));
 }
 
 std::optional<SmallRow> SmallRow::Find(RowStore& rows,
                                        const ObjectKey& object) {
   const std::string* const row = rows.InMemory(object.HeaderKey());
-  if (row == nullptr || row->size() <= kHeadBytes ||
-      row->size() > kSmallRowBytesMax || (*row)[0] != crdt::kCodecVersion ||
-      (*row)[1] != kInline || ((*row)[2] & 0x80) != 0) {
+  if (!IsSmallAndInline(row) || row->size() <= kHeadBytes ||
+      (*row)[0] != crdt::kCodecVersion || ((*row)[2] & 0x80) != 0) {
     return std::nullopt;
   }
   return SmallRow(*row);
@@ -352,7 +356,7 @@ absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
         rows_.Delete(key.LeafKey(path));
       }
     } else {
-      rows_.Put(key.LeafKey(path), EncodeLeafRow(leaf_type, after));
+      PutLeafRow(rows_, key.LeafKey(path), leaf_type, after);
     }
     // A changed payload alone leaves the counts, and so the header, alone.
     if (header.count != count_before || was_listed != is_listed ||
@@ -464,9 +468,8 @@ absl::Status ObjectRows::CheckNoRows(const Located& at, uint16_t digest_leaf) {
 void ObjectRows::Explode(Located& at) {
   DOVETAIL_MARK("rows: an object gets a row per leaf");
   for (const auto& [path, leaf] : at.header.leaves.children()) {
-    rows_.Put(
-        at.key.LeafKey(path),
-        EncodeLeafRow(crdt::LeafTypeOf(at.object.type, path.bytes()), leaf));
+    PutLeafRow(rows_, at.key.LeafKey(path),
+               crdt::LeafTypeOf(at.object.type, path.bytes()), leaf);
   }
   if (HasStoredOrder(at.object)) {
     StoredOrder order = OrderOf(at.object);
@@ -478,104 +481,6 @@ void ObjectRows::Explode(Located& at) {
   }
   at.header.leaves = crdt::Store();
   at.header.exploded = true;
-}
-
-absl::Status ForEachLeaf(
-    RowStore& rows, const KeyRange& range,
-    absl::FunctionRef<void(const ObjectId&, const Path&, const Leaf&)> visit) {
-  return ForEachLeafIn(rows, range, [&](FoundLeaf&& found) {
-    visit(found.object, found.path, found.leaf);
-    return true;
-  });
-}
-
-namespace {
-
-// What one row holds; DataLoss if it does not decode.
-absl::StatusOr<FoundRow> DecodeRow(absl::string_view key,
-                                   absl::string_view value) {
-  DOVETAIL_ASSIGN_OR_RETURN(ParsedRowKey parsed, ParseRowKey(key));
-  FoundRow row;
-  row.key = std::string(key);
-  row.header = parsed.header;
-  if (parsed.header) {
-    DOVETAIL_ASSIGN_OR_RETURN(row.decoded, DecodeHeader(parsed.object, value));
-    row.exploded = row.decoded.exploded;
-    for (const auto& [path, leaf] : row.decoded.leaves.children()) {
-      row.leaves.emplace_back(path, leaf);
-    }
-  } else {
-    DOVETAIL_ASSIGN_OR_RETURN(
-        Leaf leaf, DecodeFoundLeafRow(parsed.object, parsed.path, value));
-    row.leaves.emplace_back(std::move(parsed.path), std::move(leaf));
-  }
-  row.object = std::move(parsed.object);
-  return row;
-}
-
-// Visits the leaves of `row` that lie in `range`; false to stop.
-bool VisitLeaves(FoundRow row, const KeyRange& range,
-                 absl::FunctionRef<bool(FoundLeaf&&)> visit) {
-  const std::string prefix = row.key.substr(0, row.key.size() - 1);
-  for (auto& [path, leaf] : row.leaves) {
-    FoundLeaf found{row.header ? ObjectKey{prefix, 0}.LeafKey(path) : row.key,
-                    *row.object, std::move(path), std::move(leaf)};
-    if (found.key < range.begin || !BeforeEnd(found.key, range.end)) continue;
-    if (!visit(std::move(found))) return false;
-  }
-  return true;
-}
-
-}  // namespace
-
-absl::Status ForEachLeafIn(RowStore& rows, const KeyRange& range,
-                           absl::FunctionRef<bool(FoundLeaf&&)> visit) {
-  if (IsMiddleOfObject(range.begin)) {
-    // The leaves from there on may stand in the header, before them; but what
-    // is no row key lies between two objects.
-    const absl::StatusOr<ParsedRowKey> parsed = ParseRowKey(range.begin);
-    std::string header_key;
-    const std::string* value = nullptr;
-    if (parsed.ok()) {
-      const size_t prefix =
-          range.begin.size() - parsed->path.bytes().size() - 1;
-      header_key = ObjectKey{range.begin.substr(0, prefix), 0}.HeaderKey();
-      DOVETAIL_ASSIGN_OR_RETURN(value, rows.Get(header_key));
-    }
-    if (value != nullptr) {
-      const std::string copy = *value;
-      DOVETAIL_ASSIGN_OR_RETURN(FoundRow row, DecodeRow(header_key, copy));
-      if (!VisitLeaves(std::move(row), range, visit)) return absl::OkStatus();
-    }
-  }
-  absl::Status damage;
-  DOVETAIL_RETURN_IF_ERROR(
-      rows.Scan(range.begin, range.end,
-                [&](absl::string_view key, absl::string_view value) {
-                  absl::StatusOr<FoundRow> row = DecodeRow(key, value);
-                  damage = row.status();
-                  return row.ok() && VisitLeaves(*std::move(row), range, visit);
-                }));
-  return damage;
-}
-
-absl::Status ForEachRow(RowStore& rows, const KeyRange& range,
-                        absl::FunctionRef<void(FoundRow&&)> visit) {
-  return rows.Scan(range.begin, range.end,
-                   [&](absl::string_view key, absl::string_view value) {
-                     absl::StatusOr<FoundRow> row = DecodeRow(key, value);
-                     if (row.ok()) {
-                       visit(*std::move(row));
-                       return true;
-                     }
-                     FoundRow damaged;
-                     damaged.key = std::string(key);
-                     if (auto parsed = ParseRowKey(key); parsed.ok()) {
-                       damaged.header = parsed->header;
-                     }
-                     visit(std::move(damaged));
-                     return true;
-                   });
 }
 
 absl::StatusOr<bool> ShowsAnything(const ObjectId& object,

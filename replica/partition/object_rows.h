@@ -47,6 +47,14 @@ struct ObjectHeader {
   uint64_t expires_ms = 0;  // crdt/expiry.h; 0: never
 };
 
+// Errors of both: DataLoss.
+absl::StatusOr<ObjectHeader> DecodeHeader(const crdt::ObjectId& object,
+                                          absl::string_view row);
+// For a row that a scan came upon, whose path nobody vouches for.
+absl::StatusOr<crdt::Leaf> DecodeFoundLeafRow(const crdt::ObjectId& object,
+                                              const crdt::Path& path,
+                                              absl::string_view row);
+
 // All rows that do not decode are DataLoss.
 class ObjectRows final : public crdt::StateView {
  public:

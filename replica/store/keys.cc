@@ -101,19 +101,20 @@ ObjectKey MakeObjectKey(const crdt::ObjectId& object, PartitionId partition,
 }
 
 absl::StatusOr<ParsedRowKey> ParseRowKey(absl::string_view key) {
-  const absl::Status malformed =
-      absl::DataLossError("a row key on disk is malformed");
-  if (key.size() < kHashBytes) return malformed;
+  const auto malformed = [] {
+    return absl::DataLossError("a row key on disk is malformed");
+  };
+  if (key.size() < kHashBytes) return malformed();
   key.remove_prefix(kHashBytes);
   std::optional<crdt::ObjectId> object = ConsumeIdentity(key);
-  if (!object || key.empty()) return malformed;
+  if (!object || key.empty()) return malformed();
   const char mark = key.front();
   key.remove_prefix(1);
   ParsedRowKey parsed;
   parsed.object = *std::move(object);
   parsed.header = mark == kHeaderMark;
-  if (mark != kHeaderMark && mark != kLeafMark) return malformed;
-  if (parsed.header && !key.empty()) return malformed;
+  if (mark != kHeaderMark && mark != kLeafMark) return malformed();
+  if (parsed.header && !key.empty()) return malformed();
   parsed.path = crdt::Path::FromTrustedBytes(std::string(key));
   return parsed;
 }

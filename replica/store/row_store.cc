@@ -26,6 +26,9 @@ void RowCache::Use(Rows::iterator row) {
 const std::string* RowCache::Find(absl::string_view key) {
   auto it = by_key_.find(key);
   if (it == by_key_.end()) return nullptr;
+  const char* const value = it->second->value.data();
+  __builtin_prefetch(value);
+  __builtin_prefetch(value + it->second->value.size());
   Use(it->second);
   return &it->second->value;
 }
@@ -44,8 +47,8 @@ void RowCache::Put(absl::string_view key, absl::string_view value) {
   }
   bool is_new = false;
   const auto it = by_key_.lazy_emplace(key, [&](const auto& construct) {
-    rows_.push_front({std::string(key), std::string(value), ++moves_});
-    construct(rows_.front().key, rows_.begin());
+    rows_.push_front({++moves_, std::string(value), {key.begin(), key.end()}});
+    construct(rows_.front().key_view(), rows_.begin());
     bytes_ += cost;
     is_new = true;
   });
@@ -62,7 +65,7 @@ void RowCache::Put(absl::string_view key, absl::string_view value) {
     DOVETAIL_MARK("cache: a row is evicted");
     const Row& old = rows_.back();
     bytes_ -= old.key.size() + old.value.size() + kRowOverhead;
-    by_key_.erase(old.key);
+    by_key_.erase(old.key_view());
     rows_.pop_back();
   }
 }
@@ -89,13 +92,14 @@ RowStore::RowStore(Storage& storage, size_t cache_bytes)
 
 absl::StatusOr<const std::string*> RowStore::Get(absl::string_view key) {
   if (auto it = turn_.find(key); it != turn_.end()) {
-    return it->second ? &*it->second : nullptr;
+    return it->second.value ? &*it->second.value : nullptr;
   }
   if (const std::string* row = cache_.Find(key);
       row != nullptr && !DOVETAIL_BUGGIFY("cache: a row is read again")) {
     ++hits_;
     return row;
   }
+  if (absent_at_ == changes_ && absent_ == key) return nullptr;
   ++misses_;
   absl::StatusOr<std::optional<std::string>> row = storage_.Get(family_, key);
   DOVETAIL_MARK_IF("rows: one cannot be read", !row.ok());
@@ -103,7 +107,11 @@ absl::StatusOr<const std::string*> RowStore::Get(absl::string_view key) {
     return nullptr;
   }
   if (!row.ok()) return row.status();
-  if (!*row) return nullptr;
+  if (!*row) {
+    absent_.assign(key.data(), key.size());
+    absent_at_ = changes_;
+    return nullptr;
+  }
   scratch_ = **std::move(row);
   cache_.Put(key, scratch_);
   return &scratch_;
@@ -111,7 +119,7 @@ absl::StatusOr<const std::string*> RowStore::Get(absl::string_view key) {
 
 const std::string* RowStore::InMemory(absl::string_view key) {
   if (auto it = turn_.find(key); it != turn_.end()) {
-    return it->second ? &*it->second : nullptr;
+    return it->second.value ? &*it->second.value : nullptr;
   }
   const std::string* const row = cache_.Find(key);
   if (row != nullptr) ++hits_;
@@ -163,18 +171,23 @@ void RowStore::ForgetAbsence(absl::string_view key) {
 
 void RowStore::Put(absl::string_view key, std::string value) {
   ForgetAbsence(key);
-  Write(key, std::move(value));
+  Write(key, {std::move(value)});
 }
 
-void RowStore::Delete(absl::string_view key) { Write(key, std::nullopt); }
+void RowStore::PutCold(absl::string_view key, std::string value) {
+  ForgetAbsence(key);
+  Write(key, {std::move(value), /*cold=*/true});
+}
 
-void RowStore::Write(absl::string_view key, std::optional<std::string> value) {
+void RowStore::Delete(absl::string_view key) { Write(key, {}); }
+
+void RowStore::Write(absl::string_view key, Written written) {
   ++changes_;
   auto [it, inserted] = turn_.try_emplace(std::string(key));
   Undo& undo = undo_.emplace_back();
   undo.row = it;
   if (!inserted) undo.before = std::move(it->second);
-  it->second = std::move(value);
+  it->second = std::move(written);
 }
 
 absl::Status RowStore::Scan(
@@ -187,7 +200,8 @@ absl::Status RowStore::Scan(
   auto visit_written = [&](std::optional<absl::string_view> limit) {
     while (go_on && written != written_end &&
            (!limit || written->first < *limit)) {
-      if (written->second) go_on = visit(written->first, *written->second);
+      if (written->second.value)
+        go_on = visit(written->first, *written->second.value);
       ++written;
     }
   };
@@ -196,7 +210,7 @@ absl::Status RowStore::Scan(
         visit_written(key);
         if (go_on && written != written_end && written->first == key) {
           DOVETAIL_MARK("rows: a scan meets a row of its turn");
-          if (written->second) go_on = visit(key, *written->second);
+          if (written->second.value) go_on = visit(key, *written->second.value);
           ++written;
         } else if (go_on) {
           go_on = visit(key, value);
@@ -258,20 +272,24 @@ absl::Status RowStore::Commit(CommitMode mode) {
 
 void RowStore::MoveTurnTo(WriteBatch& batch) {
   undo_.clear();
+  cold_.clear();
   while (!turn_.empty()) {
     auto row = turn_.extract(turn_.begin());
-    batch.Add({family_, std::move(row.key()), std::move(row.mapped())});
+    cold_.push_back(keeps_cache_ || row.mapped().cold);
+    batch.Add({family_, std::move(row.key()), std::move(row.mapped().value)});
   }
 }
 
 void RowStore::EndTurn(absl::Span<const WriteBatch::Entry> rows,
                        bool committed) {
   ++changes_;
-  for (const WriteBatch::Entry& row : rows) {
+  for (size_t i = 0; i < rows.size(); ++i) {
+    const WriteBatch::Entry& row = rows[i];
+    if (i + 2 < rows.size()) cache_.Prefetch(rows[i + 2].key);
     // A failed batch may or may not be on disk: forget what was cached too.
     const bool keep =
         committed || DOVETAIL_MUTANT("cache: keeps a failed write");
-    if (keep && row.value && (!keeps_cache_ || cache_.Contains(row.key)) &&
+    if (keep && row.value && (!cold_[i] || cache_.Contains(row.key)) &&
         !DOVETAIL_BUGGIFY("cache: keeps no write")) {
       cache_.Put(row.key, *row.value);
     } else {

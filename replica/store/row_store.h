@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -45,15 +46,19 @@ class RowCache {
   // As Find, but it does not count as a use.
   const std::string* Peek(absl::string_view key) const;
   bool Contains(absl::string_view key) const { return by_key_.contains(key); }
+  // It is about to be asked for.
+  void Prefetch(absl::string_view key) const { by_key_.prefetch(key); }
   void Erase(absl::string_view key);
   void Clear();
   size_t bytes() const { return bytes_; }
 
  private:
   struct Row {
-    std::string key;
-    std::string value;
     uint64_t moved = 0;  // to the front, as of moves_
+    std::string value;
+    absl::InlinedVector<char, 48> key;
+
+    absl::string_view key_view() const { return {key.data(), key.size()}; }
   };
   using Rows = std::list<Row>;
   void Use(Rows::iterator row);
@@ -91,6 +96,8 @@ class RowStore {
     return cache_.Peek(key);
   }
   void Put(absl::string_view key, std::string value);
+  // For a row that is seldom read soon: the cache does not take it in.
+  void PutCold(absl::string_view key, std::string value);
   void Delete(absl::string_view key);
   // What this turn writes is not about to be read: of its rows only those stay
   // in the cache that were there. A partition that comes by ranges would wash
@@ -130,6 +137,7 @@ class RowStore {
   void ForgetCached() {
     cache_.Clear();
     derived_->cache_.Clear();
+    ++derived_->changes_;
     ++changes_;
   }
 
@@ -149,16 +157,19 @@ class RowStore {
       return static_cast<uint8_t>(a[0]) < static_cast<uint8_t>(b[0]);
     }
   };
-  using Turn = std::map<std::string, std::optional<std::string>, KeyOrder>;
-  // What `turn_` held for a key before the current mark: outer nullopt if
-  // nothing.
+  struct Written {
+    std::optional<std::string> value;
+    bool cold = false;
+  };
+  using Turn = std::map<std::string, Written, KeyOrder>;
+  // What `turn_` held for a key before the current mark, if anything.
   struct Undo {
     Turn::iterator row;
-    std::optional<std::optional<std::string>> before;
+    std::optional<Written> before;
   };
   RowStore(Storage& storage, Family family, size_t cache_bytes)
       : storage_(storage), family_(family), cache_(cache_bytes) {}
-  void Write(absl::string_view key, std::optional<std::string> value);
+  void Write(absl::string_view key, Written written);
   void NoteAbsent(absl::string_view note_key, crdt::TypeBits absent);
   void ForgetAbsence(absl::string_view key);
   void UndoTurn();
@@ -170,6 +181,10 @@ class RowStore {
   std::unique_ptr<RowStore> derived_;  // null in that one
   RowCache cache_;
   Turn turn_;
+  std::vector<bool> cold_;  // of each row that is being committed
+  // A write asks for its row twice: to mint, and to apply.
+  std::string absent_;
+  std::optional<uint64_t> absent_at_;  // as of changes_
   WriteBatch other_;
   std::vector<Undo> undo_;
   size_t other_mark_ = 0;

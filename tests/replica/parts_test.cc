@@ -240,6 +240,25 @@ TEST_CASE("RowStore: a turn reads its own writes, rolls back, commits whole") {
   CHECK(*rows.Get("c") == nullptr);
 }
 
+TEST_CASE("RowStore: a cold row is cached once it is read, and never stale") {
+  sim::SimDisk disk;
+  sim::SimStorage storage(disk);
+  RowStore rows(storage, 1 << 20);
+  CHECK(*rows.Get("b") == nullptr);
+  CHECK(*rows.Get("b") == nullptr);
+  CHECK(rows.misses() == 1);
+  rows.Put("a", "hot");
+  rows.PutCold("b", "1");
+  REQUIRE(rows.Commit(CommitMode::kWritten).ok());
+  CHECK(rows.Cached("a") != nullptr);
+  CHECK(rows.Cached("b") == nullptr);
+  CHECK(**rows.Get("b") == "1");
+  rows.PutCold("b", "2");
+  REQUIRE(rows.Commit(CommitMode::kWritten).ok());
+  REQUIRE(rows.Cached("b") != nullptr);
+  CHECK(*rows.Cached("b") == "2");
+}
+
 TEST_CASE("RowStore: after a failed commit the cache tells what is on disk") {
   sim::SimDisk disk;
   sim::SimStorage storage(disk);
