@@ -9,6 +9,7 @@
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -27,6 +28,10 @@ constexpr size_t kWindowBytesMax = 64 << 20;
 // Each is a row to write. With many more, lines wait at the node until their
 // time is over.
 constexpr size_t kWindowElementsMax = 8'000;
+// Lines of a file are parsed while others are on their way, and then sent at
+// once: one by one, each would wake three threads.
+constexpr size_t kAheadLinesMax = 128;
+constexpr size_t kAheadBytesMax = 256 << 10;
 
 // One line from being read to being printed.
 struct Slot {
@@ -61,9 +66,11 @@ class Window {
   }
 
   void Complete(Slot& slot, Result result) {
-    std::lock_guard<std::mutex> lock(mutex_);
+    std::unique_lock<std::mutex> lock(mutex_);
     slot.result = std::move(result);
-    if (!slots_.empty() && slots_.front().get() == &slot) ready_.notify_one();
+    const bool is_next = !slots_.empty() && slots_.front().get() == &slot;
+    lock.unlock();
+    if (is_next) ready_.notify_one();
   }
 
   void Close() {
@@ -82,18 +89,23 @@ class Window {
     std::lock_guard<std::mutex> lock(mutex_);
     return !FrontReady() && !(closed_ && slots_.empty());
   }
-  // The next finished line; null at the end.
-  std::shared_ptr<Slot> Take() {
+  // The next finished lines; none at the end.
+  std::vector<std::shared_ptr<Slot>> Take() {
     std::unique_lock<std::mutex> lock(mutex_);
     ready_.wait(lock,
                 [&] { return FrontReady() || (closed_ && slots_.empty()); });
-    if (slots_.empty()) return nullptr;
-    std::shared_ptr<Slot> slot = std::move(slots_.front());
-    slots_.pop_front();
-    bytes_ -= slot->bytes;
-    elements_ -= slot->elements;
+    std::vector<std::shared_ptr<Slot>> taken;
+    while (FrontReady()) {
+      const Slot& slot = *taken.emplace_back(std::move(slots_.front()));
+      slots_.pop_front();
+      bytes_ -= slot.bytes;
+      elements_ -= slot.elements;
+      // Its result may be large, and is outside of the window from now on.
+      if (slot.elements == 0) break;
+    }
+    lock.unlock();
     room_.notify_one();
-    return slot;
+    return taken;
   }
 
  private:
@@ -155,14 +167,17 @@ void Print(Window& window, Caller& caller, std::ostream& out,
   while (true) {
     // Whoever waits for the last results sees them before we wait for more.
     if (window.WouldWait()) out.flush();
-    const std::shared_ptr<Slot> slot = window.Take();
-    if (slot == nullptr) break;
-    if (!slot->result->ok() && summary.failed++ == 0) {
-      summary.first_failure = absl::StrCat("line ", slot->line, ": ",
-                                           slot->result->status().message());
+    const std::vector<std::shared_ptr<Slot>> slots = window.Take();
+    if (slots.empty()) break;
+    for (const std::shared_ptr<Slot>& slot : slots) {
+      if (!slot->result->ok() && summary.failed++ == 0) {
+        summary.first_failure = absl::StrCat("line ", slot->line, ": ",
+                                             slot->result->status().message());
+      }
+      out << ResultJson(slot->line, slot->kind, *slot->result, vouchers)
+          << "\n";
+      count.Add(*slot);
     }
-    out << ResultJson(slot->line, slot->kind, *slot->result, vouchers) << "\n";
-    count.Add(*slot);
     if (!out.good()) {
       summary.output_broken = true;
       window.Break();
@@ -199,6 +214,51 @@ bool IsBlank(absl::string_view line) {
   return line.find_first_not_of(" \t\r") == absl::string_view::npos;
 }
 
+struct ParsedLine {
+  std::shared_ptr<Slot> slot;
+  absl::StatusOr<Operation> operation;
+};
+
+// None at the end of the input. `lines` counts the blank ones too.
+std::vector<ParsedLine> ParseSome(std::istream& in, size_t most,
+                                  uint64_t& lines) {
+  std::vector<ParsedLine> parsed;
+  parsed.reserve(most);
+  size_t bytes = 0;
+  std::string line;
+  while (parsed.size() < most && bytes < kAheadBytesMax &&
+         std::getline(in, line)) {
+    ++lines;
+    if (IsBlank(line)) continue;
+    parsed.push_back({std::make_shared<Slot>(), ParseLine(line)});
+    const auto& [slot, operation] = parsed.back();
+    slot->line = lines;
+    bytes += slot->bytes = line.size();
+    if (!operation.ok()) continue;
+    slot->kind = KindOf(*operation);
+    slot->elements = ElementsOf(*operation);
+  }
+  return parsed;
+}
+
+// If the printer has given up: the first line that was not sent.
+std::optional<uint64_t> SendLines(std::vector<ParsedLine> lines, Caller& caller,
+                                  const CallOptions& call,
+                                  const std::shared_ptr<Window>& window) {
+  for (ParsedLine& line : lines) {
+    if (!window->Append(line.slot)) return line.slot->line;
+    if (!line.operation.ok()) {
+      window->Complete(*line.slot, line.operation.status());
+      continue;
+    }
+    caller.Submit(*std::move(line.operation), call,
+                  [window, slot = std::move(line.slot)](Result result) {
+                    window->Complete(*slot, std::move(result));
+                  });
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 ExecSummary Exec(Caller& caller, std::istream& in, std::ostream& out,
@@ -208,29 +268,18 @@ ExecSummary Exec(Caller& caller, std::istream& in, std::ostream& out,
   const auto window =
       std::make_shared<Window>(options.in_flight, kWindowBytesMax);
   std::thread printer([&] { Print(*window, caller, out, options, summary); });
-  std::string line;
-  while (std::getline(in, line)) {
-    ++summary.lines;
-    if (IsBlank(line)) continue;
-    auto operation = ParseLine(line);
-    auto slot = std::make_shared<Slot>();
-    slot->line = summary.lines;
-    slot->bytes = line.size();
-    if (operation.ok()) {
-      slot->kind = KindOf(*operation);
-      slot->elements = ElementsOf(*operation);
+  // Who writes into a pipe may wait for a result before the next line.
+  const size_t ahead = options.input_bytes > 0 ? kAheadLinesMax : 1;
+  do {
+    std::vector<ParsedLine> lines = ParseSome(in, ahead, summary.lines);
+    // At once: it looks at errno.
+    if (!in) summary.input = EndOf(in, options.input_name);
+    if (auto unsent =
+            SendLines(std::move(lines), caller, options.call, window)) {
+      summary.lines = *unsent;
+      break;
     }
-    if (!window->Append(slot)) break;
-    if (!operation.ok()) {
-      window->Complete(*slot, operation.status());
-      continue;
-    }
-    caller.Submit(*std::move(operation), options.call,
-                  [window, slot](Result result) {
-                    window->Complete(*slot, std::move(result));
-                  });
-  }
-  summary.input = EndOf(in, options.input_name);  // first: it looks at errno
+  } while (in);
   window->Close();
   printer.join();
   return summary;

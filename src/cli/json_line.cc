@@ -148,7 +148,12 @@ class TreeMaker final : public Json::json_sax_t {
   bool string(string_t& value) override { return Put(std::move(value)); }
   bool binary(binary_t&) override { return false; }  // of no text
 
-  bool start_object(size_t) override { return Open(Json::object()); }
+  bool start_object(size_t) override {
+    Json::object_t members;
+    // They are copied when it grows, since their names are const.
+    if (open_.empty()) members.reserve(8);
+    return Open(std::move(members));
+  }
   bool key(string_t& name) override {
     const Json& object = *open_.back();
     if (object.contains(name)) {

@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 #include "src/cli/json.h"
+#include "tests/client/scratch_folder.h"
 #include "tests/client/shell.h"
 
 namespace dovetail::cli {
@@ -67,6 +68,24 @@ TEST_CASE("dovetail: what was done and could not be said may have happened") {
       R"({"type":"counter","verb":"add","bucket":"b","key":"k","amount":1})");
   CHECK(exec.exit == 1);
   CHECK(StrContains(exec.error, "stopped at line 1"));
+}
+
+TEST_CASE("dovetail exec: of a file it names the first line that did not run") {
+  Shell shell;
+  const ScratchFolder folder;
+  const std::string path = folder.path() + "/lines";
+  std::ofstream file(path);
+  for (int i = 0; i < 1000; ++i) {
+    file << R"({"type":"counter","verb":"add","bucket":"b","key":"k",)"
+         << "\"amount\":1}\n";
+  }
+  file.close();
+  const std::string error = RunFull(shell, "exec --in-flight 1 " + path).error;
+  REQUIRE(StrContains(error, "stopped at line "));
+  const int stopped = std::stoi(error.substr(error.find("line ") + 5));
+  const int ran = std::stoi(shell.Out("counter read b k"));
+  CHECK(ran < stopped);
+  CHECK(ran >= stopped - 2);  // one may have been on its way
 }
 
 TEST_CASE("dovetail --json: no field of a map hides another") {
