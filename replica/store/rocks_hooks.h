@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/strings/string_view.h"
 #include "rocksdb/db.h"
@@ -69,6 +70,25 @@ class Listener final : public rocksdb::EventListener {
  private:
   std::function<void(rocksdb::DB&)> on_manifest_;
   std::function<bool(const rocksdb::Status&)> is_table_;
+};
+
+// RocksOptions::before_background_job.
+class JobListener final : public rocksdb::EventListener {
+ public:
+  explicit JobListener(std::function<void()> before)
+      : before_(std::move(before)) {}
+
+  void OnFlushBegin(rocksdb::DB* /*db*/,
+                    const rocksdb::FlushJobInfo& /*info*/) override {
+    before_();
+  }
+  void OnCompactionBegin(rocksdb::DB* /*db*/,
+                         const rocksdb::CompactionJobInfo& /*info*/) override {
+    before_();
+  }
+
+ private:
+  const std::function<void()> before_;
 };
 
 // Ends recovery at the first gap between two batches in the logs. With several

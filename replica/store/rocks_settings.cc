@@ -27,6 +27,10 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options,
   result.create_if_missing = true;
   result.create_missing_column_families = true;
   result.max_background_jobs = options.background_jobs_max;
+  if (options.before_background_job) {
+    result.listeners.push_back(
+        std::make_shared<JobListener>(options.before_background_job));
+  }
   result.max_open_files = options.open_files_max;
   // Not 16 more for the moment of opening.
   result.max_file_opening_threads = options.background_jobs_max;

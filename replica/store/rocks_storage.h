@@ -94,6 +94,8 @@ struct RocksOptions {
   std::shared_ptr<rocksdb::Env> env;
   // Writers mostly take turns, so locks are cheap (rocks_memtable.h).
   bool one_writer = false;
+  // Called on the thread of RocksDB that is about to flush or compact.
+  std::function<void()> before_background_job;
 };
 
 // For `status` and metrics; all estimates of RocksDB's own.

@@ -195,7 +195,10 @@ std::vector<Setting> SettingsOfUse() {
       {{"shards",
         "number of threads that work on data\n"
         "(default: half of the cores, from 2 to 8)"},
-       [](C& c, S& t) { return SetNumber(c.shards, t, 1, kShardsMax); }},
+       [](C& c, S& t) {
+         c.shards_given = true;
+         return SetNumber(c.shards, t, 1, kShardsMax);
+       }},
       {{"r",
         "replicas that must answer a read that sets no R (default quorum)"},
        [](C& c, S& t) { return SetLevel(c.r, t); }},

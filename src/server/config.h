@@ -60,8 +60,8 @@ struct Config {
   std::string data_dir;
   uint32_t partitions = 0;  // 0: kPartitionsDefault, or what the cluster has
   uint32_t replicas = 0;    // N of a new cluster; 0: 3, or as there are members
-  uint32_t shards = 0;      // 0: by the cores (cores.h)
-  uint32_t r = 0;           // 0: a majority
+  uint32_t shards = 2;
+  uint32_t r = 0;  // 0: a majority
   uint32_t w = 0;
   uint32_t block_cache_mb = 128;
   uint32_t row_cache_mb = 64;
@@ -100,6 +100,9 @@ struct Config {
   std::optional<net::Endpoint> metrics_endpoint;
   std::optional<net::Endpoint> redis_endpoint;
   std::optional<net::Endpoint> redis_cluster_endpoint;
+
+  // By a file or a flag. Else a node goes by its cores (cores.h).
+  bool shards_given = false;
 };
 
 // The settings that a file and flags share: key in the file, flag (the same

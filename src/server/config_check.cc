@@ -174,6 +174,7 @@ absl::Status Check(Config& config) {
     return Wrong("partitions",
                  absl::StrCat(config.partitions, " is not a power of two"));
   }
+  if (config.partitions == 1 && !config.shards_given) config.shards = 1;
   if (config.partitions != 0 && config.shards > config.partitions) {
     return Wrong("shards", absl::StrCat(config.shards, " is too many for ",
                                         config.partitions, " partitions"));

@@ -1,6 +1,8 @@
 #include "src/server/cores.h"
 
 #include <sched.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <string>
@@ -40,5 +42,12 @@ std::optional<uint32_t> CoresOfQuota(absl::string_view text) {
 // The other half is for sockets, RocksDB's threads and the kernel. One thread
 // of sockets feeds no more than 8 (docs/decisions.md).
 uint32_t ShardsDefault(uint32_t cores) { return std::clamp(cores / 2, 2u, 8u); }
+
+// On Linux each thread has a nice value, and the process that of its first.
+bool LetThisThreadGiveWay() {
+  const int nice = ::getpriority(PRIO_PROCESS, static_cast<id_t>(::getpid()));
+  return ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), nice + 5) ==
+         0;
+}
 
 }  // namespace dovetail::server

@@ -17,6 +17,10 @@ std::optional<uint32_t> CoresOfQuota(absl::string_view text);
 
 uint32_t ShardsDefault(uint32_t cores);
 
+// From now on it gets a third of what another thread gets of a busy core.
+// False: the system does not allow it.
+bool LetThisThreadGiveWay();
+
 }  // namespace dovetail::server
 
 #endif  // DOVETAIL_SRC_SERVER_CORES_H_

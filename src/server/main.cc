@@ -286,6 +286,13 @@ absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenStorage(
     const Config& config, int table_files) {
   replica::RocksOptions options;
   options.open_files_max = table_files;
+  options.before_background_job = [] {
+    thread_local bool tried = false;
+    if (std::exchange(tried, true) || LetThisThreadGiveWay()) return;
+    spdlog::warn(
+        "storage: setpriority is not allowed, so flushes and "
+        "compactions do not give way to requests");
+  };
   options.block_cache_bytes = size_t{config.block_cache_mb} << 20;
   options.memtable_bytes_max = size_t{kMemtablesMb} << 20;
   options.disk_reserve_bytes = uint64_t{config.disk_reserve_mb} << 20;
@@ -541,7 +548,7 @@ int Main(int argc, char** argv) {
         Announce(ServiceState::kStarting, std::string(text));
       });
   if (!state.ok()) return Fail(kExitConfig, state.status().message());
-  if (config->shards == 0) config->shards = ShardsDefault(CoresOfMachine());
+  if (!config->shards_given) config->shards = ShardsDefault(CoresOfMachine());
   if (config->shards > config->partitions) config->shards = config->partitions;
   const absl::Status claimed = ClaimDataDirectory(
       config->data_dir, {config->cluster, config->node, config->partitions});

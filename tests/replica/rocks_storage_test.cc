@@ -4,6 +4,7 @@
 #include "replica/store/rocks_storage.h"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <filesystem>
 #include <fstream>
@@ -527,6 +528,24 @@ TEST_CASE("RocksStorage: the statistics follow the data") {
   CHECK(after.memtable_bytes >= before.memtable_bytes + 100'000);
   CHECK(after.background_errors == 0);
   CHECK(after.writes_stopped == 0);
+}
+
+TEST_CASE("RocksDB: flushes are announced, and never on a caller's thread") {
+  const TemporaryDirectory directory;
+  std::atomic<int> jobs = 0;
+  RocksOptions options;
+  options.before_background_job = [&jobs, own = std::this_thread::get_id()] {
+    CHECK(std::this_thread::get_id() != own);
+    ++jobs;
+  };
+  for (const char* copy : {"/first", "/after-recovery"}) {
+    const auto storage = RocksStorage::Open(directory.path() + "/db", options);
+    REQUIRE(storage.ok());
+    REQUIRE((*storage)->Commit(Delta(1), CommitMode::kWritten).ok());
+    REQUIRE((*storage)->Checkpoint(directory.path() + copy).ok());
+    CHECK(jobs.exchange(0) > 0);
+    REQUIRE((*storage)->Commit(Delta(2), CommitMode::kWritten).ok());
+  }
 }
 
 }  // namespace

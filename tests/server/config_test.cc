@@ -53,6 +53,14 @@ std::string With(std::string text, const std::string& from,
   return text.replace(at, from.size(), to);
 }
 
+TEST_CASE("Config: without the setting it has shards that a host can run") {
+  const std::string without = With(kGood, "shards = 1", "");
+  CHECK(Load(without).value().shards == 2);
+  CHECK(Load(With(without, "= 16", "= 1")).value().shards == 1);
+  CHECK_FALSE(Load(without).value().shards_given);
+  CHECK(Load(kGood).value().shards_given);
+}
+
 TEST_CASE("Config: a file says it all; addresses default to the member's own") {
   const auto config = Load(kGood);
   REQUIRE_MESSAGE(config.ok(), config.status().ToString());

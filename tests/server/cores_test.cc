@@ -2,7 +2,9 @@
 
 #include <doctest/doctest.h>
 #include <sched.h>
+#include <sys/resource.h>
 
+#include <algorithm>
 #include <thread>
 
 namespace dovetail::server {
@@ -32,6 +34,16 @@ TEST_CASE("Cores: shards follow them, within bounds") {
   CHECK(ShardsDefault(4) == 2);
   CHECK(ShardsDefault(12) == 6);
   CHECK(ShardsDefault(192) == 8);
+}
+
+TEST_CASE("Cores: a thread gives way, once and alone") {
+  const int before = ::getpriority(PRIO_PROCESS, 0);
+  std::jthread([before] {
+    CHECK(LetThisThreadGiveWay());
+    CHECK(LetThisThreadGiveWay());
+    CHECK(::getpriority(PRIO_PROCESS, 0) == std::min(before + 5, 19));
+  }).join();
+  CHECK(::getpriority(PRIO_PROCESS, 0) == before);
 }
 
 }  // namespace
