@@ -89,23 +89,29 @@ class Window {
     std::lock_guard<std::mutex> lock(mutex_);
     return !FrontReady() && !(closed_ && slots_.empty());
   }
-  // The next finished lines; none at the end.
-  std::vector<std::shared_ptr<Slot>> Take() {
+  // The next finished lines; none at the end. They keep their room.
+  std::vector<const Slot*> Finished() {
     std::unique_lock<std::mutex> lock(mutex_);
     ready_.wait(lock,
                 [&] { return FrontReady() || (closed_ && slots_.empty()); });
-    std::vector<std::shared_ptr<Slot>> taken;
-    while (FrontReady()) {
-      const Slot& slot = *taken.emplace_back(std::move(slots_.front()));
+    std::vector<const Slot*> finished;
+    for (const std::shared_ptr<Slot>& slot : slots_) {
+      if (!slot->result || finished.size() == kAheadLinesMax) break;
+      finished.push_back(slot.get());
+    }
+    return finished;
+  }
+  void Drop(size_t printed) {
+    std::vector<std::shared_ptr<Slot>> freed_unlocked(printed);
+    std::unique_lock<std::mutex> lock(mutex_);
+    for (std::shared_ptr<Slot>& slot : freed_unlocked) {
+      slot = std::move(slots_.front());
       slots_.pop_front();
-      bytes_ -= slot.bytes;
-      elements_ -= slot.elements;
-      // Its result may be large, and is outside of the window from now on.
-      if (slot.elements == 0) break;
+      bytes_ -= slot->bytes;
+      elements_ -= slot->elements;
     }
     lock.unlock();
     room_.notify_one();
-    return taken;
   }
 
  private:
@@ -167,9 +173,9 @@ void Print(Window& window, Caller& caller, std::ostream& out,
   while (true) {
     // Whoever waits for the last results sees them before we wait for more.
     if (window.WouldWait()) out.flush();
-    const std::vector<std::shared_ptr<Slot>> slots = window.Take();
+    const std::vector<const Slot*> slots = window.Finished();
     if (slots.empty()) break;
-    for (const std::shared_ptr<Slot>& slot : slots) {
+    for (const Slot* slot : slots) {
       if (!slot->result->ok() && summary.failed++ == 0) {
         summary.first_failure = absl::StrCat("line ", slot->line, ": ",
                                              slot->result->status().message());
@@ -183,6 +189,7 @@ void Print(Window& window, Caller& caller, std::ostream& out,
       window.Break();
       return;
     }
+    window.Drop(slots.size());
   }
   out.flush();
   summary.output_broken = !out.good();

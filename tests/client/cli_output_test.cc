@@ -73,13 +73,12 @@ TEST_CASE("dovetail: what was done and could not be said may have happened") {
 TEST_CASE("dovetail exec: of a file it names the first line that did not run") {
   Shell shell;
   const ScratchFolder folder;
-  const std::string path = folder.path() + "/lines";
-  std::ofstream file(path);
+  std::string lines;
   for (int i = 0; i < 1000; ++i) {
-    file << R"({"type":"counter","verb":"add","bucket":"b","key":"k",)"
-         << "\"amount\":1}\n";
+    lines += R"({"type":"counter","verb":"add","bucket":"b","key":"k",)"
+             "\"amount\":1}\n";
   }
-  file.close();
+  const std::string path = folder.Put("lines", lines);
   const std::string error = RunFull(shell, "exec --in-flight 1 " + path).error;
   REQUIRE(StrContains(error, "stopped at line "));
   const int stopped = std::stoi(error.substr(error.find("line ") + 5));
