@@ -37,6 +37,11 @@ const Term& Grants::granted(PartitionId partition) const {
   return promise == promises_.end() ? kNone : promise->second.term;
 }
 
+bool Grants::IsStored(PartitionId partition, const Term& term) const {
+  const auto promise = promises_.find(partition);
+  return promise != promises_.end() && promise->second.Stores(term);
+}
+
 absl::Duration Grants::PromisedUntil(PartitionId partition) const {
   const absl::Duration of_last_process =
       core_.opened + core_.options.home_lease;
@@ -59,10 +64,16 @@ Kind Grants::Judge(PartitionId partition, const Term& term) const {
              : Kind::kGranted;
 }
 
+bool Grants::IsBound(PartitionId partition) const {
+  const auto promise = promises_.find(partition);
+  return promise != promises_.end() && core_.steady < promise->second.until &&
+         promise->second.term.node != core_.identity.self;
+}
+
 void Grants::Grant(PartitionId partition, const Term& term) {
   Promise& promise = promises_[partition];
   promise.until = core_.steady + core_.options.home_lease;
-  if (promise.term == term && promise.stored) return;
+  if (promise.Stores(term)) return;
   promise.term = term;
   promise.stored = true;
   promise.unmet.clear();
@@ -120,7 +131,7 @@ bool Grants::OnCall(NodeId from, PartitionId partition, HomeCall call,
     return false;
   }
   // A grant that needs the disk would fail the turn, and all reads in it.
-  if (call.term != granted(partition) && !core_.RoomOnDisk().ok()) return false;
+  if (!IsStored(partition, call.term) && !core_.RoomOnDisk().ok()) return false;
   Grant(partition, call.term);
   if (call.claims) {
     Send(from, partition,

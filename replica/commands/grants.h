@@ -39,6 +39,8 @@ class Grants {
   const Term& granted(PartitionId partition) const;
   // Whether `term` could be granted now, or why not.
   HomeAnswer::Kind Judge(PartitionId partition, const Term& term) const;
+  // Whether this process has promised another node, and that still holds.
+  bool IsBound(PartitionId partition) const;
   // Requires: Judge says so.
   void Grant(PartitionId partition, const Term& term);
   // Whether this node may lack what it has once acknowledged.
@@ -63,6 +65,8 @@ class Grants {
     // Calls whose events have not all come: the oldest, so that one is answered
     // however quickly others follow, and the newest.
     std::vector<HomeCall> unmet;
+
+    bool Stores(const Term& that) const { return stored && term == that; }
   };
   // What the other owners had when they were first heard, less what has come.
   struct Doubt {
@@ -70,6 +74,7 @@ class Grants {
     std::map<NodeId, crdt::EventSet> lacks;
   };
 
+  bool IsStored(PartitionId partition, const Term& term) const;
   absl::Duration PromisedUntil(PartitionId partition) const;
   void Confirm(PartitionId partition, HomeCall call);
   void Send(NodeId to, PartitionId partition, HomeAnswer answer);

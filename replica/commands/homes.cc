@@ -17,6 +17,8 @@ constexpr absl::Duration kCallAgainMin = absl::Milliseconds(25);
 constexpr absl::Duration kCallAgainMax = absl::Milliseconds(100);
 // Of the owners' promise, which they count by clocks of their own.
 constexpr double kLeasePart = 0.9;
+// Time for the promises to run out, and for another owner's claim.
+constexpr int kLeasesToGiveWay = 10;
 
 }  // namespace
 
@@ -72,8 +74,9 @@ std::optional<NodeId> Homes::Candidate(PartitionId partition, const Home& home,
   const auto is_whole = [&](NodeId node) {
     return may_be(node) && core_.IsProbablyWhole(node, partition);
   };
+  const bool gives_way = leaves_ || core_.steady < home.gives_way_until;
   const auto is_best = [&](NodeId node) {
-    return is_whole(node) && !(leaves_ && node == self);
+    return is_whole(node) && !(gives_way && node == self);
   };
   if (home.hint && is_best(*home.hint)) return home.hint;
   const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
@@ -192,6 +195,7 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
   }
   home.claim.reset();
   home.hint = self;
+  home.gives_way_until = -absl::InfiniteDuration();
   home.sure = sure;
   home.at_claim = applied;
   home.lease_until = DOVETAIL_MUTANT("home: a lease never ends")
@@ -212,6 +216,10 @@ void Homes::GoOnClaiming(PartitionId partition, Home& home) {
     return;
   }
   if (core_.steady > claim.wanted_until) return StepDown(partition, home);
+  if (!core_.RoomOnDisk().ok() &&
+      (for_long || home.term != grants_.granted(partition))) {
+    return GiveWay(partition, home);
+  }
   home.claim->promised.reset();
   if (home.greatest > home.term.number ||
       home.term < grants_.granted(partition)) {
@@ -241,10 +249,16 @@ void Homes::StepDown(PartitionId partition, Home& home) {
   changed_.insert(partition);
 }
 
+void Homes::GiveWay(PartitionId partition, Home& home) {
+  StepDown(partition, home);
+  home.gives_way_until =
+      core_.steady + kLeasesToGiveWay * core_.options.home_lease;
+}
+
 Homes::Mark Homes::MarkTurn(PartitionId partition) {
   Home& home = At(partition);
   home.marked = home.round + 1;
-  home.marked_at = core_.steady;
+  home.marked_at = home.copies_wanted_at = core_.steady;
   home.patience.pause = kCallAgainMin;
   to_call_.insert(partition);
   return {home.term, home.marked};
@@ -280,6 +294,7 @@ void Homes::OnMarksEnded(PartitionId partition) {
 uint32_t Homes::CountCopies(PartitionId partition,
                             const std::vector<crdt::DotRun>& events) {
   Home& home = At(partition);
+  home.copies_wanted_at = core_.steady;
   uint32_t copies = 0;
   for (const NodeId node : core_.placement.Owners(partition)) {
     if (node == core_.identity.self || !Reaches(node)) continue;
@@ -356,7 +371,10 @@ void Homes::OnRefused(NodeId from, PartitionId partition, Home& home,
     // Also an equal number is outbid by the next one alone.
     home.greatest =
         std::max({home.greatest, answer.granted.number, home.term.number + 1});
-    if (answer.kind == Kind::kOutbid && !home.claim) home.outbid = true;
+    home.outbid |=
+        answer.kind == Kind::kOutbid && !home.claim &&
+        core_.steady < home.copies_wanted_at + core_.options.home_lease &&
+        core_.RoomOnDisk().ok();
   }
   if (answer.kind == Kind::kPromised && answer.granted.number > 0 &&
       answer.granted.node != core_.identity.self && home.claim) {
@@ -379,6 +397,14 @@ void Homes::SendCalls() {
   for (const PartitionId partition : std::exchange(to_call_, {})) {
     Home& home = homes_.at(partition);
     if (home.term.number == 0) continue;
+    alarms_.Set(partition, home.patience,
+                core_.steady + std::max(kCallAgainMin, home.patience.pause));
+    // Two that have promised each other would renew that with each claim, and
+    // neither could ever grant itself.
+    if (grants_.IsBound(partition) &&
+        !DOVETAIL_MUTANT("home: claims while it has promised another")) {
+      continue;
+    }
     // It is one of the owners that confirm, and promises as they do.
     const bool has_served = home.term == grants_.granted(partition);
     if (has_served && !home.claim) grants_.Grant(partition, home.term);
@@ -404,8 +430,6 @@ void Homes::SendCalls() {
         core_.Send(node, partition, Encode(call));
       }
     }
-    alarms_.Set(partition, home.patience,
-                core_.steady + std::max(kCallAgainMin, home.patience.pause));
   }
 }
 
@@ -461,7 +485,7 @@ void Homes::OnRing(Now /*now*/) {
 
 void Homes::OnTurnFailed(const FailedTurn& /*why*/) {
   for (const PartitionId partition : grants_.OnTurnFailed()) {
-    StepDown(partition, At(partition));
+    GiveWay(partition, At(partition));
   }
 }
 

@@ -8,7 +8,8 @@
 //             the owners for a term (grants.h). It is the home once a majority
 //             has granted it and it has applied all that these had; while data
 //             moves, a majority of the owners before, too. It grants itself
-//             last, so a claim that fails disturbs nobody.
+//             last, so a claim that fails disturbs nobody, and asks nobody
+//             while it has promised another.
 //   confirm   After each turn that wrote it calls them again. A write is
 //             answered once a majority has confirmed that the term stands and
 //             that it has all the home had: the next home will have it, too.
@@ -17,7 +18,10 @@
 //             costs no fsync if nobody else has.
 //   outbid    An owner may have granted a greater term that came to nothing, as
 //             its own in a cut. It confirms no lesser one, so the home lets the
-//             writes under way end, and claims a greater one still.
+//             writes under way end, and claims a greater one still. A home that
+//             is only read has no need to, and may have no room for a term.
+//   full      Who has no room for its term, or for what it lacks, leaves the
+//             next claim to another owner.
 //
 // A home is *sure* if its majority had lost nothing (Grants::Doubts). With
 // sloppy quorums one that is not serves all the same, with all owners in reach,
@@ -136,6 +140,9 @@ class Homes final : public ShardPart {
     absl::Duration called_at;
     uint64_t marked = 0;  // the last round that a write waits for
     absl::Duration marked_at;
+    // By a write, or by somebody who waits for copies.
+    absl::Duration copies_wanted_at = -absl::InfiniteDuration();
+    absl::Duration gives_way_until = -absl::InfiniteDuration();
     std::map<NodeId, Peer> peers;
     Patience patience;
   };
@@ -158,6 +165,7 @@ class Homes final : public ShardPart {
   void OnRefused(NodeId from, PartitionId partition, Home& home,
                  const HomeAnswer& answer);
   void StepDown(PartitionId partition, Home& home);
+  void GiveWay(PartitionId partition, Home& home);
   void OnPeerChanged(NodeId peer);
 
   ShardCore& core_;

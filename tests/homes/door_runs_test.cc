@@ -41,6 +41,7 @@ class Clients {
     world_.RunFor(kRecovery);
     WaitForAllCopies();
     faults.Play();
+    CHECK(faults.finding() == "");
     world_.RunFor(kRecovery);
     WaitForAllCopies();
     sends_ = false;
@@ -159,7 +160,11 @@ class Clients {
 
   void WaitForAllCopies() {
     const auto client = std::make_shared<Connection>(world_, 0);
-    client->Do("mset {a}copied 1 {b}copied 1");
+    // Messages are still lost now and then.
+    int tries = 0;
+    while (client->Do("mset {a}copied 1 {b}copied 1") != "+OK") {
+      REQUIRE(++tries < 5);
+    }
     REQUIRE(client->Do("wait 2 10000") == ":2");
   }
 

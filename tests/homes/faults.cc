@@ -66,6 +66,18 @@ Faults::Undo Faults::Cut(size_t node, size_t peers, bool both_ways) {
   };
 }
 
+// For one commit, or for a while.
+Faults::Undo Faults::Fill(size_t node) {
+  const size_t nth = 1 + Below(5);
+  if (nth > 2) {
+    world_.disk(node).FailCommit(
+        nth, absl::ResourceExhaustedError("the disk is full"));
+    return [] {};
+  }
+  world_.FillDisk(node);
+  return [this, node] { world_.FillDisk(node, /*full=*/false); };
+}
+
 Faults::Undo Faults::BeginFault() {
   const size_t node = DrawVictim();
   switch (Below(kind_ == Kind::kSloppy ? 6 : 9)) {
@@ -78,9 +90,7 @@ Faults::Undo Faults::BeginFault() {
     case 3:
       return Cut(node, 1, Below(2) == 0);
     case 4:
-      world_.disk(node).FailCommit(
-          1 + Below(5), absl::ResourceExhaustedError("the disk is full"));
-      return [] {};
+      return Fill(node);
     case 5:
       if (world_.moves()) return [] {};
       world_.ChangeRing(DrawOwners(world_.random(), world_.size()));
@@ -95,12 +105,20 @@ Faults::Undo Faults::BeginFault() {
   }
 }
 
+void Faults::ExpectHomes() {
+  if (world_.homeless_at() < world_.now() - absl::Milliseconds(500)) return;
+  finding_ = "a partition has no home, though all is well, at " +
+             absl::FormatDuration(world_.homeless_at());
+}
+
 void Faults::Play() {
+  ExpectHomes();
   const bool alone = kind_ == Kind::kSloppy;
   for (size_t i = 0; i < (alone ? kFaults / 2 : kFaults * 2); ++i) {
     const absl::Duration lasts = world_.Between(0, Below(3) == 0 ? 300 : 3'500);
     world_.After(lasts, BeginFault());
     world_.RunFor(alone ? lasts + kRecovery : world_.Between(0, 2'500));
+    if (alone) ExpectHomes();
   }
   world_.RunFor(absl::Seconds(4));
   world_.EndMishaps();

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <string>
 #include <utility>
 
 #include "tests/homes/world.h"
@@ -34,13 +35,17 @@ class Faults {
 
   // Until the last of them is over.
   void Play();
+  // Empty if there were homes whenever the cluster had had time to recover.
+  const std::string& finding() const { return finding_; }
 
  private:
   using Undo = std::function<void()>;
 
   size_t Below(size_t n) { return world_.random().Below(n); }
   size_t DrawVictim();
+  void ExpectHomes();
   Undo Die(size_t node);
+  Undo Fill(size_t node);
   Undo Cut(size_t node, size_t peers, bool both_ways);
   Undo BeginFault();
 
@@ -50,6 +55,7 @@ class Faults {
   // The one machine that loses power where faults come at once: what two owners
   // lose together is not promised.
   const size_t frail_;
+  std::string finding_;
 };
 
 }  // namespace dovetail::homes

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
@@ -43,6 +44,8 @@ void Queues::Send(size_t node, std::vector<crdt::Words> commands, Done done) {
                 if (!answers) return done(std::nullopt);
                 std::vector<std::string> texts;
                 for (const absl::StatusOr<std::string>& answer : *answers) {
+                  world_.Trace(answer.ok() ? absl::CEscape(*answer)
+                                           : answer.status().ToString());
                   if (replica::MayHaveTakenEffect(answer.status()))
                     return done(std::nullopt);
                   if (!answer.ok()) continue;

@@ -178,6 +178,7 @@ Verdict Run::Play() {
   for (size_t i = 0; i < kClients; ++i) SendNext();
   world_.RunFor(kind_ == Kind::kSloppy ? kRecovery : absl::Seconds(2));
   faults_.Play();
+  if (!faults_.finding().empty()) judge_.Fail(faults_.finding());
   sends_ = false;
   hooks_.SetBuggify(false);
   if (judge_.finding().empty()) LookAtEnd();

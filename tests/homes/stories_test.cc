@@ -12,6 +12,7 @@
 #include "replica/hash.h"
 #include "src/redis/resp.h"
 #include "tests/homes/story.h"
+#include "tests/sim/hooks.h"
 
 namespace dovetail::homes {
 namespace {
@@ -231,6 +232,30 @@ TEST_CASE("Redis: a lost disk gets back what is placed by slot") {
   story.RunFor(absl::Seconds(5));
   CHECK(story.Differences() == "");
   CHECK(story.Rows() == 550);
+}
+
+// Nodes 3 and 4 have been owners, and so do not doubt what they have.
+std::string ReadAtNewOwnersThatAreCutOff(absl::string_view planted_bug) {
+  const hooks::Run run(1, /*buggify=*/false, std::string(planted_bug));
+  Story story({.nodes = 5, .owners = {{1, 3, 4}}, .strict = true});
+  REQUIRE(story.Do(1, "set k old") == "+OK");
+  story.ChangeRing({{0, 1, 2}});
+  story.RunFor(absl::Seconds(30));
+  REQUIRE_FALSE(story.moves());
+  for (const size_t next : {1U, 3U, 4U}) {
+    for (const size_t before : {0U, 2U}) story.Break(before, next);
+  }
+  story.RunFor(absl::Seconds(4));
+  REQUIRE(story.Do(0, "set k new") == "+OK");
+  story.ChangeRing({{1, 3, 4}});
+  story.RunFor(absl::Seconds(4));
+  return story.Do(1, "get k");
+}
+
+TEST_CASE("Redis: new owners do not serve without those before") {
+  CHECK(absl::StartsWith(ReadAtNewOwnersThatAreCutOff(""), "-NOREPLICAS"));
+  CHECK(ReadAtNewOwnersThatAreCutOff("home: the owners before are not asked") ==
+        "$3 old");
 }
 
 TEST_CASE("Redis: ordinary clients find the same objects") {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "replica/hash.h"
@@ -165,6 +166,9 @@ void World::Turn(size_t number) {
     input(*node.shard, Clocks());
   }
   if (node.shard->next_deadline() <= now_) node.shard->HandleTimers(Clocks());
+  if (node.full) {
+    node.disk.FailCommit(1, absl::ResourceExhaustedError("the disk is full"));
+  }
   replica::Output output = node.shard->EndTurn(Clocks());
   DOVETAIL_CHECK(output.fatal.ok());
   if (!std::exchange(node.pauses, false))
@@ -186,6 +190,11 @@ void World::Release(size_t node, replica::Output output) {
   for (replica::CommandReply& reply : output.commands) {
     const auto open = nodes_[node].open.extract(reply.id);
     DOVETAIL_CHECK(!open.empty());  // it is answered twice
+    for (const absl::StatusOr<std::string>& answer : reply.answers) {
+      if (absl::StrContains(answer.status().message(), "has no home")) {
+        homeless_at_ = now_;
+      }
+    }
     open.mapped()(std::move(reply));
   }
   Wake(node, nodes_[node].inputs.empty() ? shard(node).next_deadline() : now_);
@@ -306,7 +315,10 @@ void World::Mend(size_t from, size_t to) {
 
 void World::EndMishaps() {
   setup_.mishaps = 0;
-  for (Node& node : nodes_) node.disk.ClearFaults();
+  for (Node& node : nodes_) {
+    node.full = false;
+    node.disk.ClearFaults();
+  }
 }
 
 void World::ChangeRing(Owners owners) {

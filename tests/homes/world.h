@@ -80,6 +80,8 @@ class World {
   // What `from` sends is lost; after a while both take the link for broken.
   void Break(size_t from, size_t to);
   void Mend(size_t from, size_t to);
+  // It takes no commit from now on.
+  void FillDisk(size_t node, bool full = true) { nodes_[node].full = full; }
   // No more messages are lost or late, and no disk is full.
   void EndMishaps();
   // Nodes hear of it one by one. Requires: !moves().
@@ -87,6 +89,8 @@ class World {
   bool moves() const { return placement_.moves(); }
   const Owners& owners() const { return setup_.owners; }
 
+  // When a command has last failed for want of a home.
+  absl::Duration homeless_at() const { return homeless_at_; }
   // What differs between owners, or is left at others; empty if nothing.
   std::string Differences();
 
@@ -102,6 +106,7 @@ class World {
     absl::Duration turn_at = absl::InfiniteDuration();
     bool pauses = false;
     bool fades = false;
+    bool full = false;
     std::optional<replica::Output> paused_with;
     std::map<replica::RequestId, OnReply> open;
     uint64_t placement = 0;  // the last that it was told
@@ -135,6 +140,7 @@ class World {
   replica::SplitMix random_;
   replica::ShardOptions options_;
   absl::Duration now_;
+  absl::Duration homeless_at_ = -absl::InfiniteDuration();
   std::multimap<absl::Duration, std::function<void()>> agenda_;
   std::vector<Node> nodes_;
   std::map<std::pair<size_t, size_t>, Link> links_;
