@@ -174,7 +174,9 @@ absl::Status Check(Config& config) {
     return Wrong("partitions",
                  absl::StrCat(config.partitions, " is not a power of two"));
   }
-  if (config.partitions == 1 && !config.shards_given) config.shards = 1;
+  const bool by_default =
+      !config.shards_given && config.shards == Config().shards;
+  if (config.partitions == 1 && by_default) config.shards = 1;
   if (config.partitions != 0 && config.shards > config.partitions) {
     return Wrong("shards", absl::StrCat(config.shards, " is too many for ",
                                         config.partitions, " partitions"));
