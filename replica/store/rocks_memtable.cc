@@ -174,7 +174,7 @@ class alignas(64) LockedTree {
   bool used() const { return used_; }
 
  private:
-  // A tenth of a millisecond, and about one.
+  // These bound the work that is done at once, under the lock.
   static constexpr size_t kArrivedMax = 256;
   static constexpr size_t kNewBaseEntriesMax = 16'384;
 
