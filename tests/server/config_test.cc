@@ -61,6 +61,13 @@ TEST_CASE("Config: without the setting it has shards that a host can run") {
   CHECK(Load(kGood).value().shards_given);
 }
 
+TEST_CASE("Config: shards that a program has set are not lowered unasked") {
+  Config config = Load(With(kGood, "shards = 1", "")).value();
+  config.partitions = 1;
+  config.shards = 4;
+  CHECK(Check(config).ToString().find("4 is too many") != std::string::npos);
+}
+
 TEST_CASE("Config: a file says it all; addresses default to the member's own") {
   const auto config = Load(kGood);
   REQUIRE_MESSAGE(config.ok(), config.status().ToString());
