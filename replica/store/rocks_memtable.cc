@@ -113,26 +113,35 @@ struct TreeOrder {
   }
 };
 
-// Nodes lie in the memtable's arena, so that RocksDB's limits count them.
-class ArenaMemory final : public std::pmr::memory_resource {
+// Nodes lie in the memtable's arena, so that RocksDB's limits count them. Only
+// a writer may take from that: RocksDB notes the size of a full memtable before
+// it calls MarkReadOnly, and aborts if it has grown since
+// (db/memtable_list.cc). So writers lay in a stock for whoever sorts.
+class NodeStock final : public std::pmr::memory_resource {
  public:
-  explicit ArenaMemory(MemTableRep& table) : table_(table) {}
+  explicit NodeStock(MemTableRep& table) : table_(table) {}
 
-  // What the arena gave once the memtable is full, RocksDB would count as
-  // active for ever (memtable/alloc_tracker.cc).
-  void LeaveArena() {
-    const std::lock_guard lock(mutex_);
-    left_ = true;
+  // Enough for nodes that are half full. Requires: RocksDB is inserting.
+  void ProvideFor(size_t entries) {
+    while (blocks_.size() * kBlockBytes < 2 * entries * sizeof(TreeEntry)) {
+      char* begin = nullptr;
+      blocks_.push_back(table_.Allocate(kBlockBytes, &begin));
+    }
   }
 
  private:
+  static constexpr size_t kBlockBytes = 1024;
+
   void* do_allocate(size_t bytes, size_t alignment) override {
-    const std::lock_guard lock(mutex_);
-    if (left_) return heap_.allocate(bytes, alignment);
-    size_t room = bytes + alignment - 1;
-    char* begin = nullptr;
-    void* at = table_.Allocate(room, &begin);
-    return std::align(alignment, bytes, at, room);
+    while (std::align(alignment, bytes, next_, left_) == nullptr) {
+      // Rare: one entry has split nodes on many levels.
+      if (blocks_.empty()) return heap_.allocate(bytes, alignment);
+      next_ = blocks_.back();
+      left_ = kBlockBytes;
+      blocks_.pop_back();
+    }
+    left_ -= bytes;
+    return std::exchange(next_, static_cast<char*>(next_) + bytes);
   }
   void do_deallocate(void* /*at*/, size_t /*bytes*/,
                      size_t /*alignment*/) override {}
@@ -140,9 +149,10 @@ class ArenaMemory final : public std::pmr::memory_resource {
     return this == &other;
   }
 
+  std::vector<void*> blocks_;  // that are not begun
+  void* next_ = nullptr;
+  size_t left_ = 0;
   MemTableRep& table_;
-  std::mutex mutex_;
-  bool left_ = false;
   std::pmr::monotonic_buffer_resource heap_;
 };
 
@@ -157,11 +167,12 @@ class alignas(64) LockedTree {
     std::string_view base;
   };
 
-  explicit LockedTree(ArenaMemory& memory) : entries_(&memory) {}
+  explicit LockedTree(MemTableRep& table) : stock_(table), entries_(&stock_) {}
 
   void Add(const char* entry) {
     const std::lock_guard lock(mutex_);
     arrived_.push_back(entry);
+    stock_.ProvideFor(arrived_.size());
     if (arrived_.size() == kArrivedMax) SortIn();
     if (!used_) used_ = true;
   }
@@ -203,6 +214,7 @@ class alignas(64) LockedTree {
   std::mutex mutex_;
   std::vector<const char*> arrived_;
   std::atomic<bool> used_ = false;
+  NodeStock stock_;
   Entries entries_;  // it only grows
   std::string_view base_;
   size_t new_base_at_ = kArrivedMax;
@@ -332,9 +344,9 @@ class SelfFreeingCursor final : private OwnMemory, public TreeCursor {
 class TreeMemtable final : public MemTableRep {
  public:
   TreeMemtable(rocksdb::Allocator* allocator, size_t trees, KeyFront front)
-      : MemTableRep(allocator), memory_(*this) {
+      : MemTableRep(allocator) {
     trees_.key_front = front;
-    while (trees_.size() < trees) trees_.emplace_back(memory_);
+    while (trees_.size() < trees) trees_.emplace_back(*this);
   }
 
   void Insert(rocksdb::KeyHandle handle) override {
@@ -348,7 +360,6 @@ class TreeMemtable final : public MemTableRep {
     const auto tree = trees_[TreeOf(InternalKeyIn(entry), trees_)].Read();
     return tree.entries.contains(TreeEntry(entry, tree.base));
   }
-  void MarkReadOnly() override { memory_.LeaveArena(); }
   size_t ApproximateMemoryUsage() override { return 0; }  // beside the arena
 
   // Only the base class can read a LookupKey. It asks for a cursor and never
@@ -372,7 +383,6 @@ class TreeMemtable final : public MemTableRep {
  private:
   static inline thread_local TreeCursor* lent_ = nullptr;
 
-  ArenaMemory memory_;
   mutable LockedTrees trees_;
 };
 

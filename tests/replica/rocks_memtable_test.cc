@@ -167,6 +167,26 @@ TEST_CASE("Memtable: what a flush sorts in is not counted for ever") {
   CHECK(tree.Get("249") == "v");
 }
 
+// RocksDB aborts if a memtable grows while it is being set aside.
+TEST_CASE("Memtable: its trees are counted when it is written, not when read") {
+  constexpr size_t kKeys = 2000;
+  TreeDatabase tree;
+  for (const size_t between_reads : {1u, 10u, 250u}) {
+    CAPTURE(between_reads);
+    tree.Open();
+    for (size_t i = 1; i <= kKeys; ++i) {
+      REQUIRE(tree.db->Put({}, absl::StrCat(i * 7919 % 10'000), "v").ok());
+      if (i % between_reads != 0) continue;
+      const size_t counted = tree.memory->memory_usage();
+      const RocksCursor cursor(tree.db->NewIterator({}));
+      for (cursor->SeekToFirst(); cursor->Valid();) cursor->Next();
+      REQUIRE(tree.memory->memory_usage() == counted);
+    }
+    // An entry, and its place in a node.
+    CHECK(tree.memory->memory_usage() > kKeys * (15 + 32));
+  }
+}
+
 TEST_CASE("Memtable: a scan beside several writers misses nothing") {
   constexpr int kWriters = 3;
   constexpr int kKeysEach = 5000;
