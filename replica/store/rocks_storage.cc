@@ -109,9 +109,11 @@ struct RocksStorage::Impl {
   const std::shared_ptr<rocksdb::Cache> cache;
   bool lost_synced_writes = false;
   const uint64_t disk_reserve_bytes;
+  const decltype(RocksOptions::log) log;
 
   // Bytes that may be committed before free space is looked up again.
   std::atomic<int64_t> bytes_to_space_check = 0;
+  std::atomic<bool> is_full = false;  // as the log was last told
   std::atomic<bool> has_failed = false;
   std::atomic<uint64_t> first_log = 0;  // that this process writes
 
@@ -132,7 +134,8 @@ RocksStorage::Impl::Impl(const RocksOptions& options, const std::string& at)
       database_env(EnvWith(env, patient_files)),
       damaged(options.log),
       cache(rocksdb::NewLRUCache(options.block_cache_bytes)),
-      disk_reserve_bytes(options.disk_reserve_bytes) {}
+      disk_reserve_bytes(options.disk_reserve_bytes),
+      log(options.log) {}
 
 RocksStorage::Impl::~Impl() {
   if (db == nullptr) return;
@@ -216,9 +219,14 @@ absl::Status RocksStorage::Impl::CheckSpace(const WriteBatch& batch) {
       absl::StrCat("find the free space of ", directory)));
   if (available < disk_reserve_bytes) {
     bytes_to_space_check = 0;
-    return absl::ResourceExhaustedError(absl::StrCat(
+    const std::string why = absl::StrCat(
         "the disk of ", directory, " has ", available,
-        " bytes free, less than the reserve of ", disk_reserve_bytes));
+        " bytes free, less than the reserve of ", disk_reserve_bytes);
+    if (!is_full.exchange(true) && log) log("writes are refused: " + why);
+    return absl::ResourceExhaustedError(why);
+  }
+  if (is_full.exchange(false) && log) {
+    log(absl::StrCat("the disk of ", directory, " has room again"));
   }
   bytes_to_space_check = kSpaceCheckBytes;
   return absl::OkStatus();

@@ -161,6 +161,10 @@ def test(options, directory):
             r["type"] == "ok" and r["proc"].startswith("c")
             for r in recorder.records[since:]), loads)
         harness.require(full.running(), "the node ended")
+        told = full.log_tail(1000)
+        harness.require(
+            told.count("writes are refused") == told.count("room again") > 0,
+            f"the log does not tell of the full disk:\n{told}")
         for load in loads:
             load.finish()
         fill(full, 0)
