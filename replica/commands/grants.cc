@@ -39,7 +39,8 @@ const Term& Grants::granted(PartitionId partition) const {
 
 bool Grants::IsStored(PartitionId partition, const Term& term) const {
   const auto promise = promises_.find(partition);
-  return promise != promises_.end() && promise->second.Stores(term);
+  return promise != promises_.end() && promise->second.stored &&
+         promise->second.term == term;
 }
 
 absl::Duration Grants::PromisedUntil(PartitionId partition) const {
@@ -73,7 +74,7 @@ bool Grants::IsBound(PartitionId partition) const {
 void Grants::Grant(PartitionId partition, const Term& term) {
   Promise& promise = promises_[partition];
   promise.until = core_.steady + core_.options.home_lease;
-  if (promise.Stores(term)) return;
+  if (IsStored(partition, term)) return;
   promise.term = term;
   promise.stored = true;
   promise.unmet.clear();
@@ -97,6 +98,7 @@ bool Grants::Doubts(PartitionId partition) {
       return true;
     }
   }
+  doubts_before_turn_.try_emplace(partition, doubt);
   doubt = {true, {}};
   return false;
 }
@@ -107,6 +109,7 @@ void Grants::OnSummary(NodeId from, PartitionId partition,
   Doubt& doubt = doubts_[partition];
   if (doubt.over) return;
   if (!doubt.lacks.contains(from)) {
+    doubts_before_turn_.try_emplace(partition, doubt);
     doubt.lacks[from] = applied.Minus(core_.Get(partition).context().applied);
   }
   Doubts(partition);
@@ -173,7 +176,17 @@ void Grants::OnApplied(PartitionId partition) {
   });
 }
 
+void Grants::OnTurnCommitted() {
+  doubts_before_turn_.clear();
+  stored_in_turn_.clear();
+}
+
 std::vector<PartitionId> Grants::OnTurnFailed() {
+  for (const PartitionId partition : core_.touched) {
+    if (auto before = doubts_before_turn_.extract(partition)) {
+      doubts_[partition] = std::move(before.mapped());
+    }
+  }
   for (const PartitionId partition : stored_in_turn_) {
     promises_[partition].stored = false;
     promises_[partition].unmet.clear();

@@ -53,7 +53,7 @@ class Grants {
   void OnSummary(NodeId from, PartitionId partition,
                  const crdt::EventSet& applied);
   void OnApplied(PartitionId partition);
-  void OnTurnCommitted() { stored_in_turn_.clear(); }
+  void OnTurnCommitted();
   // Returns the partitions whose terms are not on disk after all.
   std::vector<PartitionId> OnTurnFailed();
 
@@ -65,8 +65,6 @@ class Grants {
     // Calls whose events have not all come: the oldest, so that one is answered
     // however quickly others follow, and the newest.
     std::vector<HomeCall> unmet;
-
-    bool Stores(const Term& that) const { return stored && term == that; }
   };
   // What the other owners had when they were first heard, less what has come.
   struct Doubt {
@@ -83,6 +81,8 @@ class Grants {
   const PullFrom pull_;
   std::map<PartitionId, Promise> promises_;
   std::map<PartitionId, Doubt> doubts_;
+  // What a turn has applied is not on disk yet, and may never be.
+  std::map<PartitionId, Doubt> doubts_before_turn_;
   std::vector<PartitionId> stored_in_turn_;
 };
 

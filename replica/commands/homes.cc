@@ -178,7 +178,8 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
   // Just after a start, an owner that is out of reach may be well, and the only
   // one that has what was lost here.
   const bool links_are_made =
-      core_.steady >= core_.opened + core_.options.home_alone_after;
+      core_.steady >= core_.opened + core_.options.home_alone_after ||
+      DOVETAIL_MUTANT("home: serves before its links are made");
   const bool will_do =
       home.claim->sloppy && all_in_reach && links_are_made &&
       (AreMajorities(partition, counts) || IsCutOff(partition));
@@ -486,6 +487,14 @@ void Homes::OnRing(Now /*now*/) {
 void Homes::OnTurnFailed(const FailedTurn& /*why*/) {
   for (const PartitionId partition : grants_.OnTurnFailed()) {
     GiveWay(partition, At(partition));
+  }
+  // What a claim has caught up with may have been of this turn.
+  for (const PartitionId partition : core_.touched) {
+    const auto home = homes_.find(partition);
+    const crdt::EventSet& on_disk = core_.Get(partition).context().applied;
+    if (home != homes_.end() && !home->second.at_claim.IsSubsetOf(on_disk)) {
+      GiveWay(partition, home->second);
+    }
   }
 }
 

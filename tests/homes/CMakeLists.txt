@@ -27,8 +27,6 @@ add_test(NAME "homes: random faults give no wrong answer"
          COMMAND dovetail-home-sim --seeds=45)
 add_test(NAME "homes: queues lose nothing, and give nothing twice"
          COMMAND dovetail-home-sim --queues --seeds=30)
-add_test(NAME "homes: who has lost power waits for its links before it serves"
-         COMMAND dovetail-home-sim --from=342 --seeds=1)
 # One a line, with a seed that catches it.
 file(STRINGS planted.txt planted REGEX "^[^#]")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS planted.txt)

@@ -68,14 +68,14 @@ Faults::Undo Faults::Cut(size_t node, size_t peers, bool both_ways) {
 
 // For one commit, or for a while.
 Faults::Undo Faults::Fill(size_t node) {
-  const size_t nth = 1 + Below(5);
-  if (nth > 2) {
+  const size_t nth = 1 + Below(8);
+  if (nth <= 5) {
     world_.disk(node).FailCommit(
         nth, absl::ResourceExhaustedError("the disk is full"));
     return [] {};
   }
-  world_.FillDisk(node);
-  return [this, node] { world_.FillDisk(node, /*full=*/false); };
+  world_.disk(node).SetFull(true);
+  return [this, node] { world_.disk(node).SetFull(false); };
 }
 
 Faults::Undo Faults::BeginFault() {
@@ -112,8 +112,8 @@ void Faults::ExpectHomes() {
 }
 
 void Faults::Play() {
-  ExpectHomes();
   const bool alone = kind_ == Kind::kSloppy;
+  if (alone) ExpectHomes();
   for (size_t i = 0; i < (alone ? kFaults / 2 : kFaults * 2); ++i) {
     const absl::Duration lasts = world_.Between(0, Below(3) == 0 ? 300 : 3'500);
     world_.After(lasts, BeginFault());

@@ -22,7 +22,7 @@ int KeepReading(Story& story, size_t node, const std::string& value) {
     if (absl::StartsWith(said, "-")) {
       ++failed;
     } else {
-      REQUIRE(said == absl::StrCat("$1 ", value));
+      REQUIRE(said == absl::StrCat("$", value.size(), " ", value));
     }
     story.RunFor(absl::Milliseconds(20));
   }
@@ -40,7 +40,7 @@ TEST_CASE("Full disk: who cannot become the home leaves it to another") {
       story.RunFor(absl::Seconds(1));
       if (behind) REQUIRE(story.Do(1, "incr {b}") == ":2");
       story.Start(0);
-      story.FillDisk(0);
+      story.disk(0).SetFull(true);
       story.RunFor(absl::Seconds(5));
       CHECK(KeepReading(story, asked, behind ? "2" : "1") <= 1);
       CHECK(story.Do(asked, "set {b} 3") == "+OK");
@@ -55,21 +55,21 @@ TEST_CASE("Full disk: who cannot become the home leaves it to another") {
   }
 }
 
-TEST_CASE("Full disk: reads go on when the home misses ordinary writes") {
+TEST_CASE("Full disk: a home that cannot catch up gives way") {
   for (const int writes : {1, 3'000}) {
     CAPTURE(writes);
     Story story;
     REQUIRE(story.Do(0, "set {b} 1") == "+OK");
     story.RunFor(absl::Seconds(5));
-    story.FillDisk(0);
+    story.disk(0).SetFull(true);
     crdt::Operation add;
-    add.object = {replica::RedisBucket(0), "{b}n", crdt::Type::kString};
+    add.object = {replica::RedisBucket(0), "{b}", crdt::Type::kString};
     add.amount = 1;
     for (int i = 0; i < writes; ++i) {
       REQUIRE(story.Ask(1, {{}, {}, replica::WriteRequest{{add}}}).body.ok());
     }
     story.RunFor(absl::Seconds(1));
-    CHECK(KeepReading(story, 0, "1") <= 1);
+    CHECK(KeepReading(story, 0, absl::StrCat(1 + writes)) <= 1);
   }
 }
 
@@ -80,7 +80,7 @@ TEST_CASE("Full disk: a home that is only read keeps a term that is outbid") {
   for (const size_t peer : {size_t{0}, size_t{1}}) story.Break(peer, 2);
   story.RunFor(absl::Seconds(4));
   REQUIRE(story.Do(2, kRead) == "$1 1");
-  for (size_t node = 0; node < 3; ++node) story.FillDisk(node);
+  for (size_t node = 0; node < 3; ++node) story.disk(node).SetFull(true);
   REQUIRE(KeepReading(story, 0, "1") <= 1);
   for (const size_t peer : {size_t{0}, size_t{1}}) story.Mend(peer, 2);
   CHECK(KeepReading(story, 0, "1") <= 1);

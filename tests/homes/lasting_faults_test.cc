@@ -35,7 +35,7 @@ constexpr auto kLastingFaults = std::to_array<LastingFault>({
     {"restarts on a full disk",
      [](World& w, size_t v) {
        Restart(w, v);
-       w.FillDisk(v);
+       w.disk(v).SetFull(true);
      },
      false},
     {"loses an owner", [](World& w, size_t v) { w.Break(v, (v + 1) % 3); }},
@@ -59,14 +59,17 @@ std::string LateError(const LastingFault& fault, uint64_t seed) {
                .strict = seed % 2 == 0});
   const size_t victim = seed % 3;
   std::string error;
+  int unanswered = 0;
   const auto load = [&](absl::Duration time, bool judged) {
     for (const auto end = world.now() + time; world.now() < end;) {
       world.RunFor(world.Between(0, 20));
       const size_t node = world.random().Below(world.size());
       if (!world.runs(node)) continue;
       const bool counts = judged && (node != victim || fault.victim_serves);
+      if (counts) ++unanswered;
       world.Send(node, Story::Batch("incr n"),
-                 [&error, counts, node](const auto& answers) {
+                 [&, counts, node](const auto& answers) {
+                   if (counts) --unanswered;
                    if (!counts || answers->at(0).ok()) return;
                    error = absl::StrCat("at ", node, ": ",
                                         answers->at(0).status().message());
@@ -78,7 +81,7 @@ std::string LateError(const LastingFault& fault, uint64_t seed) {
   load(absl::Seconds(5), /*judged=*/false);
   load(absl::Seconds(3), /*judged=*/true);
   load(absl::Seconds(3), /*judged=*/false);
-  return error;
+  return unanswered > 0 ? absl::StrCat(unanswered, " have no answer") : error;
 }
 
 TEST_CASE("Redis: a busy partition is served while one fault lasts") {

@@ -166,9 +166,6 @@ void World::Turn(size_t number) {
     input(*node.shard, Clocks());
   }
   if (node.shard->next_deadline() <= now_) node.shard->HandleTimers(Clocks());
-  if (node.full) {
-    node.disk.FailCommit(1, absl::ResourceExhaustedError("the disk is full"));
-  }
   replica::Output output = node.shard->EndTurn(Clocks());
   DOVETAIL_CHECK(output.fatal.ok());
   if (!std::exchange(node.pauses, false))
@@ -315,10 +312,7 @@ void World::Mend(size_t from, size_t to) {
 
 void World::EndMishaps() {
   setup_.mishaps = 0;
-  for (Node& node : nodes_) {
-    node.full = false;
-    node.disk.ClearFaults();
-  }
+  for (Node& node : nodes_) node.disk.ClearFaults();
 }
 
 void World::ChangeRing(Owners owners) {

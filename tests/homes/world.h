@@ -80,8 +80,6 @@ class World {
   // What `from` sends is lost; after a while both take the link for broken.
   void Break(size_t from, size_t to);
   void Mend(size_t from, size_t to);
-  // It takes no commit from now on.
-  void FillDisk(size_t node, bool full = true) { nodes_[node].full = full; }
   // No more messages are lost or late, and no disk is full.
   void EndMishaps();
   // Nodes hear of it one by one. Requires: !moves().
@@ -106,7 +104,6 @@ class World {
     absl::Duration turn_at = absl::InfiniteDuration();
     bool pauses = false;
     bool fades = false;
-    bool full = false;
     std::optional<replica::Output> paused_with;
     std::map<replica::RequestId, OnReply> open;
     uint64_t placement = 0;  // the last that it was told

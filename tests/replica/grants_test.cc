@@ -1,6 +1,7 @@
 // What an owner answers to those who want to be the home.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <optional>
 #include <variant>
 
@@ -94,6 +95,35 @@ TEST_CASE("Grants: who has started doubts until it has heard from all") {
   }
   REQUIRE((owner.Ask(claim) == Kind::kGranted));
   CHECK_FALSE(owner.last.doubts);
+}
+
+TEST_CASE("Grants: what a full disk has refused ends no doubt") {
+  Owner owner;
+  Cluster& cluster = owner.cluster;
+  HomeCall claim = owner.CallOf(1, 5);
+  claim.claims = true;
+  REQUIRE((owner.Ask(claim) == Kind::kGranted));
+  REQUIRE(cluster.Write(1, Count("n", 1)).ok());
+  const auto sent = std::ranges::find_if(cluster.network(), [](auto& item) {
+    return std::holds_alternative<Replicate>(item.message.body);
+  });
+  REQUIRE((sent != cluster.network().end()));
+  const Cluster::InFlight write = *sent;
+  cluster.DeliverAll();
+  cluster.Crash(0, cluster.disk(0).unsynced_batches());
+  REQUIRE(cluster.Start(0).ok());
+  claim.receiver = cluster.actor(0);
+  cluster.disk(0).SetFull(true);
+  for (int second = 0; second < 30; ++second) {
+    cluster.DeliverAll();
+    cluster.Advance(absl::Seconds(1));
+  }
+  // The lost write, and the claim in the same turn.
+  cluster.at(0).HandleMessage(write.from, write.message, cluster.now());
+  REQUIRE_FALSE(owner.Ask(claim).has_value());
+  REQUIRE((owner.Ask(claim) == Kind::kGranted));
+  CHECK(owner.last.applied.empty());
+  CHECK(owner.last.doubts);
 }
 
 TEST_CASE("Grants: a term is for one ring") {

@@ -295,6 +295,12 @@ absl::Status SimStorage::Checkpoint(const std::string& directory) {
 }
 
 absl::Status SimStorage::TakeCommitFault(const WriteBatch& batch) {
+  const auto puts = [](const WriteBatch::Entry& it) {
+    return it.value.has_value();
+  };
+  if (disk_.faults_.full && std::ranges::any_of(batch.entries(), puts)) {
+    return absl::ResourceExhaustedError("the disk is full");
+  }
   SimDisk::FailedCommit& fault = disk_.faults_.commit;
   if (fault.countdown == 0 || --fault.countdown > 0) return absl::OkStatus();
   if (fault.batch == FailedBatch::kReappears) {

@@ -67,6 +67,8 @@ class SimDisk {
   // fails with `error`, which must be one that Commit may return.
   void FailCommit(size_t nth, absl::Status error,
                   FailedBatch batch = FailedBatch::kGone);
+  // While it is full, every batch that puts something is refused.
+  void SetFull(bool full) { faults_.full = full; }
   // The next Sync, or Commit(kSynced), fails; so do all writes after it until
   // a new process starts. The batch of such a commit reappears then.
   void FailSync(absl::Status error);
@@ -119,6 +121,7 @@ class SimDisk {
   };
   struct Faults {
     FailedCommit commit;
+    bool full = false;
     absl::Status sync;
     // OK: what is read is garbage.
     std::map<std::pair<replica::Family, std::string>, absl::Status> reads;
