@@ -233,6 +233,9 @@ struct ShardOptions {
   // peer was lost for so long. A node that wakes from a pause finds its links
   // closed, and must have them again before that.
   absl::Duration home_alone_after = absl::Seconds(1);
+  // A home that is not the first owner hands the partition back once it has
+  // served for so long, and no peer has come or gone.
+  absl::Duration home_back_after = absl::Seconds(30);
 };
 
 }  // namespace dovetail::replica

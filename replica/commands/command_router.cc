@@ -240,6 +240,7 @@ bool CommandRouter::Leave() {
 }
 
 void CommandRouter::BeforeCommit() {
+  homes_.HandBack(runner_.HasLongWrite());
   homes_.LookAtApplied();
   for (const PartitionId partition : homes_.TakeChanged()) {
     runner_.OnHomeChanged(partition);

@@ -58,6 +58,8 @@ class CommandRunner final : public ShardPart {
   // batches that are done.
   std::vector<Done> Finish(Output& output);
   bool HasWork() const { return !to_go_on_.empty() || !to_look_at_.empty(); }
+  // Whether a command is under way that writes in several turns.
+  bool HasLongWrite() const { return !held_.empty(); }
 
   void OnTimers(Now now) override;
   void OnTurnFailed(const FailedTurn& why) override;

@@ -6,6 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "replica/hash.h"
+#include "replica/requests/bucket_defaults.h"
 
 namespace dovetail::replica {
 namespace {
@@ -19,6 +21,10 @@ constexpr absl::Duration kCallAgainMax = absl::Milliseconds(100);
 constexpr double kLeasePart = 0.9;
 // Time for the promises to run out, and for another owner's claim.
 constexpr int kLeasesToGiveWay = 10;
+// What the timeout of commands must allow for, and how long room is believed.
+constexpr int kLeasesToHandBack = 4;
+// Each try holds commands up. In multiples of home_back_after.
+constexpr int kHandBackAgainAfter = 20;
 
 }  // namespace
 
@@ -71,8 +77,14 @@ std::optional<NodeId> Homes::Candidate(PartitionId partition, const Home& home,
     if (node == self) return core_.Readable(partition).ok();
     return asker.may_pass && node != asker.came_from && Reaches(node);
   };
+  // In a new cluster the first summary of each owner says that it is not whole.
+  // Who really is not passes the command on.
+  const bool early =
+      core_.steady < core_.opened + 2 * core_.options.sync_period_min &&
+      !core_.placement.moves();
   const auto is_whole = [&](NodeId node) {
-    return may_be(node) && core_.IsProbablyWhole(node, partition);
+    return may_be(node) &&
+           (core_.IsProbablyWhole(node, partition) || (early && node != self));
   };
   const bool gives_way = leaves_ || core_.steady < home.gives_way_until;
   const auto is_best = [&](NodeId node) {
@@ -90,6 +102,13 @@ absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
                                                   const Asker& asker) {
   const NodeId self = core_.identity.self;
   Home& home = At(partition);
+  if (core_.steady < home.hands_back_until) {
+    home.hands_back_until = std::min(
+        home.hands_back_until, core_.steady + 2 * core_.options.home_lease);
+    const NodeId first = core_.placement.Owners(partition).front();
+    const bool passes = asker.may_pass && first != self && Reaches(first);
+    return passes ? std::optional(first) : std::nullopt;
+  }
   if (Serves(partition, asker.strict)) {
     // Reads alone must not let the lease run out.
     const absl::Duration half = core_.options.home_lease / 2;
@@ -186,6 +205,7 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
   if (!sure && !will_do) return;
   if (home.term != grants_.granted(partition)) {
     if (!core_.RoomOnDisk().ok()) return;
+    home.hands_back_from = core_.steady + core_.options.home_back_after;
     ++core_.stats.homes_taken;
     core_.stats.homes_unsure += sure ? 0 : 1;
   }
@@ -244,6 +264,7 @@ void Homes::StepDown(PartitionId partition, Home& home) {
   home.outbid = false;
   home.claim.reset();
   home.lease_until = -absl::InfiniteDuration();
+  home.hands_back_until = -absl::InfiniteDuration();
   home.at_claim = {};
   home.marked = 0;
   home.peers.clear();
@@ -254,6 +275,51 @@ void Homes::GiveWay(PartitionId partition, Home& home) {
   StepDown(partition, home);
   home.gives_way_until =
       core_.steady + kLeasesToGiveWay * core_.options.home_lease;
+}
+
+bool Homes::MayHandBack(PartitionId partition, const Home& home) const {
+  const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
+  const absl::Duration lease = core_.options.home_lease;
+  const auto keeps_up = [&](NodeId node) {
+    if (node == core_.identity.self) return true;
+    const auto peer = home.peers.find(node);
+    const auto room = had_room_.find(node);
+    return peer != home.peers.end() && room != had_room_.end() &&
+           peer->second.round_sent + lease > home.copies_wanted_at &&
+           room->second + kLeasesToHandBack * lease > core_.steady &&
+           core_.IsProbablyWhole(node, partition);
+  };
+  return home.term.number > 0 && !home.claim && home.sure &&
+         core_.steady >= home.hands_back_from &&
+         owners.front() != core_.identity.self &&
+         std::ranges::all_of(owners, keeps_up);
+}
+
+void Homes::HandBack(bool has_long_write) {
+  if (core_.steady < next_hand_back_) return;
+  const ShardOptions& options = core_.options;
+  next_hand_back_ = core_.steady + options.home_back_after;
+  if (has_long_write || homes_.empty() || core_.placement.moves()) return;
+  for (int database = 0; database < kRedisDatabases; ++database) {
+    if (DefaultsOf(core_, RedisBucket(database)).timeout <
+        kLeasesToHandBack * options.home_lease) {
+      return;
+    }
+  }
+  for (auto& [partition, home] : homes_) {
+    if (!MayHandBack(partition, home)) continue;
+    // It keeps its term, in which the writes under way are confirmed.
+    home.lease_until = -absl::InfiniteDuration();
+    home.hint = core_.placement.Owners(partition).front();
+    home.hands_back_until = absl::InfiniteDuration();
+    home.hands_back_from =
+        core_.steady + kHandBackAgainAfter * options.home_back_after;
+  }
+}
+
+absl::Duration Homes::next_deadline() const {
+  return homes_.empty() ? alarms_.next()
+                        : std::min(alarms_.next(), next_hand_back_);
 }
 
 Homes::Mark Homes::MarkTurn(PartitionId partition) {
@@ -332,6 +398,7 @@ void Homes::OnAnswer(NodeId from, PartitionId partition, HomeAnswer answer) {
     return OnRefused(from, partition, home, answer);
   }
   Peer& peer = home.peers[from];
+  if (!call.needs.empty()) had_room_[from] = core_.steady;
   if (!call.claims) return OnConfirmed(partition, home, peer, call);
   if (!home.claim || call.round < home.claim->first_round) return;
   if (!answer.applied.IsSubsetOf(core_.Get(partition).context().applied)) {
@@ -457,9 +524,12 @@ void Homes::OnTimers(Now now) {
 }
 
 void Homes::OnPeerChanged(NodeId peer) {
+  next_hand_back_ = core_.steady + core_.options.home_back_after;
+  had_room_.erase(peer);
   for (auto& [partition, home] : homes_) {
     if (!core_.placement.Concerns(peer, partition)) continue;
     home.peers.erase(peer);
+    home.hands_back_until = -absl::InfiniteDuration();
     changed_.insert(partition);
     if (home.claim) to_call_.insert(partition);
   }

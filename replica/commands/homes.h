@@ -22,6 +22,9 @@
 //             is only read has no need to, and may have no room for a term.
 //   full      Who has no room for its term, or for what it lacks, leaves the
 //             next claim to another owner.
+//   hand back Or restarts would leave all homes at a few nodes. After a calm
+//             time the home ends its lease, and passes commands to the first
+//             owner, which claims as after a failure.
 //
 // A home is *sure* if its majority had lost nothing (Grants::Doubts). With
 // sloppy quorums one that is not serves all the same, with all owners in reach,
@@ -71,6 +74,9 @@ class Homes final : public ShardPart {
   // From now on it is a home only where no other owner can be. What it has
   // written is still confirmed.
   void Leave();
+  // When it is time: all partitions at once, or a client would wait for one
+  // after the other. A long write would keep the owners' promises alive.
+  void HandBack(bool has_long_write);
   // Commands of this node were run there.
   void HeardOf(PartitionId partition, NodeId home);
 
@@ -108,7 +114,7 @@ class Homes final : public ShardPart {
   void OnRing(Now now) override;
   void OnTimers(Now now) override;
   void OnTurnFailed(const FailedTurn& why) override;
-  absl::Duration next_deadline() const override { return alarms_.next(); }
+  absl::Duration next_deadline() const override;
 
  private:
   // Another owner's process, as the home knows it in this term.
@@ -143,6 +149,9 @@ class Homes final : public ShardPart {
     // By a write, or by somebody who waits for copies.
     absl::Duration copies_wanted_at = -absl::InfiniteDuration();
     absl::Duration gives_way_until = -absl::InfiniteDuration();
+    absl::Duration hands_back_from = -absl::InfiniteDuration();
+    // So long all commands go to the first owner, counted from the first one.
+    absl::Duration hands_back_until = -absl::InfiniteDuration();
     std::map<NodeId, Peer> peers;
     Patience patience;
   };
@@ -166,6 +175,7 @@ class Homes final : public ShardPart {
                  const HomeAnswer& answer);
   void StepDown(PartitionId partition, Home& home);
   void GiveWay(PartitionId partition, Home& home);
+  bool MayHandBack(PartitionId partition, const Home& home) const;
   void OnPeerChanged(NodeId peer);
 
   ShardCore& core_;
@@ -177,6 +187,10 @@ class Homes final : public ShardPart {
   bool leaves_ = false;
   Alarms<PartitionId> alarms_;
   absl::Duration last_loss_ = -absl::InfiniteDuration();  // of a peer
+  // Counted from the last change of a peer, so about the same in all shards.
+  absl::Duration next_hand_back_ = absl::InfiniteDuration();
+  // When each has last confirmed new events.
+  std::map<NodeId, absl::Duration> had_room_;
 };
 
 }  // namespace dovetail::replica

@@ -28,6 +28,7 @@ World::Setup DrawSetup(uint64_t seed, Kind kind) {
   setup.owners = DrawOwners(random, setup.nodes);
   setup.strict = kind == Kind::kStrict;
   setup.mishaps = random.Below(3) == 0 ? 0 : random.Below(60);
+  if (random.Below(2) == 0) setup.home_back_after = absl::Seconds(1);
   return setup;
 }
 

@@ -33,6 +33,7 @@ World::World(Setup setup)
       placement_(PlacementOf(nullptr)) {
   options_.commands = &redis::Commands();
   options_.write_default = setup_.w;
+  options_.home_back_after = setup_.home_back_after;
   if (setup_.small_trees) {
     options_.inline_leaves_max = 2;
     options_.order_node_entries = 3;

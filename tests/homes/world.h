@@ -36,6 +36,7 @@ class World {
     bool trace = false;
     // Lists and sorted sets have rows and deep trees with a few members.
     bool small_trees = false;
+    absl::Duration home_back_after = replica::ShardOptions().home_back_after;
   };
   // nullopt: its node has died first.
   using OnAnswers = std::function<void(std::optional<replica::CommandAnswers>)>;

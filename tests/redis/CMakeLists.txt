@@ -22,6 +22,8 @@ redis_test("large keys, large pipelines and bad input" limits_test.py)
 redis_test("dear commands and requests keep nobody else waiting" stall_test.py)
 redis_test("no number is given twice while nodes die, pause and stop"
            failover_test.py)
+redis_test("a home on a full disk is read, and gives way when it is stopped"
+           full_home_test.py)
 redis_test("large lists and sorted sets, blocked clients and subscribers"
            ordered_test.py)
 redis_test("receipts change no answer"

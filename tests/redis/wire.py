@@ -103,13 +103,13 @@ class RedisCluster(Cluster):
     def client(self, node: Node) -> Client:
         return Client(self.port(node), os.environ["DOVETAIL_IDENTITY"])
 
-    def enable(self) -> None:
-        """Until every node has heard of it, and has every other in reach."""
+    def enable(self, nodes: Sequence[Node] = ()) -> None:
+        """Until these nodes, or all, have heard of it and reach the others."""
         deadline = time.monotonic() + 20
         while self.run(["cluster", "enable-redis"], self.nodes[0],
                        check=time.monotonic() > deadline).returncode != 0:
             time.sleep(0.1)
-        for node in self.nodes:
+        for node in nodes or self.nodes:
             client = self.client(node)
             while client.call("exists", *range(100)) != b":0\r\n":
                 harness.require(time.monotonic() < deadline + 20,
