@@ -44,6 +44,12 @@ def enter_namespace():
     os.execvp("unshare", [*unshare, sys.executable, *sys.argv])
 
 
+def mount_small_disk(folder: str) -> None:
+    os.makedirs(folder, exist_ok=True)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MB}m", "tmpfs",
+                    folder], check=True)
+
+
 def free_bytes(node):
     space = os.statvfs(node.data)
     return space.f_bavail * space.f_frsize
@@ -128,9 +134,7 @@ def test(options, directory):
     settings = f"disk_reserve_mb = {RESERVE_MB}"
     cluster = Cluster(options.bin, directory, settings)
     full = cluster.nodes[2]
-    os.mkdir(full.data)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MB}m", "tmpfs",
-                    full.data], check=True)
+    mount_small_disk(full.data)
     with cluster:
         cluster.run(["gset", "--w", "all", "add", "people", "k", "before"],
                     full)

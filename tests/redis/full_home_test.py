@@ -33,9 +33,7 @@ def play(options: "harness.argparse.Namespace", directory: str
     cluster = RedisCluster(options.bin, directory, secured=True,
                            settings=f"disk_reserve_mb = {disks.RESERVE_MB}")
     full = cluster.nodes[0]
-    os.makedirs(full.data, exist_ok=True)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={disks.DISK_MB}m",
-                    "tmpfs", full.data], check=True)
+    disks.mount_small_disk(full.data)
     with cluster:
         cluster.enable([full])
         client = cluster.client(full)
