@@ -15,6 +15,7 @@
 namespace dovetail::replica {
 namespace {
 
+// Without a pause.
 constexpr uint8_t kHopsMax = 3;
 constexpr absl::Duration kPassAgainAfter = absl::Milliseconds(250);
 // Who has passed commands on waits a little longer than their receiver, whose
@@ -92,9 +93,12 @@ void CommandRouter::Begin(Job begun, absl::Duration time_left) {
 }
 
 void CommandRouter::Route(uint64_t sequence, Job& job) {
+  // Its last hop may have ended beside a home that was just changing.
+  const bool may_pass =
+      job.hops < kHopsMax || core_.steady >= job.came + kPassAgainAfter;
   const absl::StatusOr<std::optional<NodeId>> home = homes_.Find(
       job.partition,
-      {job.options.quorums == Quorums::kStrict, job.from, job.hops < kHopsMax});
+      {job.options.quorums == Quorums::kStrict, job.from, may_pass});
   // Just after its start a node reaches nobody, though all is well.
   const bool young =
       core_.steady < core_.opened + core_.options.home_alone_after;
@@ -170,6 +174,7 @@ void CommandRouter::OnPassed(NodeId from, PartitionId partition,
   job.from = from;
   job.options.client = client;
   job.ticket = passed.ticket;
+  job.came = core_.steady;
   job.hops = std::min(passed.hops, kHopsMax);
   Begin(std::move(job),
         std::min(passed.timeout, core_.options.request_timeout_max));

@@ -2,10 +2,10 @@
 // the shard's one way into replica/commands/.
 //
 // A batch runs here, goes to the node that is taken for the home, or waits
-// while this one claims to be. Who gets it decides the same way, and passes it
-// on three times at the most. It is sent again until it is answered, under one
-// number, so it runs once. If its receiver is lost, reads go elsewhere, and
-// writes fail: they may have taken effect.
+// while this one claims to be. Who gets it decides the same way; after three
+// hops it pauses before each further one. It is sent again until it is
+// answered, under one number, so it runs once. If its receiver is lost, reads
+// go elsewhere, and writes fail: they may have taken effect.
 #ifndef DOVETAIL_REPLICA_COMMANDS_COMMAND_ROUTER_H_
 #define DOVETAIL_REPLICA_COMMANDS_COMMAND_ROUTER_H_
 
@@ -66,6 +66,7 @@ class CommandRouter final : public ShardPart {
     std::optional<NodeId> from;
     ReadTicket ticket;
     uint8_t hops = 0;
+    absl::Duration came;
     State state = State::kWaits;
     Patience patience;
     NodeId to{};
