@@ -91,6 +91,7 @@ add_library(dovetail_replica STATIC
   repair/reaper.cc
   requests/redis_opening.cc
   requests/replica_set.cc
+  commands/arrears.cc
   commands/command_message.cc
   commands/command_router.cc
   commands/command_runner.cc
@@ -98,6 +99,7 @@ add_library(dovetail_replica STATIC
   commands/grants.cc
   commands/working_state.cc
   commands/homes.cc
+  commands/homes_hand_back.cc
   repair/retire.cc
   measure/request_stats.cc
   measure/request_window.cc

@@ -6,8 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
-#include "replica/hash.h"
-#include "replica/requests/bucket_defaults.h"
 
 namespace dovetail::replica {
 namespace {
@@ -21,10 +19,6 @@ constexpr absl::Duration kCallAgainMax = absl::Milliseconds(100);
 constexpr double kLeasePart = 0.9;
 // Time for the promises to run out, and for another owner's claim.
 constexpr int kLeasesToGiveWay = 10;
-// What the timeout of commands must allow for, and how long room is believed.
-constexpr int kLeasesToHandBack = 4;
-// Each try holds commands up. In multiples of home_back_after.
-constexpr int kHandBackAgainAfter = 20;
 
 }  // namespace
 
@@ -98,13 +92,27 @@ std::optional<NodeId> Homes::Candidate(PartitionId partition, const Home& home,
   return found == owners.end() ? std::nullopt : std::optional(*found);
 }
 
+std::optional<NodeId> Homes::OwnerAhead(PartitionId partition) const {
+  const auto is_ahead = [&](NodeId node) {
+    return Reaches(node) && arrears_.IsBehind(node, partition);
+  };
+  const auto is_level = [&](NodeId node) {
+    return Reaches(node) && !is_ahead(node);
+  };
+  if (IsMajority(partition, is_level)) return std::nullopt;
+  const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
+  const auto found = std::ranges::find_if(owners, is_ahead);
+  return found == owners.end() ? std::nullopt : std::optional(*found);
+}
+
 absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
                                                   const Asker& asker) {
   const NodeId self = core_.identity.self;
   Home& home = At(partition);
+  if (home.hands_back_until == absl::InfiniteDuration()) {
+    BeginOrDropHandBack(partition, home);
+  }
   if (core_.steady < home.hands_back_until) {
-    home.hands_back_until = std::min(
-        home.hands_back_until, core_.steady + 2 * core_.options.home_lease);
     const NodeId first = core_.placement.Owners(partition).front();
     const bool passes = asker.may_pass && first != self && Reaches(first);
     return passes ? std::optional(first) : std::nullopt;
@@ -137,7 +145,14 @@ absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
     alarms_.Set(partition, home.patience, home.lease_until);
     return std::nullopt;
   }
-  if (!home.claim) BeginClaim(partition, home);
+  if (!home.claim) {
+    if (const std::optional<NodeId> ahead = OwnerAhead(partition)) {
+      if (asker.may_pass) return ahead;
+      pull_(*ahead, partition);
+      return std::nullopt;
+    }
+    BeginClaim(partition, home);
+  }
   home.claim->wanted_until = core_.steady + 2 * kCallAgainMax;
   home.claim->sloppy = home.claim->sloppy || !asker.strict;
   TryToServe(partition, home);
@@ -241,6 +256,11 @@ void Homes::GoOnClaiming(PartitionId partition, Home& home) {
       (for_long || home.term != grants_.granted(partition))) {
     return GiveWay(partition, home);
   }
+  if (const std::optional<NodeId> ahead = OwnerAhead(partition)) {
+    StepDown(partition, home);
+    home.hint = ahead;
+    return;
+  }
   home.claim->promised.reset();
   if (home.greatest > home.term.number ||
       home.term < grants_.granted(partition)) {
@@ -275,46 +295,6 @@ void Homes::GiveWay(PartitionId partition, Home& home) {
   StepDown(partition, home);
   home.gives_way_until =
       core_.steady + kLeasesToGiveWay * core_.options.home_lease;
-}
-
-bool Homes::MayHandBack(PartitionId partition, const Home& home) const {
-  const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
-  const absl::Duration lease = core_.options.home_lease;
-  const auto keeps_up = [&](NodeId node) {
-    if (node == core_.identity.self) return true;
-    const auto peer = home.peers.find(node);
-    const auto room = had_room_.find(node);
-    return peer != home.peers.end() && room != had_room_.end() &&
-           peer->second.round_sent + lease > home.copies_wanted_at &&
-           room->second + kLeasesToHandBack * lease > core_.steady &&
-           core_.IsProbablyWhole(node, partition);
-  };
-  return home.term.number > 0 && !home.claim && home.sure &&
-         core_.steady >= home.hands_back_from &&
-         owners.front() != core_.identity.self &&
-         std::ranges::all_of(owners, keeps_up);
-}
-
-void Homes::HandBack(bool has_long_write) {
-  if (core_.steady < next_hand_back_) return;
-  const ShardOptions& options = core_.options;
-  next_hand_back_ = core_.steady + options.home_back_after;
-  if (has_long_write || homes_.empty() || core_.placement.moves()) return;
-  for (int database = 0; database < kRedisDatabases; ++database) {
-    if (DefaultsOf(core_, RedisBucket(database)).timeout <
-        kLeasesToHandBack * options.home_lease) {
-      return;
-    }
-  }
-  for (auto& [partition, home] : homes_) {
-    if (!MayHandBack(partition, home)) continue;
-    // It keeps its term, in which the writes under way are confirmed.
-    home.lease_until = -absl::InfiniteDuration();
-    home.hint = core_.placement.Owners(partition).front();
-    home.hands_back_until = absl::InfiniteDuration();
-    home.hands_back_from =
-        core_.steady + kHandBackAgainAfter * options.home_back_after;
-  }
 }
 
 absl::Duration Homes::next_deadline() const {
@@ -404,6 +384,7 @@ void Homes::OnAnswer(NodeId from, PartitionId partition, HomeAnswer answer) {
   if (!answer.applied.IsSubsetOf(core_.Get(partition).context().applied)) {
     pull_(from, partition);
   }
+  arrears_.Note(from, partition, answer.applied);
   peer.grant = std::move(answer);
   TryToServe(partition, home);
 }
@@ -526,6 +507,7 @@ void Homes::OnTimers(Now now) {
 void Homes::OnPeerChanged(NodeId peer) {
   next_hand_back_ = core_.steady + core_.options.home_back_after;
   had_room_.erase(peer);
+  arrears_.Forget(peer);
   for (auto& [partition, home] : homes_) {
     if (!core_.placement.Concerns(peer, partition)) continue;
     home.peers.erase(peer);

@@ -22,6 +22,8 @@
 //             is only read has no need to, and may have no room for a term.
 //   full      Who has no room for its term, or for what it lacks, leaves the
 //             next claim to another owner.
+//   behind    A claim binds the owners for as long as it catches up. So who is
+//             behind (arrears.h) passes commands to an owner that is ahead.
 //   hand back Or restarts would leave all homes at a few nodes. After a calm
 //             time the home ends its lease, and passes commands to the first
 //             owner, which claims as after a failure.
@@ -43,6 +45,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "replica/commands/arrears.h"
 #include "replica/commands/command_message.h"
 #include "replica/commands/grants.h"
 #include "replica/requests/alarms.h"
@@ -54,15 +57,15 @@ namespace dovetail::replica {
 class Homes final : public ShardPart {
  public:
   Homes(ShardCore& core, const PullFrom& pull)
-      : core_(core), pull_(pull), grants_(core, pull) {}
+      : core_(core), pull_(pull), grants_(core, pull), arrears_(core) {}
 
   absl::Status Open() { return grants_.Open(); }
 
   // Who wants to know where commands are to go.
   struct Asker {
     bool strict = false;
-    std::optional<NodeId> came_from =
-        std::nullopt;  // they do not go back there
+    // They go back there only if this node must not claim.
+    std::optional<NodeId> came_from = std::nullopt;
     bool may_pass = true;
   };
   // This node, another, or nobody yet: then this one claims, and the partition
@@ -103,6 +106,7 @@ class Homes final : public ShardPart {
   void OnAnswer(NodeId from, PartitionId partition, HomeAnswer answer);
   void OnSummary(NodeId from, PartitionId partition, const Summary& summary) {
     grants_.OnSummary(from, partition, summary.applied);
+    arrears_.Note(from, partition, summary.applied);
   }
   // Near the end of a turn, in this order; commands may run in between.
   void LookAtApplied();
@@ -166,6 +170,8 @@ class Homes final : public ShardPart {
   bool IsCutOff(PartitionId partition) const;
   std::optional<NodeId> Candidate(PartitionId partition, const Home& home,
                                   const Asker& asker) const;
+  // One that this node is behind, if the rest are no majority.
+  std::optional<NodeId> OwnerAhead(PartitionId partition) const;
   void BeginClaim(PartitionId partition, Home& home);
   void TryToServe(PartitionId partition, Home& home);
   void GoOnClaiming(PartitionId partition, Home& home);
@@ -176,11 +182,15 @@ class Homes final : public ShardPart {
   void StepDown(PartitionId partition, Home& home);
   void GiveWay(PartitionId partition, Home& home);
   bool MayHandBack(PartitionId partition, const Home& home) const;
+  bool OthersHaveRoom(PartitionId partition) const;
+  // For the first command after HandBack, which may come much later.
+  void BeginOrDropHandBack(PartitionId partition, Home& home);
   void OnPeerChanged(NodeId peer);
 
   ShardCore& core_;
   const PullFrom pull_;
   Grants grants_;
+  Arrears arrears_;
   std::map<PartitionId, Home> homes_;
   std::set<PartitionId> changed_;
   std::set<PartitionId> to_call_;

@@ -13,9 +13,9 @@ target_link_libraries(dovetail-home-sim
   PRIVATE dovetail_home_world CLI11::CLI11 dovetail_flags)
 
 dovetail_test(home_tests
-  SOURCES ../doctest_main.cc ../replica/random_operation.cc full_disk_test.cc
-          hand_back_test.cc lasting_faults_test.cc message_test.cc
-          ordered_stories_test.cc stories_test.cc
+  SOURCES ../doctest_main.cc ../replica/random_operation.cc behind_test.cc
+          full_disk_test.cc hand_back_test.cc lasting_faults_test.cc
+          message_test.cc ordered_stories_test.cc stories_test.cc
   LIBRARIES dovetail_home_world)
 
 # Connections need the gate, which has no simulated variant.

@@ -91,7 +91,9 @@ Faults::Undo Faults::BeginFault() {
     case 3:
       return Cut(node, 1, Below(2) == 0);
     case 4:
-      return Fill(node);
+      if (Below(2) == 0) return Fill(node);
+      world_.Starve(node, true);
+      return [this, node] { world_.Starve(node, false); };
     case 5:
       if (world_.moves()) return [] {};
       world_.ChangeRing(DrawOwners(world_.random(), world_.size()));

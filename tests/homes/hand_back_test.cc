@@ -14,12 +14,13 @@ namespace {
 
 // The first owner, node 0, is back from a failure. Node 3 owns nothing.
 struct AfterFailure : Story {
-  explicit AfterFailure(uint64_t seed)
+  explicit AfterFailure(uint64_t seed, absl::Duration timeout = Setup().timeout)
       : Story({.seed = seed,
                .nodes = 4,
                .owners = {{0, 1, 2}},
                .strict = seed % 2 == 0,
-               .home_back_after = absl::Seconds(5)}) {
+               .home_back_after = absl::Seconds(5),
+               .timeout = timeout}) {
     REQUIRE(Do(0, "set n 0") == "+OK");
     Kill(0, /*power=*/false);
     RunFor(absl::Seconds(1));
@@ -45,6 +46,17 @@ struct AfterFailure : Story {
            });
     }
     while (open > 0) RunFor(absl::Milliseconds(1));
+  }
+  // Until the home passes its first command on.
+  void BeginHandBack() {
+    Load("incr n", absl::Seconds(3));
+    const absl::Duration end = now() + absl::Seconds(5);
+    const uint64_t passed = shard(1).stats().commands_passed;
+    while (shard(1).stats().commands_passed == passed) {
+      REQUIRE(now() < end);
+      Begin(1, Batch("incr n"));
+      RunFor(absl::Milliseconds(10));
+    }
   }
   bool IsBack() {
     const uint64_t before = shard(0).stats().commands_run;
@@ -94,18 +106,17 @@ TEST_CASE("Hand back: a client of many partitions does not wait for each") {
 }
 
 TEST_CASE("Hand back: a death or a new ring may come in the middle") {
-  for (uint64_t seed = 1; seed <= 8; ++seed) {
+  for (uint64_t seed = 1; seed <= 12; ++seed) {
     CAPTURE(seed);
-    AfterFailure story(2 * seed + 1);
-    story.Load("incr n", absl::Seconds(3));
-    const uint64_t passed = story.shard(1).stats().commands_passed;
-    while (story.shard(1).stats().commands_passed == passed) {
-      story.Begin(1, Story::Batch("incr n"));
-      story.RunFor(absl::Milliseconds(10));
-    }
-    if (seed % 4 != 0) story.Kill(0, /*power=*/false);
-    if (seed % 2 == 0) story.ChangeRing({{0, 1, 3}});
+    AfterFailure story(seed);
+    story.BeginHandBack();
+    if (seed % 3 != 0) story.Kill(0, /*power=*/false);
+    if (seed % 3 != 1) story.ChangeRing({{0, 1, 3}});
     story.Load("incr n", absl::Seconds(5));
+    if (seed % 6 == 2) {  // strict: the new owner must hear from all
+      story.Start(0);
+      story.RunFor(absl::Seconds(3));
+    }
     CHECK(story.Do(1, "set n 0") == "+OK");
   }
 }
@@ -123,6 +134,40 @@ TEST_CASE("Hand back: not while an owner has no room") {
       CHECK(story.failed == 0);
     }
   }
+}
+
+TEST_CASE("Hand back: room that was seen long ago does not count") {
+  AfterFailure story(1);
+  story.Load("incr n", absl::Seconds(3));
+  story.RunFor(absl::Seconds(10));
+  story.disk(0).SetFull(true);
+  story.Load("get n", absl::Seconds(3));
+  CHECK(story.failed == 0);
+  CHECK(story.longest < absl::Milliseconds(100));
+  story.disk(0).SetFull(false);
+  story.Load("incr n", absl::Seconds(7));
+  CHECK(story.IsBack());
+}
+
+TEST_CASE("Hand back: not if commands have no time to wait for it") {
+  AfterFailure story(1, /*timeout=*/absl::Milliseconds(400));
+  story.Load("incr n", absl::Seconds(12));
+  CHECK_FALSE(story.IsBack());
+  CHECK(story.failed == 0);
+}
+
+TEST_CASE("Hand back: an owner may be stopped in order in the middle") {
+  replica::RunSeeds("Hand back: an owner may be*", 12, [](uint64_t seed) {
+    AfterFailure story(seed);
+    story.BeginHandBack();
+    story.RunFor(story.Between(0, 400));
+    const size_t leaves = seed % 3;
+    story.shard(leaves).LeaveHomes();
+    story.Load("incr n", absl::Seconds(3));
+    CHECK(story.failed == 0);
+    story.shard(leaves).LeaveHomes();
+    CHECK(story.shard(leaves).LeaveHomes());
+  });
 }
 
 TEST_CASE("Hand back: not in the middle of a long write") {

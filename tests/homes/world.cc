@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <variant>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -24,6 +25,12 @@ constexpr uint64_t kWallStartMs = 1'800'000'000'000;
 constexpr int64_t kSilenceMinMs = 600;
 constexpr int64_t kSilenceMaxMs = 2'000;
 
+bool CarriesWrites(const replica::Message& message) {
+  return std::holds_alternative<replica::Replicate>(message.body) ||
+         std::holds_alternative<replica::SyncDeltas>(message.body) ||
+         std::holds_alternative<replica::RangeAnswer>(message.body);
+}
+
 }  // namespace
 
 World::World(Setup setup)
@@ -34,6 +41,7 @@ World::World(Setup setup)
   options_.commands = &redis::Commands();
   options_.write_default = setup_.w;
   options_.home_back_after = setup_.home_back_after;
+  options_.request_timeout_default = setup_.timeout;
   if (setup_.small_trees) {
     options_.inline_leaves_max = 2;
     options_.order_node_entries = 3;
@@ -205,6 +213,7 @@ void World::Carry(size_t from, replica::Envelope envelope) {
   if (!link.up || broken_.contains({from, to}) || happens() ||
       (nodes_[from].fades && random_.Below(3) > 0))
     return;
+  if (nodes_[to].starves && CarriesWrites(envelope.message)) return;
   const auto arrive = [this, from, to, changes = link.changes,
                        message = std::move(envelope.message)] {
     if (LinkOf(from, to).changes != changes) return;

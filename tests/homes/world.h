@@ -37,6 +37,7 @@ class World {
     // Lists and sorted sets have rows and deep trees with a few members.
     bool small_trees = false;
     absl::Duration home_back_after = replica::ShardOptions().home_back_after;
+    absl::Duration timeout = replica::ShardOptions().request_timeout_default;
   };
   // nullopt: its node has died first.
   using OnAnswers = std::function<void(std::optional<replica::CommandAnswers>)>;
@@ -75,6 +76,8 @@ class World {
   void Start(size_t node);
   // Most of what it sends is lost, until it is killed.
   void Fade(size_t node) { nodes_[node].fades = true; }
+  // No writes reach it, as if they waited behind a million others.
+  void Starve(size_t node, bool starves) { nodes_[node].starves = starves; }
   // After its next turn, and before what that lets out has left.
   void Pause(size_t node);
   void Resume(size_t node);
@@ -105,6 +108,7 @@ class World {
     absl::Duration turn_at = absl::InfiniteDuration();
     bool pauses = false;
     bool fades = false;
+    bool starves = false;
     std::optional<replica::Output> paused_with;
     std::map<replica::RequestId, OnReply> open;
     uint64_t placement = 0;  // the last that it was told

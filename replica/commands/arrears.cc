@@ -1,0 +1,30 @@
+#include "replica/commands/arrears.h"
+
+namespace dovetail::replica {
+
+void Arrears::Note(NodeId peer, PartitionId partition,
+                   const crdt::EventSet& has) {
+  if (!core_.IsOwner(partition)) return;
+  const crdt::EventSet& applied = core_.Get(partition).context().applied;
+  const auto [found, is_first] = lacks_.try_emplace({peer, partition});
+  Lack& lack = found->second;
+  // The oldest lack stands, unless the peer has lost it: it would never come.
+  if (!lack.events.IsSubsetOf(applied) && lack.events.IsSubsetOf(has)) return;
+  lack.events = has.Minus(applied);
+  lack.due = is_first ? core_.steady : core_.steady + core_.options.home_lease;
+}
+
+void Arrears::Forget(NodeId peer) {
+  std::erase_if(lacks_,
+                [&](const auto& lack) { return lack.first.first == peer; });
+}
+
+bool Arrears::IsBehind(NodeId peer, PartitionId partition) const {
+  const auto found = lacks_.find({peer, partition});
+  if (found == lacks_.end()) return false;
+  const Lack& lack = found->second;
+  return core_.steady >= lack.due &&
+         !lack.events.IsSubsetOf(core_.Get(partition).context().applied);
+}
+
+}  // namespace dovetail::replica
