@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/container/btree_set.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
@@ -323,22 +324,29 @@ class TreeCursor : public MemTableRep::Iterator {
   const char* entry_ = nullptr;
 };
 
+// At this thread's next call, or at its end.
+void FreeLater(void* memory) {
+  // No unique_ptr: that would be gone when destructors of static objects read.
+  thread_local void* last = nullptr;
+  thread_local bool is_first = true;
+  if (std::exchange(is_first, false)) {
+    thread_local const absl::Cleanup at_end = [] { FreeLater(nullptr); };
+  }
+  ::operator delete(std::exchange(last, memory));
+}
+
 // RocksDB wants most cursors in an Arena, a class that it does not publish, and
-// destroys them without freeing them. These free themselves: the first base is
-// the last to be destroyed.
-struct OwnMemory {
-  ~OwnMemory() { ::operator delete(memory); }
-  void* memory;
-};
-class SelfFreeingCursor final : private OwnMemory, public TreeCursor {
+// destroys them without freeing them. These free themselves, but not at once:
+// the compiler may write to an object until its destructor returns.
+class SelfFreeingCursor final : public TreeCursor {
  public:
   static TreeCursor* Make(LockedTrees& trees) {
     return new SelfFreeingCursor(trees);
   }
+  ~SelfFreeingCursor() override { FreeLater(this); }
 
  private:
-  explicit SelfFreeingCursor(LockedTrees& trees)
-      : OwnMemory{this}, TreeCursor(trees) {}
+  explicit SelfFreeingCursor(LockedTrees& trees) : TreeCursor(trees) {}
 };
 
 class TreeMemtable final : public MemTableRep {
