@@ -68,8 +68,9 @@ class Homes final : public ShardPart {
     std::optional<NodeId> came_from = std::nullopt;
     bool may_pass = true;
   };
-  // This node, another, or nobody yet: then this one claims, and the partition
-  // is soon among TakeChanged(). Errors: Unavailable, DataLoss.
+  // This node, another, or nobody yet: then this one claims, or waits while it
+  // is far behind, and the partition is soon among TakeChanged().
+  // Errors: Unavailable, DataLoss.
   absl::StatusOr<std::optional<NodeId>> Find(PartitionId partition,
                                              const Asker& asker);
   // Whether this node may run a command now.

@@ -81,7 +81,7 @@ Faults::Undo Faults::Fill(size_t node) {
 
 Faults::Undo Faults::BeginFault() {
   const size_t node = DrawVictim();
-  switch (Below(kind_ == Kind::kSloppy ? 6 : 9)) {
+  switch (Below(kind_ == Kind::kSloppy ? 7 : 10)) {
     case 0:
     case 1:
       return Die(node);
@@ -91,17 +91,18 @@ Faults::Undo Faults::BeginFault() {
     case 3:
       return Cut(node, 1, Below(2) == 0);
     case 4:
-      if (Below(2) == 0) return Fill(node);
+      return Fill(node);
+    case 5:
       world_.Starve(node, true);
       return [this, node] { world_.Starve(node, false); };
-    case 5:
+    case 6:
       if (world_.moves()) return [] {};
       world_.ChangeRing(DrawOwners(world_.random(), world_.size()));
       for (size_t i = 0; i < 100; ++i) {
         world_.After(world_.Between(0, 1'500), [this] { send_one_(); });
       }
       return [] {};
-    case 6:
+    case 7:
       return Die(frail_);
     default:
       return Cut(node, world_.size() - 1, Below(2) == 0);
