@@ -4,13 +4,16 @@ include(${doctest_DIR}/doctest.cmake)
 # What `./dev test --sanitize` builds; its tests have a label of the same name.
 add_custom_target(sanitized)
 
-add_library(dovetail_tsan_mutex STATIC EXCLUDE_FROM_ALL tsan_mutex.cc)
-target_link_options(dovetail_tsan_mutex INTERFACE
+add_library(dovetail_tsan_abseil STATIC EXCLUDE_FROM_ALL tsan_abseil.cc)
+target_link_options(dovetail_tsan_abseil INTERFACE
   LINKER:--wrap=_ZN4absl7debian35Mutex4LockEv
-  LINKER:--wrap=_ZN4absl7debian35Mutex6UnlockEv)
+  LINKER:--wrap=_ZN4absl7debian35Mutex6UnlockEv
+  LINKER:--wrap=_ZN4absl7debian36Status15UnrefNonInlinedEm)
 if(DOVETAIL_SANITIZE MATCHES thread)
-  target_link_libraries(dovetail_replica_rocks
-    PRIVATE $<BUILD_INTERFACE:dovetail_tsan_mutex>)
+  foreach(library dovetail_replica_rocks dovetail_client)
+    target_link_libraries(${library}
+      PRIVATE $<BUILD_INTERFACE:dovetail_tsan_abseil>)
+  endforeach()
 endif()
 
 include(batches.cmake)
