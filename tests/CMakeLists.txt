@@ -57,7 +57,7 @@ list(FILTER replica_tests EXCLUDE REGEX
      "/(adapter|cluster_config|membership|node_cluster|ring|rocks)_")
 list(REMOVE_ITEM replica_tests
      replica/sim_disk_test.cc replica/space_test.cc replica/storage_test.cc
-     replica/transfer_test.cc)
+     replica/stamp_author_test.cc replica/transfer_test.cc)
 dovetail_test(replica_tests
   SOURCES doctest_main.cc replica/cluster.cc replica/random_operation.cc
           ${replica_tests}
@@ -66,7 +66,8 @@ dovetail_test(replica_tests
 dovetail_test(ring_tests
   SOURCES doctest_main.cc replica/cluster_config_test.cc
           replica/node_cluster_test.cc replica/ring_before_test.cc
-          replica/ring_test.cc replica/transfer_test.cc
+          replica/ring_test.cc replica/stamp_author_test.cc
+          replica/transfer_test.cc
   LIBRARIES dovetail_replica)
 # Memberships on a simulated network: for tests and for the table of figures.
 add_library(dovetail_swim_world STATIC sim/world/swim_world.cc)

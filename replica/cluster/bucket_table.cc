@@ -29,6 +29,13 @@ void JoinRecord(BucketTable::Record& into, const BucketTable::Record& from) {
   }
 }
 
+// Where it was written. Its key may name a process; properties name nodes.
+NodeId NodeOf(const BucketTable::Key& key, const BucketTable::Record& record) {
+  Stamp last{0, key.second.node};
+  for (const auto& [property, its] : record) last = std::max(last, its.written);
+  return last.node;
+}
+
 }  // namespace
 
 bool BucketTable::Has(const std::string& bucket) const {
@@ -61,7 +68,7 @@ std::map<std::string, BucketInfo> BucketTable::All() const {
   for (const auto& [key, record] : records_) {
     JoinRecord(joined[key.first], record);
     Stamp& changed = all[key.first].changed;
-    changed = std::max(changed, key.second);
+    changed = std::max(changed, {key.second.counter, NodeOf(key, record)});
   }
   for (const auto& [bucket, record] : joined) {
     for (const auto& [property, written] : record) {
@@ -78,7 +85,7 @@ void BucketTable::Erase(const std::string& bucket) {
   });
 }
 
-absl::Status BucketTable::Create(NodeId node, uint64_t wall_ms,
+absl::Status BucketTable::Create(StampAuthor author, uint64_t wall_ms,
                                  const std::string& bucket,
                                  const BucketSettings& settings) {
   DOVETAIL_RETURN_IF_ERROR(CheckName(bucket));
@@ -92,10 +99,10 @@ absl::Status BucketTable::Create(NodeId node, uint64_t wall_ms,
         kBucketsMax,
         " buckets have properties, which is the limit (buckets_max)"));
   }
-  return Put(node, wall_ms, bucket, settings);
+  return Put(author, wall_ms, bucket, settings);
 }
 
-absl::Status BucketTable::Update(NodeId node, uint64_t wall_ms,
+absl::Status BucketTable::Update(StampAuthor author, uint64_t wall_ms,
                                  const std::string& bucket,
                                  const BucketSettings& settings) {
   DOVETAIL_RETURN_IF_ERROR(CheckName(bucket));
@@ -108,7 +115,7 @@ absl::Status BucketTable::Update(NodeId node, uint64_t wall_ms,
     return absl::InvalidArgumentError(
         "an update must name at least one property");
   }
-  return Put(node, wall_ms, bucket, settings);
+  return Put(author, wall_ms, bucket, settings);
 }
 
 absl::Status BucketTable::Delete(const std::string& bucket) {
@@ -121,7 +128,7 @@ absl::Status BucketTable::Delete(const std::string& bucket) {
   return absl::OkStatus();
 }
 
-absl::Status BucketTable::Put(NodeId node, uint64_t wall_ms,
+absl::Status BucketTable::Put(StampAuthor author, uint64_t wall_ms,
                               const std::string& bucket,
                               const BucketSettings& settings) {
   for (const auto& [property, value] : settings) {
@@ -131,10 +138,14 @@ absl::Status BucketTable::Put(NodeId node, uint64_t wall_ms,
                                                      " cannot be ", value));
     }
   }
-  DOVETAIL_ASSIGN_OR_RETURN(const Stamp stamp, seen_.Next(node, wall_ms));
+  DOVETAIL_ASSIGN_OR_RETURN(const Stamp stamp, seen_.Next(author.id, wall_ms));
   Record record = Joined(bucket);
   for (const auto& [property, value] : settings) {
-    record[property] = {value, stamp};
+    record[property] = {value, {stamp.counter, author.node}};
+  }
+  if (record.empty() && author.id != author.node) {
+    // For NodeOf. It says nothing, and loses against all that do.
+    record[BucketProperty::kRead] = {0, {1, author.node}};
   }
   Erase(bucket);
   seen_.Add(stamp);

@@ -26,6 +26,7 @@
 #include "replica/bucket_properties.h"
 #include "replica/cluster/seen_stamps.h"
 #include "replica/cluster/stamp.h"
+#include "replica/cluster/stamp_author.h"
 #include "replica/ids.h"
 
 namespace dovetail::replica {
@@ -52,13 +53,15 @@ class BucketTable {
   using Key = std::pair<std::string, Stamp>;  // bucket first
   using Records = std::map<Key, Record>;
 
-  // At `node`, whose clock says `wall_ms`; 0 takes a property back. Errors, and
-  // nothing has changed: InvalidArgument (no name that a bucket may have, a
+  // By `author`, whose clock says `wall_ms`; 0 takes a property back. Errors,
+  // and nothing has changed: InvalidArgument (no name that a bucket may have, a
   // value that no property has), FailedPrecondition (it has properties already,
   // has none), ResourceExhausted (kBucketsMax, and of SeenStamps::Next).
-  absl::Status Create(NodeId node, uint64_t wall_ms, const std::string& bucket,
+  absl::Status Create(StampAuthor author, uint64_t wall_ms,
+                      const std::string& bucket,
                       const BucketSettings& settings);
-  absl::Status Update(NodeId node, uint64_t wall_ms, const std::string& bucket,
+  absl::Status Update(StampAuthor author, uint64_t wall_ms,
+                      const std::string& bucket,
                       const BucketSettings& settings);
   absl::Status Delete(const std::string& bucket);
   // Records beyond kBucketRecordsMax then count as deleted, the last names
@@ -70,6 +73,7 @@ class BucketTable {
   size_t size() const;  // buckets
   // Nothing was ever in it.
   bool unused() const { return seen_.empty(); }
+  const SeenStamps& seen() const { return seen_; }
   const Records& records() const { return records_; }
 
   friend bool operator==(const BucketTable&, const BucketTable&) = default;
@@ -77,8 +81,8 @@ class BucketTable {
  private:
   friend void AppendBuckets(crdt::Writer& out, const BucketTable& table);
   friend BucketTable ReadBuckets(crdt::Reader& in);
-  absl::Status Put(NodeId node, uint64_t wall_ms, const std::string& bucket,
-                   const BucketSettings& settings);
+  absl::Status Put(StampAuthor author, uint64_t wall_ms,
+                   const std::string& bucket, const BucketSettings& settings);
   // What the records of `bucket` say together.
   Record Joined(const std::string& bucket) const;
   void Erase(const std::string& bucket);

@@ -30,6 +30,7 @@ Cluster::Cluster(const MembershipOptions& options, MemberInfo self,
                  uint64_t incarnation, uint64_t seed, ClusterConfig config,
                  absl::Duration now)
     : membership_(options, std::move(self), incarnation, seed, now),
+      process_(membership_.self().info.id, seed),
       config_(std::move(config)),
       buckets_(std::make_shared<const BucketDefaults>()),
       random_(seed) {
@@ -98,6 +99,7 @@ absl::Status Cluster::HandleConfig(NodeId from, absl::string_view bytes,
                      " partitions in a cluster of ", ring_->partitions()));
   }
   talks_[from].epoch = theirs.epoch();
+  talks_[from].merged = true;
   const std::optional<CommittedRing> before = config_.ring;
   const ConfigMerge merged = Merge(config_, theirs);
   if (merged.superseded.has_value()) OnSuperseded(*merged.superseded);
@@ -394,10 +396,22 @@ absl::Status Cluster::Commit(uint64_t base_epoch, absl::Duration now,
   return absl::OkStatus();
 }
 
+StampAuthor Cluster::AuthorFor(const SeenStamps& seen) const {
+  const NodeId self = process_.node;
+  if (DOVETAIL_MUTANT("config: changes are stamped by the node")) return self;
+  if (seen.authors() < kStampAuthorsMany) return process_;
+  for (const RingMember& member : ring_->spec().members) {
+    if (member.id == self) continue;
+    const auto talk = talks_.find(member.id);
+    if (talk == talks_.end() || !talk->second.merged) return process_;
+  }
+  return self;
+}
+
 absl::Status Cluster::ChangeBucket(const BucketChange& change, uint64_t wall_ms,
                                    absl::Duration now) {
   DOVETAIL_RETURN_IF_ERROR(CheckSettings(change.settings, ring_->spec()));
-  const NodeId self = membership_.self().info.id;
+  const StampAuthor self = AuthorFor(config_.buckets.seen());
   switch (change.kind) {
     case BucketChange::Kind::kCreate:
       DOVETAIL_RETURN_IF_ERROR(config_.buckets.Create(
@@ -417,8 +431,8 @@ absl::Status Cluster::ChangeBucket(const BucketChange& change, uint64_t wall_ms,
 
 absl::Status Cluster::ChangeRights(const RightsChange& change, uint64_t wall_ms,
                                    absl::Duration now) {
-  DOVETAIL_RETURN_IF_ERROR(
-      config_.rights.Change(membership_.self().info.id, wall_ms, change));
+  DOVETAIL_RETURN_IF_ERROR(config_.rights.Change(
+      AuthorFor(config_.rights.seen()).id, wall_ms, change));
   OnChanged(/*new_ring=*/false, std::nullopt, now);
   return absl::OkStatus();
 }

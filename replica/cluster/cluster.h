@@ -45,6 +45,7 @@
 #include "replica/cluster/membership.h"
 #include "replica/cluster/ring.h"
 #include "replica/cluster/ring_plan.h"
+#include "replica/cluster/stamp_author.h"
 #include "replica/ids.h"
 #include "replica/measure/node_load.h"
 #include "replica/ring_stamp.h"
@@ -135,7 +136,8 @@ bool HoldsData(const MemberInfo& info);
 class Cluster {
  public:
   // Times are since a fixed point of this process and never go back.
-  // Requires: `config` has a ring; the rest as Membership.
+  // Requires: `config` has a ring; no earlier process of the node had this
+  // `seed`; the rest as Membership.
   Cluster(const MembershipOptions& options, MemberInfo self,
           uint64_t incarnation, uint64_t seed, ClusterConfig config,
           absl::Duration now);
@@ -240,7 +242,8 @@ class Cluster {
     absl::Duration sent_at = -absl::InfiniteDuration();
     absl::Duration asked_at = -absl::InfiniteDuration();
     uint64_t asked_epoch = 0;
-    uint64_t epoch = 0;  // that it goes by
+    uint64_t epoch = 0;   // that it goes by
+    bool merged = false;  // its configuration has come to this process
   };
 
   void Drain(absl::Duration now);
@@ -261,6 +264,8 @@ class Cluster {
   // What it has said about this ring; absent if nothing.
   std::optional<Holdings> SaidOf(const RingMember& member) const;
   absl::Status CheckTransfers() const;
+  // Of the next change of a table that has seen these.
+  StampAuthor AuthorFor(const SeenStamps& seen) const;
   std::string NameOf(NodeId node) const;
   // Null: gossip does not know it.
   const MemberInfo* Known(const std::string& name) const;
@@ -270,6 +275,7 @@ class Cluster {
   void Log(std::string text);
 
   Membership membership_;
+  StampAuthor process_;
   ClusterConfig config_;
   std::string encoded_;         // config_
   ConfigDigest config_digest_;  // of encoded_

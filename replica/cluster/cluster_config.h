@@ -168,6 +168,7 @@ class StagedChanges {
 
   bool empty() const { return entries_.empty(); }
   const Entries& entries() const { return entries_; }
+  const SeenStamps& seen() const { return seen_; }
   // One for each member: those that count.
   std::map<NodeId, StagedChange> Effective() const;
 

@@ -38,8 +38,8 @@ absl::Status IsMember(const std::string& name) {
 }  // namespace
 
 absl::Status Cluster::Stage(StagedChange change, absl::Duration now) {
-  DOVETAIL_RETURN_IF_ERROR(
-      config_.staged.Stage(membership_.self().info.id, std::move(change)));
+  DOVETAIL_RETURN_IF_ERROR(config_.staged.Stage(
+      AuthorFor(config_.staged.seen()).id, std::move(change)));
   OnChanged(/*new_ring=*/false, std::nullopt, now);
   return absl::OkStatus();
 }
@@ -92,7 +92,7 @@ absl::Status Cluster::StageNamed(const NamedChange& change,
   // What could never be committed is not staged.
   ClusterConfig tried = config_;
   DOVETAIL_RETURN_IF_ERROR(
-      tried.staged.Stage(membership_.self().info.id, staged));
+      tried.staged.Stage(AuthorFor(config_.staged.seen()).id, staged));
   DOVETAIL_RETURN_IF_ERROR(replica::MakePlan(tried).status());
   return Stage(std::move(staged), now);
 }
@@ -126,8 +126,8 @@ absl::StatusOr<std::vector<std::string>> Cluster::StageJoins(
   }
   std::vector<std::string> staged;
   for (const MemberInfo* info : joining) {
-    DOVETAIL_RETURN_IF_ERROR(config_.staged.Stage(membership_.self().info.id,
-                                                  Join(MemberOf(*info))));
+    DOVETAIL_RETURN_IF_ERROR(config_.staged.Stage(
+        AuthorFor(config_.staged.seen()).id, Join(MemberOf(*info))));
     staged.push_back(info->name);
   }
   OnChanged(/*new_ring=*/false, std::nullopt, now);

@@ -46,6 +46,7 @@ class RightsTable {
   std::vector<RightsRule> Rules() const;
   // Nothing was ever in it.
   bool unused() const { return seen_.empty(); }
+  const SeenStamps& seen() const { return seen_; }
   friend bool operator==(const RightsTable&, const RightsTable&) = default;
 
  private:

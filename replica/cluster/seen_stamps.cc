@@ -13,8 +13,8 @@ absl::StatusOr<Stamp> SeenStamps::Next(NodeId node, uint64_t wall_ms) const {
   }
   if (!last_.contains(node) && last_.size() >= kMembersMax) {
     return absl::ResourceExhaustedError(
-        absl::StrCat("changes like this one were made at ", last_.size(),
-                     " nodes, which is the limit"));
+        absl::StrCat("changes like this one were made by ", last_.size(),
+                     " nodes and processes of nodes, which is the limit"));
   }
   return Stamp{counter, node};
 }

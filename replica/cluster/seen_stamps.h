@@ -1,5 +1,5 @@
-// Every change that a node has heard of, as one number for each node at which
-// anything was changed. With it records under stamps are an observed-remove
+// Every change that a node has heard of, as one number for each author of any
+// (stamp_author.h). With it records under stamps are an observed-remove
 // map: one that one side holds, and the other has seen but does not hold, was
 // replaced or taken back. It stays so, without tombstones.
 #ifndef DOVETAIL_REPLICA_CLUSTER_SEEN_STAMPS_H_
@@ -24,6 +24,7 @@ class SeenStamps {
     return found != last_.end() && stamp.counter <= found->second;
   }
   bool empty() const { return last_.empty(); }
+  size_t authors() const { return last_.size(); }
 
   // For a change at `node`: later than all of these, and not before its clock.
   // It counts as seen once it is added. Errors: ResourceExhausted (kMembersMax
@@ -34,7 +35,7 @@ class SeenStamps {
   // Joins `theirs`, where `seen` has been seen, to `mine`; these are maps from
   // (subject, Stamp). What comes from nodes beyond kMembersMax counts as not
   // heard. `settle(mine, theirs)` has to make the same of two records under one
-  // stamp everywhere: a node that lost its disk may give one again.
+  // stamp everywhere: a node of an earlier release may give one again.
   template <class Records, class Settle>
   void Merge(Records& mine, const Records& theirs, const SeenStamps& seen,
              Settle settle) {

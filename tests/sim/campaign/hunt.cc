@@ -274,6 +274,7 @@ absl::StatusOr<std::string> MutantOf(const std::string& text) {
 bool TakesMany(const std::string& mutant) {
   static const std::set<std::string> names = {
       "clock: not written",
+      "config: changes are stamped by the node",
       "counter: goes on with what it gave up",
       "durable: what came while the fsync ran",
       "list: pages are not cut at the least end",

@@ -231,8 +231,21 @@ void DrawBucket(Plan& plan) {
   }
 }
 
+void AddRights(Plan& plan, Stream& chance, uint32_t node, int64_t at_us) {
+  PlanEvent event;
+  event.kind = EventKind::kRights;
+  event.at_us = std::min(at_us, plan.options.duration_us);
+  event.node = node;
+  RightsSay say;
+  say.program = chance.Between(0, 1);
+  say.give = chance.Half();
+  say.rights = chance.Between(1, 63);
+  event.value = ValueOf(say);
+  plan.events.push_back(std::move(event));
+}
+
 // In a quarter of the clusters with a ring operators say who may do what, often
-// at two nodes at once.
+// at two nodes at once, and at a node that has just forgotten what they said.
 void DrawRights(Plan& plan) {
   Stream chance(plan.seed, "rights");
   if (plan.options.ring == 0 || !chance.OneIn(4)) return;
@@ -240,16 +253,16 @@ void DrawRights(Plan& plan) {
   for (uint64_t changes = 1 + chance.Below(8); changes > 0; --changes) {
     at_us = chance.Half() ? chance.Between(0, plan.options.duration_us)
                           : at_us + chance.LogBetween(1, 1'000'000);
-    PlanEvent event;
-    event.kind = EventKind::kRights;
-    event.at_us = std::min(at_us, plan.options.duration_us);
-    event.node = chance.Below32(static_cast<uint32_t>(plan.options.nodes));
-    RightsSay say;
-    say.program = chance.Between(0, 1);
-    say.give = chance.Half();
-    say.rights = chance.Between(1, 63);
-    event.value = ValueOf(say);
-    plan.events.push_back(std::move(event));
+    AddRights(plan, chance,
+              chance.Below32(static_cast<uint32_t>(plan.options.nodes)), at_us);
+  }
+  for (const PlanEvent& loss : std::vector(plan.events)) {
+    if (loss.kind != EventKind::kWipe && loss.kind != EventKind::kRestore) {
+      continue;
+    }
+    AddRights(plan, chance, loss.node, chance.Between(0, loss.at_us));
+    AddRights(plan, chance, loss.node,
+              loss.at_us + loss.for_us + chance.LogBetween(1, 10'000));
   }
 }
 

@@ -114,6 +114,7 @@ struct Strand {
   int64_t wake_at_us = kNever;
   bool unsaved = false;  // the configuration is not what is on disk
   int64_t save_at_us = 0;
+  std::vector<replica::RightsRule> rules = {};  // as it told them last
 };
 
 struct Process {

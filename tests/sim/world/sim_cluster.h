@@ -204,6 +204,8 @@ class SimCluster {
   // Who may do again what was taken from him after anybody gave it; empty:
   // nobody.
   std::string RightsBack(const replica::ClusterConfig& config) const;
+  void LearnRights(uint32_t node,
+                   const std::vector<replica::RightsRule>& rules);
   // What was said at `node` may be lost.
   void ForgetTakenAt(uint32_t node);
   void LearnBuckets(uint32_t node, replica::Shard& shard,
@@ -251,6 +253,8 @@ class SimCluster {
   // The last word of any operator on each right was to take it away: where he
   // said so. By program and right.
   std::map<std::pair<int64_t, replica::Right>, uint32_t> taken_;
+  // Rules are replaced, never removed: says which one a process has lost.
+  std::string rule_gone_;
   const Plan& plan_;
   Scheduler& scheduler_;
   Trace& trace_;

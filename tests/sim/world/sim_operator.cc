@@ -160,6 +160,19 @@ void SimCluster::ChangeRights(uint32_t id, const RightsSay& say) {
   });
 }
 
+void SimCluster::LearnRights(uint32_t id,
+                             const std::vector<replica::RightsRule>& rules) {
+  for (const replica::RightsRule& had :
+       std::exchange(nodes_[id].process->strand->rules, rules)) {
+    if (std::none_of(rules.begin(), rules.end(), [&](const auto& rule) {
+          return rule.place == had.place;
+        })) {
+      rule_gone_ =
+          absl::StrCat("node ", id, " lost the rule for ", had.place.who);
+    }
+  }
+}
+
 void SimCluster::ForgetTakenAt(uint32_t id) {
   std::erase_if(taken_, [id](const auto& one) { return one.second == id; });
 }

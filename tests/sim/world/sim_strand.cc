@@ -246,6 +246,8 @@ void SimCluster::OnClusterEvent(uint32_t id, const ClusterEvent::Any& event) {
     tell(RingChange{PlacementFor(*ring), ring->lineage.ring});
   } else if (const auto* its = std::get_if<ClusterEvent::NewBuckets>(&event)) {
     tell(its->buckets);
+  } else if (const auto* may = std::get_if<ClusterEvent::NewRights>(&event)) {
+    LearnRights(id, may->rules);
   } else if (const auto* up = std::get_if<ClusterEvent::Reachable>(&event)) {
     trace_reach(SeatOf(up->node), true);
     Reach(id, SeatOf(up->node), true);
@@ -386,6 +388,7 @@ std::string SimCluster::GossipDiffers() const {
                           of(peer).membership().self().incarnation);
     }
   }
+  if (!rule_gone_.empty()) return rule_gone_;
   return RightsBack(of(0).config());
 }
 
