@@ -8,6 +8,10 @@
 // anew begins where the others are: it is owed nothing for the time in which it
 // wanted nothing.
 //
+// A line with several items gives a *run* of them at a time: they lie together
+// in memory, and their answers leave in one write. A line with a single item
+// stands ahead by a run, so it does not wait for those of all others.
+//
 // A client with several connections has as many lines, and with all of them
 // together what one with a single line has: each of its operations counts as
 // many times as it has lines that want something.
@@ -51,12 +55,14 @@ template <class T>
 class FairQueue {
  public:
   // `in_flight_max`: in operations; one more item than that may be in flight,
-  // however large it is.
+  // however large it is. `run`: in operations, at least 1.
   FairQueue(size_t items_max, size_t bytes_max,
-            uint64_t in_flight_max = std::numeric_limits<uint64_t>::max())
+            uint64_t in_flight_max = std::numeric_limits<uint64_t>::max(),
+            uint64_t run = 1)
       : items_max_(items_max),
         bytes_max_(bytes_max),
-        in_flight_max_(in_flight_max) {}
+        in_flight_max_(in_flight_max),
+        run_(run) {}
 
   // False, and `item` is as it was: there is no room for it. `cost`: in
   // operations, at least 1.
@@ -104,20 +110,22 @@ class FairQueue {
   // Requires: CanPop().
   T Pop() {
     DOVETAIL_CHECK(CanPop());
-    const uint64_t source = order_.begin()->source;
-    order_.erase(order_.begin());
-    Line& line = lines_.at(source);
-    line.in_order = false;
+    const Place place = *order_.begin();
+    Line& line = lines_.at(place.source);
     Item item = std::move(line.items.front());
     line.items.pop_front();
     --line.client->items;
     line.client->bytes -= item.bytes;
     --size_;
     bytes_ -= item.bytes;
-    given_ = line.given;
+    given_ = std::max(given_, place.given);
     line.given += item.cost * line.client->busy;
     line.in_flight += item.cost;
-    StandInOrder(source, line);
+    if (line.items.empty() || line.given > place.until) {
+      order_.erase(order_.begin());
+      line.in_order = false;
+      StandInOrder(place.source, line);
+    }
     return std::move(item.value);
   }
   // An item of that source and cost that was taken is over.
@@ -167,8 +175,9 @@ class FairQueue {
     bool idle() const { return items.empty() && in_flight == 0; }
   };
   struct Place {
-    uint64_t given = 0;
+    uint64_t until = 0;    // the line keeps it until it was given more
     uint64_t arrived = 0;  // who has waited longer, among equals
+    uint64_t given = 0;
     uint64_t source = 0;
     friend auto operator<=>(const Place&, const Place&) = default;
   };
@@ -187,7 +196,10 @@ class FairQueue {
     }
     line.in_order = true;
     line.given = std::max(line.given, given_);
-    order_.insert({line.given, arrivals_++, source});
+    // Beside other clients, the lines of one share a run.
+    const uint64_t lines = clients_.size() == 1 ? line.client->busy : 1;
+    const uint64_t more = line.items.size() == 1 ? 0 : (run_ - 1) * lines;
+    order_.insert({line.given + more, arrivals_++, line.given, source});
   }
 
   // An empty line is kept while it has been given more than others, which it
@@ -207,6 +219,7 @@ class FairQueue {
   const size_t items_max_;
   const size_t bytes_max_;
   const uint64_t in_flight_max_;
+  const uint64_t run_;
   uint64_t share_max_ = std::numeric_limits<uint64_t>::max();
   absl::node_hash_map<uint64_t, Line> lines_;
   absl::node_hash_map<uint32_t, Client> clients_;

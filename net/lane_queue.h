@@ -55,8 +55,8 @@ class LaneQueue {
 
   explicit LaneQueue(const Options& options)
       : options_(options),
-        clients_(options.inputs_max, options.bytes_max, options.in_flight_max) {
-  }
+        clients_(options.inputs_max, options.bytes_max, options.in_flight_max,
+                 std::max<uint64_t>(1, options.turn_inputs_max / kPart)) {}
 
   // From a peer. False, and `item` is as it was: there is no room for it.
   // `cost`: as of a client's request.

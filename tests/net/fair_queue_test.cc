@@ -76,6 +76,41 @@ TEST_CASE("FairQueue: nor does a line of a client wait for its others") {
   CHECK(std::count(first.begin(), first.end(), 'p') == 1);
 }
 
+TEST_CASE("FairQueue: lines give runs, and a single item goes before these") {
+  for (const bool one_client : {false, true}) {
+    Queue queue(100, 100, 100, /*run=*/4);
+    for (uint32_t line = 0; line < 3; ++line) {
+      for (int i = 0; i < 9; ++i) {
+        REQUIRE(
+            queue.Push(one_client ? SourceOf(1, line) : line, {"abc"[line]}));
+      }
+    }
+    std::string order;
+    for (int i = 0; i < 7; ++i) order += queue.Pop();
+    CHECK(order == "abcaaaa");
+    REQUIRE(queue.Push(9, "p"));
+    CHECK(queue.PopAll().starts_with("pbbbbcccc"));
+  }
+}
+
+TEST_CASE("FairQueue: runs give no client more than its part") {
+  Queue queue(100'000, 100'000, 1'000'000, /*run=*/32);
+  for (int i = 0; i < 4'000; ++i) {
+    REQUIRE(queue.Push(1, "r"));
+    REQUIRE(queue.Push(SourceOf(2, static_cast<uint32_t>(i % 8)), "m"));
+  }
+  REQUIRE(queue.Push(3, "s"));
+  std::string order;
+  while (order.size() < 3'000) {
+    order += queue.Pop();
+    if (order.back() == 's') REQUIRE(queue.Push(3, "s"));
+  }
+  for (const char client : {'r', 'm', 's'}) {
+    CAPTURE(client);
+    CHECK(std::abs(std::ranges::count(order, client) - 1'000) <= 64);
+  }
+}
+
 TEST_CASE("FairQueue: a batch counts as its operations") {
   Queue queue(100, 1'000);
   for (int i = 0; i < 4; ++i) REQUIRE(queue.Push(1, "B", 1, 10));
