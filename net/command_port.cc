@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "crdt/check.h"
+#include "net/prefetch.h"
 #include "replica/hash.h"
 
 namespace dovetail::net {
@@ -12,6 +13,15 @@ namespace {
 // Calls of our own protocol count their requests from below, and shards theirs
 // from the top bit on.
 constexpr uint64_t kOfThisPort = uint64_t{1} << 62;
+
+void PrefetchAfter(const std::vector<replica::CommandReply>& replies,
+                   size_t at) {
+  if (at + 2 < replies.size()) PrefetchItems(replies[at + 2].answers);
+  if (at + 1 >= replies.size()) return;
+  for (const auto& answer : replies[at + 1].answers) {
+    if (answer.ok()) PrefetchItems(*answer);
+  }
+}
 
 }  // namespace
 
@@ -26,6 +36,7 @@ void CommandPort::Submit(std::vector<Run> runs, uint64_t source) {
   for (Run& run : runs) {
     const replica::RequestId id{kOfThisPort | next_id_++};
     run.batch.bucket = run.commands.front()->bucket;
+    run.batch.commands.reserve(run.commands.size());
     for (Allowed<CommandCall>& command : run.commands) {
       DOVETAIL_CHECK(command->bucket == run.batch.bucket);
       run.batch.commands.push_back((*std::move(command)).words);
@@ -79,7 +90,8 @@ void CommandPort::Refuse(HostOutput refusals) {
 }
 
 void CommandPort::OnOutput(HostOutput& output) {
-  for (replica::CommandReply& reply : output.commands) {
+  for (size_t at = 0; replica::CommandReply & reply : output.commands) {
+    PrefetchAfter(output.commands, at++);
     const auto run = runs_.extract(reply.id);
     run.mapped()(std::move(reply));
   }

@@ -8,6 +8,7 @@
 #include "crdt/check.h"
 #include "crdt/delta_size.h"
 #include "net/fair_queue.h"
+#include "net/prefetch.h"
 #include "replica/commands/command_message.h"
 #include "replica/measure/request_window.h"
 #include "replica/retry_after.h"
@@ -107,23 +108,28 @@ uint64_t CostOfBody(const Body& body) {
 }  // namespace
 
 void PrefetchAfter(const std::vector<Boxed>& turn, size_t at) {
-  const auto fetch = [](const void* begin, size_t bytes) {
-    constexpr size_t kLineBytes = 64;
-    for (size_t i = 0; i < std::min(bytes, 8 * kLineBytes); i += kLineBytes) {
-      __builtin_prefetch(static_cast<const char*>(begin) + i);
-    }
+  // Each step along the pointers is one input earlier than the next.
+  const auto commands = [&](size_t ahead) -> absl::Span<const crdt::Words> {
+    if (at + ahead >= turn.size()) return {};
+    const auto* it =
+        std::get_if<replica::CommandRequest>(&turn[at + ahead]->input);
+    if (it == nullptr) return {};
+    return absl::MakeConstSpan(it->batch.commands).subspan(0, 4);
   };
-  if (at + 2 < turn.size()) fetch(turn[at + 2].get(), sizeof(Queued));
+  if (at + 4 < turn.size()) Prefetch(turn[at + 4].get(), sizeof(Queued));
+  PrefetchItems(commands(3));
+  for (const crdt::Words& words : commands(2)) PrefetchItems(words);
+  for (const crdt::Words& words : commands(1)) {
+    if (words.size() > 1) PrefetchItems(words[1]);
+  }
   if (at + 1 >= turn.size()) return;
   const Input& next = turn[at + 1]->input;
   if (const auto* peer = std::get_if<PeerInput>(&next)) {
     const auto* it = std::get_if<replica::Replicate>(&peer->message.body);
-    if (it != nullptr) fetch(it->delta.data(), it->delta.size());
+    if (it != nullptr) PrefetchItems(it->delta);
   } else if (const auto* request = std::get_if<replica::ClientRequest>(&next)) {
     const auto* it = std::get_if<replica::WriteRequest>(&request->body);
-    if (it == nullptr) return;
-    fetch(it->operations.data(),
-          it->operations.size() * sizeof(crdt::Operation));
+    if (it != nullptr) PrefetchItems(it->operations);
   }
 }
 

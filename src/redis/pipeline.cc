@@ -56,14 +56,14 @@ Pipeline::Unit Pipeline::UnitOf(const Pieces& pieces, Piece piece,
   return unit;
 }
 
-std::vector<Pipeline::Unit> Pipeline::UnitsOf(Step step) {
-  std::vector<Unit> units;
+absl::InlinedVector<Pipeline::Unit, 1> Pipeline::UnitsOf(Step&& step) {
+  absl::InlinedVector<Unit, 1> units;
   auto* const pieces = std::get_if<Pieces>(&step);
   if (pieces == nullptr) {
     Slot& slot = *order_.emplace_back(std::make_shared<Slot>());
     if (auto* const deed = std::get_if<Deed>(&step)) {
       command_bytes_ += deed->bytes;
-      slot.deed = std::move(*deed);
+      slot.deed = std::make_unique<Deed>(std::move(*deed));
     } else {
       slot.text = std::get<std::string>(std::move(step));
     }
@@ -91,13 +91,13 @@ void Pipeline::Ask(Pieces pieces, std::function<void(std::string)> done) {
     Queue(UnitOf(pieces, std::move(piece), slot));
 }
 
-void Pipeline::Queue(Unit unit) {
+void Pipeline::Queue(Unit&& unit) {
   unit.number = next_number_++;
-  open_.insert(open_.end(), unit.number);
-  if (unit.is_awaited) awaited_.insert(awaited_.end(), unit.number);
+  open_.Add(unit.number);
+  if (unit.is_awaited) awaited_.Add(unit.number);
   command_bytes_ += unit.bytes;
   Line& line = lines_[unit.partition];
-  if (line.sent == 0) ready_.insert(unit.partition);
+  if (line.units.empty()) ready_.push_back(unit.partition);
   line.units.push_back(std::move(unit));
 }
 
@@ -108,10 +108,10 @@ bool Pipeline::IsFull(size_t unsent) const {
 }
 
 bool Pipeline::MayGo(const Unit& unit) const {
-  if (unit.number == *open_.begin()) return true;
+  if (unit.number == open_.least()) return true;
   return !unit.needs_room && answer_bytes_ < kUnreadBytesMax &&
          (!unit.announces || awaited_.empty() ||
-          *awaited_.begin() >= unit.number);
+          awaited_.least() >= unit.number);
 }
 
 std::optional<net::CommandPort::Run> Pipeline::BatchOf(Line& line) {
@@ -141,9 +141,10 @@ std::optional<net::CommandPort::Run> Pipeline::BatchOf(Line& line) {
   run.batch.dialect = static_cast<uint8_t>(first.protocol);
   run.batch.chance = backend_.Draw();
   run.batch.transaction = first.transaction;
-  run.batch.first_whole = first.number == *open_.begin();
+  run.batch.first_whole = first.number == open_.least();
   if (!run.batch.first_whole) run.batch.answer_bytes_max = kLittleBytes;
   run.batch.own_writes = writes_.In(first.partition);
+  run.commands.reserve(count);
   auto next = line.units.begin();
   for (line.sent = 0; line.sent < count; ++line.sent) {
     Unit& unit = *next++;
@@ -177,23 +178,26 @@ void Pipeline::AddReceipts(Unit& unit) {
     // If it has lost its right just now it goes as it was allowed, and once.
     if (!allowed.ok()) unit.repeated_until = -absl::InfiniteDuration();
     unit.commands[i].with_receipt =
-        allowed.ok() ? *std::move(allowed) : unit.commands[i].call;
+        std::make_shared<net::Allowed<net::CommandCall>>(
+            allowed.ok() ? *std::move(allowed) : unit.commands[i].call);
   }
 }
 
 void Pipeline::Send(size_t unsent) {
   if (unsent >= kUnreadBytesMax) return;
   std::vector<net::CommandPort::Run> runs;
-  for (auto it = ready_.begin(); it != ready_.end() && !paused_;) {
-    Line& line = lines_.at(*it);
-    const bool oldest = line.units.front().number == *open_.begin();
+  std::erase_if(ready_, [&](replica::PartitionId partition) {
+    if (paused_) return false;
+    Line& line = lines_.at(partition);
+    const bool oldest = line.units.front().number == open_.least();
     std::optional<net::CommandPort::Run> run =
         batches_ < kBatchesMax || oldest ? BatchOf(line) : std::nullopt;
-    it = run ? ready_.erase(it) : std::next(it);
-    if (!run) continue;
+    if (!run) return false;
     ++batches_;
+    runs.reserve(std::min(ready_.size(), kBatchesMax));
     runs.push_back(*std::move(run));
-  }
+    return true;
+  });
   if (!runs.empty()) backend_.Submit(std::move(runs));
 }
 
@@ -257,7 +261,7 @@ void Pipeline::OnAnswers(replica::PartitionId partition,
     writes_.GiveUp(partition);
   }
   // Slots are filled last: that may add to the lines.
-  std::vector<std::pair<std::shared_ptr<Slot>, std::string>> filled;
+  absl::InlinedVector<std::pair<std::shared_ptr<Slot>, std::string>, 4> filled;
   for (auto next = answers.begin(); next != answers.end();) {
     Unit& unit = line.units.front();
     const Words& asked = unit.commands.front().call->words;
@@ -281,8 +285,8 @@ void Pipeline::OnAnswers(replica::PartitionId partition,
           next->ok() ? *std::move(*next) : AnswerOf(next->status()));
       ++next;
     }
-    open_.erase(unit.number);
-    awaited_.erase(unit.number);
+    open_.Erase(unit.number);
+    if (unit.is_awaited) awaited_.Erase(unit.number);
     command_bytes_ -= unit.bytes;
     line.units.pop_front();
   }
@@ -290,7 +294,7 @@ void Pipeline::OnAnswers(replica::PartitionId partition,
   if (line.units.empty()) {
     lines_.erase(partition);
   } else {
-    ready_.insert(partition);
+    ready_.push_back(partition);
   }
   for (auto& [slot, answer] : filled) Fill(*slot, std::move(answer));
 }
@@ -345,7 +349,7 @@ void Pipeline::Fill(Slot& slot, std::string answer) {
 
 bool Pipeline::TryDeed(Slot& slot) {
   if (!slot.mute) {
-    if (paused_ || (!open_.empty() && *open_.begin() < slot.deed_after))
+    if (paused_ || (!open_.empty() && open_.least() < slot.deed_after))
       return false;
     if (backend_.IsSpent()) {
       backend_.Wake();

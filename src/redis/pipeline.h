@@ -20,17 +20,18 @@
 #include <deque>
 #include <functional>
 #include <list>
-#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <variant>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
 #include "src/redis/backend.h"
 #include "src/redis/commands/collection.h"
 #include "src/redis/connection_writes.h"
+#include "src/redis/open_numbers.h"
 #include "src/redis/split.h"
 
 namespace dovetail::redis {
@@ -91,24 +92,25 @@ class Pipeline {
     std::string text;
     size_t missing = 0;  // pieces
     Across across = Across::kRefused;
-    int64_t sum = 0;  // or the items of its pages
+    bool within = false;  // an array that an earlier slot has begun
+    bool mute = false;    // of a transaction that was not run
+    int64_t sum = 0;      // or the items of its pages
     std::function<void(std::string)> done;
-    std::optional<Deed> deed;
+    std::unique_ptr<Deed> deed;
     uint64_t deed_after = 0;  // all units below this number
-    bool within = false;      // an array that an earlier slot has begun
-    bool mute = false;        // of a transaction that was not run
   };
   struct Command {
     net::Allowed<net::CommandCall> call;
     std::shared_ptr<Slot> slot;
-    std::optional<net::Allowed<net::CommandCall>> with_receipt = std::nullopt;
+    std::shared_ptr<const net::Allowed<net::CommandCall>> with_receipt =
+        nullptr;
   };
   // What is run together or not at all.
   struct Unit {
     uint64_t number = 0;  // in the order in which they were added
     replica::PartitionId partition{};
     Protocol protocol = Protocol::kResp2;
-    std::vector<Command> commands;
+    absl::InlinedVector<Command, 1> commands;
     size_t bytes = 0;
     bool transaction = false;
     bool announces = false;
@@ -148,10 +150,10 @@ class Pipeline {
   bool TryDeed(Slot& slot);
   std::shared_ptr<Slot> NewSlot(const Pieces& pieces);
   // A unit for each piece.
-  std::vector<Unit> UnitsOf(Step step);
+  absl::InlinedVector<Unit, 1> UnitsOf(Step&& step);
   static Unit UnitOf(const Pieces& pieces, Piece piece,
                      std::shared_ptr<Slot> slot);
-  void Queue(Unit unit);
+  void Queue(Unit&& unit);
   bool MayGo(const Unit& unit) const;
   // nullopt: its first unit has to wait.
   std::optional<net::CommandPort::Run> BatchOf(Line& line);
@@ -173,13 +175,13 @@ class Pipeline {
   Backend& backend_;
   ConnectionWrites writes_;
   std::deque<std::shared_ptr<Slot>> order_;
-  std::map<replica::PartitionId, Line> lines_;
-  std::set<replica::PartitionId> ready_;  // with units, and none in flight
+  absl::flat_hash_map<replica::PartitionId, Line> lines_;
+  std::vector<replica::PartitionId> ready_;  // with units, and none in flight
   uint64_t next_number_ = 1;
   uint64_t next_receipt_ = 1;
   uint64_t sender_ = 0;  // of receipts; drawn with the first
-  std::set<uint64_t> open_;
-  std::set<uint64_t> awaited_;
+  OpenNumbers open_;
+  OpenNumbers awaited_;
   std::optional<Guarded> guarded_;
   size_t batches_ = 0;  // in flight
   bool paused_ = false;

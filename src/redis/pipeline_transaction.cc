@@ -1,6 +1,8 @@
 // Pipeline: what comes of EXEC.
 #include <algorithm>
 #include <iterator>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "src/redis/pipeline.h"

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "src/redis/commands/call.h"
@@ -12,7 +13,7 @@
 namespace dovetail::redis {
 namespace {
 
-using Parts = std::vector<std::pair<replica::PartitionId, Words>>;
+using Parts = absl::InlinedVector<std::pair<replica::PartitionId, Words>, 1>;
 
 absl::StatusOr<Parts> Whole(Words words, const Backend& backend) {
   const std::vector<absl::string_view> keys = Commands().KeysOf(words);

@@ -1,5 +1,6 @@
 dovetail_test(redis_tests
-  SOURCES ../doctest_main.cc loop_share_test.cc parser_test.cc passwords_test.cc
+  SOURCES ../doctest_main.cc loop_share_test.cc open_numbers_test.cc
+          parser_test.cc passwords_test.cc
           session_test.cc
   LIBRARIES dovetail_redis)
 
