@@ -63,7 +63,8 @@ std::optional<std::string> StringValue(const Leaf& leaf) {
   if (text == nullptr) return Digits(sum);
   const std::optional<int64_t> base =
       sum == 0 ? std::nullopt : IntegerOf(text->bytes);
-  return base ? Digits(sum + *base) : text->bytes;
+  if (base) return Digits(sum + *base);
+  return text->bytes;
 }
 
 uint64_t UntilOf(const Leaf& leaf) {

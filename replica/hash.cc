@@ -20,16 +20,19 @@ constexpr absl::string_view kRedisPrefix = "redis:";
 constexpr int kSlotBits = 14;
 
 // CRC-16/XMODEM, as in the specification of Redis Cluster, appendix A.
-constexpr std::array<uint16_t, 256> kCrcOfByte = [] {
-  std::array<uint16_t, 256> table{};
-  for (uint32_t byte = 0; byte < table.size(); ++byte) {
+// [n][byte]: of that byte and n zeros, so that four bytes are one step.
+constexpr auto kCrcOfByte = [] {
+  std::array<std::array<uint16_t, 256>, 4> tables{};
+  for (uint32_t byte = 0; byte < 256; ++byte) {
     uint32_t crc = byte << 8;
-    for (int bit = 0; bit < 8; ++bit) {
-      crc = (crc << 1) ^ ((crc & 0x8000) != 0 ? 0x1021 : 0);
+    for (auto& table : tables) {
+      for (int bit = 0; bit < 8; ++bit) {
+        crc = (crc << 1) ^ ((crc & 0x8000) != 0 ? 0x1021 : 0);
+      }
+      table[byte] = static_cast<uint16_t>(crc);
     }
-    table[byte] = static_cast<uint16_t>(crc);
   }
-  return table;
+  return tables;
 }();
 
 absl::string_view PlacedPartOf(absl::string_view key) {
@@ -101,10 +104,15 @@ bool IsRedisBucket(absl::string_view bucket) {
 
 uint16_t SlotOf(absl::string_view key) {
   uint32_t crc = 0;
-  for (const char c : PlacedPartOf(key)) {
-    crc =
-        (crc << 8) ^ kCrcOfByte[((crc >> 8) ^ static_cast<uint8_t>(c)) & 0xff];
+  absl::string_view rest = PlacedPartOf(key);
+  const auto of = [](size_t zeros, uint32_t carry, char c) -> uint32_t {
+    return kCrcOfByte[zeros][(carry ^ static_cast<uint8_t>(c)) & 0xff];
+  };
+  for (; rest.size() >= 4; rest.remove_prefix(4)) {
+    crc = of(3, crc >> 8, rest[0]) ^ of(2, crc, rest[1]) ^ of(1, 0, rest[2]) ^
+          of(0, 0, rest[3]);
   }
+  for (const char c : rest) crc = (crc << 8) ^ of(0, crc >> 8, c);
   return static_cast<uint16_t>(crc & ((1 << kSlotBits) - 1));
 }
 

@@ -234,7 +234,9 @@ absl::StatusOr<Leaf> ObjectRows::Get(const ObjectId& object, const Path& path) {
     return ReadLeafRow(*at, path, crdt::LeafTypeOf(object.type, path.bytes()));
   }
   const Leaf* leaf = at->header.leaves.Find(path);
-  return leaf == nullptr ? Leaf() : *leaf;
+  // Not with ?:, whose result would be const, and be copied once more.
+  if (leaf == nullptr) return Leaf();
+  return *leaf;
 }
 
 absl::Status ObjectRows::Scan(

@@ -51,7 +51,8 @@ std::string StoredOrder::KeyOf(uint64_t number) const {
 
 absl::StatusOr<std::string> StoredOrder::Get(uint64_t number) {
   DOVETAIL_ASSIGN_OR_RETURN(const std::string* node, rows_.Get(KeyOf(number)));
-  return node == nullptr ? std::string() : *node;
+  if (node == nullptr) return std::string();
+  return *node;
 }
 
 void StoredOrder::Put(uint64_t number, std::string node) {

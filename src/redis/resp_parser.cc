@@ -96,6 +96,8 @@ RespParser::Result RespParser::TakeFirstLine(absl::string_view line) {
     }
     words_left_ = std::max<int64_t>(0, *count);
     too_large_ = static_cast<size_t>(words_left_) > kCommandWordsMax;
+    // For most commands; the count is only a claim.
+    words_.reserve(std::min<size_t>(static_cast<size_t>(words_left_), 8));
     return std::nullopt;
   }
   crdt::Words words;

@@ -84,6 +84,21 @@ TEST_CASE(
   CHECK(Index(PartitionOf("redis:15", "foo", 4096, true)) == 12182 / 4);
 }
 
+TEST_CASE("slots: keys of any length and bytes have the CRC taken bit by bit") {
+  std::string key;
+  uint32_t crc = 0;
+  for (uint32_t i = 0; i < 2'000; ++i) {
+    const uint32_t byte = i * 37 % 256;
+    if (byte == '{') continue;
+    key += static_cast<char>(byte);
+    crc ^= byte << 8;
+    for (int bit = 0; bit < 8; ++bit) {
+      crc = (crc << 1) ^ ((crc & 0x8000) != 0 ? 0x1021 : 0);
+    }
+    REQUIRE(SlotOf(key) == crc % 16'384);
+  }
+}
+
 TEST_CASE(
     "Slots: sixteen buckets go by them, and only in a cluster that is opened") {
   for (int database = 0; database < kRedisDatabases; ++database) {
