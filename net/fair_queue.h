@@ -9,8 +9,8 @@
 // wanted nothing.
 //
 // A line with several items gives a *run* of them at a time: they lie together
-// in memory, and their answers leave in one write. A line with a single item
-// stands ahead by a run, so it does not wait for those of all others.
+// in memory, and their answers leave in one write. A run stands where its last
+// item would, so a single item does not wait for the runs of all others.
 //
 // A client with several connections has as many lines, and with all of them
 // together what one with a single line has: each of its operations counts as
@@ -198,8 +198,10 @@ class FairQueue {
     line.given = std::max(line.given, given_);
     // Beside other clients, the lines of one share a run.
     const uint64_t lines = clients_.size() == 1 ? line.client->busy : 1;
-    const uint64_t more = line.items.size() == 1 ? 0 : (run_ - 1) * lines;
-    order_.insert({line.given + more, arrivals_++, line.given, source});
+    const uint64_t run = std::min<uint64_t>(
+        {run_, line.items.size(), ShareOf(line) - line.in_flight});
+    order_.insert(
+        {line.given + (run - 1) * lines, arrivals_++, line.given, source});
   }
 
   // An empty line is kept while it has been given more than others, which it

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <string>
 
@@ -108,6 +109,33 @@ TEST_CASE("FairQueue: runs give no client more than its part") {
   for (const char client : {'r', 'm', 's'}) {
     CAPTURE(client);
     CHECK(std::abs(std::ranges::count(order, client) - 1'000) <= 64);
+  }
+}
+
+TEST_CASE("FairQueue: a line stands back only for the run that it can take") {
+  // Each sends the next when one is over; that of source 0 keeps `depth`.
+  for (const int depth : {2, 5, 100}) {
+    for (const uint64_t share : {1u, 3u, 100u}) {
+      CAPTURE(depth);
+      CAPTURE(share);
+      FairQueue<uint64_t> queue(1'000, 1'000, 20 * share, /*run=*/32);
+      const auto push = [&](uint64_t source) {
+        REQUIRE(queue.TryPush(source, source, 1, 1));
+      };
+      for (uint64_t source = 0; source < 20; ++source) push(source);
+      for (int i = 1; i < depth; ++i) push(0);
+      int served = 0;
+      for (int turn = 0; turn < 2'000; ++turn) {
+        std::array<uint64_t, 10> taken;
+        for (uint64_t& source : taken) source = queue.Pop();
+        for (const uint64_t source : taken) {
+          served += source == 0 ? 1 : 0;
+          queue.End(source, 1);
+          push(source);
+        }
+      }
+      CHECK(served >= 900);  // its part is 1,000
+    }
   }
 }
 
