@@ -293,6 +293,7 @@ void Pipeline::OnAnswers(replica::PartitionId partition,
   line.sent = 0;
   if (line.units.empty()) {
     lines_.erase(partition);
+    if (lines_.empty()) lines_.clear();  // which frees a large table
   } else {
     ready_.push_back(partition);
   }
