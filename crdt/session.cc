@@ -46,7 +46,8 @@ class CarriedView final : public StateView {
   absl::StatusOr<Leaf> Get(const ObjectId& object, const Path& path) override {
     if (own_.empty()) return Leaf();  // without a copy of the name
     const auto it = own_.find({object, path});
-    return it == own_.end() ? Leaf() : it->second;
+    if (it == own_.end()) return Leaf();
+    return it->second;
   }
   // A removal without a token has observed nothing but its batch.
   absl::Status Scan(

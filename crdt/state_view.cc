@@ -6,7 +6,8 @@ namespace dovetail::crdt {
 
 absl::StatusOr<Leaf> StoreView::Get(const ObjectId&, const Path& path) {
   const Leaf* leaf = store_.Find(path);
-  return leaf == nullptr ? Leaf() : *leaf;
+  if (leaf == nullptr) return Leaf();
+  return *leaf;
 }
 
 absl::Status StoreView::Scan(
