@@ -31,6 +31,11 @@ absl::Status RangeSync::Take(Partition& partition, Session& session,
              !(session.context.applied == partition.context().applied)) {
     DOVETAIL_MARK("ranges: no longer the same events");
     return absl::UnavailableError("the replicas' events differ again");
+  } else if (!answer.ahead.empty() &&
+             !DOVETAIL_MUTANT("ranges: unites with rows that are ahead")) {
+    // It has begun a sync by ranges since its summary. What that brings would
+    // pass here for rows of the events that both have.
+    return absl::UnavailableError("the source's rows are ahead of its events");
   }
   for (size_t i = 0; i < answer.parts.size(); ++i) {
     DOVETAIL_RETURN_IF_ERROR(

@@ -1,6 +1,7 @@
 // A client that uses numbers for two operations, at different nodes. Refusing
 // the second looked like enough, but then the owners' events never became
 // equal, and all that waits for that waited for ever.
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -81,6 +82,52 @@ TEST_CASE("Reused numbers: what stands behind them in the log is repaired") {
   cluster.network().clear();
   CheckSettles(cluster);
   CHECK(cluster.Show(1, Type::kCounter, "c") == "7");
+}
+
+// Two owners with equal events unite their rows. The events of each answer were
+// compared, but a sync by ranges brings rows before it brings their events.
+TEST_CASE("Reused numbers: rows that are ahead of their events do not spread") {
+  ShardOptions options;
+  options.range_chunk_bytes = 100;
+  Cluster cluster(3, 1, options);
+  REQUIRE(cluster.Write(0, Count("early", 1)).ok());
+  REQUIRE(cluster.Settle().has_value());
+  cluster.Part(0, 2);
+  Lie(cluster, 0, {1, 1});
+  Lie(cluster, 1, {1, 1});
+  std::vector<std::string> elements(100);
+  for (size_t i = 0; i < elements.size(); ++i) elements[i] = absl::StrCat(i);
+  REQUIRE(cluster.Write(2, AddTo("late", elements)).ok());
+  cluster.network().clear();
+  cluster.ForgetLog(2);
+
+  const auto with = [](uint32_t node) {
+    return [node](const Cluster::InFlight& item) {
+      return item.from == NodeId{node} || item.to == NodeId{node};
+    };
+  };
+  const auto step = [&](const auto& goes) {
+    REQUIRE(cluster.now().steady < absl::Minutes(10));
+    const auto next = std::ranges::find_if(cluster.network(), goes);
+    if (next == cluster.network().end()) {
+      return cluster.Advance(absl::Milliseconds(1));
+    }
+    cluster.Deliver(static_cast<size_t>(next - cluster.network().begin()));
+  };
+  cluster.at(1).StartSync(NodeId{0}, cluster.now());
+  while (cluster.at(0).stats().divergences == 0) {
+    step([](const Cluster::InFlight& item) { return item.to == NodeId{0}; });
+  }
+  cluster.StartRanges(1, 2);
+  while (cluster.Show(1, Type::kSet, "late") == "{}") step(with(2));
+  cluster.Part(1, 2);
+  for (int i = 0; i < 1000; ++i) step(with(0));
+  REQUIRE(cluster.at(1).stats().range_syncs_done == 0);
+  CHECK(cluster.Show(0, Type::kSet, "late") == "{}");
+
+  cluster.Meet(0, 2);
+  cluster.Meet(1, 2);
+  CHECK_MESSAGE(cluster.Settle(kRoundsMax).has_value(), cluster.Differences());
 }
 
 TEST_CASE("Reused numbers: a stand-in gets rid of them") {
