@@ -105,20 +105,21 @@ void AppendEscaped(std::string& out, absl::string_view raw) {
 
 std::optional<std::string> ConsumeEscaped(absl::string_view& in) {
   std::string raw;
-  for (size_t i = 0; i < in.size(); ++i) {
-    if (in[i] != kZero) {
-      raw += in[i];
-      continue;
+  for (absl::string_view rest = in;;) {
+    const size_t zero = rest.find(kZero);
+    if (zero == absl::string_view::npos || zero + 1 == rest.size()) {
+      return std::nullopt;
     }
-    if (++i == in.size()) return std::nullopt;
-    if (in[i] == kTerminator) {
-      in.remove_prefix(i + 1);
+    const char next = rest[zero + 1];
+    raw.append(rest.data(), zero);
+    rest.remove_prefix(zero + 2);
+    if (next == kTerminator) {
+      in = rest;
       return raw;
     }
-    if (in[i] != kEscape) return std::nullopt;
+    if (next != kEscape) return std::nullopt;
     raw += kZero;
   }
-  return std::nullopt;
 }
 
 Path Path::OfExpiry() { return FromTrustedBytes(std::string(kExpiryPath)); }
