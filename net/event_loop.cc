@@ -35,9 +35,11 @@ class AsioPort final : public kj::EventPort {
         // wait() would spin.
         guard_(asio::make_work_guard(*context_)) {}
 
+  // One handler. To look for more would be a system call that mostly finds
+  // nothing, and KJ calls again as soon as it is idle.
   bool wait() override {
     context_->run_one();
-    return poll();
+    return std::exchange(woken_, false);
   }
   bool poll() override {
     using Clock = std::chrono::steady_clock;
