@@ -19,7 +19,8 @@
 //
 // Who is asked: owners that can be reached, then those who stand in for the
 // others (replica_set.h). What a stand-in holds is a part of the truth: it
-// joins, but if nobody else answered, "absent" cannot be said.
+// joins, but if nobody else answered, "absent" cannot be said. Among owners
+// that are equally near and quick, the reads of a turn keep to one.
 //
 // While partitions move (standing.h), an owner that is being filled answers
 // with what it has, which joins and says what has been written since; what was

@@ -8,6 +8,28 @@
 #include "replica/requests/read_coordinator.h"
 
 namespace dovetail::replica {
+namespace {
+
+// One more question in a frame costs far less than one more frame, for which
+// another node wakes. So the last addressee of this turn is asked first, if it
+// is as good as the first of `others`.
+void PreferLastAddressee(const ShardCore& core, PartitionId partition,
+                         std::vector<NodeId>& others) {
+  if (core.output.messages.empty()) return;
+  const NodeId last = core.output.messages.back().to;
+  const auto found = std::ranges::find(others, last);
+  if (found == others.end() || found == others.begin()) return;
+  const Placement& placement = core.placement;
+  if (placement.Owns(last, partition) && core.IsUp(last) &&
+      !core.peer_times.IsSlow(last) &&
+      (placement.one_region() ||
+       placement.RegionOf(last) == placement.RegionOf(others.front()))) {
+    DOVETAIL_MARK("read: asks whom its turn writes to anyway");
+    std::rotate(others.begin(), found, found + 1);
+  }
+}
+
+}  // namespace
 
 void ReadCoordinator::ListOthers(Job& job, std::vector<NodeId> named) {
   job.others = job.only ? std::move(named) : job.set.other_owners();
@@ -25,7 +47,9 @@ void ReadCoordinator::ListOthers(Job& job, std::vector<NodeId> named) {
   std::erase_if(job.others, [&](NodeId node) {
     return job.set.DemandOf(node) == Tally::kNoDemand;
   });
-  if (!core_.placement.moves()) return;
+  if (!core_.placement.moves()) {
+    return PreferLastAddressee(core_, job.partition, job.others);
+  }
   for (NodeId node : job.set.former()) {
     if (std::find(job.others.begin(), job.others.end(), node) !=
         job.others.end()) {

@@ -258,19 +258,65 @@ TEST_CASE(
   CHECK(again[2] == 0);
 }
 
+// Whom node 0 asks for reads of `keys` at R = 2, all in one turn.
+std::vector<NodeId> AskedInOneTurn(Cluster& cluster,
+                                   const std::vector<std::string>& keys) {
+  for (const std::string& key : keys) {
+    ReadRequest read;
+    read.spec.object = Count(key, 1).object;
+    cluster.at(0).HandleRequest(
+        {RequestId{cluster.NewFollower()}, Cluster::R(2), std::move(read)},
+        cluster.now());
+  }
+  std::vector<NodeId> asked;
+  for (const Envelope& sent : cluster.at(0).EndTurn(cluster.now()).messages) {
+    asked.push_back(sent.to);
+  }
+  return asked;
+}
+
+std::string KeyIn(uint16_t partition_of_two) {
+  for (int i = 0;; ++i) {
+    const crdt::ObjectId object = Count(std::to_string(i), 1).object;
+    if (PartitionOf(object.bucket, object.key, 2) ==
+        PartitionId{partition_of_two}) {
+      return object.key;
+    }
+  }
+}
+
+TEST_CASE("Read: those of a turn ask one owner, and the first one chooses it") {
+  Cluster cluster(Members(3, {Row({0, 1, 2}, 3), Row({0, 2, 1}, 3)}), {});
+  REQUIRE(cluster.Settle().has_value());
+  CHECK(AskedInOneTurn(cluster, {KeyIn(0), KeyIn(1)}) == std::vector{kB, kB});
+  CHECK(AskedInOneTurn(cluster, {KeyIn(1), KeyIn(0)}) == std::vector{kC, kC});
+}
+
+TEST_CASE("Read: to share a frame it asks nobody who is far or slow") {
+  // Only C can answer for the second partition, and B is first for the other.
+  const std::vector rows = {Row({0, 1, 2}, 3), Row({0, 2, 1}, 2)};
+  const std::vector keys = {KeyIn(1), KeyIn(0)};
+  Cluster far(Members(3, rows, {"near", "near", "far"}), {});
+  REQUIRE(far.Settle().has_value());
+  CHECK(AskedInOneTurn(far, keys) == std::vector{kC, kB});
+
+  Cluster cluster(Members(3, rows), {});
+  Load load(cluster);
+  load.Read(0, KeyIn(0), 20);
+  load.slow = kC;
+  load.Read(0, KeyIn(1), 25);
+  REQUIRE(cluster.at(0).PeerAnswerTimes().at(1).slow);
+  // After B, a probe may ask C as well.
+  CHECK(AskedInOneTurn(cluster, keys).at(1) == kB);
+}
+
 TEST_CASE("Forward: not to an owner that is slow, if there is another") {
   // Node 3 knows how quick 0 and 1 are by its own partition, and forwards to
   // them what is of the other.
   Cluster cluster(Members(4, {Row({0, 1, 2, 3}, 2), Row({3, 0, 1, 2}, 3)}),
                   ShardOptions());
-  std::string forwarded;
-  std::string own;
-  for (int i = 0; forwarded.empty() || own.empty(); ++i) {
-    const crdt::ObjectId object = Count(std::to_string(i), 1).object;
-    const bool first =
-        PartitionOf(object.bucket, object.key, 2) == PartitionId{0};
-    (first ? forwarded : own) = object.key;
-  }
+  const std::string forwarded = KeyIn(0);
+  const std::string own = KeyIn(1);
   const auto forwarded_to = [&] {
     crdt::ReadSpec spec;
     spec.object = Count(forwarded, 1).object;
