@@ -69,6 +69,7 @@ add_library(dovetail_replica STATIC
   partition/partition_pieces.cc
   partition/partition_range.cc
   partition/partition_repair.cc
+  partition/log_blocks.cc
   partition/partition_log.cc
   partition/partition_retire.cc
   partition/partition_rows.cc

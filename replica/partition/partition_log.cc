@@ -71,17 +71,49 @@ void PartitionLog::Append(const crdt::DotRun& events, const SumChanges& changes,
                           absl::string_view encoded) {
   std::string value = EncodeLogValue({events, sequence_ + 1, changes, encoded});
   ++sequence_;
-  ++entries_;
-  bytes_ += value.size();
-  events_.InsertRun(events);
+  Note(events, value.size());
   rows_.PutOther(Family::kLog, LogKey(id_, {events.actor, events.first}),
                  std::move(value));
+}
+
+void PartitionLog::Note(const crdt::DotRun& events, size_t value_bytes) {
+  events_.InsertRun(events);
+  ++entries_;
+  bytes_ += value_bytes;
+  blocks_.Add(events, value_bytes);
 }
 
 absl::StatusOr<size_t> PartitionLog::Truncate(const crdt::EventSet& stable,
                                               size_t max) {
   DOVETAIL_CHECK(since_checkpoint() == 0 ||
                  DOVETAIL_MUTANT("truncate: without a checkpoint"));
+  const size_t unread = RemoveFullBlocks(stable, max);
+  if (unread == 0) return RemoveByReading(stable, max);
+  if (unread == max) return unread;
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const size_t read,
+      RemoveByReading(stable.Intersect(events_), max - unread));
+  return unread + read;
+}
+
+size_t PartitionLog::RemoveFullBlocks(const crdt::EventSet& stable,
+                                      size_t max) {
+  size_t removed = 0;
+  for (const auto& [events, bytes] : blocks_.TakeFull(stable, max)) {
+    for (uint64_t i = 0; i < events.count; ++i) {
+      rows_.DeleteOther(Family::kLog,
+                        LogKey(id_, {events.actor, events.first + i}));
+    }
+    events_.EraseRun(events);
+    removed += events.count;
+    bytes_ -= bytes;
+  }
+  entries_ -= removed;
+  return removed;
+}
+
+absl::StatusOr<size_t> PartitionLog::RemoveByReading(
+    const crdt::EventSet& stable, size_t max) {
   std::vector<crdt::DotRun> gone;
   uint64_t bytes = 0;
   const absl::Status scanned = ScanLog(
@@ -94,6 +126,7 @@ absl::StatusOr<size_t> PartitionLog::Truncate(const crdt::EventSet& stable,
                                                      entry.events.first}));
         gone.push_back(entry.events);
         bytes += value_bytes;
+        blocks_.Remove(entry.events, value_bytes);
         return true;
       });
   // What was deleted before the disk failed is gone with this turn.
@@ -154,6 +187,7 @@ void PartitionLog::MarkSettled() {
 void PartitionLog::Reset(uint64_t checkpoint) {
   events_ = settled_ = settled_before_ = {};
   entries_ = bytes_ = 0;
+  blocks_ = {};
   sequence_ = checkpoint_ = checkpoint;
 }
 
@@ -161,6 +195,7 @@ absl::Status PartitionLog::Count(
     absl::FunctionRef<bool(const LogEntry&)> counts) {
   events_ = {};
   entries_ = bytes_ = 0;
+  blocks_ = {};
   const std::string prefix = LogPrefix(id_);
   absl::Status damage;
   DOVETAIL_RETURN_IF_ERROR(storage_.Scan(
@@ -170,9 +205,7 @@ absl::Status PartitionLog::Count(
         damage = entry.status();
         if (!damage.ok()) return false;
         if (!counts(*entry)) return true;
-        events_.InsertRun(entry->events);
-        ++entries_;
-        bytes_ += value.size();
+        Note(entry->events, value.size());
         sequence_ = std::max(sequence_, entry->sequence);
         return true;
       }));

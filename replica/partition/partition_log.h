@@ -14,6 +14,7 @@
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
 #include "replica/ids.h"
+#include "replica/partition/log_blocks.h"
 #include "replica/partition/partition_context.h"
 #include "replica/store/log_entry.h"
 #include "replica/store/row_store.h"
@@ -88,6 +89,12 @@ class PartitionLog {
   void Forget();
 
  private:
+  void Note(const crdt::DotRun& events, size_t value_bytes);
+  // Both return how many entries they have removed.
+  size_t RemoveFullBlocks(const crdt::EventSet& stable, size_t max);
+  absl::StatusOr<size_t> RemoveByReading(const crdt::EventSet& stable,
+                                         size_t max);
+
   const PartitionId id_;
   const PartitionContext& known_;
   RowStore& rows_;
@@ -95,6 +102,7 @@ class PartitionLog {
   crdt::EventSet events_;
   uint64_t entries_ = 0;
   uint64_t bytes_ = 0;
+  LogBlocks blocks_;
   uint64_t sequence_ = 0;
   uint64_t checkpoint_ = 0;  // sequence_ at the last one
   crdt::EventSet durable_;

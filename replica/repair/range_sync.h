@@ -71,7 +71,7 @@ class RangeSync final : public ShardPart {
              const std::optional<std::string>& until = std::nullopt);
   // `peer` has applied the same events, and holds something else: damage that
   // was copied, or what is left of events that were lost for ever. Both keep
-  // what either has.
+  // what either has. It ends when the peer's rows show more than these events.
   void Unite(NodeId peer, PartitionId partition, Now now);
   bool Running(PartitionId partition) const {
     return sessions_.contains(partition);

@@ -6,7 +6,9 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "replica/store/keys.h"
 #include "tests/replica/cluster.h"
+#include "tests/replica/random_operation.h"
 
 namespace dovetail::replica {
 namespace {
@@ -197,6 +199,58 @@ TEST_CASE("Log budget: a full log is emptied while it is written to") {
   }
   CHECK(most > 400 * 400);
   CHECK(emptied);
+}
+
+TEST_CASE("Log budget: a run of small writes is removed without being read") {
+  Cluster cluster(1);
+  Write(cluster, size_t{200} * 500, std::nullopt);
+  const crdt::Dot tenth{cluster.actor(0), 10};
+  SUBCASE("by the process that wrote it") {}
+  SUBCASE("by the next one") {
+    cluster.Crash(0);
+    REQUIRE(cluster.Start(0).ok());
+  }
+  REQUIRE(cluster.disk(0).keys(Family::kLog).contains(LogKey({}, tenth)));
+  cluster.disk(0).FailRead(Family::kLog, LogKey({}, tenth));
+  cluster.Advance(absl::Seconds(10));
+  CHECK(cluster.disk(0).keys(Family::kLog).empty());
+  CHECK(cluster.at(0).stats().corruptions == 0);
+}
+
+void CheckLogIsAsCounted(Cluster& cluster, uint32_t node) {
+  const auto& on_disk = cluster.disk(node).keys(Family::kLog);
+  uint64_t bytes = 0;
+  for (const auto& [key, value] : on_disk) bytes += value.size();
+  REQUIRE(LogBytes(cluster, node) == bytes);
+  REQUIRE(cluster.at(node).Digests().at(0).log_entries == on_disk.size());
+}
+
+TEST_CASE("Log budget: what is counted is what is on disk") {
+  RunSeeds("Log budget: what is counted*", 12, [](uint64_t seed) {
+    Rng rng(seed);
+    ShardOptions options;
+    options.checkpoint_deltas = 1 + rng.Below(300);
+    options.truncate_entries_per_turn = 1 + rng.Below(200);
+    Cluster cluster(2, 1, options);
+    for (int step = 0; step < 1000; ++step) {
+      const uint32_t node = rng.OneIn(5) ? 1 : 0;
+      // Now and then an entry of several events.
+      const crdt::Operation write =
+          rng.OneIn(100) ? AddTo("s", {"a", "b", "c"})
+                         : WriteTo("r", std::string(rng.Below(50), 'x'));
+      REQUIRE(cluster.Write(node, write).ok());
+      if (rng.OneIn(200)) cluster.network().clear();
+      cluster.Advance(absl::Milliseconds(10));
+      cluster.DeliverAll();
+      if (rng.OneIn(400)) {
+        cluster.Crash(node);
+        REQUIRE(cluster.Start(node).ok());
+      }
+      CheckLogIsAsCounted(cluster, node);
+    }
+    REQUIRE(cluster.Settle().has_value());
+    for (const uint32_t node : {0u, 1u}) CheckLogIsAsCounted(cluster, node);
+  });
 }
 
 }  // namespace
