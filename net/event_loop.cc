@@ -39,6 +39,7 @@ class AsioPort final : public kj::EventPort {
   // nothing, and KJ calls again as soon as it is idle.
   bool wait() override {
     context_->run_one();
+    if (std::exchange(ends_round_, false)) return poll();
     return std::exchange(woken_, false);
   }
   bool poll() override {
@@ -51,6 +52,10 @@ class AsioPort final : public kj::EventPort {
     asio::post(*context_, [this] { woken_ = true; });
   }
 
+  // For a handler after which KJ will not call again: the others that are ready
+  // run first.
+  void EndRound() { ends_round_ = true; }
+
   asio::io_context& context() { return *context_; }
   // Destroys the handlers that never ran, while KJ is still there for the
   // promises they hold.
@@ -62,6 +67,7 @@ class AsioPort final : public kj::EventPort {
  private:
   std::unique_ptr<asio::io_context> context_;
   asio::executor_work_guard<asio::io_context::executor_type> guard_;
+  bool ends_round_ = false;
   mutable bool woken_ = false;  // on the loop's thread only
 };
 
@@ -101,6 +107,7 @@ void EventLoop::Post(std::function<void()> task) {
 void EventLoop::Stop() {
   Post([this] {
     state_->stopped = true;
+    state_->port.EndRound();
     if (state_->stop.get() != nullptr) state_->stop->fulfill();
   });
 }

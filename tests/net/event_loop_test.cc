@@ -36,6 +36,16 @@ TEST_CASE("EventLoop: a stop before the run counts, and the loop runs again") {
   CHECK(ran);
 }
 
+// As the last write of a connection is.
+TEST_CASE("EventLoop: a task that is ready behind the stop still runs") {
+  EventLoop loop;
+  bool ran = false;
+  loop.Post([&] { loop.Post([&] { ran = true; }); });
+  loop.Stop();
+  loop.Run();
+  CHECK(ran);
+}
+
 TEST_CASE("EventLoop: an Asio handler fulfils a KJ promise and back") {
   EventLoop loop;
   auto paf = kj::newPromiseAndFulfiller<int>();

@@ -350,7 +350,7 @@ TEST_CASE("PeerLinks: of two nodes of one name the later is refused") {
   CHECK(a.events == std::vector<std::string>{"up b"});
   // It takes over once the other has gone.
   b.links.reset();
-  RunUntil(loop, [&] { return twin.links->up(Id(0)); });
+  RunUntil(loop, [&] { return twin.links->up(Id(0)) && a.links->up(Id(1)); });
   CHECK(a.events == std::vector<std::string>{"up b", "down b", "up b"});
 }
 
