@@ -30,6 +30,7 @@ namespace {
 
 TEST_CASE("Node: a write at one node is read at another, by quorum") {
   Cluster cluster(3);
+  cluster.AwaitFounded(0);  // until then it may pass writes on
   auto a = cluster.Call(0);
   auto b = cluster.Call(1);
   replica::RequestOptions quorum{replica::Level::Quorum(),
