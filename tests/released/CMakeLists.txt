@@ -3,9 +3,17 @@
 find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
 # As users build them: by the headers alone, and with their own warnings.
-add_executable(program_5aa9710 5aa9710/program.cc)
-target_link_libraries(program_5aa9710 PRIVATE dovetail_client Threads::Threads)
-set_target_properties(program_5aa9710 PROPERTIES UNITY_BUILD OFF)
+function(released_program source library)
+  get_filename_component(release ${source} DIRECTORY)
+  get_filename_component(name ${source} NAME_WE)
+  add_executable(${name}_${release} ${source})
+  target_link_libraries(${name}_${release} PRIVATE ${library} Threads::Threads)
+  set_target_properties(${name}_${release} PROPERTIES UNITY_BUILD OFF)
+endfunction()
+released_program(5aa9710/program.cc dovetail_client)
+released_program(666189f/program.cc dovetail::client)
+released_program(666189f/edge_program.cc dovetail::edge)
+released_program(666189f/c_program.c dovetail::edge)
 
 add_executable(wire_words wire_words.cc)
 target_link_libraries(wire_words PRIVATE dovetail_peer_codec dovetail_flags)

@@ -5,11 +5,12 @@
 
 Of each release a node gets all settings that there were (settings.toml), runs
 lines with every verb and field, answered as they were (operations.jsonl,
-results.jsonl), and serves the program that uses all of the client library
-(program.cc), compiled with today's headers.
+results.jsonl), and serves the programs that use its client and edge libraries
+(*program.c*), compiled with today's headers.
 """
 
 import argparse
+import glob
 import os
 import subprocess
 import sys
@@ -19,7 +20,7 @@ from typing import Iterator
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 from node import LoneNode  # noqa: E402
-from releases import RELEASES, report  # noqa: E402
+from releases import RELEASES, SETUP, report  # noqa: E402
 
 PROGRAM_SECONDS_MAX = 120
 
@@ -31,15 +32,19 @@ def findings(binaries: str, programs: str, release: str) -> Iterator[str]:
                       os.path.join(directory, "log"),
                       ["--config", os.path.join(written, "settings.toml")]
                       ) as node:
+            if release in SETUP:
+                node.run(*SETUP[release]).check_returncode()
             yield from node.other_answers(
                 os.path.join(written, "operations.jsonl"),
                 os.path.join(written, "results.jsonl"))
-            done = subprocess.run(
-                [os.path.join(programs, f"program_{release}"), node.address,
-                 directory], stdin=subprocess.DEVNULL, capture_output=True,
-                text=True, check=False, timeout=PROGRAM_SECONDS_MAX)
-            if done.returncode != 0:
-                yield f"the program: {done.stderr}{done.stdout}"
+            for source in sorted(glob.glob("*program.c*", root_dir=written)):
+                program = f"{os.path.splitext(source)[0]}_{release}"
+                done = subprocess.run(
+                    [os.path.join(programs, program), node.address, directory],
+                    stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                    check=False, timeout=PROGRAM_SECONDS_MAX)
+                if done.returncode != 0:
+                    yield f"{source}: {done.stderr}{done.stdout}"
 
 
 def main() -> int:

@@ -6,13 +6,15 @@
 For each release there is a folder with copies of a data directory, questions
 and the answers of that time (its README.md says how they were made). Each copy
 is opened twice: the second time by what the first has written. What its clients
-kept, a session and a token of a read, still counts. And a backup of that time
-brings everything to a new cluster.
+kept, a session, a token of a read or an edge, still counts. And a backup of
+that time brings everything to a new cluster.
 """
 
 import argparse
 import json
 import os
+import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -22,7 +24,7 @@ from typing import Iterator
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 from node import LoneNode  # noqa: E402
-from releases import RELEASES, report  # noqa: E402
+from releases import RELEASES, SETUP, report  # noqa: E402
 
 COPIES = ("killed", "stopped")
 # Of the bucket that had properties.
@@ -35,6 +37,7 @@ SET = ("kept", "cart")
 def other_answers(node: LoneNode, release: str) -> Iterator[str]:
     yield from node.other_answers(os.path.join(HERE, release, "read.jsonl"),
                                   os.path.join(HERE, release, "expected.jsonl"))
+    yield from other_redis_answers(node, release)
 
 
 def other_properties(node: LoneNode) -> Iterator[str]:
@@ -62,6 +65,39 @@ def lost_tokens(node: LoneNode, release: str, directory: str) -> Iterator[str]:
                f"{removed.stdout}{removed.stderr}")
 
 
+def other_redis_answers(node: LoneNode, release: str) -> Iterator[str]:
+    folder = pathlib.Path(HERE, release)
+    if not (folder / "redis.txt").exists():
+        return
+    said = subprocess.run(
+        ["redis-cli", "-p", str(node.redis_port)], capture_output=True,
+        input=(folder / "redis.txt").read_bytes(), check=False, timeout=60)
+    if said.stdout != (folder / "redis-expected.txt").read_bytes():
+        yield f"Redis clients get {said.stdout!r} {said.stderr!r}"
+
+
+def lost_client_state(node: LoneNode, _: str, directory: str) -> Iterator[str]:
+    """The grant, session and edge that 666189f/README.md describes."""
+    edge = os.path.join(directory, "edge")
+    session = os.path.join(directory, "session")
+    for command, expected in (
+            (("rights",), r"client/web.*(read,write.*kept|kept.*read,write)"),
+            (("--session", session, "register", "read", "kept", "in-session"),
+             r'^"?yes"?$'),
+            (("edge", "open", edge), ""),
+            (("edge", "sync", edge), ""),
+            (("counter", "read", "kept", "from-edge"), "^7$"),
+            (("set", "read", "kept", "offline"), "^{pending}$")):
+        done = node.run(*command)
+        if done.returncode != 0 or not re.search(expected, done.stdout):
+            yield f"{' '.join(command)}: {done.stdout}{done.stderr}"
+
+
+# By release: the archive that has its backup, and what its clients kept.
+BACKUP_IN = {"5aa9710": "backup", "666189f": "client-side"}
+CLIENT_CHECKS = {"5aa9710": lost_tokens, "666189f": lost_client_state}
+
+
 def unpack(cmake: str, release: str, name: str, directory: str) -> None:
     # CMake's tar knows zstd wherever there is a build.
     subprocess.run([cmake, "-E", "tar", "xf",
@@ -78,7 +114,7 @@ def check_copy(binaries: str, release: str, directory: str) -> Iterator[str]:
     with LoneNode(binaries, data, log) as node:
         yield from other_answers(node, release)
         yield from other_properties(node)
-        yield from lost_tokens(node, release, directory)
+        yield from CLIENT_CHECKS[release](node, release, directory)
 
 
 def check_backup(binaries: str, release: str, directory: str) -> Iterator[str]:
@@ -87,10 +123,12 @@ def check_backup(binaries: str, release: str, directory: str) -> Iterator[str]:
     node.tell("--cluster", "kept", "--node", "new", "--partitions", "16",
               "--member", f"new={node.peer_address}")
     with node:
-        restored = node.run("backup", "restore",
-                            os.path.join(directory, "backup"))
-        if restored.returncode != 0:
-            yield f"it is not restored: {restored.stdout}{restored.stderr}"
+        if release in SETUP:
+            node.run(*SETUP[release]).check_returncode()
+        for verb in ("verify", "restore"):
+            done = node.run("backup", verb, os.path.join(directory, "backup"))
+            if done.returncode != 0:
+                yield f"backup {verb}: {done.stdout}{done.stderr}"
         yield from other_answers(node, release)
 
 
@@ -104,7 +142,9 @@ def main() -> int:
         for name in (*COPIES, "backup"):
             with tempfile.TemporaryDirectory(
                     prefix="dovetail-released-") as directory:
-                unpack(options.cmake, release, name, directory)
+                unpack(options.cmake, release, BACKUP_IN[release], directory)
+                if name in COPIES:
+                    unpack(options.cmake, release, name, directory)
                 check = check_backup if name == "backup" else check_copy
                 found += [f"{release}, {name}: {finding}" for finding in
                           check(options.bin, release, directory)]

@@ -28,11 +28,12 @@ class LoneNode:
         self.address = f"127.0.0.1:{free_port(taken)}"
         self._log = log
         self.peer_address = f"127.0.0.1:{free_port(taken)}"
+        self.redis_port = free_port(taken)
         self._command = [
             "setpriv", "--pdeathsig", "KILL",
             os.path.join(binaries, "dovetaild"), "--data-dir", data,
             "--listen", self.address, "--peer-listen", self.peer_address,
-            *arguments]
+            "--redis-listen", f"127.0.0.1:{self.redis_port}", *arguments]
         self._process: Optional[subprocess.Popen[bytes]] = None
 
     def tell(self, *arguments: str) -> None:
@@ -79,8 +80,9 @@ class LoneNode:
             given: str = "") -> "subprocess.CompletedProcess[str]":
         """`dovetail` at this node."""
         return subprocess.run(
-            [os.path.join(self.binaries, "dovetail"), "--node", self.address,
-             *arguments], input=given, capture_output=True, text=True,
+            [os.path.join(self.binaries, "dovetail"), *arguments],
+            env={**os.environ, "DOVETAIL_NODES": self.address},
+            input=given, capture_output=True, text=True,
             check=False, timeout=COMMAND_SECONDS_MAX)
 
     def other_answers(self, questions: str, answers: str) -> Iterator[str]:

@@ -1,6 +1,8 @@
 """Which releases have to keep working, and how a test of that ends."""
 
-RELEASES = ("5aa9710",)
+RELEASES = ("5aa9710", "666189f")
+# What users of a release had to run before its operations worked.
+SETUP = {"666189f": ("cluster", "enable-redis")}
 
 
 def report(found: list[str], looked_at: str) -> int:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What could be said to 5aa9710 can be said to what is built here.
+"""What could be said to a release can be said to what is built here.
 
   python3 tests/released/words_test.py --bin build/dev/bin --wire PROGRAM
   ... --record DIRECTORY      # of a new release: writes down its words
