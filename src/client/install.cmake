@@ -3,8 +3,28 @@
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
-# Every header of ours that src/client/client.h leads to.
-set(open src/client/client.h)
+# A released header that has moved leaves a forwarding header at its old path.
+set(forwarding ${CMAKE_CURRENT_BINARY_DIR}/forwarding)
+file(STRINGS released_headers.txt released REGEX "^[^#]")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
+             released_headers.txt)
+set(open "")
+foreach(line IN LISTS released)
+  string(REGEX MATCH "^[^ ]+" old ${line})
+  string(REGEX MATCH "[^ ]+$" present ${line})
+  list(APPEND open ${present})
+  if(NOT old STREQUAL present)
+    file(CONFIGURE OUTPUT ${forwarding}/${old}
+         CONTENT "// This header has moved.\n#include \"${present}\"\n")
+  endif()
+endforeach()
+target_include_directories(dovetail_crdt INTERFACE
+                           $<BUILD_INTERFACE:${forwarding}>)
+install(DIRECTORY ${forwarding}/
+        DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dovetail COMPONENT client)
+
+# Every header of ours that those lead to.
+list(REMOVE_DUPLICATES open)
 set(headers "")
 while(open)
   list(POP_FRONT open header)

@@ -82,6 +82,8 @@ def write_program(directory: str, cmake: str, address: str) -> None:
 def check_edge(build: str, prefix: str, directory: str, node: LoneNode) -> None:
     run("cmake", "--install", build, "--component", "edge", "--prefix", prefix,
         directory=directory)
+    run("c++", "-std=c++20", "-fsyntax-only", f"-I{prefix}/include/dovetail",
+        f"{build}/tests/released/headers.cc", directory=directory)
     till = os.path.join(directory, "till")
     os.mkdir(till)
     for name, language in (("inventory.cc", "cpp"),

@@ -15,6 +15,19 @@ released_program(666189f/program.cc dovetail::client)
 released_program(666189f/edge_program.cc dovetail::edge)
 released_program(666189f/c_program.c dovetail::edge)
 
+# Every released include path still compiles. tests/outside checks the same
+# against the installed headers.
+file(GLOB header_lists */headers.txt)
+set(includes "")
+foreach(header_list IN LISTS header_lists)
+  file(STRINGS ${header_list} headers)
+  list(TRANSFORM headers REPLACE "(.+)" "#include \"\\1\"\n")
+  string(APPEND includes ${headers})
+endforeach()
+file(CONFIGURE OUTPUT headers.cc CONTENT "${includes}")
+add_library(released_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/headers.cc)
+target_link_libraries(released_headers PRIVATE dovetail::edge)
+
 add_executable(wire_words wire_words.cc)
 target_link_libraries(wire_words PRIVATE dovetail_peer_codec dovetail_flags)
 
