@@ -13,7 +13,7 @@
 #include "crdt/check.h"
 #include "fuzz/choices.h"
 #include "fuzz/segment.h"
-#include "net/gate.h"
+#include "net/access/gate.h"
 #include "net/tls/session_owner.h"
 #include "tests/replica/cluster.h"
 

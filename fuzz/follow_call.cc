@@ -12,7 +12,7 @@
 #include "absl/strings/match.h"
 #include "crdt/check.h"
 #include "fuzz/choices.h"
-#include "net/gate.h"
+#include "net/access/gate.h"
 #include "replica/name_watch.h"
 #include "tests/edge/device.h"
 #include "tests/replica/cluster.h"

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
-#include "net/guarded.h"
-#include "net/message_stream.h"
+#include "net/io/message_stream.h"
+#include "net/wire/guarded.h"
 
 namespace dovetail::fuzz {
 

@@ -35,12 +35,12 @@ target_link_libraries(dovetail_client_codec
 
 # --- Connections, of clients and nodes alike ---------------------------------
 add_library(dovetail_transport STATIC
-  channel.cc
-  endpoint.cc
-  event_loop.cc
-  message_stream.cc
-  name_lookup.cc
-  socket.cc
+  io/channel.cc
+  io/endpoint.cc
+  io/event_loop.cc
+  io/message_stream.cc
+  io/name_lookup.cc
+  io/socket.cc
   tls/identity.cc
   tls/openssl.cc
   tls/peer_check.cc
@@ -96,40 +96,40 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-core)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET GLOBAL libzstd)
 add_library(dovetail_net STATIC
-  backup_runner.cc
-  bucket_admin.cc
-  client_calls.cc
-  client_rates.cc
-  client_share.cc
-  cluster_driver.cc
-  cluster_view.cc
-  command_port.cc
-  entrance.cc
-  redis_admin.cc
-  leave_homes.cc
-  admin_words.cc
-  gate.cc
-  follow_calls.cc
+  admin/backup_runner.cc
+  admin/bucket_admin.cc
+  rpc/client_calls.cc
+  access/client_rates.cc
+  access/client_share.cc
+  peer/cluster_driver.cc
+  admin/cluster_view.cc
+  access/command_port.cc
+  io/entrance.cc
+  admin/redis_admin.cc
+  admin/leave_homes.cc
+  access/admin_words.cc
+  access/gate.cc
+  rpc/follow_calls.cc
   wire/compression.cc
   wire/cut_frames.cc
-  host.cc
-  syncer.cc
-  lane_input.cc
-  load_watch.cc
-  memory_budget.cc
-  metrics_server.cc
+  host/host.cc
+  host/syncer.cc
+  host/lane_input.cc
+  metrics/load_watch.cc
+  access/memory_budget.cc
+  metrics/metrics_server.cc
   node.cc
-  node_metrics.cc
-  outgoing_link.cc
-  peer_connection.cc
-  peer_greeting.cc
-  peer_link.cc
-  repeated_log.cc
-  rights_admin.cc
-  ring_waits.cc
-  rpc_screen.cc
-  rpc_server.cc
-  rpc_service.cc
+  metrics/node_metrics.cc
+  peer/outgoing_link.cc
+  peer/peer_connection.cc
+  peer/peer_greeting.cc
+  peer/peer_link.cc
+  io/repeated_log.cc
+  admin/rights_admin.cc
+  rpc/ring_waits.cc
+  rpc/rpc_screen.cc
+  rpc/rpc_server.cc
+  rpc/rpc_service.cc
 )
 target_link_libraries(dovetail_net
   PUBLIC dovetail_replica dovetail_peer_codec dovetail_transport

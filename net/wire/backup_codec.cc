@@ -1,8 +1,8 @@
 // The part of client_codec.h that is about backups.
 #include <string>
 
-#include "net/guarded.h"
 #include "net/wire/client_codec.h"
+#include "net/wire/guarded.h"
 
 namespace dovetail::net {
 

@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/limits.h"
-#include "net/guarded.h"
 #include "net/wire/client_codec.h"
+#include "net/wire/guarded.h"
 #include "net/wire/wire_data.h"
 
 namespace dovetail::net {

@@ -13,8 +13,8 @@
 #include "absl/strings/string_view.h"
 #include "crdt/check.h"
 #include "crdt/limits.h"
-#include "net/guarded.h"
 #include "net/wire/client_codec.h"
+#include "net/wire/guarded.h"
 
 namespace dovetail::net {
 namespace {

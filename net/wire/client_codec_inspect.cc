@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
-#include "net/guarded.h"
 #include "net/wire/client_codec.h"
+#include "net/wire/guarded.h"
 
 namespace dovetail::net {
 namespace {

@@ -1,6 +1,6 @@
 # The wire between nodes: one-way frames, each a PeerFrame. The meaning of the
 # messages stands in replica/message.h, the connection's rules in
-# net/peer_link.h. Fields are only ever added.
+# net/peer/peer_link.h. Fields are only ever added.
 @0xfbccf6da258f1f9d;
 
 using Cxx = import "/capnp/c++.capnp";

@@ -15,7 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "crdt/check.h"
-#include "net/steady_now.h"
+#include "net/io/steady_now.h"
 #include "replica/store/keys.h"
 #include "replica/store/rocks_errors.h"
 #include "replica/store/rocks_settings.h"

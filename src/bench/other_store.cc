@@ -20,8 +20,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "net/endpoint.h"
-#include "net/steady_now.h"
+#include "net/io/endpoint.h"
+#include "net/io/steady_now.h"
 
 namespace dovetail::bench {
 namespace {

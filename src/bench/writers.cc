@@ -16,7 +16,7 @@
 #include "absl/time/time.h"
 #include "crdt/check.h"
 #include "crdt/dot.h"
-#include "net/steady_now.h"
+#include "net/io/steady_now.h"
 #include "replica/hash.h"
 #include "replica/ids.h"
 #include "replica/request.h"

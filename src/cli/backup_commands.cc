@@ -16,7 +16,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "crdt/check.h"
-#include "net/endpoint.h"
+#include "net/io/endpoint.h"
 #include "replica/cluster/cluster_config.h"
 #include "replica/cluster/ring.h"
 #include "src/backup/backup.h"

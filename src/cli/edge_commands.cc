@@ -13,7 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
-#include "net/steady_now.h"
+#include "net/io/steady_now.h"
 #include "src/cli/guard.h"
 #include "src/cli/json_tree.h"
 #include "src/cli/progress.h"

@@ -10,8 +10,8 @@
 
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
-#include "net/endpoint.h"
-#include "net/event_loop.h"
+#include "net/io/endpoint.h"
+#include "net/io/event_loop.h"
 #include "net/tls/session_owner.h"
 #include "net/tls/tls_context.h"
 #include "net/wire/client_codec.h"

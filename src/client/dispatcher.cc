@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "crdt/check.h"
-#include "net/channel.h"
+#include "net/io/channel.h"
 #include "net/wire/dovetail.capnp.h"
 #include "net/wire/frame.h"
 

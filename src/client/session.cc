@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "net/message_stream.h"
+#include "net/io/message_stream.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/wire_data.h"
 

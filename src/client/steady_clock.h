@@ -2,7 +2,7 @@
 #ifndef DOVETAIL_SRC_CLIENT_STEADY_CLOCK_H_
 #define DOVETAIL_SRC_CLIENT_STEADY_CLOCK_H_
 
-#include "net/steady_now.h"
+#include "net/io/steady_now.h"
 
 namespace dovetail::internal {
 

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
-#include "net/endpoint.h"
+#include "net/io/endpoint.h"
 #include "replica/edge/mirror.h"
 #include "src/files/files.h"
 

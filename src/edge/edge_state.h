@@ -11,7 +11,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "net/steady_now.h"
+#include "net/io/steady_now.h"
 #include "replica/edge/downloader.h"
 #include "replica/edge/learnt_clock.h"
 #include "replica/edge/mirror.h"

@@ -6,8 +6,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "net/endpoint.h"
-#include "net/steady_now.h"
+#include "net/io/endpoint.h"
+#include "net/io/steady_now.h"
 #include "net/wire/frame.h"
 #include "src/client/dispatcher.h"
 

@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "net/event_loop.h"
+#include "net/io/event_loop.h"
 #include "src/client/session.h"
 #include "src/edge/edge_state.h"
 

@@ -13,8 +13,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "net/endpoint.h"
-#include "net/event_loop.h"
+#include "net/io/endpoint.h"
+#include "net/io/event_loop.h"
 #include "net/node.h"
 #include "net/tls/tls_context.h"
 

@@ -12,8 +12,8 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "net/command_port.h"
-#include "net/gate.h"
+#include "net/access/command_port.h"
+#include "net/access/gate.h"
 
 namespace dovetail::redis {
 

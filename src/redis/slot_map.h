@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "net/endpoint.h"
+#include "net/io/endpoint.h"
 #include "replica/cluster/ring.h"
 #include "replica/ids.h"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "net/gate.h"
+#include "net/access/gate.h"
 #include "src/redis/backend.h"
 #include "src/redis/commands/command_table.h"
 #include "src/redis/resp.h"

@@ -21,7 +21,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "net/command_port.h"
+#include "net/access/command_port.h"
 
 namespace dovetail::redis {
 

@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "net/endpoint.h"
+#include "net/io/endpoint.h"
 #include "net/tls/tls_context.h"
 #include "src/server/node_file.h"
 

@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "net/event_loop.h"
+#include "net/io/event_loop.h"
 #include "net/tls/tls_context.h"
 
 namespace dovetail::server {

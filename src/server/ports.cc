@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "net/event_loop.h"
-#include "net/rpc_server.h"
-#include "net/socket.h"
+#include "net/io/event_loop.h"
+#include "net/io/socket.h"
+#include "net/rpc/rpc_server.h"
 
 namespace dovetail::server {
 

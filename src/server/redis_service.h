@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "net/event_loop.h"
+#include "net/io/event_loop.h"
 #include "net/node.h"
 #include "src/redis/door.h"
 #include "src/redis/parcel_sweep.h"

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
-#include "net/cluster_view.h"
+#include "net/admin/cluster_view.h"
 #include "replica/cluster/cluster.h"
 #include "replica/cluster/ring_plan.h"
 #include "replica/hash.h"

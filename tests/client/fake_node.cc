@@ -10,9 +10,9 @@
 #include <utility>
 
 #include "crdt/check.h"
-#include "net/event_loop.h"
-#include "net/message_stream.h"
-#include "net/socket.h"
+#include "net/io/event_loop.h"
+#include "net/io/message_stream.h"
+#include "net/io/socket.h"
 #include "net/wire/client_codec.h"
 #include "tests/client/memory_replica.h"
 
@@ -264,7 +264,7 @@ class FakeNode::State::Service final : public wire::Dovetail::Server {
   }
 
  private:
-  // In the words of net/rpc_server.cc.
+  // In the words of net/rpc/rpc_server.cc.
   static absl::Status Stopping() {
     return absl::UnavailableError("the node is stopping; try another one");
   }

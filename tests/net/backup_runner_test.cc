@@ -1,4 +1,4 @@
-#include "net/backup_runner.h"
+#include "net/admin/backup_runner.h"
 
 #include <doctest/doctest.h>
 

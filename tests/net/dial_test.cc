@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "net/socket.h"
+#include "net/io/socket.h"
 #include "tests/net/support.h"
 
 namespace {

@@ -1,4 +1,4 @@
-#include "net/endpoint.h"
+#include "net/io/endpoint.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "net/event_loop.h"
+#include "net/io/event_loop.h"
 
 #include <doctest/doctest.h>
 #include <kj/async.h>

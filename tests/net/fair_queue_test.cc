@@ -1,4 +1,4 @@
-#include "net/fair_queue.h"
+#include "net/host/fair_queue.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "net/host.h"
+#include "net/host/host.h"
 
 #include <doctest/doctest.h>
 

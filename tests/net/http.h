@@ -13,9 +13,9 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
-#include "net/endpoint.h"
-#include "net/event_loop.h"
-#include "net/socket.h"
+#include "net/io/endpoint.h"
+#include "net/io/event_loop.h"
+#include "net/io/socket.h"
 #include "tests/net/support.h"
 
 namespace dovetail::net {

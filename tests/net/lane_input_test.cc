@@ -1,5 +1,5 @@
 // What a request weighs in the queue of its shard: all that its client sent.
-#include "net/lane_input.h"
+#include "net/host/lane_input.h"
 
 #include <doctest/doctest.h>
 

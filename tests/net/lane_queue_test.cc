@@ -1,4 +1,4 @@
-#include "net/lane_queue.h"
+#include "net/host/lane_queue.h"
 
 #include <doctest/doctest.h>
 

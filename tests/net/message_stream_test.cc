@@ -1,4 +1,4 @@
-#include "net/message_stream.h"
+#include "net/io/message_stream.h"
 
 #include <capnp/message.h>
 #include <doctest/doctest.h>

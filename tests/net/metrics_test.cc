@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "net/metrics_server.h"
-#include "net/node_metrics.h"
+#include "net/metrics/metrics_server.h"
+#include "net/metrics/node_metrics.h"
 #include "replica/measure/request_stats.h"
 #include "tests/net/http.h"
 

@@ -14,9 +14,9 @@
 #include <utility>
 #include <vector>
 
-#include "net/host.h"
-#include "net/message_stream.h"
-#include "net/ring_waits.h"
+#include "net/host/host.h"
+#include "net/io/message_stream.h"
+#include "net/rpc/ring_waits.h"
 #include "net/wire/client_codec.h"
 #include "replica/cluster/ring_plan.h"
 #include "replica/hash.h"

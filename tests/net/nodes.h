@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "net/message_stream.h"
+#include "net/io/message_stream.h"
 #include "net/node.h"
 #include "net/wire/client_codec.h"
 #include "replica/cluster/ring_plan.h"

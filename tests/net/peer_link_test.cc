@@ -1,4 +1,4 @@
-#include "net/peer_link.h"
+#include "net/peer/peer_link.h"
 
 #include <doctest/doctest.h>
 
@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "net/socket.h"
+#include "net/io/socket.h"
 #include "net/wire/compression.h"
 #include "replica/hash.h"
 #include "tests/net/support.h"

@@ -1,4 +1,4 @@
-#include "net/read_window.h"
+#include "net/rpc/read_window.h"
 
 #include <doctest/doctest.h>
 

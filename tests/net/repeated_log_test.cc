@@ -1,4 +1,4 @@
-#include "net/repeated_log.h"
+#include "net/io/repeated_log.h"
 
 #include <doctest/doctest.h>
 

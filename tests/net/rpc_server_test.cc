@@ -1,6 +1,6 @@
 // The clients' door with nothing behind it: who gets a place, who keeps it, and
 // which reads begin.
-#include "net/rpc_server.h"
+#include "net/rpc/rpc_server.h"
 
 #include <capnp/rpc.capnp.h>
 #include <capnp/serialize.h>

@@ -12,7 +12,7 @@
 #include <thread>
 #include <utility>
 
-#include "net/event_loop.h"
+#include "net/io/event_loop.h"
 #include "replica/store/storage.h"
 #include "tests/sim/disks/sim_disk.h"
 

@@ -1,4 +1,4 @@
-#include "net/turn_shares.h"
+#include "net/host/turn_shares.h"
 
 #include <doctest/doctest.h>
 

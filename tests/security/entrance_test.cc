@@ -1,5 +1,5 @@
 // Who may speak plain, and who says nothing.
-#include "net/entrance.h"
+#include "net/io/entrance.h"
 
 #include <doctest/doctest.h>
 

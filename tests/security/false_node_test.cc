@@ -6,7 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "net/peer_link.h"
+#include "net/peer/peer_link.h"
 #include "replica/hash.h"
 #include "tests/security/meeting.h"
 

@@ -1,5 +1,5 @@
 // Every call, by everybody, against what the rules say by hand.
-#include "net/gate.h"
+#include "net/access/gate.h"
 
 #include <doctest/doctest.h>
 

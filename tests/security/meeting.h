@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "net/channel.h"
-#include "net/entrance.h"
+#include "net/io/channel.h"
+#include "net/io/entrance.h"
 #include "src/ca/authority.h"
 #include "tests/client/scratch_folder.h"
 #include "tests/net/support.h"

@@ -1,5 +1,5 @@
 // The first rule waits until every node knows what rules are.
-#include "net/rights_admin.h"
+#include "net/admin/rights_admin.h"
 
 #include <doctest/doctest.h>
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "absl/strings/match.h"
-#include "net/client_share.h"
-#include "net/memory_budget.h"
-#include "net/rpc_server.h"
+#include "net/access/client_share.h"
+#include "net/access/memory_budget.h"
+#include "net/rpc/rpc_server.h"
 #include "replica/retry_after.h"
 #include "tests/security/meeting.h"
 

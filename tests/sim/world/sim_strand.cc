@@ -1,6 +1,6 @@
 // The node strand of simulated nodes: one replica::Cluster each, fed by gossip
 // over the simulated network, which says who can be reached and who owns what,
-// as net/cluster_driver.cc and net/node.cc do it in a process.
+// as net/peer/cluster_driver.cc and net/node.cc do it in a process.
 #include <algorithm>
 #include <utility>
 #include <variant>
@@ -25,7 +25,7 @@ using replica::RingStamp;
 
 namespace {
 
-// As of net/cluster_driver.cc.
+// As of net/peer/cluster_driver.cc.
 constexpr int64_t kSaveRetryUs = 5'000'000;
 // As of net/node.cc.
 constexpr int64_t kLookForDataUs = 1'000'000;
@@ -298,7 +298,7 @@ void SimCluster::OnGossip(uint32_t from, uint32_t to, net::PeerGossip gossip) {
   });
 }
 
-// As net/cluster_driver.cc does with each frame between shards.
+// As net/peer/cluster_driver.cc does with each frame between shards.
 void SimCluster::OnPlacedBy(uint32_t from, uint32_t to, const RingStamp& ring) {
   const Cluster& cluster = nodes_[to].process->strand->cluster;
   if (ring == cluster.ring_stamp() &&

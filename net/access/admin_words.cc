@@ -1,0 +1,74 @@
+#include "net/access/admin_words.h"
+
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "crdt/text.h"
+#include "net/io/repeated_log.h"
+
+namespace dovetail::net {
+namespace {
+
+using replica::ChangeKind;
+
+struct Words {
+  std::string operator()(const StageJoins& joins) const {
+    if (joins.names.empty()) return "stage that all who can join";
+    std::vector<std::string> names;
+    for (const std::string& name : joins.names) names.push_back(Shown(name));
+    return absl::StrCat("stage that these join: ", absl::StrJoin(names, ", "));
+  }
+  std::string operator()(const replica::NamedChange& change) const {
+    const std::string member = absl::StrCat("stage that ", Shown(change.name));
+    switch (change.kind) {
+      case ChangeKind::kLeave:
+        return absl::StrCat(member, " leaves");
+      case ChangeKind::kReplace:
+        return absl::StrCat(member, " is replaced by ", Shown(change.by));
+      case ChangeKind::kWeight:
+        return absl::StrCat(member, " gets weight ", change.weight);
+      case ChangeKind::kRemove:
+        return absl::StrCat(member, " is removed");
+      case ChangeKind::kJoin:
+        break;
+    }
+    return absl::StrCat(member, " changes");
+  }
+  std::string operator()(AbortStaged) const { return "drop what is staged"; }
+  std::string operator()(EnableRedis) const { return "enable Redis"; }
+  std::string operator()(ShowPlan) const { return "look at the plan"; }
+  std::string operator()(const CommitPlan& commit) const {
+    return commit.force ? "commit what is staged, by force"
+                        : "commit what is staged";
+  }
+  std::string operator()(PauseTransfers transfers) const {
+    return transfers.paused ? "pause transfers" : "continue transfers";
+  }
+};
+
+}  // namespace
+
+std::string InWords(const ClusterAdmin& admin) {
+  return std::visit(Words(), admin);
+}
+
+std::string InWords(const replica::RightsChange& change) {
+  const std::string who = Shown(change.place.who);
+  if (change.place.bucket.empty()) {
+    return absl::StrCat(change.give ? "admit " : "deny ", who);
+  }
+  return absl::StrCat(change.give ? "grant " : "revoke ", who, " ",
+                      replica::RightsText(change.rights), " in bucket ",
+                      crdt::Word(change.place.bucket),
+                      change.place.prefix.empty() ? "" : ", below a prefix");
+}
+
+std::string InWords(const replica::BucketChange& change) {
+  const bool gone = change.kind == replica::BucketChange::Kind::kDelete;
+  return absl::StrCat(gone ? "delete" : "change", " the properties of bucket ",
+                      crdt::Word(change.bucket));
+}
+
+}  // namespace dovetail::net

@@ -1,0 +1,249 @@
+#include "net/access/gate.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/operation.h"
+#include "crdt/text.h"
+#include "net/access/admin_words.h"
+#include "net/io/repeated_log.h"
+#include "net/tls/session_owner.h"
+#include "replica/hash.h"
+
+namespace dovetail::net {
+namespace {
+
+using replica::Right;
+
+// Nodes join, and bring backups; admins do everything.
+bool NeedsNoRules(const IdentityName* who) {
+  return who == nullptr || who->role == Role::kNode ||
+         who->role == Role::kAdmin;
+}
+
+// What removes or hides a whole object needs more than what changes it.
+Right NeededFor(const crdt::Operation& operation) {
+  if (!operation.fields.empty()) return Right::kWrite;
+  switch (operation.verb) {
+    case crdt::Verb::kClear:
+    case crdt::Verb::kReset:
+    case crdt::Verb::kDelete:
+    case crdt::Verb::kExpireIn:
+    case crdt::Verb::kExpireAt:
+    case crdt::Verb::kPersist:
+      return Right::kDelete;
+    case crdt::Verb::kAdd:
+    case crdt::Verb::kRemove:
+    case crdt::Verb::kWrite:
+    case crdt::Verb::kWriteBlind:
+    case crdt::Verb::kEnable:
+    case crdt::Verb::kDisable:
+    case crdt::Verb::kRemoveField:
+      return Right::kWrite;
+  }
+  return Right::kDelete;  // one of a later version: the larger of the two
+}
+
+}  // namespace
+
+Gate::Gate(const IdentityName* who, std::shared_ptr<const Rulebook> rules,
+           Log audit)
+    : identity_(who == nullptr ? std::nullopt : std::optional(*who)),
+      free_(NeedsNoRules(who)),
+      who_(who == nullptr ? "an unencrypted client" : ToString(*who)),
+      author_(replica::AuthorId{replica::HashBytes(who_).high | 1}),
+      rules_(std::move(rules)),
+      audit_(std::move(audit)) {}
+
+void Gate::OnSessionSecret(absl::string_view secret) {
+  if (identity_) session_ = SessionOf(*identity_, secret);
+}
+
+const replica::RightsOf& Gate::Rights() {
+  if (version_ != rules_->version) {
+    rights_ = replica::RightsOf(rules_->rules, who_);
+    version_ = rules_->version;
+  }
+  return rights_;
+}
+
+absl::Status Gate::Refuse(absl::string_view what, absl::string_view remedy) {
+  audit_(absl::StrCat("refused: ", who_, " may not ", what));
+  return absl::PermissionDeniedError(
+      absl::StrCat(who_, " may not ", what, "; ", remedy));
+}
+
+absl::Status Gate::Check(Right right, absl::string_view bucket,
+                         absl::string_view key) {
+  if (free_ || Rights().May(right, bucket, key)) return absl::OkStatus();
+  const std::string name =
+      replica::RightsText(static_cast<replica::RightsMask>(right));
+  if (right == Right::kInspect) {
+    return Refuse("look at what nodes hold and do",
+                  absl::StrCat("an admin can allow it: dovetail grant ", who_,
+                               " inspect '*'"));
+  }
+  const std::string place = crdt::Word(bucket);
+  return Refuse(absl::StrCat(name, " here (bucket ", place, ")"),
+                absl::StrCat("an admin can allow it: dovetail grant ", who_,
+                             " ", name, " ", place));
+}
+
+absl::Status Gate::Check(const ClientOperation& operation) {
+  if (const auto* read = std::get_if<replica::ReadRequest>(&operation)) {
+    const crdt::ObjectId& object = read->spec.object;
+    return Check(Right::kRead, object.bucket, object.key);
+  }
+  const auto& write = std::get<replica::WriteRequest>(operation);
+  if (!free_ && write.id && write.id->first.actor != session_) {
+    return Refuse("write under the exactly-once session of somebody else",
+                  "it needs one of its own");
+  }
+  for (const crdt::Operation& one : write.operations) {
+    DOVETAIL_RETURN_IF_ERROR(
+        Check(NeededFor(one), one.object.bucket, one.object.key));
+  }
+  return absl::OkStatus();
+}
+
+bool Gate::MayRead(const replica::WriteRequest& write) {
+  return std::all_of(write.operations.begin(), write.operations.end(),
+                     [this](const crdt::Operation& one) {
+                       return Rights().May(Right::kRead, one.object.bucket,
+                                           one.object.key);
+                     });
+}
+
+absl::Status Gate::CheckAdmin(absl::string_view act) {
+  if (!free_) return Refuse(act, "that takes the identity of an admin");
+  audit_(absl::StrCat(who_, ": ", act));
+  return absl::OkStatus();
+}
+
+Allowed<ExecuteCall> Gate::Pass(ExecuteCall call) {
+  if (!free_) {
+    for (size_t i = 0; i < call.operations.size(); ++i) {
+      auto& operation = call.operations[i];
+      if (!operation.ok()) continue;
+      const absl::Status allowed = Check(*operation);
+      if (!allowed.ok()) {
+        operation = allowed;
+      } else if (auto* write =
+                     std::get_if<replica::WriteRequest>(&*operation)) {
+        write->author = author_;
+        if (!MayRead(*write)) call.blind.push_back(i);
+      }
+    }
+  }
+  return Allowed(std::move(call));
+}
+
+absl::StatusOr<Allowed<ListCall>> Gate::Pass(ListCall call) {
+  DOVETAIL_RETURN_IF_ERROR(
+      Check(Right::kList, call.request.bucket, call.request.prefix));
+  return Allowed(std::move(call));
+}
+
+absl::StatusOr<Allowed<CommandCall>> Gate::Pass(CommandCall call,
+                                                const crdt::CommandSet& set) {
+  if (free_) return Allowed(std::move(call));
+  for (const absl::string_view key : set.KeysOf(call.words)) {
+    for (const Right right : {Right::kRead, Right::kWrite, Right::kDelete}) {
+      if ((call.needs & static_cast<replica::RightsMask>(right)) == 0) continue;
+      DOVETAIL_RETURN_IF_ERROR(Check(right, call.bucket, key));
+    }
+  }
+  return Allowed(std::move(call));
+}
+
+absl::StatusOr<Allowed<ChannelCall>> Gate::Pass(ChannelCall call) {
+  DOVETAIL_RETURN_IF_ERROR(Check(call.needs, kChannelBucket, call.channel));
+  return Allowed(std::move(call));
+}
+
+// A follower learns which keys there are, and their values.
+std::vector<replica::FollowAnswer::Refusal> Gate::RefusalsOf(
+    const std::vector<replica::Subscription>& subscriptions) {
+  std::vector<replica::FollowAnswer::Refusal> refusals;
+  for (size_t i = 0; !free_ && i < subscriptions.size(); ++i) {
+    const auto& [bucket, prefix] = subscriptions[i];
+    if (Rights().May(Right::kRead, bucket, prefix) &&
+        Rights().May(Right::kList, bucket, prefix)) {
+      continue;
+    }
+    const std::string place = crdt::Word(bucket);
+    const absl::Status why =
+        Refuse(absl::StrCat("subscribe to this (bucket ", place, ")"),
+               absl::StrCat("an admin can allow it: dovetail grant ", who_,
+                            " read,list ", place));
+    refusals.push_back({i, std::string(why.message())});
+  }
+  return refusals;
+}
+
+absl::StatusOr<Allowed<replica::FollowAsk>> Gate::Pass(replica::FollowAsk ask) {
+  const auto refusals = RefusalsOf(ask.subscriptions);
+  if (!refusals.empty()) return absl::PermissionDeniedError(refusals[0].why);
+  return Allowed(std::move(ask));
+}
+
+absl::StatusOr<Allowed<BucketRequest>> Gate::Pass(BucketRequest request) {
+  if (const auto* describe = std::get_if<DescribeBucket>(&request)) {
+    if (!free_ && !Rights().MayAnywhereIn(describe->bucket)) {
+      DOVETAIL_RETURN_IF_ERROR(Check(Right::kBuckets, describe->bucket, ""));
+    }
+  } else if (std::holds_alternative<ListBuckets>(request)) {
+    DOVETAIL_RETURN_IF_ERROR(Check(Right::kInspect, "*", ""));
+  } else {
+    const auto* const gone = std::get_if<DeleteBucket>(&request);
+    const replica::BucketChange change =
+        gone == nullptr
+            ? std::get<replica::BucketChange>(request)
+            : replica::BucketChange{
+                  replica::BucketChange::Kind::kDelete, gone->bucket, {}};
+    DOVETAIL_RETURN_IF_ERROR(Check(Right::kBuckets, change.bucket, ""));
+    audit_(absl::StrCat(who_, ": ", InWords(change)));
+  }
+  return Allowed(std::move(request));
+}
+
+absl::StatusOr<Allowed<ClusterAdmin>> Gate::Pass(ClusterAdmin admin) {
+  if (std::holds_alternative<ShowPlan>(admin)) {
+    DOVETAIL_RETURN_IF_ERROR(Check(Right::kInspect, "*", ""));
+  } else {
+    DOVETAIL_RETURN_IF_ERROR(CheckAdmin(InWords(admin)));
+  }
+  return Allowed(std::move(admin));
+}
+
+absl::StatusOr<Allowed<RightsRequest>> Gate::Pass(RightsRequest request) {
+  const auto* const change = std::get_if<replica::RightsChange>(&request);
+  DOVETAIL_RETURN_IF_ERROR(CheckAdmin(
+      change == nullptr ? "see who has which rights" : InWords(*change)));
+  return Allowed(std::move(request));
+}
+
+absl::StatusOr<Allowed<MakeBackup>> Gate::Pass(MakeBackup backup) {
+  DOVETAIL_RETURN_IF_ERROR(
+      CheckAdmin(absl::StrCat("make backup ", Shown(backup.name))));
+  return Allowed(std::move(backup));
+}
+
+absl::StatusOr<Allowed<AskStatus>> Gate::Pass(AskStatus ask) {
+  DOVETAIL_RETURN_IF_ERROR(Check(Right::kInspect, "*", ""));
+  return Allowed(ask);
+}
+
+absl::StatusOr<Allowed<AskDigests>> Gate::Pass(AskDigests ask) {
+  DOVETAIL_RETURN_IF_ERROR(Check(Right::kInspect, "*", ""));
+  return Allowed(ask);
+}
+
+Allowed<AskCluster> Gate::Pass(AskCluster ask) {
+  ask.whole = free_ || Rights().May(Right::kInspect, "*", "");
+  return Allowed(ask);
+}
+
+}  // namespace dovetail::net

@@ -1,0 +1,136 @@
+// What a client's call needs, and whether its identity has that: all calls pass
+// here, between their bytes and the node.
+//
+// What is behind takes an Allowed<Request>, which only a Gate makes. So a call
+// without a rule does not compile. Calls that nodes pass on to each other were
+// judged where the client is.
+#ifndef DOVETAIL_NET_ACCESS_GATE_H_
+#define DOVETAIL_NET_ACCESS_GATE_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "crdt/command_set.h"
+#include "crdt/dot.h"
+#include "net/client_types.h"
+#include "net/tls/identity.h"
+#include "net/wire/client_codec.h"
+#include "replica/follow_message.h"
+#include "replica/rights.h"
+
+namespace dovetail::net {
+
+template <class Request>
+class Allowed {
+ public:
+  const Request& operator*() const& { return request_; }
+  Request&& operator*() && { return std::move(request_); }
+  const Request* operator->() const { return &request_; }
+
+ private:
+  friend class Gate;
+  explicit Allowed(Request request) : request_(std::move(request)) {}
+  Request request_;
+};
+
+// Calls that say nothing but what they are.
+struct AskStatus {};
+struct AskDigests {};
+struct AskCluster {
+  bool whole = true;  // else what one has to know to find the nodes
+};
+struct MakeBackup {
+  std::string name;
+};
+
+// One command (crdt/command_set.h), and what it needs on each of its keys.
+struct CommandCall {
+  std::string bucket;
+  crdt::Words words;
+  replica::RightsMask needs = replica::kAllRights;
+};
+
+// A channel of Redis's pub/sub, or what all that match a pattern begin with.
+// Rules name them as keys of this bucket.
+inline constexpr char kChannelBucket[] = "redis:channels";
+struct ChannelCall {
+  std::string channel;
+  replica::Right needs = replica::Right::kWrite;
+};
+
+// The rules as this node has them now. On the thread of the loop.
+struct Rulebook {
+  std::vector<replica::RightsRule> rules;
+  uint64_t version = 1;  // raised when they change
+};
+
+// Of one connection.
+class Gate {
+ public:
+  using Log = std::function<void(std::string line)>;
+
+  // `who`: null for plain connections, which may do everything where they are
+  // accepted at all. `audit` is told what was refused, and what admins do.
+  Gate(const IdentityName* who, std::shared_ptr<const Rulebook> rules,
+       Log audit);
+
+  // The client has said the secret of its exactly-once session: only under that
+  // one may it write, if any.
+  void OnSessionSecret(absl::string_view secret);
+
+  // Errors of all: PermissionDenied, which says how to allow it, and nothing
+  // about what there is.
+
+  // Operations that are not allowed become errors; the others go on, and
+  // writes get their author.
+  Allowed<ExecuteCall> Pass(ExecuteCall call);
+  absl::StatusOr<Allowed<ListCall>> Pass(ListCall call);
+  // `set` says which of its words are keys.
+  absl::StatusOr<Allowed<CommandCall>> Pass(CommandCall call,
+                                            const crdt::CommandSet& set);
+  absl::StatusOr<Allowed<ChannelCall>> Pass(ChannelCall call);
+  // Errors: one of the subscriptions is refused; RefusalsOf says which.
+  absl::StatusOr<Allowed<replica::FollowAsk>> Pass(replica::FollowAsk ask);
+  std::vector<replica::FollowAnswer::Refusal> RefusalsOf(
+      const std::vector<replica::Subscription>& subscriptions);
+  absl::StatusOr<Allowed<BucketRequest>> Pass(BucketRequest request);
+  absl::StatusOr<Allowed<ClusterAdmin>> Pass(ClusterAdmin admin);
+  absl::StatusOr<Allowed<RightsRequest>> Pass(RightsRequest request);
+  absl::StatusOr<Allowed<MakeBackup>> Pass(MakeBackup backup);
+  absl::StatusOr<Allowed<AskStatus>> Pass(AskStatus ask);
+  absl::StatusOr<Allowed<AskDigests>> Pass(AskDigests ask);
+  Allowed<AskCluster> Pass(AskCluster ask);
+
+ private:
+  const replica::RightsOf& Rights();
+  absl::Status Check(replica::Right right, absl::string_view bucket,
+                     absl::string_view key);
+  absl::Status Check(const ClientOperation& operation);
+  // All that it changes.
+  bool MayRead(const replica::WriteRequest& write);
+  // For what rules cannot give.
+  absl::Status CheckAdmin(absl::string_view act);
+  absl::Status Refuse(absl::string_view what, absl::string_view remedy);
+
+  const std::optional<IdentityName> identity_;
+  const bool free_;                 // of rules
+  const std::string who_;           // "client/web"
+  const replica::AuthorId author_;  // of its writes, unless it is free
+  const std::shared_ptr<const Rulebook> rules_;
+  const Log audit_;
+  replica::RightsOf rights_;
+  uint64_t version_ = 0;     // of the rules that `rights_` was made of
+  crdt::ActorId session_{};  // its own
+};
+
+}  // namespace dovetail::net
+
+#endif  // DOVETAIL_NET_ACCESS_GATE_H_

@@ -1,0 +1,52 @@
+#include "net/access/memory_budget.h"
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "replica/retry_after.h"
+
+namespace dovetail::net {
+namespace {
+
+// Of the budget, in percent.
+constexpr uint64_t kShortFrom = 85;
+constexpr uint64_t kSpentFrom = 95;
+// It has to fall by so much more, or it would go to and fro.
+constexpr uint64_t kStep = 3;
+constexpr absl::Duration kComeAgainAfter = absl::Milliseconds(100);
+
+}  // namespace
+
+std::string MemoryBudget::Look() {
+  if (numbers_.budget == 0) return "";
+  numbers_.used = used_();
+  const uint64_t percent = numbers_.used * 100 / numbers_.budget;
+  const auto over = [&](State state, uint64_t from) {
+    return percent >= (state_ >= state ? from - kStep : from);
+  };
+  const State now = over(State::kSpent, kSpentFrom)   ? State::kSpent
+                    : over(State::kShort, kShortFrom) ? State::kShort
+                                                      : State::kEnough;
+  if (now == state_) return "";
+  state_ = now;
+  return absl::StrCat(
+      "memory: ", percent, "% of memory_budget_mb (", numbers_.budget >> 20,
+      ") are in use; ",
+      now == State::kSpent   ? "all clients but admins are told to come later"
+      : now == State::kShort ? "the clients with most in flight are told to "
+                               "come later"
+                             : "all clients are served again");
+}
+
+absl::Status MemoryBudget::Admit(const ClientShare& client) {
+  if (state_ == State::kEnough || client.mends() ||
+      (state_ == State::kShort && !client.HoldsMost())) {
+    return absl::OkStatus();
+  }
+  ++numbers_.refused;
+  return replica::WithRetryAfter(
+      absl::ResourceExhaustedError(
+          "the node has too little memory left (memory_budget_mb); try again"),
+      kComeAgainAfter);
+}
+
+}  // namespace dovetail::net

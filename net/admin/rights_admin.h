@@ -1,0 +1,45 @@
+// Rights, between the cluster that agrees on them and the gates that go by
+// them.
+#ifndef DOVETAIL_NET_ADMIN_RIGHTS_ADMIN_H_
+#define DOVETAIL_NET_ADMIN_RIGHTS_ADMIN_H_
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "net/access/gate.h"
+#include "net/client_types.h"
+#include "net/peer/cluster_driver.h"
+#include "net/tls/tls_context.h"
+#include "replica/rights.h"
+
+namespace dovetail::net {
+
+// On the thread of the loop.
+class RightsAdmin {
+ public:
+  // `trust`: who this node is; may be null.
+  explicit RightsAdmin(std::shared_ptr<Trust> trust)
+      : trust_(std::move(trust)) {}
+
+  // What gates go by.
+  std::shared_ptr<const Rulebook> rules() const { return rules_; }
+  // The cluster's rules have changed.
+  void OnRules(const std::vector<replica::RightsRule>& rules);
+
+  // All rules, after the change if it is one. `wall_ms`: of this node's clock.
+  // Errors: of Cluster::ChangeRights; FailedPrecondition while there are nodes
+  // that do not know rights, which names one.
+  absl::StatusOr<RightsRules> Run(const RightsRequest& request,
+                                  ClusterDriver& cluster, uint64_t wall_ms);
+
+ private:
+  const std::shared_ptr<Trust> trust_;
+  const std::shared_ptr<Rulebook> rules_ = std::make_shared<Rulebook>();
+};
+
+}  // namespace dovetail::net
+
+#endif  // DOVETAIL_NET_ADMIN_RIGHTS_ADMIN_H_

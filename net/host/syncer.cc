@@ -1,0 +1,48 @@
+#include "net/host/syncer.h"
+
+#include <utility>
+
+namespace dovetail::net {
+
+Syncer::Syncer(replica::Storage& storage,
+               std::function<void(uint32_t)> on_synced,
+               std::function<void(const absl::Status&)> on_failed)
+    : storage_(storage),
+      on_synced_(std::move(on_synced)),
+      on_failed_(std::move(on_failed)),
+      thread_([this] { Run(); }) {}
+
+void Syncer::Request(uint32_t shard) {
+  {
+    const std::lock_guard lock(mutex_);
+    shards_.push_back(shard);
+  }
+  wake_.notify_one();
+}
+
+absl::Status Syncer::Stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    stopping_ = true;
+  }
+  wake_.notify_one();
+  if (thread_.joinable()) thread_.join();
+  return status_;
+}
+
+void Syncer::Run() {
+  while (true) {
+    std::vector<uint32_t> shards;
+    {
+      std::unique_lock lock(mutex_);
+      wake_.wait(lock, [&] { return stopping_ || !shards_.empty(); });
+      if (stopping_) return;
+      shards.swap(shards_);
+    }
+    status_ = storage_.Sync();
+    if (!status_.ok()) return on_failed_(status_);
+    for (const uint32_t shard : shards) on_synced_(shard);
+  }
+}
+
+}  // namespace dovetail::net

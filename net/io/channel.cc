@@ -1,0 +1,99 @@
+#include "net/io/channel.h"
+
+#include <boost/asio/steady_timer.hpp>
+
+#include "absl/strings/str_cat.h"
+
+namespace dovetail::net {
+namespace {
+
+using boost::system::error_code;
+
+// From a connected socket to a channel: whichever of the timer and the
+// handshake comes first decides.
+struct Greeting : std::enable_shared_from_this<Greeting> {
+  Greeting(EventLoop& loop, Endpoint to, std::shared_ptr<TlsStream> over)
+      : endpoint(std::move(to)),
+        stream(std::move(over)),
+        timer(loop.context()) {}
+
+  void Start(absl::Duration timeout) {
+    timer.expires_after(absl::ToChronoNanoseconds(timeout));
+    timer.async_wait([self = shared_from_this()](const error_code& error) {
+      if (error) return;
+      self->Finish(absl::DeadlineExceededError("it does not answer in time"));
+    });
+    stream->Handshake([self = shared_from_this()](absl::Status how) {
+      self->Finish(std::move(how));
+    });
+  }
+
+  void Finish(const absl::Status& how) {
+    if (!done) return;
+    timer.cancel();
+    const auto report = std::exchange(done, nullptr);
+    if (how.ok()) return report(Channel(std::move(stream)));
+    stream->Close();
+    report(absl::Status(
+        how.code(), absl::StrCat("cannot connect to ", ToString(endpoint), ": ",
+                                 how.message())));
+  }
+
+  const Endpoint endpoint;
+  std::shared_ptr<TlsStream> stream;
+  boost::asio::steady_timer timer;
+  std::function<void(absl::StatusOr<Channel>)> done;
+};
+
+}  // namespace
+
+void Channel::EndWriting() {
+  if (TlsStream* const tls = Tls()) return tls->EndWriting();
+  error_code ignored;  // then it is gone already
+  socket().shutdown(Socket::shutdown_send, ignored);
+}
+
+std::string Channel::from() {
+  boost::system::error_code gone;
+  const auto endpoint = socket().remote_endpoint(gone);
+  return gone ? "" : endpoint.address().to_string();
+}
+
+std::string Channel::Objection(const Trust& trust, absl::Time now) {
+  if (TlsStream* const tls = Tls()) {
+    if (peer() == nullptr) return "";
+    if (IsDenied(*trust.denied(), *peer())) return "an admin has denied it";
+    return tls->Objection(trust.context(), now);
+  }
+  return trust.MayBePlain(IsFromLoopback(socket()))
+             ? ""
+             : "it is not encrypted, which this node allows no more (plain)";
+}
+
+void Channel::Close() {
+  if (TlsStream* const tls = Tls()) return tls->Close();
+  error_code ignored;
+  socket().close(ignored);
+}
+
+void DialChannel(EventLoop& loop, const Endpoint& endpoint,
+                 std::shared_ptr<const TlsContext> context, Expected whom,
+                 absl::Duration timeout,
+                 std::function<void(absl::StatusOr<Channel>)> done) {
+  // One limit for both steps would need a clock: each has its own.
+  Dial(
+      loop, endpoint, timeout,
+      [&loop, endpoint, context = std::move(context), whom = std::move(whom),
+       timeout, done = std::move(done)](absl::StatusOr<Socket> socket) mutable {
+        if (!socket.ok()) return done(socket.status());
+        if (context == nullptr) return done(Channel(*std::move(socket)));
+        const auto greeting = std::make_shared<Greeting>(
+            loop, endpoint,
+            std::make_shared<TlsStream>(*std::move(socket), context,
+                                        TlsStream::Side::kDialled, whom));
+        greeting->done = std::move(done);
+        greeting->Start(timeout);
+      });
+}
+
+}  // namespace dovetail::net

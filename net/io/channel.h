@@ -1,0 +1,109 @@
+// A connection to read from and write to, encrypted or not: what is above it
+// cannot tell which, but may ask who is at the other end.
+//
+// It comes from Dial(), from an Entrance (entrance.h), or is made of a plain
+// socket. Destroying it closes it.
+#ifndef DOVETAIL_NET_IO_CHANNEL_H_
+#define DOVETAIL_NET_IO_CHANNEL_H_
+
+#include <boost/asio/buffer.hpp>
+#include <boost/asio/write.hpp>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "net/io/endpoint.h"
+#include "net/io/event_loop.h"
+#include "net/io/socket.h"
+#include "net/tls/identity.h"
+#include "net/tls/peer_check.h"
+#include "net/tls/tls_context.h"
+#include "net/tls/tls_stream.h"
+
+namespace dovetail::net {
+
+class Channel {
+ public:
+  // Plain. Implicit: whatever takes a channel takes a socket.
+  Channel(Socket socket)  // NOLINT(google-explicit-constructor)
+      : over_(std::move(socket)) {}
+  // Its handshake is done.
+  explicit Channel(std::shared_ptr<TlsStream> stream)
+      : over_(std::move(stream)) {}
+  ~Channel() {
+    if (TlsStream* const tls = Tls()) tls->Close();
+  }
+  Channel(Channel&&) = default;
+  Channel& operator=(Channel&&) = delete;
+  Channel(const Channel&) = delete;
+  Channel& operator=(const Channel&) = delete;
+
+  // As async_read_some and async_write of Asio: one of each at a time, and
+  // `handler(error, bytes)` never runs inside the call. After Close() it may
+  // not run at all.
+  template <class Handler>
+  void ReadSome(boost::asio::mutable_buffer into, Handler handler) {
+    if (TlsStream* const tls = Tls()) {
+      return tls->ReadSome(into, std::move(handler));
+    }
+    socket().async_read_some(into, std::move(handler));
+  }
+  template <class Handler>
+  void Write(boost::asio::const_buffer from, Handler handler) {
+    if (TlsStream* const tls = Tls()) {
+      return tls->Write(from, std::move(handler));
+    }
+    boost::asio::async_write(socket(), from, std::move(handler));
+  }
+  // Tells the other end that nothing more comes; reading goes on.
+  void EndWriting();
+  void Close();
+
+  // For its options.
+  Socket& socket() {
+    TlsStream* const tls = Tls();
+    return tls != nullptr ? tls->socket() : std::get<Socket>(over_);
+  }
+  // The address of the other end, without its port; empty if that has gone.
+  std::string from();
+  // Why the connection may not go on, as `trust` and the clock have it by now;
+  // empty: it may.
+  std::string Objection(const Trust& trust, absl::Time now);
+  // When the certificate of the other end does; never, if it is plain.
+  absl::Time ends() const {
+    const TlsStream* const tls = Tls();
+    return tls == nullptr ? absl::InfiniteFuture() : tls->peer().ends();
+  }
+  // Who is at the other end, as a certificate proves. Null: plain, or nobody
+  // (EntranceOptions::or_nobody).
+  const IdentityName* peer() const {
+    const TlsStream* const tls = Tls();
+    return tls == nullptr || !tls->peer().who() ? nullptr : &*tls->peer().who();
+  }
+
+ private:
+  TlsStream* Tls() const {
+    const auto* const tls = std::get_if<std::shared_ptr<TlsStream>>(&over_);
+    return tls == nullptr ? nullptr : tls->get();
+  }
+
+  std::variant<Socket, std::shared_ptr<TlsStream>> over_;
+};
+
+// Connects, and has both ends prove who they are: this one by `context`, the
+// other one as `whom` says. Without a context: plain. `done` runs once on the
+// loop's thread, never inside the call; it is destroyed unrun if the loop is.
+// Errors: of Dial(), FailedPrecondition if the other end does not speak TLS,
+// PermissionDenied if it is somebody else.
+void DialChannel(EventLoop& loop, const Endpoint& endpoint,
+                 std::shared_ptr<const TlsContext> context, Expected whom,
+                 absl::Duration timeout,
+                 std::function<void(absl::StatusOr<Channel>)> done);
+
+}  // namespace dovetail::net
+
+#endif  // DOVETAIL_NET_IO_CHANNEL_H_

@@ -1,0 +1,502 @@
+#include "net/metrics/node_metrics.h"
+
+#include <prometheus/metric_family.h>
+#include <prometheus/text_serializer.h>
+
+#include <algorithm>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "replica/cluster/member.h"
+#include "replica/measure/request_stats.h"
+
+namespace dovetail::net {
+namespace {
+
+using prometheus::ClientMetric;
+using prometheus::MetricFamily;
+using prometheus::MetricType;
+using replica::LevelClass;
+using replica::NodeId;
+using replica::RequestCounts;
+using replica::RequestKind;
+using replica::ShardStats;
+
+using Labels = std::vector<ClientMetric::Label>;
+
+// Families in the order in which they are shown.
+class Families {
+ public:
+  void Counter(const std::string& name, const char* help, uint64_t value,
+               Labels labels = {}) {
+    Sample(name, help, MetricType::Counter, std::move(labels)).counter.value =
+        static_cast<double>(value);
+  }
+  void Gauge(const std::string& name, const std::string& help, double value,
+             Labels labels = {}) {
+    Sample(name, help, MetricType::Gauge, std::move(labels)).gauge.value =
+        value;
+  }
+  void Gauge(const std::string& name, const std::string& help, uint64_t value,
+             Labels labels = {}) {
+    Gauge(name, help, static_cast<double>(value), std::move(labels));
+  }
+  void Histogram(const std::string& name, const char* help,
+                 const RequestCounts::Durations& durations, Labels labels) {
+    ClientMetric::Histogram& histogram =
+        Sample(name, help, MetricType::Histogram, std::move(labels)).histogram;
+    histogram.sample_count = durations.count;
+    histogram.sample_sum = static_cast<double>(durations.sum_us) / 1e6;
+    uint64_t cumulative = 0;
+    for (size_t i = 0; i < replica::kDurationBucketsUs.size(); ++i) {
+      cumulative += durations.buckets[i];
+      histogram.bucket.push_back(
+          {cumulative,
+           static_cast<double>(replica::kDurationBucketsUs[i]) / 1e6});
+    }
+  }
+
+  std::string Text() const {
+    return prometheus::TextSerializer().Serialize(families_);
+  }
+
+ private:
+  ClientMetric& Sample(const std::string& name, const std::string& help,
+                       MetricType type, Labels labels) {
+    auto it = std::find_if(families_.begin(), families_.end(),
+                           [&](const auto& f) { return f.name == name; });
+    if (it == families_.end()) {
+      it = families_.insert(families_.end(), {name, help, type, {}});
+    }
+    it->metric.emplace_back();
+    it->metric.back().label = std::move(labels);
+    return it->metric.back();
+  }
+
+  std::vector<MetricFamily> families_;
+};
+
+// Sums over the shards. A name that ends in _total only grows; the others say
+// how it is now.
+struct ShardNumber {
+  const char* name;
+  const char* help;
+  uint64_t ShardStats::*value;
+};
+constexpr ShardNumber kShardNumbers[] = {
+    {"dovetail_deltas_applied_total", "Changes joined, made here or elsewhere.",
+     &ShardStats::deltas_applied},
+    {"dovetail_deltas_duplicate_total",
+     "Changes received that were already here.", &ShardStats::deltas_duplicate},
+    {"dovetail_operations_minted_total",
+     "Operations that made a change at this node.",
+     &ShardStats::operations_minted},
+    {"dovetail_commits_total", "Turns written.", &ShardStats::commits},
+    {"dovetail_commits_failed_total", "Turns that could not be written.",
+     &ShardStats::commits_failed},
+    {"dovetail_fsyncs_total", "Turns and background rounds fsynced.",
+     &ShardStats::fsyncs},
+    {"dovetail_row_cache_hits_total", "Rows found in the row cache.",
+     &ShardStats::cache_hits},
+    {"dovetail_row_cache_misses_total", "Rows read from RocksDB.",
+     &ShardStats::cache_misses},
+    {"dovetail_sync_deltas_sent_total",
+     "Changes sent from the log here to peers that lacked them.",
+     &ShardStats::sync_deltas_sent},
+    {"dovetail_log_given_up_total",
+     "Changes removed from the log although an owner may lack them, because "
+     "the log was over its limit.",
+     &ShardStats::log_given_up},
+    {"dovetail_log_gaps_total",
+     "Times that a peer lacked changes that are not in the log here any more.",
+     &ShardStats::log_gaps},
+    {"dovetail_read_mismatches_total", "Reads whose replicas differed.",
+     &ShardStats::read_mismatches},
+    {"dovetail_clock_refusals_total",
+     "Timestamps too far ahead of this node's clock.",
+     &ShardStats::clock_refusals},
+    {"dovetail_redis_commands_total",
+     "Commands of Redis that ran at this node, the home of their keys.",
+     &ShardStats::commands_run},
+    {"dovetail_redis_passed_total",
+     "Batches of commands that this node passed on to their home.",
+     &ShardStats::commands_passed},
+    {"dovetail_homes_taken_total",
+     "Times that this node became the home of a partition.",
+     &ShardStats::homes_taken},
+    {"dovetail_homes_unsure_total",
+     "Times that it did so without a majority of owners that has every write.",
+     &ShardStats::homes_unsure},
+    {"dovetail_corruptions_total",
+     "Rows or changes that did not decode, or contradict others.",
+     &ShardStats::corruptions},
+    {"dovetail_operation_ids_reused_total",
+     "Ids of exactly-once operations that were used again for another "
+     "operation.",
+     &ShardStats::ids_reused},
+    {"dovetail_expired_removed_total",
+     "Expired objects that this node removed.", &ShardStats::expired_removed},
+    {"dovetail_expiry_held_back",
+     "Shards that keep expired objects because this node's clock differs from "
+     "those of too many owners.",
+     &ShardStats::expiry_held_back},
+    {"dovetail_partitions_quarantined",
+     "Partitions that refuse service because of damage.",
+     &ShardStats::quarantined},
+    {"dovetail_range_syncs_total",
+     "Syncs by ranges begun here, because no log reached back far enough.",
+     &ShardStats::range_syncs},
+    {"dovetail_range_syncs_done_total", "Syncs by ranges finished here.",
+     &ShardStats::range_syncs_done},
+    {"dovetail_range_rows_total", "Rows received by syncs by ranges.",
+     &ShardStats::range_rows},
+    {"dovetail_range_bytes_sent_total",
+     "Bytes of rows sent to other nodes for their syncs by ranges.",
+     &ShardStats::range_bytes_sent},
+    {"dovetail_transfer_pace_bytes",
+     "Bytes a second that ranges may receive now (0: no limit). Below "
+     "transfer_mb_per_second, ranges have just begun or yield to requests.",
+     &ShardStats::transfer_pace},
+    {"dovetail_transfer_yields_total",
+     "Times that transfers slowed down because requests took longer than "
+     "usual.",
+     &ShardStats::transfer_yields},
+    {"dovetail_partitions_filling",
+     "Partitions that are being filled or repaired and answer no reads here.",
+     &ShardStats::filling},
+    {"dovetail_partitions_incomplete",
+     "Partitions still on their way to this node after a change of the ring.",
+     &ShardStats::incomplete},
+    {"dovetail_partitions_filled_total",
+     "Partitions that have arrived at this node after a change of the ring.",
+     &ShardStats::filled},
+    {"dovetail_scrubbed_leaves_total",
+     "Digest leaves whose rows were compared with the digest.",
+     &ShardStats::scrubbed_leaves},
+    {"dovetail_damaged_leaves_total",
+     "Digest leaves found with lost or altered rows.",
+     &ShardStats::damaged_leaves},
+    {"dovetail_partitions_mended_total", "Partitions repaired after damage.",
+     &ShardStats::mended},
+    {"dovetail_values_restored_total",
+     "Values that were lost here and have been restored.",
+     &ShardStats::restored},
+    {"dovetail_losses_accepted_total",
+     "Ranges of damaged rows that no owner could restore and that were given "
+     "up (--accept-loss).",
+     &ShardStats::losses_accepted},
+    {"dovetail_divergences_total",
+     "Times that a peer had applied the same changes but held other rows.",
+     &ShardStats::divergences},
+    {"dovetail_hints", "Changes held for unreachable owners.",
+     &ShardStats::hints},
+    {"dovetail_hint_bytes", "Bytes of changes held for unreachable owners.",
+     &ShardStats::hint_bytes},
+    {"dovetail_partitions_handed_over_total",
+     "Partitions dropped here after their owners had stored all the data.",
+     &ShardStats::handed_over},
+    {"dovetail_partitions_emptying",
+     "Partitions dropped here that are not completely removed yet.",
+     &ShardStats::emptying},
+    {"dovetail_context_intervals",
+     "Intervals in the contexts of all partitions: about one for each start of "
+     "a node, session or edge, in each partition that it wrote to.",
+     &ShardStats::context_intervals},
+    {"dovetail_whole_summaries_total",
+     "Large contexts sent to peers whole, and not as what has changed.",
+     &ShardStats::whole_summaries},
+    {"dovetail_unknown_bases_total",
+     "Messages from peers dropped because they build on one that was lost.",
+     &ShardStats::bases_unknown},
+    {"dovetail_follows_held",
+     "Calls of edges and watches that wait for a change.",
+     &ShardStats::follows_held},
+    {"dovetail_follow_memory_bytes",
+     "Bytes of the calls of edges and watches, and of their answers.",
+     &ShardStats::follow_bytes},
+    {"dovetail_follow_bytes_sent_total", "Bytes sent to edges and watches.",
+     &ShardStats::follow_bytes_sent},
+    {"dovetail_follows_refused_total",
+     "Calls of edges and watches refused because there were too many.",
+     &ShardStats::follows_refused},
+    {"dovetail_journal_bytes", "Bytes of the names of the latest changes.",
+     &ShardStats::journal_bytes},
+    {"dovetail_journal_misses_total",
+     "Partitions that an edge or watch had to compare, because the journal did "
+     "not reach back far enough (journal_mb).",
+     &ShardStats::journal_misses},
+};
+
+void AddProcess(const NodeMetrics& metrics, Families& families) {
+  families.Gauge("dovetail_build_info",
+                 "Always 1; the labels have the running version.", uint64_t{1},
+                 {{"version", metrics.version}});
+  families.Gauge("process_start_time_seconds",
+                 "Start of this process, in seconds since the Unix epoch.",
+                 absl::ToDoubleSeconds(metrics.started - absl::UnixEpoch()));
+}
+
+// Whether its series begin at 0 and not with the first request that ends so:
+// else a rate would not see the first burst of failures.
+bool IsExpected(absl::StatusCode outcome) {
+  switch (outcome) {
+    case absl::StatusCode::kOk:
+    case absl::StatusCode::kInvalidArgument:
+    case absl::StatusCode::kDeadlineExceeded:
+    case absl::StatusCode::kFailedPrecondition:
+    case absl::StatusCode::kResourceExhausted:
+    case absl::StatusCode::kUnavailable:
+    case absl::StatusCode::kDataLoss:
+      return true;
+    default:  // no request ends so today
+      return false;
+  }
+}
+
+void AddRequests(const NodeMetrics& metrics, Families& families) {
+  RequestCounts counts;
+  for (const ShardMeasures& shard : metrics.shards) counts.Add(shard.requests);
+  for (size_t k = 0; k < replica::kRequestKinds; ++k) {
+    for (size_t l = 0; l < replica::kLevelClasses; ++l) {
+      const auto kind = static_cast<RequestKind>(k);
+      const auto level = static_cast<LevelClass>(l);
+      const auto& durations = counts.durations(kind, level);
+      const Labels labels = {{"kind", std::string(NameOf(kind))},
+                             {"level", std::string(NameOf(level))}};
+      if (durations.count > 0) {
+        families.Histogram(
+            "dovetail_request_duration_seconds",
+            "Time from arrival to reply, including the queue and the commit.",
+            durations, labels);
+      }
+      for (size_t o = 0; o < replica::kOutcomes; ++o) {
+        const auto outcome = static_cast<absl::StatusCode>(o);
+        const uint64_t count = counts.count(kind, level, outcome);
+        if (count == 0 && !IsExpected(outcome)) continue;
+        Labels more = labels;
+        more.push_back({"outcome", replica::OutcomeName(outcome)});
+        families.Counter("dovetail_requests_total", "Requests answered.", count,
+                         std::move(more));
+      }
+    }
+  }
+  families.Counter("dovetail_requests_refused_total",
+                   "Requests refused because a shard's queue was full.",
+                   metrics.host.requests_refused);
+  families.Gauge("dovetail_client_connections", "Open client connections.",
+                 uint64_t{metrics.client_connections});
+  if (metrics.memory.budget > 0) {
+    families.Gauge("dovetail_memory_bytes", "Memory that is allocated.",
+                   metrics.memory.used);
+    families.Gauge("dovetail_memory_budget_bytes",
+                   "Memory that may be before clients are turned away.",
+                   metrics.memory.budget);
+    families.Counter("dovetail_calls_refused_for_memory_total",
+                     "Calls of clients that were told to come later.",
+                     metrics.memory.refused);
+  }
+  if (metrics.identity_left) {
+    families.Counter("dovetail_calls_slowed_for_rate_total",
+                     "Answers held back to keep an identity to its rate.",
+                     metrics.rates.slowed);
+    families.Counter("dovetail_calls_refused_for_rate_total",
+                     "Calls of identities that were far over their rate.",
+                     metrics.rates.refused);
+    families.Gauge("dovetail_identity_seconds_left",
+                   "Seconds until the certificate of this node ends.",
+                   absl::ToDoubleSeconds(*metrics.identity_left));
+  }
+}
+
+void AddShards(const NodeMetrics& metrics, Families& families) {
+  for (size_t i = 0; i < metrics.shards.size(); ++i) {
+    const ShardMeasures& shard = metrics.shards[i];
+    const Labels labels = {{"shard", absl::StrCat(i)}};
+    families.Gauge("dovetail_requests_in_flight",
+                   "Requests begun and not answered yet.",
+                   uint64_t{shard.requests_in_flight}, labels);
+    families.Gauge("dovetail_shard_queue_inputs",
+                   "Inputs waiting for the shard.",
+                   uint64_t{shard.queued_inputs}, labels);
+    families.Gauge("dovetail_shard_queue_bytes",
+                   "Bytes of inputs waiting for the shard.",
+                   uint64_t{shard.queued_bytes}, labels);
+  }
+  for (const ShardNumber& number : kShardNumbers) {
+    uint64_t sum = 0;
+    for (const ShardMeasures& shard : metrics.shards) {
+      sum += shard.stats.*number.value;
+    }
+    if (std::string(number.name).ends_with("_total")) {
+      families.Counter(number.name, number.help, sum);
+    } else {
+      families.Gauge(number.name, number.help, sum);
+    }
+  }
+  families.Counter("dovetail_peer_messages_dropped_total",
+                   "Messages from peers dropped because a queue was full.",
+                   metrics.host.messages_dropped);
+  families.Counter("dovetail_peer_messages_unsent_total",
+                   "Messages to peers not sent because they were too large.",
+                   metrics.host.messages_unsent);
+}
+
+void AddPeers(const NodeMetrics& metrics, Families& families) {
+  for (const NodeMetrics::Peer& peer : metrics.peers) {
+    const Labels labels = {{"peer", peer.name}};
+    families.Gauge("dovetail_peer_up", "1 if the link to the peer works.",
+                   uint64_t{peer.link.up}, labels);
+    families.Gauge("dovetail_peer_reachable",
+                   "1 if the link to the peer works and gossip does not report "
+                   "the peer as dead.",
+                   uint64_t{peer.reachable}, labels);
+    families.Counter("dovetail_peer_frames_sent_total", "Frames sent.",
+                     peer.link.frames_sent, labels);
+    families.Counter("dovetail_peer_frames_received_total", "Frames received.",
+                     peer.link.frames_received, labels);
+    families.Counter(
+        "dovetail_peer_frames_dropped_total",
+        "Frames dropped because the queue was full or there was no connection.",
+        peer.link.frames_dropped, labels);
+    families.Counter("dovetail_peer_frame_bytes_total",
+                     "Bytes of frames queued for the peer.",
+                     peer.link.bytes_queued, labels);
+    families.Counter(
+        "dovetail_peer_sent_bytes_total",
+        "Bytes sent to the peer, after compression (only between regions).",
+        peer.link.bytes_sent, labels);
+    families.Counter("dovetail_peer_times_up_total",
+                     "Times that the link came up.", peer.link.times_up,
+                     labels);
+  }
+}
+
+void AddPeerTimes(const NodeMetrics& metrics, Families& families) {
+  struct OverShards {
+    replica::AnswerTimes times;
+    uint64_t slow = 0;
+  };
+  std::map<NodeId, OverShards> peers;
+  for (const ShardMeasures& shard : metrics.shards) {
+    for (const replica::PeerTime& part : shard.peer_times) {
+      OverShards& peer = peers[part.peer];
+      peer.times.Add(part.times);
+      peer.slow += part.slow ? 1 : 0;
+    }
+  }
+  for (const NodeMetrics::Peer& peer : metrics.peers) {
+    const auto it = peers.find(peer.id);
+    if (it == peers.end()) continue;  // it was asked nothing
+    const Labels labels = {{"peer", peer.name}};
+    if (it->second.times.answers() > 0) {
+      families.Gauge(
+          "dovetail_peer_answer_p95_seconds",
+          "Time within which the peer recently answered 95% of the reads.",
+          absl::ToDoubleSeconds(it->second.times.p95()), labels);
+    }
+    families.Gauge("dovetail_peer_slow_shards",
+                   "Shards here that ask the peer last, because it answers far "
+                   "more slowly than others.",
+                   it->second.slow, labels);
+  }
+}
+
+void AddSync(const NodeMetrics& metrics, Families& families) {
+  std::map<NodeId, replica::SyncLag> lags;
+  for (const ShardMeasures& shard : metrics.shards) {
+    for (const replica::SyncLag& part : shard.sync_lags) {
+      replica::SyncLag& lag = lags[part.peer];
+      lag.events += part.events;
+      lag.has_all_until = std::min(lag.has_all_until, part.has_all_until);
+      lag.partitions_behind += part.partitions_behind;
+      lag.partitions_unheard += part.partitions_unheard;
+    }
+  }
+  for (const NodeMetrics::Peer& peer : metrics.peers) {
+    const auto it = lags.find(peer.id);
+    if (it == lags.end()) continue;  // it owns nothing that is here
+    const replica::SyncLag& lag = it->second;
+    const Labels labels = {{"peer", peer.name}};
+    families.Gauge(
+        "dovetail_sync_lag_events",
+        "Changes applied here that the peer lacked in its last report.",
+        lag.events, labels);
+    families.Gauge("dovetail_sync_lag_seconds",
+                   "Age of the oldest change that the peer may lack.",
+                   absl::ToDoubleSeconds(std::max(
+                       absl::ZeroDuration(), metrics.now - lag.has_all_until)),
+                   labels);
+    families.Gauge("dovetail_sync_partitions_behind",
+                   "Partitions of which the peer lacks changes.",
+                   uint64_t{lag.partitions_behind}, labels);
+    families.Gauge(
+        "dovetail_sync_partitions_unheard",
+        "Partitions that the peer has not reported since this node started.",
+        uint64_t{lag.partitions_unheard}, labels);
+  }
+}
+
+void AddGossip(const NodeMetrics& metrics, Families& families) {
+  constexpr std::array<const char*, replica::kMemberStates> kStates = {
+      "alive", "suspect", "dead", "left"};
+  for (size_t i = 0; i < metrics.members.size(); ++i) {
+    families.Gauge("dovetail_gossip_members",
+                   "Members known to gossip, including this node.",
+                   metrics.members[i], {{"state", kStates[i]}});
+  }
+  const replica::MembershipCounters& gossip = metrics.gossip;
+  families.Counter("dovetail_gossip_probes_failed_total",
+                   "Probes of members that were not answered.",
+                   gossip.probes_failed);
+  families.Counter("dovetail_gossip_suspicions_total",
+                   "Members suspected by this node's own probes.",
+                   gossip.suspicions_raised);
+  families.Counter("dovetail_gossip_refutations_total",
+                   "Times that this node refuted a suspicion of itself.",
+                   gossip.refutations);
+  families.Counter("dovetail_gossip_stalls_total",
+                   "Times that this node noticed it had stood still.",
+                   gossip.stalls);
+  families.Counter("dovetail_gossip_members_refused_total",
+                   "Members refused because there are too many.",
+                   gossip.members_refused);
+  families.Counter("dovetail_gossip_claims_refused_total",
+                   "Reported starts of nodes that were ignored because they "
+                   "are in the future.",
+                   gossip.claims_refused);
+  families.Counter("dovetail_gossip_relays_refused_total",
+                   "Relayed probes refused because there were too many.",
+                   gossip.relays_refused);
+  families.Counter(
+      "dovetail_gossip_pings_for_others_total",
+      "Probes received at this address that were meant for another node.",
+      gossip.pings_for_others);
+  families.Gauge("dovetail_gossip_local_health",
+                 "0 if this node keeps up; the slower the node, the higher.",
+                 uint64_t{metrics.local_health});
+  families.Gauge("dovetail_gossip_rumors_queued",
+                 "News being passed on by gossip.",
+                 uint64_t{metrics.rumors_queued});
+  families.Gauge("dovetail_ring_epoch",
+                 "Epoch of the ring that this node uses.", metrics.ring_epoch);
+}
+
+}  // namespace
+
+std::string ToPrometheusText(const NodeMetrics& metrics) {
+  Families families;
+  AddProcess(metrics, families);
+  AddRequests(metrics, families);
+  AddShards(metrics, families);
+  AddPeers(metrics, families);
+  AddPeerTimes(metrics, families);
+  AddSync(metrics, families);
+  AddGossip(metrics, families);
+  for (const auto& [name, value] : metrics.storage) {
+    families.Gauge(absl::StrCat("dovetail_rocksdb_", name),
+                   absl::StrCat("RocksDB: ", name, "."), value);
+  }
+  return families.Text();
+}
+
+}  // namespace dovetail::net

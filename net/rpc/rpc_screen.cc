@@ -1,0 +1,52 @@
+#include "net/rpc/rpc_screen.h"
+
+#include <capnp/rpc.capnp.h>
+
+#include "absl/strings/str_cat.h"
+#include "net/wire/guarded.h"
+
+namespace dovetail::net {
+namespace {
+
+absl::Status NotServed(absl::string_view what) {
+  return absl::InvalidArgumentError(
+      absl::StrCat("it sent ", what, ", which no call of Dovetail needs"));
+}
+
+absl::Status CheckCall(capnp::rpc::Call::Reader call) {
+  if (!call.getSendResultsTo().isCaller()) {
+    return NotServed("a call whose answer is to go elsewhere");
+  }
+  if (call.getParams().getCapTable().size() > 0) {
+    return NotServed("a capability");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status RpcScreen::Admit(capnp::MessageReader& message) {
+  using capnp::rpc::Message;
+  return Guarded([&] {
+    const Message::Reader root = message.getRoot<Message>();
+    switch (root.which()) {
+      case Message::BOOTSTRAP:
+        questions_.insert(root.getBootstrap().getQuestionId());
+        return absl::OkStatus();
+      case Message::CALL:
+        questions_.insert(root.getCall().getQuestionId());
+        return CheckCall(root.getCall());
+      case Message::FINISH:
+        questions_.erase(root.getFinish().getQuestionId());
+        return absl::OkStatus();
+      case Message::RELEASE:
+      case Message::ABORT:
+        return absl::OkStatus();
+      default:
+        return NotServed(absl::StrCat("an RPC message of kind ",
+                                      static_cast<int>(root.which())));
+    }
+  });
+}
+
+}  // namespace dovetail::net

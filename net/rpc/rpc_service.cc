@@ -1,0 +1,428 @@
+#include "net/rpc/rpc_service.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "net/admin/bucket_admin.h"
+#include "net/io/promised.h"
+#include "net/io/steady_now.h"
+#include "net/wire/client_codec.h"
+#include "net/wire/guarded.h"
+#include "net/wire/wire_data.h"
+
+namespace dovetail::net {
+namespace {
+
+// What is kept of the name that a client gives itself: more than is shown.
+constexpr size_t kClientNameBytesMax = 1 << 10;
+
+// Each of a batch counts.
+int64_t OperationsIn(const ExecuteCall& call) {
+  int64_t count = 0;
+  for (const auto& one : call.operations) {
+    const auto* write =
+        one.ok() ? std::get_if<replica::WriteRequest>(&*one) : nullptr;
+    count += write == nullptr ? 1 : std::ssize(write->operations);
+  }
+  return count;
+}
+
+int64_t DeferredIn(const std::vector<ClientResult>& results) {
+  return std::count_if(results.begin(), results.end(), [](const auto& result) {
+    return IsDeferredRead(result.status());
+  });
+}
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wnon-virtual-dtor"
+
+class Service final : public wire::Dovetail::Server {
+ public:
+  Service(Serving& serving, std::shared_ptr<Owed> owed,
+          std::shared_ptr<ClientShare> share, Gate gate)
+      : serving_(serving),
+        owed_(std::move(owed)),
+        share_(std::move(share)),
+        limited_(serving.rates.Limits(*share_)),
+        gate_(std::move(gate)) {
+    source_->number = share_->NewSource();
+  }
+
+  // Counts a call until it goes, which may be after its connection went.
+  auto Counted() {
+    ++owed_->calls;
+    return kj::defer([owed = owed_] { --owed->calls; });
+  }
+
+  kj::Promise<void> hello(HelloContext context) override {
+    const auto name = context.getParams().getClient();
+    owed_->client.assign(name.begin(),
+                         std::min(name.size(), kClientNameBytesMax));
+    const auto secret = context.getParams().getSessionSecret();
+    gate_.OnSessionSecret(
+        {reinterpret_cast<const char*>(secret.begin()), secret.size()});
+    Hello hello = serving_.backend.hello;
+    hello.epoch = serving_.backend.ring().epoch;
+    if (serving_.backend.time_ms) hello.time_ms = serving_.backend.time_ms();
+    EncodeHello(hello, context.getResults());
+    return kj::READY_NOW;
+  }
+
+  kj::Promise<void> farewell(FarewellContext) override {
+    owed_->leaves = true;
+    if (serving_.drains) return kj::READY_NOW;
+    auto paf = kj::newPromiseAndFulfiller<void>();
+    owed_->farewell = kj::mv(paf.fulfiller);
+    return kj::mv(paf.promise);
+  }
+
+  kj::Promise<void> execute(ExecuteContext context) override {
+    const absl::Status room = serving_.memory.Admit(*share_);
+    if (!room.ok()) {
+      context.releaseParams();
+      EncodeFailure(room, context.getResults());
+      return kj::READY_NOW;
+    }
+    const replica::RingStamp theirs = RingOf(context.getParams());
+    return CaughtUp(
+               theirs,
+               [this, context, theirs, bytes = owed_->frame_bytes]() mutable {
+                 return Execute(context, theirs, bytes);
+               })
+        .attach(share_->Hold(owed_->frame_bytes));
+  }
+
+  kj::Promise<void> list(ListContext context) override {
+    const absl::Status room = serving_.memory.Admit(*share_);
+    if (!room.ok()) {
+      context.releaseParams();
+      EncodeListReply(room, context.getResults());
+      return kj::READY_NOW;
+    }
+    const replica::RingStamp theirs = RingOf(context.getParams());
+    return CaughtUp(
+        theirs, [this, context, theirs, bytes = owed_->frame_bytes]() mutable {
+          return List(context, theirs, bytes);
+        });
+  }
+
+  // Nothing is owed for it: a held call keeps no place from another client.
+  kj::Promise<void> follow(FollowContext context) override {
+    absl::StatusOr<replica::FollowAsk> ask = AdmitFollow(context.getParams());
+    context.releaseParams();
+    if (!ask.ok()) return AnswerFollow(ask.status(), {}, context);
+    std::vector<replica::Subscription> subscriptions = ask->subscriptions;
+    auto allowed = gate_.Pass(*std::move(ask));
+    if (!allowed.ok() || (*allowed)->parts.empty()) {
+      return AnswerFollow(replica::FollowAnswer().Encode(), subscriptions,
+                          context);
+    }
+    return serving_.follows.Begin(*std::move(allowed), source_->number, share_)
+        .then([this, context, subscriptions = std::move(subscriptions)](
+                  absl::StatusOr<std::string>&& answer) mutable {
+          return AnswerFollow(std::move(answer), subscriptions, context);
+        });
+  }
+
+  kj::Promise<void> status(StatusContext context) override {
+    return Aside([this, context]() mutable -> kj::Promise<void> {
+      auto allowed = gate_.Pass(AskStatus());
+      if (!allowed.ok()) {
+        EncodeError(allowed.status(), context.getResults().initError());
+        return kj::READY_NOW;
+      }
+      return Promised<NodeStatus>([&](auto done) {
+               serving_.backend.status(*std::move(allowed), std::move(done));
+             })
+          .then([context](NodeStatus&& status) mutable {
+            EncodeStatus(status, context.getResults().initStatus());
+          });
+    });
+  }
+
+  kj::Promise<void> cluster(ClusterContext context) override {
+    return Aside([this, context]() mutable -> kj::Promise<void> {
+      return Promised<ClusterView>([&](auto done) {
+               serving_.backend.cluster(gate_.Pass(AskCluster()),
+                                        std::move(done));
+             })
+          .then([context](ClusterView&& view) mutable {
+            EncodeClusterView(view, context.getResults().initCluster());
+          });
+    });
+  }
+
+  kj::Promise<void> clusterAdmin(ClusterAdminContext context) override {
+    return Aside([this, context]() mutable -> kj::Promise<void> {
+      auto admin = Passed(DecodeClusterAdmin(context.getParams()));
+      context.releaseParams();
+      if (!admin.ok()) {
+        EncodeClusterAdminReply(admin.status(), context.getResults());
+        return kj::READY_NOW;
+      }
+      return Promised<absl::StatusOr<PlanView>>([&](auto done) {
+               serving_.backend.admin(*std::move(admin), std::move(done));
+             })
+          .then([context](absl::StatusOr<PlanView>&& plan) mutable {
+            EncodeClusterAdminReply(plan, context.getResults());
+          })
+          .attach(Counted());
+    });
+  }
+
+  kj::Promise<void> buckets(BucketsContext context) override {
+    return Aside([this, context]() mutable -> kj::Promise<void> {
+      auto request = Passed(DecodeBucketRequest(context.getParams()));
+      context.releaseParams();
+      if (!request.ok()) {
+        EncodeBucketReply(request.status(), context.getResults());
+        return kj::READY_NOW;
+      }
+      const auto* gone = std::get_if<DeleteBucket>(&**request);
+      if (gone == nullptr || gone->keep_objects) {
+        return Buckets(*std::move(request), context);
+      }
+      // Whether it holds an object, as a listing finds out.
+      const replica::ListRequest first{gone->bucket, "", std::nullopt, 1};
+      auto listing = gate_.Pass(ListCall{{}, first});
+      if (!listing.ok()) {
+        EncodeBucketReply(listing.status(), context.getResults());
+        return kj::READY_NOW;
+      }
+      return serving_.calls.List(*std::move(listing), *source_)
+          .then([this, request = *std::move(request),
+                 context](absl::StatusOr<replica::ListReply>&& page) mutable {
+            const absl::Status empty = CheckEmpty(page);
+            if (empty.ok()) return Buckets(std::move(request), context);
+            EncodeBucketReply(empty, context.getResults());
+            return kj::Promise<void>(kj::READY_NOW);
+          })
+          .attach(Counted());
+    });
+  }
+
+  kj::Promise<void> backup(BackupContext context) override {
+    const auto text = context.getParams().getName();
+    auto backup = Passed<MakeBackup>(MakeBackup{{text.begin(), text.end()}});
+    context.releaseParams();
+    if (!backup.ok()) {
+      EncodeBackupReply(backup.status(), context.getResults());
+      return kj::READY_NOW;
+    }
+    return Promised<absl::StatusOr<BackupMade>>([&](auto done) {
+             serving_.backend.backup(*std::move(backup), std::move(done));
+           })
+        .then([context](absl::StatusOr<BackupMade>&& made) mutable {
+          EncodeBackupReply(made, context.getResults());
+        })
+        .attach(Counted());
+  }
+
+  kj::Promise<void> rights(RightsContext context) override {
+    auto request = Passed(DecodeRightsRequest(context.getParams()));
+    context.releaseParams();
+    EncodeRightsReply(request.ok()
+                          ? serving_.backend.rights(*std::move(request))
+                          : request.status(),
+                      context.getResults());
+    return kj::READY_NOW;
+  }
+
+  kj::Promise<void> digest(DigestContext context) override {
+    return Aside([this, context]() mutable -> kj::Promise<void> {
+      const uint32_t first = context.getParams().getFirst();
+      auto allowed = gate_.Pass(AskDigests());
+      if (!allowed.ok()) {
+        EncodeError(allowed.status(), context.getResults().initError());
+        return kj::READY_NOW;
+      }
+      return Promised<NodeDigests>([&](auto done) {
+               serving_.backend.digests(*std::move(allowed), std::move(done));
+             })
+          .then([first, context](NodeDigests&& digests) mutable {
+            EncodeDigests(digests, first, context.getResults().initDigests());
+          });
+    });
+  }
+
+ private:
+  // What the gate says of a request, unless it makes no sense or comes too
+  // late.
+  template <class Request>
+  absl::StatusOr<Allowed<Request>> Passed(absl::StatusOr<Request> request) {
+    if (!request.ok()) return request.status();
+    if (serving_.drains) return Stopping();
+    return gate_.Pass(*std::move(request));
+  }
+
+  template <class Call>
+  kj::Promise<void> Aside(Call call) {
+    return share_->Aside(kj::mv(call)).attach(Counted());
+  }
+
+  // Goes on once this node has heard of the client's ring, or has waited for it
+  // long enough.
+  template <class Go>
+  kj::Promise<void> CaughtUp(const replica::RingStamp& theirs, Go go) {
+    if (!IsNewerRing(theirs, serving_.backend.ring())) return go();
+    return Promised<bool>([&](auto done) {
+             serving_.backend.catch_up(theirs, [done] { done(true); });
+           })
+        .then([go = kj::mv(go)](bool) mutable { return go(); })
+        .attach(Counted());
+  }
+
+  // Beside an answer, to who goes by an older ring than this node.
+  template <class Reply>
+  void TellNewerRing(const replica::RingStamp& theirs, Reply reply) {
+    const replica::RingStamp mine = serving_.backend.ring();
+    if (theirs.epoch == 0 || !IsNewerRing(mine, theirs)) return;
+    EncodeRing(mine, reply.initNewerRing());
+  }
+
+  // Lets a call of so many bytes in, if its client is within its rate.
+  absl::Status AdmitByRate(size_t bytes) {
+    if (!limited_) return absl::OkStatus();
+    DOVETAIL_RETURN_IF_ERROR(serving_.rates.Admit(share_->who(), SteadyNow()));
+    Charge({.bytes = static_cast<int64_t>(bytes)});
+    return absl::OkStatus();
+  }
+  void Charge(Usage usage) {
+    serving_.rates.Charge(share_->who(), usage, SteadyNow());
+  }
+  // When an answer may leave: well within the `timeout` of its call, if it has
+  // one, or the client would not learn what became of a write.
+  template <class Reply>
+  kj::Promise<void> Paced(Reply reply, absl::Duration timeout) {
+    if (!limited_) return kj::READY_NOW;
+    Charge({.bytes = static_cast<int64_t>(reply.totalSize().wordCount *
+                                          sizeof(capnp::word))});
+    absl::Duration hold = serving_.rates.HoldAnswer(share_->who(), SteadyNow());
+    if (hold == absl::ZeroDuration()) return kj::READY_NOW;
+    if (timeout > absl::ZeroDuration()) hold = std::min(hold, timeout / 2);
+    return Promised<bool>([&](auto done) {
+             serving_.loop.After(hold, [done] { done(true); });
+           })
+        .ignoreResult();
+  }
+
+  kj::Promise<void> List(ListContext context, const replica::RingStamp& theirs,
+                         size_t bytes) {
+    const absl::Status rate = AdmitByRate(bytes);
+    auto decoded = rate.ok() ? DecodeList(context.getParams()) : rate;
+    context.releaseParams();
+    if (serving_.drains) decoded = Stopping();
+    if (!decoded.ok()) {
+      EncodeListReply(decoded.status(), context.getResults());
+      return kj::READY_NOW;
+    }
+    if (limited_) Charge({.operations = 1});
+    const absl::Duration timeout = decoded->options.timeout;
+    const RpcServerOptions& options = serving_.options;
+    replica::ListRequest& request = decoded->request;
+    if (request.limit == 0) request.limit = options.list_objects_default;
+    request.limit = std::min(request.limit, options.list_objects_max);
+    auto allowed = gate_.Pass(*std::move(decoded));
+    if (!allowed.ok()) {
+      EncodeListReply(allowed.status(), context.getResults());
+      return kj::READY_NOW;
+    }
+    return serving_.calls.List(*std::move(allowed), *source_)
+        .then([this, context, theirs,
+               timeout](absl::StatusOr<replica::ListReply>&& page) mutable {
+          EncodeListReply(page, context.getResults());
+          TellNewerRing(theirs, context.getResults());
+          return Paced(context.getResults(), timeout);
+        })
+        .attach(Counted());
+  }
+
+  // `theirs`: the ring by which the client chose this node.
+  kj::Promise<void> Execute(ExecuteContext context,
+                            const replica::RingStamp& theirs, size_t bytes) {
+    const absl::Status rate = AdmitByRate(bytes);
+    auto decoded = rate.ok() ? DecodeExecute(context.getParams()) : rate;
+    context.releaseParams();
+    if (serving_.drains) decoded = Stopping();
+    if (!decoded.ok()) {
+      EncodeFailure(decoded.status(), context.getResults());
+      return kj::READY_NOW;
+    }
+    if (limited_) Charge({.operations = OperationsIn(*decoded)});
+    const absl::Duration timeout = decoded->options.timeout;
+    return serving_.calls.Execute(gate_.Pass(*std::move(decoded)), source_)
+        .then([this, context, theirs,
+               timeout](std::vector<ClientResult>&& results) mutable {
+          EncodeResults(results, context.getResults());
+          TellNewerRing(theirs, context.getResults());
+          if (limited_) Charge({.operations = -DeferredIn(results)});
+          return Paced(context.getResults(), timeout);
+        })
+        .attach(Counted());
+  }
+
+  absl::StatusOr<replica::FollowAsk> AdmitFollow(FollowParams::Reader params) {
+    if (serving_.drains) return Stopping();
+    DOVETAIL_RETURN_IF_ERROR(serving_.memory.Admit(*share_));
+    DOVETAIL_RETURN_IF_ERROR(AdmitByRate(owed_->frame_bytes));
+    if (limited_) Charge({.operations = 1});
+    return Guarded([&] {
+      const auto bytes = params.getAsk().asChars();
+      return replica::FollowAsk::Decode({bytes.begin(), bytes.size()});
+    });
+  }
+
+  // By the rights of now: they may have gone while the call was held.
+  kj::Promise<void> AnswerFollow(
+      absl::StatusOr<std::string> answer,
+      const std::vector<replica::Subscription>& subscriptions,
+      FollowContext context) {
+    replica::FollowAnswer refused;
+    refused.refusals = gate_.RefusalsOf(subscriptions);
+    if (!refused.refusals.empty()) answer = refused.Encode();
+    if (!answer.ok()) {
+      EncodeError(answer.status(), context.getResults().initError());
+      return kj::READY_NOW;
+    }
+    context.getResults().setAnswer(AsData(*answer));
+    return Paced(context.getResults(), absl::Seconds(2));
+  }
+
+  kj::Promise<void> Buckets(Allowed<BucketRequest> request,
+                            BucketsContext context) {
+    return Promised<absl::StatusOr<BucketPage>>([&](auto done) {
+             serving_.backend.buckets(std::move(request), std::move(done));
+           })
+        .then([context](absl::StatusOr<BucketPage>&& page) mutable {
+          EncodeBucketReply(page, context.getResults());
+        })
+        .attach(Counted());
+  }
+
+  Serving& serving_;
+  const std::shared_ptr<Owed> owed_;
+  const std::shared_ptr<ClientShare> share_;
+  const bool limited_;  // to a rate
+  Gate gate_;
+  const std::shared_ptr<CallSource> source_ = std::make_shared<CallSource>();
+};
+
+#pragma GCC diagnostic pop
+
+}  // namespace
+
+absl::Status Stopping() {
+  return absl::UnavailableError("the node is stopping; try another one");
+}
+
+kj::Own<wire::Dovetail::Server> MakeService(Serving& serving,
+                                            std::shared_ptr<Owed> owed,
+                                            std::shared_ptr<ClientShare> share,
+                                            Gate gate) {
+  return kj::heap<Service>(serving, std::move(owed), std::move(share),
+                           std::move(gate));
+}
+
+}  // namespace dovetail::net
