@@ -8,7 +8,7 @@
 #include "fuzz/choices.h"
 #include "replica/edge/pending.h"
 #include "replica/partition/range_progress.h"
-#include "replica/range_message.h"
+#include "replica/protocol/range_message.h"
 #include "replica/store/keys.h"
 #include "replica/store/log_entry.h"
 

@@ -13,7 +13,7 @@
 #include "crdt/check.h"
 #include "fuzz/choices.h"
 #include "net/access/gate.h"
-#include "replica/name_watch.h"
+#include "replica/follow/name_watch.h"
 #include "tests/edge/device.h"
 #include "tests/replica/cluster.h"
 

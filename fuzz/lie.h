@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "fuzz/choices.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 
 namespace dovetail::fuzz {
 

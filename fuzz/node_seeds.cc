@@ -9,9 +9,9 @@
 #include "fuzz/first_config.h"
 #include "fuzz/seed_file.h"
 #include "net/wire/client_codec.h"
-#include "replica/name_watch.h"
+#include "replica/follow/name_watch.h"
 #include "replica/partition/range_progress.h"
-#include "replica/range_message.h"
+#include "replica/protocol/range_message.h"
 #include "replica/store/log_entry.h"
 #include "tests/replica/random_operation.h"
 

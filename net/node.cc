@@ -22,7 +22,7 @@
 #include "replica/cluster/placement_of.h"
 #include "replica/cluster/ring.h"
 #include "replica/hash.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 
 namespace dovetail::net {
 namespace {

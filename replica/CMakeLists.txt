@@ -17,9 +17,9 @@ add_library(dovetail_replica_common STATIC
   retry_after.cc
   rights.cc
   session_token.cc
-  follow_message.cc
-  follower.cc
-  name_watch.cc
+  protocol/follow_message.cc
+  follow/follower.cc
+  follow/name_watch.cc
   subscription.cc
   seal.cc
 )
@@ -33,7 +33,7 @@ endif()
 # One node as a deterministic state machine. RocksDB stays in its own library,
 # so that nothing else in replica/ can reach it.
 add_library(dovetail_replica STATIC
-  bent_output.cc
+  shard/bent_output.cc
   cluster/cluster.cc
   cluster/cluster_holdings.cc
   cluster/cluster_stage.cc
@@ -79,7 +79,7 @@ add_library(dovetail_replica STATIC
   partition/pieces.cc
   cluster/placement_of.cc
   cluster/plan_estimate.cc
-  range_message.cc
+  protocol/range_message.cc
   partition/range_question.cc
   partition/range_progress.cc
   repair/range_source.cc
@@ -111,9 +111,9 @@ add_library(dovetail_replica STATIC
   store/row_store.cc
   repair/scrub.cc
   requests/session_wait.cc
-  shard.cc
-  shard_inspect.cc
-  shard_turn.cc
+  shard/shard.cc
+  shard/shard_inspect.cc
+  shard/shard_turn.cc
   repair/sync.cc
   repair/sync_lag.cc
   measure/transfer_pace.cc
@@ -127,9 +127,9 @@ add_library(dovetail_replica STATIC
   requests/follow_page.cc
   requests/follows.cc
   requests/held_follows.cc
-  abridger.cc
+  shard/abridger.cc
   requests/sealer.cc
-  shard_quick.cc
+  shard/shard_quick.cc
   repair/reused_numbers.cc
 )
 target_link_libraries(dovetail_replica

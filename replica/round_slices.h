@@ -10,7 +10,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "replica/partition/partition.h"
-#include "replica/shard_core.h"
+#include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {
 

@@ -18,7 +18,7 @@
 //
 // This is the one place that reads clocks. A full queue refuses requests at
 // once, with a hint when to ask again, and drops peers' messages, which the
-// protocol allows (replica/message.h). When a shard says that its log could not
+// protocol allows (replica/protocol/message.h). When a shard says that its log could not
 // be made durable, OnFatal must end the process: a failed fsync is never tried
 // again and trusted.
 #ifndef DOVETAIL_NET_HOST_HOST_H_
@@ -43,12 +43,12 @@
 #include "replica/measure/peer_times.h"
 #include "replica/measure/request_stats.h"
 #include "replica/measure/sync_lag.h"
-#include "replica/message.h"
 #include "replica/options.h"
 #include "replica/placement.h"
+#include "replica/protocol/message.h"
 #include "replica/request.h"
 #include "replica/ring_stamp.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::net {

@@ -15,11 +15,11 @@
 #include "net/host/host.h"
 #include "replica/bucket_properties.h"
 #include "replica/ids.h"
-#include "replica/message.h"
 #include "replica/placement.h"
+#include "replica/protocol/message.h"
 #include "replica/request.h"
 #include "replica/ring_stamp.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 
 namespace dovetail::net {
 

@@ -12,7 +12,7 @@
 
 #include "net/host/host.h"
 #include "net/io/event_loop.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 
 namespace dovetail::net {
 

@@ -14,7 +14,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "net/host/lane_input.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 
 namespace dovetail::net {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 
 namespace dovetail::net {
 namespace {

@@ -20,7 +20,7 @@
 #include "absl/status/statusor.h"
 #include "net/access/client_share.h"
 #include "net/access/gate.h"
-#include "replica/follow_message.h"
+#include "replica/protocol/follow_message.h"
 
 namespace dovetail::net {
 

@@ -52,7 +52,7 @@ struct Number {
   value @1 :UInt64;
 }
 
-# Counters since the start; meanings in replica/shard.h.
+# Counters since the start; meanings in replica/shard/shard.h.
 struct ShardStats {
   deltasApplied @0 :UInt64;
   deltasDuplicate @1 :UInt64;
@@ -82,7 +82,7 @@ struct NodeDigests {
   more @3 :Bool;  # there are more after the last one
 }
 
-# Meanings in replica/shard.h. A 128-bit hash is a high and a low half.
+# Meanings in replica/shard/shard.h. A 128-bit hash is a high and a low half.
 struct PartitionDigest {
   partition @0 :UInt16;
   rowsHigh @1 :UInt64;

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "replica/ids.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 #include "replica/ring_stamp.h"
 
 namespace dovetail::net {

@@ -1,5 +1,5 @@
 # The wire between nodes: one-way frames, each a PeerFrame. The meaning of the
-# messages stands in replica/message.h, the connection's rules in
+# messages stands in replica/protocol/message.h, the connection's rules in
 # net/peer/peer_link.h. Fields are only ever added.
 @0xfbccf6da258f1f9d;
 
@@ -277,14 +277,14 @@ struct Abridged {
   gone @4 :Data;
 }
 
-# A part of a row that is too large for one answer (replica/message.h).
+# A part of a row that is too large for one answer (replica/protocol/message.h).
 struct RowSlice {
   row @0 :UInt64;
   number @1 :UInt32;
   last @2 :Bool;
 }
 
-# Names one question of a roll call (replica/roll_message.h).
+# Names one question of a roll call (replica/protocol/roll_message.h).
 struct Roll {
   asker @0 :UInt64;  # an actor
   call @1 :UInt64;

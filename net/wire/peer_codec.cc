@@ -193,7 +193,7 @@ void EncodeRing(const replica::RingStamp& ring, Body body) {
   body.setRingLow(ring.digest.low);
 }
 
-// One overload for each message, in the order of replica/message.h.
+// One overload for each message, in the order of replica/protocol/message.h.
 struct BodyEncoder {
   peer_wire::PeerMessage::Builder out;
 

@@ -24,7 +24,7 @@
 #include "replica/cluster/cluster.h"
 #include "replica/ids.h"
 #include "replica/measure/node_load.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 #include "replica/ring_stamp.h"
 
 namespace dovetail::net {

@@ -6,7 +6,7 @@
 #include "crdt/codec.h"
 #include "crdt/limits.h"
 #include "net/wire/peer_codec.h"
-#include "replica/follow_message.h"
+#include "replica/protocol/follow_message.h"
 #include "replica/seal.h"
 
 namespace dovetail::net::peer_parts {

@@ -17,7 +17,7 @@
 #include "crdt/operation.h"
 #include "crdt/type.h"
 #include "net/wire/peer.capnp.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 
 namespace dovetail::net::peer_parts {
 

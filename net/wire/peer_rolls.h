@@ -1,11 +1,11 @@
-// Roll calls (replica/roll_message.h) in frames between nodes: a part of
+// Roll calls (replica/protocol/roll_message.h) in frames between nodes: a part of
 // peer_codec.
 #ifndef DOVETAIL_NET_WIRE_PEER_ROLLS_H_
 #define DOVETAIL_NET_WIRE_PEER_ROLLS_H_
 
 #include "absl/status/statusor.h"
 #include "net/wire/peer.capnp.h"
-#include "replica/roll_message.h"
+#include "replica/protocol/roll_message.h"
 
 namespace dovetail::net {
 

@@ -10,7 +10,7 @@
 
 #include "absl/time/time.h"
 #include "crdt/event_set.h"
-#include "replica/shard_core.h"
+#include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {
 

@@ -1,5 +1,5 @@
 // What nodes say to each other about homes and commands. It travels as the
-// bytes of a CommandMessage (replica/message.h); the grammar is in
+// bytes of a CommandMessage (replica/protocol/message.h); the grammar is in
 // docs/formats.md. Each may be lost, come twice, or come late.
 #ifndef DOVETAIL_REPLICA_COMMANDS_COMMAND_MESSAGE_H_
 #define DOVETAIL_REPLICA_COMMANDS_COMMAND_MESSAGE_H_
@@ -15,7 +15,7 @@
 #include "crdt/event_set.h"
 #include "replica/command_request.h"
 #include "replica/ids.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 #include "replica/ring_stamp.h"
 
 namespace dovetail::replica {

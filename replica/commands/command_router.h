@@ -21,8 +21,8 @@
 #include "replica/commands/command_runner.h"
 #include "replica/commands/homes.h"
 #include "replica/requests/alarms.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

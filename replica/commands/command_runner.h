@@ -32,8 +32,8 @@
 #include "replica/commands/working_state.h"
 #include "replica/requests/alarms.h"
 #include "replica/requests/write_coordinator.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

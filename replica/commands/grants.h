@@ -21,7 +21,7 @@
 #include "absl/status/status.h"
 #include "crdt/event_set.h"
 #include "replica/commands/command_message.h"
-#include "replica/shard_core.h"
+#include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {
 

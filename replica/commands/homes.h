@@ -49,8 +49,8 @@
 #include "replica/commands/command_message.h"
 #include "replica/commands/grants.h"
 #include "replica/requests/alarms.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

@@ -15,7 +15,7 @@
 #include "crdt/command_set.h"
 #include "crdt/delta.h"
 #include "replica/partition/object_rows.h"
-#include "replica/shard_core.h"
+#include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {
 

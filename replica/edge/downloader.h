@@ -1,5 +1,5 @@
 // Keeps the mirror of a device level with the cluster: it gives a Follower
-// (replica/follower.h) what the device holds, and makes rows of the answers.
+// (replica/follow/follower.h) what the device holds, and makes rows of the answers.
 // The rows of an answer and its cursors are one batch.
 //
 //   lost events   the partition is compared, and own writes that went with them
@@ -21,7 +21,7 @@
 #include "replica/edge/mirror.h"
 #include "replica/edge/overlay.h"
 #include "replica/edge/saved_review.h"
-#include "replica/follower.h"
+#include "replica/follow/follower.h"
 
 namespace dovetail::replica {
 

@@ -10,9 +10,9 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "replica/follow_message.h"
 #include "replica/options.h"
 #include "replica/partition/object_rows.h"
+#include "replica/protocol/follow_message.h"
 #include "replica/store/row_store.h"
 #include "replica/subscription.h"
 

@@ -18,7 +18,7 @@
 #include "crdt/delta.h"
 #include "crdt/event_set.h"
 #include "replica/edge/pending.h"
-#include "replica/follow_message.h"
+#include "replica/protocol/follow_message.h"
 
 namespace dovetail::replica {
 

@@ -15,7 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
-#include "replica/follower.h"
+#include "replica/follow/follower.h"
 #include "replica/request.h"
 #include "replica/store/row_store.h"
 #include "replica/subscription.h"

@@ -8,7 +8,7 @@
 
 #include "absl/time/time.h"
 #include "replica/measure/transfer_pace.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 
 namespace dovetail::replica {
 

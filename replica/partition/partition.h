@@ -56,7 +56,7 @@
 #include "replica/partition/range_question.h"
 #include "replica/partition/session_shares.h"
 #include "replica/partition/tenure.h"
-#include "replica/range_message.h"
+#include "replica/protocol/range_message.h"
 #include "replica/store/digest.h"
 #include "replica/store/key_ranges.h"
 #include "replica/store/row_store.h"

@@ -22,7 +22,7 @@
 #include "replica/partition/partition_state.h"
 #include "replica/partition/pieces.h"
 #include "replica/partition/range_question.h"
-#include "replica/range_message.h"
+#include "replica/protocol/range_message.h"
 #include "replica/store/digest.h"
 #include "replica/store/key_ranges.h"
 #include "replica/store/row_store.h"

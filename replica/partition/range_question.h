@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "replica/ids.h"
-#include "replica/range_message.h"
+#include "replica/protocol/range_message.h"
 #include "replica/store/digest.h"
 #include "replica/store/key_ranges.h"
 #include "replica/store/keys.h"

@@ -45,8 +45,8 @@
 #include <utility>
 
 #include "replica/repair/sync.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

@@ -21,8 +21,8 @@
 #include <map>
 #include <vector>
 
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::replica {

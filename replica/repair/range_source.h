@@ -34,8 +34,8 @@
 #include "replica/measure/transfer_pace.h"
 #include "replica/repair/row_slices.h"
 #include "replica/repair/sync.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

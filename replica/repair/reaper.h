@@ -32,8 +32,8 @@
 #include "absl/status/status.h"
 #include "crdt/type.h"
 #include "replica/partition/partition.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "replica/repair/range_sync.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

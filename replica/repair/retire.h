@@ -25,8 +25,8 @@
 
 #include "absl/time/time.h"
 #include "replica/repair/roll_caller.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

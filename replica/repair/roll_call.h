@@ -33,8 +33,8 @@
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
 #include "replica/ids.h"
+#include "replica/protocol/roll_message.h"
 #include "replica/ring_stamp.h"
-#include "replica/roll_message.h"
 
 namespace dovetail::replica {
 

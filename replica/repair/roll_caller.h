@@ -18,7 +18,7 @@
 #include <set>
 
 #include "replica/repair/roll_call.h"
-#include "replica/shard_core.h"
+#include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {
 

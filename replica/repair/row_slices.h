@@ -18,7 +18,7 @@
 
 #include "absl/status/status.h"
 #include "crdt/leaf.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 
 namespace dovetail::replica {
 

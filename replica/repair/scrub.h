@@ -26,8 +26,8 @@
 
 #include "absl/time/time.h"
 #include "replica/measure/transfer_pace.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

@@ -49,8 +49,8 @@
 #include "replica/measure/sync_lag.h"
 #include "replica/measure/transfer_pace.h"
 #include "replica/ring_stamp.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

@@ -4,7 +4,7 @@
 #define DOVETAIL_REPLICA_REQUESTS_BUCKET_DEFAULTS_H_
 
 #include "absl/status/status.h"
-#include "replica/shard_core.h"
+#include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {
 

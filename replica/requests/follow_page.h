@@ -14,8 +14,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "replica/follow_message.h"
-#include "replica/shard_core.h"
+#include "replica/protocol/follow_message.h"
+#include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {
 

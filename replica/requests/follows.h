@@ -24,10 +24,10 @@
 #include <utility>
 #include <vector>
 
-#include "replica/follow_message.h"
+#include "replica/protocol/follow_message.h"
 #include "replica/requests/held_follows.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

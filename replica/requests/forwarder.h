@@ -33,8 +33,8 @@
 #include <vector>
 
 #include "replica/requests/alarms.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

@@ -14,8 +14,8 @@
 
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "replica/follow_message.h"
-#include "replica/message.h"
+#include "replica/protocol/follow_message.h"
+#include "replica/protocol/message.h"
 
 namespace dovetail::replica {
 

@@ -40,8 +40,8 @@
 #include "replica/requests/alarms.h"
 #include "replica/requests/list_cover.h"
 #include "replica/requests/quorum.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

@@ -10,9 +10,9 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "replica/follow_message.h"
+#include "replica/protocol/follow_message.h"
 #include "replica/request.h"
-#include "replica/shard_core.h"
+#include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {
 

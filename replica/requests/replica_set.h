@@ -26,7 +26,7 @@
 #include "replica/ids.h"
 #include "replica/request.h"
 #include "replica/requests/quorum.h"
-#include "replica/shard_core.h"
+#include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {
 

@@ -26,10 +26,10 @@
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
 #include "replica/ids.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 #include "replica/round_slices.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

@@ -38,8 +38,8 @@
 
 #include "crdt/dot.h"
 #include "replica/requests/alarms.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

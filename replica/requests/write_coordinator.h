@@ -37,8 +37,8 @@
 #include "replica/requests/quorum.h"
 #include "replica/requests/replica_set.h"
 #include "replica/requests/sealer.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 

@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "replica/placement.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "replica/store/rocks_storage.h"
 #include "src/backup/manifest.h"
 #include "src/files/files.h"

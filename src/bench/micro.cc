@@ -20,7 +20,7 @@
 #include "crdt/check.h"
 #include "crdt/delta.h"
 #include "crdt/leaf.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "replica/store/rocks_storage.h"
 
 namespace dovetail {

@@ -68,7 +68,7 @@ class Session {
   void List(const replica::ListRequest& request,
             const replica::RequestOptions& options,
             Done<replica::ListReply> done);
-  // Bytes of replica/follow_message.h.
+  // Bytes of replica/protocol/follow_message.h.
   void Follow(const std::string& ask, Done<std::string> done);
   void Status(Done<net::NodeStatus> done);
   void Digest(uint32_t first, Done<net::NodeDigests> done);

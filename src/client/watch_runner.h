@@ -18,7 +18,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "replica/name_watch.h"
+#include "replica/follow/name_watch.h"
 #include "src/client/once_session.h"
 #include "src/client/sealed_view.h"
 #include "src/client/watch.h"

@@ -34,7 +34,7 @@
 #include "net/admin/leave_homes.h"
 #include "net/io/event_loop.h"
 #include "net/node.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "replica/store/rocks_storage.h"
 #include "src/backup/backup.h"
 #include "src/redis/commands/command_table.h"

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "replica/follow/name_watch.h"
 #include "replica/hash.h"
-#include "replica/name_watch.h"
 #include "tests/replica/cluster.h"
 #include "tests/replica/random_operation.h"
 

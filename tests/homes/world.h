@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "replica/splitmix.h"
 #include "tests/sim/disks/sim_disk.h"
 

@@ -20,7 +20,7 @@
 #include "net/wire/client_codec.h"
 #include "replica/cluster/ring_plan.h"
 #include "replica/hash.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "tests/net/http.h"
 #include "tests/net/nodes.h"
 #include "tests/net/support.h"

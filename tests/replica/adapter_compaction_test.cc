@@ -12,7 +12,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "tests/replica/adapter_script.h"
 
 namespace dovetail::replica {

@@ -13,7 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/codec.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "replica/store/keys.h"
 #include "replica/store/log_entry.h"
 #include "tests/replica/storage_testing.h"

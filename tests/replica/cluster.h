@@ -19,7 +19,7 @@
 #include "crdt/operation.h"
 #include "crdt/query.h"
 #include "crdt/session.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "tests/sim/disks/sim_disk.h"
 
 namespace dovetail::replica {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "doctest/doctest.h"
-#include "replica/shard_core.h"
+#include "replica/shard/shard_core.h"
 #include "tests/replica/moving.h"
 
 namespace dovetail::replica {

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "doctest/doctest.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "tests/replica/cluster.h"
 #include "tests/replica/moving.h"
 

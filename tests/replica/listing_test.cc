@@ -15,7 +15,7 @@
 #include "doctest/doctest.h"
 #include "replica/hash.h"
 #include "replica/requests/list_cover.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "tests/replica/cluster.h"
 
 namespace dovetail::replica {

@@ -15,10 +15,10 @@
 #include "crdt/dot.h"
 #include "crdt/query.h"
 #include "crdt/type.h"
-#include "replica/abridger.h"
 #include "replica/ids.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 #include "replica/request.h"
+#include "replica/shard/abridger.h"
 #include "replica/store/keys.h"
 #include "tests/replica/cluster.h"
 

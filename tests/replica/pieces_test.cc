@@ -17,7 +17,7 @@
 #include "replica/hash.h"
 #include "replica/partition/partition.h"
 #include "replica/partition/range_question.h"
-#include "replica/shard_core.h"
+#include "replica/shard/shard_core.h"
 #include "replica/store/keys.h"
 #include "tests/replica/cluster.h"
 

@@ -27,7 +27,7 @@
 #include "absl/time/clock.h"
 #include "crdt/check.h"
 #include "net/wire/peer_codec.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "replica/store/rocks_storage.h"
 #include "tests/replica/table_ingest.h"
 #include "tests/sim/disks/rocks_disk.h"

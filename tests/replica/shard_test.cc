@@ -1,4 +1,4 @@
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 
 #include <functional>
 #include <map>
@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "doctest/doctest.h"
-#include "replica/shard_core.h"
+#include "replica/shard/shard_core.h"
 #include "tests/replica/cluster.h"
 
 namespace dovetail::replica {

@@ -10,7 +10,7 @@
 #include "replica/maybe.h"
 #include "replica/requests/forwarder.h"
 #include "replica/retry_after.h"
-#include "replica/shard_core.h"
+#include "replica/shard/shard_core.h"
 #include "tests/replica/cluster.h"
 #include "tests/sim/world/seat.h"
 

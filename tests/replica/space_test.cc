@@ -12,7 +12,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "replica/store/rocks_storage.h"
 #include "tests/sim/disks/fault_disk.h"
 #include "tests/sim/disks/rocks_disk.h"

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "replica/ids.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 
 namespace dovetail::scenario {
 

@@ -23,7 +23,7 @@
 #include "absl/time/time.h"
 #include "replica/options.h"
 #include "replica/placement.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 #include "tests/scenario_runner/network.h"
 #include "tests/sim/disks/disk.h"
 

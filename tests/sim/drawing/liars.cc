@@ -11,8 +11,8 @@
 #include "crdt/context.h"
 #include "crdt/limits.h"
 #include "crdt/path.h"
-#include "replica/follow_message.h"
 #include "replica/hash.h"
+#include "replica/protocol/follow_message.h"
 
 namespace dovetail::sim {
 namespace {

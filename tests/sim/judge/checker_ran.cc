@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "replica/shard_core.h"
+#include "replica/shard/shard_core.h"
 #include "tests/sim/judge/checker.h"
 #include "tests/sim/judge/convert.h"
 

@@ -12,7 +12,7 @@
 
 #include "absl/strings/string_view.h"
 #include "crdt/dot.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 
 namespace dovetail::sim {
 

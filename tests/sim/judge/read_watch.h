@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "crdt/event_set.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 #include "replica/request.h"
 
 namespace dovetail::sim {

@@ -13,7 +13,7 @@
 #include <unordered_map>
 
 #include "absl/strings/string_view.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 
 namespace dovetail::sim {
 

@@ -1,5 +1,5 @@
 // Shows the judge messages as the parts of a shard see them: with whole sets of
-// events in place of abridged ones (replica/abridger.h). It forgets no base.
+// events in place of abridged ones (replica/shard/abridger.h). It forgets no base.
 #ifndef DOVETAIL_TESTS_SIM_WORLD_WHOLE_MESSAGES_H_
 #define DOVETAIL_TESTS_SIM_WORLD_WHOLE_MESSAGES_H_
 
@@ -12,9 +12,9 @@
 
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
-#include "replica/abridger.h"
 #include "replica/ids.h"
-#include "replica/message.h"
+#include "replica/protocol/message.h"
+#include "replica/shard/abridger.h"
 
 namespace dovetail::sim {
 

@@ -1,4 +1,4 @@
-#include "replica/range_message.h"
+#include "replica/protocol/range_message.h"
 
 #include <algorithm>
 #include <utility>

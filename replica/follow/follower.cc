@@ -1,4 +1,4 @@
-#include "replica/follower.h"
+#include "replica/follow/follower.h"
 
 #include <algorithm>
 #include <set>

@@ -1,4 +1,4 @@
-#include "replica/abridger.h"
+#include "replica/shard/abridger.h"
 
 #include <algorithm>
 #include <variant>

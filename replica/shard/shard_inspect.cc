@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/codec.h"
 #include "replica/hash.h"
-#include "replica/shard_state.h"
+#include "replica/shard/shard_state.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {

@@ -1,4 +1,4 @@
-#include "replica/follow_message.h"
+#include "replica/protocol/follow_message.h"
 
 #include <algorithm>
 #include <limits>

@@ -1,7 +1,7 @@
 // What nodes ask one another to find out whose processes are over
 // (roll_call.h).
-#ifndef DOVETAIL_REPLICA_ROLL_MESSAGE_H_
-#define DOVETAIL_REPLICA_ROLL_MESSAGE_H_
+#ifndef DOVETAIL_REPLICA_PROTOCOL_ROLL_MESSAGE_H_
+#define DOVETAIL_REPLICA_PROTOCOL_ROLL_MESSAGE_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -51,4 +51,4 @@ struct RollAnswer {
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_ROLL_MESSAGE_H_
+#endif  // DOVETAIL_REPLICA_PROTOCOL_ROLL_MESSAGE_H_

@@ -1,4 +1,4 @@
-#include "replica/bent_output.h"
+#include "replica/shard/bent_output.h"
 
 #include <algorithm>
 #include <utility>

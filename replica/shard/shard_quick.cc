@@ -3,11 +3,11 @@
 #include <variant>
 
 #include "crdt/type.h"
-#include "replica/message.h"
 #include "replica/partition/object_rows.h"
+#include "replica/protocol/message.h"
 #include "replica/request.h"
-#include "replica/shard.h"
-#include "replica/shard_state.h"
+#include "replica/shard/shard.h"
+#include "replica/shard/shard_state.h"
 
 namespace dovetail::replica {
 

@@ -1,7 +1,7 @@
 // The insides of a shard: its parts and the bookkeeping of a turn. Private to
 // shard*.cc.
-#ifndef DOVETAIL_REPLICA_SHARD_STATE_H_
-#define DOVETAIL_REPLICA_SHARD_STATE_H_
+#ifndef DOVETAIL_REPLICA_SHARD_SHARD_STATE_H_
+#define DOVETAIL_REPLICA_SHARD_SHARD_STATE_H_
 
 #include <array>
 #include <map>
@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "replica/abridger.h"
 #include "replica/commands/command_router.h"
 #include "replica/repair/filling.h"
 #include "replica/repair/hints.h"
@@ -29,9 +28,10 @@
 #include "replica/requests/session_wait.h"
 #include "replica/requests/write_coordinator.h"
 #include "replica/round_slices.h"
-#include "replica/shard.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/shard/abridger.h"
+#include "replica/shard/shard.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 
@@ -244,4 +244,4 @@ struct Shard::State {
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_SHARD_STATE_H_
+#endif  // DOVETAIL_REPLICA_SHARD_SHARD_STATE_H_

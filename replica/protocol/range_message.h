@@ -7,8 +7,8 @@
 // part of an answer says, in 64 bits, what the sum of all is that it took for
 // equal. Where that is not so at the asker, it asks again, with eight bytes a
 // print.
-#ifndef DOVETAIL_REPLICA_RANGE_MESSAGE_H_
-#define DOVETAIL_REPLICA_RANGE_MESSAGE_H_
+#ifndef DOVETAIL_REPLICA_PROTOCOL_RANGE_MESSAGE_H_
+#define DOVETAIL_REPLICA_PROTOCOL_RANGE_MESSAGE_H_
 
 #include <cstdint>
 #include <optional>
@@ -118,4 +118,4 @@ absl::StatusOr<std::vector<RangePart>> DecodeRangeParts(
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_RANGE_MESSAGE_H_
+#endif  // DOVETAIL_REPLICA_PROTOCOL_RANGE_MESSAGE_H_

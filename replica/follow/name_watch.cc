@@ -1,4 +1,4 @@
-#include "replica/name_watch.h"
+#include "replica/follow/name_watch.h"
 
 #include <set>
 

@@ -7,8 +7,8 @@
 #include "crdt/codec.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
-#include "replica/bent_output.h"
-#include "replica/shard_state.h"
+#include "replica/shard/bent_output.h"
+#include "replica/shard/shard_state.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {

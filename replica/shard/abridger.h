@@ -15,8 +15,8 @@
 //
 // A base is named by its sender's process and a number, not by a hash: no
 // client can bring about two sets of one name.
-#ifndef DOVETAIL_REPLICA_ABRIDGER_H_
-#define DOVETAIL_REPLICA_ABRIDGER_H_
+#ifndef DOVETAIL_REPLICA_SHARD_ABRIDGER_H_
+#define DOVETAIL_REPLICA_SHARD_ABRIDGER_H_
 
 #include <cstdint>
 #include <functional>
@@ -30,9 +30,9 @@
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
 #include "replica/ids.h"
-#include "replica/message.h"
-#include "replica/shard_core.h"
-#include "replica/shard_part.h"
+#include "replica/protocol/message.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
 
@@ -109,4 +109,4 @@ class Abridger final : public ShardPart {
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_ABRIDGER_H_
+#endif  // DOVETAIL_REPLICA_SHARD_ABRIDGER_H_

@@ -3,8 +3,8 @@
 // process. Where it has none, or no journal reaches, it is told all names.
 //
 // Grammar: docs/formats.md, "Following".
-#ifndef DOVETAIL_REPLICA_NAME_WATCH_H_
-#define DOVETAIL_REPLICA_NAME_WATCH_H_
+#ifndef DOVETAIL_REPLICA_FOLLOW_NAME_WATCH_H_
+#define DOVETAIL_REPLICA_FOLLOW_NAME_WATCH_H_
 
 #include <cstdint>
 #include <optional>
@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "replica/follower.h"
+#include "replica/follow/follower.h"
 #include "replica/session_token.h"
 
 namespace dovetail::replica {
@@ -56,4 +56,4 @@ class NameWatch {
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_NAME_WATCH_H_
+#endif  // DOVETAIL_REPLICA_FOLLOW_NAME_WATCH_H_

@@ -17,8 +17,8 @@
 // There are no rules about data in here: partition.h applies and mutates,
 // write_coordinator.h and read_coordinator.h count answers, sync.h finds and
 // fills gaps.
-#ifndef DOVETAIL_REPLICA_SHARD_H_
-#define DOVETAIL_REPLICA_SHARD_H_
+#ifndef DOVETAIL_REPLICA_SHARD_SHARD_H_
+#define DOVETAIL_REPLICA_SHARD_SHARD_H_
 
 #include <cstdint>
 #include <memory>
@@ -33,16 +33,16 @@
 #include "crdt/event_set.h"
 #include "replica/bucket_properties.h"
 #include "replica/command_request.h"
-#include "replica/follow_message.h"
 #include "replica/ids.h"
 #include "replica/measure/node_load.h"
 #include "replica/measure/peer_times.h"
 #include "replica/measure/sync_lag.h"
 #include "replica/measure/transfer_pace.h"
-#include "replica/message.h"
 #include "replica/options.h"
 #include "replica/peer_knows.h"
 #include "replica/placement.h"
+#include "replica/protocol/follow_message.h"
+#include "replica/protocol/message.h"
 #include "replica/request.h"
 #include "replica/shard_stats.h"
 #include "replica/store/storage.h"
@@ -221,4 +221,4 @@ absl::StatusOr<std::vector<crdt::ActorId>> RecordedActors(Storage& storage);
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_SHARD_H_
+#endif  // DOVETAIL_REPLICA_SHARD_SHARD_H_

@@ -9,8 +9,8 @@
 //   behind   the owner lacks what was shown: another one is asked, later
 //   lost     every owner lacks an event that was shown: the cursor has to give
 //            it up, and to compare
-#ifndef DOVETAIL_REPLICA_FOLLOWER_H_
-#define DOVETAIL_REPLICA_FOLLOWER_H_
+#ifndef DOVETAIL_REPLICA_FOLLOW_FOLLOWER_H_
+#define DOVETAIL_REPLICA_FOLLOW_FOLLOWER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -25,7 +25,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "replica/follow_message.h"
+#include "replica/protocol/follow_message.h"
 
 namespace dovetail::replica {
 
@@ -192,4 +192,4 @@ class Follower {
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_FOLLOWER_H_
+#endif  // DOVETAIL_REPLICA_FOLLOW_FOLLOWER_H_

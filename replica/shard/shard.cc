@@ -1,4 +1,4 @@
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 
 #include <algorithm>
 #include <utility>
@@ -14,7 +14,7 @@
 #include "replica/requests/bucket_defaults.h"
 #include "replica/requests/redis_opening.h"
 #include "replica/retry_after.h"
-#include "replica/shard_state.h"
+#include "replica/shard/shard_state.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {

@@ -7,8 +7,8 @@
 // concerns one partition, so that a receiver hands it to the shard that owns
 // it; a node may send to itself, from shard to shard. net/wire/peer_codec turns
 // them into bytes.
-#ifndef DOVETAIL_REPLICA_MESSAGE_H_
-#define DOVETAIL_REPLICA_MESSAGE_H_
+#ifndef DOVETAIL_REPLICA_PROTOCOL_MESSAGE_H_
+#define DOVETAIL_REPLICA_PROTOCOL_MESSAGE_H_
 
 #include <cstdint>
 #include <optional>
@@ -24,10 +24,10 @@
 #include "crdt/event_set.h"
 #include "crdt/query.h"
 #include "replica/ids.h"
-#include "replica/range_message.h"
+#include "replica/protocol/range_message.h"
+#include "replica/protocol/roll_message.h"
 #include "replica/request.h"
 #include "replica/ring_stamp.h"
-#include "replica/roll_message.h"
 #include "replica/standing.h"
 
 namespace dovetail::replica {
@@ -327,4 +327,4 @@ struct Envelope {
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_MESSAGE_H_
+#endif  // DOVETAIL_REPLICA_PROTOCOL_MESSAGE_H_

@@ -1,8 +1,8 @@
 // What the parts of a shard share: its partitions, its clock, and the outputs
 // of the turn that is under way. No rules live here; the parts do not know one
 // another and meet in shard.cc.
-#ifndef DOVETAIL_REPLICA_SHARD_CORE_H_
-#define DOVETAIL_REPLICA_SHARD_CORE_H_
+#ifndef DOVETAIL_REPLICA_SHARD_SHARD_CORE_H_
+#define DOVETAIL_REPLICA_SHARD_SHARD_CORE_H_
 
 #include <cstdint>
 #include <deque>
@@ -18,7 +18,7 @@
 #include "replica/measure/peer_times.h"
 #include "replica/partition/journal.h"
 #include "replica/partition/partition.h"
-#include "replica/shard.h"
+#include "replica/shard/shard.h"
 
 namespace dovetail::replica {
 
@@ -263,4 +263,4 @@ struct ShardCore {
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_SHARD_CORE_H_
+#endif  // DOVETAIL_REPLICA_SHARD_SHARD_CORE_H_

@@ -1,10 +1,10 @@
 // What a bad link does to the messages of a turn. Only a simulator calls it.
-#ifndef DOVETAIL_REPLICA_BENT_OUTPUT_H_
-#define DOVETAIL_REPLICA_BENT_OUTPUT_H_
+#ifndef DOVETAIL_REPLICA_SHARD_BENT_OUTPUT_H_
+#define DOVETAIL_REPLICA_SHARD_BENT_OUTPUT_H_
 
 #include <vector>
 
-#include "replica/message.h"
+#include "replica/protocol/message.h"
 
 namespace dovetail::replica {
 
@@ -15,4 +15,4 @@ void BendMessages(std::vector<Envelope>& messages,
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_BENT_OUTPUT_H_
+#endif  // DOVETAIL_REPLICA_SHARD_BENT_OUTPUT_H_

@@ -16,8 +16,8 @@
 // shard's journal stands for `shown`, so that events travel once.
 //
 // Grammar: docs/formats.md, "Following".
-#ifndef DOVETAIL_REPLICA_FOLLOW_MESSAGE_H_
-#define DOVETAIL_REPLICA_FOLLOW_MESSAGE_H_
+#ifndef DOVETAIL_REPLICA_PROTOCOL_FOLLOW_MESSAGE_H_
+#define DOVETAIL_REPLICA_PROTOCOL_FOLLOW_MESSAGE_H_
 
 #include <compare>
 #include <cstddef>
@@ -200,4 +200,4 @@ struct FollowReply {
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_FOLLOW_MESSAGE_H_
+#endif  // DOVETAIL_REPLICA_PROTOCOL_FOLLOW_MESSAGE_H_

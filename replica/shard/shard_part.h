@@ -1,7 +1,7 @@
 // What happens to a shard, as its parts hear of it. Every event goes to all of
 // them, in the order of Shard::State::parts; each overrides what concerns it.
-#ifndef DOVETAIL_REPLICA_SHARD_PART_H_
-#define DOVETAIL_REPLICA_SHARD_PART_H_
+#ifndef DOVETAIL_REPLICA_SHARD_SHARD_PART_H_
+#define DOVETAIL_REPLICA_SHARD_SHARD_PART_H_
 
 #include <cstddef>
 
@@ -50,4 +50,4 @@ class ShardPart {
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_SHARD_PART_H_
+#endif  // DOVETAIL_REPLICA_SHARD_SHARD_PART_H_
