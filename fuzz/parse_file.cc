@@ -12,7 +12,7 @@
 #include "fuzz/choices.h"
 #include "net/tls/identity.h"
 #include "src/backup/manifest.h"
-#include "src/cli/json.h"
+#include "src/cli/format/json.h"
 #include "src/server/cluster_file.h"
 #include "src/server/config.h"
 

@@ -16,7 +16,7 @@
 #include "src/bench/other_store.h"
 #include "src/bench/runner.h"
 #include "src/bench/workload.h"
-#include "src/cli/words.h"
+#include "src/cli/format/words.h"
 
 namespace dovetail::bench {
 namespace {

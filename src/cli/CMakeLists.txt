@@ -1,39 +1,39 @@
 add_library(dovetail_cli STATIC
-  backup_commands.cc
-  bucket_commands.cc
-  ca_commands.cc
+  admin/backup_commands.cc
+  admin/bucket_commands.cc
+  admin/ca_commands.cc
   caller.cc
   session_file.cc
-  cluster_commands.cc
+  admin/cluster_commands.cc
   cluster_job.cc
-  cluster_line.cc
+  admin/cluster_line.cc
   command_line.cc
   commands.cc
-  daemon.cc
+  admin/daemon.cc
   edge_commands.cc
-  exec.cc
-  exec_command.cc
-  export.cc
-  export_command.cc
-  export_lines.cc
+  bulk/exec.cc
+  bulk/exec_command.cc
+  bulk/export.cc
+  bulk/export_command.cc
+  bulk/export_lines.cc
   guard.cc
   help.cc
   input.cc
-  json.cc
-  json_line.cc
-  local_cluster.cc
-  operation.cc
-  ordered_verbs.cc
-  output_file.cc
+  format/json.cc
+  format/json_line.cc
+  admin/local_cluster.cc
+  format/operation.cc
+  format/ordered_verbs.cc
+  bulk/output_file.cc
   progress.cc
-  read_ahead.cc
-  regions.cc
-  rights_commands.cc
+  bulk/read_ahead.cc
+  admin/regions.cc
+  admin/rights_commands.cc
   shared_options.cc
-  transfer_commands.cc
+  admin/transfer_commands.cc
   usage.cc
-  value_forms.cc
-  words.cc
+  format/value_forms.cc
+  format/words.cc
 )
 target_link_libraries(dovetail_cli
   PUBLIC dovetail_client

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "src/cli/json_tree.h"
+#include "src/cli/format/json_tree.h"
 #include "src/cli/session_file.h"
 #include "src/edge/edge.h"
 

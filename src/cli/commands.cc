@@ -12,9 +12,9 @@
 #include "crdt/check.h"
 #include "crdt/text.h"
 #include "replica/hash.h"
-#include "src/cli/json.h"
-#include "src/cli/json_tree.h"
-#include "src/cli/words.h"
+#include "src/cli/format/json.h"
+#include "src/cli/format/json_tree.h"
+#include "src/cli/format/words.h"
 
 namespace dovetail::cli {
 namespace {

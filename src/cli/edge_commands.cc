@@ -14,11 +14,11 @@
 #include "crdt/check.h"
 #include "crdt/text.h"
 #include "net/io/steady_now.h"
+#include "src/cli/format/json_tree.h"
+#include "src/cli/format/words.h"
 #include "src/cli/guard.h"
-#include "src/cli/json_tree.h"
 #include "src/cli/progress.h"
 #include "src/cli/session_file.h"
-#include "src/cli/words.h"
 #include "src/edge/edge.h"
 
 namespace dovetail::cli {

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_split.h"
 #include "crdt/check.h"
-#include "src/cli/words.h"
+#include "src/cli/format/words.h"
 
 namespace dovetail::cli {
 

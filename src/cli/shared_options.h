@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "src/cli/bucket_commands.h"
+#include "src/cli/admin/bucket_commands.h"
 #include "src/client/client.h"
 
 namespace CLI {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/strings/match.h"
-#include "src/cli/regions.h"
+#include "src/cli/admin/regions.h"
 #include "tests/client/fake_cluster.h"
 #include "tests/client/shell.h"
 

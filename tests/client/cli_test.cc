@@ -11,8 +11,8 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
-#include "src/cli/json.h"
-#include "src/cli/words.h"
+#include "src/cli/format/json.h"
+#include "src/cli/format/words.h"
 #include "tests/client/shell.h"
 
 namespace dovetail::cli {

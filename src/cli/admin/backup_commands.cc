@@ -1,0 +1,352 @@
+#include "src/cli/admin/backup_commands.h"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <cstdint>
+#include <filesystem>
+#include <memory>
+#include <set>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "crdt/check.h"
+#include "net/io/endpoint.h"
+#include "replica/cluster/cluster_config.h"
+#include "replica/cluster/ring.h"
+#include "src/backup/backup.h"
+#include "src/cli/admin/daemon.h"
+#include "src/cli/format/json_tree.h"
+#include "src/files/files.h"
+
+namespace dovetail::cli {
+namespace {
+
+namespace fs = std::filesystem;
+using replica::NodeId;
+
+// A node writes out its memtables before it answers.
+constexpr absl::Duration kCreateTimeout = absl::Minutes(10);
+
+// What was parsed.
+struct BackupWords {
+  std::string name;
+  std::vector<std::string> directories;
+  std::string data_dir;
+  std::string listen = "127.0.0.1:0";
+  std::string peer_listen = "127.0.0.1:0";
+  bool insecure = false;
+  std::string node_identity;
+};
+
+// How it went at one node.
+struct Made {
+  net::ClusterMember member;
+  absl::StatusOr<BackupMade> backup = absl::UnavailableError("not asked");
+};
+
+absl::StatusOr<BackupMade> MakeAt(const net::ClusterMember& member,
+                                  const std::string& name) {
+  if (member.client_address.empty()) {
+    return absl::UnavailableError("its client address is not known");
+  }
+  ClientOptions options;
+  options.name = "dovetail backup";
+  options.route = false;
+  options.timeout = kCreateTimeout;
+  DOVETAIL_ASSIGN_OR_RETURN(const std::unique_ptr<Client> client,
+                            Client::Connect({member.client_address}, options));
+  return client->MakeBackup(name);
+}
+
+// Partitions of which no owner has made one.
+absl::StatusOr<uint32_t> PartitionsWithout(const ClusterView& view,
+                                           const std::set<NodeId>& have) {
+  DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig config,
+                            replica::DecodeClusterConfig(view.config));
+  if (!config.ring.has_value()) {
+    return absl::FailedPreconditionError("the node has no ring");
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(const replica::Ring ring,
+                            replica::Ring::Compute(config.ring->ring()));
+  uint32_t without = 0;
+  for (uint32_t p = 0; p < ring.partitions(); ++p) {
+    const auto owners = ring.Owners(static_cast<replica::PartitionId>(p));
+    without += std::none_of(owners.begin(), owners.end(),
+                            [&](NodeId owner) { return have.contains(owner); });
+  }
+  return without;
+}
+
+void Print(const std::vector<Made>& all, uint32_t without,
+           const Output& output) {
+  if (output.json) {
+    Json nodes = Json::array();
+    for (const Made& made : all) {
+      Json node = {{"node", made.member.name}};
+      if (made.backup.ok()) {
+        node["path"] = made.backup->path;
+        node["files"] = made.backup->files;
+        node["bytes"] = made.backup->bytes;
+      } else {
+        node["error"] = std::string(made.backup.status().message());
+      }
+      nodes.push_back(std::move(node));
+    }
+    output.out << Dump({{"nodes", nodes}, {"partitions_without", without}})
+               << "\n";
+    return;
+  }
+  for (const Made& made : all) {
+    output.out << made.member.name << "  ";
+    if (made.backup.ok()) {
+      output.out << made.backup->path << "  " << made.backup->files
+                 << " files, " << made.backup->bytes << " bytes\n";
+    } else {
+      output.out << "FAILED: " << made.backup.status().message() << "\n";
+    }
+  }
+  if (without > 0) {
+    output.out << "no backup of " << without
+               << " partitions: none of their owners made one\n";
+  }
+}
+
+Exit RunCreate(Client& client, const std::string& name, const Output& output) {
+  const auto view = client.Cluster();
+  if (!view.ok()) return Fail(output, OperationKind::kRead, view.status());
+  std::vector<Made> all;
+  std::set<NodeId> have;
+  for (const net::ClusterMember& member : view->members) {
+    if (!member.in_ring) continue;
+    all.push_back({member, MakeAt(member, name)});
+    if (all.back().backup.ok()) have.insert(member.id);
+  }
+  const auto without = PartitionsWithout(*view, have);
+  if (!without.ok()) {
+    return Fail(output, OperationKind::kRead, without.status());
+  }
+  if (!have.empty()) output.NoteEffect();
+  Print(all, *without, output);
+  return have.size() == all.size() ? Exit::kOk : Exit::kFailed;
+}
+
+Exit RunVerify(const std::vector<std::string>& directories,
+               const Output& output) {
+  Exit exit = Exit::kOk;
+  for (const std::string& directory : directories) {
+    const auto found = backup::Verify(directory);
+    if (!found.ok()) exit = Exit::kFailed;
+    if (output.json) {
+      Json json = {{"backup", directory}, {"ok", found.ok()}};
+      if (found.ok()) {
+        json["cluster"] = found->manifest.origin.cluster;
+        json["node"] = found->manifest.origin.node;
+        json["time_ms"] = found->manifest.origin.time_ms;
+        json["bytes"] = found->manifest.bytes();
+        json["partitions"] = found->partitions_used;
+        json["events"] = found->events;
+        json["values"] = found->values;
+      } else {
+        json["error"] = std::string(found.status().message());
+      }
+      output.out << Dump(json) << "\n";
+    } else if (found.ok()) {
+      const backup::Origin& origin = found->manifest.origin;
+      output.out << directory << ": good; node " << origin.node
+                 << " of cluster " << origin.cluster << " at "
+                 << absl::FormatTime(absl::RFC3339_sec,
+                                     absl::FromUnixMillis(
+                                         static_cast<int64_t>(origin.time_ms)),
+                                     absl::UTCTimeZone())
+                 << ", " << found->partitions_used << " partitions with "
+                 << found->events << " events, " << found->values << " values, "
+                 << found->manifest.bytes() << " bytes\n";
+    } else {
+      output.out << directory << ": BAD: " << found.status().message() << "\n";
+    }
+  }
+  return exit;
+}
+
+// Before a node is started that nobody could reach. If the cluster does not
+// answer yet, that node waits for it, and says so.
+absl::Status CheckCluster(const std::string& nodes,
+                          const std::string& peer_listen) {
+  ClientOptions options;
+  options.name = "dovetail backup";
+  options.route = false;
+  const auto client = Client::Connect(
+      absl::StrSplit(nodes, ',', absl::SkipWhitespace()), options);
+  if (!client.ok()) {
+    return absl::IsUnavailable(client.status()) ? absl::OkStatus()
+                                                : client.status();
+  }
+  const auto view = (*client)->Cluster();
+  return view.ok() ? CheckMembersReach(*view, peer_listen) : absl::OkStatus();
+}
+
+absl::Status Restore(const std::string& directory, const std::string& nodes,
+                     const BackupWords& words) {
+  // Looked at here too, so that a mistake is said in this command's words.
+  DOVETAIL_ASSIGN_OR_RETURN(const backup::Manifest manifest,
+                            backup::ReadManifest(directory));
+  DOVETAIL_RETURN_IF_ERROR(CheckCluster(nodes, words.peer_listen));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const std::string data_dir,
+      PlaceForCopy(directory, words.data_dir, manifest.origin.node));
+  std::vector<std::string> arguments = {
+      "--restore",  directory,    "--join",        nodes,
+      "--listen",   words.listen, "--peer-listen", words.peer_listen,
+      "--data-dir", data_dir};
+  if (words.insecure) arguments.push_back("--insecure");
+  if (!words.node_identity.empty()) {
+    arguments.insert(arguments.end(), {"--identity", words.node_identity});
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(const int status, RunDaemon(arguments));
+  if (status != 0) {
+    return absl::AbortedError(absl::StrCat(
+        "the restore of ", directory, " ended with status ", status,
+        "; run the same command again to continue with the copy in ",
+        data_dir));
+  }
+  std::error_code error;
+  fs::remove_all(data_dir, error);
+  if (error) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(directory, " is restored, but ", data_dir,
+                     " cannot be removed: ", error.message()));
+  }
+  return absl::OkStatus();
+}
+
+Exit RunRestore(const std::string& nodes, const BackupWords& words,
+                const Output& output) {
+  for (const std::string& directory : words.directories) {
+    const absl::Status done = Restore(directory, nodes, words);
+    if (!done.ok()) return Fail(output, OperationKind::kMutation, done);
+    output.NoteEffect();
+    if (output.json) {
+      output.out << Dump({{"backup", directory}, {"restored", true}}) << "\n";
+    } else {
+      output.out << directory << ": restored; its owners have all the data\n";
+    }
+  }
+  return Exit::kOk;
+}
+
+}  // namespace
+
+absl::Status CheckMembersReach(const ClusterView& view,
+                               const std::string& peer_listen) {
+  DOVETAIL_ASSIGN_OR_RETURN(const net::Endpoint own,
+                            net::ParseEndpoint(peer_listen));
+  if (!net::IsLoopback(own)) return absl::OkStatus();
+  for (const net::ClusterMember& member : view.members) {
+    const auto peer = net::ParseEndpoint(member.peer_address);
+    if (!member.in_ring || !peer.ok() || net::IsLoopback(*peer)) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "member ", member.name, " at ", member.peer_address,
+        " cannot reach the temporary node of the restore at ", peer_listen,
+        "; use an address of this machine and a port that the members can "
+        "reach: --peer-listen HOST:PORT, with --node-identity or --insecure"));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> PlaceForCopy(const std::string& backup,
+                                         const std::string& chosen,
+                                         const std::string& node) {
+  std::string place = chosen.empty() ? absl::StrCat(backup, "/restoring.tmp")
+                                     : absl::StrCat(chosen, "/", node);
+  std::error_code error;
+  if (fs::is_directory(place, error)) return place;
+  const absl::Status made = files::MakeDirectory(place);
+  if (made.ok()) return place;
+  return absl::FailedPreconditionError(absl::StrCat(
+      made.message(), "; a restore needs a temporary copy of the backup, ",
+      chosen.empty()
+          ? "by default in the folder of the backup. If that is read-only, "
+            "name another folder: --data-dir DIR"
+          : "so --data-dir must name a folder that can be written to"));
+}
+
+void AddBackupCommands(
+    CLI::App& app, const std::string& nodes,
+    std::function<void(std::function<absl::StatusOr<ClientJob>()>)> choose,
+    std::function<void(std::function<Exit(const Output&)>)> choose_local) {
+  const auto words = std::make_shared<BackupWords>();
+  CLI::App* group = app.add_subcommand(
+      "backup",
+      "back up the data of the cluster, check backups, and restore them");
+  group->fallthrough();
+  group->require_subcommand(1, 1);
+  const auto add = [&](const char* name, const char* help) {
+    CLI::App* command = group->add_subcommand(name, help);
+    command->fallthrough();
+    return command;
+  };
+  CLI::App* create =
+      add("create",
+          "back up the data of every member, while the cluster is in use");
+  create
+      ->add_option("NAME", words->name,
+                   "name of the backup: a new folder in each node's backup_dir")
+      ->required();
+  create->callback([choose, words] {
+    choose([words]() -> absl::StatusOr<ClientJob> {
+      return [words](Client& client, const Output& output) {
+        return RunCreate(client, words->name, output);
+      };
+    });
+  });
+  CLI::App* verify =
+      add("verify", "read a whole backup and check it for damage");
+  verify
+      ->add_option("DIR", words->directories,
+                   "folder with the backup of one node")
+      ->required();
+  verify->callback([choose_local, words] {
+    choose_local([words](const Output& output) {
+      return RunVerify(words->directories, output);
+    });
+  });
+  CLI::App* restore = add("restore", "restore a backup into a running cluster");
+  restore
+      ->add_option(
+          "DIR", words->directories,
+          "folder with the backup of one node; several are restored in turn")
+      ->required();
+  restore->add_option(
+      "--data-dir", words->data_dir,
+      "folder for a temporary copy of the backup (default: in DIR,\n"
+      "which must then be writable); on the same file system the\n"
+      "copy needs no extra space");
+  restore
+      ->add_option("--listen", words->listen,
+                   "client address of the temporary node that restores,\n"
+                   "HOST:PORT; port 0: any free port, which its log names")
+      ->capture_default_str();
+  restore
+      ->add_option("--peer-listen", words->peer_listen,
+                   "HOST:PORT where the members can reach the temporary node;\n"
+                   "port 0: any free port")
+      ->capture_default_str();
+  restore->add_flag("--insecure", words->insecure,
+                    "allow addresses that other machines can reach");
+  restore->add_option("--node-identity", words->node_identity,
+                      "identity file of the temporary node, for clusters with\n"
+                      "identities: dovetail ca issue node NAME");
+  restore->callback([choose_local, words, &nodes] {
+    choose_local([words, &nodes](const Output& output) {
+      return RunRestore(nodes, *words, output);
+    });
+  });
+}
+
+}  // namespace dovetail::cli

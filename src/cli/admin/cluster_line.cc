@@ -1,0 +1,216 @@
+#include "src/cli/admin/cluster_line.h"
+
+#include <CLI/CLI.hpp>
+#include <utility>
+
+#include "replica/cluster/ring.h"
+#include "src/cli/admin/cluster_commands.h"
+#include "src/cli/admin/transfer_commands.h"
+#include "src/cli/help.h"
+#include "src/client/client.h"
+
+namespace dovetail::cli {
+namespace {
+
+using replica::ChangeKind;
+using replica::NamedChange;
+
+class ClusterLine {
+ public:
+  ClusterLine(ClusterWords& words, std::vector<std::string>& names,
+              std::function<void(Job)> choose,
+              std::function<void(LocalJob)> choose_local)
+      : words_(words),
+        names_(names),
+        choose_(std::move(choose)),
+        choose_local_(std::move(choose_local)) {}
+
+  void AddTo(CLI::App& app, std::string& bucket, std::string& key);
+
+ private:
+  CLI::App* Add(const char* name, const char* help) {
+    CLI::App* command = group_->add_subcommand(name, help);
+    command->fallthrough();
+    return command;
+  }
+  CLI::App* Add(const char* name, const char* help, Job job) {
+    CLI::App* command = Add(name, help);
+    command->callback(
+        [choose = choose_, job = std::move(job)] { choose(job); });
+    return command;
+  }
+  CLI::App* Admin(const char* name, const char* help,
+                  std::function<ClusterAdmin()> make) {
+    return Add(name, help,
+               [make = std::move(make)](Caller& caller, const Output& output) {
+                 return RunClusterAdmin(caller.client(), make(), output);
+               });
+  }
+  void AddViews(std::string& bucket, std::string& key);
+  void AddChanges();
+  void AddLocal();
+
+  ClusterWords& words_;
+  std::vector<std::string>& names_;
+  const std::function<void(Job)> choose_;
+  const std::function<void(LocalJob)> choose_local_;
+  CLI::App* group_ = nullptr;
+};
+
+void ClusterLine::AddTo(CLI::App& app, std::string& bucket, std::string& key) {
+  group_ = app.add_subcommand(
+      "cluster", "show and change the members of the cluster and their data");
+  group_->fallthrough();
+  group_->require_subcommand(1, 1);
+  group_->footer(kClusterFooter);
+  AddViews(bucket, key);
+  AddChanges();
+  AddLocal();
+}
+
+void ClusterLine::AddViews(std::string& bucket, std::string& key) {
+  Add("status", "show all nodes, as the connected node sees them",
+      OfClient(RunClusterStatus));
+  Add("members", "list the nodes with their zones, regions and addresses",
+      OfClient(RunClusterMembers));
+  Add("ring", "list the owners of each partition", OfClient(RunClusterRing));
+  Add("transfers",
+      "show the partitions that are moving to new owners, with progress",
+      OfClient(RunClusterTransfers));
+  CLI::App* where = Add(
+      "where", "show the owners of a key, and the nodes that stand in for them",
+      [&bucket, &key](Caller& caller, const Output& output) {
+        return RunClusterWhere(caller.client(), bucket, key, output);
+      });
+  where->add_option("BUCKET", bucket)->required();
+  where->add_option("KEY", key)->required();
+}
+
+void ClusterLine::AddChanges() {
+  // By value: this object is gone when a command runs.
+  ClusterWords& words = words_;
+  std::vector<std::string>& names = names_;
+  Admin("join",
+        "stage new members: the nodes named, or all live nodes that\n"
+        "are not members",
+        [&names] { return net::StageJoins{names}; })
+      ->add_option("NAME", names);
+  Admin("leave", "stage removing a member once it has handed over its data",
+        [&words] {
+          return NamedChange{ChangeKind::kLeave, words.node, "", 0};
+        })
+      ->add_option("NODE", words.node)
+      ->required();
+  Admin("replace",
+        "stage replacing member OLD by node NEW, which takes over\n"
+        "exactly its partitions",
+        [&names] {
+          return NamedChange{ChangeKind::kReplace, names[0], names[1], 0};
+        })
+      ->add_option("OLD NEW", names)
+      ->required()
+      ->expected(2);
+  CLI::App* weight = Admin(
+      "weight", "stage a new weight: the share of the data that a member owns",
+      [&words] {
+        return NamedChange{ChangeKind::kWeight, words.node, "", words.weight};
+      });
+  weight->add_option("NODE", words.node)->required();
+  weight
+      ->add_option("WEIGHT", words.weight,
+                   "100 is the default, 200 owns twice as much, 0 owns nothing")
+      ->required()
+      ->check(CLI::Range(0u, replica::kWeightMax));
+  Admin("remove",
+        "like leave, for a member whose disk is lost: do not wait for\n"
+        "its data",
+        [&words] {
+          return NamedChange{ChangeKind::kRemove, words.node, "", 0};
+        })
+      ->add_option("NODE", words.node)
+      ->required();
+  Admin("plan",
+        "show what the staged changes would do, and the data they would move",
+        [] { return net::ShowPlan{}; });
+  Admin("abort", "discard all staged changes",
+        [] { return net::AbortStaged{}; });
+  CLI::App* commit = Admin(
+      "commit", "apply the staged changes; data then moves to its new owners",
+      [&words] {
+        return net::CommitPlan{words.epoch, words.force};
+      });
+  commit->add_option(
+      "--epoch", words.epoch,
+      "commit only if the ring still has this epoch, which plan shows");
+  commit->add_flag(
+      "--force", words.force,
+      "commit while the last change is still moving data; reads may\n"
+      "miss data until it has arrived");
+  Admin("pause", "pause transfers by ranges in the whole cluster",
+        [] { return net::PauseTransfers{true}; });
+  Admin("resume", "resume transfers by ranges",
+        [] { return net::PauseTransfers{false}; });
+  Admin("enable-redis",
+        "open the cluster for Redis, its clients and types; from then on\n"
+        "it cannot go back to an earlier release",
+        [] { return net::EnableRedis{}; });
+}
+
+void ClusterLine::AddLocal() {
+  LocalCluster& local = words_.local;
+  CLI::App* start =
+      Add("start-local",
+          "start a cluster on this machine, for trying Dovetail out");
+  start->add_option("N", local.nodes, "number of nodes")
+      ->capture_default_str()
+      ->check(CLI::Range(1u, kLocalNodesMax));
+  start
+      ->add_option("--replicas", local.replicas,
+                   "owners of each partition (default 3, or N)")
+      ->check(CLI::Range(1u, kLocalNodesMax));
+  start
+      ->add_option("--zones", local.zones,
+                   "number of zones to spread the nodes over")
+      ->check(CLI::Range(1u, kLocalNodesMax));
+  start
+      ->add_option(
+          "--base-port", local.base_port,
+          "client port of the first node; the other nodes use the next\n"
+          "ones. Ports between nodes are 500 higher")
+      ->capture_default_str();
+  start
+      ->add_option(
+          "--redis-port", local.redis_port,
+          "port of the first node for clients of Redis, such as 6379;\n"
+          "then: dovetail cluster enable-redis")
+      ->check(CLI::Range(1u, 65'535 - kLocalNodesMax));
+  start->callback([choose = choose_local_, &local] {
+    choose(
+        [&local](const Output& output) { return StartLocal(local, output); });
+  });
+  CLI::App* stop =
+      Add("stop-local", "stop the nodes that start-local has started");
+  stop->callback([choose = choose_local_, &local] {
+    choose([&local](const Output& output) {
+      return StopLocal(local.directory, output);
+    });
+  });
+  for (CLI::App* command : {start, stop}) {
+    command
+        ->add_option("--dir", local.directory,
+                     "directory for the data, logs and pid files of the nodes")
+        ->capture_default_str();
+  }
+}
+
+}  // namespace
+
+void AddClusterCommands(CLI::App& app, ClusterWords& words, std::string& bucket,
+                        std::string& key, std::vector<std::string>& names,
+                        std::function<void(Job)> choose,
+                        std::function<void(LocalJob)> choose_local) {
+  ClusterLine(words, names, std::move(choose), std::move(choose_local))
+      .AddTo(app, bucket, key);
+}
+
+}  // namespace dovetail::cli

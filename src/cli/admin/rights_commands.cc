@@ -1,0 +1,211 @@
+#include "src/cli/admin/rights_commands.h"
+
+#include <CLI/CLI.hpp>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/text.h"
+#include "replica/rights.h"
+#include "src/cli/format/json_tree.h"
+#include "src/cli/guard.h"
+#include "src/client/client.h"
+
+namespace dovetail::cli {
+namespace {
+
+using replica::Right;
+using replica::RightsChange;
+using replica::RightsMask;
+using replica::RightsRule;
+
+constexpr auto kConnect = static_cast<RightsMask>(Right::kConnect);
+
+// What the words are parsed into.
+struct RightsWords {
+  std::string who;
+  std::string rights;
+  std::string bucket;
+  std::string prefix;
+  std::string as;
+  std::vector<std::string> asked;
+};
+
+std::string RuleText(const RightsRule& rule) {
+  const std::string who = crdt::Word(rule.place.who);
+  if (rule.place.bucket.empty()) {
+    return absl::StrCat(who, (rule.rights & kConnect) != 0
+                                 ? " may connect"
+                                 : " is denied: it may not connect");
+  }
+  return absl::StrCat(who, " ", replica::RightsText(rule.rights), " ",
+                      crdt::Word(rule.place.bucket),
+                      rule.place.prefix.empty()
+                          ? ""
+                          : absl::StrCat(" ", crdt::Word(rule.place.prefix)));
+}
+
+Json RuleJson(const RightsRule& rule) {
+  return {{"who", rule.place.who},
+          {"rights", rule.place.bucket.empty()
+                         ? ((rule.rights & kConnect) != 0 ? "connect" : "none")
+                         : replica::RightsText(rule.rights)},
+          {"bucket", rule.place.bucket},
+          {"prefix", rule.place.prefix}};
+}
+
+void Print(const RightsRule& rule, const Output& output) {
+  output.out << (output.json ? Dump(RuleJson(rule)) : RuleText(rule)) << "\n";
+}
+
+// Shows the rule as it is after the change.
+Exit RunChange(Client& client, const RightsChange& change,
+               const Output& output) {
+  const auto rules = client.Rights(change);
+  if (!rules.ok()) {
+    return Fail(output, OperationKind::kMutation, rules.status());
+  }
+  output.NoteEffect();
+  for (const RightsRule& rule : *rules) {
+    if (rule.place == change.place) Print(rule, output);
+  }
+  return Exit::kOk;
+}
+
+Exit RunList(Client& client, const std::string& who, const Output& output) {
+  const auto rules = client.Rights(net::ListRights());
+  if (!rules.ok()) return Fail(output, OperationKind::kRead, rules.status());
+  for (const RightsRule& rule : *rules) {
+    if (who.empty() || rule.place.who == who) Print(rule, output);
+  }
+  return Exit::kOk;
+}
+
+// Whether `words.as` could do it, and by which rule.
+Exit RunAs(Client& client, const RightsWords& words, RightsMask right,
+           const Output& output) {
+  const auto rules = client.Rights(net::ListRights());
+  if (!rules.ok()) return Fail(output, OperationKind::kRead, rules.status());
+  const std::string& bucket = words.asked[1];
+  const std::string key = words.asked.size() > 2 ? words.asked[2] : "";
+  const bool free = absl::StartsWith(words.as, "admin/") ||
+                    absl::StartsWith(words.as, "node/");
+  const bool connects = replica::RightsOf(*rules, words.as).may_connect();
+  std::string why =
+      free ? "nodes and admins may do everything" : "no rule allows it";
+  bool may = free;
+  for (const RightsRule& rule : *rules) {
+    const replica::RightsOf alone({rule}, words.as);
+    if (may || !alone.May(static_cast<Right>(right), bucket, key)) continue;
+    may = true;
+    why = RuleText(rule);
+  }
+  if (!connects) why = absl::StrCat(words.as, " is denied");
+  may = may && connects;
+  if (output.json) {
+    output.out << Dump({{"allowed", may}, {"reason", why}}) << "\n";
+  } else {
+    output.out << (may ? "yes: " : "no: ") << why << "\n";
+  }
+  return Exit::kOk;
+}
+
+absl::StatusOr<ClientJob> ChangeJob(const RightsWords& words, bool give) {
+  RightsChange change{{words.who, words.bucket, words.prefix}, 0, give};
+  for (std::string* word :
+       {&change.place.who, &change.place.bucket, &change.place.prefix}) {
+    Unguard(*word);
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(change.rights, replica::ParseRights(words.rights));
+  DOVETAIL_RETURN_IF_ERROR(replica::CheckRightsPlace(change.place));
+  return [change](Client& client, const Output& output) {
+    return RunChange(client, change, output);
+  };
+}
+
+absl::StatusOr<ClientJob> ShowJob(RightsWords words) {
+  if (words.as.empty() && words.asked.size() > 1) {
+    return absl::InvalidArgumentError(
+        "`rights` takes one identity; to try a request, use --as");
+  }
+  for (std::string& word : words.asked) Unguard(word);
+  if (words.as.empty()) {
+    const std::string who = words.asked.empty() ? "" : words.asked[0];
+    return [who](Client& client, const Output& output) {
+      return RunList(client, who, output);
+    };
+  }
+  if (words.asked.size() < 2 || words.asked.size() > 3) {
+    return absl::InvalidArgumentError(
+        "`rights --as WHO` needs RIGHT BUCKET [KEY], as in read shop cart:1");
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(const RightsMask right,
+                            replica::ParseRights(words.asked[0]));
+  if ((right & (right - 1)) != 0) {
+    return absl::InvalidArgumentError(
+        "`rights --as` tries one right at a time");
+  }
+  return [words, right](Client& client, const Output& output) {
+    return RunAs(client, words, right, output);
+  };
+}
+
+}  // namespace
+
+void AddRightsCommands(
+    CLI::App& app,
+    std::function<void(std::function<absl::StatusOr<ClientJob>()>)> choose) {
+  const auto words = std::make_shared<RightsWords>();
+  const auto add = [&](const char* name, const char* help, auto make) {
+    CLI::App* const command = app.add_subcommand(name, help);
+    command->fallthrough();
+    command->callback([choose, words, make] {
+      choose([words, make] { return make(*words); });
+    });
+    return command;
+  };
+  for (const bool give : {true, false}) {
+    CLI::App* const command =
+        add(give ? "grant" : "revoke",
+            give ? "give rights to a program: client/NAME, or client/* for all"
+                 : "take rights back that grant has given",
+            [give](const RightsWords& said) { return ChangeJob(said, give); });
+    command->add_option("WHO", words->who, "client/NAME, edge/NAME, client/*")
+        ->required();
+    command
+        ->add_option("RIGHTS", words->rights,
+                     "read, write, delete, list, buckets, inspect, joined by\n"
+                     "commas; or all")
+        ->required();
+    command->add_option("BUCKET", words->bucket, "a bucket, or * for all")
+        ->required();
+    command->add_option("PREFIX", words->prefix,
+                        "only keys that begin with this");
+  }
+  CLI::App* const show =
+      add("rights", "list who may do what, or try what somebody may do",
+          [](const RightsWords& said) { return ShowJob(said); });
+  show->add_option("--as", words->as,
+                   "would this identity be allowed RIGHT BUCKET [KEY]?");
+  show->add_option("WORDS", words->asked, "an identity; with --as, a request");
+  for (const bool give : {false, true}) {
+    add(give ? "admit" : "deny",
+        give ? "let an identity connect again that was denied"
+             : "let an identity connect no more, whatever its certificate says",
+        [give](const RightsWords& said) -> absl::StatusOr<ClientJob> {
+          const RightsChange change{{said.who, "", ""}, kConnect, give};
+          DOVETAIL_RETURN_IF_ERROR(replica::CheckRightsPlace(change.place));
+          return [change](Client& client, const Output& output) {
+            return RunChange(client, change, output);
+          };
+        })
+        ->add_option("WHO", words->who, "as in client/web")
+        ->required();
+  }
+}
+
+}  // namespace dovetail::cli

@@ -1,0 +1,260 @@
+#include "src/cli/bulk/export.h"
+
+#include <atomic>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/synchronization/notification.h"
+#include "crdt/check.h"
+#include "replica/command_request.h"
+#include "replica/hash.h"
+#include "src/cli/bulk/export_lines.h"
+#include "src/cli/bulk/read_ahead.h"
+#include "src/cli/format/words.h"
+#include "src/cli/progress.h"
+
+namespace dovetail::cli {
+namespace {
+
+using WithoutExpiry = ObjectLines::WithoutExpiry;
+
+// Lines on their way to a file. The end of each is written with the next one,
+// so that a file that was cut off ends within a line, which exec refuses.
+class LineWriter {
+ public:
+  LineWriter(std::ostream& out, ExportSummary& summary)
+      : out_(out), summary_(summary) {}
+
+  void Write(const std::string& line) {
+    DOVETAIL_CHECK(line.back() == '}');
+    if (!status_.ok()) return;
+    errno = 0;
+    out_ << end_;
+    out_.write(line.data(), static_cast<std::streamsize>(line.size()) - 1);
+    end_ = "}\n";
+    ++summary_.lines;
+    summary_.bytes += line.size() + 1;
+    Check();
+  }
+  absl::Status Finish() {
+    if (!status_.ok()) return status_;
+    errno = 0;
+    out_ << end_ << std::flush;
+    Check();
+    return status_;
+  }
+  // Why nothing more can be written.
+  const absl::Status& status() const { return status_; }
+
+ private:
+  void Check() {
+    if (out_.good()) return;
+    status_ = absl::FailedPreconditionError(
+        absl::StrCat("cannot write the output",
+                     errno == 0 ? "" : absl::StrCat(": ", strerror(errno))));
+  }
+
+  std::ostream& out_;
+  ExportSummary& summary_;
+  const char* end_ = "";
+  absl::Status status_;
+};
+
+// What a move of Redis has left. It is no data, and no client could load it.
+bool IsLabelOfParcel(const ObjectId& id) {
+  return id.type == Type::kRegister && replica::IsRedisBucket(id.bucket) &&
+         replica::IsParcel(id.key);
+}
+
+// Lists the objects ahead of the export, to know how many there are. Counts
+// what one replica knows, which is enough for a bar.
+class ObjectCount {
+ public:
+  // `caller` must outlive it.
+  ObjectCount(Caller& caller, const ExportOptions& options)
+      : caller_(caller), type_(options.type), call_(options.call) {
+    call_.read = Level::One();
+    request_.bucket = options.bucket;
+    request_.prefix = options.prefix;
+  }
+
+  // Waits for the answer that is on its way.
+  ~ObjectCount() {
+    stopped_ = true;
+    if (started_) ended_.WaitForNotification();
+  }
+  ObjectCount(const ObjectCount&) = delete;
+  ObjectCount& operator=(const ObjectCount&) = delete;
+
+  void Start() {
+    started_ = true;
+    ListOn();
+  }
+  // Absent until it has come to the end.
+  std::optional<uint64_t> all() const {
+    return known_ ? std::optional<uint64_t>(count_) : std::nullopt;
+  }
+
+ private:
+  void ListOn() {
+    caller_.client().SubmitList(
+        request_, call_,
+        [this](const absl::StatusOr<Listing>& page) { Add(page); });
+  }
+  void Add(const absl::StatusOr<Listing>& page) {
+    if (!page.ok() || page->objects.empty()) return ended_.Notify();
+    for (const ObjectId& object : page->objects) {
+      count_ += type_.value_or(object.type) == object.type ? 1 : 0;
+    }
+    known_ = !page->more;
+    if (known_ || stopped_) return ended_.Notify();
+    request_.after = page->objects.back();
+    ListOn();
+  }
+
+  Caller& caller_;
+  const std::optional<Type> type_;
+  CallOptions call_;
+  replica::ListRequest request_;
+  std::atomic<uint64_t> count_ = 0;
+  std::atomic<bool> known_ = false;
+  std::atomic<bool> stopped_ = false;
+  bool started_ = false;
+  absl::Notification ended_;
+};
+
+class Exporter {
+ public:
+  Exporter(Caller& caller, const ExportOptions& options, std::ostream& out,
+           ExportSummary& summary)
+      : caller_(caller),
+        options_(options),
+        summary_(summary),
+        lines_(out, summary),
+        progress_(options.progress),
+        count_(caller, options) {}
+
+  absl::Status Run() {
+    DOVETAIL_ASSIGN_OR_RETURN(without_expiry_, AskWithoutExpiry());
+    if (options_.progress != nullptr && caller_.has_client()) count_.Start();
+    const absl::Status status = WriteObjects();
+    Show();
+    progress_.Finish();
+    return status;
+  }
+
+ private:
+  // New objects of some buckets expire unless a write says something else.
+  absl::StatusOr<WithoutExpiry> AskWithoutExpiry() {
+    if (!caller_.has_client()) return WithoutExpiry::kNothing;
+    const auto page =
+        caller_.client().Buckets(net::DescribeBucket{options_.bucket});
+    if (!page.ok()) return page.status();
+    const bool has_ttl =
+        !page->buckets.empty() &&
+        replica::PropertiesOf(page->buckets.front().settings).ttl_ms > 0;
+    return has_ttl ? WithoutExpiry::kPersist : WithoutExpiry::kNothing;
+  }
+
+  absl::Status WriteObjects() {
+    ReadAhead objects(caller_, options_);
+    while (true) {
+      DOVETAIL_ASSIGN_OR_RETURN(auto object, objects.Next());
+      if (!object.has_value()) return lines_.Finish();
+      if (IsLabelOfParcel(object->id)) continue;
+      const uint64_t bytes_before = summary_.bytes;
+      DOVETAIL_RETURN_IF_ERROR(
+          WriteObject(object->id, std::move(object->answer)));
+      objects.NoteBytes(summary_.bytes - bytes_before);
+    }
+  }
+
+  absl::Status WriteObject(const ObjectId& id, Result answer) {
+    const uint64_t lines_before = summary_.lines;
+    ObjectLines lines(id, without_expiry_, [this](const std::string& line) {
+      lines_.Write(line);
+      if (progress_.IsDue()) Show();
+    });
+    crdt::ReadSpec whole;
+    whole.object = id;
+    const absl::Status status = WritePlace(whole, std::move(answer), lines);
+    if (!status.ok()) {
+      return absl::Status(status.code(),
+                          absl::StrCat("cannot read ", crdt::ToString(id), ": ",
+                                       status.message()));
+    }
+    lines.Finish();
+    // None: the object went between the listing and the read.
+    if (summary_.lines > lines_before) ++summary_.objects;
+    return lines_.status();
+  }
+
+  // Writes all that `spec` reads, page by page; `answer` is the first page.
+  absl::Status WritePlace(crdt::ReadSpec spec, Result answer,
+                          ObjectLines& lines) {
+    while (lines_.status().ok()) {
+      if (const auto field = crdt::OversizeFieldOf(answer.status())) {
+        crdt::ReadSpec inside;
+        inside.object = spec.object;
+        inside.fields = spec.fields;
+        inside.fields.push_back(*field);
+        DOVETAIL_RETURN_IF_ERROR(WritePlace(inside, Read(inside), lines));
+        spec.after_field = *field;
+      } else if (!answer.ok()) {
+        return answer.status();
+      } else {
+        const auto& page = std::get<replica::ReadReply>(*answer).result;
+        lines.Add(spec.fields, page);
+        if (!page.more) break;
+        if (!page.view.values.empty()) {
+          spec.after_element = page.view.values.back();
+        } else if (!page.view.fields.empty()) {
+          spec.after_field = page.view.fields.back().first;
+        } else {
+          return absl::UnavailableError(
+              "a page says that there is more, and "
+              "has nothing to go on from");
+        }
+      }
+      answer = Read(spec);
+    }
+    return absl::OkStatus();
+  }
+
+  Result Read(const crdt::ReadSpec& spec) {
+    replica::ReadRequest request;
+    request.spec = spec;
+    return ReadPatiently(caller_, request, options_.call);
+  }
+
+  void Show() {
+    progress_.Show(summary_.objects, count_.all(),
+                   absl::StrFormat("%d objects, %d lines, %s, %s a second",
+                                   summary_.objects, summary_.lines,
+                                   BytesText(summary_.bytes),
+                                   BytesText(static_cast<uint64_t>(
+                                       progress_.PerSecond(summary_.bytes)))));
+  }
+
+  Caller& caller_;
+  const ExportOptions& options_;
+  ExportSummary& summary_;
+  LineWriter lines_;
+  Progress progress_;
+  ObjectCount count_;
+  WithoutExpiry without_expiry_ = WithoutExpiry::kNothing;
+};
+
+}  // namespace
+
+absl::Status Export(Caller& caller, const ExportOptions& options,
+                    std::ostream& out, ExportSummary& summary) {
+  return Exporter(caller, options, out, summary).Run();
+}
+
+}  // namespace dovetail::cli

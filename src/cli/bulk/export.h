@@ -1,0 +1,48 @@
+// `dovetail export`: the objects of a bucket as lines for `dovetail exec`, in
+// order of key and type.
+//
+// The listing is read page by page, and the objects of a page many at a time.
+// A large object is written page by page too, so memory does not grow with
+// buckets or objects: at most kReadsMax answers of at most kReplyBytesMax wait
+// at once, and some 32 MiB of them where the objects are of a size.
+//
+// An export is no snapshot. An object that is gone when its turn comes is left
+// out, and one that comes behind the place of the listing is not seen.
+#ifndef DOVETAIL_SRC_CLI_BULK_EXPORT_H_
+#define DOVETAIL_SRC_CLI_BULK_EXPORT_H_
+
+#include <cstdint>
+#include <optional>
+#include <ostream>
+#include <string>
+
+#include "absl/status/status.h"
+#include "src/cli/caller.h"
+#include "src/client/client.h"
+
+namespace dovetail::cli {
+
+struct ExportOptions {
+  std::string bucket;
+  std::string prefix;        // of keys
+  std::optional<Type> type;  // without: all
+  CallOptions call;
+  std::ostream* progress = nullptr;  // null: shown nowhere
+};
+
+struct ExportSummary {
+  uint64_t objects = 0;
+  uint64_t lines = 0;
+  uint64_t bytes = 0;
+};
+
+// Writes all objects to `out`, and to `summary` how far it came. What it wrote
+// ends within a line unless it returns OK: then `out` has taken all, and was
+// flushed. Errors: those of reads and listings, and FailedPrecondition (`out`
+// failed).
+absl::Status Export(Caller& caller, const ExportOptions& options,
+                    std::ostream& out, ExportSummary& summary);
+
+}  // namespace dovetail::cli
+
+#endif  // DOVETAIL_SRC_CLI_BULK_EXPORT_H_
