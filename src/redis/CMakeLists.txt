@@ -28,7 +28,7 @@ add_library(dovetail_redis_commands STATIC
   commands/string_commands.cc
   commands/tag_beside.cc
   commands/watch_commands.cc
-  resp.cc
+  resp/resp.cc
 )
 target_link_libraries(dovetail_redis_commands
   PUBLIC dovetail_replica_common
@@ -36,35 +36,35 @@ target_link_libraries(dovetail_redis_commands
 
 # Where its clients come in.
 add_library(dovetail_redis STATIC
-  blocking_errands.cc
-  channel_errands.cc
-  channels.cc
+  multistep/blocking_errands.cc
+  multistep/channel_errands.cc
+  state/channels.cc
   client_commands.cc
   cluster_commands.cc
   command_list.cc
   connection_writes.cc
-  cursors.cc
+  state/cursors.cc
   door.cc
-  errands.cc
+  multistep/errands.cc
   glob.cc
-  hll_errands.cc
+  multistep/hll_errands.cc
   loop_share.cc
-  move_errands.cc
+  multistep/move_errands.cc
   own_commands.cc
-  parcel_sweep.cc
-  passwords.cc
+  multistep/parcel_sweep.cc
+  state/passwords.cc
   pipeline.cc
   pipeline_transaction.cc
-  resp_parser.cc
-  scan_errands.cc
-  scripts.cc
+  resp/resp_parser.cc
+  multistep/scan_errands.cc
+  state/scripts.cc
   session.cc
-  set_errands.cc
-  slot_map.cc
-  sorted_set_errands.cc
+  multistep/set_errands.cc
+  state/slot_map.cc
+  multistep/sorted_set_errands.cc
   split.cc
-  wait_errand.cc
-  waiters.cc
+  multistep/wait_errand.cc
+  state/waiters.cc
 )
 target_link_libraries(dovetail_redis
   PUBLIC dovetail_redis_commands dovetail_net

@@ -17,12 +17,12 @@
 #include "net/access/client_rates.h"
 #include "net/access/command_port.h"
 #include "net/access/gate.h"
-#include "src/redis/channels.h"
-#include "src/redis/cursors.h"
 #include "src/redis/loop_share.h"
-#include "src/redis/scripts.h"
-#include "src/redis/slot_map.h"
-#include "src/redis/waiters.h"
+#include "src/redis/state/channels.h"
+#include "src/redis/state/cursors.h"
+#include "src/redis/state/scripts.h"
+#include "src/redis/state/slot_map.h"
+#include "src/redis/state/waiters.h"
 
 namespace dovetail::redis {
 

@@ -7,7 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/redis/commands/call.h"
-#include "src/redis/errands.h"
+#include "src/redis/multistep/errands.h"
 #include "src/redis/own_commands.h"
 
 namespace dovetail::redis {

@@ -20,8 +20,8 @@
 #include "net/peer/peer_link.h"
 #include "replica/splitmix.h"
 #include "src/redis/commands/call.h"
-#include "src/redis/passwords.h"
 #include "src/redis/session.h"
+#include "src/redis/state/passwords.h"
 
 namespace dovetail::redis {
 namespace {

@@ -10,7 +10,7 @@
 #include "absl/strings/string_view.h"
 #include "src/redis/backend.h"
 #include "src/redis/commands/command_table.h"
-#include "src/redis/resp.h"
+#include "src/redis/resp/resp.h"
 
 namespace dovetail::redis {
 

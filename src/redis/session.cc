@@ -7,10 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "replica/hash.h"
-#include "src/redis/channel_errands.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/lua_sandbox.h"
 #include "src/redis/commands/watch_commands.h"
+#include "src/redis/multistep/channel_errands.h"
 
 namespace dovetail::redis {
 namespace {

@@ -14,10 +14,10 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "src/redis/backend.h"
-#include "src/redis/errands.h"
+#include "src/redis/multistep/errands.h"
 #include "src/redis/own_commands.h"
 #include "src/redis/pipeline.h"
-#include "src/redis/resp_parser.h"
+#include "src/redis/resp/resp_parser.h"
 
 namespace dovetail::redis {
 

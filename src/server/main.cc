@@ -38,7 +38,7 @@
 #include "replica/store/rocks_storage.h"
 #include "src/backup/backup.h"
 #include "src/redis/commands/command_table.h"
-#include "src/redis/passwords.h"
+#include "src/redis/state/passwords.h"
 #include "src/server/config.h"
 #include "src/server/cores.h"
 #include "src/server/identity_watch.h"

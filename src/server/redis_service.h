@@ -9,7 +9,7 @@
 #include "net/io/event_loop.h"
 #include "net/node.h"
 #include "src/redis/door.h"
-#include "src/redis/parcel_sweep.h"
+#include "src/redis/multistep/parcel_sweep.h"
 #include "src/server/config.h"
 
 namespace dovetail::server {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "src/redis/parcel_sweep.h"
+#include "src/redis/multistep/parcel_sweep.h"
 #include "src/redis/session.h"
 #include "tests/homes/world.h"
 

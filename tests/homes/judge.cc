@@ -4,7 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/string_value.h"
 #include "replica/maybe.h"
-#include "src/redis/resp.h"
+#include "src/redis/resp/resp.h"
 
 namespace dovetail::homes {
 namespace {

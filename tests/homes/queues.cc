@@ -13,7 +13,7 @@
 #include "replica/maybe.h"
 #include "replica/partition/object_rows.h"
 #include "src/redis/commands/watch_commands.h"
-#include "src/redis/resp.h"
+#include "src/redis/resp/resp.h"
 
 namespace dovetail::homes {
 namespace {

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/limits.h"
 #include "replica/hash.h"
-#include "src/redis/resp.h"
+#include "src/redis/resp/resp.h"
 #include "tests/homes/story.h"
 #include "tests/sim/hooks.h"
 

@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "src/redis/resp.h"
+#include "src/redis/resp/resp.h"
 #include "tests/homes/world.h"
 
 namespace dovetail::homes {

@@ -9,7 +9,7 @@
 #include "crdt/check.h"
 #include "replica/hash.h"
 #include "src/redis/commands/command_table.h"
-#include "src/redis/resp.h"
+#include "src/redis/resp/resp.h"
 
 namespace dovetail::homes {
 namespace {

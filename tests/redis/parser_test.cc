@@ -7,10 +7,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "src/redis/cursors.h"
 #include "src/redis/glob.h"
-#include "src/redis/resp.h"
-#include "src/redis/resp_parser.h"
+#include "src/redis/resp/resp.h"
+#include "src/redis/resp/resp_parser.h"
+#include "src/redis/state/cursors.h"
 
 namespace dovetail::redis {
 namespace {

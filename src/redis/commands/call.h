@@ -22,7 +22,7 @@
 #include "crdt/type.h"
 #include "replica/splitmix.h"
 #include "src/redis/commands/command_table.h"
-#include "src/redis/resp.h"
+#include "src/redis/resp/resp.h"
 
 namespace dovetail::redis {
 

@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "src/redis/commands/call.h"
-#include "src/redis/resp.h"
+#include "src/redis/resp/resp.h"
 
 namespace dovetail::redis {
 

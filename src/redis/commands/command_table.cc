@@ -9,7 +9,7 @@
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/receipts.h"
 #include "src/redis/commands/rows_by_name.h"
-#include "src/redis/resp.h"
+#include "src/redis/resp/resp.h"
 
 namespace dovetail::redis {
 namespace {

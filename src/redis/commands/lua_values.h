@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/strings/string_view.h"
-#include "src/redis/resp.h"
+#include "src/redis/resp/resp.h"
 
 struct lua_State;
 

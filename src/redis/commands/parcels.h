@@ -1,5 +1,5 @@
 // How something goes from a key to one of another partition, without being
-// handed out twice or lost on the way (src/redis/move_errands.h):
+// handed out twice or lost on the way (src/redis/multistep/move_errands.h):
 //
 //   take     from the source into a *parcel* beside it, which no client sees
 //   deliver  to the destination, by a command of its own
@@ -7,7 +7,7 @@
 //
 // A parcel is objects like the source's, under a key with kParcelPrefix, and a
 // register there, its *label*, which names the source and a time. After that
-// time any node puts it back (src/redis/parcel_sweep.h).
+// time any node puts it back (src/redis/multistep/parcel_sweep.h).
 //
 // Anomaly: what was delivered and not dropped is in both places.
 #ifndef DOVETAIL_SRC_REDIS_COMMANDS_PARCELS_H_

@@ -11,7 +11,7 @@
 #include "crdt/string_value.h"
 #include "src/redis/commands/command_table.h"
 #include "src/redis/commands/tag_beside.h"
-#include "src/redis/resp.h"
+#include "src/redis/resp/resp.h"
 
 namespace dovetail::redis {
 namespace {

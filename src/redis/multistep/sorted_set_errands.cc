@@ -7,7 +7,7 @@
 #include "crdt/check.h"
 #include "crdt/order.h"
 #include "src/redis/commands/combining.h"
-#include "src/redis/errands.h"
+#include "src/redis/multistep/errands.h"
 
 namespace dovetail::redis {
 namespace {

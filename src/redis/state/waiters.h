@@ -6,8 +6,8 @@
 // nothing. Then it is the turn of who has waited longest, who pops as any
 // client does; and of the next, until one finds nothing. So nothing is popped
 // for a client that has gone, and a push wakes one client and not all.
-#ifndef DOVETAIL_SRC_REDIS_WAITERS_H_
-#define DOVETAIL_SRC_REDIS_WAITERS_H_
+#ifndef DOVETAIL_SRC_REDIS_STATE_WAITERS_H_
+#define DOVETAIL_SRC_REDIS_STATE_WAITERS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -113,4 +113,4 @@ class Waiters : public std::enable_shared_from_this<Waiters> {
 
 }  // namespace dovetail::redis
 
-#endif  // DOVETAIL_SRC_REDIS_WAITERS_H_
+#endif  // DOVETAIL_SRC_REDIS_STATE_WAITERS_H_

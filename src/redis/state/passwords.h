@@ -1,8 +1,8 @@
 // The file of passwords by which clients of Redis are known that have no
 // certificate. Each line is the name of a client and, after a blank, its
 // password. A name may have several, so that one can take over from another.
-#ifndef DOVETAIL_SRC_REDIS_PASSWORDS_H_
-#define DOVETAIL_SRC_REDIS_PASSWORDS_H_
+#ifndef DOVETAIL_SRC_REDIS_STATE_PASSWORDS_H_
+#define DOVETAIL_SRC_REDIS_STATE_PASSWORDS_H_
 
 #include <array>
 #include <cstddef>
@@ -61,4 +61,4 @@ class PasswordWatch {
 
 }  // namespace dovetail::redis
 
-#endif  // DOVETAIL_SRC_REDIS_PASSWORDS_H_
+#endif  // DOVETAIL_SRC_REDIS_STATE_PASSWORDS_H_

@@ -1,4 +1,4 @@
-#include "src/redis/waiters.h"
+#include "src/redis/state/waiters.h"
 
 #include <algorithm>
 

@@ -1,8 +1,8 @@
 // Puts parcels back whose senders have gone (commands/parcels.h). Every node
 // looks at its own rows, with a door or without, and asks the homes about what
 // it finds there.
-#ifndef DOVETAIL_SRC_REDIS_PARCEL_SWEEP_H_
-#define DOVETAIL_SRC_REDIS_PARCEL_SWEEP_H_
+#ifndef DOVETAIL_SRC_REDIS_MULTISTEP_PARCEL_SWEEP_H_
+#define DOVETAIL_SRC_REDIS_MULTISTEP_PARCEL_SWEEP_H_
 
 #include <deque>
 #include <functional>
@@ -56,4 +56,4 @@ class ParcelSweep : public std::enable_shared_from_this<ParcelSweep> {
 
 }  // namespace dovetail::redis
 
-#endif  // DOVETAIL_SRC_REDIS_PARCEL_SWEEP_H_
+#endif  // DOVETAIL_SRC_REDIS_MULTISTEP_PARCEL_SWEEP_H_

@@ -9,8 +9,8 @@
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/pop_commands.h"
 #include "src/redis/commands/watch_commands.h"
-#include "src/redis/errands.h"
-#include "src/redis/move_errands.h"
+#include "src/redis/multistep/errands.h"
+#include "src/redis/multistep/move_errands.h"
 
 namespace dovetail::redis {
 namespace {

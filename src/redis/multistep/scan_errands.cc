@@ -10,8 +10,8 @@
 #include "replica/hash.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/collection.h"
-#include "src/redis/errands.h"
 #include "src/redis/glob.h"
+#include "src/redis/multistep/errands.h"
 
 namespace dovetail::redis {
 namespace {

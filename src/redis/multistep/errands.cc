@@ -1,4 +1,4 @@
-#include "src/redis/errands.h"
+#include "src/redis/multistep/errands.h"
 
 #include <algorithm>
 #include <memory>

@@ -1,4 +1,4 @@
-#include "src/redis/channel_errands.h"
+#include "src/redis/multistep/channel_errands.h"
 
 #include <cstdint>
 #include <utility>
@@ -8,8 +8,8 @@
 #include "crdt/check.h"
 #include "net/wire/peer_codec.h"
 #include "src/redis/commands/call.h"
-#include "src/redis/errands.h"
 #include "src/redis/glob.h"
+#include "src/redis/multistep/errands.h"
 
 namespace dovetail::redis {
 namespace {

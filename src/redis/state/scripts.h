@@ -1,7 +1,7 @@
 // The scripts that the clients of one identity have given this node, by name.
 // It may forget any: a client that is told NOSCRIPT sends the script again.
-#ifndef DOVETAIL_SRC_REDIS_SCRIPTS_H_
-#define DOVETAIL_SRC_REDIS_SCRIPTS_H_
+#ifndef DOVETAIL_SRC_REDIS_STATE_SCRIPTS_H_
+#define DOVETAIL_SRC_REDIS_STATE_SCRIPTS_H_
 
 #include <cstddef>
 #include <deque>
@@ -26,4 +26,4 @@ class Scripts {
 
 }  // namespace dovetail::redis
 
-#endif  // DOVETAIL_SRC_REDIS_SCRIPTS_H_
+#endif  // DOVETAIL_SRC_REDIS_STATE_SCRIPTS_H_

@@ -1,4 +1,4 @@
-#include "src/redis/scripts.h"
+#include "src/redis/state/scripts.h"
 
 #include "absl/strings/ascii.h"
 #include "src/redis/commands/script_commands.h"

@@ -1,6 +1,6 @@
 // Answers in RESP, the protocol of Redis, in its versions 2 and 3.
-#ifndef DOVETAIL_SRC_REDIS_RESP_H_
-#define DOVETAIL_SRC_REDIS_RESP_H_
+#ifndef DOVETAIL_SRC_REDIS_RESP_RESP_H_
+#define DOVETAIL_SRC_REDIS_RESP_RESP_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -60,4 +60,4 @@ std::vector<absl::string_view> BulksIn(absl::string_view array);
 
 }  // namespace dovetail::redis
 
-#endif  // DOVETAIL_SRC_REDIS_RESP_H_
+#endif  // DOVETAIL_SRC_REDIS_RESP_RESP_H_

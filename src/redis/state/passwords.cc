@@ -1,4 +1,4 @@
-#include "src/redis/passwords.h"
+#include "src/redis/state/passwords.h"
 
 #include <openssl/crypto.h>
 #include <openssl/sha.h>

@@ -2,13 +2,13 @@
 // moves goes by a parcel (commands/parcels.h): for a moment it is in neither
 // key. The client is answered once the parcel is gone, so what was answered is
 // in one place; after `ERR maybe` it is in one or in both, and never in none.
-#ifndef DOVETAIL_SRC_REDIS_MOVE_ERRANDS_H_
-#define DOVETAIL_SRC_REDIS_MOVE_ERRANDS_H_
+#ifndef DOVETAIL_SRC_REDIS_MULTISTEP_MOVE_ERRANDS_H_
+#define DOVETAIL_SRC_REDIS_MULTISTEP_MOVE_ERRANDS_H_
 
 #include <functional>
 #include <string>
 
-#include "src/redis/errands.h"
+#include "src/redis/multistep/errands.h"
 
 namespace dovetail::redis {
 
@@ -18,4 +18,4 @@ void MoveItem(Errand& errand, const std::function<void(std::string)>& done);
 
 }  // namespace dovetail::redis
 
-#endif  // DOVETAIL_SRC_REDIS_MOVE_ERRANDS_H_
+#endif  // DOVETAIL_SRC_REDIS_MULTISTEP_MOVE_ERRANDS_H_

@@ -1,8 +1,8 @@
 // Bytes from a client → commands. A command is an array of bulk strings, or a
 // line of words as people type them. Each byte is looked at once, however the
 // bytes come, and lengths are checked before memory is spent.
-#ifndef DOVETAIL_SRC_REDIS_RESP_PARSER_H_
-#define DOVETAIL_SRC_REDIS_RESP_PARSER_H_
+#ifndef DOVETAIL_SRC_REDIS_RESP_RESP_PARSER_H_
+#define DOVETAIL_SRC_REDIS_RESP_RESP_PARSER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -56,4 +56,4 @@ class RespParser {
 
 }  // namespace dovetail::redis
 
-#endif  // DOVETAIL_SRC_REDIS_RESP_PARSER_H_
+#endif  // DOVETAIL_SRC_REDIS_RESP_RESP_PARSER_H_

@@ -1,15 +1,15 @@
 // Pub/sub, as a connection sees it. A message goes to every node, and there to
 // who is subscribed at that moment: at most once, as in Redis.
-#ifndef DOVETAIL_SRC_REDIS_CHANNEL_ERRANDS_H_
-#define DOVETAIL_SRC_REDIS_CHANNEL_ERRANDS_H_
+#ifndef DOVETAIL_SRC_REDIS_MULTISTEP_CHANNEL_ERRANDS_H_
+#define DOVETAIL_SRC_REDIS_MULTISTEP_CHANNEL_ERRANDS_H_
 
 #include <cstddef>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "src/redis/backend.h"
-#include "src/redis/channels.h"
 #include "src/redis/pipeline.h"
+#include "src/redis/state/channels.h"
 
 namespace dovetail::redis {
 
@@ -23,4 +23,4 @@ absl::Status TakeMessages(Subscriber& subscriber, net::Gate& gate,
 
 }  // namespace dovetail::redis
 
-#endif  // DOVETAIL_SRC_REDIS_CHANNEL_ERRANDS_H_
+#endif  // DOVETAIL_SRC_REDIS_MULTISTEP_CHANNEL_ERRANDS_H_

@@ -11,7 +11,7 @@
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/tag_beside.h"
 #include "src/redis/commands/watch_commands.h"
-#include "src/redis/errands.h"
+#include "src/redis/multistep/errands.h"
 
 namespace dovetail::redis {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/redis/channels.h"
+#include "src/redis/state/channels.h"
 
 #include <algorithm>
 

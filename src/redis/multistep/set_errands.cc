@@ -7,7 +7,7 @@
 #include "absl/strings/match.h"
 #include "crdt/string_value.h"
 #include "src/redis/commands/call.h"
-#include "src/redis/errands.h"
+#include "src/redis/multistep/errands.h"
 
 namespace dovetail::redis {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/redis/cursors.h"
+#include "src/redis/state/cursors.h"
 
 #include <utility>
 

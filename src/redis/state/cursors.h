@@ -1,7 +1,7 @@
 // To clients of Redis a cursor is a number; a scan here goes on after a name.
 // This remembers which is which, for one identity at one node.
-#ifndef DOVETAIL_SRC_REDIS_CURSORS_H_
-#define DOVETAIL_SRC_REDIS_CURSORS_H_
+#ifndef DOVETAIL_SRC_REDIS_STATE_CURSORS_H_
+#define DOVETAIL_SRC_REDIS_STATE_CURSORS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -44,4 +44,4 @@ class Cursors {
 
 }  // namespace dovetail::redis
 
-#endif  // DOVETAIL_SRC_REDIS_CURSORS_H_
+#endif  // DOVETAIL_SRC_REDIS_STATE_CURSORS_H_

@@ -1,4 +1,4 @@
-#include "src/redis/resp.h"
+#include "src/redis/resp/resp.h"
 
 #include <algorithm>
 #include <charconv>

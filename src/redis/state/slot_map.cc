@@ -1,4 +1,4 @@
-#include "src/redis/slot_map.h"
+#include "src/redis/state/slot_map.h"
 
 #include <algorithm>
 #include <map>

@@ -1,4 +1,4 @@
-#include "src/redis/parcel_sweep.h"
+#include "src/redis/multistep/parcel_sweep.h"
 
 #include <utility>
 #include <vector>
@@ -8,7 +8,7 @@
 #include "replica/hash.h"
 #include "src/redis/commands/command_table.h"
 #include "src/redis/commands/parcels.h"
-#include "src/redis/resp.h"
+#include "src/redis/resp/resp.h"
 
 namespace dovetail::redis {
 

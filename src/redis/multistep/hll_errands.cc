@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "src/redis/commands/hll_commands.h"
-#include "src/redis/errands.h"
+#include "src/redis/multistep/errands.h"
 
 namespace dovetail::redis {
 namespace {

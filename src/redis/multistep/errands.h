@@ -2,8 +2,8 @@
 // listings, or only once all before them are answered: SCAN, SINTER, BLPOP,
 // SUBSCRIBE and the like. A connection does nothing else
 // meanwhile. Other clients do, so none of them sees one moment.
-#ifndef DOVETAIL_SRC_REDIS_ERRANDS_H_
-#define DOVETAIL_SRC_REDIS_ERRANDS_H_
+#ifndef DOVETAIL_SRC_REDIS_MULTISTEP_ERRANDS_H_
+#define DOVETAIL_SRC_REDIS_MULTISTEP_ERRANDS_H_
 
 #include <cstddef>
 #include <functional>
@@ -130,4 +130,4 @@ replica::Additions AdditionsFor(const ErrandRow& row);
 
 }  // namespace dovetail::redis
 
-#endif  // DOVETAIL_SRC_REDIS_ERRANDS_H_
+#endif  // DOVETAIL_SRC_REDIS_MULTISTEP_ERRANDS_H_

@@ -1,7 +1,7 @@
 // Who is subscribed to what at this node, and the messages that they have yet
 // to be sent. A message is kept once, however many wait for it.
-#ifndef DOVETAIL_SRC_REDIS_CHANNELS_H_
-#define DOVETAIL_SRC_REDIS_CHANNELS_H_
+#ifndef DOVETAIL_SRC_REDIS_STATE_CHANNELS_H_
+#define DOVETAIL_SRC_REDIS_STATE_CHANNELS_H_
 
 #include <cstddef>
 #include <deque>
@@ -123,4 +123,4 @@ class Subscriber {
 
 }  // namespace dovetail::redis
 
-#endif  // DOVETAIL_SRC_REDIS_CHANNELS_H_
+#endif  // DOVETAIL_SRC_REDIS_STATE_CHANNELS_H_

@@ -1,4 +1,4 @@
-#include "src/redis/resp_parser.h"
+#include "src/redis/resp/resp_parser.h"
 
 #include <algorithm>
 #include <limits>

@@ -1,7 +1,7 @@
 // Which node clients of Redis Cluster are sent to, for each partition. Any node
 // serves any key, so a map that is wrong costs a hop and no error.
-#ifndef DOVETAIL_SRC_REDIS_SLOT_MAP_H_
-#define DOVETAIL_SRC_REDIS_SLOT_MAP_H_
+#ifndef DOVETAIL_SRC_REDIS_STATE_SLOT_MAP_H_
+#define DOVETAIL_SRC_REDIS_STATE_SLOT_MAP_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -50,4 +50,4 @@ struct SlotMap {
 
 }  // namespace dovetail::redis
 
-#endif  // DOVETAIL_SRC_REDIS_SLOT_MAP_H_
+#endif  // DOVETAIL_SRC_REDIS_STATE_SLOT_MAP_H_

@@ -1,4 +1,4 @@
-#include "src/redis/move_errands.h"
+#include "src/redis/multistep/move_errands.h"
 
 #include <memory>
 #include <utility>
