@@ -3,33 +3,33 @@ add_library(dovetail_crdt STATIC
   check.cc
   codec.cc
   context.cc
-  counter.cc
+  types/counter.cc
   delta.cc
   delta_size.cc
   dot.cc
   dot_codec.cc
   event_set.cc
   expiry.cc
-  flag.cc
+  types/flag.cc
   hlc.cc
-  hll.cc
+  types/hll.cc
   leaf.cc
-  map.cc
+  types/map.cc
   mutate.cc
   operation.cc
   page.cc
   path.cc
-  position.cc
+  types/position.cc
   query.cc
-  score.cc
-  order.cc
-  register.cc
+  types/score.cc
+  types/order.cc
+  types/register.cc
   session.cc
-  set.cc
+  types/set.cc
   siblings.cc
-  sketch.cc
+  types/sketch.cc
   state_view.cc
-  string_value.cc
+  types/string_value.cc
   text.cc
   token.cc
   type.cc

@@ -7,7 +7,7 @@
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "crdt/path.h"
-#include "crdt/string_value.h"
+#include "crdt/types/string_value.h"
 
 namespace dovetail::crdt {
 

@@ -6,17 +6,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "crdt/counter.h"
 #include "crdt/dot_codec.h"
 #include "crdt/expiry.h"
-#include "crdt/flag.h"
-#include "crdt/hll.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
-#include "crdt/map.h"
-#include "crdt/register.h"
-#include "crdt/set.h"
-#include "crdt/string_value.h"
+#include "crdt/types/counter.h"
+#include "crdt/types/flag.h"
+#include "crdt/types/hll.h"
+#include "crdt/types/map.h"
+#include "crdt/types/register.h"
+#include "crdt/types/set.h"
+#include "crdt/types/string_value.h"
 
 namespace dovetail::crdt {
 namespace {

@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/limits.h"
-#include "crdt/score.h"
-#include "crdt/sketch.h"
+#include "crdt/types/score.h"
+#include "crdt/types/sketch.h"
 
 namespace dovetail::crdt {
 namespace {

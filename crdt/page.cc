@@ -3,7 +3,7 @@
 #include "crdt/check.h"
 #include "crdt/dot_codec.h"
 #include "crdt/limits.h"
-#include "crdt/register.h"
+#include "crdt/types/register.h"
 
 namespace dovetail::crdt {
 namespace {

@@ -5,10 +5,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "crdt/hll.h"
 #include "crdt/limits.h"
-#include "crdt/position.h"
 #include "crdt/text.h"
+#include "crdt/types/hll.h"
+#include "crdt/types/position.h"
 
 namespace dovetail::crdt {
 namespace {

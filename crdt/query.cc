@@ -5,16 +5,16 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "crdt/counter.h"
 #include "crdt/expiry.h"
-#include "crdt/hll.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "crdt/operation.h"
 #include "crdt/page.h"
-#include "crdt/register.h"
-#include "crdt/score.h"
-#include "crdt/string_value.h"
+#include "crdt/types/counter.h"
+#include "crdt/types/hll.h"
+#include "crdt/types/register.h"
+#include "crdt/types/score.h"
+#include "crdt/types/string_value.h"
 
 namespace dovetail::crdt {
 namespace {

@@ -6,11 +6,11 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/expiry.h"
-#include "crdt/hll.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "crdt/mutate.h"
 #include "crdt/token.h"
+#include "crdt/types/hll.h"
 
 namespace dovetail::crdt {
 namespace {

@@ -7,7 +7,7 @@
 #include "crdt/dot_codec.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
-#include "crdt/sketch.h"
+#include "crdt/types/sketch.h"
 
 namespace dovetail::crdt {
 namespace {

@@ -369,7 +369,7 @@ def named_in_cmake(path, cmake):
     return False
 
 
-# `crdt/set.cc`, `net/peer/peer_link`, `net/*.h`: what a page names must be there.
+# `crdt/types/set.cc`, `net/peer/peer_link`, `net/*.h`: what a page names must be there.
 MENTIONED = re.compile(r"`((?:%s|docs)/[\w./*-]*)`" % "|".join(FOLDERS))
 
 

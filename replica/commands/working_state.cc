@@ -10,7 +10,7 @@
 #include "crdt/delta.h"
 #include "crdt/expiry.h"
 #include "crdt/mutate.h"
-#include "crdt/order.h"
+#include "crdt/types/order.h"
 #include "replica/requests/bucket_defaults.h"
 
 namespace dovetail::replica {

@@ -8,9 +8,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "crdt/counter.h"
-#include "crdt/hll.h"
 #include "crdt/limits.h"
+#include "crdt/types/counter.h"
+#include "crdt/types/hll.h"
 
 namespace dovetail::replica {
 namespace {

@@ -10,7 +10,7 @@
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
-#include "crdt/order.h"
+#include "crdt/types/order.h"
 #include "replica/hash.h"
 #include "replica/store/key_ranges.h"
 

@@ -7,7 +7,7 @@
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
-#include "crdt/register.h"
+#include "crdt/types/register.h"
 #include "replica/hash.h"
 #include "replica/store/keys.h"
 #include "replica/store/log_entry.h"

@@ -2,7 +2,7 @@
 //
 // An entry that is wholly reset shows nothing and takes a row. It goes by an
 // ordinary delta, made by somebody who has every addition to it that exists
-// (crdt/counter.h): so replicas differ by nothing but events, and nodes of
+// (crdt/types/counter.h): so replicas differ by nothing but events, and nodes of
 // earlier versions understand it.
 #include "replica/partition/partition_retire.h"
 
@@ -11,12 +11,12 @@
 #include <utility>
 
 #include "crdt/check.h"
-#include "crdt/counter.h"
 #include "crdt/dot_codec.h"
 #include "crdt/hooks.h"
 #include "crdt/last_word.h"
 #include "crdt/limits.h"
 #include "crdt/mutate.h"
+#include "crdt/types/counter.h"
 #include "replica/partition/partition.h"
 #include "replica/store/keys.h"
 

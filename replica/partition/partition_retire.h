@@ -1,4 +1,4 @@
-// What a partition replica knows of counters' entries (crdt/counter.h) beside
+// What a partition replica knows of counters' entries (crdt/types/counter.h) beside
 // its rows, in memory alone: whose it may take away once they are wholly reset,
 // and where there may be such. It goes with a restart, for it is about this
 // process and about the disk as it is.

@@ -8,7 +8,7 @@
 #include "crdt/check.h"
 #include "crdt/codec.h"
 #include "crdt/limits.h"
-#include "crdt/order.h"
+#include "crdt/types/order.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {

@@ -37,7 +37,7 @@ class StoredOrder final : public TreeNodes {
   StoredOrder(RowStore& rows, const ShardOptions& options,
               PartitionId partition, const crdt::ObjectId& object);
 
-  // The leaf at `path` has changed (crdt/order.h).
+  // The leaf at `path` has changed (crdt/types/order.h).
   void Replace(const crdt::Path& path,
                const std::optional<std::string>& old_key,
                const std::optional<std::string>& new_key);

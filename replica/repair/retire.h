@@ -1,5 +1,5 @@
 // Takes away what is left of counters that were reset: entries that show
-// nothing any more (crdt/counter.h).
+// nothing any more (crdt/types/counter.h).
 //
 //   Round      once a second: takes the rows that partitions have noted, and
 //              retires what was reset `kRetireAfter` ago

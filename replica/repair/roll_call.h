@@ -1,6 +1,6 @@
 // Which processes of nodes are over, so that nothing can be added any more to
 // what they counted? A counter's entry that is wholly reset may be taken away
-// once somebody has every addition to it (crdt/counter.h); what a process that
+// once somebody has every addition to it (crdt/types/counter.h); what a process that
 // has ended had added may lie anywhere.
 //
 //   asks      a complete owner that has a link to every member: first those

@@ -8,7 +8,7 @@
 #include "crdt/dot_codec.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
-#include "crdt/register.h"
+#include "crdt/types/register.h"
 #include "replica/hash.h"
 #include "replica/store/keys.h"
 #include "replica/store/subscribed_index.h"

@@ -5,7 +5,7 @@
 
 #include "absl/status/status.h"
 #include "crdt/check.h"
-#include "crdt/score.h"
+#include "crdt/types/score.h"
 
 namespace dovetail::internal {
 namespace {

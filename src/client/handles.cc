@@ -4,7 +4,7 @@
 #include <type_traits>
 #include <variant>
 
-#include "crdt/score.h"
+#include "crdt/types/score.h"
 #include "src/client/answers.h"
 #include "src/client/awaited.h"
 #include "src/client/new_position.h"

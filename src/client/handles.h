@@ -295,7 +295,7 @@ class BasicSortedSet : public Handle<M> {
       const ReadOptions& options = {}) const requires Reads<M>;
 };
 
-// Values in order, each at a position of its own (crdt/position.h). Pushes of
+// Values in order, each at a position of its own (crdt/types/position.h). Pushes of
 // one process keep their order; those of several come in the order of their
 // clocks. The cluster has to be opened for Redis, whose clients can also pop.
 template <Mode M>

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "crdt/position.h"
+#include "crdt/types/position.h"
 
 namespace dovetail::internal {
 

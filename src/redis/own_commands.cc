@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "crdt/check.h"
-#include "crdt/string_value.h"
+#include "crdt/types/string_value.h"
 #include "replica/hash.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/script_commands.h"

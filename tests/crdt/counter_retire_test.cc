@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "crdt/counter.h"
 #include "crdt/session.h"
+#include "crdt/types/counter.h"
 #include "tests/crdt/toy_replica.h"
 
 namespace dovetail::crdt::testing {

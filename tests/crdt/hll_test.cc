@@ -1,5 +1,5 @@
 // Sketches, and the type that keeps one. The laws run over it, too.
-#include "crdt/hll.h"
+#include "crdt/types/hll.h"
 
 #include <doctest/doctest.h>
 

@@ -4,8 +4,8 @@
 #include <map>
 #include <tuple>
 
-#include "crdt/hll.h"
-#include "crdt/score.h"
+#include "crdt/types/hll.h"
+#include "crdt/types/score.h"
 
 namespace dovetail::crdt::model {
 namespace {

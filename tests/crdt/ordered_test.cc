@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "crdt/limits.h"
-#include "crdt/order.h"
-#include "crdt/position.h"
-#include "crdt/score.h"
+#include "crdt/types/order.h"
+#include "crdt/types/position.h"
+#include "crdt/types/score.h"
 #include "tests/crdt/toy_replica.h"
 
 namespace dovetail::crdt::testing {

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <limits>
 
-#include "crdt/counter.h"
 #include "crdt/limits.h"
+#include "crdt/types/counter.h"
 #include "tests/crdt/toy_replica.h"
 
 namespace dovetail::crdt::testing {

@@ -4,7 +4,7 @@
 
 #include "crdt/expiry.h"
 #include "crdt/session.h"
-#include "crdt/string_value.h"
+#include "crdt/types/string_value.h"
 #include "tests/crdt/toy_replica.h"
 
 namespace dovetail::crdt::testing {

@@ -4,7 +4,7 @@
 #include <tuple>
 
 #include "crdt/query.h"
-#include "crdt/sketch.h"
+#include "crdt/types/sketch.h"
 #include "tests/crdt/world.h"
 
 namespace dovetail::crdt::model {

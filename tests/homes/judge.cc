@@ -2,7 +2,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "crdt/string_value.h"
+#include "crdt/types/string_value.h"
 #include "replica/maybe.h"
 #include "src/redis/resp/resp.h"
 

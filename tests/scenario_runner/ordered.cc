@@ -8,8 +8,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "crdt/position.h"
-#include "crdt/score.h"
+#include "crdt/types/position.h"
+#include "crdt/types/score.h"
 
 namespace dovetail::scenario {
 namespace {

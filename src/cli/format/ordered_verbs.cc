@@ -4,8 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "crdt/score.h"
 #include "crdt/text.h"
+#include "crdt/types/score.h"
 #include "src/client/new_position.h"
 
 namespace dovetail::cli {

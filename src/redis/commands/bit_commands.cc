@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/limits.h"
-#include "crdt/string_value.h"
+#include "crdt/types/string_value.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/command_table.h"
 

@@ -13,7 +13,7 @@
 #include "crdt/check.h"
 #include "crdt/expiry.h"
 #include "crdt/limits.h"
-#include "crdt/string_value.h"
+#include "crdt/types/string_value.h"
 
 namespace dovetail::redis {
 namespace {

@@ -11,9 +11,9 @@
 #include "crdt/codec.h"
 #include "crdt/limits.h"
 #include "crdt/path.h"
-#include "crdt/register.h"
-#include "crdt/score.h"
-#include "crdt/string_value.h"
+#include "crdt/types/register.h"
+#include "crdt/types/score.h"
+#include "crdt/types/string_value.h"
 
 namespace dovetail::redis {
 namespace {

@@ -9,8 +9,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "crdt/order.h"
-#include "crdt/score.h"
+#include "crdt/types/order.h"
+#include "crdt/types/score.h"
 #include "src/redis/commands/command_table.h"
 
 namespace dovetail::redis {

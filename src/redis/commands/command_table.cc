@@ -5,7 +5,7 @@
 #include <iterator>
 #include <utility>
 
-#include "crdt/string_value.h"
+#include "crdt/types/string_value.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/receipts.h"
 #include "src/redis/commands/rows_by_name.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "crdt/check.h"
-#include "crdt/string_value.h"
+#include "crdt/types/string_value.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/collection.h"
 #include "src/redis/commands/command_table.h"

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "crdt/check.h"
-#include "crdt/hll.h"
+#include "crdt/types/hll.h"
 #include "src/redis/commands/command_table.h"
 
 namespace dovetail::redis {

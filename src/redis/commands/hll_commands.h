@@ -5,7 +5,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "crdt/sketch.h"
+#include "crdt/types/sketch.h"
 #include "src/redis/commands/call.h"
 
 namespace dovetail::redis {

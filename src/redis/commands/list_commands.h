@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/types/span.h"
-#include "crdt/position.h"
+#include "crdt/types/position.h"
 #include "src/redis/commands/call.h"
 
 namespace dovetail::redis {

@@ -7,8 +7,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "crdt/order.h"
-#include "crdt/register.h"
+#include "crdt/types/order.h"
+#include "crdt/types/register.h"
 
 namespace dovetail::redis {
 namespace {

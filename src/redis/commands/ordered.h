@@ -1,5 +1,5 @@
 // What sorted sets and lists have in common: members by rank, counted from 0,
-// and named by their order keys (crdt/order.h).
+// and named by their order keys (crdt/types/order.h).
 #ifndef DOVETAIL_SRC_REDIS_COMMANDS_ORDERED_H_
 #define DOVETAIL_SRC_REDIS_COMMANDS_ORDERED_H_
 
@@ -10,7 +10,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "crdt/position.h"
+#include "crdt/types/position.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/collection.h"
 

@@ -8,7 +8,7 @@
 #include "crdt/check.h"
 #include "crdt/codec.h"
 #include "crdt/limits.h"
-#include "crdt/register.h"
+#include "crdt/types/register.h"
 #include "replica/command_request.h"
 #include "src/redis/commands/contents.h"
 #include "src/redis/commands/ordered.h"

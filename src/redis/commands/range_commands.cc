@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "crdt/check.h"
-#include "crdt/order.h"
+#include "crdt/types/order.h"
 #include "src/redis/commands/combining.h"
 #include "src/redis/commands/command_table.h"
 #include "src/redis/commands/ordered.h"

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "crdt/check.h"
-#include "crdt/order.h"
-#include "crdt/score.h"
+#include "crdt/types/order.h"
+#include "crdt/types/score.h"
 #include "src/redis/commands/command_table.h"
 #include "src/redis/commands/ordered.h"
 

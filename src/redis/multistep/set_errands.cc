@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
-#include "crdt/string_value.h"
+#include "crdt/types/string_value.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/multistep/errands.h"
 

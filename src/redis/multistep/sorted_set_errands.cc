@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "crdt/order.h"
+#include "crdt/types/order.h"
 #include "src/redis/commands/combining.h"
 #include "src/redis/multistep/errands.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "crdt/check.h"
-#include "crdt/string_value.h"
+#include "crdt/types/string_value.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/tag_beside.h"
 #include "src/redis/commands/watch_commands.h"

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "crdt/check.h"
-#include "crdt/string_value.h"
+#include "crdt/types/string_value.h"
 
 namespace dovetail::redis {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "crdt/check.h"
-#include "crdt/sketch.h"
+#include "crdt/types/sketch.h"
 
 namespace dovetail::sim {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "crdt/counter.h"
+#include "crdt/types/counter.h"
 #include "replica/hash.h"
 #include "tests/edge/device.h"
 #include "tests/sim/judge/checker.h"

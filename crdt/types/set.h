@@ -8,8 +8,8 @@
 //
 // Anomalies: a set's remove that observed nothing removes nothing. A removed
 // rwset element is a row until it is added again or the set is cleared.
-#ifndef DOVETAIL_CRDT_SET_H_
-#define DOVETAIL_CRDT_SET_H_
+#ifndef DOVETAIL_CRDT_TYPES_SET_H_
+#define DOVETAIL_CRDT_TYPES_SET_H_
 
 #include "absl/status/status.h"
 #include "crdt/mutate.h"
@@ -27,4 +27,4 @@ absl::Status RecordElements(DeltaBuilder& builder, const Path& place,
 
 }  // namespace dovetail::crdt
 
-#endif  // DOVETAIL_CRDT_SET_H_
+#endif  // DOVETAIL_CRDT_TYPES_SET_H_

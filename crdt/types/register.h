@@ -10,8 +10,8 @@
 //
 // Anomalies: of two concurrent register writes one is never seen. A blind mv
 // write always adds a sibling, also to a value its writer has seen.
-#ifndef DOVETAIL_CRDT_REGISTER_H_
-#define DOVETAIL_CRDT_REGISTER_H_
+#ifndef DOVETAIL_CRDT_TYPES_REGISTER_H_
+#define DOVETAIL_CRDT_TYPES_REGISTER_H_
 
 #include <string>
 #include <vector>
@@ -41,4 +41,4 @@ std::vector<std::string> SiblingsOf(const Leaf& leaf);
 
 }  // namespace dovetail::crdt
 
-#endif  // DOVETAIL_CRDT_REGISTER_H_
+#endif  // DOVETAIL_CRDT_TYPES_REGISTER_H_

@@ -7,8 +7,8 @@
 // Sources: Flajolet, Fusy, Gandouet, Meunier, "HyperLogLog", AofA 2007; the
 // estimate is algorithm 6 of Ertl, "New cardinality estimation algorithms for
 // HyperLogLog sketches", arXiv:1702.01284.
-#ifndef DOVETAIL_CRDT_SKETCH_H_
-#define DOVETAIL_CRDT_SKETCH_H_
+#ifndef DOVETAIL_CRDT_TYPES_SKETCH_H_
+#define DOVETAIL_CRDT_TYPES_SKETCH_H_
 
 #include <array>
 #include <cstddef>
@@ -56,4 +56,4 @@ class Sketch {
 
 }  // namespace dovetail::crdt
 
-#endif  // DOVETAIL_CRDT_SKETCH_H_
+#endif  // DOVETAIL_CRDT_TYPES_SKETCH_H_

@@ -11,8 +11,8 @@
 //
 // Anomaly: a push by a clock that is behind, without a look at the list, lands
 // before the last value.
-#ifndef DOVETAIL_CRDT_POSITION_H_
-#define DOVETAIL_CRDT_POSITION_H_
+#ifndef DOVETAIL_CRDT_TYPES_POSITION_H_
+#define DOVETAIL_CRDT_TYPES_POSITION_H_
 
 #include <cstdint>
 #include <optional>
@@ -42,4 +42,4 @@ absl::StatusOr<std::string> PositionBetween(absl::string_view before,
 
 }  // namespace dovetail::crdt
 
-#endif  // DOVETAIL_CRDT_POSITION_H_
+#endif  // DOVETAIL_CRDT_TYPES_POSITION_H_

@@ -1,4 +1,4 @@
-#include "crdt/position.h"
+#include "crdt/types/position.h"
 
 #include <algorithm>
 #include <charconv>

@@ -6,8 +6,8 @@
 // what was observed there; a concurrent update remains, alone.
 //
 // Anomaly: a rwset inside forgets its removals when the field is removed.
-#ifndef DOVETAIL_CRDT_MAP_H_
-#define DOVETAIL_CRDT_MAP_H_
+#ifndef DOVETAIL_CRDT_TYPES_MAP_H_
+#define DOVETAIL_CRDT_TYPES_MAP_H_
 
 #include "absl/status/statusor.h"
 #include "crdt/mutate.h"
@@ -26,4 +26,4 @@ absl::StatusOr<MutationOutcome> RemoveAll(DeltaBuilder& builder,
 
 }  // namespace dovetail::crdt
 
-#endif  // DOVETAIL_CRDT_MAP_H_
+#endif  // DOVETAIL_CRDT_TYPES_MAP_H_

@@ -10,8 +10,8 @@
 //
 // Anomaly: a write outlasts a concurrent delete, and so does all that its parts
 // had counted before. One part alone counts about 1,060 at the most.
-#ifndef DOVETAIL_CRDT_HLL_H_
-#define DOVETAIL_CRDT_HLL_H_
+#ifndef DOVETAIL_CRDT_TYPES_HLL_H_
+#define DOVETAIL_CRDT_TYPES_HLL_H_
 
 #include <cstddef>
 #include <string>
@@ -21,8 +21,8 @@
 #include "crdt/mutate.h"
 #include "crdt/operation.h"
 #include "crdt/path.h"
-#include "crdt/sketch.h"
 #include "crdt/token.h"
+#include "crdt/types/sketch.h"
 
 namespace dovetail::crdt {
 
@@ -49,4 +49,4 @@ void CarrySketch(const Sketch& seen, const ObservedToken& token,
 
 }  // namespace dovetail::crdt
 
-#endif  // DOVETAIL_CRDT_HLL_H_
+#endif  // DOVETAIL_CRDT_TYPES_HLL_H_

@@ -1,4 +1,4 @@
-#include "crdt/set.h"
+#include "crdt/types/set.h"
 
 #include <set>
 #include <string>

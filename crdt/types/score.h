@@ -11,8 +11,8 @@
 // seen.
 //
 // Amounts are whole millionths, because sums of doubles depend on their order.
-#ifndef DOVETAIL_CRDT_SCORE_H_
-#define DOVETAIL_CRDT_SCORE_H_
+#ifndef DOVETAIL_CRDT_TYPES_SCORE_H_
+#define DOVETAIL_CRDT_TYPES_SCORE_H_
 
 #include <cstdint>
 #include <optional>
@@ -44,4 +44,4 @@ std::optional<int64_t> MillionthsOf(double amount);
 
 }  // namespace dovetail::crdt
 
-#endif  // DOVETAIL_CRDT_SCORE_H_
+#endif  // DOVETAIL_CRDT_TYPES_SCORE_H_

@@ -6,8 +6,8 @@
 //
 // Anomaly: an absent dwflag reads true, also after its map field was removed;
 // look at `present`.
-#ifndef DOVETAIL_CRDT_FLAG_H_
-#define DOVETAIL_CRDT_FLAG_H_
+#ifndef DOVETAIL_CRDT_TYPES_FLAG_H_
+#define DOVETAIL_CRDT_TYPES_FLAG_H_
 
 #include "absl/status/status.h"
 #include "crdt/mutate.h"
@@ -21,4 +21,4 @@ absl::Status LiftFlag(DeltaBuilder& builder, const Path& path);
 
 }  // namespace dovetail::crdt
 
-#endif  // DOVETAIL_CRDT_FLAG_H_
+#endif  // DOVETAIL_CRDT_TYPES_FLAG_H_

@@ -1,10 +1,10 @@
-#include "crdt/order.h"
+#include "crdt/types/order.h"
 
 #include <algorithm>
 #include <bit>
 
 #include "crdt/codec.h"
-#include "crdt/score.h"
+#include "crdt/types/score.h"
 
 namespace dovetail::crdt {
 namespace {

@@ -1,4 +1,4 @@
-#include "crdt/score.h"
+#include "crdt/types/score.h"
 
 #include <algorithm>
 #include <charconv>
@@ -7,9 +7,9 @@
 
 #include "absl/numeric/int128.h"
 #include "absl/strings/str_cat.h"
-#include "crdt/counter.h"
 #include "crdt/hooks.h"
 #include "crdt/text.h"
+#include "crdt/types/counter.h"
 
 namespace dovetail::crdt {
 namespace {

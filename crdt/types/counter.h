@@ -18,8 +18,8 @@
 // Source: the causal counters of Almeida, Shoker, Baquero (arXiv:1603.01529),
 // made resettable; compare Weidner, Almeida, "An Oblivious Observed-Reset
 // Embeddable Replicated Counter" (PaPoC 2022).
-#ifndef DOVETAIL_CRDT_COUNTER_H_
-#define DOVETAIL_CRDT_COUNTER_H_
+#ifndef DOVETAIL_CRDT_TYPES_COUNTER_H_
+#define DOVETAIL_CRDT_TYPES_COUNTER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -64,4 +64,4 @@ int64_t CounterValue(const Leaf& leaf);
 
 }  // namespace dovetail::crdt
 
-#endif  // DOVETAIL_CRDT_COUNTER_H_
+#endif  // DOVETAIL_CRDT_TYPES_COUNTER_H_

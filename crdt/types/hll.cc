@@ -1,4 +1,4 @@
-#include "crdt/hll.h"
+#include "crdt/types/hll.h"
 
 #include <optional>
 #include <utility>

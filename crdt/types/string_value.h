@@ -13,8 +13,8 @@
 //
 // Anomalies: those of the register; additions made apart may add up to a number
 // beyond int64, which is shown and cannot be added to.
-#ifndef DOVETAIL_CRDT_STRING_VALUE_H_
-#define DOVETAIL_CRDT_STRING_VALUE_H_
+#ifndef DOVETAIL_CRDT_TYPES_STRING_VALUE_H_
+#define DOVETAIL_CRDT_TYPES_STRING_VALUE_H_
 
 #include <cstdint>
 #include <optional>
@@ -45,4 +45,4 @@ std::optional<int64_t> IntegerOf(absl::string_view text);
 
 }  // namespace dovetail::crdt
 
-#endif  // DOVETAIL_CRDT_STRING_VALUE_H_
+#endif  // DOVETAIL_CRDT_TYPES_STRING_VALUE_H_

@@ -1,4 +1,4 @@
-#include "crdt/counter.h"
+#include "crdt/types/counter.h"
 
 #include <algorithm>
 #include <limits>

@@ -3,8 +3,8 @@
 //
 //   zset   the score in 8 bytes, then the member
 //   list   the position
-#ifndef DOVETAIL_CRDT_ORDER_H_
-#define DOVETAIL_CRDT_ORDER_H_
+#ifndef DOVETAIL_CRDT_TYPES_ORDER_H_
+#define DOVETAIL_CRDT_TYPES_ORDER_H_
 
 #include <cstdint>
 #include <optional>
@@ -34,4 +34,4 @@ Field FieldOfKey(Type object, absl::string_view order_key);
 
 }  // namespace dovetail::crdt
 
-#endif  // DOVETAIL_CRDT_ORDER_H_
+#endif  // DOVETAIL_CRDT_TYPES_ORDER_H_

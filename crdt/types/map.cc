@@ -1,12 +1,12 @@
-#include "crdt/map.h"
+#include "crdt/types/map.h"
 
 #include <utility>
 
-#include "crdt/counter.h"
 #include "crdt/dot_codec.h"
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
+#include "crdt/types/counter.h"
 
 namespace dovetail::crdt {
 namespace {

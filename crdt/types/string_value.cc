@@ -1,4 +1,4 @@
-#include "crdt/string_value.h"
+#include "crdt/types/string_value.h"
 
 #include <charconv>
 #include <sstream>
@@ -7,10 +7,10 @@
 #include "absl/numeric/int128.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "crdt/counter.h"
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
-#include "crdt/register.h"
+#include "crdt/types/counter.h"
+#include "crdt/types/register.h"
 
 namespace dovetail::crdt {
 namespace {
