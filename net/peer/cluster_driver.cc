@@ -12,6 +12,7 @@
 #include "crdt/check.h"
 #include "net/io/repeated_log.h"
 #include "net/io/steady_now.h"
+#include "replica/dispatch.h"
 
 namespace dovetail::net {
 
@@ -199,38 +200,34 @@ absl::Status ClusterDriver::Impl::Drain() {
 }
 
 void ClusterDriver::Impl::Handle(const ClusterEvent::Any& event) {
-  if (const auto* ring = std::get_if<ClusterEvent::NewRing>(&event)) {
-    events_.on_ring(*ring);
-  } else if (const auto* buckets =
-                 std::get_if<ClusterEvent::NewBuckets>(&event)) {
-    events_.on_buckets(buckets->buckets);
-  } else if (const auto* rights =
-                 std::get_if<ClusterEvent::NewRights>(&event)) {
-    links_->NeedRights();
-    if (events_.on_rights) events_.on_rights(rights->rules);
-  } else if (const auto* pause =
-                 std::get_if<ClusterEvent::PauseTransfers>(&event)) {
-    events_.on_pause(pause->paused);
-  } else if (const auto* opened =
-                 std::get_if<ClusterEvent::OpenedForRedis>(&event)) {
-    links_->NeedRedis(opened->additions);
-    if (events_.on_redis) events_.on_redis(opened->additions);
-  } else if (const auto* up = std::get_if<ClusterEvent::Reachable>(&event)) {
-    events_.on_up(up->node);
-  } else if (const auto* down =
-                 std::get_if<ClusterEvent::Unreachable>(&event)) {
-    events_.on_down(down->node);
-  } else if (const auto* peer = std::get_if<ClusterEvent::KnownPeer>(&event)) {
-    const auto endpoint = ParseEndpoint(peer->peer_address);
-    if (endpoint.ok()) links_->AddPeer(peer->node, peer->name, *endpoint);
-  } else {
-    const std::string& line = std::get<ClusterEvent::LogLine>(event).text;
-    if (IsNews(line)) {
-      news_log_.Say("", line);
-    } else {
-      events_.log(line);
-    }
-  }
+  replica::DispatchOn(
+      event, [&](const ClusterEvent::NewRing& ring) { events_.on_ring(ring); },
+      [&](const ClusterEvent::NewBuckets& buckets) {
+        events_.on_buckets(buckets.buckets);
+      },
+      [&](const ClusterEvent::NewRights& rights) {
+        links_->NeedRights();
+        if (events_.on_rights) events_.on_rights(rights.rules);
+      },
+      [&](const ClusterEvent::PauseTransfers& pause) {
+        events_.on_pause(pause.paused);
+      },
+      [&](const ClusterEvent::OpenedForRedis& opened) {
+        links_->NeedRedis(opened.additions);
+        if (events_.on_redis) events_.on_redis(opened.additions);
+      },
+      [&](const ClusterEvent::Reachable& up) { events_.on_up(up.node); },
+      [&](const ClusterEvent::Unreachable& down) {
+        events_.on_down(down.node);
+      },
+      [&](const ClusterEvent::KnownPeer& peer) {
+        const auto endpoint = ParseEndpoint(peer.peer_address);
+        if (endpoint.ok()) links_->AddPeer(peer.node, peer.name, *endpoint);
+      },
+      [&](const ClusterEvent::LogLine& line) {
+        IsNews(line.text) ? news_log_.Say("", line.text)
+                          : events_.log(line.text);
+      });
 }
 
 // A node that cannot store what it heard goes on: it hears it again after a

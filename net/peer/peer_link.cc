@@ -17,6 +17,7 @@
 #include "net/peer/peer_connection.h"
 #include "net/peer/peer_greeting.h"
 #include "net/peer/peer_state.h"
+#include "replica/dispatch.h"
 #include "replica/hash.h"
 
 namespace dovetail::net {
@@ -394,24 +395,30 @@ absl::Status PeerLinks::Impl::OnIncomingFrame(Arrival& arrival,
 
 absl::Status PeerLinks::Impl::OnPeerFrame(Peer& peer, PeerFrame frame) {
   ++peer.stats.frames_received;
-  if (auto* messages = std::get_if<PeerMessages>(&frame)) {
-    events_.on_messages(peer.id, std::move(*messages));
-    return absl::OkStatus();
-  }
-  if (auto* gossip = std::get_if<PeerGossip>(&frame)) {
-    return events_.on_gossip(peer.id, std::move(*gossip));
-  }
-  if (const auto* publication = std::get_if<Publication>(&frame)) {
-    if (hear_publication) hear_publication(*publication);
-    return absl::OkStatus();
-  }
-  if (auto* keepalive = std::get_if<PeerKeepalive>(&frame)) {
-    if (keepalive->load.has_value() && events_.on_load) {
-      events_.on_load(peer.id, *std::move(keepalive->load));
-    }
-    return absl::OkStatus();
-  }
-  return absl::InvalidArgumentError("it sent an unexpected frame");
+  absl::Status status;
+  const auto unexpected = [&] {
+    status = absl::InvalidArgumentError("the peer sent an unexpected frame");
+  };
+  replica::DispatchOn(
+      frame,
+      [&](PeerMessages& messages) {
+        events_.on_messages(peer.id, std::move(messages));
+      },
+      [&](PeerGossip& gossip) {
+        status = events_.on_gossip(peer.id, std::move(gossip));
+      },
+      [&](const Publication& publication) {
+        if (hear_publication) hear_publication(publication);
+      },
+      [&](PeerKeepalive& keepalive) {
+        if (keepalive.load.has_value() && events_.on_load) {
+          events_.on_load(peer.id, *std::move(keepalive.load));
+        }
+      },
+      [&](const PeerHello&) { unexpected(); },
+      [&](const PeerRefusal&) { unexpected(); },
+      [&](const PeerCompressed&) { unexpected(); });
+  return status;
 }
 
 absl::Status PeerLinks::Impl::OnCompressed(Arrival& arrival, Peer& peer,

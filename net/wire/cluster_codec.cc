@@ -9,6 +9,7 @@
 #include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
 #include "net/wire/wire_data.h"
+#include "replica/dispatch.h"
 
 namespace dovetail::net {
 
@@ -298,22 +299,22 @@ void EncodeChange(const replica::NamedChange& change,
 
 void EncodeClusterAdmin(const ClusterAdmin& admin,
                         wire::ClusterAdmin::Builder out) {
-  if (const auto* stage = std::get_if<StageJoins>(&admin)) {
-    EncodeNames(stage->names, out.initStageJoins(Size(stage->names.size())));
-  } else if (const auto* change = std::get_if<replica::NamedChange>(&admin)) {
-    EncodeChange(*change, out);
-  } else if (std::holds_alternative<AbortStaged>(admin)) {
-    out.setAbort();
-  } else if (const auto* commit = std::get_if<CommitPlan>(&admin)) {
-    out.setCommit(commit->base_epoch);
-    out.setForce(commit->force);
-  } else if (const auto* pause = std::get_if<PauseTransfers>(&admin)) {
-    pause->paused ? out.setPause() : out.setResume();
-  } else if (std::holds_alternative<EnableRedis>(admin)) {
-    out.setEnableRedis();
-  } else {
-    out.setPlan();
-  }
+  replica::DispatchOn(
+      admin,
+      [&](const StageJoins& stage) {
+        EncodeNames(stage.names, out.initStageJoins(Size(stage.names.size())));
+      },
+      [&](const replica::NamedChange& change) { EncodeChange(change, out); },
+      [&](AbortStaged) { out.setAbort(); },
+      [&](CommitPlan commit) {
+        out.setCommit(commit.base_epoch);
+        out.setForce(commit.force);
+      },
+      [&](PauseTransfers pause) {
+        pause.paused ? out.setPause() : out.setResume();
+      },
+      [&](EnableRedis) { out.setEnableRedis(); },
+      [&](ShowPlan) { out.setPlan(); });
 }
 
 absl::StatusOr<ClusterAdmin> DecodeClusterAdmin(wire::ClusterAdmin::Reader in) {

@@ -8,6 +8,7 @@
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
+#include "replica/dispatch.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
 #include "replica/repair/reused_numbers.h"
@@ -246,62 +247,53 @@ void Shard::HandleMessage(NodeId from, Message message, Now now,
 void Shard::State::OnMessage(NodeId from, Message&& message, Now now,
                              absl::Duration waited) {
   const PartitionId partition = message.partition;
-  auto& body = message.body;
-  if (const auto* replicate = std::get_if<Replicate>(&body)) {
-    OnReplicate(from, partition, *replicate, now);
-  } else if (const auto* ack = std::get_if<Ack>(&body)) {
-    writes.OnAck(from, partition, *ack);
-  } else if (const auto* refuse = std::get_if<Refuse>(&body)) {
-    writes.OnRefuse(from, partition, *refuse);
-  } else if (const auto* summary = std::get_if<Summary>(&body)) {
-    sealer.OnSummary(from, partition, *summary);
-    commands.homes().OnSummary(from, partition, *summary);
-    sync.OnSummary(from, partition, *summary, now);
-    filling.OnWord(partition);
-    if (!summary->seals.empty()) sessions.OnApplied(partition, now);
-  } else if (const auto* chunk = std::get_if<SyncDeltas>(&body)) {
-    OnSyncDeltas(from, partition, *chunk, now);
-  } else if (const auto* query = std::get_if<ReadQuery>(&body)) {
-    reads.OnQuery(from, partition, *query);
-  } else if (auto* answer = std::get_if<ReadAnswer>(&body)) {
-    reads.OnAnswer(from, partition, std::move(*answer));
-  } else if (const auto* list = std::get_if<ListQuery>(&body)) {
-    lists.OnQuery(from, partition, *list);
-  } else if (auto* page = std::get_if<ListAnswer>(&body)) {
-    lists.OnAnswer(from, std::move(*page), now);
-  } else if (auto* presence = std::get_if<PresenceQuery>(&body)) {
-    OnPresenceQuery(from, partition, std::move(*presence), now);
-  } else if (const auto* cover = std::get_if<CoverQuery>(&body)) {
-    sessions.OnCoverQuery(from, partition, *cover);
-  } else if (const auto* covers = std::get_if<CoverAnswer>(&body)) {
-    lists.OnCoverAnswer(from, *covers, now);
-  } else if (auto* forward = std::get_if<Forward>(&body)) {
-    forward->options.client = message.client;
-    OnForward(from, partition, std::move(*forward), now, waited);
-  } else if (auto* forwarded = std::get_if<Forwarded>(&body)) {
-    forwards.OnForwarded(from, partition, std::move(*forwarded));
-  } else if (auto* ranges_query = std::get_if<RangeQuery>(&body)) {
-    range_source.OnQuery(from, partition, std::move(*ranges_query), now);
-  } else if (auto* ranges_answer = std::get_if<RangeAnswer>(&body)) {
-    if (!core.RoomOnDisk().ok()) return;  // as if it were lost
-    ranges.OnAnswer(from, partition, std::move(*ranges_answer), now);
-    filling.OnWord(partition);
-    sessions.OnApplied(partition, now);
-  } else if (const auto* roll = std::get_if<RollQuestion>(&body)) {
-    retirer.OnQuestion(from, partition, *roll);
-  } else if (const auto* said = std::get_if<RollAnswer>(&body)) {
-    retirer.OnAnswer(from, partition, *said, now);
-  } else if (const auto* follow = std::get_if<FollowQuery>(&body)) {
-    follows.OnQuery(from, partition, *follow);
-  } else if (auto* followed = std::get_if<FollowQueryAnswer>(&body)) {
-    follows.OnAnswer(from, std::move(*followed));
-  } else if (const auto* unknown = std::get_if<BaseUnknown>(&body)) {
-    abridger.OnBaseUnknown(from, partition, *unknown);
-  } else if (const auto* word = std::get_if<CommandMessage>(&body)) {
-    commands.OnMessage(from, partition, *word, message.client, waited);
-  } else {
-    lists.OnPresence(std::get<PresenceAnswer>(body), now);
-  }
+  DispatchOn(
+      message.body,
+      [&](const Replicate& m) { OnReplicate(from, partition, m, now); },
+      [&](const Ack& m) { writes.OnAck(from, partition, m); },
+      [&](const Refuse& m) { writes.OnRefuse(from, partition, m); },
+      [&](const Summary& m) {
+        sealer.OnSummary(from, partition, m);
+        commands.homes().OnSummary(from, partition, m);
+        sync.OnSummary(from, partition, m, now);
+        filling.OnWord(partition);
+        if (!m.seals.empty()) sessions.OnApplied(partition, now);
+      },
+      [&](const SyncDeltas& m) { OnSyncDeltas(from, partition, m, now); },
+      [&](const ReadQuery& m) { reads.OnQuery(from, partition, m); },
+      [&](ReadAnswer& m) { reads.OnAnswer(from, partition, std::move(m)); },
+      [&](const ListQuery& m) { lists.OnQuery(from, partition, m); },
+      [&](ListAnswer& m) { lists.OnAnswer(from, std::move(m), now); },
+      [&](PresenceQuery& m) {
+        OnPresenceQuery(from, partition, std::move(m), now);
+      },
+      [&](const CoverQuery& m) { sessions.OnCoverQuery(from, partition, m); },
+      [&](const CoverAnswer& m) { lists.OnCoverAnswer(from, m, now); },
+      [&](Forward& m) {
+        m.options.client = message.client;
+        OnForward(from, partition, std::move(m), now, waited);
+      },
+      [&](Forwarded& m) {
+        forwards.OnForwarded(from, partition, std::move(m));
+      },
+      [&](RangeQuery& m) {
+        range_source.OnQuery(from, partition, std::move(m), now);
+      },
+      [&](RangeAnswer& m) {
+        if (!core.RoomOnDisk().ok()) return;  // as if it were lost
+        ranges.OnAnswer(from, partition, std::move(m), now);
+        filling.OnWord(partition);
+        sessions.OnApplied(partition, now);
+      },
+      [&](const RollQuestion& m) { retirer.OnQuestion(from, partition, m); },
+      [&](const RollAnswer& m) { retirer.OnAnswer(from, partition, m, now); },
+      [&](const FollowQuery& m) { follows.OnQuery(from, partition, m); },
+      [&](FollowQueryAnswer& m) { follows.OnAnswer(from, std::move(m)); },
+      [&](const BaseUnknown& m) { abridger.OnBaseUnknown(from, partition, m); },
+      [&](const CommandMessage& m) {
+        commands.OnMessage(from, partition, m, message.client, waited);
+      },
+      [&](const PresenceAnswer& m) { lists.OnPresence(m, now); });
 }
 
 void Shard::State::OnForward(NodeId from, PartitionId partition,
