@@ -39,7 +39,8 @@ net::Gate GateOfClient() {
 class Shop {
  public:
   Shop() : cluster_(2, 1, Options()) {
-    for (const uint32_t node : {0, 1}) cluster_.at(node).OpenForRedis();
+    for (const uint32_t node : {0, 1})
+      cluster_.at(node).HandleFeatures(dovetail::replica::kRedisFeatures);
     DOVETAIL_CHECK(cluster_.Write(0, AddTo("k0", {"e0", "e1"})).ok());
     DOVETAIL_CHECK(cluster_.Write(1, Count("k0", 5)).ok());
     DOVETAIL_CHECK(cluster_.Write(1, Foreign("before")).ok());

@@ -57,6 +57,17 @@ void ClusterFile(absl::string_view body) {
   server::DecodeClusterState(bytes).IgnoreError();
 }
 
+void Announcements(absl::string_view body) {
+  crdt::Reader in(body);
+  const auto read = replica::Announcements::ReadFrom(in);
+  if (!in.Finish().ok()) return;
+  std::string bytes;
+  crdt::Writer out(&bytes);
+  read.AppendTo(out);
+  crdt::Reader again(bytes);
+  DOVETAIL_CHECK(replica::Announcements::ReadFrom(again) == read);
+}
+
 }  // namespace
 }  // namespace dovetail
 
@@ -72,6 +83,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (kind == '4') net::ParseIdentity(file).IgnoreError();
   if (kind == '5') Manifest(file);
   if (kind == '6') ClusterFile(file);
+  if (kind == '7') Announcements(file);
   ERR_clear_error();
   return 0;
 }

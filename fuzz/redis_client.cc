@@ -32,7 +32,7 @@ replica::ShardOptions Options() {
 class LoneNode final : public Backend {
  public:
   LoneNode() {
-    cluster_.at(0).OpenForRedis();
+    cluster_.at(0).HandleFeatures(dovetail::replica::kRedisFeatures);
     cluster_.Advance(absl::Seconds(1));
   }
   // Whether there was anything to do.
@@ -48,7 +48,6 @@ class LoneNode final : public Backend {
   bool of_cluster = false;
   Session* session = nullptr;
 
-  bool IsOpen() const override { return true; }
   replica::PartitionId PartitionOf(absl::string_view key) const override {
     return replica::PartitionOf("redis:0", key, kPartitions, /*by_slot=*/true);
   }
@@ -74,8 +73,8 @@ class LoneNode final : public Backend {
   }
   absl::Status Admit(net::Usage /*usage*/) override { return absl::OkStatus(); }
   net::Gate& gate() override { return gate_; }
-  replica::Additions additions() const override {
-    return replica::Additions::kAll;
+  replica::FeatureSet features() const override {
+    return replica::kRedisFeatures;
   }
   absl::Status LogIn(const std::string& /*user*/,
                      const std::string& /*password*/) override {

@@ -130,6 +130,12 @@ struct ClusterView {
   std::vector<std::string> plain_clients;
   // ClusterConfig::redis. Not in `config`, which clients of all releases read.
   bool redis = false;
+  // Names from replica/features.h: the cluster-wide features that are enabled,
+  // and those that FinishUpgrade would add. Only for callers who may inspect.
+  std::vector<std::string> features = {};
+  std::vector<std::string> pending_features = {};
+  std::string upgrade_blocked_by =
+      {};  // why it would fail; empty: it would not
   friend bool operator==(const ClusterView&, const ClusterView&) = default;
 };
 
@@ -165,10 +171,15 @@ struct PauseTransfers {
 struct EnableRedis {
   friend bool operator==(EnableRedis, EnableRedis) = default;
 };
+// Enables the default features of this release. Nodes cannot be downgraded
+// afterwards.
+struct FinishUpgrade {
+  friend bool operator==(FinishUpgrade, FinishUpgrade) = default;
+};
 // A replica::NamedChange stages a change of a member.
 using ClusterAdmin =
     std::variant<StageJoins, replica::NamedChange, AbortStaged, ShowPlan,
-                 CommitPlan, PauseTransfers, EnableRedis>;
+                 CommitPlan, PauseTransfers, EnableRedis, FinishUpgrade>;
 
 // What comes to a node and goes from it.
 struct PlanNode {

@@ -135,7 +135,7 @@ absl::Status Node::Impl::StartHost(replica::Storage& storage) {
                             .self = self_,
                             .actor = config_.actor,
                             .region = config_.region,
-                            .redis = config_.config.redis};
+                            .features = EnabledFeatures(config_.config)};
   // Turns end on shard threads; sockets belong to the loop's.
   auto on_output = [this, weak = weak_from_this()](HostOutput output) {
     auto shared = std::make_shared<HostOutput>(std::move(output));
@@ -222,6 +222,7 @@ absl::Status Node::Impl::StartCluster() {
   config.listen = config_.peer_listen;
   config.config = config_.config;
   config.peers = config_.peers;
+  config.announcements = config_.announcements;
   config.incarnation = config_.incarnation;
   config.membership = config_.membership;
   config.links = config_.links;
@@ -251,7 +252,7 @@ absl::Status Node::Impl::StartCluster() {
           i, [paused](replica::Shard& shard) { shard.PauseTransfers(paused); });
     }
   };
-  events.on_redis = [this](auto additions) { host_->OpenForRedis(additions); };
+  events.on_features = [this](auto enabled) { host_->SetFeatures(enabled); };
   events.on_messages = [this](NodeId from, auto messages) {
     host_->Deliver(from, std::move(messages));
   };
@@ -261,6 +262,7 @@ absl::Status Node::Impl::StartCluster() {
   };
   events.on_down = [this](NodeId peer) { host_->PeerDown(peer); };
   events.log = hooks_.log;
+  events.save_announcements = hooks_.save_announcements;
   events.save = hooks_.save ? hooks_.save : [](const auto&, const auto&) {
     return absl::OkStatus();
   };
@@ -379,6 +381,7 @@ void Node::Impl::View(bool whole,
   ClusterView known = ViewOf(cluster_->cluster(), cluster_->now());
   known.cluster = config_.cluster;
   if (!whole) return done(ForRouting(std::move(known)));
+  AddFeatures(cluster_->cluster(), known);
   Status(
       [this, done, view = std::move(known)](const NodeStatus& status) mutable {
         for (const replica::ShardStats& shard : status.shards) {

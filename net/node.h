@@ -43,6 +43,7 @@ class Node {
     std::string region;
     replica::ClusterConfig config;             // with a ring
     std::vector<replica::MemberRecord> peers;  // whom to dial at the start
+    replica::Announcements announcements;      // as stored
     uint64_t incarnation = 1;  // larger with each start (membership.h)
     Endpoint listen;           // for clients
     Endpoint peer_listen;      // for the other nodes
@@ -89,6 +90,9 @@ class Node {
     // With Config::hand_over: nothing is held any more, and the others know
     // that this node leaves. On the loop's thread, once.
     std::function<void()> handed_over = nullptr;
+    // As `save`, for what nodes have announced.
+    std::function<absl::Status(const replica::Announcements&)>
+        save_announcements = nullptr;
   };
 
   // Opens the shards, then starts to listen and to dial. Runs while `loop`

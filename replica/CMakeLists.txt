@@ -9,6 +9,7 @@ add_library(dovetail_replica_common STATIC
   cluster/transfer_switch.cc
   cluster/ring.cc
   cluster/ring_place.cc
+  features.cc
   hash.cc
   maybe.cc
   measure/node_load.cc
@@ -34,6 +35,7 @@ endif()
 # so that nothing else in replica/ can reach it.
 add_library(dovetail_replica STATIC
   shard/bent_output.cc
+  cluster/announcements.cc
   cluster/cluster.cc
   cluster/cluster_holdings.cc
   cluster/cluster_stage.cc

@@ -1,5 +1,5 @@
-// What a peer has said in its hello that it understands. A node of the first
-// release knows none of it, and is sent none of it.
+// How release 0.1.1 names features, for programs written against it and for its
+// encoding of the cluster configuration. New code uses features.h.
 #ifndef DOVETAIL_REPLICA_PEER_KNOWS_H_
 #define DOVETAIL_REPLICA_PEER_KNOWS_H_
 

@@ -65,6 +65,7 @@ dovetail_test(replica_tests
 
 dovetail_test(ring_tests
   SOURCES doctest_main.cc replica/cluster_config_test.cc
+          replica/node_cluster_features_test.cc
           replica/node_cluster_test.cc replica/ring_before_test.cc
           replica/ring_test.cc replica/stamp_author_test.cc
           replica/transfer_test.cc

@@ -37,6 +37,7 @@ struct Words {
     return absl::StrCat(member, " changes");
   }
   std::string operator()(AbortStaged) const { return "drop what is staged"; }
+  std::string operator()(FinishUpgrade) const { return "finish the upgrade"; }
   std::string operator()(EnableRedis) const { return "enable Redis"; }
   std::string operator()(ShowPlan) const { return "look at the plan"; }
   std::string operator()(const CommitPlan& commit) const {

@@ -30,8 +30,7 @@ class CommandPort {
       : loop_(loop), host_(host), partitions_(partitions) {}
 
   // Whether the cluster is opened for Redis, as far as this node has heard.
-  bool is_open() const { return host_.redis(); }
-  replica::Additions additions() const { return host_.additions(); }
+  replica::FeatureSet features() const { return host_.features(); }
   replica::PartitionId PartitionOf(absl::string_view key) const;
 
   struct Run {

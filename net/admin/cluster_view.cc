@@ -216,6 +216,9 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
     DOVETAIL_RETURN_IF_ERROR(cluster.StageJoins(stage->names, now).status());
   } else if (std::holds_alternative<AbortStaged>(admin)) {
     cluster.Abort(now);
+  } else if (std::holds_alternative<FinishUpgrade>(admin)) {
+    DOVETAIL_RETURN_IF_ERROR(cluster.Enable(replica::kDefaultFeatures, now));
+    return PlanOf(cluster);
   } else if (const auto* pause = std::get_if<PauseTransfers>(&admin)) {
     cluster.PauseTransfers(pause->paused, wall_ms, now);
   } else if (const auto* change = std::get_if<replica::NamedChange>(&admin)) {
@@ -236,20 +239,14 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
   return view;
 }
 
-absl::Status CheckAllKnow(const replica::Cluster& cluster, absl::Duration now,
-                          absl::string_view what,
-                          absl::FunctionRef<bool(NodeId)> knows) {
-  const NodeId self = cluster.membership().self().info.id;
-  for (const ClusterMember& member : MembersOf(cluster, now)) {
-    if (member.id == self || knows(member.id)) continue;
-    if (!member.in_ring && !member.reachable) continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        "node ", Shown(member.name),
-        member.reachable ? " runs" : " cannot be reached, and may run",
-        " an earlier release, which does not know ", what,
-        member.reachable ? ": upgrade it first" : ": start it first"));
-  }
-  return absl::OkStatus();
+void AddFeatures(const replica::Cluster& cluster, ClusterView& view) {
+  const replica::FeatureSet enabled = EnabledFeatures(cluster.config());
+  const replica::FeatureSet pending =
+      replica::kDefaultFeatures.Without(enabled);
+  view.features = enabled.Names();
+  view.pending_features = pending.Names();
+  view.upgrade_blocked_by =
+      std::string(cluster.CheckSupported(pending).message());
 }
 
 }  // namespace dovetail::net

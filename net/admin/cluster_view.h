@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "net/client_types.h"
@@ -36,11 +35,8 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
                                     const ClusterAdmin& admin, uint64_t wall_ms,
                                     absl::Duration now);
 
-// Whether all other members have said that they know `what`. Errors:
-// FailedPrecondition, which names one that has not.
-absl::Status CheckAllKnow(const replica::Cluster& cluster, absl::Duration now,
-                          absl::string_view what,
-                          absl::FunctionRef<bool(replica::NodeId)> knows);
+// Which features are enabled, which are not yet, and why.
+void AddFeatures(const replica::Cluster& cluster, ClusterView& view);
 
 }  // namespace dovetail::net
 

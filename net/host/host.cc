@@ -71,7 +71,7 @@ class Host::Lane {
              .in_flight_max = host.config_.options.operations_in_flight_max}) {}
 
   absl::Status Open() {
-    if (host_.config_.redis) shard_.OpenForRedis(replica::Additions::kNone);
+    shard_.HandleFeatures(host_.config_.features);
     return shard_.Open(ReadClocks());
   }
   void Start() {
@@ -405,7 +405,7 @@ Host::Host(const Config& config, OnOutput on_output, OnFatal on_fatal)
       moving_(std::make_shared<replica::MovingShards>(config.options.shards)),
       on_output_(std::move(on_output)),
       on_fatal_(std::move(on_fatal)),
-      redis_(config.redis) {
+      features_(config.features) {
   DOVETAIL_CHECK(config.options.shards > 0);
 }
 
@@ -446,7 +446,7 @@ uint32_t Host::LaneOf(const ClientRequest& request) const {
   if (object == nullptr) return 0;
   return replica::Index(replica::PartitionOf(object->bucket, object->key,
                                              config_.placement.partitions(),
-                                             redis_)) %
+                                             redis())) %
          shards();
 }
 
@@ -527,7 +527,7 @@ void Host::Deliver(NodeId from, std::vector<Message> messages) {
 }
 
 void Host::PeerUp(NodeId peer, crdt::ActorId incarnation,
-                  replica::PeerKnows knows) {
+                  replica::FeatureSet knows) {
   for (const auto& lane : lanes_) {
     lane->Push(PeerChange{peer, true, incarnation, knows});
   }
@@ -548,10 +548,9 @@ void Host::SetBuckets(std::shared_ptr<const replica::BucketDefaults> buckets) {
   for (const auto& lane : lanes_) lane->Push(NewBuckets{buckets});
 }
 
-void Host::OpenForRedis(replica::Additions additions) {
-  for (const auto& lane : lanes_) lane->Push(OpenedForRedis{additions});
-  redis_ = true;
-  additions_ = additions;
+void Host::SetFeatures(replica::FeatureSet enabled) {
+  for (const auto& lane : lanes_) lane->Push(NewFeatures{enabled});
+  features_ = enabled;
 }
 
 void Host::Query(uint32_t shard, std::function<void(Shard&)> query) {

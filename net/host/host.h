@@ -18,9 +18,9 @@
 //
 // This is the one place that reads clocks. A full queue refuses requests at
 // once, with a hint when to ask again, and drops peers' messages, which the
-// protocol allows (replica/protocol/message.h). When a shard says that its log could not
-// be made durable, OnFatal must end the process: a failed fsync is never tried
-// again and trusted.
+// protocol allows (replica/protocol/message.h). When a shard says that its log
+// could not be made durable, OnFatal must end the process: a failed fsync is
+// never tried again and trusted.
 #ifndef DOVETAIL_NET_HOST_HOST_H_
 #define DOVETAIL_NET_HOST_HOST_H_
 
@@ -122,7 +122,7 @@ class Host {
     replica::NodeId self{};
     crdt::ActorId actor{};    // recorded already (replica::RecordActor)
     std::string region = {};  // the label of this node
-    bool redis = false;       // ClusterConfig::redis
+    replica::FeatureSet features = {};  // enabled in the cluster
   };
   // Both are called on shard threads, OnOutput with quick_inputs_max also
   // inside of Submit and Deliver, OnFatal on the thread of the fsync too. After
@@ -158,17 +158,17 @@ class Host {
   void Deliver(replica::NodeId from, std::vector<replica::Message> messages);
   // Never dropped.
   void PeerUp(replica::NodeId peer, crdt::ActorId incarnation,
-              replica::PeerKnows knows = {});
+              replica::FeatureSet knows = {});
   void PeerDown(replica::NodeId peer);
   // The ring has changed. Never dropped. Requires: as many partitions.
   void SetPlacement(replica::Placement placement,
                     const replica::RingStamp& ring);
   // The properties of buckets have changed. Never dropped.
   void SetBuckets(std::shared_ptr<const replica::BucketDefaults> buckets);
-  // The cluster is opened for clients of Redis. Never dropped.
-  void OpenForRedis(replica::Additions additions);
-  bool redis() const { return redis_; }
-  replica::Additions additions() const { return additions_; }
+  // The enabled features have changed. Never dropped.
+  void SetFeatures(replica::FeatureSet enabled);
+  bool redis() const { return features().Has(replica::Feature::kRedis); }
+  replica::FeatureSet features() const { return features_; }
   // Runs `query` on the shard's thread between two turns, after all that peers
   // sent before it; clients' requests may still be waiting.
   void Query(uint32_t shard, std::function<void(replica::Shard&)> query);
@@ -215,9 +215,8 @@ class Host {
   const OnOutput on_output_;
   const OnFatal on_fatal_;
   std::atomic<bool> fatal_told_ = false;
-  std::atomic<bool> redis_;
+  std::atomic<replica::FeatureSet> features_;
   std::atomic<int64_t> time_base_ms_ = kNoTime;  // at steady time zero
-  std::atomic<replica::Additions> additions_ = replica::Additions::kNone;
   std::vector<std::unique_ptr<Lane>> lanes_;
   std::unique_ptr<Syncer> syncer_;
   std::atomic<uint64_t> requests_refused_{0};

@@ -204,8 +204,8 @@ void TellShard(Input&& input, replica::Shard& shard, replica::Now now) {
     }
   } else if (auto* buckets = std::get_if<NewBuckets>(&input)) {
     shard.HandleBuckets(std::move(buckets->buckets));
-  } else if (const auto* opened = std::get_if<OpenedForRedis>(&input)) {
-    shard.OpenForRedis(opened->additions);
+  } else if (const auto* features = std::get_if<NewFeatures>(&input)) {
+    shard.HandleFeatures(features->enabled);
   } else {
     DOVETAIL_CHECK(std::holds_alternative<Fsynced>(input));
     shard.HandleFsynced();

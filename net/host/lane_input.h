@@ -31,7 +31,7 @@ struct PeerChange {
   replica::NodeId peer{};
   bool up = false;
   crdt::ActorId incarnation{};
-  replica::PeerKnows knows = {};
+  replica::FeatureSet knows = {};
 };
 struct NewPlacement {
   std::shared_ptr<const replica::Placement> placement;
@@ -40,15 +40,15 @@ struct NewPlacement {
 struct NewBuckets {
   std::shared_ptr<const replica::BucketDefaults> buckets;
 };
-struct Fsynced {};
-struct OpenedForRedis {
-  replica::Additions additions = replica::Additions::kNone;
+struct NewFeatures {
+  replica::FeatureSet enabled;
 };
+struct Fsynced {};
 using ShardTask = std::function<void(replica::Shard&)>;
 using Input =
     std::variant<replica::ClientRequest, PeerInput, PeerChange, NewPlacement,
                  NewBuckets, Fsynced, ShardTask, replica::FollowRequest,
-                 replica::CommandRequest, OpenedForRedis>;
+                 replica::CommandRequest, NewFeatures>;
 struct Queued {
   Input input;
   size_t bytes = 0;

@@ -74,6 +74,7 @@ class ClusterDriver::Impl : public std::enable_shared_from_this<Impl> {
   absl::Status Drain();
   void Handle(const ClusterEvent::Any& event);
   absl::Status Save();
+  absl::Status SaveChanged();
   void Arm();
 
   EventLoop& loop_;
@@ -88,9 +89,15 @@ class ClusterDriver::Impl : public std::enable_shared_from_this<Impl> {
   std::optional<
       std::pair<replica::ClusterConfig, std::vector<replica::MemberRecord>>>
       saved_;
+  replica::Announcements saved_announcements_;
 };
 
 absl::Status ClusterDriver::Impl::Start(Config config) {
+  const auto before = config.announcements.Of(config.self.node);
+  config.self.founder = before.has_value() && before->founder;
+  saved_announcements_ = config.announcements;
+  config.announcements.Record(config.self.node,
+                              {config.self.features, config.self.founder});
   DOVETAIL_RETURN_IF_ERROR(StartLinks(config));
   config.self.peer_address = config.self.peer_address.empty()
                                  ? ToString(links_->endpoint())
@@ -98,10 +105,10 @@ absl::Status ClusterDriver::Impl::Start(Config config) {
   config.membership.start_wall_ms = static_cast<uint64_t>(std::max<int64_t>(
       0,
       absl::ToUnixMillis(absl::FromChrono(std::chrono::system_clock::now()))));
-  cluster_ = std::make_unique<Cluster>(config.membership, InfoOf(config.self),
-                                       config.incarnation,
-                                       crdt::ActorBits(config.self.incarnation),
-                                       std::move(config.config), now());
+  cluster_ = std::make_unique<Cluster>(
+      config.membership, InfoOf(config.self), config.incarnation,
+      crdt::ActorBits(config.self.incarnation), std::move(config.config), now(),
+      std::move(config.announcements));
   for (const replica::MemberRecord& peer : config.peers) {
     const auto endpoint = ParseEndpoint(peer.peer_address);
     if (endpoint.ok()) links_->AddPeer(peer.id, peer.name, *endpoint);
@@ -155,6 +162,10 @@ absl::Status ClusterDriver::Impl::StartLinks(Config& config) {
   events.on_load = [this](NodeId from, replica::NodeLoad load) {
     cluster_->HandleLoad(from, std::move(load), now());
   };
+  events.on_hello = [this](const PeerHello& hello) {
+    cluster_->HandleHello(hello.node, {hello.features, hello.founder}, now());
+    Drain().IgnoreError();  // logged
+  };
   events.on_up = [with](NodeId peer) {
     with([&](Cluster& cluster, absl::Duration now) {
       cluster.HandleLinkUp(peer, now);
@@ -183,6 +194,9 @@ absl::Status ClusterDriver::Impl::Do(
 absl::Status ClusterDriver::Impl::Drain() {
   for (const ClusterEvent::Any& event : cluster_->TakeEvents()) Handle(event);
   if (cluster_->TakeUnsaved()) {
+    const NodeId self = cluster_->membership().self().info.id;
+    if (!cluster_->announcements().Of(self)->founder) links_->ResignAsFounder();
+    links_->Require(replica::PermanentFeatures(cluster_->config()));
     unsaved_ = true;
     save_at_ = -absl::InfiniteDuration();
   }
@@ -206,15 +220,13 @@ void ClusterDriver::Impl::Handle(const ClusterEvent::Any& event) {
         events_.on_buckets(buckets.buckets);
       },
       [&](const ClusterEvent::NewRights& rights) {
-        links_->NeedRights();
         if (events_.on_rights) events_.on_rights(rights.rules);
       },
       [&](const ClusterEvent::PauseTransfers& pause) {
         events_.on_pause(pause.paused);
       },
-      [&](const ClusterEvent::OpenedForRedis& opened) {
-        links_->NeedRedis(opened.additions);
-        if (events_.on_redis) events_.on_redis(opened.additions);
+      [&](const ClusterEvent::NewFeatures& features) {
+        if (events_.on_features) events_.on_features(features.enabled);
       },
       [&](const ClusterEvent::Reachable& up) { events_.on_up(up.node); },
       [&](const ClusterEvent::Unreachable& down) {
@@ -234,19 +246,9 @@ void ClusterDriver::Impl::Handle(const ClusterEvent::Any& event) {
 // restart, from anybody. Its operator is told.
 absl::Status ClusterDriver::Impl::Save() {
   if (!unsaved_ || now() < save_at_) return absl::OkStatus();
-  // What gossip says of a peer also changes in things that are not stored: how
-  // many partitions it is yet to fill, once a second while data moves.
-  auto state = std::pair(cluster_->config(), cluster_->KnownPeers());
-  if (saved_ == state) {
-    unsaved_ = false;
-    return absl::OkStatus();
-  }
-  const absl::Status saved = events_.save(state.first, state.second);
+  const absl::Status saved = SaveChanged();
   unsaved_ = !saved.ok();
-  if (saved.ok()) {
-    saved_ = std::move(state);
-    return saved;
-  }
+  if (saved.ok()) return saved;
   save_at_ = now() + kSaveRetry;
   const absl::Status told = absl::UnavailableError(
       absl::StrCat("the change takes effect, but this node cannot store it: ",
@@ -254,6 +256,22 @@ absl::Status ClusterDriver::Impl::Save() {
   events_.log(absl::StrCat("cannot store the configuration of the cluster: ",
                            saved.message(), "; trying again"));
   return told;
+}
+
+absl::Status ClusterDriver::Impl::SaveChanged() {
+  // What gossip says of a peer also changes in things that are not stored: how
+  // many partitions it is yet to fill, once a second while data moves.
+  auto state = std::pair(cluster_->config(), cluster_->KnownPeers());
+  if (saved_ != state) {
+    DOVETAIL_RETURN_IF_ERROR(events_.save(state.first, state.second));
+    saved_ = std::move(state);
+  }
+  const replica::Announcements& announcements = cluster_->announcements();
+  if (events_.save_announcements && saved_announcements_ != announcements) {
+    DOVETAIL_RETURN_IF_ERROR(events_.save_announcements(announcements));
+    saved_announcements_ = announcements;
+  }
+  return absl::OkStatus();
 }
 
 void ClusterDriver::Impl::Arm() {

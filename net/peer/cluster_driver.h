@@ -32,6 +32,7 @@ class ClusterDriver {
     replica::ClusterConfig config;
     std::vector<replica::MemberRecord> peers;  // whom to dial at the start
     uint64_t incarnation = 0;                  // of gossip
+    replica::Announcements announcements;      // as stored
     replica::MembershipOptions membership;
     PeerLinkOptions links;
     std::shared_ptr<Trust> trust;
@@ -44,7 +45,7 @@ class ClusterDriver {
     // May be left out.
     std::function<void(const std::vector<replica::RightsRule>&)> on_rights;
     std::function<void(bool paused)> on_pause;
-    std::function<void(replica::Additions)> on_redis;  // opened for it
+    std::function<void(replica::FeatureSet)> on_features;  // may be left out
     std::function<void(replica::NodeId)> on_up;
     std::function<void(replica::NodeId)> on_down;
     std::function<void(replica::NodeId, std::vector<replica::Message>)>
@@ -54,6 +55,9 @@ class ClusterDriver {
     std::function<absl::Status(const replica::ClusterConfig&,
                                const std::vector<replica::MemberRecord>&)>
         save;
+    // Likewise; may be left out.
+    std::function<absl::Status(const replica::Announcements&)>
+        save_announcements;
   };
 
   // `loop` must outlive it. on_ring is called within, once. Errors: of

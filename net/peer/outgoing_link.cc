@@ -132,8 +132,8 @@ absl::Status OutgoingLink::OnFrame(const PeerConnection* from,
   if (hello == nullptr || from != next_.get()) {
     return absl::InvalidArgumentError("it sent an unexpected frame");
   }
-  const absl::Status fits = CheckGreeting(
-      *hello, self, shared_.config.needs_rights, shared_.config.needs);
+  const absl::Status fits =
+      CheckGreeting(*hello, self, shared_.config.required);
   if (!fits.ok()) return fits;
   if (hello->node != peer_) {
     return absl::FailedPreconditionError(absl::StrCat(
@@ -151,7 +151,8 @@ void OutgoingLink::Replace(const PeerHello& hello) {
   now_ = std::move(next_);
   identity_now_ = std::move(identity_next_);
   objected_since_ = 0;
-  if (hello.expands && hello.region != shared_.config.self.region) {
+  if (hello.features.Has(replica::Feature::kCompression) &&
+      hello.region != shared_.config.self.region) {
     now_->CompressFromNow(shared_.config.options.region_batch_delay);
   }
   backoff_ = shared_.config.options.backoff_min;

@@ -7,7 +7,7 @@
 namespace dovetail::net {
 
 absl::Status CheckGreeting(const PeerHello& hello, const PeerHello& self,
-                           bool needs_rights, const replica::PeerKnows& needs) {
+                           replica::FeatureSet required) {
   const auto differs = [](absl::string_view what, const auto& theirs,
                           const auto& ours) {
     return absl::FailedPreconditionError(
@@ -23,18 +23,9 @@ absl::Status CheckGreeting(const PeerHello& hello, const PeerHello& self,
     return differs("the number of partitions is", hello.partitions,
                    self.partitions);
   }
-  if (needs_rights && !hello.knows_rights) {
+  if (const auto missing = required.Without(hello.features); !missing.empty()) {
     return absl::FailedPreconditionError(
-        absl::StrCat("node ", Shown(hello.name),
-                     " runs an earlier release, which does not know the rights "
-                     "that this cluster has given: upgrade it"));
-  }
-  if ((needs.redis && !hello.knows_redis) ||
-      (needs.lists && !hello.knows_lists) || (needs.hll && !hello.knows_hll)) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("node ", Shown(hello.name),
-                     " runs an earlier release, and this cluster is open for "
-                     "Redis: upgrade it"));
+        replica::UnsupportedBy(Shown(hello.name), missing));
   }
   if (hello.node != replica::NodeIdOf(hello.cluster, hello.name)) {
     return absl::FailedPreconditionError(

@@ -5,15 +5,15 @@
 #include "absl/status/status.h"
 #include "net/tls/identity.h"
 #include "net/wire/peer_codec.h"
-#include "replica/peer_knows.h"
+#include "replica/features.h"
 
 namespace dovetail::net {
 
 // What is wrong with `hello`, for the other end and for people:
-// FailedPrecondition. `self` is how this node introduces itself; the others
+// FailedPrecondition. `self` is how this node introduces itself; `required` is
 // as in PeerLinks::Config.
 absl::Status CheckGreeting(const PeerHello& hello, const PeerHello& self,
-                           bool needs_rights, const replica::PeerKnows& needs);
+                           replica::FeatureSet required);
 // Whether `hello` is of whom the certificate of its connection names; null:
 // there is none. Errors: FailedPrecondition.
 absl::Status CheckIdentity(const PeerHello& hello, const IdentityName* proved);

@@ -33,6 +33,9 @@ constexpr size_t kPeerLinesPerSecond = 5;
 // Of refusals that are said to people once; at the limit all may be said again.
 constexpr size_t kRefusalsKept = 64;
 
+// How long a process stays refused for its configuration, which may change.
+constexpr uint64_t kRefusalTicks = 60;
+
 }  // namespace
 
 class PeerLinks::Impl : public std::enable_shared_from_this<PeerLinks::Impl> {
@@ -62,12 +65,8 @@ class PeerLinks::Impl : public std::enable_shared_from_this<PeerLinks::Impl> {
     return it == peers_.end() ? nullptr : &it->second;
   }
   const Endpoint& endpoint() const { return listener_->endpoint(); }
-  void NeedRights() { config_.needs_rights = true; }
-  void NeedRedis(replica::Additions additions) {
-    config_.needs = {.redis = true,
-                     .lists = additions >= replica::Additions::kLists,
-                     .hll = additions >= replica::Additions::kHll};
-  }
+  void Require(replica::FeatureSet features) { config_.required = features; }
+  void ResignAsFounder() { config_.self.founder = false; }
   void Publish(const Publication& publication);
 
   std::function<void(const Publication&)> hear_publication;
@@ -204,12 +203,7 @@ void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
   peer.client_address = hello.client_address;
   peer.redis_address = hello.redis_address;
   peer.incarnation = hello.incarnation;
-  peer.knows = {hello.answers_rolls,  hello.answers_follows,
-                hello.knows_abridged, hello.knows_seals,
-                hello.knows_redis,    hello.knows_lists,
-                hello.knows_hll,      hello.knows_slices,
-                hello.knows_authors,  hello.knows_clients};
-  peer.knows_rights = hello.knows_rights;
+  peer.knows = hello.features;
   UpdateUp(peer, "");
 }
 
@@ -296,10 +290,14 @@ absl::Status PeerLinks::Impl::OnNewcomerFrame(Arrival& arrival,
     return absl::InvalidArgumentError("it did not begin with a greeting");
   }
   PeerConnection* const connection = arrival.connection;
-  absl::Status fits =
-      CheckGreeting(*hello, config_.self, config_.needs_rights, config_.needs);
+  absl::Status fits = CheckGreeting(*hello, config_.self, config_.required);
   if (fits.ok()) fits = CheckIdentity(*hello, connection->channel().peer());
   if (fits.ok()) fits = CheckUnique(*hello);
+  const Peer* const known = Find(hello->node);
+  if (known != nullptr && shared_.ticks < known->refused_until &&
+      known->incoming_incarnation == hello->incarnation) {
+    fits.Update(known->refusal);
+  }
   if (!fits.ok()) {
     LogRefusal(*hello, fits.message());
     connection->Send(EncodeRefusal({std::string(fits.message())}));
@@ -307,7 +305,6 @@ absl::Status PeerLinks::Impl::OnNewcomerFrame(Arrival& arrival,
     connection->CloseAfterSending();
     return absl::OkStatus();
   }
-  const Peer* const known = Find(hello->node);
   if (known == nullptr && peers_.size() >= replica::kMembersMax) {
     return absl::ResourceExhaustedError("there are too many nodes");
   }
@@ -358,6 +355,8 @@ void PeerLinks::Impl::TakeUp(const PeerHello& hello) {
   Peer& peer = Get(hello.node);
   peer.incoming_incarnation = hello.incarnation;
   peer.peer_address = hello.peer_address;
+  peer.refused_until = 0;
+  if (events_.on_hello) events_.on_hello(hello);
 }
 
 void PeerLinks::Impl::Admit(Peer& peer,
@@ -406,6 +405,9 @@ absl::Status PeerLinks::Impl::OnPeerFrame(Peer& peer, PeerFrame frame) {
       },
       [&](PeerGossip& gossip) {
         status = events_.on_gossip(peer.id, std::move(gossip));
+        if (!absl::IsFailedPrecondition(status)) return;
+        peer.refusal = status;
+        peer.refused_until = shared_.ticks + kRefusalTicks;
       },
       [&](const Publication& publication) {
         if (hear_publication) hear_publication(publication);
@@ -481,7 +483,7 @@ void PeerLinks::Impl::Send(NodeId to, absl::string_view frame, Place place) {
 void PeerLinks::Impl::Publish(const Publication& publication) {
   std::string frame;
   for (auto& [id, peer] : peers_) {
-    if (!peer.knows.lists) continue;
+    if (!peer.knows.Has(replica::Feature::kLists)) continue;
     if (frame.empty()) frame = EncodePublication(publication);
     Send(id, frame, Place::kIfRoom);
   }
@@ -528,28 +530,24 @@ crdt::ActorId PeerLinks::incarnation(NodeId peer) const {
   const Peer* known = impl_->Find(peer);
   return known == nullptr ? crdt::ActorId{} : known->incarnation;
 }
-replica::PeerKnows PeerLinks::knows(NodeId peer) const {
+replica::FeatureSet PeerLinks::knows(NodeId peer) const {
   const Peer* known = impl_->Find(peer);
-  return known == nullptr ? replica::PeerKnows() : known->knows;
+  return known == nullptr ? replica::FeatureSet() : known->knows;
 }
 absl::Time PeerLinks::identity_ends(NodeId peer) const {
   const Peer* known = impl_->Find(peer);
   return known == nullptr ? absl::InfiniteFuture()
                           : known->outgoing->identity_ends();
 }
-void PeerLinks::NeedRights() { impl_->NeedRights(); }
-void PeerLinks::NeedRedis(replica::Additions additions) {
-  impl_->NeedRedis(additions);
+void PeerLinks::Require(replica::FeatureSet features) {
+  impl_->Require(features);
 }
+void PeerLinks::ResignAsFounder() { impl_->ResignAsFounder(); }
 void PeerLinks::Publish(const Publication& publication) {
   impl_->Publish(publication);
 }
 void PeerLinks::OnPublication(std::function<void(const Publication&)> hear) {
   impl_->hear_publication = std::move(hear);
-}
-bool PeerLinks::knows_rights(NodeId peer) const {
-  const Peer* known = impl_->Find(peer);
-  return known != nullptr && known->stats.up && known->knows_rights;
 }
 std::string PeerLinks::client_address(NodeId peer) const {
   const Peer* known = impl_->Find(peer);

@@ -49,8 +49,8 @@
 #include "net/io/event_loop.h"
 #include "net/tls/tls_context.h"
 #include "net/wire/peer_codec.h"
+#include "replica/features.h"
 #include "replica/ids.h"
-#include "replica/peer_knows.h"
 
 namespace dovetail::net {
 
@@ -90,16 +90,14 @@ class PeerLinks {
     Endpoint listen;  // where the others reach it
     PeerLinkOptions options;
     std::shared_ptr<Trust> trust = nullptr;  // null: links are plain
-    // Nodes that know no rules of who may do what are refused: they would let
-    // everybody do everything, and close links on which they hear of rules.
-    bool needs_rights = false;
-    // The same once the cluster is opened for Redis.
-    replica::PeerKnows needs = {};
+    // Nodes that do not announce all of these are refused.
+    replica::FeatureSet required = {};
   };
   // All are called on the loop's thread, never inside a call of Send().
   struct Events {
     std::function<void(replica::NodeId, PeerMessages)> on_messages;
-    // An error closes the connection with it.
+    // An error closes the connection with it. After FailedPrecondition that
+    // process is refused for a while, and told why.
     std::function<absl::Status(replica::NodeId, PeerGossip)> on_gossip;
     // What came with a keepalive. May be empty.
     std::function<void(replica::NodeId, replica::NodeLoad)> on_load;
@@ -107,6 +105,8 @@ class PeerLinks {
     std::function<void(replica::NodeId)> on_down;
     // One line for people; not called again for what has not changed.
     std::function<void(absl::string_view)> log;
+    // Before anything else from that process. May be empty.
+    std::function<void(const PeerHello&)> on_hello = nullptr;
   };
 
   // Listens on `config.listen`; dials whom AddPeer names. `loop` must outlive
@@ -137,9 +137,9 @@ class PeerLinks {
   // Who is given those of the peers; may be empty.
   void OnPublication(std::function<void(const Publication&)> hear);
 
-  // From now on: needs_rights, needs.
-  void NeedRights();
-  void NeedRedis(replica::Additions additions);
+  // For hellos from now on: Config::required, PeerHello::founder.
+  void Require(replica::FeatureSet features);
+  void ResignAsFounder();
 
   // What this node carries, for the peers: it goes out with each keepalive
   // from now on.
@@ -156,8 +156,7 @@ class PeerLinks {
   // The actor of its process, as it said last; 0 before it was greeted.
   crdt::ActorId incarnation(replica::NodeId peer) const;
   // What its hello says.
-  replica::PeerKnows knows(replica::NodeId peer) const;
-  bool knows_rights(replica::NodeId peer) const;
+  replica::FeatureSet knows(replica::NodeId peer) const;
   // Where it listens; port 0 has become a number.
   const Endpoint& endpoint() const;
 

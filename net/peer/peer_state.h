@@ -1,5 +1,5 @@
-// What net/peer/peer_link.cc knows of each node, and of each connection that another
-// one has dialled.
+// What net/peer/peer_link.cc knows of each node, and of each connection that
+// another one has dialled.
 #ifndef DOVETAIL_NET_PEER_PEER_STATE_H_
 #define DOVETAIL_NET_PEER_PEER_STATE_H_
 
@@ -42,8 +42,10 @@ struct Peer {
   std::string client_address;
   std::string redis_address;
   crdt::ActorId incarnation{};
-  replica::PeerKnows knows;
-  bool knows_rights = false;
+  replica::FeatureSet knows;
+  // Why the process of `incoming_incarnation` is refused, and until when.
+  absl::Status refusal;
+  uint64_t refused_until = 0;  // in ticks
   PeerLinkStats stats;
 };
 

@@ -113,6 +113,9 @@ struct ClusterView {
   # identity: address and name.
   plainClients @11 :List(Text);
   redis @12 :Bool;  # the cluster is opened for clients of Redis
+  features @13 :List(Text);  # cluster-wide features that are enabled
+  pendingFeatures @14 :List(Text);  # those that finishUpgrade would add
+  upgradeBlockedBy @15 :Text;  # why finishUpgrade would fail; empty: it would not
 }
 
 struct ClusterMember {
@@ -181,6 +184,7 @@ struct ClusterAdmin {
     pause @10 :Void;  # transfers rest, in the whole cluster
     resume @11 :Void;
     enableRedis @13 :Void;  # opens the cluster for clients of Redis, for ever
+    finishUpgrade @14 :Void;  # enables the default features of this release
   }
   force @12 :Bool;  # beside commit: though data is still on its way
 }

@@ -239,6 +239,10 @@ void EncodeClusterView(const ClusterView& view,
   out.setDataBytes(view.data_bytes);
   out.setTransfersPaused(view.transfers_paused);
   out.setRedis(view.redis);
+  EncodeNames(view.features, out.initFeatures(Size(view.features.size())));
+  EncodeNames(view.pending_features,
+              out.initPendingFeatures(Size(view.pending_features.size())));
+  out.setUpgradeBlockedBy(AsText(view.upgrade_blocked_by));
   EncodeNames(view.plain_clients,
               out.initPlainClients(Size(view.plain_clients.size())));
 }
@@ -263,6 +267,13 @@ absl::StatusOr<ClusterView> DecodeClusterView(wire::ClusterView::Reader in) {
     view.data_bytes = in.getDataBytes();
     view.transfers_paused = in.getTransfersPaused();
     view.redis = in.getRedis();
+    for (const auto name : in.getFeatures()) {
+      view.features.push_back(AsString(name));
+    }
+    for (const auto name : in.getPendingFeatures()) {
+      view.pending_features.push_back(AsString(name));
+    }
+    view.upgrade_blocked_by = AsString(in.getUpgradeBlockedBy());
     for (const auto client : in.getPlainClients()) {
       view.plain_clients.push_back(AsString(client));
     }
@@ -314,6 +325,7 @@ void EncodeClusterAdmin(const ClusterAdmin& admin,
         pause.paused ? out.setPause() : out.setResume();
       },
       [&](EnableRedis) { out.setEnableRedis(); },
+      [&](FinishUpgrade) { out.setFinishUpgrade(); },
       [&](ShowPlan) { out.setPlan(); });
 }
 
@@ -328,6 +340,8 @@ absl::StatusOr<ClusterAdmin> DecodeClusterAdmin(wire::ClusterAdmin::Reader in) {
         return CommitPlan{in.getCommit(), in.getForce()};
       case wire::ClusterAdmin::ENABLE_REDIS:
         return EnableRedis{};
+      case wire::ClusterAdmin::FINISH_UPGRADE:
+        return FinishUpgrade{};
       case wire::ClusterAdmin::PAUSE:
         return PauseTransfers{true};
       case wire::ClusterAdmin::RESUME:

@@ -85,6 +85,11 @@ struct Hello {
   knowsAuthors @24 :Bool;
   # It understands `PeerMessage.client`.
   knowsClients @25 :Bool;
+  # The features that have no field above, as bits: replica/features.h.
+  features @26 :UInt64;
+  # It started on an empty disk as a first member, and knows of no member that
+  # did not: replica/cluster/announcements.h.
+  founder @27 :Bool;
 }
 
 # What a client of Redis has published, for the subscribers at the receiver.

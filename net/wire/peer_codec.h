@@ -22,6 +22,7 @@
 #include "crdt/dot.h"
 #include "net/wire/frame.h"
 #include "replica/cluster/cluster.h"
+#include "replica/features.h"
 #include "replica/ids.h"
 #include "replica/measure/node_load.h"
 #include "replica/protocol/message.h"
@@ -44,21 +45,11 @@ struct PeerHello {
   std::string client_address;   // and for clients
   std::string zone;
   std::string region;
-  bool expands = true;        // it understands PeerCompressed
-  bool answers_rolls = true;  // and replica::RollQuestion
+  replica::FeatureSet features = replica::FeatureSet::All();  // it supports
+  bool founder = false;  // replica/cluster/announcements.h
   // Of a connection: an earlier one of this process ends once all has come that
   // it sent.
   bool replaces = false;
-  bool knows_rights = true;     // of a configuration (rights_table.h)
-  bool answers_follows = true;  // replica::FollowQuery
-  bool knows_abridged = true;   // replica::Abridgement
-  bool knows_seals = true;      // replica/seal.h
-  bool knows_redis = true;      // PeerKnows::redis
-  bool knows_lists = true;      // PeerKnows::lists
-  bool knows_hll = true;        // PeerKnows::hll
-  bool knows_slices = true;     // replica::RowSlice
-  bool knows_authors = true;    // replica::AuthorId
-  bool knows_clients = true;    // replica::ClientTag
   // For clients of Redis Cluster; empty: it takes none.
   std::string redis_address = {};
   friend bool operator==(const PeerHello&, const PeerHello&) = default;

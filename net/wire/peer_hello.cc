@@ -5,6 +5,42 @@
 #include "net/wire/wire_data.h"
 
 namespace dovetail::net::peer_parts {
+namespace {
+
+using replica::Feature;
+using HelloIn = peer_wire::Hello::Reader;
+using HelloOut = peer_wire::Hello::Builder;
+
+// The features up to release 0.1.1 have a field each. This list is closed:
+// later ones are bits of `features`.
+struct HelloFlag {
+  Feature feature;
+  bool (HelloIn::*get)() const;
+  void (HelloOut::*set)(bool);
+};
+constexpr HelloFlag kHelloFlags[] = {
+    {Feature::kCompression, &HelloIn::getExpands, &HelloOut::setExpands},
+    {Feature::kActorRetirement, &HelloIn::getAnswersRolls,
+     &HelloOut::setAnswersRolls},
+    {Feature::kSubscriptions, &HelloIn::getAnswersFollows,
+     &HelloOut::setAnswersFollows},
+    {Feature::kPermissions, &HelloIn::getKnowsRights,
+     &HelloOut::setKnowsRights},
+    {Feature::kContextDeltas, &HelloIn::getKnowsAbridged,
+     &HelloOut::setKnowsAbridged},
+    {Feature::kTokenCheckpoints, &HelloIn::getKnowsSeals,
+     &HelloOut::setKnowsSeals},
+    {Feature::kRedis, &HelloIn::getKnowsRedis, &HelloOut::setKnowsRedis},
+    {Feature::kLists, &HelloIn::getKnowsLists, &HelloOut::setKnowsLists},
+    {Feature::kHll, &HelloIn::getKnowsHll, &HelloOut::setKnowsHll},
+    {Feature::kRowSlices, &HelloIn::getKnowsSlices, &HelloOut::setKnowsSlices},
+    {Feature::kWriteAuthors, &HelloIn::getKnowsAuthors,
+     &HelloOut::setKnowsAuthors},
+    {Feature::kClientTags, &HelloIn::getKnowsClients,
+     &HelloOut::setKnowsClients},
+};
+
+}  // namespace
 
 void EncodeHello(const PeerHello& hello, peer_wire::Hello::Builder out) {
   out.setProtocol(hello.protocol);
@@ -17,20 +53,15 @@ void EncodeHello(const PeerHello& hello, peer_wire::Hello::Builder out) {
   out.setClientAddress(AsText(hello.client_address));
   out.setZone(AsText(hello.zone));
   out.setRegion(AsText(hello.region));
-  out.setExpands(hello.expands);
-  out.setAnswersRolls(hello.answers_rolls);
-  out.setAnswersFollows(hello.answers_follows);
-  out.setKnowsAbridged(hello.knows_abridged);
-  out.setKnowsSeals(hello.knows_seals);
-  out.setKnowsRedis(hello.knows_redis);
-  out.setKnowsLists(hello.knows_lists);
-  out.setKnowsHll(hello.knows_hll);
-  out.setKnowsSlices(hello.knows_slices);
-  out.setKnowsAuthors(hello.knows_authors);
-  out.setKnowsClients(hello.knows_clients);
   out.setRedisAddress(AsText(hello.redis_address));
   out.setReplaces(hello.replaces);
-  out.setKnowsRights(hello.knows_rights);
+  out.setFounder(hello.founder);
+  replica::FeatureSet later = hello.features;
+  for (const HelloFlag& flag : kHelloFlags) {
+    (out.*flag.set)(hello.features.Has(flag.feature));
+    later = later.Without({flag.feature});
+  }
+  out.setFeatures(later.bits());
 }
 
 absl::StatusOr<PeerHello> DecodeHello(peer_wire::Hello::Reader in) {
@@ -58,22 +89,15 @@ absl::StatusOr<PeerHello> DecodeHello(peer_wire::Hello::Reader in) {
   DOVETAIL_ASSIGN_OR_RETURN(
       hello.region,
       DecodeText(in.getRegion(), "a region", replica::kMemberTextBytesMax));
-  hello.expands = in.getExpands();
-  hello.answers_rolls = in.getAnswersRolls();
-  hello.answers_follows = in.getAnswersFollows();
-  hello.knows_abridged = in.getKnowsAbridged();
-  hello.knows_seals = in.getKnowsSeals();
-  hello.knows_redis = in.getKnowsRedis();
-  hello.knows_lists = in.getKnowsLists();
-  hello.knows_hll = in.getKnowsHll();
-  hello.knows_slices = in.getKnowsSlices();
-  hello.knows_authors = in.getKnowsAuthors();
-  hello.knows_clients = in.getKnowsClients();
   DOVETAIL_ASSIGN_OR_RETURN(
       hello.redis_address,
       DecodeText(in.getRedisAddress(), "an address", kAddressBytesMax));
   hello.replaces = in.getReplaces();
-  hello.knows_rights = in.getKnowsRights();
+  hello.founder = in.getFounder();
+  hello.features = replica::FeatureSet::FromBits(in.getFeatures());
+  for (const HelloFlag& flag : kHelloFlags) {
+    if ((in.*flag.get)()) hello.features.Add({flag.feature});
+  }
   return hello;
 }
 

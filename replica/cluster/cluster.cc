@@ -28,12 +28,18 @@ bool IsGone(const Member* member) {
 
 Cluster::Cluster(const MembershipOptions& options, MemberInfo self,
                  uint64_t incarnation, uint64_t seed, ClusterConfig config,
-                 absl::Duration now)
+                 absl::Duration now, Announcements announced)
     : membership_(options, std::move(self), incarnation, seed, now),
       process_(membership_.self().info.id, seed),
       config_(std::move(config)),
+      announced_(std::move(announced)),
       buckets_(std::make_shared<const BucketDefaults>()),
       random_(seed) {
+  DOVETAIL_CHECK(config_.ring.has_value());
+  const Announcement own =
+      announced_.Of(process_.node).value_or(Announcement());
+  announced_.KeepMembersOf(config_.ring->ring());
+  announced_.Record(process_.node, own);
   OnChanged(/*new_ring=*/true, std::nullopt, now);
 }
 
@@ -98,6 +104,7 @@ absl::Status Cluster::HandleConfig(NodeId from, absl::string_view bytes,
         absl::StrCat("a ring of ", theirs.ring->ring().partitions,
                      " partitions in a cluster of ", ring_->partitions()));
   }
+  DOVETAIL_RETURN_IF_ERROR(CheckSameCluster(from, theirs));
   talks_[from].epoch = theirs.epoch();
   talks_[from].merged = true;
   const std::optional<CommittedRing> before = config_.ring;
@@ -121,7 +128,8 @@ absl::Status Cluster::HandleConfig(NodeId from, absl::string_view bytes,
     SendConfig(from, now);
   }
   Drain(now);
-  return absl::OkStatus();
+  // Only now: its ring may have shown that this node founded nothing.
+  return CheckCompatible(from);
 }
 
 void Cluster::HandleConfigRequest(NodeId from, absl::Duration now) {
@@ -167,6 +175,7 @@ void Cluster::HandleClientRing(const RingStamp& stamp, absl::Duration now) {
 }
 
 void Cluster::SendConfig(NodeId to, absl::Duration now) {
+  if (!MissingAt(to).empty()) return;  // it could not decode it
   Talk& talk = talks_[to];
   if (talk.sent == config_digest_ && now < talk.sent_at + kConfigRetry) return;
   talk.sent = config_digest_;
@@ -296,7 +305,8 @@ void Cluster::UpdateReach(NodeId node) {
   const auto member = membership_.members().find(node);
   const bool gone =
       member != membership_.members().end() && IsGone(&member->second);
-  const bool reachable = linked_.contains(node) && !gone;
+  const bool reachable =
+      linked_.contains(node) && !gone && MissingAt(node).empty();
   if (reachable == reachable_.contains(node)) return;
   if (reachable) {
     reachable_.insert(node);
@@ -307,10 +317,96 @@ void Cluster::UpdateReach(NodeId node) {
   }
 }
 
+// --- Features ---------------------------------------------------------------
+
+void Cluster::HandleHello(NodeId peer, Announcement announcement,
+                          absl::Duration now) {
+  if (announced_.Of(peer) == announcement) return;
+  announced_.Record(peer, announcement);
+  unsaved_ = true;
+  if (UpdateFounding()) OnChanged(/*new_ring=*/false, std::nullopt, now);
+}
+
+bool Cluster::UpdateFounding() {
+  const Announcement own = *announced_.Of(process_.node);
+  if (!own.founder) return false;
+  const RingSpec& ring = config_.ring->ring();
+  if (announced_.IsExistingCluster(ring)) {
+    announced_.Record(process_.node, {own.features, /*founder=*/false});
+    return false;
+  }
+  // Once only: the features of later releases wait for `upgrade finish`.
+  if (!config_.founding_features.empty()) return false;
+  config_.founding_features = announced_.FoundingFeatures(ring);
+  return !config_.founding_features.empty();
+}
+
+absl::Status Cluster::Enable(FeatureSet features, absl::Duration now) {
+  if (features.Without(told_features_).empty()) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(CheckSupported(features));
+  EnableFeatures(config_, features);
+  OnChanged(/*new_ring=*/false, std::nullopt, now);
+  return absl::OkStatus();
+}
+
+absl::Status Cluster::CheckSupported(FeatureSet features) const {
+  std::map<NodeId, std::string> nodes;
+  for (const NodeId node : reachable_) nodes[node] = NameOf(node);
+  for (const RingMember& member : ring_->spec().members) {
+    nodes[member.id] = NameOf(member.id);
+  }
+  // Previous owners still have data to transfer.
+  if (!settled_) {
+    const std::vector<NodeId>& gone = config_.ring->before()->gone;
+    for (const RingMember& member : ring_before_->spec().members) {
+      if (std::binary_search(gone.begin(), gone.end(), member.id)) continue;
+      nodes[member.id] = crdt::Word(member.name);
+    }
+  }
+  return announced_.CheckSupported(features.Without(told_features_), nodes);
+}
+
+FeatureSet Cluster::MissingAt(NodeId node) const {
+  return announced_.MissingAt(node, told_features_);
+}
+
+absl::Status Cluster::CheckCompatible(NodeId node) const {
+  const FeatureSet missing = MissingAt(node);
+  if (missing.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(UnsupportedBy(NameOf(node), missing));
+}
+
+// A wiped member whose settings lack the member list founds a cluster of its
+// own. Adopting that ring would adopt its features too.
+absl::Status Cluster::CheckSameCluster(NodeId from,
+                                       const ClusterConfig& theirs) const {
+  if (theirs.founding_features.empty() || !theirs.ring.has_value() ||
+      !Precedes(*config_.ring, *theirs.ring)) {
+    return absl::OkStatus();
+  }
+  for (const RingMember& member : theirs.ring->ring().members) {
+    if (member.id == process_.node) return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(absl::StrCat(
+      "node ", NameOf(from),
+      " has founded another cluster of the same name; to add it to this one, "
+      "start it with --join and an empty data directory"));
+}
+
+void Cluster::TellFeatures() {
+  const FeatureSet enabled = EnabledFeatures(config_);
+  if (enabled == told_features_) return;
+  told_features_ = enabled;
+  events_.push_back(ClusterEvent::NewFeatures{enabled});
+  Log(absl::StrCat("cluster features enabled: ", ToString(enabled)));
+  for (const NodeId node : linked_) UpdateReach(node);
+}
+
 // --- The configuration ------------------------------------------------------
 
 void Cluster::OnChanged(bool new_ring, std::optional<NodeId> but,
                         absl::Duration now) {
+  UpdateFounding();
   encoded_ = EncodeClusterConfig(config_);
   config_digest_ = {config_.epoch(), HashBytes(encoded_)};
   unsaved_ = true;
@@ -324,20 +420,12 @@ void Cluster::OnChanged(bool new_ring, std::optional<NodeId> but,
   }
   TellBuckets();
   TellRights();
-  if (config_.redis != told_redis_ || config_.additions != told_additions_) {
-    told_redis_ = config_.redis;
-    told_additions_ = config_.additions;
-    events_.push_back(ClusterEvent::OpenedForRedis{told_additions_});
-    Log(told_additions_ == Additions::kAll
-            ? "the cluster is open for clients of Redis"
-            : "the cluster is open for Redis, but not for all commands of this "
-              "release; see dovetail cluster enable-redis");
-  }
+  TellFeatures();
   if (config_.transfers.paused != told_paused_) {
     told_paused_ = config_.transfers.paused;
     events_.push_back(ClusterEvent::PauseTransfers{told_paused_});
-    Log(told_paused_ ? "transfers of partitions are paused"
-                     : "transfers of partitions continue");
+    Log(told_paused_ ? "partition transfers are paused"
+                     : "partition transfers have resumed");
   }
   membership_.SetConfig(config_digest_, now);
   std::vector<NodeId> peers(linked_.begin(), linked_.end());
@@ -388,6 +476,10 @@ absl::Status Cluster::Commit(uint64_t base_epoch, absl::Duration now,
                      " now; check the plan again"));
   }
   if (!force) DOVETAIL_RETURN_IF_ERROR(CheckTransfers());
+  for (const RingMember& member : plan.target.members) {
+    if (ring_->Find(member.id) != nullptr) continue;
+    DOVETAIL_RETURN_IF_ERROR(CheckCompatible(member.id));
+  }
   DOVETAIL_RETURN_IF_ERROR(
       replica::Commit(config_, plan, membership_.self().info.id));
   Log(absl::StrCat("committed the ring of epoch ", config_.epoch(), " with ",

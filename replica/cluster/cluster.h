@@ -17,8 +17,9 @@
 // with the same, whatever was lost.
 //
 // Invariants:
-// 1. A node is reachable exactly while the link to it is up and membership does
-//    not hold it dead or gone. That never changes who owns what.
+// 1. A node is reachable exactly while the link to it is up, it supports the
+//    enabled features, and membership does not hold it dead or gone. That never
+//    changes who owns what.
 // 2. The ring only goes forward in the order of Precedes(). A committed ring
 //    that lost to one it is no ancestor of is kept for the operator.
 // 3. Who is known but in no committed ring owns nothing.
@@ -40,6 +41,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "replica/cluster/announcements.h"
 #include "replica/cluster/changes.h"
 #include "replica/cluster/cluster_config.h"
 #include "replica/cluster/membership.h"
@@ -82,9 +84,9 @@ struct ClusterEvent {
   struct PauseTransfers {
     bool paused = false;
   };
-  // ClusterConfig::redis or ::additions has grown; and at the start.
-  struct OpenedForRedis {
-    Additions additions = Additions::kNone;
+  // EnabledFeatures() has changed; at the start, if there are any.
+  struct NewFeatures {
+    FeatureSet enabled;
   };
   // Repeated when a link comes up again.
   struct Reachable {
@@ -104,7 +106,7 @@ struct ClusterEvent {
   };
   using Any =
       std::variant<NewRing, NewBuckets, NewRights, PauseTransfers, Reachable,
-                   Unreachable, KnownPeer, LogLine, OpenedForRedis>;
+                   Unreachable, KnownPeer, LogLine, NewFeatures>;
 };
 
 // To a node there is a link to.
@@ -137,10 +139,11 @@ class Cluster {
  public:
   // Times are since a fixed point of this process and never go back.
   // Requires: `config` has a ring; no earlier process of the node had this
-  // `seed`; the rest as Membership.
+  // `seed`; the rest as Membership. `announced`: as stored, and what this
+  // process announces.
   Cluster(const MembershipOptions& options, MemberInfo self,
           uint64_t incarnation, uint64_t seed, ClusterConfig config,
-          absl::Duration now);
+          absl::Duration now, Announcements announced = {});
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
@@ -148,6 +151,7 @@ class Cluster {
   // InvalidArgument: not what a node of ours sends; close the link.
   absl::Status HandleGossip(NodeId from, absl::string_view bytes,
                             absl::Duration now);
+  // Also FailedPrecondition: that process cannot be in this cluster; refuse it.
   absl::Status HandleConfig(NodeId from, absl::string_view bytes,
                             absl::Duration now);
   void HandleConfigRequest(NodeId from, absl::Duration now);
@@ -156,6 +160,8 @@ class Cluster {
   // Somebody who is no node goes by that ring. If it is newer than this node's,
   // some of the others are asked for theirs.
   void HandleClientRing(const RingStamp& stamp, absl::Duration now);
+  // Before anything else from that process.
+  void HandleHello(NodeId peer, Announcement announcement, absl::Duration now);
   void HandleLinkUp(NodeId peer, absl::Duration now);
   void HandleLinkDown(NodeId peer, absl::Duration now);
   // What the node says of its load; nothing comes of it but to be shown.
@@ -205,20 +211,25 @@ class Cluster {
 
   // For the whole cluster. `wall_ms`: as above.
   void PauseTransfers(bool paused, uint64_t wall_ms, absl::Duration now);
-  // And for lists. Requires: all members know both; its databases hold nothing,
-  // unless it is open for Redis already.
-  void OpenForRedis(absl::Duration now);
+  // For the whole cluster, permanently. Requires for kRedis: its databases are
+  // empty. Errors: of CheckSupported; nothing has changed.
+  absl::Status Enable(FeatureSet features, absl::Duration now);
+  // Whether `features` are enabled, or announced by all members and all
+  // connected nodes. Errors: FailedPrecondition, which names the other nodes.
+  absl::Status CheckSupported(FeatureSet features) const;
 
   // --- Outputs: events first, then the configuration to persist, then what
   // goes to others ---
   std::vector<ClusterEvent::Any> TakeEvents();
-  // Whether config() or known_peers() are not what they were at the last call.
+  // Whether config(), KnownPeers() or announcements() may have changed since
+  // the last call.
   bool TakeUnsaved();
   std::vector<ClusterEnvelope> TakeMessages();
   absl::Duration next_deadline() const { return membership_.next_deadline(); }
 
   // --- What is known ---
   const ClusterConfig& config() const { return config_; }
+  const Announcements& announcements() const { return announced_; }
   const Ring& ring() const { return *ring_; }
   // Names the ring on frames.
   RingStamp ring_stamp() const;
@@ -255,6 +266,14 @@ class Cluster {
   // Tells of the properties of buckets if they are not what they were.
   void TellBuckets();
   void TellRights();
+  void TellFeatures();
+  // Resigns as a founder, or enables the features of a new cluster. Returns
+  // whether config_ has changed.
+  bool UpdateFounding();
+  // The enabled features that `node` is known not to support.
+  FeatureSet MissingAt(NodeId node) const;
+  absl::Status CheckCompatible(NodeId node) const;
+  absl::Status CheckSameCluster(NodeId from, const ClusterConfig& theirs) const;
   void OnSuperseded(const CommittedRing& lost);
   void SendConfig(NodeId to, absl::Duration now);
   void AskForConfig(NodeId from, uint64_t epoch, absl::Duration now);
@@ -277,6 +296,7 @@ class Cluster {
   Membership membership_;
   StampAuthor process_;
   ClusterConfig config_;
+  Announcements announced_;
   std::string encoded_;         // config_
   ConfigDigest config_digest_;  // of encoded_
   std::shared_ptr<const Ring> ring_;
@@ -290,8 +310,7 @@ class Cluster {
   std::map<NodeId, Talk> talks_;
   LoadTable loads_;
   bool told_paused_ = false;
-  bool told_redis_ = false;
-  Additions told_additions_ = Additions::kNone;
+  FeatureSet told_features_;
   std::vector<RightsRule> told_rights_;
   bool unsaved_ = false;
   std::vector<ClusterEvent::Any> events_;

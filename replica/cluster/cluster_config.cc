@@ -19,6 +19,16 @@ constexpr uint8_t kRingAlone = 1;
 constexpr uint8_t kRingAndBefore = 2;
 // One of them may stand before these.
 constexpr uint8_t kOpenedForRedis = 0x52;  // plus its Additions
+// Before all of these, if either feature set is in use.
+constexpr uint8_t kFeatureSets = 0x46;
+
+FeatureSet ReadFeatures(crdt::Reader& in) {
+  const uint64_t bits = in.Varint();
+  const FeatureSet features = FeatureSet::FromBits(bits);
+  if (features.bits() != bits)
+    in.Fail("it enables features of a later release");
+  return features;
+}
 
 void AppendId(crdt::Writer& out, NodeId id) {
   out.Fixed64(static_cast<uint64_t>(id));
@@ -443,6 +453,30 @@ StagedChanges ReadStaged(crdt::Reader& in) {
 
 // --- The whole --------------------------------------------------------------
 
+FeatureSet PermanentFeatures(const ClusterConfig& config) {
+  FeatureSet features = config.features;
+  if (!config.rights.unused()) features.Add({Feature::kPermissions});
+  if (config.redis) features.Add({Feature::kRedis});
+  if (config.additions >= Additions::kLists) features.Add({Feature::kLists});
+  if (config.additions >= Additions::kHll) features.Add({Feature::kHll});
+  return features;
+}
+
+FeatureSet EnabledFeatures(const ClusterConfig& config) {
+  FeatureSet features = PermanentFeatures(config);
+  features.Add(config.founding_features);
+  return features;
+}
+
+void EnableFeatures(ClusterConfig& config, FeatureSet features) {
+  if (kRedisFeatures.Without(features).empty()) {
+    config.redis = true;
+    config.additions = Additions::kAll;
+    features = features.Without(kRedisFeatures);
+  }
+  config.features.Add(features);
+}
+
 ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
   ConfigMerge result;
   if (theirs.ring.has_value() && mine.ring != theirs.ring) {
@@ -456,8 +490,17 @@ ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
     }
     if (mine_loses) {
       mine.ring = theirs.ring;
+      mine.founding_features = {};
       result.changed = true;
     }
+  }
+  const auto unite = [&](FeatureSet& features, FeatureSet more) {
+    result.changed |= !more.Without(features).empty();
+    features.Add(more);
+  };
+  unite(mine.features, theirs.features);
+  if (mine.ring == theirs.ring) {
+    unite(mine.founding_features, theirs.founding_features);
   }
   StagedChanges staged = mine.staged;
   staged.Merge(theirs.staged);
@@ -493,6 +536,11 @@ std::string EncodeClusterConfig(const ClusterConfig& config) {
   std::string bytes;
   crdt::Writer out(&bytes);
   out.Byte(crdt::kCodecVersion);
+  if (!config.features.empty() || !config.founding_features.empty()) {
+    out.Byte(kFeatureSets);
+    out.Varint(config.features.bits());
+    out.Varint(config.founding_features.bits());
+  }
   if (config.redis) {
     out.Byte(kOpenedForRedis + static_cast<uint8_t>(config.additions));
   }
@@ -524,6 +572,12 @@ absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
   in.ExpectVersion();
   ClusterConfig config;
   uint8_t rings = in.Byte();
+  if (rings == kFeatureSets) {
+    config.features = ReadFeatures(in);
+    config.founding_features = ReadFeatures(in);
+    if (EnabledFeatures(config).empty()) in.Fail("empty feature sets");
+    rings = in.Byte();
+  }
   const auto additions = static_cast<Additions>(rings - kOpenedForRedis);
   config.redis = rings >= kOpenedForRedis && additions <= Additions::kAll;
   if (config.redis) {

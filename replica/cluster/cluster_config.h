@@ -39,6 +39,7 @@
 #include "replica/cluster/seen_stamps.h"
 #include "replica/cluster/stamp.h"
 #include "replica/cluster/transfer_switch.h"
+#include "replica/features.h"
 #include "replica/ids.h"
 #include "replica/peer_knows.h"
 #include "replica/ring_stamp.h"
@@ -191,14 +192,27 @@ struct ClusterConfig {
   BucketTable buckets;
   TransferSwitch transfers;
   RightsTable rights;
-  // Opened for clients of Redis, which is for ever: there are strings, and the
-  // keys of their databases are placed by slot (replica/hash.h).
+  // Features, read through EnabledFeatures(). The first two fields are how
+  // release 0.1.1 encodes kRedisFeatures; it cannot read the other two.
   bool redis = false;
-  Additions additions = Additions::kNone;  // and for these; it only grows
+  Additions additions = Additions::kNone;
+  FeatureSet features = {};  // only grows
+  // Enabled by the founders (announcements.h). They belong to the first ring
+  // and are discarded if it loses a merge: a wiped node that was once the only
+  // member cannot tell that its cluster exists. The first commit makes them
+  // permanent.
+  FeatureSet founding_features = {};
 
   uint64_t epoch() const { return ring.has_value() ? ring->epoch() : 0; }
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;
 };
+
+// The cluster-wide features in use.
+FeatureSet EnabledFeatures(const ClusterConfig& config);
+// The same without founding_features: no merge removes these.
+FeatureSet PermanentFeatures(const ClusterConfig& config);
+// Enables them permanently, in the encoding of 0.1.1 if that can express them.
+void EnableFeatures(ClusterConfig& config, FeatureSet features);
 
 struct ConfigMerge {
   // Whether `mine` is another than before.

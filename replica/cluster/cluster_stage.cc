@@ -151,10 +151,4 @@ void Cluster::PauseTransfers(bool paused, uint64_t wall_ms,
   OnChanged(/*new_ring=*/false, std::nullopt, now);
 }
 
-void Cluster::OpenForRedis(absl::Duration now) {
-  config_.redis = true;
-  config_.additions = Additions::kAll;
-  OnChanged(/*new_ring=*/false, std::nullopt, now);
-}
-
 }  // namespace dovetail::replica

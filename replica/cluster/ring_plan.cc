@@ -249,6 +249,7 @@ absl::Status Commit(ClusterConfig& config, const Plan& plan,
                        plan.target, committed_by, AncestorsOfNext(*config.ring),
                        RingBefore{config.ring->ring(), plan.gone}));
   config.staged.Clear(plan.included);
+  config.features.Add(std::exchange(config.founding_features, {}));
   return absl::OkStatus();
 }
 

@@ -91,7 +91,7 @@ using CommandWord =
     std::variant<HomeCall, HomeAnswer, PassedCommands, CommandsDone>;
 
 // Own writes, where there are any, are only for who knows them
-// (PeerKnows::hll).
+// (Feature::kHll).
 CommandMessage Encode(const CommandWord& word);
 // Errors: InvalidArgument.
 absl::StatusOr<CommandWord> Decode(const CommandMessage& message);

@@ -45,7 +45,7 @@ absl::Status CommandRouter::Check(const Job& job) const {
   const crdt::CommandSet* const set = core_.options.commands;
   const CommandBatch& batch = job.batch;
   if (set == nullptr || !IsRedisBucket(batch.bucket) ||
-      (!job.from && !core_.redis)) {
+      (!job.from && !core_.features.Has(Feature::kRedis))) {
     return absl::InvalidArgumentError("this node runs no commands there");
   }
   if (BytesOf(batch) > kCommandBatchBytesMax) {
@@ -120,7 +120,7 @@ void CommandRouter::Route(uint64_t sequence, Job& job) {
   job.receiver = core_.peers_up.at(job.to);
   job.number = ++numbers_[{job.partition, job.receiver}];
   job.patience.deadline += kWayBack;
-  if (!core_.Knows(job.to).hll) job.batch.own_writes.clear();
+  if (!core_.Supports(job.to, Feature::kHll)) job.batch.own_writes.clear();
   ++core_.stats.commands_passed;
   Pass(sequence, job);
 }
@@ -275,7 +275,7 @@ void CommandRouter::AfterCommit(Output& output) {
       continue;
     }
     under_way_.erase({job.partition, job.ticket});
-    if (!core_.Knows(*job.from).hll) job.own_writes = {};
+    if (!core_.Supports(*job.from, Feature::kHll)) job.own_writes = {};
     output.messages.push_back(
         {*job.from,
          {job.partition,

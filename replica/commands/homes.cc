@@ -30,7 +30,7 @@ Homes::Home& Homes::At(PartitionId partition) {
 }
 
 bool Homes::Reaches(NodeId node) const {
-  return node == core_.identity.self || core_.Knows(node).redis;
+  return node == core_.identity.self || core_.Supports(node, Feature::kRedis);
 }
 
 bool Homes::IsMajority(PartitionId partition, Test counts) const {

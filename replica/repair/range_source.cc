@@ -236,7 +236,8 @@ RangeAnswer RangeSource::SliceIfLarge(NodeId to, PartitionId id,
   const size_t slice_bytes = DOVETAIL_BUGGIFY("ranges: a slice for each entry")
                                  ? 1
                                  : core_.options.range_slice_bytes;
-  if (!core_.Knows(to).slices || !SlicedAnswer::IsNeeded(answer, slice_bytes)) {
+  if (!core_.Supports(to, Feature::kRowSlices) ||
+      !SlicedAnswer::IsNeeded(answer, slice_bytes)) {
     return answer;
   }
   DOVETAIL_MARK("ranges: a row goes in slices");

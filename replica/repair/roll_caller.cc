@@ -42,7 +42,8 @@ std::optional<Processes> RollCaller::Present() const {
       continue;
     }
     const auto link = core_.peers_up.find(node);
-    if (link == core_.peers_up.end() || !core_.Knows(node).rolls) {
+    if (link == core_.peers_up.end() ||
+        !core_.Supports(node, Feature::kActorRetirement)) {
       return std::nullopt;
     }
     present[node] = link->second;

@@ -144,7 +144,8 @@ void Sync::SendSummary(NodeId peer, PartitionId id, bool answer,
                   partition.StateDigest(),
                   standing,
                   core_.time.wall_ms};
-  if (core_.Knows(peer).seals) summary.seals = partition.seals();
+  if (core_.Supports(peer, Feature::kTokenCheckpoints))
+    summary.seals = partition.seals();
   core_.Send(peer, id, std::move(summary));
 }
 
@@ -217,8 +218,8 @@ void Sync::Answer(NodeId from, const Partition& partition,
     return SendSummary(from, id, /*answer=*/false, summary.periodic);
   }
   const bool lacks = !summary.applied.IsSubsetOf(partition.context().applied);
-  const bool wants_seals =
-      core_.Knows(from).seals && !partition.seals().IsSubsetOf(summary.seals);
+  const bool wants_seals = core_.Supports(from, Feature::kTokenCheckpoints) &&
+                           !partition.seals().IsSubsetOf(summary.seals);
   if (!summary.answer || (!lacks && summary.pull && !filled && !wants_seals)) {
     return;
   }

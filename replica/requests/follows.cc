@@ -64,7 +64,7 @@ absl::StatusOr<NodeId> Follows::PickOwner(const FollowAsk& ask) {
   absl::Status why = LookAt(ask.lead);
   if (why.ok()) owners.push_back(core_.identity.self);
   for (const NodeId owner : core_.OtherOwners(ask.lead)) {
-    if (core_.Knows(owner).follows) {
+    if (core_.Supports(owner, Feature::kSubscriptions)) {
       owners.push_back(owner);
     } else if (core_.IsUp(owner)) {
       why = absl::UnavailableError(

@@ -92,7 +92,8 @@ void Forwarder::Send(uint64_t sequence, Job& job, Now now) {
       std::max(absl::Milliseconds(1), job.patience.deadline - now.steady);
   if (const auto* write = std::get_if<WriteRequest>(&job.request.body)) {
     auto& sent = forward.body.emplace<WriteRequest>(*write);
-    if (!core_.Knows(job.owner).authors) sent.author = AuthorId::kTrusted;
+    if (!core_.Supports(job.owner, Feature::kWriteAuthors))
+      sent.author = AuthorId::kTrusted;
   } else {
     forward.body = std::get<ReadRequest>(job.request.body);
   }

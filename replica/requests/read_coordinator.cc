@@ -330,7 +330,8 @@ void ReadCoordinator::OnQuery(NodeId from, PartitionId partition,
     if (!answer.same) answer.page = *std::move(page);
     if (!answer.same || query.want_context) {
       answer.context = ContextOf(partition, query.spec.object);
-      if (core_.Knows(from).seals) answer.seals = core_.Get(partition).seals();
+      if (core_.Supports(from, Feature::kTokenCheckpoints))
+        answer.seals = core_.Get(partition).seals();
     }
   }
   core_.Send(from, partition, std::move(answer));

@@ -13,52 +13,61 @@
 namespace dovetail::replica {
 namespace {
 
-absl::Status NoStringsYet() {
-  return absl::InvalidArgumentError(
-      "this cluster has no strings yet; once all nodes run this release, an "
-      "admin can add them: dovetail cluster enable-redis");
+bool HasRedis(const ShardCore& core) {
+  return core.features.Has(Feature::kRedis);
 }
+
+bool HasStrings(const ShardCore& core) {
+  return HasRedis(core) || core.features.Has(Feature::kStrings);
+}
+
+absl::Status NotEnabled(crdt::Type type) {
+  return absl::InvalidArgumentError(absl::StrCat(
+      "the type ", crdt::TypeName(type),
+      " is not enabled in this cluster yet. In a new cluster, start all first "
+      "members; after an upgrade, run `dovetail cluster upgrade finish`"));
+}
+
+absl::Status NoStringsYet() { return NotEnabled(crdt::Type::kString); }
 
 absl::Status CheckKnown(const ShardCore& core, crdt::Type of_object) {
   const bool hll = of_object == crdt::Type::kHll;
   if (of_object <= crdt::Type::kString ||
-      core.additions >= (hll ? Additions::kHll : Additions::kLists)) {
+      core.features.Has(hll ? Feature::kHll : Feature::kLists)) {
     return absl::OkStatus();
   }
-  return absl::InvalidArgumentError(absl::StrCat(
-      "this cluster has no ", hll ? "HyperLogLogs" : "sorted sets and lists",
-      " yet; once all nodes run this release, an admin can add them: dovetail "
-      "cluster enable-redis"));
+  return NotEnabled(of_object);
 }
 
 // Nodes put a parcel where its label says, with nobody's rights.
 absl::Status CheckNoParcel(const ShardCore& core,
                            const crdt::Operation& operation) {
-  if (core.additions < Additions::kHll || !IsParcel(operation.object.key) ||
+  if (!HasRedis(core) || !core.features.Has(Feature::kHll) ||
+      !IsParcel(operation.object.key) ||
       !IsRedisBucket(operation.object.bucket) ||
       operation.verb == crdt::Verb::kDelete) {
     return absl::OkStatus();
   }
   return absl::InvalidArgumentError(
-      absl::StrCat("in a database of Redis, keys that begin with ",
-                   kParcelPrefix, " are the nodes' own"));
+      absl::StrCat("in a Redis database, keys that begin with ", kParcelPrefix,
+                   " are reserved"));
 }
 
 absl::Status CheckNoDatabase(const std::string& bucket) {
   if (!IsRedisBucket(bucket)) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
       "bucket ", bucket,
-      " is a database of Redis: sessions, operation ids, watches and edges do "
+      " is a Redis database: sessions, operation ids, watches and edges do "
       "not work there"));
 }
 
 absl::Status Check(const ShardCore& core, const WriteRequest& write) {
-  const bool opened = core.redis;
   for (const crdt::Operation& operation : write.operations) {
     DOVETAIL_RETURN_IF_ERROR(CheckKnown(core, operation.object.type));
     DOVETAIL_RETURN_IF_ERROR(CheckNoParcel(core, operation));
-    if (!opened && crdt::NamesString(operation)) return NoStringsYet();
-    if (opened && (write.id || write.session)) {
+    if (!HasStrings(core) && crdt::NamesString(operation))
+      return NoStringsYet();
+    if (HasRedis(core) && (write.id || write.session)) {
       DOVETAIL_RETURN_IF_ERROR(CheckNoDatabase(operation.object.bucket));
     }
   }
@@ -68,19 +77,19 @@ absl::Status Check(const ShardCore& core, const WriteRequest& write) {
 absl::Status Check(const ShardCore& core, const ReadRequest& read) {
   const crdt::ReadSpec& spec = read.spec;
   DOVETAIL_RETURN_IF_ERROR(CheckKnown(core, spec.object.type));
-  if (core.redis) {
+  if (HasRedis(core)) {
     return read.session ? CheckNoDatabase(spec.object.bucket)
                         : absl::OkStatus();
   }
   const bool string =
       crdt::NamesString(spec.object, spec.fields) ||
       (spec.after_field && spec.after_field->type == crdt::Type::kString);
-  return string ? NoStringsYet() : absl::OkStatus();
+  return string && !HasStrings(core) ? NoStringsYet() : absl::OkStatus();
 }
 
 absl::Status Check(const ShardCore& core, const ListRequest& list) {
   if (!list.after) return absl::OkStatus();
-  if (list.after->type == crdt::Type::kString && !core.redis)
+  if (list.after->type == crdt::Type::kString && !HasStrings(core))
     return NoStringsYet();
   return CheckKnown(core, list.after->type);
 }
@@ -93,7 +102,7 @@ absl::Status CheckOpening(const ShardCore& core, const ClientRequest& request) {
 }
 
 absl::Status CheckOpening(const ShardCore& core, const FollowAsk& ask) {
-  if (!core.redis) return absl::OkStatus();
+  if (!HasRedis(core)) return absl::OkStatus();
   for (const Subscription& subscription : ask.subscriptions) {
     DOVETAIL_RETURN_IF_ERROR(CheckNoDatabase(subscription.bucket));
   }
@@ -106,8 +115,9 @@ absl::Status JustOpened(const std::string& bucket) {
         "the request names a key of another partition");
   }
   return WithRetryAfter(
-      absl::UnavailableError("the cluster was opened for Redis just now, and "
-                             "the key has another partition; try again"),
+      absl::UnavailableError(
+          "Redis support has just been enabled, and "
+          "the key has moved to another partition; try again"),
       absl::Milliseconds(10));
 }
 

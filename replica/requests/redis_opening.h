@@ -1,9 +1,9 @@
-// What may be asked before a cluster is opened for clients of Redis, and what
-// after it (ShardCore::redis).
+// What may be requested with the features that are enabled
+// (ShardCore::features).
 //
-// Before: nothing that names a string, for a member may not know the type.
-// After: in the databases of Redis nothing that rests on the client's own idea
-// of a key's partition, for clients do not place keys by slot.
+// No request may name a type that a member might not know. With Redis enabled,
+// nothing in its databases may rest on the client's own idea of a key's
+// partition, because clients do not place keys by slot.
 #ifndef DOVETAIL_REPLICA_REQUESTS_REDIS_OPENING_H_
 #define DOVETAIL_REPLICA_REQUESTS_REDIS_OPENING_H_
 

@@ -74,7 +74,8 @@ void Sealer::OnTurnFailed(const FailedTurn& /*why*/) {
 bool Sealer::OwnersKnowSeals(PartitionId id) const {
   return std::ranges::all_of(core_.OtherOwners(id), [this](NodeId owner) {
     const auto said = core_.said_it_knows.find(owner);
-    return said != core_.said_it_knows.end() && said->second.seals;
+    return said != core_.said_it_knows.end() &&
+           said->second.Has(Feature::kTokenCheckpoints);
   });
 }
 

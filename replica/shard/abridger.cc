@@ -75,7 +75,8 @@ bool Abridger::IsSettled(const Told& told) const {
 
 Abridger::Told* Abridger::ToldTo(const Key& key) {
   const auto told = told_.find(key);
-  if (told == told_.end() || !core_.Knows(key.second).abridged ||
+  if (told == told_.end() ||
+      !core_.Supports(key.second, Feature::kContextDeltas) ||
       told->second.bases.peer != core_.peers_up.at(key.second)) {
     return nullptr;
   }
@@ -108,7 +109,7 @@ bool Abridger::AbridgeSummary(const Key& key, Summary& summary) {
   if (told == nullptr) {
     if (!TakeRoomForWhole(key, summary.applied)) return false;
     ++core_.stats.whole_summaries;
-    if (!core_.Knows(key.second).abridged) return true;
+    if (!core_.Supports(key.second, Feature::kContextDeltas)) return true;
     told = &(told_[key] = {{core_.peers_up.at(key.second)},
                            -absl::InfiniteDuration(),
                            next_number_});

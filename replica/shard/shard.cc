@@ -475,7 +475,7 @@ void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
 }
 
 void Shard::HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation,
-                         PeerKnows knows) {
+                         FeatureSet knows) {
   state_->core.SetTime(now);
   state_->core.peers_up.insert_or_assign(peer, incarnation);
   state_->core.said_it_knows.insert_or_assign(peer, knows);
@@ -508,9 +508,8 @@ void Shard::HandleBuckets(std::shared_ptr<const BucketDefaults> buckets) {
 
 bool Shard::LeaveHomes() { return state_->commands.Leave(); }
 
-void Shard::OpenForRedis(Additions additions) {
-  state_->core.redis = true;
-  state_->core.additions = additions;
+void Shard::HandleFeatures(FeatureSet enabled) {
+  state_->core.features = enabled;
 }
 
 void Shard::StartSync(NodeId peer, Now now) {

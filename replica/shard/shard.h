@@ -33,13 +33,13 @@
 #include "crdt/event_set.h"
 #include "replica/bucket_properties.h"
 #include "replica/command_request.h"
+#include "replica/features.h"
 #include "replica/ids.h"
 #include "replica/measure/node_load.h"
 #include "replica/measure/peer_times.h"
 #include "replica/measure/sync_lag.h"
 #include "replica/measure/transfer_pace.h"
 #include "replica/options.h"
-#include "replica/peer_knows.h"
 #include "replica/placement.h"
 #include "replica/protocol/follow_message.h"
 #include "replica/protocol/message.h"
@@ -112,7 +112,7 @@ class Shard {
   // `incarnation` is the actor of the peer's process. The link to an earlier
   // one is closed, and what came by it was handed in before.
   void HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation = {},
-                    PeerKnows knows = {});
+                    FeatureSet knows = {});
   void HandlePeerDown(NodeId peer, Now now);
   void HandleTimers(Now now);
   // The ring has changed. Requests in flight are asked anew of those who own it
@@ -121,8 +121,8 @@ class Shard {
   void HandlePlacement(Placement placement, Now now);
   // The properties of buckets have changed, for requests that come from now on.
   void HandleBuckets(std::shared_ptr<const BucketDefaults> buckets);
-  // The cluster is opened for clients of Redis (ClusterConfig::redis).
-  void OpenForRedis(Additions additions = Additions::kAll);
+  // The features that are enabled in the cluster have changed.
+  void HandleFeatures(FeatureSet enabled);
   // The node is about to stop, so it passes commands on to other owners, and
   // their senders learn of these. Returns whether none is under way, and none
   // has come since the last call: then nobody is left in doubt by the stop.

@@ -66,13 +66,11 @@ struct ShardCore {
     return *partitions[Index(partition) / identity.shards];
   }
 
-  // The cluster is opened for clients of Redis: all of its members know strings
-  // and commands, and the keys of their databases are placed by slot.
-  bool redis = false;
-  Additions additions = Additions::kNone;
+  FeatureSet features;  // enabled in the cluster
   PartitionId PartitionOf(absl::string_view bucket,
                           absl::string_view key) const {
-    return replica::PartitionOf(bucket, key, placement.partitions(), redis);
+    return replica::PartitionOf(bucket, key, placement.partitions(),
+                                features.Has(Feature::kRedis));
   }
   ObjectKey KeyOf(PartitionId partition, const crdt::ObjectId& object) const {
     return MakeObjectKey(object, partition, placement.partitions());
@@ -81,10 +79,10 @@ struct ShardCore {
   // Nodes that can be reached.
   std::map<NodeId, crdt::ActorId> peers_up;  // with their incarnations
   // In its last hello, also of who is out of reach now.
-  std::map<NodeId, PeerKnows> said_it_knows;
-  // Nothing, unless it can be reached.
-  PeerKnows Knows(NodeId node) const {
-    return peers_up.contains(node) ? said_it_knows.at(node) : PeerKnows();
+  std::map<NodeId, FeatureSet> said_it_knows;
+  // False unless it can be reached.
+  bool Supports(NodeId node, Feature feature) const {
+    return peers_up.contains(node) && said_it_knows.at(node).Has(feature);
   }
   bool IsUp(NodeId node) const {
     return node == identity.self || peers_up.contains(node);
@@ -234,7 +232,7 @@ struct ShardCore {
       to_self.push_back(Message{partition, std::move(body)});
       return;
     }
-    if (client != ClientTag::kNone && !Knows(to).clients) {
+    if (client != ClientTag::kNone && !Supports(to, Feature::kClientTags)) {
       client = ClientTag::kNone;
     }
     // Made in its place: a message has hundreds of bytes, whatever its body.

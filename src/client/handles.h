@@ -252,7 +252,7 @@ class BasicCounter : public Handle<M> {
 
 // A text that can be added to while it is an integer, as in Redis. A write
 // replaces what it has observed, and when the string was to expire; additions
-// that it had not seen stay. The cluster has to be opened for Redis.
+// that it had not seen stay.
 template <Mode M>
 class BasicString : public BasicRegister<M> {
  public:
@@ -266,7 +266,7 @@ class BasicString : public BasicRegister<M> {
 
 // Members with scores. Of concurrent writes of a score the later one counts,
 // and increments that it had not seen stay; a removal takes what it has
-// observed. The cluster has to be opened for Redis, whose clients can also read
+// observed. Redis clients can also read
 // by score.
 template <Mode M>
 class BasicSortedSet : public Handle<M> {
@@ -295,9 +295,9 @@ class BasicSortedSet : public Handle<M> {
       const ReadOptions& options = {}) const requires Reads<M>;
 };
 
-// Values in order, each at a position of its own (crdt/types/position.h). Pushes of
-// one process keep their order; those of several come in the order of their
-// clocks. The cluster has to be opened for Redis, whose clients can also pop.
+// Values in order, each at a position of its own (crdt/types/position.h).
+// Pushes of one process keep their order; those of several come in the order of
+// their clocks. Redis clients can also pop.
 template <Mode M>
 class BasicList : public Handle<M> {
  public:
@@ -322,8 +322,7 @@ class BasicList : public Handle<M> {
 };
 
 // Counts different elements within about 1%, in 13 KiB at the most. Nothing
-// that was added anywhere is lost, and nothing counts twice. The cluster has to
-// be opened for Redis.
+// that was added anywhere is lost, and nothing counts twice.
 template <Mode M>
 class BasicHll : public Handle<M> {
  public:

@@ -63,7 +63,7 @@ install(EXPORT dovetail NAMESPACE dovetail:: FILE dovetail-targets.cmake
 configure_package_config_file(dovetail-config.cmake.in dovetail-config.cmake
                               INSTALL_DESTINATION ${package_dir})
 write_basic_package_version_file(dovetail-config-version.cmake
-                                 COMPATIBILITY SameMinorVersion)
+                                 COMPATIBILITY AnyNewerVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/dovetail-config.cmake
               ${CMAKE_CURRENT_BINARY_DIR}/dovetail-config-version.cmake
         DESTINATION ${package_dir} COMPONENT client)

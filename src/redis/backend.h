@@ -57,8 +57,7 @@ class Backend {
   virtual ~Backend() = default;
 
   // As net::CommandPort.
-  virtual bool IsOpen() const = 0;
-  virtual replica::Additions additions() const = 0;
+  virtual replica::FeatureSet features() const = 0;
   // Whether commands that fail with a home are sent again
   // (commands/receipts.h).
   virtual bool KeepsReceipts() const = 0;

@@ -152,10 +152,9 @@ class Door::Impl::Connection final
   size_t bytes() const { return bytes_; }
 
  private:
-  bool IsOpen() const override { return port().is_open(); }
-  replica::Additions additions() const override { return port().additions(); }
+  replica::FeatureSet features() const override { return port().features(); }
   bool KeepsReceipts() const override {
-    return door_.options_.receipts && additions() >= replica::Additions::kLists;
+    return door_.options_.receipts && features().Has(replica::Feature::kLists);
   }
   replica::PartitionId PartitionOf(absl::string_view key) const override {
     return port().PartitionOf(key);

@@ -346,7 +346,7 @@ absl::StatusOr<std::optional<Step>> Session::Prepare(
   if (name == "unwatch") return kOk;
   if (name == "publish") {
     if (words.size() != 3) return WrongArity(name);
-    DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_, replica::Additions::kLists));
+    DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_, {replica::Feature::kLists}));
     return Publishing(std::move(words), backend_);
   }
   const OwnRow* const own = FindOwnCommand(name);
@@ -366,11 +366,8 @@ absl::StatusOr<std::optional<Step>> Session::PrepareOnKeys(
   if (!FitsArity(row != nullptr ? row->arity : errand->arity, words.size())) {
     return WrongArity(words.front());
   }
-  const bool has_all = backend_.additions() == replica::Additions::kAll;
-  if (!has_all && row != nullptr) {
-    DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_, AdditionsFor(*row)));
-  }
   if (row != nullptr) {
+    DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_, row->needs));
     // Redis finds a key without its value, and a wrong count of keys, only when
     // it runs the command.
     if (!FitsArity(*row, words.size()))
@@ -384,9 +381,7 @@ absl::StatusOr<std::optional<Step>> Session::PrepareOnKeys(
                    backend_);
     }
   }
-  if (!has_all) {
-    DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_, AdditionsFor(*errand)));
-  }
+  DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_, errand->needs));
   if (transaction_) return NotInTransactions();
   if (!subscriber_) {
     subscriber_.emplace(backend_.channels(), backend_.commons().identity,

@@ -51,7 +51,7 @@ absl::StatusOr<Pieces> Split(const CommandRow& row, Words words,
                              const std::string& bucket, Protocol protocol,
                              Backend& backend) {
   if (std::ranges::any_of(words, replica::IsParcel) &&
-      backend.additions() >= replica::Additions::kHll &&
+      backend.features().Has(replica::Feature::kHll) &&
       std::ranges::any_of(Commands().KeysOf(words), replica::IsParcel)) {
     return Refusal(absl::StrCat("ERR keys that begin with ",
                                 replica::kParcelPrefix, " are the nodes' own"));
@@ -71,17 +71,17 @@ absl::StatusOr<Pieces> Split(const CommandRow& row, Words words,
   return pieces;
 }
 
-absl::Status CheckOpen(const Backend& backend, replica::Additions needed) {
-  if (!backend.IsOpen()) {
+absl::Status CheckOpen(const Backend& backend, replica::FeatureSet needed) {
+  const replica::FeatureSet enabled = backend.features();
+  if (!enabled.Has(replica::Feature::kRedis)) {
     return Refusal(
-        "ERR this cluster is not open for Redis yet; an admin can open it: "
+        "ERR this cluster is not open for Redis clients; to enable them, run: "
         "dovetail cluster enable-redis");
   }
-  if (backend.additions() >= needed) return absl::OkStatus();
+  if (needed.Without(enabled).empty()) return absl::OkStatus();
   return Refusal(
-      "ERR this cluster was opened for Redis by a release that could not do "
-      "this; once all nodes run this one, an admin can add it: dovetail "
-      "cluster enable-redis");
+      "ERR this command is not enabled yet; upgrade all nodes, then run: "
+      "dovetail cluster upgrade finish");
 }
 
 bool AreApart(const std::vector<absl::string_view>& keys,

@@ -19,6 +19,8 @@ target_link_libraries(dovetail_server
 add_executable(dovetaild main.cc redis_service.cc)
 target_link_libraries(dovetaild
   PRIVATE dovetail_backup dovetail_redis dovetail_server dovetail_replica_rocks spdlog::spdlog dovetail_flags)
+target_compile_definitions(dovetaild PRIVATE
+  DOVETAIL_VERSION="${PROJECT_VERSION}")
 # A node allocates and frees many small strings on several threads; jemalloc
 # does that for less CPU (docs/decisions.md). Sanitizers bring their own.
 if(NOT DOVETAIL_SANITIZE)

@@ -13,6 +13,7 @@ namespace dovetail::server {
 namespace {
 
 constexpr absl::string_view kLayout = "dovetail cluster, layout 1\n";
+constexpr absl::string_view kFeaturesLayout = "dovetail features, layout 1\n";
 constexpr size_t kTextBytesMax = 4 << 10;
 constexpr size_t kStateBytesMax = 16 << 20;
 
@@ -20,6 +21,44 @@ absl::StatusOr<replica::MemberRecord> ReadRecord(crdt::Reader& in) {
   const absl::string_view bytes = in.Bytes(kTextBytesMax);
   DOVETAIL_RETURN_IF_ERROR(in.status());
   return replica::DecodeMemberRecord(bytes);
+}
+
+std::string WithChecksum(absl::string_view layout, const std::string& body) {
+  std::string bytes(layout);
+  crdt::Writer file(&bytes);
+  file.Bytes(body);
+  const replica::Hash128 hash = replica::HashBytes(body);
+  file.Fixed64(hash.high);
+  file.Fixed64(hash.low);
+  return bytes;
+}
+
+absl::StatusOr<absl::string_view> CheckedBody(absl::string_view layout,
+                                              absl::string_view bytes) {
+  if (!absl::StartsWith(bytes, layout)) {
+    return absl::InvalidArgumentError("unknown format");
+  }
+  bytes.remove_prefix(layout.size());
+  crdt::Reader file(bytes);
+  const absl::string_view body = file.Bytes(kStateBytesMax);
+  const replica::Hash128 hash{file.Fixed64(), file.Fixed64()};
+  DOVETAIL_RETURN_IF_ERROR(file.Finish());
+  if (replica::HashBytes(body) != hash) {
+    return absl::InvalidArgumentError("wrong checksum");
+  }
+  return body;
+}
+
+absl::StatusOr<replica::Announcements> DecodeAnnouncements(
+    absl::string_view bytes, uint64_t incarnation) {
+  DOVETAIL_ASSIGN_OR_RETURN(const absl::string_view body,
+                            CheckedBody(kFeaturesLayout, bytes));
+  crdt::Reader in(body);
+  in.ExpectVersion();
+  const bool stale = in.Varint() < incarnation;
+  const auto announcements = replica::Announcements::ReadFrom(in);
+  DOVETAIL_RETURN_IF_ERROR(in.Finish());
+  return stale ? replica::Announcements() : announcements;
 }
 
 }  // namespace
@@ -37,27 +76,12 @@ std::string EncodeClusterState(const ClusterState& state) {
   for (const replica::MemberRecord& peer : state.peers) {
     out.Bytes(replica::EncodeMemberRecord(peer));
   }
-  std::string bytes(kLayout);
-  crdt::Writer file(&bytes);
-  file.Bytes(body);
-  const replica::Hash128 hash = replica::HashBytes(body);
-  file.Fixed64(hash.high);
-  file.Fixed64(hash.low);
-  return bytes;
+  return WithChecksum(kLayout, body);
 }
 
 absl::StatusOr<ClusterState> DecodeClusterState(absl::string_view bytes) {
-  if (!absl::StartsWith(bytes, kLayout)) {
-    return absl::InvalidArgumentError("unknown format");
-  }
-  bytes.remove_prefix(kLayout.size());
-  crdt::Reader file(bytes);
-  const absl::string_view body = file.Bytes(kStateBytesMax);
-  const replica::Hash128 hash{file.Fixed64(), file.Fixed64()};
-  DOVETAIL_RETURN_IF_ERROR(file.Finish());
-  if (replica::HashBytes(body) != hash) {
-    return absl::InvalidArgumentError("wrong checksum");
-  }
+  DOVETAIL_ASSIGN_OR_RETURN(const absl::string_view body,
+                            CheckedBody(kLayout, bytes));
   crdt::Reader in(body);
   in.ExpectVersion();
   ClusterState state;
@@ -98,6 +122,31 @@ absl::Status SaveClusterState(const std::string& data_dir,
                               const ClusterState& state) {
   return files::WriteFile(absl::StrCat(data_dir, "/", kClusterFile),
                           EncodeClusterState(state));
+}
+
+absl::StatusOr<replica::Announcements> LoadAnnouncements(
+    const std::string& data_dir, uint64_t incarnation) {
+  const std::string path = absl::StrCat(data_dir, "/", kFeaturesFile);
+  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
+                            files::ReadFileIfAny(path));
+  if (!bytes.has_value()) return replica::Announcements();
+  auto announcements = DecodeAnnouncements(*bytes, incarnation);
+  if (announcements.ok()) return announcements;
+  return absl::DataLossError(
+      absl::StrCat(path, " is damaged: ", announcements.status().message(),
+                   "; remove it, and the node rebuilds it from its peers"));
+}
+
+absl::Status SaveAnnouncements(const std::string& data_dir,
+                               uint64_t incarnation,
+                               const replica::Announcements& announcements) {
+  std::string body;
+  crdt::Writer out(&body);
+  out.Byte(crdt::kCodecVersion);
+  out.Varint(incarnation);
+  announcements.AppendTo(out);
+  return files::WriteFile(absl::StrCat(data_dir, "/", kFeaturesFile),
+                          WithChecksum(kFeaturesLayout, body));
 }
 
 }  // namespace dovetail::server

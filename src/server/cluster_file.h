@@ -9,6 +9,12 @@
 //
 // Primitives: crdt/codec.h; a hash is two fixed64; self and peers are
 // replica::EncodeMemberRecord, the configuration EncodeClusterConfig.
+//
+// What nodes have announced is in a second file, FEATURES, so that release
+// 0.1.1 can still read the first:
+//
+//   "dovetail features, layout 1\n" bytes(state) hash(state)
+//   state = version, varint incarnation, replica::Announcements
 #ifndef DOVETAIL_SRC_SERVER_CLUSTER_FILE_H_
 #define DOVETAIL_SRC_SERVER_CLUSTER_FILE_H_
 
@@ -20,11 +26,13 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "replica/cluster/announcements.h"
 #include "replica/cluster/cluster_config.h"
 
 namespace dovetail::server {
 
 inline constexpr char kClusterFile[] = "CLUSTER";
+inline constexpr char kFeaturesFile[] = "FEATURES";
 
 struct ClusterState {
   // Of gossip, at the last start.
@@ -48,6 +56,15 @@ absl::StatusOr<std::optional<ClusterState>> LoadClusterState(
 // Durable when it returns OK. Errors: FailedPrecondition.
 absl::Status SaveClusterState(const std::string& data_dir,
                               const ClusterState& state);
+
+// `incarnation`: of CLUSTER. Empty if there is no file, or if a release that
+// does not maintain it has run since. Errors: as LoadClusterState.
+absl::StatusOr<replica::Announcements> LoadAnnouncements(
+    const std::string& data_dir, uint64_t incarnation);
+// Call it before CLUSTER gets a new `incarnation`. Errors: FailedPrecondition.
+absl::Status SaveAnnouncements(const std::string& data_dir,
+                               uint64_t incarnation,
+                               const replica::Announcements& announcements);
 
 }  // namespace dovetail::server
 

@@ -53,7 +53,7 @@
 namespace dovetail::server {
 namespace {
 
-constexpr char kVersion[] = "0.1.0";
+constexpr char kVersion[] = DOVETAIL_VERSION;
 constexpr int kExitOk = 0;
 constexpr int kExitFailed = 1;
 constexpr int kExitConfig = 2;
@@ -457,6 +457,9 @@ net::Node::Hooks HooksOf(const Config& config, ClusterState& state,
     }
     return SaveClusterState(config.data_dir, state);
   };
+  hooks.save_announcements = [&](const replica::Announcements& announced) {
+    return SaveAnnouncements(config.data_dir, state.incarnation, announced);
+  };
   return hooks;
 }
 
@@ -472,8 +475,8 @@ void Drain(net::EventLoop& loop, net::Node& node, redis::Door* door) {
 }
 
 int Serve(const Config& config, ClusterState state,
-          replica::RocksStorage& storage, size_t connections_max,
-          const Credentials& credentials) {
+          replica::Announcements announced, replica::RocksStorage& storage,
+          size_t connections_max, const Credentials& credentials) {
   net::EventLoop loop;
   std::optional<Reloading> reloading;
   if (credentials.trust != nullptr) reloading.emplace(loop, credentials);
@@ -503,6 +506,7 @@ int Serve(const Config& config, ClusterState state,
   };
   net::Node::Config node_config =
       NodeConfig(config, state, *actor, connections_max);
+  node_config.announcements = std::move(announced);
   node_config.trust = credentials.trust;
   auto opened =
       net::Node::Open(loop, std::move(node_config), storage, std::move(hooks));
@@ -548,6 +552,8 @@ int Main(int argc, char** argv) {
         Announce(ServiceState::kStarting, std::string(text));
       });
   if (!state.ok()) return Fail(kExitConfig, state.status().message());
+  const auto announced = StartAnnouncements(*config, known);
+  if (!announced.ok()) return Fail(kExitConfig, announced.status().message());
   if (!config->shards_given) config->shards = ShardsDefault(CoresOfMachine());
   if (config->shards > config->partitions) config->shards = config->partitions;
   const absl::Status claimed = ClaimDataDirectory(
@@ -560,14 +566,16 @@ int Main(int argc, char** argv) {
   const DescriptorShares shares = ShareOutDescriptors(*config);
   auto storage = OpenStorage(*config, shares.table_files);
   if (!storage.ok()) return Fail(kExitFailed, storage.status().message());
-  const absl::Status saved = SaveClusterState(config->data_dir, *state);
+  absl::Status saved =
+      SaveAnnouncements(config->data_dir, state->incarnation, *announced);
+  if (saved.ok()) saved = SaveClusterState(config->data_dir, *state);
   if (!saved.ok()) return Fail(kExitFailed, saved.message());
   const auto read_plain = [&line]() -> absl::StatusOr<net::PlainFrom> {
     DOVETAIL_ASSIGN_OR_RETURN(const Config now, ReadSettings(*line));
     return now.plain;
   };
-  return Serve(*config, *std::move(state), **storage, shares.client_connections,
-               {trust, read_plain});
+  return Serve(*config, *std::move(state), *announced, **storage,
+               shares.client_connections, {trust, read_plain});
 }
 
 }  // namespace

@@ -14,7 +14,9 @@ namespace {
 
 redis::ParcelSweep::Ways WaysOf(net::EventLoop& loop, net::CommandPort& port) {
   constexpr uint64_t kNoClient = 0;
-  return {[&port] { return port.additions() >= replica::Additions::kHll; },
+  return {[&port] {
+            return replica::kRedisFeatures.Without(port.features()).empty();
+          },
           [&port](const std::string& key) { return port.PartitionOf(key); },
           [&port](net::CommandPort::Run run) {
             std::vector<net::CommandPort::Run> one;

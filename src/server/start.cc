@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <memory>
 #include <thread>
 #include <utility>
@@ -217,6 +218,20 @@ absl::StatusOr<ClusterState> StartState(
   state.peer_listen = config.peer_listen;
   state.incarnation = std::max(state.incarnation + 1, wall_ms);
   return state;
+}
+
+absl::StatusOr<replica::Announcements> StartAnnouncements(const Config& config,
+                                                          const Known& known) {
+  if (known.state.has_value()) {
+    return LoadAnnouncements(config.data_dir, known.state->incarnation);
+  }
+  std::error_code error;
+  const bool has_data = std::filesystem::exists(
+      absl::StrCat(config.data_dir, "/", kDatabaseDirectory), error);
+  replica::Announcements announcements;
+  announcements.Record(replica::NodeIdOf(config.cluster, config.node),
+                       {.founder = config.join.empty() && !has_data && !error});
+  return announcements;
 }
 
 }  // namespace dovetail::server

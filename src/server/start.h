@@ -39,6 +39,12 @@ absl::StatusOr<ClusterState> StartState(
     Config& config, const Known& known, uint64_t wall_ms,
     const std::function<void(absl::string_view)>& log);
 
+// What is known of features at the start: what the directory has stored, or
+// that this node is a founder. Call it before the database is created.
+// Errors: of LoadAnnouncements.
+absl::StatusOr<replica::Announcements> StartAnnouncements(const Config& config,
+                                                          const Known& known);
+
 // The part of it without a network, for a node that was answered `view`.
 absl::StatusOr<ClusterState> JoinedState(Config& config,
                                          const ClusterView& view);

@@ -22,7 +22,7 @@ PORTS = range(20000, 32000)
 reserved = []  # locks, held until the process ends
 
 CONFIG = """\
-cluster = "demo"
+cluster = "{cluster}"
 node = "{name}"
 listen = "{listen}"
 peer_listen = "{peer_listen}"
@@ -144,7 +144,7 @@ class Cluster:
 
     def __init__(self, binaries, directory, settings="", names=NAMES,
                  places=(Place(),), secured=True, shards=1,
-                 partitions=PARTITIONS):
+                 partitions=PARTITIONS, name="demo"):
         self.binaries = binaries
         self.directory = directory
         self.taken = set()
@@ -152,7 +152,7 @@ class Cluster:
                       for i, name in enumerate(names)]
         self.authority = os.path.join(directory, "ca")
         if secured:
-            self.ca("init", "demo", *names)
+            self.ca("init", name, *names)
         # Of all programs that talk to this cluster from now on.
         os.environ["DOVETAIL_IDENTITY"] = (
             os.path.join(self.authority, "admin.pem") if secured else "")
@@ -164,7 +164,7 @@ class Cluster:
         for node in self.nodes:
             with open(node.config, "w", encoding="utf-8") as file:
                 file.write(CONFIG.format(
-                    name=node.name, listen=node.address,
+                    cluster=name, name=node.name, listen=node.address,
                     peer_listen=node.peer_address, data_dir=node.data,
                     identity=(f'identity = "{node.identity}"' if secured
                               else "# no identity"),

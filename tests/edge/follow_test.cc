@@ -398,7 +398,8 @@ TEST_CASE("Follow: a node of an earlier release is never asked") {
   Cluster cluster(OwnedByThree(), {});
   for (uint32_t owner = 0; owner < 3; ++owner) {
     cluster.at(3).HandlePeerUp(NodeId{owner}, cluster.now(),
-                               cluster.actor(owner), {.rolls = true});
+                               cluster.actor(owner),
+                               {Feature::kActorRetirement});
   }
   FollowAsk ask;
   ask.subscriptions = {{"b", ""}};

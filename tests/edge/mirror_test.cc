@@ -84,7 +84,7 @@ TEST_CASE("Mirror: a write does what it does at a node, here and when sent") {
     uint64_t actors = 0;
     Till till(actors);
     Cluster direct(1);
-    direct.at(0).OpenForRedis();
+    direct.at(0).HandleFeatures(kRedisFeatures);
     for (int step = 0; step < 300; ++step) {
       if (rng.OneIn(40)) till.Restart();
       std::vector<Operation> batch = RandomBatch(rng);
@@ -105,7 +105,7 @@ TEST_CASE("Mirror: a write does what it does at a node, here and when sent") {
     }
     // In any order, and some twice.
     Cluster later(1);
-    later.at(0).OpenForRedis();
+    later.at(0).HandleFeatures(kRedisFeatures);
     for (std::vector<WriteRequest> left = till.Pending(); !left.empty();) {
       const auto one = left.begin() + rng.Below(left.size());
       REQUIRE(

@@ -36,9 +36,8 @@ class Connection final : public redis::Backend,
   std::optional<size_t> batches_left;
 
  private:
-  bool IsOpen() const override { return true; }
-  replica::Additions additions() const override {
-    return replica::Additions::kAll;
+  replica::FeatureSet features() const override {
+    return replica::kRedisFeatures;
   }
   bool KeepsReceipts() const override { return receipts; }
   replica::PartitionId PartitionOf(absl::string_view key) const override;

@@ -278,7 +278,7 @@ TEST_CASE("Redis: ordinary clients find the same objects") {
 
   write.id = {{crdt::MakeActorId(crdt::ActorKind::kSession, 1), 1}, {}};
   CHECK(absl::StrContains(story.Ask(1, {{}, {}, write}).body.status().message(),
-                          "is a database of Redis"));
+                          "is a Redis database"));
 }
 
 }  // namespace

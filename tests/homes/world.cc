@@ -252,7 +252,7 @@ void World::SetLink(size_t a, size_t b, bool up) {
   for (const auto& [end, other] : {std::pair(a, b), std::pair(b, a)}) {
     Give(end, [up, peer = NodeId{other}, actor = nodes_[other].actor](
                   Shard& shard, Now now) {
-      up ? shard.HandlePeerUp(peer, now, actor, replica::PeerKnows::All())
+      up ? shard.HandlePeerUp(peer, now, actor, replica::FeatureSet::All())
          : shard.HandlePeerDown(peer, now);
     });
   }
@@ -289,7 +289,7 @@ void World::Start(size_t number) {
       options_, placement_, Shard::Identity{NodeId{number}, node.actor},
       *node.storage);
   node.placement = placements_;
-  node.shard->OpenForRedis();
+  node.shard->HandleFeatures(replica::kRedisFeatures);
   DOVETAIL_CHECK(node.shard->Open(Clocks()).ok());
   Wake(number, now_);
   NoticeAll(number, 5, 300);

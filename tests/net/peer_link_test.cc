@@ -211,7 +211,7 @@ void CheckNothingWaits(bool same_region) {
   Open(loop, a, std::move(config));
   config = ConfigOf(1);
   config.self.region = same_region ? "east" : "west";
-  config.self.expands = same_region;
+  if (!same_region) config.self.features = {};
   Open(loop, b, std::move(config));
   Introduce(a, b, 1);
   RunUntil(loop, [&] { return a.links->up(Id(1)) && b.links->up(Id(0)); });
@@ -523,17 +523,17 @@ TEST_CASE("PeerLinks: who knows no rights is told so once there are any") {
   End a, b;
   Open(loop, a, ConfigOf(0));
   PeerLinks::Config old = ConfigOf(1);
-  old.self.knows_rights = false;
+  old.self.features = {};
   Open(loop, b, std::move(old));
   Introduce(a, b, 1);
   RunUntil(loop, [&] { return a.links->up(Id(1)) && b.links->up(Id(0)); });
-  CHECK_FALSE(a.links->knows_rights(Id(1)));
-  CHECK(b.links->knows_rights(Id(0)));
-  a.links->NeedRights();
+  CHECK_FALSE(a.links->knows(Id(1)).Has(replica::Feature::kPermissions));
+  CHECK(b.links->knows(Id(0)).Has(replica::Feature::kPermissions));
+  a.links->Require({replica::Feature::kPermissions});
   b.links.reset();
   RunUntil(loop, [&] { return !a.links->up(Id(1)); });
   old = ConfigOf(1);
-  old.self.knows_rights = false;
+  old.self.features = {};
   Open(loop, b, std::move(old));
   b.links->AddPeer(Id(0), "a", a.links->endpoint());
   for (const End* const end : {&a, &b}) {
@@ -558,7 +558,7 @@ TEST_CASE("PeerLinks: a peer is up once both connections are to one process") {
   b.DialAs(crdt::ActorId{2}, a);
   RunUntil(loop, [&] { return a.links->up(Id(1)); });
   CHECK(a.links->incarnation(Id(1)) == crdt::ActorId{2});
-  CHECK(a.links->knows(Id(1)).rolls);
+  CHECK(a.links->knows(Id(1)).Has(replica::Feature::kActorRetirement));
   CHECK(a.events == std::vector<std::string>{"up b"});
 }
 

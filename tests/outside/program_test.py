@@ -109,7 +109,8 @@ def check(options: argparse.Namespace, directory: str) -> None:
     else:
         run("cmake", "--install", os.path.abspath(options.installed),
             "--component", "client", "--prefix", prefix, directory=directory)
-        cmake = FETCH.sub("find_package(dovetail REQUIRED)\n", cmake)
+        # A program that asks for an earlier release accepts this one.
+        cmake = FETCH.sub("find_package(dovetail 0.1 REQUIRED)\n", cmake)
     shop = os.path.join(directory, "shop")
     os.mkdir(shop)
     with LoneNode(options.bin, os.path.join(directory, "data"),

@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, os.pardir, "demo"))
@@ -30,6 +31,14 @@ class Wrong(Exception):
 def require(condition, text):
     if not condition:
         raise Wrong(text)
+
+
+def wait_until(condition, what, seconds_max=60):
+    deadline = time.monotonic() + seconds_max
+    while not condition():
+        require(time.monotonic() < deadline,
+                f"timed out after {seconds_max} s waiting for {what}")
+        time.sleep(0.05)
 
 
 def skip(why):

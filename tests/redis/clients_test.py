@@ -57,7 +57,6 @@ def says(cluster: RedisCluster, text: str, *arguments: str) -> None:
 def open_cluster(cluster: RedisCluster) -> None:
     a, _, c = cluster.nodes
     cluster.client(a).expect(b"-ERR this cluster is not open", "get", "k")
-    says(cluster, "has no strings yet", "string", "write", "shop", "k", "v")
     cluster.run(["set", "add", "redis:7", "old", "x", "--w", "all"], a)
     says(cluster, "bucket redis:7 holds objects", "cluster", "enable-redis")
     cluster.run(["delete", "redis:7", "old", "set", "--w", "all"], a)

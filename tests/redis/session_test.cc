@@ -54,7 +54,6 @@ class Desk final : public Backend {
     session.Work(said, 0);
   }
 
-  bool IsOpen() const override { return true; }
   replica::PartitionId PartitionOf(absl::string_view key) const override {
     return replica::PartitionId{static_cast<uint16_t>(key.front())};
   }
@@ -70,7 +69,7 @@ class Desk final : public Backend {
   }
   absl::Status Admit(net::Usage /*usage*/) override { return admits; }
   net::Gate& gate() override { return open_gate; }
-  replica::Additions additions() const override { return opened_for; }
+  replica::FeatureSet features() const override { return opened_for; }
   bool NeedsPassword() const override { return stranger; }
   absl::Status LogIn(const std::string& /*user*/,
                      const std::string& password) override {
@@ -100,7 +99,7 @@ class Desk final : public Backend {
   }
 
   net::Gate open_gate{nullptr, std::make_shared<net::Rulebook>(), nullptr};
-  replica::Additions opened_for = replica::Additions::kAll;
+  replica::FeatureSet opened_for = replica::kRedisFeatures;
   bool stranger = false;
   bool woken = false;
   bool spent = false;
@@ -388,9 +387,9 @@ TEST_CASE("Session: what came with lists is refused until all nodes know it") {
                               "watch a\n", "publish c m\n", "subscribe c\n",
                               "eval return 0\n", "bitop not a a\n"}) {
     Desk desk;
-    desk.opened_for = replica::Additions::kNone;
+    desk.opened_for = {replica::Feature::kRedis};
     desk.Type(command);
-    CHECK(absl::StrContains(desk.said, "dovetail cluster enable-redis"));
+    CHECK(absl::StrContains(desk.said, "dovetail cluster upgrade finish"));
     desk.Type("sadd a x\n");
     CHECK(desk.InFlight() == "sadd a");
   }
@@ -398,11 +397,11 @@ TEST_CASE("Session: what came with lists is refused until all nodes know it") {
 
 TEST_CASE("Session: so is what came with the hll, and no more") {
   Desk desk;
-  desk.opened_for = replica::Additions::kLists;
+  desk.opened_for = {replica::Feature::kRedis, replica::Feature::kLists};
   for (const char* command : {"pfadd a x\n", "wait 1 0\n", "rename a b\n",
                               "smove a b x\n", "brpoplpush a b 0\n"}) {
     desk.Type(command);
-    CHECK(absl::StrContains(std::exchange(desk.said, ""), "enable-redis"));
+    CHECK(absl::StrContains(std::exchange(desk.said, ""), "upgrade finish"));
   }
   desk.Type("rename a a2\nlpush b x\n");
   CHECK(desk.InFlight() == "rename a");

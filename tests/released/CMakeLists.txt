@@ -43,5 +43,6 @@ released_test("data of earlier releases answers as it did" data_test.py
               --cmake ${CMAKE_COMMAND})
 released_test("programs and lines of earlier releases work" calls_test.py
               --programs $<TARGET_FILE_DIR:program_5aa9710>)
+released_test("features wait for the end of an upgrade" upgrade_test.py)
 released_test("no command, flag, call or field is gone" words_test.py
               --wire $<TARGET_FILE:wire_words>)

@@ -72,8 +72,8 @@ void Cluster::Part(uint32_t a, uint32_t b) {
 }
 
 void Cluster::Meet(uint32_t a, uint32_t b) {
-  at(a).HandlePeerUp(NodeId{b}, NowAt(a), nodes_[b].actor, PeerKnows::All());
-  at(b).HandlePeerUp(NodeId{a}, NowAt(b), nodes_[a].actor, PeerKnows::All());
+  at(a).HandlePeerUp(NodeId{b}, NowAt(a), nodes_[b].actor, FeatureSet::All());
+  at(b).HandlePeerUp(NodeId{a}, NowAt(b), nodes_[a].actor, FeatureSet::All());
   EndTurn(a);
   EndTurn(b);
 }
@@ -93,8 +93,9 @@ absl::Status Cluster::Start(uint32_t node) {
   for (uint32_t peer = 0; peer < size(); ++peer) {
     if (peer == node || !running(peer)) continue;
     n.shard->HandlePeerUp(NodeId{peer}, NowAt(node), nodes_[peer].actor,
-                          PeerKnows::All());
-    at(peer).HandlePeerUp(NodeId{node}, NowAt(peer), n.actor, PeerKnows::All());
+                          FeatureSet::All());
+    at(peer).HandlePeerUp(NodeId{node}, NowAt(peer), n.actor,
+                          FeatureSet::All());
     EndTurn(peer);
   }
   EndTurn(node);

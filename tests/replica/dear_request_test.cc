@@ -53,7 +53,7 @@ TEST_CASE("Dear requests: an owner is told whose they are, if it knows that") {
     Cluster cluster(OwnedByThree(), {});
     cluster.at(kOwnsNothing)
         .HandlePeerUp(NodeId{0}, cluster.now(), cluster.actor(0),
-                      {.clients = knows});
+                      knows ? FeatureSet{Feature::kClientTags} : FeatureSet());
     cluster.BeginRead(kOwnsNothing, WholeRwset(), AskedBy(kAnn));
     const Message& sent = cluster.network().back().message;
     REQUIRE(std::holds_alternative<Forward>(sent.body));

@@ -150,7 +150,7 @@ TEST_CASE("Redis: no string is named to peers before the cluster is opened") {
   Cluster cluster(3, 8);
   crdt::Operation write = Op(crdt::Type::kString, crdt::Verb::kWrite, "k");
   CHECK(absl::StrContains(cluster.Write(0, write).status().message(),
-                          "enable-redis"));
+                          "upgrade finish"));
   crdt::ReadSpec spec;
   spec.object = write.object;
   CHECK(absl::IsInvalidArgument(cluster.Read(0, spec, Cluster::R(3)).status()));
@@ -160,7 +160,7 @@ TEST_CASE("Redis: no string is named to peers before the cluster is opened") {
   CHECK(cluster.network().empty());
 
   // Who has not heard of the opening yet takes what comes of it.
-  cluster.at(0).OpenForRedis();
+  cluster.at(0).HandleFeatures(kRedisFeatures);
   for (const char* key : {"a", "b", "c"}) {
     write.object = {"redis:0", key, crdt::Type::kString};
     REQUIRE(cluster.Write(0, write).ok());

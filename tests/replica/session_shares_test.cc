@@ -94,8 +94,9 @@ TEST_CASE("Session shares: retries on a full disk take nothing") {
 TEST_CASE("Session shares: a node that knows no authors is told none") {
   for (const bool knows : {false, true}) {
     Cluster cluster(OwnedByThree(), {});
-    cluster.at(kStandIn).HandlePeerUp(NodeId{0}, cluster.now(),
-                                      cluster.actor(0), {.authors = knows});
+    cluster.at(kStandIn).HandlePeerUp(
+        NodeId{0}, cluster.now(), cluster.actor(0),
+        knows ? FeatureSet{Feature::kWriteAuthors} : FeatureSet());
     cluster.Submit(kStandIn, WriteOf(kGreedy, {Session(1), 1}), {});
     const auto& sent = std::get<Forward>(cluster.network().back().message.body);
     CHECK(std::get<WriteRequest>(sent.body).author ==

@@ -205,7 +205,8 @@ void World::TellReachable(NodeId who, const Traffic& traffic) {
     if (Reaches({who, peer})) {
       ShardOf(who).HandlePeerUp(
           peer, NowOf(At(who)), {},
-          {.follows = true, .abridged = true, .seals = true});
+          {replica::Feature::kSubscriptions, replica::Feature::kContextDeltas,
+           replica::Feature::kTokenCheckpoints});
     } else {
       ShardOf(who).HandlePeerDown(peer, NowOf(At(who)));
     }
@@ -466,7 +467,7 @@ absl::Status World::Start(NodeId node) {
         replica::Shard::Identity{node, n.actors.back(), 0, 1}, *n.storage);
     status = n.shard->Open(NowOf(n));
     n.shard->HandleBuckets(buckets_);
-    n.shard->OpenForRedis();
+    n.shard->HandleFeatures(replica::kRedisFeatures);
   }
   if (!status.ok()) {
     n.shard.reset();

@@ -30,7 +30,7 @@ std::unique_ptr<ClusterDriver> Open(EventLoop& loop, uint32_t i, bool knows,
   config.self.node = Id(i);
   config.self.partitions = spec.partitions;
   config.self.incarnation = crdt::ActorId{100 + i};
-  config.self.knows_rights = knows;
+  if (!knows) config.self.features = {};
   config.listen = {"127.0.0.1", 0};
   config.config.ring = *replica::FirstRing(spec, NodeId{});
   config.incarnation = 1;

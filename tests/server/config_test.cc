@@ -306,6 +306,33 @@ TEST_CASE(
   CHECK(StartState(moved, known, 1'000, NoLog)->self.peer_address.empty());
 }
 
+TEST_CASE("Start: only a first member on an empty disk is a founder") {
+  TemporaryDirectory root;
+  Config config = Load(kGood).value();
+  config.data_dir = root.path;
+  Known known;
+  const auto is_founder = [&] {
+    const auto own =
+        StartAnnouncements(config, known).value().Of(FirstState(kGood).self.id);
+    return own.has_value() && own->founder;
+  };
+  CHECK(is_founder());
+  REQUIRE(
+      SaveAnnouncements(root.path, 7, *StartAnnouncements(config, known)).ok());
+  config.join = {"127.0.0.1:1"};
+  CHECK_FALSE(is_founder());
+  config.join = {};
+  std::filesystem::create_directory(root.path + "/db");
+  CHECK_FALSE(is_founder());
+
+  known.state.emplace().incarnation = 7;
+  CHECK(is_founder());
+  known.state->incarnation = 8;  // an earlier release has run since
+  CHECK_FALSE(is_founder());
+  std::ofstream(root.path + "/FEATURES") << "junk";
+  CHECK(absl::IsDataLoss(StartAnnouncements(config, known).status()));
+}
+
 TEST_CASE("Start: flags that contradict the data directory are refused") {
   Known known;
   known.identity = {"demo", "b", 16};

@@ -179,6 +179,9 @@ Json StatusJson(const Seen& seen) {
                {"data_bytes", seen.view.data_bytes},
                {"transfers_paused", seen.view.transfers_paused},
                {"redis", seen.view.redis},
+               {"features", seen.view.features},
+               {"pending_features", seen.view.pending_features},
+               {"upgrade_blocked_by", seen.view.upgrade_blocked_by},
                {"plain_clients", seen.view.plain_clients}};
   if (seen.view.superseded_epoch != 0) {
     json["superseded"] = {{"epoch", seen.view.superseded_epoch},
@@ -339,6 +342,14 @@ Exit RunClusterStatus(Client& client, const Output& output) {
     output.out << "transfers by ranges are paused; `dovetail cluster resume` "
                   "continues them\n";
   }
+  if (!view.pending_features.empty()) {
+    output.out << "features not enabled yet: "
+               << absl::StrJoin(view.pending_features, ", ") << "; "
+               << (view.upgrade_blocked_by.empty()
+                       ? "run `dovetail cluster upgrade finish`"
+                       : view.upgrade_blocked_by)
+               << "\n";
+  }
   if (staged) {
     output.out << "changes are staged: see `dovetail cluster plan`\n";
   }
@@ -454,6 +465,8 @@ Exit RunClusterAdmin(Client& client, const ClusterAdmin& admin,
   } else if (std::holds_alternative<net::EnableRedis>(admin)) {
     output.out << "the cluster is open for Redis; nodes take its clients at "
                   "their redis_listen\n";
+  } else if (std::holds_alternative<net::FinishUpgrade>(admin)) {
+    output.out << "upgrade finished: all default features are enabled\n";
   } else {
     PrintPlan(*plan, committed, RegionsAfter(client, *plan), output.out);
   }

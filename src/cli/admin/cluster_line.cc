@@ -48,6 +48,7 @@ class ClusterLine {
   }
   void AddViews(std::string& bucket, std::string& key);
   void AddChanges();
+  void AddFeatures();
   void AddLocal();
 
   ClusterWords& words_;
@@ -65,6 +66,7 @@ void ClusterLine::AddTo(CLI::App& app, std::string& bucket, std::string& key) {
   group_->footer(kClusterFooter);
   AddViews(bucket, key);
   AddChanges();
+  AddFeatures();
   AddLocal();
 }
 
@@ -150,10 +152,25 @@ void ClusterLine::AddChanges() {
         [] { return net::PauseTransfers{true}; });
   Admin("resume", "resume transfers by ranges",
         [] { return net::PauseTransfers{false}; });
+}
+
+void ClusterLine::AddFeatures() {
   Admin("enable-redis",
-        "open the cluster for Redis, its clients and types; from then on\n"
-        "it cannot go back to an earlier release",
+        "enable Redis support: keys in the buckets redis:0 to redis:15\n"
+        "are placed by hash slot; cannot be undone",
         [] { return net::EnableRedis{}; });
+  Add("upgrade", "complete a rolling upgrade")
+      ->require_subcommand(1)
+      ->add_subcommand(
+          "finish",
+          "enable the features of this release once all nodes run it;\n"
+          "nodes cannot be downgraded afterwards")
+      ->fallthrough()
+      ->callback([choose = choose_] {
+        choose([](Caller& caller, const Output& output) {
+          return RunClusterAdmin(caller.client(), net::FinishUpgrade{}, output);
+        });
+      });
 }
 
 void ClusterLine::AddLocal() {

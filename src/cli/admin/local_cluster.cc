@@ -190,7 +190,7 @@ std::string LastLine(const std::string& log) {
 }
 
 absl::Status WaitUntilAnswers(const LocalCluster& cluster, uint32_t i,
-                              pid_t pid) {
+                              pid_t pid, int64_t members_up) {
   const std::string log =
       absl::StrCat(cluster.directory, "/", NameOf(i), ".log");
   const auto end = std::chrono::steady_clock::now() + kStartMax;
@@ -200,7 +200,12 @@ absl::Status WaitUntilAnswers(const LocalCluster& cluster, uint32_t i,
                         {.identity = IdentityFile(cluster, kAdminName)});
     if (client.ok()) {
       const auto status = (*client)->Status();
-      if (status.ok() && status->name == NameOf(i)) return absl::OkStatus();
+      // A new cluster enables its features when the first members have met.
+      if (status.ok() && status->name == NameOf(i) &&
+          std::ranges::count(status->members, true, &net::MemberStatus::up) >=
+              members_up) {
+        return absl::OkStatus();
+      }
     }
     if (!Runs(pid) || std::chrono::steady_clock::now() > end) {
       return absl::UnavailableError(
@@ -264,8 +269,12 @@ absl::Status Launch(const LocalCluster& cluster) {
     pids.push_back(pid);
     std::ofstream(base + ".pid") << pid << "\n";
   }
-  for (uint32_t i = 0; i < cluster.nodes; ++i) {
-    DOVETAIL_RETURN_IF_ERROR(WaitUntilAnswers(cluster, i, pids[i]));
+  // Each alone first, so that the error names the node that failed.
+  for (const uint32_t members_up : {0U, cluster.nodes}) {
+    for (uint32_t i = 0; i < cluster.nodes; ++i) {
+      DOVETAIL_RETURN_IF_ERROR(
+          WaitUntilAnswers(cluster, i, pids[i], members_up));
+    }
   }
   return absl::OkStatus();
 }

@@ -74,53 +74,40 @@ class NoObjects final : public crdt::Objects {
   absl::Status AddWork(size_t) override { return None(); }
 };
 
-std::vector<const CommandRow*> RowsOf(
-    std::initializer_list<absl::Span<const CommandRow>> families) {
-  std::vector<const CommandRow*> rows;
-  for (const auto family : families) {
-    for (const CommandRow& row : family) rows.push_back(&row);
-  }
-  return rows;
-}
-
-std::vector<const CommandRow*> RowsWithLists() {
-  return RowsOf({BitOpCommands(), CombiningCommands(), ListCommands(),
-                 OrderPageCommands(), PopCommands(), RangeCommands(),
-                 ScriptCommands(), SortedSetCommands(), WatchCommands()});
-}
-
-std::vector<const CommandRow*> RowsWithHll() {
-  return RowsOf({CopiesCommands(), HllCommands(), ParcelCommands()});
-}
-
-std::vector<const CommandRow*> AllRows() {
-  std::vector<const CommandRow*> rows =
-      RowsOf({BitCommands(), HashCommands(), KeyCommands(), PageCommands(),
-              SetCommands(), StringCommands()});
-  for (const CommandRow* row : RowsWithLists()) rows.push_back(row);
-  for (const CommandRow* row : RowsWithHll()) rows.push_back(row);
-  std::ranges::sort(rows, {}, &CommandRow::name);
-  return rows;
+const RowsByName<CommandRow>& CommandTable() {
+  using replica::Feature;
+  static const auto& table = *new RowsByName<CommandRow>{
+      {BitCommands()},
+      {HashCommands()},
+      {KeyCommands()},
+      {PageCommands()},
+      {SetCommands()},
+      {StringCommands()},
+      {BitOpCommands(), {Feature::kLists}},
+      {CombiningCommands(), {Feature::kLists}},
+      {ListCommands(), {Feature::kLists}},
+      {OrderPageCommands(), {Feature::kLists}},
+      {PopCommands(), {Feature::kLists}},
+      {RangeCommands(), {Feature::kLists}},
+      {ScriptCommands(), {Feature::kLists}},
+      {SortedSetCommands(), {Feature::kLists}},
+      {WatchCommands(), {Feature::kLists}},
+      {CopiesCommands(), {Feature::kHll}},
+      {HllCommands(), {Feature::kHll}},
+      {ParcelCommands(), {Feature::kHll}},
+  };
+  return table;
 }
 
 }  // namespace
 
 const std::vector<const CommandRow*>& AllCommands() {
-  static const auto& rows = *new std::vector(AllRows());
+  static const auto& rows = *new std::vector(CommandTable().All());
   return rows;
 }
 
 const CommandRow* FindCommand(absl::string_view name) {
-  static const auto& rows = *new RowsByName<CommandRow>(AllCommands());
-  return rows.Find(name);
-}
-
-replica::Additions AdditionsFor(const CommandRow& row) {
-  static const auto& with_lists = *new std::vector(RowsWithLists());
-  static const auto& with_hll = *new std::vector(RowsWithHll());
-  return std::ranges::count(with_hll, &row) > 0     ? replica::Additions::kHll
-         : std::ranges::count(with_lists, &row) > 0 ? replica::Additions::kLists
-                                                    : replica::Additions::kNone;
+  return CommandTable().Find(name);
 }
 
 std::string AnswerWithoutKeys(const CommandRow& row, const Words& words) {

@@ -11,7 +11,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "crdt/command_set.h"
-#include "replica/peer_knows.h"
+#include "replica/features.h"
 #include "replica/rights.h"
 
 namespace dovetail::redis {
@@ -58,6 +58,7 @@ struct CommandRow {
   Answer (*run)(Call&) = nullptr;
   KeyPlaces keys = {};
   Across across = Across::kRefused;
+  replica::FeatureSet needs = {};  // besides Feature::kRedis
 };
 
 // Those of each family.
@@ -68,7 +69,7 @@ absl::Span<const CommandRow> SetCommands();
 absl::Span<const CommandRow> StringCommands();
 // Which the door sends for others, and no client does (collection.h).
 absl::Span<const CommandRow> PageCommands();
-// These came with Additions::kLists,
+
 absl::Span<const CommandRow> BitOpCommands();
 absl::Span<const CommandRow> CombiningCommands();
 absl::Span<const CommandRow> ListCommands();
@@ -78,12 +79,9 @@ absl::Span<const CommandRow> RangeCommands();
 absl::Span<const CommandRow> ScriptCommands();
 absl::Span<const CommandRow> SortedSetCommands();
 absl::Span<const CommandRow> WatchCommands();
-// and these with Additions::kHll.
 absl::Span<const CommandRow> CopiesCommands();
 absl::Span<const CommandRow> HllCommands();
 absl::Span<const CommandRow> ParcelCommands();
-// What a cluster has to be opened for.
-replica::Additions AdditionsFor(const CommandRow& row);
 inline constexpr absl::string_view kOwnPrefix = "dovetail.";
 
 // All of these, by name.

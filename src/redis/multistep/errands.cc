@@ -12,15 +12,30 @@
 namespace dovetail::redis {
 namespace {
 
-using replica::Additions;
-
 constexpr size_t kListedAtOnceMax = 10'000;
 constexpr size_t kAddBytesMax = 512 << 10;
 
 bool IsShown(const std::string& key, const Backend& backend,
              const SlotMap* slots) {
-  if (replica::IsParcel(key)) return backend.additions() < Additions::kHll;
+  if (replica::IsParcel(key))
+    return !backend.features().Has(replica::Feature::kHll);
   return slots == nullptr || slots->IsHere(backend.PartitionOf(key));
+}
+
+const RowsByName<ErrandRow>& ErrandTable() {
+  using replica::Feature;
+  static const auto& table = *new RowsByName<ErrandRow>{
+      {ScanErrands()},
+      {SetErrands()},
+      {BlockingErrands(), {Feature::kLists}},
+      {ChannelErrands(), {Feature::kLists}},
+      {SortedSetErrands(), {Feature::kLists}},
+      {SortedSetScanErrands(), {Feature::kLists}},
+      {HllErrands(), {Feature::kHll}},
+      {MoveErrands(), {Feature::kHll}},
+      {WaitErrands(), {Feature::kHll}},
+  };
+  return table;
 }
 
 }  // namespace
@@ -130,10 +145,11 @@ void Errand::List(const std::string& prefix,
   call.request.bucket = bucket_;
   call.request.prefix = prefix.substr(0, crdt::kKeyBytesMax);
   // No type that the cluster has comes after that one.
-  constexpr crdt::Type kLastOf[] = {crdt::Type::kString, crdt::Type::kList,
-                                    crdt::Type::kHll};
-  static_assert(std::size(kLastOf) == 1 + static_cast<size_t>(Additions::kAll));
-  const crdt::Type last = kLastOf[static_cast<size_t>(backend_.additions())];
+  const replica::FeatureSet enabled = backend_.features();
+  const crdt::Type last = enabled.Has(replica::Feature::kHll) ? crdt::Type::kHll
+                          : enabled.Has(replica::Feature::kLists)
+                              ? crdt::Type::kList
+                              : crdt::Type::kString;
   if (after) call.request.after = {bucket_, *after, last};
   call.request.limit =
       static_cast<uint32_t>(std::clamp<size_t>(count, 1, kListedAtOnceMax));
@@ -160,30 +176,10 @@ void Errand::List(const std::string& prefix,
                 });
 }
 
-std::vector<const ErrandRow*> AllErrands() {
-  std::vector<const ErrandRow*> rows;
-  for (const auto family :
-       {BlockingErrands(), ChannelErrands(), HllErrands(), MoveErrands(),
-        ScanErrands(), SetErrands(), SortedSetErrands(), SortedSetScanErrands(),
-        WaitErrands()}) {
-    for (const ErrandRow& row : family) rows.push_back(&row);
-  }
-  return rows;
-}
+std::vector<const ErrandRow*> AllErrands() { return ErrandTable().All(); }
 
 const ErrandRow* FindErrand(absl::string_view name) {
-  static const auto& rows = *new RowsByName<ErrandRow>(AllErrands());
-  return rows.Find(name);
-}
-
-Additions AdditionsFor(const ErrandRow& row) {
-  const auto is_in = [&](absl::Span<const ErrandRow> family) {
-    return std::ranges::count(family, row.name, &ErrandRow::name) > 0;
-  };
-  if (is_in(ScanErrands()) || is_in(SetErrands())) return Additions::kNone;
-  return is_in(HllErrands()) || is_in(MoveErrands()) || is_in(WaitErrands())
-             ? Additions::kHll
-             : Additions::kLists;
+  return ErrandTable().Find(name);
 }
 
 }  // namespace dovetail::redis

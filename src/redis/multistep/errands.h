@@ -109,7 +109,8 @@ struct ErrandRow {
   // A command of the same name does it in a transaction; with this, also if its
   // keys are in one partition.
   bool only_apart = false;
-  KeyPlaces keys = {0, 0, 0};  // for COMMAND, if there is no such command
+  KeyPlaces keys = {0, 0, 0};      // for COMMAND, if there is no such command
+  replica::FeatureSet needs = {};  // as in CommandRow
 };
 // Null if there is none.
 const ErrandRow* FindErrand(absl::string_view name);
@@ -117,16 +118,13 @@ std::vector<const ErrandRow*> AllErrands();
 // Those of each family.
 absl::Span<const ErrandRow> ScanErrands();
 absl::Span<const ErrandRow> SetErrands();
-// These came with Additions::kLists,
 absl::Span<const ErrandRow> BlockingErrands();
 absl::Span<const ErrandRow> ChannelErrands();
 absl::Span<const ErrandRow> SortedSetErrands();
 absl::Span<const ErrandRow> SortedSetScanErrands();
-// and these with Additions::kHll.
 absl::Span<const ErrandRow> HllErrands();
 absl::Span<const ErrandRow> MoveErrands();
 absl::Span<const ErrandRow> WaitErrands();
-replica::Additions AdditionsFor(const ErrandRow& row);
 
 }  // namespace dovetail::redis
 

@@ -32,7 +32,7 @@ struct Move {
 // The command needs the same rights as with keys of one partition.
 absl::Status CheckBothKeys(Errand& errand) {
   DOVETAIL_RETURN_IF_ERROR(
-      CheckOpen(errand.backend(), replica::Additions::kHll));
+      CheckOpen(errand.backend(), {replica::Feature::kHll}));
   for (const size_t key : {size_t{1}, size_t{2}}) {
     Words alone = errand.words();
     alone[3 - key] = alone[key];

@@ -170,6 +170,7 @@ constexpr OptionField kOptionFields[] = {
     {"reuses_permille", &O::reuses_permille},
     {"journal_bytes_max", &O::journal_bytes_max},
     {"redis", &O::redis},
+    {"founders", &O::founders},
     {"abridged_intervals_min", &O::abridged_intervals_min},
     {"seal_intervals_min", &O::seal_intervals_min},
     {"duration_us", &O::duration_us},

@@ -131,7 +131,8 @@ absl::Status SimCluster::Open(uint32_t id) {
         process.door);
     lane.placement = placement;
     lane.ring = ring;
-    if (plan_.options.redis != 0) lane.shard->OpenForRedis();
+    if (plan_.options.redis != 0)
+      lane.shard->HandleFeatures(replica::kRedisFeatures);
     DOVETAIL_RETURN_IF_ERROR(lane.shard->Open(NowAt(node)));
     process.lanes.push_back(std::move(lane));
   }
@@ -467,9 +468,12 @@ void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
     const auto& change = std::get<PeerChange>(input);
     if (change.incarnation != crdt::ActorId{}) {
       // Some processes stand for an earlier release.
-      replica::PeerKnows knows = replica::PeerKnows::All();
-      knows.abridged = crdt::ActorBits(change.incarnation) % 7 != 0;
-      knows.slices = knows.authors = knows.clients = knows.abridged;
+      replica::FeatureSet knows = replica::FeatureSet::All();
+      if (crdt::ActorBits(change.incarnation) % 7 == 0) {
+        using replica::Feature;
+        knows = knows.Without({Feature::kContextDeltas, Feature::kRowSlices,
+                               Feature::kWriteAuthors, Feature::kClientTags});
+      }
       shard.HandlePeerUp(change.peer, now, change.incarnation, knows);
     } else {
       observer_.BeforePeerDown(id, shard);

@@ -62,13 +62,20 @@ void SimCluster::Believe(uint32_t id, uint32_t peer, crdt::ActorId process) {
   trace_.Add(scheduler_.now_us(), up ? "link-up" : "link-down", id, peer, up,
              [&] { return absl::StrCat("node ", id, " of node ", peer); });
   if (node.process->strand == nullptr) return Reach(id, peer, up);
-  OnStrand(id, [peer, up](replica::Cluster& cluster, absl::Duration now) {
-    if (up) {
-      cluster.HandleLinkUp(NodeId{peer}, now);
-    } else {
-      cluster.HandleLinkDown(NodeId{peer}, now);
-    }
-  });
+  std::optional<replica::Announcement> hello;
+  if (up && plan_.options.founders != 0 && nodes_[peer].running()) {
+    hello =
+        nodes_[peer].process->strand->cluster.announcements().Of(NodeId{peer});
+  }
+  OnStrand(id,
+           [peer, up, hello](replica::Cluster& cluster, absl::Duration now) {
+             if (hello) cluster.HandleHello(NodeId{peer}, *hello, now);
+             if (up) {
+               cluster.HandleLinkUp(NodeId{peer}, now);
+             } else {
+               cluster.HandleLinkDown(NodeId{peer}, now);
+             }
+           });
 }
 
 // Who is reached is whom the link leads to. If it broke since, that is what

@@ -116,10 +116,13 @@ void SimCluster::StartStrand(uint32_t id, ClusterConfig config) {
   self.region = RegionOf(plan_, id);
   const uint64_t incarnation =
       std::max(before + 1, node.clock.WallMs(scheduler_.now_us()));
+  replica::Announcements announced;
+  announced.Record(self.id,
+                   {.founder = plan_.options.founders != 0 && file.empty()});
   node.process->strand.reset(
       new Strand{Cluster(MembershipOf(plan_.options), std::move(self),
                          incarnation, crdt::ActorBits(node.process->actor),
-                         std::move(config), Steady()),
+                         std::move(config), Steady(), std::move(announced)),
                  incarnation});
   DrainStrand(id);
   WatchForData(id);

@@ -1,0 +1,98 @@
+#include "replica/cluster/announcements.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace dovetail::replica {
+
+void Announcements::KeepMembersOf(const RingSpec& ring) {
+  std::map<NodeId, Announcement> kept;
+  for (const RingMember& member : ring.members) {
+    kept.insert(by_node_.extract(member.id));
+  }
+  by_node_ = std::move(kept);
+}
+
+std::optional<Announcement> Announcements::Of(NodeId node) const {
+  const auto it = by_node_.find(node);
+  if (it == by_node_.end()) return std::nullopt;
+  return it->second;
+}
+
+FeatureSet Announcements::MissingAt(NodeId node, FeatureSet features) const {
+  const std::optional<Announcement> announced = Of(node);
+  return announced ? features.Without(announced->features) : FeatureSet();
+}
+
+absl::Status Announcements::CheckSupported(
+    FeatureSet features, const std::map<NodeId, std::string>& nodes) const {
+  constexpr size_t kNamedMax = 5;
+  if (features.empty()) return absl::OkStatus();
+  std::vector<std::string> reasons;
+  for (const auto& [node, name] : nodes) {
+    const FeatureSet missing = MissingAt(node, features);
+    if (!missing.empty()) {
+      reasons.push_back(UnsupportedBy(name, missing));
+    } else if (!Of(node)) {
+      reasons.push_back(absl::StrCat(
+          "node ", name,
+          " cannot be reached and has not announced its features; start it"));
+    }
+  }
+  if (reasons.empty()) return absl::OkStatus();
+  std::sort(reasons.begin(), reasons.end());
+  if (const size_t count = reasons.size(); count > kNamedMax) {
+    reasons.resize(kNamedMax);
+    reasons.push_back(absl::StrCat("and ", count - kNamedMax, " more"));
+  }
+  return absl::FailedPreconditionError(absl::StrJoin(reasons, "; "));
+}
+
+bool Announcements::IsExistingCluster(const RingSpec& ring) const {
+  return ring.epoch > 1 ||
+         std::any_of(ring.members.begin(), ring.members.end(),
+                     [&](const RingMember& member) {
+                       const auto announced = Of(member.id);
+                       return announced && !announced->founder;
+                     });
+}
+
+FeatureSet Announcements::FoundingFeatures(const RingSpec& ring) const {
+  if (IsExistingCluster(ring)) return {};
+  FeatureSet features = kDefaultFeatures;
+  for (const RingMember& member : ring.members) {
+    if (!Of(member.id)) return {};
+    features = features.Without(MissingAt(member.id, features));
+  }
+  return features;
+}
+
+void Announcements::AppendTo(crdt::Writer& out) const {
+  out.Varint(by_node_.size());
+  for (const auto& [node, announcement] : by_node_) {
+    out.Fixed64(Index(node));
+    out.Varint(announcement.features.bits());
+    out.Byte(announcement.founder ? 1 : 0);
+  }
+}
+
+Announcements Announcements::ReadFrom(crdt::Reader& in) {
+  Announcements read;
+  const size_t count = in.Count(8 + 1 + 1);
+  for (size_t i = 0; i < count && in.ok(); ++i) {
+    const NodeId node{in.Fixed64()};
+    const FeatureSet features = FeatureSet::FromBits(in.Varint());
+    const uint8_t founder = in.Byte();
+    if (founder > 1) in.Fail("invalid founder flag");
+    if (i > 0 && node <= read.by_node_.rbegin()->first)
+      in.Fail("nodes out of order");
+    read.Record(node, {features, founder == 1});
+  }
+  return read;
+}
+
+}  // namespace dovetail::replica

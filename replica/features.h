@@ -1,0 +1,129 @@
+// What releases have added to the protocol between nodes and to stored data.
+//
+// A node announces the features that it supports in its hello. To add one, add
+// an enumerator and a row: the hello, the cluster configuration, `cluster
+// status` and `cluster upgrade finish` follow from the table.
+#ifndef DOVETAIL_REPLICA_FEATURES_H_
+#define DOVETAIL_REPLICA_FEATURES_H_
+
+#include <cstdint>
+#include <initializer_list>
+#include <string>
+#include <vector>
+
+namespace dovetail::replica {
+
+// The values are bit numbers on disk and on the wire: never reuse one.
+enum class Feature : uint8_t {
+  kCompression = 0,       // net::PeerCompressed
+  kActorRetirement = 1,   // RollQuestion
+  kSubscriptions = 2,     // FollowQuery
+  kContextDeltas = 3,     // Abridgement
+  kTokenCheckpoints = 4,  // seal.h
+  kRowSlices = 5,         // RowSlice
+  kWriteAuthors = 6,      // WriteRequest::author in a Forward
+  kClientTags = 7,        // Message::client
+  kPermissions = 8,       // ClusterConfig::rights
+  kRedis = 9,             // placement by slot, CommandMessage; allows strings
+  kLists = 10,            // list and zset; with Redis also pub/sub and scripts
+  kHll = 11,              // hll; with Redis also WAIT and cross-partition moves
+  kStrings = 12,          // string without Redis; ClusterConfig::features
+};
+
+enum class Activation : uint8_t {
+  kPerLink,  // used towards every peer that announces it
+  // Cluster-wide: enabled in a new cluster, or by `cluster upgrade finish`.
+  kByDefault,
+  // Cluster-wide, and changes behaviour: enabled by a command of its own.
+  kOptIn,
+};
+
+struct FeatureRow {
+  Feature feature;
+  const char* name;
+  Activation activation;
+};
+
+inline constexpr FeatureRow kFeatureTable[] = {
+    {Feature::kCompression, "compression", Activation::kPerLink},
+    {Feature::kActorRetirement, "actor-retirement", Activation::kPerLink},
+    {Feature::kSubscriptions, "subscriptions", Activation::kPerLink},
+    {Feature::kContextDeltas, "context-deltas", Activation::kPerLink},
+    {Feature::kTokenCheckpoints, "token-checkpoints", Activation::kPerLink},
+    {Feature::kRowSlices, "row-slices", Activation::kPerLink},
+    {Feature::kWriteAuthors, "write-authors", Activation::kPerLink},
+    {Feature::kClientTags, "client-tags", Activation::kPerLink},
+    {Feature::kPermissions, "permissions", Activation::kByDefault},
+    {Feature::kRedis, "redis", Activation::kOptIn},
+    {Feature::kLists, "lists", Activation::kByDefault},
+    {Feature::kHll, "hll", Activation::kByDefault},
+    {Feature::kStrings, "strings", Activation::kByDefault},
+};
+
+class FeatureSet {
+ public:
+  constexpr FeatureSet() = default;
+  constexpr FeatureSet(std::initializer_list<Feature> features) {
+    for (const Feature feature : features) bits_ |= Bit(feature);
+  }
+
+  // What this release supports.
+  static constexpr FeatureSet All() {
+    FeatureSet all;
+    for (const FeatureRow& row : kFeatureTable) all.Add({row.feature});
+    return all;
+  }
+  static constexpr FeatureSet With(Activation activation) {
+    FeatureSet some;
+    for (const FeatureRow& row : kFeatureTable) {
+      if (row.activation == activation) some.Add({row.feature});
+    }
+    return some;
+  }
+  // Drops the bits of later releases.
+  static constexpr FeatureSet FromBits(uint64_t bits) {
+    FeatureSet known = All();
+    known.bits_ &= bits;
+    return known;
+  }
+
+  constexpr void Add(FeatureSet more) { bits_ |= more.bits_; }
+
+  constexpr uint64_t bits() const { return bits_; }
+  constexpr bool empty() const { return bits_ == 0; }
+  constexpr bool Has(Feature feature) const {
+    return (bits_ & Bit(feature)) != 0;
+  }
+  constexpr FeatureSet Without(FeatureSet others) const {
+    others.bits_ = bits_ & ~others.bits_;
+    return others;
+  }
+  // In the order of the table.
+  std::vector<std::string> Names() const;
+
+  friend constexpr bool operator==(FeatureSet, FeatureSet) = default;
+
+ private:
+  static constexpr uint64_t Bit(Feature feature) {
+    return uint64_t{1} << static_cast<int>(feature);
+  }
+
+  uint64_t bits_ = 0;
+};
+
+// What a new cluster has, and `cluster upgrade finish` enables.
+inline constexpr FeatureSet kDefaultFeatures =
+    FeatureSet::With(Activation::kByDefault);
+// What `cluster enable-redis` enables.
+inline constexpr FeatureSet kRedisFeatures = {Feature::kRedis, Feature::kLists,
+                                              Feature::kHll};
+
+// "lists, hll"; "none".
+std::string ToString(FeatureSet features);
+
+// The error message for a node that has not announced `missing`.
+std::string UnsupportedBy(const std::string& node, FeatureSet missing);
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_FEATURES_H_

@@ -1,0 +1,152 @@
+#!/usr/bin/env python3
+"""New clusters have all features; upgraded ones get them with one command.
+
+  python3 tests/released/upgrade_test.py --bin build/dev/bin [--old DIRECTORY]
+
+--old names the binaries of the previous release, and adds a rolling upgrade,
+a downgrade and mixed clusters.
+"""
+
+import os
+import shutil
+import sys
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, os.pardir, "real"))
+import harness  # noqa: E402
+from cluster import Cluster  # noqa: E402
+from data_test import unpack  # noqa: E402
+
+WRITES = ("string write b k v", "list push-back b k v", "zset add b k m 1",
+          "hll add b k v")
+FINISH = "cluster upgrade finish"
+
+
+def expect(cluster, node, command, text=""):
+    """Until the command succeeds, or with `text` until it prints that."""
+    def attempt():
+        done = cluster.run(command.split(), node, check=False)
+        if text:
+            return text in done.stdout + done.stderr
+        return done.returncode == 0
+    harness.wait_until(attempt, f"{command} at {node.name}: {text or 'ok'}")
+
+
+def expect_types(cluster, enabled):
+    for node in cluster.nodes:
+        for write in WRITES:
+            expect(cluster, node, write, "" if enabled else FINISH)
+
+
+def wait_linked(cluster):
+    harness.wait_until(lambda: all(
+        sum(member["reachable"] for member in cluster.view(node)["members"])
+        == len(cluster.nodes) for node in cluster.nodes), "all links")
+
+
+def restart(cluster, node, binaries=None, wipe=False):
+    if node.running():
+        cluster.kill(node)
+    if wipe:
+        shutil.rmtree(node.data)
+    own = cluster.binaries
+    cluster.binaries = binaries or own
+    cluster.launch(node)
+    cluster.binaries = own
+    cluster.wait_ready(node)
+
+
+def new_cluster(options, directory):
+    with Cluster(options.bin, directory) as cluster:
+        a, b, c = cluster.nodes
+        expect_types(cluster, True)
+        harness.require(not cluster.view(a)["redis"], "Redis is opt-in")
+        cluster.join("d")
+        restart(cluster, b, wipe=True)
+        expect_types(cluster, True)
+        cluster.kill(c)
+        restart(cluster, a)
+        cluster.run("grant client/web read b".split(), a)
+
+
+def grown_from_released_node(options, directory):
+    """Its only founder is wiped, and starts with its first settings."""
+    cluster = Cluster(options.bin, directory, names=("a",), name="kept")
+    a, = cluster.nodes
+    unpack("cmake", "5aa9710", "stopped", directory)
+    os.rename(os.path.join(directory, "data"), a.data)
+    with cluster:
+        b = cluster.join("b")
+        expect(cluster, a, "cluster join b")
+        expect(cluster, a, "cluster commit")
+        expect(cluster, b, "cluster status", "epoch 2")
+        restart(cluster, a, wipe=True)
+        expect(cluster, a, "cluster status", f"run `dovetail {FINISH}`")
+        expect_types(cluster, False)
+        cluster.kill(b)
+        restart(cluster, a)
+        for command in ("grant client/web read b", FINISH, FINISH):
+            cluster.run(command.split(), a)
+        restart(cluster, b)
+        expect_types(cluster, True)
+
+
+def rolling_upgrade(options, directory):
+    with Cluster(options.old, directory) as cluster:
+        cluster.binaries = options.bin
+        a, b, c = cluster.nodes
+        expect(cluster, a, "set add b s x --w all")
+        restart(cluster, a)
+        restart(cluster, b, wipe=True)
+        expect(cluster, a, FINISH, "node c runs an earlier release")
+        restart(cluster, c)
+        wait_linked(cluster)
+        expect_types(cluster, False)
+        expect(cluster, a, "grant client/web read b")
+        expect(cluster, a, "cluster enable-redis")
+        for binaries in (options.old, options.bin):
+            for node in cluster.nodes:
+                restart(cluster, node, binaries)
+                expect(cluster, node, "set read b s --r all", "{x}")
+        expect(cluster, a, FINISH)
+        restart(cluster, c, options.old, wipe=True)
+        harness.wait_until(lambda: "earlier release" in c.log_tail(), "refusal")
+
+
+def old_node_in_new_cluster(options, directory):
+    with Cluster(options.bin, directory, names=("a",)) as cluster:
+        cluster.binaries = options.old
+        b = cluster.join("b")
+        harness.wait_until(lambda: "earlier release" in b.log_tail(), "refusal")
+        cluster.binaries = options.bin
+        restart(cluster, b)
+        expect_types(cluster, True)
+
+
+def wiped_founder_among_old_nodes(options, directory):
+    with Cluster(options.old, directory, names=("a",)) as cluster:
+        a, b = cluster.nodes[0], cluster.join("b")
+        expect(cluster, a, "cluster join b")
+        expect(cluster, a, "cluster commit")
+        expect(cluster, b, "cluster status", "epoch 2")
+        for binaries in (options.bin, options.old):
+            restart(cluster, a, binaries, wipe=binaries == options.bin)
+            wait_linked(cluster)
+
+
+def test(options, directory):
+    cases = [new_cluster, grown_from_released_node]
+    if options.old:
+        cases += [rolling_upgrade, old_node_in_new_cluster,
+                  wiped_founder_among_old_nodes]
+    for case in cases:
+        print(case.__name__, flush=True)
+        os.mkdir(os.path.join(directory, case.__name__))
+        case(options, os.path.join(directory, case.__name__))
+    return []
+
+
+if __name__ == "__main__":
+    parser = harness.parser_of(__doc__)
+    parser.add_argument("--old")
+    sys.exit(harness.run("upgrade", parser, test, "features are as expected"))

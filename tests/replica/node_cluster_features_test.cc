@@ -1,0 +1,306 @@
+// When features are enabled: nodes of two releases on a simulated network that
+// reorders messages, with restarts, upgrades and wiped disks.
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "doctest/doctest.h"
+#include "replica/cluster/cluster.h"
+
+namespace dovetail::replica {
+namespace {
+
+constexpr FeatureSet kNew = FeatureSet::All();
+constexpr FeatureSet kOld = FeatureSet::FromBits(0xfff);  // release 0.1.1
+
+RingMember MemberNumber(size_t i) {
+  RingMember member;
+  member.id = NodeId{i};
+  member.name = absl::StrCat("n", i);
+  return member;
+}
+
+// Of the nodes `first` to `last`.
+ClusterConfig FirstConfig(size_t first, size_t last) {
+  RingSpec spec;
+  spec.partitions = 4;
+  for (size_t i = first; i <= last; ++i)
+    spec.members.push_back(MemberNumber(i));
+  ClusterConfig config;
+  config.ring = *FirstRing(spec, NodeId{});
+  return config;
+}
+
+bool OldReleaseReads(const ClusterConfig& config) {
+  return config.features.empty() && config.founding_features.empty();
+}
+
+// Nodes are numbered from 1.
+class Nodes {
+ public:
+  explicit Nodes(uint64_t seed = 1) : random(seed) {}
+
+  Cluster& operator[](size_t i) { return *nodes_.at(i); }
+  FeatureSet Enabled(size_t i) { return EnabledFeatures((*this)[i].config()); }
+  Announcement Hello(size_t i) {
+    return *(*this)[i].announcements().Of(NodeId{i});
+  }
+
+  void StartEmpty(size_t i, FeatureSet release, ClusterConfig config) {
+    Start(i, {release, release == kNew}, std::move(config), {});
+  }
+  void StartAll(size_t count, FeatureSet release) {
+    for (size_t i = 1; i <= count; ++i)
+      StartEmpty(i, release, FirstConfig(1, count));
+  }
+  void Join(size_t i, FeatureSet release, size_t through) {
+    ClusterConfig config;
+    config.ring = (*this)[through].config().ring;
+    Start(i, {release, false}, config, {});
+  }
+  void Restart(size_t i, FeatureSet release) {
+    const auto stored =
+        DecodeClusterConfig(EncodeClusterConfig((*this)[i].config()));
+    REQUIRE(stored.ok());
+    Start(i, {release, release == kNew && Hello(i).founder}, *stored,
+          (*this)[i].announcements());
+  }
+  absl::Status CommitJoin(size_t at, size_t joiner) {
+    REQUIRE((*this)[at].Stage(replica::Join(MemberNumber(joiner)), now).ok());
+    return (*this)[at].Commit(0, now, /*force=*/true);
+  }
+
+  void Link(size_t i, size_t j) {
+    if (i == j || !links_.insert(std::minmax(i, j)).second) return;
+    now += kConfigRetry;
+    for (const auto& [from, to] : {std::pair(i, j), std::pair(j, i)}) {
+      (*this)[to].HandleHello(NodeId{from}, Hello(from), now);
+      (*this)[to].HandleLinkUp(NodeId{from}, now);
+    }
+  }
+  void Unlink(size_t i, size_t j) {
+    if (links_.erase(std::minmax(i, j)) == 0) return;
+    (*this)[i].HandleLinkDown(NodeId{j}, now);
+    (*this)[j].HandleLinkDown(NodeId{i}, now);
+    Collect();
+  }
+  void Isolate(size_t i) {
+    for (const auto& [j, node] : nodes_) Unlink(i, j);
+  }
+  void Heal() {
+    for (const auto& [i, one] : nodes_) {
+      for (const auto& [j, other] : nodes_) Link(i, j);
+    }
+    Settle();
+  }
+  void Settle() {
+    for (int step = 0; DeliverOne(); ++step) REQUIRE(step < 10'000);
+  }
+  bool DeliverOne() {
+    Collect();
+    if (flying_.empty()) return false;
+    std::swap(flying_[random.Below(flying_.size())], flying_.back());
+    const auto [from, envelope] = flying_.back();
+    flying_.pop_back();
+    const size_t to = Index(envelope.to);
+    if (Hello(to).features == kOld) {
+      REQUIRE(OldReleaseReads(*DecodeClusterConfig(envelope.bytes)));
+    }
+    const absl::Status taken =
+        (*this)[to].HandleConfig(NodeId{from}, envelope.bytes, now);
+    if (taken.ok()) return true;
+    REQUIRE(absl::IsFailedPrecondition(taken));
+    refusal = std::string(taken.message());
+    Unlink(from, to);
+    return true;
+  }
+
+  SplitMix random;
+  absl::Duration now;
+  std::string refusal;  // the last
+
+ private:
+  void Start(size_t i, Announcement hello, ClusterConfig config,
+             Announcements stored) {
+    Isolate(i);
+    MemberInfo self;
+    self.id = NodeId{i};
+    self.name = MemberNumber(i).name;
+    self.peer_address = absl::StrCat("127.0.0.1:", 7000 + i);
+    stored.Record(self.id, hello);
+    nodes_[i] =
+        std::make_unique<Cluster>(MembershipOptions(), self, 1, random.Next(),
+                                  std::move(config), now, std::move(stored));
+  }
+  // Only configurations travel, and only on links that are up.
+  void Collect() {
+    for (const auto& [from, node] : nodes_) {
+      for (auto& envelope : node->TakeMessages())
+        flying_.emplace_back(from, std::move(envelope));
+    }
+    std::erase_if(flying_, [&](const auto& one) {
+      const size_t to = Index(one.second.to);
+      return one.second.kind != ClusterEnvelope::Kind::kConfig ||
+             !links_.contains(std::minmax(one.first, to));
+    });
+  }
+
+  std::map<size_t, std::unique_ptr<Cluster>> nodes_;
+  std::set<std::pair<size_t, size_t>> links_;
+  std::vector<std::pair<size_t, ClusterEnvelope>> flying_;
+};
+
+TEST_CASE("Features: each has one row, in the order of the bits") {
+  std::set<std::string> names;
+  for (const FeatureRow& row : kFeatureTable) {
+    CHECK(static_cast<size_t>(row.feature) == names.size());
+    CHECK(names.insert(row.name).second);
+  }
+  CHECK_FALSE(kDefaultFeatures.Has(Feature::kRedis));
+}
+
+TEST_CASE("Features: a new cluster has them once its founders have met") {
+  Nodes nodes;
+  nodes.StartAll(3, kNew);
+  nodes.Link(1, 2);
+  nodes.Settle();
+  CHECK(nodes.Enabled(1).empty());
+  nodes.Restart(1, kNew);
+  nodes.Link(1, 3);
+  nodes.Settle();
+  CHECK(nodes.Enabled(1) == kDefaultFeatures);
+  CHECK(nodes.Enabled(3) == kDefaultFeatures);
+
+  nodes.Join(4, kNew, 1);
+  REQUIRE(nodes.CommitJoin(1, 4).ok());
+  nodes.StartEmpty(2, kNew, FirstConfig(1, 3));
+  nodes.Heal();
+  for (size_t i = 1; i <= 4; ++i) {
+    CHECK(PermanentFeatures(nodes[i].config()) == kDefaultFeatures);
+  }
+}
+
+TEST_CASE("Features: an earlier release cannot join a cluster that has them") {
+  Nodes nodes;
+  nodes.StartAll(1, kNew);
+  nodes.Join(2, kOld, 1);
+  nodes.Link(1, 2);
+  CHECK_FALSE(nodes[1].IsReachable(NodeId{2}));
+  nodes.Settle();
+  CHECK(absl::StrContains(nodes.refusal, "missing features: strings"));
+  CHECK(absl::IsFailedPrecondition(nodes.CommitJoin(1, 2)));
+  CHECK(nodes.Enabled(1) == kDefaultFeatures);
+}
+
+TEST_CASE("Features: finishing an upgrade goes by the latest announcements") {
+  Nodes nodes;
+  nodes.StartAll(3, kOld);
+  nodes.Restart(1, kNew);
+  nodes.Link(1, 2);
+  const auto finish = [&] {
+    return nodes[1].Enable(kDefaultFeatures, nodes.now).ToString();
+  };
+  CHECK(absl::StrContains(finish(), "node n2 runs an earlier release"));
+  CHECK(absl::StrContains(finish(), "node n3 cannot be reached"));
+
+  for (const size_t i : {2, 3}) nodes.Restart(i, kNew);
+  nodes.Heal();
+  nodes.Restart(3, kOld);
+  nodes.Heal();
+  CHECK(absl::StrContains(finish(), "node n3 runs an earlier release"));
+  REQUIRE(nodes[1].Enable(kRedisFeatures, nodes.now).ok());
+  CHECK(OldReleaseReads(nodes[1].config()));
+
+  nodes.Restart(3, kNew);
+  nodes.Heal();
+  nodes.Restart(1, kNew);  // and reaches nobody
+  CHECK(finish() == "OK");
+  nodes.Heal();
+  CHECK(kDefaultFeatures.Without(nodes.Enabled(3)).empty());
+}
+
+TEST_CASE("Features: wiping one member after the other enables nothing") {
+  Nodes nodes;
+  nodes.StartAll(3, kOld);
+  for (size_t i = 1; i <= 3; ++i) {
+    nodes.StartEmpty(i, kNew, FirstConfig(1, 3));
+    nodes.Heal();
+  }
+  for (size_t i = 1; i <= 3; ++i) CHECK(nodes.Enabled(i).empty());
+}
+
+TEST_CASE("Features: a wiped member without its member list enables nothing") {
+  std::set<bool> outcomes;
+  for (size_t count = 2; count <= 9; ++count) {
+    Nodes nodes;
+    nodes.StartAll(count, kOld);
+    for (size_t i = 1; i < count; ++i) nodes.Restart(i, kNew);
+    nodes.StartEmpty(count, kNew, FirstConfig(count, count));
+    nodes.Heal();
+    CHECK(nodes[1].config() == FirstConfig(1, count));
+    const bool rejoined = nodes[count].config() == nodes[1].config();
+    CHECK(rejoined != absl::StrContains(nodes.refusal, "another cluster"));
+    outcomes.insert(rejoined);
+  }
+  CHECK(outcomes.size() == 2);  // the digests of the rings decide
+}
+
+// Node 4 keeps its disk. Anything else may happen.
+void DrawFault(Nodes& nodes, size_t founders, FeatureSet release) {
+  const size_t i = 1 + nodes.random.Below(4);
+  const size_t j = 1 + nodes.random.Below(4);
+  const size_t kind = nodes.random.Below(12);
+  if (kind == 0 && i != 4) {
+    i <= founders ? nodes.StartEmpty(i, release, FirstConfig(1, founders))
+                  : nodes.Join(i, release, 4);
+  } else if (kind == 1) {
+    nodes.Restart(i, OldReleaseReads(nodes[i].config()) ? release : kNew);
+  } else if (kind == 2) {
+    nodes.Unlink(i, j);
+  } else if (kind < 7) {
+    nodes.Link(i, j);
+  } else {
+    nodes.DeliverOne();
+  }
+}
+
+TEST_CASE("Features: no history of faults changes those of a cluster") {
+  for (uint64_t seed = 0; seed < 2'000; ++seed) {
+    CAPTURE(seed);
+    Nodes nodes(seed);
+    const size_t founders = 1 + seed % 4;
+    const FeatureSet first = seed % 3 == 0 ? kNew : kOld;
+    const FeatureSet expected = first == kNew ? kDefaultFeatures : FeatureSet();
+    nodes.StartAll(founders, first);
+    nodes.Heal();
+    for (size_t i = founders + 1; i <= 4; ++i) {
+      nodes.Join(i, first, 1);
+      REQUIRE(nodes.CommitJoin(1, i).ok());
+    }
+    nodes.Heal();
+    for (int step = 0; step < 100; ++step) {
+      DrawFault(nodes, founders, nodes.random.Below(4) == 0 ? first : kNew);
+      REQUIRE(nodes.Enabled(4) == expected);
+    }
+    nodes.Heal();
+    for (size_t i = 1; i <= 4; ++i) REQUIRE(nodes.Enabled(i) == expected);
+  }
+}
+
+TEST_CASE("Features: those of a later release are refused, not dropped") {
+  ClusterConfig config = FirstConfig(1, 1);
+  config.features = {Feature::kStrings};
+  std::string bytes = EncodeClusterConfig(config);
+  REQUIRE(bytes.substr(0, 4) == "\x01\x46\x80\x20");
+  bytes.insert(2, 6, '\x80');
+  CHECK(absl::StrContains(DecodeClusterConfig(bytes).status().message(),
+                          "a later release"));
+}
+
+}  // namespace
+}  // namespace dovetail::replica
