@@ -96,7 +96,11 @@ class CommandLine {
   Exit CheckOutput(Exit exit) const;
 
   const Streams& streams_;
-  CLI::App app_{"dovetail: talk to a Dovetail cluster", "dovetail"};
+  CLI::App app_{
+      "dovetail: client for Dovetail, a leaderless key-value store whose "
+      "values are\n"
+      "CRDTs (conflict-free replicated data types)",
+      "dovetail"};
   Words words_;
   std::function<absl::StatusOr<Job>()> chosen_;
   LocalJob local_;  // instead of it
@@ -140,21 +144,22 @@ void CommandLine::AddPageOptions(CLI::App* command) {
   command->add_option(
       "--after", words_.after,
       "show only elements after this one (maps: fields after NAME:TYPE)");
-  command->add_option("--limit", words_.limit, "show at most this many")
+  command->add_option("--limit", words_.limit, "maximum number of entries")
       ->check(CLI::PositiveNumber);
 }
 
 void CommandLine::AddTokenOption(CLI::App* command) {
   command->add_option(
       "--token", words_.token,
-      "act only on what was seen by the read that printed this token");
+      "causal context from --token-out: affect only what that read\n"
+      "observed");
 }
 
 void CommandLine::AddTtlOption(CLI::App* command) {
   command->add_option(
       "--ttl", words_.ttl,
-      "let the object expire after this time, as in 90s, 24h or\n"
-      "30d; set in the same change");
+      "expire the object after this duration, e.g. 90s, 24h or 30d;\n"
+      "applied atomically with the write");
 }
 
 void CommandLine::AddTypes() {
@@ -174,8 +179,9 @@ void CommandLine::AddTypes() {
       if (verb == "read") {
         if (crdt::HasElements(type) || crdt::IsOrdered(type))
           AddPageOptions(command);
-        command->add_flag("--token-out", words_.token_out,
-                          "print a token of what was read, for --token");
+        command->add_flag(
+            "--token-out", words_.token_out,
+            "print the causal context of the read, for use with --token");
         if (HoldsBytes(type)) words_.forms.AddRawTo(command);
         words_.forms.AddExitStatusTo(command);
       } else if (verb == "contains") {
@@ -195,7 +201,8 @@ void CommandLine::AddTypes() {
 }
 
 void CommandLine::AddMap() {
-  CLI::App* map = AddCommand(&app_, "map", "nested maps of typed fields");
+  CLI::App* map = AddCommand(
+      &app_, "map", "OR-map (observed-remove): nested CRDTs in typed fields");
   map->add_option("WORDS", words_.rest, "one of the forms below")->required();
   map->footer(kMapFooter);
   AddPageOptions(map);
@@ -205,7 +212,7 @@ void CommandLine::AddMap() {
   words_.forms.AddRawTo(map);
   words_.forms.AddExitStatusTo(map);
   map->add_flag("--token-out", words_.token_out,
-                "print a token of what was read, for --token");
+                "print the causal context of the read, for use with --token");
   map->callback([this] { chosen_ = [this] { return MapJob(); }; });
 }
 
@@ -233,8 +240,8 @@ void CommandLine::AddObjects() {
 
   CLI::App* keys =
       AddCommand(&app_, "keys",
-                 "list the objects of a bucket in order of key and type, as\n"
-                 "--r replicas know them");
+                 "list the objects in a bucket, sorted by key and type, at\n"
+                 "consistency level --r");
   keys->add_option("BUCKET", words_.bucket)->required();
   keys->add_option("--prefix", words_.prefix,
                    "list only keys with this prefix");
@@ -249,9 +256,9 @@ void CommandLine::AddObjects() {
 void CommandLine::AddExpiry() {
   const std::pair<const char*, const char*> commands[] = {
       {"expire",
-       "set when an object expires: it is hidden then, and removed soon after"},
-      {"persist", "keep an object that would expire: remove its expiry time"},
-      {"ttl", "show how long an object has left to live, and when it expires"}};
+       "set an object's TTL; expired objects are hidden, then deleted"},
+      {"persist", "remove an object's TTL, so that it never expires"},
+      {"ttl", "show an object's remaining TTL and expiration time"}};
   for (const auto& [name, help] : commands) {
     CLI::App* command = AddCommand(&app_, name, help);
     AddPlace(command);
@@ -259,8 +266,7 @@ void CommandLine::AddExpiry() {
     const std::string verb = name;
     if (verb == "expire") {
       command
-          ->add_option("TTL", words_.ttl,
-                       "time from now, as in 90s, 24h or 30d")
+          ->add_option("TTL", words_.ttl, "time to live, e.g. 90s, 24h or 30d")
           ->required();
     }
     if (verb != "ttl") AddTokenOption(command);
@@ -315,7 +321,7 @@ void CommandLine::AddExec() {
                    "file to read; - is standard input")
       ->capture_default_str();
   exec->add_option("--in-flight", words_.exec.in_flight,
-                   "number of lines to run at the same time")
+                   "number of lines to run concurrently")
       ->capture_default_str()
       ->check(CLI::Range(size_t{1}, size_t{65536}));
   exec->add_flag("--route", words_.route,
@@ -348,7 +354,8 @@ absl::StatusOr<Arguments> CommandLine::ArgumentsOf(
   DOVETAIL_RETURN_IF_ERROR(forms.Check(type, verb));
   if (forms.raw && (words_.shared.json || words_.token_out)) {
     return absl::InvalidArgumentError(
-        "--raw prints only the value: leave out --json and --token-out");
+        "--raw prints only the value and cannot be combined with --json or "
+        "--token-out");
   }
   std::vector<std::string> all(words.begin(), words.end());
   if (forms.file.has_value()) {
@@ -428,7 +435,7 @@ absl::StatusOr<Job> CommandLine::DeleteJob() const {
   if (!words_.token.empty()) {
     if (words_.all) {
       return absl::InvalidArgumentError(
-          "a token belongs to one object: name its TYPE instead of --all");
+          "a token belongs to one object: specify its TYPE instead of --all");
     }
     DOVETAIL_ASSIGN_OR_RETURN(token, ParseToken(words_.token));
   }
@@ -498,7 +505,7 @@ void UnguardAll(Words& words) {
 Exit CommandLine::Parse(const std::vector<std::string>& arguments) {
   if (HasBarePlusPlus(arguments)) {
     return Usage(absl::InvalidArgumentError(
-        "put the word ++ after a double dash, as in: ... -- ++"));
+        "the argument ++ must follow a double dash: ... -- ++"));
   }
   std::vector<std::string> words = arguments;
   for (std::string& word : words) Guard(word);

@@ -374,7 +374,7 @@ Exit RunKeys(Caller& caller, const KeysOptions& options,
     if (!page->objects.empty()) after = page->objects.back();
   }
   if (more && after.has_value() && !output.json) {
-    output.error << "there is more: --after " << crdt::Word(after->key)
+    output.error << "more results: --after " << crdt::Word(after->key)
                  << " --after-type " << crdt::TypeName(after->type) << "\n";
   }
   return Exit::kOk;

@@ -33,8 +33,9 @@ Example:
   dovetail edge subscribe till stock
   dovetail --edge till counter add stock apples -2
   dovetail edge sync till
-Only `sync` uses the network. It goes on while it gets on, or for --timeout.
-With --session it fetches all that the session has seen, and adds what it sends.)";
+Only `sync` uses the network. It runs as long as it makes progress, or until
+--timeout. With --session it fetches everything the session has observed and
+records the uploaded writes in the session.)";
 
 struct EdgeWords {
   std::string directory;
@@ -69,8 +70,8 @@ Exit WithEdge(std::string directory, EdgeOptions options, const Output& output,
     output.error << "dovetail: warning: " << status.trouble.message() << "\n";
   }
   if (status.disk_lost_writes) {
-    output.error << "dovetail: warning: the disk of " << directory
-                 << " has lost writes that it had confirmed\n";
+    output.error << "dovetail: warning: the disk holding " << directory
+                 << " has lost acknowledged writes\n";
   }
   const Exit exit = run(**edge);
   const absl::Status flushed = (*edge)->Flush();
@@ -239,9 +240,9 @@ Exit SyncEdge(Edge& edge, absl::Duration timeout,
   }
   const EdgeStatus status = edge.Status();
   if (status.partitions_set_back + status.resent > 0) {
-    output.error << "dovetail: warning: the cluster had lost writes, as after "
-                    "a restore; this edge has sent "
-                 << status.resent << " of its own again\n";
+    output.error << "dovetail: warning: the cluster had lost writes (e.g. "
+                    "after a restore); this edge resent "
+                 << status.resent << " of its own writes\n";
   }
   if (output.json) {
     output.out << Dump({{"ok", true},
@@ -287,7 +288,8 @@ Exit ShowRefused(Edge& edge, size_t limit, const Output& output) {
     output.out << "\n";
   }
   if (const uint64_t all = edge.Status().refused; all > refused->size()) {
-    output.error << "there are " << all << " in all: --limit shows more\n";
+    output.error << "there are " << all
+                 << " refused writes in total; raise --limit to see more\n";
   }
   return Exit::kOk;
 }
@@ -296,8 +298,8 @@ Exit DiscardRefused(Edge& edge, EdgeWords& words, const Output& output) {
   Unguard(words.bucket);
   Unguard(words.key);
   if (!words.all && words.key.empty()) {
-    output.error << "dovetail: name a bucket and a key, or say --all; "
-                    "`dovetail edge refused` lists them\n";
+    output.error << "dovetail: specify BUCKET and KEY, or --all; `dovetail "
+                    "edge refused` lists the refused writes\n";
     return Exit::kUsage;
   }
   const absl::StatusOr<uint64_t> writes =
@@ -322,22 +324,23 @@ Exit DiscardRefused(Edge& edge, EdgeWords& words, const Output& output) {
 template <class Add>
 void AddRefusalCommands(const Add& add,
                         const std::shared_ptr<EdgeWords>& words) {
-  add("refused", "list the writes that the cluster refuses, with the reasons",
+  add("refused", "list writes refused by the cluster, with reasons",
       [words](Edge& edge, const Output& output) {
         return ShowRefused(edge, words->limit, output);
       })
-      ->add_option("--limit", words->limit, "list at most this many")
+      ->add_option("--limit", words->limit, "list at most this many writes")
       ->capture_default_str()
       ->check(CLI::PositiveNumber);
   CLI::App* const discard =
-      add("discard", "give up refused writes, and those that wait behind them",
+      add("discard", "discard refused writes and the writes queued behind them",
           [words](Edge& edge, const Output& output) {
             return DiscardRefused(edge, *words, output);
           });
   CLI::Option* const bucket =
-      discard->add_option("BUCKET", words->bucket, "the bucket");
-  discard->add_option("KEY", words->key, "the key that they change");
-  discard->add_flag("--all", words->all, "of all keys")->excludes(bucket);
+      discard->add_option("BUCKET", words->bucket, "bucket name");
+  discard->add_option("KEY", words->key, "key whose writes to discard");
+  discard->add_flag("--all", words->all, "discard for all keys")
+      ->excludes(bucket);
 }
 
 template <class Add>
@@ -347,7 +350,7 @@ void AddSubscribeCommands(const Add& add,
     CLI::App* const command =
         add(on ? "subscribe" : "unsubscribe",
             on ? "mirror the keys of a bucket that start with a prefix"
-               : "end a subscription, and drop its objects here",
+               : "remove a subscription and its local copies",
             [words, on](Edge& edge, const Output& output) {
               Unguard(words->bucket);
               Unguard(words->prefix);
@@ -356,8 +359,9 @@ void AddSubscribeCommands(const Add& add,
                      : edge.Unsubscribe(words->bucket, words->prefix),
                   edge, output);
             });
-    command->add_option("BUCKET", words->bucket, "the bucket")->required();
-    command->add_option("PREFIX", words->prefix, "of its keys; none: all");
+    command->add_option("BUCKET", words->bucket, "bucket name")->required();
+    command->add_option("PREFIX", words->prefix,
+                        "key prefix (default: all keys)");
   }
 }
 
@@ -368,7 +372,8 @@ void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
                      const std::function<void(LocalJob)>& choose) {
   const auto words = std::make_shared<EdgeWords>();
   CLI::App* const group = app.add_subcommand(
-      "edge", "a store on this device that works offline, and syncs later");
+      "edge",
+      "manage an edge: a local store that works offline and syncs later");
   group->fallthrough()->require_subcommand(1, 1)->footer(kEdgeFooter);
   const auto add = [&](const std::string& name, const char* help,
                        const std::function<Exit(Edge&, const Output&)>& run) {
@@ -376,8 +381,8 @@ void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
       EdgeOptions& options = words->options;
       if (name != "open" && names_link) {
         output.error
-            << "dovetail: an edge uses the nodes and the identity that "
-               "it remembers; `dovetail edge open` changes them\n";
+            << "dovetail: an edge uses its saved --node and --identity "
+               "settings; change them with `dovetail edge open`\n";
         return Exit::kUsage;
       }
       if (name == "open") {
@@ -389,21 +394,21 @@ void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
                       [&](Edge& edge) { return run(edge, output); });
     };
     CLI::App* const command = group->add_subcommand(name, help);
-    command->add_option("DIR", words->directory, "its directory")->required();
+    command->add_option("DIR", words->directory, "edge directory")->required();
     return command->callback([choose, job, &app] {
       choose(std::bind_front(
           job, IsTyped(app, "--node") || IsTyped(app, "--identity")));
     });
   };
-  CLI::App* const open = add(
-      "open", "make an edge, or change it: it remembers --node and --identity",
-      ShowEdge);
+  CLI::App* const open =
+      add("open", "create or reconfigure an edge; saves --node and --identity",
+          ShowEdge);
   open->add_option("--name", words->options.name,
-                   "without an identity: the name that it will have");
-  open->add_option("--cluster", words->options.cluster,
-                   "without an identity: the cluster that it will name");
-  add("sync",
-      "send pending writes, refused ones too, and fetch what has changed",
+                   "without --identity: edge name in its future certificate");
+  open->add_option(
+      "--cluster", words->options.cluster,
+      "without --identity: cluster name in its future certificate");
+  add("sync", "send pending writes, retry refused ones, and fetch changes",
       [&shared, &streams](Edge& edge, const Output& output) {
         const auto call = shared.Call();
         if (!call.ok()) {
@@ -426,12 +431,13 @@ absl::Status CheckEdgeOption(const CLI::App& app, const SharedOptions& shared) {
   const std::string command = app.get_subcommands().front()->get_name();
   if (!of_data.contains(command) && !crdt::TypeFromName(command)) {
     return absl::InvalidArgumentError(absl::StrCat(
-        "--edge is for commands that read or write data, and not for `",
+        "--edge applies only to commands that read or write data, not to `",
         command, "`; see dovetail edge --help"));
   }
   if (shared.session.empty()) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      "an edge always shows its own writes: --session goes with `edge sync`");
+      "--session cannot be combined with --edge (an edge always reads its own "
+      "writes); use it with `edge sync`");
 }
 
 Exit RunOnEdge(const SharedOptions& shared, const Job& job,
@@ -440,13 +446,14 @@ Exit RunOnEdge(const SharedOptions& shared, const Job& job,
     Caller caller(edge);
     const Exit exit = job(caller, output);
     if (caller.least_held() != Held::kWhole) {
-      output.error << "dovetail: note: "
-                   << (caller.least_held() == Held::kNotHeld
-                           ? "the edge does not subscribe to all of this, and "
-                             "shows only its own writes there"
-                           : "the edge has not read all of this yet; "
-                             "`dovetail edge sync` does")
-                   << "\n";
+      output.error
+          << "dovetail: note: "
+          << (caller.least_held() == Held::kNotHeld
+                  ? "the edge does not subscribe to all requested keys; for "
+                    "unsubscribed keys it shows only its own writes"
+                  : "the edge has not fetched all requested data yet; run "
+                    "`dovetail edge sync`")
+          << "\n";
     }
     return exit;
   });

@@ -56,8 +56,8 @@ absl::StatusOr<std::string> ReadToEnd(std::istream& in, absl::string_view name,
     bytes.resize(had + static_cast<size_t>(in.gcount()));
     if (bytes.size() > limit.bytes_max) {
       return absl::ResourceExhaustedError(
-          absl::StrCat(name, " holds more than ", limit.bytes_max,
-                       " bytes, the limit (", limit.name, ")"));
+          absl::StrCat(name, " is too large: more than ", limit.bytes_max,
+                       " bytes (", limit.name, ")"));
     }
   }
   return bytes;

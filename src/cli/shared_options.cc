@@ -10,46 +10,43 @@
 namespace dovetail::cli {
 
 void SharedOptions::AddTo(CLI::App& app) {
-  app.add_option(
-         "--node,--nodes", nodes,
-         "nodes to connect to, HOST:PORT[,...]: the first that answers\n"
-         "is used, and the next one if it fails")
+  app.add_option("--node,--nodes", nodes,
+                 "nodes to connect to, HOST:PORT[,...]; uses the first that\n"
+                 "responds and fails over to the next")
       ->envname("DOVETAIL_NODES")
       ->capture_default_str();
   app.add_option(
          "--r", r,
-         "replicas that must answer a read: default, one, quorum, all,\n"
-         "local_one, local_quorum, each_quorum, or a number")
+         "read consistency level: default, one, quorum, all, local_one,\n"
+         "local_quorum, each_quorum, or a number of replicas")
       ->capture_default_str();
-  app.add_option("--w", w,
-                 "replicas that must acknowledge a write (values as for --r)")
+  app.add_option("--w", w, "write consistency level (same values as --r)")
       ->capture_default_str();
-  app.add_option(
-         "--quorums", quorums,
-         "sloppy: other nodes stand in for unreachable owners; strict:\n"
-         "only owners count; or default")
+  app.add_option("--quorums", quorums,
+                 "sloppy (fallback nodes replace unreachable owners, with\n"
+                 "hinted handoff), strict (only owners count), or default")
       ->capture_default_str();
   app.add_flag("--here", here,
-               "accept the connected node's copy as an answer, even if the\n"
-               "node does not own the key; writes of clients with an\n"
-               "identity go to an owner all the same");
+               "accept the connected node's local copy, even if the node does\n"
+               "not own the key; writes from authenticated clients are still\n"
+               "forwarded to an owner");
   app.add_option("--durability", durability,
-                 "when to acknowledge a write: wal (in the log, which is\n"
+                 "when to acknowledge a write: wal (in the write-ahead log,\n"
                  "fsynced within a second), fsync (on disk), or default")
       ->capture_default_str();
   app.add_option("--timeout", timeout,
-                 "time limit for one operation, as in 500ms or 2s");
+                 "timeout per operation, e.g. 500ms or 2s");
   app.add_option("--session", session,
-                 "file of a causal session: the command sees all that earlier\n"
-                 "commands with this file saw");
+                 "session file for causal consistency: the command observes\n"
+                 "everything that earlier commands using this file observed");
   app.add_option("--identity", identity,
-                 "identity file: connections are encrypted, and the cluster\n"
-                 "knows who asks (dovetail ca)")
+                 "identity file (certificate and key); enables mutual TLS\n"
+                 "(see dovetail ca)")
       ->envname("DOVETAIL_IDENTITY");
   app.add_option_function<std::string>(
       "--edge", [this](const std::string& directory) { edge = directory; },
-      "directory of an edge: read and write there, not at a node\n"
-      "(dovetail edge)");
+      "read and write the edge store in this directory instead of\n"
+      "the cluster (see dovetail edge)");
   app.add_flag("--json", json, "print JSON, one value per line");
 }
 

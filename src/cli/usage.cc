@@ -92,7 +92,8 @@ std::string ExplainUsage(const CLI::App& app, const CLI::ParseError& error,
   if (left.empty()) {
     return absl::StrCat("`", at.path, "` needs one of: ", choices);
   }
-  return absl::StrCat("`", at.path, "` has no ", crdt::QuoteJson(left.front()),
+  return absl::StrCat("`", at.path, "` has no subcommand ",
+                      crdt::QuoteJson(left.front()),
                       "; choose one of: ", choices);
 }
 
@@ -103,11 +104,12 @@ std::string HintOf(const absl::Status& why, bool has_identity) {
        {"closed the connection", "Connection reset", "Broken pipe"}) {
     if (!absl::StrContains(why.message(), words)) continue;
     return absl::StrCat(
-        "dovetail: this may be the port for other nodes (peer_listen); use the "
-        "port for clients (listen)",
+        "dovetail: this may be the peer port (peer_listen); use the client "
+        "port (listen)",
         has_identity ? "\n"
-                     : ".\nOr the node accepts only encrypted connections: set "
-                       "--identity or DOVETAIL_IDENTITY\n");
+                     : ".\n"
+                       "The node may also require TLS: set --identity or "
+                       "DOVETAIL_IDENTITY\n");
   }
   return "";
 }

@@ -41,7 +41,7 @@ python3 -B "$package/completion.py" "$build/bin/dovetail" >completion/dovetail
 
 BUILD=$build dpkg-buildpackage --build=binary --no-sign >"$output/log" 2>&1 || {
   tail -n 20 "$output/log" >&2
-  echo "build.sh: making the packages failed; all of the log: $output/log" >&2
+  echo "build.sh: package build failed; full log: $output/log" >&2
   exit 1
 }
 rm -r "$source" "$output"/*.buildinfo "$output"/*.changes

@@ -14,8 +14,8 @@ def fetch_source(package: str, folder: str) -> None:
         ["apt-get", "indextargets", "--format", "$(REPO_URI) $(RELEASE)",
          "Origin: Debian"], capture_output=True, text=True, check=True).stdout
     if not targets:
-        raise OSError("apt has no lists of Debian's packages: "
-                      "run apt-get update, as root")
+        raise OSError("apt has no Debian package lists: "
+                      "run apt-get update as root")
     with open(os.path.join(folder, "sources.list"), "w",
               encoding="utf-8") as file:
         for target in sorted(set(targets.splitlines())):

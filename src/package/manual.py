@@ -70,7 +70,7 @@ def page(program: Command, section: str, version: str) -> list[str]:
         lines += described(entry)
     if program.commands:
         lines += [".SH COMMANDS",
-                  "The options above may stand before or after each command.",
+                  "The options above may appear before or after any command.",
                   *commands(program)]
     lines += [".SH NOTES", *verbatim(program.footer)]
     return lines + [".SH SEE ALSO", f".BR {SEE_ALSO[name]}"]

@@ -27,16 +27,16 @@ mkdir -p $tuned
 cp -f $release/dovetail $release/dovetail-bench $tuned
 is_current && exit
 
-echo "tuned, 1 of 3: a node that counts"
+echo "tuned, 1 of 3: building an instrumented node"
 compile generate
-echo "tuned, 2 of 3: three of them under load, on loopback"
+echo "tuned, 2 of 3: profiling three nodes under load on loopback"
 find $work -name '*.gcda' -delete
 cp $release/dovetail $release/dovetail-bench $work/bin
 python3 -B src/package/tuned_load.py $work/bin
 if [[ -z $(find $work -name '*.gcda') ]]; then
-  echo "tuned_node.sh: the nodes have left no profile; it needs GCC" >&2
+  echo "tuned_node.sh: no profile data was written; GCC is required" >&2
   exit 1
 fi
-echo "tuned, 3 of 3: a node by these counts"
+echo "tuned, 3 of 3: building with profile-guided optimization"
 compile use
 mv $work/bin/dovetaild $tuned

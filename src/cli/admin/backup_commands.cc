@@ -211,9 +211,8 @@ absl::Status Restore(const std::string& directory, const std::string& nodes,
   DOVETAIL_ASSIGN_OR_RETURN(const int status, RunDaemon(arguments));
   if (status != 0) {
     return absl::AbortedError(absl::StrCat(
-        "the restore of ", directory, " ended with status ", status,
-        "; run the same command again to continue with the copy in ",
-        data_dir));
+        "the restore of ", directory, " exited with status ", status,
+        "; rerun the command to resume from the copy in ", data_dir));
   }
   std::error_code error;
   fs::remove_all(data_dir, error);
@@ -252,7 +251,7 @@ absl::Status CheckMembersReach(const ClusterView& view,
     if (!member.in_ring || !peer.ok() || net::IsLoopback(*peer)) continue;
     return absl::FailedPreconditionError(absl::StrCat(
         "member ", member.name, " at ", member.peer_address,
-        " cannot reach the temporary node of the restore at ", peer_listen,
+        " cannot reach the temporary restore node at ", peer_listen,
         "; use an address of this machine and a port that the members can "
         "reach: --peer-listen HOST:PORT, with --node-identity or --insecure"));
   }
@@ -270,10 +269,9 @@ absl::StatusOr<std::string> PlaceForCopy(const std::string& backup,
   if (made.ok()) return place;
   return absl::FailedPreconditionError(absl::StrCat(
       made.message(), "; a restore needs a temporary copy of the backup, ",
-      chosen.empty()
-          ? "by default in the folder of the backup. If that is read-only, "
-            "name another folder: --data-dir DIR"
-          : "so --data-dir must name a folder that can be written to"));
+      chosen.empty() ? "by default in the backup directory. If that is "
+                       "read-only, specify another directory: --data-dir DIR"
+                     : "so --data-dir must be a writable directory"));
 }
 
 void AddBackupCommands(
@@ -281,9 +279,8 @@ void AddBackupCommands(
     std::function<void(std::function<absl::StatusOr<ClientJob>()>)> choose,
     std::function<void(std::function<Exit(const Output&)>)> choose_local) {
   const auto words = std::make_shared<BackupWords>();
-  CLI::App* group = app.add_subcommand(
-      "backup",
-      "back up the data of the cluster, check backups, and restore them");
+  CLI::App* group =
+      app.add_subcommand("backup", "create, verify and restore backups");
   group->fallthrough();
   group->require_subcommand(1, 1);
   const auto add = [&](const char* name, const char* help) {
@@ -291,12 +288,10 @@ void AddBackupCommands(
     command->fallthrough();
     return command;
   };
-  CLI::App* create =
-      add("create",
-          "back up the data of every member, while the cluster is in use");
+  CLI::App* create = add("create", "take an online backup of every member");
   create
       ->add_option("NAME", words->name,
-                   "name of the backup: a new folder in each node's backup_dir")
+                   "backup name: a new directory in each node's backup_dir")
       ->required();
   create->callback([choose, words] {
     choose([words]() -> absl::StatusOr<ClientJob> {
@@ -306,10 +301,8 @@ void AddBackupCommands(
     });
   });
   CLI::App* verify =
-      add("verify", "read a whole backup and check it for damage");
-  verify
-      ->add_option("DIR", words->directories,
-                   "folder with the backup of one node")
+      add("verify", "read an entire backup and check it for corruption");
+  verify->add_option("DIR", words->directories, "backup directory of one node")
       ->required();
   verify->callback([choose_local, words] {
     choose_local([words](const Output& output) {
@@ -320,28 +313,29 @@ void AddBackupCommands(
   restore
       ->add_option(
           "DIR", words->directories,
-          "folder with the backup of one node; several are restored in turn")
+          "backup directory of one node; several are restored sequentially")
       ->required();
   restore->add_option(
       "--data-dir", words->data_dir,
-      "folder for a temporary copy of the backup (default: in DIR,\n"
-      "which must then be writable); on the same file system the\n"
-      "copy needs no extra space");
+      "directory for a temporary copy of the backup (default: inside\n"
+      "DIR, which must then be writable); on the same file system\n"
+      "the copy needs no extra space");
   restore
       ->add_option("--listen", words->listen,
-                   "client address of the temporary node that restores,\n"
-                   "HOST:PORT; port 0: any free port, which its log names")
+                   "client address of the temporary restore node, HOST:PORT;\n"
+                   "port 0 picks a free port and logs it")
       ->capture_default_str();
   restore
       ->add_option("--peer-listen", words->peer_listen,
                    "HOST:PORT where the members can reach the temporary node;\n"
-                   "port 0: any free port")
+                   "port 0 picks a free port")
       ->capture_default_str();
   restore->add_flag("--insecure", words->insecure,
-                    "allow addresses that other machines can reach");
-  restore->add_option("--node-identity", words->node_identity,
-                      "identity file of the temporary node, for clusters with\n"
-                      "identities: dovetail ca issue node NAME");
+                    "allow plaintext on non-loopback addresses");
+  restore->add_option(
+      "--node-identity", words->node_identity,
+      "identity file for the temporary node, if the cluster uses\n"
+      "mutual TLS: dovetail ca issue node NAME");
   restore->callback([choose_local, words, &nodes] {
     choose_local([words, &nodes](const Output& output) {
       return RunRestore(nodes, *words, output);

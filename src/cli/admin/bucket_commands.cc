@@ -210,7 +210,7 @@ absl::StatusOr<ClientJob> ChangeJob(BucketChange::Kind kind,
 
 absl::StatusOr<BucketSettings> ParseSettings(const BucketWords& words) {
   if (words.here) {
-    return absl::InvalidArgumentError("--here is not a property of buckets");
+    return absl::InvalidArgumentError("--here is not a bucket property");
   }
   BucketSettings settings;
   if (words.r) {
@@ -267,7 +267,7 @@ void AddBucketCommands(
     std::function<void(std::function<absl::StatusOr<ClientJob>()>)> choose) {
   const auto flags = std::make_shared<Flags>();
   CLI::App* group = app.add_subcommand(
-      "bucket", "show and change the defaults that buckets set for requests");
+      "bucket", "manage bucket properties (per-bucket request defaults)");
   group->fallthrough();
   group->require_subcommand(1, 1);
   const auto add = [&](const char* name, const char* help) {
@@ -283,13 +283,12 @@ void AddBucketCommands(
                                             "same as --quorums sloppy");
     command->add_flag("--strict", flags->strict, "same as --quorums strict")
         ->excludes(sloppy);
-    command->add_option(
-        "--value-bytes-max", flags->value_bytes_max,
-        "longest value or element to accept, in bytes; or default");
+    command->add_option("--value-bytes-max", flags->value_bytes_max,
+                        "maximum value or element size in bytes, or default");
     command->add_option(
         "--ttl", flags->ttl,
-        "how long new objects live if the write sets no --ttl: 90s,\n"
-        "24h, 30d; or default: for ever");
+        "TTL for new objects written without --ttl: 90s, 24h, 30d,\n"
+        "or default (no expiration)");
     command->footer(kBucketFooter);
     command->callback([choose, kind, &bucket, said, flags] {
       choose([kind, &bucket, said, flags] {
@@ -299,8 +298,7 @@ void AddBucketCommands(
   };
   change("create", "set the properties of a bucket that has none",
          BucketChange::Kind::kCreate);
-  change("update",
-         "change the named properties of a bucket, and keep its others",
+  change("update", "update the given bucket properties; others are unchanged",
          BucketChange::Kind::kUpdate);
   const auto run = [&](CLI::App* command, ClientJob job) {
     command->callback([choose, job = std::move(job)] {
@@ -324,8 +322,8 @@ void AddBucketCommands(
   });
   CLI::App* list = add("list", "list the buckets that have properties");
   list->add_flag("--in-use", flags->in_use,
-                 "also list buckets without properties if the connected node\n"
-                 "has objects of them");
+                 "also list buckets without properties that have objects on\n"
+                 "the connected node");
   run(list, [flags](Client& client, const Output& output) {
     return RunBucketList(client, flags->in_use, output);
   });

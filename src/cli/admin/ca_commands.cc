@@ -39,10 +39,11 @@ absl::StatusOr<std::string> FolderOf(const CaWords& words) {
   }
   if (found.size() == 1) return found.front();
   return absl::InvalidArgumentError(
-      found.empty() ? "there is no authority in this folder; name its folder "
-                      "with --dir, or make one with `dovetail ca init`"
-                    : "there are several authorities in this folder; choose "
-                      "one with --dir");
+      found.empty()
+          ? "no certificate authority found in the current directory; specify "
+            "one with --dir, or create one with `dovetail ca init`"
+          : "multiple certificate authorities found in the current directory; "
+            "choose one with --dir");
 }
 
 absl::StatusOr<ca::Authority> OpenAuthority(const CaWords& words) {
@@ -90,7 +91,7 @@ absl::StatusOr<std::vector<ca::Issued>> Init(const CaWords& words) {
     const absl::Status good = net::CheckIdentityName(name);
     if (good.ok()) continue;
     return absl::InvalidArgumentError(
-        absl::StrCat("no node can be called \"", name, "\": ", good.message()));
+        absl::StrCat("invalid node name \"", name, "\": ", good.message()));
   }
   DOVETAIL_ASSIGN_OR_RETURN(
       const ca::Authority authority,
@@ -156,7 +157,7 @@ absl::StatusOr<std::vector<ca::Issued>> Renew(const CaWords& words) {
         });
     if (found == all.end()) {
       return absl::InvalidArgumentError(absl::StrCat(
-          "nobody is called \"", name, "\"; see `dovetail ca list`"));
+          "no identity named \"", name, "\"; see `dovetail ca list`"));
     }
     chosen.push_back(*found);
   }
@@ -184,14 +185,14 @@ absl::StatusOr<std::vector<ca::Issued>> List(const CaWords& words) {
 void AddCaCommands(CLI::App& app, CaWords& words,
                    std::function<void(LocalJob)> choose) {
   CLI::App* const group = app.add_subcommand(
-      "ca", "issue identities: who the nodes and programs of a cluster are");
+      "ca", "manage the certificate authority (CA) for mutual TLS");
   group->fallthrough();
   group->require_subcommand(1, 1);
   const auto add = [&](const char* name, const char* help, LocalJob job) {
     CLI::App* const command = group->add_subcommand(name, help);
     command->fallthrough();
     command->add_option("--dir", words.directory,
-                        "folder of the authority (default: CLUSTER-ca)");
+                        "CA directory (default: CLUSTER-ca)");
     command->callback([choose, job = std::move(job)] { choose(job); });
     return command;
   };
@@ -202,30 +203,27 @@ void AddCaCommands(CLI::App& app, CaWords& words,
   };
   CLI::App* const init =
       add("init",
-          "make the authority of a cluster, and identities for its nodes\n"
-          "and for an admin",
+          "create a cluster's CA, and identity files for its nodes and\n"
+          "an admin",
           [&words](const Output& output) { return RunInit(words, output); });
   init->add_option("CLUSTER", words.cluster)->required();
-  init->add_option("NODE", words.names, "names of nodes");
-  CLI::App* const issue = add(
-      "issue", "issue identities to nodes, programs (client), edges, admins",
-      print(Issue));
+  init->add_option("NODE", words.names, "node names");
+  CLI::App* const issue =
+      add("issue", "issue identity files for nodes, clients, edges or admins",
+          print(Issue));
   issue->add_option("ROLE", words.role, "node, client, edge or admin")
       ->required();
   issue->add_option("NAME", words.names)->required();
-  add("renew",
-      "issue identities anew, in place of those that end soon: all, or\n"
-      "those named",
-      print(Renew))
+  add("renew", "renew the named certificates (default: all)", print(Renew))
       ->add_option("NAME", words.names);
   add("rotate",
-      "change the key of the authority and issue all identities anew; old\n"
-      "and new files work together until --finish",
+      "rotate the CA key and reissue all identity files; old and new\n"
+      "files interoperate until --finish",
       print(Rotate))
       ->add_flag("--finish", words.finish,
-                 "once all have their new files: issue them again, so that\n"
-                 "they trust the old key no more");
-  add("list", "list the identities of the folder, and when they end",
+                 "after deploying all new files: reissue them so that they no\n"
+                 "longer trust the old key");
+  add("list", "list issued certificates and their expiration dates",
       print(List));
 }
 

@@ -59,8 +59,8 @@ class ClusterLine {
 };
 
 void ClusterLine::AddTo(CLI::App& app, std::string& bucket, std::string& key) {
-  group_ = app.add_subcommand(
-      "cluster", "show and change the members of the cluster and their data");
+  group_ = app.add_subcommand("cluster",
+                              "manage cluster membership and data placement");
   group_->fallthrough();
   group_->require_subcommand(1, 1);
   group_->footer(kClusterFooter);
@@ -79,11 +79,11 @@ void ClusterLine::AddViews(std::string& bucket, std::string& key) {
   Add("transfers",
       "show the partitions that are moving to new owners, with progress",
       OfClient(RunClusterTransfers));
-  CLI::App* where = Add(
-      "where", "show the owners of a key, and the nodes that stand in for them",
-      [&bucket, &key](Caller& caller, const Output& output) {
-        return RunClusterWhere(caller.client(), bucket, key, output);
-      });
+  CLI::App* where =
+      Add("where", "show the owners and fallback nodes of a key",
+          [&bucket, &key](Caller& caller, const Output& output) {
+            return RunClusterWhere(caller.client(), bucket, key, output);
+          });
   where->add_option("BUCKET", bucket)->required();
   where->add_option("KEY", key)->required();
 }
@@ -97,14 +97,14 @@ void ClusterLine::AddChanges() {
         "are not members",
         [&names] { return net::StageJoins{names}; })
       ->add_option("NAME", names);
-  Admin("leave", "stage removing a member once it has handed over its data",
+  Admin("leave", "stage decommissioning a member; it hands off its data first",
         [&words] {
           return NamedChange{ChangeKind::kLeave, words.node, "", 0};
         })
       ->add_option("NODE", words.node)
       ->required();
   Admin("replace",
-        "stage replacing member OLD by node NEW, which takes over\n"
+        "stage replacing member OLD with node NEW, which takes over\n"
         "exactly its partitions",
         [&names] {
           return NamedChange{ChangeKind::kReplace, names[0], names[1], 0};
@@ -143,14 +143,14 @@ void ClusterLine::AddChanges() {
       });
   commit->add_option(
       "--epoch", words.epoch,
-      "commit only if the ring still has this epoch, which plan shows");
+      "commit only if the ring is still at this epoch (shown by plan)");
   commit->add_flag(
       "--force", words.force,
       "commit while the last change is still moving data; reads may\n"
       "miss data until it has arrived");
-  Admin("pause", "pause transfers by ranges in the whole cluster",
+  Admin("pause", "pause hash-tree partition transfers cluster-wide",
         [] { return net::PauseTransfers{true}; });
-  Admin("resume", "resume transfers by ranges",
+  Admin("resume", "resume partition transfers",
         [] { return net::PauseTransfers{false}; });
 }
 
@@ -176,24 +176,22 @@ void ClusterLine::AddFeatures() {
 void ClusterLine::AddLocal() {
   LocalCluster& local = words_.local;
   CLI::App* start =
-      Add("start-local",
-          "start a cluster on this machine, for trying Dovetail out");
+      Add("start-local", "start a local cluster for development and testing");
   start->add_option("N", local.nodes, "number of nodes")
       ->capture_default_str()
       ->check(CLI::Range(1u, kLocalNodesMax));
   start
       ->add_option("--replicas", local.replicas,
-                   "owners of each partition (default 3, or N)")
+                   "replication factor (default: 3, or N if smaller)")
       ->check(CLI::Range(1u, kLocalNodesMax));
   start
       ->add_option("--zones", local.zones,
                    "number of zones to spread the nodes over")
       ->check(CLI::Range(1u, kLocalNodesMax));
   start
-      ->add_option(
-          "--base-port", local.base_port,
-          "client port of the first node; the other nodes use the next\n"
-          "ones. Ports between nodes are 500 higher")
+      ->add_option("--base-port", local.base_port,
+                   "client port of the first node; the others use consecutive\n"
+                   "ports. Peer ports are 500 higher")
       ->capture_default_str();
   start
       ->add_option(
@@ -205,8 +203,7 @@ void ClusterLine::AddLocal() {
     choose(
         [&local](const Output& output) { return StartLocal(local, output); });
   });
-  CLI::App* stop =
-      Add("stop-local", "stop the nodes that start-local has started");
+  CLI::App* stop = Add("stop-local", "stop the nodes started by start-local");
   stop->callback([choose = choose_local_, &local] {
     choose([&local](const Output& output) {
       return StopLocal(local.directory, output);

@@ -22,8 +22,8 @@ absl::StatusOr<std::string> FindDaemon() {
   const fs::path daemon = self.parent_path() / "dovetaild";
   if (error || !fs::exists(daemon, error)) {
     return absl::FailedPreconditionError(
-        absl::StrCat("cannot find dovetaild in the folder of ", self.string(),
-                     "; the package dovetail-server has it"));
+        absl::StrCat("cannot find dovetaild in the same directory as ",
+                     self.string(), "; install the dovetail-server package"));
   }
   return daemon.string();
 }
@@ -50,7 +50,7 @@ absl::StatusOr<int> RunDaemon(const std::vector<std::string>& arguments) {
   }
   if (!WIFEXITED(status)) {
     return absl::AbortedError(
-        absl::StrCat(daemon, " was ended by signal ", WTERMSIG(status)));
+        absl::StrCat(daemon, " was terminated by signal ", WTERMSIG(status)));
   }
   return WEXITSTATUS(status);
 }

@@ -208,9 +208,9 @@ absl::Status WaitUntilAnswers(const LocalCluster& cluster, uint32_t i,
       }
     }
     if (!Runs(pid) || std::chrono::steady_clock::now() > end) {
-      return absl::UnavailableError(
-          absl::StrCat(NameOf(i), Runs(pid) ? " does not answer" : " has ended",
-                       "; its log ", log, " ends with: ", LastLine(log)));
+      return absl::UnavailableError(absl::StrCat(
+          NameOf(i), Runs(pid) ? " is not responding" : " has exited",
+          "; its log ", log, " ends with: ", LastLine(log)));
     }
     std::this_thread::sleep_for(kLook);
   }
@@ -226,8 +226,8 @@ absl::Status CheckAddresses(const LocalCluster& cluster) {
     const auto status = (*client)->Status();
     return absl::FailedPreconditionError(absl::StrCat(
         ClientAddress(cluster, i), " is in use by ",
-        status.ok() ? absl::StrCat("the node ", status->name) : "another node",
-        ": choose other ports, as in --base-port ", cluster.base_port + 10));
+        status.ok() ? absl::StrCat("node ", status->name) : "another node",
+        ": choose other ports, e.g. --base-port ", cluster.base_port + 10));
   }
   return absl::OkStatus();
 }
@@ -237,8 +237,8 @@ absl::Status CheckLocal(const LocalCluster& cluster) {
       cluster.base_port + kPeerPortOffset + cluster.nodes > 65'535) {
     return absl::InvalidArgumentError(
         absl::StrCat("--base-port ", cluster.base_port,
-                     ": the nodes also use the ports from ", kPeerPortOffset,
-                     " above it, and all must be below 65536"));
+                     ": out of range; peer ports start ", kPeerPortOffset,
+                     " above it, and all ports must be between 1 and 65535"));
   }
   const auto running = Running(cluster.directory);
   if (running.empty()) return CheckAddresses(cluster);
@@ -330,10 +330,10 @@ Exit StopLocal(const std::string& directory, const Output& output) {
     (Runs(pid) ? left : stopped).push_back(name);
   }
   if (!left.empty()) {
-    return Fail(
-        output, OperationKind::kRead,
-        absl::UnavailableError(absl::StrCat(
-            "these nodes have not stopped yet: ", absl::StrJoin(left, ", "))));
+    return Fail(output, OperationKind::kRead,
+                absl::UnavailableError(
+                    absl::StrCat("timed out waiting for nodes to stop: ",
+                                 absl::StrJoin(left, ", "))));
   }
   Running(directory);  // takes their pid files away
   if (!stopped.empty()) output.NoteEffect();

@@ -130,7 +130,7 @@ absl::StatusOr<ClientJob> ChangeJob(const RightsWords& words, bool give) {
 absl::StatusOr<ClientJob> ShowJob(RightsWords words) {
   if (words.as.empty() && words.asked.size() > 1) {
     return absl::InvalidArgumentError(
-        "`rights` takes one identity; to try a request, use --as");
+        "`rights` takes one identity; to check a request, use --as");
   }
   for (std::string& word : words.asked) Unguard(word);
   if (words.as.empty()) {
@@ -141,13 +141,13 @@ absl::StatusOr<ClientJob> ShowJob(RightsWords words) {
   }
   if (words.asked.size() < 2 || words.asked.size() > 3) {
     return absl::InvalidArgumentError(
-        "`rights --as WHO` needs RIGHT BUCKET [KEY], as in read shop cart:1");
+        "`rights --as WHO` needs RIGHT BUCKET [KEY], e.g. read shop cart:1");
   }
   DOVETAIL_ASSIGN_OR_RETURN(const RightsMask right,
                             replica::ParseRights(words.asked[0]));
   if ((right & (right - 1)) != 0) {
     return absl::InvalidArgumentError(
-        "`rights --as` tries one right at a time");
+        "`rights --as` checks one permission at a time");
   }
   return [words, right](Client& client, const Output& output) {
     return RunAs(client, words, right, output);
@@ -169,33 +169,34 @@ void AddRightsCommands(
     return command;
   };
   for (const bool give : {true, false}) {
-    CLI::App* const command =
-        add(give ? "grant" : "revoke",
-            give ? "give rights to a program: client/NAME, or client/* for all"
-                 : "take rights back that grant has given",
-            [give](const RightsWords& said) { return ChangeJob(said, give); });
+    CLI::App* const command = add(
+        give ? "grant" : "revoke",
+        give ? "grant permissions to client/NAME, or client/* for all clients"
+             : "revoke previously granted permissions",
+        [give](const RightsWords& said) { return ChangeJob(said, give); });
     command->add_option("WHO", words->who, "client/NAME, edge/NAME, client/*")
         ->required();
     command
         ->add_option("RIGHTS", words->rights,
-                     "read, write, delete, list, buckets, inspect, joined by\n"
-                     "commas; or all")
+                     "comma-separated permissions: read, write, delete, list,\n"
+                     "buckets, inspect; or all")
         ->required();
     command->add_option("BUCKET", words->bucket, "a bucket, or * for all")
         ->required();
     command->add_option("PREFIX", words->prefix,
-                        "only keys that begin with this");
+                        "restrict to keys with this prefix");
   }
   CLI::App* const show =
-      add("rights", "list who may do what, or try what somebody may do",
+      add("rights", "list permissions, or check whether a request is allowed",
           [](const RightsWords& said) { return ShowJob(said); });
   show->add_option("--as", words->as,
-                   "would this identity be allowed RIGHT BUCKET [KEY]?");
+                   "check whether this identity is allowed RIGHT BUCKET [KEY]");
   show->add_option("WORDS", words->asked, "an identity; with --as, a request");
   for (const bool give : {false, true}) {
     add(give ? "admit" : "deny",
-        give ? "let an identity connect again that was denied"
-             : "let an identity connect no more, whatever its certificate says",
+        give ? "allow a denied identity to connect again"
+             : "block an identity from connecting, even with a valid "
+               "certificate",
         [give](const RightsWords& said) -> absl::StatusOr<ClientJob> {
           const RightsChange change{{said.who, "", ""}, kConnect, give};
           DOVETAIL_RETURN_IF_ERROR(replica::CheckRightsPlace(change.place));
@@ -203,7 +204,7 @@ void AddRightsCommands(
             return RunChange(client, change, output);
           };
         })
-        ->add_option("WHO", words->who, "as in client/web")
+        ->add_option("WHO", words->who, "identity, e.g. client/web")
         ->required();
   }
 }

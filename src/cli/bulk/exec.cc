@@ -200,7 +200,7 @@ absl::StatusOr<Operation> ParseLine(const std::string& line) {
   if (line.size() > kLineBytesMax) {
     return absl::ResourceExhaustedError(
         absl::StrCat("line of ", line.size(),
-                     " bytes is over line_bytes_max = ", kLineBytesMax));
+                     " bytes exceeds line_bytes_max = ", kLineBytesMax));
   }
   return ParseOperation(line);
 }

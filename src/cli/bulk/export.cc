@@ -217,8 +217,8 @@ class Exporter {
           spec.after_field = page.view.fields.back().first;
         } else {
           return absl::UnavailableError(
-              "a page says that there is more, and "
-              "has nothing to go on from");
+              "cannot continue reading: received an empty page that indicates "
+              "more results");
         }
       }
       answer = Read(spec);

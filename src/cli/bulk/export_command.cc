@@ -40,7 +40,7 @@ void PrintSummary(const ExportSummary& summary, const std::string& file,
 Exit Incomplete(const absl::Status& status, const ExportSummary& summary,
                 const Output& output) {
   output.error << "dovetail: " << CodeName(status) << ": " << status.message()
-               << "; the export is incomplete, it ended after "
+               << "; the export is incomplete: stopped after "
                << Counted(summary.objects, "object") << "\n";
   return Exit::kFailed;
 }
@@ -53,7 +53,7 @@ void ExportWords::AddTo(CLI::App* command) {
   command->add_option("--type", type, "export only objects of this type");
   command
       ->add_option("--output", file,
-                   "file to write, which appears when it is complete; - is\n"
+                   "output file, created atomically on completion; - is\n"
                    "standard output")
       ->capture_default_str();
   command->footer(kExportFooter);

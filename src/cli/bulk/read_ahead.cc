@@ -90,7 +90,9 @@ absl::Status ReadAhead::ListOn() {
   more_ = page->more;
   if (page->objects.empty()) {
     if (!more_) return absl::OkStatus();
-    return absl::UnavailableError("a listing ended before its last object");
+    return absl::UnavailableError(
+        "cannot continue listing: received an empty page that indicates more "
+        "results");
   }
   after_ = page->objects.back();
   for (ObjectId& object : page->objects) {

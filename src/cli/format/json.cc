@@ -157,7 +157,7 @@ absl::StatusOr<int64_t> IntegerIn(const Json& json, absl::string_view member) {
   } else if (json.is_number_integer()) {
     return json.get<int64_t>();
   }
-  return Wrong(member, "a whole number of 64 bits");
+  return Wrong(member, "a 64-bit integer");
 }
 
 absl::StatusOr<std::vector<std::string>> ListIn(const Json& json,
@@ -247,7 +247,7 @@ absl::Status MemberIn(const std::string& name, const Json& json, Draft& draft) {
 
 absl::StatusOr<Operation> OperationIn(const Json& json) {
   if (!json.is_object()) {
-    return absl::InvalidArgumentError("an operation is a JSON object");
+    return absl::InvalidArgumentError("an operation must be a JSON object");
   }
   Draft draft;
   for (const auto& [name, member] : json.items()) {
@@ -284,7 +284,7 @@ absl::StatusOr<Operation> OperationIn(const Json& json) {
 absl::StatusOr<Operation> BatchIn(const Json& json) {
   if (json.size() != 1 || !json["batch"].is_array()) {
     return absl::InvalidArgumentError(
-        "a batch is {\"batch\":[operation,…]} and nothing else");
+        "a batch must be {\"batch\":[operation,…]} with no other members");
   }
   replica::WriteRequest request;
   for (const Json& item : json["batch"]) {

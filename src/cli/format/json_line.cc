@@ -70,11 +70,11 @@ absl::string_view HintFor(absl::string_view line, size_t offset,
     return "; remove the comma before it";
   }
   if (absl::StrContains(grammar, "; expected end of input")) {
-    return "; a line holds one operation and nothing after it";
+    return "; each line must contain exactly one operation";
   }
   if (absl::StrContains(grammar, "end of input") ||
       absl::StrContains(grammar, "missing closing quote")) {
-    return "; an operation must be on one line (jq -c puts it there)";
+    return "; an operation must be on one line (use jq -c)";
   }
   const absl::string_view rest = line.substr(std::min(offset, line.size()));
   if (at == '\'' || absl::StartsWith(rest, "\xe2\x80")) {
@@ -199,8 +199,8 @@ class TreeMaker final : public Json::json_sax_t {
   }
   bool Open(Json container) {
     if (open_.size() == kJsonDepthMax) {
-      return Refuse(absl::StrCat("it is nested more than ", kJsonDepthMax,
-                                 " levels deep; no operation is"));
+      return Refuse(absl::StrCat("JSON is nested more than ", kJsonDepthMax,
+                                 " levels deep"));
     }
     open_.push_back(Add(std::move(container)));
     return true;

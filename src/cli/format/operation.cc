@@ -116,7 +116,8 @@ absl::StatusOr<Operation> MakeOperation(const Target& target,
   if (hll &&
       (verb_name == "write" || (verb_name == "merge" && arguments.token))) {
     return absl::InvalidArgumentError(
-        "an hll is not replaced: `merge` a sketch into it, without a token");
+        "an hll cannot be overwritten: `merge` a sketch into it, without a "
+        "token");
   }
   const auto verb =
       VerbFromName(hll && verb_name == "merge" ? "write" : verb_name);

@@ -39,7 +39,7 @@ const MemberVerb* FindMemberVerb(Type type, absl::string_view name) {
 absl::Status HowToUse(const MemberVerb& verb) {
   const bool both = !verb.element.empty() && !verb.value.empty();
   return absl::InvalidArgumentError(absl::StrCat(
-      "`", verb.name, "` of a ", crdt::TypeName(verb.type), " takes one ",
+      "`", verb.name, "` on a ", crdt::TypeName(verb.type), " takes one ",
       verb.element, both ? " and one " : "", verb.value));
 }
 
@@ -48,9 +48,10 @@ absl::StatusOr<int64_t> ParseMillionths(const std::string& word) {
   if (const auto exact = amount ? crdt::MillionthsOf(*amount) : std::nullopt) {
     return *exact;
   }
-  return absl::InvalidArgumentError(absl::StrCat(
-      "not an amount: ", crdt::QuoteJson(word),
-      "; amounts have at most six decimals, and lie within ±1000000000"));
+  return absl::InvalidArgumentError(
+      absl::StrCat("not an amount: ", crdt::QuoteJson(word),
+                   "; expected a number within ±1000000000 with at most six "
+                   "decimal places"));
 }
 
 }  // namespace

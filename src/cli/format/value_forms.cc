@@ -39,11 +39,11 @@ void ValueForms::AddExitStatusTo(CLI::App* command) {
 absl::Status ValueForms::Check(Type type, absl::string_view verb) const {
   if (file.has_value() && !(IsWrite(verb) && HoldsBytes(type))) {
     return absl::InvalidArgumentError(
-        "--file works only with `write` to a register or an mv");
+        "--file works only with `write` to a register, mv or string");
   }
   if (raw && !(verb == "read" && HoldsBytes(type))) {
     return absl::InvalidArgumentError(
-        "--raw works only with `read` of a register or an mv");
+        "--raw works only with `read` of a register, mv or string");
   }
   if (exit_status && verb != "read" && verb != "contains") {
     return absl::InvalidArgumentError(absl::StrCat(

@@ -61,7 +61,7 @@ absl::StatusOr<Type> ParseType(absl::string_view word) {
 absl::StatusOr<Field> ParseField(absl::string_view word) {
   const size_t colon = word.rfind(':');
   if (colon == absl::string_view::npos || colon == 0) {
-    return NotA("field", word, "fields look like NAME:TYPE, as in tags:set");
+    return NotA("field", word, "expected NAME:TYPE, e.g. tags:set");
   }
   DOVETAIL_ASSIGN_OR_RETURN(const Type type, ParseType(word.substr(colon + 1)));
   return Field{std::string(word.substr(0, colon)), type};
@@ -80,8 +80,8 @@ absl::StatusOr<std::vector<Field>> ParsePath(absl::string_view word) {
     if (!field.ok() && !is_list && parts.size() > 1) {
       return absl::InvalidArgumentError(
           absl::StrCat(field.status().message(),
-                       "; a path with a slash in a name is a JSON list: "
-                       "'[\"text/html:register\"]'"));
+                       "; if a name contains a slash, write the path as a JSON "
+                       "list: '[\"text/html:register\"]'"));
     }
     if (!field.ok()) return field.status();
     fields.push_back(*std::move(field));
@@ -100,15 +100,15 @@ absl::StatusOr<Level> ParseLevel(absl::string_view word) {
   uint32_t count = 0;
   if (absl::SimpleAtoi(word, &count) && count > 0) return Level::Count(count);
   return NotA("level", word,
-              "levels are default, one, quorum, all, local_one, local_quorum, "
-              "each_quorum, or a number from 1");
+              "consistency levels are default, one, quorum, all, local_one, "
+              "local_quorum, each_quorum, or a positive integer");
 }
 
 absl::StatusOr<Quorums> ParseQuorums(absl::string_view word) {
   if (word == "default") return Quorums::kDefault;
   if (word == "sloppy") return Quorums::kSloppy;
   if (word == "strict") return Quorums::kStrict;
-  return NotA("kind of quorum", word, "use default, sloppy or strict");
+  return NotA("quorum mode", word, "use default, sloppy or strict");
 }
 
 absl::StatusOr<Durability> ParseDurability(absl::string_view word) {
@@ -124,7 +124,7 @@ absl::StatusOr<absl::Duration> ParseTimeout(absl::string_view word) {
     return timeout;
   }
   return NotA("timeout", word,
-              "give a number with a unit, as in 500ms or 2s, up to 1h");
+              "expected a number with a unit, e.g. 500ms or 2s, up to 1h");
 }
 
 absl::StatusOr<int64_t> ParseTtl(absl::string_view word) {
@@ -141,13 +141,13 @@ absl::StatusOr<int64_t> ParseTtl(absl::string_view word) {
     return absl::ToInt64Milliseconds(ttl);
   }
   return NotA("time to live", word,
-              "give a number with a unit, as in 90s, 24h or 30d");
+              "expected a number with a unit, e.g. 90s, 24h or 30d");
 }
 
 absl::StatusOr<int64_t> ParseAmount(absl::string_view word) {
   int64_t amount = 0;
   if (absl::SimpleAtoi(word, &amount)) return amount;
-  return NotA("amount", word, "amounts are whole numbers that fit 64 bits");
+  return NotA("amount", word, "expected a 64-bit integer");
 }
 
 absl::StatusOr<Token> ParseToken(absl::string_view word) {
