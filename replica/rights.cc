@@ -67,20 +67,21 @@ absl::Status CheckRightsPlace(const RightsPlace& place) {
   if (who.second.empty() || absl::StrContains(who.second, '/') || !known) {
     return absl::InvalidArgumentError(
         absl::StrCat(crdt::QuoteJson(place.who),
-                     " is no identity: write client/NAME, edge/NAME, or "
+                     " is not a valid identity: use client/NAME, edge/NAME, or "
                      "client/* for all clients"));
   }
   if (!denial && !has_rules) {
     return absl::InvalidArgumentError(absl::StrCat(
-        place.who, " needs no rights: nodes and admins may do everything"));
+        place.who, " needs no permissions: nodes and admins have full access"));
   }
   if (place.who.size() > kRightsWhoBytesMax ||
       place.bucket.size() > crdt::kBucketBytesMax ||
       place.prefix.size() > kRightsPrefixBytesMax) {
-    return absl::ResourceExhaustedError(absl::StrCat(
-        "a rule has at most ", kRightsWhoBytesMax, " bytes for the identity, ",
-        crdt::kBucketBytesMax, " for the bucket and ", kRightsPrefixBytesMax,
-        " for the prefix (kRightsPrefixBytesMax)"));
+    return absl::ResourceExhaustedError(
+        absl::StrCat("a rule can have at most ", kRightsWhoBytesMax,
+                     " bytes for the identity, ", crdt::kBucketBytesMax,
+                     " for the bucket and ", kRightsPrefixBytesMax,
+                     " for the prefix (kRightsPrefixBytesMax)"));
   }
   return absl::OkStatus();
 }

@@ -34,7 +34,7 @@ absl::Status SessionToken::CheckFits(PartitionId partition_in,
   }
   return absl::InvalidArgumentError(
       absl::StrCat("the session token is for partition ", Index(partition),
-                   " of ", partitions, ", but this request is about partition ",
+                   " of ", partitions, ", but this request is for partition ",
                    Index(partition_in), " of ", partitions_in));
 }
 
@@ -57,7 +57,7 @@ absl::StatusOr<SessionToken> SessionToken::Decode(absl::string_view bytes) {
   if (bytes.size() > kSessionTokenBytesMax) {
     return absl::InvalidArgumentError(absl::StrCat(
         "a session token of ", bytes.size(),
-        " bytes is over session_token_bytes_max = ", kSessionTokenBytesMax));
+        " bytes exceeds session_token_bytes_max = ", kSessionTokenBytesMax));
   }
   crdt::Reader in(bytes);
   in.ExpectVersion();
@@ -67,11 +67,11 @@ absl::StatusOr<SessionToken> SessionToken::Decode(absl::string_view bytes) {
   const uint64_t logical = in.Varint();
   if (partitions == 0 || partitions > kPartitionsMax ||
       (partitions & (partitions - 1)) != 0) {
-    in.Fail("no number of partitions");
+    in.Fail("invalid partition count");
   }
-  if (partition >= partitions) in.Fail("no such partition");
+  if (partition >= partitions) in.Fail("partition out of range");
   if (logical > std::numeric_limits<uint16_t>::max()) {
-    in.Fail("no such logical time");
+    in.Fail("logical time out of range");
   }
   if (!in.ok()) return in.status();
   token.partitions = static_cast<uint32_t>(partitions);

@@ -12,11 +12,11 @@ namespace {
 
 absl::Status CheckName(const std::string& bucket) {
   if (bucket.empty()) {
-    return absl::InvalidArgumentError("a bucket without a name");
+    return absl::InvalidArgumentError("the bucket name is empty");
   }
   if (bucket.size() > crdt::kBucketBytesMax) {
     return absl::ResourceExhaustedError(absl::StrCat(
-        "a bucket name of ", bucket.size(), " bytes; the limit is ",
+        "the bucket name is ", bucket.size(), " bytes; the limit is ",
         crdt::kBucketBytesMax, " (bucket_bytes_max)"));
   }
   return absl::OkStatus();
@@ -183,13 +183,14 @@ BucketTable::Record ReadRecord(crdt::Reader& in, const Stamp& written) {
     value.written = ReadStamp(in);
     if (!in.ok()) break;
     if (!IsSetting(property, value.value)) {
-      in.Fail(absl::StrCat("no bucket property: ", number, " = ", value.value));
+      in.Fail(absl::StrCat("invalid bucket property: ", number, " = ",
+                           value.value));
     }
     if (i > 0 && property <= record.rbegin()->first) {
       in.Fail("bucket properties out of order");
     }
     if (value.written.counter == 0 || written < value.written) {
-      in.Fail("a bucket property newer than its record");
+      in.Fail("bucket property is newer than its record");
     }
     record.emplace(property, value);
   }
@@ -216,11 +217,11 @@ void AppendBuckets(crdt::Writer& out, const BucketTable& table) {
 BucketTable ReadBuckets(crdt::Reader& in) {
   BucketTable table;
   const size_t records = in.Count(1 + 1 + 1 + 8 + 1);
-  if (records > kBucketRecordsMax) in.Fail("more buckets than the limit");
+  if (records > kBucketRecordsMax) in.Fail("too many buckets");
   for (size_t i = 0; i < records && in.ok(); ++i) {
     BucketTable::Key key;
     key.first = std::string(in.Bytes(crdt::kBucketBytesMax));
-    if (in.ok() && key.first.empty()) in.Fail("a bucket without a name");
+    if (in.ok() && key.first.empty()) in.Fail("empty bucket name");
     key.second = ReadStamp(in);
     if (i > 0 && key <= table.records_.rbegin()->first) {
       in.Fail("buckets out of order");

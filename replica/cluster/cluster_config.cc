@@ -47,7 +47,7 @@ std::string ReadString(crdt::Reader& in, size_t bytes_max) {
 
 std::string ReadName(crdt::Reader& in) {
   std::string name = ReadString(in, kMemberNameBytesMax);
-  if (in.ok() && name.empty()) in.Fail("a member without a name");
+  if (in.ok() && name.empty()) in.Fail("empty member name");
   return name;
 }
 
@@ -82,7 +82,7 @@ RingMember ReadMember(crdt::Reader& in) {
   member.region = ReadString(in, kZoneBytesMax);
   member.name = ReadName(in);
   if (in.ok() && PlaceOf(member) != member.place) {
-    in.Fail("a member without a place");
+    in.Fail("invalid member placement id");
   }
   return member;
 }
@@ -173,9 +173,10 @@ absl::Status CheckBefore(const RingBefore& before, const RingSpec& ring) {
   if (before.ring.epoch + 1 != ring.epoch ||
       before.ring.partitions != ring.partitions) {
     return absl::InvalidArgumentError(
-        absl::StrCat("a ring of epoch ", before.ring.epoch, " and ",
-                     before.ring.partitions, " partitions before one of epoch ",
-                     ring.epoch, " and ", ring.partitions));
+        absl::StrCat("the previous ring (epoch ", before.ring.epoch, ", ",
+                     before.ring.partitions,
+                     " partitions) does not match the ring at epoch ",
+                     ring.epoch, " with partition count ", ring.partitions));
   }
   DOVETAIL_RETURN_IF_ERROR(CheckRingSpec(before.ring));
   DOVETAIL_RETURN_IF_ERROR(CheckNames(before.ring));
@@ -183,9 +184,9 @@ absl::Status CheckBefore(const RingBefore& before, const RingSpec& ring) {
     const NodeId id = before.gone[i];
     if ((i > 0 && id <= before.gone[i - 1]) || IsMember(ring, id) ||
         !IsMember(before.ring, id)) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("node ", static_cast<uint64_t>(id),
-                       " cannot be gone by the ring of epoch ", ring.epoch));
+      return absl::InvalidArgumentError(absl::StrCat(
+          "node ", static_cast<uint64_t>(id),
+          " is wrongly listed as removed in the ring at epoch ", ring.epoch));
     }
   }
   return absl::OkStatus();
@@ -198,12 +199,13 @@ absl::StatusOr<CommittedRing> CommittedRing::Make(
     std::optional<RingBefore> before) {
   if (ring.epoch < 1 || ring.epoch > kCounterMax) {
     return absl::InvalidArgumentError(
-        absl::StrCat("a committed ring of epoch ", ring.epoch));
+        absl::StrCat("the committed ring has invalid epoch ", ring.epoch));
   }
   // All there are, up to the limit: otherwise a ring could disown one.
   if (ancestors.size() != std::min<uint64_t>(ring.epoch - 1, kAncestorsMax)) {
     return absl::InvalidArgumentError(absl::StrCat(
-        ancestors.size(), " ancestors of a ring of epoch ", ring.epoch));
+        ancestors.size(),
+        " is the wrong number of ancestors for a ring at epoch ", ring.epoch));
   }
   DOVETAIL_RETURN_IF_ERROR(CheckRingSpec(ring));
   DOVETAIL_RETURN_IF_ERROR(CheckNames(ring));
@@ -265,7 +267,7 @@ RingSpec ReadSpec(crdt::Reader& in) {
     spec.replicas_in_region[std::move(region)] = replicas;
   }
   const size_t members = in.Count(kMemberBytesMin);
-  if (members > kMembersMax) in.Fail("more members than the limit");
+  if (members > kMembersMax) in.Fail("too many members");
   for (size_t i = 0; i < members && in.ok(); ++i) {
     spec.members.push_back(ReadMember(in));
     if (i > 0 && spec.members[i].id <= spec.members[i - 1].id) {
@@ -413,7 +415,7 @@ StagedChange ReadChange(crdt::Reader& in, NodeId subject) {
     case ChangeKind::kJoin: {
       StagedChange change = Join(ReadMember(in));
       if (in.ok() && change.subject != subject) {
-        in.Fail("a join of another member than its subject");
+        in.Fail("staged join has mismatched node ids");
       }
       return change;
     }
@@ -426,7 +428,7 @@ StagedChange ReadChange(crdt::Reader& in, NodeId subject) {
     case ChangeKind::kWeight:
       return SetWeight(subject, ReadUint32(in, kWeightMax));
   }
-  in.Fail(absl::StrCat("no kind of change: ", kind));
+  in.Fail(absl::StrCat("unknown change type ", kind));
   return {};
 }
 
@@ -435,7 +437,7 @@ StagedChange ReadChange(crdt::Reader& in, NodeId subject) {
 StagedChanges ReadStaged(crdt::Reader& in) {
   StagedChanges staged;
   const size_t entries = in.Count(8 + 1 + 8 + 1);
-  if (entries > kStagedMax) in.Fail("more staged changes than the limit");
+  if (entries > kStagedMax) in.Fail("too many staged changes");
   for (size_t i = 0; i < entries && in.ok(); ++i) {
     StagedChanges::Key key;
     key.first = ReadId(in);
@@ -565,7 +567,7 @@ std::string EncodeClusterConfig(const ClusterConfig& config) {
 absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
   if (bytes.size() > kClusterConfigBytesMax) {
     return absl::InvalidArgumentError(
-        absl::StrCat("cluster configuration of ", bytes.size(),
+        absl::StrCat("the cluster configuration is ", bytes.size(),
                      " bytes; the limit is ", kClusterConfigBytesMax));
   }
   crdt::Reader in(bytes);
@@ -584,7 +586,7 @@ absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
     config.additions = additions;
     rings = in.Byte();
   }
-  if (rings > kRingAndBefore) in.Fail("an unknown kind of ring");
+  if (rings > kRingAndBefore) in.Fail("unknown ring type");
   if (rings != kNoRing && in.ok()) {
     config.ring = ReadCommittedRing(in, rings == kRingAndBefore);
   }
@@ -595,7 +597,7 @@ absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
       config.transfers = ReadSwitch(in);
       if (in.ok() && in.remaining() > 0) config.rights = ReadRights(in);
     } else if (config.buckets.unused()) {
-      in.Fail("no buckets, and nothing behind them");
+      in.Fail("unexpected empty bucket table at the end");
     }
   }
   DOVETAIL_RETURN_IF_ERROR(in.Finish());

@@ -106,8 +106,8 @@ void Cluster::UpdateSettled() {
   if (!all && !told) return;
   DOVETAIL_MARK("cluster: all owners are complete");
   settled_ = true;
-  Log(absl::StrCat("all owners in the ring of epoch ", config_.epoch(),
-                   " have all their data"));
+  Log(absl::StrCat("all replicas in the ring of epoch ", config_.epoch(),
+                   " are complete"));
   TellRing();
 }
 
@@ -140,13 +140,12 @@ absl::Status Cluster::CheckTransfers() const {
     return absl::FailedPreconditionError(
         absl::StrCat("data is still moving to its owners in the ring of epoch ",
                      config_.epoch(), ": ", absl::StrJoin(filling, ", "),
-                     "; wait until it has arrived"));
+                     "; wait for the transfers to finish"));
   }
   if (!silent.empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat(absl::StrJoin(silent, ", "),
-                     " did not report yet whether they have all their data in "
-                     "the ring of epoch ",
+                     " did not yet report being complete in the ring of epoch ",
                      config_.epoch(), "; try again"));
   }
   return absl::OkStatus();

@@ -25,14 +25,13 @@ RingMember MemberOf(const MemberInfo& info) {
 }
 
 absl::Status NotKnown(const std::string& name) {
-  return absl::InvalidArgumentError(
-      absl::StrCat("no node \"", name,
-                   "\" is known here; start it with --join, then stage it"));
+  return absl::InvalidArgumentError(absl::StrCat(
+      "unknown node \"", name, "\"; start it with --join, then stage it"));
 }
 
 absl::Status IsMember(const std::string& name) {
   return absl::InvalidArgumentError(
-      absl::StrCat("\"", name, "\" is a member already"));
+      absl::StrCat("\"", name, "\" is already a member"));
 }
 
 }  // namespace
@@ -57,7 +56,8 @@ absl::StatusOr<NodeId> Cluster::MemberCalled(const std::string& name) const {
   }
   return absl::InvalidArgumentError(absl::StrCat(
       "\"", name, "\" is not a member",
-      Known(name) == nullptr ? "" : "; the node is known, but owns nothing"));
+      Known(name) == nullptr ? ""
+                             : "; the node is known but owns no partitions"));
 }
 
 absl::StatusOr<StagedChange> Cluster::Named(const NamedChange& change) const {
@@ -122,7 +122,7 @@ absl::StatusOr<std::vector<std::string>> Cluster::StageJoins(
   }
   if (joining.empty()) {
     return absl::FailedPreconditionError(
-        "every known node that is alive is a member already");
+        "every known live node is already a member");
   }
   std::vector<std::string> staged;
   for (const MemberInfo* info : joining) {

@@ -102,7 +102,7 @@ struct BodyWriter {
 NodeId GetId(Reader& in) {
   const uint64_t bits = in.Fixed64();
   const auto id = static_cast<NodeIdBits>(bits);
-  if (id != bits) in.Fail("a node id that does not fit");
+  if (id != bits) in.Fail("node id out of range");
   return NodeId{id};
 }
 
@@ -123,7 +123,7 @@ ConfigDigest GetConfig(Reader& in) {
 void GetAccusers(Reader& in, std::vector<NodeId>& accusers) {
   const size_t count = in.Count(8);
   if (count == 0 || count > kAccusersMax) {
-    return in.Fail(absl::StrCat("a suspicion by ", count, " accusers"));
+    return in.Fail(absl::StrCat("invalid suspicion with ", count, " accusers"));
   }
   for (size_t i = 0; i < count && in.ok(); ++i) {
     const NodeId accuser = GetId(in);
@@ -157,14 +157,14 @@ Rumor GetRumor(Reader& in) {
   const uint8_t byte = in.Byte();
   const uint8_t state = byte & static_cast<uint8_t>(~kHasInfo);
   if (state >= kMemberStates) {
-    in.Fail(absl::StrCat("no state ", state));
+    in.Fail(absl::StrCat("unknown member state ", state));
     return rumor;
   }
   rumor.state = static_cast<MemberState>(state);
   const bool has_info = (byte & kHasInfo) != 0;
   if (rumor.state == MemberState::kSuspect) GetAccusers(in, rumor.accusers);
   if (rumor.state == MemberState::kAlive && !has_info) {
-    in.Fail("a live node without its name");
+    in.Fail("live member has no name");
   }
   if (has_info) rumor.info = GetInfo(in, rumor.id);
   return rumor;
@@ -176,14 +176,15 @@ std::vector<Rumor> GetRumors(Reader& in, size_t count_max, Order order) {
   std::vector<Rumor> rumors;
   const size_t count = in.Count(kRumorBytesMin);
   if (count > count_max) {
-    in.Fail(absl::StrCat(count, " rumors; the limit is ", count_max));
+    in.Fail(
+        absl::StrCat(count, " membership updates; the limit is ", count_max));
   }
   for (size_t i = 0; i < count && in.ok(); ++i) {
     rumors.push_back(GetRumor(in));
     if (order == Order::kAny || !in.ok()) continue;
-    if (!rumors.back().info) in.Fail("a row without the name of its node");
+    if (!rumors.back().info) in.Fail("member entry has no name");
     if (i > 0 && rumors[i].id <= rumors[i - 1].id) {
-      in.Fail("rows are not in order");
+      in.Fail("member entries are not in order");
     }
   }
   return rumors;
@@ -234,7 +235,7 @@ void GetBody(Reader& in, GossipMessage& message) {
       message.body = GetState<StateReply>(in);
       return;
   }
-  in.Fail(absl::StrCat("no message of kind ", kind));
+  in.Fail(absl::StrCat("unknown message type ", kind));
 }
 
 absl::Status CheckText(absl::string_view field, absl::string_view text,

@@ -84,8 +84,9 @@ void Membership::Introduce(NodeId from, absl::Duration now) {
 absl::Status Membership::AddSeed(std::string address, absl::Duration now) {
   Enter(now);
   if (seeds_.size() >= options_.seeds_max) {
-    return absl::ResourceExhaustedError(absl::StrCat(
-        "seed ", address, ": there are ", seeds_.size(), " already"));
+    return absl::ResourceExhaustedError(
+        absl::StrCat("cannot add seed ", address, ": the limit of ",
+                     seeds_.size(), " seeds has been reached"));
   }
   seeds_.push_back(std::move(address));
   ContactSeeds();

@@ -109,7 +109,7 @@ void AppendRights(crdt::Writer& out, const RightsTable& table) {
 RightsTable ReadRights(crdt::Reader& in) {
   RightsTable table;
   const size_t records = in.Count(kRecordBytesMin);
-  if (records > kRightsRecordsMax) in.Fail("more rules than the limit");
+  if (records > kRightsRecordsMax) in.Fail("too many permission rules");
   for (size_t i = 0; i < records && in.ok(); ++i) {
     RightsTable::Key key;
     key.first.who = std::string(in.Bytes(kRightsWhoBytesMax));
@@ -118,9 +118,9 @@ RightsTable ReadRights(crdt::Reader& in) {
     key.second = ReadStamp(in);
     const RightsMask rights = in.Byte();
     if (in.ok() && !CheckRightsPlace(key.first).ok()) {
-      in.Fail("a rule about nobody");
+      in.Fail("invalid identity or scope in permission rule");
     }
-    if (rights > kKnownRights) in.Fail("unknown rights");
+    if (rights > kKnownRights) in.Fail("unknown permissions");
     if (i > 0 && key <= table.records_.rbegin()->first) {
       in.Fail("rules are out of order");
     }
@@ -128,7 +128,7 @@ RightsTable ReadRights(crdt::Reader& in) {
   }
   table.seen_ = ReadSeen(in);
   CheckSeen(in, table.seen_, table.records_);
-  if (in.ok() && table.unused()) in.Fail("an empty table of rules");
+  if (in.ok() && table.unused()) in.Fail("empty permissions table");
   return table;
 }
 

@@ -46,8 +46,8 @@ absl::Status CheckMembers(const RingSpec& spec) {
     }
     if (!places.insert(PlaceOf(member)).second) {
       return absl::InvalidArgumentError(
-          absl::StrCat("node ", Bits(member.id), " has the place ",
-                       PlaceOf(member), " of another member"));
+          absl::StrCat("node ", Bits(member.id), " shares placement id ",
+                       PlaceOf(member), " with another member"));
     }
     if (member.weight > kWeightMax) {
       return absl::InvalidArgumentError(
@@ -86,14 +86,14 @@ absl::Status CheckRingSpec(const RingSpec& spec) {
         spec.members.size(), " members; the limit is ", kMembersMax));
   }
   if (spec.replicas < 1 || spec.replicas > kReplicasMax) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(spec.replicas, " replicas: the number must be from 1 to ",
-                     kReplicasMax));
+    return absl::InvalidArgumentError(absl::StrCat(
+        spec.replicas, " replicas: the replication factor must be from 1 to ",
+        kReplicasMax));
   }
   if (spec.replicas_in_region.size() > kRegionsMax) {
     return absl::InvalidArgumentError(
         absl::StrCat(spec.replicas_in_region.size(), " regions with their own ",
-                     "number of replicas; the limit is ", kRegionsMax));
+                     "replication factor; the limit is ", kRegionsMax));
   }
   for (const auto& [region, replicas] : spec.replicas_in_region) {
     if (replicas <= kReplicasMax) continue;

@@ -43,7 +43,7 @@ uint64_t FreePlace(uint64_t wanted, const Members& members) {
 absl::Status AddMember(RingMember member, uint64_t place, Members& members) {
   const auto found = members.find(member.id);
   if (found != members.end()) {
-    return Refusal(member.id, &found->second, "is a member already");
+    return Refusal(member.id, &found->second, "is already a member");
   }
   member.place = place;
   const NodeId id = member.id;
@@ -80,7 +80,7 @@ absl::Status ApplyToOld(const StagedChange& change, const Members& old,
       const auto by = old.find(change.member.id);
       if (by != old.end()) {
         return Refusal(by->first, &by->second,
-                       "cannot replace another member: it is a member already");
+                       "cannot replace another member: it is already a member");
       }
       members.erase(change.subject);
       return AddMember(change.member, PlaceOf(found->second), members);
@@ -190,7 +190,7 @@ absl::StatusOr<Plan> PlanFor(const CommittedRing& current, RingSpec target) {
 absl::StatusOr<Plan> MakePlan(const ClusterConfig& config) {
   if (!config.ring.has_value()) {
     return absl::FailedPreconditionError(
-        "this node has not heard of a committed ring yet");
+        "this node has not received a committed ring yet");
   }
   if (config.staged.empty()) {
     return absl::InvalidArgumentError("nothing is staged");
@@ -242,7 +242,7 @@ absl::Status Commit(ClusterConfig& config, const Plan& plan,
   for (const StagedChanges::Key& key : plan.included) {
     if (config.staged.entries().contains(key)) continue;
     return absl::FailedPreconditionError(
-        "the staged changes are not the same any more; check the plan again");
+        "the staged changes were modified; check the plan again");
   }
   DOVETAIL_ASSIGN_OR_RETURN(
       config.ring, CommittedRing::Make(

@@ -78,7 +78,7 @@ void CheckSeen(crdt::Reader& in, const SeenStamps& seen,
                const Records& records) {
   for (const auto& [key, record] : records) {
     if (key.second.counter == 0 || !seen.Has(key.second)) {
-      in.Fail("a change that was not seen");
+      in.Fail("change is not covered by the version vector");
     }
   }
 }

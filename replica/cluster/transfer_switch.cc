@@ -17,7 +17,7 @@ TransferSwitch ReadSwitch(crdt::Reader& in) {
   if (untouched && in.remaining() > 0) return transfers;
   if (transfers.changed.counter < 1 ||
       transfers.changed.counter > kCounterMax || paused > 1) {
-    in.Fail("an invalid switch for transfers");
+    in.Fail("invalid transfer pause state");
   }
   transfers.paused = paused == 1;
   return transfers;

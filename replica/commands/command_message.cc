@@ -24,13 +24,13 @@ constexpr uint64_t kNumberMax = uint64_t{1} << 62;
 
 uint64_t ReadNumber(Reader& in) {
   const uint64_t number = in.Varint();
-  if (number > kNumberMax) in.Fail("a number is too great");
+  if (number > kNumberMax) in.Fail("number out of range");
   return in.ok() ? number : 0;
 }
 
 uint8_t ReadByteUpTo(Reader& in, uint8_t most) {
   const uint8_t byte = in.Byte();
-  if (byte > most) in.Fail("a byte has no meaning here");
+  if (byte > most) in.Fail("byte value out of range");
   return in.ok() ? byte : 0;
 }
 
@@ -70,7 +70,7 @@ void AppendRun(Writer& out, const crdt::DotRun& run) {
 crdt::DotRun ReadRunOfWrites(Reader& in) {
   const crdt::DotRun run{crdt::ActorId{in.Fixed64()}, ReadNumber(in),
                          ReadNumber(in)};
-  if (run.first == 0 || run.count == 0) in.Fail("a run without events");
+  if (run.first == 0 || run.count == 0) in.Fail("invalid event range");
   return run;
 }
 

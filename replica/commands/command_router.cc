@@ -46,7 +46,8 @@ absl::Status CommandRouter::Check(const Job& job) const {
   const CommandBatch& batch = job.batch;
   if (set == nullptr || !IsRedisBucket(batch.bucket) ||
       (!job.from && !core_.features.Has(Feature::kRedis))) {
-    return absl::InvalidArgumentError("this node runs no commands there");
+    return absl::InvalidArgumentError(
+        "this node does not serve Redis commands for this bucket");
   }
   if (BytesOf(batch) > kCommandBatchBytesMax) {
     return absl::ResourceExhaustedError(
@@ -62,7 +63,8 @@ absl::Status CommandRouter::Check(const Job& job) const {
     if (keys.empty() || !std::ranges::all_of(keys, is_here)) {
       return absl::InvalidArgumentError(absl::StrCat(
           core_.placement.NameOf(core_.identity.self),
-          " knows no such command for partition ", Index(job.partition)));
+          " does not support this command or its keys for partition ",
+          Index(job.partition)));
     }
   }
   if (jobs_.size() > core_.options.requests_in_flight_max) {
@@ -85,7 +87,7 @@ void CommandRouter::Begin(Job begun, absl::Duration time_left) {
   Job& job = jobs_.emplace(sequence, std::move(begun)).first->second;
   absl::Status fit = Check(job);
   if (fit.ok() && time_left <= absl::ZeroDuration()) {
-    fit = Overloaded(core_, "it waited too long for its turn");
+    fit = Overloaded(core_, "the command timed out in the queue");
   }
   if (!fit.ok()) return Fail(sequence, job, fit);
   job.patience.deadline = core_.steady + time_left;
@@ -215,8 +217,9 @@ void CommandRouter::Fail(uint64_t sequence, Job& job, const absl::Status& why) {
 
 void CommandRouter::FailPassed(uint64_t sequence, Job& job,
                                absl::string_view why) {
-  const std::string what = absl::StrCat(core_.placement.NameOf(job.to),
-                                        ", which was given the command, ", why);
+  const std::string what =
+      absl::StrCat(core_.placement.NameOf(job.to),
+                   ", to which the command was forwarded, ", why);
   const absl::Status maybe = MarkMaybe(absl::UnavailableError(
       absl::StrCat(what, "; the write may still take effect")));
   CommandAnswers answers;
@@ -288,7 +291,7 @@ void CommandRouter::OnPeerDown(NodeId peer, Now /*now*/) {
   for (auto& [sequence, job] : jobs_) {
     if (job.state != Job::State::kPassed || job.to != peer) continue;
     if (Writes(job)) {
-      FailPassed(sequence, job, "cannot be reached any more");
+      FailPassed(sequence, job, "is no longer reachable");
     } else {
       Route(sequence, job);
     }
@@ -300,14 +303,14 @@ void CommandRouter::OnTimers(Now now) {
     Job& job = jobs_.at(*sequence);
     const bool late = job.patience.deadline <= now.steady;
     if (job.state == Job::State::kPassed) {
-      late ? FailPassed(*sequence, job, "has not answered in time")
+      late ? FailPassed(*sequence, job, "did not respond in time")
            : Pass(*sequence, job);
     } else if (late) {
       Fail(*sequence, job,
-           absl::UnavailableError(absl::StrCat(
-               "partition ", Index(job.partition),
-               " has no home: too few of its owners have agreed on one in "
-               "time; nothing was done")));
+           absl::UnavailableError(
+               absl::StrCat("partition ", Index(job.partition),
+                            " has no leaseholder: timed out waiting for a "
+                            "majority of replicas; nothing was done")));
     } else {
       Route(*sequence, job);
     }

@@ -46,8 +46,9 @@ void CommandRunner::Start(uint64_t id, PartitionId partition,
          WithRetryAfter(
              absl::UnavailableError(absl::StrCat(
                  core_.placement.NameOf(core_.identity.self),
-                 ", now the home of partition ", Index(partition),
-                 ", lacks a write of this connection; nothing was done")),
+                 ", the new leaseholder of partition ", Index(partition),
+                 ", is missing an earlier write from this connection; nothing "
+                 "was done")),
              kOwnWritesComeWithin));
   }
   Run(id, job);
@@ -164,7 +165,7 @@ absl::StatusOr<CommandRunner::Planned> CommandRunner::PlanOver(
     }
     if (job.answer_bytes > kCommandBatchBytesMax) {
       return absl::ResourceExhaustedError(absl::StrCat(
-          "too much is read of one partition at once; the limit is ",
+          "too much data read from one partition at once; the limit is ",
           kCommandBatchBytesMax, " bytes"));
     }
     const bool is_seen = i + 1 < span.end && !plan.supposed;
@@ -188,7 +189,7 @@ absl::StatusOr<CommandRunner::Planned> CommandRunner::PlanOver(
 absl::Status CommandRunner::Park(uint64_t id, Job& job) {
   if (parked_count_ >= core_.options.requests_in_flight_max / 4) {
     return WithRetryAfter(
-        absl::ResourceExhaustedError("overloaded: too many commands wait"),
+        absl::ResourceExhaustedError("overloaded: too many blocked commands"),
         kParkedMax);
   }
   const Key key = KeysOf(job, {0, 1}).front();
@@ -326,9 +327,9 @@ bool CommandRunner::Conclude(Job& job) {
     return false;
   }
   const absl::Status maybe = MarkMaybe(absl::UnavailableError(absl::StrCat(
-      "most owners of partition ", Index(job.partition), " have not confirmed ",
-      core_.placement.NameOf(core_.identity.self),
-      " as its home; the write may still take effect")));
+      "a majority of the replicas of partition ", Index(job.partition),
+      " did not confirm ", core_.placement.NameOf(core_.identity.self),
+      " as leaseholder; the write may still take effect")));
   for (const Span span : job.written) {
     if (stands(span)) Fail(job.answers, span.first, span.end, maybe);
   }

@@ -108,7 +108,8 @@ absl::StatusOr<std::list<WriteRequest>> CutIntoWrites(
     if (open != nullptr && one_delta && bytes > kWriteBytesMax) {
       return absl::ResourceExhaustedError(absl::StrCat(
           "the transaction writes too much to one partition; the limit is ",
-          kWriteBytesMax, " bytes, with ", kLeafBytes, " for each value"));
+          kWriteBytesMax, " bytes, including an overhead of ", kLeafBytes,
+          " bytes per value"));
     }
     if (open == nullptr || bytes > kWriteBytesMax ||
         (!one_delta && leaves > kWriteLeavesMax)) {

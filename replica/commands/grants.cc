@@ -24,8 +24,8 @@ absl::Status Grants::Open() {
     promises_[partition->id()].term = ReadTerm(in);
     if (const absl::Status whole = in.Finish(); !whole.ok()) {
       return absl::DataLossError(
-          absl::StrCat("the term of partition ", Index(partition->id()),
-                       " does not decode: ", whole.message()));
+          absl::StrCat("the lease term of partition ", Index(partition->id()),
+                       " is corrupt: ", whole.message()));
     }
   }
   return absl::OkStatus();

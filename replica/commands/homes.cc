@@ -135,7 +135,7 @@ absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
   if (*candidate != self) return candidate;
   if (asker.strict && IsCutOff(partition)) {
     return absl::UnavailableError(absl::StrCat(
-        "most owners of partition ", Index(partition),
+        "a majority of the replicas of partition ", Index(partition),
         " cannot be reached, and the bucket's quorums are strict"));
   }
   const bool has_lease = !home.claim && core_.steady < home.lease_until;

@@ -142,7 +142,7 @@ absl::Status WorkingState::LoadOrder(const ObjectId& object, Order& order) {
   if (stored.IsWhole(there.visible)) return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(stored.BuildSome(rows_, there.visible));
   lacks_order_ = true;
-  return absl::UnavailableError("the order of a key is being made anew");
+  return absl::UnavailableError("the key's order index is being rebuilt");
 }
 
 absl::Status WorkingState::WithTree(

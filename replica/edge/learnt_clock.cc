@@ -30,7 +30,7 @@ absl::Status LearntClock::Open() {
   contact_ms_ = AsTime(in.Varint());
   contact_wall_ms_ = AsTime(in.Varint());
   if (in.Finish().ok()) return absl::OkStatus();
-  return absl::DataLossError("the time of the last contact does not decode");
+  return absl::DataLossError("the stored time of last contact is corrupt");
 }
 
 absl::Status LearntClock::Learn(uint64_t time_ms, absl::Duration took,

@@ -30,7 +30,7 @@ absl::Status CheckGivenToken(const crdt::ObservedToken& token) {
   for (const auto& [path, leaf] : token.leaves) {
     if (!path.HasPrefix(token.scope)) {
       return absl::InvalidArgumentError(
-          "the token lists a leaf outside of the place that was read");
+          "the token lists an element outside the path that was read");
     }
   }
   return crdt::ObservedToken::Decode(token.Encode()).status();
@@ -57,7 +57,7 @@ absl::Status Mirror::Open() {
                             storage_.Get(Family::kMeta, kPartitionsKey));
   if (learnt && !(absl::SimpleAtoi(*learnt, &partitions_) &&
                   IsPartitionCount(partitions_))) {
-    return absl::DataLossError("the number of partitions does not decode");
+    return absl::DataLossError("the stored partition count is corrupt");
   }
   DOVETAIL_RETURN_IF_ERROR(subscriptions_.Open());
   pending_.set_saves(!subscriptions_.all().empty());
@@ -94,14 +94,15 @@ absl::Status Mirror::Unsubscribe(const Subscription& subscription) {
 
 absl::Status Mirror::LearnPartitions(uint32_t partitions) {
   if (!IsPartitionCount(partitions)) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "it says that it has ", partitions, " partitions, as no cluster has"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("it reports ", partitions,
+                     " partitions, which is not a valid partition count"));
   }
   if (partitions == partitions_) return absl::OkStatus();
   if (partitions_ != 0) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "it belongs to another cluster: it has ", partitions,
-        " partitions, and the cluster of this edge has ", partitions_));
+    return absl::FailedPreconditionError(
+        absl::StrCat("it belongs to another cluster: it has ", partitions,
+                     " partitions, but this edge's cluster has ", partitions_));
   }
   WriteBatch batch;
   batch.Put(Family::kMeta, kPartitionsKey, absl::StrCat(partitions));
@@ -164,7 +165,7 @@ Mirror::Numbering& Mirror::NumberingOf(PartitionId partition) {
 absl::StatusOr<PartitionId> Mirror::PartitionOfAll(
     const std::vector<crdt::Operation>& operations) const {
   if (operations.empty()) {
-    return absl::InvalidArgumentError("the write has no operation");
+    return absl::InvalidArgumentError("the write has no operations");
   }
   if (operations.size() > crdt::kOperationsPerBatchMax) {
     return absl::ResourceExhaustedError(
@@ -185,7 +186,7 @@ absl::StatusOr<PartitionId> Mirror::PartitionOfAll(
                          : PartitionOfHash(its, partitions_) !=
                                PartitionOfHash(hash, partitions_)) {
       return absl::InvalidArgumentError(absl::StrCat(
-          "an atomic batch must lie in one partition: give ",
+          "an atomic batch must stay within one partition: give ",
           crdt::ToString(first), " and ", crdt::ToString(operation.object),
           " the same bucket and {tag}"));
     }
@@ -201,7 +202,8 @@ absl::Status Mirror::Step(LocalWrite& write, uint64_t wall_ms) {
   rows_.turn().RollBack();
   if (write.reply.deltas == 0) return status;
   return MarkMaybe(absl::Status(
-      status.code(), absl::StrCat(status.message(), "; a part was removed")));
+      status.code(),
+      absl::StrCat(status.message(), "; the removal was partially applied")));
 }
 
 absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {

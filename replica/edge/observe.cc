@@ -233,7 +233,8 @@ absl::StatusOr<Observed> Observe(crdt::StateView& state,
                               SetToken(state, places, touched, after, made));
     if (more && operations.size() > 1) {
       return absl::ResourceExhaustedError(absl::StrCat(
-          "a batch removes all of a collection in one delta; the limit is ",
+          "the collection is too large to clear in an atomic batch; the limit "
+          "is ",
           crdt::kDotsPerClearDelta, " observed dots (kDotsPerClearDelta)"));
     }
     if (more) out.more_after = made.observed->leaves.rbegin()->first;

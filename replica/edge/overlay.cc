@@ -53,8 +53,9 @@ absl::StatusOr<crdt::Delta> DeltaOf(const PendingWrite& write) {
       crdt::BuildSessionDelta(write.operations, write.id,
                               [&](crdt::Timestamp) { return write.id.stamp; });
   if (built.ok() && built->delta) return *std::move(built->delta);
-  return absl::DataLossError(absl::StrCat(
-      "the logged write ", crdt::ToString(write.id.first), " makes no delta"));
+  return absl::DataLossError(absl::StrCat("the logged write ",
+                                          crdt::ToString(write.id.first),
+                                          " produces no delta"));
 }
 
 absl::StatusOr<bool> Overlay::CatchUp() {

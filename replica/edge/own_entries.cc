@@ -53,7 +53,8 @@ absl::StatusOr<crdt::Leaf> OwnEntries::Get(const std::string& key) {
     in.ExpectVersion();
     own = crdt::ReadLeaf(in, crdt::Type::kCounter);
     if (!in.Finish().ok() || own.size() != 1) {
-      return absl::DataLossError("the own sum of a counter does not decode");
+      return absl::DataLossError(
+          "this edge's stored contribution to a counter is corrupt");
     }
     // A copy of this disk may be extending the entry of an earlier start.
     if (own.entries().front().first.actor != actor_) own = crdt::Leaf();

@@ -43,7 +43,7 @@ uint64_t PlaceOf(absl::string_view key) {
 
 absl::Status Unreadable(absl::string_view key, const absl::Status& why) {
   return absl::DataLossError(absl::StrCat("pending write ", PlaceOf(key),
-                                          " does not decode: ", why.message()));
+                                          " is corrupt: ", why.message()));
 }
 
 // The pending or saved writes from the key `begin` up to `end`.
@@ -64,9 +64,9 @@ absl::Status ScanWrites(Storage& storage, const std::string& begin,
 
 absl::Status CheckSendable(const PendingWrite& write, size_t bytes) {
   const auto over = [](absl::string_view what, size_t has, size_t most) {
-    return absl::ResourceExhaustedError(
-        absl::StrCat("with what it replaces here, the write has ", has, " ",
-                     what, "; the limit is ", most, ": write it in parts"));
+    return absl::ResourceExhaustedError(absl::StrCat(
+        "including the values it replaces, the write has ", has, " ", what,
+        "; the limit is ", most, ": split it into smaller writes"));
   };
   if (write.operations.size() > crdt::kOperationsPerBatchMax) {
     return over("operations (kOperationsPerBatchMax)", write.operations.size(),
@@ -133,10 +133,10 @@ absl::Status PendingLog::CommitWith(const PendingWrite& write, RowStore& rows,
   const size_t bytes = encoded.size();
   DOVETAIL_RETURN_IF_ERROR(CheckSendable(write, bytes));
   if (counts_.bytes + bytes > bytes_max_) {
-    return absl::ResourceExhaustedError(
-        absl::StrCat(counts_.writes(), " writes of ", counts_.bytes,
-                     " bytes wait for the cluster; the limit is ", bytes_max_,
-                     " bytes (pending_bytes_max): sync, or raise the limit"));
+    return absl::ResourceExhaustedError(absl::StrCat(
+        counts_.writes(), " pending writes (", counts_.bytes,
+        " bytes) are waiting for upload; the limit is ", bytes_max_,
+        " bytes (pending_bytes_max): sync, or raise the limit"));
   }
   // The place is spent also if this fails: the batch may turn up at a restart.
   rows.PutOther(Family::kLog, PendingKey(end_++), std::move(encoded));
@@ -229,7 +229,7 @@ absl::Status PendingLog::OpenSaved() {
   saved_ = {in.Varint(), in.Varint(), in.Varint(), in.Byte() != 0};
   end_ = std::max(end_, saved_.end);
   if (in.Finish().ok()) return absl::OkStatus();
-  return absl::DataLossError("the counts of saved writes do not decode");
+  return absl::DataLossError("the stored counts of saved writes are corrupt");
 }
 
 absl::Status PendingLog::Save(const std::vector<LoggedWrite>& safe,

@@ -104,19 +104,20 @@ absl::StatusOr<PendingWrite> PendingWrite::Decode(absl::string_view bytes) {
     const auto code = static_cast<absl::StatusCode>(in.Byte());
     write.refusal = absl::Status(code, in.Bytes(kRefusalBytesMax));
     if (write.refusal.ok() || write.refusal.code() != code) {
-      in.Fail("unknown kind of refusal");
+      in.Fail("invalid error code");
     }
   }
   write.secret = ReadText(in);
   write.id.first = crdt::ReadDot(in);
   write.id.stamp.wall_ms = in.Varint();
   const uint64_t logical = in.Varint();
-  if (logical > std::numeric_limits<uint16_t>::max()) in.Fail("no timestamp");
+  if (logical > std::numeric_limits<uint16_t>::max())
+    in.Fail("invalid timestamp");
   write.id.stamp.logical = static_cast<uint16_t>(logical);
   for (size_t left = in.Count(1); left > 0 && in.ok(); --left) {
     write.operations.push_back(ReadOperation(in));
   }
-  if (write.operations.empty()) in.Fail("no operation");
+  if (write.operations.empty()) in.Fail("no operations");
   DOVETAIL_RETURN_IF_ERROR(in.Finish());
   DOVETAIL_RETURN_IF_ERROR(crdt::Validate(write.id));
   return write;

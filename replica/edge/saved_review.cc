@@ -79,7 +79,8 @@ absl::Status SavedReview::Step(Judge judge) {
     };
     DOVETAIL_RETURN_IF_ERROR(Walk(0, forget).status());
     if (!change.forget.empty()) return Commit(change);
-    return absl::DataLossError("saved writes are counted, and not there");
+    return absl::DataLossError(
+        "saved writes are counted but missing from storage");
   }
   std::vector<LoggedWrite> not_followed;
   const auto lift = [&](LoggedWrite&& logged, const crdt::Delta& delta) {

@@ -52,7 +52,7 @@ absl::Status Subscriptions::Open() {
       book_.left.insert(ReadSubscription(in));
     }
     if (!in.Finish().ok()) {
-      return absl::DataLossError("the subscriptions do not decode");
+      return absl::DataLossError("the stored subscriptions are corrupt");
     }
   }
   FindKeys();
@@ -112,7 +112,7 @@ absl::Status Subscriptions::Add(const Subscription& subscription,
   }
   if (found == all().end() && all().size() >= kSubscriptionsMax) {
     return absl::ResourceExhaustedError(absl::StrCat(
-        "an edge has at most ", kSubscriptionsMax,
+        "an edge can have at most ", kSubscriptionsMax,
         " subscriptions (kSubscriptionsMax): use shorter prefixes"));
   }
   FollowCursors changed;

@@ -379,8 +379,8 @@ crdt::EventSet Follower::OnBehind(const Flight& flight,
   }
   track.due = now + PauseAfter(track.attempt);
   track.trouble = absl::UnavailableError(absl::StrCat(
-      "the owners of partition ", Index(part.partition),
-      " in reach lack writes that were seen before; waiting for one that has "
+      "the reachable replicas of partition ", Index(part.partition),
+      " are missing previously seen writes; waiting for a replica that has "
       "them"));
   track.lacking[flight.answer->node] = part.events;
   crdt::EventSet lost = part.owners.empty() ? crdt::EventSet() : part.events;

@@ -40,17 +40,17 @@ absl::Status NameWatch::Resume(absl::string_view cursor) {
   FollowCursors cursors;
   for (size_t left = in.Count(6); left > 0 && in.ok(); --left) {
     const uint64_t partition = in.Varint();
-    if (partition >= partitions) in.Fail("no partition");
+    if (partition >= partitions) in.Fail("partition out of range");
     cursors[PartitionId{static_cast<uint16_t>(partition)}] =
         FollowCursor::ReadFrom(in);
   }
   if (const absl::Status read = in.Finish(); !read.ok()) {
     return absl::InvalidArgumentError(
-        absl::StrCat("this is no cursor of a watch: ", read.message()));
+        absl::StrCat("invalid watch cursor: ", read.message()));
   }
   if (its != subscription_ || partitions != partitions_) {
     return absl::InvalidArgumentError(
-        "the cursor is of another bucket, prefix or cluster");
+        "the cursor belongs to another bucket, prefix or cluster");
   }
   cursors_ = std::move(cursors);
   return absl::OkStatus();

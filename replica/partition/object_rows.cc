@@ -35,7 +35,7 @@ absl::Status Damaged(absl::string_view what, const ObjectId& object,
                      const absl::Status& why) {
   DOVETAIL_MARK("rows: one does not decode");
   return absl::DataLossError(absl::StrCat(what, " of ", crdt::ToString(object),
-                                          " does not decode: ", why.message()));
+                                          " is corrupt: ", why.message()));
 }
 
 size_t LeafBytesMax(const Leaf& leaf) {
@@ -153,13 +153,13 @@ absl::StatusOr<ObjectHeader> DecodeHeader(const ObjectId& object,
     header.count = in.Varint();
     if (form == kExplodedExpires) {
       header.expires_ms = in.Varint();
-      if (header.expires_ms == 0) in.Fail("expires at no time");
+      if (header.expires_ms == 0) in.Fail("invalid expiry time");
     }
     if (header.count == 0 || header.visible > header.count) {
-      in.Fail("counts that cannot be");
+      in.Fail("invalid element counts");
     }
   } else {
-    in.Fail("neither inline nor exploded");
+    in.Fail("unknown object layout");
   }
   if (absl::Status status = in.Finish(); !status.ok()) {
     return Damaged("the header", object, status);
@@ -464,7 +464,7 @@ absl::Status ObjectRows::CheckNoRows(const Located& at, uint16_t digest_leaf) {
   if (!found) return absl::OkStatus();
   DOVETAIL_MARK("rows: some are left of a header that was lost");
   return absl::DataLossError(absl::StrCat("rows of ", crdt::ToString(at.object),
-                                          " are left without their header"));
+                                          " have no object header"));
 }
 
 void ObjectRows::Explode(Located& at) {

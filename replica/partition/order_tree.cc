@@ -16,7 +16,7 @@ constexpr size_t kNodeKeyBytesMax = 4 << 10;
 constexpr size_t kLevelsMax = 64;
 
 absl::Status Unsound(absl::string_view why) {
-  return absl::DataLossError(absl::StrCat("a tree of order ", why));
+  return absl::DataLossError(absl::StrCat("the order index ", why));
 }
 
 }  // namespace
@@ -40,13 +40,14 @@ absl::StatusOr<OrderTree::Way> OrderTree::Descend(
       if (!node.leaf) entry = {entry.key, in.Varint(), in.Varint()};
       keys += node.entries.emplace_back(entry).keys;
     }
-    if (!in.Finish().ok() || count == 0) return Unsound("lacks a node");
-    if (keys != next.keys) return Unsound("does not add up");
+    if (!in.Finish().ok() || count == 0)
+      return Unsound("has a missing or corrupt node");
+    if (keys != next.keys) return Unsound("has inconsistent counts");
     choose(node);
     if (node.leaf) return way;
     next = node.entries[node.at];
   }
-  return Unsound("has no end");
+  return Unsound("exceeds the maximum depth");
 }
 
 absl::StatusOr<OrderTree::Way> OrderTree::WayTo(absl::string_view key) {
@@ -110,7 +111,7 @@ absl::Status OrderTree::Insert(absl::string_view key) {
   DOVETAIL_ASSIGN_OR_RETURN(Way way, WayTo(key));
   const Node& leaf = way.nodes.back();
   if (leaf.at < leaf.entries.size() && leaf.entries[leaf.at].key == key) {
-    return Unsound("has a key that is new");
+    return Unsound("already contains the key being inserted");
   }
   ++root_.size;
   std::optional<Entry> rises = Entry{key};
@@ -137,7 +138,7 @@ absl::Status OrderTree::Erase(absl::string_view key) {
   DOVETAIL_ASSIGN_OR_RETURN(Way way, WayTo(key));
   const Node& leaf = way.nodes.back();
   if (leaf.at == leaf.entries.size() || leaf.entries[leaf.at].key != key) {
-    return Unsound("lacks a key");
+    return Unsound("is missing a key");
   }
   for (Node& node : way.nodes) {
     const auto place = node.entries.begin() + static_cast<ptrdiff_t>(node.at);

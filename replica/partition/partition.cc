@@ -122,7 +122,7 @@ absl::StatusOr<ApplyOutcome> Partition::Apply(const crdt::Delta& delta,
   if (delta.events.actor == actor_ && delta.events.last() >= next_counter_) {
     return absl::DataLossError(absl::StrCat(
         "events from ", crdt::ToString(first),
-        " claim to be of this incarnation, which has not minted them"));
+        " carry this process's actor id, but it did not create them"));
   }
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
     const Hash128 hash =
@@ -193,9 +193,9 @@ absl::Status Partition::ApplyLeaf(const crdt::DotRun& events,
           rows_.NoteReset(leaf.object, leaf.path, mine);
           return absl::OkStatus();
         }
-        return absl::DataLossError(
-            absl::StrCat("two replicas hold different values under one dot at ",
-                         crdt::ToString(leaf.object)));
+        return absl::DataLossError(absl::StrCat(
+            "two replicas hold different values for the same dot at ",
+            crdt::ToString(leaf.object)));
       },
       changes);
 }
@@ -269,7 +269,7 @@ absl::Status Partition::CheckDuplicate(const crdt::DotRun& events,
   if (const auto it = once_in_turn_.find(events); it != once_in_turn_.end()) {
     DOVETAIL_MARK("once: a retry within the turn");
     if (it->second == HashBytes(encoded)) return absl::OkStatus();
-    return DotReuse(first, "it came with another content before");
+    return DotReuse(first, "it was received earlier with different content");
   }
   DOVETAIL_ASSIGN_OR_RETURN(std::optional<std::string> value,
                             storage_.Get(Family::kLog, LogKey(id_, first)));
@@ -282,7 +282,7 @@ absl::Status Partition::CheckDuplicate(const crdt::DotRun& events,
   DOVETAIL_ASSIGN_OR_RETURN(const LogEntry entry,
                             DecodeLogEntry(LogKey(id_, first), *value));
   if (entry.delta == encoded) return absl::OkStatus();
-  return DotReuse(first, "it arrived with another content than was applied");
+  return DotReuse(first, "its content differs from what was already applied");
 }
 
 absl::StatusOr<MutateOutcome> Partition::Mutate(

@@ -179,8 +179,8 @@ absl::Status PartitionContext::Load(Storage& storage) {
   Count();
   DOVETAIL_RETURN_IF_ERROR(damage);
   if (!Early().Intersect(context_.applied).empty()) {
-    return absl::DataLossError(absl::StrCat("the context of partition ",
-                                            Index(id_), " contradicts itself"));
+    return absl::DataLossError(absl::StrCat("the causal context of partition ",
+                                            Index(id_), " is inconsistent"));
   }
   DOVETAIL_MARK_IF("load: dots known before their events",
                    !context_.superseded.empty());

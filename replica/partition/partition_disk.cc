@@ -114,7 +114,7 @@ absl::Status Partition::LoadSuspicion() {
   if (!state_.suspect()) return absl::OkStatus();
   DOVETAIL_MARK("load: rows may have gone with a table");
   state_.Quarantine(absl::DataLossError(
-      "a table file of the database could not be read and was given up"));
+      "an unreadable SST file was dropped from the database"));
   return absl::OkStatus();
 }
 
@@ -128,7 +128,7 @@ absl::Status Partition::LoadTenure() {
   in.ExpectVersion();
   Tenure tenure;
   const uint8_t complete = in.Byte();
-  if (complete > 1) in.Fail("an invalid flag for complete");
+  if (complete > 1) in.Fail("invalid completeness flag");
   tenure.complete = complete == 1;
   if (in.remaining() < kRingStampBytesMin) {
     // Of an earlier version, which named rings by their epochs.

@@ -84,8 +84,8 @@ absl::Status Partition::CheckOnce(const crdt::Delta& delta) {
     for (const crdt::Dot dot : leaf.superseded) {
       if (dot.actor != actor_ || dot.counter < next_counter_) continue;
       return absl::InvalidArgumentError(
-          absl::StrCat("the token names ", crdt::ToString(dot),
-                       ", an event that has not happened"));
+          absl::StrCat("the token references ", crdt::ToString(dot),
+                       ", an event that does not exist yet"));
     }
   }
   return CheckLeafRoom(delta);
@@ -119,11 +119,11 @@ absl::Status Partition::CheckLeafRoom(const crdt::Delta& delta) {
 // that cannot tell each other their E are never repaired again.
 absl::Status Partition::CheckContextRoom(AuthorId author) const {
   constexpr absl::string_view kIntervals =
-      " exactly-once sessions, starts of edges and gaps in their numbers";
+      " exactly-once sessions, edge starts and sequence gaps";
   const size_t held = context().applied.client_interval_count();
   if (held >= options_.session_intervals_max) {
     return absl::ResourceExhaustedError(absl::StrCat(
-        "partition ", Index(id_), " remembers ", held, kIntervals,
+        "partition ", Index(id_), " tracks ", held, kIntervals,
         "; the limit is ", options_.session_intervals_max,
         " (session_intervals_max). Writes without an id still work"));
   }
@@ -133,11 +133,12 @@ absl::Status Partition::CheckContextRoom(AuthorId author) const {
       DOVETAIL_MUTANT("authors: one may take all room")) {
     return absl::OkStatus();
   }
-  return absl::ResourceExhaustedError(absl::StrCat(
-      "this identity has added ", taken, kIntervals, " to partition ",
-      Index(id_), "; the limit is 1/", kSessionShare, " of the ", left,
-      " that there is still room for (kSessionShare). Keep one session for "
-      "many writes; writes without an id still work"));
+  return absl::ResourceExhaustedError(
+      absl::StrCat("this identity has added ", taken, kIntervals,
+                   " to partition ", Index(id_), "; the limit is 1/",
+                   kSessionShare, " of the remaining capacity of ", left,
+                   " (kSessionShare). Reuse one session for many writes; "
+                   "writes without an id still work"));
 }
 
 // What a client names in tokens is remembered until it has happened. Whoever
@@ -180,9 +181,9 @@ absl::Status Partition::CheckTokenRoom(
   }
   DOVETAIL_MARK("token: no room for events that have not come here");
   return absl::UnavailableError(absl::StrCat(
-      "the token names ", more,
-      " events that have not reached this node yet, and the node already waits "
-      "for ",
+      "the token references ", more,
+      " events that have not reached this node yet, and the node is already "
+      "waiting for ",
       superseded.size(), " events of this partition; the limit is ",
       options_.superseded_dots_max,
       " (superseded_dots_max), or less if keys are long. Try another node, or "

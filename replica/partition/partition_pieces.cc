@@ -65,8 +65,8 @@ absl::Status PartitionRows::DivideLeaf(uint32_t leaf, uint64_t rows) {
                             CutRows(pieces_.Tail(leaf), rows, rest));
   if (!pieces_.CutTail(leaf, cut, rest)) {
     DOVETAIL_MARK("pieces: damage is found when a leaf is divided");
-    return absl::DataLossError(absl::StrCat("rows of digest leaf ", leaf,
-                                            " do not add up to its digest"));
+    return absl::DataLossError(
+        absl::StrCat("rows of digest leaf ", leaf, " do not match its digest"));
   }
   if (!rest) undivided_.erase(leaf);
   return absl::OkStatus();
@@ -119,10 +119,11 @@ void PartitionRows::FlushPieces() {
     DOVETAIL_MARK("pieces: damage is found when one is cut");
     pieces_.Drop(leaf, rows_);
     undivided_.insert(leaf);
-    damage.Update(!cut.ok() ? cut.status()
-                            : absl::DataLossError(absl::StrCat(
-                                  "rows of digest leaf ", leaf,
-                                  " do not add up to a piece of it")));
+    damage.Update(!cut.ok()
+                      ? cut.status()
+                      : absl::DataLossError(absl::StrCat(
+                            "rows of digest leaf ", leaf,
+                            " do not match one of its subrange digests")));
   }
   if (!DOVETAIL_MUTANT("pieces: written at checkpoints alone")) {
     pieces_.Write(rows_);
@@ -148,8 +149,8 @@ absl::Status PartitionRows::VerifyPieces() {
                 std::numeric_limits<uint64_t>::max(), rest));
     if (!(cut == pieces_.Of(leaf))) {
       return absl::DataLossError(
-          absl::StrCat("the pieces of digest leaf ", leaf, " of partition ",
-                       Index(id_), " do not match its rows"));
+          absl::StrCat("the subrange digests of digest leaf ", leaf,
+                       " of partition ", Index(id_), " do not match its rows"));
     }
   }
   return pieces_.VerifyStored(storage_);

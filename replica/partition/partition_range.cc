@@ -99,8 +99,8 @@ absl::Status PartitionRepair::CheckSource(const crdt::Context& theirs) const {
       (theirs.superseded.dots().IntersectsRun(coming) &&
        DOVETAIL_MUTANT("ranges: a planted dot is damage"))) {
     return absl::DataLossError(
-        "the source claims events of this incarnation, which has not minted "
-        "them");
+        "the source reports events with this process's actor id that this "
+        "process did not create");
   }
   return absl::OkStatus();
 }
@@ -112,7 +112,7 @@ absl::Status PartitionRepair::CheckRows(
     if (key < range.begin || !BeforeEnd(key, range.end)) {
       return absl::InvalidArgumentError(
           absl::StrCat("the source sent a row of ", crdt::ToString(row.object),
-                       " that it was not asked for"));
+                       " that was not requested"));
     }
   }
   return absl::OkStatus();
@@ -194,7 +194,7 @@ absl::Status PartitionRepair::JoinRow(const std::string& key,
                 : crdt::Join(mine, context().At(key), row.leaf, theirs.At(key));
         if (joined != crdt::JoinResult::kOk) {
           return absl::DataLossError(absl::StrCat(
-              "two replicas hold different values under one dot at ",
+              "two replicas hold different values for the same dot at ",
               crdt::ToString(row.object)));
         }
         for (const auto& [dot, payload] : mine.entries()) {
@@ -221,7 +221,7 @@ absl::Status PartitionRepair::UniteRange(const KeyRange& range,
           if (crdt::Join(mine, Nothing{}, row.leaf, Nothing{}) !=
               crdt::JoinResult::kOk) {
             return absl::DataLossError(absl::StrCat(
-                "two replicas hold different values under one dot at ",
+                "two replicas hold different values for the same dot at ",
                 crdt::ToString(row.object)));
           }
           restored += mine.size() - held;

@@ -109,9 +109,8 @@ void PartitionRepair::FitHeader(const std::string& header,
 
 void PartitionRepair::Suspect(uint64_t table) {
   DOVETAIL_CHECK(!state_.emptying());
-  state_.Quarantine(absl::DataLossError(
-      absl::StrCat("table file ", table,
-                   " of the database cannot be read and is given up")));
+  state_.Quarantine(absl::DataLossError(absl::StrCat(
+      "SST file ", table, " cannot be read and is being dropped")));
   state_.Suspect(table);
   store_.PutOther(Family::kMeta, SuspectKey(id_),
                   std::string(1, static_cast<char>(crdt::kCodecVersion)));
@@ -194,7 +193,7 @@ absl::StatusOr<crdt::Leaf> PartitionRepair::Belongs(
     const crdt::DeltaLeafContext its(events, leaf);
     if (crdt::Join(theirs, known, leaf.store, its) != crdt::JoinResult::kOk) {
       return absl::DataLossError(
-          "the log and a replica hold different values under one dot");
+          "the delta log and a replica hold different values for the same dot");
     }
     known.InsertRun(events);
     for (const auto& [dot, payload] : leaf.store.entries()) known.Insert(dot);

@@ -144,7 +144,7 @@ absl::StatusOr<RangePart> PartitionRows::Answer(const RangeAsk& ask,
   const auto* in_rows = std::get_if<AskRows>(&ask);
   if ((in_cuts && !lies_here(in_cuts->begin, in_cuts->ends.back())) ||
       (in_rows && !lies_here(in_rows->range.begin, in_rows->range.end))) {
-    return absl::InvalidArgumentError("the range lies in another partition");
+    return absl::InvalidArgumentError("the range belongs to another partition");
   }
   if (in_cuts) return AnswerCuts(*in_cuts, salt, sum_rows);
   if (in_rows) return AnswerRows(*in_rows, salt, bytes_max);

@@ -134,16 +134,16 @@ absl::Status PartitionRows::VerifySums() {
   const auto first = std::find(damaged.begin(), damaged.end(), true);
   if (first == damaged.end()) return VerifyPieces();
   return absl::DataLossError(absl::StrCat(
-      "the rows of partition ", Index(id_), " do not add up to its digest, in ",
-      std::count(damaged.begin(), damaged.end(), true), " leaves, the first ",
-      first - damaged.begin()));
+      "the rows of partition ", Index(id_), " do not match its digest in ",
+      std::count(damaged.begin(), damaged.end(), true),
+      " leaves, starting at leaf ", first - damaged.begin()));
 }
 
 absl::StatusOr<LeafSpan> PartitionRows::LeavesAround(
     const KeyRange& range) const {
   const KeyRange all = RowRange();
   if (range.begin < all.begin || EndBefore(all.end, range.end)) {
-    return absl::InvalidArgumentError("the range lies in another partition");
+    return absl::InvalidArgumentError("the range belongs to another partition");
   }
   // A peer may have said it.
   if ((range.begin != all.begin && range.begin.size() < kRowKeyBytesMin) ||
@@ -202,7 +202,7 @@ absl::Status PartitionRows::Vouch(const KeyRange& range) {
     if (!*fit) {
       const absl::Status why = absl::DataLossError(
           absl::StrCat("rows of digest leaves ", first, " to ", end - 1,
-                       " do not add up to their digest"));
+                       " do not match their digest"));
       state_.Quarantine(why);
       return why;
     }

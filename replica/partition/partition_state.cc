@@ -42,10 +42,10 @@ absl::Status PartitionState::Allows(Use use) const {
 absl::Status PartitionState::Refusal(Use use, Condition now) const {
   const std::string name = absl::StrCat("partition ", Index(id_));
   if (now == Condition::kEmptying) {
-    return absl::UnavailableError(absl::StrCat(
-        name,
-        " was handed over to its owners and is being removed from this node; "
-        "try again"));
+    return absl::UnavailableError(
+        absl::StrCat(name,
+                     " was handed off to its owners and is being removed from "
+                     "this node; try again"));
   }
   if (now == Condition::kQuarantined) {
     return absl::DataLossError(absl::StrCat(
@@ -53,11 +53,13 @@ absl::Status PartitionState::Refusal(Use use, Condition now) const {
   }
   if (use == Use::kRead) {
     return absl::UnavailableError(absl::StrCat(
-        name, " is not complete on this node yet; read it from another owner"));
+        name,
+        " is still bootstrapping on this node; read it from another owner"));
   }
-  return absl::UnavailableError(absl::StrCat(
-      name,
-      " is being repaired on this node after damage; write to another owner"));
+  return absl::UnavailableError(
+      absl::StrCat(name,
+                   " is being repaired on this node after data corruption; "
+                   "write to another owner"));
 }
 
 void PartitionState::Quarantine(const absl::Status& why, bool mendable) {

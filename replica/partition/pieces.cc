@@ -323,16 +323,17 @@ absl::Status Pieces::VerifyStored(Storage& storage) const {
     if (!its.divided) continue;
     const auto on_disk = stored.find(leaf);
     if (on_disk == stored.end() || !(on_disk->second == its.pieces)) {
-      return absl::DataLossError(
-          absl::StrCat("the pieces of digest leaf ", leaf, " of partition ",
-                       Index(partition_), " are not as they are on disk"));
+      return absl::DataLossError(absl::StrCat(
+          "the subrange digests of digest leaf ", leaf, " of partition ",
+          Index(partition_), " differ from those on disk"));
     }
     stored.erase(on_disk);
   }
   if (stored.empty()) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat(
-      "pieces of digest leaf ", stored.begin()->first, " of partition ",
-      Index(partition_), " are on disk, and it is not divided"));
+  return absl::DataLossError(
+      absl::StrCat("subrange digests of digest leaf ", stored.begin()->first,
+                   " of partition ", Index(partition_),
+                   " are on disk, but the leaf is not split"));
 }
 
 }  // namespace dovetail::replica

@@ -159,7 +159,7 @@ absl::Status StoredOrder::BuildSome(crdt::StateView& rows, uint64_t members) {
   if (built_until_ || root_.size == members) return absl::OkStatus();
   return absl::DataLossError(
       absl::StrCat(crdt::ToString(object_), " has ", root_.size,
-                   " members, and its header says ", members));
+                   " members, but its header records ", members));
 }
 
 }  // namespace dovetail::replica

@@ -18,13 +18,13 @@ constexpr size_t kFollowRefusalBytesMax = 4096;
 
 bool ReadYesOrNo(crdt::Reader& in) {
   const uint8_t byte = in.Byte();
-  if (byte > 1) in.Fail("neither yes nor no");
+  if (byte > 1) in.Fail("invalid boolean");
   return byte == 1;
 }
 
 size_t ReadCountUpTo(crdt::Reader& in, size_t most) {
   const size_t count = in.Count(1);
-  if (count > most) in.Fail("a list is longer than its limit");
+  if (count > most) in.Fail("list too long");
   return in.ok() ? count : 0;
 }
 
@@ -38,7 +38,8 @@ crdt::ObjectId ReadObjectId(crdt::Reader& in) {
   crdt::ObjectId object{std::string(in.Bytes(crdt::kBucketBytesMax)),
                         std::string(in.Bytes(crdt::kKeyBytesMax))};
   const std::optional<crdt::Type> type = crdt::TypeFromByte(in.Byte());
-  if (!type || !crdt::ValidateTarget(object, {}).ok()) in.Fail("no object");
+  if (!type || !crdt::ValidateTarget(object, {}).ok())
+    in.Fail("invalid object id");
   object.type = type.value_or(crdt::Type::kRegister);
   return object;
 }
@@ -47,7 +48,7 @@ crdt::ObjectId ReadObjectId(crdt::Reader& in) {
 crdt::Path ReadBound(crdt::Reader& in, crdt::Type root) {
   const absl::string_view bytes = in.Bytes(crdt::kPathBytesMax);
   if (!bytes.empty() && !crdt::ParseLeafPath(root, bytes).ok()) {
-    in.Fail("no path of a leaf");
+    in.Fail("invalid leaf path");
   }
   return crdt::Path::FromTrustedBytes(std::string(bytes));
 }
@@ -62,7 +63,7 @@ void AppendPartition(crdt::Writer& out, const Part& part, uint64_t& next) {
 PartitionId ReadPartition(crdt::Reader& in, uint64_t& next) {
   constexpr uint64_t kMost = std::numeric_limits<uint16_t>::max();
   const uint64_t gap = in.Varint();
-  if (gap > kMost || next + gap > kMost) in.Fail("no partition");
+  if (gap > kMost || next + gap > kMost) in.Fail("partition out of range");
   next += gap + 1;
   return PartitionId{static_cast<uint16_t>(next - 1)};
 }
@@ -87,7 +88,7 @@ bool LiesAfter(const HeldCut& cut, const LeafPlace& begin) {
 HeldPage ReadHeldPage(crdt::Reader& in, const SubscribedKeys& keys) {
   HeldPage page{ReadPlace(in), ReadPlace(in), {}};
   if (page.from && page.until && *page.until <= *page.from) {
-    in.Fail("a comparison ends before it begins");
+    in.Fail("comparison range ends before it begins");
   }
   LeafPlace begin = page.from.value_or(LeafPlace());
   for (size_t left = ReadCountUpTo(in, kFollowCutsMax); left > 0 && in.ok();
@@ -98,10 +99,10 @@ HeldPage ReadHeldPage(crdt::Reader& in, const SubscribedKeys& keys) {
     const bool object_ended = !page.cuts.empty() && begin.after == crdt::Path();
     if (!LiesAfter(cut, begin) ||
         (object_ended && cut.object == begin.object)) {
-      in.Fail("cuts are out of order");
+      in.Fail("split points out of order");
     }
     if (!keys.Has(cut.object.bucket, cut.object.key)) {
-      in.Fail("a cut lies outside of the subscriptions");
+      in.Fail("split point outside the subscriptions");
     }
     begin = {cut.object, cut.last};
     page.cuts.push_back(std::move(cut));
@@ -138,7 +139,7 @@ FollowedObject ReadFollowed(crdt::Reader& in) {
     const auto parsed = crdt::ParseLeafPath(root, path);
     if (!parsed.ok() || (!followed.leaves.empty() &&
                          path <= followed.leaves.back().path.bytes())) {
-      in.Fail("no path of a leaf, or leaves out of order");
+      in.Fail("invalid leaf path, or leaves out of order");
       break;
     }
     followed.leaves.push_back({crdt::Path::FromTrustedBytes(std::string(path)),
@@ -241,15 +242,17 @@ std::string FollowAsk::Encode() const {
 absl::StatusOr<FollowAsk> FollowAsk::Decode(absl::string_view bytes) {
   FollowAsk ask;
   crdt::Reader in(bytes);
-  if (bytes.size() > kFollowBytesMax) in.Fail("it is over kFollowBytesMax");
+  if (bytes.size() > kFollowBytesMax)
+    in.Fail("message exceeds kFollowBytesMax");
   in.ExpectVersion();
   for (size_t left = ReadCountUpTo(in, kSubscriptionsMax); left > 0 && in.ok();
        --left) {
     ask.subscriptions.push_back({std::string(in.Bytes(crdt::kBucketBytesMax)),
                                  std::string(in.Bytes(crdt::kKeyBytesMax))});
-    if (!Validate(ask.subscriptions.back()).ok()) in.Fail("no subscription");
+    if (!Validate(ask.subscriptions.back()).ok())
+      in.Fail("invalid subscription");
   }
-  if (ask.subscriptions.empty()) in.Fail("nothing is subscribed");
+  if (ask.subscriptions.empty()) in.Fail("no subscriptions");
   uint64_t next = 0;
   uint64_t position = 0;
   for (size_t left = in.Count(3); left > 0 && in.ok(); --left) {
@@ -262,7 +265,7 @@ absl::StatusOr<FollowAsk> FollowAsk::Decode(absl::string_view bytes) {
   next = 0;
   ask.lead = ReadPartition(in, next);
   if (!ask.parts.empty() && ask.Find(ask.lead) == nullptr) {
-    in.Fail("the leading partition is not asked about");
+    in.Fail("the leading partition is not in the request");
   }
   ask.node = NodeId{in.Fixed64()};
   ask.attempt = in.Varint();
@@ -311,7 +314,8 @@ std::string FollowAnswer::Encode() const {
 absl::StatusOr<FollowAnswer> FollowAnswer::Decode(absl::string_view bytes) {
   FollowAnswer answer;
   crdt::Reader in(bytes);
-  if (bytes.size() > kFollowBytesMax) in.Fail("it is over kFollowBytesMax");
+  if (bytes.size() > kFollowBytesMax)
+    in.Fail("message exceeds kFollowBytesMax");
   in.ExpectVersion();
   for (size_t left = ReadCountUpTo(in, kSubscriptionsMax); left > 0 && in.ok();
        --left) {
@@ -326,7 +330,7 @@ absl::StatusOr<FollowAnswer> FollowAnswer::Decode(absl::string_view bytes) {
     Part& part = answer.parts.emplace_back();
     part.partition = ReadPartition(in, partition);
     part.verdict = static_cast<Verdict>(in.Byte());
-    if (part.verdict > Verdict::kBehind) in.Fail("an unknown verdict");
+    if (part.verdict > Verdict::kBehind) in.Fail("unknown partition status");
     part.events = ReadEventSet(in);
     if (part.verdict == Verdict::kTold) part.unseen = ReadEventSet(in);
     if (part.verdict != Verdict::kBehind) continue;
@@ -347,26 +351,26 @@ absl::StatusOr<FollowAnswer> DecodeAnswerTo(const FollowAsk& ask,
                                             absl::string_view bytes) {
   const auto malformed = [](absl::string_view why) {
     return absl::UnavailableError(
-        absl::StrCat("an answer of the node is malformed: ", why));
+        absl::StrCat("malformed response from the node: ", why));
   };
   absl::StatusOr<FollowAnswer> answer = FollowAnswer::Decode(bytes);
   if (!answer.ok()) return malformed(answer.status().message());
   for (const FollowAnswer::Refusal& refusal : answer->refusals) {
     if (refusal.subscription >= ask.subscriptions.size() ||
         refusal.why.empty()) {
-      return malformed("it refuses what was not asked for");
+      return malformed("invalid subscription rejection");
     }
   }
   bool leads = ask.parts.empty() || !answer->refusals.empty();
   for (const FollowAnswer::Part& part : answer->parts) {
     if (ask.Find(part.partition) == nullptr) {
-      return malformed("it is about another partition");
+      return malformed("it includes a partition that was not requested");
     }
     leads = leads || part.partition == ask.lead;
   }
-  if (!leads) return malformed("it leaves the leading partition out");
+  if (!leads) return malformed("it omits the leading partition");
   if (answer->next && (!ask.compare || answer->next <= ask.compare->from)) {
-    return malformed("its comparison does not get on");
+    return malformed("its comparison makes no progress");
   }
   return answer;
 }

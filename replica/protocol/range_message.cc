@@ -52,7 +52,7 @@ class KeyWriter {
 bool Spend(crdt::Reader& in, size_t bytes, size_t& left) {
   if (bytes > left) {
     in.Fail(absl::StrCat("more than ", kRangeSharedBytesMax,
-                         " bytes in common (kRangeSharedBytesMax)"));
+                         " shared prefix bytes (kRangeSharedBytesMax)"));
     return false;
   }
   left -= bytes;
@@ -70,7 +70,7 @@ class KeyReader {
                                   before_[shared] == rest.front();
     if (shared > before_.size() || could_share_more ||
         shared + rest.size() > kRowKeyBytesMax) {
-      in_.Fail("a key that cannot follow the one before");
+      in_.Fail("invalid prefix-compressed key");
       return "";
     }
     if (!Spend(in_, shared, shared_left_)) return "";
@@ -99,14 +99,14 @@ template <class Ask>
 void ReadPrints(crdt::Reader& in, size_t& budget, Ask& ask) {
   ask.print_bytes = in.Byte();
   if (in.ok() && (ask.print_bytes == 0 || ask.print_bytes > kPrintBytesWhole)) {
-    in.Fail("prints of a size that cannot be");
+    in.Fail("invalid fingerprint size");
   }
   if (!in.ok()) return;
   const size_t count = in.Count(ask.print_bytes);
   if (!in.ok()) return;
   if (count > budget) {
     return in.Fail(absl::StrCat("more than ", kRangePrintsMax,
-                                " prints (kRangePrintsMax)"));
+                                " fingerprints (kRangePrintsMax)"));
   }
   budget -= count;
   ask.prints.reserve(count);
@@ -128,7 +128,7 @@ AskLeaves ReadLeaves(crdt::Reader& in, size_t& budget) {
   if (width == 0 || width > kLeavesPerPartition ||
       first > kLeavesPerPartition - width || ask.prints.empty() ||
       width % ask.prints.size() != 0) {
-    in.Fail("digest leaves that cannot be");
+    in.Fail("invalid digest leaf range");
     return ask;
   }
   ask.leaves = {static_cast<uint32_t>(first),
@@ -147,11 +147,11 @@ AskCuts ReadCuts(crdt::Reader& in, KeyReader& keys, size_t& budget) {
     const bool last = i + 1 == ask.prints.size();
     if (!BeforeEnd(before, ask.ends.back()) ||
         (ask.ends.back().empty() && !last)) {
-      in.Fail("cuts that are not in ascending order");
+      in.Fail("split points out of order");
     }
     before = ask.ends.back();
   }
-  if (in.ok() && ask.prints.empty()) in.Fail("no cuts");
+  if (in.ok() && ask.prints.empty()) in.Fail("no split points");
   return ask;
 }
 
@@ -161,7 +161,7 @@ AskRows ReadRows(crdt::Reader& in, KeyReader& keys, size_t& budget) {
   ask.range.end = keys.Read();
   ReadPrints(in, budget, ask);
   if (in.ok() && !BeforeEnd(ask.range.begin, ask.range.end)) {
-    in.Fail("a range of keys that is empty");
+    in.Fail("empty key range");
   }
   return ask;
 }
@@ -190,7 +190,7 @@ RangeRow ReadRow(crdt::Reader& in, BucketBefore& before) {
   if (named.empty()) {
     if (!Spend(in, before.bucket.size(), before.shared_left)) return row;
   } else if (named == before.bucket) {
-    in.Fail("a bucket that is named again");
+    in.Fail("repeated bucket name");
   } else {
     before.bucket = std::string(named);
   }
@@ -201,7 +201,7 @@ RangeRow ReadRow(crdt::Reader& in, BucketBefore& before) {
   if (!in.ok()) return row;
   const std::optional<crdt::Type> type = crdt::TypeFromByte(byte);
   if (!type || row.object.bucket.empty() || row.object.key.empty()) {
-    in.Fail("an object that cannot be");
+    in.Fail("invalid object id");
     return row;
   }
   row.object.type = *type;
@@ -223,7 +223,7 @@ RangePart ReadPart(crdt::Reader& in, BucketBefore& before) {
   for (size_t i = 0; i < differ && in.ok(); ++i) {
     const uint64_t step = in.Varint();
     if (step == 0 || step > kRangePrintsMax || at + step > kRangePrintsMax) {
-      in.Fail("a place that cannot be");
+      in.Fail("invalid fingerprint index");
       break;
     }
     at += step;
@@ -235,7 +235,7 @@ RangePart ReadPart(crdt::Reader& in, BucketBefore& before) {
   }
   part.rest = std::string(in.Bytes(kRowKeyBytesMax));
   const uint8_t check = in.Byte();
-  if (in.ok() && check > 1) in.Fail("a check that cannot be");
+  if (in.ok() && check > 1) in.Fail("invalid check flag");
   if (in.ok() && check == 1) part.equal = in.Fixed64();
   return part;
 }
@@ -319,7 +319,7 @@ absl::StatusOr<std::vector<RangeAsk>> DecodeRangeAsks(absl::string_view bytes) {
     } else if (kind == kRows) {
       asks.push_back(ReadRows(in, keys, budget));
     } else {
-      in.Fail("an unknown kind of question");
+      in.Fail("unknown query type");
     }
   }
   DOVETAIL_RETURN_IF_ERROR(in.Finish());

@@ -102,7 +102,7 @@ absl::Status ShardCore::RoomToStandIn(PartitionId partition) const {
   DOVETAIL_MARK("hints: no room");
   return absl::ResourceExhaustedError(absl::StrCat(
       "this node does not own partition ", Index(partition),
-      " and already keeps ", bytes, " bytes for other nodes; the limit is ",
+      " and already stores ", bytes, " bytes of hints; the limit is ",
       options.hint_bytes_max, " (hint_bytes_max)"));
 }
 
@@ -157,8 +157,8 @@ absl::Status ShardCore::Readable(PartitionId partition) const {
   DOVETAIL_MARK("read: before it has heard what there is");
   return absl::UnavailableError(
       absl::StrCat("partition ", Index(partition),
-                   " is new on this node, which has not heard yet from the "
-                   "other owners; read it from them"));
+                   " is new on this node, which has not synced with the other "
+                   "owners yet; read it from another owner"));
 }
 
 bool ShardCore::IsProbablyWhole(NodeId node, PartitionId partition) const {

@@ -155,7 +155,7 @@ bool RangeSource::AnotherIsBetter(NodeId from, PartitionId id) const {
 absl::Status RangeSource::MayTell(NodeId from, const Partition& partition,
                                   const RangeQuery& query) const {
   if (AnotherIsBetter(from, partition.id())) {
-    return absl::UnavailableError("the source is itself being filled");
+    return absl::UnavailableError("the source is still bootstrapping");
   }
   const KeyRanges& lost = partition.repair().progress().lost;
   if (!lost.empty()) {
@@ -261,7 +261,8 @@ void RangeSource::AnswerSlice(NodeId from, PartitionId id,
   }
   if (!answer) {
     answer.emplace().ticket = query.ticket;
-    answer->status = absl::UnavailableError("the row is no longer kept");
+    answer->status =
+        absl::UnavailableError("the row is no longer buffered at the source");
   }
   CountSent(*answer, now);
   core_.Send(from, id, *std::move(answer));

@@ -18,7 +18,7 @@ absl::Status RangeSync::Take(Partition& partition, Session& session,
                              const RangeAnswer& answer) {
   if (answer.parts.empty() || answer.parts.size() > session.asked.size()) {
     return absl::InvalidArgumentError(
-        "the source answered nothing, or too much");
+        "the source's response is empty or has too many parts");
   }
   DOVETAIL_RETURN_IF_ERROR(partition.repair().CheckSource(session.context));
   const std::vector<RangeQuestion> asked = std::exchange(session.asked, {});
@@ -64,7 +64,8 @@ absl::Status RangeSync::TakePart(Partition& partition, Session& session,
                                  const RangeQuestion& question,
                                  const RangePart& part) {
   const auto refuse = [] {
-    return absl::InvalidArgumentError("the source answered something else");
+    return absl::InvalidArgumentError(
+        "the source's response does not match the query");
   };
   if (!part.differ.empty() && part.differ.back() >= PrintsIn(question.ask)) {
     return refuse();
@@ -122,10 +123,12 @@ absl::Status RangeSync::TakeRows(Partition& partition, Session& session,
   if (!part.rest.empty()) {
     if (part.rest.size() < kRowKeyBytesMin || part.rest <= range.begin ||
         !BeforeEnd(part.rest, range.end)) {
-      return absl::InvalidArgumentError("the source answered something else");
+      return absl::InvalidArgumentError(
+          "the source's response does not match the query");
     }
     if (++session.idle_parts > kIdlePartsMax) {
-      return absl::InvalidArgumentError("the source's answers get nowhere");
+      return absl::InvalidArgumentError(
+          "the source's responses make no progress");
     }
     // Pieces again: an empty stretch was asked about across digest leaves.
     for (KeyRange& piece : AtLeaves({part.rest, range.end}, partition.id(),
@@ -159,7 +162,7 @@ absl::Status RangeSync::TakeRows(Partition& partition, Session& session,
       return absl::OkStatus();
     }
     lacking_[partition.id()].insert(session.source);
-    return absl::UnavailableError("the source lacks needed events");
+    return absl::UnavailableError("the source is missing required events");
   }
   return partition.repair().JoinRange(range, part.rows, differ,
                                       session.context);

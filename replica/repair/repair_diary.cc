@@ -26,10 +26,10 @@ std::string RepairDiary::RangesBegin(const Partition& partition) const {
   const std::optional<NodeId> source =
       ranges_.ProgressOf(partition.id()).source;
   return absl::StrCat(
-      "the logs do not reach back far enough; reading what is missing from ",
+      "too far behind for delta sync; starting hash-tree repair from ",
       source ? core_.placement.NameOf(*source) : "another owner",
       partition.repair().progress().filling
-          ? ", and refusing reads until that is complete"
+          ? " and rejecting reads until it completes"
           : "");
 }
 
@@ -45,19 +45,19 @@ void RepairDiary::Look(const Partition& partition) {
   // A read that meets damage changes nothing in its turn.
   const bool again = now.quarantines > before.quarantines;
   if (again && !before.quarantined) {
-    Tell(partition, absl::StrCat("in quarantine, refuses all requests: ",
+    Tell(partition, absl::StrCat("quarantined, rejecting all requests: ",
                                  partition.state().quarantine_reason()));
   }
   if ((again || before.quarantined) && !now.quarantined) {
     Tell(partition,
          partition.state().emptying()
-             ? "left quarantine, because this node does not store it any more"
-             : "left quarantine after a check of all rows");
+             ? "left quarantine because this node no longer stores it"
+             : "left quarantine after all rows were verified");
   }
   if (now.mending && !before.mending) {
     told.restored = partition.repair().restored();
     Tell(partition,
-         "rows were lost or altered; restoring them from other owners");
+         "rows are missing or corrupt; restoring them from other owners");
   }
   if (!now.mending && before.mending && !partition.state().emptying()) {
     Tell(partition, absl::StrCat("repaired, with ",
@@ -66,7 +66,7 @@ void RepairDiary::Look(const Partition& partition) {
   }
   if (now.ranges && !before.ranges) Tell(partition, RangesBegin(partition));
   if (!now.ranges && before.ranges && !partition.state().emptying()) {
-    Tell(partition, "has received what was missing");
+    Tell(partition, "hash-tree repair finished");
   }
 }
 

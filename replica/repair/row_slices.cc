@@ -79,7 +79,7 @@ absl::Status GatheredRow::Take(RangeAnswer& answer) {
   bytes_ += crdt::EntriesBytesMax(slice);
   if (bytes_ > kSlicedRowBytesMax) {
     return absl::InvalidArgumentError(absl::StrCat(
-        "a row has over ", kSlicedRowBytesMax, " bytes (kSlicedRowBytesMax)"));
+        "a row exceeds ", kSlicedRowBytesMax, " bytes (kSlicedRowBytesMax)"));
   }
   if (DOVETAIL_MUTANT("slices: only the last is kept")) leaf_ = {};
   for (const auto& [dot, payload] : slice.entries()) leaf_.Append(dot, payload);
@@ -91,7 +91,7 @@ absl::Status GatheredRow::Take(RangeAnswer& answer) {
   const crdt::Type type = crdt::LeafTypeOf(row.object.type, row.path.bytes());
   for (const auto& [dot, payload] : slice.entries()) {
     if (crdt::PayloadMatches(type, payload)) continue;
-    return absl::InvalidArgumentError("the slices are of different rows");
+    return absl::InvalidArgumentError("the slices belong to different rows");
   }
   return absl::OkStatus();
 }

@@ -21,10 +21,10 @@ constexpr absl::Duration kRestPerRow = absl::Microseconds(8);
 constexpr size_t kFollowsPassedMax = 65'536;
 
 absl::Status TooManyFollows() {
-  return WithRetryAfter(
-      absl::ResourceExhaustedError(
-          "overloaded: too many edges follow at this node; try again shortly"),
-      absl::Seconds(1));
+  return WithRetryAfter(absl::ResourceExhaustedError(
+                            "overloaded: too many edge subscriptions and "
+                            "watches on this node; try again shortly"),
+                        absl::Seconds(1));
 }
 
 }  // namespace
@@ -74,8 +74,8 @@ absl::StatusOr<NodeId> Follows::PickOwner(const FollowAsk& ask) {
   }
   if (owners.empty()) {
     return absl::UnavailableError(
-        absl::StrCat("no owner of partition ", Index(ask.lead),
-                     " in reach can answer: ", why.message()));
+        absl::StrCat("no reachable owner of partition ", Index(ask.lead),
+                     " can serve the request: ", why.message()));
   }
   const bool known = ask.journal != 0 && std::find(owners.begin(), owners.end(),
                                                    ask.node) != owners.end();
@@ -89,7 +89,7 @@ void Follows::OnQuery(NodeId from, PartitionId partition,
     return core_.Send(
         from, partition,
         FollowQueryAnswer{query.ticket,
-                          absl::InvalidArgumentError("it is malformed"), ""});
+                          absl::InvalidArgumentError("malformed request"), ""});
   }
   Enqueue({{from, query.follower}, query.ticket, *std::move(ask)});
 }
@@ -124,7 +124,7 @@ void Follows::Round(Now now) {
     if (passed.deadline > now.steady) continue;
     EndPassed(sequence,
               absl::UnavailableError(absl::StrCat(
-                  core_.placement.NameOf(passed.owner), " has not answered")));
+                  core_.placement.NameOf(passed.owner), " did not respond")));
   }
   if (held_.empty()) return;
   for (const auto& partition : core_.partitions) {
@@ -169,11 +169,12 @@ absl::Status Follows::LookAt(PartitionId id) {
   const Partition& partition = core_.Get(id);
   absl::Status answers = core_.Readable(id);
   if (!core_.IsOwner(id)) {
-    answers = absl::UnavailableError("this node does not own it");
+    answers = absl::UnavailableError("this node does not own the partition");
   } else if (answers.ok() &&
              (core_.StandingOf(id) == Standing::kPartial ||
               !partition.repair().exact() || partition.state().unlisted())) {
-    answers = absl::UnavailableError("it is being brought up to date here");
+    answers = absl::UnavailableError(
+        "the partition is still catching up on this node");
   }
   Seen& seen = seen_[id];
   const bool leapt =
@@ -251,7 +252,7 @@ size_t Follows::Answer(FollowCall call) {
   if (waits.answer.size() > kFollowBytesMax) {
     Reply(waits.call,
           absl::ResourceExhaustedError(absl::StrCat(
-              "the events of a partition, or one counter, take more than ",
+              "a partition's causal context or a single counter exceeds ",
               kFollowBytesMax, " bytes (kFollowBytesMax)")));
   } else if (waits.events.empty()) {
     Reply(waits.call, std::move(waits.answer));
@@ -342,7 +343,8 @@ void Follows::ReleaseSynced() {
     if (it.events.empty()) {
       Reply(it.call, std::move(it.answer));
     } else {
-      Reply(it.call, absl::UnavailableError("a partition has left this node"));
+      Reply(it.call,
+            absl::UnavailableError("a partition has moved off this node"));
     }
   }
 }

@@ -198,8 +198,8 @@ void Forwarder::OnPeerDown(NodeId peer, Now now) {
       core_.Reply(job.request.id,
                   MarkMaybe(absl::UnavailableError(absl::StrCat(
                       core_.placement.NameOf(peer),
-                      ", which coordinates the write, cannot be reached any "
-                      "more; the write may still take effect"))));
+                      ", which coordinates the write, is no longer reachable; "
+                      "the write may still take effect"))));
       End(current);
       continue;
     }
@@ -238,7 +238,7 @@ void Forwarder::OnTimers(Now now) {
         it->second.request.id,
         absl::DeadlineExceededError(absl::StrCat(
             core_.placement.NameOf(it->second.owner),
-            ", which coordinates the request, has not answered in time",
+            ", which coordinates the request, did not respond in time",
             it->second.write ? "; the write may still take effect" : "")));
     End(it);
   }

@@ -48,7 +48,8 @@ absl::Status CheckAnswer(const ListRequest& request, const ListAnswer& answer) {
     before = &object;
   }
   if (answer.more && answer.objects.empty()) {
-    return absl::InvalidArgumentError("a peer's listing has no end");
+    return absl::InvalidArgumentError(
+        "a peer sent an empty listing page that is not the last");
   }
   return absl::OkStatus();
 }

@@ -54,7 +54,8 @@ absl::StatusOr<std::vector<uint32_t>> RequiredOwners(
     const std::string& region) {
   if (level.kind == Level::Kind::kEachQuorum) {
     return absl::InvalidArgumentError(
-        "R=each_quorum does not work for listings; use quorum or local_quorum");
+        "R=each_quorum is not supported for listings; use quorum or "
+        "local_quorum");
   }
   std::vector<uint32_t> required;
   required.reserve(placement.partitions());
@@ -104,7 +105,8 @@ Cover GrowCover(const Placement& placement,
     cover.lacking = absl::UnavailableError(absl::StrCat(
         "R=", required[p], ": ", have, " of ", owners.size(),
         " replicas reachable for partition ", p,
-        partial > 0 ? absl::StrCat("; ", partial, " are being filled") : ""));
+        partial > 0 ? absl::StrCat("; ", partial, " still bootstrapping")
+                    : ""));
   }
   return cover;
 }

@@ -246,10 +246,10 @@ void ListCoordinator::OnConfirmed(Jobs::iterator it, NodeId from,
 
 absl::Status ListCoordinator::DeadlineOf(const Job& job) const {
   if (!job.covering) {
-    return absl::DeadlineExceededError(
-        absl::StrCat("timed out before the listing was complete: ",
-                     job.pages.succeeded().size(), " of ", job.pages.asked(),
-                     " nodes answered, ", job.undecided, " objects undecided"));
+    return absl::DeadlineExceededError(absl::StrCat(
+        "timed out before the listing was complete: ",
+        job.pages.succeeded().size(), " of ", job.pages.asked(),
+        " nodes answered, ", job.undecided, " objects unresolved"));
   }
   DOVETAIL_MARK("list: its session waits in vain");
   const auto open = std::find_if(

@@ -161,8 +161,8 @@ void ReadCoordinator::Start(Asker asker, const RequestOptions& options,
     possible = job.set.CheckReachable("");
   } else if (!job.others.empty() && !core_.IsUp(job.others.back())) {
     possible = absl::UnavailableError(absl::StrCat(
-        "of the nodes that were named, ",
-        core_.placement.NameOf(job.others.back()), " cannot be reached"));
+        "requested node ", core_.placement.NameOf(job.others.back()),
+        " cannot be reached"));
   }
   DOVETAIL_MARK_IF("read: too few owners reachable", !possible.ok());
   if (!possible.ok()) return Tell(asker, std::move(possible));
@@ -360,7 +360,7 @@ void ReadCoordinator::OnAnswer(NodeId from, PartitionId partition,
       core_.placement.Owns(from, partition)) {
     DOVETAIL_MARK("read: an owner has lost what it had");
     answer.status = absl::UnavailableError(
-        absl::StrCat(core_.placement.NameOf(from), " is being filled again"));
+        absl::StrCat(core_.placement.NameOf(from), " is bootstrapping again"));
   }
   if (!answer.status.ok()) {
     return Replace(it, from, std::move(answer.status));

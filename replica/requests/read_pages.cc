@@ -132,7 +132,7 @@ absl::Status CheckPage(const crdt::ReadSpec& spec, const LeafPage& page) {
   for (const auto& [path, leaf] : page.leaves.children()) {
     if (!path.HasPrefix(place) && !path.IsExpiry()) {
       return absl::InvalidArgumentError(
-          "a peer answered with a leaf that was not asked for");
+          "a peer returned a leaf that was not requested");
     }
     absl::StatusOr<crdt::ParsedPath> parsed =
         crdt::ParseLeafPath(type, path.bytes());
@@ -140,7 +140,7 @@ absl::Status CheckPage(const crdt::ReadSpec& spec, const LeafPage& page) {
     for (const crdt::Leaf::Entry& entry : leaf.entries()) {
       if (!crdt::PayloadMatches(parsed->leaf_type, entry.second)) {
         return absl::InvalidArgumentError(
-            "a peer answered with a payload of another type");
+            "a peer returned a payload of the wrong type");
       }
     }
   }
@@ -285,7 +285,7 @@ absl::StatusOr<LeafPage> ReadCoordinator::JoinPages(const Job& job) {
   if (result == crdt::JoinResult::kDotReuse) {
     ++core_.stats.corruptions;
     return absl::DataLossError(
-        absl::StrCat("replicas disagree about the payload of one dot of ",
+        absl::StrCat("replicas hold different values for the same dot at ",
                      crdt::ToString(job.spec.object)));
   }
   joined.CutAtEnd();
@@ -320,11 +320,10 @@ void ReadCoordinator::LaunchNextPages(Now now) {
   for (auto next = between_pages_.begin(); next != between_pages_.end();) {
     const auto job = next++;
     if (job->patience.deadline <= now.steady) {
-      Tell(job->asker,
-           absl::DeadlineExceededError(absl::StrCat(
-               crdt::ToString(job->spec.object),
-               ": the time ran out while removed elements were passed over; "
-               "allow a longer timeout")));
+      Tell(job->asker, absl::DeadlineExceededError(
+                           absl::StrCat(crdt::ToString(job->spec.object),
+                                        ": timed out while skipping removed "
+                                        "elements; increase the timeout")));
       between_pages_.erase(job);
     } else if (served.insert(job->options.client).second) {
       due.splice(due.end(), between_pages_, job);

@@ -38,7 +38,8 @@ absl::Status SessionWait::CheckRoom(size_t bytes) const {
   return WithRetryAfter(
       absl::ResourceExhaustedError(absl::StrCat(
           "overloaded: writes with session tokens of ", bytes_,
-          " bytes already wait for this node to catch up, and another ", bytes,
+          " bytes are already waiting for this node to catch up, and another ",
+          bytes,
           " would exceed session_wait_bytes_max = ", kSessionWaitBytesMax)),
       core_.options.retry_after_in_flight);
 }
@@ -52,12 +53,12 @@ void SessionWait::Start(Write write, Now now) {
   if (!core_.IsOwner(write.partition)) {
     DOVETAIL_MARK("session: a stand-in does not cover it");
     return core_.Reply(
-        write.id, absl::UnavailableError(absl::StrCat(
-                      "the session has seen ", missing.dot_count(),
-                      " events of partition ", Index(write.partition), " that ",
-                      core_.placement.NameOf(core_.identity.self),
-                      ", a stand-in for the owners, does not have; nothing was "
-                      "written")));
+        write.id,
+        absl::UnavailableError(absl::StrCat(
+            "the session has seen ", missing.dot_count(),
+            " events of partition ", Index(write.partition), " that ",
+            core_.placement.NameOf(core_.identity.self),
+            ", a fallback node, does not have; nothing was written")));
   }
   const Key key{write.partition, write.id};
   const crdt::Dot lacks = LastOf(missing);

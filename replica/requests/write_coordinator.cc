@@ -400,9 +400,9 @@ absl::Status WriteCoordinator::TooLate(const Job& job) {
       job.reply.deltas - (job.waiting_for.counter != 0 ? 1 : 0);
   if (parts > 0) {
     return absl::DeadlineExceededError(
-        absl::StrCat("timed out while removing in parts: about ",
+        absl::StrCat("timed out partway through the removal: about ",
                      parts * crdt::kDotsPerClearDelta,
-                     " values are removed, and stay removed; send the same "
+                     " values were removed and stay removed; send the same "
                      "request again to remove the rest"));
   }
   return absl::DeadlineExceededError(

@@ -25,8 +25,8 @@ namespace {
 absl::Status Deduct(absl::Duration waited, RequestOptions& options) {
   if (waited >= options.timeout) {
     return absl::DeadlineExceededError(absl::StrCat(
-        "overloaded: it waited ", absl::FormatDuration(waited),
-        " for its turn, longer than its timeout of ",
+        "overloaded: the request waited ", absl::FormatDuration(waited),
+        " in the queue, longer than its timeout of ",
         absl::FormatDuration(options.timeout), "; nothing was done"));
   }
   options.timeout -= waited;
@@ -57,10 +57,10 @@ absl::Status Shard::Open(Now now) {
   for (const auto& partition : state_->core.partitions) {
     const absl::Status loaded = partition->Load();
     if (absl::IsDataLoss(loaded)) {
-      return absl::DataLossError(absl::StrCat(
-          "partition ", Index(partition->id()),
-          " cannot be loaded: ", loaded.message(),
-          "; this node's data has to be replaced, as after a lost disk"));
+      return absl::DataLossError(
+          absl::StrCat("partition ", Index(partition->id()),
+                       " cannot be loaded: ", loaded.message(),
+                       "; replace this node's data, as after a disk failure"));
     }
     DOVETAIL_RETURN_IF_ERROR(loaded);
   }
@@ -205,7 +205,7 @@ absl::Status Shard::State::CheckSession(
 absl::StatusOr<PartitionId> Shard::State::PartitionOfWrite(
     const WriteRequest& write) {
   if (write.operations.empty()) {
-    return absl::InvalidArgumentError("the write has no operation");
+    return absl::InvalidArgumentError("the write has no operations");
   }
   if (write.operations.size() > crdt::kOperationsPerBatchMax) {
     return absl::ResourceExhaustedError(
@@ -222,10 +222,11 @@ absl::StatusOr<PartitionId> Shard::State::PartitionOfWrite(
     if (partition && *partition != its) {
       DOVETAIL_MARK("request: a batch over several partitions");
       return absl::InvalidArgumentError(
-          absl::StrCat("an atomic batch must lie in one partition, but ",
+          absl::StrCat("an atomic batch must stay within one partition, but ",
                        crdt::ToString(write.operations.front().object), " and ",
                        crdt::ToString(operation.object),
-                       " do not; keys that share a {tag} share a partition"));
+                       " are in different partitions; keys that share a {tag} "
+                       "share a partition"));
     }
     partition = its;
   }
@@ -312,7 +313,7 @@ void Shard::State::OnForward(NodeId from, PartitionId partition,
   }
   if (its.ok() && *its != partition) {
     its = absl::InvalidArgumentError(
-        "the request names an object of another partition");
+        "the request refers to an object in another partition");
   }
   std::optional<ClientRequest> request =
       forwards.OnForward(from, partition, std::move(forward));
@@ -343,7 +344,7 @@ void Shard::State::OnPresenceQuery(NodeId from, PartitionId partition,
   if (refused.ok() && core.PartitionOf(read.spec.object.bucket,
                                        read.spec.object.key) != partition) {
     refused = absl::InvalidArgumentError(
-        "the query names an object of another partition");
+        "the query refers to an object in another partition");
   }
   refused.Update(CheckSession(query.session, partition));
   read.session = std::move(query.session);

@@ -191,17 +191,17 @@ absl::Status RecordActor(Storage& storage, crdt::ActorId actor) {
   const absl::StatusOr<std::vector<crdt::ActorId>> read =
       RecordedActors(storage);
   if (absl::IsDataLoss(read.status())) {
-    return absl::DataLossError(
-        absl::StrCat("what this node notes for itself cannot be read: ",
-                     read.status().message(),
-                     "; its data has to be replaced, as after a lost disk"));
+    return absl::DataLossError(absl::StrCat(
+        "cannot read this node's metadata: ", read.status().message(),
+        "; replace this node's data, as after a disk failure"));
   }
   DOVETAIL_RETURN_IF_ERROR(read.status());
   const std::vector<crdt::ActorId>& recorded = *read;
   for (crdt::ActorId other : recorded) {
     if (other == actor) {
       return absl::FailedPreconditionError(
-          "the drawn actor was used here before: the random source is broken");
+          "the generated actor id was already used on this node: the random "
+          "number source is broken");
     }
   }
   std::string value;
@@ -225,7 +225,7 @@ absl::StatusOr<std::vector<crdt::ActorId>> RecordedActors(Storage& storage) {
                    }));
   if (!damage.ok()) {
     return absl::DataLossError(
-        absl::StrCat("a recorded actor does not decode: ", damage.message()));
+        absl::StrCat("a stored actor id is corrupt: ", damage.message()));
   }
   return actors;
 }

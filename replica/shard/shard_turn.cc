@@ -166,10 +166,10 @@ void Shard::State::FailTurn(const absl::Status& why) {
       absl::Status(
           why.code(),
           absl::StrCat("the write could not be committed: ", why.message())),
-      absl::UnavailableError(absl::StrCat(
-          "a write beside this read could not be committed, and it may have "
-          "shown it; try again (",
-          why.message(), ")"))};
+      absl::UnavailableError(
+          absl::StrCat("this read may have seen a write in the same batch that "
+                       "could not be committed; try again (",
+                       why.message(), ")"))};
   core.OnCommitFailed(failed.of_writes);
   if (DOVETAIL_MUTANT("turn: answers though the commit failed")) {
     core.output = std::move(turn);
@@ -527,7 +527,7 @@ absl::Status Shard::State::LoadClock() {
                         }));
   if (!damage.ok()) {
     return absl::DataLossError(
-        absl::StrCat("the stored clock does not decode: ", damage.message()));
+        absl::StrCat("the stored clock is corrupt: ", damage.message()));
   }
   core.clock = crdt::HybridClock(last);
   clock_saved = last;

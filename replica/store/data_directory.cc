@@ -53,7 +53,7 @@ absl::StatusOr<bool> Exists(rocksdb::FileSystem& files,
                             const std::string& path) {
   const IOStatus status = files.FileExists(path, IOOptions(), nullptr);
   if (status.IsNotFound()) return false;
-  DOVETAIL_RETURN_IF_ERROR(FileError(status, "look for", path));
+  DOVETAIL_RETURN_IF_ERROR(FileError(status, "check for", path));
   return true;
 }
 
@@ -120,7 +120,7 @@ absl::Status MakeDirectories(rocksdb::FileSystem& files,
     bool is_directory = false;
     DOVETAIL_RETURN_IF_ERROR(FileError(
         files.IsDirectory(directory, IOOptions(), &is_directory, nullptr),
-        "look at", directory));
+        "stat", directory));
     if (is_directory) return absl::OkStatus();
     return absl::FailedPreconditionError(
         absl::StrCat(directory, " is not a directory"));
@@ -251,7 +251,7 @@ absl::Status PrepareDataDirectory(rocksdb::FileSystem& files,
   if (has_database) {
     return absl::FailedPreconditionError(absl::StrCat(
         directory, " holds a database but no ", kFormatFile,
-        " file: it is not a data directory of Dovetail, or an incomplete one"));
+        " file: it is not a Dovetail data directory, or it is incomplete"));
   }
   return WriteFormat(files, directory);
 }
@@ -263,9 +263,9 @@ absl::Status CheckDataDirectory(rocksdb::FileSystem& files,
       ReadFile(files, absl::StrCat(directory, "/", kFormatFile),
                kSmallFileBytesMax));
   if (format.has_value()) return CheckFormat(directory, *format);
-  return absl::FailedPreconditionError(absl::StrCat(
-      directory, " is not a data directory of Dovetail: it has no ",
-      kFormatFile, " file"));
+  return absl::FailedPreconditionError(
+      absl::StrCat(directory, " is not a Dovetail data directory: it has no ",
+                   kFormatFile, " file"));
 }
 
 std::shared_ptr<rocksdb::Env> OwnersEnv() {
@@ -294,7 +294,7 @@ absl::StatusOr<Floor> ReadFloor(rocksdb::FileSystem& files,
     decodes &= absl::SimpleAtoi(field, &fields.emplace_back());
   }
   decodes &= fields.size() == 1 || fields.size() == 4;
-  if (!decodes) return absl::DataLossError(path + " is damaged");
+  if (!decodes) return absl::DataLossError(path + " is corrupt");
   fields.resize(4);
   return Floor{fields[0], fields[1], fields[2], fields[3]};
 }
@@ -350,9 +350,9 @@ absl::StatusOr<uint64_t> CheckFloorFiles(rocksdb::FileSystem& files,
   if (manifest < floor.manifest || length < floor.manifest_bytes ||
       !IsTiled(absl::string_view(*bytes).substr(0, floor.manifest_bytes))) {
     return absl::DataLossError(absl::StrCat(
-        path, " is damaged, or older than ", kManifestPrefix, floor.manifest,
-        " when that had ", floor.manifest_bytes,
-        " bytes. The database cannot be used: replace this node's data"));
+        path, " is corrupt, or older than the last recorded manifest (",
+        kManifestPrefix, floor.manifest, ", ", floor.manifest_bytes,
+        " bytes). The database cannot be used: replace this node's data"));
   }
   // A longer manifest may need the log no more.
   return length > floor.manifest_bytes ? 0 : floor.log;

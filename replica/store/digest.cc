@@ -159,7 +159,8 @@ absl::Status DigestSums::LoadBlock(uint8_t block, absl::string_view bytes) {
   }
   DOVETAIL_RETURN_IF_ERROR(in.Finish());
   if (block >= kDigestBlocks || blocks_[block] != nullptr) {
-    return absl::InvalidArgumentError("digest block out of range or twice");
+    return absl::InvalidArgumentError(
+        "digest block out of range or duplicated");
   }
   blocks_[block] = std::move(loaded);
   return absl::OkStatus();

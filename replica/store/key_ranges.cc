@@ -99,7 +99,7 @@ KeyRanges KeyRanges::ReadFrom(crdt::Reader& in) {
                    std::string(in.Bytes(kRowKeyBytesMax))};
     if (!in.ok()) break;
     if (!BeforeEnd(range.begin, range.end)) {
-      in.Fail("a range of keys that is empty");
+      in.Fail("empty key range");
       break;
     }
     read.Insert(range);

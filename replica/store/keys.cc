@@ -322,7 +322,7 @@ absl::StatusOr<ParsedPieceKey> ParsePieceKey(absl::string_view key) {
     parsed.begin = std::string(key.substr(kPrefixBytes + 2));
   }
   if (key.size() < kPrefixBytes + 2 || parsed.leaf >= kLeavesPerPartition) {
-    return absl::DataLossError("the key of a piece on disk is malformed");
+    return absl::DataLossError("a subrange digest key on disk is malformed");
   }
   return parsed;
 }

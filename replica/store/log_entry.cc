@@ -30,11 +30,11 @@ absl::StatusOr<LogEntry> DecodeLogEntry(absl::string_view key,
   entry.events = {first.actor, first.counter, in.Varint()};
   entry.changes = ReadSumChanges(in);
   entry.delta = in.Bytes(crdt::kDeltaBytesMax);
-  if (entry.events.count == 0) in.Fail("an entry without events");
+  if (entry.events.count == 0) in.Fail("entry has no events");
   if (absl::Status status = in.Finish(); !status.ok()) {
-    return absl::DataLossError(
-        absl::StrCat("the log entry of event ", crdt::ToString(first),
-                     " does not decode: ", status.message()));
+    return absl::DataLossError(absl::StrCat("the log entry of event ",
+                                            crdt::ToString(first),
+                                            " is corrupt: ", status.message()));
   }
   return entry;
 }

@@ -50,7 +50,8 @@ absl::Status ToStatus(const rocksdb::Status& status, absl::string_view action) {
       absl::StrCat("cannot ", action, ": ", status.ToString());
   // A commit may hear of a failed fsync before the thread that asked for it.
   if (absl::StrContains(message, "Writer has previous error")) {
-    absl::StrAppend(&message, " (a write or fsync of the log has failed)");
+    absl::StrAppend(&message,
+                    " (a write or fsync of the write-ahead log failed)");
   }
   if (IsFull(status)) return absl::ResourceExhaustedError(message);
   if (IsPassing(status)) return absl::UnavailableError(message);

@@ -29,14 +29,15 @@ IOStatus PatientFiles::Retry(const std::string& path,
   IOStatus status = open();
   if (!patient_ || !IsPassing(status)) return status;
   if (log_) {
-    log_(absl::StrCat("writing waits for a free file descriptor or memory: ",
-                      status.ToString()));
+    log_(absl::StrCat(
+        "writes are stalled, waiting for a free file descriptor or memory: ",
+        status.ToString()));
   }
   while (patient_ && IsPassing(status)) {
     clock_->SleepForMicroseconds(kPauseMicros);
     status = open();
   }
-  if (log_ && status.ok()) log_(absl::StrCat("writing continues with ", path));
+  if (log_ && status.ok()) log_(absl::StrCat("writes resumed with ", path));
   return status;
 }
 

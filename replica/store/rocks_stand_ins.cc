@@ -140,7 +140,7 @@ rocksdb::Status StandIns::AddUnnamed() {
     } else if (read.ok() &&
                !manifest.Has(table, *reader.GetTableProperties())) {
       read = rocksdb::Status::Corruption(
-          "it is not the table that this node wrote under that name");
+          "it is not the SST file that this node wrote under that name");
     }
     if (IsDamage(read)) {
       Add(table, read);
@@ -158,7 +158,7 @@ void StandIns::Add(uint64_t table, const rocksdb::Status& cause) {
   entry->second = std::make_shared<Table>();
   entry->second->cause =
       IOStatus::Corruption(absl::StrCat(directory_, "/", NameOf(table),
-                                        " could not be opened at the start"),
+                                        " could not be opened at startup"),
                            cause.ToString());
 }
 

@@ -216,17 +216,18 @@ absl::Status RocksStorage::Impl::CheckSpace(const WriteBatch& batch) {
   uint64_t available = 0;
   DOVETAIL_RETURN_IF_ERROR(ToStatus(
       files->GetFreeSpace(directory, rocksdb::IOOptions(), &available, nullptr),
-      absl::StrCat("find the free space of ", directory)));
+      absl::StrCat("get the free disk space of ", directory)));
   if (available < disk_reserve_bytes) {
     bytes_to_space_check = 0;
     const std::string why = absl::StrCat(
-        "the disk of ", directory, " has ", available,
+        "the disk holding ", directory, " has ", available,
         " bytes free, less than the reserve of ", disk_reserve_bytes);
     if (!is_full.exchange(true) && log) log("writes are refused: " + why);
     return absl::ResourceExhaustedError(why);
   }
   if (is_full.exchange(false) && log) {
-    log(absl::StrCat("the disk of ", directory, " has room again"));
+    log(absl::StrCat("the disk holding ", directory,
+                     " has enough free space again"));
   }
   bytes_to_space_check = kSpaceCheckBytes;
   return absl::OkStatus();
@@ -358,9 +359,9 @@ absl::StatusOr<std::unique_ptr<RocksStorage>> RocksStorage::Open(
   }
   if (impl->gap_filter.has_split_families()) {
     return absl::DataLossError(
-        absl::StrCat("a log of the database in ", directory,
-                     " has lost batches that are partly in tables; replace "
-                     "this node's data"));
+        absl::StrCat("a write-ahead log in ", directory,
+                     " has lost batches that were partially flushed to SST "
+                     "files; replace this node's data"));
   }
   DOVETAIL_RETURN_IF_ERROR(
       ToStartStatus(opened, absl::StrCat("open the database in ", directory)));
@@ -449,8 +450,8 @@ absl::Status RocksStorage::Sync() {
   // also what was written without `sync`: one fdatasync, as strace shows. An
   // empty batch with `sync` would do as well, but as the leader of a group of
   // writers, so that all shards would wait for the disk.
-  DOVETAIL_RETURN_IF_ERROR(impl_->Keep(
-      ToStatus(impl_->db->FlushWAL(/*sync=*/true), "fsync the log")));
+  DOVETAIL_RETURN_IF_ERROR(impl_->Keep(ToStatus(
+      impl_->db->FlushWAL(/*sync=*/true), "fsync the write-ahead log")));
   impl_->RecordFloor(sequence);
   return absl::OkStatus();
 }
@@ -461,22 +462,22 @@ absl::Status RocksStorage::Checkpoint(const std::string& directory) {
   std::string target;
   DOVETAIL_RETURN_IF_ERROR(
       ToStatus(files.GetAbsolutePath(directory, options, &target, nullptr),
-               absl::StrCat("find ", directory)));
+               absl::StrCat("resolve the path ", directory)));
   const std::string parent = std::filesystem::path(target).parent_path();
   const rocksdb::IOStatus exists = files.FileExists(target, options, nullptr);
   if (!exists.ok() && !exists.IsNotFound()) {
-    return ToStatus(exists, absl::StrCat("look for ", directory));
+    return ToStatus(exists, absl::StrCat("check for ", directory));
   }
   bool has_parent = false;
   const rocksdb::IOStatus looked =
       files.IsDirectory(parent, options, &has_parent, nullptr);
   if (!looked.ok() && !looked.IsPathNotFound()) {
-    return ToStatus(looked, absl::StrCat("look at ", parent));
+    return ToStatus(looked, absl::StrCat("stat ", parent));
   }
   if (exists.ok() || !has_parent) {
     return absl::FailedPreconditionError(absl::StrCat(
         "cannot write a checkpoint to ", directory,
-        ": it exists already, or its parent folder does not exist"));
+        ": it already exists, or its parent directory does not exist"));
   }
   rocksdb::Checkpoint* created = nullptr;
   DOVETAIL_RETURN_IF_ERROR(
@@ -506,7 +507,7 @@ absl::Status RocksStorage::MergeSmallFiles() {
   uint64_t room = 0;
   DOVETAIL_RETURN_IF_ERROR(
       ToStatus(impl_->files->GetFreeSpace(impl_->directory, {}, &room, nullptr),
-               absl::StrCat("find the free space of ", impl_->directory)));
+               absl::StrCat("get the free disk space of ", impl_->directory)));
   if (room < impl_->disk_reserve_bytes) return absl::OkStatus();
   for (rocksdb::ColumnFamilyHandle* const family : impl_->families) {
     rocksdb::ColumnFamilyMetaData tables;
@@ -520,7 +521,7 @@ absl::Status RocksStorage::MergeSmallFiles() {
         rocksdb::BottommostLevelCompaction::kForce;
     DOVETAIL_RETURN_IF_ERROR(
         ToStatus(impl_->db->CompactRange(all, family, nullptr, nullptr),
-                 "merge small tables"));
+                 "compact small SST files"));
   }
   DOVETAIL_ASSIGN_OR_RETURN(const LogNumbers logs,
                             FindLogs(*impl_->files, impl_->directory, 0));

@@ -83,7 +83,7 @@ void CompactionSwitch::Watch(rocksdb::DB& db, FamilyHandles families) {
     const rocksdb::Status set =
         db.SetOptions(family, {options.begin(), options.end()});
     if (!set.ok() && log_) {
-      log_(absl::StrCat("writes may have to wait for compactions of family ",
+      log_(absl::StrCat("writes may stall on compactions of column family ",
                         family->GetName(), ": ", set.ToString()));
     }
   }
@@ -133,11 +133,12 @@ void CompactionSwitch::Tell(size_t family, bool compacted) {
   const rocksdb::Status set =
       db_->SetOptions(handle, {options.begin(), options.end()});
   if (!log_) return;
-  log_(absl::StrCat("family ", handle->GetName(),
-                    compacted ? " is compacted again"
-                              : " is not compacted while one of its tables "
-                                "cannot be read; reads get slower",
-                    set.ok() ? "" : ", but: ", set.ok() ? "" : set.ToString()));
+  log_(absl::StrCat("column family ", handle->GetName(),
+                    compacted ? ": compaction resumed"
+                              : ": compaction paused while one of its SST "
+                                "files cannot be read; reads will slow down",
+                    set.ok() ? "" : "; failed to apply this change: ",
+                    set.ok() ? "" : set.ToString()));
 }
 
 // --- Tables ------------------------------------------------------------------
@@ -203,10 +204,11 @@ TableWatch::Damaged* TableWatch::Note(const rocksdb::Status& status) {
   damaged.can_go = CanGo(damaged.table.family, *found);
   size_ = damaged_.size();
   Say(absl::StrCat(
-      "table ", found->name, " of family ", found->column_family_name, ", ",
-      found->size, " bytes at level ", found->level, ", cannot be read and ",
-      damaged.can_go ? "will be given up once another owner of its data is up: "
-                     : "cannot be given up; replace the disk of this node: ",
+      "SST file ", found->name, " in column family ", found->column_family_name,
+      ", ", found->size, " bytes at level ", found->level,
+      ", cannot be read and ",
+      damaged.can_go ? "will be dropped once another owner of its data is up: "
+                     : "cannot be dropped; replace the disk of this node: ",
       status.ToString()));
   return &damaged;
 }
@@ -280,15 +282,16 @@ absl::Status TableWatch::GiveUp(uint64_t table, uint32_t shard,
   const rocksdb::Status deleted = TakeOut(gone);
   if (!deleted.ok()) {
     return absl::UnavailableError(
-        absl::StrCat("cannot give up table ", table, ": ", deleted.ToString()));
+        absl::StrCat("cannot drop SST file ", table, ": ", deleted.ToString()));
   }
   LookAgain();
   if (damaged_.contains(table)) {
     return absl::UnavailableError(
-        absl::StrCat("table ", table, " is being compacted"));
+        absl::StrCat("SST file ", table, " is being compacted"));
   }
-  Say(absl::StrCat("table ", table,
-                   " was given up; its data comes from other owners"));
+  Say(absl::StrCat(
+      "SST file ", table,
+      " was dropped; its data will be restored from other owners"));
   ++given_up_;
   return absl::OkStatus();
 }

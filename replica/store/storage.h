@@ -143,7 +143,7 @@ class Storage {
   // it is in use; to be called again.
   virtual absl::Status GiveUp(uint64_t /*table*/, uint32_t /*shard*/,
                               uint32_t /*shards*/) {
-    return absl::UnimplementedError("this storage has no tables");
+    return absl::UnimplementedError("this storage engine has no SST files");
   }
 };
 
