@@ -75,17 +75,17 @@ absl::Status CheckFile(const std::string& backup, const File& file) {
   const uint64_t bytes = fs::file_size(path, error);
   if (error) {
     return absl::DataLossError(
-        absl::StrCat("the backup has no ", path, ": ", error.message()));
+        absl::StrCat("backup is missing ", path, ": ", error.message()));
   }
   if (bytes != file.bytes) {
     return absl::DataLossError(
-        absl::StrCat(path, " has ", bytes, " bytes instead of ", file.bytes));
+        absl::StrCat(path, " has ", bytes, " bytes, expected ", file.bytes));
   }
   if (file.hash == "-") return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(const std::string hash, HashOf(path));
   if (hash == file.hash) return absl::OkStatus();
   return absl::DataLossError(
-      absl::StrCat(path, " has changed since the backup: its hash differs"));
+      absl::StrCat(path, " has changed since the backup: checksum mismatch"));
 }
 
 // Every block of every table and log, with its checksum.
@@ -132,14 +132,14 @@ absl::StatusOr<Manifest> Create(replica::Storage& storage,
     return absl::FailedPreconditionError(absl::StrCat(
         "backup: ",
         is_complete
-            ? absl::StrCat("there is one at ", directory,
-                           " already; use another name")
+            ? absl::StrCat("a backup already exists at ", directory,
+                           "; use another name")
             : absl::StrCat(
                   directory,
-                  " exists already and is not a complete backup: it has no ",
+                  " already exists but is not a complete backup: it has no ",
                   kBackupFile,
-                  " file. If the node stopped while it made the backup, remove "
-                  "the folder; otherwise use another name")));
+                  " file. If the node stopped during the backup, remove the "
+                  "directory; otherwise use another name")));
   }
   DOVETAIL_RETURN_IF_ERROR(files::MakeDirectory(directory));
   absl::Cleanup remove = [&] { fs::remove_all(directory, error); };
@@ -160,7 +160,7 @@ absl::Status CopyDatabase(const std::string& backup,
   std::error_code error;
   if (fs::exists(target, error)) {
     return absl::FailedPreconditionError(
-        absl::StrCat("backup: ", target, " exists already"));
+        absl::StrCat("backup: ", target, " already exists"));
   }
   // Under its name it is complete, also after a power failure.
   const std::string aside = target + ".copying";

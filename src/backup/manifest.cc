@@ -65,11 +65,11 @@ absl::Status CheckName(absl::string_view name) {
                c == '_' || c == '-';
       });
   if (fits) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("\"", name.substr(0, kNameBytesMax),
-                   "\" is not a name for a backup; use 1 to ", kNameBytesMax,
-                   " letters, digits, '.', '_' or '-', not starting with '.': "
-                   "each node makes a folder of this name in its backup_dir"));
+  return absl::InvalidArgumentError(absl::StrCat(
+      "\"", name.substr(0, kNameBytesMax),
+      "\" is not a valid backup name; use 1 to ", kNameBytesMax,
+      " letters, digits, '.', '_' or '-', not starting with '.': each node "
+      "creates a directory with this name in its backup_dir"));
 }
 
 std::string Encode(const Manifest& manifest) {
@@ -126,16 +126,16 @@ absl::StatusOr<Manifest> ReadManifest(const std::string& directory) {
   const std::string path = absl::StrCat(directory, "/", kBackupFile);
   std::error_code error;
   if (!std::filesystem::exists(path, error)) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        directory, " is not a backup, or was not completed: ",
-        error ? error.message()
-              : absl::StrCat("there is no ", kBackupFile, " in it")));
+    return absl::FailedPreconditionError(
+        absl::StrCat(directory, " is not a backup, or is incomplete: ",
+                     error ? error.message()
+                           : absl::StrCat("it has no ", kBackupFile, " file")));
   }
   DOVETAIL_ASSIGN_OR_RETURN(const std::string content, files::ReadFile(path));
   std::optional<Manifest> manifest = Decode(content);
   if (!manifest) {
     return absl::DataLossError(
-        absl::StrCat(path, " is damaged, or was written by a later version"));
+        absl::StrCat(path, " is corrupt or was written by a newer version"));
   }
   return *std::move(manifest);
 }

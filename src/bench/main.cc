@@ -37,7 +37,7 @@ time at which it was due.
 Exit codes:
   0  done
   1  operations failed
-  2  wrong command line; nothing was sent
+  2  invalid command line; nothing was sent
   3  no node could be reached
 Example:
   dovetail-bench --nodes 127.0.0.1:7101,127.0.0.1:7102 --workload a \
@@ -161,7 +161,7 @@ void PrintReport(const std::string& phase, const Report& report,
 absl::Status Finish(const Words& words, RunOptions& options) {
   options.nodes = absl::StrSplit(words.nodes, ',', absl::SkipWhitespace());
   if (options.nodes.empty()) {
-    return absl::InvalidArgumentError("--nodes names no node");
+    return absl::InvalidArgumentError("--nodes must list at least one node");
   }
   for (absl::string_view pid :
        absl::StrSplit(words.pids, ',', absl::SkipWhitespace())) {
@@ -200,12 +200,12 @@ void AddLoadOptions(CLI::App& app, Words& words, RunOptions& options) {
       ->capture_default_str()
       ->check(CLI::Range(1, 10'000));
   app.add_option("--in-flight", options.in_flight,
-                 "number of operations that each connection runs at the same\n"
-                 "time (default: 64, or up to 4096 with --rate)")
+                 "concurrent operations per connection (default: 64, or up to\n"
+                 "4096 with --rate)")
       ->check(CLI::Range(1, 65'536));
   app.add_option("--rate", options.rate,
-                 "start this many operations a second on all connections\n"
-                 "together; 0: start the next operation when one ends")
+                 "operations to start per second, across all connections;\n"
+                 "0: start the next operation when one completes")
       ->capture_default_str()
       ->check(CLI::NonNegativeNumber);
   app.add_option("--value-bytes", options.value_bytes,
@@ -213,10 +213,9 @@ void AddLoadOptions(CLI::App& app, Words& words, RunOptions& options) {
       ->capture_default_str()
       ->check(CLI::Range(0, 1 << 20));
   app.add_option("--bucket", options.bucket,
-                 "bucket for the records, which stay there afterwards")
+                 "bucket for the records; they are not deleted afterwards")
       ->capture_default_str();
-  app.add_option("--seed", options.seed,
-                 "seed for random choices: the same seed makes the same ones")
+  app.add_option("--seed", options.seed, "random seed, for reproducible runs")
       ->capture_default_str();
   app.add_flag("--skip-load", words.skip_load,
                "use the records of an earlier run instead of loading them");
@@ -232,8 +231,8 @@ void AddOptions(CLI::App& app, Words& words, RunOptions& options) {
       ->capture_default_str();
   app.add_option(
          "--store", words.store,
-         "what the nodes are: dovetail; door (its ports for Redis); or,\n"
-         "to compare, redis (a primary; each write waits for one replica)\n"
+         "system under test: dovetail; door (its Redis listener); or, for\n"
+         "comparison, redis (a primary; each write waits for one replica)\n"
          "or etcd")
       ->capture_default_str();
   AddLoadOptions(app, words, options);
@@ -252,7 +251,7 @@ void AddOptions(CLI::App& app, Words& words, RunOptions& options) {
                  "fsynced within a second) or fsync (on disk)")
       ->capture_default_str();
   app.add_option("--timeout", words.timeout,
-                 "time limit for one operation, as in 500ms or 2s");
+                 "timeout per operation, e.g. 500ms or 2s");
   app.add_option(
       "--server-pids", words.pids,
       "process ids of nodes on this machine, PID[,...]: also report\n"

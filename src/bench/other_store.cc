@@ -113,7 +113,7 @@ class OtherPhase {
     DOVETAIL_RETURN_IF_ERROR(broken_);
     if (!context_.stopped()) {
       return absl::UnavailableError(
-          absl::StrCat("no answer for ", kSilenceMax.count(), " s"));
+          absl::StrCat("no response for ", kSilenceMax.count(), " s"));
     }
     report_.elapsed = net::SteadyNow() - start;
     report_.client_cpu = OwnCpu() - own_before;
@@ -206,7 +206,7 @@ class OtherPhase {
 
   void Break(const error_code& error) {
     broken_.Update(absl::UnavailableError(
-        absl::StrCat("a connection broke: ", error.message())));
+        absl::StrCat("connection lost: ", error.message())));
   }
 
   const OtherStore store_;
@@ -228,18 +228,18 @@ absl::StatusOr<OtherStore> OtherStoreFor(absl::string_view name,
                                          const Workload& workload,
                                          const RunOptions& options) {
   if (name != "door" && name != "redis" && name != "etcd") {
-    return absl::InvalidArgumentError(
-        absl::StrCat("--store is dovetail, door, redis or etcd, not ", name));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "--store must be dovetail, door, redis or etcd, not ", name));
   }
   for (const Share& share : workload.shares) {
     if (share.kind > Kind::kInsert) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("--store ", name, " runs the workloads a, b, c and d"));
+      return absl::InvalidArgumentError(absl::StrCat(
+          "--store ", name, " supports only workloads a, b, c and d"));
     }
   }
   if (options.rate > 0) {
     return absl::InvalidArgumentError(
-        absl::StrCat("--store ", name, " takes no --rate"));
+        absl::StrCat("--store ", name, " does not support --rate"));
   }
   if (name == "door") return OtherStore::kDoor;
   return name == "redis" ? OtherStore::kRedis : OtherStore::kEtcd;

@@ -54,8 +54,8 @@ absl::StatusOr<absl::Duration> CpuTime(const std::vector<int>& pids) {
     // starts with field 3; utime and stime are fields 14 and 15.
     const size_t name_end = text.rfind(')');
     if (name_end == std::string::npos) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("no process ", pid, " to take the CPU time of"));
+      return absl::InvalidArgumentError(absl::StrCat(
+          "cannot read the CPU time of process ", pid, ": no such process"));
     }
     std::istringstream fields(text.substr(name_end + 1));
     std::string skipped;

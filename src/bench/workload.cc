@@ -84,7 +84,7 @@ absl::StatusOr<Workload> WorkloadByName(absl::string_view name) {
     absl::StrAppend(&names, names.empty() ? "" : ", ", workload.name);
   }
   return absl::InvalidArgumentError(
-      absl::StrCat("no such workload: ", name, "; there are ", names));
+      absl::StrCat("unknown workload: ", name, "; choose one of: ", names));
 }
 
 Workload LoadOf(const Workload& workload) {

@@ -101,7 +101,7 @@ absl::StatusOr<OpenSslPtr<X509>> Sign(
       ASN1_TIME_set(X509_getm_notAfter(certificate), absl::ToTimeT(ends)) ==
           nullptr ||
       X509_set_pubkey(certificate, key) != 1) {
-    return Failed("make a certificate");
+    return Failed("create a certificate");
   }
   if (issuer == nullptr) issuer = certificate;
   X509_set_issuer_name(certificate, X509_get_subject_name(issuer));
@@ -113,7 +113,7 @@ absl::StatusOr<OpenSslPtr<X509>> Sign(
     const bool added =
         one != nullptr && X509_add_ext(certificate, one, -1) == 1;
     X509_EXTENSION_free(one);
-    if (!added) return Failed("describe a certificate");
+    if (!added) return Failed("add a certificate extension");
   }
   if (X509_sign(certificate, issuer_key, EVP_sha256()) == 0) {
     return Failed("sign a certificate");
@@ -159,7 +159,7 @@ struct Root {
 absl::StatusOr<Root> MakeRoot(const std::string& cluster) {
   Root root;
   root.key.reset(EVP_EC_gen("P-256"));
-  if (root.key == nullptr) return Failed("make a key");
+  if (root.key == nullptr) return Failed("generate a key");
   const absl::Time now = absl::Now();
   DOVETAIL_ASSIGN_OR_RETURN(
       root.certificate,
@@ -182,7 +182,7 @@ absl::StatusOr<Authority> Authority::Create(const std::string& directory,
   const absl::Status name = net::CheckIdentityName(cluster);
   if (!name.ok()) {
     return absl::InvalidArgumentError(absl::StrCat(
-        "the cluster cannot be called \"", cluster, "\": ", name.message()));
+        "invalid cluster name \"", cluster, "\": ", name.message()));
   }
   DOVETAIL_ASSIGN_OR_RETURN(Root root, MakeRoot(cluster));
   std::vector<OpenSslPtr<X509>> certificates;
@@ -213,8 +213,8 @@ absl::StatusOr<std::vector<Issued>> Authority::ReissueAll() const {
 absl::StatusOr<std::vector<Issued>> Authority::Rotate() {
   if (certificates_.size() > 1) {
     return absl::FailedPreconditionError(
-        "the key is being changed already; when all nodes and programs have "
-        "their new files, end that with `dovetail ca rotate --finish`");
+        "a key rotation is already in progress; once all nodes and clients "
+        "have their new identity files, run `dovetail ca rotate --finish`");
   }
   DOVETAIL_ASSIGN_OR_RETURN(Root next, MakeRoot(cluster_));
   X509* const old = certificates_[0].get();
@@ -239,7 +239,7 @@ absl::StatusOr<std::vector<Issued>> Authority::Rotate() {
 absl::StatusOr<std::vector<Issued>> Authority::ForgetOldKey() {
   if (certificates_.size() == 1) {
     return absl::FailedPreconditionError(
-        "there is no old key; change the key with `dovetail ca rotate`");
+        "no key rotation is in progress; start one with `dovetail ca rotate`");
   }
   certificates_.resize(1);
   DOVETAIL_RETURN_IF_ERROR(Save());
@@ -259,7 +259,7 @@ absl::StatusOr<Authority> Authority::Open(const std::string& directory) {
       X509_check_private_key(certificates->front().get(), key.get()) != 1) {
     ERR_clear_error();
     return absl::InvalidArgumentError(
-        absl::StrCat(path, " is not the key of an authority"));
+        absl::StrCat(path, " is not a valid CA key file"));
   }
   std::string cluster =
       TextIn(certificates->front().get(), NID_organizationName);
@@ -271,7 +271,7 @@ absl::StatusOr<std::string> Authority::MakeIdentity(const IdentityName& who,
                                                     absl::Time begins,
                                                     absl::Time ends) const {
   const OpenSslPtr<EVP_PKEY> key(EVP_EC_gen("P-256"));
-  if (key == nullptr) return Failed("make a key");
+  if (key == nullptr) return Failed("generate a key");
   DOVETAIL_ASSIGN_OR_RETURN(
       const OpenSslPtr<X509> certificate,
       Sign(key.get(), certificates_[0].get(), key_.get(), who.cluster, who.name,
@@ -290,7 +290,7 @@ absl::StatusOr<Issued> Authority::Issue(Role role,
   const absl::Status good = net::CheckIdentityName(name);
   if (!good.ok()) {
     return absl::InvalidArgumentError(
-        absl::StrCat("nobody can be called \"", name, "\": ", good.message()));
+        absl::StrCat("invalid identity name \"", name, "\": ", good.message()));
   }
   Issued issued{"", {cluster_, role, name}, {}};
   issued.file = absl::StrCat(directory_, "/", FileOf(issued.name));
@@ -299,8 +299,8 @@ absl::StatusOr<Issued> Authority::Issue(Role role,
     const auto there = net::ReadIdentity(issued.file);
     if (there.ok() && there->name != issued.name) {
       return absl::FailedPreconditionError(
-          absl::StrCat(issued.file, " is that of ", net::ToString(there->name),
-                       "; choose another name"));
+          absl::StrCat(issued.file, " already belongs to ",
+                       net::ToString(there->name), "; choose another name"));
     }
   }
   const absl::Time now = absl::Now();
@@ -334,7 +334,7 @@ absl::StatusOr<std::vector<Issued>> Authority::List() const {
   }
   if (error) {
     return absl::FailedPreconditionError(
-        absl::StrCat("cannot look into ", directory_, ": ", error.message()));
+        absl::StrCat("cannot list ", directory_, ": ", error.message()));
   }
   std::sort(found.begin(), found.end(),
             [](const Issued& a, const Issued& b) { return a.file < b.file; });

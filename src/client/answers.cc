@@ -15,7 +15,7 @@ absl::StatusOr<Reply> Take(Result result) {
   if (!result.ok()) return result.status();
   if (Reply* reply = std::get_if<Reply>(&*result)) return std::move(*reply);
   return absl::InvalidArgumentError(
-      "the node sent the answer of a write for a read, or of a read for a "
+      "the node sent a write response to a read, or a read response to a "
       "write");
 }
 
@@ -137,12 +137,13 @@ std::future<absl::StatusOr<BatchWritten>> RunBatch(
   std::promise<absl::StatusOr<BatchWritten>> promise;
   auto future = promise.get_future();
   if (batch.empty()) {
-    promise.set_value(absl::InvalidArgumentError("batch without operations"));
+    promise.set_value(
+        absl::InvalidArgumentError("the batch has no operations"));
     return future;
   }
   if (options.token.has_value()) {
     promise.set_value(absl::InvalidArgumentError(
-        "tokens belong to the operations of a batch, not to the batch"));
+        "set tokens on the individual operations, not on the batch"));
     return future;
   }
   CallOptions call;

@@ -62,9 +62,10 @@ class Seen {
       if (token.partitions == 0) continue;
       if (partitions == 0) partitions = token.partitions;
       if (partitions != token.partitions) {
-        return absl::InvalidArgumentError(absl::StrCat(
-            "a session of a cluster of ", partitions, " partitions got a ",
-            "token from a cluster of ", token.partitions));
+        return absl::InvalidArgumentError(
+            absl::StrCat("a session for a cluster with ", partitions,
+                         " partitions received a ",
+                         "token from a cluster with ", token.partitions));
       }
     }
     partitions_ = partitions;

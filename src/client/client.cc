@@ -146,8 +146,8 @@ class Client::Impl final : public internal::Caller, public internal::Lister {
   void CheckMayBlock() const override {
     if (std::this_thread::get_id() != thread_.get_id()) return;
     std::fputs(
-        "dovetail: a blocking call inside a callback of the client would wait "
-        "for itself; use the asynchronous form\n",
+        "dovetail: a blocking call inside a client callback would deadlock; "
+        "use the asynchronous form\n",
         stderr);
     std::abort();
   }
@@ -282,7 +282,7 @@ absl::Status Client::Impl::Reserve(const internal::Weight& weight) {
   if (weight.bytes + kFrameOverhead > net::kClientFrameBytesMax) {
     return absl::ResourceExhaustedError(absl::StrCat(
         "operation of ", weight.bytes,
-        " bytes is over client_frame_bytes_max = ", net::kClientFrameBytesMax,
+        " bytes exceeds client_frame_bytes_max = ", net::kClientFrameBytesMax,
         "; split it"));
   }
   const size_t operations = operations_in_flight_ += weight.operations;
@@ -536,7 +536,7 @@ std::vector<Result> Client::Execute(std::vector<Operation> operations,
                                     const CallOptions& options) {
   impl_->CheckMayBlock();
   std::vector<Result> results(operations.size(),
-                              Result(absl::UnavailableError("not answered")));
+                              Result(absl::UnavailableError("no response")));
   if (operations.empty()) return results;
   // Shared: set_value() may still be at work in it when the wait is over.
   const auto all = std::make_shared<std::promise<void>>();

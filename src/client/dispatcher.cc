@@ -44,10 +44,10 @@ absl::Status CheckVersions(const net::Hello& hello) {
       hello.oldest_protocol_version <= net::wire::PROTOCOL_VERSION) {
     return absl::OkStatus();
   }
-  return absl::UnavailableError(
-      absl::StrCat("speaks protocol versions ", hello.oldest_protocol_version,
-                   " to ", hello.protocol_version, ", this client ", oldest,
-                   " to ", net::wire::PROTOCOL_VERSION));
+  return absl::UnavailableError(absl::StrCat(
+      "supports protocol versions ", hello.oldest_protocol_version, " to ",
+      hello.protocol_version, ", but this client supports ", oldest, " to ",
+      net::wire::PROTOCOL_VERSION));
 }
 
 Dispatcher::Dispatcher(net::EventLoop& loop, std::vector<net::Endpoint> nodes,
@@ -88,8 +88,8 @@ void Dispatcher::OnDialed(absl::StatusOr<net::Channel> channel) {
   if (absl::IsFailedPrecondition(channel.status())) {
     return OnNodeFailed(absl::UnavailableError(
         absl::StrCat(channel.status().message(),
-                     "; without an identity (DOVETAIL_IDENTITY) it is asked in "
-                     "plain")));
+                     "; without an identity file (DOVETAIL_IDENTITY) the "
+                     "client connects in plaintext")));
   }
   if (!channel.ok()) return OnNodeFailed(channel.status());
   link_ = std::make_unique<Link>();
@@ -123,7 +123,7 @@ void Dispatcher::OnHello(absl::StatusOr<net::Hello> hello) {
   failed_in_row_ = 0;
   pause_ = kPauseMin;
   link_->session->AwaitFarewell([this, link = link_.get()] {
-    Leave(*link, absl::UnavailableError("it is stopping"));
+    Leave(*link, absl::UnavailableError("node is stopping"));
   });
   if (events_.connected) events_.connected(nodes_[node_]);
   if (events_.first) std::exchange(events_.first, nullptr)(absl::OkStatus());
@@ -181,7 +181,7 @@ absl::Status Dispatcher::EveryNodeFailed() const {
 void Dispatcher::NextNode() {
   if (nodes_.size() < 2 || !greeted_) return;
   link_->session->Drop(
-      absl::UnavailableError("the client went on to the next node"));
+      absl::UnavailableError("the client switched to the next node"));
 }
 
 void Dispatcher::NextFrom(absl::Status why) {
@@ -204,8 +204,8 @@ void Dispatcher::Leave(Link& link, const absl::Status& why) {
 
 void Dispatcher::EndIfIdle(Link& link) {
   if (&link == link_.get() || !link.idle()) return;
-  link.session->Drop(
-      absl::UnavailableError("the client left the node, which is stopping"));
+  link.session->Drop(absl::UnavailableError(
+      "the client disconnected because the node is stopping"));
 }
 
 std::shared_ptr<Dispatcher::Link> Dispatcher::Retire(Link& link) {
@@ -230,7 +230,7 @@ void Dispatcher::OnLost(Link& link, absl::Status why) {
   const bool again = !lost->idle();
   const std::string what =
       absl::StrCat("lost the connection to ", lost->node,
-                   " before it answered (", why.message(), ")");
+                   " before it responded (", why.message(), ")");
   std::vector<Pending> failed = TakeBack(*lost);
   if (!current) {
     if (again && events_.lost) events_.lost(TakeWaiting());
@@ -270,8 +270,8 @@ std::vector<Pending> Dispatcher::TakeBack(Link& lost) {
       continue;
     }
     lookup.fail(net::MarkMaybe(absl::UnavailableError(
-        "the connection ended before the node had answered; its log says how "
-        "far it came")));
+        "the connection was lost before the node responded; check the node's "
+        "log for the outcome")));
   }
   lost.asked.clear();
   std::reverse(failed.begin(), failed.end());
@@ -368,7 +368,7 @@ void Dispatcher::OnAnswer(Link& link, uint64_t id,
   }
   if (results.ok() && results->size() != operations.size()) {
     results = net::MarkMaybe(absl::InvalidArgumentError(
-        absl::StrCat(operations.size(), " operations were answered with ",
+        absl::StrCat(operations.size(), " operations returned ",
                      results->size(), " results")));
   }
   Pump();  // the node works while the callbacks run
@@ -459,7 +459,8 @@ void Dispatcher::OnTimer() {
     overdue.push_back(link_.get());
   }
   for (Link* link : overdue) {
-    link->session->Drop(absl::UnavailableError("no answer in time"));
+    link->session->Drop(
+        absl::UnavailableError("timed out waiting for a response"));
   }
   FailExpired(now);
   ArmTimer();
@@ -477,9 +478,10 @@ bool Dispatcher::Link::IsOverdue(absl::Duration now) const {
 // What waits has not been sent, or is a read: it had no effect.
 void Dispatcher::FailExpired(absl::Duration now) {
   const absl::Status why =
-      greeted_ ? absl::ResourceExhaustedError(
-                     "not sent before its deadline: too much is in flight")
-               : EveryNodeFailed();
+      greeted_
+          ? absl::ResourceExhaustedError(
+                "not sent before its deadline: too many requests in flight")
+          : EveryNodeFailed();
   const auto late = [now](const Pending& pending) {
     return now > pending.deadline;
   };
@@ -511,9 +513,9 @@ void Dispatcher::Shutdown() {
   std::vector<std::unique_ptr<Link>> links = std::exchange(leaving_, {});
   if (link_ != nullptr) links.push_back(std::move(link_));
   const absl::Status closed = absl::UnavailableError("the client was closed");
-  const absl::Status maybe = net::MarkMaybe(absl::UnavailableError(
-      "the client was closed before the answer; the operation may have taken "
-      "effect"));
+  const absl::Status maybe = net::MarkMaybe(
+      absl::UnavailableError("the client was closed before the response "
+                             "arrived; the operation may have taken effect"));
   for (const auto& link : links) {
     link->session.reset();
     for (auto& [id, call] : link->calls) {

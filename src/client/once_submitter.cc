@@ -64,7 +64,9 @@ bool NeedsSketch(const std::vector<Mutation>& batch, size_t index) {
 absl::Status CarryRead(const crdt::ReadResult& read, Mutation& operation) {
   const std::vector<std::string>& values = read.view.values;
   const auto seen = crdt::Sketch::Decode(values.empty() ? "" : values.front());
-  if (!seen) return absl::InvalidArgumentError("the node gave no sketch");
+  if (!seen)
+    return absl::InvalidArgumentError(
+        "the node returned an invalid HyperLogLog sketch");
   crdt::CarrySketch(*seen, *read.token, operation);
   return absl::OkStatus();
 }
@@ -99,8 +101,8 @@ OnceSubmitter::~OnceSubmitter() {
   caller_->Stop();
   // The client's thread has ended: what it leaves is failed here.
   const absl::Status closed = absl::UnavailableError(
-      "the session was closed before the answer; the operation may have taken "
-      "effect");
+      "the session was closed before the response arrived; the operation may "
+      "have taken effect");
   for (auto& [id, lane] : lanes_) {
     for (auto& job : lane.jobs) {
       if (job->done == nullptr) continue;
@@ -154,12 +156,12 @@ absl::StatusOr<OnceSubmitter::LaneId> OnceSubmitter::LaneOf(
                                             operation.object.key, partitions_);
     if (lane && *lane != its) {
       return absl::InvalidArgumentError(
-          "an atomic batch lies in one partition; keys that share a {tag} "
-          "share a partition");
+          "all keys of an atomic batch must be in one partition; keys that "
+          "share a {tag} share a partition");
     }
     lane = its;
   }
-  if (!lane) return absl::InvalidArgumentError("a write without operations");
+  if (!lane) return absl::InvalidArgumentError("the write has no operations");
   return *lane;
 }
 
@@ -178,7 +180,7 @@ void OnceSubmitter::Enqueue(std::unique_ptr<Job> job) {
   if (waiting != lanes_.end() && waiting->second.jobs.size() >= kWaitingMax) {
     return job->done(absl::ResourceExhaustedError(
         absl::StrCat(kWaitingMax,
-                     " operations of the session already wait for this "
+                     " operations of the session are already queued for this "
                      "partition, which is the limit")));
   }
   Add(*lane, std::move(job));
@@ -229,7 +231,7 @@ void OnceSubmitter::OnToken(LaneId id, size_t operation, Result result) {
     auto* read = std::get_if<replica::ReadReply>(&*result);
     if (read == nullptr || !read->result.token) {
       job.read_status.Update(
-          absl::InvalidArgumentError("the node answered without a token"));
+          absl::InvalidArgumentError("the node's response has no token"));
     } else if (crdt::AddsToHll(job.request.operations[operation])) {
       job.read_status.Update(
           CarryRead(read->result, job.request.operations[operation]));
@@ -323,7 +325,7 @@ void OnceSubmitter::Finish(LaneId id, Result result) {
           result.status().code(),
           absl::StrCat(
               result.status().message(),
-              "; the operation is in doubt, and Resolve() sends it again")));
+              "; the operation is in doubt; call Resolve() to retry it")));
       in_doubt_.push_back({id, job->options, *std::move(job->prepared)});
       in_doubt_count_ = in_doubt_.size();
     }

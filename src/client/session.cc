@@ -25,7 +25,7 @@ absl::Status FromException(const kj::Exception& error) {
   switch (error.getType()) {
     case kj::Exception::Type::UNIMPLEMENTED:
       return absl::InvalidArgumentError(
-          absl::StrCat("the node does not know this call: ", what));
+          absl::StrCat("the node does not support this call: ", what));
     case kj::Exception::Type::OVERLOADED:
       return net::MarkMaybe(absl::ResourceExhaustedError(what));
     case kj::Exception::Type::FAILED:
@@ -33,7 +33,7 @@ absl::Status FromException(const kj::Exception& error) {
       break;
   }
   return net::MarkMaybe(absl::UnavailableError(
-      absl::StrCat("the node failed without an answer: ", what)));
+      absl::StrCat("the node failed without responding: ", what)));
 }
 
 // Room for the request in one segment.
@@ -181,8 +181,8 @@ void Session::List(const replica::ListRequest& request,
   if (!request.session.empty() && state->protocol < kProtocolOfListSessions) {
     // It would ignore the session.
     absl::Status why = absl::FailedPreconditionError(absl::StrCat(
-        "a listing with a session needs protocol version ",
-        kProtocolOfListSessions, "; the node speaks ", state->protocol));
+        "a listing with a session requires protocol version ",
+        kProtocolOfListSessions, "; the node uses version ", state->protocol));
     return state->tasks.add(
         kj::evalLater([state, why = std::move(why), done = std::move(done)] {
           if (!state->is_lost) done(why);

@@ -41,7 +41,7 @@ absl::StatusOr<EdgeSettings> DecodeSettings(const std::string& bytes) {
     settings.nodes.emplace_back(in.Bytes(bytes.size()));
   }
   if (!in.Finish().ok() || !who.ok()) {
-    return absl::DataLossError("the settings of the edge do not decode");
+    return absl::DataLossError("the edge's stored settings are corrupt");
   }
   settings.who = *std::move(who);
   return settings;
@@ -75,8 +75,8 @@ absl::StatusOr<EdgeSettings> Changed(EdgeSettings settings,
   if ((!options.cluster.empty() && options.cluster != settings.who.cluster) ||
       (!options.name.empty() && options.name != settings.who.name)) {
     return absl::InvalidArgumentError(
-        absl::StrCat(file, " is the identity ", net::UriOf(settings.who),
-                     ", but another name or cluster was given"));
+        absl::StrCat(file, " contains the identity ", net::UriOf(settings.who),
+                     ", but a different name or cluster was specified"));
   }
   return settings;
 }
@@ -92,7 +92,8 @@ absl::Status MakeEdgeDirectory(const std::string& directory) {
     // Of a new file system, and of a crash while the mark was written.
     if (name == "lost+found" || absl::StartsWith(name, kMarkFile)) continue;
     return absl::FailedPreconditionError(absl::StrCat(
-        directory, " is no edge, and has other files: name a new directory"));
+        directory,
+        " is not an edge directory and is not empty; use a new directory"));
   }
   return error ? files::FailedTo("list", directory, error.value())
                : absl::OkStatus();
@@ -116,7 +117,7 @@ replica::RocksOptions EdgeStorageOptions() {
 absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenEdgeDirectory(
     const std::string& directory, const EdgeOptions& options) {
   if (directory.empty()) {
-    return absl::InvalidArgumentError("the directory of the edge has no name");
+    return absl::InvalidArgumentError("the edge directory path is empty");
   }
   if (!replica::IsPartitionCount(options.partitions)) {
     return absl::InvalidArgumentError(
@@ -127,8 +128,9 @@ absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenEdgeDirectory(
   DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> mark,
                             files::ReadFileIfAny(mark_file));
   if (!mark && !options.create) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(directory, " is no edge; `dovetail edge open` makes one"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        directory,
+        " is not an edge directory; create one with `dovetail edge open`"));
   }
   if (!mark) {
     DOVETAIL_RETURN_IF_ERROR(Changed({}, options).status());
@@ -136,7 +138,7 @@ absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenEdgeDirectory(
     DOVETAIL_RETURN_IF_ERROR(files::WriteFile(mark_file, kMark));
   } else if (*mark != kMark) {
     return absl::FailedPreconditionError(absl::StrCat(
-        mark_file, " names a layout that this version does not know"));
+        mark_file, " specifies a layout that this version does not support"));
   }
   // RocksDB's lock knows a directory of this process by its name alone.
   std::error_code error;
@@ -159,8 +161,8 @@ absl::StatusOr<EdgeSettings> UpdateSettings(replica::Storage& storage,
   if (settings.who != before.who && pending > 0 &&
       settings.who.role != net::Role::kAdmin) {
     return absl::FailedPreconditionError(
-        absl::StrCat("writes of ", net::UriOf(before.who),
-                     " are pending, which nodes would not take from ",
+        absl::StrCat("writes by ", net::UriOf(before.who),
+                     " are pending, and nodes would reject them from ",
                      net::UriOf(settings.who),
                      ": sync under the old name first, or as an admin"));
   }

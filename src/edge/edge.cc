@@ -78,7 +78,7 @@ absl::Status CheckCluster(const replica::SessionToken& token,
                           uint32_t partitions) {
   if (token.partitions == partitions) return absl::OkStatus();
   return absl::InvalidArgumentError(
-      absl::StrCat("the session is of a cluster with ", token.partitions,
+      absl::StrCat("the session belongs to a cluster with ", token.partitions,
                    " partitions; this one has ", partitions));
 }
 
@@ -218,7 +218,7 @@ Result Edge::Impl::Execute(Operation operation, const CallOptions& options) {
   if (write != nullptr ? write->id || write->session
                        : read->session || !read->only.empty()) {
     return absl::InvalidArgumentError(
-        "an operation on an edge takes no id, no session and no nodes");
+        "an operation on an edge cannot specify an id, a session or nodes");
   }
   if (write != nullptr) {
     return Write({std::move(write->operations),
@@ -260,11 +260,11 @@ absl::StatusOr<Edge::Impl::Deadline> Edge::Impl::DeadlineIn(
     absl::Duration timeout) {
   if (state.settings.nodes.empty()) {
     return absl::FailedPreconditionError(
-        "this edge knows no node: name some when it is opened");
+        "this edge has no nodes configured; specify them when opening it");
   }
   if (state.watchers.IsTellingOnThisThread()) {
     return absl::FailedPreconditionError(
-        "a watcher must not wait for a sync: the sync would wait for it");
+        "waiting for a sync inside a watch callback would deadlock");
   }
   return std::chrono::steady_clock::now() +
          absl::ToChronoNanoseconds(

@@ -99,7 +99,8 @@ void Uplink::Turn() {
   const bool silent = now > Deadline();
   TakeIn(now);
   if (nodes_.empty()) return;
-  if (silent) return Fail(absl::UnavailableError("it does not answer"));
+  if (silent)
+    return Fail(absl::UnavailableError("timed out waiting for a response"));
   auto lock = state_.Lock();
   const bool allowed =
       state_.options.sync_by_itself || state_.syncs_waiting > 0;
@@ -177,9 +178,10 @@ absl::Status Uplink::Dial() {
                               net::Trust::Open(settings.identity));
     context = trust->context();
     if (context->name() != settings.who) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          settings.identity, " is the identity ", net::UriOf(context->name()),
-          ", but this edge is ", net::UriOf(settings.who)));
+      return absl::FailedPreconditionError(
+          absl::StrCat(settings.identity, " contains the identity ",
+                       net::UriOf(context->name()), ", but this edge is ",
+                       net::UriOf(settings.who)));
     }
   }
   DOVETAIL_ASSIGN_OR_RETURN(const net::Endpoint node,
@@ -232,7 +234,7 @@ void Uplink::OnTime(uint64_t time_ms, absl::Duration asked_at) {
 absl::Status Uplink::OnHello(const net::Hello& hello) {
   DOVETAIL_RETURN_IF_ERROR(CheckVersions(hello));
   session_->AwaitFarewell(
-      OfThisLink([] { return absl::UnavailableError("it is stopping"); }));
+      OfThisLink([] { return absl::UnavailableError("node is stopping"); }));
   const auto lock = state_.Lock();
   DOVETAIL_RETURN_IF_ERROR(state_.mirror->LearnPartitions(hello.partitions));
   state_.uploader->OnConnected(hello.partitions, heard_at_);
@@ -304,8 +306,9 @@ absl::Status Uplink::OnAnswer(
   // Overload apart, what fails as a whole says nothing about a write.
   if (!answer.ok() && !RetryAfterOf(answer.status())) return answer.status();
   if (answer.ok() && answer->size() != writes) {
-    return absl::UnavailableError(absl::StrCat(
-        "it gave ", answer->size(), " answers to ", writes, " writes"));
+    return absl::UnavailableError(absl::StrCat("the node returned ",
+                                               answer->size(), " results for ",
+                                               writes, " writes"));
   }
   std::vector<absl::Status> results(writes, answer.status());
   for (size_t i = 0; answer.ok() && i < writes; ++i) {

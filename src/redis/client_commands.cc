@@ -59,7 +59,7 @@ absl::StatusOr<Chosen> ParseChosen(const OwnCall& call, bool skips_self) {
       skips_self = absl::EqualsIgnoreCase(words[i + 1], "yes");
     } else {
       return NotHere("client " + words[1] + " " + filter,
-                     "choose by ID or ADDR");
+                     "filter by ID or ADDR");
     }
   }
   if (skips_self) chosen.but_for = OwnNumber(call);

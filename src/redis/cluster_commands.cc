@@ -109,10 +109,9 @@ Answer RunCluster(const OwnCall& call) {
     if (part == "info") return ClusterInfo(*map);
     if (part == "myid") return Bulk(IdOf(map->servers[map->self]));
   }
-  return NotHere(
-      "cluster " + part,
-      "there are SLOTS, SHARDS, NODES, INFO, MYID and KEYSLOT; members "
-      "change with: dovetail cluster");
+  return NotHere("cluster " + part,
+                 "supported subcommands are SLOTS, SHARDS, NODES, INFO, MYID "
+                 "and KEYSLOT; to change membership, use: dovetail cluster");
 }
 
 }  // namespace dovetail::redis

@@ -273,10 +273,11 @@ std::string Door::Impl::Connection::Become(const net::IdentityName* who) {
   std::shared_ptr<net::ClientShare> share = door_.node_.clients().ShareOf(who);
   if (!share->who().empty() &&
       share->connections >= door_.options_.identity_connections_max) {
-    const std::string why = absl::StrCat(
-        share->who(), " has ", share->connections,
-        " connections here, which is the limit (identity_connections_max)");
-    door_.log_.Say("identity", "refused a client of Redis: " + why);
+    const std::string why =
+        absl::StrCat(share->who(), " has ", share->connections,
+                     " connections to this node, which is the limit "
+                     "(identity_connections_max)");
+    door_.log_.Say("identity", "refused a Redis client: " + why);
     return why;
   }
   share_ = std::move(share);
@@ -295,8 +296,8 @@ absl::Status Door::Impl::Connection::LogIn(const std::string& user,
                             door_.CheckPassword(user, password, address_));
   const net::IdentityName who = door_.ClientNamed(entry.name);
   if (share_ != nullptr && share_->who() != ToString(who)) {
-    return Refusal(absl::StrCat("ERR this connection is ", share_->who(),
-                                "; to be another, connect anew"));
+    return Refusal(absl::StrCat("ERR this connection is authenticated as ",
+                                share_->who(), "; reconnect to switch users"));
   }
   const std::string full = share_ == nullptr ? Become(&who) : "";
   if (!full.empty()) return Refusal("ERR " + full);
@@ -306,13 +307,14 @@ absl::Status Door::Impl::Connection::LogIn(const std::string& user,
 
 std::string Door::Impl::Connection::Objection(absl::Time now) {
   if (NeedsPassword() && net::SteadyNow() > came_ + kStrangerStaysMax) {
-    return absl::StrCat(address_, " has given no password in time");
+    return absl::StrCat(address_, " did not authenticate in time");
   }
   if (password_ && !door_.passwords_->Has(*password_)) {
-    return absl::StrCat("the password of ", share_->who(), " holds no more");
+    return absl::StrCat("the password of ", share_->who(),
+                        " is no longer valid");
   }
   if (password_ && door_.IsDenied(password_->name)) {
-    return "an admin has denied it";
+    return "identity was denied by an admin";
   }
   const net::Trust* const trust = door_.options_.trust.get();
   return trust == nullptr ? "" : channel_.Objection(*trust, now);
@@ -333,9 +335,9 @@ void Door::Impl::Connection::Work() {
   if (session_.dropped()) {
     door_.log_.Say(
         "subscriber",
-        absl::StrCat("closed a subscriber from ", channel_.from(),
-                     ": it does not read its messages as fast as they come, or "
-                     "its patterns cannot be matched so fast"));
+        absl::StrCat("disconnected a subscriber from ", channel_.from(),
+                     ": messages arrive faster than it reads them, or faster "
+                     "than its patterns can be matched"));
     return door_.Drop(number_);
   }
   if (NeedsPassword() && bytes_read_ > kStrangerBytesMax && !lingers_) {
@@ -388,7 +390,7 @@ void Door::Impl::Connection::Write() {
 absl::Status Door::Impl::OpenPort(const net::Endpoint& endpoint,
                                   bool of_cluster) {
   const auto refuse = [this](absl::string_view why) {
-    log_.Say("entrance", absl::StrCat("refused a client of Redis: ", why));
+    log_.Say("entrance", absl::StrCat("refused a Redis client: ", why));
   };
   Port& port = ports_.emplace_back();
   port.entrance = std::make_unique<net::Entrance>(
@@ -481,8 +483,7 @@ absl::StatusOr<Passwords::Entry> Door::Impl::CheckPassword(
   std::optional<Passwords::Entry> entry = passwords_->Find(user, password);
   if (entry && !IsDenied(entry->name)) return *std::move(entry);
   log_.Say("password",
-           absl::StrCat("audit: refused the password of a client of "
-                        "Redis (from ",
+           absl::StrCat("audit: refused the password of a Redis client (from ",
                         from, ")"));
   return Refusal(
       "WRONGPASS invalid username-password pair or user is disabled.");
@@ -491,8 +492,8 @@ absl::StatusOr<Passwords::Entry> Door::Impl::CheckPassword(
 void Door::Impl::OnChannel(net::Channel channel, bool of_cluster) {
   if (connections_.size() >= options_.connections_max) {
     log_.Say("full",
-             absl::StrCat("refused a client of Redis: ", connections_.size(),
-                          " are connected, which is the limit"));
+             absl::StrCat("refused a Redis client: ", connections_.size(),
+                          " clients are connected, which is the limit"));
     // Who has no password keeps nobody out.
     if (strangers_.empty()) return;
     Drop(*strangers_.begin());
@@ -527,11 +528,11 @@ void Door::Impl::ShedLargest() {
           return std::pair(by_client[one.second->share()], one.second->bytes());
         });
     log_.Say("memory",
-             absl::StrCat("closed a client of Redis from ",
+             absl::StrCat("disconnected a Redis client from ",
                           largest->second->channel().from(), ": it held ",
                           largest->second->bytes(),
-                          " bytes of commands and unread answers, and all may ",
-                          "hold ", options_.bytes_max));
+                          " bytes of commands and unread replies; the limit ",
+                          "across all clients is ", options_.bytes_max));
     Drop(largest->first);
   }
 }
@@ -550,7 +551,7 @@ void Door::Impl::Sweep() {
     const auto& [number, connection] = *it++;
     const std::string why = connection->Objection(now);
     if (why.empty()) continue;
-    log_.Say("closed", absl::StrCat("closed a client of Redis: ", why));
+    log_.Say("closed", absl::StrCat("disconnected a Redis client: ", why));
     Drop(number);
   }
   loop_.After(kSweepEvery, [weak = weak_from_this()] {

@@ -103,7 +103,8 @@ Answer Hello(const OwnCall& call) {
     DOVETAIL_RETURN_IF_ERROR(CheckClientName(chosen.name = words[i + 1]));
   }
   if (call.backend.NeedsPassword()) {
-    return Refusal("NOAUTH say who you are: HELLO 3 AUTH user password");
+    return Refusal(
+        "NOAUTH authentication required: use HELLO 3 AUTH user password");
   }
   call.choices = chosen;
   return absl::StrCat(
@@ -241,11 +242,11 @@ constexpr OwnRow kOwnRows[] = {
 // Names, and what to do instead.
 constexpr std::pair<const char*, const char*> kNeverHere[] = {
     {"save bgsave bgrewriteaof lastsave",
-     "data is always on disk; for a copy: dovetail backup create"},
+     "data is always persisted; for a backup, use: dovetail backup create"},
     {"replicaof slaveof sync psync failover",
-     "every node takes writes; members change with: dovetail cluster"},
+     "every node accepts writes; to change membership, use: dovetail cluster"},
     {"move swapdb migrate", "copy the keys by reading and writing them"},
-    {"acl", "rights are given with: dovetail grant"},
+    {"acl", "manage permissions with: dovetail grant"},
     {"shutdown", "stop the node's process or service"},
     {"debug monitor latency module", "see dovetail status and /metrics"},
 };

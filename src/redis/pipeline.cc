@@ -268,9 +268,9 @@ void Pipeline::OnAnswers(replica::PartitionId partition,
     std::optional<Page> page =
         next->ok() && !unit.transaction ? PageIn(**next, asked) : std::nullopt;
     if (!next->ok() && unit.goes_on && Commands().Writes(asked)) {
-      *next =
-          Error(absl::StrCat("ERR maybe: only some were removed, and then: ",
-                             next->status().message()));
+      *next = Error(
+          absl::StrCat("ERR maybe: only some were removed before this error: ",
+                       next->status().message()));
     }
     if (page) {
       std::optional<std::string> whole = Gather(unit, *std::move(page));
@@ -312,7 +312,7 @@ std::optional<std::string> Pipeline::Gather(Unit& unit, Page page) {
            slot.text;
   }
   if (slot.text.size() > kAnswerBytesMax) {
-    return Error(absl::StrCat("ERR the answer is too large; the limit is ",
+    return Error(absl::StrCat("ERR the reply is too large; the limit is ",
                               kAnswerBytesMax,
                               " bytes (kAnswerBytesMax): read it in parts"));
   }

@@ -74,7 +74,7 @@ void Pipeline::AddTransaction(std::vector<Step> steps,
   if (guarded_parts > 1) {
     // Whichever went second could not be taken back, or could lose an update.
     return GiveUpGuarded(
-        Error("CROSSSLOT the transaction changes watched keys of several "
+        Error("CROSSSLOT the transaction modifies watched keys in multiple "
               "partitions; use a {tag}; nothing was done"));
   }
   const Unit* const first = guarded_parts == 1 || guarded_->parts.size() == 1

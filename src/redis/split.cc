@@ -21,8 +21,8 @@ absl::StatusOr<Parts> Whole(Words words, const Backend& backend) {
   const replica::PartitionId partition = backend.PartitionOf(keys.front());
   if (AreApart(keys, backend)) {
     return Refusal(
-        "CROSSSLOT Keys in request don't hash to the same slot: here this "
-        "command needs them in one partition; use a {tag}");
+        "CROSSSLOT Keys in request don't hash to the same slot: this command "
+        "requires all keys in one partition; use a {tag}");
   }
   Parts one;
   one.emplace_back(partition, std::move(words));
@@ -54,7 +54,8 @@ absl::StatusOr<Pieces> Split(const CommandRow& row, Words words,
       backend.features().Has(replica::Feature::kHll) &&
       std::ranges::any_of(Commands().KeysOf(words), replica::IsParcel)) {
     return Refusal(absl::StrCat("ERR keys that begin with ",
-                                replica::kParcelPrefix, " are the nodes' own"));
+                                replica::kParcelPrefix,
+                                " are reserved for internal use"));
   }
   DOVETAIL_ASSIGN_OR_RETURN(Parts parts,
                             row.across == Across::kRefused

@@ -44,7 +44,7 @@ absl::StatusOr<absl::string_view> CheckedBody(absl::string_view layout,
   const replica::Hash128 hash{file.Fixed64(), file.Fixed64()};
   DOVETAIL_RETURN_IF_ERROR(file.Finish());
   if (replica::HashBytes(body) != hash) {
-    return absl::InvalidArgumentError("wrong checksum");
+    return absl::InvalidArgumentError("checksum mismatch");
   }
   return body;
 }
@@ -110,10 +110,10 @@ absl::StatusOr<std::optional<ClusterState>> LoadClusterState(
   if (!bytes.has_value()) return std::nullopt;
   auto state = DecodeClusterState(*bytes);
   if (!state.ok()) {
-    return absl::DataLossError(absl::StrCat(
-        path, " is damaged: ", state.status().message(),
-        "; move it away and start with --join, or with the --member list of "
-        "the first start"));
+    return absl::DataLossError(
+        absl::StrCat(path, " is corrupt: ", state.status().message(),
+                     "; move it aside and restart with --join, or with the "
+                     "original --member list"));
   }
   return *std::move(state);
 }

@@ -18,7 +18,7 @@ absl::Status Wrong(absl::string_view key, absl::string_view why) {
 namespace {
 
 absl::Status CheckName(absl::string_view key, const std::string& name) {
-  if (name.empty()) return Wrong(key, "is missing");
+  if (name.empty()) return Wrong(key, "is required");
   if (name.size() > kNameBytesMax) {
     return Wrong(key, absl::StrCat("\"", name, "\" is longer than ",
                                    kNameBytesMax, " bytes"));
@@ -80,8 +80,8 @@ absl::Status CheckMembers(Config& config) {
   if (config.region.empty()) config.region = self->region;
   if (config.zone != self->zone || config.region != self->region) {
     return Wrong("zone",
-                 "zone and region of this node differ from those in the list "
-                 "of members");
+                 "this node's zone or region differs from its entry in the "
+                 "list of members");
   }
   if (config.listen.empty()) config.listen = self->client;
   if (config.peer_listen.empty()) config.peer_listen = ToString(self->peer);
@@ -111,11 +111,11 @@ absl::Status CheckEndpoint(absl::string_view key, const std::string& text,
   if (!open && !net::IsLoopback(*endpoint)) {
     return Wrong(
         key,
-        absl::StrCat(text,
-                     " can be reached from other machines, and connections are "
-                     "neither encrypted nor authenticated; use --identity "
-                     "(dovetail ca), a loopback address, or --insecure in a "
-                     "trusted network"));
+        absl::StrCat(
+            text,
+            " is reachable from other machines, but connections are neither "
+            "encrypted nor authenticated; use --identity (dovetail ca), a "
+            "loopback address, or --insecure in a trusted network"));
   }
   out = *std::move(endpoint);
   return absl::OkStatus();
@@ -140,7 +140,7 @@ absl::Status CheckRedis(Config& config) {
       return absl::OkStatus();
     }
     return Wrong(of_cluster ? kOfCluster : "redis_password_file",
-                 "it needs redis_listen");
+                 "requires redis_listen");
   }
   DOVETAIL_RETURN_IF_ERROR(CheckEndpoint("redis_listen", config.redis_listen,
                                          config,
@@ -153,15 +153,17 @@ absl::Status CheckRedis(Config& config) {
     return absl::OkStatus();
   }
   return Wrong(kOfCluster,
-               absl::StrCat("clients are sent to ", ToString(told),
-                            "; set this machine's address and a port"));
+               absl::StrCat("clients cannot be redirected to ", ToString(told),
+                            "; set this machine's address and a nonzero port"));
 }
 
 }  // namespace
 
 absl::Status Check(Config& config) {
   if (config.identity.empty() && config.plain != net::PlainFrom::kNowhere) {
-    return Wrong("plain", "needs an identity: without one all is plain");
+    return Wrong("plain",
+                 "requires an identity file: without one, all connections are "
+                 "plaintext");
   }
   const bool joins = !config.join.empty();
   if (!joins || !config.cluster.empty()) {
@@ -190,10 +192,11 @@ absl::Status Check(Config& config) {
   }
   const uint64_t memory_min = config.caches_mb() + kMemoryForClientsMb;
   if (config.memory_budget_mb > 0 && config.memory_budget_mb < memory_min) {
-    return Wrong("memory_budget_mb",
-                 absl::StrCat(config.memory_budget_mb,
-                              " is too little: with its caches the node needs ",
-                              memory_min));
+    return Wrong(
+        "memory_budget_mb",
+        absl::StrCat(config.memory_budget_mb,
+                     " is too low: with its caches the node needs at least ",
+                     memory_min));
   }
   for (const auto& [key, rate] :
        {std::pair("identity_operations_per_second",
@@ -201,15 +204,16 @@ absl::Status Check(Config& config) {
         std::pair("identity_mb_per_second", config.identity_mb_per_second)}) {
     if (rate > 0 && config.identity.empty()) {
       return Wrong(key,
-                   "needs identity: without one, clients have none either");
+                   "requires an identity file: without one, clients have no "
+                   "certificates to identify them");
     }
   }
-  if (config.data_dir.empty()) return Wrong("data_dir", "is missing");
-  if (config.listen.empty()) return Wrong("listen", "is missing");
+  if (config.data_dir.empty()) return Wrong("data_dir", "is required");
+  if (config.listen.empty()) return Wrong("listen", "is required");
   if (config.peer_listen.empty()) {
     return Wrong(
         "peer_listen",
-        "is missing; set the HOST:PORT where other nodes reach this one");
+        "is required; set the HOST:PORT where other nodes reach this one");
   }
   DOVETAIL_RETURN_IF_ERROR(
       CheckEndpoint("listen", config.listen, config, config.client_endpoint));

@@ -40,8 +40,9 @@ void IdentityWatch::Reload() {
   if (plain.ok()) {
     trust_->SetPlain(*plain);
   } else {
-    log_(absl::StrCat("the setting `plain` stays as it was: ",
-                      plain.status().message()));
+    log_(absl::StrCat(
+        "cannot reload the `plain` setting, keeping the previous value: ",
+        plain.status().message()));
   }
   ReloadIdentity();
 }
@@ -50,15 +51,15 @@ void IdentityWatch::ReloadIdentity() {
   seen_ = Look();
   const absl::Status read = trust_->Reload();
   if (!read.ok()) {
-    return log_(
-        absl::StrCat("the identity stays as it was, since its file is "
-                     "no good: ",
-                     read.message()));
+    return log_(absl::StrCat(
+        "cannot reload the identity file, keeping the previous certificate: ",
+        read.message()));
   }
   warned_ = absl::InfinitePast();
-  log_(absl::StrCat("read the identity again: it is valid until ",
-                    absl::FormatTime("%Y-%m-%d", trust_->context()->ends(),
-                                     absl::UTCTimeZone())));
+  log_(absl::StrCat(
+      "reloaded the identity file: the certificate is valid until ",
+      absl::FormatTime("%Y-%m-%d", trust_->context()->ends(),
+                       absl::UTCTimeZone())));
 }
 
 void IdentityWatch::WarnOfEnd() {
@@ -67,11 +68,11 @@ void IdentityWatch::WarnOfEnd() {
   if (left > net::kWarnBeforeEnd || now - warned_ < absl::Hours(24)) return;
   warned_ = now;
   log_(absl::StrCat(
-      "the identity of this node ",
+      "this node's certificate ",
       left > absl::ZeroDuration()
-          ? absl::StrCat("ends in ", absl::ToInt64Hours(left) / 24, " days")
-          : std::string("has ended: nobody talks to it"),
-      "; make a new one with `dovetail ca renew` and copy it to ",
+          ? absl::StrCat("expires in ", absl::ToInt64Hours(left) / 24, " days")
+          : std::string("has expired: peers and clients will reject it"),
+      "; issue a new identity file with `dovetail ca renew` and copy it to ",
       trust_->file()));
 }
 

@@ -54,8 +54,9 @@ absl::StatusOr<std::optional<NodeIdentity>> ReadNodeFile(
   if (!content.has_value()) return std::nullopt;
   std::optional<NodeIdentity> identity = Parse(*content);
   if (!identity.has_value()) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "data_dir: ", path, " has a format that this version does not know"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("data_dir: ", path,
+                     " has a format that this version does not support"));
   }
   return identity;
 }
@@ -77,7 +78,7 @@ absl::Status ClaimDataDirectory(const std::string& data_dir,
     if (fs::exists(fs::path(data_dir) / kDatabaseDirectory, error)) {
       return absl::FailedPreconditionError(
           absl::StrCat("data_dir: ", data_dir, " has a database but no file ",
-                       kNodeFile, " that names its node"));
+                       kNodeFile, " to identify its node"));
     }
     return files::WriteFile(absl::StrCat(data_dir, "/", kNodeFile),
                             Content(identity));

@@ -39,10 +39,10 @@ absl::StatusOr<Address> AddressOf(const std::string& socket) {
   // A path ends with a zero byte, an abstract name begins with one.
   if ((socket[0] != '/' && socket[0] != '@') || socket.size() < 2 ||
       socket.size() >= sizeof(address.name.sun_path)) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("NOTIFY_SOCKET: \"", socket,
-                     "\" is neither a path nor '@' and a name, of at most ",
-                     sizeof(address.name.sun_path) - 1, " bytes"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "NOTIFY_SOCKET: \"", socket,
+        "\" must be an absolute path or '@' followed by a name, of at most ",
+        sizeof(address.name.sun_path) - 1, " bytes"));
   }
   address.name.sun_family = AF_UNIX;
   std::memcpy(address.name.sun_path, socket.data(), socket.size());
@@ -68,9 +68,10 @@ absl::Status ServiceManager::Tell(ServiceState state,
   const int error = errno;
   if (file >= 0) ::close(file);
   if (sent) return absl::OkStatus();
-  return absl::UnavailableError(absl::StrCat(
-      "cannot tell the service manager at ", socket_, " (NOTIFY_SOCKET) \"",
-      OneLine(message), "\": ", std::strerror(error)));
+  return absl::UnavailableError(
+      absl::StrCat("cannot notify the service manager at ", socket_,
+                   " (NOTIFY_SOCKET) of \"", OneLine(message),
+                   "\": ", std::strerror(error)));
 }
 
 }  // namespace dovetail::server

@@ -50,9 +50,10 @@ absl::StatusOr<RedisService> OpenRedisService(net::EventLoop& loop,
   options.receipts = config.redis_receipts;
   DOVETAIL_ASSIGN_OR_RETURN(service.door,
                             redis::Door::Open(loop, node, std::move(options)));
-  spdlog::info("clients of Redis: {}", ToString(service.door->endpoint()));
+  spdlog::info("listening for Redis clients on {}",
+               ToString(service.door->endpoint()));
   if (config.redis_cluster_endpoint) {
-    spdlog::info("clients of Redis Cluster: {}",
+    spdlog::info("listening for Redis Cluster clients on {}",
                  ToString(*config.redis_cluster_endpoint));
   }
   return service;

@@ -189,10 +189,11 @@ absl::StatusOr<ClusterState> StartState(
                                 RingOf(config));
       if (state.config.epoch() == 1 &&
           state.config.ring->digest() != first.digest()) {
-        return Contradicts(config,
-                           "belongs to a cluster that began with other "
-                           "members, zones, regions or replicas; change "
-                           "members with `dovetail cluster`, not in the list");
+        return Contradicts(
+            config,
+            "belongs to a cluster created with different members, zones, "
+            "regions or replicas; change membership with `dovetail cluster`, "
+            "not by editing the member list");
       }
       Overlay(PeersOf(config), state.peers);
     } else if (!config.join.empty()) {

@@ -104,14 +104,16 @@ const dovetail_result* WithEdge(dovetail_edge* edge, Call call) noexcept {
 
 absl::Status Copy(dovetail_bytes bytes, std::string& to) {
   if (bytes.size == 0) return absl::OkStatus();
-  if (bytes.data == nullptr) return Null("the data of bytes with a size");
+  if (bytes.data == nullptr)
+    return Null("the data of a non-empty dovetail_bytes");
   to.assign(bytes.data, bytes.size);
   return absl::OkStatus();
 }
 
 absl::Status Copy(int type, Type& to) {
   if (type < DOVETAIL_REGISTER || type > DOVETAIL_HLL) {
-    return absl::InvalidArgumentError(absl::StrCat(type, " is no type"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(type, " is not a valid type"));
   }
   to = static_cast<Type>(type);
   return absl::OkStatus();
@@ -126,7 +128,8 @@ absl::Status Copy(const dovetail_change& change, Mutation& to);
 
 template <class From, class To>
 absl::Status CopyAll(const From* first, size_t count, std::vector<To>& to) {
-  if (first == nullptr && count > 0) return Null("a list with a count");
+  if (first == nullptr && count > 0)
+    return Null("an array with a nonzero count");
   for (const From& one : absl::MakeSpan(first, count)) {
     DOVETAIL_RETURN_IF_ERROR(Copy(one, to.emplace_back()));
   }
@@ -136,7 +139,7 @@ absl::Status CopyAll(const From* first, size_t count, std::vector<To>& to) {
 // Into a mutation, or a read.
 template <class To>
 absl::Status CopyPlace(const dovetail_place* place, To& to) {
-  if (place == nullptr) return Null("the place");
+  if (place == nullptr) return Null("the dovetail_place argument");
   DOVETAIL_RETURN_IF_ERROR(Copy(place->bucket, to.object.bucket));
   DOVETAIL_RETURN_IF_ERROR(Copy(place->key, to.object.key));
   DOVETAIL_RETURN_IF_ERROR(Copy(place->type, to.object.type));
@@ -146,7 +149,8 @@ absl::Status CopyPlace(const dovetail_place* place, To& to) {
 absl::Status Copy(const dovetail_change& change, Mutation& to) {
   DOVETAIL_RETURN_IF_ERROR(CopyPlace(&change.place, to));
   if (change.verb < DOVETAIL_ADD || change.verb > DOVETAIL_PERSIST) {
-    return absl::InvalidArgumentError(absl::StrCat(change.verb, " is no verb"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(change.verb, " is not a valid verb"));
   }
   to.verb = static_cast<crdt::Verb>(change.verb - DOVETAIL_ADD);
   to.amount = change.amount;
@@ -252,7 +256,7 @@ const dovetail_result* dovetail_edge_open(const char* directory,
                                           const dovetail_edge_options* options,
                                           dovetail_edge** edge) {
   return ResultOf([&](OwnedResult&) -> absl::Status {
-    if (edge == nullptr) return Null("the place for the edge");
+    if (edge == nullptr) return Null("the output argument for the edge");
     *edge = nullptr;
     if (directory == nullptr) return Null("the directory");
     DOVETAIL_ASSIGN_OR_RETURN(

@@ -47,7 +47,7 @@ Answer SetBit(Call& call) {
   DOVETAIL_ASSIGN_OR_RETURN(const Cell cell, call.FindString(call[1]));
   if (bit / 8 >= crdt::kValueBytesMax) {
     return Refusal(absl::StrCat(
-        "ERR bit offset is out of range; the limit of a string is ",
+        "ERR bit offset is out of range; the string size limit is ",
         crdt::kValueBytesMax, " bytes (kValueBytesMax)"));
   }
   std::string bytes = cell.value.value_or("");

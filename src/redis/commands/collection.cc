@@ -188,8 +188,8 @@ Type TypeOfMembers(Type object) {
 
 absl::Status TooMuchAtOnce() {
   return Refusal(absl::StrCat(
-      "ERR too much for one command here; the limit is ", kMembersAtOnceMax,
-      " members or ", kMemberBytesAtOnceMax, " bytes: take them in parts"));
+      "ERR too much data for one command; the limit is ", kMembersAtOnceMax,
+      " members or ", kMemberBytesAtOnceMax, " bytes: use smaller batches"));
 }
 
 absl::StatusOr<Members> ReadSome(Call& call, const Object& object,

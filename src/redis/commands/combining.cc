@@ -178,7 +178,7 @@ absl::Status CheckCombinable(size_t members) {
   constexpr size_t kMost = 2 * kMembersAtOnceMax;
   if (members <= kMost) return absl::OkStatus();
   return Refusal(absl::StrCat(
-      "ERR the keys have too many members together; the limit is ", kMost));
+      "ERR the keys have too many members in total; the limit is ", kMost));
 }
 
 absl::StatusOr<Combined> CombineScored(const Words& words,

@@ -87,7 +87,7 @@ absl::StatusOr<Contents> DecodeContents(absl::string_view bytes) {
     const size_t count = in.Count(2);
     if (NameOfType(content.type).empty() || count == 0 ||
         count > kMembersAtOnceMax || contents.size() > std::size(kKeyTypes)) {
-      in.Fail("no key holds that");
+      in.Fail("invalid key contents");
     }
     for (size_t i = 0; i < count && in.ok(); ++i) {
       content.members.push_back({std::string(in.Bytes(crdt::kElementBytesMax)),

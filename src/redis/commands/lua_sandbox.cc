@@ -184,7 +184,7 @@ void* LuaSandbox::Allocate(void* self, void* block, size_t had, size_t wants) {
     sandbox.memory_ += wants - had;
   } else {
     sandbox.aborted_.Update(Refusal(absl::StrCat(
-        "ERR the script needs too much memory; the limit is ", kScriptMemoryMax,
+        "ERR the script used too much memory; the limit is ", kScriptMemoryMax,
         " bytes (kScriptMemoryMax); nothing was done")));
   }
   return moved;
@@ -215,7 +215,7 @@ bool LuaSandbox::IsOverTime() const {
 void LuaSandbox::CheckLimits() {
   if (!aborted_.ok()) return Abort(aborted_);
   if (!IsOverTime()) return;
-  Abort(Refusal(absl::StrCat("ERR the script takes too long; the limit is ",
+  Abort(Refusal(absl::StrCat("ERR the script timed out; the limit is ",
                              kScriptTimeMax.count(),
                              " ms (kScriptTimeMax); nothing was done")));
 }
@@ -235,7 +235,7 @@ absl::Status LuaSandbox::Run(absl::FunctionRef<void(lua_State*)> use) {
   if (lua_cpcall(lua_, enter, &use) == 0 || !aborted_.ok()) return aborted_;
   const bool said = lua_type(lua_, -1) == LUA_TSTRING;
   return Refusal(absl::StrCat(
-      "ERR ", said ? lua_tostring(lua_, -1) : "the script has failed"));
+      "ERR ", said ? lua_tostring(lua_, -1) : "the script failed"));
 }
 
 void LuaSandbox::OpenLibraries(lua_State* lua) {
@@ -265,7 +265,8 @@ void LuaSandbox::Load(lua_State* lua, absl::string_view script) {
         static_cast<int>(kScriptBytesMax));
   }
   // Bytecode is not verified, and can do anything.
-  if (script.substr(0, 1) == "\x1b") luaL_error(lua, "a script has to be text");
+  if (script.substr(0, 1) == "\x1b")
+    luaL_error(lua, "a script must be source text, not bytecode");
   const lua_Reader next = [](lua_State* its, void* unread, size_t* bytes) {
     auto& rest = *static_cast<absl::string_view*>(unread);
     const absl::string_view piece =

@@ -34,7 +34,7 @@ void AppendValue(lua_State* lua, Protocol protocol, int depth,
 // Up to its first nil.
 void AppendTable(lua_State* lua, Protocol protocol, int depth,
                  std::string& out) {
-  luaL_checkstack(lua, 2, "in an answer");
+  luaL_checkstack(lua, 2, "in a reply");
   // The size of the answer does not bound its time: keys can be made to
   // collide.
   LuaSandbox::CheckLimits(lua);
@@ -66,8 +66,8 @@ void AppendValue(lua_State* lua, Protocol protocol, int depth,
   const size_t bytes = type == LUA_TSTRING ? lua_objlen(lua, -1) : 0;
   if (depth > kTableDepthMax || out.size() + bytes > kMemberBytesAtOnceMax) {
     luaL_error(lua,
-               "the answer is too large; the limit is %d bytes, %d tables "
-               "deep; nothing was done",
+               "the reply is too large; the limit is %d bytes, %d tables deep; "
+               "nothing was done",
                static_cast<int>(kMemberBytesAtOnceMax), kTableDepthMax);
   }
   if (type == LUA_TSTRING) {
@@ -91,7 +91,7 @@ void PushTagged(lua_State* lua, const char* kind, absl::string_view text) {
 }
 
 void PushAnswer(lua_State* lua, absl::string_view& resp) {
-  luaL_checkstack(lua, 3, "in an answer");
+  luaL_checkstack(lua, 3, "in a reply");
   const char kind = resp.front();
   const size_t end = resp.find("\r\n");
   const absl::string_view line = resp.substr(1, end - 1);

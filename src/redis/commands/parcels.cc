@@ -74,7 +74,7 @@ void WriteLabel(Call& call, const Label& label) {
 // Before the source loses them, and the label first: it may take many deltas.
 absl::Status Pack(Call& call, Contents contents) {
   DOVETAIL_ASSIGN_OR_RETURN(const auto earlier, ReadOwnLabel(call));
-  if (earlier) return Refusal("TRYAGAIN an earlier move has not ended");
+  if (earlier) return Refusal("TRYAGAIN an earlier move is still in progress");
   Label label{call.now_ms() + static_cast<uint64_t>(
                                   absl::ToInt64Milliseconds(kParcelDueAfter)),
               false, call[1]};

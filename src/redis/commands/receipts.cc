@@ -34,8 +34,8 @@ void WriteReceipt(const crdt::ObjectId& receipt, uint64_t number,
   write.value += plan.answer.size() <= kKeptAnswerBytesMax
                      ? plan.answer
                      : Error(
-                           "ERR maybe: it was done, but its answer was lost "
-                           "and too long to keep");
+                           "ERR maybe: the command was applied, but its reply "
+                           "was lost and was too large to store for a retry");
   expire.verb = crdt::Verb::kExpireAt;
   expire.amount =
       static_cast<int64_t>(now_ms) + absl::ToInt64Milliseconds(kReceiptLives);
@@ -76,7 +76,8 @@ absl::StatusOr<crdt::CommandPlan> PlanOnce(const crdt::Command& command,
   crdt::CommandPlan plan;
   plan.partial = in.Byte() == 1;
   if (in.ok() && last > number) {
-    return crdt::CommandPlan{Error("ERR its sender has given it up")};
+    return crdt::CommandPlan{
+        Error("ERR the command was abandoned by the node that sent it")};
   }
   if (in.ok() && last == number) {
     // It is written again all the same: the owners may not have confirmed it.

@@ -66,8 +66,8 @@ absl::StatusOr<const CommandRow*> RowFor(const Script& script,
   if (row == nullptr || absl::StartsWith(row->name, kOwnPrefix) ||
       absl::StartsWith(row->name, "eval")) {
     return Refusal(
-        "ERR Unknown Redis command called from script; scripts here can "
-        "call only those that work on keys of one partition");
+        "ERR Unknown Redis command called from script; scripts can only call "
+        "commands that operate on keys in one partition");
   }
   if (!FitsArity(*row, words.size())) {
     return Refusal(
@@ -79,8 +79,7 @@ absl::StatusOr<const CommandRow*> RowFor(const Script& script,
   }
   for (const absl::string_view key : Commands().KeysOf(words)) {
     if (script.keys.contains(key)) continue;
-    return Refusal(
-        "ERR a script can touch only the keys that it is given in KEYS");
+    return Refusal("ERR a script can only access keys passed in KEYS");
   }
   return row;
 }
@@ -217,8 +216,8 @@ Answer Eval(Call& call) {
     answer = AnswerOfValue(lua, call.protocol());
     if (!failed || IsError(answer)) return;
     const char* const why = lua_tostring(lua, -1);
-    answer = Error(
-        absl::StrCat("ERR ", why == nullptr ? "the script has failed" : why));
+    answer =
+        Error(absl::StrCat("ERR ", why == nullptr ? "the script failed" : why));
   });
   // Before its own error, after which a transaction would go on.
   DOVETAIL_RETURN_IF_ERROR(call.objects().AddWork(

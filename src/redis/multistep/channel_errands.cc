@@ -96,7 +96,9 @@ Answer ListChannels(Backend& backend, const std::string& pattern) {
     return work <= kChannelMatchWorkMax;
   });
   if (work > kChannelMatchWorkMax)
-    return Refusal("ERR too many channels; let the pattern begin with more");
+    return Refusal(
+        "ERR too many channels to match; use a pattern with a longer literal "
+        "prefix");
   return ArrayHeader(count) + names;
 }
 

@@ -34,7 +34,9 @@ void UniteFrom(Errand& errand, size_t first,
       const std::vector<absl::string_view> word = BulksIn(answer);
       const auto one =
           word.empty() ? std::nullopt : crdt::Sketch::Decode(word[0]);
-      if (!one) return errand.End(Error("ERR a home has answered no sketch"));
+      if (!one)
+        return errand.End(
+            Error("ERR a leaseholder returned an invalid HyperLogLog sketch"));
       all->Unite(*one);
     }
     UniteFrom(errand, end, all);

@@ -46,7 +46,8 @@ std::string InDoubt(absl::string_view what, absl::string_view why) {
   absl::ConsumeSuffix(&why, "\r\n");
   return Error(absl::StrCat(
       "ERR maybe: ", what, ": ",
-      IsError(why) ? why.substr(1) : "its source's home has given it up"));
+      IsError(why) ? why.substr(1)
+                   : "the source key's leaseholder aborted the move"));
 }
 
 void EndParcel(Errand& errand, const std::shared_ptr<Move>& move,
@@ -59,10 +60,12 @@ void EndParcel(Errand& errand, const std::shared_ptr<Move>& move,
       [&errand, move, taken, delivery, delivered](const std::string& ended) {
         if (IsError(ended) || NumberIn(ended) == 0) {
           errand.writes().sender = 0;
-          return move->on_error(InDoubt(
-              delivered ? "it was moved, and may also come back to its source"
-                        : "it has left its source, and will come back to it",
-              ended));
+          return move->on_error(
+              InDoubt(delivered ? "the data was moved, but may also be "
+                                  "restored to the source key"
+                                : "the data was removed from the source key "
+                                  "and will be restored to it",
+                      ended));
         }
         IsError(delivery) ? move->on_error(delivery)
                           : move->on_end(taken, delivered);

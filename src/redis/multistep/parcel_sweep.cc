@@ -49,9 +49,9 @@ void ParcelSweep::OnListing(const absl::StatusOr<replica::ListReply>& page) {
     unlisted_.erase(database_);
   } else if (!absl::IsUnavailable(page.status()) &&
              unlisted_.insert(database_).second) {
-    ways_.log(absl::StrCat("cannot look for unfinished moves in ",
+    ways_.log(absl::StrCat("cannot scan for interrupted moves in ",
                            replica::RedisBucket(database_),
-                           ", and will try again: ", page.status().message()));
+                           ", will retry: ", page.status().message()));
   }
   if (!page.ok()) return GoOn();
   for (const crdt::ObjectId& object : page->objects) {
@@ -81,7 +81,7 @@ void ParcelSweep::GoOn() {
                      sweep.ways_.log(absl::StrCat(
                          "a move from ", replica::RedisBucket(sweep.database_),
                          "/", crdt::Word(source),
-                         " was not finished; what it had taken is back there"));
+                         " was interrupted and has been rolled back"));
                    }
                    sweep.GoOn();
                  });
@@ -103,9 +103,9 @@ void ParcelSweep::Ask(crdt::Words words, Then then) {
     if (answer.ok() && !IsError(*answer)) return then(*self, *answer);
     // That a home is out of reach is said elsewhere.
     if (!absl::IsUnavailable(answer.status())) {
-      self->ways_.log(absl::StrCat(
-          "cannot undo a move that was not finished, and will try again: ",
-          answer.ok() ? *answer : answer.status().message()));
+      self->ways_.log(
+          absl::StrCat("cannot roll back an interrupted move, will retry: ",
+                       answer.ok() ? *answer : answer.status().message()));
     }
     self->GoOn();
   };

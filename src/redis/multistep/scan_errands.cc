@@ -64,8 +64,8 @@ absl::StatusOr<Scan> ParseScan(Errand& errand, size_t at) {
   scan.after = errand.backend().commons().cursors.Find(cursor);
   if (scan.after) return scan;
   return Refusal(
-      "ERR the cursor is of another node, or older than ten minutes; begin "
-      "again with 0");
+      "ERR the cursor belongs to another node or is older than ten minutes; "
+      "restart the scan from 0");
 }
 
 // Of one page.
@@ -219,10 +219,10 @@ absl::Status Flush(Errand& errand) {
     return SyntaxError();
   }
   if (!errand.backend().facts().may_flush) {
-    return Refusal(absl::StrCat("ERR ", absl::AsciiStrToUpper(words[0]),
-                                " is not available here: it deletes key by "
-                                "key, and needs redis_flush = "
-                                "true in the node's configuration"));
+    return Refusal(absl::StrCat(
+        "ERR ", absl::AsciiStrToUpper(words[0]),
+        " is not available here: it deletes keys one by one and requires "
+        "redis_flush = true in the node's configuration"));
   }
   const bool all = words[0] == "flushall";
   if (all) errand.Select(0);

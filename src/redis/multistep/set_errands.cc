@@ -60,7 +60,7 @@ void ReadSets(Errand& errand, size_t first, size_t end,
     for (const std::string& answer : answers) members += NumberIn(answer);
     if (members > kCombinedMembersMax) {
       return errand.End(Error(absl::StrCat(
-          "ERR the sets have ", members, " members together; the limit is ",
+          "ERR the sets have ", members, " members in total; the limit is ",
           kCombinedMembersMax, " (kCombinedMembersMax)")));
     }
     done(Combine(errand.words()[0], answers));

@@ -32,9 +32,9 @@ void StoreSorted(Errand& errand, const OrderKeys& keys) {
 absl::Status CombineApart(Errand& errand) {
   DOVETAIL_ASSIGN_OR_RETURN(const auto places, SourcesOf(errand.words()));
   if (places.second - places.first > kKeysApartMax) {
-    return Refusal(
-        absl::StrCat("ERR too many keys of several partitions; the limit is ",
-                     kKeysApartMax, " (kKeysApartMax)"));
+    return Refusal(absl::StrCat(
+        "ERR too many keys for a cross-partition command; the limit is ",
+        kKeysApartMax, " (kKeysApartMax)"));
   }
   std::vector<Words> reads;
   for (size_t i = places.first; i < places.second; ++i) {

@@ -138,7 +138,7 @@ absl::StatusOr<bool> RespParser::TakeWord() {
   *bytes_left_ -= come;
   if (*bytes_left_ > 0 || buffer_.size() - at_ < 2) return false;
   if (buffer_.compare(at_, 2, "\r\n") != 0) {
-    return NotResp("a bulk string is longer than it says");
+    return NotResp("bulk string exceeds its declared length");
   }
   at_ += 2;
   bytes_left_.reset();
@@ -156,7 +156,7 @@ RespParser::Result RespParser::Next() {
       if (!std::exchange(too_large_, false)) return std::exchange(words_, {});
       return absl::ResourceExhaustedError(
           absl::StrCat("the command is too large; the limit is ",
-                       kCommandWordsMax, " words (kCommandWordsMax) and ",
+                       kCommandWordsMax, " arguments (kCommandWordsMax) and ",
                        kCommandBytesMax, " bytes (kCommandBytesMax)"));
     }
     const std::optional<absl::string_view> line = TakeLine();

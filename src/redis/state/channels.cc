@@ -135,8 +135,8 @@ absl::Status Subscriber::Add(const std::string& name, bool pattern) {
         ours.weight + (ours.uses.contains(name) ? 0 : WeightOf(name));
     if (weight > kPatternWeightMax) {
       return Refusal(
-          "ERR too many patterns at this node, or too much behind their * "
-          "(kPatternWeightMax)");
+          "ERR too many patterns on this node, or too much text after their * "
+          "wildcards (kPatternWeightMax)");
     }
     ours.weight = weight;
     ++ours.uses[name];

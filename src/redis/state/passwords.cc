@@ -31,7 +31,7 @@ Digest DigestOf(absl::string_view password) {
 absl::StatusOr<Passwords> Passwords::Parse(absl::string_view text) {
   absl::ConsumePrefix(&text, "\xef\xbb\xbf");
   if (text.find('\0') != absl::string_view::npos) {
-    return absl::InvalidArgumentError("it is no text in UTF-8");
+    return absl::InvalidArgumentError("not a UTF-8 text file");
   }
   Passwords passwords;
   std::set<Digest> taken;
@@ -50,11 +50,12 @@ absl::StatusOr<Passwords> Passwords::Parse(absl::string_view text) {
         absl::StripAsciiWhitespace(line.substr(blank));
     if (password.empty() || !net::CheckIdentityName(name).ok()) {
       return wrong(
-          "write the name of a client, such as web, a blank, and its password");
+          "expected a client name (such as web), a space and a password");
     }
     if (password.size() < kPasswordBytesMin) {
-      return wrong(absl::StrCat("a password has at least ", kPasswordBytesMin,
-                                " bytes; to make one: openssl rand -hex 16"));
+      return wrong(
+          absl::StrCat("a password must be at least ", kPasswordBytesMin,
+                       " bytes; generate one with: openssl rand -hex 16"));
     }
     passwords.entries_.push_back({std::string(name), DigestOf(password)});
     if (!taken.insert(passwords.entries_.back().digest).second) {
@@ -100,13 +101,12 @@ void PasswordWatch::Update(Passwords& passwords,
   const bool is_same = std::exchange(last_read_, read) == read;
   if (!read.ok() && !is_same) {
     log(absl::StrCat(read.status().message(),
-                     "; the passwords stay as they were"));
+                     "; keeping the previous passwords"));
   }
   // Read once, it may be a file that is just being written.
   if (!read.ok() || !is_same || *read == passwords) return;
   passwords = *std::move(read);
-  log(absl::StrCat("read ", path_, " again; it has ", passwords.size(),
-                   " passwords"));
+  log(absl::StrCat("reloaded ", path_, ": ", passwords.size(), " passwords"));
 }
 
 }  // namespace dovetail::redis

@@ -31,7 +31,7 @@ absl::StatusOr<std::unique_ptr<Waiters::Place>> Waiters::Join(
   }
   if (lines > kAwaitedKeysMax) {
     return Refusal(absl::StrCat(
-        "ERR clients wait for too many keys at this node; the limit is ",
+        "ERR clients are blocked on too many keys on this node; the limit is ",
         kAwaitedKeysMax, " (kAwaitedKeysMax)"));
   }
   const uint64_t id = next_id_++;
