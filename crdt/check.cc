@@ -6,7 +6,7 @@
 namespace dovetail::crdt {
 
 void CheckFailed(const char* file, int line, const char* what) {
-  std::fprintf(stderr, "%s:%d: internal error: %s does not hold\n", file, line,
+  std::fprintf(stderr, "%s:%d: internal error: check failed: %s\n", file, line,
                what);
   std::fflush(stderr);
   std::abort();

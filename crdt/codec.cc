@@ -27,7 +27,7 @@ void Writer::Bytes(absl::string_view value) {
 uint8_t Reader::Byte() {
   if (!ok()) return 0;
   if (remaining() == 0) {
-    Fail("the input ends where a byte is due");
+    Fail("unexpected end of input: expected a byte");
     return 0;
   }
   return static_cast<uint8_t>(in_[at_++]);
@@ -93,7 +93,7 @@ size_t Reader::Count(size_t item_bytes_min) {
   const uint64_t count = Varint();
   if (!ok()) return 0;
   if (item_bytes_min > 0 && count > remaining() / item_bytes_min) {
-    Fail(absl::StrCat("count ", count, " does not fit the bytes left"));
+    Fail(absl::StrCat("count ", count, " exceeds the remaining input"));
     return 0;
   }
   return static_cast<size_t>(count);
@@ -116,7 +116,7 @@ void Reader::ExpectVersion() {
 
 absl::Status Reader::Finish() {
   if (ok() && remaining() > 0) {
-    Fail(absl::StrCat(remaining(), " bytes are left over"));
+    Fail(absl::StrCat(remaining(), " trailing bytes"));
   }
   return status_;
 }

@@ -38,7 +38,7 @@ DotRun ReadEvents(Reader& in) {
         absl::StrCat(events.count, " events; the range is 1 to ", kEventsMax));
   }
   if (events.first > std::numeric_limits<uint64_t>::max() - events.count) {
-    in.Fail("events past the last counter");
+    in.Fail("event counter overflows");
   }
   return events;
 }
@@ -73,7 +73,7 @@ void ReadLeafOfDelta(Reader& in, const DotRun& events, DeltaLeaf& leaf) {
   }
   for (const auto& [dot, payload] : leaf.store.entries()) {
     if (!std::holds_alternative<Tally>(payload) && !events.Contains(dot)) {
-      in.Fail("a payload has a dot that is no event of the delta");
+      in.Fail("a payload's dot is not among the delta's events");
     }
   }
 }

@@ -294,7 +294,7 @@ Intervals ReadIntervals(Reader& in) {
     uint64_t least = 1;
     if (i > 0) {
       if (intervals.back().last > kCounterMax - 2) {
-        in.Fail("an interval goes past the last counter");
+        in.Fail("interval overflows the event counter");
         return {};
       }
       least = intervals.back().last + 2;
@@ -303,7 +303,7 @@ Intervals ReadIntervals(Reader& in) {
     const uint64_t length = in.Varint();
     if (!in.ok()) return {};
     if (gap > kCounterMax - least || length > kCounterMax - least - gap) {
-      in.Fail("an interval goes past the last counter");
+      in.Fail("interval overflows the event counter");
       return {};
     }
     intervals.push_back({least + gap, least + gap + length});

@@ -52,7 +52,8 @@ absl::Status SetExpiry(DeltaBuilder& builder) {
   const Operation& operation = builder.operation();
   if (operation.verb == Verb::kExpireIn) {
     return absl::InvalidArgumentError(
-        "a time to live has to be made a time before it is written");
+        "a TTL must be converted to an absolute expiry time before it is "
+        "written");
   }
   // A time that waits for a value would take one that was written long after.
   if (!builder.sets_times_ahead() &&

@@ -29,7 +29,7 @@ void JoinTally(Tally& mine, const Tally& theirs) {
 
 Polarity ReadPolarity(Reader& in) {
   const uint8_t byte = in.Byte();
-  if (byte > 1) in.Fail(absl::StrCat("polarity ", byte));
+  if (byte > 1) in.Fail(absl::StrCat("invalid polarity ", byte));
   return static_cast<Polarity>(byte == 1);
 }
 
@@ -37,7 +37,7 @@ Stamped ReadStamped(Reader& in) {
   Stamped stamped;
   stamped.stamp.wall_ms = in.Varint();
   const uint64_t logical = in.Varint();
-  if (logical > 0xffff) in.Fail("the logical clock takes more than 16 bits");
+  if (logical > 0xffff) in.Fail("logical clock exceeds 16 bits");
   stamped.stamp.logical = static_cast<uint16_t>(logical);
   stamped.bytes = std::string(in.Bytes(kValueBytesMax));
   return stamped;
@@ -46,7 +46,7 @@ Stamped ReadStamped(Reader& in) {
 Expiry ReadExpiry(Reader& in) {
   const Expiry expiry{in.Varint()};
   if (expiry.at_ms < 1 || expiry.at_ms > kExpiresMsMax) {
-    in.Fail("expires at a time that cannot be");
+    in.Fail("expiry time is out of range");
   }
   return expiry;
 }
@@ -56,8 +56,7 @@ constexpr uint8_t kTallyEntry = 1;
 
 Text ReadText(Reader& in) {
   Text text{ReadStamped(in), in.Varint()};
-  if (text.until_ms > kExpiresMsMax)
-    in.Fail("expires at a time that cannot be");
+  if (text.until_ms > kExpiresMsMax) in.Fail("expiry time is out of range");
   return text;
 }
 
@@ -70,11 +69,11 @@ Tally ReadTally(Reader& in) {
   tally.reset_added = in.Varint();
   tally.reset_subtracted = in.Varint();
   if (tally.added > kTallyMax || tally.subtracted > kTallyMax) {
-    in.Fail("a tally is over kTallyMax");
+    in.Fail("counter total exceeds kTallyMax");
   }
   if (tally.reset_added > tally.added ||
       tally.reset_subtracted > tally.subtracted) {
-    in.Fail("a tally resets more than there is");
+    in.Fail("counter reset exceeds the counter total");
   }
   return tally;
 }
@@ -83,7 +82,7 @@ Payload ReadEntryOfString(Reader& in) {
   const uint8_t kind = in.Byte();
   if (kind == kTextEntry) return ReadText(in);
   if (kind != kTallyEntry)
-    in.Fail(absl::StrCat("a string's entry of kind ", kind));
+    in.Fail(absl::StrCat("unknown string entry kind ", kind));
   return ReadTally(in);
 }
 

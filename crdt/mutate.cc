@@ -71,8 +71,8 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Add(const Operation& operation,
   DOVETAIL_RETURN_IF_ERROR(CheckTokenDots());
   if (effort_ == Effort::kLimited && passed_ > kDotsPassedPerBatchMax) {
     return absl::ResourceExhaustedError(absl::StrCat(
-        "the first ", operations_, " operations of the batch go through ",
-        passed_, " dots; the limit is ", kDotsPassedPerBatchMax,
+        "the first ", operations_, " operations of the batch scan ", passed_,
+        " dots; the limit is ", kDotsPassedPerBatchMax,
         " (kDotsPassedPerBatchMax): split the batch"));
   }
   ++operations_;
@@ -84,7 +84,7 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Add(const Operation& operation,
   more_ = more_ || outcome.more;
   if (more_ && operations_ > 1) {
     return absl::ResourceExhaustedError(absl::StrCat(
-        "a batch removes all of a collection in one delta; the limit is ",
+        "collection is too large to remove within a batch; the limit is ",
         kDotsPerClearDelta, " observed dots (kDotsPerClearDelta)"));
   }
   if (bytes_ > kDeltaBytesMax) {
@@ -158,8 +158,9 @@ absl::Status DeltaBuilder::CheckTokenDots() const {
   for (const auto& [path, leaf] : operation_->observed->leaves) {
     for (const Dot dot : leaf.dots) {
       if (dot.actor == first_.actor && dot.counter >= first_.counter) {
-        return absl::InvalidArgumentError(absl::StrCat(
-            "token names ", ToString(dot), ", which has not happened"));
+        return absl::InvalidArgumentError(
+            absl::StrCat("token refers to event ", ToString(dot),
+                         ", which has not occurred"));
       }
     }
   }

@@ -71,7 +71,7 @@ absl::Status CheckElements(const std::vector<std::string>& elements) {
     bytes += element.size();
   }
   // They become one delta.
-  return CheckSize("all elements together", bytes, kDeltaBytesMax,
+  return CheckSize("total size of the elements", bytes, kDeltaBytesMax,
                    "kDeltaBytesMax");
 }
 
@@ -84,9 +84,9 @@ absl::Status CheckWholeObject(const Operation& operation) {
 absl::Status CheckTime(const Operation& operation) {
   if (operation.amount < 1 ||
       operation.amount > static_cast<int64_t>(kExpiresMsMax)) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("a time of ", operation.amount, " ms; it is from 1 to ",
-                     kExpiresMsMax));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "expiry of ", operation.amount,
+        " ms is out of range; it must be from 1 to ", kExpiresMsMax));
   }
   return CheckWholeObject(operation);
 }
@@ -112,7 +112,7 @@ absl::Status CheckArguments(const Operation& operation) {
       if (operation.target_type() == Type::kHll &&
           !Sketch::Decode(operation.value)) {
         return absl::InvalidArgumentError(
-            "not a sketch; a read of an hll gives one");
+            "invalid HyperLogLog sketch; use one returned by reading an hll");
       }
       return CheckSize("value", operation.value.size(), kValueBytesMax,
                        "kValueBytesMax");
@@ -141,15 +141,14 @@ absl::Status CheckToken(const Operation& operation) {
   const ObservedToken& token = *operation.observed;
   if (token.object != operation.object) {
     return absl::InvalidArgumentError(
-        absl::StrCat("token of ", ToString(token.object), " used for ",
-                     ToString(operation.object)));
+        absl::StrCat("token for ", ToString(token.object),
+                     " cannot be used for ", ToString(operation.object)));
   }
   const auto check = [&](const Path& target) {
     if (target.HasPrefix(token.scope)) return absl::OkStatus();
     return absl::InvalidArgumentError(absl::StrCat(
-        "token of a read of \"", DebugString(token.object.type, token.scope),
-        "\" does not contain \"", DebugString(token.object.type, target),
-        "\""));
+        "token from a read of \"", DebugString(token.object.type, token.scope),
+        "\" does not cover \"", DebugString(token.object.type, target), "\""));
   };
   const Path place = Path::OfFields(operation.fields);
   if (operation.verb == Verb::kRemoveField) {
@@ -214,7 +213,7 @@ absl::Status ValidateTarget(const ObjectId& object,
   }
   if (object.type == Type::kScore) {
     return absl::InvalidArgumentError(
-        "a score is no object, but part of a zset");
+        "a score is not a top-level type; it exists only within a zset");
   }
   DOVETAIL_RETURN_IF_ERROR(CheckNesting(fields.size()));
   Type above = object.type;
@@ -250,8 +249,8 @@ absl::Status Validate(const Operation& operation) {
   DOVETAIL_RETURN_IF_ERROR(ValidateTarget(operation.object, operation.fields));
   if (!Fits(operation.verb, operation.target_type())) {
     return absl::InvalidArgumentError(
-        absl::StrCat("a ", TypeName(operation.target_type()), " has no ",
-                     VerbName(operation.verb)));
+        absl::StrCat("a ", TypeName(operation.target_type()),
+                     " does not support ", VerbName(operation.verb)));
   }
   DOVETAIL_RETURN_IF_ERROR(CheckArguments(operation));
   return CheckToken(operation);

@@ -50,7 +50,7 @@ bool EndsInElement(Type leaf_type) {
 absl::StatusOr<ParsedPath> Parse(Type root, absl::string_view in) {
   ParsedPath parsed;
   parsed.leaf_type = root;
-  if (root == Type::kScore) return Malformed("a score is no object");
+  if (root == Type::kScore) return Malformed("a score is not a top-level type");
   while (HasFields(parsed.leaf_type) && !in.empty()) {
     if (parsed.fields.size() == kNestingMax) {
       return Malformed(absl::StrCat("more than ", kNestingMax,
@@ -64,7 +64,7 @@ absl::StatusOr<ParsedPath> Parse(Type root, absl::string_view in) {
     parsed.element = ConsumeEscaped(in);
     if (!parsed.element) return Malformed("malformed element");
     if (root == Type::kHll && !IsNameOfPart(*parsed.element)) {
-      return Malformed("no part of an hll");
+      return Malformed("invalid hll part name");
     }
     if (parsed.element->size() > kElementBytesMax) {
       return Malformed(absl::StrCat("element is ", parsed.element->size(),
@@ -72,7 +72,7 @@ absl::StatusOr<ParsedPath> Parse(Type root, absl::string_view in) {
                                     " (kElementBytesMax)"));
     }
   }
-  if (!in.empty()) return Malformed("bytes left over");
+  if (!in.empty()) return Malformed("trailing bytes");
   return parsed;
 }
 
@@ -175,7 +175,8 @@ absl::Status CheckField(Type above, const Field& field) {
   }
   if (above == Type::kList && !IsPosition(field.name)) {
     return absl::InvalidArgumentError(
-        "a position in a list is groups of 32 digits, 0 to 9 and a to f");
+        "a list position must consist of groups of 32 lowercase hexadecimal "
+        "digits");
   }
   return absl::OkStatus();
 }

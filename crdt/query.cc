@@ -151,7 +151,8 @@ absl::Status Validate(const ReadSpec& spec) {
         absl::StrCat("a ", TypeName(type), " has no elements"));
   }
   if (spec.element && spec.after_element) {
-    return absl::InvalidArgumentError("one element and a page of elements");
+    return absl::InvalidArgumentError(
+        "cannot read both a single element and a page of elements");
   }
   if (spec.element) DOVETAIL_RETURN_IF_ERROR(CheckElement(*spec.element));
   if (spec.after_element) {

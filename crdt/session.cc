@@ -64,14 +64,14 @@ class CarriedView final : public StateView {
 
 absl::Status Validate(const OperationId& id) {
   if (KindOf(id.first.actor) != ActorKind::kSession) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("operation id ", ToString(id.first),
-                     " is not of a session: the two top bits of one are 10"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "operation id ", ToString(id.first),
+        " does not belong to a session: the actor's top two bits must be 10"));
   }
   if (id.first.counter < 1 || id.first.counter > kSequenceMax) {
     return absl::InvalidArgumentError(
         absl::StrCat("operation id ", ToString(id.first),
-                     ": sequence numbers go from 1 to ", kSequenceMax));
+                     ": sequence number must be from 1 to ", kSequenceMax));
   }
   return absl::OkStatus();
 }
@@ -90,7 +90,8 @@ absl::StatusOr<SessionDelta> BuildSessionDeltaOver(
     if (outcome.more) {
       DOVETAIL_MARK("once: a removal that one delta does not hold");
       return absl::InvalidArgumentError(absl::StrCat(
-          "an operation with an id is one delta, which removes at most ",
+          "an operation with an id must fit in one delta, which removes at "
+          "most ",
           kDotsPerClearDelta,
           " observed dots (kDotsPerClearDelta): remove in parts, or without "
           "an id"));

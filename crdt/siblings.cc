@@ -38,16 +38,16 @@ absl::Status CheckSiblings(Type leaf_type, const Leaf& held,
   DOVETAIL_MARK_IF("register: values stay beside the new one", siblings > 0);
   if (leaf_type == Type::kHll) {
     if (bytes < kPartSiblingsBytesMax) return absl::OkStatus();
-    return absl::ResourceExhaustedError(
-        absl::StrCat(siblings, " concurrent writes of ", bytes,
-                     " bytes would stay in a part of the hll; the limit is ",
-                     kPartSiblingsBytesMax,
-                     " (kPartSiblingsBytesMax): read, then add again"));
+    return absl::ResourceExhaustedError(absl::StrCat(
+        siblings, " concurrent writes of ", bytes,
+        " bytes would remain in one part of the hll; the limit is ",
+        kPartSiblingsBytesMax,
+        " (kPartSiblingsBytesMax): read, then add again"));
   }
   if (siblings < kSiblingsMax) return absl::OkStatus();
   return absl::ResourceExhaustedError(absl::StrCat(
-      siblings, " concurrent values would stay; the limit is ", kSiblingsMax,
-      " (kSiblingsMax): read, then write with what was observed"));
+      siblings, " concurrent values would remain; the limit is ", kSiblingsMax,
+      " (kSiblingsMax): read, then write with the observed token"));
 }
 
 bool AddsSibling(Type leaf_type, const DeltaLeaf& change) {
@@ -76,7 +76,7 @@ absl::Status CheckLeafRoom(const Leaf& held, const DeltaLeaf& change) {
   const auto refuse = [&](size_t limit, absl::string_view name) {
     return absl::ResourceExhaustedError(absl::StrCat(
         ToString(change.object), ": ", dots, " concurrent writes of ", bytes,
-        " bytes would stay at one place; the limit is ", limit, " (", name,
+        " bytes would remain at one path; the limit is ", limit, " (", name,
         "). Writes that are not blind and have no token or id still work"));
   };
   if (dots > std::max(kLeafDotsMax, held.size())) {

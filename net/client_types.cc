@@ -27,8 +27,8 @@ absl::string_view ToString(Condition condition) {
 }
 
 absl::Status DeferredRead() {
-  absl::Status status =
-      absl::UnavailableError("there was no room for this answer in the reply");
+  absl::Status status = absl::UnavailableError(
+      "read deferred: its result did not fit in the reply");
   status.SetPayload(kDeferredMark, absl::Cord());
   return status;
 }

@@ -41,7 +41,7 @@ absl::Status Raise(uint64_t& total, uint64_t amount) {
   if (amount > kTallyMax || total > kTallyMax - amount) {
     return absl::ResourceExhaustedError(
         absl::StrCat("adding ", amount, " to this writer's total of ", total,
-                     " passes the limit of ", kTallyMax, " (kTallyMax)"));
+                     " exceeds the limit of ", kTallyMax, " (kTallyMax)"));
   }
   total += amount;
   return absl::OkStatus();

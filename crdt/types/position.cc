@@ -83,7 +83,7 @@ absl::StatusOr<std::string> PositionBetween(absl::string_view before,
     after = high == part ? after.substr(kPartDigits) : "";
   }
   return absl::ResourceExhaustedError(absl::StrCat(
-      "the list has no room at that place: a position has at most ",
+      "cannot insert at this point in the list: the position would exceed ",
       kFieldBytesMax, " bytes (kFieldBytesMax)"));
 }
 

@@ -98,7 +98,7 @@ void ReadRegisters(Reader& in, Registers& part) {
     }
   }
   if (CountRaised(part) != raised || std::ranges::max(part) > kRankMax) {
-    in.Fail("registers that cannot be");
+    in.Fail("invalid register values");
   }
 }
 

@@ -50,8 +50,8 @@ absl::Status AddToString(DeltaBuilder& builder, const Path& path) {
       __builtin_add_overflow(*before, builder.operation().amount, &after)) {
     return absl::InvalidArgumentError(
         absl::StrCat(ToString(builder.operation().object),
-                     before ? ": the sum would be no integer of 64 bits"
-                            : ": the string is no integer of 64 bits"));
+                     before ? ": the sum would overflow a 64-bit integer"
+                            : ": the string is not a 64-bit integer"));
   }
   return AddToCounter(builder, path);
 }

@@ -15,37 +15,37 @@ using replica::ChangeKind;
 
 struct Words {
   std::string operator()(const StageJoins& joins) const {
-    if (joins.names.empty()) return "stage that all who can join";
+    if (joins.names.empty()) return "stage a join of all eligible nodes";
     std::vector<std::string> names;
     for (const std::string& name : joins.names) names.push_back(Shown(name));
-    return absl::StrCat("stage that these join: ", absl::StrJoin(names, ", "));
+    return absl::StrCat("stage a join of ", absl::StrJoin(names, ", "));
   }
   std::string operator()(const replica::NamedChange& change) const {
-    const std::string member = absl::StrCat("stage that ", Shown(change.name));
+    const std::string member = absl::StrCat("stage node ", Shown(change.name));
     switch (change.kind) {
       case ChangeKind::kLeave:
-        return absl::StrCat(member, " leaves");
+        return absl::StrCat(member, " to leave");
       case ChangeKind::kReplace:
-        return absl::StrCat(member, " is replaced by ", Shown(change.by));
+        return absl::StrCat(member, " for replacement by ", Shown(change.by));
       case ChangeKind::kWeight:
-        return absl::StrCat(member, " gets weight ", change.weight);
+        return absl::StrCat(member, " for a weight change to ", change.weight);
       case ChangeKind::kRemove:
-        return absl::StrCat(member, " is removed");
+        return absl::StrCat(member, " for removal");
       case ChangeKind::kJoin:
         break;
     }
-    return absl::StrCat(member, " changes");
+    return absl::StrCat(member, " for a change");
   }
-  std::string operator()(AbortStaged) const { return "drop what is staged"; }
+  std::string operator()(AbortStaged) const { return "discard staged changes"; }
   std::string operator()(FinishUpgrade) const { return "finish the upgrade"; }
   std::string operator()(EnableRedis) const { return "enable Redis"; }
-  std::string operator()(ShowPlan) const { return "look at the plan"; }
+  std::string operator()(ShowPlan) const { return "view the plan"; }
   std::string operator()(const CommitPlan& commit) const {
-    return commit.force ? "commit what is staged, by force"
-                        : "commit what is staged";
+    return commit.force ? "force-commit staged changes"
+                        : "commit staged changes";
   }
   std::string operator()(PauseTransfers transfers) const {
-    return transfers.paused ? "pause transfers" : "continue transfers";
+    return transfers.paused ? "pause transfers" : "resume transfers";
   }
 };
 
@@ -63,7 +63,7 @@ std::string InWords(const replica::RightsChange& change) {
   return absl::StrCat(change.give ? "grant " : "revoke ", who, " ",
                       replica::RightsText(change.rights), " in bucket ",
                       crdt::Word(change.place.bucket),
-                      change.place.prefix.empty() ? "" : ", below a prefix");
+                      change.place.prefix.empty() ? "" : ", for a key prefix");
 }
 
 std::string InWords(const replica::BucketChange& change) {

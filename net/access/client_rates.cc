@@ -30,8 +30,8 @@ absl::Status ClientRates::Admit(const std::string& who, absl::Duration now) {
           : absl::StrCat("identity_mb_per_second = ", per_second_.bytes >> 20);
   return replica::WithRetryAfter(
       absl::ResourceExhaustedError(
-          absl::StrCat(who, " is over its rate at this node (", limit,
-                       "); keep less in flight, or try again later")),
+          absl::StrCat(who, " exceeded its rate limit on this node (", limit,
+                       "); reduce concurrency or try again later")),
       ahead);
 }
 

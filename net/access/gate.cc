@@ -52,7 +52,7 @@ Gate::Gate(const IdentityName* who, std::shared_ptr<const Rulebook> rules,
            Log audit)
     : identity_(who == nullptr ? std::nullopt : std::optional(*who)),
       free_(NeedsNoRules(who)),
-      who_(who == nullptr ? "an unencrypted client" : ToString(*who)),
+      who_(who == nullptr ? "a plaintext client" : ToString(*who)),
       author_(replica::AuthorId{replica::HashBytes(who_).high | 1}),
       rules_(std::move(rules)),
       audit_(std::move(audit)) {}
@@ -81,7 +81,7 @@ absl::Status Gate::Check(Right right, absl::string_view bucket,
   const std::string name =
       replica::RightsText(static_cast<replica::RightsMask>(right));
   if (right == Right::kInspect) {
-    return Refuse("look at what nodes hold and do",
+    return Refuse("inspect node data and status",
                   absl::StrCat("an admin can allow it: dovetail grant ", who_,
                                " inspect '*'"));
   }
@@ -98,8 +98,8 @@ absl::Status Gate::Check(const ClientOperation& operation) {
   }
   const auto& write = std::get<replica::WriteRequest>(operation);
   if (!free_ && write.id && write.id->first.actor != session_) {
-    return Refuse("write under the exactly-once session of somebody else",
-                  "it needs one of its own");
+    return Refuse("write in another client's exactly-once session",
+                  "each client must use its own session");
   }
   for (const crdt::Operation& one : write.operations) {
     DOVETAIL_RETURN_IF_ERROR(
@@ -117,7 +117,7 @@ bool Gate::MayRead(const replica::WriteRequest& write) {
 }
 
 absl::Status Gate::CheckAdmin(absl::string_view act) {
-  if (!free_) return Refuse(act, "that takes the identity of an admin");
+  if (!free_) return Refuse(act, "an admin identity is required");
   audit_(absl::StrCat(who_, ": ", act));
   return absl::OkStatus();
 }
@@ -175,7 +175,7 @@ std::vector<replica::FollowAnswer::Refusal> Gate::RefusalsOf(
     }
     const std::string place = crdt::Word(bucket);
     const absl::Status why =
-        Refuse(absl::StrCat("subscribe to this (bucket ", place, ")"),
+        Refuse(absl::StrCat("subscribe to these keys (bucket ", place, ")"),
                absl::StrCat("an admin can allow it: dovetail grant ", who_,
                             " read,list ", place));
     refusals.push_back({i, std::string(why.message())});
@@ -220,14 +220,14 @@ absl::StatusOr<Allowed<ClusterAdmin>> Gate::Pass(ClusterAdmin admin) {
 
 absl::StatusOr<Allowed<RightsRequest>> Gate::Pass(RightsRequest request) {
   const auto* const change = std::get_if<replica::RightsChange>(&request);
-  DOVETAIL_RETURN_IF_ERROR(CheckAdmin(
-      change == nullptr ? "see who has which rights" : InWords(*change)));
+  DOVETAIL_RETURN_IF_ERROR(
+      CheckAdmin(change == nullptr ? "list permissions" : InWords(*change)));
   return Allowed(std::move(request));
 }
 
 absl::StatusOr<Allowed<MakeBackup>> Gate::Pass(MakeBackup backup) {
   DOVETAIL_RETURN_IF_ERROR(
-      CheckAdmin(absl::StrCat("make backup ", Shown(backup.name))));
+      CheckAdmin(absl::StrCat("create backup ", Shown(backup.name))));
   return Allowed(std::move(backup));
 }
 

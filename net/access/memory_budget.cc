@@ -30,11 +30,11 @@ std::string MemoryBudget::Look() {
   state_ = now;
   return absl::StrCat(
       "memory: ", percent, "% of memory_budget_mb (", numbers_.budget >> 20,
-      ") are in use; ",
-      now == State::kSpent   ? "all clients but admins are told to come later"
-      : now == State::kShort ? "the clients with most in flight are told to "
-                               "come later"
-                             : "all clients are served again");
+      ") in use; ",
+      now == State::kSpent ? "throttling all clients except admins"
+      : now == State::kShort
+          ? "throttling the clients with the most data in flight"
+          : "no longer throttling clients");
 }
 
 absl::Status MemoryBudget::Admit(const ClientShare& client) {
@@ -45,7 +45,7 @@ absl::Status MemoryBudget::Admit(const ClientShare& client) {
   ++numbers_.refused;
   return replica::WithRetryAfter(
       absl::ResourceExhaustedError(
-          "the node has too little memory left (memory_budget_mb); try again"),
+          "the node is low on memory (memory_budget_mb); try again later"),
       kComeAgainAfter);
 }
 

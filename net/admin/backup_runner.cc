@@ -17,14 +17,16 @@ BackupRunner::~BackupRunner() {
 
 void BackupRunner::Run(const std::string& name, Done done) {
   if (!make_) {
-    return done(absl::FailedPreconditionError("this node makes no backups"));
+    return done(
+        absl::FailedPreconditionError("backups are not enabled on this node"));
   }
   if (abandoned_) {
     return done(absl::UnavailableError("the node is stopping"));
   }
   if (*waiting_) {
-    return done(absl::FailedPreconditionError(
-        "this node is already making a backup; try again when it is complete"));
+    return done(
+        absl::FailedPreconditionError("a backup is already in progress on this "
+                                      "node; try again when it is complete"));
   }
   if (thread_.joinable()) thread_.join();  // it has ended
   *waiting_ = std::move(done);

@@ -137,9 +137,9 @@ absl::Status Overloaded(const HostOptions& options,
                         absl::Duration retry_after) {
   return replica::WithRetryAfter(
       absl::ResourceExhaustedError(absl::StrCat(
-          "overloaded: close to ", options.queue_inputs_max,
-          " inputs (queue_inputs_max) or ", options.queue_bytes_max,
-          " bytes (queue_bytes_max) wait for one shard; try again in ",
+          "overloaded: a shard's queue is near its limit of ",
+          options.queue_inputs_max, " inputs (queue_inputs_max) or ",
+          options.queue_bytes_max, " bytes (queue_bytes_max); try again in ",
           absl::FormatDuration(retry_after))),
       retry_after);
 }

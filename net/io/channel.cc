@@ -21,7 +21,7 @@ struct Greeting : std::enable_shared_from_this<Greeting> {
     timer.expires_after(absl::ToChronoNanoseconds(timeout));
     timer.async_wait([self = shared_from_this()](const error_code& error) {
       if (error) return;
-      self->Finish(absl::DeadlineExceededError("it does not answer in time"));
+      self->Finish(absl::DeadlineExceededError("TLS handshake timed out"));
     });
     stream->Handshake([self = shared_from_this()](absl::Status how) {
       self->Finish(std::move(how));
@@ -62,12 +62,13 @@ std::string Channel::from() {
 std::string Channel::Objection(const Trust& trust, absl::Time now) {
   if (TlsStream* const tls = Tls()) {
     if (peer() == nullptr) return "";
-    if (IsDenied(*trust.denied(), *peer())) return "an admin has denied it";
+    if (IsDenied(*trust.denied(), *peer())) return "denied by an admin";
     return tls->Objection(trust.context(), now);
   }
   return trust.MayBePlain(IsFromLoopback(socket()))
              ? ""
-             : "it is not encrypted, which this node allows no more (plain)";
+             : "this node no longer accepts plaintext from this address (see "
+               "the `plain` setting)";
 }
 
 void Channel::Close() {

@@ -75,7 +75,7 @@ void Entrance::Impl::Admit(Socket socket) {
                 const auto there = late.lock();
                 if (self == nullptr || there == nullptr || there->gone) return;
                 if (!there->refused)
-                  self->Refuse(*there, "it did not introduce itself in time");
+                  self->Refuse(*there, "handshake timed out");
                 self->Close(*there);
               });
 }
@@ -96,7 +96,7 @@ void Entrance::Impl::MakeRoom() {
       std::find_if(guests_.begin(), guests_.end(),
                    [](const GuestPtr& guest) { return !guest->stream; });
   const GuestPtr oldest = silent == guests_.end() ? guests_.front() : *silent;
-  Refuse(*oldest, "too many others are waiting to be let in");
+  Refuse(*oldest, "too many pending handshakes");
   Close(*oldest);
 }
 
@@ -110,8 +110,8 @@ void Entrance::Impl::OnFirstByte(const GuestPtr& guest) {
   if (first == kTlsBegins) return Greet(guest);
   if (!trust_->MayBePlain(IsFromLoopback(guest->socket))) {
     Refuse(*guest,
-           "it does not speak TLS, and this node takes nothing else from there "
-           "(plain)");
+           "TLS is required for connections from this address (see the `plain` "
+           "setting)");
     return Close(*guest);
   }
   Leave(*guest);

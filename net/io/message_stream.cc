@@ -156,7 +156,8 @@ SocketMessageStream::State::Took SocketMessageStream::State::Take(
   }
   if (!at_end) return Took::kNothing;
   if (parser.inside_frame()) {
-    closed = absl::UnavailableError("the connection ended inside a frame");
+    closed =
+        absl::UnavailableError("connection closed in the middle of a frame");
     return Took::kError;
   }
   return Took::kEnd;
@@ -195,7 +196,7 @@ void SocketMessageStream::State::StartRead() {
           self->at_end = true;
         } else if (error) {
           return self->Close(absl::UnavailableError(
-              absl::StrCat("the connection broke: ", error.message())));
+              absl::StrCat("connection lost: ", error.message())));
         }
         self->unread = absl::string_view(self->read_buffer.data(), bytes);
         self->Pump();
@@ -206,19 +207,19 @@ absl::Status SocketMessageStream::State::CheckOutgoing(
     kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) const {
   if (segments.size() == 0 || segments.size() > kSegmentsMax) {
     return absl::ResourceExhaustedError(
-        absl::StrCat("a message of ", segments.size(),
-                     " segments to send; the limit is ", kSegmentsMax));
+        absl::StrCat("outgoing message has ", segments.size(),
+                     " segments; the limit is ", kSegmentsMax));
   }
   size_t bytes = (segments.size() / 2 + 1) * sizeof(capnp::word);
   for (const auto& segment : segments) bytes += segment.asBytes().size();
   if (bytes > options.frame_bytes_max) {
     return absl::ResourceExhaustedError(
-        absl::StrCat("a message of ", bytes, " bytes to send; the limit is ",
+        absl::StrCat("outgoing message is ", bytes, " bytes; the limit is ",
                      options.frame_bytes_max));
   }
   if (unsent() + bytes > options.unsent_bytes_max) {
     return absl::ResourceExhaustedError(
-        absl::StrCat("the other end does not read: ", unsent(),
+        absl::StrCat("the remote end is not reading: ", unsent(),
                      " bytes unsent; the limit "
                      "is ",
                      options.unsent_bytes_max));
@@ -271,7 +272,7 @@ void SocketMessageStream::State::OnWritten(const error_code& error) {
   if (!open) return;
   if (error) {
     return Close(absl::UnavailableError(
-        absl::StrCat("the connection broke: ", error.message())));
+        absl::StrCat("connection lost: ", error.message())));
   }
   Flush();
   Pump();  // it may have been paused
@@ -282,7 +283,7 @@ SocketMessageStream::SocketMessageStream(EventLoop& loop, Channel channel,
     : state_(std::make_shared<State>(loop, std::move(channel), options)) {}
 
 SocketMessageStream::~SocketMessageStream() {
-  state_->Close(absl::UnavailableError("the connection was dropped here"));
+  state_->Close(absl::UnavailableError("connection closed locally"));
 }
 
 void SocketMessageStream::Close(absl::Status reason) {

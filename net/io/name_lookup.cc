@@ -57,7 +57,7 @@ absl::StatusOr<Addresses> Resolve(const std::string& host) {
   }
   ::freeaddrinfo(found);
   if (addresses.empty())
-    return absl::UnavailableError("the name has no address");
+    return absl::UnavailableError("host name resolved to no addresses");
   return addresses;
 }
 
@@ -77,7 +77,7 @@ class Lookups final : public asio::execution_context::service {
     if (waiting_.size() >= kLookupsMax) {
       refused = absl::ResourceExhaustedError(absl::StrCat(
           waiting_.size(),
-          " names are being looked up already, which is the limit"));
+          " DNS lookups are already in progress, which is the limit"));
     } else {
       refused = StartThread(context, host);
     }
@@ -110,8 +110,8 @@ class Lookups final : public asio::execution_context::service {
         asio::post(*link->context, [this, host, found] { End(host, *found); });
       }).detach();
     } catch (const std::system_error& error) {
-      return absl::ResourceExhaustedError(absl::StrCat(
-          "cannot start a thread to look up the name: ", error.what()));
+      return absl::ResourceExhaustedError(
+          absl::StrCat("cannot start a DNS lookup thread: ", error.what()));
     }
     return absl::OkStatus();
   }

@@ -62,7 +62,7 @@ struct Dialing : std::enable_shared_from_this<Dialing> {
     timer.async_wait([self = shared_from_this()](const error_code& error) {
       if (error) return;
       self->Finish(absl::DeadlineExceededError(absl::StrCat(
-          "cannot connect to ", ToString(self->endpoint), " in time")));
+          "cannot connect to ", ToString(self->endpoint), ": timed out")));
     });
     error_code no_address;
     const auto address = asio::ip::make_address(endpoint.host, no_address);

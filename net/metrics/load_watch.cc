@@ -64,7 +64,7 @@ void LoadWatch::SayOfExpiry(bool held_back) {
   config_.log(held_back
                   ? "expiry: too few other owners confirm this node's clock; "
                     "expired objects stay hidden and are not removed"
-                  : "expiry: expired objects are removed again");
+                  : "expiry: removal of expired objects has resumed");
 }
 
 }  // namespace dovetail::net

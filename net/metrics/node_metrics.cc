@@ -84,31 +84,32 @@ struct ShardNumber {
   uint64_t ShardStats::*value;
 };
 constexpr ShardNumber kShardNumbers[] = {
-    {"dovetail_deltas_applied_total", "Changes joined, made here or elsewhere.",
+    {"dovetail_deltas_applied_total", "Deltas applied, local or remote.",
      &ShardStats::deltas_applied},
     {"dovetail_deltas_duplicate_total",
-     "Changes received that were already here.", &ShardStats::deltas_duplicate},
+     "Deltas received that were already applied.",
+     &ShardStats::deltas_duplicate},
     {"dovetail_operations_minted_total",
-     "Operations that made a change at this node.",
+     "Operations that produced a delta on this node.",
      &ShardStats::operations_minted},
-    {"dovetail_commits_total", "Turns written.", &ShardStats::commits},
-    {"dovetail_commits_failed_total", "Turns that could not be written.",
+    {"dovetail_commits_total", "Write batches committed (group commits).",
+     &ShardStats::commits},
+    {"dovetail_commits_failed_total", "Write batches that failed to commit.",
      &ShardStats::commits_failed},
-    {"dovetail_fsyncs_total", "Turns and background rounds fsynced.",
+    {"dovetail_fsyncs_total", "Fsyncs, both on commit and periodic.",
      &ShardStats::fsyncs},
     {"dovetail_row_cache_hits_total", "Rows found in the row cache.",
      &ShardStats::cache_hits},
     {"dovetail_row_cache_misses_total", "Rows read from RocksDB.",
      &ShardStats::cache_misses},
-    {"dovetail_sync_deltas_sent_total",
-     "Changes sent from the log here to peers that lacked them.",
+    {"dovetail_sync_deltas_sent_total", "Deltas sent to peers by delta sync.",
      &ShardStats::sync_deltas_sent},
     {"dovetail_log_given_up_total",
-     "Changes removed from the log although an owner may lack them, because "
-     "the log was over its limit.",
+     "Deltas that a replica may still need but that were truncated because the "
+     "delta log exceeded its limit.",
      &ShardStats::log_given_up},
     {"dovetail_log_gaps_total",
-     "Times that a peer lacked changes that are not in the log here any more.",
+     "Times a peer needed deltas already truncated from the delta log.",
      &ShardStats::log_gaps},
     {"dovetail_read_mismatches_total", "Reads whose replicas differed.",
      &ShardStats::read_mismatches},
@@ -116,23 +117,21 @@ constexpr ShardNumber kShardNumbers[] = {
      "Timestamps too far ahead of this node's clock.",
      &ShardStats::clock_refusals},
     {"dovetail_redis_commands_total",
-     "Commands of Redis that ran at this node, the home of their keys.",
+     "Redis commands executed on this node as leaseholder.",
      &ShardStats::commands_run},
     {"dovetail_redis_passed_total",
-     "Batches of commands that this node passed on to their home.",
+     "Redis command batches forwarded to the leaseholder.",
      &ShardStats::commands_passed},
-    {"dovetail_homes_taken_total",
-     "Times that this node became the home of a partition.",
+    {"dovetail_homes_taken_total", "Partition leases acquired by this node.",
      &ShardStats::homes_taken},
     {"dovetail_homes_unsure_total",
-     "Times that it did so without a majority of owners that has every write.",
+     "Leases acquired without a majority of replicas that has every write.",
      &ShardStats::homes_unsure},
     {"dovetail_corruptions_total",
-     "Rows or changes that did not decode, or contradict others.",
+     "Rows or deltas that failed to decode or were inconsistent.",
      &ShardStats::corruptions},
     {"dovetail_operation_ids_reused_total",
-     "Ids of exactly-once operations that were used again for another "
-     "operation.",
+     "Exactly-once operation ids reused for a different operation.",
      &ShardStats::ids_reused},
     {"dovetail_expired_removed_total",
      "Expired objects that this node removed.", &ShardStats::expired_removed},
@@ -141,34 +140,33 @@ constexpr ShardNumber kShardNumbers[] = {
      "those of too many owners.",
      &ShardStats::expiry_held_back},
     {"dovetail_partitions_quarantined",
-     "Partitions that refuse service because of damage.",
-     &ShardStats::quarantined},
+     "Partitions quarantined because of corruption.", &ShardStats::quarantined},
     {"dovetail_range_syncs_total",
-     "Syncs by ranges begun here, because no log reached back far enough.",
+     "Hash-tree repairs started because no delta log reached back far enough.",
      &ShardStats::range_syncs},
-    {"dovetail_range_syncs_done_total", "Syncs by ranges finished here.",
+    {"dovetail_range_syncs_done_total", "Hash-tree repairs completed.",
      &ShardStats::range_syncs_done},
-    {"dovetail_range_rows_total", "Rows received by syncs by ranges.",
+    {"dovetail_range_rows_total", "Rows received by hash-tree repair.",
      &ShardStats::range_rows},
     {"dovetail_range_bytes_sent_total",
-     "Bytes of rows sent to other nodes for their syncs by ranges.",
+     "Bytes of rows sent to peers for hash-tree repair.",
      &ShardStats::range_bytes_sent},
     {"dovetail_transfer_pace_bytes",
-     "Bytes a second that ranges may receive now (0: no limit). Below "
-     "transfer_mb_per_second, ranges have just begun or yield to requests.",
+     "Current inbound rate limit of hash-tree repair in bytes per second (0: "
+     "no limit). Below transfer_mb_per_second while ramping up or yielding to "
+     "requests.",
      &ShardStats::transfer_pace},
     {"dovetail_transfer_yields_total",
-     "Times that transfers slowed down because requests took longer than "
-     "usual.",
+     "Times transfers were throttled because request latency rose.",
      &ShardStats::transfer_yields},
     {"dovetail_partitions_filling",
-     "Partitions that are being filled or repaired and answer no reads here.",
+     "Partitions that are bootstrapping or under repair and serve no reads.",
      &ShardStats::filling},
     {"dovetail_partitions_incomplete",
-     "Partitions still on their way to this node after a change of the ring.",
+     "Partitions still bootstrapping on this node after a ring change.",
      &ShardStats::incomplete},
     {"dovetail_partitions_filled_total",
-     "Partitions that have arrived at this node after a change of the ring.",
+     "Partitions bootstrapped on this node after a ring change.",
      &ShardStats::filled},
     {"dovetail_scrubbed_leaves_total",
      "Digest leaves whose rows were compared with the digest.",
@@ -176,50 +174,50 @@ constexpr ShardNumber kShardNumbers[] = {
     {"dovetail_damaged_leaves_total",
      "Digest leaves found with lost or altered rows.",
      &ShardStats::damaged_leaves},
-    {"dovetail_partitions_mended_total", "Partitions repaired after damage.",
-     &ShardStats::mended},
+    {"dovetail_partitions_mended_total",
+     "Partitions repaired after corruption.", &ShardStats::mended},
     {"dovetail_values_restored_total",
      "Values that were lost here and have been restored.",
      &ShardStats::restored},
     {"dovetail_losses_accepted_total",
-     "Ranges of damaged rows that no owner could restore and that were given "
-     "up (--accept-loss).",
+     "Corrupt row ranges abandoned because no replica could restore them "
+     "(--accept-loss).",
      &ShardStats::losses_accepted},
     {"dovetail_divergences_total",
-     "Times that a peer had applied the same changes but held other rows.",
+     "Times a peer had applied the same deltas but held different rows.",
      &ShardStats::divergences},
-    {"dovetail_hints", "Changes held for unreachable owners.",
+    {"dovetail_hints", "Hints stored for unreachable replicas.",
      &ShardStats::hints},
-    {"dovetail_hint_bytes", "Bytes of changes held for unreachable owners.",
+    {"dovetail_hint_bytes", "Bytes of hints stored for unreachable replicas.",
      &ShardStats::hint_bytes},
     {"dovetail_partitions_handed_over_total",
-     "Partitions dropped here after their owners had stored all the data.",
+     "Partitions dropped from this node after handoff to their owners.",
      &ShardStats::handed_over},
     {"dovetail_partitions_emptying",
-     "Partitions dropped here that are not completely removed yet.",
+     "Dropped partitions whose data is still being deleted.",
      &ShardStats::emptying},
     {"dovetail_context_intervals",
-     "Intervals in the contexts of all partitions: about one for each start of "
-     "a node, session or edge, in each partition that it wrote to.",
+     "Intervals in the causal contexts of all partitions: about one for each "
+     "start of a node, session or edge, in each partition that it wrote to.",
      &ShardStats::context_intervals},
     {"dovetail_whole_summaries_total",
-     "Large contexts sent to peers whole, and not as what has changed.",
+     "Large causal contexts sent to peers in full rather than incrementally.",
      &ShardStats::whole_summaries},
     {"dovetail_unknown_bases_total",
-     "Messages from peers dropped because they build on one that was lost.",
+     "Incremental peer messages dropped because their base message was lost.",
      &ShardStats::bases_unknown},
-    {"dovetail_follows_held",
-     "Calls of edges and watches that wait for a change.",
+    {"dovetail_follows_held", "Edge and watch requests waiting for a change.",
      &ShardStats::follows_held},
     {"dovetail_follow_memory_bytes",
-     "Bytes of the calls of edges and watches, and of their answers.",
+     "Bytes held by edge and watch requests and their responses.",
      &ShardStats::follow_bytes},
     {"dovetail_follow_bytes_sent_total", "Bytes sent to edges and watches.",
      &ShardStats::follow_bytes_sent},
     {"dovetail_follows_refused_total",
-     "Calls of edges and watches refused because there were too many.",
+     "Edge and watch requests rejected because there were too many.",
      &ShardStats::follows_refused},
-    {"dovetail_journal_bytes", "Bytes of the names of the latest changes.",
+    {"dovetail_journal_bytes",
+     "Size of the in-memory journal of recent changes, in bytes.",
      &ShardStats::journal_bytes},
     {"dovetail_journal_misses_total",
      "Partitions that an edge or watch had to compare, because the journal did "
@@ -286,24 +284,24 @@ void AddRequests(const NodeMetrics& metrics, Families& families) {
   families.Gauge("dovetail_client_connections", "Open client connections.",
                  uint64_t{metrics.client_connections});
   if (metrics.memory.budget > 0) {
-    families.Gauge("dovetail_memory_bytes", "Memory that is allocated.",
+    families.Gauge("dovetail_memory_bytes", "Allocated memory in bytes.",
                    metrics.memory.used);
     families.Gauge("dovetail_memory_budget_bytes",
-                   "Memory that may be before clients are turned away.",
+                   "Memory budget in bytes; clients are throttled near it.",
                    metrics.memory.budget);
     families.Counter("dovetail_calls_refused_for_memory_total",
-                     "Calls of clients that were told to come later.",
+                     "Client calls rejected because of memory pressure.",
                      metrics.memory.refused);
   }
   if (metrics.identity_left) {
     families.Counter("dovetail_calls_slowed_for_rate_total",
-                     "Answers held back to keep an identity to its rate.",
+                     "Responses delayed by a per-identity rate limit.",
                      metrics.rates.slowed);
     families.Counter("dovetail_calls_refused_for_rate_total",
-                     "Calls of identities that were far over their rate.",
+                     "Calls rejected by a per-identity rate limit.",
                      metrics.rates.refused);
     families.Gauge("dovetail_identity_seconds_left",
-                   "Seconds until the certificate of this node ends.",
+                   "Seconds until this node's certificate expires.",
                    absl::ToDoubleSeconds(*metrics.identity_left));
   }
 }
@@ -312,8 +310,7 @@ void AddShards(const NodeMetrics& metrics, Families& families) {
   for (size_t i = 0; i < metrics.shards.size(); ++i) {
     const ShardMeasures& shard = metrics.shards[i];
     const Labels labels = {{"shard", absl::StrCat(i)}};
-    families.Gauge("dovetail_requests_in_flight",
-                   "Requests begun and not answered yet.",
+    families.Gauge("dovetail_requests_in_flight", "Requests in progress.",
                    uint64_t{shard.requests_in_flight}, labels);
     families.Gauge("dovetail_shard_queue_inputs",
                    "Inputs waiting for the shard.",
@@ -389,14 +386,13 @@ void AddPeerTimes(const NodeMetrics& metrics, Families& families) {
     if (it == peers.end()) continue;  // it was asked nothing
     const Labels labels = {{"peer", peer.name}};
     if (it->second.times.answers() > 0) {
-      families.Gauge(
-          "dovetail_peer_answer_p95_seconds",
-          "Time within which the peer recently answered 95% of the reads.",
-          absl::ToDoubleSeconds(it->second.times.p95()), labels);
+      families.Gauge("dovetail_peer_answer_p95_seconds",
+                     "95th percentile of the peer's recent read latency.",
+                     absl::ToDoubleSeconds(it->second.times.p95()), labels);
     }
     families.Gauge("dovetail_peer_slow_shards",
-                   "Shards here that ask the peer last, because it answers far "
-                   "more slowly than others.",
+                   "Local shards that query the peer last because it is much "
+                   "slower than other peers.",
                    it->second.slow, labels);
   }
 }
@@ -427,7 +423,7 @@ void AddSync(const NodeMetrics& metrics, Families& families) {
                        absl::ZeroDuration(), metrics.now - lag.has_all_until)),
                    labels);
     families.Gauge("dovetail_sync_partitions_behind",
-                   "Partitions of which the peer lacks changes.",
+                   "Partitions in which the peer is behind this node.",
                    uint64_t{lag.partitions_behind}, labels);
     families.Gauge(
         "dovetail_sync_partitions_unheard",
@@ -455,15 +451,15 @@ void AddGossip(const NodeMetrics& metrics, Families& families) {
                    "Times that this node refuted a suspicion of itself.",
                    gossip.refutations);
   families.Counter("dovetail_gossip_stalls_total",
-                   "Times that this node noticed it had stood still.",
+                   "Process stalls that this node detected in itself.",
                    gossip.stalls);
   families.Counter("dovetail_gossip_members_refused_total",
                    "Members refused because there are too many.",
                    gossip.members_refused);
-  families.Counter("dovetail_gossip_claims_refused_total",
-                   "Reported starts of nodes that were ignored because they "
-                   "are in the future.",
-                   gossip.claims_refused);
+  families.Counter(
+      "dovetail_gossip_claims_refused_total",
+      "Gossip updates ignored because their incarnation is in the future.",
+      gossip.claims_refused);
   families.Counter("dovetail_gossip_relays_refused_total",
                    "Relayed probes refused because there were too many.",
                    gossip.relays_refused);
@@ -471,11 +467,12 @@ void AddGossip(const NodeMetrics& metrics, Families& families) {
       "dovetail_gossip_pings_for_others_total",
       "Probes received at this address that were meant for another node.",
       gossip.pings_for_others);
-  families.Gauge("dovetail_gossip_local_health",
-                 "0 if this node keeps up; the slower the node, the higher.",
-                 uint64_t{metrics.local_health});
+  families.Gauge(
+      "dovetail_gossip_local_health",
+      "Lifeguard local health score: 0 is healthy, higher is slower.",
+      uint64_t{metrics.local_health});
   families.Gauge("dovetail_gossip_rumors_queued",
-                 "News being passed on by gossip.",
+                 "Membership updates queued for gossip.",
                  uint64_t{metrics.rumors_queued});
   families.Gauge("dovetail_ring_epoch",
                  "Epoch of the ring that this node uses.", metrics.ring_epoch);

@@ -251,9 +251,9 @@ absl::Status ClusterDriver::Impl::Save() {
   if (saved.ok()) return saved;
   save_at_ = now() + kSaveRetry;
   const absl::Status told = absl::UnavailableError(
-      absl::StrCat("the change takes effect, but this node cannot store it: ",
+      absl::StrCat("the change takes effect, but this node cannot persist it: ",
                    saved.message()));
-  events_.log(absl::StrCat("cannot store the configuration of the cluster: ",
+  events_.log(absl::StrCat("cannot persist the cluster configuration: ",
                            saved.message(), "; trying again"));
   return told;
 }

@@ -44,7 +44,7 @@ void OutgoingLink::Tick(const std::string& keepalive) {
     const Connection silent = next_;
     silent->Close();
     OnClosed(silent.get(),
-             absl::DeadlineExceededError("it does not answer the greeting"));
+             absl::DeadlineExceededError("peer handshake timed out"));
   }
   if (now_ == nullptr) return;
   now_->Send(keepalive);
@@ -54,7 +54,7 @@ void OutgoingLink::Tick(const std::string& keepalive) {
     const Connection over = now_;
     over->Close();
     return OnClosed(over.get(), absl::PermissionDeniedError(
-                                    "its identity is not valid any more"));
+                                    "peer certificate is no longer valid"));
   }
   Dial();
 }
@@ -126,18 +126,18 @@ absl::Status OutgoingLink::OnFrame(const PeerConnection* from,
   if (!decoded.ok()) return decoded.status();
   if (const auto* refusal = std::get_if<PeerRefusal>(&*decoded)) {
     return absl::FailedPreconditionError(
-        absl::StrCat("it refuses this node: ", Shown(refusal->reason)));
+        absl::StrCat("peer rejected this node: ", Shown(refusal->reason)));
   }
   const auto* hello = std::get_if<PeerHello>(&*decoded);
   if (hello == nullptr || from != next_.get()) {
-    return absl::InvalidArgumentError("it sent an unexpected frame");
+    return absl::InvalidArgumentError("peer sent an unexpected frame");
   }
   const absl::Status fits =
       CheckGreeting(*hello, self, shared_.config.required);
   if (!fits.ok()) return fits;
   if (hello->node != peer_) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "another node answers at its address: ", Shown(hello->name)));
+        "a different node is listening at this address: ", Shown(hello->name)));
   }
   Replace(*hello);
   return absl::OkStatus();

@@ -51,7 +51,7 @@ void PeerConnection::Read() {
         if (!self->open_) return;
         if (error) {
           return self->Fail(absl::UnavailableError(
-              absl::StrCat("the connection ended: ", error.message())));
+              absl::StrCat("connection lost: ", error.message())));
         }
         self->OnRead(bytes);
       });
@@ -135,8 +135,8 @@ void PeerConnection::Flush() {
                    }
                    if (!self->open_) return;
                    if (error) {
-                     return self->Fail(absl::UnavailableError(absl::StrCat(
-                         "the connection ended: ", error.message())));
+                     return self->Fail(absl::UnavailableError(
+                         absl::StrCat("connection lost: ", error.message())));
                    }
                    if (self->pending_.size() < self->queue_bytes_max_ / 2 &&
                        self->callbacks_.on_drained) {

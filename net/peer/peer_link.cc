@@ -136,7 +136,7 @@ class PeerLinks::Impl : public std::enable_shared_from_this<PeerLinks::Impl> {
 absl::Status PeerLinks::Impl::Start() {
   const auto refuse = Weakly([](Impl& self, absl::string_view why) {
     self.refusals_log_.Say("entrance",
-                           absl::StrCat("refused a node's connection: ", why));
+                           absl::StrCat("refused a peer connection: ", why));
   });
   entrance_ = std::make_unique<Entrance>(
       loop_, config_.trust, std::vector<Role>{Role::kNode},
@@ -236,7 +236,7 @@ void PeerLinks::Impl::TickIncoming(Peer& peer) {
   if (peer.incoming == nullptr) return;
   std::string why;
   if (shared_.ticks - peer.heard_at > shared_.silence_ticks) {
-    why = "it is silent";
+    why = "heartbeat timed out";
   } else if (config_.trust != nullptr) {
     why = peer.incoming->channel().Objection(*config_.trust, absl::Now());
     if (why.empty()) peer.objected_since = 0;
@@ -287,7 +287,7 @@ absl::Status PeerLinks::Impl::OnNewcomerFrame(Arrival& arrival,
   if (!decoded.ok()) return decoded.status();
   const auto* hello = std::get_if<PeerHello>(&*decoded);
   if (hello == nullptr) {
-    return absl::InvalidArgumentError("it did not begin with a greeting");
+    return absl::InvalidArgumentError("peer did not start with a handshake");
   }
   PeerConnection* const connection = arrival.connection;
   absl::Status fits = CheckGreeting(*hello, config_.self, config_.required);
@@ -306,7 +306,8 @@ absl::Status PeerLinks::Impl::OnNewcomerFrame(Arrival& arrival,
     return absl::OkStatus();
   }
   if (known == nullptr && peers_.size() >= replica::kMembersMax) {
-    return absl::ResourceExhaustedError("there are too many nodes");
+    return absl::ResourceExhaustedError(
+        "the cluster has reached its node limit");
   }
   const bool replaces = hello->replaces && known != nullptr &&
                         known->incoming != nullptr &&
@@ -369,7 +370,7 @@ void PeerLinks::Impl::Admit(Peer& peer,
   } else if (peer.incoming != nullptr) {
     // The other end has started anew before we saw the old connection end.
     std::exchange(peer.incoming, nullptr)->Close();
-    UpdateUp(peer, "it has opened a new connection");
+    UpdateUp(peer, "peer opened a new connection");
   }
   connection->AllowFrames(kPeerFrameBytesMax);
   connection->Send(EncodeHello(config_.self));
@@ -396,7 +397,7 @@ absl::Status PeerLinks::Impl::OnPeerFrame(Peer& peer, PeerFrame frame) {
   ++peer.stats.frames_received;
   absl::Status status;
   const auto unexpected = [&] {
-    status = absl::InvalidArgumentError("the peer sent an unexpected frame");
+    status = absl::InvalidArgumentError("peer sent an unexpected frame");
   };
   replica::DispatchOn(
       frame,

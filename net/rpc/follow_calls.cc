@@ -16,9 +16,9 @@ kj::Promise<absl::StatusOr<std::string>> FollowCalls::Begin(
   if (share->follow_bytes + bytes > kClientFollowBytesMax) {
     return Answer(replica::WithRetryAfter(
         absl::ResourceExhaustedError(absl::StrCat(
-            "the calls that follow under this identity take more than ",
+            "edge and watch requests of this identity use more than ",
             kClientFollowBytesMax,
-            " bytes (kClientFollowBytesMax): give each edge its own")),
+            " bytes (kClientFollowBytesMax): give each edge its own identity")),
         absl::Seconds(1)));
   }
   const replica::RequestId id{next_id_++};

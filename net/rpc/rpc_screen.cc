@@ -10,12 +10,12 @@ namespace {
 
 absl::Status NotServed(absl::string_view what) {
   return absl::InvalidArgumentError(
-      absl::StrCat("it sent ", what, ", which no call of Dovetail needs"));
+      absl::StrCat("client sent ", what, ", which Dovetail does not support"));
 }
 
 absl::Status CheckCall(capnp::rpc::Call::Reader call) {
   if (!call.getSendResultsTo().isCaller()) {
-    return NotServed("a call whose answer is to go elsewhere");
+    return NotServed("a call with redirected results");
   }
   if (call.getParams().getCapTable().size() > 0) {
     return NotServed("a capability");

@@ -159,12 +159,13 @@ struct RpcServer::Impl::Connection {
     ++share->connections;
     rpc.setFlowLimit(impl.serving_.options.connection_in_flight_bytes_max /
                      sizeof(capnp::word));
-    impl.loop_.After(impl.serving_.options.first_frame_timeout,
-                     [weak = std::weak_ptr<Connection*>(self)] {
-                       const auto late = weak.lock();
-                       if (late == nullptr || (*late)->spoke) return;
-                       (*late)->GiveUpPlace("it sent nothing");
-                     });
+    impl.loop_.After(
+        impl.serving_.options.first_frame_timeout,
+        [weak = std::weak_ptr<Connection*>(self)] {
+          const auto late = weak.lock();
+          if (late == nullptr || (*late)->spoke) return;
+          (*late)->GiveUpPlace("timed out waiting for the first request");
+        });
   }
   ~Connection() {
     --share->connections;
@@ -266,8 +267,7 @@ bool RpcServer::Impl::MakeRoom() {
     // An answer that was left unread for so long keeps no place.
     if (connection->owed->calls > 0) continue;
     connection->GiveUpPlace(
-        "it was silent for the longest time, and another client needs its "
-        "place");
+        "connection limit reached; evicted the longest-idle connection");
     return true;
   }
   return false;
@@ -278,17 +278,17 @@ void RpcServer::Impl::OnChannel(Channel channel) {
   std::shared_ptr<ClientShare> share = shares_.Of(channel.peer());
   if (!share->who().empty() &&
       share->connections >= options.identity_connections_max) {
-    return log_.Say(
-        "identity",
-        absl::StrCat("refused a connection of ", share->who(), ": it has ",
-                     share->connections,
-                     " here, which is the limit (identity_connections_max)"));
+    return log_.Say("identity",
+                    absl::StrCat("refused a connection from ", share->who(),
+                                 ": it already has ", share->connections,
+                                 " open on this node, which is the limit "
+                                 "(identity_connections_max)"));
   }
   // Who is to mend a full node gets in.
   const size_t kept =
       trust_ == nullptr || share->mends() ? 0 : KeptPlaces(options);
   if (by_silence_.size() + kept >= options.connections_max && !MakeRoom()) {
-    return Refuse("all places are taken");  // closes it
+    return Refuse("no free connection slots");  // closes it
   }
   auto connection =
       kj::heap<Connection>(*this, std::move(channel), std::move(share));
@@ -324,7 +324,7 @@ void RpcServer::Impl::CloseWhoDoesNotEndFrames() {
     if (bytes == 0) continue;
     const absl::Duration waited = kSweepEvery * one.sweeps_in_frame++;
     if (waited >= serving_.options.frame_timeout + absl::Seconds(bytes >> 10)) {
-      one.GiveUpPlace("it began a frame and did not end it in time");
+      one.GiveUpPlace("timed out waiting for the rest of a frame");
     }
   }
 }
@@ -347,8 +347,7 @@ void RpcServer::Impl::CloseWhoLeavesTooMuch() {
   for (Connection* one : order) {
     if (left <= serving_.options.unsent_bytes_max) return;
     left -= one->LeftBytes();
-    one->GiveUpPlace(
-        "it leaves too many answers unread, or frames or calls unfinished");
+    one->GiveUpPlace("too many unread responses or unfinished frames or calls");
   }
 }
 

@@ -48,12 +48,12 @@ absl::Status CheckChain(const Identity& identity) {
   if (now > end) {
     return absl::InvalidArgumentError(
         absl::StrCat("its certificate expired on ", ToMinute(end),
-                     "; make a new one with `dovetail ca renew`"));
+                     "; renew it with `dovetail ca renew`"));
   }
   if (now < begin) {
     return absl::InvalidArgumentError(
         absl::StrCat("its certificate is not valid before ", ToMinute(begin),
-                     "; is the clock of this machine right?"));
+                     "; check this machine's clock"));
   }
   const OpenSslPtr<X509_STORE> trusted(X509_STORE_new());
   for (const auto& authority : identity.authorities) {
@@ -68,7 +68,7 @@ absl::Status CheckChain(const Identity& identity) {
                       links.get());
   if (X509_verify_cert(check.get()) == 1) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat(
-      "no authority in it stands behind its certificate: ",
+      "its certificate cannot be verified by any CA in the file: ",
       X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()))));
 }
 
@@ -78,10 +78,10 @@ absl::Status CheckMode(const std::string& path, const struct stat& file,
   const mode_t others = file.st_mode & 0077;
   const bool of_root = file.st_uid == 0 && (others & ~0040u) == 0;
   if (others == 0 || of_root) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrFormat(
-      "%s holds %s, and others may read or change it (mode %04o): "
-      "run `chmod 600 %s`",
-      path, holds, file.st_mode & 07777, path));
+  return absl::FailedPreconditionError(
+      absl::StrFormat("%s contains %s but is accessible to other users (mode "
+                      "%04o): run `chmod 600 %s`",
+                      path, holds, file.st_mode & 07777, path));
 }
 
 }  // namespace
@@ -113,21 +113,21 @@ absl::Status CheckIdentityName(absl::string_view name) {
   if (name.empty() || name.size() > kNameBytesMax || name == "." ||
       name == "..") {
     return absl::InvalidArgumentError(
-        "a name has 1 to 64 characters and is not \".\" or \"..\"");
+        "a name must have 1 to 64 characters and must not be \".\" or \"..\"");
   }
   for (const char c : name) {
     if (!absl::ascii_isalnum(static_cast<unsigned char>(c)) && c != '-' &&
         c != '_' && c != '.') {
       return absl::InvalidArgumentError(
-          "a name has only letters, digits, '-', '_' and '.'");
+          "a name may contain only letters, digits, '-', '_' and '.'");
     }
   }
   return absl::OkStatus();
 }
 
 absl::StatusOr<IdentityName> ParseIdentityUri(absl::string_view uri) {
-  const absl::Status malformed =
-      absl::InvalidArgumentError("it is not named spiffe://CLUSTER/ROLE/NAME");
+  const absl::Status malformed = absl::InvalidArgumentError(
+      "the identity URI must have the form spiffe://CLUSTER/ROLE/NAME");
   if (!absl::ConsumePrefix(&uri, kScheme)) return malformed;
   const std::vector<absl::string_view> parts = absl::StrSplit(uri, '/');
   if (parts.size() != 3) return malformed;
@@ -143,18 +143,20 @@ absl::StatusOr<IdentityName> NameIn(const X509* certificate) {
   // A field of it is filled in on demand.
   auto* const mutable_certificate = const_cast<X509*>(certificate);
   if (X509_check_ca(mutable_certificate) != 0) {
-    return absl::InvalidArgumentError("it is the certificate of an authority");
+    return absl::InvalidArgumentError("the certificate is a CA certificate");
   }
   const std::unique_ptr<GENERAL_NAMES, NamesFree> names(
       static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(
           certificate, NID_subject_alt_name, nullptr, nullptr)));
   if (names == nullptr || sk_GENERAL_NAME_num(names.get()) != 1) {
-    return absl::InvalidArgumentError("it does not name exactly one identity");
+    return absl::InvalidArgumentError(
+        "the certificate must have exactly one subject alternative name");
   }
   const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names.get(), 0);
   if (name->type != GEN_URI) {
     return absl::InvalidArgumentError(
-        "it names a host or an address, not an identity");
+        "the subject alternative name must be an identity URI, not a host or "
+        "an address");
   }
   const ASN1_IA5STRING* const uri = name->d.uniformResourceIdentifier;
   return ParseIdentityUri(
@@ -176,19 +178,19 @@ absl::StatusOr<Identity> ParseIdentity(absl::string_view pem) {
   identity.key = KeyIn(pem);
   if (identity.key == nullptr) {
     return absl::InvalidArgumentError(
-        "it has no private key, or one that needs a password");
+        "the private key is missing or password-protected");
   }
   DOVETAIL_ASSIGN_OR_RETURN(std::vector<OpenSslPtr<X509>> certificates,
                             CertificatesIn(pem));
   if (certificates.size() < 2) {
     return absl::InvalidArgumentError(
-        "it needs a certificate, and after it that of an authority");
+        "it must contain a certificate followed by a CA certificate");
   }
   identity.certificate = std::move(certificates.front());
   for (size_t i = 1; i < certificates.size(); ++i) {
     if (X509_check_ca(certificates[i].get()) != 1) {
       return absl::InvalidArgumentError(
-          "after the first certificate it may have only those of authorities");
+          "all certificates after the first must be CA certificates");
     }
     const bool signs_itself =
         (X509_get_extension_flags(certificates[i].get()) & EXFLAG_SS) != 0;
@@ -199,7 +201,7 @@ absl::StatusOr<Identity> ParseIdentity(absl::string_view pem) {
       1) {
     ERR_clear_error();
     return absl::InvalidArgumentError(
-        "its first certificate belongs to another private key");
+        "the first certificate does not match the private key");
   }
   DOVETAIL_ASSIGN_OR_RETURN(identity.name, NameIn(identity.certificate.get()));
   DOVETAIL_RETURN_IF_ERROR(CheckChain(identity));
@@ -227,7 +229,7 @@ absl::StatusOr<std::string> ReadSecretFile(const std::string& path,
   const int error = errno;
   ::close(fd);
   if (got < 0) return failed(std::strerror(error));
-  if (!regular) return failed("it is not a file");
+  if (!regular) return failed("not a regular file");
   if (size > kIdentityBytesMax) {
     return failed(absl::StrCat("it is larger than ", kIdentityBytesMax,
                                " bytes (kIdentityBytesMax)"));
@@ -239,12 +241,13 @@ absl::StatusOr<std::string> ReadSecretFile(const std::string& path,
 
 absl::StatusOr<Identity> ReadIdentity(const std::string& path) {
   DOVETAIL_ASSIGN_OR_RETURN(
-      std::string pem, ReadSecretFile(path, "the identity", "a private key"));
+      std::string pem,
+      ReadSecretFile(path, "the identity file", "a private key"));
   auto identity = ParseIdentity(pem);
   OPENSSL_cleanse(pem.data(), pem.size());
   if (identity.ok()) return identity;
   return absl::InvalidArgumentError(absl::StrCat(
-      path, " is no identity file: ", identity.status().message()));
+      path, " is not a valid identity file: ", identity.status().message()));
 }
 
 }  // namespace dovetail::net

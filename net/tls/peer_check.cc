@@ -19,7 +19,7 @@ constexpr int kWrongRole = X509_V_ERR_INVALID_PURPOSE;
 // strangers, but of a few letters only.
 std::string WhoIn(const X509* certificate) {
   const auto name = NameIn(certificate);
-  return name.ok() ? ToString(*name) : std::string("a stranger");
+  return name.ok() ? ToString(*name) : std::string("an unidentified peer");
 }
 
 }  // namespace
@@ -42,10 +42,9 @@ bool PeerCheck::OnCertificate(bool valid, X509_STORE_CTX* chain) {
     } else {
       // One reason for all of these: two authorities may have the same name.
       X509_STORE_CTX_set_error(chain, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT);
-      refusal_ = absl::StrCat(
-          "no authority that is trusted here stands behind "
-          "its certificate: ",
-          X509_verify_cert_error_string(error));
+      refusal_ =
+          absl::StrCat("the remote certificate is not signed by a trusted CA: ",
+                       X509_verify_cert_error_string(error));
     }
     return false;
   }
@@ -58,7 +57,7 @@ bool PeerCheck::OnCertificate(bool valid, X509_STORE_CTX* chain) {
 int PeerCheck::Judge(const X509* certificate) {
   auto name = NameIn(certificate);
   if (!name.ok()) {
-    refusal_ = absl::StrCat("its certificate is no identity: ",
+    refusal_ = absl::StrCat("the remote certificate is not a valid identity: ",
                             name.status().message());
     return kStrangerToCluster;
   }
@@ -70,12 +69,13 @@ int PeerCheck::Judge(const X509* certificate) {
   const std::vector<Role>& roles = expected_.roles;
   if (!roles.empty() &&
       std::find(roles.begin(), roles.end(), name->role) == roles.end()) {
-    refusal_ = absl::StrCat(ToString(*name), " is no ", RoleName(roles[0]));
+    refusal_ = absl::StrCat(ToString(*name), " does not have the role ",
+                            RoleName(roles[0]));
     return kWrongRole;
   }
   if (expected_.name && name->name != *expected_.name) {
-    refusal_ =
-        absl::StrCat("it is ", ToString(*name), ", not ", *expected_.name);
+    refusal_ = absl::StrCat("the remote identity is ", ToString(*name),
+                            ", expected ", *expected_.name);
     return kStrangerToCluster;
   }
   if (expected_.denied && IsDenied(*expected_.denied, *name)) {
@@ -95,25 +95,24 @@ bool IsDenied(const Denied& denied, const IdentityName& who) {
 std::string ExplainTls(int reason) {
   switch (reason) {
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-      return "it wants to know who this is: set an identity";
+      return "the server requires a client certificate: set an identity file";
     case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
-      return "it refuses this identity: its certificate has expired, or is not "
-             "valid yet by the clock over there";
+      return "the remote end rejected this certificate: expired or not yet "
+             "valid by the remote clock";
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-      return "it refuses this identity: it does not trust the authority that "
-             "issued it";
+      return "the remote end rejected this certificate: issued by an untrusted "
+             "CA";
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
-      return "it refuses this identity: it expects another name, or one of "
-             "another cluster";
+      return "the remote end rejected this certificate: wrong name or cluster";
     case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
-      return "it refuses this identity: this port is for others (peer_listen "
-             "is for nodes, listen for clients)";
+      return "the remote end rejected this certificate: wrong role for this "
+             "port (peer_listen is for nodes, listen for clients)";
     case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
-      return "it refuses this identity: an admin has denied it";
+      return "the remote end rejected this certificate: denied by an admin";
     case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
     case SSL_R_UNSUPPORTED_PROTOCOL:
     case SSL_R_WRONG_VERSION_NUMBER:
-      return "it does not speak TLS 1.3";
+      return "the remote end does not support TLS 1.3";
     default:
       break;
   }

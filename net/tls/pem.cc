@@ -43,7 +43,7 @@ absl::StatusOr<std::vector<OpenSslPtr<X509>>> CertificatesIn(
   ERR_clear_error();
   if (reason == PEM_R_NO_START_LINE) return found;
   return absl::InvalidArgumentError(
-      absl::StrCat("its certificate number ", found.size() + 1, " is damaged"));
+      absl::StrCat("certificate number ", found.size() + 1, " is malformed"));
 }
 
 }  // namespace dovetail::net

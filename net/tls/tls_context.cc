@@ -54,13 +54,13 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Make(
   }
   for (const auto& link : identity.links) {
     if (SSL_CTX_add1_chain_cert(context.get(), link.get()) != 1) {
-      return Failed("a certificate between two authorities cannot be used");
+      return Failed("cannot load an intermediate CA certificate");
     }
   }
   OpenSslPtr<X509_STORE> trusted(X509_STORE_new());
   for (const auto& authority : identity.authorities) {
     if (X509_STORE_add_cert(trusted.get(), authority.get()) != 1) {
-      return Failed("an authority cannot be used");
+      return Failed("cannot load a CA certificate");
     }
   }
   SSL_CTX_set_cert_store(context.get(), trusted.release());
@@ -91,9 +91,9 @@ absl::Status Trust::Reload() {
   DOVETAIL_ASSIGN_OR_RETURN(const std::shared_ptr<Trust> fresh, Open(file_));
   const IdentityName& name = fresh->context()->name();
   if (name != context_->name()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(file_, " is now the identity ", UriOf(name), ", not ",
-                     UriOf(context_->name()), "; restart to become another"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        file_, " now contains the identity ", UriOf(name), ", not ",
+        UriOf(context_->name()), "; changing the identity requires a restart"));
   }
   context_ = fresh->context();
   return absl::OkStatus();

@@ -218,10 +218,10 @@ void TlsStream::Shake() {
   if (!input_end_) return AwaitInput();
   if (side_ == Side::kDialled && !heard_) {
     return FinishHandshake(absl::FailedPreconditionError(
-        "it ended the connection without a word of TLS"));
+        "the server disconnected without responding to the TLS handshake"));
   }
   FinishHandshake(absl::UnavailableError(absl::StrCat(
-      "the connection ended during the handshake: ", input_end_.message())));
+      "connection lost during the TLS handshake: ", input_end_.message())));
 }
 
 void TlsStream::FinishHandshake(absl::Status how) {
@@ -230,13 +230,13 @@ void TlsStream::FinishHandshake(absl::Status how) {
 
 std::string TlsStream::Objection(
     const std::shared_ptr<const TlsContext>& context, absl::Time now) {
-  if (now > check_.ends()) return "its certificate has expired";
+  if (now > check_.ends()) return "the remote certificate has expired";
   if (judged_by_ == context) return "";
   judged_by_ = context;
   return context->Trusts(SSL_get0_peer_certificate(ssl_.get()),
                          SSL_get0_verified_chain(ssl_.get()))
              ? ""
-             : "the authority that issued its certificate is trusted no more";
+             : "the CA that issued the remote certificate is no longer trusted";
 }
 
 void TlsStream::Linger(std::function<void()> gone) {

@@ -20,7 +20,7 @@ absl::StatusOr<std::string> DecodeName(capnp::Data::Reader in) {
   if (in.size() > crdt::kBucketBytesMax) {
     return absl::ResourceExhaustedError(
         absl::StrCat("bucket: ", in.size(),
-                     " is over bucket_bytes_max = ", crdt::kBucketBytesMax));
+                     " exceeds bucket_bytes_max = ", crdt::kBucketBytesMax));
   }
   return std::string(reinterpret_cast<const char*>(in.begin()), in.size());
 }
@@ -183,7 +183,7 @@ absl::StatusOr<BucketRequest> DecodeBucketRequest(
         return gone;
       }
     }
-    return absl::InvalidArgumentError("an unknown request for buckets");
+    return absl::InvalidArgumentError("unknown bucket request");
   });
 }
 

@@ -262,7 +262,7 @@ size_t WireBytes(const crdt::View& view) {
 
 absl::Status TooLong(size_t bytes) {
   return absl::ResourceExhaustedError(absl::StrCat(
-      "an answer of ", bytes, " bytes is over reply_wire_bytes_max = ",
+      "a result of ", bytes, " bytes exceeds reply_wire_bytes_max = ",
       kReplyWireBytesMax, "; set a limit and read it in pages"));
 }
 
@@ -273,7 +273,7 @@ std::string EncodedSession(const Reply& reply) {
 
 absl::Status SessionTooLong(size_t bytes) {
   return absl::ResourceExhaustedError(
-      absl::StrCat("a session token of ", bytes, " bytes: the limits are ",
+      absl::StrCat("session token is ", bytes, " bytes; the limits are ",
                    replica::kSessionTokenBytesMax,
                    " (session_token_bytes_max) and, for a "
                    "whole reply, ",

@@ -28,7 +28,7 @@ constexpr size_t kMalformedOperationsMax = 16;
 absl::Status OverLimit(absl::string_view what, absl::string_view limit,
                        size_t size, size_t max) {
   return absl::ResourceExhaustedError(
-      absl::StrCat(what, ": ", size, " is over ", limit, " = ", max));
+      absl::StrCat(what, ": ", size, " exceeds ", limit, " = ", max));
 }
 
 absl::StatusOr<std::string> DecodeBytes(capnp::Data::Reader in,
@@ -494,7 +494,7 @@ absl::StatusOr<std::vector<replica::SessionToken>> DecodeListSession(
     if (token.partitions == 0) continue;  // it has seen nothing
     if (!session.empty() && token.partition <= session.back().partition) {
       return absl::InvalidArgumentError(
-          "session of the listing: partitions are not in ascending order");
+          "listing session token: partitions are not in ascending order");
     }
     session.push_back(std::move(token));
   }
@@ -505,8 +505,9 @@ absl::StatusOr<std::vector<replica::SessionToken>> DecodeListSession(
 
 absl::Status CheckListSession(size_t bytes) {
   if (bytes <= replica::kListSessionBytesMax) return absl::OkStatus();
-  return OverLimit("session of the listing, in bytes", "list_session_bytes_max",
-                   bytes, replica::kListSessionBytesMax);
+  return OverLimit("listing session token size in bytes",
+                   "list_session_bytes_max", bytes,
+                   replica::kListSessionBytesMax);
 }
 
 absl::StatusOr<ListCall> DecodeList(wire::ListRequest::Reader in) {

@@ -214,7 +214,7 @@ absl::StatusOr<replica::NodeLoad> DecodeLoad(wire::NodeLoad::Reader in) {
   const auto slow = in.getSlow();
   if (slow.size() > replica::kMembersMax) {
     return absl::InvalidArgumentError(
-        "more slow peers than the limit of members");
+        "number of slow peers exceeds the member limit");
   }
   for (const uint64_t id : slow) load.slow.push_back(replica::NodeId{id});
   return load;
@@ -365,13 +365,13 @@ absl::StatusOr<ClusterAdmin> DecodeClusterAdmin(wire::ClusterAdmin::Reader in) {
         const auto names = in.getStageJoins();
         if (names.size() > replica::kMembersMax) {
           return absl::InvalidArgumentError(
-              "more names than the limit of members");
+              "number of node names exceeds the member limit");
         }
         for (const auto name : names) stage.names.push_back(AsString(name));
         return stage;
       }
     }
-    return absl::InvalidArgumentError("an unknown change of the cluster");
+    return absl::InvalidArgumentError("unknown cluster change");
   });
 }
 
@@ -390,7 +390,7 @@ absl::StatusOr<PlanView> DecodeClusterAdminReply(
       case wire::ClusterAdminReply::PLAN:
         return DecodePlan(in.getPlan());
     }
-    return absl::InvalidArgumentError("an unknown answer");
+    return absl::InvalidArgumentError("reply of an unknown kind");
   });
 }
 

@@ -73,7 +73,7 @@ absl::Status Expander::Expand(absl::string_view in, std::string& out) {
     content += output.pos;
     if (content > kBatchContentBytesMax) {
       return absl::ResourceExhaustedError(absl::StrCat(
-          "a compressed batch of more than ", kBatchContentBytesMax, " bytes"));
+          "batch decompresses to more than ", kBatchContentBytesMax, " bytes"));
     }
     out.append(state_->chunk.data(), output.pos);
     // All is out when a full chunk was not needed.

@@ -55,7 +55,7 @@ absl::Status FrameParser::CheckCount() {
           "; this port speaks Dovetail's own protocol, without TLS"));
     }
     return absl::InvalidArgumentError(
-        absl::StrCat("a frame of ", uint64_t{count_less_one} + 1,
+        absl::StrCat("frame has ", uint64_t{count_less_one} + 1,
                      " segments; the limit is ", kSegmentsMax));
   }
   // The count itself and the sizes, rounded up to words.
@@ -71,10 +71,10 @@ absl::Status FrameParser::CheckSizes() {
   }
   if (total > frame_bytes_max_) {
     return absl::ResourceExhaustedError(absl::StrCat(
-        "a frame of ", total, " bytes; the limit is ", frame_bytes_max_));
+        "frame is ", total, " bytes; the limit is ", frame_bytes_max_));
   }
   if (ReadU32(words_, 1) == 0) {
-    return absl::InvalidArgumentError("a frame whose first segment is empty");
+    return absl::InvalidArgumentError("first segment of the frame is empty");
   }
   frame_bytes_ = static_cast<size_t>(total);
   return absl::OkStatus();

@@ -63,8 +63,8 @@ absl::StatusOr<replica::Quorums> DecodeQuorums(wire::Quorums quorums) {
       return replica::Quorums::kStrict;
   }
   return absl::InvalidArgumentError(
-      "options: neither sloppy nor strict quorums (another protocol "
-      "version?)");
+      "options: unknown quorum mode, expected sloppy or strict (protocol "
+      "version mismatch?)");
 }
 
 absl::StatusOr<replica::Level> DecodeLevel(wire::Level::Reader in) {
@@ -73,7 +73,8 @@ absl::StatusOr<replica::Level> DecodeLevel(wire::Level::Reader in) {
       return replica::Level{};
     case wire::Level::COUNT:
       if (in.getCount() == 0) {
-        return absl::InvalidArgumentError("a level of 0 replicas");
+        return absl::InvalidArgumentError(
+            "consistency level must be at least 1 replica");
       }
       return replica::Level::Count(in.getCount());
     case wire::Level::QUORUM:
@@ -87,8 +88,8 @@ absl::StatusOr<replica::Level> DecodeLevel(wire::Level::Reader in) {
     case wire::Level::EACH_QUORUM:
       return replica::Level::EachQuorum();
   }
-  return absl::InvalidArgumentError(
-      absl::StrCat("unknown level ", static_cast<uint16_t>(in.which())));
+  return absl::InvalidArgumentError(absl::StrCat(
+      "unknown consistency level ", static_cast<uint16_t>(in.which())));
 }
 
 namespace {

@@ -39,8 +39,8 @@ absl::StatusOr<std::string> ToFrame(capnp::MessageBuilder& message) {
   }
   if (sizes.size() > kSegmentsMax || bytes > kPeerFrameBytesMax - 1024) {
     return absl::ResourceExhaustedError(absl::StrCat(
-        "a frame of ", bytes, " bytes in ", sizes.size(),
-        " segments for a peer; the limit is ", kPeerFrameBytesMax));
+        "outgoing peer frame is ", bytes, " bytes in ", sizes.size(),
+        " segments; the byte limit is ", kPeerFrameBytesMax));
   }
   std::string frame;
   frame.reserve(bytes + 8 * sizes.size() + 8);

@@ -56,7 +56,7 @@ absl::StatusOr<crdt::DotRun> DecodeRun(peer_wire::DotRun::Reader in) {
   run.count = in.getCount();
   if (run.first == 0 || run.count == 0 ||
       run.count - 1 > std::numeric_limits<uint64_t>::max() - run.first) {
-    return Malformed("a run of events that is empty or has no end");
+    return Malformed("event range is empty or overflows");
   }
   return run;
 }
@@ -117,7 +117,7 @@ absl::StatusOr<crdt::Leaf> DecodeLeaf(peer_wire::PageLeaf::Reader in) {
   if (in.getType() != static_cast<uint8_t>(type)) {
     DOVETAIL_ASSIGN_OR_RETURN(type, DecodeType(in.getType()));
   }
-  if (crdt::HasFields(type)) return Malformed("a leaf of a map");
+  if (crdt::HasFields(type)) return Malformed("leaf has a container type");
   crdt::Reader reader(AsView(in.getLeaf()));
   crdt::Leaf leaf = crdt::ReadLeaf(reader, type);
   const absl::Status status = reader.Finish();
@@ -134,7 +134,7 @@ absl::StatusOr<crdt::LeafPage> DecodePage(peer_wire::LeafPage::Reader in) {
         DecodeBytes(entry.getPath(), "a path", crdt::kPathBytesMax));
     const crdt::Path path = crdt::Path::FromTrustedBytes(std::move(bytes));
     if (previous && !(*previous < path)) {
-      return Malformed("leaves that are not in ascending order");
+      return Malformed("leaves are not in ascending order");
     }
     DOVETAIL_ASSIGN_OR_RETURN(crdt::Leaf leaf, DecodeLeaf(entry));
     page.leaves.Set(path, std::move(leaf));
@@ -158,7 +158,7 @@ absl::StatusOr<replica::Refuse> DecodeRefuse(
 
 absl::StatusOr<replica::Standing> DecodeStanding(uint8_t byte) {
   if (byte > static_cast<uint8_t>(replica::Standing::kPartial)) {
-    return Malformed("an unknown standing");
+    return Malformed("unknown replica state");
   }
   return static_cast<replica::Standing>(byte);
 }
@@ -184,7 +184,7 @@ absl::StatusOr<replica::Summary> DecodeSummary(
   summary.state = {in.getStateHigh(), in.getStateLow()};
   DOVETAIL_ASSIGN_OR_RETURN(summary.standing, DecodeStanding(in.getStanding()));
   if (in.getWallMs() > crdt::kExpiresMsMax) {
-    return Malformed("a clock that cannot be");
+    return Malformed("wall clock time is out of range");
   }
   summary.wall_ms = in.getWallMs();
   DOVETAIL_ASSIGN_OR_RETURN(summary.seals, DecodeSeals(in.getSeals()));
@@ -233,7 +233,7 @@ absl::StatusOr<crdt::Context> DecodeContext(
     context.superseded.InsertAnywhere(dots);
   }
   if (!context.applied.Intersect(context.superseded.dots()).empty()) {
-    return Malformed("a context that contradicts itself");
+    return Malformed("inconsistent causal context");
   }
   return context;
 }
@@ -311,7 +311,7 @@ absl::StatusOr<replica::ListQuery> DecodeListQuery(
                               DecodeObject(in.getAfter().getSome()));
   }
   query.request.limit = in.getLimit();
-  if (query.request.limit == 0) return Malformed("a listing without objects");
+  if (query.request.limit == 0) return Malformed("listing limit is 0");
   query.digest = {in.getDigestHigh(), in.getDigestLow()};
   return query;
 }
@@ -326,7 +326,7 @@ absl::StatusOr<replica::ListAnswer> DecodeListAnswer(
   for (const uint16_t entry : in.getUnlisted()) {
     const replica::PartitionId partition{entry};
     if (!answer.unlisted.empty() && !(answer.unlisted.back() < partition)) {
-      return Malformed("partitions that are not in ascending order");
+      return Malformed("partitions are not in ascending order");
     }
     answer.unlisted.push_back(partition);
   }
@@ -337,7 +337,7 @@ absl::StatusOr<replica::ListAnswer> DecodeListAnswer(
         object.key, DecodeBytes(entry.getKey(), "a key", crdt::kKeyBytesMax));
     DOVETAIL_ASSIGN_OR_RETURN(object.type, DecodeType(entry.getType()));
     if (!answer.objects.empty() && !(answer.objects.back() < object)) {
-      return Malformed("objects that are not in ascending order");
+      return Malformed("objects are not in ascending order");
     }
     answer.objects.push_back(std::move(object));
   }
@@ -400,7 +400,9 @@ absl::StatusOr<replica::Forward> DecodeForward(
   DOVETAIL_ASSIGN_OR_RETURN(forward.receiver, DecodeActor(in.getReceiver()));
   DOVETAIL_ASSIGN_OR_RETURN(ExecuteCall call, DecodeExecute(in.getRequest()));
   if (forward.number == 0 || call.operations.size() != 1) {
-    return Malformed("a forwarded request that is not one operation");
+    return Malformed(
+        "forwarded request must have a nonzero number and exactly one "
+        "operation");
   }
   DOVETAIL_ASSIGN_OR_RETURN(ClientOperation operation,
                             std::move(call.operations.front()));
@@ -418,7 +420,8 @@ absl::StatusOr<replica::Forwarded> DecodeForwarded(
   DOVETAIL_ASSIGN_OR_RETURN(forwarded.ticket, DecodeTicket(in.getTicket()));
   DOVETAIL_ASSIGN_OR_RETURN(std::vector<ClientResult> results,
                             DecodeResults(in.getReply()));
-  if (results.size() != 1) return Malformed("a reply that is not one result");
+  if (results.size() != 1)
+    return Malformed("forwarded reply must have exactly one result");
   forwarded.reply = std::move(results.front());
   return forwarded;
 }
@@ -492,7 +495,7 @@ absl::StatusOr<decltype(Message::body)> DecodeBody(
     case peer_wire::PeerMessage::BASE_UNKNOWN:
       return peer_parts::DecodeBaseUnknown(in.getBaseUnknown());
   }
-  return Malformed("an unknown message");
+  return Malformed("unknown message type");
 }
 
 absl::StatusOr<std::vector<replica::Message>> DecodeMessages(
@@ -502,8 +505,9 @@ absl::StatusOr<std::vector<replica::Message>> DecodeMessages(
   messages.reserve(std::min<size_t>(in.size(), kUsualMessagesMax));
   for (const auto entry : in) {
     if (entry.getPartition() >= partitions) {
-      return Malformed(
-          absl::StrCat("partition ", entry.getPartition(), " of ", partitions));
+      return Malformed(absl::StrCat("partition ", entry.getPartition(),
+                                    " is out of range; the partition count is ",
+                                    partitions));
     }
     auto body = DecodeBody(entry);
     if (!body.ok()) return body.status();
@@ -566,7 +570,7 @@ absl::StatusOr<PeerFrame> Decode(peer_wire::PeerFrame::Reader in,
     case peer_wire::PeerFrame::PUBLISHED:
       return DecodePublication(in.getPublished());
   }
-  return Malformed("an unknown kind of frame");
+  return Malformed("unknown frame type");
 }
 
 }  // namespace

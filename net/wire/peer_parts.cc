@@ -47,7 +47,7 @@ absl::Status DecodeStatus(peer_wire::Status::Reader in, absl::Status& out) {
   const auto code = static_cast<absl::StatusCode>(in.getCode());
   DOVETAIL_ASSIGN_OR_RETURN(
       std::string text,
-      DecodeText(in.getText(), "the text of a status", kStatusBytesMax));
+      DecodeText(in.getText(), "a status message", kStatusBytesMax));
   switch (code) {
     case absl::StatusCode::kOk:
     case absl::StatusCode::kInvalidArgument:
@@ -99,7 +99,8 @@ absl::StatusOr<crdt::ObjectId> DecodeObject(peer_wire::Object::Reader in) {
 absl::StatusOr<crdt::EventSet> DecodeSeals(capnp::Data::Reader data) {
   if (data.size() == 0) return crdt::EventSet();
   DOVETAIL_ASSIGN_OR_RETURN(crdt::EventSet seals, DecodeEvents(data));
-  if (!replica::AreAllSeals(seals)) return Malformed("events as seals");
+  if (!replica::AreAllSeals(seals))
+    return Malformed("invalid session token checkpoints");
   return seals;
 }
 

@@ -43,7 +43,7 @@ void EncodeActors(const Actors& actors, capnp::List<uint64_t>::Builder out) {
 
 absl::StatusOr<Actors> DecodeActors(capnp::List<uint64_t>::Reader in) {
   if (in.size() > replica::kRollProcessesMax) {
-    return Malformed("more processes than a roll call has");
+    return Malformed("too many processes in an actor retirement round");
   }
   Actors actors;
   for (const uint64_t bits : in) {
@@ -87,7 +87,7 @@ absl::StatusOr<replica::RollQuestion> DecodeRollQuestion(
   DOVETAIL_RETURN_IF_ERROR(DecodeRoll(in.getRoll(), question));
   question.ring = {in.getEpoch(), {in.getRingHigh(), in.getRingLow()}};
   if (in.getMembers().size() > replica::kMembersMax) {
-    return Malformed("more members than a ring has");
+    return Malformed("number of ring members exceeds the limit");
   }
   for (const auto member : in.getMembers()) {
     DOVETAIL_ASSIGN_OR_RETURN(

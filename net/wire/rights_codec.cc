@@ -38,8 +38,8 @@ absl::StatusOr<RightsRequest> DecodeChange(wire::RightsRule::Reader in,
                                            bool give) {
   RightsRule rule = DecodeRule(in);
   if (rule.rights == 0 || rule.rights > replica::kKnownRights) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("unknown rights ", rule.rights, " (a newer version?)"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "unknown permissions ", rule.rights, " (a newer version?)"));
   }
   return RightsChange{std::move(rule.place), rule.rights, give};
 }
@@ -65,7 +65,7 @@ absl::StatusOr<RightsRequest> DecodeRightsRequest(
       case wire::RightsRequest::REVOKE:
         return DecodeChange(in.getRevoke(), false);
     }
-    return absl::InvalidArgumentError("an unknown request for rights");
+    return absl::InvalidArgumentError("unknown permissions request");
   });
 }
 
