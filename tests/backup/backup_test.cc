@@ -196,7 +196,7 @@ TEST_CASE("Backup: without its last file it is none") {
   fs::remove(absl::StrCat(made.backup, "/", kBackupFile));
   const auto contents = Verify(made.backup);
   CHECK(absl::IsFailedPrecondition(contents.status()));
-  CHECK(absl::StrContains(contents.status().message(), "not completed"));
+  CHECK(absl::StrContains(contents.status().message(), "is incomplete"));
 }
 
 TEST_CASE("Backup: a copy is complete or not there, and may change alone") {

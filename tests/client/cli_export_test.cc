@@ -179,7 +179,7 @@ TEST_CASE("dovetail export: what ends early never looks whole") {
     CHECK(ran.exit == 1);
     CHECK(StrContains(ran.error, "cannot read b/c:mv: "));
     CHECK(StrContains(ran.error,
-                      "the export is incomplete, it ended after 2 "
+                      "the export is incomplete: stopped after 2 "
                       "objects"));
     CHECK(LinesOf(ran.out).size() == 2);
     const Ran back = shell.Do("exec", ran.out);

@@ -101,7 +101,7 @@ TEST_CASE("dovetail cluster start-local: a port in use names who has it") {
   const Ran ran = Run({"cluster", "start-local", "1", "--dir", folder.path(),
                        "--base-port", std::to_string(service.port())});
   CHECK(ran.exit == 1);
-  CHECK(ran.error.find(service.address() + " is in use by the node ") !=
+  CHECK(ran.error.find(service.address() + " is in use by node ") !=
         std::string::npos);
   CHECK(ran.error.find("--base-port") != std::string::npos);
   CHECK(std::filesystem::is_empty(folder.path()));

@@ -230,7 +230,7 @@ TEST_CASE("dovetail: cluster commands say what is wrong before they do it") {
   // This fake node is of before there were such calls.
   const Ran old = shell.Do("cluster status");
   CHECK(old.exit == 1);
-  CHECK(old.error.find("does not know this call") != std::string::npos);
+  CHECK(old.error.find("does not support this call") != std::string::npos);
   CHECK(shell.Do("cluster").exit == 2);
   CHECK(shell.Do("cluster where b").exit == 2);
   const std::string nowhere =

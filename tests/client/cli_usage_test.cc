@@ -50,14 +50,16 @@ TEST_CASE("dovetail: a type without that verb says which it has") {
     return ran.error.substr(0, ran.error.find('\n'));
   };
   CHECK(said("gset remove b k x") ==
-        "dovetail: `dovetail gset` has no \"remove\"; choose one of: add, "
+        "dovetail: `dovetail gset` has no subcommand \"remove\"; choose one "
+        "of: add, "
         "read, contains");
   CHECK(said("gset") ==
         "dovetail: `dovetail gset` needs one of: add, read, contains");
   CHECK(StrContains(said("cluster stat"),
-                    "has no \"stat\"; choose one of: status"));
-  CHECK(StrContains(said("sett add b k x"),
-                    "`dovetail` has no \"sett\"; choose one of: set, rwset"));
+                    "has no subcommand \"stat\"; choose one of: status"));
+  CHECK(StrContains(
+      said("sett add b k x"),
+      "`dovetail` has no subcommand \"sett\"; choose one of: set, rwset"));
   CHECK(StrContains(said("set add b"), "KEY is required"));
   CHECK(StrContains(said("set read b k x"), "x"));
   CHECK(said("register write b k") ==
@@ -151,7 +153,7 @@ TEST_CASE("dovetail: addresses as people write them, or why they are none") {
   const Closer peers;
   const Ran ran = Run({"--node", peers.address(), "get", "b", "k"});
   CHECK(ran.exit == 3);
-  CHECK(StrContains(ran.error, "port for other nodes"));
+  CHECK(StrContains(ran.error, "the peer port"));
 }
 
 }  // namespace

@@ -335,9 +335,9 @@ TEST_CASE("dovetail cluster: changes that make no sense are not staged") {
   CHECK(StrContains(refused("cluster leave x"), "\"x\" is not a member"));
   CHECK(StrContains(
       refused("cluster leave c"),
-      "\"c\" is not a member; the node is known, but owns nothing"));
-  CHECK(StrContains(refused("cluster replace b a"), "is a member already"));
-  CHECK(StrContains(refused("cluster replace b x"), "no node \"x\" is known"));
+      "\"c\" is not a member; the node is known but owns no partitions"));
+  CHECK(StrContains(refused("cluster replace b a"), "is already a member"));
+  CHECK(StrContains(refused("cluster replace b x"), "unknown node \"x\""));
   CHECK(StrContains(refused("cluster replace x c"), "\"x\" is not a member"));
   CHECK(operated.shell.Do("cluster weight a 10001").exit == 2);
   CHECK(operated.shell.Do("cluster weight a").exit == 2);

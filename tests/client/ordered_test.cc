@@ -45,7 +45,7 @@ TEST_CASE("Client: sorted sets and lists are read in pages") {
   CHECK(values == "Acd");
   CHECK(log.Read({.after = first[1].position})->value.front().value == "c");
   CHECK(absl::StrContains(log.Write("0", "v").status().message(),
-                          "a position in a list is"));
+                          "a list position must"));
 }
 
 }  // namespace

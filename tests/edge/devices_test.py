@@ -78,8 +78,8 @@ def copies(shop: Shop) -> None:
     shop.run("set read shop list", "^{milk}$")
     shop.run("--edge clone get shop sold", "^counter: 1001\n.*own writes")
     shop.run("--edge clone export shop", '"amount":1001')
-    shop.run("--edge clone status", "not for `status`", 2)
-    shop.run("--edge typo set add shop list x", "typo is no edge", 1)
+    shop.run("--edge clone status", "not to `status`", 2)
+    shop.run("--edge typo set add shop list x", "typo is not an edge", 1)
 
 
 def refusals(shop: Shop) -> None:
@@ -111,7 +111,7 @@ def discarding(shop: Shop) -> None:
     shop.run("--edge till set add vault keys mine")
     shop.run("edge sync till", "2 refused", 1)
     shop.run("--edge till counter add vault gold 2")
-    shop.run("edge discard till vault", "name a bucket and a key", 2)
+    shop.run("edge discard till vault", "specify BUCKET and KEY", 2)
     shop.run("edge discard till vault keys --all", "excludes", 2)
     shop.run("edge discard till vault gold", "ok, 2 discarded, 1 still refused")
     shop.run("edge discard till --all --json", '"discarded":1,"refused":0')
@@ -129,7 +129,7 @@ def identities(shop: Shop) -> None:
     shop.cluster.ca("issue", "edge", "van")
     shutil.copy("ca/edge-van.pem", "van.pem")
     shop.run("edge sync van")
-    shop.run("edge sync van --identity van.pem", "that it remembers", 2)
+    shop.run("edge sync van --identity van.pem", "uses its saved", 2)
     shop.run("edge open found --cluster demo --name lost --identity none.pem")
     shop.run("--edge found counter add shop trips 10")
     shop.run("edge open found --identity van.pem", "or as an admin", 1)

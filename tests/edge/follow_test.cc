@@ -439,7 +439,7 @@ TEST_CASE(
   CHECK(FollowAsk::Decode(ask.Encode()).value() == ask);
   ask.compare->cuts.push_back({{"b", "yours/1", Type::kSet}, {}, 7});
   CHECK(absl::StrContains(FollowAsk::Decode(ask.Encode()).status().message(),
-                          "outside of the subscriptions"));
+                          "outside the subscriptions"));
 }
 
 }  // namespace

@@ -79,16 +79,16 @@ TEST_CASE("Edge: what cannot be opened says why, and nothing is made") {
   fails("/e", {.name = "a/b"}, "INVALID_ARGUMENT");
   fails("/e", {.partitions = 3}, "power of two");
   fails("/e", {.identity = folder.path() + "/none.pem"}, "none.pem");
-  fails("/e", {.create = false}, "is no edge");
+  fails("/e", {.create = false}, "is not an edge");
   CHECK(std::filesystem::is_empty(folder.path()));
   auto edge = Edge::Open(folder.path() + "/e").value();
-  fails("", {}, "has other files");
+  fails("", {}, "is not empty");
   fails("/e/../e/", {}, "UNAVAILABLE");
   CHECK(edge->bucket("b").counter("c").Add(1).ok());
   edge.reset();
   fails("/e", {.name = "other"}, "sync under the old name first");
   folder.Put("e/EDGE", "dovetail edge, layout 2\n");
-  fails("/e", {}, "does not know");
+  fails("/e", {}, "does not support");
 }
 
 TEST_CASE("Edge: many short starts leave few files") {

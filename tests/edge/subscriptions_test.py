@@ -111,7 +111,7 @@ def restored_cluster(shop: Shop) -> None:
         shutil.rmtree(node.data)
         os.rename(node.data + ".old", node.data)
     harness.heal(nodes)
-    shop.run("edge sync till", "has sent 1 of its own again")
+    shop.run("edge sync till", "resent 1 of its own writes")
     shop.run("counter read shop stock/1", "^15$")
     shop.run("--edge till counter read shop stock/1", "^15$")
 

@@ -95,7 +95,8 @@ class Clients {
   void Say(Client& client, const std::string& command,
            std::function<void(const std::string&)> done) {
     client.connection->Say(command, [this, &client, done](std::string said) {
-      if (absl::StrContains(said, "lacks a write of this connection")) {
+      if (absl::StrContains(
+              said, "is missing an earlier write from this connection")) {
         REQUIRE_MESSAGE(kind_ == Kind::kCut, said);
         client.own.clear();
       }

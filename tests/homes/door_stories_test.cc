@@ -223,7 +223,8 @@ TEST_CASE("Doors: a connection is told once that a home lacks its write") {
   doors.Kill(1, /*power=*/false);
   doors.RunFor(absl::Seconds(3));
   REQUIRE(doors.Connect(2)->Do("get {b}") == "$3 old");
-  CHECK(absl::StrContains(client->Do("get {b}"), "lacks a write"));
+  CHECK(
+      absl::StrContains(client->Do("get {b}"), "is missing an earlier write"));
   CHECK(client->Do("get {b}") == "$3 old");
   CHECK(client->Do("wait 1 0") == ":0");
 }

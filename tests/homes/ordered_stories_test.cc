@@ -139,7 +139,7 @@ TEST_CASE("Redis: with a receipt a pop loses nothing, whenever its home dies") {
       CHECK(story.Do(home, "lrange a}q 0 -1") == "*1 $6 second");
       pop.commands = {redis::WithReceipt({"lpop", "a}q"}, "sender", 6)};
       CHECK(story.Wait(story.Begin(door, pop)) ==
-            "-ERR its sender has given it up");
+            "-ERR the command was abandoned by the node that sent it");
       if (after_us > 0) continue;
       story.RunFor(3 * redis::kReceiptLives);
       CHECK(story.Rows() == 1);
@@ -180,9 +180,9 @@ TEST_CASE(
        "kScriptTimeMax"},
       {"local s = 'x' while true do pcall(function() s = s .. s end) end",
        "kScriptMemoryMax"},
-      {"local t = {} t[1] = t return t", "the answer is too large"},
+      {"local t = {} t[1] = t return t", "the reply is too large"},
       {"local t = ('x'):rep(1e4) for i = 1, 30 do t = {t, t} end return t",
-       "the answer is too large"},
+       "the reply is too large"},
       // These keys all hash as 1 does, so it takes long to find the list empty.
       {"local t = {} for i = 1, 1500 do t[1 - i / 2^21 + i / 2^53] = 0 end "
        "for i = 1, 19 do t = {t, t} end return t",
@@ -213,11 +213,11 @@ TEST_CASE("Redis: a script has only what computes, and only its keys") {
       {"table.insert({}, -2^31 + 1, 1)", "could take too long"},
       {"table.insert({}, 0/0, 1)", "could take too long"},
       {"local function f() return 1 + f() end return f()", "stack overflow"},
-      {"return redis.call('get', 'other')", "only the keys that it is given"},
+      {"return redis.call('get', 'other')", "only access keys passed in KEYS"},
       {"return redis.call('dovetail.await', KEYS[1], 'list')",
        "Unknown Redis command"},
       {"return redis.call('eval', 'return 1', 0)", "Unknown Redis command"},
-      {"\x1bLuaQ", "has to be text"},
+      {"\x1bLuaQ", "must be source text"},
       {"return (", "Error compiling script"},
       {"return type(os or io or debug or require or load or loadstring or "
        "dofile or coroutine or "

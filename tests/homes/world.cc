@@ -197,7 +197,7 @@ void World::Release(size_t node, replica::Output output) {
     const auto open = nodes_[node].open.extract(reply.id);
     DOVETAIL_CHECK(!open.empty());  // it is answered twice
     for (const absl::StatusOr<std::string>& answer : reply.answers) {
-      if (absl::StrContains(answer.status().message(), "has no home")) {
+      if (absl::StrContains(answer.status().message(), "has no leaseholder")) {
         homeless_at_ = now_;
       }
     }

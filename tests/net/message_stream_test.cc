@@ -158,7 +158,7 @@ TEST_CASE("SocketMessageStream: an end inside a frame is not a clean one") {
   boost::asio::write(*pair.client,
                      boost::asio::buffer(std::string("\0\0\0\0\5\0\0", 7)));
   pair.client.reset();
-  CHECK(ReadFailure(b, pair.loop.wait_scope()).find("inside a frame") !=
+  CHECK(ReadFailure(b, pair.loop.wait_scope()).find("middle of a frame") !=
         std::string::npos);
 }
 
@@ -178,7 +178,7 @@ TEST_CASE("SocketMessageStream: who never reads is cut off, not buffered for") {
   }
   CHECK(sent < 1000);
   CHECK(a.closed().code() == absl::StatusCode::kResourceExhausted);
-  CHECK(a.closed().message().find("does not read") != std::string::npos);
+  CHECK(a.closed().message().find("is not reading") != std::string::npos);
 }
 
 TEST_CASE("SocketMessageStream: a server stops reading who does not read") {

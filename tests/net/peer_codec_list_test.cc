@@ -188,15 +188,15 @@ TEST_CASE("Peer codec: no earlier release takes a difference for the whole") {
 
 TEST_CASE("Peer codec: roll calls that nobody sends are refused") {
   CheckRefused({
-      {"more members than a ring has",
+      {"number of ring members exceeds the limit",
        [](auto m) {
          m.initRollQuestion().initMembers(replica::kMembersMax + 1);
        }},
-      {"more processes than a roll call has",
+      {"too many processes in an actor retirement round",
        [](auto m) {
          m.initRollQuestion().initAbout(replica::kRollProcessesMax + 1);
        }},
-      {"more processes than a roll call has",
+      {"too many processes in an actor retirement round",
        [](auto m) {
          m.initRollAnswer().initAlive(replica::kRollProcessesMax + 1);
        }},
@@ -208,17 +208,17 @@ TEST_CASE("Peer codec: roll calls that nobody sends are refused") {
 
 TEST_CASE("Peer codec: what is out of range in a listing is refused") {
   CheckRefused({
-      {"a listing without objects",
+      {"listing limit is 0",
        [](auto m) { m.initListQuery().setBucket(Bytes("b")); }},
       {"a prefix of",
        [](auto m) { m.initListQuery().initPrefix(crdt::kKeyBytesMax + 1); }},
-      {"objects that are not in ascending order",
+      {"objects are not in ascending order",
        [](auto m) {
          auto objects = m.initListAnswer().initObjects(2);
          objects[0].setType(1);
          objects[1].setType(1);
        }},
-      {"partitions that are not in ascending order",
+      {"partitions are not in ascending order",
        [](auto m) {
          auto unlisted = m.initListAnswer().initUnlisted(2);
          unlisted.set(0, 7);

@@ -390,8 +390,8 @@ TEST_CASE("Peer codec: what is out of range in a write is refused") {
       {"an empty delta", [](auto m) { m.initReplicate(); }},
       {"a delta of",
        [](auto m) { m.initReplicate().initDelta(crdt::kDeltaBytesMax + 1); }},
-      {"run of events", [](auto m) { m.initAck().initEvents().setFirst(1); }},
-      {"run of events",
+      {"event range", [](auto m) { m.initAck().initEvents().setFirst(1); }},
+      {"event range",
        [](auto m) {
          auto events = m.initAck().initEvents();
          events.setFirst(~uint64_t{0});
@@ -430,20 +430,19 @@ TEST_CASE("Peer codec: what is out of range in sync and reads is refused") {
       {"an empty delta", [](auto m) { m.initSyncDeltas().initDeltas(3); }},
       {"version is", [](auto m) { m.initRangeQuery().setAsks(Bytes("junk")); }},
       // Version, one question, for the rows from "b" to "a", without prints.
-      {"a range of keys that is empty",
-       Asking({1, 1, 2, 0, 1, 'b', 0, 1, 'a', 8, 0})},
-      {"prints of a size that cannot be",
+      {"empty key range", Asking({1, 1, 2, 0, 1, 'b', 0, 1, 'a', 8, 0})},
+      {"invalid fingerprint size",
        Asking({1, 1, 2, 0, 1, 'a', 0, 1, 'b', 0, 0})},
-      {"prints of a size that cannot be",
+      {"invalid fingerprint size",
        Asking({1, 1, 2, 0, 1, 'a', 0, 1, 'b', 9, 0})},
       // "ab" after "a", of which it says that they share nothing, or two bytes.
-      {"a key that cannot follow the one before",
+      {"invalid prefix-compressed key",
        Asking({1, 1, 2, 0, 1, 'a', 0, 2, 'a', 'b', 8, 0})},
-      {"a key that cannot follow the one before",
+      {"invalid prefix-compressed key",
        Asking({1, 1, 2, 0, 1, 'a', 2, 1, 'b', 8, 0})},
-      {"digest leaves that cannot be", Asking({1, 1, 0, 0, 3, 1, 2, 7, 7})},
+      {"invalid digest leaf range", Asking({1, 1, 0, 0, 3, 1, 2, 7, 7})},
       // One part, of nothing, whose check is neither there nor not.
-      {"a check that cannot be",
+      {"invalid check flag",
        [](auto m) {
          const uint8_t bytes[] = {1, 1, 0, 0, 0, 2};
          m.initRangeAnswer().setParts(
@@ -470,7 +469,7 @@ TEST_CASE("Peer codec: what is out of range in sync and reads is refused") {
          leaf.setType(3);
          leaf.setLeaf(Bytes("junk"));
        }},
-      {"leaf of a map",
+      {"leaf has a container type",
        [](auto m) {
          m.initReadAnswer().initPage().initLeaves(1)[0].setType(9);
        }},

@@ -446,7 +446,7 @@ TEST_CASE("PeerLinks: a peer that falls silent is down") {
   a.links->AddPeer(Id(1), "b", b.endpoint());
   RunUntil(loop, [&] { return a.links->up(Id(1)); });
   RunUntil(loop, [&] { return !a.links->up(Id(1)); });
-  CHECK(a.Logged("down: it is silent"));
+  CHECK(a.Logged("down: heartbeat timed out"));
 }
 
 TEST_CASE("PeerLinks: a full queue drops frames, and reports up when drained") {

@@ -124,7 +124,7 @@ TEST_CASE("RpcServer: who connects and says nothing does not keep its place") {
   RunUntil(door.loop, [&] { return door.server->connections() == 2; });
   door.AwaitEnd(*silent);
   CHECK(door.server->connections() == 1);
-  CHECK(door.Logged("it sent nothing"));
+  CHECK(door.Logged("waiting for the first request"));
   CHECK(door.Greets(*client));  // who has spoken may be silent
 }
 
@@ -163,9 +163,9 @@ TEST_CASE("RpcServer: a client beyond the limit is turned away at once") {
   const auto first = door.Call();
   const auto second = door.Call();
   door.AwaitEnd(*door.Connect());
-  CHECK(
-      door.Logged("refused a client connection: all places are taken; 2 are "
-                  "open, the limit is 2 (connections_max)"));
+  CHECK(door.Logged(
+      "refused a client connection: no free connection slots; 2 are "
+      "open, the limit is 2 (connections_max)"));
   CHECK(door.Greets(*first));
   CHECK(door.Greets(*second));
 }
@@ -186,7 +186,7 @@ TEST_CASE("RpcServer: when all places are taken the one silent longest goes") {
   REQUIRE(door.Greets(*lively));
   const auto late = door.Call();
   CHECK(door.server->connections() == 3);
-  CHECK(door.Logged("it was silent for the longest time"));
+  CHECK(door.Logged("evicted the longest-idle connection"));
   CHECK_FALSE(door.Greets(*silent));
   CHECK(door.Greets(*lively));
   CHECK(door.Greets(*late));
@@ -284,8 +284,7 @@ TEST_CASE(
       door.Answer(door.begun[i], 1 << 20);
     }
   }
-  RunUntil(door.loop,
-           [&] { return door.Logged("it leaves too many answers unread"); });
+  RunUntil(door.loop, [&] { return door.Logged("too many unread responses"); });
   CHECK(door.server->connections() > 1);  // no more than has to go
   CHECK(door.Greets(*polite));
 }
@@ -330,7 +329,7 @@ TEST_CASE("RpcServer: what RPC would keep for a client is refused") {
     CHECK(door.Exchange(bytes).find(why) != std::string::npos);
   };
   refused(ReadsByHand(1, [](Call it) { it.getSendResultsTo().setYourself(); }),
-          "a call whose answer is to go elsewhere");
+          "a call with redirected results");
   refused(ReadsByHand(1, [](Call it) { it.getParams().initCapTable(1); }),
           "a capability");
   std::string unknown = ReadsByHand(0);
@@ -346,7 +345,7 @@ TEST_CASE("RpcServer: calls count until their client has finished them") {
   const auto polite = door.Call();
   for (int i = 0; i < 500; ++i) REQUIRE(door.Greets(*polite));
   door.Exchange(ReadsByHand(200, [](auto call) { call.setMethodId(99); }));
-  CHECK(door.Logged("calls unfinished"));
+  CHECK(door.Logged("unfinished frames or calls"));
   CHECK(door.Greets(*polite));
 }
 
@@ -362,10 +361,10 @@ TEST_CASE("RpcServer: frames that do not end are not kept") {
   boost::asio::write(*slow,
                      boost::asio::buffer(begun + std::string(19 << 10, 'x')));
   door.Exchange(begun);
-  CHECK(door.Logged("it began a frame and did not end it in time"));
+  CHECK(door.Logged("timed out waiting for the rest of a frame"));
   door.Exchange(begun + std::string(30 << 10, 'x'));
   RunUntil(door.loop,
-           [&] { return door.Logged("frames or calls unfinished"); });
+           [&] { return door.Logged("unfinished frames or calls"); });
   CHECK(door.server->connections() == 2);
   CHECK(door.Greets(*idle));
 }

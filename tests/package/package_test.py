@@ -120,7 +120,7 @@ def check_service(machine: Machine) -> None:
                                "bread && dovetail set read shop cart:1")
             require(said == "ok, 1 acknowledgement\n{bread, milk}\n", said)
             said = machine.run("sh", "-c", "dovetail cluster start-local || :")
-            require("7101 is in use by the node" in said, said)
+            require("7101 is in use by node" in said, said)
             node.terminate()
             told = manager.recv(4096).decode()
             require(told.startswith("STOPPING=1\n"), told)

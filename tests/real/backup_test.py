@@ -100,7 +100,7 @@ def refusals(cluster, paths):
     harness.require(again.returncode == 1 and "already" in again.stdout,
                     f"the same name twice: {again.stdout}{again.stderr}")
     bad = cluster.run(["backup", "create", "../x"], a, check=False)
-    harness.require(bad.returncode == 1 and "is not a name" in bad.stdout,
+    harness.require(bad.returncode == 1 and "not a valid backup" in bad.stdout,
                     f"a name that leads out: {bad.stdout}{bad.stderr}")
     copy = paths[0] + ".damaged"
     shutil.copytree(paths[0], copy)
@@ -120,7 +120,7 @@ def refusals(cluster, paths):
                     f"a flipped bit: {done.stdout}")
     os.remove(os.path.join(copy, "BACKUP"))
     done = cluster.run(["backup", "verify", copy], a, check=False)
-    harness.require(done.returncode == 1 and "not completed" in done.stdout,
+    harness.require(done.returncode == 1 and "is incomplete" in done.stdout,
                     f"without its last file: {done.stdout}")
 
 

@@ -167,7 +167,8 @@ def test(options, directory):
         harness.require(full.running(), "the node ended")
         told = full.log_tail(1000)
         harness.require(
-            told.count("writes are refused") == told.count("room again") > 0,
+            told.count("writes are refused") ==
+            told.count("enough free space again") > 0,
             f"the log does not tell of the full disk:\n{told}")
         for load in loads:
             load.finish()

@@ -36,7 +36,7 @@ SYNC = re.compile(r"^(?P<at>\d+\.\d+) fdatasync\(\d+<[^>]*\.log>\) += "
 LAST_WORDS = "exiting, because the log cannot be written to disk"
 # The last: a commit heard of the failure before the thread that had it.
 WHY = re.compile("Input/output error|No space left on device|"
-                 "a write or fsync of the log has failed")
+                 "a write or fsync of the write-ahead log failed")
 
 
 @dataclass

@@ -48,7 +48,7 @@ def commit(cluster, node, *arguments):
     def committed():
         done = cluster.run(["cluster", "commit", *arguments], node, check=False)
         # What moved last has not been told to all yet.
-        later = ("did not report yet", "still moving")
+        later = ("did not yet report", "still moving")
         harness.require(done.returncode == 0 or
                         any(text in done.stderr for text in later),
                         f"commit: {done.stderr}")

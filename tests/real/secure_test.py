@@ -74,12 +74,12 @@ def reload_all(cluster: Cluster) -> None:
     """Each node reads its identity and `plain` again; it says when it has."""
     for node in cluster.nodes:
         with open(node.log, encoding="utf-8") as file:
-            before = file.read().count("read the identity again")
+            before = file.read().count("reloaded the identity file")
         node.process.send_signal(signal.SIGHUP)
         deadline = time.monotonic() + 10
         while True:
             with open(node.log, encoding="utf-8") as file:
-                if file.read().count("read the identity again") > before:
+                if file.read().count("reloaded the identity file") > before:
                     break
             harness.require(time.monotonic() < deadline,
                             f"{node.name} does not read its identity again")

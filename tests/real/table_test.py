@@ -148,7 +148,7 @@ def test(options, directory):
                         f"no table was given up: {storage}")
         with open(victim.log, encoding="utf-8") as log:
             said = log.read()
-        for step in ("cannot be read and will be given up", "was given up"):
+        for step in ("cannot be read and will be dropped", "was dropped; its"):
             harness.require(step in said, f"the log does not say: {step}")
         print(f"{os.path.basename(table)}: {refused} of {KEYS} reads refused "
               f"at first, whole again after {seconds:.1f} s", flush=True)

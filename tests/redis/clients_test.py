@@ -142,7 +142,7 @@ def hold_to_rights(cluster: RedisCluster) -> None:
                     ("zunion", 2, "web:z", "z"), ("lmpop", 1, "q", "left"),
                     ("eval", "return 1", 1, "web:k")):
         web.expect(b"-NOPERM", *refused)
-    web.expect(b"-ERR a script can touch only", "eval_ro",
+    web.expect(b"-ERR a script can only access", "eval_ro",
                "return redis.call('get', 'n')", 1, "web:k")
     web.expect(b"-ERR Write commands are not", "eval_ro",
                "return redis.call('del', KEYS[1])", 1, "web:k")

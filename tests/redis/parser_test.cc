@@ -49,7 +49,7 @@ TEST_CASE("RespParser: the same commands, however the bytes come") {
       {"*1\r\n:1\r\n", "Protocol error: expected '$', got ':';"},
       {"*1\r\n$2000000000\r\n", "Protocol error: invalid bulk length;"},
       {"*1\r\n$1\r\nabc\r\n",
-       "Protocol error: a bulk string is longer than it says;"},
+       "Protocol error: bulk string exceeds its declared length;"},
   };
   for (const auto& row : rows) {
     for (size_t piece = 1; piece <= row.first.size(); ++piece) {

@@ -28,11 +28,11 @@ TEST_CASE("Passwords: a file is read as editors save it") {
 
 TEST_CASE("Passwords: what is wrong is said by its line, and not quoted") {
   const std::pair<std::string, const char*> rows[] = {
-      {"0123456789abcdeg", "line 2: write the name"},
-      {"client/jobs 0123456789abcdeg", "line 2: write the name"},
-      {"jobs 0123456789", "line 2: a password has at least 16"},
+      {"0123456789abcdeg", "line 2: expected a client name"},
+      {"client/jobs 0123456789abcdeg", "line 2: expected a client name"},
+      {"jobs 0123456789", "line 2: a password must be at least 16"},
       {"jobs 0123456789abcdef", "line 2: an earlier line"},
-      {std::string("j\0o\0", 4), "no text in UTF-8"}};
+      {std::string("j\0o\0", 4), "not a UTF-8 text file"}};
   for (const auto& [line, said] : rows) {
     const absl::Status read =
         Passwords::Parse(absl::StrCat("web ", kOfWeb, "\n", line)).status();

@@ -74,7 +74,8 @@ def hold_to_rights(cluster: RedisCluster, web: Client, jobs: Client) -> None:
         web.expect(b"-NOPERM", *refused)
     web.expect(b":1", "scard", "web:k")
     web.expect(b":0", "wait", 1, 20)
-    web.expect(b"-ERR this connection is client/web", "auth", OF_JOBS)
+    web.expect(b"-ERR this connection is authenticated as client/web",
+               "auth", OF_JOBS)
     jobs.expect(b"%7", "hello", 3, "auth", "jobs", OF_JOBS, "setname", "mine")
     number = int(jobs.call("client", "id")[1:])
     harness.require(b"name=mine" in jobs.call("client", "list") and
@@ -96,7 +97,7 @@ def play(options: "harness.argparse.Namespace", directory: str
         keep_strangers_out(cluster)
         write_passwords(path, "web short\n")
         await_true("a bad file is not reported",
-                   lambda: "stay as they were" in node.log_tail())
+                   lambda: "keeping the previous passwords" in node.log_tail())
         web.expect(b"+PONG", "ping")
         write_passwords(path, f"jobs {OF_JOBS}\n")
         await_true("a password outlasts its line", lambda: is_closed(web))

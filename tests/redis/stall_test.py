@@ -34,7 +34,7 @@ INCR = ("incr", "other")
 # Both clients talk to the one of these that does not own key and tag "t".
 FAR = "abcd"
 FAR_INCR = ("incr", "{t}other")
-TOO_MUCH = re.compile("the limit is|overloaded|in time")
+TOO_MUCH = re.compile("the limit is|overloaded|in time|has no leaseholder")
 Line = dict[str, object]
 
 
@@ -158,7 +158,7 @@ def processor_seconds(pid: int) -> float:
 def must_run(client: Client, command: Command, begins: bytes = b"") -> None:
     answer = client.call(*command)
     # A home that loses its term says so, as seen just after a cluster's start.
-    if b"have not confirmed" in answer:
+    if b"did not confirm" in answer:
         answer = client.call(*command)
     harness.require(answer[:1] != b"-" and answer.startswith(begins),
                     f"{command[0]}: {answer!r}")

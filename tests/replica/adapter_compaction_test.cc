@@ -116,7 +116,7 @@ TEST_CASE("Adapter: a table that cannot be given up stops no write") {
     CHECK(database.storage->DamagedTables().empty());
     CHECK(database.storage->stats().tables_damaged == 1);
     CHECK(database.log.Has("replace the disk of this node"));
-    WaitUntil([&] { return database.log.Has("is not compacted while"); });
+    WaitUntil([&] { return database.log.Has("compaction paused while"); });
     // Level 0 is as full at the next start, at which nobody knows of damage.
     database.Open();
     CheckTakesWrites(database, family);
@@ -146,7 +146,7 @@ TEST_CASE("Adapter: with a damaged table goes what it held up") {
   // Nor does a write wait for all that is compacted now.
   database.Write(Family::kRows, number);
   WaitUntil([&] { return database.Tables().size() < 10; });
-  WaitUntil([&] { return database.log.Has("is compacted again"); });
+  WaitUntil([&] { return database.log.Has("compaction resumed"); });
   CHECK(MustGet(*database.storage, Family::kRows, "z") == absl::StrCat(number));
   CHECK(MustGet(*database.storage, Family::kRows, "key9").has_value());
 }
@@ -181,7 +181,7 @@ TEST_CASE("Adapter: one of level 0 that does not open can be given up") {
               .ok());
   database.Open();
   RocksStorage& storage = *database.storage;
-  CHECK(database.log.Has("cannot be read and will be given up"));
+  CHECK(database.log.Has("cannot be read and will be dropped"));
   CHECK(absl::IsDataLoss(storage.Get(Family::kRows, "key0").status()));
   REQUIRE(storage.DamagedTables().size() == 1);
   const DamagedTable table = storage.DamagedTables()[0];
@@ -215,7 +215,7 @@ TEST_CASE("Adapter: without a table of meta a node says why it cannot start") {
   CHECK(absl::IsDataLoss(refused));
   CHECK(absl::StrContains(refused.message(), lost));
   CHECK(absl::StrContains(refused.message(), "No such file or directory"));
-  CHECK(absl::StrContains(refused.message(), "has to be replaced"));
+  CHECK(absl::StrContains(refused.message(), "replace this node's data"));
 }
 
 TEST_CASE("Adapter: a compaction that gets no descriptor is tried again") {
@@ -270,11 +270,12 @@ TEST_CASE("Adapter: writing waits for a descriptor, and goes on") {
           database.Write(Family::kRows, i);
         }
       });
-      WaitUntil(
-          [&] { return database.log.Has("waits for a free file descriptor"); });
+      WaitUntil([&] {
+        return database.log.Has("waiting for a free file descriptor");
+      });
       database.files->Fail({});
       writer.join();
-      WaitUntil([&] { return database.log.Has("writing continues with"); });
+      WaitUntil([&] { return database.log.Has("writes resumed with"); });
       MustSync(*database.storage);
       CHECK_FALSE(database.storage->stats().is_read_only);
       CHECK(database.storage->stats().background_errors == 0);

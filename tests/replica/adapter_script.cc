@@ -176,7 +176,7 @@ void AdapterRun::Scan() {
 void AdapterRun::Fail(const absl::Status& status) {
   CheckTyped(status);
   // Nothing was written yet, so it may be tried again.
-  if (absl::StrContains(status.message(), "find the free space")) return;
+  if (absl::StrContains(status.message(), "get the free disk space")) return;
   if (failure_.ok()) failure_ = status;
   CHECK(status == failure_);
 }

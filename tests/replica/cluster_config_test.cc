@@ -444,16 +444,16 @@ TEST_CASE("Plan: nonsense is refused with its reason") {
     for (StagedChange& change : changes) Stage(staged, 1, std::move(change));
     return Refusal(staged);
   };
-  CHECK(refusal({Join(Member(2))}) == "\"n2\" is a member already");
+  CHECK(refusal({Join(Member(2))}) == "\"n2\" is already a member");
   CHECK(refusal({Leave(Id(8))}) == "node 8 cannot leave: it is not a member");
   CHECK(refusal({SetWeight(Id(8), 1)}) ==
         "node 8 cannot change its weight: it is not a member");
   CHECK(refusal({Replace(Id(8), Member(9))}) ==
         "node 8 cannot be replaced: it is not a member");
   CHECK(refusal({Replace(Id(1), Member(2))}) ==
-        "\"n2\" cannot replace another member: it is a member already");
+        "\"n2\" cannot replace another member: it is already a member");
   CHECK(refusal({Replace(Id(1), Member(9)), Join(Member(9))}) ==
-        "\"n9\" is a member already");
+        "\"n9\" is already a member");
   CHECK(refusal({Replace(Id(1), Member(9)), Leave(Id(9))}) ==
         "node 9 cannot leave: it is not a member");
   CHECK(refusal(

@@ -118,7 +118,7 @@ TEST_CASE("Dear requests: a read between two pages can fail") {
   std::string why;
   SUBCASE("by its deadline") {
     cluster.Advance(absl::Milliseconds(1));
-    why = "allow a longer timeout";
+    why = "increase the timeout";
   }
   SUBCASE("with a turn") {
     why = "no room";

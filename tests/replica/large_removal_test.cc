@@ -159,9 +159,10 @@ TEST_CASE("Large removals: who runs out of time hears how much is gone") {
   const auto reply = cluster.Take(clear);
   REQUIRE(reply.has_value());
   CHECK(absl::IsDeadlineExceeded(reply->body.status()));
-  CHECK_MESSAGE(reply->body.status().message().find(
-                    "about 1000 values are removed") != absl::string_view::npos,
-                reply->body.status().ToString());
+  CHECK_MESSAGE(
+      reply->body.status().message().find("about 1000 values were removed") !=
+          absl::string_view::npos,
+      reply->body.status().ToString());
 }
 
 // Each part began at the first element, over all that were gone: a set of a

@@ -476,8 +476,9 @@ TEST_CASE("Listing: a node that is being filled covers nothing of that") {
   CHECK(cover.nodes.size() == 2);
   const auto none = [](NodeId, PartitionId) { return false; };
   const Cover poor = GrowCover(placement, required, {}, up, none);
-  CHECK(poor.lacking.message() ==
-        "R=1: 0 of 3 replicas reachable for partition 0; 3 are being filled");
+  CHECK(
+      poor.lacking.message() ==
+      "R=1: 0 of 3 replicas reachable for partition 0; 3 still bootstrapping");
 }
 
 // Its index is empty, and listings at R = 1 were answered from it.
@@ -508,7 +509,7 @@ TEST_CASE("Listing: a node whose disk was lost lists what the others have") {
   SUBCASE("alone it says that it cannot") {
     cluster.Crash(0);
     cluster.Crash(1);
-    CHECK(absl::StrContains(List(cluster, 2, 1), "are being filled"));
+    CHECK(absl::StrContains(List(cluster, 2, 1), "still bootstrapping"));
   }
   SUBCASE("until it has all of it") {
     REQUIRE(cluster.Settle(50).has_value());

@@ -243,7 +243,7 @@ TEST_CASE("Gossip: what breaks a rule of the grammar is refused by name") {
   };
   Rumor alive = Claim(1, 1, MemberState::kAlive);
   alive.info.reset();
-  CHECK(why({PingAck{1}, {alive}}).find("without its name") !=
+  CHECK(why({PingAck{1}, {alive}}).find("member has no name") !=
         std::string::npos);
   Rumor suspect = Claim(1, 1, MemberState::kSuspect);
   suspect.accusers = {NodeId{2}, NodeId{2}};
@@ -254,7 +254,7 @@ TEST_CASE("Gossip: what breaks a rule of the grammar is refused by name") {
   CHECK(why({PingAck{1}, {far}}).find("too large") != std::string::npos);
   Rumor bare = Claim(1, 1, MemberState::kDead);
   bare.info.reset();
-  CHECK(why({StateReply{{}, {bare}}, {}}).find("without the name") !=
+  CHECK(why({StateReply{{}, {bare}}, {}}).find("entry has no name") !=
         std::string::npos);
   const std::vector<Rumor> back = {Claim(2, 1, MemberState::kDead),
                                    Claim(1, 1, MemberState::kDead)};

@@ -431,7 +431,7 @@ TEST_CASE("Cluster: while data is on its way no other ring is committed") {
   };
   for (size_t i = 0; i < 3; ++i) says(i, 0);
   REQUIRE(world.Touch(0).Stage(Leave(IdOf(1)), world.now).ok());
-  CHECK(refusal().find("d did not report yet") != std::string::npos);
+  CHECK(refusal().find("d did not yet report") != std::string::npos);
   says(3, 5);
   CHECK(refusal().find("5 partitions at d") != std::string::npos);
   says(3, 1);
@@ -491,12 +491,12 @@ TEST_CASE("Cluster: joins of members and of strangers are refused by name") {
             .StageJoins({"z"}, world.now)
             .status()
             .message()
-            .find("no node \"z\"") != std::string::npos);
+            .find("unknown node \"z\"") != std::string::npos);
   CHECK(world.at(0)
             .StageJoins({"b"}, world.now)
             .status()
             .message()
-            .find("is a member already") != std::string::npos);
+            .find("is already a member") != std::string::npos);
   REQUIRE(world.Touch(0).StageJoins({"c"}, world.now).ok());
   CHECK(world.Touch(0).Commit(7, world.now).code() ==
         absl::StatusCode::kFailedPrecondition);

@@ -52,9 +52,9 @@ TEST_CASE("Diary: a lost disk is said to be filled, and to have been") {
   REQUIRE(cluster.Start(1).ok());
   REQUIRE(cluster.Settle(50).has_value());
   CheckSaid(cluster,
-            {"partition 0: the logs do not reach back far enough; reading what "
-             "is missing from 0, and refusing reads until that is complete",
-             "partition 0: has received what was missing"});
+            {"partition 0: too far behind for delta sync; starting hash-tree "
+             "repair from 0 and rejecting reads until it completes",
+             "partition 0: hash-tree repair finished"});
 }
 
 TEST_CASE("Diary: quarantine has a reason and an end, and so has mending") {
@@ -75,11 +75,12 @@ TEST_CASE("Diary: quarantine has a reason and an end, and so has mending") {
   REQUIRE(cluster.at(1).stats().quarantined == 1);
   REQUIRE(cluster.Settle(60).has_value());
   REQUIRE(cluster.Differences() == "");
-  CheckSaid(cluster, {"partition 0: in quarantine, refuses all requests: ",
-                      "partition 0: left quarantine after a check of all rows",
-                      "partition 0: rows were lost or altered; restoring them "
-                      "from other owners",
-                      "partition 0: repaired, with 1 values restored"});
+  CheckSaid(cluster,
+            {"partition 0: quarantined, rejecting all requests: ",
+             "partition 0: left quarantine after all rows were verified",
+             "partition 0: rows are missing or corrupt; restoring them "
+             "from other owners",
+             "partition 0: repaired, with 1 values restored"});
 }
 
 }  // namespace

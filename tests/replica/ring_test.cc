@@ -457,13 +457,13 @@ TEST_CASE("Ring: a member list that cannot be placed is refused with reason") {
   CHECK(refusal([](RingSpec& s) { s.partitions = 8192; }) ==
         "8192 partitions: the number must be a power of two, at most 4096");
   CHECK(refusal([](RingSpec& s) { s.replicas = 0; }) ==
-        "0 replicas: the number must be from 1 to 32");
+        "0 replicas: the replication factor must be from 1 to 32");
   CHECK(refusal([](RingSpec& s) { s.replicas_in_region["x"] = 33; }) ==
         "33 replicas in region \"x\"; the limit is 32");
   CHECK(refusal([](RingSpec& s) { s.members[1].id = s.members[0].id; }) ==
         "node 1 appears twice in the ring");
   CHECK(refusal([](RingSpec& s) { s.members[3].place = 1; }) ==
-        "node 4 has the place 1 of another member");
+        "node 4 shares placement id 1 with another member");
   CHECK(refusal([](RingSpec& s) { s.members[1].weight = 10'001; }) ==
         "node 2 has weight 10001; the limit is 10000");
   CHECK(refusal([](RingSpec& s) {

@@ -410,7 +410,7 @@ TEST_CASE("Session: a stand-in that does not cover it refuses to write") {
   const std::string answer = session.Write(3, AddTo("s", {"y"}));
   CHECK(answer ==
         "UNAVAILABLE: the session has seen 1 events of partition 0 that 3, a "
-        "stand-in for the owners, does not have; nothing was written");
+        "fallback node, does not have; nothing was written");
 }
 
 // --- Tokens -----------------------------------------------------------------
@@ -429,7 +429,7 @@ TEST_CASE("Session: a token of another partition or cluster is refused") {
   token.partitions = 1;
   CHECK(Has(
       session.Read(0, Type::kSet, "s"),
-      "the session token is for partition 0 of 1, but this request is about"));
+      "the session token is for partition 0 of 1, but this request is for"));
 }
 
 TEST_CASE("Session: its writes are stamped after what it has seen") {

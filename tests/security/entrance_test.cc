@@ -37,7 +37,7 @@ TEST_CASE("Entrance: plain connections are taken from where the node says") {
     const auto socket = Plain(door, "hello");
     if (plain == PlainFrom::kNowhere) {
       RunUntil(door.loop, [&] { return !door.refused.empty(); });
-      CHECK(absl::StrContains(door.refused[0], "does not speak TLS"));
+      CHECK(absl::StrContains(door.refused[0], "TLS is required"));
       CHECK(door.inside.empty());
     } else {
       RunUntil(door.loop, [&] { return !door.inside.empty(); });
@@ -59,8 +59,7 @@ TEST_CASE("Entrance: who says nothing, or not enough, is let go") {
   const auto half = Plain(door, std::string("\x16\x03\x01\x02\x00\x01", 6));
   RunUntil(door.loop, [&] { return door.entrance->waiting() == 0; });
   CHECK(door.refused ==
-        std::vector<std::string>(
-            2, "it did not introduce itself in time (from 127.0.0.1)"));
+        std::vector<std::string>(2, "handshake timed out (from 127.0.0.1)"));
   CHECK(door.inside.empty());
 }
 

@@ -51,22 +51,22 @@ TEST_CASE("Handshake: who may not come in hears why, and the log says it") {
   Identity foreign = Forge(stranger.directory(), {});
   foreign.authorities = std::move(Forge(ca, {}).authorities);
   const absl::Time now = absl::Now();
-  const std::string other_name = "expects another name";
+  const std::string other_name = "wrong name or cluster";
   const std::string uri = "URI:spiffe://shop/client/web";
   const struct {
     Context as;
     std::string heard;
     std::string logged;
   } cases[] = {
-      {ContextOf(std::move(foreign)), "does not trust the authority",
-       "no authority that is trusted here"},
-      {ContextOf(Forge(ca, {.ends = now - absl::Minutes(5)})), "has expired",
+      {ContextOf(std::move(foreign)), "issued by an untrusted CA",
+       "not signed by a trusted CA"},
+      {ContextOf(Forge(ca, {.ends = now - absl::Minutes(5)})), ": expired or",
        "the certificate of client/web expired on"},
       {ContextOf(Forge(
            ca, {.begins = now + absl::Hours(1), .ends = now + absl::Hours(2)})),
-       "is not valid yet", "is not valid before"},
+       "not yet valid", "is not valid before"},
       {ContextOf(Forge(ca, {.authority = true})), other_name,
-       "certificate of an authority"},
+       "is a CA certificate"},
       {ContextOf(Forge(ca, {.names = ""})), other_name, "exactly one"},
       {ContextOf(Forge(ca, {.names = "DNS:a.shop"})), other_name, "a host"},
       {ContextOf(Forge(ca, {.names = "IP:127.0.0.1"})), other_name, "a host"},
@@ -134,7 +134,7 @@ TEST_CASE("Handshake: who may not have such a name is not taken for another") {
     RunUntil(door.loop,
              [&] { return door.refused.size() + door.inside.size() > 0; });
     REQUIRE(door.inside.empty());
-    CHECK(absl::StrContains(door.refused[0], "its certificate is no identity"));
+    CHECK(absl::StrContains(door.refused[0], "is not a valid identity"));
     CHECK(absl::c_all_of(door.refused[0], absl::ascii_isprint));
   }
   const auto channel = knock(admin);
@@ -149,7 +149,7 @@ TEST_CASE("Handshake: the port of nodes is for nodes") {
     auto channel = door.Knock(town.Issue(role, "web")->context());
     REQUIRE(channel.ok());
     CHECK(absl::StrContains(Hear(door.loop, *channel),
-                            "this port is for others"));
+                            "wrong role for this port"));
   }
   CHECK(door.inside.empty());
   CHECK(door.Knock(town.Issue(Role::kNode, "b")->context()).ok());
@@ -168,14 +168,14 @@ TEST_CASE(
   };
   CHECK(absl::StrContains(
       visit(town.Issue(Role::kNode, "a"), {{Role::kNode}, "b"}),
-      "it is node/a, not b"));
+      "identity is node/a, expected b"));
   CHECK(absl::StrContains(
       visit(other.Issue(Role::kNode, "a"), {{Role::kNode}, {}}),
-      "no authority that is trusted here"));
+      "not signed by a trusted CA"));
   // A program that shows its own certificate is no node.
   CHECK(absl::StrContains(
       visit(town.Issue(Role::kClient, "thief"), {{Role::kNode}, {}}),
-      "client/thief is no node"));
+      "client/thief does not have the role node"));
 }
 
 TEST_CASE("Handshake: who does not speak TLS is told apart from who is away") {

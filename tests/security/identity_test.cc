@@ -59,18 +59,18 @@ TEST_CASE("Identity: what is no identity is refused with the reason") {
     std::string text;
     std::string reason;
   } cases[] = {
-      {"", "no private key"},
-      {certificate + authority, "no private key"},
-      {key, "needs a certificate"},
-      {key + certificate, "needs a certificate"},
-      {key + authority + certificate, "only those of authorities"},
-      {key + certificate + certificate, "only those of authorities"},
+      {"", "private key is missing"},
+      {certificate + authority, "private key is missing"},
+      {key, "must contain a certificate"},
+      {key + certificate, "must contain a certificate"},
+      {key + authority + certificate, "must be CA certificates"},
+      {key + certificate + certificate, "must be CA certificates"},
       {PartOf(theirs, "PRIVATE KEY", 0) + certificate + authority,
-       "another private key"},
-      {key + certificate + their_authority, "no authority in it stands behind"},
+       "does not match the private key"},
+      {key + certificate + their_authority, "cannot be verified by any CA"},
       {key + absl::StrReplaceAll(certificate, {{"M", "\x01"}}) + authority,
-       "damaged"},
-      {pem.substr(0, pem.size() / 2), "damaged"},
+       "malformed"},
+      {pem.substr(0, pem.size() / 2), "malformed"},
   };
   for (const auto& one : cases) {
     const auto identity = ParseIdentity(one.text);

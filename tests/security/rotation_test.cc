@@ -128,7 +128,7 @@ TEST_CASE("Rotation: a damaged key file is not read in part") {
   REQUIRE(files::WriteFile(path, *pem).ok());
   const absl::Status opened = ca::Authority::Open(town.directory()).status();
   CHECK(absl::IsInvalidArgument(opened));
-  CHECK(absl::StrContains(opened.message(), "number 3 is damaged"));
+  CHECK(absl::StrContains(opened.message(), "number 3 is malformed"));
 }
 
 }  // namespace

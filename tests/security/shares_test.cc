@@ -83,9 +83,9 @@ TEST_CASE("Memory: who has most in flight is turned away first, admins never") {
        std::vector<Step>{{840, true, true, ""},
                          {860, false, true, "86% of memory_budget_mb (1000)"},
                          {830, false, true, ""},  // not to and fro
-                         {950, false, false, "all clients but admins"},
-                         {910, false, true, "most in flight"},
-                         {819, true, true, "served again"}}) {
+                         {950, false, false, "all clients except admins"},
+                         {910, false, true, "most data in flight"},
+                         {819, true, true, "no longer throttling"}}) {
     CAPTURE(step.used);
     used = step.used;
     CHECK(absl::StrContains(memory.Look(), step.news));
@@ -171,7 +171,7 @@ TEST_CASE("Shares: one identity cannot take all places, nor can all clients") {
   RunUntil(loop, [&] { return its.Logged("identity_connections_max"); });
   CHECK(its.server->connections() == 10);
   dial(town.Issue(Role::kClient, "web"), 6);
-  RunUntil(loop, [&] { return its.Logged("all places are taken"); });
+  RunUntil(loop, [&] { return its.Logged("no free connection slots"); });
   CHECK(its.server->connections() == 14);
   dial(town.Issue(Role::kAdmin, "admin"), 2);
   RunUntil(loop, [&] { return its.server->connections() == 16; });

@@ -103,25 +103,25 @@ TEST_CASE("Config: every mistake is one line that names it") {
       {With(kGood, "shards = 1", "shards = 32"),
        "shards: 32 is too many for 16"},
       {With(kGood, "shards = 1", "memory_budget_mb = 700"),
-       "memory_budget_mb: 700 is too little: with its caches the node needs "
-       "704"},
+       "memory_budget_mb: 700 is too low: with its caches the node needs "
+       "at least 704"},
       {With(kGood, "shards = 1", "shard = 1"), "\"shard\" is not a setting"},
       {With(kGood, "shards = 1", "shards = [1]"), "node.toml:6: shards:"},
       {With(kGood, "w = 2", "w = 3"), "w: 3 is too many for 2 replicas"},
       {With(kGood, "\"quorum\"", "\"some\""), "r: \"some\" is neither"},
       {With(kGood, "node = \"b\"", "node = \"x\""),
        "node: \"x\" is not in the list of members"},
-      {With(kGood, "cluster = \"demo\"", ""), "cluster: is missing"},
+      {With(kGood, "cluster = \"demo\"", ""), "cluster: is required"},
       {With(kGood, "\"demo\"", "\"de mo\""),
        "cluster: \"de mo\" may contain only"},
-      {With(kGood, "data_dir = \"/tmp/b\"", ""), "data_dir: is missing"},
+      {With(kGood, "data_dir = \"/tmp/b\"", ""), "data_dir: is required"},
       {With(kGood, "name = \"a\"", "name = \"b\""), "\"b\" is listed twice"},
       {"replicas = 3\n" + std::string(kGood),
        "replicas: 3 is too many for 2 members"},
       {"join = '127.0.0.1:1'\n" + std::string(kGood),
        "join: is for an existing cluster"},
       {"join = 'nobody'\n" + std::string(kGood), "node.toml:1: join: "},
-      {"zone = 'z'\n" + std::string(kGood), "zone: zone and region of this"},
+      {"zone = 'z'\n" + std::string(kGood), "zone: this node's zone or"},
       {With(kGood, "name = \"a\"", "nam = \"a\""), "node.toml:10: members:"},
       {With(kGood, "127.0.0.1:7001", "127.0.0.1"), "there is no ':'"},
       {With(kGood, "127.0.0.1:7102", "0.0.0.0:7102"), "--insecure"},
@@ -129,7 +129,7 @@ TEST_CASE("Config: every mistake is one line that names it") {
       {"metrics_listen = \"127.0.0.1\"\n" + std::string(kGood),
        "metrics_listen: \"127.0.0.1\" is not HOST:PORT"},
       {"metrics_listen = \"0.0.0.0:9464\"\n" + std::string(kGood),
-       "metrics_listen: 0.0.0.0:9464 can be reached from other machines"},
+       "metrics_listen: 0.0.0.0:9464 is reachable from other machines"},
       {With(kGood, "\"demo\"", "\"demo"), "node.toml:2:"},
       {"members = 3", "members is a list"},
   };
@@ -170,7 +170,8 @@ TEST_CASE("Config: a bracket too many is an error with its line") {
 
 TEST_CASE("Config: a rate for identities needs an identity") {
   const auto config = Load("identity_mb_per_second = 5\n" + std::string(kGood));
-  CHECK(config.status().message().find("needs identity") != std::string::npos);
+  CHECK(config.status().message().find("requires an identity") !=
+        std::string::npos);
 }
 
 TEST_CASE("Config: a setting by flag overrides the file") {
@@ -234,7 +235,7 @@ TEST_CASE("Data directory: it remembers whose it is") {
   std::filesystem::create_directories(root.path + "/orphan/db");
   CHECK(ClaimDataDirectory(root.path + "/orphan", mine)
             .message()
-            .find("names its node") != std::string::npos);
+            .find("identify its node") != std::string::npos);
 }
 
 void NoLog(absl::string_view) {}
@@ -307,7 +308,7 @@ TEST_CASE(
 }
 
 TEST_CASE("Start: only a first member on an empty disk is a founder") {
-  TemporaryDirectory root;
+  const Directory root;
   Config config = Load(kGood).value();
   config.data_dir = root.path;
   Known known;
@@ -349,7 +350,7 @@ TEST_CASE("Start: flags that contradict the data directory are refused") {
   CHECK(StartState(*fewer, known, 1, NoLog)
             .status()
             .message()
-            .find("began with other members") != std::string::npos);
+            .find("created with different members") != std::string::npos);
   // Once the ring has moved on, the list is history.
   replica::RingSpec spec = known.state->config.ring->ring();
   spec.epoch = 2;
@@ -399,7 +400,7 @@ TEST_CASE("Start: a node that joins must say where it can be reached") {
   const std::string joins =
       "node = 'z'\ndata_dir = 'd'\njoin = '127.0.0.1:7101'\ninsecure = true\n"
       "listen = '127.0.0.1:1'\n";
-  CHECK(Load(joins).status().message().find("peer_listen: is missing") !=
+  CHECK(Load(joins).status().message().find("peer_listen: is required") !=
         std::string::npos);
   CHECK(Load(joins + "peer_listen = '0.0.0.0:2'\n")
             .status()

@@ -175,7 +175,7 @@ bool Checker::Excuses(const Pending& pending,
   // What this node has after it lost its disk, before it has heard what there
   // is, it keeps to itself.
   if ((absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) &&
-      absl::StrContains(status.message(), "has not heard yet")) {
+      absl::StrContains(status.message(), "has not synced with the other")) {
     return true;
   }
   // Of an owner whose own word is not whole yet no other node can say more.
@@ -186,7 +186,7 @@ bool Checker::Excuses(const Pending& pending,
   }
   // A stand-in that is done refuses until it has removed the last row.
   return (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) &&
-         absl::StrContains(status.message(), "was handed over to its owners");
+         absl::StrContains(status.message(), "was handed off to its owners");
 }
 
 }  // namespace dovetail::sim
