@@ -10,6 +10,7 @@ add_library(dovetail_server STATIC
   notify.cc
   ports.cc
   process.cc
+  settings.cc
   start.cc
 )
 target_link_libraries(dovetail_server

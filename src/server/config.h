@@ -41,6 +41,9 @@ struct MemberConfig {
 };
 
 struct Config {
+  // With the defaults of the rows in settings.cc.
+  Config();
+
   std::string cluster;
   std::string node;  // this node's name
   // The first members of a new cluster, this one among them.
@@ -63,17 +66,17 @@ struct Config {
   uint32_t shards = 2;
   uint32_t r = 0;  // 0: a majority
   uint32_t w = 0;
-  uint32_t block_cache_mb = 128;
-  uint32_t row_cache_mb = 64;
-  uint32_t journal_mb = 32;
+  uint32_t block_cache_mb = 0;
+  uint32_t row_cache_mb = 0;
+  uint32_t journal_mb = 0;
   uint32_t memory_budget_mb = 0;  // 0: MemoryBudgetDefault()
-  uint32_t disk_reserve_mb = 256;
-  absl::Duration fsync_period = absl::Seconds(1);
-  absl::Duration request_timeout = absl::Seconds(2);
-  uint32_t transfers_at_once = 4;
-  uint32_t transfer_mb_per_second = 32;  // 0: no limit
-  uint32_t transfer_yield_ms = 10;       // 0: they never yield
-  std::string log_level = "info";
+  uint32_t disk_reserve_mb = 0;
+  absl::Duration fsync_period;
+  absl::Duration request_timeout;
+  uint32_t transfers_at_once = 0;
+  uint32_t transfer_mb_per_second = 0;  // 0: no limit
+  uint32_t transfer_yield_ms = 0;       // 0: they never yield
+  std::string log_level;
   // Where backups go; empty: "backups" in data_dir.
   std::string backup_dir;
   // A backup of some node: bring what is in it to the owners, then end.

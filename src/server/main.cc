@@ -48,6 +48,7 @@
 #include "src/server/ports.h"
 #include "src/server/process.h"
 #include "src/server/redis_service.h"
+#include "src/server/settings.h"
 #include "src/server/start.h"
 
 namespace dovetail::server {
@@ -114,7 +115,9 @@ struct CommandLine {
 // Nullopt: `exit` is the status to end with.
 std::optional<CommandLine> ParseCommandLine(int argc, char** argv, int& exit) {
   CommandLine line;
-  CLI::App app("One node of a Dovetail cluster.", "dovetaild");
+  CLI::App app(
+      "One node of Dovetail, a leaderless key-value store built on CRDTs.",
+      "dovetaild");
   app.set_version_flag("--version", std::string("dovetaild ") + kVersion);
   app.add_option(
       "-c,--config", line.config_file,
@@ -136,7 +139,7 @@ std::optional<CommandLine> ParseCommandLine(int argc, char** argv, int& exit) {
                "encryption or authentication");
   app.add_flag("--accept-loss", line.accept_loss,
                "start although the disk has lost writes that were fsynced,\n"
-               "and give up damaged rows that no reachable owner has");
+               "and discard damaged rows that no reachable replica has");
   app.footer(
       "The first start of a node names its cluster: with --member a new one, "
       "with --join an existing one.\nLater starts need only --data-dir.\nExit "
@@ -291,7 +294,7 @@ absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenStorage(
     if (std::exchange(tried, true) || LetThisThreadGiveWay()) return;
     spdlog::warn(
         "storage: setpriority is not allowed, so flushes and "
-        "compactions do not give way to requests");
+        "compactions run at the same priority as requests");
   };
   options.block_cache_bytes = size_t{config.block_cache_mb} << 20;
   options.memtable_bytes_max = size_t{kMemtablesMb} << 20;
@@ -320,18 +323,9 @@ absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenStorage(
 net::Node::Config NodeConfig(const Config& config, const ClusterState& state,
                              crdt::ActorId actor, size_t connections_max) {
   net::Node::Config out;
+  ApplySettings(config, out);
   out.rpc.connections_max = connections_max;
   out.shard.commands = &redis::Commands();
-  out.rpc.identity_rate = {config.identity_operations_per_second,
-                           int64_t{config.identity_mb_per_second} << 20};
-  out.rpc.memory_budget_bytes =
-      config.memory_budget_mb > 0
-          ? uint64_t{config.memory_budget_mb} << 20
-          : MemoryBudgetDefault(MemoryOfMachine(), config.caches_mb() << 20);
-  out.cluster = config.cluster;
-  out.name = config.node;
-  out.zone = config.zone;
-  out.region = config.region;
   out.config = state.config;
   out.peers = state.peers;
   out.incarnation = state.incarnation;
@@ -340,31 +334,12 @@ net::Node::Config NodeConfig(const Config& config, const ClusterState& state,
   if (config.redis_cluster_endpoint) {
     out.redis_address = ToString(*config.redis_cluster_endpoint);
   }
-  out.listen = config.client_endpoint;
-  out.peer_listen = config.peer_endpoint;
-  out.metrics_listen = config.metrics_endpoint;
   out.version = kVersion;
   out.actor = actor;
-  out.host.shards = config.shards;
   // Of more, the hand-over is a small part.
   out.host.quick_inputs_max = 8;
-  out.shard.read_default = config.r;
-  out.shard.write_default = config.w;
-  out.shard.request_timeout_default = config.request_timeout;
-  out.shard.row_cache_bytes =
-      (size_t{config.row_cache_mb} << 20) / config.shards;
-  out.shard.journal_bytes_max =
-      (size_t{config.journal_mb} << 20) / config.shards;
-  out.shard.fsync_period = config.fsync_period;
   out.shard.accept_loss = config.accept_loss;
   out.shard.newborn_patience = kNewbornPatience;
-  out.shard.transfers_at_once = config.transfers_at_once;
-  out.shard.transfer_bytes_per_second =
-      static_cast<uint64_t>(config.transfer_mb_per_second) << 20;
-  out.shard.transfer_yield_floor =
-      config.transfer_yield_ms == 0
-          ? absl::InfiniteDuration()
-          : absl::Milliseconds(config.transfer_yield_ms);
   if (!config.restore.empty()) {
     out.hand_over = true;
     // All of it is for others, and none of it is given up early.
@@ -381,7 +356,7 @@ int Stop(net::Node& node) {
   const std::string backup = node.unfinished_backup();
   if (!backup.empty()) {
     // All else is done, and nobody can say how long it would take.
-    spdlog::warn("stopped; the backup {} is incomplete: remove its folder",
+    spdlog::warn("stopped; the backup {} is incomplete: remove its directory",
                  backup);
     ::_exit(kExitOk);
   }

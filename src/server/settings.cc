@@ -1,0 +1,355 @@
+#include "src/server/settings.h"
+
+#include <cstdint>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "crdt/check.h"
+#include "src/server/memory.h"
+
+namespace dovetail::server {
+namespace {
+
+using Node = net::Node::Config;
+using Apply = decltype(Setting::apply);
+
+absl::Status SetNumber(uint32_t& out, const std::string& text, uint32_t min,
+                       uint32_t max) {
+  uint32_t value = 0;
+  if (!absl::SimpleAtoi(text, &value) || value < min || value > max) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("\"", text, "\" is not a number from ", min, " to ", max));
+  }
+  out = value;
+  return absl::OkStatus();
+}
+
+absl::Status SetFlag(bool& out, const std::string& text) {
+  if (text != "true" && text != "false") {
+    return absl::InvalidArgumentError(
+        absl::StrCat("\"", text, "\" is neither true nor false"));
+  }
+  out = text == "true";
+  return absl::OkStatus();
+}
+
+absl::Status SetPlain(net::PlainFrom& out, const std::string& text) {
+  if (text == "no") {
+    out = net::PlainFrom::kNowhere;
+  } else if (text == "loopback") {
+    out = net::PlainFrom::kLoopback;
+  } else if (text == "anywhere") {
+    out = net::PlainFrom::kAnywhere;
+  } else {
+    return absl::InvalidArgumentError(
+        absl::StrCat("\"", text, "\" is not one of no, loopback, anywhere"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SetLogLevel(std::string& out, const std::string& text) {
+  for (const char* level : {"debug", "info", "warn", "error"}) {
+    if (text == level) {
+      out = text;
+      return absl::OkStatus();
+    }
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat("\"", text, "\" is not one of debug, info, warn, error"));
+}
+
+// A number of replicas, or a majority of N.
+absl::Status SetLevel(uint32_t& out, const std::string& text) {
+  if (text == "quorum") {
+    out = 0;
+    return absl::OkStatus();
+  }
+  if (!SetNumber(out, text, 1, kMembersMax).ok()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("\"", text,
+                     "\" is neither \"quorum\" nor a number of "
+                     "replicas"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SetJoin(std::vector<std::string>& out, const std::string& text) {
+  out = absl::StrSplit(text, ',');
+  for (const std::string& node : out) {
+    const auto endpoint = net::ParseEndpoint(node);
+    if (!endpoint.ok()) return endpoint.status();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SetText(std::string& out, const std::string& text) {
+  out = text;
+  return absl::OkStatus();
+}
+
+void SetShards(Config& config, uint32_t shards) {
+  config.shards = shards;
+  config.shards_given = true;
+}
+
+uint64_t BytesOfMb(uint64_t mb) { return mb << 20; }
+
+// --- Kinds of rows ----------------------------------------------------------
+
+template <class T>
+Setting Parsed(const char* key, T Config::*field,
+               absl::Status (*parse)(T&, const std::string&),
+               const char* default_value, const char* help,
+               Apply apply = nullptr) {
+  const auto set = [=](Config& config, const std::string& text) {
+    return parse(config.*field, text);
+  };
+  return {key, default_value, "", help, set, apply};
+}
+
+// A number goes to a field, to a duration in milliseconds, or to a function.
+void Store(Config& config, uint32_t Config::*field, uint32_t number) {
+  config.*field = number;
+}
+void Store(Config& config, absl::Duration Config::*field, uint32_t number) {
+  config.*field = absl::Milliseconds(number);
+}
+void Store(Config& config, void (*set)(Config&, uint32_t), uint32_t number) {
+  set(config, number);
+}
+
+struct Range {
+  uint32_t min;
+  uint32_t max;
+};
+
+template <class Target>
+Setting Number(const char* key, Target target, const char* default_value,
+               Range range, const char* help, Apply apply = nullptr) {
+  const auto set = [=](Config& config, const std::string& text) {
+    uint32_t number = 0;
+    const absl::Status parsed = SetNumber(number, text, range.min, range.max);
+    if (parsed.ok()) Store(config, target, number);
+    return parsed;
+  };
+  const std::string shown = absl::StrCat(range.min, " to ", range.max);
+  return {key, default_value, shown, help, set, apply};
+}
+
+Setting WithFullHelp(Setting row) {
+  std::vector<std::string> notes;
+  if (!row.default_value.empty())
+    notes.push_back("default: " + row.default_value);
+  if (!row.range.empty()) notes.push_back("range: " + row.range);
+  if (!notes.empty())
+    absl::StrAppend(&row.help, "\n(", absl::StrJoin(notes, "; "), ")");
+  return row;
+}
+
+// --- The rows ---------------------------------------------------------------
+
+std::vector<Setting> ClusterRows() {
+  return {
+      Parsed("cluster", &Config::cluster, SetText, "",
+             "cluster name; nodes of another cluster are refused",
+             [](const Config& c, Node& n) { n.cluster = c.cluster; }),
+      Parsed("node", &Config::node, SetText, "",
+             "name of this node, unique in the cluster (default: host\n"
+             "name)",
+             [](const Config& c, Node& n) { n.name = c.node; }),
+      Parsed("join", &Config::join, SetJoin, "",
+             "client addresses of nodes in the cluster to join,\n"
+             "HOST:PORT[,...]; this node owns no data until `dovetail\n"
+             "cluster join` and `dovetail cluster commit`"),
+      Parsed("zone", &Config::zone, SetText, "",
+             "zone of this node, such as a rack; replicas are spread over\n"
+             "zones",
+             [](const Config& c, Node& n) { n.zone = c.zone; }),
+      Parsed("region", &Config::region, SetText, "",
+             "region of this node, such as a data centre",
+             [](const Config& c, Node& n) { n.region = c.region; }),
+      Parsed("listen", &Config::listen, SetText, "",
+             "HOST:PORT for clients (default: address in the member list)",
+             [](const Config& c, Node& n) { n.listen = c.client_endpoint; }),
+      Parsed("peer_listen", &Config::peer_listen, SetText, "",
+             "HOST:PORT for other nodes (default: peer_address in the\n"
+             "member list)",
+             [](const Config& c, Node& n) { n.peer_listen = c.peer_endpoint; }),
+      Parsed("metrics_listen", &Config::metrics_listen, SetText, "",
+             "HOST:PORT for Prometheus metrics, served at /metrics",
+             [](const Config& c, Node& n) {
+               n.metrics_listen = c.metrics_endpoint;
+             }),
+      Parsed("data_dir", &Config::data_dir, SetText, "",
+             "directory for this node's data; created if missing"),
+      Number("partitions", &Config::partitions, "", {1, kPartitionsMax},
+             "number of partitions of a new cluster: a power of two, the\n"
+             "same on all members; cannot be changed later (default: 256)"),
+      Number("replicas", &Config::replicas, "", {1, 32},
+             "replication factor of a new cluster (default: 3, or the\n"
+             "number of members if that is smaller)"),
+  };
+}
+
+std::vector<Setting> RedisRows() {
+  return {
+      Parsed("redis_listen", &Config::redis_listen, SetText, "",
+             "HOST:PORT for Redis clients; requires `dovetail cluster\n"
+             "enable-redis`"),
+      Parsed("redis_cluster_listen", &Config::redis_cluster_listen, SetText, "",
+             "HOST:PORT for Redis Cluster clients; requires redis_listen"),
+      Parsed("redis_password_file", &Config::redis_password_file, SetText, "",
+             "file of NAME PASSWORD lines; Redis clients without a\n"
+             "certificate authenticate with one, as client/NAME"),
+      Parsed("redis_flush", &Config::redis_flush, SetFlag, "false",
+             "allow FLUSHDB and FLUSHALL"),
+      Parsed("redis_receipts", &Config::redis_receipts, SetFlag, "false",
+             "retry Redis writes during failover; writes are slower, and\n"
+             "one may be applied twice"),
+  };
+}
+
+std::vector<Setting> SecurityRows() {
+  return {
+      Parsed("identity", &Config::identity, SetText, "",
+             "this node's certificate and key (see `dovetail ca`); enables\n"
+             "mutual TLS"),
+      Parsed("plain", &Config::plain, SetPlain, "no",
+             "with an identity, also accept plaintext connections from:\n"
+             "no, loopback or anywhere"),
+      Parsed("insecure", &Config::insecure, SetFlag, "false",
+             "allow non-loopback addresses without encryption or\n"
+             "authentication"),
+      Number("identity_operations_per_second",
+             &Config::identity_operations_per_second, "0", {0, 100'000'000},
+             "rate limit of each client or edge; 0: no limit",
+             [](const Config& c, Node& n) {
+               n.rpc.identity_rate.operations =
+                   c.identity_operations_per_second;
+             }),
+      Number("identity_mb_per_second", &Config::identity_mb_per_second, "0",
+             {0, 1 << 20},
+             "bandwidth limit of each client or edge, in MiB/s; 0: no\n"
+             "limit",
+             [](const Config& c, Node& n) {
+               n.rpc.identity_rate.bytes = int64_t{c.identity_mb_per_second}
+                                           << 20;
+             }),
+  };
+}
+
+std::vector<Setting> ResourceRows() {
+  return {
+      Number("shards", SetShards, "", {1, kShardsMax},
+             "number of shard threads (default: half of the cores, from 2\n"
+             "to 8)",
+             [](const Config& c, Node& n) { n.host.shards = c.shards; }),
+      Number("block_cache_mb", &Config::block_cache_mb, "128", {8, 1 << 20},
+             "size of the block cache, in MiB"),
+      Number("row_cache_mb", &Config::row_cache_mb, "64", {1, 1 << 20},
+             "size of the row cache, in MiB",
+             [](const Config& c, Node& n) {
+               n.shard.row_cache_bytes = BytesOfMb(c.row_cache_mb) / c.shards;
+             }),
+      Number("journal_mb", &Config::journal_mb, "32", {1, 1 << 14},
+             "size of the in-memory change journal that serves edges and\n"
+             "watches, in MiB",
+             [](const Config& c, Node& n) {
+               n.shard.journal_bytes_max = BytesOfMb(c.journal_mb) / c.shards;
+             }),
+      Number("memory_budget_mb", &Config::memory_budget_mb, "", {256, 1 << 24},
+             "throttle clients before the node uses more memory than this,\n"
+             "in MiB (default: three quarters of the available memory)",
+             [](const Config& c, Node& n) {
+               n.rpc.memory_budget_bytes =
+                   c.memory_budget_mb > 0
+                       ? BytesOfMb(c.memory_budget_mb)
+                       : MemoryBudgetDefault(MemoryOfMachine(),
+                                             BytesOfMb(c.caches_mb()));
+             }),
+      Number("disk_reserve_mb", &Config::disk_reserve_mb, "256", {1, 1 << 20},
+             "reject writes while less disk space is free, in MiB"),
+  };
+}
+
+std::vector<Setting> RequestRows() {
+  return {
+      Parsed("r", &Config::r, SetLevel, "quorum",
+             "read quorum of requests that set none",
+             [](const Config& c, Node& n) { n.shard.read_default = c.r; }),
+      Parsed("w", &Config::w, SetLevel, "quorum",
+             "write quorum of requests that set none",
+             [](const Config& c, Node& n) { n.shard.write_default = c.w; }),
+      Number("fsync_period_ms", &Config::fsync_period, "1000", {1, 60'000},
+             "interval between fsyncs: a power failure may lose this much\n"
+             "of the writes that did not request an fsync",
+             [](const Config& c, Node& n) {
+               n.shard.fsync_period = c.fsync_period;
+             }),
+      Number("request_timeout_ms", &Config::request_timeout, "2000",
+             {1, 300'000}, "timeout of requests that set none",
+             [](const Config& c, Node& n) {
+               n.shard.request_timeout_default = c.request_timeout;
+             }),
+  };
+}
+
+std::vector<Setting> MaintenanceRows() {
+  return {
+      Parsed("backup_dir", &Config::backup_dir, SetText, "",
+             "directory for this node's backups, preferably on the same\n"
+             "file system as data_dir (default: backups in data_dir)"),
+      Parsed("restore", &Config::restore, SetText, "",
+             "backup directory to restore: join the cluster (--join), send\n"
+             "the data to its replicas, then exit"),
+      Parsed("log_level", &Config::log_level, SetLogLevel, "info",
+             "lowest level to log: debug, info, warn or error"),
+      Number("transfers_at_once", &Config::transfers_at_once, "4", {1, 4096},
+             "partitions that each shard bootstraps or repairs at a time",
+             [](const Config& c, Node& n) {
+               n.shard.transfers_at_once = c.transfers_at_once;
+             }),
+      Number("transfer_mb_per_second", &Config::transfer_mb_per_second, "32",
+             {0, 1 << 20},
+             "transfer limit of this node in each direction, in MiB/s; 0:\n"
+             "no limit",
+             [](const Config& c, Node& n) {
+               n.shard.transfer_bytes_per_second =
+                   BytesOfMb(c.transfer_mb_per_second);
+             }),
+      Number("transfer_yield_ms", &Config::transfer_yield_ms, "10", {0, 60'000},
+             "throttle transfers while this node's p99 latency is above\n"
+             "this and above twice the usual; 0: never",
+             [](const Config& c, Node& n) {
+               n.shard.transfer_yield_floor =
+                   c.transfer_yield_ms == 0
+                       ? absl::InfiniteDuration()
+                       : absl::Milliseconds(c.transfer_yield_ms);
+             }),
+  };
+}
+
+}  // namespace
+
+const std::vector<Setting>& SettingTable() {
+  static const auto& table = *[] {
+    auto* all = new std::vector<Setting>;
+    for (const auto rows : {ClusterRows, RedisRows, SecurityRows, ResourceRows,
+                            RequestRows, MaintenanceRows}) {
+      for (Setting& row : rows()) all->push_back(WithFullHelp(std::move(row)));
+    }
+    return all;
+  }();
+  return table;
+}
+
+void ApplySettings(const Config& config, net::Node::Config& node) {
+  for (const Setting& setting : SettingTable()) {
+    if (setting.apply != nullptr) setting.apply(config, node);
+  }
+}
+
+}  // namespace dovetail::server
