@@ -18,6 +18,7 @@
 #include "src/bench/workload.h"
 #include "src/client/steady_clock.h"
 #include "tests/client/fake_node.h"
+#include "tests/wait.h"
 
 namespace dovetail::bench {
 namespace {
@@ -159,7 +160,7 @@ TEST_CASE(
   const size_t calls = node.call_sizes().size();
   node.Hold();
   std::thread stall([&node, calls] {
-    while (node.call_sizes().size() == calls) std::this_thread::yield();
+    Await([&] { return node.call_sizes().size() > calls; });
     const absl::Duration end = internal::SteadyNow() + absl::Milliseconds(150);
     while (internal::SteadyNow() < end) std::this_thread::yield();
     node.Release();
@@ -169,7 +170,8 @@ TEST_CASE(
   CHECK(stalled.all.Percentile(60) > absl::Milliseconds(30));
 }
 
-TEST_CASE("Runner: an open loop starts what is due while nothing is answered") {
+TEST_CASE("Runner: an open loop starts what is due while nothing is answered" *
+          doctest::test_suite("full")) {
   FakeNode node;
   RunOptions options;
   options.nodes = {node.address()};
@@ -180,7 +182,7 @@ TEST_CASE("Runner: an open loop starts what is due while nothing is answered") {
   REQUIRE(runner.ok());
   node.Hold();
   std::thread stall([&node] {
-    while (node.call_sizes().empty()) std::this_thread::yield();
+    Await([&] { return !node.call_sizes().empty(); });
     const absl::Duration end = internal::SteadyNow() + absl::Milliseconds(200);
     while (internal::SteadyNow() < end) std::this_thread::yield();
     node.Release();

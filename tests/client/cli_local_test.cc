@@ -38,7 +38,8 @@ class EndedNode {
   const pid_t pid_;
 };
 
-TEST_CASE("dovetail cluster stop-local: who has ended is not waited for") {
+TEST_CASE("dovetail cluster stop-local: who has ended is not waited for" *
+          doctest::test_suite("full")) {
   const ScratchFolder folder;
   const EndedNode ended;
   const std::string file = folder.Put("n1.pid", ended.pid() + "\n");

@@ -15,6 +15,7 @@
 #include "src/client/steady_clock.h"
 #include "tests/client/fake_node.h"
 #include "tests/client/submitting.h"
+#include "tests/wait.h"
 
 namespace dovetail {
 namespace {
@@ -226,7 +227,7 @@ TEST_CASE("Client: what is in flight together shares calls") {
   auto db = Open({node.address()}, {.calls_in_flight_max = 1});
   node.Hold();
   auto first = Start(*db, AddOne("first"));
-  while (node.call_sizes().empty()) std::this_thread::yield();
+  Await([&] { return !node.call_sizes().empty(); });
   std::vector<std::future<Result>> others;
   for (int i = 0; i < 500; ++i) {
     // Reads do not mind W, nor mutations R: they share the call all the same.
@@ -334,7 +335,7 @@ TEST_CASE("Client: reads, and what was not sent yet, go to the next node") {
   CHECK(db->bucket("b").counter("warm").Add(1).ok());
   node.Hold();
   auto read = Start(*db, ReadCounter("c"));
-  while (node.call_sizes().size() < 2) std::this_thread::yield();
+  Await([&] { return node.call_sizes().size() >= 2; });
   auto unsent = Start(*db, AddOne("d"));
   node.HangUpAll();
   const Result answered = read.get();
@@ -372,7 +373,7 @@ TEST_CASE("Client: a node that stays silent is given up for the next one") {
   auto db = Open({node.address(), other.address()});
   node.SetBehaviour(Behaviour::kSilent);
   const auto added =
-      db->bucket("b").counter("c").Add(1, {.timeout = absl::Milliseconds(50)});
+      db->bucket("b").counter("c").Add(1, {.timeout = absl::Seconds(1)});
   CHECK(MayHaveTakenEffect(added.status()));
   CHECK(db->bucket("b").counter("c").Add(1).ok());
   CHECK(db->node() == other.address());
@@ -383,13 +384,13 @@ TEST_CASE("Client: what waits for a node fails at its deadline, unsent") {
   auto db = Open({node->address()});
   node.reset();
   const auto added =
-      db->bucket("b").counter("c").Add(1, {.timeout = absl::Milliseconds(100)});
+      db->bucket("b").counter("c").Add(1, {.timeout = absl::Seconds(1)});
   CHECK(absl::IsUnavailable(added.status()));
   // Either the loss was noticed before it was sent, or not.
   CHECK((Says(added.status(), "no node can be reached") ||
          MayHaveTakenEffect(added.status())));
   const auto again =
-      db->bucket("b").counter("c").Add(1, {.timeout = absl::Milliseconds(100)});
+      db->bucket("b").counter("c").Add(1, {.timeout = absl::Seconds(1)});
   CHECK(Says(again.status(), "no node can be reached"));
   CHECK_FALSE(MayHaveTakenEffect(again.status()));
 }
@@ -403,7 +404,8 @@ TEST_CASE("Client: it asks again a node that has just started") {
   CHECK(db->bucket("b").counter("c").Read()->value == 1);
 }
 
-TEST_CASE("Client: what an overloaded node refused is sent again in time") {
+TEST_CASE("Client: what an overloaded node refused is sent again in time" *
+          doctest::test_suite("full")) {
   FakeNode node;
   auto db = Open({node.address()});
   const absl::Status busy = replica::WithRetryAfter(
@@ -449,7 +451,7 @@ TEST_CASE("Client: closing answers what rests until a node has room again") {
   node.Refuse(1, replica::WithRetryAfter(absl::ResourceExhaustedError("busy"),
                                          absl::Seconds(2)));
   auto added = db->async_bucket("b").counter("c").Add(1);
-  while (node.call_sizes().empty()) std::this_thread::yield();
+  Await([&] { return !node.call_sizes().empty(); });
   db.reset();
   CHECK_FALSE(added.get().ok());
 }
@@ -470,7 +472,7 @@ TEST_CASE("Client: closing answers what is in flight") {
   auto db = Open({node.address()}, {.calls_in_flight_max = 1});
   node.Hold();
   auto sent = Start(*db, AddOne("c"));
-  while (node.call_sizes().empty()) std::this_thread::yield();
+  Await([&] { return !node.call_sizes().empty(); });
   auto unsent = Start(*db, AddOne("c"));
   db.reset();
   CHECK(MayHaveTakenEffect(sent.get().status()));

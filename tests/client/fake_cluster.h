@@ -5,11 +5,9 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <functional>
 #include <map>
 #include <memory>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -21,6 +19,7 @@
 #include "src/client/steady_clock.h"
 #include "tests/client/fake_node.h"
 #include "tests/client/submitting.h"
+#include "tests/wait.h"
 
 namespace dovetail {
 
@@ -29,15 +28,6 @@ using replica::NodeId;
 using replica::PartitionId;
 
 inline constexpr uint32_t kPartitions = 16;
-
-// Until `done`, looking again and again; a test that waits in vain fails.
-inline void Await(const std::function<bool()>& done) {
-  const absl::Duration end = SteadyNow() + absl::Seconds(20);
-  while (!done()) {
-    if (SteadyNow() > end) FAIL("it never came about");
-    std::this_thread::yield();
-  }
-}
 
 inline replica::RingMember Member(uint64_t id, std::string zone = "",
                                   std::string region = "") {
@@ -165,13 +155,17 @@ inline std::unique_ptr<Client> Open(const std::vector<std::string>& nodes,
 
 // Reads `key` until the read arrives at node `id`.
 inline void AwaitRoute(Client& client, FakeCluster& cluster, uint64_t id,
-                       const std::string& key) {
-  Await([&] {
-    const size_t before = cluster.Asked(id, key);
-    const Result read = Start(client, ReadCounter(key)).get();
-    REQUIRE_MESSAGE(read.ok(), read.status().ToString());
-    return cluster.Asked(id, key) > before;
-  });
+                       const std::string& key,
+                       const char* file = __builtin_FILE(),
+                       int line = __builtin_LINE()) {
+  Await(
+      [&] {
+        const size_t before = cluster.Asked(id, key);
+        const Result read = Start(client, ReadCounter(key)).get();
+        REQUIRE_MESSAGE(read.ok(), read.status().ToString());
+        return cluster.Asked(id, key) > before;
+      },
+      file, line);
 }
 
 }  // namespace dovetail

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <memory>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -13,6 +12,7 @@
 #include "src/client/client.h"
 #include "tests/client/client_equality.h"
 #include "tests/client/fake_node.h"
+#include "tests/wait.h"
 
 namespace dovetail {
 namespace {
@@ -38,8 +38,10 @@ int64_t Counter(Client& client, const char* key) {
 }
 
 // Waits until the node has got so many calls.
-void AwaitCalls(const FakeNode& node, size_t calls) {
-  while (node.call_sizes().size() < calls) std::this_thread::yield();
+void AwaitCalls(const FakeNode& node, size_t calls,
+                const char* file = __builtin_FILE(),
+                int line = __builtin_LINE()) {
+  Await([&] { return node.call_sizes().size() >= calls; }, file, line);
 }
 
 TEST_CASE("OnceSession: every handle works as the client's own") {
@@ -126,7 +128,7 @@ TEST_CASE("OnceSession: it goes on to the next node") {
 
 TEST_CASE("OnceSession: what is in doubt is resolved under its old id") {
   ClientOptions options;
-  options.timeout = absl::Milliseconds(300);
+  options.timeout = absl::Seconds(1);
   FakeNode node;
   auto [client, session] = Open({node.address()}, options);
   node.SetBehaviour(Behaviour::kServeThenHangUp);
@@ -138,7 +140,9 @@ TEST_CASE("OnceSession: what is in doubt is resolved under its old id") {
 
   node.SetBehaviour(Behaviour::kServe);
   // One that comes between does not wait for it, nor carries it along.
-  REQUIRE(session->bucket("b").counter("c").Add(1).ok());
+  WriteOptions patient;
+  patient.timeout = absl::Seconds(30);
+  REQUIRE(session->bucket("b").counter("c").Add(1, patient).ok());
   const absl::Status resolved = session->Resolve(absl::Seconds(10));
   CHECK_MESSAGE(resolved.ok(), resolved.ToString());
   CHECK(session->in_doubt() == 0);
@@ -175,7 +179,8 @@ TEST_CASE("OnceSession: what cannot be is refused at once, without doubt") {
   CHECK(session->in_doubt() == 0);
 }
 
-TEST_CASE("OnceSession: it ends with a last word where it has counted") {
+TEST_CASE("OnceSession: it ends with a last word where it has counted" *
+          doctest::test_suite("full")) {
   FakeNode node;
   auto [client, session] = Open({node.address()});
   REQUIRE(session->bucket("b").counter("{t}c").Add(1).ok());

@@ -208,7 +208,8 @@ TEST_CASE("Router: an owner that is taken for dead is passed over") {
 }
 
 TEST_CASE(
-    "Router: an owner that answers slowly is passed over until it is quick") {
+    "Router: an owner that answers slowly is passed over until it is quick" *
+    doctest::test_suite("full")) {
   FakeCluster cluster(RingOf({Member(1), Member(2), Member(3)}, 3));
   const auto client = Open({cluster.address(1)});
   for (uint64_t id = 1; id <= 3; ++id) {
@@ -351,7 +352,8 @@ TEST_CASE("Router: the command line asks the node that it is told to ask") {
   CHECK(cluster.node(1).views() == 1);
 }
 
-TEST_CASE("Router: owners that only the nodes can reach cost nothing") {
+TEST_CASE("Router: owners that only the nodes can reach cost nothing" *
+          doctest::test_suite("full")) {
   FakeCluster cluster(RingOf({Member(1), Member(2), Member(3)}, 1));
   {
     FakeNode gone;

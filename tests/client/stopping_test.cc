@@ -14,6 +14,7 @@
 #include "tests/client/fake_cluster.h"
 #include "tests/client/fake_node.h"
 #include "tests/client/submitting.h"
+#include "tests/wait.h"
 
 namespace dovetail {
 namespace {
@@ -148,7 +149,7 @@ TEST_CASE(
     }
     submitted.set_value();
   });
-  submitted.get_future().wait();
+  AwaitPromise(submitted);
   Await([&] { return stopping.connections_ended() == 1; });
   CHECK(stopping.call_sizes().size() == 1 + options.calls_in_flight_max);
   other = std::make_unique<FakeNode>(port);

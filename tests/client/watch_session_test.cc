@@ -15,6 +15,7 @@
 #include "replica/seal.h"
 #include "src/client/sealed_view.h"
 #include "tests/net/nodes.h"
+#include "tests/wait.h"
 
 namespace dovetail {
 namespace {
@@ -127,7 +128,7 @@ TEST_CASE("Watch: its session can be used after 30,000 writers") {
     });
     for (size_t i = 0; watch.ok() && i < sessions.size(); ++i) {
       CHECK(client->bucket("b").reg(key(i)).Write("v").ok());
-      const std::string saved = sessions[i].get_future().get();
+      const std::string saved = AwaitPromise(sessions[i]);
       CHECK(saved.size() < 32 << 10);
       CausalSession session = client->NewSession();
       CHECK(session.Restore(saved) == absl::OkStatus());
@@ -136,7 +137,9 @@ TEST_CASE("Watch: its session can be used after 30,000 writers") {
     CHECK(watch.status() == absl::OkStatus());
     done = true;
   });
-  net::RunUntil(cluster.loop, [&] { return done.load(); });
+  net::RunUntil(
+      cluster.loop, [&] { return done.load(); },
+      WaitDeadline(__FILE__, __LINE__, kTestBodyLimit));
 }
 
 }  // namespace

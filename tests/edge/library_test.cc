@@ -19,6 +19,7 @@
 #include "replica/seal.h"
 #include "tests/client/scratch_folder.h"
 #include "tests/net/nodes.h"
+#include "tests/wait.h"
 
 namespace dovetail {
 namespace {
@@ -33,13 +34,16 @@ std::unique_ptr<Edge> MustOpen(const ScratchFolder& folder,
 }
 
 // Nodes serve on this thread while `work` runs on another.
-void Beside(net::Cluster& cluster, const std::function<void()>& work) {
+void Beside(net::Cluster& cluster, const std::function<void()>& work,
+            const char* file = __builtin_FILE(), int line = __builtin_LINE()) {
   std::atomic<bool> done = false;
   const std::jthread thread([&] {
     work();
     done = true;
   });
-  net::RunUntil(cluster.loop, [&] { return done.load(); });
+  net::RunUntil(
+      cluster.loop, [&] { return done.load(); },
+      WaitDeadline(file, line, kTestBodyLimit));
 }
 
 TEST_CASE("Edge: handles, batches and listings work offline, over a restart") {
@@ -173,7 +177,7 @@ TEST_CASE("Edge: what others write arrives by itself, and watchers hear it") {
     });
     const auto client = Client::Connect(nodes, {.identity = ""}).value();
     CHECK(client->bucket("b").set("cart/2").Add("tea").ok());
-    CHECK(heard.get_future().get() == Strings{"tea"});
+    CHECK(AwaitPromise(heard) == Strings{"tea"});
     edge->Unwatch(id);
   });
   CHECK(edge->Unsubscribe("b", "cart/").ok());
@@ -319,9 +323,9 @@ Strings WatchUntil(Client& client, std::string& cursor, const std::string& key,
     }
   });
   REQUIRE_MESSAGE(watch.ok(), watch.status().ToString());
-  caught_up.get_future().wait();
+  AwaitPromise(caught_up);
   act();
-  arrived.get_future().wait();
+  AwaitPromise(arrived);
   watch->reset();
   return named;
 }

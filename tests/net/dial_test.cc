@@ -94,6 +94,7 @@ TEST_CASE("Dial: a name that resolves slowly holds up nobody else") {
   RunUntil(*loop, [&] { return connected == 2; });
   RunUntil(*loop, [&] { return slow_done == 2; });
   CHECK(slow.code() == absl::StatusCode::kDeadlineExceeded);
+  RunUntil(*loop, [] { return Waiting() > 0; });
   CHECK(Waiting() == 1);  // who asks for the same waits for the same
   // Nor does the end of the loop wait for it.
   listener->reset();

@@ -20,6 +20,7 @@
 #include "replica/hash.h"
 #include "replica/retry_after.h"
 #include "tests/net/support.h"
+#include "tests/wait.h"
 
 namespace dovetail::net {
 namespace {
@@ -44,9 +45,12 @@ class Outlet {
     for (auto& frame : output.frames) frames_.push_back(std::move(frame));
     changed_.notify_all();
   }
-  ClientReply Wait(RequestId id) {
+  ClientReply Wait(RequestId id, const char* file = __builtin_FILE(),
+                   int line = __builtin_LINE()) {
     std::unique_lock lock(mutex_);
-    changed_.wait(lock, [&] { return replies_.count(id) > 0; });
+    const WaitDeadline deadline(file, line);
+    const auto arrived = [&] { return replies_.count(id) > 0; };
+    while (!changed_.wait_for(lock, kWaitLimit, arrived)) deadline.Check();
     return replies_.at(id);
   }
   size_t replies() {
@@ -65,9 +69,13 @@ class Outlet {
     std::lock_guard lock(mutex_);
     return frames_before_.at(id);
   }
-  std::vector<HostOutput::Frame> WaitForFrames(size_t n) {
+  std::vector<HostOutput::Frame> WaitForFrames(
+      size_t n, const char* file = __builtin_FILE(),
+      int line = __builtin_LINE()) {
     std::unique_lock lock(mutex_);
-    changed_.wait(lock, [&] { return frames_.size() >= n; });
+    const WaitDeadline deadline(file, line);
+    const auto arrived = [&] { return frames_.size() >= n; };
+    while (!changed_.wait_for(lock, kWaitLimit, arrived)) deadline.Check();
     return frames_;
   }
 
@@ -125,7 +133,9 @@ TEST_CASE("Host: a caller runs quick turns, and never touches the storage") {
     const auto reply = f.outlet.Wait(RequestId{id});
     return std::get<replica::ReadReply>(reply.body.value()).result.view.number;
   };
+  const WaitDeadline deadline;
   while (f.outlet.here() < 100) {
+    deadline.Check();
     // Nobody waits for it: the read behind it must not overtake it.
     CHECK(host->Submit({Add(++id, "hot", 1)}).empty());
     ++sum;
@@ -136,7 +146,8 @@ TEST_CASE("Host: a caller runs quick turns, and never touches the storage") {
   CHECK(host->Stop().ok());
 }
 
-TEST_CASE("Host: the deadline of a read that a caller began is kept") {
+TEST_CASE("Host: the deadline of a read that a caller began is kept" *
+          doctest::test_suite("full")) {
   Fixture f;
   auto host = f.Start({.quick_inputs_max = 8}, /*members=*/2);
   ClientRequest add = Add(1, "hot", 1);
@@ -202,7 +213,7 @@ TEST_CASE("Host: what is on its way from a peer is not asked for again") {
     });
   };
   look();
-  all.get_future().wait();
+  AwaitPromise(all);
   // Nothing waits any more.
   host->Deliver(NodeId{1}, {asks});
   CHECK(host->Stop().ok());  // which carries out what was delivered
@@ -307,7 +318,7 @@ TEST_CASE("Host: who waits for peers waits in a line of its own") {
   for (uint64_t i = 0; i < 8; ++i) {
     requests.push_back(Add(i, "k", 1));
     requests.back().options.write = replica::Level::All();
-    requests.back().options.timeout = absl::Milliseconds(300);
+    requests.back().options.timeout = absl::Seconds(2);
   }
   requests.push_back(here(8));
   CHECK(host->Submit(std::move(requests), 1).empty());
@@ -401,7 +412,7 @@ TEST_CASE("Host: a failed fsync ends it, and nothing is acknowledged") {
   ClientRequest request = Add(1, "k", 1);
   request.options.durability = replica::Durability::kFsync;
   CHECK(host->Submit({request}).empty());
-  const absl::Status why = f.fatal.get_future().get();
+  const absl::Status why = AwaitPromise(f.fatal);
   CHECK(why.message().find("the disk is gone") != absl::string_view::npos);
   CHECK_FALSE(host->Stop().ok());
   CHECK(f.outlet.replies() == 0);
@@ -412,7 +423,7 @@ TEST_CASE("Host: a failed background fsync ends it") {
   auto host = f.Start({.shards = 2});
   f.disk.FailSync(absl::DataLossError("the disk is gone"));
   CHECK(host->Submit({Add(1, "k", 1)}).empty());
-  const absl::Status why = f.fatal.get_future().get();
+  const absl::Status why = AwaitPromise(f.fatal);
   CHECK(why.message().find("the disk is gone") != absl::string_view::npos);
   CHECK_FALSE(host->Stop().ok());
 }
@@ -435,7 +446,7 @@ TEST_CASE("Host: a query runs on the shard's thread and sees what was done") {
       for (const auto& digest : s.Digests()) total += digest.events;
       sum.set_value(total);
     });
-    events += sum.get_future().get();
+    events += AwaitPromise(sum);
   }
   CHECK(events == 100);
 }

@@ -22,7 +22,9 @@ namespace dovetail::net {
 
 // All that comes back until the other side closes; empty if it says nothing.
 inline std::string Ask(EventLoop& loop, const Endpoint& endpoint,
-                       const std::string& request) {
+                       const std::string& request,
+                       const char* file = __builtin_FILE(),
+                       int line = __builtin_LINE()) {
   std::unique_ptr<Socket> socket;
   std::string answer;
   bool closed = false;
@@ -43,12 +45,16 @@ inline std::string Ask(EventLoop& loop, const Endpoint& endpoint,
     boost::asio::write(*socket, boost::asio::buffer(request), ignored);
     read();
   });
-  RunUntil(loop, [&] { return closed; });
+  RunUntil(
+      loop, [&] { return closed; }, file, line);
   return answer;
 }
 
-inline std::string Scrape(EventLoop& loop, const Endpoint& endpoint) {
-  return Ask(loop, endpoint, "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
+inline std::string Scrape(EventLoop& loop, const Endpoint& endpoint,
+                          const char* file = __builtin_FILE(),
+                          int line = __builtin_LINE()) {
+  return Ask(loop, endpoint, "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n", file,
+             line);
 }
 
 // The value of a sample, `name{labels}` as it is written; -1: there is none.

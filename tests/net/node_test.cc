@@ -24,6 +24,7 @@
 #include "tests/net/http.h"
 #include "tests/net/nodes.h"
 #include "tests/net/support.h"
+#include "tests/wait.h"
 
 namespace dovetail::net {
 namespace {
@@ -89,8 +90,8 @@ TEST_CASE("Node: after concurrent writes everywhere all digests are equal") {
     }
     return true;
   };
-  while (!equal()) {
-  }
+  const WaitDeadline deadline;
+  while (!equal()) deadline.Check();
 }
 
 TEST_CASE("Node: what is wrong in a call is answered in its place") {
@@ -222,7 +223,9 @@ TEST_CASE("Node: who joins before the first write owns a part after a commit") {
         absl::StatusCode::kFailedPrecondition);
   // Others must have said that they are empty.
   absl::StatusOr<PlanView> committed = absl::UnknownError("not tried");
+  const WaitDeadline deadline;
   do {
+    deadline.Check();
     committed = administer(CommitPlan{staged->epoch});
   } while (!committed.ok());
   CHECK(committed->epoch == 2);
@@ -245,6 +248,7 @@ TEST_CASE("Node: who joins before the first write owns a part after a commit") {
     auto read = cluster.Execute(*caller, {Read(key)}, {});
     // Not every node has heard yet that there is nothing to move.
     while (absl::IsUnavailable(read[0].status())) {
+      deadline.Check();
       read = cluster.Execute(*caller, {Read(key)}, {});
     }
     REQUIRE_MESSAGE(read[0].ok(), read[0].status().ToString());
@@ -281,7 +285,9 @@ TEST_CASE(
   absl::StatusOr<PlanView> next = administer(heavier);
   REQUIRE_MESSAGE(next.ok(), next.status().ToString());
   // Refused for as long as not all have said that they are complete.
+  const WaitDeadline deadline;
   do {
+    deadline.Check();
     next = administer(CommitPlan{});
   } while (!next.ok());
   CHECK(next->epoch == 3);
@@ -299,7 +305,9 @@ TEST_CASE("Node: every node hears what the others carry") {
     REQUIRE(result.ok());
   }
   auto other = cluster.Call(2);
+  const WaitDeadline deadline;
   while (true) {
+    deadline.Check();
     auto reply =
         other->node.clusterRequest().send().wait(cluster.loop.wait_scope());
     const auto view = DecodeClusterView(reply.getCluster());
@@ -374,8 +382,10 @@ TEST_CASE("Node: a scrape has each request once, and how long it took") {
     CHECK(SampleOf(text, "dovetail_commits_total") > 0);
   }
   // The peers hear of the writes and say so.
+  const WaitDeadline deadline;
   while (SampleOf(Scrape(cluster.loop, at),
                   "dovetail_sync_lag_events{peer=\"c\"}") != 0) {
+    deadline.Check();
   }
 }
 

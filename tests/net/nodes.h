@@ -6,6 +6,7 @@
 #include <doctest/doctest.h>
 #include <kj/async.h>
 
+#include <atomic>
 #include <boost/asio/write.hpp>
 #include <map>
 #include <memory>
@@ -22,6 +23,7 @@
 #include "replica/shard/shard.h"
 #include "tests/net/http.h"
 #include "tests/net/support.h"
+#include "tests/wait.h"
 
 namespace dovetail::net {
 
@@ -56,7 +58,10 @@ struct Caller {
 
 class Cluster {
  public:
-  explicit Cluster(uint32_t nodes, uint32_t members = 0) {
+  // Returns once all links are up at both ends and all partitions are complete.
+  explicit Cluster(uint32_t nodes, uint32_t members = 0,
+                   const char* caller_file = __builtin_FILE(),
+                   int caller_line = __builtin_LINE()) {
     replica::RingSpec spec;
     spec.partitions = 16;
     for (uint32_t i = 0; i < (members == 0 ? nodes : members); ++i) {
@@ -107,30 +112,38 @@ class Cluster {
       REQUIRE(node.ok());
       nodes_.push_back(*std::move(node));
     }
-    RunUntil(loop, [&] { return AllUp(); });
+    const WaitDeadline deadline(caller_file, caller_line);
+    RunUntil(
+        loop, [&] { return AllUp(); }, deadline);
+    while (!AllComplete(deadline)) deadline.Check();
   }
 
   Node& node(size_t i) { return *nodes_[i]; }
   LockedStorage& storage(size_t i) { return *storages_[i]; }
 
-  std::unique_ptr<Caller> Call(size_t i) {
+  std::unique_ptr<Caller> Call(size_t i, const char* file = __builtin_FILE(),
+                               int line = __builtin_LINE()) {
     std::unique_ptr<Caller> caller;
     Dial(loop, node(i).client_endpoint(), absl::Seconds(10),
          [&](absl::StatusOr<Socket> socket) {
            REQUIRE(socket.ok());
            caller = std::make_unique<Caller>(loop, *std::move(socket));
          });
-    RunUntil(loop, [&] { return caller != nullptr; });
+    RunUntil(
+        loop, [&] { return caller != nullptr; }, file, line);
     return caller;
   }
 
   // Until node `i` has heard of all others that there is nothing yet. Only an
   // answer proves it.
-  void AwaitFounded(size_t i) {
-    const auto caller = Call(i);
+  void AwaitFounded(size_t i, const char* file = __builtin_FILE(),
+                    int line = __builtin_LINE()) {
+    const WaitDeadline deadline(file, line);
+    const auto caller = Call(i, file, line);
     replica::ListRequest list;
     list.bucket = "b";
     for (bool founded = false; !founded;) {
+      deadline.Check();
       auto request = caller->node.listRequest();
       EncodeList(list, {}, request);
       founded = DecodeListReply(request.send().wait(loop.wait_scope())).ok();
@@ -179,6 +192,23 @@ class Cluster {
       }
     }
     return true;
+  }
+  // Asks the shards directly, so that no client request shows in the metrics.
+  bool AllComplete(const WaitDeadline& deadline) {
+    const auto pending = std::make_shared<std::atomic<int>>(0);
+    const auto complete = std::make_shared<std::atomic<bool>>(true);
+    for (const auto& each : nodes_) {
+      for (uint32_t i = 0; i < each->host().shards(); ++i) {
+        ++*pending;
+        each->host().Query(i, [pending, complete](replica::Shard& shard) {
+          if (shard.stats().incomplete > 0) complete->store(false);
+          --*pending;
+        });
+      }
+    }
+    RunUntil(
+        loop, [&] { return pending->load() == 0; }, deadline);
+    return complete->load();
   }
   std::vector<std::unique_ptr<sim::SimDisk>> disks_;
   std::vector<std::unique_ptr<LockedStorage>> storages_;

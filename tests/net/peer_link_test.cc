@@ -499,7 +499,8 @@ TEST_CASE("PeerLinks: idle sockets, however many, keep no node out") {
   RunUntil(loop, [&] { return a.links->up(Id(1)) && b.links->up(Id(0)); });
 }
 
-TEST_CASE("PeerLinks: strangers decide neither what is logged nor how much") {
+TEST_CASE("PeerLinks: strangers decide neither what is logged nor how much" *
+          doctest::test_suite("full")) {
   EventLoop loop;
   End a;
   Open(loop, a, ConfigOf(0));

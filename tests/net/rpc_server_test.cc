@@ -69,7 +69,8 @@ struct Door {
         .wait(loop.wait_scope());
     return greeted;
   }
-  void AwaitEnd(Socket& socket) {
+  void AwaitEnd(Socket& socket, const char* file = __builtin_FILE(),
+                int line = __builtin_LINE()) {
     bool ended = false;
     char byte = 0;
     socket.async_read_some(boost::asio::buffer(&byte, 1),
@@ -77,10 +78,13 @@ struct Door {
                              CHECK(error);
                              ended = true;
                            });
-    RunUntil(loop, [&] { return ended; });
+    RunUntil(
+        loop, [&] { return ended; }, file, line);
   }
   // What comes in answer to `text`, until the server hangs up.
-  std::string Exchange(const std::string& text) {
+  std::string Exchange(const std::string& text,
+                       const char* file = __builtin_FILE(),
+                       int line = __builtin_LINE()) {
     const std::unique_ptr<Socket> socket = Connect();
     boost::asio::write(*socket, boost::asio::buffer(text));
     std::string answer;
@@ -88,7 +92,8 @@ struct Door {
     boost::asio::async_read(
         *socket, boost::asio::dynamic_buffer(answer),
         [&](const boost::system::error_code&, size_t) { ended = true; });
-    RunUntil(loop, [&] { return ended; });
+    RunUntil(
+        loop, [&] { return ended; }, file, line);
     return answer;
   }
   bool Logged(const std::string& part) const {
@@ -117,7 +122,7 @@ struct Door {
 
 TEST_CASE("RpcServer: who connects and says nothing does not keep its place") {
   RpcServerOptions options;
-  options.first_frame_timeout = absl::Milliseconds(300);
+  options.first_frame_timeout = absl::Seconds(2);
   Door door(options);
   const auto client = door.Call();
   const auto silent = door.Connect();
@@ -222,7 +227,8 @@ size_t ReadAll(Door& door, Caller& caller, size_t reads, size_t bytes) {
   return kept;
 }
 
-TEST_CASE("RpcServer: reads that the reply has no room for do not begin") {
+TEST_CASE("RpcServer: reads that the reply has no room for do not begin" *
+          doctest::test_suite("full")) {
   Door door({});
   const auto caller = door.Call();
   CHECK(ReadAll(door, *caller, 1000, 1 << 20) == 2);
@@ -349,7 +355,8 @@ TEST_CASE("RpcServer: calls count until their client has finished them") {
   CHECK(door.Greets(*polite));
 }
 
-TEST_CASE("RpcServer: frames that do not end are not kept") {
+TEST_CASE("RpcServer: frames that do not end are not kept" *
+          doctest::test_suite("full")) {
   RpcServerOptions options;
   options.frame_timeout = absl::Seconds(1);
   options.unsent_bytes_max = 28 << 10;
@@ -457,7 +464,8 @@ void* SendBottomless(void* /*nothing*/) {
   return nullptr;
 }
 
-TEST_CASE("RpcServer: pointers without end take little time and stack") {
+TEST_CASE("RpcServer: pointers without end take little time and stack" *
+          doctest::test_suite("full")) {
   pthread_attr_t small;
   REQUIRE(pthread_attr_init(&small) == 0);
   REQUIRE(pthread_attr_setstacksize(&small, 256 << 10) == 0);

@@ -15,18 +15,29 @@
 #include "net/io/event_loop.h"
 #include "replica/store/storage.h"
 #include "tests/sim/disks/sim_disk.h"
+#include "tests/wait.h"
 
 namespace dovetail::net {
 
-// Runs `loop` until `done` returns true; looks once a millisecond. A test that
-// waits for what never comes ends by ctest's timeout.
-inline void RunUntil(EventLoop& loop, const std::function<bool()>& done) {
+// Runs `loop` until `done` returns true; looks once a millisecond. Fails the
+// test if `deadline` passes first.
+inline void RunUntil(EventLoop& loop, const std::function<bool()>& done,
+                     const WaitDeadline& deadline) {
+  bool finished = false;
   std::function<void()> look = [&] {
-    if (done()) return loop.Stop();
+    finished = done();
+    if (finished || deadline.expired()) return loop.Stop();
     loop.After(absl::Milliseconds(1), look);
   };
   look();
   loop.Run();
+  if (!finished) deadline.Check();
+}
+
+inline void RunUntil(EventLoop& loop, const std::function<bool()>& done,
+                     const char* file = __builtin_FILE(),
+                     int line = __builtin_LINE()) {
+  RunUntil(loop, done, WaitDeadline(file, line));
 }
 
 // SimStorage belongs to one thread; a node's shards are several.

@@ -1,15 +1,14 @@
 #include "tests/replica/adapter_script.h"
 
 #include <algorithm>
-#include <chrono>
 #include <random>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "tests/wait.h"
 
 namespace dovetail::replica {
 namespace {
@@ -181,12 +180,8 @@ void AdapterRun::Fail(const absl::Status& status) {
   CHECK(status == failure_);
 }
 
-void WaitUntil(absl::FunctionRef<bool()> done) {
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-  while (!done()) {
-    REQUIRE(std::chrono::steady_clock::now() < end);
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
-  }
+void WaitUntil(absl::FunctionRef<bool()> done, const char* file, int line) {
+  Await([&] { return done(); }, file, line);
 }
 
 void CheckTyped(const absl::Status& status) {

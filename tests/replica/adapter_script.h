@@ -71,7 +71,9 @@ class AdapterRun {
 };
 
 // For what RocksDB's threads do when they come to it.
-void WaitUntil(absl::FunctionRef<bool()> done);
+void WaitUntil(absl::FunctionRef<bool()> done,
+               const char* file = __builtin_FILE(),
+               int line = __builtin_LINE());
 
 // What an I/O error on our disk may be called.
 void CheckTyped(const absl::Status& status);

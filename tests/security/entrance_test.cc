@@ -57,7 +57,9 @@ TEST_CASE("Entrance: who says nothing, or not enough, is let go") {
             {.patience = absl::Milliseconds(50)});
   const auto silent = Plain(door, "");
   const auto half = Plain(door, std::string("\x16\x03\x01\x02\x00\x01", 6));
-  RunUntil(door.loop, [&] { return door.entrance->waiting() == 0; });
+  RunUntil(door.loop, [&] {
+    return door.refused.size() >= 2 && door.entrance->waiting() == 0;
+  });
   CHECK(door.refused ==
         std::vector<std::string>(2, "handshake timed out (from 127.0.0.1)"));
   CHECK(door.inside.empty());

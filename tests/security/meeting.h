@@ -47,13 +47,16 @@ class Town {
 
 inline absl::StatusOr<Channel> Visit(EventLoop& loop, const Endpoint& where,
                                      std::shared_ptr<const TlsContext> as,
-                                     Expected whom = {{Role::kNode}, {}}) {
+                                     Expected whom = {{Role::kNode}, {}},
+                                     const char* file = __builtin_FILE(),
+                                     int line = __builtin_LINE()) {
   std::optional<absl::StatusOr<Channel>> there;
   DialChannel(loop, where, std::move(as), std::move(whom), absl::Seconds(10),
               [&](absl::StatusOr<Channel> channel) {
                 there.emplace(std::move(channel));
               });
-  RunUntil(loop, [&] { return there.has_value(); });
+  RunUntil(
+      loop, [&] { return there.has_value(); }, file, line);
   return *std::move(there);
 }
 
@@ -74,8 +77,11 @@ class Door {
   }
 
   absl::StatusOr<Channel> Knock(std::shared_ptr<const TlsContext> as,
-                                Expected whom = {{Role::kNode}, {}}) {
-    return Visit(loop, listener->endpoint(), std::move(as), std::move(whom));
+                                Expected whom = {{Role::kNode}, {}},
+                                const char* file = __builtin_FILE(),
+                                int line = __builtin_LINE()) {
+    return Visit(loop, listener->endpoint(), std::move(as), std::move(whom),
+                 file, line);
   }
 
   EventLoop loop;
@@ -86,7 +92,9 @@ class Door {
 };
 
 // What comes next over `channel`: some bytes, or how it ended.
-inline std::string Hear(EventLoop& loop, Channel& channel) {
+inline std::string Hear(EventLoop& loop, Channel& channel,
+                        const char* file = __builtin_FILE(),
+                        int line = __builtin_LINE()) {
   std::array<char, 64 << 10> buffer;
   std::optional<std::string> heard;
   channel.ReadSome(boost::asio::buffer(buffer),
@@ -94,15 +102,19 @@ inline std::string Hear(EventLoop& loop, Channel& channel) {
                      heard = error ? error.message()
                                    : std::string(buffer.data(), bytes);
                    });
-  RunUntil(loop, [&] { return heard.has_value(); });
+  RunUntil(
+      loop, [&] { return heard.has_value(); }, file, line);
   return *heard;
 }
 
-inline void Say(EventLoop& loop, Channel& channel, const std::string& words) {
+inline void Say(EventLoop& loop, Channel& channel, const std::string& words,
+                const char* file = __builtin_FILE(),
+                int line = __builtin_LINE()) {
   bool said = false;
   channel.Write(boost::asio::buffer(words),
                 [&](const boost::system::error_code&, size_t) { said = true; });
-  RunUntil(loop, [&] { return said; });
+  RunUntil(
+      loop, [&] { return said; }, file, line);
 }
 
 }  // namespace dovetail::net
