@@ -14,7 +14,7 @@ from dataclasses import dataclass
 
 NAMES = ("a", "b", "c")
 PARTITIONS = 16
-START_SECONDS_MAX = 30
+START_SECONDS_MAX = 120
 COMMAND_SECONDS_MAX = 60
 # Below the ports that the kernel hands out by itself: a restarted node must
 # find its own free.

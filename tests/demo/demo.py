@@ -15,6 +15,7 @@ import argparse
 import os
 import random
 import shutil
+import subprocess
 import sys
 import tempfile
 import time
@@ -29,7 +30,8 @@ NAMES = ("a", "b", "c", "d", "e")
 ZONES = ("north", "south")
 IN_FLIGHT = 256
 CONVERGE_SECONDS_MAX = 120
-LOAD_SECONDS_MAX = 900
+# The load fails only when it makes no progress for this long.
+STALL_SECONDS_MAX = 300
 # Maps compared at the nodes where not all of them are.
 SAMPLE_MAPS = 3000
 
@@ -94,8 +96,7 @@ def load(cluster, packages, plan, directory, clock):
     loads = sum(len(dataset.loaders_of(i)) for i in range(len(packages)))
     victim = cluster.nodes[plan.victim]
     loaders = start_loaders(cluster, packages, directory)
-    deadline = time.monotonic() + LOAD_SECONDS_MAX
-    killed, back, told = False, None, 0
+    killed, back, told, before = False, None, 0, None
     while True:
         for loader in loaders:
             if loader.error is not None:
@@ -117,20 +118,22 @@ def load(cluster, packages, plan, directory, clock):
         if done >= told + 0.2:
             told = done
             clock.say(f"{done:4.0%}  loaded")
+        if done != before:
+            before, deadline = done, time.monotonic() + STALL_SECONDS_MAX
         if time.monotonic() > deadline:
-            raise ClusterError(f"the load took over {LOAD_SECONDS_MAX} s")
+            raise ClusterError(f"the load stalled for {STALL_SECONDS_MAX} s")
         time.sleep(0.01)
 
 
-def wait_until_identical(cluster):
+def wait_until_identical(cluster, seconds_max=CONVERGE_SECONDS_MAX):
     """Polls the digests; returns the differences at the end, [] if none. A
     node that is too busy catching up to answer is not identical yet."""
-    deadline = time.monotonic() + CONVERGE_SECONDS_MAX
+    deadline = time.monotonic() + seconds_max
     while True:
         try:
             differences = list(verify.digest_differences(
                 verify.digests(cluster), cluster.owners()))
-        except ClusterError as error:
+        except (ClusterError, subprocess.TimeoutExpired) as error:
             differences = [str(error)]
         if not differences or time.monotonic() > deadline:
             return differences
@@ -167,7 +170,8 @@ def run(binaries, packages, plan, seed, directory, clock):
             outcome.unsure += loader.unsure
         outcome.load_seconds = loaded - started
         clock.say("100%  loaded; waiting until the nodes are identical")
-        outcome.differences = wait_until_identical(cluster)
+        outcome.differences = wait_until_identical(
+            cluster, max(CONVERGE_SECONDS_MAX, 2 * outcome.load_seconds))
         outcome.after_write_seconds = time.monotonic() - loaded
         outcome.after_restart_seconds = time.monotonic() - back
         if outcome.differences:
@@ -251,17 +255,24 @@ def arguments():
 
 def main():
     options = arguments()
-    raw, source = dataset.raw_packages()
-    packages = dataset.parse_packages(raw, options.packages)
-    print(f"seed {options.seed}; {len(packages):,} packages of {source}, "
-          f"{dataset.LOADERS} loaders, {IN_FLIGHT} operations in flight each")
     try:
+        raw, source = dataset.raw_packages()
+        packages = dataset.parse_packages(raw, options.packages)
+        print(f"seed {options.seed}; {len(packages):,} packages of {source}, "
+              f"{dataset.LOADERS} loaders, {IN_FLIGHT} operations in flight "
+              "each")
         outcome = run_in_new_directory(
             options.bin, packages, demo_plan(options.seed), options.seed,
             Clock(quiet=False))
-    except (ClusterError, LoadFailed) as error:
-        print(f"NOT converged: {error}")
+    except (ClusterError, LoadFailed, RuntimeError, OSError,
+            subprocess.SubprocessError) as error:
+        # A node's log may follow the first line; its end has the cause.
+        first, *log = str(error).strip().split("\n")
+        print("NOT converged:", first, *log[-1:])
         return 1
+    except KeyboardInterrupt:
+        print("interrupted")
+        return 130
     summary(outcome)
     return 0 if verdict(outcome) else 1
 

@@ -1,6 +1,8 @@
 """Tests of the demo's own driver: it must not pass when something is wrong."""
 
+import contextlib
 import copy
+import io
 import os
 import shutil
 import subprocess
@@ -8,9 +10,11 @@ import sys
 import tempfile
 import unittest
 from types import SimpleNamespace
+from unittest import mock
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import dataset  # noqa: E402
+import demo  # noqa: E402
 import fake_store  # noqa: E402
 import verify  # noqa: E402
 from loaders import Ledger, Loader  # noqa: E402
@@ -27,7 +31,8 @@ RAW = "\n".join(
 class FakeCluster:
     """Three fake nodes with equal contents, to be damaged."""
 
-    def __init__(self, directory, state):
+    def __init__(self, directory, state, *faults):
+        self._faults = faults
         self.nodes = [SimpleNamespace(name=name) for name in "abc"]
         self._directory = directory
         self._digests = {}
@@ -49,7 +54,7 @@ class FakeCluster:
         self._digests[node.name][partition][part] = "other"
 
     def exec_at(self, node, *arguments):
-        return FAKE_EXEC + [self._state(node), *arguments]
+        return FAKE_EXEC + [self._state(node), *arguments, *self._faults]
 
     def owners(self):
         return {p: ["a", "b", "c"] for p in range(4)}
@@ -215,6 +220,32 @@ class VerifyTest(unittest.TestCase):
                 [f"partition 3: nodes a and c differ in {part}"],
                 list(verify.digest_differences(
                     verify.digests(cluster), cluster.owners())))
+
+    def check_with(self, *faults):
+        cluster = FakeCluster(self.directory, self.state, *faults)
+        samples = {node.name: list(self.expected.maps)
+                   for node in cluster.nodes}
+        with mock.patch.object(verify, "RETRY_PAUSE_SECONDS", 0):
+            return verify.check(cluster, self.expected, samples)
+
+    def test_reads_that_time_out_or_get_no_answer_are_repeated(self):
+        good = self.check_with()
+        self.assertEqual(good, self.check_with("--die-after", "25"))
+        for code in verify.TRANSIENT:
+            self.assertEqual(good, self.check_with("--fail-reads", code))
+        with self.assertRaisesRegex(RuntimeError, "DATA_LOSS"):
+            self.check_with("--fail-reads", "DATA_LOSS")
+
+    def test_a_failure_is_one_line(self):
+        for error in (RuntimeError("read"), demo.ClusterError("a:\nb\nc\n"),
+                      subprocess.TimeoutExpired("dovetail", 1), OSError("no")):
+            with (mock.patch.object(dataset, "raw_packages", lambda: (RAW, "")),
+                  mock.patch.object(demo, "run_in_new_directory",
+                                    side_effect=error),
+                  mock.patch.object(sys, "argv", ["demo.py", "--bin", "."]),
+                  contextlib.redirect_stdout(io.StringIO()) as out):
+                self.assertEqual(1, demo.main())
+            self.assertRegex(out.getvalue(), r"\Aseed.*\nNOT converged: .+\n\Z")
 
 
 if __name__ == "__main__":

@@ -37,14 +37,15 @@ class Shop:
         done = subprocess.run(
             [os.path.join(self.cluster.binaries, "dovetail"), *words],
             env={**os.environ, "DOVETAIL_NODES": nodes}, input=lines,
-            capture_output=True, text=True, check=False, timeout=120)
+            capture_output=True, text=True, check=False, timeout=600)
         harness.require(done.returncode == 0, f"dovetail {' '.join(words)}: "
                         f"{done.stderr}{done.stdout[-300:]}")
         return done.stdout
 
     def execute(self, side: str, lines: list[dict[str, Any]]) -> list[Any]:
         """One after the other; the values that they return."""
-        where = ("--w", "all") if side == OFFICE else ("--edge", side)
+        where = (("--w", "all", "--timeout", "1m") if side == OFFICE
+                 else ("--edge", side))
         printed = self.run(*where, "exec", "--in-flight", "1", lines="".join(
             json.dumps(line) + "\n" for line in lines))
         return [json.loads(line).get("value") for line in printed.splitlines()]

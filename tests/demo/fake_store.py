@@ -59,8 +59,20 @@ class Store:
 PAGE = 40
 
 
+def fails_once(store):
+    """True and False in turn, from one process to the next."""
+    marker = store.path + ".failed"
+    if os.path.exists(marker):
+        os.rmdir(marker)
+        return False
+    os.mkdir(marker)
+    return True
+
+
 def answer(store, line, options, dice):
     if line.get("verb") == "read":
+        if options.fail_reads and line["key"] == "s1" and fails_once(store):
+            return {"ok": False, "code": options.fail_reads, "message": "no"}
         return store.read(line)
     roll = dice.random()
     if roll < options.refuse:
@@ -81,6 +93,7 @@ def main():
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--refuse", type=float, default=0)
     parser.add_argument("--maybe", type=float, default=0)
+    parser.add_argument("--fail-reads", metavar="CODE")
     parser.add_argument("--die-after", type=int, default=0)
     options = parser.parse_args()
     store = Store(options.state)

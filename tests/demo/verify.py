@@ -9,15 +9,22 @@ import concurrent.futures
 import json
 import subprocess
 import tempfile
+import time
 from dataclasses import dataclass, field
 
 import dataset
+from cluster import ClusterError
 
 BUCKETS = ("packages", "sections", "maintainers", "dependents")
 # What two replicas must have in common, of each partition's digest. Log and
 # cache are each node's own business.
 DIGEST_PARTS = ("rows", "row_entries", "context", "events")
 SHOWN_MAX = 20
+# Errors that an overloaded machine causes, and how long the demo retries them
+# without any progress.
+TRANSIENT = ("DEADLINE_EXCEEDED", "UNAVAILABLE", "RESOURCE_EXHAUSTED")
+RETRY_SECONDS = 120
+RETRY_PAUSE_SECONDS = 0.2
 
 
 @dataclass
@@ -143,6 +150,18 @@ def digest_differences(digests, owners):
 # --- Reading ----------------------------------------------------------------
 
 
+def with_retries(read):
+    """The result of `read`, a command that changes nothing."""
+    deadline = time.monotonic() + RETRY_SECONDS
+    while True:
+        try:
+            return read()
+        except (ClusterError, subprocess.TimeoutExpired):
+            if time.monotonic() > deadline:
+                raise
+        time.sleep(RETRY_PAUSE_SECONDS)
+
+
 def digests(cluster):
     return {node.name: {p["partition"]: p
                         for p in cluster.digest(node)["partitions"]}
@@ -166,21 +185,29 @@ def read_line(bucket, key, object_type, after=None):
     return line if after is None else {**line, "after": after}
 
 
-def read_objects(cluster, node, wanted, object_type):
-    """Yields ((bucket, key), value) for each of `wanted`, as `node` has it."""
+def read_objects(cluster, node, wanted, object_type, retry_seconds=0):
+    """Yields ((bucket, key), value) for each of `wanted`, as `node` has it.
+    Transient errors are retried until no read has succeeded for so long."""
     # R = 1: what one replica holds by itself, whatever the others say; this
     # node's own copy where it has one.
     command = cluster.exec_at(node, "--r", "1")
     parts = {}
     pages = [(target, None) for target in wanted]
+    progress = time.monotonic()
     while pages:
         lines = [read_line(*target, object_type, after)
                  for target, after in pages]
-        more, answered = [], 0
-        for (target, _), result in zip(pages, execute(command, lines)):
+        more, answered, error = [], 0, None
+        for (target, after), result in zip(pages, execute(command, lines)):
             answered += 1
             if not result.get("ok"):
-                raise RuntimeError(f"reading {target} at {node.name}: {result}")
+                error = (f"reading {'/'.join(target)} at node {node.name}: "
+                         f"{result.get('code')}: {result.get('message')}")
+                if result.get("code") not in TRANSIENT:
+                    raise RuntimeError(error)
+                more.append((target, after))
+                continue
+            progress = time.monotonic()
             value = result.get("value")
             if target in parts:
                 value = parts.pop(target) + value
@@ -190,13 +217,18 @@ def read_objects(cluster, node, wanted, object_type):
             else:
                 yield target, value
         if answered != len(pages):
-            raise RuntimeError(f"node {node.name} gave {answered} answers to "
-                               f"{len(pages)} reads")
-        pages = more
+            error = (f"node {node.name} gave {answered} answers to "
+                     f"{len(pages)} reads")
+        if error is not None:
+            if time.monotonic() - progress >= retry_seconds:
+                raise RuntimeError(error)
+            time.sleep(RETRY_PAUSE_SECONDS)
+        pages = more + pages[answered:]
 
 
 def keys_of(cluster, node, bucket):
-    output = cluster.run(["keys", bucket, "--r", "1", "--json"], node).stdout
+    output = with_retries(lambda: cluster.run(
+        ["keys", bucket, "--r", "1", "--json", "--timeout", "1m"], node)).stdout
     return [json.loads(line)["key"] for line in output.splitlines()]
 
 
@@ -216,7 +248,8 @@ def node_differences(cluster, node, expected, sample, seen):
     wanted = (("set", expected.sets), ("counter", expected.counters),
               ("map", {key: expected.maps[key] for key in sample}))
     for object_type, objects in wanted:
-        for key, value in read_objects(cluster, node, objects, object_type):
+        for key, value in read_objects(cluster, node, objects, object_type,
+                                       RETRY_SECONDS):
             found += value_differences(f"{where}: {'/'.join(key)}",
                                        objects[key], value)
             if object_type != "map":
@@ -227,7 +260,8 @@ def node_differences(cluster, node, expected, sample, seen):
 def check(cluster, expected, samples):
     """(all differences, what was seen). `samples`: {node name: keys of maps to
     compare}."""
-    found = list(digest_differences(digests(cluster), cluster.owners()))
+    found = with_retries(
+        lambda: list(digest_differences(digests(cluster), cluster.owners())))
     seen = {}
     with concurrent.futures.ThreadPoolExecutor(len(cluster.nodes)) as pool:
         for differences in pool.map(

@@ -62,7 +62,8 @@ def run_in_directory(name, test):
     directory = tempfile.mkdtemp(prefix=f"dovetail-{name}-")
     try:
         findings = [str(finding) for finding in test(directory)]
-    except (Wrong, ClusterError, RuntimeError) as error:
+    except (Wrong, ClusterError, RuntimeError,
+            subprocess.TimeoutExpired) as error:
         findings = [str(error)]
     except BaseException:
         print(f"logs, data and history are in {directory}", flush=True)
