@@ -18,7 +18,7 @@ import tempfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "tests", "demo"))
-from cluster import ClusterError, free_port, reserve  # noqa: E402
+from cluster import ClusterError, free_port, limit, reserve  # noqa: E402
 
 PAGES = ("README.md", "docs/tour.md", "docs/edge.md")
 BLOCK = re.compile(r"^```sh tour\n(.*?)^```$", re.M | re.S)
@@ -28,7 +28,7 @@ PORT = re.compile(r"\b7[123]0\d\b")
 # one for the other nodes so far above it.
 LOCAL_NODES_MAX = 3
 LOCAL_PEER_PORTS = 500
-SECONDS_MAX = 80  # for each page
+SECONDS_MAX = limit(80)  # for each page
 
 PROLOGUE = """\
 set -euo pipefail

@@ -1,6 +1,7 @@
 """`dovetaild` processes on loopback, three of them unless more are wanted, in a
 directory of their own."""
 
+import faulthandler
 import fcntl
 import json
 import os
@@ -12,10 +13,13 @@ import tempfile
 import time
 from dataclasses import dataclass
 
+# False in the quick tier, where the machine is busy: assert no latency.
+TIMED = os.environ.get("DOVETAIL_UNTIMED", "") in ("", "0")
 NAMES = ("a", "b", "c")
 PARTITIONS = 16
 START_SECONDS_MAX = 120
 COMMAND_SECONDS_MAX = 60
+MEET_SECONDS_MAX = 30
 # Below the ports that the kernel hands out by itself: a restarted node must
 # find its own free.
 PORTS = range(20000, 32000)
@@ -64,9 +68,19 @@ identity = "{identity}"
 shards = 1
 """
 
+# A test that hangs prints where, before ctest kills it.
+if os.environ.get("DOVETAIL_TEST_SECONDS"):
+    faulthandler.dump_traceback_later(
+        float(os.environ["DOVETAIL_TEST_SECONDS"]), exit=True)
+
 
 class ClusterError(Exception):
     pass
+
+
+def limit(seconds: float) -> float:
+    """For deadlines; not for timeouts that a passing test waits out."""
+    return seconds if TIMED else max(60, 4 * seconds)
 
 
 def reserve(port):
@@ -177,6 +191,8 @@ class Cluster:
                 self.launch(node)
             for node in self.nodes:
                 self.wait_ready(node)
+            if not TIMED and len(self.nodes) > 1:
+                self.wait_until_met()
         except BaseException:
             self.kill_all()
             raise
@@ -191,7 +207,7 @@ class Cluster:
                    "--dir", self.authority]
         done = subprocess.run(command, stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, check=False,
-                              timeout=COMMAND_SECONDS_MAX)
+                              timeout=limit(COMMAND_SECONDS_MAX))
         if done.returncode != 0:
             raise ClusterError(f"{' '.join(command)}: {done.stderr.strip()}")
         return done.stdout
@@ -248,6 +264,16 @@ class Cluster:
                     f":\n{status.stderr}{node.log_tail()}")
             time.sleep(0.05)
 
+    def wait_until_met(self) -> None:
+        """Until each node is in touch with all others."""
+        deadline = time.monotonic() + limit(MEET_SECONDS_MAX)
+        for node in self.nodes:
+            while not all(member["reachable"]
+                          for member in self.view(node)["members"]):
+                if time.monotonic() > deadline:
+                    raise ClusterError(f"{node.name} does not reach all others")
+                time.sleep(0.05)
+
     def kill(self, node):
         """SIGKILL: no chance to flush, close or say goodbye."""
         node.process.send_signal(signal.SIGKILL)
@@ -295,7 +321,7 @@ class Cluster:
                    node.address, *arguments]
         done = subprocess.run(command, stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, check=False,
-                              timeout=COMMAND_SECONDS_MAX)
+                              timeout=limit(COMMAND_SECONDS_MAX))
         if check and done.returncode != 0:
             raise ClusterError(f"{' '.join(command)}: "
                                f"{(done.stderr + done.stdout).strip()}")

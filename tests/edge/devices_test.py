@@ -18,7 +18,7 @@ import socketserver
 import subprocess
 import sys
 import threading
-from typing import Iterator
+from typing import Callable, Iterator
 from unittest import mock
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -30,6 +30,7 @@ from cluster import Cluster  # noqa: E402
 WRITES = 10_000
 LINK_BYTES = 200_000  # after so many in one direction a poor link breaks
 MEMORY_MIB_MAX = 32
+SYNC_MS_MAX = 30_000
 
 
 class Shop:
@@ -47,6 +48,19 @@ class Shop:
         printed = done.stdout + done.stderr
         harness.require(done.returncode == status and re.search(says, printed),
                         f"{command}: {done.returncode}, {printed[-500:]}")
+
+    def sync_fails(self, edge: str, ms: int, says: str, status: int,
+                   check: Callable[[], None] = lambda: None) -> None:
+        """The timeout is waited out, so when untimed it grows only if the sync
+        did not get far enough."""
+        while True:
+            try:
+                self.run(f"edge sync {edge} --timeout {ms}ms", says, status)
+                return check()
+            except harness.Wrong:
+                if harness.TIMED or ms >= SYNC_MS_MAX:
+                    raise
+                ms *= 2
 
     def open(self, name: str, nodes: str = "") -> None:
         self.cluster.ca("issue", "edge", name)
@@ -123,9 +137,9 @@ def identities(shop: Shop) -> None:
     """A device works before it has a certificate, and while that is no good."""
     shop.run("edge open van --cluster demo --name van --identity van.pem")
     shop.run("--edge van counter add shop trips 1")
-    shop.run("edge sync van --timeout 500ms", "van.pem", 3)
+    shop.sync_fails("van", 500, "van.pem", 3)
     shutil.copy("ca/edge-till.pem", "van.pem")
-    shop.run("edge sync van --timeout 500ms", "but this edge is", 3)
+    shop.sync_fails("van", 500, "but this edge is", 3)
     shop.cluster.ca("issue", "edge", "van")
     shutil.copy("ca/edge-van.pem", "van.pem")
     shop.run("edge sync van")
@@ -148,7 +162,7 @@ def expired(shop: Shop, shim: str) -> None:
                          SHIFTED_CLOCK="past.clock"):
         shop.cluster.ca("issue", "edge", "barge")
     shop.run("--edge barge counter add shop miles 10")
-    shop.run("edge sync barge --timeout 500ms", "certificate expired on", 3)
+    shop.sync_fails("barge", 500, "certificate expired on", 3)
     shop.run("--edge barge counter read shop miles", "^11\n")
     os.remove("ca/edge-barge.pem")
     shop.cluster.ca("issue", "edge", "barge")
@@ -163,7 +177,7 @@ def lost(shop: Shop) -> None:
     shop.run("edge sync phone", "ok, 1 sent")
     shop.run(f"--node {shop.cluster.nodes[0].address} deny edge/phone")
     shop.run("--edge phone counter add shop calls 10")
-    shop.run("edge sync phone --timeout 1s", "1 write is pending", 3)
+    shop.sync_fails("phone", 1000, "1 write is pending", 3)
     shop.run("--r all counter read shop calls", "^1$")
 
 
@@ -180,7 +194,9 @@ def poor_link_to(address: str, down: bool = False) -> Iterator[str]:
                 other = {node: self.request, self.request: node}
                 left = LINK_BYTES
                 while left > 0:
-                    end = select.select(list(other), [], [])[0][0]
+                    ready = select.select(list(other), [], [], 120)[0]
+                    harness.require(ready, "the link was idle for 120 s")
+                    end = ready[0]
                     if not (data := end.recv(min(left, 1 << 16))):
                         return
                     other[end].sendall(data)
@@ -209,8 +225,8 @@ def minority(shop: Shop) -> None:
     for node in shop.cluster.nodes[:2]:
         shop.cluster.kill(node)
     shop.run("--edge till counter add shop alone 3")
-    shop.run("edge sync till --timeout 2s", "1 write is pending", 1)
-    shop.run("--r 1 counter read shop alone", "^3$")
+    shop.sync_fails("till", 2000, "1 write is pending", 1,
+                    lambda: shop.run("--r 1 counter read shop alone", "^3$"))
     harness.heal(shop.cluster)
     shop.run("edge sync till", "ok, 1 sent")
     shop.run("--r all counter read shop alone", "^3$")

@@ -11,7 +11,7 @@ import sys
 import harness  # first: it knows where the others are
 import demo
 from cluster import Cluster
-from join_test import execute, wait_for
+from join_test import SECONDS_MAX, execute
 
 KEYS = 300
 RESTORE_SECONDS_MAX = 60
@@ -144,8 +144,10 @@ def test(options, directory):
                              for i in range(KEYS)], "--w", "all")
         # So that no log brings it back.
         for node in cluster.nodes:
-            wait_for("logs are empty", lambda at=node: not any(
-                p["log_entries"] for p in cluster.digest(at)["partitions"]))
+            harness.wait_until(
+                lambda: not any(p["log_entries"]
+                                for p in cluster.digest(node)["partitions"]),
+                "empty logs", SECONDS_MAX)
         made = backup(cluster, a, "first")
         paths = [node["path"] for node in made]
         harness.require(len(paths) == 3 and

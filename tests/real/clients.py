@@ -63,6 +63,10 @@ class Recorder:
                     acknowledged.append((operation, record))
         return acknowledged
 
+    def has_acknowledged(self, kind, node):
+        return any(operation["node"] == node.name
+                   for operation, _ in self.acknowledged(kind))
+
 
 @dataclass
 class Step:

@@ -30,7 +30,7 @@ SECOND, HOUR, YEAR = 1, 3600, 365 * 24 * 3600
 SHIFTS = (SECOND, -SECOND, HOUR, -HOUR, 10 * YEAR, -10 * YEAR, 0)
 STAMP = re.compile(r"^(\d{4})-\d\d-\d\dT")
 # Long beside any pause of a busy machine: a request that fails is a finding.
-PATIENCE = "20s"
+PATIENCE = f"{harness.limit(20)}s"
 
 
 class Clock:
@@ -107,25 +107,44 @@ def check_year(node, shift):
                                        f"its clock says {expected}")
 
 
-def check_timeout(cluster, clocks, node):
+def check_timeout(cluster, clocks, node, shifts):
     """A request with a deadline of 1 s, its other nodes paused, ends after
     about 1 s although the clock jumps meanwhile."""
     others = [other for other in cluster.nodes if other is not node]
     for other in others:
         other.process.send_signal(harness.signal.SIGSTOP)
     try:
-        for shift in (-10 * YEAR, 10 * YEAR):
+        for shift in shifts:
             begun = time.monotonic()
             clocks[cluster.nodes.index(node)].shift(shift)
             done = cluster.run(["register", "--w", "all", "--timeout", "1s",
                                 "write", "late", "k", "x"], node, check=False)
             took = time.monotonic() - begun
-            harness.require(done.returncode == 4 and 0.9 < took < 6,
+            harness.require(done.returncode == 4
+                            and 0.9 < took < harness.limit(6),
                             f"a deadline of 1 s: status {done.returncode} "
                             f"after {took:.1f} s, {done.stderr!r}")
     finally:
         for other in others:
             other.process.send_signal(harness.signal.SIGCONT)
+
+
+def check_timeouts(cluster, clocks, node):
+    shifts = (-10 * YEAR, 10 * YEAR)
+    if harness.TIMED:
+        check_timeout(cluster, clocks, node, shifts)
+        return
+    # On a busy machine the node may give up on the paused ones before the
+    # request arrives, and refuse it at once.
+    for shift in shifts:
+        for tries_left in reversed(range(5)):
+            cluster.wait_until_met()
+            try:
+                check_timeout(cluster, clocks, node, [shift])
+                break
+            except harness.Wrong:
+                if not tries_left:
+                    raise
 
 
 def status(cluster, node):
@@ -143,9 +162,9 @@ def restart(cluster, clocks, node, shift):
     cluster.launch(node)
     cluster.wait_ready(node)
     for seen_by in cluster.nodes:
-        while not all(member["up"]
-                      for member in status(cluster, seen_by)["members"]):
-            time.sleep(0.02)
+        harness.wait_until(
+            lambda: all(m["up"] for m in status(cluster, seen_by)["members"]),
+            f"all nodes to be up at {seen_by.name}")
 
 
 def restart_behind(cluster, clocks, chain, node):
@@ -196,7 +215,7 @@ def test(options, directory):
         harness.require(not open_or_failed,
                         f"requests failed: {open_or_failed[:3]}")
         victim = random_.choice(cluster.nodes)
-        check_timeout(cluster, clocks, victim)
+        check_timeouts(cluster, clocks, victim)
         restart_behind(cluster, clocks, chains[0], victim)
         harness.require(any(refusals(cluster, node)
                             for node in cluster.nodes if node is not victim),

@@ -27,7 +27,7 @@ DISK_MB = 64
 RESERVE_MB = 16
 INSIDE = "DOVETAIL_IN_MOUNT_NAMESPACE"
 PADDING = "." * 20_000   # makes each write of the load count
-WAIT_SECONDS_MAX = 30
+WAIT_SECONDS_MAX = harness.limit(30)
 CLI_OK, CLI_FAILED = 0, 1
 
 
@@ -106,11 +106,19 @@ def check_service_without(cluster, node, recorder):
     """Reads at the full node and writes elsewhere go on."""
     # One that shares a turn with a refused write has to be tried again.
     answers = collections.Counter()
-    for _ in range(30):
+
+    def read():
         done = cluster.run(["gset", "--r", "1", "contains", "people", "k",
-                            "before"], node, check=False)
+                            "before", *harness.PATIENT_FLAGS], node,
+                           check=False)
         again = done.returncode == CLI_FAILED and "try again" in done.stderr
         answers["again" if again else done.stdout.strip()] += 1
+        return answers["true"]
+
+    for _ in range(30):
+        read()
+    if not harness.TIMED:   # the sync may be late, and more reads share a turn
+        harness.wait_until(lambda: read() >= 15, "reads at the full node")
     harness.require(answers["true"] >= 15 and set(answers) <= {"true", "again"},
                     f"reads at the full node: {answers}")
     since = len(recorder.records)

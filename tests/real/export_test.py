@@ -26,7 +26,7 @@ from cluster import Cluster  # noqa: E402
 BUCKET = "b"
 SMALL = 3000        # objects, in pages of a listing that are read many at once
 ELEMENTS = 30_000   # of the large set, and of a field that is too large to read
-SECONDS_MAX = 60
+SECONDS_MAX = harness.limit(60)
 Line = dict[str, Any]
 
 
@@ -69,7 +69,8 @@ def text_of(lines: Iterator[Line]) -> str:
 
 
 def export(cluster: Cluster, *arguments: str) -> str:
-    return cluster.run(["export", BUCKET, *arguments], cluster.nodes[1]).stdout
+    return cluster.run(["export", BUCKET, *arguments, *harness.PATIENT_FLAGS],
+                       cluster.nodes[1]).stdout
 
 
 def stable(exported: str) -> list[str]:
@@ -120,7 +121,8 @@ def check_refusals(cluster: Cluster, directory: str) -> None:
 
 
 def test(options: argparse.Namespace, directory: str) -> list[str]:
-    with Cluster(options.bin, directory, names=("a", "b", "c")) as cluster:
+    with Cluster(options.bin, directory, harness.PATIENT_SETTINGS,
+                 names=("a", "b", "c")) as cluster:
         first = cluster.nodes[0]
         execute(cluster, text_of(objects()))
         for key, kind in (("large", "set"), ("map", "map"), ("flag", "dwflag")):

@@ -29,7 +29,7 @@ import harness  # noqa: E402
 import tracing  # noqa: E402
 from cluster import Cluster  # noqa: E402
 
-WAIT_SECONDS_MAX = 30
+WAIT_SECONDS_MAX = harness.limit(30)
 # One write of one of RocksDB's logs, in a line of strace -ttt -T -y.
 SYNC = re.compile(r"^(?P<at>\d+\.\d+) fdatasync\(\d+<[^>]*\.log>\) += "
                   r"(?P<result>-?\d+).*?<(?P<took>\d+\.\d+)>$", re.M)
@@ -69,7 +69,8 @@ class Sync:
 
 def syncs_in(trace):
     """What strace saw of the log's syncs, in this process's monotonic time."""
-    shift = time.monotonic() - time.time()
+    # Being preempted between the two readings makes a sample too small.
+    shift = max(time.monotonic() - time.time() for _ in range(10))
     for match in SYNC.finditer(trace):
         begin = float(match["at"]) + shift
         yield Sync(begin, begin + float(match["took"]), match["result"] == "0")
@@ -125,11 +126,15 @@ def play(binaries, case, directory):
             cluster, node, level,
             [adds(random.Random(f"{node.name}{i}"), f"{node.name}{i}")
              for i in range(6)], recorder, log, rate=300,
-            flags=("--durability", case.durability, "--timeout", "1s"))
+            flags=("--durability", case.durability,
+                   "--timeout", f"{harness.limit(1)}s"))
             for node, level in ((victim, "local"), (cluster.nodes[1],
                                                     "quorum"))]
         for load in loads:
             load.start()
+        if not harness.TIMED:
+            harness.wait_until(lambda: recorder.has_acknowledged("set", victim),
+                               "the first acknowledgement")
         tracer = tracing.Tracer(victim, case.inject, directory,
                                 log_of(victim) if case.on_log else None)
         since = tracer.since

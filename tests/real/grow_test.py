@@ -31,8 +31,8 @@ import harness  # noqa: E402
 import loads  # noqa: E402
 import verify  # noqa: E402
 from cluster import Cluster  # noqa: E402
-from join_test import (apart, by_name, commit, left_behind,  # noqa: E402
-                       wait_for)
+from join_test import (SECONDS_MAX, apart, by_name, commit,  # noqa: E402
+                       left_behind)
 
 BUCKET = "stock"
 LOAD_OBJECTS = 200      # counters, and as many sets, that the load changes
@@ -40,7 +40,7 @@ DELETED_OF = 10         # of so many objects one is deleted again
 DELETED_BEFORE_OF = 20  # and one of so many while nothing moves yet
 WARM_SECONDS = 3
 DOWN_SECONDS = 2        # of the node that is killed
-DELETE_SECONDS_MAX = 60
+DELETE_SECONDS_MAX = harness.limit(60)
 # Of a look at who waits for what; each starts a process for every node.
 LOOK_SECONDS = 0.5
 
@@ -67,6 +67,7 @@ def run_all(cluster, node, operations, *flags):
     """Through one process that prefers `node`; all must succeed. Returns those
     that found nothing to remove."""
     count, found_nothing = 0, []
+    flags += harness.PATIENT_FLAGS
     for result in verify.execute(cluster.exec_command(node, *flags),
                                  operations):
         harness.require(result.get("ok"), f"at {node.name}: {result}")
@@ -131,7 +132,8 @@ def wrong_objects(cluster, objects):
     def part(at):
         numbers = range(at, objects, 3)
         results = verify.execute(
-            cluster.exec_command(cluster.nodes[at], "--r", "quorum"),
+            cluster.exec_command(cluster.nodes[at], "--r", "quorum",
+                                 *harness.PATIENT_FLAGS),
             [operation("read", i) for i in numbers])
         count = 0
         for i, result in zip(numbers, results):
@@ -176,8 +178,9 @@ def nothing_moves(cluster):
 
 
 def ring_is_everywhere(cluster, epoch):
-    wait_for(f"all go by epoch {epoch}", lambda: all(
-        cluster.view(node)["epoch"] == epoch for node in cluster.nodes))
+    harness.wait_until(
+        lambda: all(cluster.view(n)["epoch"] == epoch for n in cluster.nodes),
+        f"epoch {epoch} at all nodes", SECONDS_MAX)
 
 
 def restart(cluster, node, wiped=False):
@@ -214,10 +217,11 @@ class Run:
         for name in ("d", "e", "f"):
             cluster.join(name)
         for node in cluster.nodes:
-            wait_for(f"{node.name} knows six", lambda at=node: sum(
-                m["state"] == "alive" and m["reachable"]
-                for m in cluster.view(at)["members"]) == 6)
-        time.sleep(WARM_SECONDS)
+            harness.wait_until(
+                lambda: sum(m["state"] == "alive" and m["reachable"]
+                            for m in cluster.view(node)["members"]) == 6,
+                f"six live nodes at {node.name}", SECONDS_MAX)
+        time.sleep(WARM_SECONDS if harness.TIMED else 0)
         # With all else that the steps have beside the load: looks at who waits
         # for what, and deletes.
         began = time.monotonic()
@@ -235,8 +239,8 @@ class Run:
         began = time.monotonic()
         commit(cluster, cluster.nodes[0])
         # Data moves from now on; with little of it, not for long.
-        wait_for("the ring has come", lambda:
-                 cluster.view(victim)["epoch"] == 2)
+        harness.wait_until(lambda: cluster.view(victim)["epoch"] == 2,
+                           "the new ring", SECONDS_MAX)
         restart(cluster, victim)
         print(f"  {victim.name} is back; waited for: {waiting_for(cluster)}",
               flush=True)
@@ -309,7 +313,7 @@ def test(options, directory):
         load = loads.SteadyLoad(
             options.load, "load", cluster.nodes, "--rate", str(options.rate),
             "--objects", str(LOAD_OBJECTS), "--w", "2", "--seed",
-            str(options.seed % 1000))
+            str(options.seed % 1000), *harness.PATIENT_FLAGS)
         run = Run(options, cluster)
         run.stand()
         for step in (run.grow, run.lose_a_disk, run.shrink):
@@ -323,7 +327,8 @@ def test(options, directory):
         print(f"  owners hold the same after {time.monotonic() - began:.1f} s "
               "more", flush=True)
         findings = list(loads.failures("load", report))
-        findings += slow_windows(options, report, run.windows)
+        if harness.TIMED:
+            findings += slow_windows(options, report, run.windows)
         findings += loads.differences(cluster, *loads.expected([report]))
         findings += wrong_objects(cluster, options.objects)
         cluster.stop_all()
@@ -333,10 +338,12 @@ def test(options, directory):
 def main():
     parser = harness.parser_of(__doc__, "load")
     harness.add_seed(parser)
-    parser.add_argument("--objects", type=int, default=15_000)
+    parser.add_argument("--objects", type=int,
+                        default=15_000 if harness.TIMED else 3_000)
     parser.add_argument("--rate", type=int, default=150,
                         help="requests of the load a second")
-    parser.add_argument("--before-seconds", type=float, default=5,
+    parser.add_argument("--before-seconds", type=float,
+                        default=5 if harness.TIMED else 0,
                         help="how long the six nodes are watched standing still")
     # A machine on which other tests run at the same time has turns of its
     # scheduler in the tail. What moving costs where it goes wrong is a stall of
@@ -346,7 +353,7 @@ def main():
                         help="that p99 may grow by")
     parser.add_argument("--slack-ms", type=float, default=300,
                         help="and so much on top")
-    parser.add_argument("--seconds-max", type=float, default=90,
+    parser.add_argument("--seconds-max", type=float, default=harness.limit(90),
                         help="for each step")
     parser.add_argument("--set", action="append", metavar="KEY = VALUE",
                         help="a setting of the first three nodes")

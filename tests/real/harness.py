@@ -10,6 +10,8 @@ import subprocess
 import sys
 import tempfile
 import time
+import traceback
+from typing import Callable
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, os.pardir, "demo"))
@@ -18,10 +20,15 @@ import clients  # noqa: E402
 import demo  # noqa: E402
 import history  # noqa: E402
 from cluster import ClusterError  # noqa: E402
+from cluster import TIMED as TIMED, limit as limit  # noqa: E402
 
 SKIP = 77   # ctest counts it as skipped (tests/house.cmake)
 FINDINGS_SHOWN = 20
 FINDING_CHARACTERS_MAX = 400
+# For requests that must succeed: a long timeout when untimed, set by the client
+# or as the default of the nodes.
+PATIENT_FLAGS = () if TIMED else ("--timeout", "60s")
+PATIENT_SETTINGS = "" if TIMED else "request_timeout_ms = 60000"
 
 
 class Wrong(Exception):
@@ -33,11 +40,16 @@ def require(condition, text):
         raise Wrong(text)
 
 
-def wait_until(condition, what, seconds_max=60):
-    deadline = time.monotonic() + seconds_max
+def wait_until(condition: Callable[[], object], what: str,
+               seconds_max: float = 60) -> None:
+    """Applies limit() to `seconds_max`."""
+    seconds = limit(seconds_max)
+    deadline = time.monotonic() + seconds
     while not condition():
-        require(time.monotonic() < deadline,
-                f"timed out after {seconds_max} s waiting for {what}")
+        if time.monotonic() >= deadline:
+            caller = traceback.extract_stack(limit=2)[0]
+            raise Wrong(f"{os.path.basename(caller.filename)}:{caller.lineno}: "
+                        f"timed out after {seconds} s waiting for {what}")
         time.sleep(0.05)
 
 

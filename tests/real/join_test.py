@@ -6,7 +6,6 @@ import json
 import random
 import subprocess
 import sys
-import time
 
 import harness
 from cluster import Cluster
@@ -16,11 +15,8 @@ SECONDS_MAX = 40
 
 
 def wait_for(what, condition):
-    deadline = time.monotonic() + SECONDS_MAX
-    while not condition():
-        harness.require(time.monotonic() < deadline,
-                        f"not within {SECONDS_MAX} s: {what}")
-        time.sleep(0.05)
+    """Only for src/bench/large_objects.py."""
+    harness.wait_until(condition, what, SECONDS_MAX)
 
 
 def by_name(view):
@@ -31,7 +27,7 @@ def execute(cluster, node, operations, *arguments):
     lines = "".join(json.dumps(operation) + "\n" for operation in operations)
     done = subprocess.run(cluster.exec_at(node, *arguments), input=lines,
                           capture_output=True, text=True, check=False,
-                          timeout=SECONDS_MAX)
+                          timeout=harness.limit(SECONDS_MAX))
     return [json.loads(line) for line in done.stdout.splitlines()]
 
 
@@ -53,7 +49,7 @@ def commit(cluster, node, *arguments):
                         any(text in done.stderr for text in later),
                         f"commit: {done.stderr}")
         return done.returncode == 0
-    wait_for("the commit is taken", committed)
+    harness.wait_until(committed, "the commit", SECONDS_MAX)
 
 
 def moves(plan):
@@ -68,9 +64,10 @@ def grow(cluster):
     for name in ("d", "e"):
         cluster.join(name)
     for node in cluster.nodes:
-        wait_for(f"all five are alive at {node.name}", lambda at=node: sum(
-            m["state"] == "alive" and m["reachable"]
-            for m in cluster.view(at)["members"]) == 5)
+        harness.wait_until(
+            lambda: sum(m["state"] == "alive" and m["reachable"]
+                        for m in cluster.view(node)["members"]) == 5,
+            f"five live nodes at {node.name}", SECONDS_MAX)
         seen = by_name(cluster.view(node))
         for name in ("d", "e"):
             harness.require(not seen[name]["member"] and
@@ -79,13 +76,15 @@ def grow(cluster):
     e = cluster.nodes[4]
     plan = json.loads(cluster.run(["cluster", "join", "--json"], e).stdout)
     harness.require(plan["staged"] == ["d", "e"], f"staged: {plan}")
-    wait_for("the plan is seen at a", lambda: moves(json.loads(cluster.run(
-        ["cluster", "plan", "--json"], cluster.nodes[0]).stdout)) == moves(plan))
+    harness.wait_until(
+        lambda: moves(plan) == moves(json.loads(cluster.run(
+            ["cluster", "plan", "--json"], cluster.nodes[0]).stdout)),
+        "the plan to reach a", SECONDS_MAX)
 
     commit(cluster, cluster.nodes[0], "--epoch", "1")
     for node in cluster.nodes:
-        wait_for(f"{node.name} goes by epoch 2", lambda at=node:
-                 cluster.view(at)["epoch"] == 2)
+        harness.wait_until(lambda: cluster.view(node)["epoch"] == 2,
+                           f"epoch 2 at {node.name}", SECONDS_MAX)
     owned = [m["partitions"] for m in cluster.view(e)["members"]]
     harness.require(sum(owned) == 3 * 16 and min(owned) > 0,
                     f"partitions owned: {owned}")
@@ -119,10 +118,10 @@ def lose_and_move(cluster, victim):
     cluster.wait_ready(victim)
     for node in others:
         # By its name; gossip brings the address right behind the link.
-        wait_for(f"{victim.name} is back at {node.name}", lambda at=node: (
-            lambda seen: seen["reachable"] and
-            seen["address"] == victim.address)(
-                by_name(cluster.view(at))[victim.name]))
+        harness.wait_until(
+            lambda: (seen := by_name(cluster.view(node))[victim.name])
+            and seen["reachable"] and seen["address"] == victim.address,
+            f"{victim.name} to be back at {node.name}", SECONDS_MAX)
         seen = by_name(cluster.view(node))
         harness.require(len(seen) == 5, f"{node.name} sees {seen}")
 
@@ -151,15 +150,17 @@ def data_moves(cluster):
     """A sixth node takes its part, and the others let go of it."""
     cluster.join("f")
     f = cluster.nodes[5]
-    wait_for("f is known", lambda: "f" in by_name(
-        cluster.view(cluster.nodes[0])))
+    harness.wait_until(lambda: "f" in by_name(cluster.view(cluster.nodes[0])),
+                       "f to be known", SECONDS_MAX)
     cluster.run(["cluster", "join", "f"], cluster.nodes[0])
     commit(cluster, cluster.nodes[0])
     read_all(cluster, f)  # while what it owns is still on its way
-    wait_for("f owns something", lambda: by_name(
-        cluster.view(f))["f"]["partitions"] > 0)
-    wait_for("all is at its owners", lambda: not apart(cluster))
-    wait_for("nobody else has it", lambda: not left_behind(cluster))
+    harness.wait_until(lambda: by_name(cluster.view(f))["f"]["partitions"] > 0,
+                       "f to own something", SECONDS_MAX)
+    harness.wait_until(lambda: not apart(cluster),
+                       "all data to reach its owners", SECONDS_MAX)
+    harness.wait_until(lambda: not left_behind(cluster),
+                       "former owners to drop their data", SECONDS_MAX)
     for node in cluster.nodes:
         read_all(cluster, node)
 
@@ -170,9 +171,11 @@ def test(options, directory):
         write_everywhere(cluster)
         victim = random.Random(options.seed).choice(cluster.nodes)
         lose_and_move(cluster, victim)
-        wait_for("owners hold the same", lambda: not apart(cluster))
-        wait_for("nothing is held for others", lambda: not any(
-            cluster.view(node)["hints"] for node in cluster.nodes))
+        harness.wait_until(lambda: not apart(cluster),
+                           "owners to hold the same", SECONDS_MAX)
+        harness.wait_until(
+            lambda: not any(cluster.view(n)["hints"] for n in cluster.nodes),
+            "all hints to be delivered", SECONDS_MAX)
         read_all(cluster, victim)
         data_moves(cluster)
         cluster.stop_all()

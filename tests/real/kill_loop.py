@@ -129,6 +129,11 @@ def run(binaries, seed, seconds, directory):
         recorder = harness.recorder_in(directory, cluster)
         loads = start_loads(cluster, recorder, random_, directory)
         nemesis.run(cluster, lambda: harness.check_loads(loads))
+        if not harness.TIMED:
+            harness.heal(cluster)
+            harness.wait_until(
+                lambda: all(map(recorder.acknowledged, clients.TYPES)),
+                "an acknowledged operation of each type")
         findings = harness.judge(cluster, loads, recorder)
         cluster.stop_all()
     print(f"{nemesis.done['kill']} kills, {nemesis.done['pause']} pauses; "

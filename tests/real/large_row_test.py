@@ -18,7 +18,7 @@ sys.path.insert(0, HERE)
 import harness  # noqa: E402
 import verify  # noqa: E402
 from cluster import Cluster, Node  # noqa: E402
-from join_test import apart, wait_for  # noqa: E402
+from join_test import SECONDS_MAX, apart  # noqa: E402
 
 VALUE_BYTES = 1_000_000
 VALUES_MAX = 12   # of that size in kLeafBytesMax
@@ -55,13 +55,16 @@ def test(options: argparse.Namespace, directory: str) -> list[str]:
             cluster.launch(node)
         for node in cluster.nodes:
             cluster.wait_ready(node)
-        wait_for("all hold the same", lambda: not apart(cluster))
-        wait_for("the logs are empty", lambda: not logged(cluster))
+        harness.wait_until(lambda: not apart(cluster),
+                           "all to hold the same", SECONDS_MAX)
+        harness.wait_until(lambda: not logged(cluster),
+                           "empty logs", SECONDS_MAX)
         cluster.kill(third)
         shutil.rmtree(third.data)
         cluster.launch(third)
         cluster.wait_ready(third)
-        wait_for("the empty disk is filled", lambda: not apart(cluster))
+        harness.wait_until(lambda: not apart(cluster),
+                           "the empty disk to be filled", SECONDS_MAX)
         cluster.stop_all()
     return []
 

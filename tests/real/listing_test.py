@@ -59,7 +59,8 @@ def check_session(cluster, directory, gone):
                          name, "set"], ahead)
     finally:
         behind.process.send_signal(signal.SIGCONT)
-    shown = keys_at(cluster, behind, "--session", session)
+    shown = keys_at(cluster, behind, "--session", session,
+                    *harness.PATIENT_FLAGS)
     harness.require(shown is not None, "a listing with a session failed")
     findings = []
     if not made <= shown:

@@ -9,10 +9,10 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, os.pardir, "demo"))
 import verify  # noqa: E402
-from cluster import ClusterError  # noqa: E402
+from cluster import ClusterError, limit  # noqa: E402
 
 BUCKET = "load"
-END_SECONDS_MAX = 60
+END_SECONDS_MAX = limit(60)
 
 
 class SteadyLoad:

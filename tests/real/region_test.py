@@ -45,7 +45,7 @@ FORWARD = "/proc/sys/net/ipv4/ip_forward"
 WARM_SECONDS = 3
 AFTER_SECONDS = 2       # of load, after the heal
 CONVERGE_SECONDS_MAX = 10
-UNREACHABLE_SECONDS_MAX = 15
+UNREACHABLE_SECONDS_MAX = harness.limit(15)
 RATE = 150              # operations a second and region
 OBJECTS = 500           # counters, and as many sets
 # Far above what busy processors cost, below what it takes to notice that the
@@ -125,6 +125,12 @@ def in_region(cluster, region):
     return [node for node in cluster.nodes if node.place.region == region]
 
 
+def timeout_flags(options):
+    """Shorter than the cut: a request that waits for the other region fails."""
+    return () if harness.TIMED else ("--timeout",
+                                     f"{0.75 * options.cut_seconds}s")
+
+
 def start_loads(cluster, options):
     running = []
     for region, number in REGIONS.items():
@@ -133,7 +139,7 @@ def start_loads(cluster, options):
             options.load, region, nodes, "--rate", str(RATE),
             "--objects", str(OBJECTS), "--r", options.level, "--w",
             options.level, "--seed", str(options.seed + number),
-            inside=nodes[0].place.inside))
+            *timeout_flags(options), inside=nodes[0].place.inside))
     return running
 
 
@@ -150,7 +156,8 @@ class Toucher(threading.Thread):
         self._seconds = seconds
         self._exec = subprocess.Popen(
             [*node.place.inside,
-             *cluster.exec_at(node, "--route", "--w", options.level)],
+             *cluster.exec_at(node, "--route", "--w", options.level,
+                              *timeout_flags(options))],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self._answered = 0
         self._reader = threading.Thread(target=self._read, daemon=True)
@@ -269,7 +276,7 @@ def wait_identical(cluster, owners, healed_at):
         seconds = time.monotonic() - healed_at
         if not apart:
             return seconds
-        harness.require(seconds < demo.CONVERGE_SECONDS_MAX,
+        harness.require(seconds < harness.limit(demo.CONVERGE_SECONDS_MAX),
                         f"not identical after {seconds:.0f} s: {apart[:3]}")
         time.sleep(0.1)
 
@@ -281,7 +288,7 @@ def judge(reports, cut_at, healed_at):
             yield (f"{report['reads_stale']} reads in {region} miss what it had "
                    f"acknowledged")
         during = loads.latencies_ms(report, cut_at, healed_at)
-        if during and during[-1] > LATENCY_MS_MAX:
+        if harness.TIMED and during and during[-1] > LATENCY_MS_MAX:
             yield (f"an operation in {region} took {during[-1]:.0f} ms during "
                    f"the cut: over {LATENCY_MS_MAX} ms")
 
@@ -335,7 +342,7 @@ def test(options, directory):
         print(f"cut for {healed_at - cut_at:.1f} s, noticed by all after "
               f"{known:.1f} s; identical {seconds:.1f} s after the heal, with "
               f"{len(counters) + len(sets)} objects", flush=True)
-        if seconds > CONVERGE_SECONDS_MAX:
+        if harness.TIMED and seconds > CONVERGE_SECONDS_MAX:
             findings.append(f"identical only {seconds:.1f} s after the heal; "
                             f"the limit is {CONVERGE_SECONDS_MAX} s")
         findings += loads.differences(cluster, counters, sets)

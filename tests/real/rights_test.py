@@ -19,7 +19,7 @@ from cluster import Cluster, Node  # noqa: E402
 from rolling_test import LineImport, restart  # noqa: E402
 
 CUT_OFF_SECONDS_MAX = 5
-LEARNS_SECONDS_MAX = 5
+LEARNS_SECONDS_MAX = harness.limit(5)
 HINT = re.compile(r"dovetail (grant .*)$", re.M)
 KEY = "cart:secret"
 
@@ -74,6 +74,12 @@ def check_denial(cluster: Cluster, web: Program) -> Iterator[str]:
     cluster.run(["deny", "client/web"], cluster.nodes[1])
     # What is refused may take its time: it is tried at all nodes.
     time.sleep(CUT_OFF_SECONDS_MAX)
+    if not harness.TIMED:
+        harness.wait_until(
+            lambda: all("denied" in web.run(node, "keys shop").stderr
+                        for node in cluster.nodes), "the denial at all nodes")
+        harness.wait_until(lambda: not lines.results[-1]["ok"],
+                           "the denied client to be cut off")
     seen = len(lines.results)
     lines.finish()
     if any(line["ok"] for line in lines.results[seen:]):

@@ -30,8 +30,7 @@ COUNTERS = 100
 # idle for a moment.
 LINES = 50
 PAUSE_S = 0.02
-STOP_SECONDS_MAX = 15
-MEET_SECONDS_MAX = 30
+STOP_SECONDS_MAX = harness.limit(15)
 FAILURES_SHOWN = 5
 
 
@@ -94,18 +93,6 @@ class LibraryImport:
         return json.loads(report)
 
 
-def wait_until_met(cluster: Cluster) -> None:
-    """Until each node is in touch with all others, as an operator would wait
-    before the next one."""
-    deadline = time.monotonic() + MEET_SECONDS_MAX
-    for node in cluster.nodes:
-        while not all(member["reachable"]
-                      for member in cluster.view(node)["members"]):
-            if time.monotonic() > deadline:
-                raise ClusterError(f"{node.name} does not reach all others")
-            time.sleep(0.05)
-
-
 def restart(cluster: Cluster, node: Node) -> float:
     begin = time.monotonic()
     node.process.terminate()
@@ -113,18 +100,22 @@ def restart(cluster: Cluster, node: Node) -> float:
     took = time.monotonic() - begin
     cluster.launch(node)
     cluster.wait_ready(node)
-    wait_until_met(cluster)
+    cluster.wait_until_met()
     return took
+
+
+def sum_of(cluster: Cluster, prefix: str) -> int:
+    reads = [{"type": "counter", "verb": "read", "bucket": BUCKET,
+              "key": f"{prefix}{i}"} for i in range(COUNTERS)]
+    answers = verify.execute(
+        cluster.exec_command(cluster.nodes[0], "--in-flight", "100"), reads)
+    return sum(answer["value"] for answer in answers)
 
 
 def wrong_sums(cluster: Cluster, acknowledged: int, prefix: str
                ) -> Iterator[str]:
     """Yields how the sum of the counters differs from what was acknowledged."""
-    reads = [{"type": "counter", "verb": "read", "bucket": BUCKET,
-              "key": f"{prefix}{i}"} for i in range(COUNTERS)]
-    answers = verify.execute(
-        cluster.exec_command(cluster.nodes[0], "--in-flight", "100"), reads)
-    total = sum(answer["value"] for answer in answers)
+    total = sum_of(cluster, prefix)
     if total != acknowledged:
         yield (f"{prefix}: {acknowledged} additions were acknowledged, and the "
                f"counters have {total}")
@@ -132,8 +123,8 @@ def wrong_sums(cluster: Cluster, acknowledged: int, prefix: str
 
 def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
-    with Cluster(options.bin, directory) as cluster:
-        wait_until_met(cluster)
+    with Cluster(options.bin, directory, harness.PATIENT_SETTINGS) as cluster:
+        cluster.wait_until_met()
         library = LibraryImport(getattr(options, "import"), cluster)
         lines = LineImport(cluster, cluster.nodes[0])
         time.sleep(1)
@@ -141,6 +132,10 @@ def play(options: "harness.argparse.Namespace", directory: str
             took = restart(cluster, node)
             print(f"{node.name} stopped in {took:.2f} s, "
                   f"{len(lines.results)} lines so far", flush=True)
+        if not harness.TIMED:
+            harness.wait_until(lambda: len(lines.results) > 1000
+                               and sum_of(cluster, "call") > 1000,
+                               "both imports to make progress")
         lines.finish()
         report = library.finish()
         failed = [line for line in lines.results if not line["ok"]]

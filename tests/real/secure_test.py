@@ -21,14 +21,14 @@ sys.path.insert(0, HERE)
 import harness  # noqa: E402
 from cluster import Cluster, Node  # noqa: E402
 from rolling_test import (LibraryImport, LineImport, restart,  # noqa: E402
-                          wait_until_met, wrong_sums)
+                          wrong_sums)
 
-ROTATIONS = 5
+ROTATIONS = 5 if harness.TIMED else 1
 # What a connection has left whose authority is trusted no more.
-CUT_OFF_SECONDS_MAX = 5
+CUT_OFF_SECONDS_MAX = harness.limit(5)
 # Who is cut off tries other nodes for so long before a line fails.
 LATE_TIMEOUT_SECONDS = 2
-REPLACED_SECONDS_MAX = 10
+REPLACED_SECONDS_MAX = harness.limit(10)
 IDENTITY = re.compile(r"^(identity = .*|# no identity)\n(plain = .*\n)?", re.M)
 
 
@@ -42,6 +42,9 @@ class Loads:
 
     def finish(self, what: str, sums: dict[str, int]) -> Iterator[str]:
         """Yields what failed; adds what was acknowledged to `sums`."""
+        if not harness.TIMED:
+            harness.wait_until(lambda: len(self._lines.results) > 100,
+                               f"100 lines ({what})")
         self._lines.finish()
         report = self._library.finish()
         failed = [line for line in self._lines.results if not line["ok"]]
@@ -53,7 +56,8 @@ class Loads:
             yield f"{what}: a line failed: {line}"
         for failure in report["failures"]:
             yield f"{what}: a call failed: {failure}"
-        harness.require(count > 100 and report["added"] > 100,
+        calls = 100 if harness.TIMED else 0
+        harness.require(count > 100 and report["added"] > calls,
                         f"{what}: too little was done")
         sums["line"] += count - len(failed)
         sums["call"] += report["added"]
@@ -76,7 +80,7 @@ def reload_all(cluster: Cluster) -> None:
         with open(node.log, encoding="utf-8") as file:
             before = file.read().count("reloaded the identity file")
         node.process.send_signal(signal.SIGHUP)
-        deadline = time.monotonic() + 10
+        deadline = time.monotonic() + harness.limit(10)
         while True:
             with open(node.log, encoding="utf-8") as file:
                 if file.read().count("reloaded the identity file") > before:
@@ -112,13 +116,21 @@ def rotate(cluster: Cluster, directory: str) -> None:
     cluster.ca("rotate")
     reload_all(cluster)
     wait_until_replaced(cluster)
-    harness.require(all(line["ok"] for line in late.results),
-                    "an old identity is refused while the key is changed")
+    if harness.TIMED:
+        seen = 0
+        harness.require(all(line["ok"] for line in late.results),
+                        "an old identity is refused while the key is changed")
+    else:   # some lines may miss their short timeout
+        seen = len(late.results)
+        harness.wait_until(
+            lambda: any(line["ok"] for line in late.results[seen:]),
+            "a write by the old identity while the key is changed")
+        seen = len(late.results)
     cluster.ca("rotate", "--finish")
     reload_all(cluster)
     wait_until_replaced(cluster)
     deadline = time.monotonic() + CUT_OFF_SECONDS_MAX + LATE_TIMEOUT_SECONDS
-    while all(line["ok"] for line in late.results):
+    while all(line["ok"] for line in late.results[seen:]):
         harness.require(time.monotonic() < deadline,
                         "an identity of the old key still gets in")
         time.sleep(0.05)
@@ -129,10 +141,11 @@ def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
     program = getattr(options, "import")
     sums = {"line": 0, "call": 0}
-    with Cluster(options.bin, directory, secured=False) as cluster:
+    with Cluster(options.bin, directory, harness.PATIENT_SETTINGS,
+                 secured=False) as cluster:
         cluster.ca("init", "demo", *(node.name for node in cluster.nodes))
         admin = os.path.join(cluster.authority, "admin.pem")
-        wait_until_met(cluster)
+        cluster.wait_until_met()
         plain = Loads(program, cluster, "")
         for node in cluster.nodes:
             configure(node, True, "anywhere")

@@ -21,7 +21,7 @@ import clients  # noqa: E402
 import harness  # noqa: E402
 from cluster import Cluster  # noqa: E402
 
-STOP_SECONDS_MAX = 10
+STOP_SECONDS_MAX = harness.limit(10)
 # Longer than the node waits for its calls: they do not end by themselves.
 PATIENCE = "30s"
 # Whatever was begun so long before the signal has reached the node.
@@ -70,6 +70,12 @@ def waiting_at(recorder, victim, sent):
     return outcomes
 
 
+def open_calls(recorder, victim):
+    last = {r["proc"]: r for r in recorder.records if "proc" in r}
+    return sum(r["type"] == "invoke" and r["node"] == victim.name
+               and r["t"] < time.monotonic() - ARRIVED_S for r in last.values())
+
+
 def wait_for_answer(recorder, victim, sent):
     deadline = time.monotonic() + STOP_SECONDS_MAX
     while "ok" not in waiting_at(recorder, victim, sent):
@@ -86,9 +92,15 @@ def play(binaries, paused, go_on, directory):
         loads = [start_load(cluster, node, recorder, log, 8)
                  for node in cluster.nodes]
         time.sleep(1.0)
+        if not harness.TIMED:
+            harness.wait_until(lambda: recorder.has_acknowledged("set", victim),
+                               "the first acknowledgement")
         if paused:
             pause(cluster, victim, signal.SIGSTOP)
             time.sleep(2 * ARRIVED_S)
+            if not harness.TIMED:
+                harness.wait_until(lambda: open_calls(recorder, victim) >= 8,
+                                   "calls that wait for the paused nodes")
         sent, took = stop(cluster, victim, go_on)
         findings = list(harness.judge(cluster, loads, recorder))
         if go_on:   # the node is down: an answer can only be its last

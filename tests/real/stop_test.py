@@ -24,7 +24,7 @@ import harness  # noqa: E402
 import tracing  # noqa: E402
 from cluster import Cluster  # noqa: E402
 
-STOP_SECONDS_MAX = 10
+STOP_SECONDS_MAX = harness.limit(10)
 BACKUP_SECONDS = 120
 
 

@@ -62,14 +62,6 @@ def tables_of_rows(node):
     return found
 
 
-def wait_until(done, seconds, what):
-    deadline = time.monotonic() + seconds
-    while not done():
-        harness.require(time.monotonic() < deadline,
-                        f"not within {seconds} s: {what}")
-        time.sleep(0.1)
-
-
 def fill(cluster, victim):
     """Returns the one table with all rows of the victim, which is down then."""
     for start in range(STARTS):
@@ -79,8 +71,8 @@ def fill(cluster, victim):
         cluster.kill(victim)
         cluster.launch(victim)
         cluster.wait_ready(victim)
-    wait_until(lambda: len(tables_of_rows(victim)) == 1, 60,
-               f"one table of rows: {tables_of_rows(victim)}")
+    harness.wait_until(lambda: len(tables_of_rows(victim)) == 1,
+                       f"one table of rows: {tables_of_rows(victim)}", 60)
     cluster.kill(victim)
     tables = tables_of_rows(victim)
     harness.require(len(tables) == 1, f"several tables of rows: {tables}")

@@ -44,7 +44,7 @@ assert (r.get("seen:0"), r.llen("log")) == ("25600", 8)
 
 def says(cluster: RedisCluster, text: str, *arguments: str) -> None:
     """Soon, for gossip may be on its way."""
-    deadline = time.monotonic() + 20
+    deadline = time.monotonic() + harness.limit(20)
     while True:
         done = cluster.run(list(arguments), cluster.nodes[0], check=False)
         if text in done.stdout + done.stderr:
@@ -194,6 +194,9 @@ def play(options: "harness.argparse.Namespace", directory: str
             cluster.launch(node)
         for node in cluster.nodes:
             cluster.wait_ready(node)
+        if not harness.TIMED:
+            cluster.wait_until_met()
+            cluster.client(cluster.nodes[0]).expect_soon(b":", "incrby", "n", 0)
         answer = cluster.client(cluster.nodes[0]).call("incr", "n")
         if answer != b":9\r\n":
             yield f"after a restart INCR gave {answer!r}"

@@ -63,7 +63,7 @@ def wait_served(clients: list[Counting], rounds: int) -> float:
     began = time.monotonic()
     for client, wanted in [(one, one.rounds + rounds) for one in clients]:
         while client.rounds < wanted:
-            harness.require(time.monotonic() < began + 40,
+            harness.require(time.monotonic() < began + harness.limit(40),
                             f"node {client.node.name} serves nobody: "
                             f"{client.refused[-1:]}")
             time.sleep(0.01)
@@ -81,7 +81,7 @@ def harm(cluster: RedisCluster, clients: list[Counting], node: Node,
         node.process.send_signal(signal.SIGCONT)
     else:
         if how == signal.SIGTERM:
-            cluster.wait_stopped(node, 10)
+            cluster.wait_stopped(node, harness.limit(10))
         node.process.wait()
         cluster.launch(node)
         cluster.wait_ready(node)
@@ -97,7 +97,7 @@ def judge(cluster: RedisCluster, clients: list[Counting]) -> Iterator[str]:
     maybe = collections.Counter(key for c in clients for key in c.maybe)
     reader = cluster.client(cluster.nodes[0])
     for key in KEYS:
-        number = int(reader.call("incrby", key, 0)[1:])
+        number = int(reader.expect_soon(b":", "incrby", key, 0)[1:])
         if not 0 <= number - answered[key] <= maybe[key]:
             yield (f"{key} is {number} after {answered[key]} answers, and "
                    f"{maybe[key]} that may have taken effect")

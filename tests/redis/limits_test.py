@@ -122,7 +122,8 @@ def send_long_pipeline(client: Client, count: int) -> None:
 
 def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
-    with RedisCluster(options.bin, directory) as cluster:
+    with RedisCluster(options.bin, directory,
+                      settings=harness.PATIENT_SETTINGS) as cluster:
         cluster.enable()
         client = cluster.client(cluster.nodes[0])
         use_large_set(client, options.members)

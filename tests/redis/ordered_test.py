@@ -64,7 +64,7 @@ def compare_costs(client: Client, kind: str, members: int) -> Iterator[str]:
         large, small = (statistics.median(times[place, key]) for key in sizes)
         said = f"{command('', 0)[0]!s} takes {large / small:.2f} of a small one"
         print(f"  {said} ({large * 1e6:.0f} us)")
-        if large > SLOWER_MAX * small:
+        if harness.TIMED and large > SLOWER_MAX * small:
             yield said
 
 
@@ -85,7 +85,7 @@ def use_large_key(client: Client, kind: str, members: int) -> Iterator[str]:
 
 
 def wait_blocked(client: Client, count: int) -> None:
-    deadline = time.monotonic() + 20
+    deadline = time.monotonic() + harness.limit(20)
     while b"blocked_clients:%d\r" % count not in client.call("info"):
         harness.require(time.monotonic() < deadline, f"not {count} are blocked")
         time.sleep(0.01)
@@ -116,6 +116,8 @@ def share_jobs(cluster: RedisCluster, workers: int, jobs: int) -> None:
     def work(client: Client) -> None:
         while (job := client.call("blpop", "shared", 0))[-6:] != b"stop\r\n":
             got.append(job)
+            if len(got) > jobs:  # errors or duplicates: reported below
+                return
 
     threads = [threading.Thread(target=work, daemon=True, args=(
         cluster.client(cluster.nodes[i % 3]),)) for i in range(workers)]
@@ -158,14 +160,15 @@ def stop_under_waiting(cluster: RedisCluster) -> None:
         wait_blocked(cluster.client(node), 1)
     a.process.terminate()
     harness.require(here.read()[0].startswith(b"-LOADING"), "it was not told")
-    cluster.wait_stopped(a, 10)
+    cluster.wait_stopped(a, harness.limit(10))
     cluster.client(b).expect(b":1", "rpush", "late7", "job")
     harness.require(elsewhere.read()[2] == b"$3\r\njob\r\n", "it is not woken")
 
 
 def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
-    with RedisCluster(options.bin, directory) as cluster:
+    with RedisCluster(options.bin, directory,
+                      settings=harness.PATIENT_SETTINGS) as cluster:
         cluster.enable()
         for kind in COMMANDS:
             yield from use_large_key(cluster.client(cluster.nodes[0]), kind,

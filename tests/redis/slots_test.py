@@ -34,7 +34,7 @@ assert r.dbsize(target_nodes=r.PRIMARIES) == 303
 
 def use_cluster(ports: list[int]) -> None:
     """Once those nodes show each other, and no others."""
-    deadline = time.monotonic() + 20
+    deadline = time.monotonic() + harness.limit(20)
     while any(Client(port).call("cluster", "nodes").count(b"master")
               != len(ports) for port in ports):
         harness.require(time.monotonic() < deadline, "others are shown")
@@ -73,7 +73,7 @@ def play(options: "harness.argparse.Namespace", directory: str
         cluster.kill(cluster.nodes[2])
         use_cluster(ports[:2])
         alone.expect(b"+OK", "set", "k1", 1)
-        alone.expect(b":1", "wait", 2, 100)
+        alone.expect_soon(b":1", "wait", 2, 100)
 
 
 def main() -> int:

@@ -74,6 +74,15 @@ class Client:
         harness.require(answer.startswith(begins),
                         f"{str(command)[:80]} gave {answer[:200]!r}")
 
+    def expect_soon(self, begins: bytes, *command: Word) -> bytes:
+        """For an idempotent command: when untimed, it is retried."""
+        deadline = time.monotonic() + SECONDS_MAX
+        while not (answer := self.call(*command)).startswith(begins):
+            harness.require(not harness.TIMED and time.monotonic() < deadline,
+                            f"{str(command)[:80]} gave {answer[:200]!r}")
+            time.sleep(0.05)
+        return answer
+
 
 class RedisCluster(Cluster):
     """Its nodes listen for clients of Redis, too."""
@@ -105,7 +114,7 @@ class RedisCluster(Cluster):
 
     def enable(self, nodes: Sequence[Node] = ()) -> None:
         """Until these nodes, or all, have heard of it and reach the others."""
-        deadline = time.monotonic() + 20
+        deadline = time.monotonic() + harness.limit(20)
         while self.run(["cluster", "enable-redis"], self.nodes[0],
                        check=time.monotonic() > deadline).returncode != 0:
             time.sleep(0.1)

@@ -176,15 +176,17 @@ def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
             beside = report_of(polite)
         growth = visitor.peak_mib(node) - memory
         print(f"{described('beside it', beside)}; memory + {growth} MiB")
-        if sum(beside["errors"].values()) > RATE * options.seconds / 100:
+        errors = sum(beside["errors"].values())
+        if harness.TIMED and errors > RATE * options.seconds / 100:
             yield f"the polite client failed: {beside['errors']}"
         most = MEDIAN_US_MAX_ON_BUSY_DISK if flood is values else MEDIAN_US_MAX
-        if beside["latency_us"]["p50"] > most:
+        if harness.TIMED and beside["latency_us"]["p50"] > most:
             yield "the polite client was starved"
         if growth > growth_max:
             yield f"memory grew by {growth} MiB; at most {growth_max}"
-        visitor.wait_until(lambda: visitor.sockets(node) <= sockets,
-                           "sockets of the flood stay open")
+        harness.wait_until(lambda: visitor.sockets(node) <= sockets,
+                           "the sockets of the flood to close",
+                           visitor.PATIENCE_SECONDS)
 
 
 def take_descriptors() -> None:

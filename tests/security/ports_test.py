@@ -99,8 +99,8 @@ def secrets(cluster: Cluster, metrics: str) -> Iterator[str]:
     read = execute(cluster, "admin.pem", verb="read")
     if [result.get("value") for result in read] != [SECRET] * len(ODD_KEYS):
         yield f"odd keys came back as {read}"
-    visitor.wait_until(lambda: "client/x" in node.log_tail(1000),
-                       "a refusal is not in the log")
+    harness.wait_until(lambda: "client/x" in node.log_tail(1000),
+                       "a refusal in the log", visitor.PATIENCE_SECONDS)
     with visitor.tls_of(cluster, "admin.pem").wrap_socket(
             visitor.connect(metrics)) as one:
         one.sendall(b"GET /metrics HTTP/1.1\r\n\r\n")

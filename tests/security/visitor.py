@@ -7,12 +7,11 @@ import socket
 import ssl
 import struct
 import sys
-import time
-from typing import Callable, Optional
+from typing import Optional
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, os.pardir, "real"))
-import harness  # noqa: E402
+import harness  # noqa: E402,F401
 from cluster import Cluster, Node  # noqa: E402
 
 PATIENCE_SECONDS = 20
@@ -58,11 +57,3 @@ def peak_mib(node: Node) -> int:
     """The most memory that it has had."""
     with open(f"/proc/{node.process.pid}/status", encoding="ascii") as file:
         return int(re.findall(r"VmHWM:\s*(\d+)", file.read())[0]) >> 10
-
-
-def wait_until(condition: Callable[[], bool], otherwise: str,
-               seconds: float = PATIENCE_SECONDS) -> None:
-    deadline = time.monotonic() + seconds
-    while not condition():
-        harness.require(time.monotonic() < deadline, otherwise)
-        time.sleep(0.05)
