@@ -9,15 +9,12 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 option(DOVETAIL_WERROR "Warnings are errors" OFF)
 set(DOVETAIL_SANITIZE "" CACHE STRING "Sanitizers, as in -fsanitize=")
+option(DOVETAIL_HOOKS "Compile in the hooks of the simulator: for tests" OFF)
 option(DOVETAIL_FUZZ "Build the libFuzzer targets (clang)" OFF)
 option(DOVETAIL_CLIENT_ONLY
   "Only the client library, which needs fewer packages than a node" OFF)
 
-# Several files are compiled as one, which takes a third of the time.
-if(NOT DEFINED CMAKE_UNITY_BUILD)
-  set(CMAKE_UNITY_BUILD ON)
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 5)
-endif()
+include(src/batches.cmake)
 
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM)
@@ -31,6 +28,9 @@ target_compile_options(dovetail_flags INTERFACE
   $<$<BOOL:${DOVETAIL_WERROR}>:-Werror>)
 target_include_directories(dovetail_flags INTERFACE
   ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
+if(DOVETAIL_HOOKS)
+  target_compile_definitions(dovetail_flags INTERFACE DOVETAIL_SIMULATION)
+endif()
 if(DOVETAIL_SANITIZE)
   target_compile_options(dovetail_flags INTERFACE
     -fsanitize=${DOVETAIL_SANITIZE} -fno-omit-frame-pointer -g1
@@ -102,7 +102,9 @@ add_subdirectory(src ${on_demand})
 if(PROJECT_IS_TOP_LEVEL AND NOT DOVETAIL_CLIENT_ONLY)
   find_package(doctest REQUIRED)
   find_package(rapidcheck REQUIRED)
+  include(tests/tiers.cmake)
   add_subdirectory(tests)
   add_subdirectory(fuzz)
   include(tests/house.cmake)
+  add_to_quick_tier(${PROJECT_SOURCE_DIR})
 endif()

@@ -3,41 +3,42 @@ add_library(dovetail_crdt STATIC
   check.cc
   codec.cc
   context.cc
-  types/counter.cc
   delta.cc
   delta_size.cc
   dot.cc
   dot_codec.cc
   event_set.cc
   expiry.cc
-  types/flag.cc
   hlc.cc
-  types/hll.cc
+  last_word.cc
   leaf.cc
-  types/map.cc
   mutate.cc
   operation.cc
+  packed_runs.cc
   page.cc
   path.cc
-  types/position.cc
   query.cc
-  types/score.cc
-  types/order.cc
-  types/register.cc
   session.cc
-  types/set.cc
+  shared_runs.cc
   siblings.cc
-  types/sketch.cc
   state_view.cc
-  types/string_value.cc
   text.cc
   token.cc
   type.cc
   view_text.cc
-  last_word.cc
-  packed_runs.cc
-  shared_runs.cc
+  types/counter.cc
+  types/flag.cc
+  types/hll.cc
+  types/map.cc
+  types/order.cc
+  types/position.cc
+  types/register.cc
+  types/score.cc
+  types/set.cc
+  types/sketch.cc
+  types/string_value.cc
 )
+batch_by_folder(dovetail_crdt)
 target_link_libraries(dovetail_crdt
   PUBLIC absl::status absl::statusor absl::strings absl::inlined_vector
          absl::function_ref absl::span absl::int128

@@ -13,9 +13,9 @@
 //       is right: which of several requests it was that did something.
 //
 // In every build that ships, the conditions are `false` and the others nothing.
-// A simulator builds this code a second time with DOVETAIL_SIMULATION, and
-// defines the functions below. A site is its text: the same text in two places
-// is one site.
+// Test builds define DOVETAIL_SIMULATION and the functions below, which do
+// nothing until a run is installed on the thread. A site is its text: the same
+// text in two places is one site.
 //
 // Hooks stand in .cc files only: both kinds of build share the headers.
 #ifndef DOVETAIL_CRDT_HOOKS_H_
@@ -37,6 +37,7 @@ struct Site {
   int id;  // of this process; differs between builds
 };
 
+bool IsRunInstalled();
 void Mark(const Site& site);
 bool Buggify(const Site& site);
 bool Mutant(const Site& site);
@@ -62,16 +63,16 @@ inline const Site kSite(kind, name.text);
 
 }  // namespace dovetail::hooks
 
-// DOVETAIL_SIMULATED says whether there are any hooks in this build: for what
+// DOVETAIL_SIMULATED says whether a run is installed: for what
 // takes more than an `if`.
 #ifdef DOVETAIL_SIMULATION
-#define DOVETAIL_SIMULATED true
+#define DOVETAIL_SIMULATED ::dovetail::hooks::IsRunInstalled()
 #define DOVETAIL_MARK(name) \
   ::dovetail::hooks::Mark(  \
       ::dovetail::hooks::kSite<::dovetail::hooks::Kind::kMark, name>)
-#define DOVETAIL_MARK_IF(name, condition) \
-  do {                                    \
-    if (condition) DOVETAIL_MARK(name);   \
+#define DOVETAIL_MARK_IF(name, condition)                       \
+  do {                                                          \
+    if (DOVETAIL_SIMULATED && (condition)) DOVETAIL_MARK(name); \
   } while (false)
 #define DOVETAIL_BUGGIFY(name) \
   ::dovetail::hooks::Buggify(  \

@@ -9,20 +9,16 @@ function(dovetail_fuzz name)
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
     set(replay -runs=0)
   else()
-    target_sources(fuzz_${name} PRIVATE replay_main.cc)
+    target_link_libraries(fuzz_${name} PRIVATE dovetail_fuzz_replay
+                                               dovetail_test_flags)
     set(replay)
   endif()
   add_test(NAME fuzz_${name}_corpus
     COMMAND fuzz_${name} ${replay} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
 endfunction()
 
-# Clusters in memory, as the tests of replica/ have them.
-add_library(dovetail_fuzz_cluster STATIC
-  ../tests/replica/cluster.cc ../tests/replica/random_operation.cc)
-target_compile_definitions(dovetail_fuzz_cluster PRIVATE DOCTEST_CONFIG_DISABLE)
-target_link_libraries(dovetail_fuzz_cluster
-  PUBLIC dovetail_sim_support PRIVATE dovetail_flags doctest::doctest)
-set_target_properties(dovetail_fuzz_cluster PROPERTIES UNITY_BUILD OFF)
+add_library(dovetail_fuzz_replay OBJECT replay_main.cc)
+target_link_libraries(dovetail_fuzz_replay PRIVATE dovetail_test_flags)
 
 if(DOVETAIL_FUZZ)
   # Coverage guides by what is fuzzed, not by what checks it.
@@ -45,12 +41,12 @@ dovetail_fuzz(expand_batch dovetail_net)
 dovetail_fuzz(decode_reply dovetail_transport)
 dovetail_fuzz(decode_stored dovetail_replica_edge)
 dovetail_fuzz(cluster_config dovetail_replica)
-dovetail_fuzz(client_call dovetail_net dovetail_fuzz_cluster)
-dovetail_fuzz(follow_call dovetail_net dovetail_replica_edge dovetail_fuzz_cluster)
+dovetail_fuzz(client_call dovetail_net dovetail_test_cluster)
+dovetail_fuzz(follow_call dovetail_net dovetail_replica_edge dovetail_test_cluster)
 dovetail_fuzz(parse_file dovetail_server dovetail_cli dovetail_backup)
-dovetail_fuzz(redis_client dovetail_redis dovetail_fuzz_cluster)
-dovetail_fuzz(command_message dovetail_redis_commands dovetail_fuzz_cluster)
-dovetail_fuzz(lying_peer dovetail_peer_codec dovetail_fuzz_cluster)
+dovetail_fuzz(redis_client dovetail_redis dovetail_test_cluster)
+dovetail_fuzz(command_message dovetail_redis_commands dovetail_test_cluster)
+dovetail_fuzz(lying_peer dovetail_peer_codec dovetail_test_cluster)
 target_sources(fuzz_lying_peer PRIVATE lie.cc)
 # Each of its two files knows another class of the name Cluster.
 set_target_properties(fuzz_lying_peer PROPERTIES UNITY_BUILD OFF)
@@ -58,4 +54,5 @@ set_target_properties(fuzz_lying_peer PROPERTIES UNITY_BUILD OFF)
 # Writes the seeds of corpus/; run by hand when a format changes.
 add_executable(fuzz_make_seeds make_seeds.cc node_seeds.cc)
 target_link_libraries(fuzz_make_seeds PRIVATE dovetail_crdt_model
-  dovetail_client_codec dovetail_fuzz_cluster dovetail_flags)
+  dovetail_client_codec dovetail_test_cluster dovetail_test_flags)
+full_tier(fuzz_make_seeds)

@@ -96,41 +96,42 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-core)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET GLOBAL libzstd)
 add_library(dovetail_net STATIC
-  admin/backup_runner.cc
-  admin/bucket_admin.cc
-  rpc/client_calls.cc
+  node.cc
+  access/admin_words.cc
   access/client_rates.cc
   access/client_share.cc
-  peer/cluster_driver.cc
-  admin/cluster_view.cc
   access/command_port.cc
-  io/entrance.cc
-  admin/redis_admin.cc
-  admin/leave_homes.cc
-  access/admin_words.cc
   access/gate.cc
-  rpc/follow_calls.cc
-  wire/compression.cc
-  wire/cut_frames.cc
-  host/host.cc
-  host/syncer.cc
-  host/lane_input.cc
-  metrics/load_watch.cc
   access/memory_budget.cc
+  admin/backup_runner.cc
+  admin/bucket_admin.cc
+  admin/cluster_view.cc
+  admin/leave_homes.cc
+  admin/redis_admin.cc
+  admin/rights_admin.cc
+  host/host.cc
+  host/lane_input.cc
+  host/syncer.cc
+  io/entrance.cc
+  io/repeated_log.cc
+  metrics/load_watch.cc
   metrics/metrics_server.cc
-  node.cc
   metrics/node_metrics.cc
+  peer/cluster_driver.cc
   peer/outgoing_link.cc
   peer/peer_connection.cc
   peer/peer_greeting.cc
   peer/peer_link.cc
-  io/repeated_log.cc
-  admin/rights_admin.cc
+  rpc/client_calls.cc
+  rpc/follow_calls.cc
   rpc/ring_waits.cc
   rpc/rpc_screen.cc
   rpc/rpc_server.cc
   rpc/rpc_service.cc
+  wire/compression.cc
+  wire/cut_frames.cc
 )
+batch_by_folder(dovetail_net)
 target_link_libraries(dovetail_net
   PUBLIC dovetail_replica dovetail_peer_codec dovetail_transport
   PRIVATE PkgConfig::PROMETHEUS PkgConfig::ZSTD dovetail_flags)

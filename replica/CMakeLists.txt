@@ -2,28 +2,29 @@
 # ring and who owns what. Everything that a client program compiles of replica/.
 add_library(dovetail_replica_common STATIC
   bucket_properties.cc
-  cluster/bucket_table.cc
-  cluster/cluster_config.cc
-  cluster/rights_table.cc
-  cluster/seen_stamps.cc
-  cluster/transfer_switch.cc
-  cluster/ring.cc
-  cluster/ring_place.cc
   features.cc
   hash.cc
   maybe.cc
-  measure/node_load.cc
-  measure/peer_times.cc
   request.cc
   retry_after.cc
   rights.cc
+  seal.cc
   session_token.cc
-  protocol/follow_message.cc
+  subscription.cc
+  cluster/bucket_table.cc
+  cluster/cluster_config.cc
+  cluster/rights_table.cc
+  cluster/ring.cc
+  cluster/ring_place.cc
+  cluster/seen_stamps.cc
+  cluster/transfer_switch.cc
   follow/follower.cc
   follow/name_watch.cc
-  subscription.cc
-  seal.cc
+  measure/node_load.cc
+  measure/peer_times.cc
+  protocol/follow_message.cc
 )
+batch_by_folder(dovetail_replica_common)
 target_link_libraries(dovetail_replica_common
   PUBLIC dovetail_crdt absl::flat_hash_map absl::time
   PRIVATE $<BUILD_INTERFACE:dovetail_flags>)
@@ -34,106 +35,107 @@ endif()
 # One node as a deterministic state machine. RocksDB stays in its own library,
 # so that nothing else in replica/ can reach it.
 add_library(dovetail_replica STATIC
-  shard/bent_output.cc
   cluster/announcements.cc
+  cluster/broadcast_queue.cc
   cluster/cluster.cc
   cluster/cluster_holdings.cc
   cluster/cluster_stage.cc
-  cluster/broadcast_queue.cc
-  requests/bucket_defaults.cc
-  store/digest.cc
-  requests/forwarder.cc
   cluster/gossip_codec.cc
-  repair/filling.cc
-  repair/hints.cc
-  store/key_ranges.cc
-  store/keys.cc
-  requests/list_coordinator.cc
-  requests/list_cover.cc
-  requests/list_session.cc
-  store/log_entry.cc
-  repair/lost_tables.cc
   cluster/member_table.cc
   cluster/membership.cc
   cluster/membership_exchange.cc
   cluster/membership_probe.cc
-  partition/key_watches.cc
-  partition/object_rows.cc
-  partition/object_rows_walk.cc
-  partition/order_tree.cc
-  partition/stored_order.cc
-  partition/partition.cc
-  partition/partition_context.cc
-  partition/partition_disk.cc
-  partition/partition_empty.cc
-  partition/partition_expiry.cc
-  partition/partition_once.cc
-  partition/partition_pieces.cc
-  partition/partition_range.cc
-  partition/partition_repair.cc
-  partition/log_blocks.cc
-  partition/partition_log.cc
-  partition/partition_retire.cc
-  partition/partition_rows.cc
-  partition/partition_scrub.cc
-  partition/partition_state.cc
-  measure/peer_clocks.cc
-  partition/pieces.cc
   cluster/placement_of.cc
   cluster/plan_estimate.cc
-  protocol/range_message.cc
-  partition/range_question.cc
-  partition/range_progress.cc
-  repair/range_source.cc
-  repair/range_sync.cc
-  repair/repair_diary.cc
-  requests/read_coordinator.cc
-  requests/read_moving.cc
-  requests/read_pages.cc
-  requests/read_session.cc
-  repair/reaper.cc
-  requests/redis_opening.cc
-  requests/replica_set.cc
+  cluster/ring_plan.cc
   commands/arrears.cc
   commands/command_message.cc
   commands/command_router.cc
   commands/command_runner.cc
   commands/command_writes.cc
   commands/grants.cc
-  commands/working_state.cc
   commands/homes.cc
   commands/homes_hand_back.cc
-  repair/retire.cc
+  commands/working_state.cc
+  measure/peer_clocks.cc
   measure/request_stats.cc
   measure/request_window.cc
-  cluster/ring_plan.cc
+  measure/transfer_pace.cc
+  measure/transfer_rates.cc
+  partition/journal.cc
+  partition/key_watches.cc
+  partition/log_blocks.cc
+  partition/object_rows.cc
+  partition/object_rows_walk.cc
+  partition/order_tree.cc
+  partition/partition.cc
+  partition/partition_context.cc
+  partition/partition_disk.cc
+  partition/partition_empty.cc
+  partition/partition_expiry.cc
+  partition/partition_log.cc
+  partition/partition_once.cc
+  partition/partition_pieces.cc
+  partition/partition_range.cc
+  partition/partition_repair.cc
+  partition/partition_retire.cc
+  partition/partition_rows.cc
+  partition/partition_scrub.cc
+  partition/partition_state.cc
+  partition/pieces.cc
+  partition/range_progress.cc
+  partition/range_question.cc
+  partition/session_shares.cc
+  partition/stored_order.cc
+  protocol/range_message.cc
+  repair/filling.cc
+  repair/hints.cc
+  repair/lost_tables.cc
+  repair/range_source.cc
+  repair/range_sync.cc
+  repair/range_sync_progress.cc
+  repair/range_sync_take.cc
+  repair/reaper.cc
+  repair/repair_diary.cc
+  repair/retire.cc
+  repair/reused_numbers.cc
   repair/roll_call.cc
   repair/roll_caller.cc
   repair/row_slices.cc
-  store/row_store.cc
   repair/scrub.cc
-  requests/session_wait.cc
-  shard/shard.cc
-  shard/shard_inspect.cc
-  shard/shard_turn.cc
   repair/sync.cc
   repair/sync_lag.cc
-  measure/transfer_pace.cc
-  measure/transfer_rates.cc
-  requests/write_coordinator.cc
-  repair/range_sync_progress.cc
-  repair/range_sync_take.cc
-  partition/journal.cc
-  partition/session_shares.cc
-  store/subscribed_index.cc
+  requests/bucket_defaults.cc
   requests/follow_page.cc
   requests/follows.cc
+  requests/forwarder.cc
   requests/held_follows.cc
-  shard/abridger.cc
+  requests/list_coordinator.cc
+  requests/list_cover.cc
+  requests/list_session.cc
+  requests/read_coordinator.cc
+  requests/read_moving.cc
+  requests/read_pages.cc
+  requests/read_session.cc
+  requests/redis_opening.cc
+  requests/replica_set.cc
   requests/sealer.cc
+  requests/session_wait.cc
+  requests/write_coordinator.cc
+  shard/abridger.cc
+  shard/bent_output.cc
+  shard/shard.cc
+  shard/shard_inspect.cc
   shard/shard_quick.cc
-  repair/reused_numbers.cc
+  shard/shard_turn.cc
+  store/digest.cc
+  store/key_ranges.cc
+  store/keys.cc
+  store/log_entry.cc
+  store/row_store.cc
+  store/subscribed_index.cc
 )
+batch_by_folder(dovetail_replica)
 target_link_libraries(dovetail_replica
   PUBLIC dovetail_replica_common absl::btree absl::cleanup
   PRIVATE $<BUILD_INTERFACE:dovetail_flags>)

@@ -236,6 +236,9 @@ struct ShardOptions {
   // A home that is not the first owner hands the partition back once it has
   // served for so long, and no peer has come or gone.
   absl::Duration home_back_after = absl::Seconds(30);
+
+  // Log entries that are truncated together without being read (log_blocks.h).
+  uint64_t log_block_events = 64;
 };
 
 }  // namespace dovetail::replica

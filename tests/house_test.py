@@ -56,12 +56,24 @@ class TidyTest(unittest.TestCase):
                              ("src/a.cc", "tests/b.h"),
                              ("crdt/a.cc", "fuzz/b.h"),
                              ("replica/requests/a.cc", "replica/repair/b.h"),
+                             ("net/io/a.cc", "net/rpc/b.h"),
                              ("replica/store/a.cc", "replica/partition/b.h")):
             found = self.of_code(path, f'#include "{target}"\n')
             self.assert_found(found, f"must not include {target}")
         for target in ("replica/ids.h", "replica/store/b.h"):
             self.assertEqual([], self.of_code("replica/partition/a.cc",
                                               f'#include "{target}"\n'))
+
+    def test_a_missing_heading_and_an_unmeasured_figure_are_found(self):
+        self.assertEqual([
+            "README.md: no heading #slow in docs/benchmarks.md",
+            "README.md: the figure 10 is not in docs/benchmarks.md",
+        ], self.findings({
+            "README.md": "[a](docs/benchmarks.md#a-fast-node) "
+                         "[b](docs/benchmarks.md#slow)\n"
+                         "## Figures\n| 38,000 a second | p99 10 ms |\n",
+            "docs/benchmarks.md": "## A `fast` node\n38,000 at 10.5 ms\n",
+        }))
 
     def test_a_foreign_include_in_a_lower_layer_is_found(self):
         for path, target in (("crdt/a.cc", "rocksdb/db.h"),
@@ -222,6 +234,17 @@ class LintTest(unittest.TestCase):
                       found[1])
         passed = lint.Passed(self.root, self.build)
         self.assertEqual([False, False, True], [*map(passed.has, names)])
+
+    def test_only_new_source_is_type_checked(self):
+        untyped = "def f(x):\n    return x\n"
+        self.write("src/old.py", untyped)
+        release = self.commit()
+        self.write("src/new.py", untyped)
+        self.write("tests/new.py", untyped)
+        names = lint.typed(self.root, release)
+        self.assertEqual(["src/new.py"], names)
+        self.assertIn("missing a type annotation",
+                      lint.mypy(self.root, self.build, names)[0])
 
 
 CASE = '<testcase name="{}" status="{}">{}</testcase>'

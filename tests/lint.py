@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
-"""Do clang-tidy and flake8 find a bug in the files that are not exempt?
+"""Do clang-tidy, flake8 and mypy find a bug in the files that are not exempt?
 
-  python3 tests/lint.py --build build/dev            # as ctest runs it
-  python3 tests/lint.py --build build/dev FILE...    # these, whatever they are
+  ./dev lint
+  ./dev lint FILE...    # these, whatever they are
 
 Exempt are the files in tests/lint_older.txt. They are of the first release and
 stand there under the names that they had in it: git tells what they are called
-now. Lines may only be removed from that list.
+now. Lines may only be removed from that list. mypy checks the Python under src/
+that was added after the second release.
 
 Most of the time goes into the headers of libraries. So files are looked at
 many together, and again only when they have changed: those that passed are
@@ -19,17 +20,19 @@ import hashlib
 import itertools
 import os
 import re
-import shutil
 import subprocess
 import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from typing import Iterable, Iterator
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 RELEASE = "5aa9710"
 OLDER = "tests/lint_older.txt"
-SKIP = 77                # ctest counts it as skipped
+UNTYPED_RELEASE = "666189f"
 TOGETHER_MAX = 60        # files in one run of clang-tidy
 FLAKE8 = ("flake8", "--isolated", "--max-line-length=80")
+MYPY = ("mypy", "--strict", "--follow-imports=silent", "--no-error-summary")
 CLANG_TIDY = "clang-tidy-14"
 # Programs as they were written against a release: never changed.
 KEPT = re.compile(r"tests/released/[0-9a-f]{7}/")
@@ -146,14 +149,15 @@ def clang_tidy(root: str, build: str, names: list[str]) -> Iterator[str]:
     """Findings in `names`, compiled as one file. If that cannot be, each half
     is tried by itself."""
     folder = os.path.join(build, "lint")
-    unit = os.path.join(folder, "unit.cc")
-    with open(unit, "w", encoding="utf-8") as file:
+    with tempfile.NamedTemporaryFile("w", dir=folder, suffix=".cc") as file:
         file.writelines(part(root, folder, name, number)
                         for number, name in enumerate(names))
-    done = subprocess.run(
-        [CLANG_TIDY, "--quiet", "--header-filter=.*", unit, "--", "-std=c++20",
-         "-w", '-DDOVETAIL_VERSION="lint"', *include_folders(root, build)],
-        cwd=root, capture_output=True, text=True, check=False)
+        file.flush()
+        done = subprocess.run(
+            [CLANG_TIDY, "--quiet", "--header-filter=.*", file.name, "--",
+             "-std=c++20", "-w", '-DDOVETAIL_VERSION="lint"',
+             '-DDOVETAIL_REFERENCE_MD=""', *include_folders(root, build)],
+            cwd=root, capture_output=True, text=True, check=False)
     if done.returncode != 0 and len(names) > 1:
         half = len(names) // 2
         yield from clang_tidy(root, build, names[:half])
@@ -179,6 +183,23 @@ def flake8(root: str, names: list[str]) -> Iterator[str]:
                     for name in names)
 
 
+def typed(root: str, release: str) -> list[str]:
+    older = renamed(root, release)
+    return [name for name in files_of(root) if name not in older
+            and name.startswith("src/") and name.endswith(".py")]
+
+
+def mypy(root: str, build: str, names: list[str]) -> list[str]:
+    """It has a cache of its own, which also follows imports."""
+    if not names:
+        return []
+    done = subprocess.run([*MYPY, f"--cache-dir={build}/lint/mypy", *names],
+                          cwd=root, capture_output=True, text=True, check=False)
+    if done.returncode == 0:
+        return []
+    return done.stdout.splitlines() or [f"mypy failed: {done.stderr[-500:]}"]
+
+
 def room_of(name: str) -> str:
     """Files of one room can be compiled together, as a rule: tests/replica has
     a Cluster of its own."""
@@ -202,12 +223,20 @@ def groups(names: list[str]) -> Iterator[list[str]]:
 def lint(root: str, build: str, names: list[str]) -> Iterator[str]:
     """Findings in `names`; remembers the files that have none."""
     passed = Passed(root, build)
-    for group in groups(names):
-        findings = sorted(set(flake8(root, group) if group[0].endswith(".py")
-                              else clang_tidy(root, build, group)))
-        yield from findings
-        found_in = {finding.split(":", 1)[0] for finding in findings}
-        passed.add(name for name in group if name not in found_in)
+    batches = list(groups(names))
+
+    def check(group: list[str]) -> list[str]:
+        return sorted(set(flake8(root, group) if group[0].endswith(".py")
+                          else clang_tidy(root, build, group)))
+
+    checked = 0
+    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        for group, findings in zip(batches, pool.map(check, batches)):
+            yield from findings
+            found_in = {finding.split(":", 1)[0] for finding in findings}
+            passed.add(name for name in group if name not in found_in)
+            checked += len(group)
+            print(f"lint: {checked} of {len(names)} files", flush=True)
 
 
 def main() -> int:
@@ -218,21 +247,16 @@ def main() -> int:
     options = parser.parse_args()
     build = os.path.abspath(options.build)
     os.makedirs(os.path.join(build, "lint"), exist_ok=True)
-    for tool in (CLANG_TIDY, FLAKE8[0]):
-        if shutil.which(tool) is None:
-            print(f"SKIPPED: {tool} is not installed; ./dev test installs it")
-            return SKIP
-    wrong: list[str] = []
-    names = options.files
-    if not names:
-        try:
-            older, wrong = exempt(ROOT, renamed(ROOT, RELEASE))
-        except (OSError, subprocess.CalledProcessError):
-            print(f"SKIPPED: git has no history here back to {RELEASE}")
-            return SKIP
-        passed = Passed(ROOT, build)
-        names = [name for name in files_of(ROOT)
-                 if name not in older and not passed.has(name)]
+    try:
+        older, wrong = exempt(ROOT, renamed(ROOT, RELEASE))
+        wrong += mypy(ROOT, build, typed(ROOT, UNTYPED_RELEASE))
+    except subprocess.CalledProcessError:
+        print(f"SKIPPED: git has no history here back to {RELEASE}; "
+              "in a shallow clone, run: git fetch --unshallow")
+        return 0
+    passed = Passed(ROOT, build)
+    names = options.files or [name for name in files_of(ROOT)
+                              if name not in older and not passed.has(name)]
     findings = wrong + list(lint(ROOT, build, names))
     print("\n".join(findings + [
         f"{len(names)} files looked at, {len(findings)} findings"]))

@@ -1,13 +1,14 @@
 """Turns the report of ctest into the verdict of `./dev test`.
 
-Usage: tally.py REPORT CTEST_EXIT_STATUS
+Usage: tally.py [--left-out N] {REPORT CTEST_EXIT_STATUS}...
 
-Lists what was skipped (loudly: a skipped test has proved nothing) and what
-failed, then prints, as its last line, `N passed, N failed`, with `, N skipped`
+Lists the slowest tests, what was skipped (a skipped test has proved nothing)
+and what failed, then prints, as its last line, `N passed, N failed`, with `, N skipped`
 if any were. Exit status 0 only if something passed and nothing failed. A test
 that could not be run at all counts as failed.
 """
 
+import argparse
 import sys
 import xml.etree.ElementTree as ElementTree
 
@@ -35,20 +36,41 @@ def verdict(passed, failed, skipped):
     return line + (f", {len(skipped)} skipped" if skipped else "")
 
 
-def main():
-    report, ctest_status = sys.argv[1], int(sys.argv[2])
+def durations(report_xml):
+    return [(float(case.get("time", 0)), case.get("name"))
+            for case in ElementTree.fromstring(report_xml).iter("testcase")]
+
+
+def read(report, ctest_status):
+    """Returns (passed, failed, skipped, durations) of one run of ctest."""
     try:
         with open(report, encoding="utf-8", errors="replace") as file:
-            passed, failed, skipped = tally(file.read())
+            xml = file.read()
+        passed, failed, skipped = tally(xml)
     except (OSError, ElementTree.ParseError) as error:
         print(f"no report of the tests: {error}")
-        passed, failed, skipped = [], [("ctest", "no report")], []
+        return [], [("ctest", "no report")], [], []
     # ctest can fail for reasons that no single test shows.
-    if ctest_status != 0 and not failed:
+    if int(ctest_status) != 0 and not failed:
         failed.append(("ctest", f"exit status {ctest_status}"))
+    return passed, failed, skipped, durations(xml)
+
+
+def main():
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--left-out", type=int, default=0)
+    parser.add_argument("runs", nargs="+")
+    options = parser.parse_args()
+    runs = map(read, options.runs[::2], options.runs[1::2])
+    passed, failed, skipped, times = (sum(part, []) for part in zip(*runs))
     if not passed and not failed:
         failed.append(("ctest", "no test was run"))
-    print()
+    print("\nSlowest tests:")
+    for seconds, name in sorted(times, reverse=True)[:10]:
+        print(f"{seconds:7.1f} s  {name}")
+    if options.left_out:
+        print(f"{options.left_out} tests were left out; "
+              "./dev test --full runs them")
     for name, why in skipped:
         print(f"SKIPPED: {name} ({why})")
     for name, why in failed:

@@ -34,8 +34,8 @@ ARROWS = {
     "tests": set(FOLDERS),
     "fuzz": {"crdt", "replica", "net", "src", "tests", "fuzz"},
 }
-# Which other rooms of replica/ each room may include, beside the files at its
-# top, which all share. Requests and repair meet in the shard alone.
+# Which of its siblings in this table each folder may include; the rest of its
+# parent is shared. Requests and repair meet in the shard alone.
 ROOMS = {
     "replica/store": set(),
     "replica/measure": set(),
@@ -43,11 +43,20 @@ ROOMS = {
     "replica/requests": {"replica/store", "replica/partition"},
     "replica/commands": {"replica/store", "replica/partition",
                          "replica/requests"},
-    "replica/edge": {"replica/store", "replica/partition"},
+    "replica/edge": {"replica/store", "replica/partition", "replica/follow"},
     "replica/repair": {"replica/store", "replica/partition",
                        "replica/measure"},
     "replica/cluster": {"replica/measure"},
+    "replica/follow": set(),
+    "src/cli/format": set(),
+    "src/cli/admin": {"src/cli/format"},
+    "src/cli/bulk": {"src/cli/format"},
 }
+# In these, each folder may include only those before it.
+for top, order in (("net", "wire tls io host peer access admin metrics rpc"),
+                   ("src/redis", "resp commands state multistep")):
+    rooms = [f"{top}/{name}" for name in order.split()]
+    ROOMS.update({room: set(rooms[:i]) for i, room in enumerate(rooms)})
 # Beyond ours, std and these, the two lower layers include nothing.
 THIRD_PARTY = {
     "crdt": ("absl/",),
@@ -185,7 +194,8 @@ def check_includes(tree):
                 if folder_of(target) not in ARROWS[folder]:
                     yield path, line, f"{folder}/ must not include {target}"
                 elif room in ROOMS and other in ROOMS and not (
-                        other == room or other in ROOMS[room]):
+                        other == room or other in ROOMS[room] or
+                        os.path.dirname(other) != os.path.dirname(room)):
                     yield path, line, f"{room}/ must not include {target}"
             else:
                 yield from check_foreign_include(path, line, folder, target)
@@ -393,6 +403,38 @@ def check_links(tree):
                 yield path, line_of(text, match.start()), f"no file {named}"
 
 
+def check_anchors(tree):
+    for path in tree.matching(".md"):
+        text = tree.text(path)
+        for match in re.finditer(r"\]\(([\w./-]+\.md)?#([^)]+)\)", text):
+            page = os.path.normpath(os.path.join(
+                os.path.dirname(path), match[1] or os.path.basename(path)))
+            if page not in tree.files:
+                continue  # check_links reports it
+            headings = re.findall(r"^#+ (.*)", tree.text(page).lower(), re.M)
+            if match[2] not in {re.sub(r"[^\w -]", "", heading).replace(" ", "-")
+                                for heading in headings}:
+                yield (path, line_of(text, match.start()),
+                       f"no heading #{match[2]} in {page}")
+
+
+FIGURE = re.compile(r"\b\d+(?:[,.]\d+)*")
+
+
+def check_figures(tree):
+    """Each number under "Figures" in the README has been measured."""
+    source = "docs/benchmarks.md"
+    if source not in tree.files:
+        return
+    measured = set(FIGURE.findall(tree.text(source)))
+    text = tree.text("README.md")
+    section = re.search(r"^## Figures$.*?(?=^## |\Z)", text, re.M | re.S)
+    for match in FIGURE.finditer(text, *section.span()):
+        if match[0] not in measured:
+            yield ("README.md", line_of(text, match.start()),
+                   f"the figure {match[0]} is not in {source}")
+
+
 def check_places(tree):
     for path in tree.files:
         top = path.split("/", 1)[0]
@@ -406,7 +448,7 @@ def check_places(tree):
 
 
 RULES = (check_includes, check_banned, check_lengths, check_guards, check_dead,
-         check_links, check_places)
+         check_links, check_anchors, check_figures, check_places)
 
 
 def findings(root):

@@ -18,7 +18,7 @@ constexpr int kIndexBits = 14;
 constexpr size_t kRegisters = size_t{1} << kIndexBits;
 constexpr size_t kPartRegisters = kRegisters / kSketchParts;
 // One more than the bits of a hash that are left.
-constexpr int kRankMax = 64 - kIndexBits + 1;
+constexpr int kHllRankMax = 64 - kIndexBits + 1;
 constexpr int kRankBits = 6;
 constexpr uint32_t kRankMask = (1 << kRankBits) - 1;
 // Up to so many that are not 0 a part lists them; that is as long as all.
@@ -97,7 +97,7 @@ void ReadRegisters(Reader& in, Registers& part) {
       least = (one >> kRankBits) + 1;
     }
   }
-  if (CountRaised(part) != raised || std::ranges::max(part) > kRankMax) {
+  if (CountRaised(part) != raised || std::ranges::max(part) > kHllRankMax) {
     in.Fail("invalid register values");
   }
 }
@@ -118,7 +118,7 @@ bool Sketch::Add(absl::string_view element) {
   const uint64_t hash = HashOfElement(element);
   const size_t index = hash % kRegisters;
   const auto rank = static_cast<uint8_t>(
-      std::min(std::countr_zero(hash >> kIndexBits) + 1, kRankMax));
+      std::min(std::countr_zero(hash >> kIndexBits) + 1, kHllRankMax));
   Begin(index / kPartRegisters);
   uint8_t& held = parts_[index / kPartRegisters][index % kPartRegisters];
   if (held >= rank) return false;
@@ -153,15 +153,15 @@ Sketch Sketch::Beyond(const Sketch& other) const {
 }
 
 int64_t Sketch::Count() const {
-  std::array<double, kRankMax + 1> with_rank{};
+  std::array<double, kHllRankMax + 1> with_rank{};
   for (const Registers& part : parts_) {
     if (part.empty()) with_rank[0] += kPartRegisters;
     for (const uint8_t rank : part) ++with_rank[rank];
   }
   constexpr double kAll = kRegisters;
   if (with_rank[0] == kAll) return 0;
-  double weight = kAll * WeightOfFull(1 - with_rank[kRankMax] / kAll);
-  for (size_t rank = kRankMax - 1; rank > 0; --rank) {
+  double weight = kAll * WeightOfFull(1 - with_rank[kHllRankMax] / kAll);
+  for (size_t rank = kHllRankMax - 1; rank > 0; --rank) {
     weight = (weight + with_rank[rank]) / 2;
   }
   weight += kAll * WeightOfEmpty(with_rank[0] / kAll);

@@ -23,7 +23,7 @@ constexpr size_t kPieceBytes = 256 << 10;
 // Of the plain text in one record.
 constexpr size_t kRecordBytes = 16 << 10;
 // A buffer that has grown beyond this is given back when it is empty.
-constexpr size_t kKeptBufferBytes = 256 << 10;
+constexpr size_t kKeptTlsBufferBytes = 256 << 10;
 // A new key takes 27 bytes to announce and far more time to derive, and OpenSSL
 // 3.0 takes any number. The other end may take so many, and one more for so
 // many bytes of data.
@@ -333,7 +333,7 @@ void TlsStream::Send() {
 
 void TlsStream::OnSent(const ErrorCode& error) {
   sending_.clear();
-  if (sending_.capacity() > kKeptBufferBytes) sending_.shrink_to_fit();
+  if (sending_.capacity() > kKeptTlsBufferBytes) sending_.shrink_to_fit();
   if (error) return FinishWrite(error);
   if (!wire_.out.empty()) return Send();
   if (!from_.empty()) return Encrypt();

@@ -8,7 +8,7 @@ namespace dovetail::replica {
 namespace {
 
 // What is left then is too small for any rumour.
-constexpr size_t kRumorBytesMin = 10;
+constexpr size_t kQueuedBytesMin = 10;
 // Rumours that do not fit are passed over, but a long queue is not searched for
 // one that does.
 constexpr int kMisfitsMax = 4;
@@ -43,7 +43,7 @@ void BroadcastQueue::Take(size_t bytes_max, uint32_t transmit_limit,
   std::vector<Place> taken;
   int misfits = 0;
   for (const Place& place : order_) {
-    if (bytes_max < kRumorBytesMin || out.size() >= kRumorsMax) break;
+    if (bytes_max < kQueuedBytesMin || out.size() >= kRumorsMax) break;
     if (skip != nullptr && place.about == *skip) continue;
     const Entry& entry = entries_.at(place.about);
     if (entry.bytes > bytes_max) {

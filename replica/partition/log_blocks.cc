@@ -5,9 +5,6 @@
 namespace dovetail::replica {
 namespace {
 
-// The simulator's logs are short.
-constexpr uint64_t kBlockEvents = DOVETAIL_SIMULATED ? 4 : 64;
-
 bool IsOfNode(const crdt::DotRun& events) {
   return crdt::KindOf(events.actor) == crdt::ActorKind::kNode;
 }
@@ -17,11 +14,11 @@ bool IsInBlock(const crdt::DotRun& events) {
   return events.count == 1 && IsOfNode(events);
 }
 
-crdt::Dot BlockOf(const crdt::DotRun& events) {
-  return {events.actor, events.first - (events.first - 1) % kBlockEvents};
-}
-
 }  // namespace
+
+crdt::Dot LogBlocks::BlockOf(const crdt::DotRun& events) const {
+  return {events.actor, events.first - (events.first - 1) % block_events_};
+}
 
 void LogBlocks::Add(const crdt::DotRun& events, size_t bytes) {
   if (!IsInBlock(events)) return;
@@ -42,23 +39,23 @@ std::vector<LogBlocks::Full> LogBlocks::TakeFull(const crdt::EventSet& events,
                                                  size_t entries_max) {
   std::vector<Full> taken;
   // Those that are not full count too: their entries are read and removed next.
-  size_t blocks_left = entries_max / kBlockEvents;
+  size_t blocks_left = entries_max / block_events_;
   events.ForEachRun([&](const crdt::DotRun& run) {
     if (!IsOfNode(run)) return false;  // nodes come first
     auto block = blocks_.lower_bound({run.actor, run.first});
     for (; blocks_left > 0 && block != blocks_.end(); --blocks_left) {
       const auto& [first, counted] = *block;
       if (first.actor != run.actor || first.counter > run.last() ||
-          run.last() - first.counter < kBlockEvents - 1) {
+          run.last() - first.counter < block_events_ - 1) {
         break;
       }
-      if (counted.entries != kBlockEvents) {
+      if (counted.entries != block_events_) {
         ++block;
         continue;
       }
       DOVETAIL_MARK("truncate: a block goes unread");
       taken.push_back(
-          {{first.actor, first.counter, kBlockEvents}, counted.bytes});
+          {{first.actor, first.counter, block_events_}, counted.bytes});
       block = blocks_.erase(block);
     }
     return blocks_left > 0;

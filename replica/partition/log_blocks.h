@@ -19,6 +19,9 @@ namespace dovetail::replica {
 
 class LogBlocks {
  public:
+  explicit LogBlocks(uint64_t block_events) : block_events_(block_events) {}
+
+  void Clear() { blocks_.clear(); }
   // An entry of any kind has come, or has gone by itself.
   void Add(const crdt::DotRun& events, size_t bytes);
   void Remove(const crdt::DotRun& events, size_t bytes);
@@ -37,6 +40,9 @@ class LogBlocks {
     uint64_t entries = 0;
     uint64_t bytes = 0;
   };
+  crdt::Dot BlockOf(const crdt::DotRun& events) const;
+
+  uint64_t block_events_;
   std::map<crdt::Dot, Block> blocks_;  // by their first events; none is empty
 };
 

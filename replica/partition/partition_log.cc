@@ -187,7 +187,7 @@ void PartitionLog::MarkSettled() {
 void PartitionLog::Reset(uint64_t checkpoint) {
   events_ = settled_ = settled_before_ = {};
   entries_ = bytes_ = 0;
-  blocks_ = {};
+  blocks_.Clear();
   sequence_ = checkpoint_ = checkpoint;
 }
 
@@ -195,7 +195,7 @@ absl::Status PartitionLog::Count(
     absl::FunctionRef<bool(const LogEntry&)> counts) {
   events_ = {};
   entries_ = bytes_ = 0;
-  blocks_ = {};
+  blocks_.Clear();
   const std::string prefix = LogPrefix(id_);
   absl::Status damage;
   DOVETAIL_RETURN_IF_ERROR(storage_.Scan(

@@ -28,8 +28,12 @@ class PartitionLog {
  public:
   // `known` has the events that are applied. The references must outlive this.
   PartitionLog(PartitionId id, const PartitionContext& known, RowStore& rows,
-               Storage& storage)
-      : id_(id), known_(known), rows_(rows), storage_(storage) {}
+               Storage& storage, uint64_t block_events)
+      : id_(id),
+        known_(known),
+        rows_(rows),
+        storage_(storage),
+        blocks_(block_events) {}
 
   // --- Deltas; changes become part of the turn ---
 

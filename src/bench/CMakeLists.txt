@@ -32,23 +32,3 @@ target_link_libraries(dovetail-writers PRIVATE dovetail_client dovetail_flags)
 add_executable(dovetail-ring-table ring_table.cc)
 target_link_libraries(dovetail-ring-table
   PRIVATE dovetail_replica dovetail_flags)
-
-if(PROJECT_IS_TOP_LEVEL)
-  find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
-  add_test(NAME "the table of large objects can be made"
-           COMMAND ${Python3_EXECUTABLE} -B
-                   ${CMAKE_CURRENT_SOURCE_DIR}/large_objects.py
-                   --bin $<TARGET_FILE_DIR:dovetail-bench> --elements 5000)
-  add_test(NAME "the table of many writers can be made"
-           COMMAND ${Python3_EXECUTABLE} -B
-                   ${CMAKE_CURRENT_SOURCE_DIR}/many_writers.py
-                   --bin $<TARGET_FILE_DIR:dovetail-writers>
-                   --devices 1500 --turns 1 --seconds 1)
-  add_test(NAME "other stores are asked, counted and compared as documented"
-           COMMAND ${Python3_EXECUTABLE} -B
-                   ${PROJECT_SOURCE_DIR}/tests/demo/other_store_test.py
-                   $<TARGET_FILE:dovetail-bench>)
-  set_tests_properties("the table of large objects can be made"
-                       "the table of many writers can be made"
-                       PROPERTIES TIMEOUT 240)
-endif()

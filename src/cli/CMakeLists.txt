@@ -1,40 +1,48 @@
 add_library(dovetail_cli STATIC
+  caller.cc
+  cluster_job.cc
+  command_line.cc
+  commands.cc
+  edge_commands.cc
+  guard.cc
+  help.cc
+  input.cc
+  progress.cc
+  session_file.cc
+  shared_options.cc
+  usage.cc
   admin/backup_commands.cc
   admin/bucket_commands.cc
   admin/ca_commands.cc
-  caller.cc
-  session_file.cc
   admin/cluster_commands.cc
-  cluster_job.cc
   admin/cluster_line.cc
-  command_line.cc
-  commands.cc
   admin/daemon.cc
-  edge_commands.cc
+  admin/local_cluster.cc
+  admin/regions.cc
+  admin/rights_commands.cc
+  admin/transfer_commands.cc
   bulk/exec.cc
   bulk/exec_command.cc
   bulk/export.cc
   bulk/export_command.cc
   bulk/export_lines.cc
-  guard.cc
-  help.cc
-  input.cc
+  bulk/output_file.cc
+  bulk/read_ahead.cc
   format/json.cc
   format/json_line.cc
-  admin/local_cluster.cc
   format/operation.cc
   format/ordered_verbs.cc
-  bulk/output_file.cc
-  progress.cc
-  bulk/read_ahead.cc
-  admin/regions.cc
-  admin/rights_commands.cc
-  shared_options.cc
-  admin/transfer_commands.cc
-  usage.cc
   format/value_forms.cc
   format/words.cc
 )
+# The users of CLI11 are one batch, so that it is compiled once.
+set_source_files_properties(
+  admin/backup_commands.cc admin/bucket_commands.cc admin/ca_commands.cc
+  admin/cluster_line.cc admin/rights_commands.cc bulk/export_command.cc
+  command_line.cc edge_commands.cc format/value_forms.cc shared_options.cc
+  usage.cc
+  PROPERTIES UNITY_GROUP arguments)
+batch_by_folder(dovetail_cli)
 target_link_libraries(dovetail_cli
   PUBLIC dovetail_client
   PRIVATE dovetail_backup dovetail_ca dovetail_edge dovetail_files

@@ -18,7 +18,7 @@
 namespace dovetail::internal {
 namespace {
 
-constexpr absl::Duration kPauseMin = absl::Milliseconds(20);
+constexpr absl::Duration kRetryPauseMin = absl::Milliseconds(20);
 constexpr absl::Duration kPauseMax = absl::Milliseconds(500);
 // An attempt gets a part of the time, so that some is left for other nodes.
 constexpr int kAttempts = 4;
@@ -188,7 +188,7 @@ void OnceSubmitter::Enqueue(std::unique_ptr<Job> job) {
 
 void OnceSubmitter::Add(LaneId id, std::unique_ptr<Job> job) {
   Lane& lane = lanes_.try_emplace(id, session_).first->second;
-  job->pause = kPauseMin;
+  job->pause = kRetryPauseMin;
   lane.jobs.push_back(std::move(job));
   if (lane.jobs.size() == 1) Begin(id);
 }

@@ -1,5 +1,4 @@
-# Built as C++, so that its errors run our destructors. Global: the simulator
-# compiles the commands once more.
+# Built as C++, so that its errors run our destructors.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(LUA REQUIRED IMPORTED_TARGET GLOBAL lua5.1-c++)
 
@@ -30,42 +29,45 @@ add_library(dovetail_redis_commands STATIC
   commands/watch_commands.cc
   resp/resp.cc
 )
+set_target_properties(dovetail_redis_commands PROPERTIES
+                      UNITY_BUILD_BATCH_SIZE 12)  # two equal halves
 target_link_libraries(dovetail_redis_commands
   PUBLIC dovetail_replica_common
   PRIVATE OpenSSL::Crypto PkgConfig::LUA dovetail_flags)
 
 # Where its clients come in.
 add_library(dovetail_redis STATIC
-  multistep/blocking_errands.cc
-  multistep/channel_errands.cc
-  state/channels.cc
   client_commands.cc
   cluster_commands.cc
   command_list.cc
   connection_writes.cc
-  state/cursors.cc
   door.cc
-  multistep/errands.cc
   glob.cc
-  multistep/hll_errands.cc
   loop_share.cc
-  multistep/move_errands.cc
   own_commands.cc
-  multistep/parcel_sweep.cc
-  state/passwords.cc
   pipeline.cc
   pipeline_transaction.cc
-  resp/resp_parser.cc
-  multistep/scan_errands.cc
-  state/scripts.cc
   session.cc
-  multistep/set_errands.cc
-  state/slot_map.cc
-  multistep/sorted_set_errands.cc
   split.cc
+  multistep/blocking_errands.cc
+  multistep/channel_errands.cc
+  multistep/errands.cc
+  multistep/hll_errands.cc
+  multistep/move_errands.cc
+  multistep/parcel_sweep.cc
+  multistep/scan_errands.cc
+  multistep/set_errands.cc
+  multistep/sorted_set_errands.cc
   multistep/wait_errand.cc
+  resp/resp_parser.cc
+  state/channels.cc
+  state/cursors.cc
+  state/passwords.cc
+  state/scripts.cc
+  state/slot_map.cc
   state/waiters.cc
 )
+batch_by_folder(dovetail_redis)
 target_link_libraries(dovetail_redis
   PUBLIC dovetail_redis_commands dovetail_net
   PRIVATE absl::random_random dovetail_flags)

@@ -1,6 +1,6 @@
 # The client's side: schema codec, client library, command line.
 file(GLOB client_tests CONFIGURE_DEPENDS *_test.cc)
 dovetail_test(client_tests
-  SOURCES fake_node.cc main.cc memory_replica.cc ${client_tests}
+  SOURCES fake_node.cc memory_replica.cc ${client_tests}
   LIBRARIES dovetail_bench_lib dovetail_cli dovetail_net dovetail_sim_support)
 target_compile_options(client_tests PRIVATE -Wno-maybe-uninitialized)

@@ -1,28 +1,24 @@
-dovetail_simulated(dovetail_redis_commands)
-
 add_library(dovetail_home_world STATIC
   faults.cc judge.cc queues.cc run.cc world.cc)
-target_compile_definitions(dovetail_home_world PRIVATE DOVETAIL_SIMULATION)
 target_link_libraries(dovetail_home_world
-  PUBLIC dovetail_redis_commands_sim dovetail_sim_support_sim dovetail_sim_hooks
+  PUBLIC dovetail_redis_commands dovetail_sim_support
   PRIVATE dovetail_flags)
 
 find_package(CLI11 REQUIRED)
 add_executable(dovetail-home-sim main.cc)
 target_link_libraries(dovetail-home-sim
-  PRIVATE dovetail_home_world CLI11::CLI11 dovetail_flags)
+  PRIVATE dovetail_home_world CLI11::CLI11 dovetail_test_flags)
 
 dovetail_test(home_tests
-  SOURCES ../doctest_main.cc ../replica/random_operation.cc behind_test.cc
+  SOURCES behind_test.cc
           full_disk_test.cc hand_back_test.cc lasting_faults_test.cc
           message_test.cc ordered_stories_test.cc stories_test.cc
-  LIBRARIES dovetail_home_world)
+  LIBRARIES dovetail_home_world dovetail_test_cluster)
 
-# Connections need the gate, which has no simulated variant.
 dovetail_test(door_tests
-  SOURCES ../doctest_main.cc ../replica/random_operation.cc door_runs_test.cc
-          door_stories_test.cc doors.cc faults.cc world.cc
-  LIBRARIES dovetail_redis dovetail_sim_support)
+  SOURCES door_runs_test.cc
+          door_stories_test.cc doors.cc
+  LIBRARIES dovetail_redis dovetail_home_world dovetail_test_cluster)
 
 add_test(NAME "homes: random faults give no wrong answer"
          COMMAND dovetail-home-sim --seeds=45)
@@ -36,4 +32,5 @@ foreach(line IN LISTS planted)
   add_test(NAME "homes: \"${CMAKE_MATCH_1}\" is caught"
            COMMAND dovetail-home-sim --from=${CMAKE_MATCH_2} --seeds=500
                    --hunt=${CMAKE_MATCH_1})
+  full_tier("homes: \"${CMAKE_MATCH_1}\" is caught")
 endforeach()

@@ -39,6 +39,7 @@ World::World(Setup setup)
       nodes_(setup_.nodes),
       placement_(PlacementOf(nullptr)) {
   options_.commands = &redis::Commands();
+  options_.log_block_events = 4;  // simulated logs are short
   options_.write_default = setup_.w;
   options_.home_back_after = setup_.home_back_after;
   options_.request_timeout_default = setup_.timeout;

@@ -1,7 +1,7 @@
 # net/ on real sockets of 127.0.0.1, port 0.
 file(GLOB net_tests CONFIGURE_DEPENDS *_test.cc)
 dovetail_test(net_tests
-  SOURCES ../doctest_main.cc ${net_tests}
+  SOURCES ${net_tests}
   LIBRARIES dovetail_net dovetail_sim_support PkgConfig::ZSTD)
 target_compile_options(net_tests PRIVATE -Wno-maybe-uninitialized)  # kj::Maybe
 # Each metric is explained there.

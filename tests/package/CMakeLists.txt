@@ -1,8 +1,8 @@
 # The Debian packages, made of this build.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 set(name "package: it installs, runs a node, and goes as it came")
 add_test(NAME ${name}
          COMMAND ${Python3_EXECUTABLE} -B
                  ${CMAKE_CURRENT_SOURCE_DIR}/package_test.py
                  --build ${PROJECT_BINARY_DIR})
-set_tests_properties(${name} PROPERTIES TIMEOUT 400 SKIP_RETURN_CODE 77)
+set_tests_properties(${name} PROPERTIES TIMEOUT 400 SKIP_RETURN_CODE 77
+                                        LABELS "process;full")

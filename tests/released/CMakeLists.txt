@@ -1,6 +1,5 @@
 # What was released keeps working: data, programs, commands, calls. Each release
 # has a folder that is never changed; docs/formats.md, "Compatibility".
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
 
 # As users build them: by the headers alone, and with their own warnings.
 function(released_program source library)
@@ -9,6 +8,8 @@ function(released_program source library)
   add_executable(${name}_${release} ${source})
   target_link_libraries(${name}_${release} PRIVATE ${library} Threads::Threads)
   set_target_properties(${name}_${release} PROPERTIES UNITY_BUILD OFF)
+  target_compile_options(${name}_${release} PRIVATE -Og)
+  add_dependencies(process_programs ${name}_${release})
 endfunction()
 released_program(5aa9710/program.cc dovetail_client)
 released_program(666189f/program.cc dovetail::client)
@@ -29,20 +30,14 @@ add_library(released_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/headers.cc)
 target_link_libraries(released_headers PRIVATE dovetail::edge)
 
 add_executable(wire_words wire_words.cc)
-target_link_libraries(wire_words PRIVATE dovetail_peer_codec dovetail_flags)
+target_link_libraries(wire_words PRIVATE dovetail_peer_codec dovetail_test_flags)
+add_dependencies(process_programs wire_words)
 
-# released_test(SENTENCE FILE ARGUMENTS...)
-function(released_test sentence file)
-  add_test(NAME "released: ${sentence}"
-           COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file}
-                   --bin $<TARGET_FILE_DIR:dovetaild> ${ARGN})
-  set_tests_properties("released: ${sentence}" PROPERTIES TIMEOUT 240)
-endfunction()
-
-released_test("data of earlier releases answers as it did" data_test.py
-              --cmake ${CMAKE_COMMAND})
-released_test("programs and lines of earlier releases work" calls_test.py
-              --programs $<TARGET_FILE_DIR:program_5aa9710>)
-released_test("features wait for the end of an upgrade" upgrade_test.py)
-released_test("no command, flag, call or field is gone" words_test.py
-              --wire $<TARGET_FILE:wire_words>)
+process_test("released: data of earlier releases answers as it did"
+             data_test.py --cmake ${CMAKE_COMMAND})
+process_test("released: programs and lines of earlier releases work"
+             calls_test.py --programs $<TARGET_FILE_DIR:program_5aa9710>)
+process_test("released: features wait for the end of an upgrade"
+             upgrade_test.py)
+process_test("released: no command, flag, call or field is gone"
+             words_test.py --wire $<TARGET_FILE:wire_words>)

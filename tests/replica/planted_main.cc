@@ -7,7 +7,6 @@
 // (tests/sim/marks.h):
 //
 //   planted_tests --marks
-#define DOCTEST_CONFIG_IMPLEMENT
 #include <cstdio>
 #include <cstring>
 #include <memory>

@@ -1,6 +1,5 @@
 // What RocksDB adds to the contract: real processes that die or may not write,
 // logs cut and damaged at any byte, the floor, the directory's format.
-#define DOCTEST_CONFIG_IMPLEMENT
 #include "replica/store/rocks_storage.h"
 
 #include <algorithm>

@@ -12,7 +12,7 @@ target_link_libraries(dovetail_scenario_parser
   PRIVATE dovetail_flags absl::str_format)
 
 dovetail_test(scenario_parser_tests
-  SOURCES ../doctest_main.cc parser_test.cc
+  SOURCES parser_test.cc
   LIBRARIES dovetail_scenario_parser)
 
 add_executable(dovetail-scenario

@@ -110,6 +110,8 @@ uint64_t Run::mutant_passes() const {
   return mutant_ < 0 ? 0 : counts_[static_cast<size_t>(mutant_)];
 }
 
+bool IsRunInstalled() { return installed != nullptr; }
+
 void Mark(const Site& site) {
   if (installed != nullptr) ++installed->counts_[static_cast<size_t>(site.id)];
 }

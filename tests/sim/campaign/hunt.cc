@@ -29,7 +29,7 @@ namespace dovetail::sim {
 namespace {
 
 // Most mutants fall to the first seeds: small portions waste little.
-constexpr uint64_t kSeedsOfAProcess = 4;
+constexpr uint64_t kSeedsOfAHunter = 4;
 constexpr uint64_t kMutantShift = 32;
 
 // What only one profile's faults can show is hunted by it.
@@ -151,7 +151,7 @@ class Hunt {
     if (chosen == nullptr) return tasks;
     const auto index = static_cast<uint64_t>(chosen - prey_.data());
     Prey& prey = prey_[index];
-    while (tasks.size() < kSeedsOfAProcess && prey.begun < settings_.seeds) {
+    while (tasks.size() < kSeedsOfAHunter && prey.begun < settings_.seeds) {
       tasks.push_back(index << kMutantShift | prey.begun++);
       ++prey.under_way;
     }

@@ -15,6 +15,10 @@
 
 namespace dovetail::sim {
 
+// In microseconds, the unit of plans.
+inline constexpr int64_t kMs = 1'000;
+inline constexpr int64_t kS = 1'000'000;
+
 // swarm    everything, each kind with probability one half (the default)
 // quiet    no faults
 // network, process, disk, clock   faults of this sort alone

@@ -36,9 +36,6 @@
 namespace dovetail::sim {
 namespace {
 
-constexpr int64_t kMs = 1'000;
-constexpr int64_t kS = 1'000'000;
-
 enum class Corner {
   kRanges,
   kEdges,

@@ -23,9 +23,6 @@ struct Habit {
   int64_t for_max_us;
 };
 
-constexpr int64_t kMs = 1'000;
-constexpr int64_t kS = 1'000'000;
-
 constexpr Habit kHabits[] = {
     {EventKind::kCrash, Sort::kProcess, 6, 1 * kMs, 20 * kS},
     {EventKind::kRestartAll, Sort::kProcess, 2, 1 * kMs, 5 * kS},

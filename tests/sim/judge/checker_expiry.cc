@@ -27,7 +27,7 @@ using replica::Shard;
 
 namespace {
 
-const std::string kBucket = "b";
+const std::string kExpiryBucket = "b";
 
 oracle::Mutation DeleteOf(const oracle::Object& object) {
   oracle::Mutation gone;
@@ -88,7 +88,7 @@ void Checker::LearnWhatExpires(const scenario::Action& action) {
     const bool until = verb == crdt::Verb::kWrite && step.operation.amount > 0;
     if (verb != crdt::Verb::kExpireIn && !until) continue;
     crdt::ObjectId object = step.operation.object;
-    object.bucket = kBucket;
+    object.bucket = kExpiryBucket;
     expiring_.insert(PartitionOf(object));
     expiring_objects_.insert(std::move(object));
   }

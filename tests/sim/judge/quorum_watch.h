@@ -10,7 +10,7 @@
 // was not fsynced, or a ring was forced on one whose owners were not complete,
 // or a member removed, or that ring turned out to be void. It never counts if
 // its coordinator had lost its disk, and with it a newer ring that it had heard
-// of (ARCHITECTURE, "What it is not yet"). It must be in an answer in which
+// of (docs/limits.md). It must be in an answer in which
 // somebody had a part who went by its ring when the read was asked for: nodes
 // that all have not heard of a ring may miss what others wrote by it.
 #ifndef DOVETAIL_TESTS_SIM_JUDGE_QUORUM_WATCH_H_

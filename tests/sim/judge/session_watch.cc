@@ -16,7 +16,7 @@ using replica::SessionToken;
 
 namespace {
 
-crdt::ObjectId ObjectOf(bool exact) {
+crdt::ObjectId SessionObjectOf(bool exact) {
   return exact ? crdt::ObjectId{"b", "exact", crdt::Type::kCounter}
                : crdt::ObjectId{"b", "unique", crdt::Type::kSet};
 }
@@ -39,7 +39,7 @@ void SessionWatch::ReadAny(SimCluster& cluster, Stream& chance) {
   if (busy || !begun_ || !cluster.node(node).running()) return;
   Session& session = sessions_[which];
   replica::ReadRequest read;
-  read.spec.object = ObjectOf(exact);
+  read.spec.object = SessionObjectOf(exact);
   const PartitionId partition = replica::PartitionOf(
       read.spec.object.bucket, read.spec.object.key, cluster.partitions());
   read.session = session.tokens[partition];
@@ -64,8 +64,8 @@ void SessionWatch::BeforeWrite(uint64_t event, bool after,
                                replica::WriteRequest& write) {
   if (write.operations.size() != 1) return;
   const crdt::Operation& operation = write.operations.front();
-  if (operation.object != ObjectOf(true) &&
-      operation.object != ObjectOf(false)) {
+  if (operation.object != SessionObjectOf(true) &&
+      operation.object != SessionObjectOf(false)) {
     return;
   }
   if (operation.verb == crdt::Verb::kRemove) {
@@ -92,7 +92,7 @@ void SessionWatch::OnWritten(uint64_t event, const replica::WriteReply& reply) {
   Merge(session, *reply.session);
   begun_ = true;
   const crdt::Operation& operation = it->second.request.operations.front();
-  if (operation.object == ObjectOf(true)) {
+  if (operation.object == SessionObjectOf(true)) {
     const auto& id = it->second.request.id;
     // The same operation again adds nothing.
     if (!id || counted_.insert(id->first).second) {

@@ -4,6 +4,7 @@ namespace dovetail::sim {
 
 replica::ShardOptions ToShardOptions(const PlanOptions& plan) {
   replica::ShardOptions options;
+  options.log_block_events = 4;  // simulated logs are short
   options.row_cache_bytes = static_cast<size_t>(plan.row_cache_bytes);
   options.inline_leaves_max = static_cast<size_t>(plan.inline_leaves_max);
   options.inline_bytes_max = static_cast<size_t>(plan.inline_bytes_max);

@@ -102,8 +102,8 @@ class SimCluster {
   // Whether who has all by `later` has what a quorum acknowledged by `ring`, or
   // did so when all knew that ring. Of two that were committed at once one is
   // void; and in a cluster that is cut apart the owners by one ring may hear
-  // nothing of those by the one before the last (ARCHITECTURE, "What it is not
-  // yet").
+  // nothing of those by the one before the last
+  // (docs/limits.md).
   bool Follows(const replica::RingStamp& later, const replica::RingStamp& ring,
                bool all_knew) const;
   // When a node last began by another ring than the newest.
