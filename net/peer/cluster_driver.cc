@@ -215,7 +215,11 @@ absl::Status ClusterDriver::Impl::Drain() {
 
 void ClusterDriver::Impl::Handle(const ClusterEvent::Any& event) {
   replica::DispatchOn(
-      event, [&](const ClusterEvent::NewRing& ring) { events_.on_ring(ring); },
+      event,
+      [&](const ClusterEvent::NewRing& ring) {
+        links_->ForgetRefusals();
+        events_.on_ring(ring);
+      },
       [&](const ClusterEvent::NewBuckets& buckets) {
         events_.on_buckets(buckets.buckets);
       },

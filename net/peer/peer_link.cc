@@ -33,9 +33,6 @@ constexpr size_t kPeerLinesPerSecond = 5;
 // Of refusals that are said to people once; at the limit all may be said again.
 constexpr size_t kRefusalsKept = 64;
 
-// How long a process stays refused for its configuration, which may change.
-constexpr uint64_t kRefusalTicks = 60;
-
 }  // namespace
 
 class PeerLinks::Impl : public std::enable_shared_from_this<PeerLinks::Impl> {
@@ -66,6 +63,9 @@ class PeerLinks::Impl : public std::enable_shared_from_this<PeerLinks::Impl> {
   }
   const Endpoint& endpoint() const { return listener_->endpoint(); }
   void Require(replica::FeatureSet features) { config_.required = features; }
+  void ForgetRefusals() {
+    for (auto& [id, peer] : peers_) peer.refusal = absl::OkStatus();
+  }
   void ResignAsFounder() { config_.self.founder = false; }
   void Publish(const Publication& publication);
 
@@ -294,8 +294,7 @@ absl::Status PeerLinks::Impl::OnNewcomerFrame(Arrival& arrival,
   if (fits.ok()) fits = CheckIdentity(*hello, connection->channel().peer());
   if (fits.ok()) fits = CheckUnique(*hello);
   const Peer* const known = Find(hello->node);
-  if (known != nullptr && shared_.ticks < known->refused_until &&
-      known->incoming_incarnation == hello->incarnation) {
+  if (known != nullptr && known->incoming_incarnation == hello->incarnation) {
     fits.Update(known->refusal);
   }
   if (!fits.ok()) {
@@ -356,7 +355,7 @@ void PeerLinks::Impl::TakeUp(const PeerHello& hello) {
   Peer& peer = Get(hello.node);
   peer.incoming_incarnation = hello.incarnation;
   peer.peer_address = hello.peer_address;
-  peer.refused_until = 0;
+  peer.refusal = absl::OkStatus();
   if (events_.on_hello) events_.on_hello(hello);
 }
 
@@ -406,9 +405,7 @@ absl::Status PeerLinks::Impl::OnPeerFrame(Peer& peer, PeerFrame frame) {
       },
       [&](PeerGossip& gossip) {
         status = events_.on_gossip(peer.id, std::move(gossip));
-        if (!absl::IsFailedPrecondition(status)) return;
-        peer.refusal = status;
-        peer.refused_until = shared_.ticks + kRefusalTicks;
+        if (absl::IsFailedPrecondition(status)) peer.refusal = status;
       },
       [&](const Publication& publication) {
         if (hear_publication) hear_publication(publication);
@@ -543,6 +540,7 @@ absl::Time PeerLinks::identity_ends(NodeId peer) const {
 void PeerLinks::Require(replica::FeatureSet features) {
   impl_->Require(features);
 }
+void PeerLinks::ForgetRefusals() { impl_->ForgetRefusals(); }
 void PeerLinks::ResignAsFounder() { impl_->ResignAsFounder(); }
 void PeerLinks::Publish(const Publication& publication) {
   impl_->Publish(publication);

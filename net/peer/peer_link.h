@@ -97,7 +97,7 @@ class PeerLinks {
   struct Events {
     std::function<void(replica::NodeId, PeerMessages)> on_messages;
     // An error closes the connection with it. After FailedPrecondition that
-    // process is refused for a while, and told why.
+    // process is refused until ForgetRefusals(), and told why.
     std::function<absl::Status(replica::NodeId, PeerGossip)> on_gossip;
     // What came with a keepalive. May be empty.
     std::function<void(replica::NodeId, replica::NodeLoad)> on_load;
@@ -140,6 +140,8 @@ class PeerLinks {
   // For hellos from now on: Config::required, PeerHello::founder.
   void Require(replica::FeatureSet features);
   void ResignAsFounder();
+  // The reasons that on_gossip gave for refusing processes may no longer hold.
+  void ForgetRefusals();
 
   // What this node carries, for the peers: it goes out with each keepalive
   // from now on.

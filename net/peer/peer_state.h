@@ -43,9 +43,8 @@ struct Peer {
   std::string redis_address;
   crdt::ActorId incarnation{};
   replica::FeatureSet knows;
-  // Why the process of `incoming_incarnation` is refused, and until when.
+  // Why the process of `incoming_incarnation` is refused; OK if it is not.
   absl::Status refusal;
-  uint64_t refused_until = 0;  // in ticks
   PeerLinkStats stats;
 };
 

@@ -9,11 +9,16 @@
 
 namespace dovetail::replica {
 
-void Announcements::KeepMembersOf(const RingSpec& ring) {
+void Announcements::KeepMembersOf(const ClusterConfig& config) {
   std::map<NodeId, Announcement> kept;
-  for (const RingMember& member : ring.members) {
+  const auto keep = [&](const RingMember& member) {
     kept.insert(by_node_.extract(member.id));
+  };
+  std::ranges::for_each(config.ring->ring().members, keep);
+  if (const auto& before = config.ring->before()) {
+    std::ranges::for_each(before->ring.members, keep);
   }
+  for (const auto& [key, change] : config.staged.entries()) keep(change.member);
   by_node_ = std::move(kept);
 }
 

@@ -14,7 +14,7 @@
 
 #include "absl/status/status.h"
 #include "crdt/codec.h"
-#include "replica/cluster/ring.h"
+#include "replica/cluster/cluster_config.h"
 #include "replica/features.h"
 #include "replica/ids.h"
 
@@ -32,8 +32,8 @@ class Announcements {
   void Record(NodeId node, Announcement announcement) {
     by_node_[node] = announcement;
   }
-  // Forgets the nodes that are not in `ring`.
-  void KeepMembersOf(const RingSpec& ring);
+  // Forgets the nodes that are not present, previous or staged members.
+  void KeepMembersOf(const ClusterConfig& config);
 
   // Nullopt: it has never been heard from.
   std::optional<Announcement> Of(NodeId node) const;

@@ -38,7 +38,7 @@ Cluster::Cluster(const MembershipOptions& options, MemberInfo self,
   DOVETAIL_CHECK(config_.ring.has_value());
   const Announcement own =
       announced_.Of(process_.node).value_or(Announcement());
-  announced_.KeepMembersOf(config_.ring->ring());
+  announced_.KeepMembersOf(config_);
   announced_.Record(process_.node, own);
   OnChanged(/*new_ring=*/true, std::nullopt, now);
 }
@@ -129,7 +129,7 @@ absl::Status Cluster::HandleConfig(NodeId from, absl::string_view bytes,
   }
   Drain(now);
   // Only now: its ring may have shown that this node founded nothing.
-  return CheckCompatible(from);
+  return CheckCompatible(from, NameOf(from));
 }
 
 void Cluster::HandleConfigRequest(NodeId from, absl::Duration now) {
@@ -342,7 +342,9 @@ bool Cluster::UpdateFounding() {
 }
 
 absl::Status Cluster::Enable(FeatureSet features, absl::Duration now) {
-  if (features.Without(told_features_).empty()) return absl::OkStatus();
+  if (features.Without(PermanentFeatures(config_)).empty()) {
+    return absl::OkStatus();
+  }
   DOVETAIL_RETURN_IF_ERROR(CheckSupported(features));
   EnableFeatures(config_, features);
   OnChanged(/*new_ring=*/false, std::nullopt, now);
@@ -370,10 +372,11 @@ FeatureSet Cluster::MissingAt(NodeId node) const {
   return announced_.MissingAt(node, told_features_);
 }
 
-absl::Status Cluster::CheckCompatible(NodeId node) const {
+absl::Status Cluster::CheckCompatible(NodeId node,
+                                      const std::string& name) const {
   const FeatureSet missing = MissingAt(node);
   if (missing.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(UnsupportedBy(NameOf(node), missing));
+  return absl::FailedPreconditionError(UnsupportedBy(name, missing));
 }
 
 // A wiped member whose settings lack the member list founds a cluster of its
@@ -478,7 +481,8 @@ absl::Status Cluster::Commit(uint64_t base_epoch, absl::Duration now,
   if (!force) DOVETAIL_RETURN_IF_ERROR(CheckTransfers());
   for (const RingMember& member : plan.target.members) {
     if (ring_->Find(member.id) != nullptr) continue;
-    DOVETAIL_RETURN_IF_ERROR(CheckCompatible(member.id));
+    DOVETAIL_RETURN_IF_ERROR(
+        CheckCompatible(member.id, crdt::Word(member.name)));
   }
   DOVETAIL_RETURN_IF_ERROR(
       replica::Commit(config_, plan, membership_.self().info.id));

@@ -272,7 +272,7 @@ class Cluster {
   bool UpdateFounding();
   // The enabled features that `node` is known not to support.
   FeatureSet MissingAt(NodeId node) const;
-  absl::Status CheckCompatible(NodeId node) const;
+  absl::Status CheckCompatible(NodeId node, const std::string& name) const;
   absl::Status CheckSameCluster(NodeId from, const ClusterConfig& theirs) const;
   void OnSuperseded(const CommittedRing& lost);
   void SendConfig(NodeId to, absl::Duration now);

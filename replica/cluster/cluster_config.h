@@ -199,8 +199,8 @@ struct ClusterConfig {
   FeatureSet features = {};  // only grows
   // Enabled by the founders (announcements.h). They belong to the first ring
   // and are discarded if it loses a merge: a wiped node that was once the only
-  // member cannot tell that its cluster exists. The first commit makes them
-  // permanent.
+  // member cannot tell that its cluster exists. The first commit, or `upgrade
+  // finish`, makes them permanent.
   FeatureSet founding_features = {};
 
   uint64_t epoch() const { return ring.has_value() ? ring->epoch() : 0; }

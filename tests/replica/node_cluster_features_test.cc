@@ -224,6 +224,30 @@ TEST_CASE("Features: finishing an upgrade goes by the latest announcements") {
   CHECK(kDefaultFeatures.Without(nodes.Enabled(3)).empty());
 }
 
+TEST_CASE("Features: a restart remembers previous and staged members") {
+  Nodes nodes;
+  nodes.StartAll(2, kOld);
+  for (const size_t i : {1, 2}) nodes.Restart(i, kNew);
+  nodes.Join(3, kOld, 1);
+  nodes.Heal();
+  REQUIRE(nodes[1].Stage(Leave(NodeId{2}), nodes.now).ok());
+  REQUIRE(nodes[1].Commit(0, nodes.now, /*force=*/true).ok());
+  REQUIRE(nodes[1].Stage(Join(MemberNumber(3)), nodes.now).ok());
+  nodes.Restart(1, kNew);
+  REQUIRE(nodes[1].Enable(kDefaultFeatures, nodes.now).ok());
+  CHECK(
+      absl::StrContains(nodes[1].Commit(0, nodes.now, /*force=*/true).message(),
+                        "node n3 runs an earlier release"));
+}
+
+TEST_CASE("Features: finishing makes those of a new cluster permanent") {
+  Nodes nodes;
+  nodes.StartAll(1, kNew);
+  CHECK(PermanentFeatures(nodes[1].config()).empty());
+  REQUIRE(nodes[1].Enable(kDefaultFeatures, nodes.now).ok());
+  CHECK(PermanentFeatures(nodes[1].config()) == kDefaultFeatures);
+}
+
 TEST_CASE("Features: wiping one member after the other enables nothing") {
   Nodes nodes;
   nodes.StartAll(3, kOld);
