@@ -40,6 +40,7 @@ add_library(dovetail_replica STATIC
   cluster/cluster.cc
   cluster/cluster_holdings.cc
   cluster/cluster_stage.cc
+  cluster/enabled_features.cc
   cluster/gossip_codec.cc
   cluster/member_table.cc
   cluster/membership.cc

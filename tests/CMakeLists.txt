@@ -165,6 +165,7 @@ target_link_libraries(dovetail-swim-table
   PRIVATE dovetail_swim_world absl::str_format dovetail_flags)
 add_test(NAME "sim: the table of membership can be made"
   COMMAND dovetail-swim-table --nodes 5 --kills 2 --minutes 1)
+# In the quick tier, because it covers `cluster replace`.
 process_test("the table of large objects can be made"
              ../src/bench/large_objects.py --elements 5000)
 process_test("the table of many writers can be made"

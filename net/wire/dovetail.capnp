@@ -62,7 +62,7 @@ interface Dovetail {
   rights @10 Admin.RightsRequest -> Admin.RightsReply;
 
   # What has changed in some buckets and prefixes: how an edge reads. The answer
-  # may wait a minute for a change. Bytes: docs/formats.md, "Following".
+  # may wait a minute for a change. Bytes: docs/formats.md, "Following changes".
   follow @11 (ask :Data) -> (answer :Data, error :Operations.Error);
 }
 

@@ -221,7 +221,7 @@ struct PeerMessage {
       ticket @55 :ReadTicket;
       salt @56 :UInt64;
       contextPrint @57 :UInt64;
-      asks @58 :Data;  # docs/formats.md, "sync by ranges"
+      asks @58 :Data;  # docs/formats.md, "Hash-tree repair"
       unused @64 :Bool;  # whether the rows had to be vouched for: all are
       slice @115 :RowSlice;
     }
@@ -253,7 +253,7 @@ struct PeerMessage {
       alive @99 :List(UInt64);
       ofMembers @100 :List(UInt64);
     }
-    # Likewise these two. Bytes: docs/formats.md, "Following".
+    # Likewise these two. Bytes: docs/formats.md, "Following changes".
     followQuery :group {
       ticket @101 :ReadTicket;
       follower @102 :UInt64;

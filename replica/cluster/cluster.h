@@ -44,6 +44,7 @@
 #include "replica/cluster/announcements.h"
 #include "replica/cluster/changes.h"
 #include "replica/cluster/cluster_config.h"
+#include "replica/cluster/enabled_features.h"
 #include "replica/cluster/membership.h"
 #include "replica/cluster/ring.h"
 #include "replica/cluster/ring_plan.h"

@@ -455,30 +455,6 @@ StagedChanges ReadStaged(crdt::Reader& in) {
 
 // --- The whole --------------------------------------------------------------
 
-FeatureSet PermanentFeatures(const ClusterConfig& config) {
-  FeatureSet features = config.features;
-  if (!config.rights.unused()) features.Add({Feature::kPermissions});
-  if (config.redis) features.Add({Feature::kRedis});
-  if (config.additions >= Additions::kLists) features.Add({Feature::kLists});
-  if (config.additions >= Additions::kHll) features.Add({Feature::kHll});
-  return features;
-}
-
-FeatureSet EnabledFeatures(const ClusterConfig& config) {
-  FeatureSet features = PermanentFeatures(config);
-  features.Add(config.founding_features);
-  return features;
-}
-
-void EnableFeatures(ClusterConfig& config, FeatureSet features) {
-  if (kRedisFeatures.Without(features).empty()) {
-    config.redis = true;
-    config.additions = Additions::kAll;
-    features = features.Without(kRedisFeatures);
-  }
-  config.features.Add(features);
-}
-
 ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
   ConfigMerge result;
   if (theirs.ring.has_value() && mine.ring != theirs.ring) {
@@ -577,7 +553,9 @@ absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
   if (rings == kFeatureSets) {
     config.features = ReadFeatures(in);
     config.founding_features = ReadFeatures(in);
-    if (EnabledFeatures(config).empty()) in.Fail("empty feature sets");
+    if (config.features.empty() && config.founding_features.empty()) {
+      in.Fail("empty feature sets");
+    }
     rings = in.Byte();
   }
   const auto additions = static_cast<Additions>(rings - kOpenedForRedis);

@@ -192,7 +192,7 @@ struct ClusterConfig {
   BucketTable buckets;
   TransferSwitch transfers;
   RightsTable rights;
-  // Features, read through EnabledFeatures(). The first two fields are how
+  // Features, read through enabled_features.h. The first two fields are how
   // release 0.1.1 encodes kRedisFeatures; it cannot read the other two.
   bool redis = false;
   Additions additions = Additions::kNone;
@@ -206,13 +206,6 @@ struct ClusterConfig {
   uint64_t epoch() const { return ring.has_value() ? ring->epoch() : 0; }
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;
 };
-
-// The cluster-wide features in use.
-FeatureSet EnabledFeatures(const ClusterConfig& config);
-// The same without founding_features: no merge removes these.
-FeatureSet PermanentFeatures(const ClusterConfig& config);
-// Enables them permanently, in the encoding of 0.1.1 if that can express them.
-void EnableFeatures(ClusterConfig& config, FeatureSet features);
 
 struct ConfigMerge {
   // Whether `mine` is another than before.

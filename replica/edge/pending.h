@@ -5,7 +5,7 @@
 // A device with subscriptions *saves* the writes that have become safe, at
 // their places (saved_review.h).
 //
-// Grammar: docs/formats.md, "An edge".
+// Grammar: docs/formats.md, "Edge replica".
 #ifndef DOVETAIL_REPLICA_EDGE_PENDING_H_
 #define DOVETAIL_REPLICA_EDGE_PENDING_H_
 

@@ -2,7 +2,7 @@
 // (follow_message.h). All subscriptions share the cursor of a partition: two
 // cursors over one key could show it going back in time.
 //
-// Grammar: docs/formats.md, "An edge".
+// Grammar: docs/formats.md, "Edge replica".
 #ifndef DOVETAIL_REPLICA_EDGE_SUBSCRIPTIONS_H_
 #define DOVETAIL_REPLICA_EDGE_SUBSCRIPTIONS_H_
 

@@ -2,7 +2,7 @@
 // objects that change. Its cursor is bytes that work at any node, and in any
 // process. Where it has none, or no journal reaches, it is told all names.
 //
-// Grammar: docs/formats.md, "Following".
+// Grammar: docs/formats.md, "Following changes".
 #ifndef DOVETAIL_REPLICA_FOLLOW_NAME_WATCH_H_
 #define DOVETAIL_REPLICA_FOLLOW_NAME_WATCH_H_
 

@@ -35,7 +35,7 @@ struct RangeProgress {
   // observe rows that are not there.
   bool mending = false;
 
-  // Grammar: docs/formats.md, "progress of a sync by ranges".
+  // Grammar: docs/formats.md, "Hash-tree repair progress".
   std::string Encode() const;
   static absl::StatusOr<RangeProgress> Decode(absl::string_view bytes);
 

@@ -15,7 +15,7 @@
 // has; the device asks again for the others. From then on a *position* in that
 // shard's journal stands for `shown`, so that events travel once.
 //
-// Grammar: docs/formats.md, "Following".
+// Grammar: docs/formats.md, "Following changes".
 #ifndef DOVETAIL_REPLICA_PROTOCOL_FOLLOW_MESSAGE_H_
 #define DOVETAIL_REPLICA_PROTOCOL_FOLLOW_MESSAGE_H_
 

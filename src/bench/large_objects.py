@@ -26,7 +26,8 @@ sys.path.insert(0, os.path.join(HERE, os.pardir, os.pardir, "tests", "real"))
 import harness  # noqa: E402
 import verify  # noqa: E402
 from cluster import Cluster  # noqa: E402
-from join_test import by_name, commit, wait_for  # noqa: E402
+from harness import wait_until  # noqa: E402
+from join_test import by_name, commit  # noqa: E402
 
 Operation = dict[str, Any]
 
@@ -136,15 +137,16 @@ def plan_move(cluster: Cluster) -> float:
     seconds, once all nodes have said what they carry."""
     node = cluster.nodes[0]
     cluster.join("d")
-    wait_for("all know d", lambda: all(
-        "d" in by_name(cluster.view(one)) for one in cluster.nodes))
+    wait_until(lambda: all(
+        "d" in by_name(cluster.view(one)) for one in cluster.nodes),
+        "all know d")
     cluster.run(["cluster", "replace", cluster.nodes[2].name, "d"], node)
 
     def plan() -> dict[str, Any]:
         return json.loads(cluster.run(["cluster", "plan", "--json"],
                                       node).stdout)
 
-    wait_for("the plan says how long it takes", lambda: "seconds" in plan())
+    wait_until(lambda: "seconds" in plan(), "the plan says how long it takes")
     return plan()["seconds"]
 
 

@@ -104,7 +104,7 @@ absl::StatusOr<std::vector<ObjectId>> TypesSeen(Caller& caller,
     request.spec.object = {bucket, key, type};
     request.spec.limit = 1;
     const Result result = caller.Run(request, call);
-    // A cluster that is not opened for Redis refuses to be asked for its types.
+    // A cluster refuses to be asked for the types that it has not enabled.
     if (type >= Type::kString && absl::IsInvalidArgument(result.status())) {
       continue;
     }

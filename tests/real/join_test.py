@@ -14,11 +14,6 @@ KEYS = 400
 SECONDS_MAX = 40
 
 
-def wait_for(what, condition):
-    """Only for src/bench/large_objects.py."""
-    harness.wait_until(condition, what, SECONDS_MAX)
-
-
 def by_name(view):
     return {member["name"]: member for member in view["members"]}
 

@@ -21,6 +21,7 @@
 #include "tests/replica/storage_child.h"
 #include "tests/replica/storage_testing.h"
 #include "tests/sim/disks/rocks_disk.h"
+#include "tests/wait.h"
 
 int main(int argc, char** argv) {
   if (argc == 4 && std::string(argv[1]) == "--storage-child") {
@@ -293,13 +294,6 @@ size_t CountTables(const std::string& directory) {
   return tables;
 }
 
-void WaitUntil(const std::function<bool()>& done) {
-  for (int i = 0; i < 3000 && !done(); ++i) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  }
-  REQUIRE(done());
-}
-
 // Four rows, each written out by a start of its own: as many tables make a
 // compaction. "a" is in all of these.
 void WriteTables(const std::string& path, const std::string& value) {
@@ -322,7 +316,7 @@ struct DamagedDatabase {
     WriteTables(path, std::string(500, 'v'));
     {
       const auto storage = OpenRocks(path);
-      WaitUntil([&] { return CountTables(path) == 2; });
+      Await([&] { return CountTables(path) == 2; });
     }
     const fs::path table = Newest(path, ".sst");
     std::string bytes = ReadBytes(table);
@@ -363,13 +357,13 @@ TEST_CASE("RocksStorage: a compaction that meets a damaged table stops none") {
   const DamagedDatabase damaged;
   WriteTables(damaged.path, "w");
   const auto storage = OpenRocks(damaged.path);
-  WaitUntil([&] { return !storage->DamagedTables().empty(); });
+  Await([&] { return !storage->DamagedTables().empty(); });
   MustCommit(*storage, OnePut(Family::kRows, "k5", "w"));
   CHECK(storage->Sync().ok());
   const uint64_t table = storage->DamagedTables()[0].number;
   // A compaction that is at it has to fail first.
-  WaitUntil([&] { return storage->GiveUp(table, 0, 1).ok(); });
-  WaitUntil([&] { return CountTables(damaged.path) == 2; });
+  Await([&] { return storage->GiveUp(table, 0, 1).ok(); });
+  Await([&] { return CountTables(damaged.path) == 2; });
   CHECK(MustGet(*storage, Family::kRows, "k2") == "w");
   CHECK(MustGet(*storage, Family::kRows, "k5") == "w");
   CHECK_FALSE(storage->stats().is_read_only);
@@ -498,7 +492,7 @@ TEST_CASE("RocksStorage: a lookup reads no filter of a whole large table") {
   }
   {
     const auto storage = OpenRocks(path);
-    WaitUntil([&] { return CountTables(path) == 1; });
+    Await([&] { return CountTables(path) == 1; });
   }
   RocksOptions options;
   options.block_cache_bytes = 64 << 10;  // The filter takes 125 KB.
