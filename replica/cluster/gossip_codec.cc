@@ -13,7 +13,7 @@ namespace {
 using crdt::Reader;
 using crdt::Writer;
 
-enum class Kind : uint8_t {
+enum class GossipKind : uint8_t {
   kPing = 1,
   kPingReq,
   kPingAck,
@@ -68,29 +68,31 @@ void Put(Writer& out, const std::vector<Rumor>& rumors) {
 }
 
 struct BodyWriter {
-  void operator()(const Ping& m) { Probe(Kind::kPing, m); }
-  void operator()(const PingReq& m) { Probe(Kind::kPingReq, m); }
-  void operator()(const PingAck& m) { Answer(Kind::kPingAck, m.seq); }
-  void operator()(const PingNack& m) { Answer(Kind::kPingNack, m.seq); }
+  void operator()(const Ping& m) { Probe(GossipKind::kPing, m); }
+  void operator()(const PingReq& m) { Probe(GossipKind::kPingReq, m); }
+  void operator()(const PingAck& m) { Answer(GossipKind::kPingAck, m.seq); }
+  void operator()(const PingNack& m) { Answer(GossipKind::kPingNack, m.seq); }
   void operator()(const Compare& m) {
-    out.Byte(static_cast<uint8_t>(Kind::kCompare));
+    out.Byte(static_cast<uint8_t>(GossipKind::kCompare));
     Put(out, m.view);
     Put(out, m.config);
   }
-  void operator()(const StateRequest& m) { State(Kind::kStateRequest, m); }
-  void operator()(const StateReply& m) { State(Kind::kStateReply, m); }
+  void operator()(const StateRequest& m) {
+    State(GossipKind::kStateRequest, m);
+  }
+  void operator()(const StateReply& m) { State(GossipKind::kStateReply, m); }
 
   template <class M>
-  void Probe(Kind kind, const M& m) {
+  void Probe(GossipKind kind, const M& m) {
     Answer(kind, m.seq);
     Put(out, m.target);
   }
-  void Answer(Kind kind, uint64_t seq) {
+  void Answer(GossipKind kind, uint64_t seq) {
     out.Byte(static_cast<uint8_t>(kind));
     out.Varint(seq);
   }
   template <class M>
-  void State(Kind kind, const M& m) {
+  void State(GossipKind kind, const M& m) {
     out.Byte(static_cast<uint8_t>(kind));
     Put(out, m.config);
     Put(out, m.rows);
@@ -208,30 +210,30 @@ M GetProbe(Reader& in) {
 
 void GetBody(Reader& in, GossipMessage& message) {
   const uint8_t kind = in.Byte();
-  switch (static_cast<Kind>(kind)) {
-    case Kind::kPing:
+  switch (static_cast<GossipKind>(kind)) {
+    case GossipKind::kPing:
       message.body = GetProbe<Ping>(in);
       return;
-    case Kind::kPingReq:
+    case GossipKind::kPingReq:
       message.body = GetProbe<PingReq>(in);
       return;
-    case Kind::kPingAck:
+    case GossipKind::kPingAck:
       message.body = PingAck{in.Varint()};
       return;
-    case Kind::kPingNack:
+    case GossipKind::kPingNack:
       message.body = PingNack{in.Varint()};
       return;
-    case Kind::kCompare: {
+    case GossipKind::kCompare: {
       Compare compare;
       compare.view = GetHash(in);
       compare.config = GetConfig(in);
       message.body = compare;
       return;
     }
-    case Kind::kStateRequest:
+    case GossipKind::kStateRequest:
       message.body = GetState<StateRequest>(in);
       return;
-    case Kind::kStateReply:
+    case GossipKind::kStateReply:
       message.body = GetState<StateReply>(in);
       return;
   }
