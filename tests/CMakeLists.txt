@@ -46,10 +46,13 @@ function(dovetail_test name)
     add_dependencies(sanitized ${name})
     doctest_discover_tests(${name} PROPERTIES TIMEOUT 1800 LABELS sanitized)
   else()
-    doctest_discover_tests(${name} TEST_SPEC --test-suite-exclude=full
-                           PROPERTIES TIMEOUT 600)
-    doctest_discover_tests(${name} TEST_SPEC --test-suite=full
-                           PROPERTIES TIMEOUT 600 LABELS full PROCESSORS 2)
+    # A name that selects no case would pass. The first word of TEST_SPEC is
+    # the value of --test-case.
+    set(common TIMEOUT 600 FAIL_REGULAR_EXPRESSION "test cases: +0 ")
+    doctest_discover_tests(${name} TEST_SPEC * --test-suite-exclude=full
+                           PROPERTIES ${common})
+    doctest_discover_tests(${name} TEST_SPEC * --test-suite=full
+                           PROPERTIES ${common} LABELS full PROCESSORS 2)
   endif()
 endfunction()
 
@@ -176,8 +179,8 @@ add_test(NAME "other stores are asked, counted and compared as documented"
          COMMAND ${Python3_EXECUTABLE} -B
                  ${CMAKE_CURRENT_SOURCE_DIR}/demo/other_store_test.py
                  $<TARGET_FILE:dovetail-bench>)
-full_tier(dovetail-edge-table dovetail-micro dovetail-repair-table
-          dovetail-ring-table dovetail-swim-table dovetail-writers
+full_tier(dovetail-micro dovetail-repair-table dovetail-ring-table
+          dovetail-swim-table dovetail-writers
           "the table of repair can be made" "the table of moving can be made"
           "sim: the table of membership can be made"
           "other stores are asked, counted and compared as documented")

@@ -14,7 +14,7 @@ if(NOT DOVETAIL_SANITIZE)  # it looks at memory, too
   add_executable(edge_c_program c_program.c)
   target_link_libraries(edge_c_program PRIVATE dovetail_edge)
   target_compile_options(edge_c_program PRIVATE -std=c99 -Wall -Wpedantic -Werror)
-  add_dependencies(process_programs edge_c_program)
+  add_dependencies(process_programs edge_c_program dovetail-edge-table)
   process_test("real: devices mirror what they subscribe to, in C too"
                subscriptions_test.py)
   process_test("real: the demo of edges finds every edit, once"

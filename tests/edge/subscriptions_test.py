@@ -30,7 +30,7 @@ def refusals(shop: Shop) -> None:
     for i in range(20):  # also in partitions that its node does not own
         shop.run(f"--w all counter add shop stock/{i} 5")
     shop.run("edge subscribe till shop stock/", r"stock/ \(not read yet\)")
-    shop.run("--edge till counter read shop stock/1", "not .*read")
+    shop.run("--edge till counter read shop stock/1", "has not fetched all")
     shop.run("edge sync till", "refused.*grant edge/till read,list shop", 1)
     rights(shop, "grant", "read,list,write,delete shop")
     shop.run("edge sync till", "ok, 0 sent, 0 pending, 20 received")

@@ -76,8 +76,8 @@ bool PlayWithFailure(const AdapterHistory& history, uint64_t nth,
   return files->failed();
 }
 
-TEST_CASE(
-    "Adapter: whichever call fails, what was synced is there afterwards") {
+TEST_CASE("Adapter: whichever call fails, what was synced is there afterwards" *
+          doctest::test_suite("full")) {
   const AdapterHistory history = MakeAdapterHistory(kOperationsBefore);
   // How many calls there are differs a little from run to run.
   constexpr int kMissesMax = 10;
@@ -143,8 +143,8 @@ constexpr PowerLoss kPowerLosses[] = {
     {{UnsyncedPages::kDrop, UnsyncedNames::kKeep}},
 };
 
-TEST_CASE(
-    "Adapter: whenever power fails, what was synced is there afterwards") {
+TEST_CASE("Adapter: whenever power fails, what was synced is there afterwards" *
+          doctest::test_suite("full")) {
   const AdapterHistory history = MakeAdapterHistory(kOperationsBefore);
   const std::vector<Moment> moments = PlayTakingMoments(history);
   CHECK(moments.size() > 200);

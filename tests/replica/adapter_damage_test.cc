@@ -295,7 +295,8 @@ TEST_CASE("Adapter: a gap between two logs ends what is found") {
   CHECK(outcomes.contains(Outcome::kOlder));
 }
 
-TEST_CASE("Adapter: a flipped bit is never taken for data") {
+TEST_CASE("Adapter: a flipped bit is never taken for data" *
+          doctest::test_suite("full")) {
   const Database database = SmallDatabase();
   std::mt19937_64 random(1);
   std::map<Outcome, int> outcomes;
