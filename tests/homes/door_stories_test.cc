@@ -99,7 +99,8 @@ TEST_CASE("Doors: a move that is answered leaves no row of its own") {
 TEST_CASE("Doors: no client can make a parcel") {
   Doors doors;
   const std::string key = redis::ParcelKey("victim", 1);
-  CHECK(absl::StrContains(doors.Connect()->Do("sadd " + key + " x"), "own"));
+  CHECK(
+      absl::StrContains(doors.Connect()->Do("sadd " + key + " x"), "reserved"));
   crdt::Operation label;
   label.object = {"redis:0", key, crdt::Type::kRegister};
   label.verb = crdt::Verb::kWrite;

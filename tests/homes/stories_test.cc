@@ -85,8 +85,8 @@ TEST_CASE("Redis: with strict quorums the smaller side is refused") {
   Story story({.strict = true, .w = 1});
   CHECK(story.Do(0, "incr n") == ":1");
   story.SetCut(true);
-  CHECK(absl::StartsWith(story.Do(0, "incr n"), "-NOREPLICAS most owners"));
-  CHECK(absl::StartsWith(story.Do(0, "get n"), "-NOREPLICAS most owners"));
+  CHECK(absl::StartsWith(story.Do(0, "incr n"), "-NOREPLICAS a majority"));
+  CHECK(absl::StartsWith(story.Do(0, "get n"), "-NOREPLICAS a majority"));
   CHECK(story.Do(1, "incr n") == ":2");
   story.SetCut(false);
   CHECK(story.Do(0, "incr n") == ":3");

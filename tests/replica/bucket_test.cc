@@ -70,7 +70,8 @@ TEST_CASE(
   CHECK(b.Has("shop"));
 }
 
-TEST_CASE("Buckets: what was deleted stays so; a change apart from it holds") {
+TEST_CASE(
+    "Buckets: what was deleted stays so, and a change apart from it holds") {
   BucketTable a;
   REQUIRE(a.Create(NodeId{1}, 1000, "shop", WriteAt(Level::All())).ok());
   const BucketTable old = a;
@@ -191,7 +192,8 @@ TEST_CASE("Buckets: refusals name their reason and change nothing") {
       CheckSettings({{Property::kValueBytesMax, (1 << 20) + 1}}, ring)));
 }
 
-TEST_CASE("Buckets: at their limit one more is refused; halves stay bounded") {
+TEST_CASE(
+    "Buckets: at their limit one more is refused, and halves stay bounded") {
   const auto fill = [](BucketTable& table, char first, uint64_t node) {
     for (size_t i = 0; i < kBucketsMax; ++i) {
       REQUIRE(table

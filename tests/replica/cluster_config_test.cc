@@ -561,7 +561,7 @@ TEST_CASE("Cluster codec: the limits hold") {
   CHECK(!FirstRing(Spec(4097), Id(1)).ok());
 }
 
-TEST_CASE("Member record: it comes back as it was; limits are refused") {
+TEST_CASE("Member record: it comes back as it was, and limits are refused") {
   MemberRecord record{Id(7),           "n7", "10.0.0.7:9000",
                       "10.0.0.7:9001", "z1", "eu"};
   const std::string bytes = EncodeMemberRecord(record);

@@ -68,7 +68,8 @@ TEST_CASE("Config: shards that a program has set are not lowered unasked") {
   CHECK(Check(config).ToString().find("4 is too many") != std::string::npos);
 }
 
-TEST_CASE("Config: a file says it all; addresses default to the member's own") {
+TEST_CASE(
+    "Config: a file says it all, and addresses default to the member's own") {
   const auto config = Load(kGood);
   REQUIRE_MESSAGE(config.ok(), config.status().ToString());
   CHECK(config->client_endpoint == net::Endpoint{"127.0.0.1", 7102});
