@@ -184,7 +184,7 @@ TEST_CASE("Client codec: options survive the wire, timeouts rounded up") {
 }
 
 TEST_CASE(
-    "Client codec: durability unsaid stays so; of an older client it is") {
+    "Client codec: durability unsaid stays so, and of an older client it is") {
   capnp::MallocMessageBuilder message;
   auto root = message.initRoot<wire::ExecuteRequest>();
   EncodeExecute({}, {}, root);

@@ -37,8 +37,7 @@ std::vector<NodeId> OrderOf(const internal::Routes& routes, uint16_t p) {
   return nodes;
 }
 
-TEST_CASE(
-    "Routes: the near zone, the region, the rest, and else as in the ring") {
+TEST_CASE("Routes: the near zone, the region, the rest, else as in the ring") {
   const auto ring = replica::Ring::Compute(
       RingOf({Member(1, "a", "eu"), Member(2, "b", "eu"), Member(3, "a", "us"),
               Member(4, "b", "us")},
