@@ -28,6 +28,7 @@ enum class Feature : uint8_t {
   kLists = 10,            // list and zset; with Redis also pub/sub and scripts
   kHll = 11,              // hll; with Redis also WAIT and cross-partition moves
   kStrings = 12,          // string without Redis; ClusterConfig::features
+  kAtomicStores = 13,     // SUNIONSTORE and the like run at the leaseholder
 };
 
 enum class Activation : uint8_t {
@@ -58,6 +59,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kLists, "lists", Activation::kByDefault},
     {Feature::kHll, "hll", Activation::kByDefault},
     {Feature::kStrings, "strings", Activation::kByDefault},
+    {Feature::kAtomicStores, "atomic-stores", Activation::kByDefault},
 };
 
 class FeatureSet {
