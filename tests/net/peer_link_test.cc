@@ -316,8 +316,7 @@ TEST_CASE("PeerLinks: a node that dials itself says so") {
            [&] { return a.Logged("this is the address of the node itself"); });
 }
 
-TEST_CASE(
-    "PeerLinks: a stranger becomes a peer, and elsewhere, it is the same") {
+TEST_CASE("PeerLinks: a stranger becomes a peer, the same one elsewhere") {
   EventLoop loop;
   End a, b, c;
   Open(loop, a, ConfigOf(0));
@@ -355,8 +354,7 @@ TEST_CASE("PeerLinks: of two nodes of one name the later is refused") {
   CHECK(a.events == std::vector<std::string>{"up b", "down b", "up b"});
 }
 
-TEST_CASE(
-    "PeerLinks: gossip overtakes what waits, and what is bad ends the link") {
+TEST_CASE("PeerLinks: gossip overtakes what waits, bad gossip ends a link") {
   EventLoop loop;
   End a, b;
   PeerLinks::Config small = ConfigOf(0);
