@@ -1,14 +1,14 @@
 // Who a node, a program or a person is, and the file that proves it.
 //
 // A certificate names exactly one of them, as the URI
-// spiffe://CLUSTER/ROLE/NAME and nothing else: no host and no address, so it is
-// good wherever it is used.
+// spiffe://CLUSTER/ROLE/NAME. It may also have host names and addresses, for
+// other TLS clients to verify; Dovetail ignores them.
 //
 // An identity file holds, in PEM and in this order of certificates: a private
-// key, its certificate, and the certificates of the authorities that this
-// process trusts. One file, so that nothing can be mixed up. While an authority
-// changes its key there is one more: the new key, signed by the old one, for
-// those who know the old one alone.
+// key, its certificate, and CA certificates. The self-signed ones are trusted,
+// or the last one if none is. The others are sent to the peer: intermediates,
+// and during a key rotation the new key signed by the old one. These parts may
+// be spread over several files, given as "KEY,CHAIN,ROOTS".
 #ifndef DOVETAIL_NET_TLS_IDENTITY_H_
 #define DOVETAIL_NET_TLS_IDENTITY_H_
 
@@ -50,6 +50,8 @@ absl::Status CheckIdentityName(absl::string_view name);
 // Whom a certificate names. Errors: InvalidArgument if that is not exactly one,
 // or if it is the certificate of an authority.
 absl::StatusOr<IdentityName> NameIn(const X509* certificate);
+// Its DNS names and IP addresses.
+std::vector<std::string> HostsIn(const X509* certificate);
 absl::Time BeginOf(const X509* certificate);
 absl::Time EndOf(const X509* certificate);
 // For people: "2027-03-01 12:00 UTC".
@@ -63,6 +65,8 @@ struct Identity {
   OpenSslPtr<X509> certificate;
   std::vector<OpenSslPtr<X509>> authorities;  // at least one
   std::vector<OpenSslPtr<X509>> links;        // from one to the next, to show
+  // The earliest expiry in its chain, up to and including the root.
+  absl::Time ends = absl::InfiniteFuture();
 };
 
 // Far above a key and a hundred authorities.
@@ -75,6 +79,10 @@ absl::StatusOr<Identity> ParseIdentity(absl::string_view pem);
 // than its owner can read it. A group may read the file of root: that is how
 // secrets are mounted.
 absl::StatusOr<Identity> ReadIdentity(const std::string& path);
+// Whether an error of these two will pass once the clock has advanced.
+bool IsNotYetValid(const absl::Status& error);
+// The files that `path` lists. The name of an existing file is never split.
+std::vector<std::string> IdentityFiles(const std::string& path);
 // The bytes of that or another file with secrets, by the same rules and with
 // the same limit. `what` it is and what it `holds` are for errors.
 absl::StatusOr<std::string> ReadSecretFile(const std::string& path,

@@ -2,6 +2,7 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 
@@ -18,6 +19,7 @@ constexpr int kWrongRole = X509_V_ERR_INVALID_PURPOSE;
 // The certificate that is refused may name whom it likes: that is text of
 // strangers, but of a few letters only.
 std::string WhoIn(const X509* certificate) {
+  if (X509_check_ca(const_cast<X509*>(certificate)) != 0) return "a CA";
   const auto name = NameIn(certificate);
   return name.ok() ? ToString(*name) : std::string("an unidentified peer");
 }
@@ -48,6 +50,7 @@ bool PeerCheck::OnCertificate(bool valid, X509_STORE_CTX* chain) {
     }
     return false;
   }
+  ends_ = std::min(ends_, EndOf(certificate));
   if (X509_STORE_CTX_get_error_depth(chain) > 0) return true;  // an authority
   const int judged = Judge(certificate);
   if (judged != X509_V_OK) X509_STORE_CTX_set_error(chain, judged);
@@ -82,7 +85,6 @@ int PeerCheck::Judge(const X509* certificate) {
     refusal_ = absl::StrCat(ToString(*name), " was denied by an admin");
     return X509_V_ERR_CERT_REVOKED;
   }
-  ends_ = EndOf(certificate);
   who_ = *std::move(name);
   return X509_V_OK;
 }

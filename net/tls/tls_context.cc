@@ -11,7 +11,11 @@ namespace {
 // A curve that the other end has to be asked again for, or a large one, makes a
 // handshake several times as dear.
 constexpr char kGroups[] = "X25519:P-256";
-constexpr char kSignatures[] = "ECDSA+SHA256:ed25519";
+constexpr char kSignatures[] =
+    "ECDSA+SHA256:ed25519:ECDSA+SHA384:ECDSA+SHA512:ed448:"
+    "rsa_pss_rsae_sha256:rsa_pss_rsae_sha384:rsa_pss_rsae_sha512:"
+    "rsa_pss_pss_sha256:rsa_pss_pss_sha384:rsa_pss_pss_sha512:"
+    "RSA+SHA256:RSA+SHA384:RSA+SHA512";  // these only sign certificates
 constexpr char kSuites[] =
     "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:"
     "TLS_AES_128_GCM_SHA256";
@@ -39,6 +43,42 @@ bool SetProtocol(SSL_CTX* context) {
          SSL_CTX_set1_client_sigalgs_list(context, kSignatures) == 1;
 }
 
+// Runs a handshake with itself in memory, so that OpenSSL applies all its rules
+// on key types, key sizes and key usage. Only nodes are verified as servers.
+absl::Status CheckHandshake(const TlsContext& context) {
+  constexpr int kRoundTrips = 2;
+  const OpenSslPtr<SSL> client(SSL_new(context.get()));
+  const OpenSslPtr<SSL> server(SSL_new(context.get()));
+  BIO* near = nullptr;
+  BIO* far = nullptr;
+  if (client == nullptr || server == nullptr ||
+      BIO_new_bio_pair(&near, kIdentityBytesMax, &far, kIdentityBytesMax) !=
+          1) {
+    return Failed("cannot start a test handshake");
+  }
+  SSL_set_bio(client.get(), near, near);
+  SSL_set_bio(server.get(), far, far);
+  SSL_set_connect_state(client.get());
+  SSL_set_accept_state(server.get());
+  SSL_set_verify(server.get(),
+                 SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  for (int step = 0; step < 2 * kRoundTrips; ++step) {
+    SSL* const side = step % 2 == 0 ? client.get() : server.get();
+    const int error = SSL_get_error(side, SSL_do_handshake(side));
+    const long verified = SSL_get_verify_result(side);
+    if (verified != X509_V_OK &&
+        (side == server.get() || context.name().role == Role::kNode)) {
+      ERR_clear_error();
+      return absl::InvalidArgumentError(
+          X509_verify_cert_error_string(verified));
+    }
+    if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ) break;
+  }
+  return SSL_is_init_finished(server.get()) == 1
+             ? absl::OkStatus()
+             : Failed("a test handshake failed");
+}
+
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Make(
@@ -58,15 +98,15 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Make(
     }
   }
   OpenSslPtr<X509_STORE> trusted(X509_STORE_new());
+  X509_STORE_set_flags(trusted.get(), X509_V_FLAG_PARTIAL_CHAIN);
   for (const auto& authority : identity.authorities) {
     if (X509_STORE_add_cert(trusted.get(), authority.get()) != 1) {
       return Failed("cannot load a CA certificate");
     }
   }
   SSL_CTX_set_cert_store(context.get(), trusted.release());
-  return std::shared_ptr<const TlsContext>(
-      new TlsContext(std::move(identity.name),
-                     EndOf(identity.certificate.get()), std::move(context)));
+  return std::shared_ptr<const TlsContext>(new TlsContext(
+      std::move(identity.name), identity.ends, std::move(context)));
 }
 
 bool TlsContext::Trusts(X509* certificate, STACK_OF(X509) * chain) const {
@@ -82,9 +122,18 @@ bool TlsContext::Trusts(X509* certificate, STACK_OF(X509) * chain) const {
 
 absl::StatusOr<std::shared_ptr<Trust>> Trust::Open(std::string file) {
   DOVETAIL_ASSIGN_OR_RETURN(Identity identity, ReadIdentity(file));
-  DOVETAIL_ASSIGN_OR_RETURN(std::shared_ptr<const TlsContext> context,
-                            TlsContext::Make(std::move(identity)));
-  return std::shared_ptr<Trust>(new Trust(std::move(file), std::move(context)));
+  auto context = TlsContext::Make(std::move(identity));
+  const absl::Status usable =
+      context.ok() ? CheckHandshake(**context) : context.status();
+  if (!usable.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        file, " cannot be used for TLS 1.3: ", usable.message(),
+        ". Keys must be RSA (2048 bits or more), P-256, P-384, P-521, Ed25519 "
+        "or Ed448, and the certificate must allow clientAuth and, for a node, "
+        "serverAuth"));
+  }
+  return std::shared_ptr<Trust>(
+      new Trust(std::move(file), *std::move(context)));
 }
 
 absl::Status Trust::Reload() {

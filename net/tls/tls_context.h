@@ -47,7 +47,7 @@ enum class PlainFrom : uint8_t { kNowhere, kLoopback, kAnywhere };
 // may speak to it without one. Used on one thread at a time.
 class Trust {
  public:
-  // Errors: of ReadIdentity and TlsContext::Make.
+  // Errors: of ReadIdentity; InvalidArgument if it cannot complete a handshake.
   static absl::StatusOr<std::shared_ptr<Trust>> Open(std::string file);
 
   // Reads the file again, for connections from now on. On an error what was

@@ -1,5 +1,6 @@
 #include "src/ca/authority.h"
 
+#include <arpa/inet.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
@@ -9,10 +10,14 @@
 #include <array>
 #include <filesystem>
 #include <memory>
+#include <optional>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "net/tls/pem.h"
 #include "src/files/files.h"
@@ -121,14 +126,15 @@ absl::StatusOr<OpenSslPtr<X509>> Sign(
   return made;
 }
 
-// `first`, if there is one, then `certificates`.
+// `key` and `first`, unless they are null, then `certificates`.
 absl::StatusOr<std::string> PemOf(
     EVP_PKEY* key, const X509* first,
     const std::vector<OpenSslPtr<X509>>& certificates) {
   const OpenSslPtr<BIO> out(BIO_new(BIO_s_mem()));
   bool written = out != nullptr &&
-                 PEM_write_bio_PrivateKey(out.get(), key, nullptr, nullptr, 0,
-                                          nullptr, nullptr) == 1;
+                 (key == nullptr ||
+                  PEM_write_bio_PrivateKey(out.get(), key, nullptr, nullptr, 0,
+                                           nullptr, nullptr) == 1);
   if (first != nullptr) {
     written = written && PEM_write_bio_X509(out.get(), first) == 1;
   }
@@ -171,6 +177,47 @@ absl::StatusOr<Root> MakeRoot(const std::string& cluster) {
   return root;
 }
 
+bool IsDnsLabel(absl::string_view label) {
+  constexpr size_t kLabelBytesMax = 63;
+  return !label.empty() && label.size() <= kLabelBytesMax &&
+         std::ranges::all_of(label, [](unsigned char c) {
+           return absl::ascii_isalnum(c) || c == '-' || c == '_';
+         });
+}
+
+// In the syntax of openssl.cnf, where a comma would start another name.
+absl::StatusOr<std::string> AlternativeName(const std::string& host) {
+  constexpr size_t kHostBytesMax = 253;
+  in6_addr address{};
+  for (const int family : {AF_INET, AF_INET6}) {
+    if (::inet_pton(family, host.c_str(), &address) == 1) return "IP:" + host;
+  }
+  const std::vector<absl::string_view> labels =
+      absl::StrSplit(absl::StripPrefix(host, "*."), '.');
+  if (host.size() <= kHostBytesMax && std::ranges::all_of(labels, IsDnsLabel) &&
+      !std::ranges::all_of(labels.back(), absl::ascii_isdigit)) {
+    return "DNS:" + host;
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat("invalid host \"", host,
+                   "\": expected a DNS name or an IP address, without a port"));
+}
+
+// Also of a file that has expired. Nullopt: it holds no identity.
+std::optional<Issued> IssuedIn(const std::string& file) {
+  const auto pem = files::ReadFile(file);
+  if (!pem.ok()) return std::nullopt;
+  const auto chain = net::CertificatesIn(*pem);
+  if (!chain.ok() || chain->empty()) return std::nullopt;
+  const X509* const leaf = chain->front().get();
+  auto name = net::NameIn(leaf);
+  if (!name.ok()) return std::nullopt;
+  const absl::Time ca_ends = chain->size() > 1 ? net::EndOf((*chain)[1].get())
+                                               : absl::InfiniteFuture();
+  return Issued{file, *std::move(name), std::min(net::EndOf(leaf), ca_ends),
+                ca_ends <= net::EndOf(leaf), net::HostsIn(leaf)};
+}
+
 absl::Duration DrawSpread() {
   return absl::Seconds(DrawBits() % absl::ToInt64Seconds(kIdentitySpread));
 }
@@ -197,7 +244,15 @@ absl::StatusOr<Authority> Authority::Create(const std::string& directory,
 absl::Status Authority::Save() const {
   DOVETAIL_ASSIGN_OR_RETURN(const std::string pem,
                             PemOf(key_.get(), nullptr, certificates_));
-  return files::WriteFile(absl::StrCat(directory_, "/", kKeyFile), pem);
+  DOVETAIL_RETURN_IF_ERROR(
+      files::WriteFile(absl::StrCat(directory_, "/", kKeyFile), pem));
+  return SaveCertificates();
+}
+
+absl::Status Authority::SaveCertificates() const {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string pem,
+                            PemOf(nullptr, nullptr, certificates_));
+  return files::WriteFile(absl::StrCat(directory_, "/", kCertificateFile), pem);
 }
 
 absl::StatusOr<std::vector<Issued>> Authority::ReissueAll() const {
@@ -267,26 +322,30 @@ absl::StatusOr<Authority> Authority::Open(const std::string& directory) {
                    *std::move(certificates));
 }
 
-absl::StatusOr<std::string> Authority::MakeIdentity(const IdentityName& who,
-                                                    absl::Time begins,
-                                                    absl::Time ends) const {
+absl::StatusOr<std::string> Authority::MakeIdentity(
+    const IdentityName& who, absl::Time begins, absl::Time ends,
+    const std::vector<std::string>& hosts) const {
+  std::string names = absl::StrCat("URI:", net::UriOf(who));
+  for (const std::string& host : hosts) {
+    DOVETAIL_ASSIGN_OR_RETURN(const std::string name, AlternativeName(host));
+    absl::StrAppend(&names, ",", name);
+  }
   const OpenSslPtr<EVP_PKEY> key(EVP_EC_gen("P-256"));
   if (key == nullptr) return Failed("generate a key");
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const OpenSslPtr<X509> certificate,
-      Sign(key.get(), certificates_[0].get(), key_.get(), who.cluster, who.name,
-           begins, ends,
-           {{NID_basic_constraints, "critical,CA:FALSE"},
-            {NID_key_usage, "critical,digitalSignature"},
-            {NID_ext_key_usage, "serverAuth,clientAuth"},
-            {NID_subject_alt_name, absl::StrCat("URI:", net::UriOf(who))},
-            {NID_subject_key_identifier, "hash"},
-            {NID_authority_key_identifier, "keyid"}}));
+  DOVETAIL_ASSIGN_OR_RETURN(const OpenSslPtr<X509> certificate,
+                            Sign(key.get(), certificates_[0].get(), key_.get(),
+                                 who.cluster, who.name, begins, ends,
+                                 {{NID_basic_constraints, "critical,CA:FALSE"},
+                                  {NID_key_usage, "critical,digitalSignature"},
+                                  {NID_ext_key_usage, "serverAuth,clientAuth"},
+                                  {NID_subject_alt_name, names},
+                                  {NID_subject_key_identifier, "hash"},
+                                  {NID_authority_key_identifier, "keyid"}}));
   return PemOf(key.get(), certificate.get(), certificates_);
 }
 
-absl::StatusOr<Issued> Authority::Issue(Role role,
-                                        const std::string& name) const {
+absl::StatusOr<Issued> Authority::Issue(Role role, const std::string& name,
+                                        std::vector<std::string> hosts) const {
   const absl::Status good = net::CheckIdentityName(name);
   if (!good.ok()) {
     return absl::InvalidArgumentError(
@@ -294,20 +353,31 @@ absl::StatusOr<Issued> Authority::Issue(Role role,
   }
   Issued issued{"", {cluster_, role, name}, {}};
   issued.file = absl::StrCat(directory_, "/", FileOf(issued.name));
-  std::error_code error;
-  if (std::filesystem::exists(issued.file, error)) {
-    const auto there = net::ReadIdentity(issued.file);
-    if (there.ok() && there->name != issued.name) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(issued.file, " already belongs to ",
-                       net::ToString(there->name), "; choose another name"));
-    }
+  if (role != Role::kNode && !hosts.empty()) {
+    return absl::InvalidArgumentError("only a node can have host names");
   }
+  const std::optional<Issued> there = IssuedIn(issued.file);
+  if (there && there->name != issued.name) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(issued.file, " already belongs to ",
+                     net::ToString(there->name), "; choose another name"));
+  }
+  issued.hosts = std::move(hosts);
+  if (there && issued.hosts.empty()) issued.hosts = there->hosts;
   const absl::Time now = absl::Now();
-  issued.ends = now + kIdentityLives - DrawSpread();
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const std::string pem,
-      MakeIdentity(issued.name, now - kClocksDiffer, issued.ends));
+  const absl::Time ca_ends = net::EndOf(certificates_[0].get());
+  if (ca_ends <= now) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the CA expired on ", net::ToMinute(ca_ends),
+                     "; replace it with `dovetail ca rotate`"));
+  }
+  issued.ends = std::min(now + kIdentityLives - DrawSpread(), ca_ends);
+  issued.ends_with_ca = issued.ends == ca_ends;
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string pem,
+                            MakeIdentity(issued.name, now - kClocksDiffer,
+                                         issued.ends, issued.hosts));
+  // The directory of an earlier release lacks it.
+  if (!issued.hosts.empty()) DOVETAIL_RETURN_IF_ERROR(SaveCertificates());
   DOVETAIL_RETURN_IF_ERROR(files::WriteFile(issued.file, pem));
   return issued;
 }
@@ -318,19 +388,8 @@ absl::StatusOr<std::vector<Issued>> Authority::List() const {
   for (const auto& entry :
        std::filesystem::directory_iterator(directory_, error)) {
     if (entry.path().extension() != ".pem") continue;
-    const auto pem = files::ReadFile(entry.path().string());
-    if (!pem.ok()) continue;
-    // Also one that has expired, which a node would refuse.
-    const OpenSslPtr<BIO> in(
-        BIO_new_mem_buf(pem->data(), static_cast<int>(pem->size())));
-    const OpenSslPtr<X509> certificate(
-        PEM_read_bio_X509(in.get(), nullptr, nullptr, nullptr));
-    ERR_clear_error();
-    if (certificate == nullptr) continue;
-    auto name = net::NameIn(certificate.get());
-    if (!name.ok() || name->cluster != cluster_) continue;
-    found.push_back({entry.path().string(), *std::move(name),
-                     net::EndOf(certificate.get())});
+    std::optional<Issued> one = IssuedIn(entry.path().string());
+    if (one && one->name.cluster == cluster_) found.push_back(*std::move(one));
   }
   if (error) {
     return absl::FailedPreconditionError(

@@ -16,6 +16,8 @@
 namespace dovetail::ca {
 
 inline constexpr char kKeyFile[] = "ca.key";
+// The CA certificates without the key, for other TLS clients.
+inline constexpr char kCertificateFile[] = "ca.crt";
 
 // How long what is issued is valid. Identities end up to two months apart, so
 // that those of one day do not all end on one day.
@@ -26,7 +28,9 @@ inline constexpr absl::Duration kIdentitySpread = absl::Hours(24 * 60);
 struct Issued {
   std::string file;
   net::IdentityName name;
-  absl::Time ends;
+  absl::Time ends;  // no later than its CA
+  bool ends_with_ca = false;
+  std::vector<std::string> hosts = {};
 };
 
 class Authority {
@@ -49,12 +53,14 @@ class Authority {
   absl::StatusOr<std::vector<Issued>> ForgetOldKey();
 
   // Issues an identity into a file of its own, in place of one that it may have
-  // already. Errors: InvalidArgument (the name), FailedPrecondition.
-  absl::StatusOr<Issued> Issue(net::Role role, const std::string& name) const;
+  // already. Without `hosts` (DNS names and IP addresses) it keeps those that
+  // it had. Errors: InvalidArgument (the name, a host), FailedPrecondition.
+  absl::StatusOr<Issued> Issue(net::Role role, const std::string& name,
+                               std::vector<std::string> hosts = {}) const;
   // The same as text, with times of one's own.
-  absl::StatusOr<std::string> MakeIdentity(const net::IdentityName& who,
-                                           absl::Time begins,
-                                           absl::Time ends) const;
+  absl::StatusOr<std::string> MakeIdentity(
+      const net::IdentityName& who, absl::Time begins, absl::Time ends,
+      const std::vector<std::string>& hosts = {}) const;
   // What is in the folder, by file name. Files that are no identities are left
   // out.
   absl::StatusOr<std::vector<Issued>> List() const;
@@ -69,6 +75,7 @@ class Authority {
         certificates_(std::move(certificates)) {}
 
   absl::Status Save() const;
+  absl::Status SaveCertificates() const;
   absl::StatusOr<std::vector<Issued>> ReissueAll() const;
 
   std::string directory_;

@@ -40,8 +40,8 @@ void SharedOptions::AddTo(CLI::App& app) {
                  "session file for causal consistency: the command observes\n"
                  "everything that earlier commands using this file observed");
   app.add_option("--identity", identity,
-                 "identity file (certificate and key); enables mutual TLS\n"
-                 "(see dovetail ca)")
+                 "identity file (see dovetail ca), or KEY,CHAIN,ROOTS;\n"
+                 "enables mutual TLS")
       ->envname("DOVETAIL_IDENTITY");
   app.add_option_function<std::string>(
       "--edge", [this](const std::string& directory) { edge = directory; },

@@ -7,9 +7,11 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
 #include "net/io/endpoint.h"
+#include "net/tls/tls_context.h"
 #include "replica/edge/mirror.h"
 #include "src/files/files.h"
 
@@ -63,15 +65,19 @@ absl::StatusOr<EdgeSettings> Changed(EdgeSettings settings,
     return settings;
   }
   std::error_code error;
-  const std::string file = std::filesystem::absolute(*options.identity, error);
-  if (error) return files::FailedTo("find", *options.identity, error.value());
+  std::vector<std::string> paths = net::IdentityFiles(*options.identity);
+  for (std::string& path : paths) {
+    path = std::filesystem::absolute(path, error);
+    if (error) return files::FailedTo("find", *options.identity, error.value());
+  }
+  const std::string file = absl::StrJoin(paths, ",");
   const bool known = std::exchange(settings.identity, file) == file ||
                      (!options.cluster.empty() && !options.name.empty());
-  const absl::StatusOr<net::Identity> identity = net::ReadIdentity(file);
+  const auto identity = net::Trust::Open(file);
   // A certificate that has expired stops connections, and not the work.
   if (!identity.ok() && known) return settings;
   DOVETAIL_RETURN_IF_ERROR(identity.status());
-  settings.who = identity->name;
+  settings.who = (*identity)->context()->name();
   if ((!options.cluster.empty() && options.cluster != settings.who.cluster) ||
       (!options.name.empty() && options.name != settings.who.name)) {
     return absl::InvalidArgumentError(

@@ -20,9 +20,14 @@ IdentityWatch::IdentityWatch(net::EventLoop& loop,
 }
 
 IdentityWatch::Print IdentityWatch::Look() const {
-  struct stat file {};
-  if (::stat(trust_->file().c_str(), &file) != 0) return {};
-  return {file.st_ino, absl::ToUnixNanos(absl::TimeFromTimespec(file.st_ctim))};
+  Print print;
+  for (const std::string& path : net::IdentityFiles(trust_->file())) {
+    struct stat file {};
+    if (::stat(path.c_str(), &file) != 0) return {};
+    print.emplace_back(file.st_ino,
+                       absl::ToUnixNanos(absl::TimeFromTimespec(file.st_ctim)));
+  }
+  return print;
 }
 
 void IdentityWatch::Tick() {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -35,8 +36,8 @@ class IdentityWatch {
   void Reload();
 
  private:
-  // What changes with a file, as far as its name can tell.
-  using Print = std::pair<uint64_t, int64_t>;  // inode, time of change
+  // The inode and change time of each file. Empty if one is missing.
+  using Print = std::vector<std::pair<uint64_t, int64_t>>;
 
   Print Look() const;
   void Tick();

@@ -511,7 +511,11 @@ int Main(int argc, char** argv) {
   Known known;
   std::shared_ptr<net::Trust> trust;
   auto config = LoadConfig(*line, known, trust);
-  if (!config.ok()) return Fail(kExitConfig, config.status().message());
+  if (!config.ok()) {
+    // A clock that is behind at boot is corrected soon, so a restart helps.
+    return Fail(net::IsNotYetValid(config.status()) ? kExitFailed : kExitConfig,
+                config.status().message());
+  }
 
   StartLog(config->log_level);
   // Before anything is claimed or written.

@@ -215,8 +215,8 @@ std::vector<Setting> RedisRows() {
 std::vector<Setting> SecurityRows() {
   return {
       Parsed("identity", &Config::identity, SetText, "",
-             "this node's certificate and key (see `dovetail ca`); enables\n"
-             "mutual TLS"),
+             "this node's certificate and key (see `dovetail ca`), in one\n"
+             "file or as KEY,CHAIN,ROOTS; enables mutual TLS"),
       Parsed("plain", &Config::plain, SetPlain, "no",
              "with an identity, also accept plaintext connections from:\n"
              "no, loopback or anywhere"),

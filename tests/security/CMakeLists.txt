@@ -9,6 +9,8 @@ process_test("real: each port refuses strangers and old TLS, and tells no secret
              ports_test.py)
 # These are about the programs as they ship, their speed and their memory.
 if(NOT DOVETAIL_SANITIZE)
+  process_test("real: certificates of other CAs work, and so do host names"
+               certificates_test.py --shim $<TARGET_FILE:shifted_clock>)
   process_test("real: the programs are hardened"
                hardening_test.py)
   process_test("real: each identity is held to its rate"

@@ -73,7 +73,7 @@ TEST_CASE("Handshake: who may not come in hears why, and the log says it") {
       {ContextOf(Forge(ca, {.names = "email:web@shop"})), other_name, "a host"},
       {ContextOf(Forge(ca, {.names = uri + "," + uri})), other_name,
        "exactly one"},
-      {ContextOf(Forge(ca, {.names = uri + ",DNS:a.shop"})), other_name,
+      {ContextOf(Forge(ca, {.names = uri + ",DNS:a.shop," + uri})), other_name,
        "exactly one"},
       {ContextOf(Forge(ca, {.names = "URI:spiffe://shop/Client/web"})),
        other_name, "spiffe://CLUSTER/ROLE/NAME"},

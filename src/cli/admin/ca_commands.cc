@@ -3,10 +3,12 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <filesystem>
+#include <iterator>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "crdt/check.h"
 #include "net/tls/identity.h"
@@ -60,6 +62,7 @@ void Print(const std::vector<ca::Issued>& issued, const Output& output) {
     if (output.json) {
       output.out << Json{{"file", one.file},
                          {"identity", net::UriOf(one.name)},
+                         {"hosts", one.hosts},
                          {"ends", absl::FormatTime(absl::RFC3339_sec, one.ends,
                                                    absl::UTCTimeZone())}}
                         .dump()
@@ -69,8 +72,15 @@ void Print(const std::vector<ca::Issued>& issued, const Output& output) {
     output.out << one.file << std::string(width - one.file.size() + 2, ' ')
                << net::ToString(one.name) << ", "
                << (one.ends < absl::Now() ? "expired on " : "valid until ")
-               << Day(one.ends) << "\n";
+               << Day(one.ends) << (one.hosts.empty() ? "" : ", for ")
+               << absl::StrJoin(one.hosts, ", ") << "\n";
   }
+  const auto limited = std::ranges::find_if(issued, &ca::Issued::ends_with_ca);
+  if (limited == issued.end()) return;
+  output.error << "dovetail: warning: the CA is valid only until "
+               << Day(limited->ends)
+               << ", and renewal cannot extend a certificate beyond that; run "
+                  "`dovetail ca rotate`\n";
 }
 
 // Of a command that prints what it has issued.
@@ -137,7 +147,7 @@ absl::StatusOr<std::vector<ca::Issued>> Issue(const CaWords& words) {
   std::vector<ca::Issued> issued;
   for (const std::string& name : words.names) {
     DOVETAIL_ASSIGN_OR_RETURN(issued.emplace_back(),
-                              authority.Issue(*role, name));
+                              authority.Issue(*role, name, words.hosts));
   }
   return issued;
 }
@@ -150,16 +160,16 @@ absl::StatusOr<std::vector<ca::Issued>> Renew(const CaWords& words) {
                             authority.List());
   std::vector<ca::Issued> chosen;
   for (const std::string& name : words.names) {
-    const auto found =
-        std::find_if(all.begin(), all.end(), [&](const ca::Issued& one) {
+    const size_t before = chosen.size();
+    std::ranges::copy_if(
+        all, std::back_inserter(chosen), [&](const ca::Issued& one) {
           return name == net::ToString(one.name) || name == one.name.name ||
                  name == fs::path(one.file).filename();
         });
-    if (found == all.end()) {
+    if (chosen.size() == before) {
       return absl::InvalidArgumentError(absl::StrCat(
           "no identity named \"", name, "\"; see `dovetail ca list`"));
     }
-    chosen.push_back(*found);
   }
   std::vector<ca::Issued> issued;
   for (const ca::Issued& one : words.names.empty() ? all : chosen) {
@@ -214,6 +224,14 @@ void AddCaCommands(CLI::App& app, CaWords& words,
   issue->add_option("ROLE", words.role, "node, client, edge or admin")
       ->required();
   issue->add_option("NAME", words.names)->required();
+  issue
+      ->add_option(
+          "--host", words.hosts,
+          "DNS name or IP address of the node, for Redis clients and\n"
+          "Prometheus to verify; repeat it for several. All nodes and\n"
+          "native clients must run 0.2.0 or later")
+      ->allow_extra_args(false)
+      ->delimiter(',');
   add("renew", "renew the named certificates (default: all)", print(Renew))
       ->add_option("NAME", words.names);
   add("rotate",

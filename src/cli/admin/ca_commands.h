@@ -20,6 +20,7 @@ struct CaWords {
   std::string cluster;
   std::string role;
   std::vector<std::string> names;
+  std::vector<std::string> hosts;
   std::string directory;
   bool finish = false;
 };
