@@ -1,6 +1,8 @@
 # Built as C++, so that its errors run our destructors.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(LUA REQUIRED IMPORTED_TARGET GLOBAL lua5.1-c++)
+find_library(LUA_BITOP_LIBRARY liblua5.1-bitop.a REQUIRED)
+find_library(MPACK_LIBRARY mpack REQUIRED)
 
 # What the commands of Redis mean: functions of a replica's state.
 add_library(dovetail_redis_commands STATIC
@@ -14,7 +16,12 @@ add_library(dovetail_redis_commands STATIC
   commands/hll_commands.cc
   commands/key_commands.cc
   commands/list_commands.cc
+  commands/lua_json.cc
+  commands/lua_libraries.cc
+  commands/lua_msgpack.cc
+  commands/lua_pattern.cc
   commands/lua_sandbox.cc
+  commands/lua_strings.cc
   commands/lua_values.cc
   commands/ordered.cc
   commands/parcels.cc
@@ -30,10 +37,14 @@ add_library(dovetail_redis_commands STATIC
   resp/resp.cc
 )
 set_target_properties(dovetail_redis_commands PROPERTIES
-                      UNITY_BUILD_BATCH_SIZE 12)  # two equal halves
+                      UNITY_BUILD_BATCH_SIZE 15)  # two equal halves
+# It compiles Boost.JSON, which other changes should not have to wait for.
+set_source_files_properties(commands/lua_json.cc PROPERTIES
+                            SKIP_UNITY_BUILD_INCLUSION ON)
 target_link_libraries(dovetail_redis_commands
   PUBLIC dovetail_replica_common
-  PRIVATE OpenSSL::Crypto PkgConfig::LUA dovetail_flags)
+  PRIVATE OpenSSL::Crypto ${LUA_BITOP_LIBRARY} PkgConfig::LUA ${MPACK_LIBRARY}
+          absl::str_format dovetail_flags)
 
 # Where its clients come in.
 add_library(dovetail_redis STATIC

@@ -17,8 +17,6 @@
 namespace dovetail::redis {
 namespace {
 
-// Whose answers are ours. Libraries choose their commands by it.
-constexpr char kRedisVersion[] = "7.0.15";
 // Of what an error quotes.
 constexpr size_t kQuotedBytesMax = 128;
 // Each of its patterns is held against each setting.
@@ -261,9 +259,9 @@ const OwnRow* FindOwnCommand(absl::string_view name) {
 }
 
 absl::Status NotHere(absl::string_view what, absl::string_view instead) {
-  return Refusal(absl::StrCat(
-      "ERR ", absl::AsciiStrToUpper(what.substr(0, kQuotedBytesMax)),
-      " is not available here: ", instead));
+  return absl::InvalidArgumentError(
+      absl::StrCat(absl::AsciiStrToUpper(what.substr(0, kQuotedBytesMax)),
+                   " is not available here: ", instead));
 }
 
 absl::Status NoSuchPart(const Words& words) {

@@ -188,6 +188,33 @@ TEST_CASE(
        "for i = 1, 19 do t = {t, t} end return t",
        "kScriptTimeMax"},
       {"redis.pcall('set', KEYS[1], ('x'):rep(2e6))", "kValueBytesMax"},
+      {"redis.pcall('setrange', KEYS[1], 2e6, 'x')", "kValueBytesMax"},
+      {"redis.pcall('setbit', KEYS[1], 2e7, 1)", "kValueBytesMax"},
+      {"redis.pcall('xadd', KEYS[1], '*', 'f', 'v')", "Unknown Redis command"},
+      {"redis.pcall('get', 'other')", "passed in KEYS"},
+      {"redis.pcall('copy', KEYS[1], KEYS[1], 'db', 1)", "not available"},
+      {"pcall(function() return struct.pack('b', 1) end)", "not supported"},
+      {"coroutine.wrap(type)", "not supported"},
+      {"pcall(loadstring, 'return 1')", "not supported"},
+      {"load(type)", "not supported"},
+      {"newproxy(true)", "not supported"},
+      {"getfenv()", "not supported"},
+      {"string.dump(function() end)", "not supported"},
+      {"cjson.encode_sparse_array(true)", "not supported"},
+      {"pcall(cjson.decode, '[1, NaN]')", "invalid JSON"},
+      {"pcall(cjson.decode, '[-Infinity]')", "invalid JSON"},
+      {"pcall(cjson.decode, '0x1f')", "invalid JSON"},
+      {R"(pcall(cjson.decode, '"a\tb"'))", "invalid JSON"},
+      {"pcall(string.rep, '', 2^30)", "could take too long"},
+      {"bit.tohex(1, -2^31)", "could take too long"},
+      {"local old = bit rawset(_G, 'bit', nil) bit.bnot(1) old.tohex(1, 2^31)",
+       "could take too long"},
+      {"local function f() while true do end end xpcall(f, f)",
+       "kScriptTimeMax"},
+      {"local t = {} for i = 1, 99 do t = {t, t} end cjson.encode(t)",
+       "kScriptTimeMax"},
+      {"local t = {} for i = 1, 99 do t[i] = t end cmsgpack.pack(t)",
+       "kScriptTimeMax"},
   };
   Story story;
   for (const auto& [script, why] : rows) {
@@ -204,10 +231,9 @@ TEST_CASE(
 TEST_CASE("Redis: a script has only what computes, and only its keys") {
   const std::pair<const char*, const char*> rows[] = {
       {"return ('a'):rep(40):find(('a?'):rep(40) .. ('a'):rep(40))",
-       "could take too long"},
-      {"return ('a'):rep(4e4):gsub('.-.-.-b', '')", "could take too long"},
-      {"return ('a'):rep(2e6):find(('a'):rep(1e6) .. 'b', 1, true)",
-       "could take too long"},
+       "kScriptTimeMax"},
+      {"return ('a'):rep(4e4):gsub('.-.-.-b', '')", "kScriptTimeMax"},
+      {"return ('a'):rep(2e6):find(('a'):rep(1e6) .. 'b', 1, true)", "$-1"},
       {"return (''):rep(2^31 - 1)", "could take too long"},
       {"return unpack({}, 0, 2^31 - 1)", "could take too long"},
       {"table.insert({}, -2^31 + 1, 1)", "could take too long"},
@@ -219,10 +245,10 @@ TEST_CASE("Redis: a script has only what computes, and only its keys") {
       {"return redis.call('eval', 'return 1', 0)", "Unknown Redis command"},
       {"\x1bLuaQ", "must be source text"},
       {"return (", "Error compiling script"},
-      {"return type(os or io or debug or require or load or loadstring or "
-       "dofile or coroutine or "
-       "newproxy or xpcall or getfenv or string.dump)",
-       "$3 nil"},
+      {"for name in ('os io debug require dofile loadfile "
+       "print'):gmatch('%a+') "
+       "do assert(not pcall(function() return _G[name] end)) end return 'none'",
+       "$4 none"},
       {"return ('user:17:name'):match('^(%w+):(%d+):(.*)$')", "$4 user"},
   };
   Story story;

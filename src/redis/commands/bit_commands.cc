@@ -46,9 +46,9 @@ Answer SetBit(Call& call) {
   }
   DOVETAIL_ASSIGN_OR_RETURN(const Cell cell, call.FindString(call[1]));
   if (bit / 8 >= crdt::kValueBytesMax) {
-    return Refusal(absl::StrCat(
-        "ERR bit offset is out of range; the string size limit is ",
-        crdt::kValueBytesMax, " bytes (kValueBytesMax)"));
+    return absl::ResourceExhaustedError(
+        absl::StrCat("bit offset is out of range; the string size limit is ",
+                     crdt::kValueBytesMax, " bytes (kValueBytesMax)"));
   }
   std::string bytes = cell.value.value_or("");
   bytes.resize(std::max(bytes.size(), bit / 8 + 1));

@@ -26,7 +26,9 @@
 
 namespace dovetail::redis {
 
-// An error of the user's, in the words of Redis. Nothing is written.
+// An error that Redis has too, in its words. The command writes nothing, and
+// its transaction or script goes on. Our own limits and omissions must use
+// other codes, which roll back all of it: the program does not expect them.
 absl::Status Refusal(absl::string_view text);
 bool IsRefusal(const absl::Status& status);
 absl::Status SyntaxError();

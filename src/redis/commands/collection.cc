@@ -187,8 +187,8 @@ Type TypeOfMembers(Type object) {
 }
 
 absl::Status TooMuchAtOnce() {
-  return Refusal(absl::StrCat(
-      "ERR too much data for one command; the limit is ", kMembersAtOnceMax,
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "too much data for one command; the limit is ", kMembersAtOnceMax,
       " members or ", kMemberBytesAtOnceMax, " bytes: use smaller batches"));
 }
 

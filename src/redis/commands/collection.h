@@ -36,7 +36,7 @@ crdt::Type TypeOfMembers(crdt::Type object);
 // The first `count`, or fewer if they are large.
 absl::StatusOr<Members> ReadSome(Call& call, const Object& object,
                                  size_t count);
-// Errors of these: a Refusal over one of the limits.
+// Errors of these: TooMuchAtOnce.
 absl::StatusOr<Members> ReadWhole(Call& call, const Object& object);
 // So many different ones, or all. Evenly drawn from up to 1,000; from more they
 // are neighbours at a place that is drawn.

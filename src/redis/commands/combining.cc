@@ -177,8 +177,8 @@ absl::StatusOr<std::pair<size_t, size_t>> SourcesOf(const Words& words) {
 absl::Status CheckCombinable(size_t members) {
   constexpr size_t kMost = 2 * kMembersAtOnceMax;
   if (members <= kMost) return absl::OkStatus();
-  return Refusal(absl::StrCat(
-      "ERR the keys have too many members in total; the limit is ", kMost));
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "the keys have too many members in total; the limit is ", kMost));
 }
 
 absl::StatusOr<Combined> CombineScored(const Words& words,

@@ -23,7 +23,7 @@ std::string KeysAnswer(const OrderKeys& keys);
 // The words [first, end) are the keys that are read. Errors: a Refusal.
 absl::StatusOr<std::pair<size_t, size_t>> SourcesOf(const Words& words);
 
-// Of all sources together. Errors: a Refusal.
+// Of all sources together. Errors: ResourceExhausted.
 absl::Status CheckCombinable(size_t members);
 
 struct Combined {

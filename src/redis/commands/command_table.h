@@ -18,6 +18,10 @@ namespace dovetail::redis {
 
 using crdt::Words;
 
+// Whose answers are ours. Libraries choose their commands by it.
+inline constexpr char kRedisVersion[] = "7.0.15";
+inline constexpr int kRedisVersionNumber = 0x07'00'0f;
+
 class Call;
 // In RESP. Errors: a Refusal (call.h), which becomes one in RESP; the
 // storage's.

@@ -214,8 +214,8 @@ constexpr CommandRow kKeyRows[] = {
 absl::StatusOr<bool> ParseCopyOptions(const Words& words) {
   for (size_t i = 3; i < words.size(); ++i) {
     if (absl::EqualsIgnoreCase(words[i], "db") && i + 1 < words.size()) {
-      return Refusal(
-          "ERR COPY to another database is not available here: copy the key by "
+      return absl::InvalidArgumentError(
+          "COPY to another database is not available here: copy the key by "
           "reading and writing it");
     }
     if (!absl::EqualsIgnoreCase(words[i], "replace")) return SyntaxError();

@@ -1,6 +1,5 @@
 #include "src/redis/commands/lua_sandbox.h"
 
-#include <cmath>
 #include <cstdlib>
 #include <ctime>
 #include <lua.hpp>
@@ -20,13 +19,6 @@ constexpr int kInstructionsPerLook = 20;
 // it is given a script in pieces.
 constexpr size_t kCompiledBytesPerLook = 256;
 
-// Nothing interrupts a function of the library, so these are asked beforehand
-// how long they may take (lstrlib.c, ltablib.c and lbaselib.c of Lua 5.1.5).
-constexpr double kStepsMax = 1e8;
-constexpr size_t kLuaPatternBytesMax =
-    1 << 10;  // each may be a frame of the stack
-constexpr double kIndexMax = 1 << 22;
-
 std::chrono::nanoseconds TimeOnProcessor() {
   timespec time{};
   clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
@@ -34,130 +26,15 @@ std::chrono::nanoseconds TimeOnProcessor() {
          std::chrono::nanoseconds(time.tv_nsec);
 }
 
-absl::string_view TextAt(lua_State* lua, int index) {
-  size_t bytes = 0;
-  const char* const text = luaL_checklstring(lua, index, &bytes);
-  return {text, bytes};
+absl::Status RolledBack(absl::string_view why) {
+  return absl::ResourceExhaustedError(absl::StrCat(why, "; nothing was done"));
 }
 
-// A match tries each way to share the text among what repeats, and the place
-// where it begins; a reference to a capture compares once more.
-double StepsOfMatch(absl::string_view pattern, size_t text_bytes,
-                    bool anchored) {
-  const auto bytes = static_cast<double>(text_bytes);
-  double steps =
-      static_cast<double>(pattern.size() + 1) * (anchored ? 1 : bytes + 1);
-  double shares = anchored ? 0 : 1;
-  for (size_t i = 0; i < pattern.size(); ++i) {
-    const bool escapes = pattern[i] == '%' && i + 1 < pattern.size();
-    const char c = escapes ? pattern[++i] : pattern[i];
-    if (escapes) {
-      if (c == 'b' || (c >= '0' && c <= '9')) steps *= bytes + 1;
-    } else if (c == '?') {
-      steps *= 2;
-    } else if (c == '*' || c == '+' || c == '-') {
-      ++shares;
-      steps *= (bytes + shares) / shares;
-    }
-  }
-  return steps;
+absl::Status OutOfScriptMemory() {
+  return RolledBack(
+      absl::StrCat("the script used too much memory; the limit is ",
+                   kScriptMemoryMax, " bytes (kScriptMemoryMax)"));
 }
-
-enum class Matcher : uint8_t { kFind, kMatch, kEach, kReplace };
-
-template <Matcher kKind>
-bool MatchEnds(lua_State* lua) {
-  const size_t bytes = TextAt(lua, 1).size();
-  const absl::string_view pattern = TextAt(lua, 2);
-  const auto times = [bytes](size_t each) {
-    return static_cast<double>(bytes) * static_cast<double>(each);
-  };
-  if (kKind == Matcher::kFind && lua_toboolean(lua, 4) != 0) {
-    return times(pattern.size()) <= 10 * kStepsMax;  // plain, by memcmp
-  }
-  const bool anchored = kKind != Matcher::kEach && pattern.substr(0, 1) == "^";
-  const bool replaces =
-      kKind == Matcher::kReplace && lua_type(lua, 3) == LUA_TSTRING;
-  return pattern.size() <= kLuaPatternBytesMax &&
-         StepsOfMatch(pattern, bytes, anchored) +
-                 times(replaces ? lua_objlen(lua, 3) : 0) <=
-             kStepsMax;
-}
-
-bool IsSmall(lua_State* lua, int index) {
-  return std::abs(lua_tonumber(lua, index)) <= kIndexMax;
-}
-
-// A table of thirty entries can have a length of a billion.
-bool HasSmallTable(lua_State* lua) {
-  return !lua_istable(lua, 1) ||
-         static_cast<double>(lua_objlen(lua, 1)) <= kIndexMax;
-}
-
-bool RepeatEnds(lua_State* lua) { return IsSmall(lua, 2); }
-bool InsertEnds(lua_State* lua) {
-  return HasSmallTable(lua) && (lua_gettop(lua) < 3 || IsSmall(lua, 2));
-}
-// Its count of results overflows.
-bool UnpackEnds(lua_State* lua) {
-  return HasSmallTable(lua) && IsSmall(lua, 2) && IsSmall(lua, 3);
-}
-
-int IsLess(lua_State* lua) {
-  lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
-  return 1;
-}
-
-// Each comparison is made a call, at which the clock is read.
-bool SortEnds(lua_State* lua) {
-  if (lua_isnoneornil(lua, 2)) {
-    lua_settop(lua, 1);
-    lua_pushcfunction(lua, IsLess);
-  }
-  return HasSmallTable(lua);
-}
-
-template <bool (*kEnds)(lua_State*)>
-int Guarded(lua_State* lua) {
-  if (kEnds(lua)) return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
-  return luaL_error(lua, "%s could take too long with these arguments",
-                    lua_tostring(lua, lua_upvalueindex(2)));
-}
-
-struct Change {
-  const char* table;
-  const char* name;
-  lua_CFunction guard = nullptr;  // null: it is taken away
-};
-
-// What goes loads code or bytecode, does I/O, has state beyond the run, or runs
-// code where no hook is called: finalizers, coroutines and handlers of errors.
-constexpr Change kChanges[] = {
-    {"_G", "collectgarbage"},
-    {"_G", "coroutine"},
-    {"_G", "dofile"},
-    {"_G", "getfenv"},
-    {"_G", "load"},
-    {"_G", "loadfile"},
-    {"_G", "loadstring"},
-    {"_G", "newproxy"},
-    {"_G", "print"},
-    {"_G", "setfenv"},
-    {"_G", "xpcall"},
-    {"math", "random"},
-    {"math", "randomseed"},
-    {"string", "dump"},
-    {"string", "gfind"},
-    {"_G", "unpack", Guarded<UnpackEnds>},
-    {"string", "find", Guarded<MatchEnds<Matcher::kFind>>},
-    {"string", "gmatch", Guarded<MatchEnds<Matcher::kEach>>},
-    {"string", "gsub", Guarded<MatchEnds<Matcher::kReplace>>},
-    {"string", "match", Guarded<MatchEnds<Matcher::kMatch>>},
-    {"string", "rep", Guarded<RepeatEnds>},
-    {"table", "insert", Guarded<InsertEnds>},
-    {"table", "remove", Guarded<HasSmallTable>},
-    {"table", "sort", Guarded<SortEnds>},
-};
 
 }  // namespace
 
@@ -183,9 +60,7 @@ void* LuaSandbox::Allocate(void* self, void* block, size_t had, size_t wants) {
   if (moved != nullptr) {
     sandbox.memory_ += wants - had;
   } else {
-    sandbox.aborted_.Update(Refusal(absl::StrCat(
-        "ERR the script used too much memory; the limit is ", kScriptMemoryMax,
-        " bytes (kScriptMemoryMax); nothing was done")));
+    sandbox.aborted_.Update(OutOfScriptMemory());
   }
   return moved;
 }
@@ -198,6 +73,10 @@ void LuaSandbox::Abort(absl::Status why) {
   aborted_.Update(std::move(why));
   lua_pushnil(lua_);
   lua_error(lua_);
+}
+
+void LuaSandbox::Abort(lua_State* lua, absl::string_view why) {
+  Of(lua).Abort(RolledBack(why));
 }
 
 LuaSandbox& LuaSandbox::Of(lua_State* lua) {
@@ -215,9 +94,9 @@ bool LuaSandbox::IsOverTime() const {
 void LuaSandbox::CheckLimits() {
   if (!aborted_.ok()) return Abort(aborted_);
   if (!IsOverTime()) return;
-  Abort(Refusal(absl::StrCat("ERR the script timed out; the limit is ",
-                             kScriptTimeMax.count(),
-                             " ms (kScriptTimeMax); nothing was done")));
+  Abort(
+      RolledBack(absl::StrCat("the script timed out; the limit is ",
+                              kScriptTimeMax.count(), " ms (kScriptTimeMax)")));
 }
 
 absl::Status LuaSandbox::Run(absl::FunctionRef<void(lua_State*)> use) {
@@ -238,31 +117,28 @@ absl::Status LuaSandbox::Run(absl::FunctionRef<void(lua_State*)> use) {
       "ERR ", said ? lua_tostring(lua_, -1) : "the script failed"));
 }
 
-void LuaSandbox::OpenLibraries(lua_State* lua) {
-  for (const lua_CFunction open :
-       {luaopen_base, luaopen_math, luaopen_string, luaopen_table}) {
-    lua_pushcfunction(lua, open);
-    lua_call(lua, 0, 0);
-  }
-  for (const Change& change : kChanges) {
-    lua_getglobal(lua, change.table);
-    if (change.guard == nullptr) {
-      lua_pushnil(lua);
-    } else {
-      lua_getfield(lua, -1, change.name);
-      lua_pushstring(lua, change.name);
-      lua_pushcclosure(lua, change.guard, 2);
-    }
-    lua_setfield(lua, -2, change.name);
-    lua_pop(lua, 1);
-  }
+absl::string_view LuaSandbox::TextAt(lua_State* lua, int index) {
+  size_t bytes = 0;
+  const char* const text = luaL_checklstring(lua, index, &bytes);
+  return {text, bytes};
+}
+
+// Lua hashes only 32 bytes of a string, so similar strings collide, and
+// interning each takes linear time.
+void LuaSandbox::PushText(lua_State* lua, absl::string_view text) {
+  CheckLimits(lua);
+  lua_pushlstring(lua, text.empty() ? "" : text.data(), text.size());
+}
+
+void LuaSandbox::CheckRoom(lua_State* lua, size_t bytes) {
+  if (bytes > kScriptMemoryMax) Of(lua).Abort(OutOfScriptMemory());
+  CheckLimits(lua);
 }
 
 void LuaSandbox::Load(lua_State* lua, absl::string_view script) {
   if (script.size() > kScriptBytesMax) {
-    luaL_error(
-        lua, "the script is too long; the limit is %d bytes (kScriptBytesMax)",
-        static_cast<int>(kScriptBytesMax));
+    Abort(lua, absl::StrCat("the script is too long; the limit is ",
+                            kScriptBytesMax, " bytes (kScriptBytesMax)"));
   }
   // Bytecode is not verified, and can do anything.
   if (script.substr(0, 1) == "\x1b")

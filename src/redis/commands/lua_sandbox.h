@@ -1,7 +1,6 @@
-// A state of Lua 5.1 for one run of a script that nobody vouches for. It has
-// the libraries that only compute, and ends a script that takes too much memory
-// or time. Nothing is left of it afterwards, so scripts cannot reach each
-// other.
+// A state of Lua 5.1 for one run of a script that nobody vouches for. It ends a
+// script that takes too much memory or time. Nothing is left of it afterwards,
+// so scripts cannot reach each other.
 //
 // Lua is built as C++, so its errors are exceptions and run destructors.
 #ifndef DOVETAIL_SRC_REDIS_COMMANDS_LUA_SANDBOX_H_
@@ -30,16 +29,24 @@ class LuaSandbox {
   LuaSandbox(const LuaSandbox&) = delete;
   LuaSandbox& operator=(const LuaSandbox&) = delete;
 
-  // Runs `use`, which may raise errors of Lua. Errors: what Abort was given; a
-  // Refusal for a limit, and for an error that was raised.
+  // Runs `use`, which may raise errors of Lua. Errors: what Abort was given;
+  // ResourceExhausted for a limit; a Refusal for an error that was raised.
   absl::Status Run(absl::FunctionRef<void(lua_State*)> use);
   // Ends the run, whatever the script catches.
   void Abort(absl::Status why);
-  // Both only within Run. The second leaves the script on the stack.
-  static void OpenLibraries(lua_State* lua);
+
+  // The rest only within Run.
+  // For a limit that Redis lacks, or a function that only Redis has.
+  static void Abort(lua_State* lua, absl::string_view why);
+  // Leaves the script on the stack.
   static void Load(lua_State* lua, absl::string_view script);
   // Ends the run if it is beyond a limit. For loops that run no code of Lua.
   static void CheckLimits(lua_State* lua) { Of(lua).CheckLimits(); }
+  // The same, before a buffer outside Lua grows to `bytes`.
+  static void CheckRoom(lua_State* lua, size_t bytes);
+  // Raises an error unless that argument is a string or a number.
+  static absl::string_view TextAt(lua_State* lua, int index);
+  static void PushText(lua_State* lua, absl::string_view text);
 
   std::chrono::nanoseconds time_used() const;
 

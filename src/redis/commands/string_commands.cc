@@ -187,8 +187,8 @@ Answer GetRange(Call& call) {
 Answer Overwrite(Call& call, const Cell& cell, uint64_t at,
                  const std::string& bytes) {
   if (at + bytes.size() > crdt::kValueBytesMax) {
-    return Refusal(
-        absl::StrCat("ERR string exceeds maximum allowed size; the limit is ",
+    return absl::ResourceExhaustedError(
+        absl::StrCat("string exceeds maximum allowed size; the limit is ",
                      crdt::kValueBytesMax, " (kValueBytesMax)"));
   }
   std::string value = cell.value.value_or("");
