@@ -74,7 +74,7 @@ class LoneNode final : public Backend {
   absl::Status Admit(net::Usage /*usage*/) override { return absl::OkStatus(); }
   net::Gate& gate() override { return gate_; }
   replica::FeatureSet features() const override {
-    return replica::kRedisFeatures;
+    return replica::FeatureSet::All();
   }
   absl::Status LogIn(const std::string& /*user*/,
                      const std::string& /*password*/) override {

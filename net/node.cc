@@ -373,6 +373,7 @@ NodeMetrics Node::Impl::MetricsOf(std::vector<ShardMeasures> shards) const {
   metrics.rumors_queued = membership.rumors_queued();
   metrics.ring_epoch = cluster.config().epoch();
   if (hooks_.storage) metrics.storage = hooks_.storage();
+  if (hooks_.counters) metrics.counters = hooks_.counters();
   return metrics;
 }
 

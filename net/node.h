@@ -23,6 +23,7 @@
 #include "net/io/endpoint.h"
 #include "net/io/event_loop.h"
 #include "net/metrics/metrics_server.h"
+#include "net/metrics/process_counter.h"
 #include "net/peer/cluster_driver.h"
 #include "net/peer/peer_link.h"
 #include "net/rpc/rpc_server.h"
@@ -93,6 +94,8 @@ class Node {
     // As `save`, for what nodes have announced.
     std::function<absl::Status(const replica::Announcements&)>
         save_announcements = nullptr;
+    // On the loop's thread, for each scrape.
+    std::function<std::vector<ProcessCounter>()> counters = nullptr;
   };
 
   // Opens the shards, then starts to listen and to dial. Runs while `loop`

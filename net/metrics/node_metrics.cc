@@ -493,6 +493,10 @@ std::string ToPrometheusText(const NodeMetrics& metrics) {
     families.Gauge(absl::StrCat("dovetail_rocksdb_", name),
                    absl::StrCat("RocksDB: ", name, "."), value);
   }
+  for (const auto& [name, help, value, kind] : metrics.counters) {
+    families.Counter(name, help, value,
+                     kind == nullptr ? Labels() : Labels{{"kind", kind}});
+  }
   return families.Text();
 }
 

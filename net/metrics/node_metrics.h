@@ -19,6 +19,7 @@
 #include "net/access/client_rates.h"
 #include "net/access/memory_budget.h"
 #include "net/host/host.h"
+#include "net/metrics/process_counter.h"
 #include "net/peer/peer_link.h"
 #include "replica/cluster/member.h"
 #include "replica/cluster/membership.h"
@@ -55,6 +56,7 @@ struct NodeMetrics {
 
   // Of the storage engine: name and value, each a gauge.
   std::vector<std::pair<std::string, uint64_t>> storage;
+  std::vector<ProcessCounter> counters;
 };
 
 // In Prometheus' text format 0.0.4.

@@ -17,8 +17,6 @@ namespace {
 
 using crdt::Operation;
 
-// The rest of a delta is for what is superseded.
-constexpr size_t kWriteBytesMax = crdt::kDeltaBytesMax / 6 * 5;
 // Of a write that need not be one delta: a turn stays some milliseconds.
 constexpr size_t kWriteLeavesMax = 2'000;
 

@@ -6,11 +6,15 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "crdt/limits.h"
 #include "crdt/operation.h"
 #include "replica/partition/object_rows.h"
 #include "replica/request.h"
 
 namespace dovetail::replica {
+
+// Of one write. The rest of a delta is for what is superseded.
+inline constexpr size_t kWriteBytesMax = crdt::kDeltaBytesMax / 6 * 5;
 
 // About what it takes in a delta, if it is no delete.
 size_t BytesOf(const crdt::Operation& operation);

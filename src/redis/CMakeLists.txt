@@ -29,6 +29,7 @@ add_library(dovetail_redis_commands STATIC
   commands/range_commands.cc
   commands/receipts.cc
   commands/script_commands.cc
+  commands/set_algebra.cc
   commands/set_commands.cc
   commands/sorted_set_commands.cc
   commands/string_commands.cc
@@ -49,15 +50,18 @@ target_link_libraries(dovetail_redis_commands
 # Where its clients come in.
 add_library(dovetail_redis STATIC
   client_commands.cc
+  cluster_cache.cc
   cluster_commands.cc
   command_list.cc
   connection_writes.cc
   door.cc
   glob.cc
+  logins.cc
   loop_share.cc
   own_commands.cc
   pipeline.cc
   pipeline_transaction.cc
+  preflight.cc
   session.cc
   split.cc
   multistep/blocking_errands.cc
@@ -69,6 +73,7 @@ add_library(dovetail_redis STATIC
   multistep/scan_errands.cc
   multistep/set_errands.cc
   multistep/sorted_set_errands.cc
+  multistep/store_result.cc
   multistep/wait_errand.cc
   resp/resp_parser.cc
   state/channels.cc
@@ -77,6 +82,7 @@ add_library(dovetail_redis STATIC
   state/scripts.cc
   state/slot_map.cc
   state/waiters.cc
+  state/warnings.cc
 )
 batch_by_folder(dovetail_redis)
 target_link_libraries(dovetail_redis

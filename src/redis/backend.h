@@ -23,6 +23,7 @@
 #include "src/redis/state/scripts.h"
 #include "src/redis/state/slot_map.h"
 #include "src/redis/state/waiters.h"
+#include "src/redis/state/warnings.h"
 
 namespace dovetail::redis {
 
@@ -81,14 +82,24 @@ class Backend {
   virtual void After(absl::Duration pause, std::function<void()> task) = 0;
   virtual uint64_t Draw() = 0;
   virtual Facts facts() const = 0;
+  virtual void Warn(Warning /*warning*/) {}
+  void WarnOf(const absl::Status& error) {
+    if (const auto warning = WarningOf(error)) Warn(*warning);
+  }
+  // The bucket's value_bytes_max; 0: it has none.
+  virtual size_t ValueBytesMax(const std::string& /*bucket*/) const {
+    return 0;
+  }
 
   // Null unless it has come to the port for clients of Redis Cluster.
   virtual std::shared_ptr<const SlotMap> slots() { return nullptr; }
-  // Nobody knows who it is. Then it has no gate and no commons.
+  // Nobody knows who it is. It may have no gate and no commons.
   virtual bool NeedsPassword() const { return false; }
   // `user`: "default" if it has named none. Errors: a Refusal.
   virtual absl::Status LogIn(const std::string& user,
                              const std::string& password) = 0;
+  // If it has logged in with a password, it has to do so again.
+  virtual void LogOut() {}
   // Visits the connections of its identity at this node, itself too.
   using Visit = absl::FunctionRef<void(uint64_t number,
                                        const std::string& address, Session&)>;

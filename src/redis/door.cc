@@ -19,9 +19,10 @@
 #include "net/io/steady_now.h"
 #include "net/peer/peer_link.h"
 #include "replica/splitmix.h"
+#include "src/redis/cluster_cache.h"
 #include "src/redis/commands/call.h"
+#include "src/redis/logins.h"
 #include "src/redis/session.h"
-#include "src/redis/state/passwords.h"
 
 namespace dovetail::redis {
 namespace {
@@ -36,7 +37,14 @@ constexpr absl::Duration kLinger = absl::Seconds(1);
 // Of a *stranger*, who has yet to give a password.
 constexpr size_t kStrangerBytesMax = 4 << 10;
 constexpr absl::Duration kStrangerStaysMax = absl::Seconds(10);
-constexpr absl::Duration kSlotMapHolds = absl::Milliseconds(250);
+
+void RefuseAsFull(net::Channel channel) {
+  static constexpr std::string_view kFull =
+      "-ERR max number of clients reached\r\n";
+  const auto kept = std::make_shared<net::Channel>(std::move(channel));
+  kept->Write(boost::asio::buffer(kFull),
+              [kept](const error_code&, size_t) { kept->Close(); });
+}
 
 }  // namespace
 
@@ -52,6 +60,7 @@ class Door::Impl : public std::enable_shared_from_this<Impl> {
   void Drain(absl::Duration max, std::function<void()> done);
   void Close();
   const net::Endpoint& endpoint() const { return endpoint_; }
+  const Warnings& warnings() const { return warnings_; }
 
  private:
   class Connection;
@@ -63,19 +72,9 @@ class Door::Impl : public std::enable_shared_from_this<Impl> {
 
   absl::Status OpenPort(const net::Endpoint& endpoint, bool of_cluster);
   void OnChannel(net::Channel channel, bool of_cluster);
-  // Errors: a Refusal.
-  absl::StatusOr<Passwords::Entry> CheckPassword(const std::string& user,
-                                                 const std::string& password,
-                                                 const std::string& from);
-  net::IdentityName ClientNamed(const std::string& name) const {
-    return {options_.cluster, net::Role::kClient, name};
-  }
-  bool IsDenied(const std::string& client) const {
-    return options_.trust != nullptr &&
-           net::IsDenied(*options_.trust->denied(), ClientNamed(client));
-  }
-  std::shared_ptr<const SlotMap> Slots();
+  // Closes its socket, and removes it once its writes have ended.
   void Drop(uint64_t connection);
+  void Remove(uint64_t connection);
   std::shared_ptr<Commons> CommonsOf(net::ClientShare& share);
   size_t CountBlocked() const;
   auto Timer() {
@@ -99,10 +98,9 @@ class Door::Impl : public std::enable_shared_from_this<Impl> {
   absl::BitGen random_;
   net::Endpoint endpoint_;
   std::vector<Port> ports_;
-  std::optional<Passwords> passwords_;
-  PasswordWatch password_watch_{options_.password_file};
-  std::shared_ptr<const SlotMap> slots_;
-  absl::Duration slots_made_;
+  Logins logins_{options_, log_};
+  ClusterCache cache_{node_, options_};
+  Warnings warnings_{options_.warn};
   Channels channels_;
   std::map<uint64_t, std::shared_ptr<Connection>> connections_;
   uint64_t next_connection_ = 1;
@@ -140,8 +138,18 @@ class Door::Impl::Connection final
     session_.Stop();
     WorkSoon();
   }
+  // Returns whether it has writes to finish.
+  bool Abandon() {
+    abandoned_ = true;
+    session_.Abandon();
+    channel_.Close();
+    std::string().swap(unsent_);
+    Recount();
+    WorkSoon();
+    return session_.has_unfinished_writes();
+  }
   void Close() {
-    closed_ = true;
+    closed_ = abandoned_ = true;
     session_.Close();
     if (share_ != nullptr) --share_->connections;
     door_.bytes_ -= bytes_;
@@ -149,7 +157,8 @@ class Door::Impl::Connection final
   }
   net::Channel& channel() { return channel_; }
   const net::ClientShare* share() const { return share_.get(); }
-  size_t bytes() const { return bytes_; }
+  // What dropping it would free, sooner or later.
+  size_t bytes() const { return abandoned_ ? 0 : bytes_; }
 
  private:
   replica::FeatureSet features() const override { return port().features(); }
@@ -197,9 +206,16 @@ class Door::Impl::Connection final
             door_.node_.cluster().cluster().ring().partitions()};
   }
   std::shared_ptr<const SlotMap> slots() override {
-    return of_cluster_ ? door_.Slots() : nullptr;
+    return of_cluster_ ? door_.cache_.Slots() : nullptr;
   }
-  bool NeedsPassword() const override { return !gate_; }
+  bool NeedsPassword() const override { return !gate_ || logged_out_; }
+  void LogOut() override { logged_out_ = password_.has_value(); }
+  void Warn(Warning warning) override {
+    door_.warnings_.Add(warning, address_, net::SteadyNow());
+  }
+  size_t ValueBytesMax(const std::string& bucket) const override {
+    return door_.cache_.ValueBytesMax(bucket);
+  }
   absl::Status LogIn(const std::string& user,
                      const std::string& password) override;
   void ForEachConnection(Visit visit) override {
@@ -238,6 +254,7 @@ class Door::Impl::Connection final
   void Work();
   // Once for all answers of a turn, so that they leave in one piece.
   void WorkSoon();
+  void Recount();
   void Read();
   void Write();
 
@@ -266,6 +283,8 @@ class Door::Impl::Connection final
   bool will_work_ = false;
   bool heard_end_ = false;
   bool lingers_ = false;
+  bool logged_out_ = false;
+  bool abandoned_ = false;  // its socket is closed
   bool closed_ = false;
 };
 
@@ -293,8 +312,8 @@ std::string Door::Impl::Connection::Become(const net::IdentityName* who) {
 absl::Status Door::Impl::Connection::LogIn(const std::string& user,
                                            const std::string& password) {
   DOVETAIL_ASSIGN_OR_RETURN(Passwords::Entry entry,
-                            door_.CheckPassword(user, password, address_));
-  const net::IdentityName who = door_.ClientNamed(entry.name);
+                            door_.logins_.Check(user, password, address_));
+  const net::IdentityName who = door_.logins_.IdentityOf(entry);
   if (share_ != nullptr && share_->who() != ToString(who)) {
     return Refusal(absl::StrCat("ERR this connection is authenticated as ",
                                 share_->who(), "; reconnect to switch users"));
@@ -302,20 +321,17 @@ absl::Status Door::Impl::Connection::LogIn(const std::string& user,
   const std::string full = share_ == nullptr ? Become(&who) : "";
   if (!full.empty()) return Refusal("ERR " + full);
   if (channel_.peer() == nullptr) password_ = std::move(entry);
+  logged_out_ = false;
   return absl::OkStatus();
 }
 
 std::string Door::Impl::Connection::Objection(absl::Time now) {
-  if (NeedsPassword() && net::SteadyNow() > came_ + kStrangerStaysMax) {
+  if (abandoned_) return "";
+  if (!gate_ && net::SteadyNow() > came_ + kStrangerStaysMax) {
     return absl::StrCat(address_, " did not authenticate in time");
   }
-  if (password_ && !door_.passwords_->Has(*password_)) {
-    return absl::StrCat("the password of ", share_->who(),
-                        " is no longer valid");
-  }
-  if (password_ && door_.IsDenied(password_->name)) {
-    return "identity was denied by an admin";
-  }
+  std::string why = password_ ? door_.logins_.Objection(*password_) : "";
+  if (!why.empty()) return why;
   const net::Trust* const trust = door_.options_.trust.get();
   return trust == nullptr ? "" : channel_.Objection(*trust, now);
 }
@@ -331,6 +347,12 @@ void Door::Impl::Connection::WorkSoon() {
 }
 
 void Door::Impl::Connection::Work() {
+  if (abandoned_) {
+    std::string discarded;
+    session_.Work(discarded, 0);
+    if (!discarded.empty()) WorkSoon();  // they counted as unread
+    return session_.has_unfinished_writes() ? Recount() : door_.Remove(number_);
+  }
   session_.Work(unsent_, sending_.size());
   if (session_.dropped()) {
     door_.log_.Say(
@@ -340,7 +362,7 @@ void Door::Impl::Connection::Work() {
                      "than its patterns can be matched"));
     return door_.Drop(number_);
   }
-  if (NeedsPassword() && bytes_read_ > kStrangerBytesMax && !lingers_) {
+  if (!gate_ && bytes_read_ > kStrangerBytesMax && !lingers_) {
     session_.EndOfInput();  // it is told what it lacks
   }
   if (sending_.empty() && !unsent_.empty()) Write();
@@ -352,10 +374,14 @@ void Door::Impl::Connection::Work() {
     }
   }
   if (!reads_ && (session_.wants_bytes() || lingers_)) Read();
+  Recount();
+  door_.ShedLargest();
+}
+
+void Door::Impl::Connection::Recount() {
   door_.bytes_ -= bytes_;
   bytes_ = session_.bytes() + sending_.size() + unsent_.size();
   door_.bytes_ += bytes_;
-  door_.ShedLargest();
 }
 
 void Door::Impl::Connection::Read() {
@@ -363,7 +389,7 @@ void Door::Impl::Connection::Read() {
   channel_.ReadSome(
       boost::asio::buffer(chunk_),
       [self = shared_from_this()](const error_code& error, size_t bytes) {
-        if (self->closed_) return;
+        if (self->abandoned_) return;
         self->reads_ = false;
         if (error) {
           self->heard_end_ = true;
@@ -380,7 +406,7 @@ void Door::Impl::Connection::Write() {
   sending_ = std::exchange(unsent_, {});
   channel_.Write(boost::asio::buffer(sending_),
                  [self = shared_from_this()](const error_code& error, size_t) {
-                   if (self->closed_) return;
+                   if (self->abandoned_) return;
                    if (error) return self->door_.Drop(self->number_);
                    std::string().swap(self->sending_);
                    self->WorkInTurn();
@@ -398,7 +424,7 @@ absl::Status Door::Impl::OpenPort(const net::Endpoint& endpoint,
       [this, of_cluster](net::Channel channel) {
         OnChannel(std::move(channel), of_cluster);
       },
-      refuse, net::EntranceOptions{.or_nobody = passwords_.has_value()});
+      refuse, net::EntranceOptions{.or_nobody = logins_.enabled()});
   DOVETAIL_ASSIGN_OR_RETURN(
       port.listener, net::Listener::Open(
                          loop_, endpoint,
@@ -410,10 +436,7 @@ absl::Status Door::Impl::OpenPort(const net::Endpoint& endpoint,
 }
 
 absl::Status Door::Impl::Listen() {
-  if (!options_.password_file.empty()) {
-    DOVETAIL_ASSIGN_OR_RETURN(passwords_,
-                              Passwords::Read(options_.password_file));
-  }
+  DOVETAIL_RETURN_IF_ERROR(logins_.Load());
   DOVETAIL_RETURN_IF_ERROR(OpenPort(options_.listen, /*of_cluster=*/false));
   endpoint_ = ports_.front().listener->endpoint();
   if (options_.cluster_listen) {
@@ -456,62 +479,33 @@ size_t Door::Impl::CountBlocked() const {
   return blocked;
 }
 
-std::shared_ptr<const SlotMap> Door::Impl::Slots() {
-  if (slots_ != nullptr && net::SteadyNow() < slots_made_ + kSlotMapHolds) {
-    return slots_;
-  }
-  slots_made_ = net::SteadyNow();
-  slots_ = std::make_shared<const SlotMap>(SlotMap::Of(
-      node_.cluster().cluster().ring(),
-      {options_.node, *options_.cluster_listen},
-      [this](replica::NodeId node) -> std::optional<net::Endpoint> {
-        auto endpoint = net::ParseEndpoint(node_.peers().redis_address(node));
-        if (!endpoint.ok() || !node_.peers().up(node)) return std::nullopt;
-        return *std::move(endpoint);
-      }));
-  return slots_;
-}
-
-absl::StatusOr<Passwords::Entry> Door::Impl::CheckPassword(
-    const std::string& user, const std::string& password,
-    const std::string& from) {
-  if (!passwords_) {
-    return Refusal(
-        "ERR AUTH called without any password configured: this node has no "
-        "redis_password_file");
-  }
-  std::optional<Passwords::Entry> entry = passwords_->Find(user, password);
-  if (entry && !IsDenied(entry->name)) return *std::move(entry);
-  log_.Say("password",
-           absl::StrCat("audit: refused the password of a Redis client (from ",
-                        from, ")"));
-  return Refusal(
-      "WRONGPASS invalid username-password pair or user is disabled.");
-}
-
 void Door::Impl::OnChannel(net::Channel channel, bool of_cluster) {
   if (connections_.size() >= options_.connections_max) {
     log_.Say("full",
              absl::StrCat("refused a Redis client: ", connections_.size(),
                           " clients are connected, which is the limit"));
     // Who has no password keeps nobody out.
-    if (strangers_.empty()) return;
+    if (strangers_.empty()) return RefuseAsFull(std::move(channel));
     Drop(*strangers_.begin());
   }
   const uint64_t number = next_connection_++;
   const auto connection = std::make_shared<Connection>(
       *this, number, std::move(channel), of_cluster);
   const net::IdentityName* const proved = connection->channel().peer();
-  if (passwords_ && proved == nullptr) {
+  if (logins_.enabled() && proved == nullptr) {
     strangers_.insert(number);
   } else if (!connection->Become(proved).empty()) {
-    return;
+    return RefuseAsFull(std::move(connection->channel()));
   }
   connections_.emplace(number, connection);
   connection->WorkInTurn();
 }
 
 void Door::Impl::Drop(uint64_t connection) {
+  if (!connections_.at(connection)->Abandon()) Remove(connection);
+}
+
+void Door::Impl::Remove(uint64_t connection) {
   strangers_.erase(connection);
   connections_.extract(connection).mapped()->Close();
   if (connections_.empty()) EndDrain();
@@ -527,6 +521,9 @@ void Door::Impl::ShedLargest() {
         std::ranges::max_element(connections_, {}, [&](const auto& one) {
           return std::pair(by_client[one.second->share()], one.second->bytes());
         });
+    // Then the excess belongs to writes that are being finished.
+    const size_t fair = options_.bytes_max / options_.connections_max;
+    if (by_client[largest->second->share()] <= fair) return;
     log_.Say("memory",
              absl::StrCat("disconnected a Redis client from ",
                           largest->second->channel().from(), ": it held ",
@@ -546,7 +543,7 @@ void Door::Impl::Sweep() {
            commons.scripts.empty();
   });
   const absl::Time now = absl::Now();
-  if (passwords_) password_watch_.Update(*passwords_, options_.log);
+  logins_.Update();
   for (auto it = connections_.begin(); it != connections_.end();) {
     const auto& [number, connection] = *it++;
     const std::string why = connection->Objection(now);
@@ -576,7 +573,7 @@ void Door::Impl::EndDrain() {
 void Door::Impl::Close() {
   ports_.clear();
   drained_ = nullptr;
-  while (!connections_.empty()) Drop(connections_.begin()->first);
+  while (!connections_.empty()) Remove(connections_.begin()->first);
 }
 
 absl::StatusOr<std::unique_ptr<Door>> Door::Open(net::EventLoop& loop,
@@ -593,5 +590,6 @@ void Door::Drain(absl::Duration max, std::function<void()> done) {
   impl_->Drain(max, std::move(done));
 }
 const net::Endpoint& Door::endpoint() const { return impl_->endpoint(); }
+const Warnings& Door::warnings() const { return impl_->warnings(); }
 
 }  // namespace dovetail::redis

@@ -17,6 +17,7 @@
 #include "net/io/event_loop.h"
 #include "net/node.h"
 #include "net/tls/tls_context.h"
+#include "src/redis/state/warnings.h"
 
 namespace dovetail::redis {
 
@@ -39,6 +40,7 @@ struct DoorOptions {
   bool receipts = false;  // Backend::KeepsReceipts
   std::string version;
   std::function<void(absl::string_view)> log;
+  std::function<void(absl::string_view)> warn = nullptr;
 };
 
 class Door {
@@ -58,6 +60,7 @@ class Door {
   void Drain(absl::Duration max, std::function<void()> done);
 
   const net::Endpoint& endpoint() const;
+  const Warnings& warnings() const;
 
  private:
   class Impl;

@@ -237,6 +237,16 @@ constexpr OwnRow kOwnRows[] = {
     {"time", 1, Time},
 };
 
+constexpr std::pair<absl::string_view, const char*> kSubcommands[] = {
+    {"client", "GETNAME ID INFO KILL LIST SETNAME UNBLOCK"},
+    {"cluster", "INFO KEYSLOT MYID NODES SHARDS SLOTS"},
+    {"command", "COUNT DOCS GETKEYS INFO"},
+    {"config", "GET"},
+    {"memory", "USAGE"},
+    {"pubsub", "CHANNELS NUMPAT NUMSUB"},
+    {"script", "EXISTS FLUSH KILL LOAD"},
+};
+
 // Names, and what to do instead.
 constexpr std::pair<const char*, const char*> kNeverHere[] = {
     {"save bgsave bgrewriteaof lastsave",
@@ -264,6 +274,17 @@ absl::Status NotHere(absl::string_view what, absl::string_view instead) {
                    " is not available here: ", instead));
 }
 
+std::optional<std::string> HelpFor(const Words& words) {
+  if (words.size() != 2 || !Is(words[1], "help")) return std::nullopt;
+  for (const auto& [name, subcommands] : kSubcommands) {
+    if (name != words[0]) continue;
+    return absl::StrCat(ArrayHeader(2), "+", absl::AsciiStrToUpper(name),
+                        " <subcommand> [<arg> ...]. Subcommands are:\r\n+",
+                        subcommands, "\r\n");
+  }
+  return std::nullopt;
+}
+
 absl::Status NoSuchPart(const Words& words) {
   return Refusal(absl::StrCat("ERR unknown subcommand '",
                               words[1].substr(0, kQuotedBytesMax), "'. Try ",
@@ -282,9 +303,9 @@ absl::Status NoSuchCommand(const Words& words) {
         &quoted, "'",
         UpToZero(words[i]).substr(0, kQuotedBytesMax - quoted.size()), "' ");
   }
-  return Refusal(absl::StrCat("ERR unknown command '",
-                              words[0].substr(0, kQuotedBytesMax),
-                              "', with args beginning with: ", quoted));
+  return absl::InvalidArgumentError(
+      absl::StrCat("unknown command '", words[0].substr(0, kQuotedBytesMax),
+                   "', with args beginning with: ", quoted));
 }
 
 }  // namespace dovetail::redis

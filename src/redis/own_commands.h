@@ -51,6 +51,8 @@ const OwnRow* FindOwnCommand(absl::string_view name);
 // For a command that is in no table: what to do instead, if it makes no sense
 // here, and else the words of Redis, in which clients look for "unknown".
 absl::Status NoSuchCommand(const Words& words);
+// The answer to CLIENT HELP and the like; nullopt for other commands.
+std::optional<std::string> HelpFor(const Words& words);
 // For a second word that it does not know.
 absl::Status NoSuchPart(const Words& words);
 // For what makes no sense here.

@@ -32,6 +32,13 @@ constexpr int kRefusalsMax = 2;
 constexpr absl::Duration kFailureLastsMax =
     absl::Seconds(15);  // well within kReceiptLives
 constexpr absl::Duration kAfterFailure = absl::Milliseconds(50);
+// A blocked client that is throttled, or does not read, delays a push so long.
+constexpr absl::Duration kHeldMax = absl::Milliseconds(250);
+
+bool Announces(Effect effect) {
+  return effect == Effect::kAnnounces || effect == Effect::kMoves ||
+         effect == Effect::kAnything;
+}
 
 }  // namespace
 
@@ -50,8 +57,8 @@ Pipeline::Unit Pipeline::UnitOf(const Pieces& pieces, Piece piece,
   unit.protocol = pieces.protocol;
   unit.bytes = replica::BytesOf(piece.call->words);
   const Effect effect = pieces.row->effect;
-  unit.announces = effect == Effect::kAnnounces || effect == Effect::kAnything;
-  unit.is_awaited = effect != Effect::kAnnounces && effect != Effect::kReads;
+  unit.announces = Announces(effect);
+  unit.is_awaited = effect != Effect::kReads;
   unit.commands.push_back({std::move(piece.call), std::move(slot)});
   return unit;
 }
@@ -62,6 +69,7 @@ absl::InlinedVector<Pipeline::Unit, 1> Pipeline::UnitsOf(Step&& step) {
   if (pieces == nullptr) {
     Slot& slot = *order_.emplace_back(std::make_shared<Slot>());
     if (auto* const deed = std::get_if<Deed>(&step)) {
+      ++deeds_;
       command_bytes_ += deed->bytes;
       slot.deed = std::make_unique<Deed>(std::move(*deed));
     } else {
@@ -94,7 +102,12 @@ void Pipeline::Ask(Pieces pieces, std::function<void(std::string)> done) {
 void Pipeline::Queue(Unit&& unit) {
   unit.number = next_number_++;
   open_.Add(unit.number);
-  if (unit.is_awaited) awaited_.Add(unit.number);
+  if (unit.is_awaited) {
+    awaited_.Add(unit.number);
+    unit.follows = unit.partition == last_write_.partition ? last_write_.follows
+                                                           : last_write_.number;
+    last_write_ = {unit.partition, unit.number, unit.follows};
+  }
   command_bytes_ += unit.bytes;
   Line& line = lines_[unit.partition];
   if (line.units.empty()) ready_.push_back(unit.partition);
@@ -110,8 +123,7 @@ bool Pipeline::IsFull(size_t unsent) const {
 bool Pipeline::MayGo(const Unit& unit) const {
   if (unit.number == open_.least()) return true;
   return !unit.needs_room && answer_bytes_ < kUnreadBytesMax &&
-         (!unit.announces || awaited_.empty() ||
-          awaited_.least() >= unit.number);
+         (!unit.announces || awaited_.least() > unit.follows);
 }
 
 std::optional<net::CommandPort::Run> Pipeline::BatchOf(Line& line) {
@@ -163,7 +175,7 @@ std::optional<net::CommandPort::Run> Pipeline::BatchOf(Line& line) {
 void Pipeline::AddReceipts(Unit& unit) {
   const absl::Duration now = backend_.facts().uptime;
   unit.repeated_until = now + kFailureLastsMax;
-  if (!unit.is_awaited && !unit.announces) return;  // it only reads
+  if (!unit.is_awaited) return;  // it only reads
   if (next_receipt_ == 1) sender_ = backend_.Draw();
   const uint64_t number = next_receipt_++;
   for (size_t i = 0; i < unit.commands.size(); ++i) {
@@ -262,6 +274,7 @@ void Pipeline::OnAnswers(replica::PartitionId partition,
   }
   // Slots are filled last: that may add to the lines.
   absl::InlinedVector<std::pair<std::shared_ptr<Slot>, std::string>, 4> filled;
+  Waiters::Hold hold;
   for (auto next = answers.begin(); next != answers.end();) {
     Unit& unit = line.units.front();
     const Words& asked = unit.commands.front().call->words;
@@ -280,9 +293,8 @@ void Pipeline::OnAnswers(replica::PartitionId partition,
     for (Command& command : unit.commands) {
       if (unit.in_doubt && !next->ok())
         *next = replica::MarkMaybe(next->status());
-      filled.emplace_back(
-          std::move(command.slot),
-          next->ok() ? *std::move(*next) : AnswerOf(next->status()));
+      std::string answer = Conclude(command, std::move(*next), hold);
+      filled.emplace_back(std::move(command.slot), std::move(answer));
       ++next;
     }
     open_.Erase(unit.number);
@@ -298,6 +310,52 @@ void Pipeline::OnAnswers(replica::PartitionId partition,
     ready_.push_back(partition);
   }
   for (auto& [slot, answer] : filled) Fill(*slot, std::move(answer));
+}
+
+std::string Pipeline::Conclude(const Command& command,
+                               absl::StatusOr<std::string> answer,
+                               Waiters::Hold& hold) {
+  const Slot& slot = *command.slot;
+  const bool for_client = !slot.done;
+  if (!answer.ok()) {
+    if (slot.head != nullptr) slot.head->part_failed = true;
+    if (for_client) backend_.WarnOf(answer.status());
+    return AnswerOf(answer.status());
+  }
+  if (for_client)
+    ServeBlocked(command.call->bucket, command.call->words, command.slot, hold);
+  return *std::move(answer);
+}
+
+void Pipeline::ServeBlockedFirst(const std::string& bucket,
+                                 const Words& command) {
+  Waiters::Hold hold;
+  ServeBlocked(bucket, command, order_.back(), hold);
+}
+
+void Pipeline::ServeBlocked(const std::string& bucket, const Words& command,
+                            const std::shared_ptr<Slot>& slot,
+                            Waiters::Hold& hold) {
+  Waiters& waiters = *backend_.commons().waiters;
+  if (waiters.size() == 0) return;
+  const CommandRow* const row = FindCommand(command.front());
+  if (row == nullptr || !Announces(row->effect)) return;
+  for (const absl::string_view key : Commands().KeysOf(command)) {
+    if (!waiters.IsAwaited(bucket, key)) continue;
+    if (hold == nullptr) {
+      const auto release = [this, alive = std::weak_ptr(alive_),
+                            weak = std::weak_ptr(slot)] {
+        const std::shared_ptr<Slot> held = weak.lock();
+        if (alive.expired() || held == nullptr) return;
+        held->held = false;
+        backend_.Wake();
+      };
+      slot->held = true;
+      hold = Waiters::Hold(slot.get(), [release](void*) { release(); });
+      backend_.After(kHeldMax, release);
+    }
+    waiters.Serve(bucket, key, hold);
+  }
 }
 
 std::optional<std::string> Pipeline::Gather(Unit& unit, Page page) {
@@ -357,9 +415,13 @@ bool Pipeline::TryDeed(Slot& slot) {
       return false;
     }
     if (!Admits({1, static_cast<int64_t>(slot.deed->bytes)})) return false;
-    slot.text = slot.deed->run();
+    slot.text =
+        slot.head != nullptr && slot.head->part_failed
+            ? Error("ERR not run, because a part of the transaction failed")
+            : slot.deed->run();
     answer_bytes_ += slot.text.size();
   }
+  --deeds_;
   command_bytes_ -= slot.deed->bytes;
   return true;
 }
@@ -367,7 +429,7 @@ bool Pipeline::TryDeed(Slot& slot) {
 void Pipeline::TakeAnswers(std::string& out) {
   for (; !order_.empty() && order_.front()->missing == 0; order_.pop_front()) {
     Slot& slot = *order_.front();
-    if (slot.deed && !TryDeed(slot)) return;
+    if (slot.held || (slot.deed && !TryDeed(slot))) return;
     std::string& text = slot.text;
     answer_bytes_ -= kSlotBytes + text.size();
     if (slot.mute) continue;

@@ -2,7 +2,7 @@
 //
 // Commands on one partition run in order, and those that wait for it go as one
 // batch; partitions work side by side. What announces something, as SADD does,
-// waits until the other writes before it are answered: who finds the member
+// waits for the earlier writes to other partitions: who finds the member
 // finds what it names. The parts of a transaction that announce go last, and
 // one by one.
 //
@@ -65,6 +65,12 @@ class Pipeline {
   // Across::kEach.
   void Ask(Pieces pieces, std::function<void(std::string)> done);
 
+  // Holds back the answer that was added last, until the clients that are
+  // blocked on the keys of that command have been served.
+  void ServeBlockedFirst(const std::string& bucket, const Words& command);
+  // From now on nothing calls the backend.
+  void Close() { alive_.reset(); }
+
   // Sends what may go. `unsent`: bytes of answers that the client has not
   // taken.
   void Send(size_t unsent);
@@ -73,7 +79,10 @@ class Pipeline {
 
   // No command is without its answer.
   bool idle() const { return open_.empty(); }
-  // And all answers are taken.
+  bool has_writes() const {
+    return !awaited_.empty() || guarded_ || deeds_ > 0;
+  }
+  // No command is open, and all answers are taken.
   bool empty() const { return idle() && order_.empty(); }
   // What was taken of the answers ends with a whole one.
   bool is_between_answers() const {
@@ -92,12 +101,15 @@ class Pipeline {
     std::string text;
     size_t missing = 0;  // pieces
     Across across = Across::kRefused;
-    bool within = false;  // an array that an earlier slot has begun
-    bool mute = false;    // of a transaction that was not run
-    int64_t sum = 0;      // or the items of its pages
+    bool within = false;       // an array that an earlier slot has begun
+    bool mute = false;         // of a transaction that was not run
+    bool held = false;         // while blocked clients are served
+    bool part_failed = false;  // in the head of a transaction
+    int64_t sum = 0;           // or the items of its pages
     std::function<void(std::string)> done;
     std::unique_ptr<Deed> deed;
-    uint64_t deed_after = 0;  // all units below this number
+    uint64_t deed_after = 0;     // all units below this number
+    std::shared_ptr<Slot> head;  // of its transaction
   };
   struct Command {
     net::Allowed<net::CommandCall> call;
@@ -115,6 +127,7 @@ class Pipeline {
     bool transaction = false;
     bool announces = false;
     bool is_awaited = false;  // by what announces
+    uint64_t follows = 0;     // the last earlier write to another partition
     bool needs_room = false;
     int refusals = 0;
     bool goes_on = false;  // it asks for a further page
@@ -138,7 +151,7 @@ class Pipeline {
 
   // In pipeline_transaction.cc.
   std::vector<Unit> PartsOf(std::vector<Step> steps);
-  void QueueParts(std::vector<Unit> parts, const Slot& head);
+  void QueueParts(std::vector<Unit> parts, const std::shared_ptr<Slot>& head);
   // Units for them, which share a slot. `next` runs if all say "unchanged".
   std::vector<Unit> UnitsOfGuards(std::vector<Pieces> guards,
                                   void (Pipeline::*next)());
@@ -171,6 +184,12 @@ class Pipeline {
   // The whole answer, or nullopt: `unit` now asks for the next page.
   std::optional<std::string> Gather(Unit& unit, Page page);
   void Fill(Slot& slot, std::string answer);
+  // Acts on the final answer to `command`, and returns it in RESP.
+  std::string Conclude(const Command& command,
+                       absl::StatusOr<std::string> answer, Waiters::Hold& hold);
+  // Creates `hold` on `slot` if it is null and needed.
+  void ServeBlocked(const std::string& bucket, const Words& command,
+                    const std::shared_ptr<Slot>& slot, Waiters::Hold& hold);
 
   Backend& backend_;
   ConnectionWrites writes_;
@@ -182,6 +201,14 @@ class Pipeline {
   uint64_t sender_ = 0;  // of receipts; drawn with the first
   OpenNumbers open_;
   OpenNumbers awaited_;
+  // The last write, and the last one before it to another partition.
+  struct {
+    replica::PartitionId partition{};
+    uint64_t number = 0;
+    uint64_t follows = 0;
+  } last_write_;
+  size_t deeds_ = 0;
+  std::shared_ptr<char> alive_ = std::make_shared<char>();
   std::optional<Guarded> guarded_;
   size_t batches_ = 0;  // in flight
   bool paused_ = false;

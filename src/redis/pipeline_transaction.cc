@@ -29,18 +29,17 @@ std::vector<Pipeline::Unit> Pipeline::PartsOf(std::vector<Step> steps) {
   }
   std::stable_partition(parts.begin(), parts.end(),
                         [](const Unit& part) { return !part.announces; });
-  for (Unit& part : parts) {
-    part.transaction = true;
-    part.is_awaited = part.is_awaited || part.announces;
-  }
+  for (Unit& part : parts) part.transaction = true;
   return parts;
 }
 
-void Pipeline::QueueParts(std::vector<Unit> parts, const Slot& head) {
+void Pipeline::QueueParts(std::vector<Unit> parts,
+                          const std::shared_ptr<Slot>& head) {
   for (Unit& part : parts) Queue(std::move(part));
-  for (auto slot = order_.rbegin(); slot->get() != &head; ++slot) {
+  for (auto slot = order_.rbegin(); *slot != head; ++slot) {
     (*slot)->deed_after = next_number_;
     (*slot)->within = true;
+    (*slot)->head = head;
   }
 }
 
@@ -49,7 +48,7 @@ void Pipeline::AddTransaction(std::vector<Step> steps,
   Add(ArrayHeader(steps.size()));
   const std::shared_ptr<Slot> head = order_.back();
   std::vector<Unit> parts = PartsOf(std::move(steps));
-  if (guards.empty()) return QueueParts(std::move(parts), *head);
+  if (guards.empty()) return QueueParts(std::move(parts), head);
 
   std::set<std::pair<absl::string_view, absl::string_view>> watched;
   for (const Pieces& guard : guards) {
@@ -129,7 +128,7 @@ void Pipeline::RunGuardedPart() {
 void Pipeline::RunOtherParts() {
   Guarded guarded = *std::exchange(guarded_, std::nullopt);
   guarded.head->missing = 0;
-  QueueParts(std::move(guarded.parts), *guarded.head);
+  QueueParts(std::move(guarded.parts), guarded.head);
 }
 
 void Pipeline::GiveUpGuarded(std::string answer) {

@@ -63,7 +63,16 @@ bool Session::over() const {
          !errand_;
 }
 
+void Session::Abandon() {
+  quits_ = input_ended_ = true;
+  std::exchange(parser_, {});  // unlike an assignment, this frees its buffer
+  transaction_.reset();
+  if (std::exchange(to_start_, nullptr) != nullptr) errand_.reset();
+  subscriber_.reset();
+}
+
 void Session::Close() {
+  pipeline_.Close();
   errand_.reset();
   subscriber_.reset();
 }
@@ -131,7 +140,7 @@ void Session::HandleNext() {
     quits_ = quits_ || choices_.wrong_passwords >= kWrongPasswordsMax;
   } else {
     quits_ = absl::IsInvalidArgument(next->status());
-    Refuse(ErrorOf(next->status()));
+    quits_ ? Refuse(ErrorOf(next->status())) : Refuse(next->status());
   }
 }
 
@@ -168,6 +177,8 @@ bool Session::GoOnWithErrand(std::string& out) {
   }
   if (!errand_->answer()) return false;
   pipeline_.Add(*std::move(errand_->answer()));
+  if (!errand_->waits())
+    pipeline_.ServeBlockedFirst(errand_->bucket(), errand_->words());
   errand_.reset();
   unblocked_.reset();
   return true;
@@ -178,6 +189,11 @@ void Session::Refuse(std::string error) {
     *transaction_ = {{}, 0, true, transaction_->database_before};
   }
   pipeline_.Add(std::move(error));
+}
+
+void Session::Refuse(const absl::Status& why) {
+  backend_.WarnOf(why);
+  Refuse(AnswerOf(why));
 }
 
 void Session::Handle(Words words) {
@@ -196,16 +212,28 @@ void Session::Handle(Words words) {
     return;
   }
   absl::StatusOr<std::optional<Step>> step = Prepare(std::move(words), as_sent);
-  if (!step.ok()) return Refuse(AnswerOf(step.status()));
-  if (!*step) return;
-  if (!transaction_) return pipeline_.Add(**std::move(step));
+  if (!step.ok()) return Refuse(step.status());
+  if (*step) AddStep(**std::move(step));
+}
+
+void Session::AddStep(Step step) {
+  const auto* const pieces = std::get_if<Pieces>(&step);
+  if (!transaction_) {
+    Preflight preflight(Preflight::Of::kCommand);
+    if (pieces != nullptr && pieces->each.size() > 1 &&
+        pieces->row->effect != Effect::kReads)
+      preflight.Add(*pieces, backend_);
+    const absl::Status fits = preflight.Finish(backend_);
+    return fits.ok() ? pipeline_.Add(std::move(step)) : Refuse(fits);
+  }
   if (!transaction_->spoilt) {
-    transaction_->bytes += BytesOf(**step);
-    transaction_->steps.push_back(**std::move(step));
+    if (pieces != nullptr) transaction_->preflight.Add(*pieces, backend_);
+    transaction_->bytes += BytesOf(step);
+    transaction_->steps.push_back(std::move(step));
   }
   if (transaction_->bytes > kTransactionBytesMax) {
-    return Refuse(Error(
-        absl::StrCat("ERR the transaction is too large; the limit is ",
+    return Refuse(absl::ResourceExhaustedError(
+        absl::StrCat("the transaction is too large; the limit is ",
                      kTransactionBytesMax, " bytes (kTransactionBytesMax)")));
   }
   pipeline_.Add("+QUEUED\r\n");
@@ -265,6 +293,7 @@ std::optional<std::string> Session::Control(const Words& words) {
     choices_ = {.name = "", .wrong_passwords = choices_.wrong_passwords};
     watched_ = {};
     subscriber_.reset();
+    backend_.LogOut();
     return "+RESET\r\n";
   }
   if (name == "unwatch") {
@@ -307,7 +336,15 @@ std::string Session::Exec() {
       DropTransaction();
       return AnswerOf(guard.status());
     }
+    transaction_->preflight.AddWatched(guard->each.front());
     guards.push_back(*std::move(guard));
+  }
+  const absl::Status fits = transaction_->preflight.Finish(backend_);
+  if (!fits.ok()) {
+    backend_.WarnOf(fits);
+    DropTransaction();
+    return Error(absl::StrCat("EXECABORT Transaction discarded because of: ",
+                              fits.message()));
   }
   pipeline_.AddTransaction(std::move(transaction_->steps), std::move(guards),
                            choices_.protocol);
@@ -338,6 +375,7 @@ absl::StatusOr<std::optional<Step>> Session::Prepare(
     if (!FindScript(words))
       return Error("NOSCRIPT No matching script. Please use EVAL.");
   }
+  if (std::optional<std::string> help = HelpFor(words)) return *std::move(help);
   const CommandRow* const row =
       absl::StartsWith(name, kOwnPrefix) ? nullptr : FindCommand(name);
   const ErrandRow* const errand = FindErrand(name);
@@ -358,6 +396,7 @@ absl::StatusOr<std::optional<Step>> Session::Prepare(
   if (transaction_ && !own->in_transactions) return NotInTransactions();
   yields_ = own->dear;
   Answer answer = own->run({words, choices_, backend_});
+  if (!IsRefusal(answer.status())) DOVETAIL_RETURN_IF_ERROR(answer.status());
   return answer.ok() ? *std::move(answer) : AnswerOf(answer.status());
 }
 
@@ -366,7 +405,9 @@ absl::StatusOr<std::optional<Step>> Session::PrepareOnKeys(
   if (!FitsArity(row != nullptr ? row->arity : errand->arity, words.size())) {
     return WrongArity(words.front());
   }
-  if (row != nullptr) {
+  // Until all nodes support the row, an errand may do without it.
+  if (row != nullptr &&
+      (errand == nullptr || CheckOpen(backend_, row->needs).ok())) {
     DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_, row->needs));
     // Redis finds a key without its value, and a wrong count of keys, only when
     // it runs the command.

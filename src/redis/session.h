@@ -17,6 +17,7 @@
 #include "src/redis/multistep/errands.h"
 #include "src/redis/own_commands.h"
 #include "src/redis/pipeline.h"
+#include "src/redis/preflight.h"
 #include "src/redis/resp/resp_parser.h"
 
 namespace dovetail::redis {
@@ -38,6 +39,13 @@ class Session {
   // Goes on as far as it can, and appends the answers that are due. `sending`:
   // bytes of earlier ones that are on their way to the client.
   void Work(std::string& out, size_t sending);
+
+  // The client is gone, or is cut off. Nothing new begins, but Work is to be
+  // called until all writes have ended: a transaction must not stop halfway.
+  void Abandon();
+  bool has_unfinished_writes() const {
+    return errand_ || pipeline_.has_writes();
+  }
 
   // Leaves all that it shares with other connections. Nothing is called
   // afterwards.
@@ -64,6 +72,7 @@ class Session {
     size_t bytes = 0;
     bool spoilt = false;  // a command was refused
     int database_before = 0;
+    Preflight preflight{Preflight::Of::kTransaction};
   };
 
   void Handle(Words words);
@@ -85,7 +94,9 @@ class Session {
                                                     Words words);
   // Makes an EVALSHA an EVAL. false: the script is not known.
   bool FindScript(Words& words);
+  void AddStep(Step step);
   void Refuse(std::string error);
+  void Refuse(const absl::Status& why);
   // Whether the commands behind it may go on.
   bool GoOnWithErrand(std::string& out);
   void SendMessages(std::string& out, size_t sending);

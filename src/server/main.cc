@@ -438,6 +438,18 @@ net::Node::Hooks HooksOf(const Config& config, ClusterState& state,
   return hooks;
 }
 
+std::vector<net::ProcessCounter> CountersOf(const RedisService& service) {
+  std::vector<net::ProcessCounter> counters;
+  if (service.door == nullptr) return counters;
+  service.door->warnings().ForEachCount([&](const char* kind, uint64_t count) {
+    counters.push_back(
+        {"dovetail_redis_warnings_total",
+         "Redis commands that were rejected or not atomic, unlike in Redis.",
+         count, kind});
+  });
+  return counters;
+}
+
 // Ends the loop once the clients at both ports have their answers, and those of
 // other nodes are served elsewhere.
 void Drain(net::EventLoop& loop, net::Node& node, redis::Door* door) {
@@ -474,6 +486,7 @@ int Serve(const Config& config, ClusterState state,
   if (!recorded.ok()) return Fail(kExitFailed, recorded.message());
 
   net::Node::Hooks hooks = HooksOf(config, state, storage);
+  hooks.counters = [&service] { return CountersOf(service); };
   hooks.handed_over = [&] {
     spdlog::info("restored: the owners have all the data of {}",
                  config.restore);

@@ -46,6 +46,9 @@ absl::StatusOr<RedisService> OpenRedisService(net::EventLoop& loop,
   options.password_file = config.redis_password_file;
   options.cluster = config.cluster;
   options.node = replica::NodeIdOf(config.cluster, config.node);
+  options.warn = [](absl::string_view line) {
+    spdlog::warn("{}", std::string(line));
+  };
   options.may_flush = config.redis_flush;
   options.receipts = config.redis_receipts;
   DOVETAIL_ASSIGN_OR_RETURN(service.door,

@@ -162,6 +162,73 @@ TEST_CASE("Doors: a long removal outlasts its home") {
   CHECK(client->Do("lrange {b}q 0 -1") == "*2 $1 9 $1 9");
 }
 
+TEST_CASE("Doors: blocked clients are served before the push is answered") {
+  for (const char* push :
+       {"rpush {a}1 x", "lmove {b}0 {a}1 left left", "rename {b}0 {a}1",
+        R"lua(eval "return redis.call('rpush', KEYS[1], 'x')" 1 {a}1)lua"}) {
+    for (const std::string second : {"{a}2", "{b}2"}) {
+      INFO(std::string(push), " through ", second);
+      Doors doors;
+      const auto client = doors.Connect();
+      const auto movers = {doors.Connect(), doors.Connect()};
+      for (const auto& mover : movers) mover->ShareWaitersOf(*client);
+      movers.begin()[0]->Say("brpoplpush {a}1 " + second + " 0", [](auto) {});
+      movers.begin()[1]->Say("brpoplpush " + second + " {a}3 0", [](auto) {});
+      client->Do("rpush {b}0 x");
+      doors.RunFor(absl::Milliseconds(100));
+      const absl::Duration began = doors.now();
+      client->Do(push);
+      CHECK(doors.now() - began < absl::Milliseconds(200));
+      for (const auto& mover : movers) CHECK_FALSE(mover->is_busy());
+      CHECK(client->Do("lrange {a}3 0 -1") == "*1 $1 x");
+    }
+  }
+}
+
+TEST_CASE("Doors: storing a result loses no concurrent addition") {
+  const struct {
+    const char* store;
+    const char* add;
+    const char* size;
+  } rows[] = {{"sunionstore {a} {a} {a}2", "sadd {a} ", "scard {a}"},
+              {"sdiffstore {a} {a} {b}", "sadd {a} ", "scard {a}"},
+              {"zunionstore {a} 2 {b} {a}", "zadd {a} 1 ", "zcard {a}"}};
+  for (const auto& row : rows) {
+    for (const bool upgraded : {true, false}) {
+      INFO(std::string(row.store), upgraded ? "" : ", during an upgrade");
+      Doors doors;
+      const auto storer = doors.Connect();
+      const auto adder = doors.Connect(2);
+      if (!upgraded) storer->enabled = replica::kRedisFeatures;
+      for (int i = 0; i < 60; ++i) {
+        if (!storer->is_busy()) {
+          storer->Say(row.store,
+                      [](const auto& said) { CHECK(said[0] == ':'); });
+        }
+        REQUIRE(adder->Do(absl::StrCat(row.add, i)) == ":1");
+      }
+      doors.RunFor(absl::Seconds(1));
+      CHECK(adder->Do(row.size) == ":60");
+    }
+  }
+}
+
+TEST_CASE("Doors: a large set is updated in place, in one step or several") {
+  for (const bool upgraded : {true, false}) {
+    Doors doors;
+    const auto client = doors.Connect();
+    if (!upgraded) client->enabled = replica::kRedisFeatures;
+    doors.Fill("{a}", 1'500);
+    client->Do("expire {a} 99");
+    client->Do("sadd {b} m1 new");
+    CHECK(client->Do("sunionstore {a} {b} {a}") == ":1501");
+    CHECK(client->Do("ttl {a}") == ":-1");
+    client->Do("sadd {b} other");
+    CHECK(client->Do("sdiffstore {a} {b} {a}") == ":1");
+    CHECK(client->Do("smembers {a}") == "*1 $5 other");
+  }
+}
+
 TEST_CASE("Doors: WAIT counts the owners that have the writes") {
   Doors doors;
   const auto client = doors.Connect();

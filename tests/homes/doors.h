@@ -31,14 +31,18 @@ class Connection final : public redis::Backend,
   // And time until it is answered.
   std::string Do(const std::string& command);
 
+  // As connections of one identity do. Requires: both are at one node.
+  void ShareWaitersOf(const Connection& other) {
+    commons_.waiters = other.commons_.waiters;
+  }
+
   bool receipts = false;
+  replica::FeatureSet enabled = replica::FeatureSet::All();
   // So many more batches are sent; after these the client is gone.
   std::optional<size_t> batches_left;
 
  private:
-  replica::FeatureSet features() const override {
-    return replica::kRedisFeatures;
-  }
+  replica::FeatureSet features() const override { return enabled; }
   bool KeepsReceipts() const override { return receipts; }
   replica::PartitionId PartitionOf(absl::string_view key) const override;
   void Submit(std::vector<net::CommandPort::Run> runs) override;

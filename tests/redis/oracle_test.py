@@ -3,10 +3,11 @@
 
   python3 tests/redis/oracle_test.py --bin build/dev/bin [--commands 1000000]
 
-They go in pipelines and transactions, in both protocols, to each node in turn.
+They go in pipelines, transactions and scripts, in both protocols, to each node.
 Members of sets and hashes are compared whatever their order.
 """
 
+import contextlib
 import os
 import random
 import re
@@ -30,6 +31,8 @@ def comparable(command: list[bytes], parts: list[bytes]) -> list[bytes]:
     parts = [PLACE_IN_SCRIPT.sub(b"", part) for part in parts]
     if name == b"exec":  # which item is whose would take a parser
         return [parts[0], *sorted(parts[1:])] if command[1:] else parts
+    if name == b"eval" and command[1].endswith(b"--unordered"):
+        return [parts[0], *sorted(parts[1:])]
     if name not in random_commands.UNORDERED:
         return parts
     head = 3 if name.endswith(b"scan") else 1
@@ -43,6 +46,8 @@ def draw_pipeline(chance: random.Random) -> list[list[bytes]]:
     for _ in range(1 + chance.randrange(PIPELINE_MAX)):
         if chance.random() < 0.05:
             commands += random_commands.draw_transaction(chance)
+        elif chance.random() < 0.2:
+            commands.append(random_commands.draw_script(chance))
         else:
             commands.append(random_commands.draw(chance))
     return commands
@@ -75,6 +80,20 @@ def connect(port: int) -> Client:
             time.sleep(0.05)
 
 
+@contextlib.contextmanager
+def redis_server(cluster: RedisCluster) -> Iterator[int]:
+    """Yields its port."""
+    port = free_port(cluster.taken)
+    with subprocess.Popen(
+            ["setpriv", "--pdeathsig", "KILL", "redis-server", "--port",
+             str(port), "--bind", "127.0.0.1", "--save", "", "--dir",
+             cluster.directory], stdout=subprocess.DEVNULL) as server:
+        try:
+            yield port
+        finally:
+            server.kill()
+
+
 def compare_all(cluster: RedisCluster, port: int, seed: int, count: int
                 ) -> Iterator[str]:
     chance = random.Random(seed)
@@ -100,16 +119,9 @@ def play(options: "harness.argparse.Namespace", directory: str
     with RedisCluster(options.bin, directory,
                       receipts=options.receipts) as cluster:
         cluster.enable()
-        port = free_port(cluster.taken)
-        with subprocess.Popen(
-                ["setpriv", "--pdeathsig", "KILL", "redis-server", "--port",
-                 str(port), "--bind", "127.0.0.1", "--save", "", "--dir",
-                 directory], stdout=subprocess.DEVNULL) as server:
-            try:
-                yield from compare_all(cluster, port, options.seed,
-                                       options.commands)
-            finally:
-                server.kill()
+        with redis_server(cluster) as port:
+            yield from compare_all(cluster, port, options.seed,
+                                   options.commands)
 
 
 def main() -> int:

@@ -72,6 +72,9 @@ def hold_to_rights(cluster: RedisCluster, web: Client, jobs: Client) -> None:
                     ("copy", "k", "web:k"), ("pfmerge", "web:h", "h"),
                     ("brpoplpush", "web:q", "q", 0)):
         web.expect(b"-NOPERM", *refused)
+    web.expect(b"+RESET", "reset")
+    web.expect(b"-NOAUTH", "scard", "web:k")
+    web.expect(b"+OK", "auth", OF_WEB)
     web.expect(b":1", "scard", "web:k")
     web.expect(b":0", "wait", 1, 20)
     web.expect(b"-ERR this connection is authenticated as client/web",

@@ -72,7 +72,7 @@ get K; set K V; set K V [O] [O]; set K V exat AT [O]; set K V pxat PAT
 setnx K V; getset K V; getdel K; getex K [persist]; getex K exat AT
 getex K pxat PAT [O]; setex K 0 V; psetex K x V; append K V; strlen K
 getrange K N N; substr K N N; setrange K N V; incr K; decr K; incrby K I
-decrby K I; incrbyfloat K D; mget K [K] [K]; mset K V [K] [V]; mset K V K V
+decrby K I; incrbyfloat K D; mget K [K] [K]; mset K V [K]; mset K V K V
 msetnx T V [T] [V]; getbit K N; setbit K N B; bitcount K; bitcount K N [N] [U]
 bitpos K B [N] [N] [U]
 del K [K]; unlink K; exists K [K] [K]; touch K; type K; expiretime K
@@ -85,9 +85,9 @@ hkeys K; hvals K; hincrby K F I; hincrbyfloat K F D; hrandfield K 40
 hrandfield K 0 [withvalues]; hscan K 0 match P count 100
 sadd K F [F] [F]; sadd T F F F; srem K F [F]; sismember K F; smismember K F F
 scard K; smembers K; spop K 40; spop K -1; srandmember K 40; smove T T F
-sinter K K [K]; sunion K [K] [K]; sdiff K [K] [K]; sintercard N K [K]
-sintercard 2 K K limit N; sinterstore K K K; sunionstore K K [K]
-sdiffstore K K K; sscan K 0 match P count 100
+sinter T T [T]; sunion T [T] [T]; sdiff T [T] [T]; sintercard N T [T]
+sintercard 2 T T limit N; sinterstore T T T; sunionstore T T [T]
+sdiffstore T T T; sscan K 0 match P count 100
 lpush L E [E] [E]; rpush L E [E] [E]; rpush L E E E E E E E E E E E E; llen L
 lpush L E E E E E E E E; lpushx L E; rpushx L E [E]; lpop L [C]; rpop L [C]
 lrange L J J; lrange L 0 -1; lindex L J; lset L J E; linsert L BA E E
@@ -122,11 +122,15 @@ ping [V]; echo V; get; hset K F; nosuch [V] [K]; select B
 # With keys of several partitions, or what would else be in the way of a MULTI.
 ALONE = """
 lmpop 3 L L L LR; zmpop 2 Z Z MM count C; zunion 2 Z Z weights W W withscores
+mset K V [K] [V]
 zdiff 2 Z K; zinterstore made 2 Z Z; zrangestore made Z J J; zscan k1 0 match m1
 blpop L L -1; lmpop 3 L L left; brpoplpush TL TL x
 rename K K; renamenx K K; copy K K [replace]; rename L K; rename Z K; rename K Z
 smove K K F; lmove L L LR LR; rpoplpush L L; rpoplpush L K; blmove L L LR up 0
 pfcount H H [H]; pfmerge H H [H]; rename H H; copy H H
+sinter K K [K]; sunion K [K] [K]; sdiff K [K] [K]; sintercard N K [K]
+sintercard 2 K K limit N; sinterstore K K K; sunionstore K K [K]
+sdiffstore K K K; zinterstore zset 2 Z zset aggregate max
 """
 # There they do not wait.
 IN_TRANSACTIONS = """
@@ -148,26 +152,46 @@ UNORDERED = {b"keys", b"hgetall", b"hkeys", b"hvals", b"hrandfield", b"hscan",
              b"smembers", b"spop", b"srandmember", b"sinter", b"sunion",
              b"sdiff", b"sscan", b"zrandmember"}
 PAIRS = {b"hgetall", b"hscan"}
-NOT_IN_TRANSACTIONS = re.compile(
-    rb"keys|[hs]scan|sinter.*|sunion.*|sdiff.*")
+NOT_IN_TRANSACTIONS = {b"keys", b"hscan", b"sscan"}
+NOT_IN_SCRIPTS = {b"echo", b"eval", b"keys", b"nosuch", b"ping", b"publish",
+                  b"select", b"hscan", b"sscan"}
+TEMPLATES_IN_SCRIPTS = [one for one in templates(LINES)
+                        if one[0].encode() not in NOT_IN_SCRIPTS]
+KEY_PLACES = ("K", "T", "L", "TL", "Z", "TZ", "H", "TH")
+# Every key of a command in a script is one of these.
+SCRIPT_KEYS = sorted({key for place in KEY_PLACES for key in PLACES[place]
+                      if key.startswith(b"{t}")})
+SCRIPT_PLACES = {**PLACES, "names": [b"{t}names"], "k1": [b"{t}b"], **{
+    place: [key for key in PLACES[place] if key in SCRIPT_KEYS]
+    for place in KEY_PLACES}}
 
 
-def draw(chance: random.Random, among: list[list[str]] = TEMPLATES
-         ) -> list[bytes]:
+def draw(chance: random.Random, among: list[list[str]] = TEMPLATES,
+         places: dict[str, list[bytes]] = PLACES) -> list[bytes]:
     command = []
     for word in chance.choice(among):
         if word.endswith("]"):
             if chance.random() < 0.5:
                 continue
             word = word.strip("[]")
-        command.append(chance.choice(PLACES.get(word, [word.encode()])))
+        command.append(chance.choice(places.get(word, [word.encode()])))
     return command
+
+
+def draw_script(chance: random.Random) -> list[bytes]:
+    """Any command that scripts can call, in either protocol."""
+    command = draw(chance, TEMPLATES_IN_SCRIPTS, SCRIPT_PLACES)
+    keys = [*SCRIPT_KEYS, b"{t}names"]
+    script = (b"redis.setresp(%d) return redis.pcall(unpack(ARGV))"
+              % chance.choice((2, 3)))
+    if command[0] in UNORDERED:
+        script += b" --unordered"
+    return [b"eval", script, b"%d" % len(keys), *keys, *command]
 
 
 def draw_transaction(chance: random.Random) -> list[list[bytes]]:
     inner = [draw(chance, TEMPLATES_IN_TRANSACTIONS)
              for _ in range(chance.randrange(8))]
     return [[b"multi"],
-            *(one for one in inner
-              if not NOT_IN_TRANSACTIONS.fullmatch(one[0])),
+            *(one for one in inner if one[0] not in NOT_IN_TRANSACTIONS),
             [b"discard" if chance.random() < 0.1 else b"exec"]]

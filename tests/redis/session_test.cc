@@ -164,6 +164,45 @@ TEST_CASE(
   CHECK(desk.said == ":1\r\n+OK\r\n:0\r\n+OK\r\n");
 }
 
+TEST_CASE(
+    "Session: pushes keep their order, and share a batch where they can") {
+  Desk desk;
+  desk.Type("sadd a 1\nrpush a2 1\nlpush b 1\nlpush b 2\nzadd a3 1 m\n");
+  CHECK(desk.InFlight() == "sadd a,rpush a2");
+  desk.Answer('a', {Count(1), Count(1)});
+  CHECK(desk.InFlight() == "lpush b,lpush b");
+  desk.Answer('b', {Count(1), Count(2)});
+  CHECK(desk.InFlight() == "zadd a3");
+}
+
+TEST_CASE("Session: without its client it finishes writes, and begins no pop") {
+  Desk desk;
+  desk.Type("multi\ndel a\nlpush b x\npublish c m\nexec\nget d\nblpop e 0\n");
+  desk.session.Abandon();
+  desk.Answer('a', {Count(1)});
+  CHECK(desk.session.has_unfinished_writes());
+  desk.Answer('b', {Count(1)});
+  CHECK(desk.passed_on == "m");
+  CHECK_FALSE(desk.session.has_unfinished_writes());
+  desk.Answer('d', {Bulk("")});
+  CHECK(desk.InFlight() == "");
+}
+
+TEST_CASE("Session: an unfinished command counts with all its memory") {
+  Desk desk;
+  desk.Type("*65536\r\n");
+  for (int i = 0; i < 65'535; ++i) desk.Type("$1\r\nx\r\n");
+  CHECK(desk.session.bytes() >= 65'535 * sizeof(std::string));
+}
+
+TEST_CASE("Session: the HELP that an error recommends exists") {
+  for (const char* command : {"client", "command", "pubsub", "script"}) {
+    Desk desk;
+    desk.Type(absl::StrCat(command, " nosuch\n", command, " help\n"));
+    CHECK(absl::StrContains(desk.said, " HELP.\r\n*2\r\n+"));
+  }
+}
+
 TEST_CASE("Session: a long answer is fetched when its turn has come") {
   Desk desk;
   desk.Type("get a\nget b\nget b\n");

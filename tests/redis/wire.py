@@ -90,8 +90,9 @@ class RedisCluster(Cluster):
     def __init__(self, binaries: str, directory: str,
                  names: Sequence[str] = ("a", "b", "c"), secured: bool = False,
                  shards: int = 2, partitions: int = 16,
-                 receipts: bool = False, settings: str = "") -> None:
-        settings += "\nredis_flush = true"
+                 receipts: bool = False, settings: str = "",
+                 flush: bool = True) -> None:
+        settings += "\nredis_flush = true" * flush
         settings += "\nredis_receipts = true" * receipts
         super().__init__(binaries, directory, settings, names,
                          secured=secured, shards=shards, partitions=partitions)

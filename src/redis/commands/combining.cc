@@ -139,11 +139,34 @@ Answer ZCombine(Call& call) {
   return StoreKeys(call, combined.keys);
 }
 
+Answer StoreScored(Call& call) {
+  const Words command = KeysIn(call[2]);
+  if (command.size() < 4) return SyntaxError();
+  std::vector<OrderKeys> sources;
+  size_t members = 0;
+  for (size_t i = 3; i < call.size(); ++i) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        sources.emplace_back(),
+        call[i].empty() ? ReadScored(call, call[1]) : KeysIn(call[i]));
+    DOVETAIL_RETURN_IF_ERROR(CheckCombinable(members += sources.back().size()));
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(const Combined combined,
+                            CombineScored(command, sources, call.protocol()));
+  return StoreKeys(call, combined.keys);
+}
+
 constexpr KeyPlaces kCounted = {0, 0, 1, 1};
 constexpr KeyPlaces kTargetAndCounted = {1, 1, 1, 2};
 
 constexpr CommandRow kCombiningRows[] = {
     {kAllToCombine, 2, Effect::kReads, AllToCombine},
+    {kStoreScored,
+     -4,
+     Effect::kMoves,
+     StoreScored,
+     {},
+     Across::kRefused,
+     {replica::Feature::kAtomicStores}},
     {"zdiff", -3, Effect::kReads, ZCombine, kCounted},
     {"zdiffstore", -4, Effect::kMoves, ZCombine, kTargetAndCounted},
     {"zinter", -3, Effect::kReads, ZCombine, kCounted},
@@ -159,6 +182,11 @@ std::string KeysAnswer(const OrderKeys& keys) {
   std::string answer = ArrayHeader(keys.size());
   for (const std::string& key : keys) AppendBulk(answer, key);
   return answer;
+}
+
+OrderKeys KeysIn(const std::string& answer) {
+  const std::vector<absl::string_view> keys = BulksIn(answer);
+  return {keys.begin(), keys.end()};
 }
 
 absl::StatusOr<std::pair<size_t, size_t>> SourcesOf(const Words& words) {

@@ -19,6 +19,11 @@ namespace dovetail::redis {
 inline constexpr absl::string_view kAllToCombine = "dovetail.scored";
 inline constexpr absl::string_view kRangeToStore = "dovetail.zrange";
 std::string KeysAnswer(const OrderKeys& keys);
+OrderKeys KeysIn(const std::string& answer);
+// key, the words of ZUNIONSTORE or the like as an array, inputs... Combines and
+// stores in one step. Each input is such an answer, or empty for the key
+// itself.
+inline constexpr absl::string_view kStoreScored = "dovetail.zstore";
 
 // The words [first, end) are the keys that are read. Errors: a Refusal.
 absl::StatusOr<std::pair<size_t, size_t>> SourcesOf(const Words& words);

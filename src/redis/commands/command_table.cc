@@ -41,37 +41,38 @@ class RedisCommands final : public crdt::CommandSet {
   }
 };
 
-// For a command that is refused before it reads.
+// An empty database.
 class NoObjects final : public crdt::Objects {
   using Id = crdt::ObjectId;
-  static absl::Status None() { return SyntaxError(); }
   absl::StatusOr<crdt::Leaf> Get(const Id&, const crdt::Path&) override {
-    return None();
+    return crdt::Leaf();
   }
   absl::Status Scan(
       const Id&, const crdt::Path&, const crdt::Path&,
       absl::FunctionRef<bool(const crdt::Path&, const crdt::Leaf&)>) override {
-    return None();
+    return absl::OkStatus();
   }
-  absl::StatusOr<Outline> OutlineOf(const Id&) override { return None(); }
+  absl::StatusOr<Outline> OutlineOf(const Id&) override { return Outline(); }
   absl::StatusOr<crdt::TypeBits> TypesUnder(const std::string&,
                                             const std::string&,
                                             crdt::TypeBits) override {
-    return None();
+    return crdt::TypeBits{0};
   }
   absl::StatusOr<uint64_t> RankOf(const Id&, absl::string_view) override {
-    return None();
+    return 0;
   }
   absl::Status WalkOrder(const Id&, uint64_t, bool,
                          absl::FunctionRef<bool(absl::string_view)>) override {
-    return None();
+    return absl::OkStatus();
   }
   std::string Watch(const std::string&, const std::string&) override {
     return "";
   }
   uint32_t CountCopies() override { return 0; }
-  absl::Status Suppose(const crdt::Operation&) override { return None(); }
-  absl::Status AddWork(size_t) override { return None(); }
+  absl::Status Suppose(const crdt::Operation&) override {
+    return absl::OkStatus();
+  }
+  absl::Status AddWork(size_t) override { return absl::OkStatus(); }
 };
 
 const RowsByName<CommandRow>& CommandTable() {
@@ -95,6 +96,7 @@ const RowsByName<CommandRow>& CommandTable() {
       {CopiesCommands(), {Feature::kHll}},
       {HllCommands(), {Feature::kHll}},
       {ParcelCommands(), {Feature::kHll}},
+      {SetAlgebraCommands(), {Feature::kAtomicStores}},
   };
   return table;
 }
@@ -116,6 +118,12 @@ std::string AnswerWithoutKeys(const CommandRow& row, const Words& words) {
   const crdt::Command command{bucket, words};
   Call call(command, nothing);
   return Error(row.run(call).status().message());
+}
+
+absl::StatusOr<crdt::CommandPlan> PlanOnEmptyDatabase(const std::string& bucket,
+                                                      const Words& words) {
+  NoObjects nothing;
+  return Commands().Plan({bucket, words}, nothing);
 }
 
 std::vector<absl::string_view> KeysInPlaces(

@@ -86,6 +86,7 @@ absl::Span<const CommandRow> WatchCommands();
 absl::Span<const CommandRow> CopiesCommands();
 absl::Span<const CommandRow> HllCommands();
 absl::Span<const CommandRow> ParcelCommands();
+absl::Span<const CommandRow> SetAlgebraCommands();
 inline constexpr absl::string_view kOwnPrefix = "dovetail.";
 
 // All of these, by name.
@@ -104,6 +105,11 @@ replica::RightsMask RightsFor(Effect effect);
 // The answer to a command whose count of keys is wrong. Requires: it fits
 // `row`.
 std::string AnswerWithoutKeys(const CommandRow& row, const Words& words);
+
+// What it would write if no key existed. Requires: it has keys, and is no
+// script.
+absl::StatusOr<crdt::CommandPlan> PlanOnEmptyDatabase(const std::string& bucket,
+                                                      const Words& words);
 
 // For shards. The first word of a command is its name in small letters.
 const crdt::CommandSet& Commands();

@@ -13,7 +13,8 @@
 namespace dovetail::redis {
 namespace {
 
-// name, key, type, "d" if down and "s" if with scores, least key, greatest key
+// name, key, type, flags, least key, greatest key. The flags are "d" if down,
+// "s" if with scores, and for a sorted set "@" and its Objects::Watch state.
 constexpr absl::string_view kRangePage = "dovetail.range";
 // name, key, type, answer, { least key, greatest key }...
 constexpr absl::string_view kRemovalStep = "dovetail.remove";
@@ -86,6 +87,16 @@ absl::StatusOr<Object> ObjectOfStep(Call& call) {
 
 Answer ReadRangePage(Call& call) {
   DOVETAIL_ASSIGN_OR_RETURN(const Object object, ObjectOfStep(call));
+  // A member whose score has changed would be skipped or repeated.
+  const size_t state = call[3].find('@');
+  if (state != std::string::npos &&
+      call[3].substr(state + 1) !=
+          call.objects().Watch(call.bucket(), call[1])) {
+    return Refusal(
+        absl::StrCat("TRYAGAIN the sorted set changed while it was read; use "
+                     "ZSCAN, or ranges of at most ",
+                     kAtOnce.count, " members and ", kAtOnce.bytes, " bytes"));
+  }
   DOVETAIL_ASSIGN_OR_RETURN(const Ranks ranks, RanksInBounds(call, object, 4));
   return AnswerRange(call, object, ranks, absl::StrContains(call[3], 'd'),
                      absl::StrContains(call[3], 's'));
@@ -201,8 +212,9 @@ std::string MembersAnswer(const OrderKeys& keys, Scores scores,
 
 Answer AnswerRange(Call& call, const Object& object, Ranks ranks, bool down,
                    bool with_scores) {
-  const Amount most =
-      call.in_transaction() ? kAtOnce : Amount{kPageMembers, kPageBytes};
+  const bool whole = call.in_transaction() ||
+                     (call[0] != kRangePage && ranks.size() <= kAtOnce.count);
+  const Amount most = whole ? kAtOnce : Amount{kPageMembers, kPageBytes};
   const Scores scores = ScoresIfAsked(with_scores, call.protocol());
   std::string text;
   uint64_t taken = 0;
@@ -227,6 +239,10 @@ Answer AnswerRange(Call& call, const Object& object, Ranks ranks, bool down,
   down ? ranks.end -= taken : ranks.first += taken;
   page.next = StepOf(kRangePage, object,
                      absl::StrCat(down ? "d" : "", with_scores ? "s" : ""));
+  if (object.id.type == crdt::Type::kSortedSet) {
+    absl::StrAppend(&page.next.back(), "@",
+                    call.objects().Watch(call.bucket(), object.id.key));
+  }
   DOVETAIL_RETURN_IF_ERROR(AppendBounds(call, object, ranks, page.next));
   return AnswerWith(call, page);
 }

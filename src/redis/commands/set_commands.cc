@@ -1,5 +1,5 @@
 // Sets, in which an add wins over a concurrent remove. What combines several is
-// in src/redis/multistep/errands.h.
+// in set_algebra.h.
 #include <optional>
 #include <set>
 #include <string>

@@ -1,9 +1,11 @@
 // What waits for a key: commands that block (waiters.h), and WATCH. LMPOP and
 // ZMPOP with keys of several partitions are here too, as commands that do not
 // wait.
+#include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "src/redis/commands/call.h"
@@ -49,18 +51,56 @@ bool IsTriedWhole(Errand& errand) {
   return !AreApart(Commands().KeysOf(errand.words()), errand.backend());
 }
 
+bool IsBlockingMove(const Words& words) {
+  return words[0] == "blmove" || words[0] == "brpoplpush";
+}
+
+absl::string_view AwaitedType(const Words& words) {
+  return NameOfType(words[0][1] == 'z' ? crdt::Type::kSortedSet
+                                       : crdt::Type::kList);
+}
+
+// Gives `done` the first key before word `end` that exists, or else `end`. The
+// keys before a hit are read again: what was pushed to them earlier than to the
+// hit may have arrived after the first look.
+void FindFirstKey(Errand& errand, size_t end,
+                  const std::function<void(size_t)>& done) {
+  const size_t first = PoppedKeysOf(errand.words()).first;
+  if (end == first || IsTriedWhole(errand)) return done(end);
+  std::vector<Words> reads;
+  for (size_t key = first; key < end; ++key)
+    reads.push_back({"type", errand.words()[key]});
+  errand.Ask(std::move(reads), [&errand, first, end,
+                                done](const std::vector<std::string>& types) {
+    // Once it is blocked, a key of another type is no error.
+    const auto hit = std::ranges::find_if(types, [&](const std::string& type) {
+      return errand.waits()
+                 ? absl::StrContains(type, AwaitedType(errand.words()))
+                 : !type.starts_with("+none");
+    });
+    if (hit == types.end()) return done(end);
+    FindFirstKey(errand, first + static_cast<size_t>(hit - types.begin()),
+                 done);
+  });
+}
+
 void TryKey(Errand& errand, size_t key, std::function<void(std::string)> done) {
   const Words& words = errand.words();
   if (IsTriedWhole(errand)) return errand.AskAsClient(words, std::move(done));
-  if (words[0] == "blmove" || words[0] == "brpoplpush") {
+  if (IsBlockingMove(words)) {
     return MoveItem(errand, done);
   }
   errand.AskAsClient(OnOneKey(words, key), std::move(done));
 }
 
 void TakeTurn(Errand& errand, size_t key) {
-  TryKey(errand, key, [&errand](std::string answer) {
-    IsNil(answer) ? errand.place()->Missed() : errand.End(std::move(answer));
+  FindFirstKey(errand, key, [&errand](size_t first) {
+    TryKey(errand, first, [&errand](std::string answer) {
+      if (IsNil(answer)) return errand.place()->Missed();
+      if (IsBlockingMove(errand.words()))
+        errand.place()->Pushed(errand.words()[2]);
+      errand.End(std::move(answer));
+    });
   });
   errand.backend().Wake();
 }
@@ -71,8 +111,7 @@ absl::Status Block(Errand& errand) {
   DOVETAIL_ASSIGN_OR_RETURN(
       const absl::Duration timeout,
       ParseTimeout(sources.counted ? words[1] : words.back()));
-  const std::string type(NameOfType(words[0][1] == 'z' ? crdt::Type::kSortedSet
-                                                       : crdt::Type::kList));
+  const std::string type(AwaitedType(words));
   std::vector<Waiters::Question> questions;
   for (size_t key = sources.first; key < sources.end; ++key) {
     DOVETAIL_ASSIGN_OR_RETURN(
@@ -96,15 +135,21 @@ absl::Status Block(Errand& errand) {
   return absl::OkStatus();
 }
 
+void OnNothingToPop(Errand& errand) {
+  if (errand.words()[0].front() != 'b')
+    return errand.End(NilArray(errand.protocol()));
+  if (const absl::Status blocks = Block(errand); !blocks.ok())
+    errand.Fail(blocks);
+}
+
 void TryInTurn(Errand& errand, size_t key) {
-  TryKey(errand, key, [&errand, key](std::string answer) {
-    if (IsNil(answer) && key + 1 < PoppedKeysOf(errand.words()).end &&
-        !IsTriedWhole(errand))
-      return TryInTurn(errand, key + 1);
-    if (!IsNil(answer) || errand.words()[0].front() != 'b')
-      return errand.End(std::move(answer));
-    if (const absl::Status blocks = Block(errand); !blocks.ok())
-      errand.Fail(blocks);
+  TryKey(errand, key, [&errand](std::string answer) {
+    if (!IsNil(answer)) return errand.End(std::move(answer));
+    if (IsBlockingMove(errand.words())) return OnNothingToPop(errand);
+    const size_t end = PoppedKeysOf(errand.words()).end;
+    FindFirstKey(errand, end, [&errand, end](size_t first) {
+      first == end ? OnNothingToPop(errand) : TryInTurn(errand, first);
+    });
   });
 }
 

@@ -13,7 +13,6 @@ namespace dovetail::redis {
 namespace {
 
 constexpr size_t kListedAtOnceMax = 10'000;
-constexpr size_t kAddBytesMax = 512 << 10;
 
 bool IsShown(const std::string& key, const Backend& backend,
              const SlotMap* slots) {
@@ -59,24 +58,6 @@ void Errand::AskAsClient(Words command, std::function<void(std::string)> done) {
   absl::StatusOr<Pieces> pieces = Prepare(std::move(command), protocol_);
   if (!pieces.ok()) return Fail(pieces.status());
   pipeline_.Ask(*std::move(pieces), std::move(done));
-}
-
-void Errand::Replace(const char* command, Words words, size_t step) {
-  std::vector<Words> writes = {{"del", words_[1]}};
-  size_t bytes = kAddBytesMax;
-  for (size_t i = 0; i < words.size(); ++i) {
-    if (i % step == 0 &&
-        (bytes >= kAddBytesMax ||
-         writes.back().size() >= crdt::kElementsPerOperationMax)) {
-      writes.push_back({command, words_[1]});
-      bytes = 0;
-    }
-    bytes += writes.back().emplace_back(std::move(words[i])).size();
-  }
-  Ask(std::move(writes),
-      [this, count = words.size() / step](const std::vector<std::string>&) {
-        End(Count(count));
-      });
 }
 
 void Errand::Select(int database) { bucket_ = replica::RedisBucket(database); }

@@ -54,9 +54,6 @@ class Errand {
   // Errors: of Split.
   absl::StatusOr<Pieces> Prepare(Words command,
                                  Protocol protocol = Protocol::kResp2);
-  // Ends it by deleting its first key and giving that to `command`, with `step`
-  // of `words` for each member. The answer is how many they are.
-  void Replace(const char* command, Words words, size_t step);
 
   struct Keys {
     std::vector<std::string> keys;    // each once
@@ -82,7 +79,10 @@ class Errand {
     bytes_ += replica::BytesOf(keys);
   }
   void End(std::string answer) { answer_ = std::move(answer); }
-  void Fail(const absl::Status& why) { End(AnswerOf(why)); }
+  void Fail(const absl::Status& why) {
+    backend_.WarnOf(why);
+    End(AnswerOf(why));
+  }
   // Once it has ended.
   std::optional<std::string>& answer() { return answer_; }
   size_t bytes() const { return bytes_; }

@@ -219,6 +219,7 @@ absl::Status Flush(Errand& errand) {
     return SyntaxError();
   }
   if (!errand.backend().facts().may_flush) {
+    errand.backend().Warn(Warning::kFlushDisabled);
     return Refusal(absl::StrCat(
         "ERR ", absl::AsciiStrToUpper(words[0]),
         " is not available here: it deletes keys one by one and requires "

@@ -1,5 +1,8 @@
 // ZUNION, ZRANGESTORE and their kin with keys of several partitions: each is
 // read, they are combined here, and the result is stored.
+#include <algorithm>
+#include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -8,6 +11,7 @@
 #include "crdt/types/order.h"
 #include "src/redis/commands/combining.h"
 #include "src/redis/multistep/errands.h"
+#include "src/redis/multistep/store_result.h"
 
 namespace dovetail::redis {
 namespace {
@@ -15,18 +19,42 @@ namespace {
 // All are held here at once, each with up to some megabytes.
 constexpr size_t kKeysApartMax = 64;
 
-OrderKeys KeysIn(const std::string& answer) {
-  const std::vector<absl::string_view> keys = BulksIn(answer);
-  return {keys.begin(), keys.end()};
+// `before`: the destination, if only the difference is to be written.
+void StoreSortedInSteps(Errand& errand, const OrderKeys& result,
+                        const std::optional<OrderKeys>& before) {
+  StepwiseStore store{crdt::Type::kSortedSet, result.size(), {}};
+  std::set<absl::string_view> gone;
+  if (before) {
+    for (const std::string& key : *before) gone.insert(crdt::MemberInKey(key));
+  }
+  for (const std::string& key : result) {
+    gone.erase(crdt::MemberInKey(key));
+    if (before && std::ranges::binary_search(*before, key)) continue;
+    store.added.push_back(DoubleText(crdt::ScoreInKey(key)));
+    store.added.emplace_back(crdt::MemberInKey(key));
+  }
+  if (before) store.removed.emplace(gone.begin(), gone.end());
+  StoreInSteps(errand, std::move(store));
 }
 
-void StoreSorted(Errand& errand, const OrderKeys& keys) {
-  Words words;
-  for (const std::string& key : keys) {
-    words.push_back(DoubleText(crdt::ScoreInKey(key)));
-    words.emplace_back(crdt::MemberInKey(key));
-  }
-  errand.Replace("zadd", std::move(words), 2);
+// `inputs`: of the keys from word 3 on; none for ZRANGESTORE.
+void StoreSorted(Errand& errand, const OrderKeys& keys, Words inputs) {
+  const std::string& key = errand.words()[1];
+  const std::string result = KeysAnswer(keys);
+  const auto before = TakeOutDestination(errand, 3, inputs);
+  if (!before) inputs = {result};
+  inputs.insert(inputs.begin(),
+                {std::string(kStoreScored), key,
+                 before ? ArrayOf(errand.words())
+                        : ArrayOf({"zunionstore", "", "1", ""})});
+  TryInOneStep(errand, std::move(inputs), [&errand, key, result, before] {
+    // An input may also be a plain set, which has to be replaced.
+    errand.Ask({{"type", key}}, [&errand, result, before](const Words& type) {
+      const bool stays = before && !type.front().starts_with("+set");
+      StoreSortedInSteps(errand, KeysIn(result),
+                         stays ? std::optional(KeysIn(*before)) : std::nullopt);
+    });
+  });
 }
 
 absl::Status CombineApart(Errand& errand) {
@@ -54,7 +82,7 @@ absl::Status CombineApart(Errand& errand) {
         absl::StatusOr<Combined> combined =
             CombineScored(errand.words(), sources, errand.protocol());
         if (!combined.ok()) return errand.Fail(combined.status());
-        combined->answer.empty() ? StoreSorted(errand, combined->keys)
+        combined->answer.empty() ? StoreSorted(errand, combined->keys, answers)
                                  : errand.End(std::move(combined->answer));
       });
   return absl::OkStatus();
@@ -65,7 +93,7 @@ absl::Status StoreRangeApart(Errand& errand) {
   read.front() = std::string(kRangeToStore);
   errand.Ask({std::move(read)},
              [&errand](const std::vector<std::string>& answers) {
-               StoreSorted(errand, KeysIn(answers.front()));
+               StoreSorted(errand, KeysIn(answers.front()), {});
              });
   return absl::OkStatus();
 }

@@ -120,7 +120,7 @@ absl::Status RespParser::TakeLength(absl::string_view line) {
   bytes_left_ = static_cast<size_t>(*length);
   too_large_ = too_large_ || command_bytes_ + *bytes_left_ > kCommandBytesMax;
   if (too_large_) {
-    words_ = {};
+    words_ = crdt::Words();  // frees the array too
     command_bytes_ = 0;
   } else {
     words_.emplace_back();

@@ -29,7 +29,10 @@ class RespParser {
   std::optional<absl::StatusOr<crdt::Words>> Next();
 
   // In memory.
-  size_t bytes() const { return buffer_.capacity() + command_bytes_; }
+  size_t bytes() const {
+    return buffer_.capacity() + command_bytes_ +
+           words_.capacity() * sizeof(std::string);
+  }
   // Of what it was fed.
   size_t unread() const { return buffer_.size() - at_; }
 

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/redis/commands/call.h"
+#include "src/redis/commands/watch_commands.h"
 
 namespace dovetail::redis {
 namespace {
@@ -60,6 +61,7 @@ void Waiters::Keep(const Name& name) {
   const auto found = lines_.find(name);
   if (found == lines_.end()) return;
   Line& line = found->second;
+  if (line.turn == 0) line.serving.clear();
   if (line.asks || line.turn != 0) return;
   if (line.waiters.empty()) return void(lines_.erase(found));
   if (NextIn(line) == 0) return;
@@ -84,7 +86,61 @@ void Waiters::OnAnswers(const Name& name,
     });
   }
   lines_.at(name).asks = false;
+  if (lines_.at(name).turn != 0) return;
   NumberIn(*answers.front()) > 0 ? GiveTurn(name) : Keep(name);
+}
+
+std::vector<Waiters::Name> Waiters::LinesOf(const std::string& bucket,
+                                            absl::string_view key) const {
+  std::vector<Name> names;
+  for (auto it = lines_.lower_bound(
+           {bucket, {std::string(kAwaitMembers), std::string(key)}});
+       it != lines_.end() && it->first.first == bucket &&
+       it->first.second[1] == key;
+       ++it) {
+    if (!it->second.waiters.empty()) names.push_back(it->first);
+  }
+  return names;
+}
+
+void Waiters::Serve(const std::string& bucket, absl::string_view key,
+                    const Hold& hold) {
+  for (const Name& name : LinesOf(bucket, key)) {
+    Line& line = lines_.at(name);
+    if (std::ranges::count(line.probing, hold) > 0) continue;
+    line.probing.push_back(hold);
+    net::CommandPort::Run run;
+    run.partition = line.question.partition;
+    // The question waits for members only if it is alone in its batch.
+    run.commands = {line.question.call, line.question.call};
+    run.done = [weak = weak_from_this(), name, held = std::weak_ptr(hold)](
+                   const replica::CommandReply& reply) {
+      const auto self = weak.lock();
+      if (self == nullptr) return;
+      self->OnProbed(name, held.lock(),
+                     !reply.answers.empty() &&
+                         reply.answers.front().value_or("") == Count(1));
+    };
+    ways_.submit(std::move(run));
+  }
+}
+
+void Waiters::OnProbed(const Name& name, const Hold& hold, bool has_members) {
+  const auto found = lines_.find(name);
+  if (found == lines_.end()) return;
+  Line& line = found->second;
+  if (std::erase(line.probing, hold) > 0) line.serving.push_back(hold);
+  has_members&& line.turn == 0 ? GiveTurn(name) : Keep(name);
+}
+
+void Waiters::PassHolds(uint64_t id, absl::string_view key) {
+  for (const Name& name : waiters_.at(id).lines) {
+    const Line& line = lines_.at(name);
+    if (line.turn != id) continue;
+    std::vector<Hold> holds = line.probing;
+    holds.insert(holds.end(), line.serving.begin(), line.serving.end());
+    for (const Hold& hold : holds) Serve(name.first, key, hold);
+  }
 }
 
 void Waiters::GiveTurn(const Name& name) {

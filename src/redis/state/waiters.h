@@ -51,6 +51,15 @@ class Waiters : public std::enable_shared_from_this<Waiters> {
     std::function<void()> on_timeout;
   };
 
+  // Keeps back the answer to a push, for as long as a copy of it exists.
+  using Hold = std::shared_ptr<void>;
+  bool IsAwaited(const std::string& bucket, absl::string_view key) const {
+    return !LinesOf(bucket, key).empty();
+  }
+  // After a push: serves who waits for that key, and keeps `hold` meanwhile.
+  void Serve(const std::string& bucket, absl::string_view key,
+             const Hold& hold);
+
   // One client's place in its lines, which it leaves when this goes.
   class Place {
    public:
@@ -61,6 +70,8 @@ class Waiters : public std::enable_shared_from_this<Waiters> {
     Place& operator=(const Place&) = delete;
 
     void Missed() { waiters_->Missed(id_); }
+    // In its turn it has pushed to `key`, so the holds wait for that line too.
+    void Pushed(absl::string_view key) { waiters_->PassHolds(id_, key); }
     bool has_turn() const { return waiters_->waiters_.at(id_).has_turn; }
 
    private:
@@ -81,6 +92,9 @@ class Waiters : public std::enable_shared_from_this<Waiters> {
     std::set<uint64_t> waiters = {};
     bool asks = false;  // or pauses before it does
     uint64_t turn = 0;  // whose it is; 0: nobody's
+    std::vector<Hold> probing =
+        {};  // until it is known whether there are members
+    std::vector<Hold> serving = {};  // until it is nobody's turn
   };
   struct Waiter {
     std::vector<Name> lines;
@@ -94,6 +108,10 @@ class Waiters : public std::enable_shared_from_this<Waiters> {
   // empty.
   void Keep(const Name& name);
   void OnAnswers(const Name& name, const replica::CommandAnswers& answers);
+  std::vector<Name> LinesOf(const std::string& bucket,
+                            absl::string_view key) const;
+  void OnProbed(const Name& name, const Hold& hold, bool has_members);
+  void PassHolds(uint64_t id, absl::string_view key);
   void GiveTurn(const Name& name);
   // 0 if there is none, or the first has its turn in another line.
   uint64_t NextIn(const Line& line) const;
