@@ -101,6 +101,11 @@ absl::StatusOr<std::string> ReadFile(const std::string& path) {
     if (read == 0) return content;
     if (read < 0 && errno == EINTR) continue;
     if (read < 0) return FailedTo("read", path, errno);
+    if (content.size() + static_cast<size_t>(read) > kSmallFileBytesMax) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("cannot read ", path, ": it is larger than ",
+                       kSmallFileBytesMax, " bytes"));
+    }
     content.append(piece.data(), static_cast<size_t>(read));
   }
 }

@@ -6,6 +6,7 @@
 #ifndef DOVETAIL_SRC_FILES_FILES_H_
 #define DOVETAIL_SRC_FILES_FILES_H_
 
+#include <cstddef>
 #include <optional>
 #include <string>
 
@@ -31,7 +32,9 @@ absl::Status WriteFile(const std::string& path, absl::string_view content);
 absl::Status SyncFile(const std::string& path);
 absl::Status SyncDirectory(const std::string& directory);
 
-// Reads it into memory as a whole.
+// Far above a cluster's configuration, and the manifest of a large backup.
+inline constexpr size_t kSmallFileBytesMax = 64 << 20;
+// Reads it into memory as a whole, up to that limit.
 absl::StatusOr<std::string> ReadFile(const std::string& path);
 // Nullopt if there is none.
 absl::StatusOr<std::optional<std::string>> ReadFileIfAny(

@@ -5,17 +5,19 @@ add_library(dovetail_server STATIC
   config_check.cc
   cores.cc
   identity_watch.cc
+  log_output.cc
   memory.cc
   node_file.cc
   notify.cc
   ports.cc
   process.cc
+  removal_watch.cc
   settings.cc
   start.cc
 )
 target_link_libraries(dovetail_server
-  PUBLIC dovetail_net dovetail_client
-  PRIVATE dovetail_files spdlog::spdlog dovetail_flags)
+  PUBLIC dovetail_net dovetail_client spdlog::spdlog
+  PRIVATE dovetail_files dovetail_flags)
 
 add_executable(dovetaild main.cc redis_service.cc)
 target_link_libraries(dovetaild

@@ -1,14 +1,11 @@
 #include "src/server/config.h"
 
-#include <cerrno>
-#include <cstring>
-#include <fstream>
-#include <sstream>
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "crdt/check.h"
+#include "src/files/files.h"
 #include "src/server/settings.h"
 #include "src/server/toml.h"
 
@@ -176,14 +173,8 @@ absl::Status ApplyToml(Config& config, absl::string_view toml,
 }
 
 absl::Status ApplyFile(Config& config, const std::string& path) {
-  std::ifstream file(path);
-  std::ostringstream content;
-  if (file) content << file.rdbuf();
-  if (!file) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("cannot read ", path, ": ", std::strerror(errno)));
-  }
-  return ApplyToml(config, content.str(), path);
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string content, files::ReadFile(path));
+  return ApplyToml(config, content, path);
 }
 
 absl::Status BecomeIdentity(Config& config, const net::IdentityName& who) {

@@ -3,8 +3,6 @@
 // Exit status: 0 a clean stop (SIGTERM, SIGINT) · 1 it could not start or go on
 // (disk, addresses) · 2 the configuration is wrong. Logs go to standard error,
 // and nothing but --help and --version to standard output.
-#include <spdlog/pattern_formatter.h>
-#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -17,7 +15,6 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
-#include <ctime>
 #include <filesystem>
 #include <limits>
 #include <map>
@@ -42,12 +39,14 @@
 #include "src/server/config.h"
 #include "src/server/cores.h"
 #include "src/server/identity_watch.h"
+#include "src/server/log_output.h"
 #include "src/server/memory.h"
 #include "src/server/node_file.h"
 #include "src/server/notify.h"
 #include "src/server/ports.h"
 #include "src/server/process.h"
 #include "src/server/redis_service.h"
+#include "src/server/removal_watch.h"
 #include "src/server/settings.h"
 #include "src/server/start.h"
 
@@ -63,30 +62,7 @@ constexpr int kExitConfig = 2;
 constexpr absl::Duration kDrainMax = absl::Seconds(5);
 // What it takes to reach peers that are up, or to find that they are not.
 constexpr absl::Duration kNewbornPatience = absl::Seconds(5);
-
-// What is logged may quote others: a line stays one line.
-class OneLineFlag final : public spdlog::custom_flag_formatter {
- public:
-  void format(const spdlog::details::log_msg& message, const std::tm&,
-              spdlog::memory_buf_t& out) override {
-    const std::string line =
-        OneLine({message.payload.data(), message.payload.size()});
-    out.append(line.data(), line.data() + line.size());
-  }
-  std::unique_ptr<custom_flag_formatter> clone() const override {
-    return std::make_unique<OneLineFlag>();
-  }
-};
-
-void StartLog(const std::string& level) {
-  auto formatter = std::make_unique<spdlog::pattern_formatter>();
-  formatter->add_flag<OneLineFlag>('*').set_pattern(
-      "%Y-%m-%dT%H:%M:%S.%e %l %*");
-  auto logger = spdlog::stderr_logger_mt("dovetaild");
-  logger->set_formatter(std::move(formatter));
-  spdlog::set_default_logger(logger);
-  spdlog::set_level(spdlog::level::from_str(level));
-}
+constexpr absl::Duration kWatchFilesEvery = absl::Milliseconds(100);
 
 void Log(absl::string_view line) { spdlog::info("{}", std::string(line)); }
 
@@ -438,8 +414,12 @@ net::Node::Hooks HooksOf(const Config& config, ClusterState& state,
   return hooks;
 }
 
-std::vector<net::ProcessCounter> CountersOf(const RedisService& service) {
-  std::vector<net::ProcessCounter> counters;
+std::vector<net::ProcessCounter> CountersOf(const RedisService& service,
+                                            LogOutput& log) {
+  std::vector<net::ProcessCounter> counters = {
+      {"dovetail_log_lines_dropped_total",
+       "Log lines dropped because standard error was not writable.",
+       log.dropped_lines()}};
   if (service.door == nullptr) return counters;
   service.door->warnings().ForEachCount([&](const char* kind, uint64_t count) {
     counters.push_back(
@@ -448,6 +428,21 @@ std::vector<net::ProcessCounter> CountersOf(const RedisService& service) {
          count, kind});
   });
   return counters;
+}
+
+// The references must outlive the loop's run.
+void WatchFiles(net::EventLoop& loop, const Config& config,
+                RemovalWatch& database) {
+  spdlog::default_logger()->flush();
+  if (database.WasRemoved()) {
+    spdlog::critical(
+        "exiting, because the database in {} was deleted, moved or replaced "
+        "while the node was running; put it back, or recover as from a lost "
+        "disk (docs/operating.md)",
+        config.data_dir);
+    ::_exit(kExitFailed);
+  }
+  loop.After(kWatchFilesEvery, [&] { WatchFiles(loop, config, database); });
 }
 
 // Ends the loop once the clients at both ports have their answers, and those of
@@ -463,8 +458,11 @@ void Drain(net::EventLoop& loop, net::Node& node, redis::Door* door) {
 
 int Serve(const Config& config, ClusterState state,
           replica::Announcements announced, replica::RocksStorage& storage,
-          size_t connections_max, const Credentials& credentials) {
+          size_t connections_max, const Credentials& credentials,
+          LogOutput& log) {
   net::EventLoop loop;
+  RemovalWatch database(absl::StrCat(config.data_dir, "/", kDatabaseDirectory));
+  WatchFiles(loop, config, database);
   std::optional<Reloading> reloading;
   if (credentials.trust != nullptr) reloading.emplace(loop, credentials);
   std::unique_ptr<net::Node> node;
@@ -486,7 +484,7 @@ int Serve(const Config& config, ClusterState state,
   if (!recorded.ok()) return Fail(kExitFailed, recorded.message());
 
   net::Node::Hooks hooks = HooksOf(config, state, storage);
-  hooks.counters = [&service] { return CountersOf(service); };
+  hooks.counters = [&] { return CountersOf(service, log); };
   hooks.handed_over = [&] {
     spdlog::info("restored: the owners have all the data of {}",
                  config.restore);
@@ -530,7 +528,7 @@ int Main(int argc, char** argv) {
                 config.status().message());
   }
 
-  StartLog(config->log_level);
+  const std::shared_ptr<LogOutput> log = StartLog(config->log_level);
   // Before anything is claimed or written.
   const absl::Status free = CheckPorts(*config);
   if (!free.ok()) return Fail(kExitFailed, free.message());
@@ -567,7 +565,7 @@ int Main(int argc, char** argv) {
     return now.plain;
   };
   return Serve(*config, *std::move(state), *announced, **storage,
-               shares.client_connections, {trust, read_plain});
+               shares.client_connections, {trust, read_plain}, *log);
 }
 
 }  // namespace

@@ -67,6 +67,8 @@ process_test("real: regions that are cut apart both go on and become one again"
              region_test.py TIMED --load $<TARGET_FILE:region_load>)
 process_test("real: nodes restart one after the other and no call fails"
              rolling_test.py FULL --import $<TARGET_FILE:import_load>)
+process_test("real: wrong paths, an unread log and deleted data are handled"
+             mistakes_test.py)
 process_test("real: TLS is turned on and off under load and no call fails"
              secure_test.py --import $<TARGET_FILE:import_load>)
 if(DOVETAIL_SANITIZE MATCHES thread)
