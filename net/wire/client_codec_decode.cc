@@ -462,6 +462,7 @@ absl::StatusOr<ExecuteCall> DecodeExecute(wire::ExecuteRequest::Reader in) {
                        count, crdt::kOperationsPerCallMax);
     }
     DOVETAIL_ASSIGN_OR_RETURN(out.options, DecodeOptions(in.getOptions()));
+    if (!in.hasOptions()) out.options.durability.reset();
     out.operations.reserve(operations.size());
     size_t sound = 0;
     for (wire::Operation::Reader item : operations) {

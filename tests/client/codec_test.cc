@@ -195,6 +195,9 @@ TEST_CASE(
   root.getOptions().setDurabilityUnsaid(false);
   CHECK(DecodeExecute(root.asReader())->options.durability ==
         replica::Durability::kWal);
+  // A stock RPC client may send no options at all.
+  root.disownOptions();
+  CHECK(!DecodeExecute(root.asReader())->options.durability.has_value());
 }
 
 TEST_CASE("Client codec: what is over a limit is refused by its name") {
