@@ -18,6 +18,8 @@ maintainer="${DEBFULLNAME:-Dovetail} <${DEBEMAIL:-nobody@dovetail.invalid}>"
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(
   git -C "$package" log -1 --format=%ct 2>/dev/null || date +%s)}
 export SOURCE_DATE_EPOCH
+# So that apt can order the builds of one release.
+version+=$(date -u -d "@$SOURCE_DATE_EPOCH" ++%Y%m%d.%H%M%S)
 
 rm -rf "$output"
 source=$output/dovetail-$version
@@ -25,6 +27,9 @@ mkdir -p "$source/manual" "$source/completion"
 cd "$source"
 cp -r "$package/debian" debian
 cp -r "$package/../../docs" docs
+for library in librocksdb-dev lua-bitop-dev; do
+  cp "/usr/share/doc/$library/copyright" "copyright.$library"
+done
 sed -i "s/@MAINTAINER@/$maintainer/" debian/control
 cat >debian/changelog <<CHANGELOG
 dovetail ($version) unstable; urgency=medium

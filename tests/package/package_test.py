@@ -27,6 +27,7 @@ UNIT = "/lib/systemd/system/dovetaild.service"
 NOTIFY = "/run/notify"
 DATA = "/var/lib/dovetail"
 SETTINGS = "/etc/dovetail/dovetail.toml"
+NOTICES = "/usr/share/doc/dovetail-server"
 SECONDS_MAX = 60
 EXPOSURE_MAX = 20  # tenths, of systemd-analyze security: 0 to 100
 OWN_MACHINE = ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child",
@@ -145,6 +146,23 @@ def check_completion(machine: Machine) -> None:
     require(said == "start-local\n", f"`cluster start` is completed by {said}")
 
 
+def check_linked_data(machine: Machine) -> None:
+    """The data directory is a link, and has backups and a mounted disk."""
+    kept = [f"{DATA}/{name}/BACKUP" for name in ("backups", "tape")]
+    machine.run("sh", "-ec", f"""
+        mkdir -p /srv/disk/backups /srv/disk/tape
+        ln -s /srv/disk {DATA}
+        mount -t tmpfs tmpfs {DATA}/tape
+        touch {" ".join(kept)}
+        dpkg --install /tmp/dovetail-server*.deb""")
+    machine.run(*machine.setting("ExecStartPre").lstrip("+").split())
+    os.remove(machine.path(NOTIFY))
+    check_service(machine)
+    machine.run("dpkg", "--purge", "dovetail-server")
+    left = machine.run("find", f"{DATA}/", "-type", "f").split()
+    require(sorted(left) == kept, f"purging left {left}, not {kept}")
+
+
 def check(packages: str, directory: str) -> None:
     machine = Machine(directory)
     for package in glob.glob(os.path.join(packages, "*.deb")):
@@ -155,6 +173,9 @@ def check(packages: str, directory: str) -> None:
     check_first_screen(machine)
     check_completion(machine)
     require(machine.has("/usr/share/man/man1/dovetail.1.gz"), "no manual")
+    require(machine.has(f"{NOTICES}/copyright.librocksdb-dev"), "no notice")
+    version = machine.run("dpkg-query", "-Wf=${Version}", "dovetail")
+    require(re.search(r"\+\d{8}\.\d{6}$", version) is not None, version)
     machine.run("dpkg", "--remove", "dovetail-server")
     require(not machine.has("/usr/bin/dovetaild"), "the program is still there")
     require(machine.has(f"{DATA}/NODE"), "removing the package took the data")
@@ -162,6 +183,7 @@ def check(packages: str, directory: str) -> None:
     machine.run("dpkg", "--purge", "dovetail-server")
     for name in (DATA, SETTINGS):
         require(not machine.has(name), f"purging the package left {name}")
+    check_linked_data(machine)
 
 
 def main() -> int:
