@@ -85,6 +85,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
   }
 
   rocksdb::BlockBasedTableOptions table;
+  // RocksDB 9 defaults to 6, which the 7.8 of Debian 12 reports as corrupt.
+  table.format_version = 5;
   table.block_cache = cache;
   // So that the cache's size bounds them too.
   table.cache_index_and_filter_blocks = true;

@@ -39,5 +39,9 @@ process_test("released: programs and lines of earlier releases work"
              calls_test.py --programs $<TARGET_FILE_DIR:program_5aa9710>)
 process_test("released: features wait for the end of an upgrade"
              upgrade_test.py)
+process_test("released: nodes of two releases agree on features"
+             upgrade_test.py FULL --mixed)
+process_test("released: a rolling upgrade and downgrade under load lose nothing"
+             rolling_upgrade_test.py FULL)
 process_test("released: no command, flag, call or field is gone"
              words_test.py --wire $<TARGET_FILE:wire_words>)

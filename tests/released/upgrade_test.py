@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 """New clusters have all features; upgraded ones get them with one command.
 
-  python3 tests/released/upgrade_test.py --bin build/dev/bin [--old DIRECTORY]
+  python3 tests/released/upgrade_test.py --bin build/dev/bin [--mixed]
 
---old names the binaries of the previous release, and adds a rolling upgrade,
-a downgrade and mixed clusters.
+--mixed runs the cases that need the programs of the previous release.
 """
 
 import os
@@ -14,6 +13,7 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, os.pardir, "real"))
 import harness  # noqa: E402
+import previous_release  # noqa: E402
 from cluster import Cluster  # noqa: E402
 from data_test import unpack  # noqa: E402
 
@@ -136,9 +136,10 @@ def wiped_founder_among_old_nodes(options, directory):
 
 def test(options, directory):
     cases = [new_cluster, grown_from_released_node]
-    if options.old:
-        cases += [rolling_upgrade, old_node_in_new_cluster,
-                  wiped_founder_among_old_nodes]
+    if options.mixed:
+        options.old = previous_release.binaries()
+        cases = [rolling_upgrade, old_node_in_new_cluster,
+                 wiped_founder_among_old_nodes]
     for case in cases:
         print(case.__name__, flush=True)
         os.mkdir(os.path.join(directory, case.__name__))
@@ -148,5 +149,5 @@ def test(options, directory):
 
 if __name__ == "__main__":
     parser = harness.parser_of(__doc__)
-    parser.add_argument("--old")
+    parser.add_argument("--mixed", action="store_true")
     sys.exit(harness.run("upgrade", parser, test, "features are as expected"))
