@@ -243,7 +243,7 @@ absl::Time EndOf(const X509* certificate) {
   return TimeOf(X509_get0_notAfter(certificate));
 }
 
-absl::StatusOr<Identity> ParseIdentity(absl::string_view pem) {
+absl::StatusOr<Identity> ParseIdentity(absl::string_view pem, size_t roots) {
   absl::ConsumePrefix(&pem, kByteOrderMark);
   Identity identity;
   identity.key = KeyIn(pem);
@@ -265,7 +265,9 @@ absl::StatusOr<Identity> ParseIdentity(absl::string_view pem) {
     }
     const bool signs_itself =
         (X509_get_extension_flags(certificates[i].get()) & EXFLAG_SS) != 0;
-    (signs_itself ? identity.authorities : identity.links)
+    const bool trusted =
+        roots == 0 ? signs_itself : i + roots >= certificates.size();
+    (trusted ? identity.authorities : identity.links)
         .push_back(std::move(certificates[i]));
   }
   if (identity.authorities.empty()) {
@@ -303,17 +305,31 @@ absl::StatusOr<Identity> ReadIdentity(const std::string& path) {
   std::string pem;
   pem.reserve(kIdentityBytesMax);  // growing would leave copies of the key
   const absl::Cleanup wipe = [&] { OPENSSL_cleanse(pem.data(), pem.size()); };
+  constexpr size_t kFilesBeforeRoots = 2;
+  size_t files = 0;
+  size_t roots = 0;
   for (const std::string& name : IdentityFiles(path)) {
     struct stat file {};
     DOVETAIL_ASSIGN_OR_RETURN(std::string part,
                               ReadRegularFile(name, "the identity file", file));
     const bool secret = absl::StrContains(part, "PRIVATE KEY");
     absl::StrAppend(&pem, absl::StripPrefix(part, kByteOrderMark), "\n");
+    if (++files > kFilesBeforeRoots) {
+      const auto trusted =
+          CertificatesIn(absl::StripPrefix(part, kByteOrderMark));
+      if (!trusted.ok() || trusted->empty()) {
+        return absl::InvalidArgumentError(
+            absl::StrCat(name,
+                         " does not contain CA certificates in PEM format; the "
+                         "order is KEY,CHAIN,ROOTS"));
+      }
+      roots += trusted->size();
+    }
     OPENSSL_cleanse(part.data(), part.size());
     if (secret)
       DOVETAIL_RETURN_IF_ERROR(CheckMode(name, file, "a private key"));
   }
-  auto identity = ParseIdentity(pem);
+  auto identity = ParseIdentity(pem, roots);
   if (identity.ok()) return identity;
   absl::Status invalid = absl::InvalidArgumentError(absl::StrCat(
       path, " is not a valid identity file: ", identity.status().message()));

@@ -8,7 +8,8 @@
 // key, its certificate, and CA certificates. The self-signed ones are trusted,
 // or the last one if none is. The others are sent to the peer: intermediates,
 // and during a key rotation the new key signed by the old one. These parts may
-// be spread over several files, given as "KEY,CHAIN,ROOTS".
+// be spread over several files, given as "KEY,CHAIN,ROOTS"; then exactly ROOTS
+// is trusted.
 #ifndef DOVETAIL_NET_TLS_IDENTITY_H_
 #define DOVETAIL_NET_TLS_IDENTITY_H_
 
@@ -73,8 +74,9 @@ struct Identity {
 inline constexpr size_t kIdentityBytesMax = 256 << 10;
 
 // Errors: InvalidArgument with what is wrong, such as a certificate that has
-// expired, or that belongs to another key.
-absl::StatusOr<Identity> ParseIdentity(absl::string_view pem);
+// expired, or that belongs to another key. Unless `roots` is 0, exactly the
+// last so many certificates are trusted.
+absl::StatusOr<Identity> ParseIdentity(absl::string_view pem, size_t roots = 0);
 // Errors: as above, and FailedPrecondition if the file cannot be read or others
 // than its owner can read it. A group may read the file of root: that is how
 // secrets are mounted.

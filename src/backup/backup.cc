@@ -26,7 +26,8 @@ bool IsTable(absl::string_view name) { return absl::EndsWith(name, ".sst"); }
 
 // Of a small file, as a manifest has it.
 absl::StatusOr<std::string> HashOf(const std::string& path) {
-  DOVETAIL_ASSIGN_OR_RETURN(const std::string content, files::ReadFile(path));
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string content,
+                            files::ReadFile(path, SIZE_MAX));
   return HexOf(replica::HashBytes(content));
 }
 

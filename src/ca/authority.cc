@@ -325,6 +325,10 @@ absl::StatusOr<Authority> Authority::Open(const std::string& directory) {
 absl::StatusOr<std::string> Authority::MakeIdentity(
     const IdentityName& who, absl::Time begins, absl::Time ends,
     const std::vector<std::string>& hosts) const {
+  // Without DNS names, TLS libraries take the common name for a host name.
+  const std::string common_name =
+      who.role == Role::kNode ? who.name
+                              : net::ToString(who).substr(0, ub_common_name);
   std::string names = absl::StrCat("URI:", net::UriOf(who));
   for (const std::string& host : hosts) {
     DOVETAIL_ASSIGN_OR_RETURN(const std::string name, AlternativeName(host));
@@ -334,7 +338,7 @@ absl::StatusOr<std::string> Authority::MakeIdentity(
   if (key == nullptr) return Failed("generate a key");
   DOVETAIL_ASSIGN_OR_RETURN(const OpenSslPtr<X509> certificate,
                             Sign(key.get(), certificates_[0].get(), key_.get(),
-                                 who.cluster, who.name, begins, ends,
+                                 who.cluster, common_name, begins, ends,
                                  {{NID_basic_constraints, "critical,CA:FALSE"},
                                   {NID_key_usage, "critical,digitalSignature"},
                                   {NID_ext_key_usage, "serverAuth,clientAuth"},

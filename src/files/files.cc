@@ -90,7 +90,8 @@ absl::Status SyncDirectory(const std::string& directory) {
   return Sync(directory, O_DIRECTORY);
 }
 
-absl::StatusOr<std::string> ReadFile(const std::string& path) {
+absl::StatusOr<std::string> ReadFile(const std::string& path,
+                                     size_t bytes_max) {
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (fd < 0) return FailedTo("open", path, errno);
   const absl::Cleanup close = [fd] { ::close(fd); };
@@ -101,10 +102,9 @@ absl::StatusOr<std::string> ReadFile(const std::string& path) {
     if (read == 0) return content;
     if (read < 0 && errno == EINTR) continue;
     if (read < 0) return FailedTo("read", path, errno);
-    if (content.size() + static_cast<size_t>(read) > kSmallFileBytesMax) {
-      return absl::FailedPreconditionError(
-          absl::StrCat("cannot read ", path, ": it is larger than ",
-                       kSmallFileBytesMax, " bytes"));
+    if (content.size() + static_cast<size_t>(read) > bytes_max) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "cannot read ", path, ": it is larger than ", bytes_max, " bytes"));
     }
     content.append(piece.data(), static_cast<size_t>(read));
   }

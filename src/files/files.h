@@ -34,8 +34,9 @@ absl::Status SyncDirectory(const std::string& directory);
 
 // Far above a cluster's configuration, and the manifest of a large backup.
 inline constexpr size_t kSmallFileBytesMax = 64 << 20;
-// Reads it into memory as a whole, up to that limit.
-absl::StatusOr<std::string> ReadFile(const std::string& path);
+// Reads it into memory as a whole.
+absl::StatusOr<std::string> ReadFile(const std::string& path,
+                                     size_t bytes_max = kSmallFileBytesMax);
 // Nullopt if there is none.
 absl::StatusOr<std::optional<std::string>> ReadFileIfAny(
     const std::string& path);

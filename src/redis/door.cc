@@ -514,16 +514,20 @@ void Door::Impl::Remove(uint64_t connection) {
 void Door::Impl::ShedLargest() {
   while (bytes_ > options_.bytes_max) {
     std::map<const net::ClientShare*, size_t> by_client;
+    size_t connected = 0;
     for (const auto& [number, one] : connections_) {
       by_client[one->share()] += one->bytes();
+      connected += one->bytes();
     }
     const auto largest =
         std::ranges::max_element(connections_, {}, [&](const auto& one) {
           return std::pair(by_client[one.second->share()], one.second->bytes());
         });
-    // Then the excess belongs to writes that are being finished.
-    const size_t fair = options_.bytes_max / options_.connections_max;
-    if (by_client[largest->second->share()] <= fair) return;
+    // The rest are writes of closed connections, which may take as much again.
+    const size_t most = options_.bytes_max;
+    const bool modest =
+        by_client[largest->second->share()] <= most / options_.connections_max;
+    if (modest || (connected <= most && bytes_ <= 2 * most)) return;
     log_.Say("memory",
              absl::StrCat("disconnected a Redis client from ",
                           largest->second->channel().from(), ": it held ",

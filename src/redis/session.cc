@@ -71,6 +71,13 @@ void Session::Abandon() {
   subscriber_.reset();
 }
 
+bool Session::has_unfinished_writes() const {
+  if (!errand_) return pipeline_.has_writes();
+  // What is popped for a client that has gone would be lost.
+  const std::string& name = errand_->words().front();
+  return !absl::StrContains(name, "pop") || name.ends_with("push");
+}
+
 void Session::Close() {
   pipeline_.Close();
   errand_.reset();
@@ -170,6 +177,7 @@ bool Session::GoOnWithErrand(std::string& out) {
       errand_->End(Error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
     }
   }
+  if (input_ended_) errand_->NoteClientLeaves();
   if (input_ended_ && errand_->is_idle()) {
     errand_->Interrupt();
     if (stops_) errand_->End(Error(kStopping));

@@ -43,9 +43,7 @@ class Session {
   // The client is gone, or is cut off. Nothing new begins, but Work is to be
   // called until all writes have ended: a transaction must not stop halfway.
   void Abandon();
-  bool has_unfinished_writes() const {
-    return errand_ || pipeline_.has_writes();
-  }
+  bool has_unfinished_writes() const;
 
   // Leaves all that it shares with other connections. Nothing is called
   // afterwards.

@@ -224,6 +224,12 @@ TEST_CASE("Doors: a large set is updated in place, in one step or several") {
     CHECK(client->Do("sunionstore {a} {b} {a}") == ":1501");
     CHECK(client->Do("ttl {a}") == ":-1");
     client->Do("sadd {b} other");
+    client->Do("zunionstore {a}z 1 {a}");
+    client->Do("expire {a}z 99");
+    CHECK(client->Do("zinterstore {a}z 2 {b} {a}z") == ":2");
+    CHECK(client->Do("zrange {a}z 0 -1 withscores") ==
+          "*4 $2 m1 $1 2 $3 new $1 2");
+    CHECK(client->Do("ttl {a}z") == ":-1");
     CHECK(client->Do("sdiffstore {a} {b} {a}") == ":1");
     CHECK(client->Do("smembers {a}") == "*1 $5 other");
   }

@@ -44,6 +44,7 @@ local t = {} t[1] = t return cjson.encode(t)
 return {cjson.decode('"\255"'), cjson.decode(' null ') == cjson.null}
 return {(pcall(cjson.decode, '')), (pcall(cjson.decode, 'text')), 1}
 return {(pcall(cjson.decode, '{"a":1')), (pcall(cjson.decode, '1 2')), 1}
+return {(pcall(cjson.decode, '\31\139')), (pcall(cjson.decode, '\0\1')), 1}
 return (pcall(cjson.decode, ('['):rep(1001) .. (']'):rep(1001)))
 local t = {} t[1] = t return cmsgpack.pack(t, nil, 1/0, {[2] = 1}, type)
 return {cmsgpack.unpack_one('\1\2\3', 1)}

@@ -421,6 +421,31 @@ TEST_CASE("Session: who is blocked pops by itself, and not once it has gone") {
   CHECK(desk.its_commons.waiters->size() == 0);
 }
 
+TEST_CASE("Session: a woken client looks at its earlier keys first") {
+  Desk desk;
+  desk.Type("blpop a b 0\n");
+  desk.Answer('a', {NilArray(Protocol::kResp2)});
+  for (const char key : {'a', 'b'})
+    desk.Answer(key, {std::string("+none\r\n")});
+  std::exchange(desk.question, nullptr)({{}, {Count(1)}});  // about b
+  desk.session.Work(desk.said, 0);
+  SUBCASE("one has an item") {
+    desk.Answer('a', {std::string("+list\r\n")});
+    CHECK(desk.InFlight() == "blpop a");
+  }
+  SUBCASE("one is unavailable") {
+    desk.Answer('a', {absl::UnavailableError("cut")});
+    CHECK(desk.InFlight() == "blpop b");
+  }
+  SUBCASE("it leaves meanwhile") {
+    desk.session.EndOfInput();
+    desk.session.Work(desk.said, 0);
+    desk.Answer('a', {std::string("+none\r\n")});
+    CHECK(desk.InFlight() == "");
+    CHECK(desk.session.over());
+  }
+}
+
 TEST_CASE("Session: what came with lists is refused until all nodes know it") {
   for (const char* command : {"lpush a x\n", "zscan a 0\n", "blpop a 0\n",
                               "watch a\n", "publish c m\n", "subscribe c\n",

@@ -103,6 +103,14 @@ def other_ca(binaries):
         if not DAY < left <= 2 * DAY:
             yield f"the intermediate expires in two days, not in {left} s"
         cluster.run(["status", "--identity", "admin.key,admin.crt"], node)
+        certify("second", CA, "ca")
+        join("both.crt", "intermediate.crt", "second.crt")
+        join("full.crt", "admin.crt", "ca.crt")
+        for roots in ("both.crt", "second.crt", "ca.key"):
+            done = cluster.run(["status", "--identity",
+                                f"admin.key,full.crt,{roots}"], node, False)
+            if (done.returncode == 0) != (roots == "both.crt"):
+                yield f"trusting {roots}: {done.stderr or 'accepted'}"
         issue("till", "edge/till", "rsa:2048")
         cluster.run(["grant", "edge/till", "all", "*"], node)
         cluster.run(["edge", "open", "till", "--identity",
@@ -140,6 +148,9 @@ def host_names(binaries):
     cluster.ca("issue", "client", "a")
     if len(cluster.ca("renew", "a").splitlines()) != 2:
         yield "`ca renew a` did not renew both node/a and client/a"
+    if "NOT match" not in run("openssl", "x509", "-in", "ca/client-a.pem",
+                              "-noout", "-checkhost", "a").stdout:
+        yield "client/a can pose as the host a"
     cluster.ca("rotate")
     before = Path("ca/a.pem").read_text()
     for role, host in (("node", "db.test:6379"), ("node", "a b"),

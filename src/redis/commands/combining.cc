@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <cmath>
+#include <iterator>
 #include <map>
 #include <numeric>
 #include <optional>
+#include <set>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "crdt/limits.h"
 #include "crdt/types/order.h"
 #include "crdt/types/score.h"
 #include "src/redis/commands/command_table.h"
@@ -124,6 +127,15 @@ Answer AllToCombine(Call& call) {
   return KeysAnswer(keys);
 }
 
+// `sources` belong to the words from 3 on. Null if none of those is `word`.
+const OrderKeys* SourceNamed(const Call& call, const std::string& word,
+                             const std::vector<OrderKeys>& sources) {
+  for (size_t i = 0; i < sources.size(); ++i) {
+    if (call[3 + i] == word) return &sources[i];
+  }
+  return nullptr;
+}
+
 Answer ZCombine(Call& call) {
   DOVETAIL_ASSIGN_OR_RETURN(const auto places, SourcesOf(call.words()));
   std::vector<OrderKeys> sources;
@@ -136,7 +148,7 @@ Answer ZCombine(Call& call) {
   DOVETAIL_ASSIGN_OR_RETURN(
       Combined combined, CombineScored(call.words(), sources, call.protocol()));
   if (!combined.answer.empty()) return std::move(combined.answer);
-  return StoreKeys(call, combined.keys);
+  return StoreKeys(call, combined.keys, SourceNamed(call, call[1], sources));
 }
 
 Answer StoreScored(Call& call) {
@@ -152,7 +164,7 @@ Answer StoreScored(Call& call) {
   }
   DOVETAIL_ASSIGN_OR_RETURN(const Combined combined,
                             CombineScored(command, sources, call.protocol()));
-  return StoreKeys(call, combined.keys);
+  return StoreKeys(call, combined.keys, SourceNamed(call, "", sources));
 }
 
 constexpr KeyPlaces kCounted = {0, 0, 1, 1};
@@ -227,10 +239,35 @@ absl::StatusOr<Combined> CombineScored(const Words& words,
   return combined;
 }
 
-Answer StoreKeys(Call& call, const OrderKeys& keys) {
-  DOVETAIL_RETURN_IF_ERROR(call.Delete(call[1]).status());
+ScoredChanges ChangesTo(const OrderKeys& before, const OrderKeys& after) {
+  ScoredChanges changes;
+  std::ranges::set_difference(after, before,
+                              std::back_inserter(changes.written));
+  std::ranges::set_difference(before, after,
+                              std::back_inserter(changes.removed));
+  std::set<absl::string_view> written;
+  for (const std::string& key : changes.written)
+    written.insert(crdt::MemberInKey(key));
+  std::erase_if(changes.removed, [&](const std::string& key) {
+    return written.contains(crdt::MemberInKey(key));
+  });
+  return changes;
+}
+
+// A large key is replaced in several writes, so if it is an input, only the
+// difference is written: a crash then loses no member.
+Answer StoreKeys(Call& call, const OrderKeys& keys, const OrderKeys* before) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Object zset,
+                            call.Look(call[1], crdt::Type::kSortedSet));
+  const bool in_place = before != nullptr &&
+                        zset.size > crdt::kDotsPerClearDelta && !keys.empty();
+  const ScoredChanges changes =
+      in_place ? ChangesTo(*before, keys) : ScoredChanges{keys};
+  if (in_place && zset.expires_ms != 0) call.Persist(zset);
+  DOVETAIL_RETURN_IF_ERROR(in_place ? RemoveKeys(call, zset, changes.removed)
+                                    : call.Delete(call[1]).status());
   Members members;
-  for (const std::string& key : keys) {
+  for (const std::string& key : changes.written) {
     members.push_back({std::string(crdt::MemberInKey(key)),
                        crdt::ScoreText(crdt::ScoreInKey(key))});
   }

@@ -41,7 +41,16 @@ absl::StatusOr<Combined> CombineScored(const Words& words,
                                        Protocol protocol);
 
 // Makes them the sorted set at the first key, and answers how many they are.
-Answer StoreKeys(Call& call, const OrderKeys& keys);
+// `before`: what that key holds, if it was an input.
+Answer StoreKeys(Call& call, const OrderKeys& keys,
+                 const OrderKeys* before = nullptr);
+
+struct ScoredChanges {
+  OrderKeys written;
+  OrderKeys removed = {};
+};
+// Requires: both are sorted.
+ScoredChanges ChangesTo(const OrderKeys& before, const OrderKeys& after);
 
 }  // namespace dovetail::redis
 

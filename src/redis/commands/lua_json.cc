@@ -199,14 +199,19 @@ class JsonDecoder {
 // Whether CJSON may accept the syntax error at `at`: it allows control
 // characters in strings, and all numbers that strtod reads.
 bool IsCjsonExtension(absl::string_view json, size_t at) {
-  if (at < json.size() && static_cast<unsigned char>(json[at]) < ' ')
-    return true;
+  bool in_string = false;
+  for (size_t i = 0; i < at; ++i) {
+    if (json[i] == '"') in_string = !in_string;
+    if (json[i] == '\\') ++i;
+  }
+  if (in_string)
+    return at < json.size() && static_cast<unsigned char>(json[at]) < ' ';
   constexpr absl::string_view kSeparators = " \t\r\n[]{},:";
   json.remove_prefix(json.substr(0, at).find_last_of(kSeparators) + 1);
   const std::string token(json.substr(0, json.find_first_of(kSeparators)));
   char* end = nullptr;
   std::strtod(token.c_str(), &end);
-  if (token.empty() || *end != '\0') return false;
+  if (end == token.c_str() || *end != '\0') return false;
   boost::json::error_code invalid;
   boost::json::parse(token, invalid);
   return invalid.failed();

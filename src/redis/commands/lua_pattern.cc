@@ -13,8 +13,8 @@
 namespace dovetail::redis {
 namespace {
 
-// Each repetition takes a stack frame.
-constexpr size_t kLuaPatternBytesMax = 4 << 10;
+// Each repetition takes a stack frame, and each item memory outside Lua.
+constexpr size_t kLuaPatternBytesMax = 1 << 10;
 constexpr size_t kStepsPerClockRead = 16 << 10;
 
 uint8_t TakeByte(absl::string_view& text) {

@@ -31,7 +31,8 @@ std::set<std::string> MembersNamed(const Call& call) {
   return {call.words().begin() + 2, call.words().end()};
 }
 
-std::string Names(Shape shape, const Members& members, Protocol protocol) {
+std::string NamesAnswer(Shape shape, const Members& members,
+                        Protocol protocol) {
   std::string answer = Header(shape, members.size(), protocol);
   for (const Member& member : members) AppendBulk(answer, member.name);
   return answer;
@@ -87,7 +88,7 @@ Answer SPop(Call& call) {
   DOVETAIL_ASSIGN_OR_RETURN(const Object set, FindSet(call));
   DOVETAIL_ASSIGN_OR_RETURN(Members drawn, DrawAsAsked(call, set, count));
   std::string answer = call.size() == 3
-                           ? Names(Shape::kSet, drawn, call.protocol())
+                           ? NamesAnswer(Shape::kSet, drawn, call.protocol())
                        : drawn.empty() ? Nil(call.protocol())
                                        : Bulk(drawn.front().name);
   RemoveMembers(call, set, std::move(drawn));
@@ -102,7 +103,8 @@ Answer SRandMember(Call& call) {
   }
   DOVETAIL_ASSIGN_OR_RETURN(const Object set, FindSet(call));
   DOVETAIL_ASSIGN_OR_RETURN(const Members drawn, DrawAsAsked(call, set, count));
-  if (call.size() == 3) return Names(Shape::kArray, drawn, call.protocol());
+  if (call.size() == 3)
+    return NamesAnswer(Shape::kArray, drawn, call.protocol());
   return drawn.empty() ? Nil(call.protocol()) : Bulk(drawn.front().name);
 }
 

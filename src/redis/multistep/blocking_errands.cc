@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "src/redis/commands/call.h"
@@ -70,12 +69,13 @@ void FindFirstKey(Errand& errand, size_t end,
   std::vector<Words> reads;
   for (size_t key = first; key < end; ++key)
     reads.push_back({"type", errand.words()[key]});
-  errand.Ask(std::move(reads), [&errand, first, end,
-                                done](const std::vector<std::string>& types) {
-    // Once it is blocked, a key of another type is no error.
+  errand.TryAll(std::move(reads), [&errand, first, end, done](
+                                      const std::vector<std::string>& types) {
+    // Once it is blocked, it ignores other types and unavailable keys.
     const auto hit = std::ranges::find_if(types, [&](const std::string& type) {
       return errand.waits()
-                 ? absl::StrContains(type, AwaitedType(errand.words()))
+                 ? type ==
+                       absl::StrCat("+", AwaitedType(errand.words()), "\r\n")
                  : !type.starts_with("+none");
     });
     if (hit == types.end()) return done(end);
@@ -95,6 +95,7 @@ void TryKey(Errand& errand, size_t key, std::function<void(std::string)> done) {
 
 void TakeTurn(Errand& errand, size_t key) {
   FindFirstKey(errand, key, [&errand](size_t first) {
+    if (errand.client_leaves()) return errand.place()->Missed();
     TryKey(errand, first, [&errand](std::string answer) {
       if (IsNil(answer)) return errand.place()->Missed();
       if (IsBlockingMove(errand.words()))

@@ -91,6 +91,16 @@ void Errand::Interrupt() {
 
 void Errand::Ask(std::vector<Words> commands,
                  std::function<void(std::vector<std::string>&)> done) {
+  TryAll(std::move(commands),
+         [this, done = std::move(done)](std::vector<std::string>& answers) {
+           const auto error = std::ranges::find_if(
+               answers, [](const std::string& one) { return IsError(one); });
+           error == answers.end() ? done(answers) : End(*error);
+         });
+}
+
+void Errand::TryAll(std::vector<Words> commands,
+                    std::function<void(std::vector<std::string>&)> done) {
   struct Round {
     std::vector<std::string> answers;
     size_t missing = 0;
@@ -110,11 +120,7 @@ void Errand::Ask(std::vector<Words> commands,
     pipeline_.Ask(std::move(all[i]), [this, round, i](std::string answer) {
       bytes_ += answer.size();
       round->answers[i] = std::move(answer);
-      if (--round->missing > 0) return;
-      const auto error = std::ranges::find_if(
-          round->answers, [](const std::string& one) { return IsError(one); });
-      if (error != round->answers.end()) return End(*error);
-      round->done(round->answers);
+      if (--round->missing == 0) round->done(round->answers);
     });
   }
 }

@@ -47,6 +47,10 @@ class Errand {
   void Ask(std::vector<Words> commands,
            std::function<void(std::vector<std::string>&)> done);
 
+  // The same, but errors are among the answers.
+  void TryAll(std::vector<Words> commands,
+              std::function<void(std::vector<std::string>&)> done);
+
   // The answer is in the client's protocol, and may be an error.
   void AskAsClient(Words command, std::function<void(std::string)> done);
   // The same in RESP2, and `done` is also told if it is not allowed.
@@ -72,6 +76,8 @@ class Errand {
   // Whether it pauses or is blocked, with nothing under way; and ends it so.
   bool is_idle() const;
   void Interrupt();
+  void NoteClientLeaves() { client_leaves_ = true; }
+  bool client_leaves() const { return client_leaves_; }
   bool waits() const { return place_ != nullptr || interrupted_ != nullptr; }
 
   // It keeps these until its end.
@@ -96,6 +102,7 @@ class Errand {
   std::unique_ptr<Waiters::Place> place_;
   Pipeline& pipeline_;
   Backend& backend_;
+  bool client_leaves_ = false;
   std::optional<std::string> answer_;
   std::shared_ptr<std::string> interrupted_;  // its answer, during a pause
   size_t bytes_ = 0;                          // of answers that it holds

@@ -1,8 +1,6 @@
 // ZUNION, ZRANGESTORE and their kin with keys of several partitions: each is
 // read, they are combined here, and the result is stored.
-#include <algorithm>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -23,17 +21,15 @@ constexpr size_t kKeysApartMax = 64;
 void StoreSortedInSteps(Errand& errand, const OrderKeys& result,
                         const std::optional<OrderKeys>& before) {
   StepwiseStore store{crdt::Type::kSortedSet, result.size(), {}};
-  std::set<absl::string_view> gone;
-  if (before) {
-    for (const std::string& key : *before) gone.insert(crdt::MemberInKey(key));
-  }
-  for (const std::string& key : result) {
-    gone.erase(crdt::MemberInKey(key));
-    if (before && std::ranges::binary_search(*before, key)) continue;
+  const ScoredChanges changes =
+      before ? ChangesTo(*before, result) : ScoredChanges{result};
+  for (const std::string& key : changes.written) {
     store.added.push_back(DoubleText(crdt::ScoreInKey(key)));
     store.added.emplace_back(crdt::MemberInKey(key));
   }
-  if (before) store.removed.emplace(gone.begin(), gone.end());
+  if (before) store.removed.emplace();
+  for (const std::string& key : changes.removed)
+    store.removed->emplace_back(crdt::MemberInKey(key));
   StoreInSteps(errand, std::move(store));
 }
 
