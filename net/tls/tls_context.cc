@@ -11,8 +11,9 @@ namespace {
 // A curve that the other end has to be asked again for, or a large one, makes a
 // handshake several times as dear.
 constexpr char kGroups[] = "X25519:P-256";
+// Not Ed448, which many clients do not offer.
 constexpr char kSignatures[] =
-    "ECDSA+SHA256:ed25519:ECDSA+SHA384:ECDSA+SHA512:ed448:"
+    "ECDSA+SHA256:ed25519:ECDSA+SHA384:ECDSA+SHA512:"
     "rsa_pss_rsae_sha256:rsa_pss_rsae_sha384:rsa_pss_rsae_sha512:"
     "rsa_pss_pss_sha256:rsa_pss_pss_sha384:rsa_pss_pss_sha512:"
     "RSA+SHA256:RSA+SHA384:RSA+SHA512";  // these only sign certificates
@@ -126,11 +127,11 @@ absl::StatusOr<std::shared_ptr<Trust>> Trust::Open(std::string file) {
   const absl::Status usable =
       context.ok() ? CheckHandshake(**context) : context.status();
   if (!usable.ok()) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        file, " cannot be used for TLS 1.3: ", usable.message(),
-        ". Keys must be RSA (2048 bits or more), P-256, P-384, P-521, Ed25519 "
-        "or Ed448, and the certificate must allow clientAuth and, for a node, "
-        "serverAuth"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(file, " cannot be used for TLS 1.3: ", usable.message(),
+                     ". Keys must be RSA (2048 bits or more), P-256, P-384, "
+                     "P-521 or Ed25519, and the certificate must allow "
+                     "clientAuth and, for a node, serverAuth"));
   }
   return std::shared_ptr<Trust>(
       new Trust(std::move(file), *std::move(context)));

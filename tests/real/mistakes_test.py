@@ -41,7 +41,7 @@ def wrong_paths(cluster):
         done = subprocess.run(
             [os.path.join(cluster.binaries, program), *words, path], text=True,
             capture_output=True, check=False, timeout=harness.limit(10))
-        if done.returncode <= 0 or path not in done.stderr:
+        if done.returncode <= 0 or path not in done.stdout + done.stderr:
             yield f"{line} {path}: status {done.returncode}, {done.stderr}"
     if os.path.exists("n"):
         yield "a node that was refused left a data directory"

@@ -23,10 +23,10 @@ from cluster import free_port
 DAY = 86400
 P256 = "ec -pkeyopt ec_paramgen_curve:P-256"
 KEYS = ("rsa:2048", "rsa:3072", "rsa-pss", P256, P256.replace("256", "384"),
-        P256.replace("256", "521"), "ed25519", "ed448")
+        P256.replace("256", "521"), "ed25519")
 UNUSABLE = ({"key": "rsa:1024"}, {"key": P256.replace("P-256", "secp256k1")},
             {"key": P256.replace("256", "224")}, {"usage": "clientAuth"},
-            {"usage": "serverAuth"})
+            {"usage": "serverAuth"}, {"key": "ed448"})
 CA = ("basicConstraints=critical,CA:TRUE", "keyUsage=keyCertSign")
 NODE_FILES = "tls.key,tls.crt,ca.crt"
 
