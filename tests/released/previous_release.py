@@ -27,9 +27,8 @@ def build(target):
                  "run `git fetch --unshallow`")
     with tempfile.TemporaryDirectory(dir=CACHE) as tree:
         subprocess.run(["tar", "-xC", tree], input=archive.stdout, check=True)
-        # Optimizing would take far longer than the tests run.
         for arguments in (
-                ["--preset", "release", "-DCMAKE_CXX_FLAGS_RELEASE=-O0"],
+                ["--preset", "release"],
                 ["--build", "build/release", f"-j{os.cpu_count()}", "--target",
                  *PROGRAMS]):
             subprocess.run(["cmake", *arguments], cwd=tree, stdout=sys.stderr,
