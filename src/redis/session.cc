@@ -347,7 +347,8 @@ std::string Session::Exec() {
     transaction_->preflight.AddWatched(guard->each.front());
     guards.push_back(*std::move(guard));
   }
-  const absl::Status fits = transaction_->preflight.Finish(backend_);
+  absl::Status fits = transaction_->unsupported;
+  if (fits.ok()) fits = transaction_->preflight.Finish(backend_);
   if (!fits.ok()) {
     backend_.WarnOf(fits);
     DropTransaction();
@@ -404,7 +405,10 @@ absl::StatusOr<std::optional<Step>> Session::Prepare(
   if (transaction_ && !own->in_transactions) return NotInTransactions();
   yields_ = own->dear;
   Answer answer = own->run({words, choices_, backend_});
-  if (!IsRefusal(answer.status())) DOVETAIL_RETURN_IF_ERROR(answer.status());
+  if (!answer.ok() && !IsRefusal(answer.status())) {
+    if (!transaction_) return answer.status();
+    transaction_->unsupported.Update(answer.status());
+  }
   return answer.ok() ? *std::move(answer) : AnswerOf(answer.status());
 }
 

@@ -71,6 +71,8 @@ class Session {
     bool spoilt = false;  // a command was refused
     int database_before = 0;
     Preflight preflight{Preflight::Of::kTransaction};
+    // Of a command that Redis would queue, so only EXEC reports it.
+    absl::Status unsupported = {};
   };
 
   void Handle(Words words);

@@ -13,6 +13,7 @@ from typing import Callable, Iterator
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from wire import Client, RedisCluster, encode, harness  # noqa: E402
+from cluster import Place  # noqa: E402
 
 MIB = 1 << 20
 AT_ONCE = 20_000
@@ -120,6 +121,17 @@ def send_long_pipeline(client: Client, count: int) -> None:
     sender.join()
 
 
+def fill_the_port(cluster: RedisCluster) -> None:
+    node = cluster.nodes[0]
+    node.place = Place(inside=("prlimit", "--nofile=256"))
+    cluster.launch(node)
+    cluster.wait_ready(node)
+    clients = [cluster.client(node)]
+    while (answer := clients[-1].call("ping")) == b"+PONG\r\n":
+        clients.append(cluster.client(node))
+    harness.require(answer == b"-ERR max number of clients reached\r\n", answer)
+
+
 def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
     with RedisCluster(options.bin, directory,
@@ -135,6 +147,7 @@ def play(options: "harness.argparse.Namespace", directory: str
         if client.call("dbsize") != b":0\r\n":
             yield "FLUSHALL has left keys"
         cluster.stop_all()
+        fill_the_port(cluster)
 
 
 def main() -> int:
