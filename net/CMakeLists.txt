@@ -106,6 +106,8 @@ add_library(dovetail_net STATIC
   admin/backup_runner.cc
   admin/bucket_admin.cc
   admin/cluster_view.cc
+  admin/data_watch.cc
+  admin/edge_info.cc
   admin/leave_homes.cc
   admin/redis_admin.cc
   admin/rights_admin.cc

@@ -38,6 +38,16 @@ using ClientOperation =
 using ClientResult =
     absl::StatusOr<std::variant<replica::WriteReply, replica::ReadReply>>;
 
+// What an edge needs to know of its node and cluster.
+struct EdgeInfo {
+  std::string cluster;
+  std::optional<replica::ClusterOrigin> origin;
+  bool provisional = false;  // as in ClusterView
+  bool isolated = false;     // the node cannot reach a majority of the members
+  replica::DefaultTtls default_ttls;
+  friend bool operator==(const EdgeInfo&, const EdgeInfo&) = default;
+};
+
 struct Hello {
   uint32_t protocol_version = 0;         // the newest the node speaks
   uint32_t oldest_protocol_version = 0;  // and the oldest
@@ -47,6 +57,7 @@ struct Hello {
   uint32_t partitions = 0;  // Q; 0: an older node
   uint64_t epoch = 0;       // of the ring it goes by
   uint64_t time_ms = 0;     // by the clocks of most nodes; 0: it does not know
+  std::optional<EdgeInfo> edge = std::nullopt;  // if asked for
 };
 
 struct MemberStatus {
@@ -136,6 +147,9 @@ struct ClusterView {
   std::vector<std::string> pending_features = {};
   std::string upgrade_blocked_by =
       {};  // why it would fail; empty: it would not
+  std::optional<replica::ClusterOrigin> origin = std::nullopt;
+  bool provisional = false;  // its initial members have not all met yet
+  std::vector<std::string> warnings = {};
   friend bool operator==(const ClusterView&, const ClusterView&) = default;
 };
 
@@ -176,10 +190,16 @@ struct EnableRedis {
 struct FinishUpgrade {
   friend bool operator==(FinishUpgrade, FinishUpgrade) = default;
 };
+// See replica::Cluster::Restore.
+struct RestoreSettings {
+  std::string config;  // replica::EncodeClusterConfig
+  friend bool operator==(const RestoreSettings&,
+                         const RestoreSettings&) = default;
+};
 // A replica::NamedChange stages a change of a member.
-using ClusterAdmin =
-    std::variant<StageJoins, replica::NamedChange, AbortStaged, ShowPlan,
-                 CommitPlan, PauseTransfers, EnableRedis, FinishUpgrade>;
+using ClusterAdmin = std::variant<StageJoins, replica::NamedChange, AbortStaged,
+                                  ShowPlan, CommitPlan, PauseTransfers,
+                                  EnableRedis, FinishUpgrade, RestoreSettings>;
 
 // What comes to a node and goes from it.
 struct PlanNode {
@@ -205,6 +225,7 @@ struct PlanView {
   // That transfers take at the limit of their rate; absent: nobody can tell.
   std::optional<absl::Duration> meanwhile;
   bool transfers_paused = false;
+  std::vector<std::string> warnings = {};
   friend bool operator==(const PlanView&, const PlanView&) = default;
 };
 

@@ -11,6 +11,8 @@
 #include "net/admin/backup_runner.h"
 #include "net/admin/bucket_admin.h"
 #include "net/admin/cluster_view.h"
+#include "net/admin/data_watch.h"
+#include "net/admin/edge_info.h"
 #include "net/admin/redis_admin.h"
 #include "net/admin/rights_admin.h"
 #include "net/client_types.h"
@@ -28,10 +30,6 @@ namespace dovetail::net {
 namespace {
 
 using replica::NodeId;
-
-// This node looks so often whether there is data, and whether all has come that
-// is to, so that others know.
-constexpr absl::Duration kLookForData = absl::Seconds(1);
 
 // Of those who speak plain to a node with an identity, in one view.
 constexpr size_t kPlainClientsShown = 20;
@@ -63,6 +61,7 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
   absl::Status StartHost(replica::Storage& storage);
   absl::Status StartRpc();
   absl::Status StartCluster();
+  ClusterDriver::Events ClusterEvents();
   absl::Status StartMetrics();
   void OnOutput(HostOutput output);
 
@@ -83,11 +82,6 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
   void Buckets(BucketRequest request,
                std::function<void(const absl::StatusOr<BucketPage>&)> done);
   NodeMetrics MetricsOf(std::vector<ShardMeasures> shards) const;
-  void WatchHandOver();
-  // Asks the shards whether there is any event, and whether they have all of
-  // what is theirs, and tells the cluster.
-  void LookForData(std::function<void()> done);
-  void WatchForData();
   void StartLoad();
   uint64_t DataBytes() const;
 
@@ -105,6 +99,8 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
   std::unique_ptr<ClusterDriver> cluster_;
   std::unique_ptr<MetricsServer> metrics_;
   std::shared_ptr<LoadWatch> load_;
+  std::shared_ptr<DataWatch> data_;
+  EdgeInfoCache edge_info_{config_.cluster};
   replica::RingStamp placed_;  // the ring that the shards know,
   bool placed_moves_ = false;  // and whether they know the one before
   RingWaits ring_waits_{loop_};
@@ -116,8 +112,8 @@ absl::Status Node::Impl::Start(replica::Storage& storage) {
   DOVETAIL_RETURN_IF_ERROR(StartRpc());
   DOVETAIL_RETURN_IF_ERROR(StartCluster());
   DOVETAIL_RETURN_IF_ERROR(StartMetrics());
-  WatchForData();
-  if (config_.hand_over) WatchHandOver();
+  data_ = std::make_shared<DataWatch>(loop_, *host_, *cluster_);
+  data_->Start(config_.hand_over ? hooks_.handed_over : nullptr);
   StartLoad();
   return absl::OkStatus();
 }
@@ -161,6 +157,7 @@ absl::Status Node::Impl::StartRpc() {
                    .partitions = config_.config.ring->ring().partitions};
   backend.ring = [this] { return placed_; };
   backend.time_ms = [this] { return host_->ClusterTimeMs(); };
+  backend.edge_info = [this] { return edge_info_.Get(cluster_->cluster()); };
   backend.catch_up = [this](const replica::RingStamp& ring, auto go) {
     ring_waits_.Add(ring, std::move(go));
     cluster_
@@ -227,6 +224,12 @@ absl::Status Node::Impl::StartCluster() {
   config.membership = config_.membership;
   config.links = config_.links;
   config.trust = config_.trust;
+  DOVETAIL_ASSIGN_OR_RETURN(
+      cluster_, ClusterDriver::Open(loop_, std::move(config), ClusterEvents()));
+  return absl::OkStatus();
+}
+
+ClusterDriver::Events Node::Impl::ClusterEvents() {
   ClusterDriver::Events events;
   events.on_ring = [this](const replica::ClusterEvent::NewRing& event) {
     const bool moves = event.before != nullptr;
@@ -241,10 +244,12 @@ absl::Status Node::Impl::StartCluster() {
     ring_waits_.OnRing(stamp);
   };
   events.on_buckets = [this](auto buckets) {
+    edge_info_.SetBuckets(*buckets);
     host_->SetBuckets(std::move(buckets));
   };
   events.on_rights = [this](const std::vector<replica::RightsRule>& rules) {
     rights_.OnRules(rules);
+    edge_info_.OnPermissionsChanged();
   };
   events.on_pause = [this](bool paused) {
     for (uint32_t i = 0; i < host_->shards(); ++i) {
@@ -266,10 +271,12 @@ absl::Status Node::Impl::StartCluster() {
   events.save = hooks_.save ? hooks_.save : [](const auto&, const auto&) {
     return absl::OkStatus();
   };
-  DOVETAIL_ASSIGN_OR_RETURN(
-      cluster_,
-      ClusterDriver::Open(loop_, std::move(config), std::move(events)));
-  return absl::OkStatus();
+  events.on_adopt = [this](const replica::ClusterEvent::Adopt& adopt) {
+    data_->Look([this, adopt](bool empty) {
+      if (empty && hooks_.adopt) hooks_.adopt(adopt);
+    });
+  };
+  return events;
 }
 
 absl::Status Node::Impl::StartMetrics() {
@@ -305,7 +312,7 @@ void Node::Impl::OnOutput(HostOutput output) {
   for (const std::string& line : output.notices) hooks_.log(line);
   if (cluster_ != nullptr) {
     for (auto& frame : output.frames) {
-      cluster_->links().Send(frame.to, std::move(frame.bytes));
+      cluster_->Send(frame.to, std::move(frame.bytes));
     }
   }
   if (rpc_ == nullptr) return;
@@ -366,6 +373,7 @@ NodeMetrics Node::Impl::MetricsOf(std::vector<ShardMeasures> shards) const {
   }
   const replica::Membership& membership = cluster.membership();
   for (const auto& [id, member] : membership.members()) {
+    if (IsForgotten(cluster, member)) continue;
     ++metrics.members[static_cast<size_t>(member.state)];
   }
   metrics.gossip = membership.counters();
@@ -382,7 +390,7 @@ void Node::Impl::View(bool whole,
   ClusterView known = ViewOf(cluster_->cluster(), cluster_->now());
   known.cluster = config_.cluster;
   if (!whole) return done(ForRouting(std::move(known)));
-  AddFeatures(cluster_->cluster(), known);
+  AddDetails(cluster_->cluster(), known);
   Status(
       [this, done, view = std::move(known)](const NodeStatus& status) mutable {
         for (const replica::ShardStats& shard : status.shards) {
@@ -409,7 +417,7 @@ void Node::Impl::Admin(
   }
   // What the others said of their data may be a moment old; what this node
   // says, not.
-  LookForData([this, admin = std::move(admin), done] {
+  data_->Look([this, admin = std::move(admin), done](bool /*empty*/) {
     absl::StatusOr<PlanView> plan = PlanView();
     const absl::Status stored = cluster_->Do(
         [&](replica::Cluster& cluster, absl::Duration now) -> absl::Status {
@@ -448,64 +456,6 @@ void Node::Impl::Buckets(
       });
   if (page.ok() && !stored.ok()) page = stored;
   done(page);
-}
-
-void Node::Impl::LookForData(std::function<void()> done) {
-  // The shards answer by this ring, or by a later one.
-  Gather<replica::ShardStats>(
-      [](replica::Shard& shard) { return shard.stats(); },
-      [this, done, ring = placed_](std::vector<replica::ShardStats> parts) {
-        replica::Holdings holdings;
-        holdings.ring = ring;
-        for (const replica::ShardStats& part : parts) {
-          holdings.data = holdings.data || part.held > 0;
-          holdings.incomplete += static_cast<uint32_t>(part.incomplete);
-        }
-        cluster_
-            ->Do([&](replica::Cluster& cluster, absl::Duration now) {
-              if (ring == cluster.ring_stamp()) {
-                cluster.SetHoldings(holdings, now);
-              }
-              return absl::OkStatus();
-            })
-            .IgnoreError();  // logged
-        done();
-      });
-}
-
-void Node::Impl::WatchForData() {
-  LookForData([this] {
-    loop_.After(kLookForData, [weak = weak_from_this()] {
-      const auto self = weak.lock();
-      if (self != nullptr && self->cluster_ != nullptr) self->WatchForData();
-    });
-  });
-}
-
-// All is given up once every owner has it on stable storage (hints.h).
-void Node::Impl::WatchHandOver() {
-  Gather<replica::ShardStats>(
-      [](replica::Shard& shard) { return shard.stats(); },
-      [this](std::vector<replica::ShardStats> parts) {
-        const bool holds = std::any_of(
-            parts.begin(), parts.end(),
-            [](const auto& part) { return part.held + part.emptying > 0; });
-        const bool leave = !holds && cluster_ != nullptr;
-        if (leave) {
-          cluster_
-              ->Do([](replica::Cluster& cluster, absl::Duration now) {
-                cluster.Leave(now);
-                return absl::OkStatus();
-              })
-              .IgnoreError();  // logged
-        }
-        loop_.After(kLookForData, [weak = weak_from_this(), leave] {
-          const auto self = weak.lock();
-          if (self == nullptr || self->cluster_ == nullptr) return;
-          if (!leave) return self->WatchHandOver();
-          self->hooks_.handed_over();
-        });
-      });
 }
 
 uint64_t Node::Impl::DataBytes() const {
@@ -555,6 +505,7 @@ absl::Status Node::Impl::Stop() {
   shard_answers_.Stop();
   if (backups_ != nullptr) backups_->Abandon();
   load_.reset();
+  data_.reset();
   metrics_.reset();
   rpc_.reset();
   commands_.reset();

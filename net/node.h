@@ -96,6 +96,8 @@ class Node {
         save_announcements = nullptr;
     // On the loop's thread, for each scrape.
     std::function<std::vector<ProcessCounter>()> counters = nullptr;
+    // On the loop's thread, if the node had no data a moment ago.
+    std::function<void(const replica::ClusterEvent::Adopt&)> adopt = nullptr;
   };
 
   // Opens the shards, then starts to listen and to dial. Runs while `loop`

@@ -5,6 +5,7 @@ add_library(dovetail_replica_common STATIC
   features.cc
   hash.cc
   maybe.cc
+  offline_info.cc
   request.cc
   retry_after.cc
   rights.cc
@@ -13,6 +14,7 @@ add_library(dovetail_replica_common STATIC
   subscription.cc
   cluster/bucket_table.cc
   cluster/cluster_config.cc
+  cluster/origin.cc
   cluster/rights_table.cc
   cluster/ring.cc
   cluster/ring_place.cc
@@ -35,7 +37,9 @@ endif()
 # One node as a deterministic state machine. RocksDB stays in its own library,
 # so that nothing else in replica/ can reach it.
 add_library(dovetail_replica STATIC
+  cluster/admission.cc
   cluster/announcements.cc
+  cluster/awaited_owners.cc
   cluster/broadcast_queue.cc
   cluster/cluster.cc
   cluster/cluster_holdings.cc
@@ -92,6 +96,7 @@ add_library(dovetail_replica STATIC
   repair/filling.cc
   repair/hints.cc
   repair/lost_tables.cc
+  repair/misplaced.cc
   repair/range_source.cc
   repair/range_sync.cc
   repair/range_sync_progress.cc
@@ -114,11 +119,13 @@ add_library(dovetail_replica STATIC
   requests/list_coordinator.cc
   requests/list_cover.cc
   requests/list_session.cc
+  requests/offline_write.cc
   requests/read_coordinator.cc
   requests/read_moving.cc
   requests/read_pages.cc
   requests/read_session.cc
   requests/redis_opening.cc
+  requests/removal_wait.cc
   requests/replica_set.cc
   requests/sealer.cc
   requests/session_wait.cc

@@ -29,6 +29,9 @@ enum class Feature : uint8_t {
   kHll = 11,              // hll; with Redis also WAIT and cross-partition moves
   kStrings = 12,          // string without Redis; ClusterConfig::features
   kAtomicStores = 13,     // SUNIONSTORE and the like run at the leaseholder
+  kOrigin = 14,           // ClusterConfig::origin
+  kOfflineWrites = 15,    // WriteRequest::offline in a Forward
+  kRedisQueries = 16,     // net::PeerQuery
 };
 
 enum class Activation : uint8_t {
@@ -60,6 +63,9 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kHll, "hll", Activation::kByDefault},
     {Feature::kStrings, "strings", Activation::kByDefault},
     {Feature::kAtomicStores, "atomic-stores", Activation::kByDefault},
+    {Feature::kOrigin, "origin", Activation::kByDefault},
+    {Feature::kOfflineWrites, "offline-writes", Activation::kPerLink},
+    {Feature::kRedisQueries, "redis-queries", Activation::kPerLink},
 };
 
 class FeatureSet {

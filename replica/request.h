@@ -16,6 +16,7 @@
 #include "crdt/query.h"
 #include "crdt/session.h"
 #include "replica/ids.h"
+#include "replica/offline_info.h"
 #include "replica/session_token.h"
 
 namespace dovetail::replica {
@@ -92,6 +93,7 @@ struct WriteRequest {
   std::optional<SessionToken> session = std::nullopt;
   // The gate of a node sets it; clients cannot send one.
   AuthorId author = AuthorId::kTrusted;
+  std::optional<OfflineInfo> offline = std::nullopt;  // only with `id`
 };
 
 struct ReadRequest {
@@ -139,7 +141,7 @@ struct Receipt {
   std::vector<NodeId> stand_ins;
   uint32_t required = 0;  // the R or W that was asked for, resolved
   Durability durability = Durability::kWal;
-  Held held = Held::kWhole;  // of a read
+  Held held = Held::kWhole;  // of a read, or of a removal
 };
 
 struct WriteReply {
@@ -151,6 +153,9 @@ struct WriteReply {
   uint32_t deltas = 0;
   // For a request with a session: what this adds to it.
   std::optional<SessionToken> session = std::nullopt;
+  // Of an offline write, as in Lifetime::operation: the device had kept these
+  // objects alive, but they expired here first.
+  std::vector<uint32_t> too_late = {};
 };
 
 struct ReadReply {

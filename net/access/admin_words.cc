@@ -39,6 +39,9 @@ struct Words {
   std::string operator()(AbortStaged) const { return "discard staged changes"; }
   std::string operator()(FinishUpgrade) const { return "finish the upgrade"; }
   std::string operator()(EnableRedis) const { return "enable Redis"; }
+  std::string operator()(const RestoreSettings&) const {
+    return "restore the settings of a backup";
+  }
   std::string operator()(ShowPlan) const { return "view the plan"; }
   std::string operator()(const CommitPlan& commit) const {
     return commit.force ? "force-commit staged changes"

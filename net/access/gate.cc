@@ -1,6 +1,7 @@
 #include "net/access/gate.h"
 
 #include <algorithm>
+#include <set>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
@@ -101,11 +102,37 @@ absl::Status Gate::Check(const ClientOperation& operation) {
     return Refuse("write in another client's exactly-once session",
                   "each client must use its own session");
   }
+  // The coordinator holds these to the bucket's default TTL.
+  std::set<const crdt::Operation*> defaults;
+  if (write.offline) {
+    for (const replica::Lifetime& one : write.offline->lifetimes) {
+      if (one.is_default) defaults.insert(&write.operations[one.operation]);
+    }
+  }
   for (const crdt::Operation& one : write.operations) {
-    DOVETAIL_RETURN_IF_ERROR(
-        Check(NeededFor(one), one.object.bucket, one.object.key));
+    const Right right =
+        defaults.contains(&one) ? Right::kWrite : NeededFor(one);
+    DOVETAIL_RETURN_IF_ERROR(Check(right, one.object.bucket, one.object.key));
   }
   return absl::OkStatus();
+}
+
+void Gate::LimitLifetimes(replica::WriteRequest& write) {
+  if (!write.offline) return;
+  for (replica::Lifetime& one : write.offline->lifetimes) {
+    const crdt::ObjectId& object = write.operations[one.operation].object;
+    if (!Rights().May(Right::kDelete, object.bucket, object.key)) {
+      one.final_ms = one.after_ms;
+    }
+  }
+}
+
+bool Gate::MayUse(const std::string& bucket) {
+  return free_ || Rights().MayAnywhereIn(bucket);
+}
+
+bool Gate::MayList(const std::string& bucket) {
+  return free_ || Rights().May(Right::kList, bucket, "");
 }
 
 bool Gate::MayRead(const replica::WriteRequest& write) {
@@ -133,6 +160,7 @@ Allowed<ExecuteCall> Gate::Pass(ExecuteCall call) {
       } else if (auto* write =
                      std::get_if<replica::WriteRequest>(&*operation)) {
         write->author = author_;
+        LimitLifetimes(*write);
         if (!MayRead(*write)) call.blind.push_back(i);
       }
     }
@@ -191,7 +219,7 @@ absl::StatusOr<Allowed<replica::FollowAsk>> Gate::Pass(replica::FollowAsk ask) {
 
 absl::StatusOr<Allowed<BucketRequest>> Gate::Pass(BucketRequest request) {
   if (const auto* describe = std::get_if<DescribeBucket>(&request)) {
-    if (!free_ && !Rights().MayAnywhereIn(describe->bucket)) {
+    if (!MayUse(describe->bucket)) {
       DOVETAIL_RETURN_IF_ERROR(Check(Right::kBuckets, describe->bucket, ""));
     }
   } else if (std::holds_alternative<ListBuckets>(request)) {

@@ -109,6 +109,10 @@ class Gate {
   absl::StatusOr<Allowed<AskDigests>> Pass(AskDigests ask);
   Allowed<AskCluster> Pass(AskCluster ask);
 
+  // For what is left out of an answer rather than refused; nothing is audited.
+  bool MayUse(const std::string& bucket);
+  bool MayList(const std::string& bucket);
+
  private:
   const replica::RightsOf& Rights();
   absl::Status Check(replica::Right right, absl::string_view bucket,
@@ -116,6 +120,8 @@ class Gate {
   absl::Status Check(const ClientOperation& operation);
   // All that it changes.
   bool MayRead(const replica::WriteRequest& write);
+  // Keeping an object alive needs the same permission as setting its expiry.
+  void LimitLifetimes(replica::WriteRequest& write);
   // For what rules cannot give.
   absl::Status CheckAdmin(absl::string_view act);
   absl::Status Refuse(absl::string_view what, absl::string_view remedy);

@@ -61,13 +61,42 @@ std::string InWords(const replica::StagedChange& change,
   return name;
 }
 
+std::vector<std::string> WarningsOf(const replica::Ring& ring,
+                                    const replica::AwaitedOwners& awaited,
+                                    bool may_grow) {
+  std::vector<std::string> warnings;
+  if (ring.replicas() == 1) {
+    warnings.push_back(absl::StrCat(
+        "each key has a single copy, so losing one disk loses data; ",
+        may_grow ? "add nodes"
+                 : "the replication factor of this cluster is 1"));
+  }
+  if (awaited.without_copy > 0) {
+    warnings.push_back(absl::StrCat(
+        "no copy is left of ", awaited.without_copy,
+        " partitions: their data is lost unless you restore a backup"));
+  }
+  if (!awaited.names.empty()) warnings.push_back(awaited.Describe());
+  return warnings;
+}
+
+std::vector<std::string> WarningsOf(const replica::Cluster& cluster) {
+  const auto& origin = cluster.config().origin;
+  return WarningsOf(cluster.ring(), cluster.Awaited(),
+                    cluster.ring().spec().replicas > 1 ||
+                        (origin && origin->replicas_goal > 1));
+}
+
 PlanView PlanOf(const replica::Cluster& cluster) {
   PlanView view;
+  view.warnings = WarningsOf(cluster);
   view.epoch = cluster.config().epoch();
   view.transfers_paused = cluster.config().transfers.paused;
   std::map<std::string, std::string> changes;
   for (const auto& [subject, change] : cluster.config().staged.Effective()) {
     const replica::RingMember* member = cluster.ring().Find(subject);
+    if (member == nullptr)
+      member = FormerMember(*cluster.config().ring, subject);
     const std::string& name =
         member != nullptr ? member->name : change.member.name;
     changes[name] = InWords(change, name, member);
@@ -111,12 +140,34 @@ void ShowCost(const replica::Plan& plan, const replica::Cluster& cluster,
     node.bytes_in = moved->second.in;
     node.bytes_out = moved->second.out;
   }
+  const auto after = replica::Ring::Compute(plan.target);
+  DOVETAIL_CHECK(after.ok());  // the plan was made from it
+  const auto is_up = [&](NodeId id) {
+    return id == self || cluster.IsReachable(id);
+  };
+  view.warnings = WarningsOf(
+      *after, FindAwaitedOwners(cluster.ring(), *after, plan.gone, is_up),
+      plan.target.replicas > 1);
   view.bytes_unknown = estimate.unknown;
   view.below_n_meanwhile = estimate.below_n_meanwhile;
   view.meanwhile = estimate.time;
 }
 
 }  // namespace
+
+bool IsForgotten(const replica::Cluster& cluster,
+                 const replica::Member& member) {
+  const NodeId id = member.info.id;
+  const auto is_staged = [&](const auto& entry) {
+    return entry.second.member.id == id;
+  };
+  return (member.state == replica::MemberState::kDead ||
+          member.state == replica::MemberState::kLeft) &&
+         cluster.ring().Find(id) == nullptr &&
+         (cluster.settled() ||
+          FormerMember(*cluster.config().ring, id) == nullptr) &&
+         std::ranges::none_of(cluster.config().staged.entries(), is_staged);
+}
 
 std::vector<ClusterMember> MembersOf(const replica::Cluster& cluster,
                                      absl::Duration now) {
@@ -135,6 +186,7 @@ std::vector<ClusterMember> MembersOf(const replica::Cluster& cluster,
     for (NodeId owner : ring.Owners(partition)) ++members[owner].partitions;
   }
   for (const auto& [id, known] : cluster.membership().members()) {
+    if (IsForgotten(cluster, known)) continue;
     ClusterMember& member = members[id];
     member.name = known.info.name;
     if (!member.in_ring) {
@@ -197,6 +249,8 @@ ClusterView ViewOf(const replica::Cluster& cluster, absl::Duration now) {
   view.config = replica::EncodeClusterConfig(
       {cluster.config().ring, cluster.config().staged, {}, {}, {}});
   view.redis = cluster.config().redis;
+  view.origin = cluster.config().origin;
+  view.provisional = cluster.provisional();
   view.members = MembersOf(cluster, now);
   view.transfers_paused = cluster.config().transfers.paused;
   if (cluster.superseded().has_value()) {
@@ -219,6 +273,15 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
   } else if (std::holds_alternative<FinishUpgrade>(admin)) {
     DOVETAIL_RETURN_IF_ERROR(cluster.Enable(replica::kDefaultFeatures, now));
     return PlanOf(cluster);
+  } else if (const auto* restore = std::get_if<RestoreSettings>(&admin)) {
+    DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig backup,
+                              replica::DecodeClusterConfig(restore->config));
+    if (!backup.rights.unused()) {
+      DOVETAIL_RETURN_IF_ERROR(
+          cluster.CheckSupported({replica::Feature::kPermissions}));
+    }
+    cluster.Restore(backup, now);
+    return PlanOf(cluster);
   } else if (const auto* pause = std::get_if<PauseTransfers>(&admin)) {
     cluster.PauseTransfers(pause->paused, wall_ms, now);
   } else if (const auto* change = std::get_if<replica::NamedChange>(&admin)) {
@@ -239,10 +302,11 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
   return view;
 }
 
-void AddFeatures(const replica::Cluster& cluster, ClusterView& view) {
+void AddDetails(const replica::Cluster& cluster, ClusterView& view) {
   const replica::FeatureSet enabled = EnabledFeatures(cluster.config());
   const replica::FeatureSet pending =
       replica::kDefaultFeatures.Without(enabled);
+  view.warnings = WarningsOf(cluster);
   view.features = enabled.Names();
   view.pending_features = pending.Names();
   view.upgrade_blocked_by =

@@ -36,7 +36,11 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
                                     absl::Duration now);
 
 // Which features are enabled, which are not yet, and why.
-void AddFeatures(const replica::Cluster& cluster, ClusterView& view);
+void AddDetails(const replica::Cluster& cluster, ClusterView& view);
+
+// It is down and has no part in the ring any more, so it is not shown.
+bool IsForgotten(const replica::Cluster& cluster,
+                 const replica::Member& member);
 
 }  // namespace dovetail::net
 

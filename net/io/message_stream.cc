@@ -134,6 +134,12 @@ kj::Exception SocketMessageStream::State::ClosedException() const {
 SocketMessageStream::State::Took SocketMessageStream::State::Take(
     ReadResult& result) {
   auto frame = parser.Next(unread);
+  // A segment table and a null pointer.
+  while (options.on_heartbeat && frame.ok() && frame->has_value() &&
+         (*frame)->size() == 2 && (*frame)->back() == 0) {
+    options.on_heartbeat();
+    frame = parser.Next(unread);
+  }
   if (!frame.ok()) {
     closed = frame.status();
     absl::StrAppend(&pending, parser.answer());
@@ -295,6 +301,13 @@ const absl::Status& SocketMessageStream::closed() const {
 }
 
 Channel& SocketMessageStream::channel() { return state_->channel; }
+
+void SocketMessageStream::SendHeartbeat() {
+  if (!state_->open || state_->ending) return;
+  const capnp::word null_root{};
+  const kj::ArrayPtr<const capnp::word> segment(&null_root, 1);
+  state_->Append({&segment, 1});
+}
 
 size_t SocketMessageStream::unsent_bytes() const { return state_->unsent(); }
 

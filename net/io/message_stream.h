@@ -51,6 +51,8 @@ struct MessageStreamOptions {
   // message is read under the limits for its own size, so that pointers which
   // overlap cannot make a large request of a small frame.
   std::function<absl::Status(capnp::MessageReader&)> screen = nullptr;
+  // For clients: called for each heartbeat, which is then no message.
+  std::function<void()> on_heartbeat = nullptr;
 };
 
 // KJ's interfaces have no virtual destructor: delete it as what it is.
@@ -76,6 +78,8 @@ class SocketMessageStream final : public capnp::MessageStream {
   // What has come of a frame whose rest this end is waiting for.
   size_t unfinished_bytes() const;
   Channel& channel();
+  // A message with a null root. Only to an end that has asked for them.
+  void SendHeartbeat();
 
   // --- capnp::MessageStream ---
   using capnp::MessageStream::tryReadMessage;

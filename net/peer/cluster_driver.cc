@@ -93,11 +93,14 @@ class ClusterDriver::Impl : public std::enable_shared_from_this<Impl> {
 };
 
 absl::Status ClusterDriver::Impl::Start(Config config) {
-  const auto before = config.announcements.Of(config.self.node);
-  config.self.founder = before.has_value() && before->founder;
+  auto own = config.announcements.Of(config.self.node)
+                 .value_or(replica::Announcement());
+  own.features = config.self.features;
+  if (own.nonce == 0) own.nonce = crdt::ActorBits(config.self.incarnation);
+  config.self.founder = own.founder;
+  config.self.nonce = own.nonce;
   saved_announcements_ = config.announcements;
-  config.announcements.Record(config.self.node,
-                              {config.self.features, config.self.founder});
+  config.announcements.Record(config.self.node, own);
   DOVETAIL_RETURN_IF_ERROR(StartLinks(config));
   config.self.peer_address = config.self.peer_address.empty()
                                  ? ToString(links_->endpoint())
@@ -131,6 +134,7 @@ absl::Status ClusterDriver::Impl::StartLinks(Config& config) {
   };
   PeerLinks::Events events;
   events.on_messages = [this, with](NodeId from, PeerMessages messages) {
+    if (!cluster_->IsAdmitted(from)) return;
     // Of the ring alone: an answer costs nothing while rings agree.
     if (messages.ring != cluster_->ring_stamp() ||
         cluster_->EpochOf(from) != messages.ring.epoch) {
@@ -163,20 +167,19 @@ absl::Status ClusterDriver::Impl::StartLinks(Config& config) {
     cluster_->HandleLoad(from, std::move(load), now());
   };
   events.on_hello = [this](const PeerHello& hello) {
-    cluster_->HandleHello(hello.node, {hello.features, hello.founder}, now());
+    cluster_->HandleHello(hello.node,
+                          {hello.features, hello.founder, hello.nonce},
+                          crdt::ActorBits(hello.incarnation), now());
     Drain().IgnoreError();  // logged
   };
-  events.on_up = [with](NodeId peer) {
-    with([&](Cluster& cluster, absl::Duration now) {
-      cluster.HandleLinkUp(peer, now);
-      return absl::OkStatus();
-    }).IgnoreError();  // logged
+  events.is_admitted = [this](NodeId it) { return cluster_->IsAdmitted(it); };
+  events.on_up = [this](NodeId peer) {
+    cluster_->HandleLinkUp(peer, now());
+    Drain().IgnoreError();  // logged
   };
-  events.on_down = [with](NodeId peer) {
-    with([&](Cluster& cluster, absl::Duration now) {
-      cluster.HandleLinkDown(peer, now);
-      return absl::OkStatus();
-    }).IgnoreError();  // logged
+  events.on_down = [this](NodeId peer) {
+    cluster_->HandleLinkDown(peer, now());
+    Drain().IgnoreError();  // logged
   };
   events.log = events_.log;
   DOVETAIL_ASSIGN_OR_RETURN(
@@ -194,9 +197,10 @@ absl::Status ClusterDriver::Impl::Do(
 absl::Status ClusterDriver::Impl::Drain() {
   for (const ClusterEvent::Any& event : cluster_->TakeEvents()) Handle(event);
   if (cluster_->TakeUnsaved()) {
-    const NodeId self = cluster_->membership().self().info.id;
-    if (!cluster_->announcements().Of(self)->founder) links_->ResignAsFounder();
-    links_->Require(replica::PermanentFeatures(cluster_->config()));
+    const replica::Applicant self = cluster_->applicant();
+    if (!self.founder) links_->ResignAsFounder();
+    // It may yet turn out to be a wiped member of an older cluster.
+    if (!IsUnconfigured(self)) links_->Require(EnabledFeatures(self.config));
     unsaved_ = true;
     save_at_ = -absl::InfiniteDuration();
   }
@@ -231,6 +235,9 @@ void ClusterDriver::Impl::Handle(const ClusterEvent::Any& event) {
       },
       [&](const ClusterEvent::NewFeatures& features) {
         if (events_.on_features) events_.on_features(features.enabled);
+      },
+      [&](const ClusterEvent::Adopt& adopt) {
+        if (events_.on_adopt) events_.on_adopt(adopt);
       },
       [&](const ClusterEvent::Reachable& up) { events_.on_up(up.node); },
       [&](const ClusterEvent::Unreachable& down) {
@@ -316,6 +323,9 @@ ClusterDriver::~ClusterDriver() { impl_->Shutdown(); }
 absl::Status ClusterDriver::Do(
     absl::FunctionRef<absl::Status(Cluster&, absl::Duration)> input) {
   return impl_->Do(input);
+}
+void ClusterDriver::Send(NodeId to, std::string frame) {
+  if (cluster().IsAdmitted(to)) links().Send(to, std::move(frame));
 }
 void ClusterDriver::SetLoad(replica::NodeLoad load) {
   impl_->SetLoad(std::move(load));

@@ -58,6 +58,8 @@ class ClusterDriver {
     // Likewise; may be left out.
     std::function<absl::Status(const replica::Announcements&)>
         save_announcements;
+    // May be left out.
+    std::function<void(const replica::ClusterEvent::Adopt&)> on_adopt;
   };
 
   // `loop` must outlive it. on_ring is called within, once. Errors: of
@@ -75,6 +77,8 @@ class ClusterDriver {
   absl::Status Do(
       absl::FunctionRef<absl::Status(replica::Cluster&, absl::Duration now)>
           input);
+  // A frame of the shards. Dropped unless the peer is admitted.
+  void Send(replica::NodeId to, std::string frame);
   // What this node carries: for the others and for who asks it.
   void SetLoad(replica::NodeLoad load);
   const replica::Cluster& cluster() const;

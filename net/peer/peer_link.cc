@@ -70,10 +70,14 @@ class PeerLinks::Impl : public std::enable_shared_from_this<PeerLinks::Impl> {
   void Publish(const Publication& publication);
 
   std::function<void(const Publication&)> hear_publication;
+  std::function<void(NodeId, PeerQuery)> hear_query;
 
  private:
   // Peers are never removed.
   Peer& Get(NodeId id) { return peers_.at(id); }
+  bool IsAdmitted(const Peer& peer) const {
+    return !events_.is_admitted || events_.is_admitted(peer.id);
+  }
   std::string Name(const Peer& peer) const {
     return absl::StrCat("node ", Shown(peer.name), " (",
                         Shown(ToString(peer.outgoing->endpoint())), ")");
@@ -408,7 +412,13 @@ absl::Status PeerLinks::Impl::OnPeerFrame(Peer& peer, PeerFrame frame) {
         if (absl::IsFailedPrecondition(status)) peer.refusal = status;
       },
       [&](const Publication& publication) {
-        if (hear_publication) hear_publication(publication);
+        if (hear_publication && IsAdmitted(peer)) hear_publication(publication);
+      },
+      [&](PeerQuery& query) {
+        if (!IsAdmitted(peer)) return;
+        if (hear_query) return hear_query(peer.id, std::move(query));
+        if (query.reply) return;
+        Send(peer.id, *EncodeQuery({query.id, true}), Place::kIfRoom);
       },
       [&](PeerKeepalive& keepalive) {
         if (keepalive.load.has_value() && events_.on_load) {
@@ -481,7 +491,8 @@ void PeerLinks::Impl::Send(NodeId to, absl::string_view frame, Place place) {
 void PeerLinks::Impl::Publish(const Publication& publication) {
   std::string frame;
   for (auto& [id, peer] : peers_) {
-    if (!peer.knows.Has(replica::Feature::kLists)) continue;
+    if (!peer.knows.Has(replica::Feature::kLists) || !IsAdmitted(peer))
+      continue;
     if (frame.empty()) frame = EncodePublication(publication);
     Send(id, frame, Place::kIfRoom);
   }
@@ -547,6 +558,9 @@ void PeerLinks::Publish(const Publication& publication) {
 }
 void PeerLinks::OnPublication(std::function<void(const Publication&)> hear) {
   impl_->hear_publication = std::move(hear);
+}
+void PeerLinks::OnQuery(std::function<void(NodeId, PeerQuery)> hear) {
+  impl_->hear_query = std::move(hear);
 }
 std::string PeerLinks::client_address(NodeId peer) const {
   const Peer* known = impl_->Find(peer);

@@ -107,6 +107,8 @@ class PeerLinks {
     std::function<void(absl::string_view)> log;
     // Before anything else from that process. May be empty.
     std::function<void(const PeerHello&)> on_hello = nullptr;
+    // Publications and queries go only to and from such peers. May be empty.
+    std::function<bool(replica::NodeId)> is_admitted = nullptr;
   };
 
   // Listens on `config.listen`; dials whom AddPeer names. `loop` must outlive
@@ -136,6 +138,9 @@ class PeerLinks {
   void Publish(const Publication& publication);
   // Who is given those of the peers; may be empty.
   void OnPublication(std::function<void(const Publication&)> hear);
+
+  // Likewise for queries and replies. Without a handler, replies are empty.
+  void OnQuery(std::function<void(replica::NodeId, PeerQuery)> hear);
 
   // For hellos from now on: Config::required, PeerHello::founder.
   void Require(replica::FeatureSet features);

@@ -36,8 +36,9 @@ size_t ViewBytes(const crdt::View& view) {
 
 void HideObserved(ClientResult& result) {
   if (!result.ok()) return;
-  auto& observed = std::get<replica::WriteReply>(*result).not_observed;
-  std::fill(observed.begin(), observed.end(), false);
+  auto& reply = std::get<replica::WriteReply>(*result);
+  std::fill(reply.not_observed.begin(), reply.not_observed.end(), false);
+  reply.too_late.clear();
 }
 
 }  // namespace

@@ -105,6 +105,7 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
   bool MakeRoom();
   void DrainStep();
   // Once a second.
+  void SendHeartbeats();
   void Sweep();
   void CloseWhoDoesNotEndFrames();
   void CloseWhoLeavesTooMuch();
@@ -229,6 +230,7 @@ struct RpcServer::Impl::Connection {
   const std::list<Connection*>::iterator place;  // in by_silence_
   bool has_place = true;
   bool spoke = false;
+  size_t unfinished_at_sweep = 0;
   int sweeps_in_frame = 0;  // that found it within the same frame
   Clock::time_point heard_at = Clock::now();
   std::string objection;  // why it may not go on; empty: it may
@@ -351,7 +353,23 @@ void RpcServer::Impl::CloseWhoLeavesTooMuch() {
   }
 }
 
+// Buffers along the way hide from an edge whether its upload makes progress.
+void RpcServer::Impl::SendHeartbeats() {
+  std::shared_ptr<const EdgeInfo> info;
+  for (Connection* one : by_silence_) {
+    if (one->owed->edge_info == nullptr) continue;
+    if (info == nullptr) info = serving_.backend.edge_info();
+    const size_t bytes = one->stream.unfinished_bytes();
+    const bool grown =
+        std::exchange(one->unfinished_at_sweep, bytes) != bytes && bytes > 0;
+    if (std::exchange(one->owed->edge_info, info) != info || grown) {
+      one->stream.SendHeartbeat();
+    }
+  }
+}
+
 void RpcServer::Impl::Sweep() {
+  SendHeartbeats();
   CloseWhoDoesNotEndFrames();
   CloseWhoLeavesTooMuch();
   serving_.rates.Sweep(SteadyNow());

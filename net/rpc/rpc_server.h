@@ -7,7 +7,8 @@
 // leaves its neighbours alone.
 //
 // The requests of one connection wait in one line of the shards' queues
-// (net/host/fair_queue.h): who sends a lot on one connection holds up nobody else.
+// (net/host/fair_queue.h): who sends a lot on one connection holds up nobody
+// else.
 //
 // Limits: a connection with too much in flight is not read from, nor is one
 // that does not read its answers; both are back-pressure, not errors. A frame
@@ -84,6 +85,8 @@ class RpcServer {
     Hello hello;  // but its epoch and time
     // May be left out: it says none.
     std::function<uint64_t()> time_ms;
+    // The same object for as long as nothing in it changes. May be left out.
+    std::function<std::shared_ptr<const EdgeInfo>()> edge_info;
     std::function<replica::RingStamp()> ring;
     // Calls `go` when this node goes by `ring` or a newer one, or has asked for
     // it in vain for kRingPatience (node.cc). A request does not fail for it:

@@ -66,6 +66,13 @@ class Service final : public wire::Dovetail::Server {
     Hello hello = serving_.backend.hello;
     hello.epoch = serving_.backend.ring().epoch;
     if (serving_.backend.time_ms) hello.time_ms = serving_.backend.time_ms();
+    if (context.getParams().getEdge() && serving_.backend.edge_info) {
+      owed_->edge_info = serving_.backend.edge_info();
+      hello.edge = *owed_->edge_info;
+      std::erase_if(hello.edge->default_ttls, [this](const auto& ttl) {
+        return !gate_.MayUse(ttl.first);
+      });
+    }
     EncodeHello(hello, context.getResults());
     return kj::READY_NOW;
   }

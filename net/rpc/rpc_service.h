@@ -37,6 +37,7 @@ struct Owed {
   size_t calls = 0;        // unanswered
   size_t frame_bytes = 0;  // of what came last: about a call that begins
   bool leaves = false;
+  std::shared_ptr<const EdgeInfo> edge_info;  // as last told; null: no edge
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> farewell;
 };
 

@@ -116,6 +116,9 @@ struct ClusterView {
   features @13 :List(Text);  # cluster-wide features that are enabled
   pendingFeatures @14 :List(Text);  # those that finishUpgrade would add
   upgradeBlockedBy @15 :Text;  # why finishUpgrade would fail; empty: it would not
+  origin @16 :Data;  # docs/formats.md, "Cluster configuration"; empty: none
+  provisional @17 :Bool;  # a new cluster whose initial members have not all met
+  warnings @18 :List(Text);
 }
 
 struct ClusterMember {
@@ -185,6 +188,9 @@ struct ClusterAdmin {
     resume @11 :Void;
     enableRedis @13 :Void;  # opens the cluster for clients of Redis, for ever
     finishUpgrade @14 :Void;  # enables the default features of this release
+    # The cluster configuration in a backup: merges its permissions and bucket
+    # properties, and accepts the edges of its origin.
+    restoreSettings @15 :Data;
   }
   force @12 :Bool;  # beside commit: though data is still on its way
 }
@@ -209,6 +215,7 @@ struct ClusterPlan {
   belowNMeanwhile @9 :UInt64;
   transfersPaused @10 :Bool;
   secondsMeanwhile @11 :UInt64;  # at the limit of the rate; 0: nobody can tell
+  warnings @12 :List(Text);
 }
 
 struct NodeChange {

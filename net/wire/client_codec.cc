@@ -185,6 +185,7 @@ void EncodeOperation(const ClientOperation& operation,
     id.setWallMs(write.id->stamp.wall_ms);
     id.setLogical(write.id->stamp.logical);
   }
+  if (write.offline) out.setOffline(AsData(write.offline->Encode()));
   const auto& mutations = write.operations;
   if (mutations.size() == 1) {
     return EncodeMutation(mutations.front(), out.initMutation());
@@ -246,6 +247,9 @@ void EncodeWriteReply(const replica::WriteReply& reply,
     not_observed.set(i, reply.not_observed[i]);
   }
   out.setDeltas(reply.deltas);
+  if (!reply.too_late.empty()) {
+    out.setTooLate(kj::arrayPtr(reply.too_late.data(), reply.too_late.size()));
+  }
   if (reply.session) out.setSession(AsData(session));
 }
 
@@ -434,6 +438,17 @@ void EncodeHello(const Hello& hello, wire::HelloReply::Builder out) {
   out.setPartitions(hello.partitions);
   out.setEpoch(hello.epoch);
   out.setTimeMs(hello.time_ms);
+  if (!hello.edge) return;
+  auto edge = out.initEdge();
+  edge.setCluster(AsText(hello.edge->cluster));
+  edge.setOrigin(AsData(replica::EncodeOrigin(hello.edge->origin)));
+  edge.setProvisional(hello.edge->provisional);
+  edge.setIsolated(hello.edge->isolated);
+  auto ttls = edge.initDefaultTtls(Size(hello.edge->default_ttls.size()));
+  for (unsigned i = 0; const auto& [bucket, ms] : hello.edge->default_ttls) {
+    ttls[i].setBucket(AsData(bucket));
+    ttls[i++].setMs(ms);
+  }
 }
 
 void EncodeStatus(const NodeStatus& status, wire::NodeStatus::Builder out) {

@@ -333,6 +333,12 @@ absl::StatusOr<ClientOperation> DecodeOperation(wire::Operation::Reader in) {
   DOVETAIL_ASSIGN_OR_RETURN(ClientOperation out, DecodeBody(in));
   DOVETAIL_RETURN_IF_ERROR(std::visit(
       [&](auto& request) { return DecodeSession(in, request.session); }, out));
+  auto* const write = std::get_if<replica::WriteRequest>(&out);
+  if (write != nullptr && write->id && in.hasOffline()) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        write->offline, replica::OfflineInfo::Decode(AsString(in.getOffline()),
+                                                     write->operations));
+  }
   return out;
 }
 
@@ -402,6 +408,7 @@ absl::StatusOr<replica::WriteReply> DecodeWriteReply(
     out.not_observed.push_back(not_observed);
   }
   out.deltas = in.getDeltas();
+  for (const uint32_t index : in.getTooLate()) out.too_late.push_back(index);
   DOVETAIL_RETURN_IF_ERROR(DecodeSession(in, out.session));
   return out;
 }

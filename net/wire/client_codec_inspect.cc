@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "crdt/check.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
 
@@ -48,6 +49,17 @@ absl::StatusOr<Hello> DecodeHello(wire::HelloReply::Reader in) {
     out.partitions = in.getPartitions();
     out.epoch = in.getEpoch();
     out.time_ms = in.getTimeMs();
+    if (!in.hasEdge()) return out;
+    const auto given = in.getEdge();
+    EdgeInfo& edge = out.edge.emplace();
+    edge.cluster = AsString(given.getCluster());
+    DOVETAIL_ASSIGN_OR_RETURN(
+        edge.origin, replica::DecodeOrigin(AsString(given.getOrigin())));
+    edge.provisional = given.getProvisional();
+    edge.isolated = given.getIsolated();
+    for (const auto ttl : given.getDefaultTtls()) {
+      edge.default_ttls[AsString(ttl.getBucket())] = ttl.getMs();
+    }
     return out;
   });
 }

@@ -97,6 +97,7 @@ void EncodePlan(const PlanView& plan, wire::ClusterPlan::Builder out) {
   out.setEpoch(plan.epoch);
   EncodeNames(plan.staged, out.initStaged(Size(plan.staged.size())));
   out.setPlanned(plan.planned);
+  EncodeNames(plan.warnings, out.initWarnings(Size(plan.warnings.size())));
   out.setPartitionsMoved(plan.partitions_moved);
   auto nodes = out.initNodes(Size(plan.nodes.size()));
   for (unsigned i = 0; i < nodes.size(); ++i) {
@@ -126,6 +127,7 @@ PlanView DecodePlan(wire::ClusterPlan::Reader in) {
   PlanView plan;
   plan.epoch = in.getEpoch();
   for (const auto name : in.getStaged()) plan.staged.push_back(AsString(name));
+  for (const auto it : in.getWarnings()) plan.warnings.push_back(AsString(it));
   plan.planned = in.getPlanned();
   plan.partitions_moved = in.getPartitionsMoved();
   for (const auto change : in.getNodes()) {
@@ -239,6 +241,9 @@ void EncodeClusterView(const ClusterView& view,
   out.setDataBytes(view.data_bytes);
   out.setTransfersPaused(view.transfers_paused);
   out.setRedis(view.redis);
+  out.setOrigin(AsData(replica::EncodeOrigin(view.origin)));
+  out.setProvisional(view.provisional);
+  EncodeNames(view.warnings, out.initWarnings(Size(view.warnings.size())));
   EncodeNames(view.features, out.initFeatures(Size(view.features.size())));
   EncodeNames(view.pending_features,
               out.initPendingFeatures(Size(view.pending_features.size())));
@@ -267,6 +272,12 @@ absl::StatusOr<ClusterView> DecodeClusterView(wire::ClusterView::Reader in) {
     view.data_bytes = in.getDataBytes();
     view.transfers_paused = in.getTransfersPaused();
     view.redis = in.getRedis();
+    DOVETAIL_ASSIGN_OR_RETURN(view.origin,
+                              replica::DecodeOrigin(AsString(in.getOrigin())));
+    view.provisional = in.getProvisional();
+    for (const auto warning : in.getWarnings()) {
+      view.warnings.push_back(AsString(warning));
+    }
     for (const auto name : in.getFeatures()) {
       view.features.push_back(AsString(name));
     }
@@ -326,6 +337,9 @@ void EncodeClusterAdmin(const ClusterAdmin& admin,
       },
       [&](EnableRedis) { out.setEnableRedis(); },
       [&](FinishUpgrade) { out.setFinishUpgrade(); },
+      [&](const RestoreSettings& restore) {
+        out.setRestoreSettings(AsData(restore.config));
+      },
       [&](ShowPlan) { out.setPlan(); });
 }
 
@@ -342,6 +356,8 @@ absl::StatusOr<ClusterAdmin> DecodeClusterAdmin(wire::ClusterAdmin::Reader in) {
         return EnableRedis{};
       case wire::ClusterAdmin::FINISH_UPGRADE:
         return FinishUpgrade{};
+      case wire::ClusterAdmin::RESTORE_SETTINGS:
+        return RestoreSettings{AsString(in.getRestoreSettings())};
       case wire::ClusterAdmin::PAUSE:
         return PauseTransfers{true};
       case wire::ClusterAdmin::RESUME:

@@ -73,6 +73,10 @@ struct HelloRequest {
   # bytes, from which the session's number follows (net/tls/session_owner.h).
   # Without rights to check, and at nodes of earlier releases, it is not needed.
   sessionSecret @2 :Data;
+  # Asks for HelloReply.edge. From then on the node sends a heartbeat (a message
+  # with a null root) when that has changed, and each second in which a part of
+  # an unfinished frame has arrived.
+  edge @3 :Bool;
 }
 
 struct HelloReply {
@@ -86,4 +90,19 @@ struct HelloReply {
   # Since 1970, by the middle of the clocks that the node knows of. 0: it knows
   # too few, or is of an earlier release.
   timeMs @7 :UInt64;
+  edge @8 :EdgeInfo;  # null unless asked for, and from earlier releases
+}
+
+struct EdgeInfo {
+  cluster @0 :Text;
+  origin @1 :Data;  # as in ClusterView
+  provisional @2 :Bool;
+  isolated @3 :Bool;  # the node cannot reach a majority of the members
+  # Of the buckets in which the client has any permission.
+  defaultTtls @4 :List(DefaultTtl);
+
+  struct DefaultTtl {
+    bucket @0 :Data;
+    ms @1 :UInt64;
+  }
 }

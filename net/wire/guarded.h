@@ -24,6 +24,10 @@ auto Guarded(Decode decode) -> decltype(decode()) {
   }
 }
 
+inline std::string AsString(capnp::Data::Reader in) {
+  return std::string(in.begin(), in.end());
+}
+
 inline std::string AsString(capnp::Text::Reader in) {
   return std::string(in.begin(), in.size());
 }

@@ -113,6 +113,9 @@ struct Operation {
   # The answer shows all of it, a write comes after it, and the result has a
   # token too. Null: no session. Bytes: docs/formats.md, "session token".
   session @4 :Data;
+  # Of a write with an id that an edge made earlier; else null. Bytes:
+  # docs/formats.md, "offline write".
+  offline @5 :Data;
 }
 
 # Drawn and numbered by the client (crdt/session.h): all events of a session in
@@ -237,6 +240,8 @@ struct WriteResult {
   notObserved @1 :List(Bool);
   deltas @2 :UInt32;
   session @3 :Data;  # what this adds to the session; null without one
+  # Of an offline write: the mutations whose objects expired before it arrived.
+  tooLate @4 :List(UInt32);
 }
 
 struct ReadResult {

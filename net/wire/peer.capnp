@@ -28,6 +28,8 @@ struct PeerFrame {
     compressed @11 :Data;
     # From the dialer, if the other's hello says `knowsLists`.
     published @12 :Publication;
+    # From the dialer, if the other announces the feature `redis-queries`.
+    query @13 :Query;
   }
   # Beside messages: the committed ring by which the sender placed them.
   ringEpoch @7 :UInt64;
@@ -90,12 +92,20 @@ struct Hello {
   # It started on an empty disk as a first member, and knows of no member that
   # did not: replica/cluster/announcements.h.
   founder @27 :Bool;
+  nonce @28 :UInt64;  # random, of its disk: replica/cluster/origin.h
 }
 
 # What a client of Redis has published, for the subscribers at the receiver.
 struct Publication {
   channel @0 :Data;
   message @1 :Data;
+}
+
+# Between the Redis listeners of two nodes: src/redis/peer_queries.h.
+struct Query {
+  id @0 :UInt64;
+  reply @1 :Bool;
+  words @2 :List(Data);
 }
 
 struct PeerMessage {

@@ -426,6 +426,25 @@ std::string EncodePublication(const Publication& publication) {
   return ToSmallFrame(message);
 }
 
+absl::StatusOr<std::string> EncodeQuery(const PeerQuery& query) {
+  size_t bytes = 0;
+  for (const std::string& word : query.words) bytes += word.size() + 16;
+  if (bytes > kPeerQueryBytesMax) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("too much to exchange between nodes; the limit is ",
+                     kPeerQueryBytesMax, " bytes (kPeerQueryBytesMax)"));
+  }
+  capnp::MallocMessageBuilder message(
+      static_cast<unsigned>(bytes / sizeof(capnp::word) + 16));
+  auto out = message.initRoot<peer_wire::PeerFrame>().initQuery();
+  out.setId(query.id);
+  out.setReply(query.reply);
+  auto words = out.initWords(static_cast<unsigned>(query.words.size()));
+  for (unsigned i = 0; i < words.size(); ++i)
+    words.set(i, AsData(query.words[i]));
+  return ToSmallFrame(message);
+}
+
 absl::StatusOr<std::string> EncodeGossip(const PeerGossip& gossip) {
   using Kind = replica::ClusterEnvelope::Kind;
   capnp::MallocMessageBuilder message(

@@ -52,6 +52,7 @@ struct PeerHello {
   bool replaces = false;
   // For clients of Redis Cluster; empty: it takes none.
   std::string redis_address = {};
+  uint64_t nonce = 0;  // as `founder`
   friend bool operator==(const PeerHello&, const PeerHello&) = default;
 };
 struct PeerRefusal {
@@ -86,14 +87,23 @@ struct Publication {
   std::string message;
   friend bool operator==(const Publication&, const Publication&) = default;
 };
+// Between the Redis listeners of two nodes: src/redis/peer_queries.h.
+struct PeerQuery {
+  uint64_t id = 0;
+  bool reply = false;
+  std::vector<std::string> words = {};
+  friend bool operator==(const PeerQuery&, const PeerQuery&) = default;
+};
 using PeerFrame =
     std::variant<PeerHello, PeerRefusal, PeerMessages, PeerKeepalive,
-                 PeerGossip, PeerCompressed, Publication>;
+                 PeerGossip, PeerCompressed, Publication, PeerQuery>;
 
 inline constexpr size_t kClusterNameBytesMax = 256;
 inline constexpr size_t kAddressBytesMax = 300;
 inline constexpr size_t kChannelBytesMax = 1 << 10;
 inline constexpr size_t kPublishedBytesMax = 1 << 20;
+// Of its words, each counted with 16 bytes more.
+inline constexpr size_t kPeerQueryBytesMax = 4 << 20;
 // The text of a status or a refusal; what is longer is cut where it is sent.
 inline constexpr size_t kStatusBytesMax = 4 << 10;
 
@@ -104,6 +114,8 @@ std::string EncodeKeepalive(const PeerKeepalive& keepalive);
 std::string EncodeCompressed(absl::string_view batch);
 // Requires: it is within the limits above.
 std::string EncodePublication(const Publication& publication);
+// Errors: ResourceExhausted (kPeerQueryBytesMax).
+absl::StatusOr<std::string> EncodeQuery(const PeerQuery& query);
 
 // Errors of both: ResourceExhausted if it is over kPeerFrameBytesMax.
 absl::StatusOr<std::string> EncodeGossip(const PeerGossip& gossip);

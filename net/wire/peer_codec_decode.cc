@@ -519,17 +519,6 @@ absl::StatusOr<std::vector<replica::Message>> DecodeMessages(
   return messages;
 }
 
-absl::StatusOr<Publication> DecodePublication(
-    peer_wire::Publication::Reader in) {
-  Publication out;
-  DOVETAIL_ASSIGN_OR_RETURN(
-      out.channel, DecodeBytes(in.getChannel(), "a channel", kChannelBytesMax));
-  DOVETAIL_ASSIGN_OR_RETURN(
-      out.message,
-      DecodeBytes(in.getMessage(), "a message", kPublishedBytesMax));
-  return out;
-}
-
 absl::StatusOr<PeerFrame> Decode(peer_wire::PeerFrame::Reader in,
                                  uint32_t partitions) {
   using Kind = replica::ClusterEnvelope::Kind;
@@ -568,7 +557,9 @@ absl::StatusOr<PeerFrame> Decode(peer_wire::PeerFrame::Reader in,
     case peer_wire::PeerFrame::COMPRESSED:
       return PeerCompressed{std::string(AsView(in.getCompressed()))};
     case peer_wire::PeerFrame::PUBLISHED:
-      return DecodePublication(in.getPublished());
+      return peer_parts::DecodePublication(in.getPublished());
+    case peer_wire::PeerFrame::QUERY:
+      return peer_parts::DecodePeerQuery(in.getQuery());
   }
   return Malformed("unknown frame type");
 }

@@ -56,6 +56,7 @@ void EncodeHello(const PeerHello& hello, peer_wire::Hello::Builder out) {
   out.setRedisAddress(AsText(hello.redis_address));
   out.setReplaces(hello.replaces);
   out.setFounder(hello.founder);
+  out.setNonce(hello.nonce);
   replica::FeatureSet later = hello.features;
   for (const HelloFlag& flag : kHelloFlags) {
     (out.*flag.set)(hello.features.Has(flag.feature));
@@ -94,6 +95,7 @@ absl::StatusOr<PeerHello> DecodeHello(peer_wire::Hello::Reader in) {
       DecodeText(in.getRedisAddress(), "an address", kAddressBytesMax));
   hello.replaces = in.getReplaces();
   hello.founder = in.getFounder();
+  hello.nonce = in.getNonce();
   hello.features = replica::FeatureSet::FromBits(in.getFeatures());
   for (const HelloFlag& flag : kHelloFlags) {
     if ((in.*flag.get)()) hello.features.Add({flag.feature});

@@ -141,4 +141,26 @@ absl::StatusOr<replica::FollowQueryAnswer> DecodeFollowAnswer(
   return answer;
 }
 
+absl::StatusOr<Publication> DecodePublication(
+    peer_wire::Publication::Reader in) {
+  Publication out;
+  DOVETAIL_ASSIGN_OR_RETURN(
+      out.channel, DecodeBytes(in.getChannel(), "a channel", kChannelBytesMax));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      out.message,
+      DecodeBytes(in.getMessage(), "a message", kPublishedBytesMax));
+  return out;
+}
+
+absl::StatusOr<PeerQuery> DecodePeerQuery(peer_wire::Query::Reader in) {
+  PeerQuery out{in.getId(), in.getReply()};
+  size_t bytes = 0;
+  for (const capnp::Data::Reader word : in.getWords()) {
+    bytes += word.size() + 16;
+    if (bytes > kPeerQueryBytesMax) return Malformed("the query is too large");
+    out.words.emplace_back(AsView(word));
+  }
+  return out;
+}
+
 }  // namespace dovetail::net::peer_parts

@@ -17,6 +17,7 @@
 #include "crdt/operation.h"
 #include "crdt/type.h"
 #include "net/wire/peer.capnp.h"
+#include "net/wire/peer_codec.h"
 #include "replica/protocol/message.h"
 
 namespace dovetail::net::peer_parts {
@@ -60,6 +61,10 @@ absl::StatusOr<replica::FollowQuery> DecodeFollowQuery(
     peer_wire::PeerMessage::FollowQuery::Reader in);
 absl::StatusOr<replica::FollowQueryAnswer> DecodeFollowAnswer(
     peer_wire::PeerMessage::FollowAnswer::Reader in);
+
+absl::StatusOr<Publication> DecodePublication(
+    peer_wire::Publication::Reader in);
+absl::StatusOr<PeerQuery> DecodePeerQuery(peer_wire::Query::Reader in);
 
 }  // namespace dovetail::net::peer_parts
 

@@ -8,6 +8,12 @@
 #include "absl/strings/str_join.h"
 
 namespace dovetail::replica {
+namespace {
+
+constexpr uint8_t kFounderFlag = 1;
+constexpr uint8_t kNonceFlag = 2;
+
+}  // namespace
 
 void Announcements::KeepMembersOf(const ClusterConfig& config) {
   std::map<NodeId, Announcement> kept;
@@ -58,12 +64,21 @@ absl::Status Announcements::CheckSupported(
 }
 
 bool Announcements::IsExistingCluster(const RingSpec& ring) const {
-  return ring.epoch > 1 ||
-         std::any_of(ring.members.begin(), ring.members.end(),
-                     [&](const RingMember& member) {
-                       const auto announced = Of(member.id);
-                       return announced && !announced->founder;
-                     });
+  return std::ranges::any_of(ring.members, [&](const RingMember& member) {
+    const auto announced = Of(member.id);
+    return announced &&
+           !(announced->founder && announced->features.Has(Feature::kOrigin));
+  });
+}
+
+OriginIds Announcements::OriginIdsOf(const RingSpec& ring) const {
+  constexpr size_t kNonces = 3;
+  OriginIds ids;
+  for (const RingMember& member : ring.members) {
+    const auto announced = Of(member.id);
+    if (announced && ids.size() < kNonces) ids.insert(announced->nonce);
+  }
+  return ids;
 }
 
 FeatureSet Announcements::FoundingFeatures(const RingSpec& ring) const {
@@ -81,7 +96,9 @@ void Announcements::AppendTo(crdt::Writer& out) const {
   for (const auto& [node, announcement] : by_node_) {
     out.Fixed64(Index(node));
     out.Varint(announcement.features.bits());
-    out.Byte(announcement.founder ? 1 : 0);
+    out.Byte(kNonceFlag | (announcement.founder ? kFounderFlag : 0));
+    out.Fixed64(announcement.nonce);
+    out.Byte(announcement.replicas_goal);
   }
 }
 
@@ -91,11 +108,16 @@ Announcements Announcements::ReadFrom(crdt::Reader& in) {
   for (size_t i = 0; i < count && in.ok(); ++i) {
     const NodeId node{in.Fixed64()};
     const FeatureSet features = FeatureSet::FromBits(in.Varint());
-    const uint8_t founder = in.Byte();
-    if (founder > 1) in.Fail("invalid founder flag");
+    const uint8_t flags = in.Byte();
+    if (flags > (kFounderFlag | kNonceFlag)) in.Fail("unknown flags");
+    Announcement announcement{features, (flags & kFounderFlag) != 0};
+    if ((flags & kNonceFlag) != 0) {
+      announcement.nonce = in.Fixed64();
+      announcement.replicas_goal = in.Byte();
+    }
     if (i > 0 && node <= read.by_node_.rbegin()->first)
       in.Fail("nodes out of order");
-    read.Record(node, {features, founder == 1});
+    read.Record(node, announcement);
   }
   return read;
 }

@@ -2,9 +2,10 @@
 // they support, and whether they are founders. Stored, so that a member that is
 // down does not block a feature that it is known to support.
 //
-// A founder is a node that started on an empty disk with a list of first
-// members. A cluster is new if all its first members are founders. A wiped node
-// starts as a founder too, and resigns when it meets a member that is not one.
+// A founder is a node that started on an empty disk and does not know of an
+// existing cluster. A cluster is new if all its members are founders. A wiped
+// node starts as a founder too, and resigns when it meets a member that is not
+// one.
 #ifndef DOVETAIL_REPLICA_CLUSTER_ANNOUNCEMENTS_H_
 #define DOVETAIL_REPLICA_CLUSTER_ANNOUNCEMENTS_H_
 
@@ -23,6 +24,9 @@ namespace dovetail::replica {
 struct Announcement {
   FeatureSet features = FeatureSet::All();
   bool founder = false;
+  uint64_t nonce = 0;  // random, drawn once for each disk; 0: none
+  // Of this node alone, and not sent: ClusterOrigin::replicas_goal.
+  uint8_t replicas_goal = 0;
   friend bool operator==(const Announcement&, const Announcement&) = default;
 };
 
@@ -50,7 +54,10 @@ class Announcements {
   // all have been heard from, and in an existing cluster.
   FeatureSet FoundingFeatures(const RingSpec& ring) const;
 
-  //   count:varint, { node:fixed64, features:varint, founder:8 }...  by node
+  // The nonces of the first few members.
+  OriginIds OriginIdsOf(const RingSpec& ring) const;
+
+  // Grammar: docs/formats.md, "FEATURES".
   void AppendTo(crdt::Writer& out) const;
   static Announcements ReadFrom(crdt::Reader& in);
 

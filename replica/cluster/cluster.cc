@@ -89,6 +89,7 @@ std::vector<MemberRecord> Cluster::KnownPeers() const {
 absl::Status Cluster::HandleGossip(NodeId from, absl::string_view bytes,
                                    absl::Duration now) {
   DOVETAIL_ASSIGN_OR_RETURN(const GossipMessage message, DecodeGossip(bytes));
+  if (!IsAdmitted(from)) return absl::OkStatus();
   membership_.HandleMessage(from, message, now);
   Drain(now);
   return absl::OkStatus();
@@ -104,7 +105,10 @@ absl::Status Cluster::HandleConfig(NodeId from, absl::string_view bytes,
         absl::StrCat("a ring of ", theirs.ring->ring().partitions,
                      " partitions in a cluster of ", ring_->partitions()));
   }
-  DOVETAIL_RETURN_IF_ERROR(CheckSameCluster(from, theirs));
+  if (absl::Status same = Admit(from, theirs, now); !same.ok()) {
+    // It is refused only once it has been sent this node's configuration.
+    return talks_[from].connected ? same : absl::OkStatus();
+  }
   talks_[from].epoch = theirs.epoch();
   talks_[from].merged = true;
   const std::optional<CommittedRing> before = config_.ring;
@@ -123,12 +127,13 @@ absl::Status Cluster::HandleConfig(NodeId from, absl::string_view bytes,
     }
     OnChanged(new_ring, from, now);
   }
+  RecordHello(from, now);
+  if (!linked_.contains(from)) UpdateLink(from, now);
   if (!(config_ == theirs)) {
     DOVETAIL_MARK("cluster: answered a configuration with a fuller one");
     SendConfig(from, now);
   }
   Drain(now);
-  // Only now: its ring may have shown that this node founded nothing.
   return CheckCompatible(from, NameOf(from));
 }
 
@@ -138,7 +143,7 @@ void Cluster::HandleConfigRequest(NodeId from, absl::Duration now) {
 
 void Cluster::HandlePeerRing(NodeId from, const RingStamp& stamp,
                              absl::Duration now) {
-  if (stamp.epoch == 0) return;
+  if (stamp.epoch == 0 || !IsAdmitted(from)) return;
   talks_[from].epoch = stamp.epoch;
   if (stamp == ring_stamp()) return;
   DOVETAIL_MARK("cluster: a frame placed by another ring");
@@ -175,8 +180,11 @@ void Cluster::HandleClientRing(const RingStamp& stamp, absl::Duration now) {
 }
 
 void Cluster::SendConfig(NodeId to, absl::Duration now) {
-  if (!MissingAt(to).empty()) return;  // it could not decode it
   Talk& talk = talks_[to];
+  // It has to decode it, and to check for itself that this is its cluster.
+  FeatureSet needed = told_features_;
+  if (!talk.admitted) needed.Add({Feature::kOrigin});
+  if (talk.hello && !needed.Without(talk.hello->features).empty()) return;
   if (talk.sent == config_digest_ && now < talk.sent_at + kConfigRetry) return;
   talk.sent = config_digest_;
   talk.sent_at = now;
@@ -184,23 +192,31 @@ void Cluster::SendConfig(NodeId to, absl::Duration now) {
 }
 
 void Cluster::HandleLinkUp(NodeId peer, absl::Duration now) {
-  linked_.insert(peer);
-  reachable_.erase(peer);  // so that it is reported, again
-  membership_.HandleLinkUp(peer, now);
-  Drain(now);
-  UpdateReach(peer);
-  // Views need not differ when configurations do; a link is rare enough.
-  SendConfig(peer, now);
+  Talk& talk = talks_[peer];
+  if (!std::exchange(talk.connected, true)) talk.sent = {};
+  SendConfig(peer, now);  // first: the peer ignores all that comes before it
+  UpdateLink(peer, now);
 }
 
 void Cluster::HandleLinkDown(NodeId peer, absl::Duration now) {
-  linked_.erase(peer);
-  membership_.HandleLinkDown(peer, now);
+  talks_[peer].connected = false;
+  UpdateLink(peer, now);
+}
+
+void Cluster::UpdateLink(NodeId peer, absl::Duration now) {
+  if (talks_[peer].connected && IsAdmitted(peer)) {
+    linked_.insert(peer);
+    reachable_.erase(peer);  // so that it is reported, again
+    membership_.HandleLinkUp(peer, now);
+  } else if (linked_.erase(peer) > 0) {
+    membership_.HandleLinkDown(peer, now);
+  }
   Drain(now);
   UpdateReach(peer);
 }
 
 void Cluster::HandleLoad(NodeId from, NodeLoad load, absl::Duration now) {
+  if (!IsAdmitted(from)) return;
   talks_[from].epoch = load.epoch;
   loads_.Heard(from, std::move(load), now);
 }
@@ -214,6 +230,9 @@ const NodeLoad& Cluster::SetOwnLoad(NodeLoad load, absl::Duration now) {
 
 void Cluster::HandleTimers(absl::Duration now) {
   membership_.HandleTimers(now);
+  for (const auto& [peer, talk] : talks_) {
+    if (talk.connected && !talk.admitted) AskForConfig(peer, 0, now);
+  }
   Drain(now);
 }
 
@@ -317,35 +336,76 @@ void Cluster::UpdateReach(NodeId node) {
   }
 }
 
-// --- Features ---------------------------------------------------------------
+// --- Admission and features -------------------------------------------------
 
 void Cluster::HandleHello(NodeId peer, Announcement announcement,
-                          absl::Duration now) {
-  if (announced_.Of(peer) == announcement) return;
-  announced_.Record(peer, announcement);
+                          uint64_t process, absl::Duration now) {
+  Talk& talk = talks_[peer];
+  talk.hello = announcement;
+  if (std::exchange(talk.process, process) != process) talk.admitted = false;
+  talk.admitted ? RecordHello(peer, now) : UpdateLink(peer, now);
+}
+
+bool Cluster::IsAdmitted(NodeId node) const {
+  const auto talk = talks_.find(node);
+  return talk == talks_.end() || talk->second.admitted;
+}
+
+Applicant Cluster::applicant() const {
+  const NodeId self = process_.node;
+  return {self, NameOf(self), config_, announced_.Of(self)->founder};
+}
+
+absl::Status Cluster::Admit(NodeId from, const ClusterConfig& theirs,
+                            absl::Duration now) {
+  if (!theirs.ring) return absl::InvalidArgumentError("it has no ring");
+  Talk& talk = talks_[from];
+  const RingMember* listed = FindMember(theirs.ring->ring(), from);
+  const Applicant peer{from, listed ? crdt::Word(listed->name) : NameOf(from),
+                       theirs, talk.hello && talk.hello->founder};
+  absl::Status same = CheckSameCluster(applicant(), peer);
+  talk.admitted = same.ok();
+  if (same.ok()) return same;
+  UpdateLink(from, now);
+  if (ShouldAdopt(applicant(), peer)) {
+    events_.push_back(ClusterEvent::Adopt{
+        std::make_shared<const ClusterConfig>(theirs), peer.founder});
+  }
+  return same;
+}
+
+void Cluster::RecordHello(NodeId peer, absl::Duration now) {
+  const std::optional<Announcement>& hello = talks_[peer].hello;
+  if (!hello || announced_.Of(peer) == hello) return;
+  announced_.Record(peer, *hello);
   unsaved_ = true;
   if (UpdateFounding()) OnChanged(/*new_ring=*/false, std::nullopt, now);
 }
 
 bool Cluster::UpdateFounding() {
-  const Announcement own = *announced_.Of(process_.node);
-  if (!own.founder) return false;
+  Announcement own = *announced_.Of(process_.node);
+  if (!own.founder || config_.origin) return false;
   const RingSpec& ring = config_.ring->ring();
-  if (announced_.IsExistingCluster(ring)) {
-    announced_.Record(process_.node, {own.features, /*founder=*/false});
-    return false;
-  }
-  // Once only: the features of later releases wait for `upgrade finish`.
-  if (!config_.founding_features.empty()) return false;
-  config_.founding_features = announced_.FoundingFeatures(ring);
-  return !config_.founding_features.empty();
+  own.founder = !announced_.IsExistingCluster(ring);
+  announced_.Record(process_.node, own);
+  const FeatureSet features = announced_.FoundingFeatures(ring);
+  if (features.empty()) return false;
+  CreateOrigin(std::max<uint32_t>(ring.replicas, own.replicas_goal));
+  EnableFeatures(config_, features);
+  return true;
+}
+
+void Cluster::CreateOrigin(uint32_t replicas_goal) {
+  config_.origin = {announced_.OriginIdsOf(config_.ring->ring()),
+                    FirstRingDigest(config_), replicas_goal};
 }
 
 absl::Status Cluster::Enable(FeatureSet features, absl::Duration now) {
-  if (features.Without(PermanentFeatures(config_)).empty()) {
+  if (features.Without(EnabledFeatures(config_)).empty()) {
     return absl::OkStatus();
   }
   DOVETAIL_RETURN_IF_ERROR(CheckSupported(features));
+  if (features.Has(Feature::kOrigin) && !config_.origin) CreateOrigin(0);
   EnableFeatures(config_, features);
   OnChanged(/*new_ring=*/false, std::nullopt, now);
   return absl::OkStatus();
@@ -377,23 +437,6 @@ absl::Status Cluster::CheckCompatible(NodeId node,
   const FeatureSet missing = MissingAt(node);
   if (missing.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(UnsupportedBy(name, missing));
-}
-
-// A wiped member whose settings lack the member list founds a cluster of its
-// own. Adopting that ring would adopt its features too.
-absl::Status Cluster::CheckSameCluster(NodeId from,
-                                       const ClusterConfig& theirs) const {
-  if (theirs.founding_features.empty() || !theirs.ring.has_value() ||
-      !Precedes(*config_.ring, *theirs.ring)) {
-    return absl::OkStatus();
-  }
-  for (const RingMember& member : theirs.ring->ring().members) {
-    if (member.id == process_.node) return absl::OkStatus();
-  }
-  return absl::FailedPreconditionError(absl::StrCat(
-      "node ", NameOf(from),
-      " has founded another cluster of the same name; to add it to this one, "
-      "start it with --join and an empty data directory"));
 }
 
 void Cluster::TellFeatures() {
@@ -531,6 +574,17 @@ absl::Status Cluster::ChangeRights(const RightsChange& change, uint64_t wall_ms,
       AuthorFor(config_.rights.seen()).id, wall_ms, change));
   OnChanged(/*new_ring=*/false, std::nullopt, now);
   return absl::OkStatus();
+}
+
+void Cluster::Restore(const ClusterConfig& backup, absl::Duration now) {
+  config_.buckets.Merge(backup.buckets);
+  config_.rights.Restore(backup.rights);
+  if (config_.origin && backup.origin &&
+      !Overlap(config_.origin->ids, backup.origin->ids)) {
+    AddOriginIds(config_.origin->restored, backup.origin->ids);
+    AddOriginIds(config_.origin->restored, backup.origin->restored);
+  }
+  OnChanged(/*new_ring=*/false, std::nullopt, now);
 }
 
 }  // namespace dovetail::replica

@@ -17,9 +17,9 @@
 // with the same, whatever was lost.
 //
 // Invariants:
-// 1. A node is reachable exactly while the link to it is up, it supports the
-//    enabled features, and membership does not hold it dead or gone. That never
-//    changes who owns what.
+// 1. A node is reachable exactly while the link to it is up, it is admitted
+//    (admission.h) and supports the enabled features, and membership does not
+//    hold it dead or gone. That never changes who owns what.
 // 2. The ring only goes forward in the order of Precedes(). A committed ring
 //    that lost to one it is no ancestor of is kept for the operator.
 // 3. Who is known but in no committed ring owns nothing.
@@ -41,7 +41,9 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "replica/cluster/admission.h"
 #include "replica/cluster/announcements.h"
+#include "replica/cluster/awaited_owners.h"
 #include "replica/cluster/changes.h"
 #include "replica/cluster/cluster_config.h"
 #include "replica/cluster/enabled_features.h"
@@ -102,12 +104,18 @@ struct ClusterEvent {
     std::string name;
     std::string peer_address;
   };
+  // This node was meant to be in that cluster (ShouldAdopt). If it has no data,
+  // it should start again on a new database with this configuration.
+  struct Adopt {
+    std::shared_ptr<const ClusterConfig> config;
+    bool founder = false;
+  };
   struct LogLine {
     std::string text;
   };
   using Any =
       std::variant<NewRing, NewBuckets, NewRights, PauseTransfers, Reachable,
-                   Unreachable, KnownPeer, LogLine, NewFeatures>;
+                   Unreachable, KnownPeer, LogLine, NewFeatures, Adopt>;
 };
 
 // To a node there is a link to.
@@ -161,8 +169,10 @@ class Cluster {
   // Somebody who is no node goes by that ring. If it is newer than this node's,
   // some of the others are asked for theirs.
   void HandleClientRing(const RingStamp& stamp, absl::Duration now);
-  // Before anything else from that process.
-  void HandleHello(NodeId peer, Announcement announcement, absl::Duration now);
+  // Before anything else from that process, which `process` tells from others
+  // of the same name. A new one is not admitted until its configuration comes.
+  void HandleHello(NodeId peer, Announcement announcement, uint64_t process,
+                   absl::Duration now);
   void HandleLinkUp(NodeId peer, absl::Duration now);
   void HandleLinkDown(NodeId peer, absl::Duration now);
   // What the node says of its load; nothing comes of it but to be shown.
@@ -210,6 +220,11 @@ class Cluster {
   absl::Status ChangeRights(const RightsChange& change, uint64_t wall_ms,
                             absl::Duration now);
 
+  // Merges the permissions and bucket properties of a backup; later changes
+  // win. If it has an origin, the edges of that cluster are accepted from now
+  // on.
+  void Restore(const ClusterConfig& backup, absl::Duration now);
+
   // For the whole cluster. `wall_ms`: as above.
   void PauseTransfers(bool paused, uint64_t wall_ms, absl::Duration now);
   // For the whole cluster, permanently. Requires for kRedis: its databases are
@@ -236,6 +251,13 @@ class Cluster {
   RingStamp ring_stamp() const;
   const Membership& membership() const { return membership_; }
   bool IsReachable(NodeId node) const { return reachable_.contains(node); }
+  // Whether shards may exchange messages with it.
+  bool IsAdmitted(NodeId node) const;
+  // This node's side of admission.h.
+  Applicant applicant() const;
+  // A founder that has not met all the others yet.
+  bool provisional() const { return !config_.origin && applicant().founder; }
+  AwaitedOwners Awaited() const;
   // The epoch that `node` said last it goes by; 0: nothing heard.
   uint64_t EpochOf(NodeId node) const;
   const LoadTable& loads() const { return loads_; }
@@ -256,6 +278,10 @@ class Cluster {
     uint64_t asked_epoch = 0;
     uint64_t epoch = 0;   // that it goes by
     bool merged = false;  // its configuration has come to this process
+    bool connected = false;
+    bool admitted = true;
+    uint64_t process = 0;
+    std::optional<Announcement> hello;
   };
 
   void Drain(absl::Duration now);
@@ -268,13 +294,19 @@ class Cluster {
   void TellBuckets();
   void TellRights();
   void TellFeatures();
-  // Resigns as a founder, or enables the features of a new cluster. Returns
-  // whether config_ has changed.
+  // Resigns as a founder, or gives a new cluster its origin and features.
+  // Returns whether config_ has changed.
   bool UpdateFounding();
   // The enabled features that `node` is known not to support.
   FeatureSet MissingAt(NodeId node) const;
   absl::Status CheckCompatible(NodeId node, const std::string& name) const;
-  absl::Status CheckSameCluster(NodeId from, const ClusterConfig& theirs) const;
+  // Errors: of CheckSameCluster; the peer is then no longer admitted.
+  absl::Status Admit(NodeId from, const ClusterConfig& theirs,
+                     absl::Duration now);
+  // Makes linked_ the peers that are connected and admitted.
+  void UpdateLink(NodeId peer, absl::Duration now);
+  void RecordHello(NodeId peer, absl::Duration now);
+  void CreateOrigin(uint32_t replicas_goal);
   void OnSuperseded(const CommittedRing& lost);
   void SendConfig(NodeId to, absl::Duration now);
   void AskForConfig(NodeId from, uint64_t epoch, absl::Duration now);

@@ -19,7 +19,8 @@ constexpr uint8_t kRingAlone = 1;
 constexpr uint8_t kRingAndBefore = 2;
 // One of them may stand before these.
 constexpr uint8_t kOpenedForRedis = 0x52;  // plus its Additions
-// Before all of these, if either feature set is in use.
+// Before all of these, if they are in use.
+constexpr uint8_t kOriginTag = 0x4f;
 constexpr uint8_t kFeatureSets = 0x46;
 
 FeatureSet ReadFeatures(crdt::Reader& in) {
@@ -163,12 +164,6 @@ void Normalize(RingSpec& ring) {
       [](const RingMember& a, const RingMember& b) { return a.id < b.id; });
 }
 
-bool IsMember(const RingSpec& ring, NodeId id) {
-  return std::any_of(
-      ring.members.begin(), ring.members.end(),
-      [id](const RingMember& member) { return member.id == id; });
-}
-
 absl::Status CheckBefore(const RingBefore& before, const RingSpec& ring) {
   if (before.ring.epoch + 1 != ring.epoch ||
       before.ring.partitions != ring.partitions) {
@@ -182,8 +177,9 @@ absl::Status CheckBefore(const RingBefore& before, const RingSpec& ring) {
   DOVETAIL_RETURN_IF_ERROR(CheckNames(before.ring));
   for (size_t i = 0; i < before.gone.size(); ++i) {
     const NodeId id = before.gone[i];
-    if ((i > 0 && id <= before.gone[i - 1]) || IsMember(ring, id) ||
-        !IsMember(before.ring, id)) {
+    if ((i > 0 && id <= before.gone[i - 1]) ||
+        FindMember(ring, id) != nullptr ||
+        FindMember(before.ring, id) == nullptr) {
       return absl::InvalidArgumentError(absl::StrCat(
           "node ", static_cast<uint64_t>(id),
           " is wrongly listed as removed in the ring at epoch ", ring.epoch));
@@ -468,17 +464,14 @@ ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
     }
     if (mine_loses) {
       mine.ring = theirs.ring;
-      mine.founding_features = {};
       result.changed = true;
     }
   }
-  const auto unite = [&](FeatureSet& features, FeatureSet more) {
-    result.changed |= !more.Without(features).empty();
-    features.Add(more);
-  };
-  unite(mine.features, theirs.features);
-  if (mine.ring == theirs.ring) {
-    unite(mine.founding_features, theirs.founding_features);
+  result.changed |= !theirs.features.Without(mine.features).empty();
+  mine.features.Add(theirs.features);
+  if (std::optional<ClusterOrigin> origin = theirs.origin) {
+    if (mine.origin) origin->Merge(*mine.origin);
+    result.changed |= std::exchange(mine.origin, origin) != origin;
   }
   StagedChanges staged = mine.staged;
   staged.Merge(theirs.staged);
@@ -514,10 +507,14 @@ std::string EncodeClusterConfig(const ClusterConfig& config) {
   std::string bytes;
   crdt::Writer out(&bytes);
   out.Byte(crdt::kCodecVersion);
-  if (!config.features.empty() || !config.founding_features.empty()) {
+  if (config.origin) {
+    out.Byte(kOriginTag);
+    config.origin->AppendTo(out);
+  }
+  if (!config.features.empty()) {
     out.Byte(kFeatureSets);
     out.Varint(config.features.bits());
-    out.Varint(config.founding_features.bits());
+    out.Varint(0);
   }
   if (config.redis) {
     out.Byte(kOpenedForRedis + static_cast<uint8_t>(config.additions));
@@ -550,12 +547,14 @@ absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
   in.ExpectVersion();
   ClusterConfig config;
   uint8_t rings = in.Byte();
+  if (rings == kOriginTag) {
+    config.origin = ClusterOrigin::ReadFrom(in);
+    rings = in.Byte();
+  }
   if (rings == kFeatureSets) {
     config.features = ReadFeatures(in);
-    config.founding_features = ReadFeatures(in);
-    if (config.features.empty() && config.founding_features.empty()) {
-      in.Fail("empty feature sets");
-    }
+    config.features.Add(ReadFeatures(in));
+    if (config.features.empty()) in.Fail("empty feature sets");
     rings = in.Byte();
   }
   const auto additions = static_cast<Additions>(rings - kOpenedForRedis);

@@ -34,6 +34,7 @@
 #include "absl/strings/string_view.h"
 #include "crdt/codec.h"
 #include "replica/cluster/bucket_table.h"
+#include "replica/cluster/origin.h"
 #include "replica/cluster/rights_table.h"
 #include "replica/cluster/ring.h"
 #include "replica/cluster/seen_stamps.h"
@@ -193,15 +194,13 @@ struct ClusterConfig {
   TransferSwitch transfers;
   RightsTable rights;
   // Features, read through enabled_features.h. The first two fields are how
-  // release 0.1.1 encodes kRedisFeatures; it cannot read the other two.
+  // release 0.1.1 encodes kRedisFeatures; it cannot read the rest.
   bool redis = false;
   Additions additions = Additions::kNone;
   FeatureSet features = {};  // only grows
-  // Enabled by the founders (announcements.h). They belong to the first ring
-  // and are discarded if it loses a merge: a wiped node that was once the only
-  // member cannot tell that its cluster exists. The first commit, or `upgrade
-  // finish`, makes them permanent.
-  FeatureSet founding_features = {};
+  // Absent until the founders have met (announcements.h), and in a cluster of
+  // an earlier release until `upgrade finish`.
+  std::optional<ClusterOrigin> origin = std::nullopt;
 
   uint64_t epoch() const { return ring.has_value() ? ring->epoch() : 0; }
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;
@@ -217,7 +216,7 @@ struct ConfigMerge {
   size_t buckets_dropped = 0;
 };
 // Joins `theirs` into `mine`: commutative, associative and idempotent in what
-// becomes of `mine`.
+// becomes of `mine`. Requires: they are of one cluster (admission.h).
 ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs);
 
 std::string EncodeClusterConfig(const ClusterConfig& config);

@@ -111,6 +111,13 @@ void Cluster::UpdateSettled() {
   TellRing();
 }
 
+AwaitedOwners Cluster::Awaited() const {
+  if (settled_) return {};
+  return FindAwaitedOwners(
+      *ring_before_, *ring_, config_.ring->before()->gone,
+      [this](NodeId id) { return id == process_.node || IsReachable(id); });
+}
+
 absl::Status Cluster::CheckTransfers() const {
   if (settled_) return absl::OkStatus();
   bool data = false;
@@ -121,12 +128,18 @@ absl::Status Cluster::CheckTransfers() const {
     all_said = all_said && said;
   }
   if (all_said && !data) return absl::OkStatus();  // there is nothing to move
+  // Transfers that only wait for nodes which are now declared lost are over.
+  AwaitedOwners awaited = Awaited();
+  for (const auto& [id, change] : config_.staged.Effective()) {
+    if (change.kind == ChangeKind::kRemove) awaited.names.erase(id);
+  }
+  if (!awaited.names.empty()) awaited.blocked.clear();
   std::vector<std::string> filling;
   std::vector<std::string> silent;
   for (const RingMember& member : ring_->spec().members) {
     if (member.weight == 0) continue;
     const std::optional<Holdings> said = SaidOf(member);
-    if (said && said->incomplete > 0) {
+    if (said && said->incomplete > awaited.blocked[member.id]) {
       filling.push_back(
           absl::StrCat(Partitions(said->incomplete), " at ", member.name));
     }
@@ -139,8 +152,9 @@ absl::Status Cluster::CheckTransfers() const {
   if (!filling.empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat("data is still moving to its owners in the ring of epoch ",
-                     config_.epoch(), ": ", absl::StrJoin(filling, ", "),
-                     "; wait for the transfers to finish"));
+                     config_.epoch(), ": ", absl::StrJoin(filling, ", "), "; ",
+                     awaited.names.empty() ? "wait for the transfers to finish"
+                                           : awaited.Describe()));
   }
   if (!silent.empty()) {
     return absl::FailedPreconditionError(

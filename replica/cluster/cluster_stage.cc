@@ -61,6 +61,11 @@ absl::StatusOr<NodeId> Cluster::MemberCalled(const std::string& name) const {
 }
 
 absl::StatusOr<StagedChange> Cluster::Named(const NamedChange& change) const {
+  if (change.kind == ChangeKind::kRemove && !settled_) {
+    for (const RingMember& owner : ring_before_->spec().members) {
+      if (owner.name == change.name) return Remove(owner.id);
+    }
+  }
   DOVETAIL_ASSIGN_OR_RETURN(const NodeId subject, MemberCalled(change.name));
   switch (change.kind) {
     case ChangeKind::kJoin:

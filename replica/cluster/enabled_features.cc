@@ -2,18 +2,13 @@
 
 namespace dovetail::replica {
 
-FeatureSet PermanentFeatures(const ClusterConfig& config) {
+FeatureSet EnabledFeatures(const ClusterConfig& config) {
   FeatureSet features = config.features;
   if (!config.rights.unused()) features.Add({Feature::kPermissions});
+  if (config.origin) features.Add({Feature::kOrigin});
   if (config.redis) features.Add({Feature::kRedis});
   if (config.additions >= Additions::kLists) features.Add({Feature::kLists});
   if (config.additions >= Additions::kHll) features.Add({Feature::kHll});
-  return features;
-}
-
-FeatureSet EnabledFeatures(const ClusterConfig& config) {
-  FeatureSet features = PermanentFeatures(config);
-  features.Add(config.founding_features);
   return features;
 }
 
@@ -23,7 +18,7 @@ void EnableFeatures(ClusterConfig& config, FeatureSet features) {
     config.additions = Additions::kAll;
     features = features.Without(kRedisFeatures);
   }
-  config.features.Add(features);
+  config.features.Add(features.Without({Feature::kOrigin}));
 }
 
 }  // namespace dovetail::replica

@@ -9,9 +9,8 @@ namespace dovetail::replica {
 
 // The cluster-wide features in use.
 FeatureSet EnabledFeatures(const ClusterConfig& config);
-// The same without founding_features: no merge removes these.
-FeatureSet PermanentFeatures(const ClusterConfig& config);
-// Enables them permanently, in the encoding of 0.1.1 if that can express them.
+// Enables them, in the encoding of 0.1.1 if that can express them.
+// kOrigin is enabled by setting `config.origin`.
 void EnableFeatures(ClusterConfig& config, FeatureSet features);
 
 }  // namespace dovetail::replica

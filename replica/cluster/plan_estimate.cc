@@ -131,7 +131,11 @@ PlanEstimate Estimate(const Plan& plan, const Ring& before,
   const Costs costs(before, loads);
   const std::optional<Cost> other = costs.OfAny();
   std::map<NodeId, Cost> gained;
+  const auto is_lost = [&](NodeId id) {
+    return std::ranges::count(plan.gone, id) > 0;
+  };
   for (const PartitionMove& move : plan.moves) {
+    if (std::ranges::all_of(before.Owners(move.partition), is_lost)) continue;
     const std::optional<Cost> said = costs.Of(move.partition);
     estimate.unknown += said.has_value() ? 0 : 1;
     const Cost cost = said.value_or(other.value_or(Cost{}));

@@ -94,6 +94,19 @@ void RightsTable::Merge(const RightsTable& theirs) {
   }
 }
 
+void RightsTable::Restore(const RightsTable& backup) {
+  const Records before = records_;
+  Merge(backup);
+  std::map<RightsPlace, Stamp> latest;
+  for (const auto& [key, rights] : records_) latest[key.first] = key.second;
+  std::erase_if(records_, [&](const auto& record) {
+    const RightsPlace& place = record.first.first;
+    const Records& winner =
+        before.contains({place, latest.at(place)}) ? before : backup.records_;
+    return !winner.contains(record.first);
+  });
+}
+
 void AppendRights(crdt::Writer& out, const RightsTable& table) {
   out.Varint(table.records_.size());
   for (const auto& [key, rights] : table.records_) {

@@ -42,6 +42,10 @@ class RightsTable {
   // What comes from nodes beyond kMembersMax counts as not heard.
   void Merge(const RightsTable& theirs);
 
+  // As Merge, but where the two have changed a rule independently, the later
+  // change wins.
+  void Restore(const RightsTable& backup);
+
   // One for each place.
   std::vector<RightsRule> Rules() const;
   // Nothing was ever in it.

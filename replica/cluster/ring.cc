@@ -74,6 +74,11 @@ uint64_t PlaceOf(const RingMember& member) {
   return member.place == 0 ? Bits(member.id) : member.place;
 }
 
+const RingMember* FindMember(const RingSpec& spec, NodeId id) {
+  const auto found = std::ranges::find(spec.members, id, &RingMember::id);
+  return found == spec.members.end() ? nullptr : &*found;
+}
+
 absl::Status CheckRingSpec(const RingSpec& spec) {
   if (!std::has_single_bit(spec.partitions) ||
       spec.partitions > kPartitionsMax) {

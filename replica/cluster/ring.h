@@ -60,6 +60,9 @@ struct RingSpec {
   friend bool operator==(const RingSpec&, const RingSpec&) = default;
 };
 
+// Null if it is no member. Cost: O(members).
+const RingMember* FindMember(const RingSpec& spec, NodeId id);
+
 // Whether it is one that a ring can be computed of. InvalidArgument: a limit
 // above is exceeded, two members with one id or place, none that may own.
 absl::Status CheckRingSpec(const RingSpec& spec);

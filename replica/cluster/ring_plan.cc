@@ -153,6 +153,11 @@ absl::StatusOr<CommittedRing> FirstRing(RingSpec ring, NodeId committed_by) {
   return CommittedRing::Make(std::move(ring), committed_by, {});
 }
 
+const RingMember* FormerMember(const CommittedRing& ring, NodeId id) {
+  if (!ring.before() || FindMember(ring.ring(), id) != nullptr) return nullptr;
+  return FindMember(ring.before()->ring, id);
+}
+
 absl::StatusOr<Plan> PlanFor(const CommittedRing& current, RingSpec target) {
   if (target.partitions != current.ring().partitions) {
     return absl::InvalidArgumentError(absl::StrCat(
@@ -201,7 +206,12 @@ absl::StatusOr<Plan> MakePlan(const ClusterConfig& config) {
   }
   // Joins come last: the name or place of one who leaves may be taken.
   Members members = old;
-  const std::map<NodeId, StagedChange> changes = config.staged.Effective();
+  std::map<NodeId, StagedChange> changes = config.staged.Effective();
+  // Any commit ends the wait for the owners in the ring before.
+  std::erase_if(changes, [&](const auto& staged) {
+    return staged.second.kind == ChangeKind::kRemove &&
+           FormerMember(*config.ring, staged.first) != nullptr;
+  });
   for (const auto& [subject, change] : changes) {
     DOVETAIL_RETURN_IF_ERROR(ApplyToOld(change, old, members));
   }
@@ -211,6 +221,9 @@ absl::StatusOr<Plan> MakePlan(const ClusterConfig& config) {
     DOVETAIL_RETURN_IF_ERROR(AddMember(change.member, place, members));
   }
   RingSpec target = config.ring->ring();
+  if (config.origin) {
+    target.replicas = std::max(target.replicas, config.origin->replicas_goal);
+  }
   target.members.clear();
   for (auto& [id, member] : members) target.members.push_back(member);
   DOVETAIL_ASSIGN_OR_RETURN(Plan plan,
@@ -249,7 +262,6 @@ absl::Status Commit(ClusterConfig& config, const Plan& plan,
                        plan.target, committed_by, AncestorsOfNext(*config.ring),
                        RingBefore{config.ring->ring(), plan.gone}));
   config.staged.Clear(plan.included);
-  config.features.Add(std::exchange(config.founding_features, {}));
   return absl::OkStatus();
 }
 

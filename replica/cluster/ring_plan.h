@@ -53,6 +53,9 @@ struct Plan {
 // Returns: InvalidArgument as CommittedRing::Make.
 absl::StatusOr<CommittedRing> FirstRing(RingSpec ring, NodeId committed_by);
 
+// Null unless the commit of `ring` took that member out.
+const RingMember* FormerMember(const CommittedRing& ring, NodeId id);
+
 // What all staged changes would make of the committed ring.
 // Returns: FailedPrecondition without a ring. InvalidArgument if nothing is
 // staged or it makes no sense: who joins or replaces is a member already, who

@@ -242,6 +242,18 @@ void Scrub::LookAtEntry(const crdt::ObjectId& object) {
   // It may have gone since another shard read it.
   const auto entry = core_.storage.Get(Family::kIndex, IndexKey(object));
   if (!entry.ok() || !*entry) return;
+  // Rows that were placed before Redis was enabled, or by a backup. Without
+  // their entry they would pass for corrupt.
+  const PartitionId other =
+      PartitionOf(object.bucket, object.key, core_.placement.partitions(),
+                  !core_.features.Has(Feature::kRedis));
+  if (other != id) {
+    const auto header = core_.storage.Get(
+        Family::kRows, core_.KeyOf(other, object).HeaderKey());
+    if (!header.ok() ||
+        (*header && ShowsAnything(object, **header).value_or(false)))
+      return;
+  }
   DOVETAIL_MARK("scrub: the index names what is not there");
   core_.rows.DeleteOther(Family::kIndex, IndexKey(object));
   ++core_.stats.corruptions;

@@ -45,6 +45,11 @@ void ReadCoordinator::Tell(const Asker& asker,
                             reply.ok() ? reply->result.expires_ms : 0});
     return;
   }
+  if (const auto* removal = std::get_if<ForRemoval>(&asker)) {
+    auto& result = removal_results_[removal->sequence] = crdt::EventSet();
+    if (!reply.ok()) result = reply.status();
+    return;
+  }
   const auto& listing = std::get<ForListing>(asker);
   PresenceAnswer answer{listing.ticket, listing.place, reply.status(), false};
   if (absl::IsResourceExhausted(answer.status)) {
@@ -196,7 +201,8 @@ void ReadCoordinator::Launch(Job&& job) {
   const bool counts = DemandOf(job, self) != Tally::kNoDemand;
   // Who owns nothing of it may have to wait for an owner after R answers.
   job.several = job.tally.required() > (counts ? 2u : 1u) || job.session ||
-                job.before || !core_.IsOwner(job.partition);
+                job.before || !core_.IsOwner(job.partition) ||
+                IsInconclusive(job);
   if (job.session) {
     const Partition& mine = core_.Get(job.partition);
     job.session->answered = AppliedAt(mine.context(), mine.seals());
@@ -399,11 +405,32 @@ const crdt::ObjectId* ReadCoordinator::ObjectOf(
 bool ReadCoordinator::MayEndOnDisk(const ReadTicket& ticket) const {
   const auto it = jobs_.find(ticket.sequence);
   return it != jobs_.end() &&
-         (!it->second.different.empty() || it->second.session);
+         (!it->second.different.empty() || it->second.session ||
+          std::holds_alternative<ForRemoval>(it->second.asker));
+}
+
+bool ReadCoordinator::IsInconclusive(const Job& job) {
+  const auto* const removal = std::get_if<ForRemoval>(&job.asker);
+  return removal != nullptr && (!removal->covered || job.page.truncated);
+}
+
+void ReadCoordinator::FinishForRemoval(Jobs::iterator it) {
+  const Job& job = it->second;
+  crdt::EventSet missing;
+  if (job.same && IsInconclusive(job)) missing = job.same->applied;
+  for (const auto& [peer, answer] : job.different) {
+    missing.UnionWith(answer.context.applied);
+  }
+  missing.Subtract(core_.Get(job.partition).context().applied);
+  removal_results_[std::get<ForRemoval>(job.asker).sequence] =
+      std::move(missing);
+  EraseJob(it, job.patience);
 }
 
 void ReadCoordinator::Finish(Jobs::iterator it) {
   Job& job = it->second;
+  if (std::holds_alternative<ForRemoval>(job.asker))
+    return FinishForRemoval(it);
   if (!Covered(job)) return AskMore(it);
   LeafPage page;
   if (job.different.empty()) {

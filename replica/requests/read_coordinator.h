@@ -87,7 +87,15 @@ class ReadCoordinator final : public ShardPart {
     PartitionId partition{};
     crdt::ObjectId object;
   };
-  using Asker = std::variant<RequestId, ForListing, ForReaper>;
+  // Or a removal (removal_wait.h): which events of the replicas that answer may
+  // have written what it removes, and are missing here.
+  struct ForRemoval {
+    uint64_t sequence = 0;
+    bool covered = false;  // the read, unless truncated, spans all it removes
+  };
+  using Asker = std::variant<RequestId, ForListing, ForReaper, ForRemoval>;
+  using RemovalResults = std::map<uint64_t, absl::StatusOr<crdt::EventSet>>;
+  RemovalResults& removal_results() { return removal_results_; }
 
   void Start(Asker asker, const RequestOptions& options, PartitionId partition,
              ReadRequest request, Now now);
@@ -225,6 +233,9 @@ class ReadCoordinator final : public ShardPart {
   std::optional<SessionToken> TokenOf(const Job& job,
                                       const crdt::LeafPage& page) const;
   void Finish(Jobs::iterator job);
+  void FinishForRemoval(Jobs::iterator job);
+  // Whether equal pages are no proof that replicas agree on what it asks.
+  static bool IsInconclusive(const Job& job);
   void Fail(Jobs::iterator job, absl::Status why);
   // Goes on after a page that shows nothing.
   void PassOver(Jobs::iterator job, const crdt::LeafPage& page);
@@ -255,7 +266,8 @@ class ReadCoordinator final : public ShardPart {
   std::function<void(NodeId, PartitionId)> nudge_;
   std::function<void(NodeId, PartitionId)> pull_;
   Jobs jobs_;
-  std::list<Job> between_pages_;  // they have no question out, and no alarm
+  RemovalResults removal_results_;  // by sequence
+  std::list<Job> between_pages_;    // they have no question out, and no alarm
   uint64_t next_sequence_ = 1;
   Alarms<uint64_t> alarms_;
   // All have answered and do not cover the session: they are asked again.

@@ -11,6 +11,7 @@
 #include "replica/dispatch.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
+#include "replica/repair/misplaced.h"
 #include "replica/repair/reused_numbers.h"
 #include "replica/requests/bucket_defaults.h"
 #include "replica/requests/redis_opening.h"
@@ -172,6 +173,12 @@ void Shard::State::Coordinate(ClientRequest&& request, PartitionId partition,
       request.body);
   if (!fits.ok()) return core.Reply(request.id, fits);
   if (forwards.Start(request, partition, now)) return;
+  if (removals.Hold(request, partition, now)) return;
+  Execute(std::move(request), partition, now);
+}
+
+void Shard::State::Execute(ClientRequest&& request, PartitionId partition,
+                           Now now) {
   if (auto* write = std::get_if<WriteRequest>(&request.body)) {
     const bool once = write->id.has_value();
     sessions.Start({request.id, request.options, partition, std::move(*write)},
@@ -262,7 +269,11 @@ void Shard::State::OnMessage(NodeId from, Message&& message, Now now,
       },
       [&](const SyncDeltas& m) { OnSyncDeltas(from, partition, m, now); },
       [&](const ReadQuery& m) { reads.OnQuery(from, partition, m); },
-      [&](ReadAnswer& m) { reads.OnAnswer(from, partition, std::move(m)); },
+      [&](ReadAnswer& m) {
+        const bool may_write = !m.same || reads.MayEndOnDisk(m.ticket);
+        reads.OnAnswer(from, partition, std::move(m));
+        if (may_write) removals.Proceed(now);
+      },
       [&](const ListQuery& m) { lists.OnQuery(from, partition, m); },
       [&](ListAnswer& m) { lists.OnAnswer(from, std::move(m), now); },
       [&](PresenceQuery& m) {
@@ -282,6 +293,7 @@ void Shard::State::OnMessage(NodeId from, Message&& message, Now now,
       },
       [&](RangeAnswer& m) {
         if (!core.RoomOnDisk().ok()) return;  // as if it were lost
+        if (IsMisplaced(core, from, partition, m)) RefuseMisplaced(from, m);
         ranges.OnAnswer(from, partition, std::move(m), now);
         filling.OnWord(partition);
         sessions.OnApplied(partition, now);
@@ -295,6 +307,15 @@ void Shard::State::OnMessage(NodeId from, Message&& message, Now now,
         commands.OnMessage(from, partition, m, message.client, waited);
       },
       [&](const PresenceAnswer& m) { lists.OnPresence(m, now); });
+}
+
+void Shard::State::RefuseMisplaced(NodeId from, RangeAnswer& answer) {
+  answer.status = absl::FailedPreconditionError(
+      absl::StrCat("refused rows from ", core.placement.NameOf(from),
+                   " that belong to another partition: Redis is enabled in "
+                   "only one of this cluster and the restored backup"));
+  if (std::exchange(misplaced_from, from) == from) return;
+  core.output.notices.emplace_back(answer.status.message());
 }
 
 void Shard::State::OnForward(NodeId from, PartitionId partition,
@@ -440,16 +461,23 @@ void Shard::State::OnReplicate(NodeId from, PartitionId partition,
   core.Send(from, partition,
             Ack{delta->events, replicate.sync, core.placement.ring()});
   sessions.OnApplied(partition, now);
+  removals.OnApplied(partition, now);
 }
 
 void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
                                 const SyncDeltas& chunk, Now now) {
   if (!core.RoomOnDisk().ok()) return;  // as if it were lost
   bool progress = false;
+  crdt::EventSet unlogged = chunk.unlogged;
   for (const std::string& encoded : chunk.deltas) {
     absl::StatusOr<crdt::Delta> delta = crdt::Delta::Decode(encoded);
     if (!delta.ok()) {
       ++core.stats.corruptions;
+      continue;
+    }
+    // Its values may have been deleted since: hash-tree repair finds out.
+    if (IsMisplaced(core, from, partition, *delta)) {
+      unlogged.InsertRun(delta->events);
       continue;
     }
     absl::StatusOr<ApplyOutcome> outcome =
@@ -470,9 +498,10 @@ void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
   const bool more =
       chunk.more && progress && !DOVETAIL_BUGGIFY("sync: asks for no more");
   sync.OnChunkApplied(from, partition, progress, more, now);
-  sync.OnUnlogged(from, partition, chunk.unlogged, now);
+  sync.OnUnlogged(from, partition, unlogged, now);
   filling.OnWord(partition);
   sessions.OnApplied(partition, now);
+  removals.OnApplied(partition, now);
 }
 
 void Shard::HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation,

@@ -4,7 +4,9 @@
 #define DOVETAIL_REPLICA_SHARD_SHARD_STATE_H_
 
 #include <array>
+#include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -24,6 +26,7 @@
 #include "replica/requests/forwarder.h"
 #include "replica/requests/list_coordinator.h"
 #include "replica/requests/read_coordinator.h"
+#include "replica/requests/removal_wait.h"
 #include "replica/requests/sealer.h"
 #include "replica/requests/session_wait.h"
 #include "replica/requests/write_coordinator.h"
@@ -59,6 +62,8 @@ struct Shard::State {
             [this](NodeId peer, PartitionId partition) {
               sync.PullFrom(peer, partition);
             }),
+        removals(core, reads, std::bind_front(&State::Execute, this),
+                 std::bind_front(&Sync::PullFrom, &sync)),
         lists(core),
         forwards(core,
                  [this](ClientRequest request, PartitionId partition, Now now) {
@@ -112,6 +117,7 @@ struct Shard::State {
   // --- Requests ---
   // Here, or at an owner.
   void Coordinate(ClientRequest&& request, PartitionId partition, Now now);
+  void Execute(ClientRequest&& request, PartitionId partition, Now now);
   absl::StatusOr<PartitionId> PartitionOfWrite(const WriteRequest& write);
   // Makes times to live absolute, by the clock of the coordinator and its
   // peers.
@@ -124,6 +130,7 @@ struct Shard::State {
                  absl::Duration waited = absl::ZeroDuration());
   void OnPresenceQuery(NodeId from, PartitionId partition, PresenceQuery query,
                        Now now);
+  void RefuseMisplaced(NodeId from, RangeAnswer& answer);
   void OnForward(NodeId from, PartitionId partition, Forward forward, Now now,
                  absl::Duration waited);
   void OnReplicate(NodeId from, PartitionId partition,
@@ -179,6 +186,7 @@ struct Shard::State {
   WriteCoordinator writes;
   ReadCoordinator reads;
   SessionWait sessions;
+  RemovalWait removals;
   ListCoordinator lists;
   Forwarder forwards;
   RangeSync ranges;
@@ -198,17 +206,18 @@ struct Shard::State {
   // says what this node's word is worth, and the second forgets what peers have
   // said, before anybody asks. What `reaper` begins `writes` does not go on
   // with in the same turn.
-  const std::array<ShardPart*, 21> parts = {
+  const std::array<ShardPart*, 22> parts = {
       &filling,  &sync,         &writes, &sessions,         &reads,
       &forwards, &lists,        &hints,  &lost_tables,      &scrub,
       &ranges,   &range_source, &reaper, &retirer,          &diary,
       &follows,  &abridger,     &sealer, &commands.homes(), &commands.runner(),
-      &commands};
+      &commands, &removals};
 
   // Partitions to be brought up to date by ranges, and by whom, while as many
   // are as may be at once.
   std::set<std::pair<PartitionId, NodeId>> wait_for_room;
 
+  std::optional<NodeId> misplaced_from;  // logged last
   crdt::Timestamp clock_saved;
   // Commits since the last fsync (began), and when the next one is due.
   bool unsynced = false;

@@ -1,5 +1,5 @@
 # Backups of a node's data. Not part of the client library: it opens databases.
-add_library(dovetail_backup STATIC backup.cc manifest.cc)
+add_library(dovetail_backup STATIC backup.cc manifest.cc restore_plan.cc)
 target_link_libraries(dovetail_backup
   PUBLIC dovetail_replica
   PRIVATE dovetail_files dovetail_replica_rocks absl::cleanup dovetail_flags)

@@ -12,6 +12,7 @@
 #include "crdt/check.h"
 #include "replica/placement.h"
 #include "replica/shard/shard.h"
+#include "replica/store/keys.h"
 #include "replica/store/rocks_storage.h"
 #include "src/backup/manifest.h"
 #include "src/files/files.h"
@@ -121,11 +122,63 @@ absl::StatusOr<Contents> Examine(const std::string& database,
   return contents;
 }
 
+// By the first object of `bucket` for which it makes a difference.
+absl::Status FindPlacement(replica::Storage& storage, const std::string& bucket,
+                           uint32_t partitions, Settings& settings) {
+  std::optional<std::string> row_by_hash;
+  const replica::KeyRange range = replica::IndexRange(bucket, "");
+  DOVETAIL_RETURN_IF_ERROR(storage.Scan(
+      replica::Family::kIndex, range.begin, range.end,
+      [&](absl::string_view key, absl::string_view) {
+        const auto object = replica::ParseIndexKey(key);
+        if (object.ok() &&
+            replica::PartitionOf(bucket, object->key, partitions) !=
+                replica::PartitionOf(bucket, object->key, partitions, true)) {
+          row_by_hash = replica::MakeObjectKey(*object).HeaderKey();
+        }
+        return !row_by_hash && partitions > 1;
+      }));
+  if (!row_by_hash) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(const auto row,
+                            storage.Get(replica::Family::kRows, *row_by_hash));
+  if (row) {
+    settings.bucket_placed_by_hash = bucket;
+  } else {
+    settings.config.redis = true;
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
+
+absl::StatusOr<Settings> ReadSettings(const std::string& directory) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Manifest manifest, ReadManifest(directory));
+  const std::string database = absl::StrCat(directory, "/", kDatabase);
+  Settings settings;
+  for (const File& file : manifest.files) {
+    DOVETAIL_RETURN_IF_ERROR(CheckFile(directory, file));
+    if (file.name != kSettingsFile) continue;
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const std::string bytes,
+        files::ReadFile(absl::StrCat(database, "/", file.name)));
+    DOVETAIL_ASSIGN_OR_RETURN(settings.config,
+                              replica::DecodeClusterConfig(bytes));
+  }
+  if (settings.config.redis) return settings;
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const auto storage, replica::RocksStorage::OpenForReading(database, {}));
+  for (int i = 0; i < replica::kRedisDatabases; ++i) {
+    DOVETAIL_RETURN_IF_ERROR(FindPlacement(*storage, replica::RedisBucket(i),
+                                           manifest.origin.partitions,
+                                           settings));
+  }
+  return settings;
+}
 
 absl::StatusOr<Manifest> Create(replica::Storage& storage,
                                 const std::string& directory,
-                                const Origin& origin) {
+                                const Origin& origin,
+                                const replica::ClusterConfig* settings) {
   std::error_code error;
   if (fs::exists(directory, error)) {
     const bool is_complete =
@@ -146,6 +199,11 @@ absl::StatusOr<Manifest> Create(replica::Storage& storage,
   absl::Cleanup remove = [&] { fs::remove_all(directory, error); };
   const std::string database = absl::StrCat(directory, "/", kDatabase);
   DOVETAIL_RETURN_IF_ERROR(storage.Checkpoint(database));
+  if (settings != nullptr) {
+    DOVETAIL_RETURN_IF_ERROR(
+        files::WriteFile(absl::StrCat(database, "/", kSettingsFile),
+                         replica::EncodeClusterConfig(*settings)));
+  }
   Manifest manifest;
   manifest.origin = origin;
   DOVETAIL_ASSIGN_OR_RETURN(manifest.files, FilesOf(database));
@@ -171,6 +229,7 @@ absl::Status CopyDatabase(const std::string& backup,
   absl::Cleanup remove = [&] { fs::remove_all(aside, error); };
   for (const File& file : manifest.files) {
     DOVETAIL_RETURN_IF_ERROR(CheckFile(backup, file));
+    if (file.name == kSettingsFile) continue;
     DOVETAIL_RETURN_IF_ERROR(
         Copy(absl::StrCat(backup, "/", kDatabase, "/", file.name),
              absl::StrCat(aside, "/", file.name)));

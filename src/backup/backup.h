@@ -4,6 +4,7 @@
 // moment, while it is being written to.
 //
 //   DIRECTORY/db/      the checkpoint: hard links where that works
+//   DIRECTORY/db/SETTINGS  the cluster configuration; not before format 6
 //   DIRECTORY/BACKUP   written last; without it a backup is not complete:
 //     "dovetail backup, layout 1\n"
 //     "cluster " NAME "\nnode " NAME "\npartitions " Q "\ntime_ms " T "\n"
@@ -25,12 +26,14 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "replica/cluster/cluster_config.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::backup {
 
 inline constexpr char kBackupFile[] = "BACKUP";
 inline constexpr char kDatabase[] = "db";
+inline constexpr char kSettingsFile[] = "SETTINGS";
 inline constexpr size_t kNameBytesMax = 64;
 
 // Whose data it is, and when it was copied.
@@ -73,9 +76,19 @@ absl::Status CheckName(absl::string_view name);
 // already), ResourceExhausted or DataLoss of the file system.
 // Cost: writes out the memtables; hard links, or copies if `directory` is on
 // another file system.
-absl::StatusOr<Manifest> Create(replica::Storage& storage,
-                                const std::string& directory,
-                                const Origin& origin);
+absl::StatusOr<Manifest> Create(
+    replica::Storage& storage, const std::string& directory,
+    const Origin& origin, const replica::ClusterConfig* settings = nullptr);
+
+// The cluster configuration in a backup. If it has none, one without a ring
+// that only says whether its keys are placed as with Redis.
+struct Settings {
+  replica::ClusterConfig config;
+  // A Redis database with objects that enabling Redis would misplace, or empty.
+  std::string bucket_placed_by_hash;
+};
+// Errors: as Verify.
+absl::StatusOr<Settings> ReadSettings(const std::string& directory);
 
 // Errors: FailedPrecondition (no backup, or one that was not completed),
 // DataLoss.

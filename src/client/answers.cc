@@ -147,6 +147,7 @@ std::future<absl::StatusOr<BatchWritten>> RunBatch(
     return future;
   }
   CallOptions call;
+  call.read = options.r;
   call.write = options.w;
   call.durability = options.durability;
   call.quorums = options.quorums;

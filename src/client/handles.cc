@@ -17,6 +17,7 @@ using internal::Place;
 
 CallOptions AsCallOptions(const WriteOptions& options) {
   CallOptions out;
+  out.read = options.r;
   out.write = options.w;
   out.durability = options.durability;
   out.quorums = options.quorums;

@@ -47,7 +47,11 @@ capnp::MessageSize SizeHint(size_t bytes) {
 struct Session::State final : private kj::TaskSet::ErrorHandler {
   State(net::EventLoop& loop, net::Channel channel,
         std::function<void(absl::Status)> on_lost)
-      : stream(loop, std::move(channel), {}),
+      : stream(loop, std::move(channel),
+               {.on_heartbeat =
+                    [this] {
+                      if (heartbeat) heartbeat();
+                    }}),
         network(stream, capnp::rpc::twoparty::Side::CLIENT,
                 net::ReaderOptionsFor(net::kClientFrameBytesMax)),
         rpc(capnp::makeRpcClient(network)),
@@ -82,9 +86,15 @@ struct Session::State final : private kj::TaskSet::ErrorHandler {
         }));
   }
 
-  absl::Status WhyClosed() const {
-    if (!stream.closed().ok()) return stream.closed();
-    return absl::UnavailableError("the node closed the connection");
+  absl::Status WhyClosed() {
+    absl::Status why = stream.closed();
+    why.Update(absl::UnavailableError("the node closed the connection"));
+    if (protocol != 0 || stream.channel().peer() != nullptr ||
+        !absl::IsUnavailable(why)) {
+      return why;
+    }
+    return absl::UnavailableError(
+        absl::StrCat(why.message(), "; ", kMayRequireTls, " (--identity)"));
   }
 
   void Lose(absl::Status reason) {
@@ -113,6 +123,7 @@ struct Session::State final : private kj::TaskSet::ErrorHandler {
 
   std::function<void(const replica::RingStamp&)> newer_ring;
   std::function<replica::RingStamp()> ring;
+  std::function<void()> heartbeat;
   uint32_t protocol = 0;  // the newest that the node speaks, as it said
   bool is_lost = false;
   kj::TaskSet tasks;  // last: what it runs uses all of the above
@@ -125,8 +136,10 @@ Session::Session(net::EventLoop& loop, net::Channel channel,
 Session::~Session() = default;
 
 void Session::Hello(const std::string& client_name,
-                    const std::string& session_secret, Done<net::Hello> done) {
+                    const std::string& session_secret, Done<net::Hello> done,
+                    bool edge) {
   auto request = state_->node.helloRequest();
+  request.setEdge(edge);
   request.setProtocolVersion(wire::PROTOCOL_VERSION);
   request.setClient(client_name.c_str());
   request.setSessionSecret(net::AsData(session_secret));
@@ -153,6 +166,10 @@ void Session::AwaitFarewell(std::function<void()> leave) {
 void Session::OnNewerRing(
     std::function<void(const replica::RingStamp&)> newer) {
   state_->newer_ring = std::move(newer);
+}
+
+void Session::OnHeartbeat(std::function<void()> heard) {
+  state_->heartbeat = std::move(heard);
 }
 
 void Session::NameRing(std::function<replica::RingStamp()> ring) {

@@ -31,6 +31,10 @@ struct Introduction {
   std::string session_secret;
 };
 
+// In the error of a plaintext connection that was closed before any reply.
+inline constexpr char kMayRequireTls[] =
+    "the node probably requires TLS, and no identity was given";
+
 class Session {
  public:
   template <class T>
@@ -49,7 +53,9 @@ class Session {
   // failure that leaves open whether the node did it is marked (MarkMaybe).
   // `session_secret`: as above.
   void Hello(const std::string& client_name, const std::string& session_secret,
-             Done<net::Hello> done);
+             Done<net::Hello> done, bool edge = false);
+  // After a hello with `edge`. `heard` must not use the session.
+  void OnHeartbeat(std::function<void()> heard);
   // `leave` runs when the node tells this client to leave it, if it ever does:
   // it is stopping, and answers until the connection is given up. Older nodes
   // never do.

@@ -90,6 +90,8 @@ struct WriteOptions {
   // If not zero: in one atomic change with the mutation, the whole object (of a
   // field the map that it is in) expires after this. As Handle::ExpireIn.
   absl::Duration ttl = absl::ZeroDuration();
+  // A removal without a token removes what a read at this level would show.
+  Level r = {};
 };
 
 // Of a mutation that goes into a batch; the rest is said when the batch runs.

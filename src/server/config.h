@@ -62,7 +62,11 @@ struct Config {
   bool redis_receipts = false;
   std::string data_dir;
   uint32_t partitions = 0;  // 0: kPartitionsDefault, or what the cluster has
-  uint32_t replicas = 0;    // N of a new cluster; 0: 3, or as there are members
+  // N of a new cluster; 0: kReplicasDefault. Check() moves it to
+  // `replicas_goal` and leaves that of the first ring here, which is as in
+  // earlier releases.
+  uint32_t replicas = 0;
+  uint32_t replicas_goal = 0;
   uint32_t shards = 2;
   uint32_t r = 0;  // 0: a majority
   uint32_t w = 0;
@@ -81,6 +85,7 @@ struct Config {
   std::string backup_dir;
   // A backup of some node: bring what is in it to the owners, then end.
   std::string restore;
+  bool more_backups = false;  // are restored after this one
   // What the node caches at most, in MiB: rows, disk blocks and memtables.
   uint64_t caches_mb() const {
     return uint64_t{row_cache_mb} + block_cache_mb + kMemtablesMb;
@@ -96,6 +101,8 @@ struct Config {
 
   // Its data directory knows the cluster: set by FillIn() of start.h.
   bool knows_cluster = false;
+  // ClusterView::provisional of the node that it joins: set by JoinedState().
+  bool joins_founders = false;
 
   // Set by Check().
   net::Endpoint client_endpoint;

@@ -36,6 +36,7 @@ absl::Status CheckName(absl::string_view key, const std::string& name) {
 }
 
 absl::Status CheckMembers(Config& config) {
+  config.replicas_goal = config.replicas;
   if (config.members.empty()) {
     if (!config.join.empty() || config.knows_cluster) return absl::OkStatus();
     // A cluster of one.
@@ -86,13 +87,8 @@ absl::Status CheckMembers(Config& config) {
   if (config.listen.empty()) config.listen = self->client;
   if (config.peer_listen.empty()) config.peer_listen = ToString(self->peer);
   const auto members = static_cast<uint32_t>(config.members.size());
-  if (config.replicas > members) {
-    return Wrong("replicas", absl::StrCat(config.replicas, " is too many for ",
-                                          members, " members"));
-  }
-  if (config.replicas == 0) {
-    config.replicas = std::min(kReplicasDefault, members);
-  }
+  if (config.replicas == 0) config.replicas = kReplicasDefault;
+  config.replicas = std::min(config.replicas, members);
   for (const auto& [key, level] :
        {std::pair("r", config.r), std::pair("w", config.w)}) {
     if (level > config.replicas) {

@@ -11,11 +11,9 @@
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
-#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
-#include <filesystem>
 #include <limits>
 #include <map>
 #include <memory>
@@ -30,14 +28,17 @@
 #include "crdt/check.h"
 #include "net/admin/leave_homes.h"
 #include "net/io/event_loop.h"
+#include "net/io/steady_now.h"
 #include "net/node.h"
 #include "replica/shard/shard.h"
 #include "replica/store/rocks_storage.h"
-#include "src/backup/backup.h"
 #include "src/redis/commands/command_table.h"
 #include "src/redis/state/passwords.h"
+#include "src/server/adoption.h"
+#include "src/server/backups.h"
 #include "src/server/config.h"
 #include "src/server/cores.h"
+#include "src/server/database_origin.h"
 #include "src/server/identity_watch.h"
 #include "src/server/log_output.h"
 #include "src/server/memory.h"
@@ -86,6 +87,7 @@ struct CommandLine {
   std::vector<std::string> members;
   bool insecure = false;
   bool accept_loss = false;
+  bool more_backups = false;
 };
 
 // Nullopt: `exit` is the status to end with.
@@ -116,6 +118,9 @@ std::optional<CommandLine> ParseCommandLine(int argc, char** argv, int& exit) {
   app.add_flag("--accept-loss", line.accept_loss,
                "start although the disk has lost writes that were fsynced,\n"
                "and discard damaged rows that no reachable replica has");
+  app.add_flag("--more-backups", line.more_backups,
+               "with --restore: other backups follow, so do not admit the\n"
+               "edges of their cluster yet");
   app.footer(
       "The first start of a node names its cluster: with --member a new one, "
       "with --join an existing one.\nLater starts need only --data-dir.\nExit "
@@ -134,30 +139,6 @@ std::optional<CommandLine> ParseCommandLine(int argc, char** argv, int& exit) {
     it = it->second.empty() ? line.settings.erase(it) : std::next(it);
   }
   return line;
-}
-
-// What a restore leaves unsaid: the node's name, and how many partitions.
-absl::Status FillInRestore(Config& config, const Known& known) {
-  if (config.restore.empty()) return absl::OkStatus();
-  DOVETAIL_ASSIGN_OR_RETURN(const backup::Manifest manifest,
-                            backup::ReadManifest(config.restore));
-  if (config.join.empty() && !known.state.has_value()) {
-    return absl::InvalidArgumentError(
-        "restore: use --join to name nodes of the cluster to restore into");
-  }
-  if (config.partitions != 0 &&
-      config.partitions != manifest.origin.partitions) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("restore: the backup has ", manifest.origin.partitions,
-                     " partitions, not ", config.partitions));
-  }
-  // A cluster of another number is then refused.
-  config.partitions = manifest.origin.partitions;
-  if (config.node.empty() && !known.identity.has_value()) {
-    config.node =
-        absl::StrCat("restore-", manifest.origin.node).substr(0, kNameBytesMax);
-  }
-  return absl::OkStatus();
 }
 
 // What the file and the flags say.
@@ -181,6 +162,7 @@ absl::StatusOr<Config> ReadSettings(const CommandLine& line) {
   }
   config.insecure |= line.insecure;
   config.accept_loss |= line.accept_loss;
+  config.more_backups = line.more_backups;
   return config;
 }
 
@@ -200,12 +182,6 @@ absl::StatusOr<Config> LoadConfig(const CommandLine& line, Known& known,
   if (config.node.empty()) config.node = HostName();
   DOVETAIL_RETURN_IF_ERROR(Check(config));
   return config;
-}
-
-uint64_t WallMilliseconds() {
-  const auto wall = std::chrono::duration_cast<std::chrono::milliseconds>(
-      std::chrono::system_clock::now().time_since_epoch());
-  return static_cast<uint64_t>(std::max<int64_t>(0, wall.count()));
 }
 
 absl::StatusOr<crdt::ActorId> DrawActor() {
@@ -229,36 +205,6 @@ std::vector<std::pair<std::string, uint64_t>> StorageNumbers(
           {"tables_given_up", stats.tables_given_up},
           {"writes_stopped", stats.writes_stopped},
           {"floor_failures", stats.floor_failures}};
-}
-
-// A restore that was cut short goes on with what it has.
-absl::Status CopyBackup(const Config& config) {
-  const std::string database =
-      absl::StrCat(config.data_dir, "/", kDatabaseDirectory);
-  std::error_code error;
-  if (config.restore.empty() || std::filesystem::exists(database, error)) {
-    return absl::OkStatus();
-  }
-  spdlog::info("copying the backup {} to {}", config.restore, database);
-  return backup::CopyDatabase(config.restore, database);
-}
-
-absl::StatusOr<net::BackupMade> MakeBackup(const Config& config,
-                                           replica::Storage& storage,
-                                           const std::string& name) {
-  DOVETAIL_RETURN_IF_ERROR(backup::CheckName(name));
-  const std::string directory = std::filesystem::absolute(absl::StrCat(
-      config.backup_dir.empty() ? absl::StrCat(config.data_dir, "/backups")
-                                : config.backup_dir,
-      "/", name));
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const backup::Manifest made,
-      backup::Create(storage, directory,
-                     {config.cluster, config.node, config.partitions,
-                      WallMilliseconds()}));
-  spdlog::info("backup {}: {} files, {} bytes", directory, made.files.size(),
-               made.bytes());
-  return net::BackupMade{directory, made.files.size(), made.bytes()};
 }
 
 absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenStorage(
@@ -399,6 +345,7 @@ net::Node::Hooks HooksOf(const Config& config, ClusterState& state,
   hooks.storage = [&storage] { return StorageNumbers(storage); };
   hooks.save = [&](const replica::ClusterConfig& cluster,
                    const std::vector<replica::MemberRecord>& peers) {
+    const bool had_origin = state.config.origin.has_value();
     state.config = cluster;
     // Whom gossip has not heard of yet is not forgotten.
     for (const replica::MemberRecord& peer : peers) {
@@ -406,7 +353,10 @@ net::Node::Hooks HooksOf(const Config& config, ClusterState& state,
                     [&](const auto& known) { return known.id == peer.id; });
       state.peers.push_back(peer);
     }
-    return SaveClusterState(config.data_dir, state);
+    DOVETAIL_RETURN_IF_ERROR(SaveClusterState(config.data_dir, state));
+    return had_origin || !config.restore.empty()
+               ? absl::OkStatus()
+               : BindOrigin(storage, state.config.origin);
   };
   hooks.save_announcements = [&](const replica::Announcements& announced) {
     return SaveAnnouncements(config.data_dir, state.incarnation, announced);
@@ -456,10 +406,20 @@ void Drain(net::EventLoop& loop, net::Node& node, redis::Door* door) {
   net::LeaveHomes(loop, node.host(), kDrainMax, ended);
 }
 
-int Serve(const Config& config, ClusterState state,
-          replica::Announcements announced, replica::RocksStorage& storage,
-          size_t connections_max, const Credentials& credentials,
-          LogOutput& log) {
+// What outlasts a node that starts again in this process.
+struct Belonging {
+  ClusterState state;
+  replica::Announcements announced;
+  bool check_join = false;
+  std::optional<Adoption> adoption = std::nullopt;  // why it has stopped
+};
+
+int Serve(const Config& config, Belonging& belonging,
+          replica::RocksStorage& storage, size_t connections_max,
+          const Credentials& credentials, LogOutput& log) {
+  ClusterState& state = belonging.state;
+  bool stopping = false;
+  bool restored = false;
   net::EventLoop loop;
   RemovalWatch database(absl::StrCat(config.data_dir, "/", kDatabaseDirectory));
   WatchFiles(loop, config, database);
@@ -475,7 +435,8 @@ int Serve(const Config& config, ClusterState state,
     signals.async_wait([&](const boost::system::error_code& again, int) {
       if (!again) loop.Stop();  // a second signal: without waiting
     });
-    Drain(loop, *node, service.door.get());
+    belonging.adoption.reset();
+    if (!std::exchange(stopping, true)) Drain(loop, *node, service.door.get());
   });
 
   const auto actor = DrawActor();
@@ -488,11 +449,17 @@ int Serve(const Config& config, ClusterState state,
   hooks.handed_over = [&] {
     spdlog::info("restored: the owners have all the data of {}",
                  config.restore);
-    node->Drain(kDrainMax, [&] { loop.Stop(); });
+    restored = true;
+    if (!std::exchange(stopping, true)) Drain(loop, *node, service.door.get());
+  };
+  hooks.adopt = [&](const replica::ClusterEvent::Adopt& adopt) {
+    if (std::exchange(stopping, true)) return;
+    belonging.adoption = {*adopt.config, adopt.founder};
+    Drain(loop, *node, service.door.get());
   };
   net::Node::Config node_config =
       NodeConfig(config, state, *actor, connections_max);
-  node_config.announcements = std::move(announced);
+  node_config.announcements = belonging.announced;
   node_config.trust = credentials.trust;
   auto opened =
       net::Node::Open(loop, std::move(node_config), storage, std::move(hooks));
@@ -512,7 +479,63 @@ int Serve(const Config& config, ClusterState state,
   loop.Run();
 
   service = {};
-  return Stop(*node);
+  const int exit = Stop(*node);
+  const absl::Status done = restored ? FinishRestore(config) : absl::OkStatus();
+  return done.ok() ? exit : Fail(kExitFailed, done.message());
+}
+
+// Checks the database and the settings against the node's cluster.
+absl::Status CheckBelonging(const Config& config, replica::Storage& storage,
+                            Belonging& belonging) {
+  ClusterState& state = belonging.state;
+  if (config.restore.empty()) {
+    DOVETAIL_RETURN_IF_ERROR(BindOrigin(storage, state.config.origin));
+  }
+  const auto own = belonging.announced.Of(state.self.id);
+  const bool founder = own && own->founder;
+  const uint32_t goal =
+      std::max(state.config.ring->ring().replicas,
+               state.config.origin ? state.config.origin->replicas_goal
+               : founder           ? own->replicas_goal
+                                   : 0u);
+  if (config.replicas_goal != 0 && config.replicas_goal != goal) {
+    spdlog::warn("replicas: ignored; the cluster was created with {}", goal);
+  }
+  if (!std::exchange(belonging.check_join, false)) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(
+      belonging.adoption,
+      CheckJoinSetting(config, state, founder,
+                       !HoldsNothing(storage).value_or(false)));
+  return absl::OkStatus();
+}
+
+int Run(const Config& config, Belonging belonging,
+        const Credentials& credentials, LogOutput& log) {
+  const DescriptorShares shares = ShareOutDescriptors(config);
+  ClusterState& state = belonging.state;
+  while (true) {
+    auto storage = OpenStorage(config, shares.table_files);
+    if (!storage.ok()) return Fail(kExitFailed, storage.status().message());
+    absl::Status status = CheckBelonging(config, **storage, belonging);
+    if (absl::IsFailedPrecondition(status))
+      return Fail(kExitConfig, status.message());
+    if (status.ok())
+      status = SaveAnnouncements(config.data_dir, state.incarnation,
+                                 belonging.announced);
+    if (status.ok()) status = SaveClusterState(config.data_dir, state);
+    if (!status.ok()) return Fail(kExitFailed, status.message());
+    if (!belonging.adoption) {
+      const int exit = Serve(config, belonging, **storage,
+                             shares.client_connections, credentials, log);
+      if (exit != kExitOk || !belonging.adoption) return exit;
+    }
+    Adoption adoption = *std::exchange(belonging.adoption, std::nullopt);
+    // A client may have written while the node was stopping.
+    if (!HoldsNothing(**storage).value_or(false)) continue;
+    storage->reset();
+    status = Adopt(config, std::move(adoption), state, belonging.announced);
+    if (!status.ok()) return Fail(kExitFailed, status.message());
+  }
 }
 
 int Main(int argc, char** argv) {
@@ -537,10 +560,12 @@ int Main(int argc, char** argv) {
     if (!read.ok()) return Fail(kExitConfig, read.status().message());
   }
 
-  auto state = StartState(
-      *config, known, WallMilliseconds(), [](absl::string_view text) {
-        Announce(ServiceState::kStarting, std::string(text));
-      });
+  const auto starting = [](absl::string_view text) {
+    Announce(ServiceState::kStarting, std::string(text));
+  };
+  const absl::Status prepared = PrepareRestore(*config, starting);
+  if (!prepared.ok()) return Fail(kExitConfig, prepared.message());
+  auto state = StartState(*config, known, net::WallMs(), starting);
   if (!state.ok()) return Fail(kExitConfig, state.status().message());
   const auto announced = StartAnnouncements(*config, known);
   if (!announced.ok()) return Fail(kExitConfig, announced.status().message());
@@ -553,19 +578,13 @@ int Main(int argc, char** argv) {
   if (!closed.ok()) spdlog::warn("{}", std::string(closed.message()));
   const absl::Status copied = CopyBackup(*config);
   if (!copied.ok()) return Fail(kExitFailed, copied.message());
-  const DescriptorShares shares = ShareOutDescriptors(*config);
-  auto storage = OpenStorage(*config, shares.table_files);
-  if (!storage.ok()) return Fail(kExitFailed, storage.status().message());
-  absl::Status saved =
-      SaveAnnouncements(config->data_dir, state->incarnation, *announced);
-  if (saved.ok()) saved = SaveClusterState(config->data_dir, *state);
-  if (!saved.ok()) return Fail(kExitFailed, saved.message());
   const auto read_plain = [&line]() -> absl::StatusOr<net::PlainFrom> {
     DOVETAIL_ASSIGN_OR_RETURN(const Config now, ReadSettings(*line));
     return now.plain;
   };
-  return Serve(*config, *std::move(state), *announced, **storage,
-               shares.client_connections, {trust, read_plain}, *log);
+  const bool check_join = known.state && !config->join.empty();
+  return Run(*config, {*std::move(state), *announced, check_join},
+             {trust, read_plain}, *log);
 }
 
 }  // namespace

@@ -189,8 +189,8 @@ std::vector<Setting> ClusterRows() {
              "number of partitions of a new cluster: a power of two, the\n"
              "same on all members; cannot be changed later (default: 256)"),
       Number("replicas", &Config::replicas, "", {1, 32},
-             "replication factor of a new cluster (default: 3, or the\n"
-             "number of members if that is smaller)"),
+             "replication factor of a new cluster, reached as members\n"
+             "join (default: 3)"),
   };
 }
 

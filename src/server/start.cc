@@ -81,37 +81,40 @@ void Overlay(const std::vector<replica::MemberRecord>& said,
   }
 }
 
-absl::StatusOr<ClusterView> Ask(const Config& config) {
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const std::unique_ptr<Client> client,
-      Client::Connect(config.join,
-                      {.route = false, .identity = config.identity}));
-  return client->Cluster();
-}
-
-absl::StatusOr<ClusterState> Join(
-    Config& config, const std::function<void(absl::string_view)>& log) {
-  const std::string nodes = absl::StrJoin(config.join, ", ");
-  std::string said;
-  for (int round = 0;; ++round) {
-    const absl::StatusOr<ClusterView> view = Ask(config);
-    if (view.ok()) return JoinedState(config, *view);
-    if (absl::IsInvalidArgument(view.status())) return view.status();
-    if (said != view.status().message() || round % kSayAgain == 0) {
-      said = std::string(view.status().message());
-      log(absl::StrCat("waiting for a node of the cluster at ", nodes, ": ",
-                       said));
-    }
-    std::this_thread::sleep_for(kJoinRetry);
-  }
-}
-
 absl::Status Contradicts(const Config& config, absl::string_view what) {
   return absl::FailedPreconditionError(
       absl::StrCat("data_dir: ", config.data_dir, " ", what));
 }
 
 }  // namespace
+
+absl::StatusOr<std::unique_ptr<Client>> ConnectToSeeds(const Config& config) {
+  return Client::Connect(config.join,
+                         {.route = false, .identity = config.identity});
+}
+
+absl::StatusOr<ClusterView> AskSeeds(const Config& config) {
+  DOVETAIL_ASSIGN_OR_RETURN(const auto client, ConnectToSeeds(config));
+  return client->Cluster();
+}
+
+absl::StatusOr<ClusterView> WaitForSeeds(
+    const Config& config, const std::function<void(absl::string_view)>& log) {
+  std::string said;
+  for (int round = 0;; ++round) {
+    absl::StatusOr<ClusterView> view = AskSeeds(config);
+    if (view.ok() && view->provisional && !config.restore.empty()) {
+      view = absl::UnavailableError("its initial members have not all met yet");
+    }
+    if (view.ok() || absl::IsInvalidArgument(view.status())) return view;
+    if (said != view.status().message() || round % kSayAgain == 0) {
+      said = std::string(view.status().message());
+      log(absl::StrCat("waiting for a node of the cluster at ",
+                       absl::StrJoin(config.join, ", "), ": ", said));
+    }
+    std::this_thread::sleep_for(kJoinRetry);
+  }
+}
 
 absl::StatusOr<Known> ReadKnown(const std::string& data_dir) {
   Known known;
@@ -164,6 +167,9 @@ absl::StatusOr<ClusterState> JoinedState(Config& config,
                      config.partitions, "; remove the setting"));
   }
   config.partitions = partitions;
+  config.joins_founders = view.provisional;
+  state.config.origin = view.origin;
+  state.config.redis = view.redis;
   for (const net::ClusterMember& member : view.members) {
     if (member.name == config.node || member.peer_address.empty()) continue;
     state.peers.push_back({member.id, member.name, member.peer_address,
@@ -196,12 +202,11 @@ absl::StatusOr<ClusterState> StartState(
             "not by editing the member list");
       }
       Overlay(PeersOf(config), state.peers);
-    } else if (!config.join.empty()) {
-      log(absl::StrCat("this node already belongs to cluster ", config.cluster,
-                       "; --join is not needed"));
     }
   } else if (!config.join.empty()) {
-    DOVETAIL_ASSIGN_OR_RETURN(state, Join(config, log));
+    DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view,
+                              WaitForSeeds(config, log));
+    DOVETAIL_ASSIGN_OR_RETURN(state, JoinedState(config, view));
   } else {
     DOVETAIL_ASSIGN_OR_RETURN(state.config.ring, RingOf(config));
     state.peers = PeersOf(config);
@@ -229,9 +234,20 @@ absl::StatusOr<replica::Announcements> StartAnnouncements(const Config& config,
   std::error_code error;
   const bool has_data = std::filesystem::exists(
       absl::StrCat(config.data_dir, "/", kDatabaseDirectory), error);
+  return FirstAnnouncements(
+      config,
+      (config.join.empty() || config.joins_founders) && !has_data && !error);
+}
+
+replica::Announcements FirstAnnouncements(const Config& config, bool founder) {
+  // A node that joins has no say in the replication factor.
+  const uint32_t goal = !config.join.empty()        ? 0
+                        : config.replicas_goal == 0 ? kReplicasDefault
+                                                    : config.replicas_goal;
   replica::Announcements announcements;
-  announcements.Record(replica::NodeIdOf(config.cluster, config.node),
-                       {.founder = config.join.empty() && !has_data && !error});
+  announcements.Record(
+      replica::NodeIdOf(config.cluster, config.node),
+      {.founder = founder, .replicas_goal = static_cast<uint8_t>(goal)});
   return announcements;
 }
 

@@ -6,12 +6,13 @@
 #define DOVETAIL_SRC_SERVER_START_H_
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "src/client/types.h"
+#include "src/client/client.h"
 #include "src/server/cluster_file.h"
 #include "src/server/config.h"
 
@@ -45,7 +46,16 @@ absl::StatusOr<ClusterState> StartState(
 absl::StatusOr<replica::Announcements> StartAnnouncements(const Config& config,
                                                           const Known& known);
 
-// The part of it without a network, for a node that was answered `view`.
+replica::Announcements FirstAnnouncements(const Config& config, bool founder);
+
+// The nodes in `config.join`. WaitForSeeds asks until one answers.
+absl::StatusOr<std::unique_ptr<Client>> ConnectToSeeds(const Config& config);
+absl::StatusOr<ClusterView> AskSeeds(const Config& config);
+absl::StatusOr<ClusterView> WaitForSeeds(
+    const Config& config, const std::function<void(absl::string_view)>& log);
+
+// The part of StartState without a network, for a node that was answered
+// `view`.
 absl::StatusOr<ClusterState> JoinedState(Config& config,
                                          const ClusterView& view);
 

@@ -96,7 +96,9 @@ class Cluster {
   // "{a, b}" and the like, of the object `key` of `type` at `node` alone.
   std::string Show(uint32_t node, crdt::Type type, std::string key);
 
-  static RequestOptions W(uint32_t w) { return {{}, Level::Count(w), {}, {}}; }
+  static RequestOptions W(uint32_t w) {
+    return {Level::One(), Level::Count(w), {}, {}};
+  }
   static RequestOptions R(uint32_t r) { return {Level::Count(r), {}, {}, {}}; }
 
   // --- The network ---

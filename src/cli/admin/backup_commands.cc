@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
@@ -20,8 +21,10 @@
 #include "replica/cluster/cluster_config.h"
 #include "replica/cluster/ring.h"
 #include "src/backup/backup.h"
+#include "src/backup/restore_plan.h"
 #include "src/cli/admin/daemon.h"
 #include "src/cli/format/json_tree.h"
+#include "src/client/session.h"
 #include "src/files/files.h"
 
 namespace dovetail::cli {
@@ -174,36 +177,60 @@ Exit RunVerify(const std::vector<std::string>& directories,
   return exit;
 }
 
-// Before a node is started that nobody could reach. If the cluster does not
-// answer yet, that node waits for it, and says so.
-absl::Status CheckCluster(const std::string& nodes,
-                          const std::string& peer_listen) {
+// As the temporary node will see it. If the cluster does not answer yet, that
+// node waits for it and checks each backup.
+absl::Status CheckCluster(const std::vector<backup::Source>& sources,
+                          const std::string& nodes, const BackupWords& words) {
   ClientOptions options;
   options.name = "dovetail backup";
   options.route = false;
+  options.identity = words.node_identity;
   const auto client = Client::Connect(
       absl::StrSplit(nodes, ',', absl::SkipWhitespace()), options);
-  if (!client.ok()) {
-    return absl::IsUnavailable(client.status()) ? absl::OkStatus()
-                                                : client.status();
+  if (absl::StrContains(client.status().message(), internal::kMayRequireTls)) {
+    return absl::FailedPreconditionError(
+        "the cluster closes plaintext connections, so the temporary restore "
+        "node needs an identity for TLS: run `dovetail ca issue node restorer` "
+        "and pass --node-identity");
   }
-  const auto view = (*client)->Cluster();
-  return view.ok() ? CheckMembersReach(*view, peer_listen) : absl::OkStatus();
+  if (absl::IsUnavailable(client.status())) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(client.status());
+  DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, (*client)->Cluster());
+  DOVETAIL_RETURN_IF_ERROR(CheckMembersReach(view, words.peer_listen));
+  return backup::CheckRestorable(sources, view);
 }
 
-absl::Status Restore(const std::string& directory, const std::string& nodes,
-                     const BackupWords& words) {
-  // Looked at here too, so that a mistake is said in this command's words.
-  DOVETAIL_ASSIGN_OR_RETURN(const backup::Manifest manifest,
-                            backup::ReadManifest(directory));
-  DOVETAIL_RETURN_IF_ERROR(CheckCluster(nodes, words.peer_listen));
+// Nothing is restored unless all can be.
+absl::StatusOr<std::vector<backup::Source>> CheckedSources(
+    const std::string& nodes, const BackupWords& words, const Output& output) {
+  DOVETAIL_ASSIGN_OR_RETURN(auto sources,
+                            backup::FindSources(words.directories));
+  DOVETAIL_RETURN_IF_ERROR(CheckCluster(sources, nodes, words));
+  for (size_t i = 0; i < sources.size(); ++i) {
+    output.error << "verifying " << sources[i].directory << " (" << i + 1
+                 << " of " << sources.size() << ")\n";
+    DOVETAIL_RETURN_IF_ERROR(backup::Verify(sources[i].directory).status());
+  }
+  if (const uint32_t missing = backup::CountUncovered(sources); missing > 0) {
+    output.error << "dovetail: warning: " << missing
+                 << " partitions are in none of these backups; after a total "
+                    "loss, restore those of the other nodes too\n";
+  }
+  return sources;
+}
+
+// `more`: another backup of the same cluster follows.
+absl::Status Restore(const backup::Source& source, bool more,
+                     const std::string& nodes, const BackupWords& words) {
+  const std::string& directory = source.directory;
   DOVETAIL_ASSIGN_OR_RETURN(
       const std::string data_dir,
-      PlaceForCopy(directory, words.data_dir, manifest.origin.node));
+      PlaceForCopy(directory, words.data_dir, source.origin.node));
   std::vector<std::string> arguments = {
       "--restore",  directory,    "--join",        nodes,
       "--listen",   words.listen, "--peer-listen", words.peer_listen,
       "--data-dir", data_dir};
+  if (more) arguments.push_back("--more-backups");
   if (words.insecure) arguments.push_back("--insecure");
   if (!words.node_identity.empty()) {
     arguments.insert(arguments.end(), {"--identity", words.node_identity});
@@ -226,8 +253,16 @@ absl::Status Restore(const std::string& directory, const std::string& nodes,
 
 Exit RunRestore(const std::string& nodes, const BackupWords& words,
                 const Output& output) {
-  for (const std::string& directory : words.directories) {
-    const absl::Status done = Restore(directory, nodes, words);
+  const auto sources = CheckedSources(nodes, words, output);
+  if (!sources.ok())
+    return Fail(output, OperationKind::kRead, sources.status());
+  for (auto it = sources->begin(); it != sources->end(); ++it) {
+    const std::string& directory = it->directory;
+    const bool more =
+        std::any_of(it + 1, sources->end(), [&](const auto& next) {
+          return next.settings.config.origin == it->settings.config.origin;
+        });
+    const absl::Status done = Restore(*it, more, nodes, words);
     if (!done.ok()) return Fail(output, OperationKind::kMutation, done);
     output.NoteEffect();
     if (output.json) {
@@ -313,7 +348,7 @@ void AddBackupCommands(
   restore
       ->add_option(
           "DIR", words->directories,
-          "backup directory of one node; several are restored sequentially")
+          "a node's backup, or a directory with the backups of all nodes")
       ->required();
   restore->add_option(
       "--data-dir", words->data_dir,

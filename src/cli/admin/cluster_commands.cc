@@ -179,10 +179,13 @@ Json StatusJson(const Seen& seen) {
                {"data_bytes", seen.view.data_bytes},
                {"transfers_paused", seen.view.transfers_paused},
                {"redis", seen.view.redis},
+               {"warnings", seen.view.warnings},
                {"features", seen.view.features},
                {"pending_features", seen.view.pending_features},
                {"upgrade_blocked_by", seen.view.upgrade_blocked_by},
                {"plain_clients", seen.view.plain_clients}};
+  if (seen.view.origin)
+    json["origin"] = replica::OriginName(seen.view.origin->ids);
   if (seen.view.superseded_epoch != 0) {
     json["superseded"] = {{"epoch", seen.view.superseded_epoch},
                           {"committed_at", seen.view.superseded_by}};
@@ -223,11 +226,16 @@ std::string RegionsAfter(Client& client, const PlanView& plan) {
   return RegionsText(after);
 }
 
+void PrintWarnings(const std::vector<std::string>& warnings,
+                   std::ostream& out) {
+  for (const std::string& one : warnings) out << "warning: " << one << "\n";
+}
+
 void PrintPlan(const PlanView& plan, bool committed, const std::string& regions,
                std::ostream& out) {
   if (!plan.planned) {
     out << "nothing is staged; the ring is at epoch " << plan.epoch << "\n";
-    return;
+    return PrintWarnings(plan.warnings, out);
   }
   out << (committed ? "committed: the ring is at epoch "
                     : "staged on the ring of epoch ")
@@ -271,15 +279,15 @@ void PrintPlan(const PlanView& plan, bool committed, const std::string& regions,
            "zones\n";
   }
   if (!regions.empty()) out << "  " << regions << "\n";
+  PrintWarnings(plan.warnings, out);
   if (!committed) out << "`dovetail cluster commit` applies these changes\n";
 }
 
 std::string PlanJson(const PlanView& plan, bool committed) {
-  Json json = {{"epoch", plan.epoch},
-               {"committed", committed},
-               {"staged", plan.staged},
-               {"changes", plan.changes},
-               {"transfers_paused", plan.transfers_paused}};
+  Json json = {
+      {"epoch", plan.epoch},       {"committed", committed},
+      {"staged", plan.staged},     {"changes", plan.changes},
+      {"warnings", plan.warnings}, {"transfers_paused", plan.transfers_paused}};
   if (plan.planned) {
     Json nodes = Json::array();
     for (const net::PlanNode& node : plan.nodes) {
@@ -350,6 +358,7 @@ Exit RunClusterStatus(Client& client, const Output& output) {
                        : view.upgrade_blocked_by)
                << "\n";
   }
+  PrintWarnings(view.warnings, output.out);
   if (staged) {
     output.out << "changes are staged: see `dovetail cluster plan`\n";
   }

@@ -122,6 +122,7 @@ void Print(const ClusterView& view, const std::vector<Asked>& all,
           << sum.unknown;
     }
     out << "\n";
+    for (const auto& one : view.warnings) out << "warning: " << one << "\n";
   }
   if (view.transfers_paused) {
     out << "transfers by ranges are paused; `dovetail cluster resume` "
@@ -162,6 +163,7 @@ std::string ToJson(const ClusterView& view, const std::vector<Asked>& all) {
   Json json = {{"transfers", transfers},
                {"silent", silent},
                {"paused", view.transfers_paused},
+               {"warnings", view.warnings},
                {"partitions", sum.partitions},
                {"bytes", sum.bytes},
                {"bytes_per_second", sum.bytes_per_second},

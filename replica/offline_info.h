@@ -1,0 +1,56 @@
+// What an edge sends with a write that it made earlier, so that the write has
+// the effect that it would have had online (requests/offline_write.h). It is no
+// part of the write's delta, and may differ between attempts.
+#ifndef DOVETAIL_REPLICA_OFFLINE_INFO_H_
+#define DOVETAIL_REPLICA_OFFLINE_INFO_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "absl/types/span.h"
+#include "crdt/limits.h"
+#include "crdt/operation.h"
+
+namespace dovetail::replica {
+
+// By bucket, in milliseconds.
+using DefaultTtls = std::map<std::string, uint64_t>;
+
+// When one object of the write expires, as the device sees it. Times are in
+// milliseconds since 1970.
+struct Lifetime {
+  static constexpr uint64_t kNever = crdt::kExpiresMsMax;
+
+  uint32_t operation = 0;  // the index of one that names the object
+  // The edge added that operation, because the write seemed to create an object
+  // in a bucket with a default TTL. The coordinator may overrule it.
+  bool is_default = false;
+  uint64_t before_ms = 0;  // 0: the write creates or replaces the object
+  uint64_t after_ms = kNever;
+  uint64_t final_ms = kNever;  // after all the writes that are pending
+  friend bool operator==(const Lifetime&, const Lifetime&) = default;
+};
+
+struct OfflineInfo {
+  std::vector<Lifetime> lifetimes = {};  // at most one for each object
+  // It was refused, and accepted writes have replaced all its values since.
+  // Only what it removes counts.
+  bool overwritten = false;
+
+  // Whether a coordinator that ignored this would bypass a check.
+  bool IsRequired() const;
+
+  // Grammar: docs/formats.md, "offline write".
+  std::string Encode() const;
+  // Errors: InvalidArgument, also if it does not fit `operations`.
+  static absl::StatusOr<OfflineInfo> Decode(
+      absl::string_view bytes, absl::Span<const crdt::Operation> operations);
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_OFFLINE_INFO_H_

@@ -1,0 +1,239 @@
+#include "replica/requests/removal_wait.h"
+
+#include <algorithm>
+#include <optional>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/hooks.h"
+#include "replica/requests/replica_set.h"
+#include "replica/retry_after.h"
+
+namespace dovetail::replica {
+namespace {
+
+constexpr absl::Duration kRemovalReadAgainAfter = absl::Milliseconds(20);
+// Of larger collections, replicas compare their events instead.
+constexpr uint64_t kRemovalPageLimit = 64;
+
+// `first`: it does not follow a write to the same object, whose TTL it sets.
+bool ActsOnWhatIsHeld(const crdt::Operation& operation, bool first) {
+  if (operation.observed) return false;
+  switch (operation.verb) {
+    case crdt::Verb::kAdd:
+    case crdt::Verb::kWrite:
+    case crdt::Verb::kWriteBlind:
+      return false;
+    case crdt::Verb::kEnable:
+      return operation.target_type() == crdt::Type::kDisableFlag;
+    case crdt::Verb::kDisable:
+      return operation.target_type() == crdt::Type::kEnableFlag;
+    case crdt::Verb::kExpireIn:
+    case crdt::Verb::kExpireAt:
+      return first;
+    case crdt::Verb::kRemove:
+    case crdt::Verb::kClear:
+    case crdt::Verb::kReset:
+    case crdt::Verb::kRemoveField:
+    case crdt::Verb::kDelete:
+    case crdt::Verb::kPersist:
+      break;
+  }
+  return true;
+}
+
+std::vector<const crdt::Operation*> RemovalsIn(const ClientRequest& request) {
+  std::vector<const crdt::Operation*> removals;
+  const auto* const write = std::get_if<WriteRequest>(&request.body);
+  if (write == nullptr || write->id) return removals;
+  const crdt::ObjectId* previous = nullptr;
+  for (const crdt::Operation& one : write->operations) {
+    if (ActsOnWhatIsHeld(one, previous == nullptr || *previous != one.object)) {
+      removals.push_back(&one);
+    }
+    previous = &one.object;
+  }
+  return removals;
+}
+
+// A write that stays in its region does not leave it for a default R.
+RequestOptions OptionsOfRemovalRead(RequestOptions options) {
+  const bool local = options.write == Level::LocalOne() ||
+                     options.write == Level::LocalQuorum();
+  if (local && options.read == Level{}) options.read = Level::LocalQuorum();
+  return options;
+}
+
+}  // namespace
+
+std::set<RemovalWait::Queue> RemovalWait::QueuesOf(
+    const ClientRequest& request) {
+  const ClientTag client = request.options.client;
+  if (const auto* read = std::get_if<ReadRequest>(&request.body)) {
+    return {Queue(client, read->spec.object)};
+  }
+  std::set<Queue> queues;
+  for (const auto& one : std::get<WriteRequest>(request.body).operations) {
+    queues.emplace(client, one.object);
+  }
+  return queues;
+}
+
+bool RemovalWait::NeedsRead(const ClientRequest& request,
+                            PartitionId partition) const {
+  if (RemovalsIn(request).empty() || !core_.IsOwner(partition)) return false;
+  const RequestOptions options = OptionsOfRemovalRead(request.options);
+  const auto set = ReplicaSet::Resolve(
+      core_, partition, options.read, core_.options.read_default, options, "R");
+  return set.ok() && set->required() > 1 && set->CheckReachable("").ok();
+}
+
+bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
+  const bool checking = NeedsRead(request, partition);
+  if (!checking && held_.empty()) return false;
+  std::set<Queue> queues = QueuesOf(request);
+  const auto is_busy = [&](const Queue& it) { return queues_.contains(it); };
+  if (!checking && std::ranges::none_of(queues, is_busy)) return false;
+  const uint64_t sequence = next_sequence_++;
+  for (const Queue& queue : queues) queues_[queue].insert(sequence);
+  Held& held = held_[sequence];
+  held.partition = partition;
+  held.deadline = now.steady + request.options.timeout;
+  held.patience.deadline = now.steady + request.options.timeout / 2;
+  held.patience.pause = kRemovalReadAgainAfter;
+  held.queues = std::move(queues);
+  held.checking = checking;
+  held.request = std::move(request);
+  alarms_.Set(sequence, held.patience, absl::InfiniteDuration());
+  if (!checking) return true;
+  Read(sequence, held, now);
+  Proceed(now);
+  return true;
+}
+
+void RemovalWait::Read(uint64_t sequence, Held& held, Now now) {
+  const std::vector<const crdt::Operation*> removals = RemovalsIn(held.request);
+  const crdt::Operation& first = *removals.front();
+  ReadRequest read;
+  read.spec.object = first.object;
+  read.spec.fields = first.fields;
+  if (first.verb == crdt::Verb::kRemoveField) {
+    read.spec.fields.push_back(first.child);
+  }
+  if (first.elements.size() == 1) {
+    read.spec.element = first.elements.front();
+  } else {
+    read.spec.limit = kRemovalPageLimit;
+  }
+  RequestOptions options = OptionsOfRemovalRead(held.request.options);
+  options.timeout = held.patience.deadline - now.steady;
+  reads_.Start(ReadCoordinator::ForRemoval{sequence, removals.size() == 1},
+               options, held.partition, std::move(read), now);
+}
+
+void RemovalWait::OnRead(uint64_t sequence,
+                         absl::StatusOr<crdt::EventSet> missing, Now now) {
+  const auto found = held_.find(sequence);
+  if (found == held_.end() || !found->second.checking) return;
+  Held& held = found->second;
+  const PartitionId partition = held.partition;
+  if (missing.ok()) {
+    held.behind = !missing->empty();
+    held.missing = *std::move(missing);
+  } else if (!absl::IsDeadlineExceeded(missing.status())) {
+    // An owner on a new disk cannot be read until it has synced.
+    held.behind = absl::IsUnavailable(core_.Readable(partition)) &&
+                  NeedsRead(held.request, partition);
+  }
+  if (!held.behind) {
+    held.checking = false;
+    runnable_.insert(sequence);
+    return;
+  }
+  alarms_.Set(sequence, held.patience, now.steady + held.patience.pause);
+  held.patience.pause *= 2;
+  if (held.missing.empty()) return;
+  DOVETAIL_MARK("removal: waits for what other replicas hold");
+  // One request brings all that is missing in the partition.
+  const auto at = catching_up_.emplace(partition, sequence).first;
+  if (at != catching_up_.lower_bound({partition, 0})) return;
+  std::vector<NodeId> sources = core_.OwnersAndBefore(partition);
+  for (const NodeId node : core_.placement.StandIns(partition))
+    sources.push_back(node);
+  for (const NodeId node : sources) {
+    if (node != core_.identity.self && core_.IsUp(node)) pull_(node, partition);
+  }
+}
+
+void RemovalWait::OnApplied(PartitionId partition, Now now) {
+  if (catching_up_.empty()) return;
+  // Those that came later mostly lack more, and read again if they do not.
+  auto it = catching_up_.lower_bound({partition, 0});
+  for (; it != catching_up_.end() && it->first == partition;
+       it = catching_up_.erase(it)) {
+    Held& held = held_.at(it->second);
+    if (!held.missing.IsSubsetOf(core_.Get(partition).context().applied)) break;
+    held.checking = held.behind = false;
+    runnable_.insert(it->second);
+  }
+  Proceed(now);
+}
+
+void RemovalWait::Proceed(Now now) {
+  for (auto& [sequence, result] : std::exchange(reads_.removal_results(), {})) {
+    OnRead(sequence, std::move(result), now);
+  }
+  while (!runnable_.empty()) {
+    const uint64_t sequence = runnable_.extract(runnable_.begin()).value();
+    const Held& held = held_.at(sequence);
+    const bool first = std::ranges::all_of(held.queues, [&](const Queue& it) {
+      return *queues_.at(it).begin() == sequence;
+    });
+    if (first && !held.checking) Release(sequence, now);
+  }
+}
+
+void RemovalWait::Release(uint64_t sequence, Now now) {
+  Held held = std::move(held_.extract(sequence).mapped());
+  alarms_.Clear(sequence, held.patience);
+  catching_up_.erase({held.partition, sequence});
+  for (const Queue& queue : held.queues) {
+    std::set<uint64_t>& waiting = queues_.at(queue);
+    waiting.erase(sequence);
+    if (waiting.empty()) {
+      queues_.erase(queue);
+    } else {
+      runnable_.insert(*waiting.begin());
+    }
+  }
+  // After a change of the ring, this node may have dropped its copy.
+  if (held.behind || !core_.IsOwner(held.partition)) {
+    return core_.Reply(
+        held.request.id,
+        WithRetryAfter(absl::UnavailableError(absl::StrCat(
+                           core_.placement.NameOf(core_.identity.self),
+                           " is behind other replicas of partition ",
+                           Index(held.partition),
+                           "; nothing was written, try another node")),
+                       kRemovalReadAgainAfter));
+  }
+  held.request.options.timeout = held.deadline - now.steady;
+  execute_(std::move(held.request), held.partition, now);
+}
+
+void RemovalWait::OnTimers(Now now) {
+  Proceed(now);
+  while (const std::optional<uint64_t> sequence = alarms_.Take(now)) {
+    Held& held = held_.at(*sequence);
+    if (held.patience.deadline <= now.steady) {
+      Release(*sequence, now);
+    } else {
+      alarms_.Set(*sequence, held.patience, absl::InfiniteDuration());
+      if (held.checking) Read(*sequence, held, now);
+    }
+    Proceed(now);
+  }
+}
+
+}  // namespace dovetail::replica

@@ -1,0 +1,91 @@
+// A removal without a token acts on what its coordinator holds. This makes sure
+// that it holds all that a read at the request's R would show: it reads the
+// target, and if replicas differ, waits for their events.
+//
+// The wait ends after half of the request's timeout. If replicas were silent,
+// the removal then proceeds, as it does when R cannot be reached. If this node
+// is known to be behind, it fails without effect and can be retried elsewhere.
+//
+// Later requests of the same client for the same objects queue behind it, or a
+// delete would remove what was pipelined after it.
+#ifndef DOVETAIL_REPLICA_REQUESTS_REMOVAL_WAIT_H_
+#define DOVETAIL_REPLICA_REQUESTS_REMOVAL_WAIT_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "crdt/event_set.h"
+#include "replica/requests/alarms.h"
+#include "replica/requests/read_coordinator.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
+
+namespace dovetail::replica {
+
+class RemovalWait final : public ShardPart {
+ public:
+  using Execute = std::function<void(ClientRequest&&, PartitionId, Now)>;
+  using Pull = std::function<void(NodeId, PartitionId)>;
+
+  // The references must outlive it.
+  RemovalWait(ShardCore& core, ReadCoordinator& reads, Execute execute,
+              Pull pull)
+      : core_(core),
+        reads_(reads),
+        execute_(std::move(execute)),
+        pull_(std::move(pull)) {}
+
+  // Takes a read or write, to execute it later. False: it need not wait.
+  bool Hold(ClientRequest& request, PartitionId partition, Now now);
+  // Executes the requests whose reads have finished.
+  void Proceed(Now now);
+  void OnApplied(PartitionId partition, Now now);
+
+  void OnTimers(Now now) override;
+  absl::Duration next_deadline() const override {
+    return reads_.removal_results().empty() ? alarms_.next()
+                                            : absl::ZeroDuration();
+  }
+  size_t in_flight() const override { return held_.size(); }
+
+ private:
+  using Queue = std::pair<ClientTag, crdt::ObjectId>;
+  struct Held {
+    ClientRequest request;
+    PartitionId partition{};
+    absl::Duration deadline;  // of the request
+    Patience patience;
+    std::set<Queue> queues;
+    bool checking = false;  // else it only waits for its turn
+    bool behind = false;    // by the last read
+    crdt::EventSet missing;
+  };
+
+  static std::set<Queue> QueuesOf(const ClientRequest& request);
+  bool NeedsRead(const ClientRequest& request, PartitionId partition) const;
+  void Read(uint64_t sequence, Held& held, Now now);
+  void OnRead(uint64_t sequence, absl::StatusOr<crdt::EventSet> missing,
+              Now now);
+  void Release(uint64_t sequence, Now now);
+
+  ShardCore& core_;
+  ReadCoordinator& reads_;
+  const Execute execute_;
+  const Pull pull_;
+  uint64_t next_sequence_ = 1;
+  std::map<uint64_t, Held> held_;
+  std::map<Queue, std::set<uint64_t>> queues_;
+  std::set<std::pair<PartitionId, uint64_t>> catching_up_;
+  std::set<uint64_t> runnable_;  // perhaps
+  Alarms<uint64_t> alarms_;
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_REQUESTS_REMOVAL_WAIT_H_

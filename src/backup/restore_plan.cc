@@ -1,0 +1,141 @@
+#include "src/backup/restore_plan.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <filesystem>
+#include <set>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "replica/cluster/ring.h"
+#include "replica/hash.h"
+#include "src/files/files.h"
+
+namespace dovetail::backup {
+namespace {
+
+absl::Status Collect(const std::filesystem::path& path, int depth,
+                     std::set<std::string>& found) {
+  constexpr int kDepthMax = 8;  // symbolic links may form a cycle
+  std::error_code error;
+  const auto has = [&](const char* name) { return exists(path / name, error); };
+  // A database without NODE beside it is a backup, complete or not.
+  if (has(kBackupFile) || (has("db/CURRENT") && !has("NODE"))) {
+    found.insert(path.string());
+    return absl::OkStatus();
+  }
+  if (depth == kDepthMax || path.filename() == "lost+found" ||
+      !is_directory(path, error)) {
+    return absl::OkStatus();
+  }
+  for (std::filesystem::directory_iterator it(path, error), end;
+       !error && it != end; it.increment(error)) {
+    DOVETAIL_RETURN_IF_ERROR(Collect(it->path(), depth + 1, found));
+  }
+  return error ? files::FailedTo("list", path, error.value())
+               : absl::OkStatus();
+}
+
+bool AreOfOneCluster(const Source& a, const Source& b) {
+  const auto& first = a.settings.config.origin;
+  const auto& second = b.settings.config.origin;
+  return a.origin.cluster == b.origin.cluster &&
+         (!first || !second || replica::Overlap(first->ids, second->ids));
+}
+
+// Empty if it can be restored. `redis`: that is or will be enabled.
+std::string WhyNotRestorable(const Source& source,
+                             const net::ClusterView& cluster,
+                             uint32_t partitions, bool redis) {
+  const replica::ClusterConfig& config = source.settings.config;
+  if (source.origin.partitions != partitions) {
+    return absl::StrCat("the cluster has ", partitions, " partitions, not ",
+                        source.origin.partitions,
+                        "; create one with --partitions ",
+                        source.origin.partitions);
+  }
+  if (redis && !source.settings.bucket_placed_by_hash.empty()) {
+    return absl::StrCat("its bucket ", source.settings.bucket_placed_by_hash,
+                        " was written without `cluster enable-redis`, which "
+                        "places keys differently; restore it into a cluster "
+                        "without Redis, then export and import that bucket");
+  }
+  for (const std::string& name : config.features.Names()) {
+    if (cluster.provisional || std::ranges::count(cluster.features, name) > 0)
+      continue;
+    return absl::StrCat(
+        "the cluster lacks the feature ", name,
+        "; upgrade its nodes and run `dovetail cluster upgrade finish`");
+  }
+  return "";
+}
+
+}  // namespace
+
+absl::StatusOr<Source> ReadSource(const std::string& directory) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Manifest manifest, ReadManifest(directory));
+  DOVETAIL_ASSIGN_OR_RETURN(Settings settings, ReadSettings(directory));
+  return Source{directory, manifest.origin, std::move(settings)};
+}
+
+absl::StatusOr<std::vector<Source>> FindSources(
+    const std::vector<std::string>& paths) {
+  std::vector<Source> sources;
+  for (const std::string& path : paths) {
+    std::set<std::string> found;
+    DOVETAIL_RETURN_IF_ERROR(Collect(path, 0, found));
+    if (found.empty()) found.insert(path);  // for the error of ReadSource
+    const size_t first = sources.size();
+    for (const std::string& directory : found) {
+      DOVETAIL_ASSIGN_OR_RETURN(sources.emplace_back(), ReadSource(directory));
+      if (AreOfOneCluster(sources[first], sources.back())) continue;
+      return absl::FailedPreconditionError(absl::StrCat(
+          sources[first].directory, " and ", directory,
+          " are backups of different clusters; name the ones to restore"));
+    }
+  }
+  return sources;
+}
+
+absl::Status CheckRestorable(const std::vector<Source>& sources,
+                             const net::ClusterView& cluster) {
+  DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig config,
+                            replica::DecodeClusterConfig(cluster.config));
+  if (!config.ring)
+    return absl::FailedPreconditionError("the node has no ring");
+  const bool redis =
+      cluster.redis || std::ranges::any_of(sources, [](const Source& one) {
+        return one.settings.config.redis;
+      });
+  for (const Source& source : sources) {
+    const std::string why = WhyNotRestorable(
+        source, cluster, config.ring->ring().partitions, redis);
+    if (why.empty()) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("cannot restore ", source.directory, ": ", why));
+  }
+  return absl::OkStatus();
+}
+
+uint32_t CountUncovered(const std::vector<Source>& sources) {
+  std::set<uint32_t> covered;
+  uint32_t partitions = 0;
+  for (const Source& source : sources) {
+    if (!source.settings.config.ring) return 0;
+    const auto ring =
+        replica::Ring::Compute(source.settings.config.ring->ring());
+    DOVETAIL_CHECK(ring.ok());  // checked when it was decoded
+    partitions = std::max(partitions, ring->partitions());
+    const replica::NodeId node =
+        replica::NodeIdOf(source.origin.cluster, source.origin.node);
+    for (uint32_t p = 0; p < ring->partitions(); ++p) {
+      if (ring->Owns(node, static_cast<replica::PartitionId>(p)))
+        covered.insert(p);
+    }
+  }
+  return partitions - static_cast<uint32_t>(covered.size());
+}
+
+}  // namespace dovetail::backup

@@ -1,0 +1,121 @@
+#include "src/server/backups.h"
+
+#include <spdlog/spdlog.h>
+
+#include <filesystem>
+#include <system_error>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "net/io/steady_now.h"
+#include "src/backup/restore_plan.h"
+
+namespace dovetail::server {
+
+absl::Status FillInRestore(Config& config, const Known& known) {
+  if (config.restore.empty()) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(const backup::Manifest manifest,
+                            backup::ReadManifest(config.restore));
+  if (config.join.empty() && known.state.has_value()) {
+    for (const replica::MemberRecord& peer : known.state->peers) {
+      if (!peer.client_address.empty())
+        config.join.push_back(peer.client_address);
+    }
+  }
+  if (config.join.empty()) {
+    return absl::InvalidArgumentError(
+        "restore: use --join to name nodes of the cluster to restore into");
+  }
+  if (config.partitions != 0 &&
+      config.partitions != manifest.origin.partitions) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("restore: the backup has ", manifest.origin.partitions,
+                     " partitions, not ", config.partitions));
+  }
+  // A cluster of another number is then refused.
+  config.partitions = manifest.origin.partitions;
+  if (config.node.empty() && !known.identity.has_value()) {
+    config.node =
+        absl::StrCat("restore-", manifest.origin.node).substr(0, kNameBytesMax);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PrepareRestore(const Config& config,
+                            const std::function<void(absl::string_view)>& log) {
+  if (config.restore.empty()) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(const backup::Source source,
+                            backup::ReadSource(config.restore));
+  DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, WaitForSeeds(config, log));
+  Config joining = config;
+  DOVETAIL_RETURN_IF_ERROR(JoinedState(joining, view).status());
+  DOVETAIL_RETURN_IF_ERROR(backup::CheckRestorable({source}, view));
+  DOVETAIL_ASSIGN_OR_RETURN(const auto client, ConnectToSeeds(config));
+  const replica::ClusterConfig& saved = source.settings.config;
+  if (saved.redis && !view.redis) {
+    log("enabling Redis support, which the backup's cluster had");
+    DOVETAIL_RETURN_IF_ERROR(client->Administer(net::EnableRedis{}).status());
+  }
+  if (saved.buckets.unused() && saved.rights.unused()) return absl::OkStatus();
+  if (view.features.empty() && view.pending_features.empty()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "restore: node ", view.node_name,
+        " runs an earlier release, which cannot restore permissions and bucket "
+        "properties; use an upgraded node"));
+  }
+  replica::ClusterConfig tables;
+  tables.buckets = saved.buckets;
+  tables.rights = saved.rights;
+  return client->Administer(net::RestoreSettings{EncodeClusterConfig(tables)})
+      .status();
+}
+
+absl::Status FinishRestore(const Config& config) {
+  if (config.restore.empty() || config.more_backups) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(const auto saved,
+                            backup::ReadSettings(config.restore));
+  replica::ClusterConfig origin;
+  origin.origin = saved.config.origin;
+  if (!origin.origin) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(const auto client, ConnectToSeeds(config));
+  return client->Administer(net::RestoreSettings{EncodeClusterConfig(origin)})
+      .status();
+}
+
+absl::Status CopyBackup(const Config& config) {
+  const std::string database =
+      absl::StrCat(config.data_dir, "/", kDatabaseDirectory);
+  std::error_code error;
+  if (config.restore.empty() || std::filesystem::exists(database, error)) {
+    return absl::OkStatus();
+  }
+  spdlog::info("copying the backup {} to {}", config.restore, database);
+  return backup::CopyDatabase(config.restore, database);
+}
+
+absl::StatusOr<net::BackupMade> MakeBackup(const Config& config,
+                                           replica::Storage& storage,
+                                           const std::string& name) {
+  DOVETAIL_RETURN_IF_ERROR(backup::CheckName(name));
+  const std::string directory = std::filesystem::absolute(absl::StrCat(
+      config.backup_dir.empty() ? absl::StrCat(config.data_dir, "/backups")
+                                : config.backup_dir,
+      "/", name));
+  // From the file, because this is not the thread that changes it.
+  DOVETAIL_ASSIGN_OR_RETURN(const auto state,
+                            LoadClusterState(config.data_dir));
+  if (!state) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "backup: ", config.data_dir, " has no file ", kClusterFile));
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(const backup::Manifest made,
+                            backup::Create(storage, directory,
+                                           {config.cluster, config.node,
+                                            config.partitions, net::WallMs()},
+                                           &state->config));
+  spdlog::info("backup {}: {} files, {} bytes", directory, made.files.size(),
+               made.bytes());
+  return net::BackupMade{directory, made.files.size(), made.bytes()};
+}
+
+}  // namespace dovetail::server

@@ -1,0 +1,38 @@
+// The part of dovetaild in making and restoring backups.
+#ifndef DOVETAIL_SRC_SERVER_BACKUPS_H_
+#define DOVETAIL_SRC_SERVER_BACKUPS_H_
+
+#include <functional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "net/client_types.h"
+#include "replica/store/storage.h"
+#include "src/server/config.h"
+#include "src/server/start.h"
+
+namespace dovetail::server {
+
+absl::StatusOr<net::BackupMade> MakeBackup(const Config& config,
+                                           replica::Storage& storage,
+                                           const std::string& name);
+
+// The steps of `--restore`, in this order. Without it they do nothing.
+
+// Sets the node's name and the number of partitions.
+absl::Status FillInRestore(Config& config, const Known& known);
+// Checks that the cluster can take the backup. Then enables Redis if the backup
+// had it, and restores permissions and bucket properties.
+absl::Status PrepareRestore(const Config& config,
+                            const std::function<void(absl::string_view)>& log);
+// A restore that was interrupted continues with the copy that it has.
+absl::Status CopyBackup(const Config& config);
+// Once the owners have the data, admits the edges of the backup's cluster. Any
+// earlier, they would drop what the cluster does not have yet.
+absl::Status FinishRestore(const Config& config);
+
+}  // namespace dovetail::server
+
+#endif  // DOVETAIL_SRC_SERVER_BACKUPS_H_
