@@ -48,6 +48,30 @@ void MakeAbsolute(Operation& operation, uint64_t now_ms) {
   operation.amount = static_cast<int64_t>(at_ms);
 }
 
+std::array<Operation, 2> SetProvisionalExpiry(const ObjectId& object,
+                                              uint64_t at_ms) {
+  Operation setting;
+  setting.object = object;
+  setting.verb = Verb::kExpireAt;
+  setting.observed = ObservedToken{object, Path(), {}};
+  Operation mark = setting;
+  setting.amount = static_cast<int64_t>(at_ms);
+  mark.amount = kProvisionalMarkMs;
+  return {std::move(setting), std::move(mark)};
+}
+
+std::vector<Dot> ProvisionalDots(const Leaf& leaf) {
+  std::vector<Dot> dots;
+  for (const auto& [dot, payload] : leaf.entries()) {
+    const Dot before{dot.actor, dot.counter - 1};
+    if (std::get<Expiry>(payload).at_ms == kProvisionalMarkMs &&
+        leaf.Contains(before) && (dots.empty() || dots.back() != before)) {
+      dots.insert(dots.end(), {before, dot});
+    }
+  }
+  return dots;
+}
+
 absl::Status SetExpiry(DeltaBuilder& builder) {
   const Operation& operation = builder.operation();
   if (operation.verb == Verb::kExpireIn) {

@@ -18,7 +18,9 @@
 #ifndef DOVETAIL_CRDT_EXPIRY_H_
 #define DOVETAIL_CRDT_EXPIRY_H_
 
+#include <array>
 #include <cstdint>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "crdt/leaf.h"
@@ -41,6 +43,16 @@ bool HasExpired(uint64_t expires_ms, uint64_t now_ms);
 // To persist a string is to set the last time there is, for its text may have
 // one. Other operations, and those that are not valid, stay as they are.
 void MakeAbsolute(Operation& operation, uint64_t now_ms);
+
+// A provisional setting is one that no user has asked for, such as a bucket's
+// default. It is followed, under the next dot, by a setting of this time, which
+// never wins and so changes nothing for releases that do not know the mark.
+inline constexpr uint64_t kProvisionalMarkMs = 1;
+// The two operations that add one, beside the settings that are there.
+std::array<Operation, 2> SetProvisionalExpiry(const ObjectId& object,
+                                              uint64_t at_ms);
+// Of the provisional settings in `leaf` and their marks, sorted.
+std::vector<Dot> ProvisionalDots(const Leaf& leaf);
 
 // The mutators. Errors: those of the state; InvalidArgument for a time to live
 // that is still relative. They emit nothing where nothing was observed: no

@@ -11,6 +11,7 @@
 #include "absl/strings/string_view.h"
 #include "crdt/token.h"
 #include "crdt/type.h"
+#include "crdt/types/position.h"
 
 namespace dovetail::crdt {
 
@@ -49,6 +50,10 @@ struct Operation {
   // Acts on exactly what this observed, whether or not the replica holds it.
   // Without it: on what the coordinating replica holds.
   std::optional<ObservedToken> observed;
+
+  // Of a list push, whose position was chosen by the local clock alone. An edge
+  // chooses a better one. Never sent or stored.
+  std::optional<End> push = std::nullopt;
 
   // The type the verb acts on: of the last field, or of the object.
   Type target_type() const {

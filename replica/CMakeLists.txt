@@ -77,6 +77,7 @@ add_library(dovetail_replica STATIC
   partition/partition_context.cc
   partition/partition_disk.cc
   partition/partition_empty.cc
+  partition/default_ttl.cc
   partition/partition_expiry.cc
   partition/partition_log.cc
   partition/partition_once.cc
@@ -165,6 +166,11 @@ add_library(dovetail_replica_edge STATIC
   edge/discard.cc
   edge/mirror_take_back.cc
   edge/learnt_clock.cc
+  edge/expiry_chains.cc
+  edge/known_cluster.cc
+  edge/lifetimes.cc
+  edge/list_push.cc
+  edge/refusals.cc
 )
 target_link_libraries(dovetail_replica_edge
   PUBLIC dovetail_replica

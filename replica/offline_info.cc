@@ -10,13 +10,13 @@
 namespace dovetail::replica {
 
 bool OfflineInfo::IsRequired() const {
-  return overwritten || std::ranges::any_of(lifetimes, &Lifetime::is_default);
+  return was_refused || std::ranges::any_of(lifetimes, &Lifetime::is_default);
 }
 
 std::string OfflineInfo::Encode() const {
   std::string bytes;
   crdt::Writer out(&bytes);
-  out.Byte(overwritten ? 1 : 0);
+  out.Byte(was_refused ? 1 : 0);
   out.Varint(lifetimes.size());
   for (const Lifetime& one : lifetimes) {
     out.Varint(uint64_t{one.operation} * 2 + (one.is_default ? 1 : 0));
@@ -32,7 +32,7 @@ absl::StatusOr<OfflineInfo> OfflineInfo::Decode(
   crdt::Reader in(bytes);
   const uint8_t flags = in.Byte();
   if (flags > 1) in.Fail("unknown flags in an offline write");
-  OfflineInfo info{.overwritten = flags == 1};
+  OfflineInfo info{.was_refused = flags == 1};
   std::set<crdt::ObjectId> objects;
   for (size_t left = in.Count(4); left > 0 && in.ok(); --left) {
     const uint64_t tagged = in.Varint();

@@ -37,9 +37,9 @@ struct Lifetime {
 
 struct OfflineInfo {
   std::vector<Lifetime> lifetimes = {};  // at most one for each object
-  // It was refused, and accepted writes have replaced all its values since.
-  // Only what it removes counts.
-  bool overwritten = false;
+  // It was refused for a limit before. If later writes have replaced all its
+  // values since, their size no longer matters; only the coordinator can tell.
+  bool was_refused = false;
 
   // Whether a coordinator that ignored this would bypass a check.
   bool IsRequired() const;

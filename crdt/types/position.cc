@@ -49,6 +49,12 @@ bool IsPosition(absl::string_view name) {
          });
 }
 
+PushedAt ParsePushed(End end, absl::string_view position) {
+  const uint64_t rank = RankOf(position);
+  return {end == End::kBack ? rank - kMiddleRank : kMiddleRank - rank,
+          RankOf(position.substr(kRankDigits))};
+}
+
 absl::StatusOr<std::string> PositionAt(End end, absl::string_view outermost,
                                        uint64_t now_us, uint64_t tag) {
   const bool back = end == End::kBack;

@@ -27,6 +27,14 @@ enum class End : uint8_t { kFront, kBack };
 
 bool IsPosition(absl::string_view name);
 
+// The arguments from which PositionAt made `position` without `outermost`.
+// Requires: IsPosition(position).
+struct PushedAt {
+  uint64_t now_us = 0;
+  uint64_t tag = 0;
+};
+PushedAt ParsePushed(End end, absl::string_view position);
+
 // Beyond `outermost`, the position at that end, which is empty if it is not
 // known. Those that differ only in `tag` stay together, in its order. Errors:
 // ResourceExhausted, as below.

@@ -3,18 +3,11 @@
 #include <algorithm>
 
 #include "crdt/check.h"
-#include "replica/hash.h"
-#include "replica/store/keys.h"
 
 namespace dovetail::replica {
 namespace {
 
 constexpr size_t kDiscardBytesPerStep = 64 << 10;
-
-std::pair<uint64_t, uint64_t> NameOfObject(const crdt::Operation& operation) {
-  const Hash128 hash = HashBytes(IndexKey(operation.object));
-  return {hash.high, hash.low};
-}
 
 }  // namespace
 
@@ -23,9 +16,9 @@ absl::Status Discard::Step(std::set<crdt::ObjectId>& changed) {
   if (found_until_ < mirror_.pending().end()) return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(DropSome(changed));
   done_ = places_.empty();
-  // Their objects are parked no more.
-  if (done_ && writes_ > 0) uploader_.TryAll();
-  return absl::OkStatus();
+  if (!done_ || writes_ == 0) return absl::OkStatus();
+  uploader_.TryAll();  // they block nothing any more
+  return mirror_.pending().RebuildChains();
 }
 
 absl::Status Discard::FindSome() {
@@ -45,16 +38,14 @@ absl::Status Discard::FindSome() {
 
 bool Discard::Takes(const PendingWrite& write) {
   if (write.state == PendingWrite::State::kLastWord) return false;
-  const auto is_taken = [&](const crdt::Operation& one) {
-    const bool named = !only_ || (one.object.bucket == only_->first &&
-                                  one.object.key == only_->second);
-    return (named && write.state == PendingWrite::State::kRefused) ||
-           objects_.contains(NameOfObject(one));
+  const auto is_named = [&](const crdt::Operation& one) {
+    return !only_ || (one.object.bucket == only_->first &&
+                      one.object.key == only_->second);
   };
-  if (std::ranges::none_of(write.operations, is_taken)) return false;
-  for (const crdt::Operation& one : write.operations) {
-    objects_.insert(NameOfObject(one));
-  }
+  const bool chosen = write.state == PendingWrite::State::kRefused &&
+                      std::ranges::any_of(write.operations, is_named);
+  if (!chosen && !taken_.Blocks(write)) return false;
+  taken_.Add(write);
   return true;
 }
 

@@ -1,5 +1,5 @@
-// Gives up writes that the cluster refuses, and all that waits behind them:
-// later writes of the same objects build on them (uploader.h parks the same).
+// Gives up writes that the cluster refuses, and the writes that depend on them
+// (refusals.h).
 //
 // It finds them from the oldest on, and takes them back from the newest on. So
 // wherever it is interrupted, the writes that are left are as they once were:
@@ -17,12 +17,12 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/btree_set.h"
 #include "absl/status/status.h"
 #include "crdt/type.h"
 #include "replica/edge/downloader.h"
 #include "replica/edge/mirror.h"
 #include "replica/edge/pending.h"
+#include "replica/edge/refusals.h"
 #include "replica/edge/uploader.h"
 
 namespace dovetail::replica {
@@ -58,7 +58,7 @@ class Discard {
   const std::optional<Key> only_;
   uint64_t found_until_ = 0;      // a place
   std::vector<uint64_t> places_;  // of those that are still to go
-  absl::btree_set<std::pair<uint64_t, uint64_t>> objects_;  // hashes
+  Refusals taken_;
   uint64_t writes_ = 0;
   bool done_ = false;
 };

@@ -11,6 +11,8 @@
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "crdt/siblings.h"
+#include "replica/edge/lifetimes.h"
+#include "replica/edge/list_push.h"
 #include "replica/edge/observe.h"
 #include "replica/edge/overlay.h"
 #include "replica/hash.h"
@@ -24,6 +26,7 @@ constexpr char kPartitionsKey[] = "eq";
 constexpr int kGuessedRangeBits = 40;
 constexpr uint32_t kListedMax = 10'000;
 constexpr uint32_t kExpiredPerStep = 1000;
+constexpr size_t kSweptPerStep = 100;
 
 // A program can put together a token that no node would take.
 absl::Status CheckGivenToken(const crdt::ObservedToken& token) {
@@ -34,6 +37,20 @@ absl::Status CheckGivenToken(const crdt::ObservedToken& token) {
     }
   }
   return crdt::ObservedToken::Decode(token.Encode()).status();
+}
+
+// A session's delta is built without the text that it adds to, so a dry run
+// over the rows has to find what a node would refuse.
+absl::Status CheckStringAdditions(
+    crdt::StateView& rows, const std::vector<crdt::Operation>& operations,
+    const crdt::OperationId& id) {
+  const auto adds_to_string = [](const crdt::Operation& one) {
+    return AddsToCounter(one) && one.target_type() == crdt::Type::kString;
+  };
+  if (std::ranges::none_of(operations, adds_to_string)) return absl::OkStatus();
+  return crdt::BuildSessionDeltaOver(rows, operations, id,
+                                     [&](crdt::Timestamp) { return id.stamp; })
+      .status();
 }
 
 }  // namespace
@@ -59,6 +76,7 @@ absl::Status Mirror::Open() {
                   IsPartitionCount(partitions_))) {
     return absl::DataLossError("the stored partition count is corrupt");
   }
+  DOVETAIL_ASSIGN_OR_RETURN(cluster_, KnownCluster::Load(storage_));
   DOVETAIL_RETURN_IF_ERROR(subscriptions_.Open());
   pending_.set_saves(!subscriptions_.all().empty());
   DOVETAIL_RETURN_IF_ERROR(pending_.Open());
@@ -214,6 +232,8 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   }
   DOVETAIL_ASSIGN_OR_RETURN(const bool dropped, DropExpired(write, wall_ms));
   if (dropped) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(
+      PositionPushes(rows_.objects(), wall_ms, write.operations));
   DOVETAIL_ASSIGN_OR_RETURN(
       Observed observed,
       Observe(rows_.objects(), write.operations, write.removed_until));
@@ -226,20 +246,14 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   made.id = {{writer_->actor, numbering.next}, {wall_ms, 0}};
   made.operations = std::move(observed.operations);
   OwnEntries own(storage_, writer_->actor);
-  for (crdt::Operation& one : made.operations) {
-    if (AddsToCounter(one)) {
-      DOVETAIL_RETURN_IF_ERROR(own.Carry(one, rows_.objects()));
-    }
-  }
-  DOVETAIL_ASSIGN_OR_RETURN(const crdt::SessionDelta built,
-                            crdt::BuildSessionDelta(
-                                made.operations, made.id,
-                                [&](crdt::Timestamp) { return made.id.stamp; },
-                                crdt::Effort::kLimited));
+  DOVETAIL_RETURN_IF_ERROR(
+      CheckStringAdditions(rows_.objects(), write.operations, made.id));
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::SessionDelta built, Build(made, own));
   write.done = !observed.more_after;
   const bool synced = write.done && write.durability == Durability::kFsync;
   if (built.delta) {
     DOVETAIL_RETURN_IF_ERROR(Apply(*built.delta, own));
+    DOVETAIL_RETURN_IF_ERROR(FinishLifetimes(rows_.objects(), made));
     absl::Status committed = pending_.CommitWith(
         made, rows_.turn(),
         synced ? CommitMode::kSynced : CommitMode::kWritten);
@@ -263,6 +277,29 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
     write.reply.not_observed[observed.origins[i]] = false;
   }
   return absl::OkStatus();
+}
+
+absl::StatusOr<crdt::SessionDelta> Mirror::Build(PendingWrite& made,
+                                                 OwnEntries& own) {
+  for (crdt::Operation& one : made.operations) {
+    if (AddsToCounter(one)) {
+      DOVETAIL_RETURN_IF_ERROR(own.Carry(one, rows_.objects()));
+    }
+  }
+  const auto build = [&made] {
+    return crdt::BuildSessionDelta(
+        made.operations, made.id,
+        [&](crdt::Timestamp) { return made.id.stamp; }, crdt::Effort::kLimited);
+  };
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::SessionDelta built, build());
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const bool appended,
+      BeginLifetimes(rows_.objects(), cluster_.default_ttls, built.not_observed,
+                     made));
+  if (!appended) return built;
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::SessionDelta all, build());
+  built.delta = std::move(all.delta);
+  return built;
 }
 
 absl::Status Mirror::Apply(const crdt::Delta& delta, OwnEntries& own) {
@@ -304,6 +341,37 @@ absl::StatusOr<bool> Mirror::DropExpired(LocalWrite& write, uint64_t wall_ms) {
     return true;
   }
   return false;
+}
+
+absl::StatusOr<bool> Mirror::SweepExpired(uint64_t wall_ms) {
+  const KeyRange range = ExpiryRange(PartitionId{0}, wall_ms);
+  // Also after the clock was set back.
+  if (swept_until_.empty() || swept_until_ > range.end)
+    swept_until_ = range.begin;
+  std::vector<std::string> keys;
+  DOVETAIL_RETURN_IF_ERROR(
+      storage_.Scan(Family::kMeta, swept_until_, range.end,
+                    [&](absl::string_view key, absl::string_view) {
+                      keys.emplace_back(key);
+                      return keys.size() < kSweptPerStep;
+                    }));
+  for (const std::string& key : keys) {
+    DOVETAIL_ASSIGN_OR_RETURN(const ParsedExpiryKey due, ParseExpiryKey(key));
+    if (!subscriptions_.keys().Has(due.object.bucket, due.object.key)) {
+      rows_.turn().Mark();
+      if (absl::Status dropped = DropPart(due.object, swept_leaves_);
+          !dropped.ok()) {
+        rows_.turn().RollBack();
+        return dropped;
+      }
+      DOVETAIL_ASSIGN_OR_RETURN(const bool more,
+                                rows_.objects().Exists(due.object));
+      if (more) return true;
+    }
+    swept_leaves_ = {};
+    swept_until_ = key + '\0';
+  }
+  return keys.size() == kSweptPerStep;
 }
 
 absl::Status Mirror::DropPart(const crdt::ObjectId& object, crdt::Path& after) {

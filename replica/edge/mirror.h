@@ -28,6 +28,7 @@
 #include "absl/status/statusor.h"
 #include "crdt/delta.h"
 #include "crdt/last_word.h"
+#include "replica/edge/known_cluster.h"
 #include "replica/edge/mirror_rows.h"
 #include "replica/edge/own_entries.h"
 #include "replica/edge/pending.h"
@@ -107,6 +108,12 @@ class Mirror {
   absl::Status Subscribe(const Subscription& subscription);
   absl::Status Unsubscribe(const Subscription& subscription);
 
+  // Drops some rows that have expired and that no subscription would remove.
+  // Returns whether there are more.
+  absl::StatusOr<bool> SweepExpired(uint64_t wall_ms);
+
+  // The caller saves what it changes.
+  KnownCluster& cluster() { return cluster_; }
   PendingLog& pending() { return pending_; }
   Subscriptions& subscriptions() { return subscriptions_; }
   MirrorRows& rows() { return rows_; }
@@ -119,6 +126,9 @@ class Mirror {
   // Drops rows of an object of `write` that has expired; false if none has.
   absl::StatusOr<bool> DropExpired(LocalWrite& write, uint64_t wall_ms);
   absl::Status DropPart(const crdt::ObjectId& object, crdt::Path& after);
+  // Completes `made`, and builds its delta. `not_observed` is of the operations
+  // that it had before.
+  absl::StatusOr<crdt::SessionDelta> Build(PendingWrite& made, OwnEntries& own);
   absl::Status Apply(const crdt::Delta& delta, OwnEntries& own);
   struct Numbering {
     uint64_t next = 0;  // event
@@ -134,6 +144,9 @@ class Mirror {
   MirrorRows rows_;
   Subscriptions subscriptions_;
   PendingLog pending_;
+  KnownCluster cluster_;
+  std::string swept_until_;  // a key of the expiry index
+  crdt::Path swept_leaves_;  // of the next object there
   uint32_t partitions_ = 0;
   std::optional<EdgeWriter> writer_;
   // Of that writer, by partition; null where it has not written.

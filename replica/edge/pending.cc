@@ -121,6 +121,11 @@ absl::Status PendingLog::Open() {
         }
         Count(static_cast<PendingWrite::State>(value[1]), value.size(), 1);
         end_ = PlaceOf(key) + 1;
+        if (value[0] != PendingWrite::kVersionWithLifetimes) return true;
+        // Damage is reported when the write is sent; local work can continue.
+        if (const auto write = PendingWrite::Decode(value); write.ok()) {
+          AddToChains(PlaceOf(key), *write);
+        }
         return true;
       }));
   DOVETAIL_RETURN_IF_ERROR(damage);
@@ -142,6 +147,7 @@ absl::Status PendingLog::CommitWith(const PendingWrite& write, RowStore& rows,
   rows.PutOther(Family::kLog, PendingKey(end_++), std::move(encoded));
   DOVETAIL_RETURN_IF_ERROR(rows.Commit(mode));
   Count(write.state, bytes, 1);
+  AddToChains(end_ - 1, write);
   return absl::OkStatus();
 }
 
@@ -193,6 +199,10 @@ absl::Status PendingLog::Remove(const std::vector<LoggedWrite>& safe) {
   DOVETAIL_RETURN_IF_ERROR(status);
   for (const LoggedWrite& logged : safe) {
     Count(logged.write.state, logged.bytes, -1);
+    for (const Lifetime& one : logged.write.lifetimes) {
+      chains_.Remove(logged.place,
+                     logged.write.operations[one.operation].object);
+    }
   }
   if (counts_.writes() + counts_.last_words == 0) begin_ = end_;
   return absl::OkStatus();
@@ -216,6 +226,32 @@ absl::Status PendingLog::SetState(LoggedWrite& logged,
   logged.bytes = encoded.size();
   logged.write = std::move(changed);
   return absl::OkStatus();
+}
+
+void PendingLog::AddToChains(uint64_t place, const PendingWrite& write) {
+  for (const Lifetime& one : write.lifetimes) {
+    chains_.Add(place, write.operations[one.operation].object, one);
+  }
+}
+
+absl::Status PendingLog::RebuildChains() {
+  if (chains_.empty()) return absl::OkStatus();
+  chains_ = {};
+  return Scan(0, [this](LoggedWrite&& logged) {
+    AddToChains(logged.place, logged.write);
+    return true;
+  });
+}
+
+OfflineInfo PendingLog::OfflineInfoOf(const LoggedWrite& logged) const {
+  const PendingWrite& write = logged.write;
+  OfflineInfo info{write.lifetimes, absl::IsResourceExhausted(write.refusal)};
+  for (Lifetime& one : info.lifetimes) {
+    one.final_ms =
+        chains_.FinalMs(logged.place, write.operations[one.operation].object)
+            .value_or(one.after_ms);
+  }
+  return info;
 }
 
 // --- Saved writes ---
@@ -282,6 +318,9 @@ absl::Status PendingLog::ChangeSaved(const SavedChange& change) {
   DOVETAIL_RETURN_IF_ERROR(storage_.Commit(batch, CommitMode::kWritten));
   saved_ = saved;
   counts_ = counts;
+  uint64_t place = end_ - change.resend.size();
+  for (const LoggedWrite& logged : change.resend)
+    AddToChains(place++, logged.write);
   if (!change.forget.empty()) saved_begin_ = change.forget.back().place + 1;
   return absl::OkStatus();
 }

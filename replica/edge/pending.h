@@ -23,6 +23,8 @@
 #include "absl/strings/string_view.h"
 #include "crdt/operation.h"
 #include "crdt/session.h"
+#include "replica/edge/expiry_chains.h"
+#include "replica/offline_info.h"
 #include "replica/store/row_store.h"
 #include "replica/store/storage.h"
 
@@ -45,7 +47,10 @@ struct PendingWrite {
   std::string secret;  // proves to a node whose actor is in `id`
   crdt::OperationId id;
   std::vector<crdt::Operation> operations;
+  std::vector<Lifetime> lifetimes = {};  // without `final_ms`
 
+  // The first byte of one that has lifetimes.
+  static constexpr uint8_t kVersionWithLifetimes = 2;
   std::string Encode() const;
   // Errors: InvalidArgument.
   static absl::StatusOr<PendingWrite> Decode(absl::string_view bytes);
@@ -121,6 +126,11 @@ class PendingLog {
   absl::Status SetState(LoggedWrite& logged, PendingWrite::State state,
                         const absl::Status& refusal);
 
+  // What to send with that write now.
+  OfflineInfo OfflineInfoOf(const LoggedWrite& logged) const;
+  // Call it after CommitWithout(). Cost: may read all that is pending.
+  absl::Status RebuildChains();
+
   // --- Saved writes ---
   void set_saves(bool saves) { saves_ = saves; }
   absl::Status ScanSaved(uint64_t from,
@@ -138,6 +148,7 @@ class PendingLog {
  private:
   // One more of that state and size, or with -1 one less.
   void Count(PendingWrite::State state, size_t bytes, int sign);
+  void AddToChains(uint64_t place, const PendingWrite& write);
   absl::Status OpenSaved();
   absl::Status Save(const std::vector<LoggedWrite>& safe, WriteBatch batch);
 
@@ -148,6 +159,7 @@ class PendingLog {
   uint64_t begin_ = 0;
   uint64_t end_ = 0;
   PendingCounts counts_;
+  ExpiryChains chains_;
   bool saves_ = false;
   uint64_t saved_begin_ = 0;  // as begin_
   SavedCounts saved_;

@@ -79,7 +79,7 @@ std::string PendingWrite::Encode() const {
   std::string bytes;
   bytes.reserve(256);
   crdt::Writer out(&bytes);
-  out.Byte(crdt::kCodecVersion);
+  out.Byte(lifetimes.empty() ? crdt::kCodecVersion : kVersionWithLifetimes);
   out.Byte(static_cast<uint8_t>(state));
   if (state == State::kRefused) {
     out.Byte(static_cast<uint8_t>(refusal.code()));
@@ -91,13 +91,20 @@ std::string PendingWrite::Encode() const {
   out.Varint(id.stamp.logical);
   out.Varint(operations.size());
   for (const crdt::Operation& one : operations) AppendOperation(out, one);
+  if (!lifetimes.empty()) out.Bytes(OfflineInfo{lifetimes}.Encode());
   return bytes;
 }
 
 absl::StatusOr<PendingWrite> PendingWrite::Decode(absl::string_view bytes) {
   PendingWrite write;
   crdt::Reader in(bytes);
-  in.ExpectVersion();
+  const bool has_lifetimes =
+      !bytes.empty() && bytes[0] == kVersionWithLifetimes;
+  if (has_lifetimes) {
+    in.Byte();
+  } else {
+    in.ExpectVersion();
+  }
   write.state = static_cast<State>(in.Byte());
   if (write.state > State::kLastWord) in.Fail("unknown state");
   if (write.state == State::kRefused) {
@@ -118,6 +125,13 @@ absl::StatusOr<PendingWrite> PendingWrite::Decode(absl::string_view bytes) {
     write.operations.push_back(ReadOperation(in));
   }
   if (write.operations.empty()) in.Fail("no operations");
+  if (has_lifetimes && in.ok()) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        OfflineInfo info, OfflineInfo::Decode(ReadText(in), write.operations));
+    if (info.lifetimes.empty() || info.was_refused)
+      in.Fail("invalid lifetimes");
+    write.lifetimes = std::move(info.lifetimes);
+  }
   DOVETAIL_RETURN_IF_ERROR(in.Finish());
   DOVETAIL_RETURN_IF_ERROR(crdt::Validate(write.id));
   return write;

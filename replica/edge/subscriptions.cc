@@ -145,6 +145,19 @@ absl::Status Subscriptions::Remove(const Subscription& subscription) {
   return absl::OkStatus();
 }
 
+absl::Status Subscriptions::Evict(const Subscription& keys) {
+  DOVETAIL_RETURN_IF_ERROR(Validate(keys));
+  if (keys_.Has(keys.bucket, keys.prefix)) {
+    return absl::InvalidArgumentError(
+        "the edge subscribes to these keys; unsubscribe to drop them");
+  }
+  Book book = book_;
+  book.left.insert(keys);
+  DOVETAIL_RETURN_IF_ERROR(Save(std::move(book), CommitMode::kWritten));
+  ++version_;
+  return absl::OkStatus();
+}
+
 absl::Status Subscriptions::Refuse(const Subscription& subscription,
                                    std::string why) {
   const auto found = all().find(subscription);

@@ -41,6 +41,9 @@ class Subscriptions {
   absl::Status Add(const Subscription& subscription, uint32_t partitions);
   // Errors: InvalidArgument if there is no such one.
   absl::Status Remove(const Subscription& subscription);
+  // Adds `keys` to left(). Errors: InvalidArgument, also if they are
+  // subscribed.
+  absl::Status Evict(const Subscription& keys);
   absl::Status Refuse(const Subscription& subscription, std::string why);
   // Notes those as whole of which no partition is being compared.
   absl::Status NoteFilled(uint32_t partitions);

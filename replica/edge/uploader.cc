@@ -9,16 +9,11 @@
 #include "replica/hash.h"
 #include "replica/maybe.h"
 #include "replica/retry_after.h"
-#include "replica/store/keys.h"
 
 namespace dovetail::replica {
 namespace {
 
 using State = PendingWrite::State;
-
-uint64_t HashOfObject(const crdt::Operation& operation) {
-  return HashBytes(IndexKey(operation.object)).high;
-}
 
 bool IsRefusal(const absl::Status& status) {
   return !MayHaveTakenEffect(status) && !RetryAfterOf(status) &&
@@ -93,8 +88,7 @@ absl::Duration Uploader::NextTurn(absl::Duration now) const {
 }
 
 bool Uploader::WantsOtherGateway(absl::Duration now) const {
-  return options_.gateways > 1 && pass_.blames_gateway && flights_.empty() &&
-         IsPassDue(now);
+  return pass_.blames_gateway && flights_.empty() && IsPassDue(now);
 }
 
 bool Uploader::HasWork(absl::Duration now) const {
@@ -102,6 +96,7 @@ bool Uploader::HasWork(absl::Duration now) const {
 }
 
 void Uploader::BeginPass(absl::Duration now) {
+  if (pass_.sent_remedy) refused_from_ = 0;
   if (pass_.met_limit) {
     refused_from_ = 0;
     ++gateways_at_limit_;
@@ -156,6 +151,8 @@ absl::StatusOr<std::vector<UploadCall>> Uploader::Next(absl::Duration now) {
     call.options = OptionsOfUpload(flight.to_majority);
     for (const LoggedWrite& logged : flight.writes) {
       call.writes.push_back({logged.write.operations, logged.write.id});
+      if (logged.write.state != State::kLastWord)
+        call.writes.back().offline = log_.OfflineInfoOf(logged);
       call.bytes += BytesInCall(logged.write, logged.bytes);
     }
   }
@@ -184,7 +181,7 @@ absl::Status Uploader::Read(absl::Duration now) {
       return true;
     }
     const bool refused = write.state == State::kRefused;
-    if (refused || IsParked(write)) {
+    if (refused || pass_.refusals.Blocks(write)) {
       Park(write, now);
       if (!refused || logged.place < refused_from_) return true;
     }
@@ -206,18 +203,8 @@ void Uploader::Launch(bool to_majority, std::vector<LoggedWrite> writes) {
   flights_[next_call_++] = {to_majority, false, std::move(writes)};
 }
 
-bool Uploader::IsParked(const PendingWrite& write) const {
-  return !pass_.parked.empty() &&
-         std::any_of(write.operations.begin(), write.operations.end(),
-                     [this](const crdt::Operation& one) {
-                       return pass_.parked.contains(HashOfObject(one));
-                     });
-}
-
 void Uploader::Park(const PendingWrite& write, absl::Duration now) {
-  for (const crdt::Operation& one : write.operations) {
-    pass_.parked.insert(HashOfObject(one));
-  }
+  pass_.refusals.Add(write);
   refused_at_ = std::min(refused_at_, now + options_.refused_pause);
 }
 
@@ -260,12 +247,18 @@ void Uploader::OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
     } else if (flight.to_majority) {
       // For those that have stayed behind it.
       if (logged.write.state == State::kRefused) ComeAgain(now + pause_);
+      if (pass_.refusals.IsRemedy(logged.write)) {
+        pass_.sent_remedy = true;
+        ComeAgain(now);
+      }
       safe.push_back(std::move(logged));
     } else {
       NoteTrouble(log_.SetState(logged, State::kTaken, {}), now);
     }
   }
-  NoteTrouble(log_.Remove(safe), now);
+  const absl::Status removed = log_.Remove(safe);
+  if (removed.ok()) writes_made_safe_ += safe.size();
+  NoteTrouble(removed, now);
   Launch(false, std::move(to_one));
   Settle();
 }
@@ -288,8 +281,8 @@ std::vector<SessionToken> Uploader::Arrived() const {
 bool Uploader::OnFailed(LoggedWrite& logged, const absl::Status& why,
                         absl::Duration now) {
   if (IsRefusal(why)) {
-    Park(logged.write, now);
     NoteTrouble(log_.SetState(logged, State::kRefused, why), now);
+    Park(logged.write, now);
     // The full disk of one node has the same code as the limit of a bucket.
     if (absl::IsResourceExhausted(why) &&
         gateways_at_limit_ + 1 < options_.gateways) {

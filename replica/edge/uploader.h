@@ -7,8 +7,8 @@
 //
 //   no majority   it goes out again with W = 1, so that others see it, and so
 //                 do the later writes of its partition
-//   refused       its objects are parked: their later writes stay behind unless
-//                 they are on their way already; everything else goes on
+//   refused       writes that depend on it (refusals.h) stay behind unless they
+//                 are on their way already; everything else goes on
 //   overloaded    the pass ends, and the next begins when the node says
 //
 // Refused writes are tried again at each start, on request, and now and then.
@@ -28,6 +28,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "replica/edge/pending.h"
+#include "replica/edge/refusals.h"
 #include "replica/request.h"
 #include "replica/session_token.h"
 
@@ -91,6 +92,7 @@ class Uploader {
   absl::StatusOr<Outcome> OutcomeOf(const Try& all);
   // Why a write could not be made safe, since the last pass that settled.
   const absl::Status& trouble() const { return trouble_; }
+  uint64_t writes_made_safe() const { return writes_made_safe_; }
   // The events of all that nodes have taken since the start, by partition.
   std::vector<SessionToken> Arrived() const;
 
@@ -110,7 +112,8 @@ class Uploader {
     bool blames_gateway = false;
     bool met_limit = false;
     absl::btree_set<PartitionId> without_majority;
-    absl::btree_set<uint64_t> parked;  // hashes of objects
+    bool sent_remedy = false;
+    Refusals refusals;
   };
 
   bool IsPassDue(absl::Duration now) const;
@@ -118,7 +121,6 @@ class Uploader {
   void BeginPass(absl::Duration now);
   absl::Status Read(absl::Duration now);
   void Launch(bool to_majority, std::vector<LoggedWrite> writes);
-  bool IsParked(const PendingWrite& write) const;
   void Park(const PendingWrite& write, absl::Duration now);
   PartitionId PartitionOfWrite(const PendingWrite& write) const;
   // Returns whether a single node might take the write.
@@ -147,6 +149,7 @@ class Uploader {
   uint64_t next_call_ = 1;
   std::map<uint64_t, Flight> flights_;
   absl::Status trouble_;
+  uint64_t writes_made_safe_ = 0;
   std::map<PartitionId, crdt::EventSet> arrived_;
 };
 

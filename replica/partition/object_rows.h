@@ -106,6 +106,8 @@ class ObjectRows final : public crdt::StateView {
     bool large = false;
     uint64_t leaves = 0;  // in all, that of its time among them
     uint64_t visible = 0;
+    // Of a counter that was reset there may be a row that shows nothing.
+    bool exists() const { return visible > 0 || expires_ms > 0; }
   };
   absl::StatusOr<Expiring> ExpiryOf(const crdt::ObjectId& object);
   // Counts entries by time that were written.

@@ -9,39 +9,10 @@
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
+#include "replica/partition/default_ttl.h"
 #include "replica/partition/partition.h"
 
 namespace dovetail::replica {
-namespace {
-
-bool SaysWhenItExpires(crdt::Verb verb) {
-  return verb == crdt::Verb::kExpireIn || verb == crdt::Verb::kExpireAt ||
-         verb == crdt::Verb::kPersist;
-}
-
-// Such a write removes the time that was there, and may bring one.
-bool ReplacesTime(const crdt::Operation& operation) {
-  return operation.verb == crdt::Verb::kWrite &&
-         operation.object.type == crdt::Type::kString;
-}
-
-// Whether it may leave something where nothing was. With a token also these
-// others act where the object is not: on what its reader saw elsewhere.
-bool CanBegin(const crdt::Operation& operation) {
-  switch (operation.verb) {
-    case crdt::Verb::kClear:
-    case crdt::Verb::kReset:
-    case crdt::Verb::kRemoveField:
-    case crdt::Verb::kDelete:
-      return false;
-    case crdt::Verb::kRemove:
-      return operation.target_type() != crdt::Type::kSet;
-    default:
-      return true;
-  }
-}
-
-}  // namespace
 
 absl::StatusOr<Partition::Expired> Partition::ExpiredIn(
     absl::Span<const crdt::Operation> operations, const ExpiryClock& clock) {
@@ -92,31 +63,13 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
   if (clock.buckets == nullptr || clock.buckets->empty() || clock.now_ms == 0) {
     return times;
   }
-  std::set<crdt::ObjectId> said;
-  for (size_t i = 0; i < operations.size(); ++i) {
-    // To let what is new live for ever there is no time to take back.
-    if (SaysWhenItExpires(operations[i].verb) &&
-        (!not_observed[i] || operations[i].verb == crdt::Verb::kPersist)) {
-      said.insert(operations[i].object);
-    }
-    if (ReplacesTime(operations[i]) && operations[i].amount != 0) {
-      said.insert(operations[i].object);
-    }
-  }
-  for (size_t i = 0; i < operations.size(); ++i) {
+  for (const size_t i : DefaultTtlCandidates(operations, not_observed)) {
     const crdt::ObjectId& object = operations[i].object;
     const auto bucket = clock.buckets->find(object.bucket);
-    if (bucket == clock.buckets->end() || bucket->second.ttl_ms == 0 ||
-        not_observed[i] || !CanBegin(operations[i]) ||
-        !said.insert(object).second) {
-      continue;
-    }
-    // Of a counter that was reset there may be a row that shows nothing.
-    DOVETAIL_ASSIGN_OR_RETURN(const bool shown,
-                              rows_.objects().IsListed(object));
+    if (bucket == clock.buckets->end() || bucket->second.ttl_ms == 0) continue;
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring expiring,
                               rows_.objects().ExpiryOf(object));
-    const bool here = shown || expiring.expires_ms > 0;
+    const bool here = expiring.exists();
     const bool begins_anew =
         ReplacesTime(operations[i]) ||
         std::any_of(expired.small.begin(), expired.small.end(),

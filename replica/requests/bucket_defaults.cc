@@ -86,8 +86,9 @@ absl::Status ApplyToWrite(const ShardCore& core, const WriteRequest& write,
   std::set<std::string> buckets;
   for (const crdt::Operation& operation : write.operations) {
     const std::string& bucket = operation.object.bucket;
-    DOVETAIL_RETURN_IF_ERROR(CheckSize(PropertiesIn(core, bucket), operation));
     buckets.insert(bucket);
+    if (write.offline && write.offline->was_refused) continue;
+    DOVETAIL_RETURN_IF_ERROR(CheckSize(PropertiesIn(core, bucket), operation));
   }
   if (buckets.size() == 1) {
     Fill(PropertiesIn(core, *buckets.begin()), options);

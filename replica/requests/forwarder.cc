@@ -60,12 +60,25 @@ bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
     return false;
   }
   DOVETAIL_MARK_IF("forward: an owner that is being filled", mine);
+  auto* const write = std::get_if<WriteRequest>(&request.body);
+  if (write != nullptr && write->offline &&
+      !core_.Supports(*owner, Feature::kOfflineWrites)) {
+    if (write->offline->IsRequired()) {
+      core_.Reply(request.id,
+                  absl::UnavailableError(absl::StrCat(
+                      core_.placement.NameOf(*owner),
+                      " runs an earlier release, which cannot coordinate this "
+                      "edge write; nothing was written")));
+      return true;
+    }
+    write->offline.reset();
+  }
   Job job;
   job.partition = partition;
   job.owner = *owner;
   job.patience.deadline = now.steady + request.options.timeout;
   job.patience.pause = kForwardAgainAfter;
-  job.write = std::holds_alternative<WriteRequest>(request.body);
+  job.write = write != nullptr;
   job.request = std::move(request);
   const uint64_t sequence = next_sequence_++;
   Job& placed = jobs_.emplace(sequence, std::move(job)).first->second;

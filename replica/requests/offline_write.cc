@@ -1,0 +1,272 @@
+#include "replica/requests/offline_write.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/expiry.h"
+#include "crdt/siblings.h"
+#include "crdt/types/hll.h"
+#include "crdt/types/register.h"
+#include "replica/maybe.h"
+#include "replica/partition/default_ttl.h"
+#include "replica/requests/bucket_defaults.h"
+
+namespace dovetail::replica {
+namespace {
+
+// Corrections write no timestamped value.
+crdt::Timestamp SameTimestamp(crdt::Timestamp observed) { return observed; }
+
+bool ReplacesValue(const crdt::Operation& operation) {
+  return operation.fields.empty() &&
+         operation.object.type != crdt::Type::kHll &&
+         (operation.verb == crdt::Verb::kWrite ||
+          operation.verb == crdt::Verb::kEnable ||
+          operation.verb == crdt::Verb::kDisable);
+}
+
+// The entries that no reader sees, because another one wins.
+crdt::Leaf LosersOf(crdt::Type type, const crdt::Leaf& leaf) {
+  crdt::Leaf losers;
+  if (type == crdt::Type::kExpiry) {
+    losers = leaf;
+    const crdt::Payload latest = crdt::Expiry{crdt::ExpiresMs(leaf)};
+    losers.Erase(
+        std::ranges::find(leaf.entries(), latest, &crdt::Leaf::Entry::second)
+            ->first);
+  } else if (type != crdt::Type::kMultiValue) {
+    const crdt::Stamped* const winner = crdt::WinnerOf(leaf);
+    for (const auto& [dot, payload] : leaf.entries()) {
+      const crdt::Stamped* const value = crdt::StampedIn(payload);
+      if (value != nullptr && value != winner) losers.Set(dot, payload);
+    }
+  }
+  return losers;
+}
+
+}  // namespace
+
+absl::StatusOr<MutateOutcome> OfflineWrite::Run(
+    absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp,
+    AuthorId author) {
+  const auto apply = [&] {
+    return partition_.MutateOnce(operations_, id_, stamp, {}, author);
+  };
+  DOVETAIL_ASSIGN_OR_RETURN(
+      crdt::SessionDelta built,
+      crdt::BuildSessionDelta(operations_, id_, stamp, crdt::Effort::kLimited));
+  if (!built.delta ||
+      partition_.context().applied.ContainsRun(built.delta->events)) {
+    return apply();
+  }
+  delta_ = *std::move(built.delta);
+  DOVETAIL_RETURN_IF_ERROR(partition_.state().Allows(Use::kMint));
+  DOVETAIL_RETURN_IF_ERROR(CheckSizes());
+  FindTargets(built.not_observed);
+  DOVETAIL_ASSIGN_OR_RETURN(std::optional<MutateOutcome> part, RemoveExpired());
+  if (part) return *std::move(part);
+  absl::StatusOr<MutateOutcome> outcome = apply();
+  if (absl::IsResourceExhausted(outcome.status())) {
+    DOVETAIL_RETURN_IF_ERROR(RemoveLosers());
+    outcome = apply();
+  }
+  if (!outcome.ok()) return outcome;
+  for (const auto& [object, target] : targets_) {
+    absl::Status corrected = CorrectExpiry(object, target);
+    if (!corrected.ok()) return MarkMaybe(std::move(corrected));
+  }
+  return outcome;
+}
+
+absl::Status OfflineWrite::CheckSizes() const {
+  if (!info_.was_refused) return absl::OkStatus();  // the gateway has checked
+  const auto is_overwritten = [this](const crdt::DeltaLeaf& leaf) {
+    const std::string row =
+        partition_.rows().KeyOf(leaf.object).LeafKey(leaf.path);
+    return leaf.path.IsExpiry() ||
+           std::ranges::all_of(leaf.store.Dots(), [&](crdt::Dot dot) {
+             return !delta_.events.Contains(dot) ||
+                    partition_.context().superseded.Contains(row, dot);
+           });
+  };
+  if (std::ranges::all_of(delta_.leaves, is_overwritten))
+    return absl::OkStatus();
+  for (const crdt::Operation& one : operations_) {
+    DOVETAIL_RETURN_IF_ERROR(CheckValueSize(core_, one));
+  }
+  return absl::OkStatus();
+}
+
+void OfflineWrite::FindTargets(const std::vector<bool>& not_observed) {
+  std::vector<bool> ignored = not_observed;
+  for (const Lifetime& one : info_.lifetimes) {
+    targets_[operations_[one.operation].object].lifetime = one;
+    if (one.is_default) ignored[one.operation] = true;
+  }
+  for (size_t i = 0; i < operations_.size(); ++i) {
+    const crdt::Operation& one = operations_[i];
+    Target& target = targets_[one.object];
+    if (ignored[i] && one.verb != crdt::Verb::kPersist) continue;
+    target.replaces_time |= ReplacesTime(one);
+    target.replaces_value |= ReplacesValue(one);
+    target.changes_expiry |=
+        SaysWhenItExpires(one.verb) || ReplacesTime(one) || RemovesObject(one);
+  }
+  for (const size_t i : DefaultTtlCandidates(operations_, ignored)) {
+    targets_[operations_[i].object].may_get_default = true;
+  }
+}
+
+absl::StatusOr<std::optional<MutateOutcome>> OfflineWrite::RemoveExpired() {
+  ExpiryClock clock = clock_;
+  clock.only_expired = true;
+  DOVETAIL_ASSIGN_OR_RETURN(
+      MutateOutcome removed,
+      partition_.Mutate(operations_, {}, SameTimestamp, clock));
+  if (removed.more) return removed;
+  if (removed.minted) corrections_.push_back(std::move(removed.minted->delta));
+  for (auto& [object, target] : targets_) {
+    DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
+                              partition_.rows().objects().ExpiryOf(object));
+    target.existed = here.exists();
+    if (!target.existed && !clock_.sure && target.lifetime &&
+        HasPassed(target.lifetime->before_ms)) {
+      return absl::UnavailableError(
+          absl::StrCat(crdt::ToString(object),
+                       " has expired according to this node's clock, which too "
+                       "few owners have confirmed; nothing was written"));
+    }
+  }
+  return std::nullopt;
+}
+
+absl::Status OfflineWrite::RemoveLosers() {
+  for (const crdt::DeltaLeaf& change : delta_.leaves) {
+    const crdt::Type type =
+        crdt::LeafTypeOf(change.object.type, change.path.bytes());
+    if (!crdt::AddsSibling(type, change)) continue;
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const crdt::Leaf held,
+        partition_.rows().objects().Get(change.object, change.path));
+    if (held.size() < 2 ||
+        (crdt::CheckSiblings(type, held, change.superseded).ok() &&
+         crdt::CheckLeafRoom(held, change).ok())) {
+      continue;
+    }
+    if (type == crdt::Type::kHll) {
+      // Without a token it replaces all sketches of the part by their union.
+      crdt::Operation unite;
+      unite.object = change.object;
+      unite.verb = crdt::Verb::kWrite;
+      unite.value = std::get<crdt::Value>(held.entries().front().second).bytes;
+      DOVETAIL_RETURN_IF_ERROR(Correct({unite}));
+      continue;
+    }
+    crdt::ObservedToken losers{change.object, {}, {}};
+    losers.Observe(change.path, type, LosersOf(type, held));
+    DOVETAIL_RETURN_IF_ERROR(Remove(std::move(losers)));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status OfflineWrite::CorrectExpiry(const crdt::ObjectId& object,
+                                         const Target& target) {
+  ObjectRows& rows = partition_.rows().objects();
+  const Lifetime lifetime = target.lifetime.value_or(Lifetime());
+  if (!target.existed && HasPassed(lifetime.before_ms)) {
+    const bool is_over = HasPassed(lifetime.final_ms);
+    if (!is_over && !target.replaces_value)
+      too_late_.push_back(lifetime.operation);
+    DOVETAIL_ASSIGN_OR_RETURN(const bool visible, rows.IsListed(object));
+    if (is_over || !visible) return Remove(Written(object, {}));
+  }
+  if (target.changes_expiry) {
+    const crdt::Path path = crdt::Path::OfExpiry();
+    DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf settings,
+                              rows.Get(object, path));
+    if (auto dots = crdt::ProvisionalDots(settings); !dots.empty()) {
+      DOVETAIL_RETURN_IF_ERROR(
+          Remove({object, {}, {{path, {std::move(dots), {}}}}}));
+    }
+  }
+  DOVETAIL_RETURN_IF_ERROR(CorrectDefault(object, target));
+  if (lifetime.final_ms <= lifetime.after_ms) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
+                            rows.ExpiryOf(object));
+  if (here.expires_ms == 0 || here.expires_ms >= lifetime.final_ms)
+    return absl::OkStatus();
+  return Correct(crdt::SetProvisionalExpiry(object, lifetime.final_ms));
+}
+
+absl::Status OfflineWrite::CorrectDefault(const crdt::ObjectId& object,
+                                          const Target& target) {
+  const auto bucket = core_.buckets->find(object.bucket);
+  const uint64_t ttl_ms =
+      bucket == core_.buckets->end() ? 0 : bucket->second.ttl_ms;
+  const auto counted_from = [ttl_ms](uint64_t ms) {
+    return std::min(ms + ttl_ms, crdt::kExpiresMsMax);
+  };
+  const bool applies = ttl_ms > 0 && target.may_get_default &&
+                       (!target.existed || target.replaces_time);
+  if (target.lifetime && target.lifetime->is_default) {
+    const uint64_t written_ms = id_.stamp.wall_ms;
+    if (applies &&
+        written_ms <= clock_.now_ms + crdt::HybridClock::kDriftMaxMs &&
+        std::cmp_equal(operations_[target.lifetime->operation].amount,
+                       counted_from(written_ms))) {
+      return absl::OkStatus();
+    }
+    DOVETAIL_RETURN_IF_ERROR(Remove(Written(object, crdt::Path::OfExpiry())));
+  }
+  if (!applies || clock_.now_ms == 0) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(const bool visible,
+                            partition_.rows().objects().IsListed(object));
+  if (!visible) return absl::OkStatus();
+  return Correct(
+      crdt::SetProvisionalExpiry(object, counted_from(clock_.now_ms)));
+}
+
+crdt::ObservedToken OfflineWrite::Written(const crdt::ObjectId& object,
+                                          const crdt::Path& path) const {
+  crdt::ObservedToken token{object, {}, {}};
+  auto next = std::ranges::lower_bound(delta_.leaves, object, {},
+                                       &crdt::DeltaLeaf::object);
+  while (next != delta_.leaves.end() && next->object == object) {
+    const crdt::DeltaLeaf& leaf = *next++;
+    if (!leaf.path.HasPrefix(path)) continue;
+    token.Observe(leaf.path, crdt::LeafTypeOf(object.type, leaf.path.bytes()),
+                  leaf.store);
+  }
+  return token;
+}
+
+absl::Status OfflineWrite::Remove(crdt::ObservedToken token) {
+  crdt::Operation removal;
+  removal.object = token.object;
+  removal.verb = crdt::Verb::kDelete;
+  removal.observed = std::move(token);
+  return Correct({&removal, 1});
+}
+
+absl::Status OfflineWrite::Correct(
+    absl::Span<const crdt::Operation> operations) {
+  MutateOutcome outcome;
+  do {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        outcome, partition_.Mutate(operations, outcome.resume_after,
+                                   SameTimestamp, {.times_ahead = true}));
+    if (outcome.minted)
+      corrections_.push_back(std::move(outcome.minted->delta));
+  } while (outcome.more);
+  return absl::OkStatus();
+}
+
+bool OfflineWrite::HasPassed(uint64_t at_ms) const {
+  return crdt::HasExpired(at_ms, clock_.now_ms);
+}
+
+}  // namespace dovetail::replica

@@ -7,6 +7,7 @@
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "replica/maybe.h"
+#include "replica/requests/offline_write.h"
 
 namespace dovetail::replica {
 
@@ -36,6 +37,7 @@ void WriteCoordinator::Start(RequestId id, const RequestOptions& options,
   job.operations = std::move(request.operations);
   job.only_expired = ShardCore::IsOwnRequest(id);
   job.once = request.id;
+  job.offline = std::move(request.offline);
   job.author = request.author;
   if (request.session) {
     job.reply.session =
@@ -54,22 +56,32 @@ void WriteCoordinator::Start(RequestId id, const RequestOptions& options,
   }
 }
 
-absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(const Job& job,
-                                                       Now now) {
+absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(Job& job, Now now) {
   Partition& partition = core_.Get(job.partition);
   ExpiryClock clock = core_.ExpiryClockOf(job.partition);
   clock.only_expired = job.only_expired;
   clock.expired_after = job.expired_after;
   if (job.once) {
-    return partition.MutateOnce(
-        job.operations, *job.once,
-        [&](crdt::Timestamp) {
-          if (!core_.clock.Receive(job.once->stamp, now.wall_ms)) {
-            ++core_.stats.clock_refusals;
-          }
-          return job.once->stamp;
-        },
-        clock, job.author);
+    const auto stamp = [&](crdt::Timestamp) {
+      if (!core_.clock.Receive(job.once->stamp, now.wall_ms)) {
+        ++core_.stats.clock_refusals;
+      }
+      return job.once->stamp;
+    };
+    if (!job.offline) {
+      return partition.MutateOnce(job.operations, *job.once, stamp, clock,
+                                  job.author);
+    }
+    OfflineWrite write(core_, partition, clock, job.operations, *job.once,
+                       *job.offline);
+    absl::StatusOr<MutateOutcome> outcome = write.Run(stamp, job.author);
+    // Sent first, so that owners have them when they acknowledge the write.
+    for (const std::string& delta : write.corrections())
+      SendCorrection(job, delta);
+    if (MayHaveTakenEffect(outcome.status()))
+      core_.touched.push_back(job.partition);
+    job.reply.too_late = write.too_late();
+    return outcome;
   }
   return partition.Mutate(
       job.operations, job.resume_after,
@@ -85,6 +97,16 @@ absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(const Job& job,
                                 (ahead ? crdt::HybridClock::kDriftMaxMs : 0));
       },
       clock, job.author);
+}
+
+void WriteCoordinator::SendCorrection(const Job& job,
+                                      const std::string& delta) {
+  core_.touched.push_back(job.partition);
+  ++core_.stats.operations_minted;
+  ++core_.stats.deltas_applied;
+  for (const NodeId owner : job.set.other_owners()) {
+    core_.Send(owner, job.partition, Replicate{delta, false});
+  }
 }
 
 bool WriteCoordinator::Mint(RequestId id, Job& job, Now now) {

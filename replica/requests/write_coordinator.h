@@ -89,6 +89,7 @@ class WriteCoordinator final : public ShardPart {
     std::vector<crdt::Operation> operations;  // kept while a clear goes on
     bool only_expired = false;                // the reaper's
     std::optional<crdt::OperationId> once;
+    std::optional<OfflineInfo> offline;
     AuthorId author = AuthorId::kTrusted;
     WriteReply reply;
     bool more = false;
@@ -105,7 +106,9 @@ class WriteCoordinator final : public ShardPart {
   using DeltaName = std::pair<PartitionId, crdt::Dot>;
 
   // Runs the job's operations, the next part of them if they take several.
-  absl::StatusOr<MutateOutcome> Mutate(const Job& job, Now now);
+  absl::StatusOr<MutateOutcome> Mutate(Job& job, Now now);
+  // Sends a delta that no request waits for; anti-entropy covers its loss.
+  void SendCorrection(const Job& job, const std::string& delta);
   // Mutates and sends; false if the job ended (it has been replied to).
   bool Mint(RequestId id, Job& job, Now now);
   void AddToSession(Job& job,

@@ -54,6 +54,22 @@ bool IsLockTaken(const rocksdb::Status& status) {
           absl::StrContains(text, "lock hold by current process"));
 }
 
+bool IsMostlyDeleted(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                     const rocksdb::ColumnFamilyMetaData& tables) {
+  using Properties = rocksdb::DB::Properties;
+  uint64_t entries = 0;
+  uint64_t deletions = 0;
+  db.GetIntProperty(family, Properties::kNumEntriesActiveMemTable, &entries);
+  db.GetIntProperty(family, Properties::kNumDeletesActiveMemTable, &deletions);
+  for (const rocksdb::LevelMetaData& level : tables.levels) {
+    for (const rocksdb::SstFileMetaData& file : level.files) {
+      entries += file.num_entries;
+      deletions += file.num_deletions;
+    }
+  }
+  return 3 * deletions > entries;  // each one hides another entry
+}
+
 }  // namespace
 
 struct RocksStorage::Impl {
@@ -512,10 +528,16 @@ absl::Status RocksStorage::MergeSmallFiles() {
   for (rocksdb::ColumnFamilyHandle* const family : impl_->families) {
     rocksdb::ColumnFamilyMetaData tables;
     impl_->db->GetColumnFamilyMetaData(family, &tables);
-    if (tables.file_count <= kFilesMax + tables.size / kBytesPerTable ||
-        room < impl_->disk_reserve_bytes + 2 * tables.size) {
+    const bool wasteful =
+        tables.file_count > kFilesMax + tables.size / kBytesPerTable ||
+        (tables.size > kBytesPerTable &&
+         IsMostlyDeleted(*impl_->db, family, tables));
+    if (!wasteful || room < impl_->disk_reserve_bytes + 2 * tables.size)
       continue;
-    }
+    // The WAL is kept until every family has been flushed.
+    DOVETAIL_RETURN_IF_ERROR(ToStatus(
+        impl_->db->Flush({}, {impl_->families.begin(), impl_->families.end()}),
+        "flush the memtables"));
     rocksdb::CompactRangeOptions all;
     all.bottommost_level_compaction =
         rocksdb::BottommostLevelCompaction::kForce;

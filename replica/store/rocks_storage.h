@@ -170,6 +170,7 @@ class RocksStorage final : public Storage {
 
   // For a database that is opened often and briefly. Each start leaves an empty
   // log or small tables, which RocksDB moves down without merging them.
+  // It also compacts a family that is mostly deleted, to free the space now.
   // Cost: none, but once in dozens of starts it rewrites a family.
   absl::Status MergeSmallFiles();
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "crdt/check.h"
 #include "src/cli/format/json_tree.h"
 #include "src/cli/session_file.h"
@@ -47,10 +48,10 @@ void Caller::Submit(Operation operation, const CallOptions& options,
                     absl::AnyInvocable<void(Result)> done) {
   if (edge_ != nullptr) {
     Result result = edge_->Execute(std::move(operation), options);
-    const auto* const read =
-        result.ok() ? std::get_if<replica::ReadReply>(&*result) : nullptr;
-    if (read != nullptr)
-      least_held_ = std::max(least_held_, read->receipt.held);
+    if (result.ok()) {
+      const auto held = [](const auto& reply) { return reply.receipt.held; };
+      least_held_ = std::max(least_held_, std::visit(held, *result));
+    }
     return done(std::move(result));
   }
   if (session_ == nullptr) {
@@ -94,6 +95,11 @@ std::string Caller::NameOf(replica::NodeId id) {
     }
   }
   return names_.emplace(id, IdText(id)).first->second;
+}
+
+absl::Time Caller::Now() {
+  return edge_ == nullptr ? absl::Now()
+                          : absl::Now() - edge_->Status().clock_ahead;
 }
 
 }  // namespace dovetail::cli

@@ -53,7 +53,10 @@ class Caller {
   // when it meets a new one. From one thread at a time.
   std::string NameOf(replica::NodeId id);
 
-  // Of an edge: the worst that it has said of what was read so far.
+  // By this machine's clock, corrected by what an edge has learnt.
+  absl::Time Now();
+
+  // Of an edge: the worst that it has said of what was read or removed so far.
   Held least_held() const { return least_held_; }
 
   bool has_session() const { return session_ != nullptr; }

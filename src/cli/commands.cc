@@ -320,8 +320,8 @@ Exit RunTtl(Caller& caller, const ObjectId& object, const CallOptions& call,
   const auto& read = std::get<replica::ReadReply>(*result).result;
   const absl::Time at =
       absl::FromUnixMillis(static_cast<int64_t>(read.expires_ms));
-  // By this machine's clock: the nodes say when, not how long it is until then.
-  const absl::Duration left = std::max(absl::ZeroDuration(), at - absl::Now());
+  // The nodes say when, not how long it is until then.
+  const absl::Duration left = std::max(absl::ZeroDuration(), at - caller.Now());
   const bool expires = read.view.present && read.expires_ms > 0;
   if (output.json) {
     output.out << TtlJson(

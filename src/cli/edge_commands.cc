@@ -45,6 +45,7 @@ struct EdgeWords {
   std::string prefix;
   std::string key;
   bool all = false;
+  bool force = false;
 };
 
 // On the command line, and not just in the environment.
@@ -105,8 +106,13 @@ std::string OffText(absl::Duration ahead) {
       ahead > absl::ZeroDuration() ? " ahead" : " behind");
 }
 
+std::string UtcText(absl::Time time) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone());
+}
+
 Exit ShowEdge(Edge& edge, const Output& output) {
   const EdgeStatus status = edge.Status();
+  const bool has_synced = status.last_sync != absl::InfinitePast();
   if (output.json) {
     output.out << Dump({{"name", status.name},
                         {"nodes", status.nodes},
@@ -117,6 +123,9 @@ Exit ShowEdge(Edge& edge, const Output& output) {
                         {"pending_bytes", status.pending_bytes},
                         {"clock_ahead_ms",
                          absl::ToInt64Milliseconds(status.clock_ahead)},
+                        {"last_sync_ms",
+                         has_synced ? Json(absl::ToUnixMillis(status.last_sync))
+                                    : Json()},
                         {"subscriptions", SubscriptionsJson(status)}})
                << "\n";
     return Exit::kOk;
@@ -141,6 +150,8 @@ Exit ShowEdge(Edge& edge, const Output& output) {
                << " (" << HeldText(one) << (one.refusal.ok() ? "" : ": ")
                << one.refusal.message() << ")\n";
   }
+  if (has_synced)
+    output.out << "last sync: " << UtcText(status.last_sync) << "\n";
   return Exit::kOk;
 }
 
@@ -151,26 +162,11 @@ Exit ShowChanged(const absl::Status& changed, Edge& edge,
   return ShowEdge(edge, output);
 }
 
-absl::Status SyncWhileItGetsOn(Edge& edge) {
-  const auto progress = [&edge] {
-    const EdgeStatus status = edge.Status();
-    return std::pair(status.pending(), status.pages);
-  };
-  while (true) {
-    const auto before = progress();
-    absl::Status synced = edge.SyncNow(kSyncPatience);
-    if (synced.ok() || absl::IsFailedPrecondition(synced) ||
-        progress() == before) {
-      return synced;
-    }
-  }
-}
-
 // `session`: what the file of --session holds.
 absl::Status SyncAndCatchUp(Edge& edge, absl::Duration timeout,
                             const std::string& session) {
   if (timeout <= absl::ZeroDuration()) {
-    DOVETAIL_RETURN_IF_ERROR(SyncWhileItGetsOn(edge));
+    DOVETAIL_RETURN_IF_ERROR(edge.SyncUntilStalled(kSyncPatience));
     timeout = kSyncPatience;
   } else {
     const absl::Duration began = net::SteadyNow();
@@ -203,7 +199,7 @@ void ShowSyncing(const EdgeStatus& now, uint64_t all, Progress& progress) {
                              BytesText(now.received_bytes), link));
 }
 
-Exit SyncEdge(Edge& edge, absl::Duration timeout,
+Exit SyncEdge(Edge& edge, const CallOptions& call,
               const std::string& session_file, std::ostream* terminal,
               const Output& output) {
   const absl::StatusOr<std::string> session = OpenSession(edge, session_file);
@@ -213,7 +209,7 @@ Exit SyncEdge(Edge& edge, absl::Duration timeout,
   }
   const uint64_t all = edge.Status().pending();
   auto syncing = std::async(std::launch::async, [&] {
-    return SyncAndCatchUp(edge, timeout, *session);
+    return SyncAndCatchUp(edge, call.timeout, *session);
   });
   Progress progress(terminal);
   for (bool over = false; !over;) {
@@ -239,6 +235,13 @@ Exit SyncEdge(Edge& edge, absl::Duration timeout,
     return absl::IsUnavailable(synced) ? Exit::kUnreachable : Exit::kFailed;
   }
   const EdgeStatus status = edge.Status();
+  if (status.node_isolated) {
+    if (call.read != Level() && call.read != Level::One()) {
+      Fail(output, OperationKind::kRead, status.trouble);
+      return Exit::kUnreachable;
+    }
+    output.error << "dovetail: warning: " << status.trouble.message() << "\n";
+  }
   if (status.partitions_set_back + status.resent > 0) {
     output.error << "dovetail: warning: the cluster had lost writes (e.g. "
                     "after a restore); this edge resent "
@@ -259,17 +262,51 @@ Exit SyncEdge(Edge& edge, absl::Duration timeout,
   return Exit::kOk;
 }
 
+Exit ShowPending(Edge& edge, size_t limit, const Output& output) {
+  const absl::StatusOr<Listing> pending = edge.Pending(limit);
+  if (!pending.ok())
+    return Fail(output, OperationKind::kRead, pending.status());
+  for (const ObjectId& object : pending->objects) {
+    output.out << (output.json ? ObjectJson(object)
+                               : absl::StrCat(crdt::TypeName(object.type), " ",
+                                              crdt::Word(object.bucket), " ",
+                                              crdt::Word(object.key)))
+               << "\n";
+  }
+  if (pending->more)
+    output.error << "there are more; raise --limit to see them\n";
+  return Exit::kOk;
+}
+
+Json ArgumentsJson(const Mutation& one) {
+  const auto name = [](const Field& field) {
+    return BytesOut(absl::StrCat(field.name, ":", crdt::TypeName(field.type)));
+  };
+  Json json = Json::object();
+  for (const Field& field : one.fields) json["path"].push_back(name(field));
+  if (one.verb == crdt::Verb::kRemoveField) json["field"] = name(one.child);
+  for (const std::string& element : one.elements)
+    json["elements"].push_back(BytesOut(element));
+  if (!one.value.empty()) json["value"] = BytesOut(one.value);
+  if (one.amount != 0) json["amount"] = one.amount;
+  return json;
+}
+
 Exit ShowRefused(Edge& edge, size_t limit, const Output& output) {
-  const auto refused = edge.Refused(limit);
+  auto refused = edge.Refused(std::max(limit, limit + 1));
   if (!refused.ok()) {
     return Fail(output, OperationKind::kRead, refused.status());
   }
+  const bool more = refused->size() > limit;
+  if (more) refused->pop_back();
   for (const RefusedWrite& write : *refused) {
     Json changes = Json::array();
     std::vector<std::string> words;
     for (const Mutation& one : write.mutations) {
       const std::string verb(crdt::VerbName(one.verb));
-      changes.emplace_back(Json::parse(ObjectJson(one.object)))["verb"] = verb;
+      Json& change = changes.emplace_back(Json::parse(ObjectJson(one.object)));
+      change["verb"] = verb;
+      change.update(ArgumentsJson(one));
       words.push_back(absl::StrCat(crdt::TypeName(one.object.type), " ", verb,
                                    " ", crdt::Word(one.object.bucket), " ",
                                    crdt::Word(one.object.key)));
@@ -280,15 +317,17 @@ Exit ShowRefused(Edge& edge, size_t limit, const Output& output) {
                           {"code", CodeName(write.reason)},
                           {"message", std::string(write.reason.message())}});
     } else {
-      output.out << absl::FormatTime("%Y-%m-%dT%H:%M:%SZ ", write.written,
-                                     absl::UTCTimeZone())
-                 << absl::StrJoin(words, "; ") << ": "
-                 << write.reason.message();
+      output.out << UtcText(write.written) << " " << absl::StrJoin(words, "; ")
+                 << ": " << write.reason.message();
+      for (const Mutation& one : write.mutations) {
+        const Json arguments = ArgumentsJson(one);
+        if (!arguments.empty()) output.out << " " << Dump(arguments);
+      }
     }
     output.out << "\n";
   }
-  if (const uint64_t all = edge.Status().refused; all > refused->size()) {
-    output.error << "there are " << all
+  if (more) {
+    output.error << "there are " << edge.Status().refused
                  << " refused writes in total; raise --limit to see more\n";
   }
   return Exit::kOk;
@@ -324,6 +363,13 @@ Exit DiscardRefused(Edge& edge, EdgeWords& words, const Output& output) {
 template <class Add>
 void AddRefusalCommands(const Add& add,
                         const std::shared_ptr<EdgeWords>& words) {
+  add("pending", "list the keys that have pending writes",
+      [words](Edge& edge, const Output& output) {
+        return ShowPending(edge, words->limit, output);
+      })
+      ->add_option("--limit", words->limit, "list at most this many keys")
+      ->capture_default_str()
+      ->check(CLI::PositiveNumber);
   add("refused", "list writes refused by the cluster, with reasons",
       [words](Edge& edge, const Output& output) {
         return ShowRefused(edge, words->limit, output);
@@ -332,7 +378,7 @@ void AddRefusalCommands(const Add& add,
       ->capture_default_str()
       ->check(CLI::PositiveNumber);
   CLI::App* const discard =
-      add("discard", "discard refused writes and the writes queued behind them",
+      add("discard", "discard refused writes and the writes that build on them",
           [words](Edge& edge, const Output& output) {
             return DiscardRefused(edge, *words, output);
           });
@@ -346,23 +392,44 @@ void AddRefusalCommands(const Add& add,
 template <class Add>
 void AddSubscribeCommands(const Add& add,
                           const std::shared_ptr<EdgeWords>& words) {
-  for (const bool on : {true, false}) {
+  const auto add_for_keys = [&](const char* name, const char* help,
+                                auto change) {
     CLI::App* const command =
-        add(on ? "subscribe" : "unsubscribe",
-            on ? "mirror the keys of a bucket that start with a prefix"
-               : "remove a subscription and its local copies",
-            [words, on](Edge& edge, const Output& output) {
-              Unguard(words->bucket);
-              Unguard(words->prefix);
-              return ShowChanged(
-                  on ? edge.Subscribe(words->bucket, words->prefix)
-                     : edge.Unsubscribe(words->bucket, words->prefix),
-                  edge, output);
-            });
+        add(name, help, [words, change](Edge& edge, const Output& output) {
+          Unguard(words->bucket);
+          Unguard(words->prefix);
+          return ShowChanged((edge.*change)(words->bucket, words->prefix), edge,
+                             output);
+        });
     command->add_option("BUCKET", words->bucket, "bucket name")->required();
     command->add_option("PREFIX", words->prefix,
                         "key prefix (default: all keys)");
-  }
+  };
+  add_for_keys("subscribe",
+               "mirror the keys of a bucket that start with a prefix",
+               &Edge::Subscribe);
+  add_for_keys("unsubscribe", "remove a subscription and its local copies",
+               &Edge::Unsubscribe);
+  add_for_keys("evict", "free local copies of writes that the cluster has",
+               &Edge::Evict);
+}
+
+void AddWipeCommand(CLI::App& group, const std::shared_ptr<EdgeWords>& words,
+                    const std::function<void(LocalJob)>& choose) {
+  const auto job = [words](const Output& output) {
+    Unguard(words->directory);
+    const absl::Status wiped = Edge::Wipe(words->directory, words->force);
+    if (!wiped.ok()) return Fail(output, OperationKind::kRead, wiped);
+    output.NoteEffect();
+    output.out << (output.json ? Dump({{"ok", true}}) : "ok") << "\n";
+    return Exit::kOk;
+  };
+  CLI::App* const wipe =
+      group.add_subcommand("wipe", "delete the edge's data and settings");
+  wipe->add_option("DIR", words->directory, "edge directory")->required();
+  wipe->add_flag("--force", words->force,
+                 "even if writes are pending or the edge is damaged");
+  wipe->callback([choose, job] { choose(job); });
 }
 
 }  // namespace
@@ -408,6 +475,8 @@ void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
   open->add_option(
       "--cluster", words->options.cluster,
       "without --identity: cluster name in its future certificate");
+  open->add_flag("--new-cluster", words->options.accept_new_cluster,
+                 "move the edge to the cluster that its next sync reaches");
   add("sync", "send pending writes, retry refused ones, and fetch changes",
       [&shared, &streams](Edge& edge, const Output& output) {
         const auto call = shared.Call();
@@ -415,13 +484,14 @@ void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
           Fail(output, OperationKind::kRead, call.status());
           return Exit::kUsage;
         }
-        return SyncEdge(edge, call->timeout, shared.session,
+        return SyncEdge(edge, *call, shared.session,
                         streams.error_is_terminal ? &streams.error : nullptr,
                         output);
       });
   AddSubscribeCommands(add, words);
   add("status", "show pending writes and subscriptions", ShowEdge);
   AddRefusalCommands(add, words);
+  AddWipeCommand(*group, words, choose);
 }
 
 absl::Status CheckEdgeOption(const CLI::App& app, const SharedOptions& shared) {
@@ -450,7 +520,8 @@ Exit RunOnEdge(const SharedOptions& shared, const Job& job,
           << "dovetail: note: "
           << (caller.least_held() == Held::kNotHeld
                   ? "the edge does not subscribe to all requested keys; for "
-                    "unsubscribed keys it shows only its own writes"
+                    "unsubscribed keys it shows only its own writes, and can "
+                    "remove only those"
                   : "the edge has not fetched all requested data yet; run "
                     "`dovetail edge sync`")
           << "\n";

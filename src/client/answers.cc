@@ -146,17 +146,22 @@ std::future<absl::StatusOr<BatchWritten>> RunBatch(
         "set tokens on the individual operations, not on the batch"));
     return future;
   }
-  CallOptions call;
-  call.read = options.r;
-  call.write = options.w;
-  call.durability = options.durability;
-  call.quorums = options.quorums;
-  call.timeout = options.timeout;
-  submitter.Submit(replica::WriteRequest{batch.mutations()}, call,
+  submitter.Submit(replica::WriteRequest{batch.mutations()},
+                   AsCallOptions(options),
                    [promise = std::move(promise)](Result result) mutable {
                      promise.set_value(ToBatchWritten(std::move(result)));
                    });
   return future;
+}
+
+CallOptions AsCallOptions(const WriteOptions& options) {
+  CallOptions out;
+  out.read = options.r;
+  out.write = options.w;
+  out.durability = options.durability;
+  out.quorums = options.quorums;
+  out.timeout = options.timeout;
+  return out;
 }
 
 }  // namespace dovetail::internal

@@ -34,6 +34,8 @@ std::future<absl::StatusOr<BatchWritten>> RunBatch(Submitter& submitter,
                                                    const Batch& batch,
                                                    const WriteOptions& options);
 
+CallOptions AsCallOptions(const WriteOptions& options);
+
 }  // namespace dovetail::internal
 
 #endif  // DOVETAIL_SRC_CLIENT_ANSWERS_H_

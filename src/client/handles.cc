@@ -13,17 +13,8 @@ namespace dovetail {
 namespace {
 
 using crdt::Verb;
+using internal::AsCallOptions;
 using internal::Place;
-
-CallOptions AsCallOptions(const WriteOptions& options) {
-  CallOptions out;
-  out.read = options.r;
-  out.write = options.w;
-  out.durability = options.durability;
-  out.quorums = options.quorums;
-  out.timeout = options.timeout;
-  return out;
-}
 
 // Submits, and answers in the way of the mode; `convert` turns the result into
 // what the verb promises.
@@ -381,13 +372,18 @@ requires Reads<M> {
 template <Mode M>
 auto BasicList<M>::PushBack(absl::string_view value,
                             const Options& options) const -> Mutated {
-  return Write(internal::NewPosition(crdt::End::kBack), value, options);
+  return Mutate<M>(
+      this->place_,
+      internal::NewPush(this->place_.object, crdt::End::kBack, value), options);
 }
 
 template <Mode M>
 auto BasicList<M>::PushFront(absl::string_view value,
                              const Options& options) const -> Mutated {
-  return Write(internal::NewPosition(crdt::End::kFront), value, options);
+  return Mutate<M>(
+      this->place_,
+      internal::NewPush(this->place_.object, crdt::End::kFront, value),
+      options);
 }
 
 template <Mode M>

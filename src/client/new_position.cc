@@ -23,4 +23,15 @@ std::string NewPosition(crdt::End end) {
       end, "", static_cast<uint64_t>(std::max(now_us, before + 1)), tag);
 }
 
+crdt::Operation NewPush(const crdt::ObjectId& list, crdt::End end,
+                        absl::string_view value) {
+  crdt::Operation push;
+  push.object = list;
+  push.fields = {{NewPosition(end), crdt::Type::kRegister}};
+  push.verb = crdt::Verb::kWrite;
+  push.value = std::string(value);
+  push.push = end;
+  return push;
+}
+
 }  // namespace dovetail::internal

@@ -4,12 +4,16 @@
 
 #include <string>
 
+#include "crdt/operation.h"
 #include "crdt/types/position.h"
 
 namespace dovetail::internal {
 
 // Beyond all that this process has made for that end. From any thread.
 std::string NewPosition(crdt::End end);
+
+crdt::Operation NewPush(const crdt::ObjectId& list, crdt::End end,
+                        absl::string_view value);
 
 }  // namespace dovetail::internal
 

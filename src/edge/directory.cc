@@ -20,7 +20,11 @@ namespace {
 
 constexpr char kMarkFile[] = "EDGE";
 constexpr char kMark[] = "dovetail edge, layout 1\n";
+// Exists until the store has been created.
+constexpr char kCreatingFile[] = "EDGE.creating";
 constexpr char kSettingsKey[] = "es";
+// While an admin's identity is in use: whose data the edge holds.
+constexpr char kOwnerKey[] = "eo";
 
 std::string Encode(const EdgeSettings& settings) {
   std::string bytes;
@@ -105,6 +109,46 @@ absl::Status MakeEdgeDirectory(const std::string& directory) {
                : absl::OkStatus();
 }
 
+absl::Status RemoveFrom(const std::string& directory, const char* name) {
+  const std::string path = absl::StrCat(directory, "/", name);
+  std::error_code error;
+  std::filesystem::remove_all(path, error);
+  if (error) return files::FailedTo("remove", path, error.value());
+  return files::SyncDirectory(directory);
+}
+
+// Refuses to hand one user's rows and saved writes to another. Adds to `batch`
+// what has to be remembered for that.
+absl::Status ChangeUser(replica::Storage& storage,
+                        const net::IdentityName& from,
+                        const net::IdentityName& to,
+                        replica::WriteBatch& batch) {
+  std::optional<std::string> owner = net::ToString(from);
+  if (from.role == net::Role::kAdmin) {
+    DOVETAIL_ASSIGN_OR_RETURN(owner,
+                              storage.Get(replica::Family::kMeta, kOwnerKey));
+  }
+  if (!owner || owner == net::ToString(EdgeSettings().who) ||
+      owner == net::ToString(to))
+    return absl::OkStatus();
+  if (to.role == net::Role::kAdmin) {
+    batch.Put(replica::Family::kMeta, kOwnerKey, *owner);
+    return absl::OkStatus();
+  }
+  bool empty = true;
+  const std::string end(32, '\xff');
+  for (const auto family : {replica::Family::kRows, replica::Family::kLog}) {
+    DOVETAIL_RETURN_IF_ERROR(storage.Scan(
+        family, "", end,
+        [&](absl::string_view, absl::string_view) { return empty = false; }));
+  }
+  if (empty) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "this edge holds data of ", *owner, "; before ", net::ToString(to),
+      " can use it, delete that with `dovetail edge wipe`, or use another "
+      "directory"));
+}
+
 }  // namespace
 
 replica::RocksOptions EdgeStorageOptions() {
@@ -141,6 +185,8 @@ absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenEdgeDirectory(
   if (!mark) {
     DOVETAIL_RETURN_IF_ERROR(Changed({}, options).status());
     DOVETAIL_RETURN_IF_ERROR(MakeEdgeDirectory(directory));
+    DOVETAIL_RETURN_IF_ERROR(
+        files::WriteFile(absl::StrCat(directory, "/", kCreatingFile), ""));
     DOVETAIL_RETURN_IF_ERROR(files::WriteFile(mark_file, kMark));
   } else if (*mark != kMark) {
     return absl::FailedPreconditionError(absl::StrCat(
@@ -150,7 +196,29 @@ absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenEdgeDirectory(
   std::error_code error;
   const auto one_name = std::filesystem::canonical(directory, error);
   if (error) return files::FailedTo("find", directory, error.value());
-  return replica::RocksStorage::Open(one_name / "store", EdgeStorageOptions());
+  const bool creating =
+      std::filesystem::exists(one_name / kCreatingFile, error);
+  if (!creating &&
+      !std::filesystem::exists(one_name / "store/CURRENT", error) && !error) {
+    return absl::DataLossError(absl::StrCat(
+        directory,
+        "/store is missing or incomplete, and any pending writes with it; put "
+        "it back, or start over with `dovetail edge wipe --force`"));
+  }
+  auto storage =
+      replica::RocksStorage::Open(one_name / "store", EdgeStorageOptions());
+  if (storage.ok() && creating) {
+    DOVETAIL_RETURN_IF_ERROR(RemoveFrom(directory, kCreatingFile));
+  }
+  return storage;
+}
+
+absl::Status WipeEdgeDirectory(const std::string& directory) {
+  absl::Status opened =
+      OpenEdgeDirectory(directory, {.create = false}).status();
+  if (!opened.ok() && !absl::IsDataLoss(opened)) return opened;
+  DOVETAIL_RETURN_IF_ERROR(RemoveFrom(directory, "store"));
+  return RemoveFrom(directory, kMarkFile);
 }
 
 absl::StatusOr<EdgeSettings> UpdateSettings(replica::Storage& storage,
@@ -174,6 +242,8 @@ absl::StatusOr<EdgeSettings> UpdateSettings(replica::Storage& storage,
   }
   if (const std::string bytes = Encode(settings); bytes != stored) {
     replica::WriteBatch batch;
+    DOVETAIL_RETURN_IF_ERROR(
+        ChangeUser(storage, before.who, settings.who, batch));
     batch.Put(replica::Family::kMeta, kSettingsKey, bytes);
     DOVETAIL_RETURN_IF_ERROR(
         storage.Commit(batch, replica::CommitMode::kSynced));

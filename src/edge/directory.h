@@ -28,6 +28,9 @@ replica::RocksOptions EdgeStorageOptions();
 absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenEdgeDirectory(
     const std::string& directory, const EdgeOptions& options);
 
+// Errors: FailedPrecondition (no edge); Unavailable (it is open); of the disk.
+absl::Status WipeEdgeDirectory(const std::string& directory);
+
 // What `storage` remembers, changed by what `options` say. `pending`: how many
 // writes wait there.
 absl::StatusOr<EdgeSettings> UpdateSettings(replica::Storage& storage,

@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <chrono>
 #include <future>
 #include <map>
 #include <set>
@@ -17,20 +16,18 @@
 #include "crdt/text.h"
 #include "net/tls/session_owner.h"
 #include "replica/edge/discard.h"
+#include "replica/partition/default_ttl.h"
 #include "src/client/answers.h"
 #include "src/client/saved_session.h"
 #include "src/edge/edge_state.h"
+#include "src/edge/pending_lists.h"
+#include "src/edge/sync_wait.h"
 #include "src/edge/uplink.h"
 
 namespace dovetail {
 namespace {
 
-// Of the log that one look for refused writes holds others up for.
-constexpr size_t kLookBytesMax = 256 << 10;
-// A longer time would overflow the clock of a condition variable.
-constexpr absl::Duration kSyncTimeoutMax = absl::Hours(24 * 365 * 10);
-// Between questions to an owner that lacks what a session has seen.
-constexpr std::chrono::milliseconds kCatchUpPause(100);
+using internal::SyncWait;
 
 replica::EdgeWriter DrawWriter(const net::IdentityName& who) {
   std::string secret(net::kSessionSecretBytes, '\0');
@@ -74,27 +71,27 @@ absl::Status TimedOut(absl::string_view left, absl::Duration timeout,
              : absl::DeadlineExceededError(words);
 }
 
-absl::Status CheckCluster(const replica::SessionToken& token,
-                          uint32_t partitions) {
-  if (token.partitions == partitions) return absl::OkStatus();
-  return absl::InvalidArgumentError(
-      absl::StrCat("the session belongs to a cluster with ", token.partitions,
-                   " partitions; this one has ", partitions));
+absl::Status TakeTooLate(replica::KnownCluster& cluster) {
+  if (cluster.too_late.empty()) return absl::OkStatus();
+  std::string objects;
+  for (const ObjectId& object : std::exchange(cluster.too_late, {})) {
+    absl::StrAppend(&objects, objects.empty() ? "" : ", ",
+                    crdt::ToString(object));
+  }
+  return absl::FailedPreconditionError(absl::StrCat(
+      "all writes were sent, but ", std::exchange(cluster.too_late_count, 0),
+      " object(s) expired in the cluster before this edge's extension arrived, "
+      "and their earlier contents are gone: ",
+      objects));
 }
 
-// Whether the mirror has these events, wherever it is subscribed.
-absl::StatusOr<bool> HasFetched(
-    internal::EdgeState& state,
-    const std::vector<replica::SessionToken>& session) {
-  const uint32_t partitions = state.mirror->partitions();
-  bool all = true;
-  for (const replica::SessionToken& token : session) {
-    if (partitions == 0) return false;
-    DOVETAIL_RETURN_IF_ERROR(CheckCluster(token, partitions));
-    // Each is looked at, so that all seals are asked about at once.
-    all = state.downloader->HasFetched(token.partition, token.events) && all;
-  }
-  return all;
+// Whether it acts only on what the edge holds.
+bool ActsOnHeld(const Mutation& one) {
+  return !one.observed &&
+         (!replica::CanBegin(one) || replica::SaysWhenItExpires(one.verb) ||
+          one.verb == (one.target_type() == Type::kEnableFlag
+                           ? crdt::Verb::kDisable
+                           : crdt::Verb::kEnable));
 }
 
 }  // namespace
@@ -117,16 +114,13 @@ class Edge::Impl final : public internal::Submitter {
   void CheckMayBlock() const override {}
 
   Result Execute(Operation operation, const CallOptions& options);
-  struct Synced {
-    replica::Uploader::Outcome up;
-    bool down = false;
-  };
-  // How far it has come, after `timeout` at the latest.
-  absl::StatusOr<Synced> Sync(absl::Duration timeout);
-  absl::StatusOr<bool> CatchUp(
-      const std::vector<replica::SessionToken>& session,
-      absl::Duration timeout);
   absl::StatusOr<uint64_t> Discard(std::optional<replica::Discard::Key> only);
+  absl::Status Sync(Edge& edge, absl::Duration timeout, SyncWait::Timeout kind);
+  // Drops the rows that have expired, or that were unsubscribed or evicted.
+  absl::Status FreeSpace();
+  SyncWait Wait(absl::Duration timeout, SyncWait::Timeout kind) {
+    return {state, [this] { Wake(); }, timeout, kind};
+  }
   void Wake() {
     loop_->Post([this] { uplink_->Hurry(); });
   }
@@ -136,9 +130,8 @@ class Edge::Impl final : public internal::Submitter {
 
  private:
   Result Write(replica::LocalWrite write);
-  using Deadline = std::chrono::steady_clock::time_point;
-  // Errors: FailedPrecondition, if waiting for the cluster cannot end well.
-  absl::StatusOr<Deadline> DeadlineIn(absl::Duration timeout);
+  // One step; returns whether there is more.
+  bool SweepExpired();
   // On the thread of the edge.
   void Run(std::promise<void> running);
   void EachSecond();
@@ -167,6 +160,13 @@ absl::Status Edge::Impl::Open(const std::string& directory,
       state.settings,
       internal::UpdateSettings(*state.storage, options,
                                mirror.pending().counts().writes()));
+  replica::KnownCluster& cluster = mirror.cluster();
+  if (options.accept_new_cluster ||
+      (mirror.partitions() == 0 && !options.cluster.empty())) {
+    cluster.name = options.cluster;
+    cluster.origin.clear();
+    state.SaveCluster();
+  }
   state.uploader.emplace(
       mirror.pending(),
       replica::UploadOptions{.gateways = state.settings.nodes.size()});
@@ -198,6 +198,9 @@ void Edge::Impl::Run(std::promise<void> running) {
 
 void Edge::Impl::EachSecond() {
   uplink_->Turn();
+  const absl::Duration until = net::SteadyNow() + absl::Milliseconds(100);
+  while (SweepExpired() && net::SteadyNow() < until) {
+  }
   SyncDisk();
   loop_->After(absl::Seconds(1), [this] { EachSecond(); });
 }
@@ -240,6 +243,16 @@ Result Edge::Impl::Write(replica::LocalWrite write) {
     const auto lock = state.Lock();
     status = state.mirror->Step(write, state.TimeMs());
     state.unsynced = true;
+    Held& held = write.reply.receipt.held;
+    for (size_t i = 0; i < write.reply.not_observed.size(); ++i) {
+      const Mutation& one = write.operations[i];
+      // A TTL that comes with a value needs nothing else.
+      if (!ActsOnHeld(one) || (i > 0 && one.verb == crdt::Verb::kExpireAt &&
+                               !write.reply.not_observed[i]))
+        continue;
+      held = std::max(held, state.mirror->subscriptions().HeldOf(
+                                one.object.bucket, one.object.key));
+    }
     if (std::exchange(state.wake_on_write, false)) {
       loop_->Post([this] { uplink_->Turn(); });
     }
@@ -254,80 +267,6 @@ Result Edge::Impl::Write(replica::LocalWrite write) {
   }
   if (!status.ok()) return status;
   return std::move(write.reply);
-}
-
-absl::StatusOr<Edge::Impl::Deadline> Edge::Impl::DeadlineIn(
-    absl::Duration timeout) {
-  if (state.settings.nodes.empty()) {
-    return absl::FailedPreconditionError(
-        "this edge has no nodes configured; specify them when opening it");
-  }
-  if (state.watchers.IsTellingOnThisThread()) {
-    return absl::FailedPreconditionError(
-        "waiting for a sync inside a watch callback would deadlock");
-  }
-  return std::chrono::steady_clock::now() +
-         absl::ToChronoNanoseconds(
-             std::clamp(timeout, absl::ZeroDuration(), kSyncTimeoutMax));
-}
-
-absl::StatusOr<bool> Edge::Impl::CatchUp(
-    const std::vector<replica::SessionToken>& session, absl::Duration timeout) {
-  DOVETAIL_ASSIGN_OR_RETURN(const Deadline deadline, DeadlineIn(timeout));
-  auto lock = state.Lock();
-  ++state.syncs_waiting;
-  const absl::Cleanup leave = [this] {
-    --state.syncs_waiting;
-    state.downloader->ForgetSeals();
-  };
-  absl::StatusOr<bool> fetched;
-  const auto over = [&] {
-    fetched = HasFetched(state, session);
-    return !fetched.ok() || *fetched;
-  };
-  // Events of other keys do not end a held call, so it asks again and again.
-  while (!over() && std::chrono::steady_clock::now() < deadline) {
-    const uint64_t since = state.downloader->TryAll();
-    Wake();
-    state.progressed.wait_until(lock, deadline, [&] {
-      return state.downloader->IsLevel(since) || over();
-    });
-    state.progressed.wait_until(
-        lock,
-        std::min(deadline, std::chrono::steady_clock::now() + kCatchUpPause),
-        over);
-  }
-  return fetched;
-}
-
-absl::StatusOr<Edge::Impl::Synced> Edge::Impl::Sync(absl::Duration timeout) {
-  DOVETAIL_ASSIGN_OR_RETURN(const Deadline deadline, DeadlineIn(timeout));
-  auto lock = state.Lock();
-  ++state.syncs_waiting;
-  const absl::Cleanup leave = [this] { --state.syncs_waiting; };
-  replica::Downloader& downloader = *state.downloader;
-  downloader.DoubtSaved();
-  while (true) {
-    const uint64_t resent = downloader.Counts().resent;
-    const replica::Uploader::Try all = state.uploader->TryAll();
-    // Also while the upload does not end, the download gets on.
-    downloader.TryAll();
-    Wake();
-    absl::StatusOr<replica::Uploader::Outcome> up;
-    state.progressed.wait_until(lock, deadline, [&] {
-      up = state.uploader->OutcomeOf(all);
-      return !up.ok() || up->has_value();
-    });
-    if (!up.ok()) return up.status();
-    if (!up->has_value()) return Synced();
-    const uint64_t since = downloader.TryAll();
-    Wake();
-    const bool down = state.progressed.wait_until(lock, deadline, [&] {
-      return downloader.IsLevel(since) && !state.tells_watchers;
-    });
-    // Else the cluster had lost writes, which are pending again.
-    if (!down || downloader.Counts().resent == resent) return Synced{*up, down};
-  }
 }
 
 absl::StatusOr<uint64_t> Edge::Impl::Discard(
@@ -349,7 +288,44 @@ absl::StatusOr<uint64_t> Edge::Impl::Discard(
   return discard.writes();
 }
 
+absl::Status Edge::Impl::FreeSpace() {
+  auto lock = state.Lock();
+  while (!state.mirror->subscriptions().left().empty()) {
+    std::set<ObjectId> changed;
+    DOVETAIL_RETURN_IF_ERROR(state.downloader->SweepSome(changed));
+    state.unsynced = true;
+    lock.unlock();
+    for (const ObjectId& object : changed) state.watchers.Tell(object);
+    lock = state.Lock();
+  }
+  lock.unlock();
+  while (SweepExpired()) {
+  }
+  return state.storage->MergeSmallFiles();
+}
+
+bool Edge::Impl::SweepExpired() {
+  const auto lock = state.Lock();
+  const absl::StatusOr<bool> more = state.mirror->SweepExpired(state.TimeMs());
+  if (!more.ok()) state.NoteWritten(more.status());
+  return more.value_or(false);
+}
+
 // --- Edge ---
+
+absl::Status Edge::Wipe(const std::string& directory, bool force) {
+  if (!force) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const auto edge,
+        Open(directory, {.create = false, .sync_by_itself = false}));
+    if (const uint64_t pending = edge->Status().pending(); pending > 0) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          pending,
+          " pending write(s) would be lost; sync first, or force the wipe"));
+    }
+  }
+  return internal::WipeEdgeDirectory(directory);
+}
 
 absl::StatusOr<std::unique_ptr<Edge>> Edge::Open(const std::string& directory,
                                                  const EdgeOptions& options) {
@@ -407,15 +383,16 @@ absl::Status Edge::Unsubscribe(absl::string_view bucket,
   DOVETAIL_RETURN_IF_ERROR(
       state.mirror->Unsubscribe({std::string(bucket), std::string(prefix)}));
   impl_->Wake();
-  while (!state.mirror->subscriptions().left().empty()) {
-    std::set<ObjectId> changed;
-    DOVETAIL_RETURN_IF_ERROR(state.downloader->SweepSome(changed));
-    state.unsynced = true;
-    lock.unlock();
-    for (const ObjectId& object : changed) state.watchers.Tell(object);
-    lock = state.Lock();
-  }
-  return absl::OkStatus();
+  lock.unlock();
+  return impl_->FreeSpace();
+}
+
+absl::Status Edge::Evict(absl::string_view bucket, absl::string_view prefix) {
+  auto lock = impl_->state.Lock();
+  DOVETAIL_RETURN_IF_ERROR(impl_->state.mirror->subscriptions().Evict(
+      {std::string(bucket), std::string(prefix)}));
+  lock.unlock();
+  return impl_->FreeSpace();
 }
 
 Held Edge::Holds(absl::string_view bucket, absl::string_view prefix) {
@@ -436,8 +413,18 @@ void Edge::Unwatch(WatchId id) {
 absl::Status Edge::Flush() { return impl_->state.storage->Sync(); }
 
 absl::Status Edge::SyncNow(absl::Duration timeout) {
-  DOVETAIL_ASSIGN_OR_RETURN(const Impl::Synced synced, impl_->Sync(timeout));
-  const EdgeStatus status = Status();
+  return impl_->Sync(*this, timeout, SyncWait::Timeout::kTotal);
+}
+
+absl::Status Edge::SyncUntilStalled(absl::Duration timeout) {
+  return impl_->Sync(*this, timeout, SyncWait::Timeout::kWithoutProgress);
+}
+
+absl::Status Edge::Impl::Sync(Edge& edge, absl::Duration timeout,
+                              SyncWait::Timeout kind) {
+  DOVETAIL_ASSIGN_OR_RETURN(const SyncWait::Synced synced,
+                            Wait(timeout, kind).Sync());
+  const EdgeStatus status = edge.Status();
   std::string left = absl::StrCat(
       status.pending(), status.pending() == 1 ? " write is" : " writes are",
       " pending");
@@ -446,7 +433,17 @@ absl::Status Edge::SyncNow(absl::Duration timeout) {
         absl::StrCat(left, ", ", status.refused,
                      " refused; the oldest: ", synced.up->message()));
   }
-  if (synced.down) return FirstRefusal(status.subscriptions);
+  if (synced.down) {
+    const absl::Status freed = FreeSpace();
+    const auto lock = state.Lock();
+    state.NoteWritten(freed);
+    replica::KnownCluster& cluster = state.mirror->cluster();
+    if (!state.node_isolated) cluster.last_sync_ms = state.TimeMs();
+    absl::Status outcome = TakeTooLate(cluster);
+    state.SaveCluster();
+    outcome.Update(FirstRefusal(status.subscriptions));
+    return outcome;
+  }
   if (!status.subscriptions.empty() && (synced.up || status.pending() == 0)) {
     left = status.partitions_behind == 0
                ? "the subscriptions are not up to date"
@@ -459,8 +456,9 @@ absl::Status Edge::SyncNow(absl::Duration timeout) {
 absl::Status Edge::CatchUp(absl::string_view session, absl::Duration timeout) {
   DOVETAIL_ASSIGN_OR_RETURN(const auto tokens,
                             internal::ReadSavedSession(session));
-  DOVETAIL_ASSIGN_OR_RETURN(const bool fetched,
-                            impl_->CatchUp(tokens, timeout));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const bool fetched,
+      impl_->Wait(timeout, SyncWait::Timeout::kTotal).CatchUp(tokens));
   const EdgeStatus status = Status();
   if (fetched) return FirstRefusal(status.subscriptions);
   return TimedOut("writes that the session has seen are missing", timeout,
@@ -479,7 +477,8 @@ absl::StatusOr<std::string> Edge::AddToSession(absl::string_view session) {
   lock.unlock();
   for (const auto& [partition, token] : tokens) {
     if (arrived.empty()) break;
-    DOVETAIL_RETURN_IF_ERROR(CheckCluster(token, arrived.front().partitions));
+    DOVETAIL_RETURN_IF_ERROR(
+        internal::CheckCluster(token, arrived.front().partitions));
   }
   for (const replica::SessionToken& own : arrived) {
     replica::SessionToken& token = tokens[own.partition];
@@ -504,51 +503,48 @@ EdgeStatus Edge::Status() {
   trouble.Update(state.link_trouble);
   trouble.Update(state.uploader->trouble());
   trouble.Update(state.downloader->trouble());
+  if (state.node_isolated) {
+    trouble.Update(
+        absl::UnavailableError("the only nodes in reach are cut off from most "
+                               "of the cluster, so fetched data may be stale"));
+  }
+  const replica::KnownCluster& cluster = state.mirror->cluster();
   const replica::DownloadCounts down = state.downloader->Counts();
   const uint64_t wall_ms = net::WallMs();
-  return {.name = net::ToString(state.settings.who),
-          .nodes = state.settings.nodes,
-          .waiting = counts.waiting,
-          .taken = counts.taken,
-          .refused = counts.refused,
-          .pending_bytes = counts.bytes,
-          .connected_to = state.connected_to,
-          .trouble = absl::Status(trouble.code(), trouble.message()),
-          .disk_lost_writes = impl_->disk_lost_writes,
-          .subscriptions = ListOf(state.mirror->subscriptions()),
-          .partitions = down.partitions,
-          .partitions_behind = down.behind,
-          .received_objects = down.objects,
-          .received_bytes = down.bytes,
-          .pages = down.pages,
-          .partitions_set_back = down.anew,
-          .resent = down.resent,
-          .clock_ahead = absl::Milliseconds(wall_ms) -
-                         absl::Milliseconds(state.clock->TimeAt(wall_ms))};
+  return {
+      .name = net::ToString(state.settings.who),
+      .nodes = state.settings.nodes,
+      .waiting = counts.waiting,
+      .taken = counts.taken,
+      .refused = counts.refused,
+      .pending_bytes = counts.bytes,
+      .connected_to = state.connected_to,
+      .trouble = absl::Status(trouble.code(), trouble.message()),
+      .disk_lost_writes = impl_->disk_lost_writes,
+      .subscriptions = ListOf(state.mirror->subscriptions()),
+      .partitions = down.partitions,
+      .partitions_behind = down.behind,
+      .received_objects = down.objects,
+      .received_bytes = down.bytes,
+      .pages = down.pages,
+      .partitions_set_back = down.anew,
+      .resent = down.resent,
+      .clock_ahead = absl::Milliseconds(wall_ms) -
+                     absl::Milliseconds(state.clock->TimeAt(wall_ms)),
+      .last_sync =
+          cluster.last_sync_ms == 0
+              ? absl::InfinitePast()
+              : absl::UnixEpoch() + absl::Milliseconds(cluster.last_sync_ms),
+      .node_isolated = state.node_isolated,
+      .extended_too_late = {cluster.too_late.begin(), cluster.too_late.end()}};
 }
 
 absl::StatusOr<std::vector<RefusedWrite>> Edge::Refused(size_t limit) {
-  std::vector<RefusedWrite> found;
-  uint64_t from = 0;
-  for (size_t bytes = kLookBytesMax; bytes >= kLookBytesMax;) {
-    const auto lock = impl_->state.Lock();
-    replica::PendingLog& log = impl_->state.mirror->pending();
-    if (found.size() >= std::min<uint64_t>(limit, log.counts().refused)) break;
-    bytes = 0;
-    DOVETAIL_RETURN_IF_ERROR(log.Scan(from, [&](replica::LoggedWrite&& logged) {
-      replica::PendingWrite& write = logged.write;
-      if (write.state == replica::PendingWrite::State::kRefused) {
-        found.push_back(
-            {std::move(write.operations),
-             absl::FromUnixMillis(static_cast<int64_t>(write.id.stamp.wall_ms)),
-             write.refusal});
-      }
-      from = logged.place + 1;
-      bytes += logged.bytes;
-      return found.size() < limit && bytes < kLookBytesMax;
-    }));
-  }
-  return found;
+  return internal::ListRefused(impl_->state, limit);
+}
+
+absl::StatusOr<Listing> Edge::Pending(size_t limit) {
+  return internal::ListPending(impl_->state, limit);
 }
 
 absl::StatusOr<uint64_t> Edge::Discard(absl::string_view bucket,

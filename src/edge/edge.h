@@ -37,8 +37,8 @@ struct EdgeOptions {
   // --- The directory remembers these; what is left out stays as it was ---
 
   // Who the device is, for one that gets its identity later: the names that the
-  // certificate will have. While writes are pending they cannot change, but to
-  // an admin's.
+  // certificate will have. They can change to an admin's; for another user's
+  // the edge has to be wiped first.
   std::string cluster = "";
   std::string name = "";
   // "HOST:PORT" of any nodes of the cluster, which are tried in turn.
@@ -60,6 +60,9 @@ struct EdgeOptions {
   // The cluster's, until the first contact. A wrong number loses nothing; one
   // that is too low costs nodes up to 16 bytes for each write until then.
   uint32_t partitions = 256;
+  // Forgets which cluster the edge belongs to. The next sync replaces the
+  // subscribed data with that of the cluster it reaches.
+  bool accept_new_cluster = false;
 };
 
 struct EdgeSubscription {
@@ -99,6 +102,13 @@ struct EdgeStatus {
   // How far the clock of the device is ahead of the time that the edge goes by,
   // which it has learnt from the cluster. Zero if it is about right.
   absl::Duration clock_ahead = absl::ZeroDuration();
+  // When nothing was pending or behind, to within a minute; by the edge's time.
+  absl::Time last_sync = absl::InfinitePast();
+  // It has found no node that reaches a majority of the cluster.
+  bool node_isolated = false;
+  // The cluster expired these before the edge's `persist` or later expiry
+  // arrived. At most 100, kept until SyncNow() has reported them.
+  std::vector<ObjectId> extended_too_late = {};
 
   uint64_t pending() const { return waiting + taken + refused; }
 };
@@ -113,10 +123,14 @@ class Edge {
  public:
   // Needs no network, and after the first time no valid identity.
   // Errors: InvalidArgument (an option); FailedPrecondition (the directory is
-  // no edge, or has pending writes under another name); Unavailable (another
+  // no edge, or holds another user's data); Unavailable (another
   // process has it open); ResourceExhausted; DataLoss.
   static absl::StatusOr<std::unique_ptr<Edge>> Open(
       const std::string& directory, const EdgeOptions& options = {});
+  // Deletes an edge that is not open, and leaves its directory empty. Errors:
+  // as of Open(); FailedPrecondition if writes are pending. `force` deletes
+  // those too, and also works on a damaged edge.
+  static absl::Status Wipe(const std::string& directory, bool force = false);
   // Does not wait for the cluster: what is pending stays for the next start.
   ~Edge();
   Edge(const Edge&) = delete;
@@ -139,6 +153,10 @@ class Edge {
   // Drops those objects here before it returns; pending writes stay.
   // Errors: InvalidArgument (there is no such subscription).
   absl::Status Unsubscribe(absl::string_view bucket, absl::string_view prefix);
+  // Frees the local copies of this edge's own writes to these keys, unless they
+  // are pending or subscribed. Nothing changes in the cluster.
+  // Errors: InvalidArgument.
+  absl::Status Evict(absl::string_view bucket, absl::string_view prefix);
   // Whether a listing of these keys is all there is; a read says it itself.
   Held Holds(absl::string_view bucket, absl::string_view prefix);
 
@@ -159,9 +177,12 @@ class Edge {
   // changed. OK: a majority of the owners has every earlier write on disk, and
   // the edge has all that one owner of each subscribed key had then.
   // Errors, after which the rest is left for later: FailedPrecondition (writes
-  // or subscriptions are refused, or no nodes were named); Unavailable (no node
-  // was in reach); DeadlineExceeded.
+  // or subscriptions are refused, no node of its cluster was named, or once for
+  // EdgeStatus::extended_too_late); Unavailable (no node was in reach);
+  // DeadlineExceeded.
   absl::Status SyncNow(absl::Duration timeout);
+  // The same, but it gives up only after `timeout` without progress.
+  absl::Status SyncUntilStalled(absl::Duration timeout);
   // Fetches until the subscribed keys show all that a client's session has
   // seen: `session` is of CausalSession::Save() or of a watch's Changes.
   // Errors: InvalidArgument (no session, or one of another cluster); as of
@@ -174,10 +195,13 @@ class Edge {
   // 20,000 starts).
   absl::StatusOr<std::string> AddToSession(absl::string_view session = "");
   EdgeStatus Status();
-  // The oldest ones.
+  // The objects that have pending writes, oldest write first.
+  absl::StatusOr<Listing> Pending(size_t limit = 100);
+  // The oldest ones, and those that build on them: what DiscardAll() would
+  // drop.
   absl::StatusOr<std::vector<RefusedWrite>> Refused(size_t limit = 100);
-  // Gives up the refused writes that change that key, and the later writes of
-  // their objects, which build on them; returns how many in all. What they
+  // Gives up the refused writes that change that key, and the later writes to
+  // counters and hlls that build on them; returns how many in all. What they
   // wrote is gone here at once, what they replaced returns with the next sync.
   // One that some node has taken all the same takes effect.
   // Errors, after which the oldest are left: of the disk.

@@ -39,6 +39,12 @@ class EdgeState {
 
   // Under the lock.
   uint64_t TimeMs() { return clock->TimeAt(net::WallMs()); }
+  // On a full disk the edge keeps working: uploading is what frees space.
+  void NoteWritten(const absl::Status& status) {
+    unsynced = true;
+    if (!absl::IsResourceExhausted(status)) disk_trouble.Update(status);
+  }
+  void SaveCluster() { NoteWritten(mirror->cluster().Save(*storage)); }
   std::optional<replica::LearntClock> clock;
   std::optional<replica::Mirror> mirror;
   std::optional<replica::Uploader> uploader;
@@ -49,6 +55,9 @@ class EdgeState {
   bool unsynced = false;        // written since the last fsync
   bool tells_watchers = false;  // of changes that have come
   std::string connected_to;
+  uint64_t partial_transfers = 0;  // grows while a large call or reply moves
+  bool node_isolated = false;      // the node that was used last
+  absl::Status wrong_cluster;      // set when every node belongs to another one
   absl::Status link_trouble;
   absl::Status disk_trouble;
 

@@ -26,6 +26,11 @@ constexpr size_t kSlowestBytesPerSecond = 4 << 10;
 constexpr absl::Duration kTimeKeeps = absl::Hours(1);
 // The same after a node has not known it, as in its first seconds.
 constexpr absl::Duration kTimeUnknownPause = absl::Seconds(10);
+// Between searches for a node that is not isolated.
+constexpr absl::Duration kSearchPause = absl::Seconds(10);
+// A single address may be a load balancer.
+constexpr size_t kSearchDialsOfOneAddress = 4;
+constexpr uint64_t kLastSyncPrecisionMs = 60'000;
 
 static_assert(replica::kPendingWriteBytesMax < net::kClientFrameBytesMax);
 static_assert(replica::kFollowBytesMax < net::kClientFrameBytesMax);
@@ -93,15 +98,16 @@ void Uplink::Turn() {
   ended_.clear();
   const absl::Duration now = net::SteadyNow();
   const size_t unfinished = session_ ? session_->unfinished_bytes() : 0;
-  if (std::exchange(unfinished_bytes_, unfinished) != unfinished) {
-    heard_at_ = now;
-  }
+  const bool receiving =
+      std::exchange(unfinished_bytes_, unfinished) != unfinished;
+  if (receiving) heard_at_ = now;
   const bool silent = now > Deadline();
   TakeIn(now);
   if (nodes_.empty()) return;
   if (silent)
     return Fail(absl::UnavailableError("timed out waiting for a response"));
   auto lock = state_.Lock();
+  if (receiving) ++state_.partial_transfers;
   const bool allowed =
       state_.options.sync_by_itself || state_.syncs_waiting > 0;
   const bool needed = state_.uploader->HasWork(now) ||
@@ -135,7 +141,7 @@ void Uplink::TakeIn(absl::Duration now) {
 }
 
 void Uplink::Exchange(absl::Duration now) {
-  if (now >= time_due_at_ ||
+  if ((now >= time_due_at_ && !awaits_hello_) ||
       absl::AbsDuration(WallAtSteadyZero() - wall_at_steady_zero_) >
           replica::LearntClock::kCloseEnough) {
     Hello([](const net::Hello&) { return absl::OkStatus(); });
@@ -143,14 +149,16 @@ void Uplink::Exchange(absl::Duration now) {
   auto lock = state_.Lock();
   replica::Uploader& uploader = *state_.uploader;
   replica::Downloader& downloader = *state_.downloader;
-  if (uploader.WantsOtherGateway(now) ||
-      (downloader.WantsOtherGateway() && nodes_.size() > 1 &&
-       call_bytes_.empty() && uploader.NextTurn(now) > now)) {
+  if (SeeksOtherNode(now) || uploader.WantsOtherGateway(now) ||
+      (downloader.WantsOtherGateway() && call_bytes_.empty() &&
+       uploader.NextTurn(now) > now)) {
     lock.unlock();
     HangUp();
     node_ = (node_ + 1) % nodes_.size();
     return TurnAt(now);
   }
+  state_.node_isolated = isolated_;
+  NoteIfSynced();
   auto calls = uploader.Next(now);
   const auto follows = downloader.Next({now, state_.TimeMs()});
   const absl::Duration next =
@@ -168,9 +176,35 @@ void Uplink::Exchange(absl::Duration now) {
   if (follows.ok()) TurnAt(std::max(next, now));
 }
 
+void Uplink::NoteIfSynced() {
+  uint64_t& last_sync_ms = state_.mirror->cluster().last_sync_ms;
+  const uint64_t now_ms = state_.TimeMs();
+  if (isolated_ || now_ms < last_sync_ms + kLastSyncPrecisionMs ||
+      net::SteadyNow() - heard_at_ > kSilenceMax ||
+      state_.mirror->pending().counts().writes() > 0 ||
+      state_.downloader->Counts().behind > 0 ||
+      !state_.downloader->trouble().ok()) {
+    return;
+  }
+  last_sync_ms = now_ms;
+  state_.SaveCluster();
+}
+
 // --- Connecting ---
 
+bool Uplink::SeeksOtherNode(absl::Duration now) {
+  if (!isolated_) search_at_ = now;
+  if (!isolated_ || !call_bytes_.empty() || unfinished_bytes_ > 0) return false;
+  if (now >= search_at_) {
+    dials_left_ = nodes_.size() == 1 ? kSearchDialsOfOneAddress : nodes_.size();
+    search_at_ = absl::InfiniteDuration();
+  }
+  if (dials_left_ == 0) search_at_ = std::min(search_at_, now + kSearchPause);
+  return dials_left_ > 0;
+}
+
 absl::Status Uplink::Dial() {
+  if (dials_left_ > 0) --dials_left_;
   const EdgeSettings& settings = state_.settings;
   std::shared_ptr<const net::TlsContext> context;
   if (!settings.identity.empty()) {
@@ -202,6 +236,13 @@ void Uplink::Greet(net::Channel channel) {
   session_ = std::make_unique<Session>(
       loop_, std::move(channel),
       OfThisLink([](absl::Status why) { return why; }));
+  // The node is receiving a large call, or would answer a hello differently.
+  session_->OnHeartbeat([this] {
+    time_due_at_ = heard_at_ = net::SteadyNow();
+    TurnAt(heard_at_);
+    const auto lock = state_.Lock();
+    if (!call_bytes_.empty() || !following_.empty()) ++state_.partial_transfers;
+  });
   secret_.clear();
   Hello([this](const net::Hello& hello) { return OnHello(hello); });
 }
@@ -210,33 +251,55 @@ void Uplink::Hello(std::function<absl::Status(const net::Hello&)> then) {
   const absl::Duration sent = net::SteadyNow();
   time_due_at_ = sent + kTimeUnknownPause;
   wall_at_steady_zero_ = WallAtSteadyZero();
+  awaits_hello_ = true;
   session_->Hello(kClientName, secret_,
                   OfThisLink([this, sent, then](const auto& hello) {
                     if (!hello.ok()) return hello.status();
+                    awaits_hello_ = false;
                     // Of a node that is refused the time counts for nothing.
+                    DOVETAIL_RETURN_IF_ERROR(LearnCluster(*hello));
                     DOVETAIL_RETURN_IF_ERROR(then(*hello));
                     OnTime(hello->time_ms, sent);
                     return absl::OkStatus();
-                  }));
+                  }),
+                  /*edge=*/true);
+}
+
+absl::Status Uplink::LearnCluster(const net::Hello& hello) {
+  DOVETAIL_RETURN_IF_ERROR(CheckVersions(hello));
+  const auto lock = state_.Lock();
+  replica::KnownCluster known = state_.mirror->cluster();
+  const std::optional<net::EdgeInfo>& info = hello.edge;
+  absl::Status accepted;
+  if (info)
+    accepted = known.Accept(info->cluster, info->origin, info->provisional);
+  if (accepted.ok())
+    accepted = state_.mirror->LearnPartitions(hello.partitions);
+  DOVETAIL_RETURN_IF_ERROR(accepted);
+  isolated_ = info && info->isolated;
+  // Counted from a wrong clock, a default TTL could expire data at once.
+  if (!info || hello.time_ms != 0)
+    known.default_ttls = info ? info->default_ttls : replica::DefaultTtls();
+  if (std::exchange(state_.mirror->cluster(), known) != known)
+    state_.SaveCluster();
+  return absl::OkStatus();
 }
 
 void Uplink::OnTime(uint64_t time_ms, absl::Duration asked_at) {
   if (time_ms == 0) return;
-  time_due_at_ = asked_at + kTimeKeeps;
+  // Unless a heartbeat has asked for another hello meanwhile.
+  if (time_due_at_ == asked_at + kTimeUnknownPause)
+    time_due_at_ = asked_at + kTimeKeeps;
   const auto lock = state_.Lock();
-  state_.unsynced = true;
-  const absl::Status kept =
-      state_.clock->Learn(time_ms, net::SteadyNow() - asked_at, net::WallMs());
-  // On a full disk it goes on: sending is what makes room.
-  if (!absl::IsResourceExhausted(kept)) state_.disk_trouble.Update(kept);
+  state_.NoteWritten(
+      state_.clock->Learn(time_ms, net::SteadyNow() - asked_at, net::WallMs()));
 }
 
 absl::Status Uplink::OnHello(const net::Hello& hello) {
-  DOVETAIL_RETURN_IF_ERROR(CheckVersions(hello));
+  foreign_nodes_ = 0;
   session_->AwaitFarewell(
       OfThisLink([] { return absl::UnavailableError("node is stopping"); }));
   const auto lock = state_.Lock();
-  DOVETAIL_RETURN_IF_ERROR(state_.mirror->LearnPartitions(hello.partitions));
   state_.uploader->OnConnected(hello.partitions, heard_at_);
   state_.connected_to = nodes_[node_];
   phase_ = Phase::kConnected;
@@ -256,6 +319,9 @@ void Uplink::HangUp() {
 
 void Uplink::Fail(const absl::Status& why) {
   const bool was_idle = phase_ == Phase::kConnected && call_bytes_.empty();
+  const bool is_foreign =
+      phase_ == Phase::kGreeting && absl::IsFailedPrecondition(why);
+  foreign_nodes_ = is_foreign ? foreign_nodes_ + 1 : 0;
   HangUp();
   const auto lock = state_.Lock();
   const std::string& node = nodes_[node_];
@@ -264,6 +330,11 @@ void Uplink::Fail(const absl::Status& why) {
         absl::UnavailableError(absl::StrContains(why.message(), node)
                                    ? std::string(why.message())
                                    : absl::StrCat(node, ": ", why.message()));
+  }
+  if (foreign_nodes_ >= nodes_.size()) {
+    state_.wrong_cluster =
+        absl::FailedPreconditionError(state_.link_trouble.message());
+    state_.progressed.notify_all();
   }
   node_ = (node_ + 1) % nodes_.size();
   dial_at_ = net::SteadyNow();
@@ -285,6 +356,14 @@ void Uplink::Send(replica::UploadCall call) {
                       return hello.status();
                     }));
   }
+  std::vector<ExpiringObjects> writes;
+  for (const replica::WriteRequest& write : call.writes) {
+    ExpiringObjects& objects = writes.emplace_back();
+    if (!write.offline) continue;
+    for (const replica::Lifetime& one : write.offline->lifetimes) {
+      objects[one.operation] = write.operations[one.operation].object;
+    }
+  }
   const std::vector<Operation> operations(
       std::make_move_iterator(call.writes.begin()),
       std::make_move_iterator(call.writes.end()));
@@ -294,30 +373,41 @@ void Uplink::Send(replica::UploadCall call) {
   if (call_bytes_.empty()) heard_at_ = net::SteadyNow();
   call_bytes_[call.id] = call.bytes;
   session_->Execute(pointers, call.options, call.bytes,
-                    OfThisLink([this, id = call.id,
-                                writes = pointers.size()](const auto& answer) {
+                    OfThisLink([this, id = call.id, writes = std::move(writes)](
+                                   const auto& answer) {
                       return OnAnswer(id, writes, answer);
                     }));
 }
 
 absl::Status Uplink::OnAnswer(
-    uint64_t call, size_t writes,
+    uint64_t call, const std::vector<ExpiringObjects>& writes,
     const absl::StatusOr<std::vector<Result>>& answer) {
   // Overload apart, what fails as a whole says nothing about a write.
   if (!answer.ok() && !RetryAfterOf(answer.status())) return answer.status();
-  if (answer.ok() && answer->size() != writes) {
+  if (answer.ok() && answer->size() != writes.size()) {
     return absl::UnavailableError(absl::StrCat("the node returned ",
                                                answer->size(), " results for ",
-                                               writes, " writes"));
+                                               writes.size(), " writes"));
   }
-  std::vector<absl::Status> results(writes, answer.status());
-  for (size_t i = 0; answer.ok() && i < writes; ++i) {
-    results[i] = (*answer)[i].status();
+  const auto lock = state_.Lock();
+  replica::KnownCluster& cluster = state_.mirror->cluster();
+  const uint64_t too_late_before = cluster.too_late_count;
+  std::vector<absl::Status> results(writes.size(), answer.status());
+  for (size_t i = 0; answer.ok() && i < writes.size(); ++i) {
+    const Result& result = (*answer)[i];
+    results[i] = result.status();
+    const auto* const reply =
+        result.ok() ? std::get_if<replica::WriteReply>(&*result) : nullptr;
+    if (reply == nullptr) continue;
+    for (const uint32_t operation : reply->too_late) {
+      if (writes[i].contains(operation))
+        cluster.AddTooLate(writes[i].at(operation));
+    }
   }
+  if (cluster.too_late_count != too_late_before) state_.SaveCluster();
   call_bytes_.erase(call);
   failures_ = 0;
   pause_ = kDialPauseMin;
-  const auto lock = state_.Lock();
   state_.uploader->OnAnswer(call, results, heard_at_);
   state_.progressed.notify_all();
   return absl::OkStatus();

@@ -33,6 +33,8 @@ class Uplink {
 
  private:
   enum class Phase { kApart, kDialling, kGreeting, kConnected };
+  // Of one write, by Lifetime::operation.
+  using ExpiringObjects = std::map<uint32_t, ObjectId>;
 
   void TurnAt(absl::Duration at);
   // One step of the downloader's work, and who watches is told.
@@ -43,9 +45,16 @@ class Uplink {
   // It brings the time, too.
   void Hello(std::function<absl::Status(const net::Hello&)> then);
   void OnTime(uint64_t time_ms, absl::Duration asked_at);
+  // Errors: as of KnownCluster::Accept.
+  absl::Status LearnCluster(const net::Hello& hello);
+  // Whether to leave a node that is cut off from its cluster.
+  bool SeeksOtherNode(absl::Duration now);
+  // Under the lock.
+  void NoteIfSynced();
   absl::Status OnHello(const net::Hello& hello);
   void Send(replica::UploadCall call);
-  absl::Status OnAnswer(uint64_t call, size_t writes,
+  absl::Status OnAnswer(uint64_t call,
+                        const std::vector<ExpiringObjects>& writes,
                         const absl::StatusOr<std::vector<Result>>& answer);
   void Send(const replica::NumberedAsk& call);
   absl::Status OnFollowed(uint64_t call,
@@ -82,7 +91,12 @@ class Uplink {
   absl::Duration wall_at_steady_zero_;  // when the time was last asked for
   absl::Duration turn_at_ = absl::InfiniteDuration();
   absl::Duration pause_;
-  size_t failures_ = 0;  // in a row
+  size_t failures_ = 0;       // in a row
+  size_t foreign_nodes_ = 0;  // in a row
+  bool awaits_hello_ = false;
+  bool isolated_ = false;  // this node
+  size_t dials_left_ = 0;  // in search of another
+  absl::Duration search_at_;
   std::minstd_rand jitter_{std::random_device()()};
 };
 

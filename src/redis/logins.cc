@@ -12,6 +12,8 @@ absl::Status Logins::Load() {
   if (!options_.password_file.empty()) {
     DOVETAIL_ASSIGN_OR_RETURN(passwords_,
                               Passwords::Read(options_.password_file));
+    for (const std::string& warning : passwords_->warnings())
+      options_.log(warning);
   }
   return absl::OkStatus();
 }

@@ -105,6 +105,9 @@ void VouchersOut(const Receipt& receipt, const Vouchers& vouchers, Json& out) {
     out["nodes"] = names(receipt.nodes);
   }
   if (!receipt.stand_ins.empty()) out["stand_ins"] = names(receipt.stand_ins);
+  if (receipt.held != Held::kWhole) {
+    out["held"] = receipt.held == Held::kNotHeld ? "not held" : "not read yet";
+  }
 }
 
 void WriteOut(const replica::WriteReply& reply, Json& out) {

@@ -122,6 +122,16 @@ absl::StatusOr<Operation> MakeOperation(const Target& target,
   const auto verb =
       VerbFromName(hll && verb_name == "merge" ? "write" : verb_name);
   if (!verb.has_value()) {
+    const absl::string_view type = verb_name == "merge"       ? "hll"
+                                   : verb_name == "increment" ? "zset"
+                                   : IsVerbOfMember(Type::kList, verb_name)
+                                       ? "list"
+                                       : "";
+    if (!type.empty()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("`", verb_name, "` applies only to the type ", type,
+                       ", which cannot be a field of a map"));
+    }
     return absl::InvalidArgumentError(absl::StrCat(
         "no such verb: ", crdt::QuoteJson(verb_name),
         "; verbs are read, add, remove, clear, write, write-blind, enable, "

@@ -81,12 +81,14 @@ absl::StatusOr<Mutation> MutationOfMember(const ObjectId& object,
       arguments.after || arguments.limit != 0 || arguments.want_token) {
     return HowToUse(verb);
   }
-  const Field field{
-      verb.element.empty()
-          ? internal::NewPosition(name == "push-back" ? crdt::End::kBack
-                                                      : crdt::End::kFront)
-          : arguments.elements.front(),
-      crdt::FieldTypeIn(object.type)};
+  if (verb.element.empty()) {
+    Mutation push = internal::NewPush(
+        object, name == "push-back" ? crdt::End::kBack : crdt::End::kFront,
+        *arguments.value);
+    push.observed = arguments.token;
+    return push;
+  }
+  const Field field{arguments.elements.front(), crdt::FieldTypeIn(object.type)};
   Mutation mutation;
   mutation.object = object;
   mutation.observed = arguments.token;

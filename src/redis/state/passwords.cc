@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
@@ -56,6 +57,14 @@ absl::StatusOr<Passwords> Passwords::Parse(absl::string_view text) {
       return wrong(
           absl::StrCat("a password must be at least ", kPasswordBytesMin,
                        " bytes; generate one with: openssl rand -hex 16"));
+    }
+    if (password.find_first_of("=:\"'") == 0 ||
+        absl::StrContains(password, " #") ||
+        absl::StrContains(password, "\t#")) {
+      passwords.warnings_.push_back(
+          absl::StrCat("warning: redis_password_file, line ", number,
+                       ": the password is everything after the name, including "
+                       "`=`, quotes and `# comments`"));
     }
     passwords.entries_.push_back({std::string(name), DigestOf(password)});
     if (!taken.insert(passwords.entries_.back().digest).second) {
@@ -107,6 +116,7 @@ void PasswordWatch::Update(Passwords& passwords,
   if (!read.ok() || !is_same || *read == passwords) return;
   passwords = *std::move(read);
   log(absl::StrCat("reloaded ", path_, ": ", passwords.size(), " passwords"));
+  for (const std::string& warning : passwords.warnings()) log(warning);
 }
 
 }  // namespace dovetail::redis

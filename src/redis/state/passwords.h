@@ -39,11 +39,14 @@ class Passwords {
                             absl::string_view password) const;
   bool Has(const Entry& entry) const;
   size_t size() const { return entries_.size(); }
+  // About lines that probably do not mean what their author intended.
+  const std::vector<std::string>& warnings() const { return warnings_; }
 
   friend bool operator==(const Passwords&, const Passwords&) = default;
 
  private:
   std::vector<Entry> entries_;
+  std::vector<std::string> warnings_;
 };
 
 // Takes up changes of the file.

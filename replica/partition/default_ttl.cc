@@ -1,0 +1,60 @@
+#include "replica/partition/default_ttl.h"
+
+#include <set>
+
+namespace dovetail::replica {
+
+bool CanBegin(const crdt::Operation& operation) {
+  switch (operation.verb) {
+    case crdt::Verb::kClear:
+    case crdt::Verb::kReset:
+    case crdt::Verb::kRemoveField:
+    case crdt::Verb::kDelete:
+      return false;
+    case crdt::Verb::kRemove:
+      return operation.target_type() != crdt::Type::kSet;
+    default:
+      return true;
+  }
+}
+
+bool SaysWhenItExpires(crdt::Verb verb) {
+  return verb == crdt::Verb::kExpireIn || verb == crdt::Verb::kExpireAt ||
+         verb == crdt::Verb::kPersist;
+}
+
+bool ReplacesTime(const crdt::Operation& operation) {
+  return operation.verb == crdt::Verb::kWrite &&
+         operation.object.type == crdt::Type::kString;
+}
+
+bool RemovesObject(const crdt::Operation& operation) {
+  return operation.fields.empty() && (operation.verb == crdt::Verb::kDelete ||
+                                      operation.verb == crdt::Verb::kClear ||
+                                      operation.verb == crdt::Verb::kReset);
+}
+
+std::vector<size_t> DefaultTtlCandidates(
+    absl::Span<const crdt::Operation> operations,
+    const std::vector<bool>& not_observed) {
+  std::set<crdt::ObjectId> said;
+  for (size_t i = 0; i < operations.size(); ++i) {
+    const crdt::Operation& one = operations[i];
+    // A persist counts even if it finds no expiry to remove.
+    if (one.verb == crdt::Verb::kPersist ||
+        (SaysWhenItExpires(one.verb) && !not_observed[i]) ||
+        (ReplacesTime(one) && one.amount != 0)) {
+      said.insert(one.object);
+    }
+  }
+  std::vector<size_t> candidates;
+  for (size_t i = 0; i < operations.size(); ++i) {
+    if (!not_observed[i] && CanBegin(operations[i]) &&
+        said.insert(operations[i].object).second) {
+      candidates.push_back(i);
+    }
+  }
+  return candidates;
+}
+
+}  // namespace dovetail::replica

@@ -1,0 +1,30 @@
+// Which writes get their bucket's default TTL. Nodes and edges share the rule.
+#ifndef DOVETAIL_REPLICA_PARTITION_DEFAULT_TTL_H_
+#define DOVETAIL_REPLICA_PARTITION_DEFAULT_TTL_H_
+
+#include <cstddef>
+#include <vector>
+
+#include "absl/types/span.h"
+#include "crdt/operation.h"
+
+namespace dovetail::replica {
+
+// Whether it may leave something where nothing was.
+bool CanBegin(const crdt::Operation& operation);
+bool SaysWhenItExpires(crdt::Verb verb);
+// Such a write removes the time that was there, and may bring one.
+bool ReplacesTime(const crdt::Operation& operation);
+// A delete, clear or reset of the whole object, which removes its expiry too.
+bool RemovesObject(const crdt::Operation& operation);
+
+// For each object that the batch may create without setting its expiry, the
+// index of the first such operation. The default applies if the object does not
+// exist, or if that operation ReplacesTime().
+std::vector<size_t> DefaultTtlCandidates(
+    absl::Span<const crdt::Operation> operations,
+    const std::vector<bool>& not_observed);
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_PARTITION_DEFAULT_TTL_H_

@@ -1,0 +1,77 @@
+#include "src/edge/pending_lists.h"
+
+#include <cstdint>
+#include <set>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "crdt/check.h"
+#include "replica/edge/refusals.h"
+
+namespace dovetail::internal {
+namespace {
+
+using replica::PendingWrite;
+
+constexpr size_t kScannedBytesPerLock = 256 << 10;
+
+// Oldest first, until `visit` returns false.
+absl::Status VisitPending(EdgeState& state,
+                          absl::FunctionRef<bool(PendingWrite&)> visit) {
+  uint64_t from = 0;
+  bool more = true;
+  for (size_t bytes = kScannedBytesPerLock;
+       more && bytes >= kScannedBytesPerLock;) {
+    bytes = 0;
+    const auto lock = state.Lock();
+    DOVETAIL_RETURN_IF_ERROR(
+        state.mirror->pending().Scan(from, [&](replica::LoggedWrite&& logged) {
+          from = logged.place + 1;
+          bytes += logged.bytes;
+          more = logged.write.state == PendingWrite::State::kLastWord ||
+                 visit(logged.write);
+          return more && bytes < kScannedBytesPerLock;
+        }));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<RefusedWrite>> ListRefused(EdgeState& state,
+                                                      size_t limit) {
+  std::vector<RefusedWrite> found;
+  replica::Refusals refusals;
+  DOVETAIL_RETURN_IF_ERROR(VisitPending(state, [&](PendingWrite& write) {
+    if (found.size() == limit || state.mirror->pending().counts().refused == 0)
+      return false;
+    const bool blocked = write.state != PendingWrite::State::kRefused;
+    if (blocked && !refusals.Blocks(write)) return true;
+    refusals.Add(write);
+    found.push_back(
+        {std::move(write.operations),
+         absl::FromUnixMillis(static_cast<int64_t>(write.id.stamp.wall_ms)),
+         blocked ? absl::FailedPreconditionError(
+                       "not sent: it builds on a refused write")
+                 : write.refusal});
+    return true;
+  }));
+  return found;
+}
+
+absl::StatusOr<Listing> ListPending(EdgeState& state, size_t limit) {
+  Listing listing;
+  std::set<ObjectId> seen;
+  DOVETAIL_RETURN_IF_ERROR(VisitPending(state, [&](PendingWrite& write) {
+    for (const Mutation& one : write.operations) {
+      if (!seen.insert(one.object).second) continue;
+      listing.more = seen.size() > limit;
+      if (!listing.more) listing.objects.push_back(one.object);
+    }
+    return !listing.more;
+  }));
+  return listing;
+}
+
+}  // namespace dovetail::internal

@@ -1,0 +1,21 @@
+// Lists the pending writes of an edge, without holding its lock for long.
+#ifndef DOVETAIL_SRC_EDGE_PENDING_LISTS_H_
+#define DOVETAIL_SRC_EDGE_PENDING_LISTS_H_
+
+#include <cstddef>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "src/edge/edge.h"
+#include "src/edge/edge_state.h"
+
+namespace dovetail::internal {
+
+// As Edge::Refused and Edge::Pending.
+absl::StatusOr<std::vector<RefusedWrite>> ListRefused(EdgeState& state,
+                                                      size_t limit);
+absl::StatusOr<Listing> ListPending(EdgeState& state, size_t limit);
+
+}  // namespace dovetail::internal
+
+#endif  // DOVETAIL_SRC_EDGE_PENDING_LISTS_H_
