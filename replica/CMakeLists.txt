@@ -6,6 +6,7 @@ add_library(dovetail_replica_common STATIC
   hash.cc
   maybe.cc
   offline_info.cc
+  origin.cc
   request.cc
   retry_after.cc
   rights.cc
@@ -14,7 +15,6 @@ add_library(dovetail_replica_common STATIC
   subscription.cc
   cluster/bucket_table.cc
   cluster/cluster_config.cc
-  cluster/origin.cc
   cluster/rights_table.cc
   cluster/ring.cc
   cluster/ring_place.cc

@@ -32,6 +32,7 @@ enum class Feature : uint8_t {
   kOrigin = 14,           // ClusterConfig::origin
   kOfflineWrites = 15,    // WriteRequest::offline in a Forward
   kRedisQueries = 16,     // net::PeerQuery
+  kLeaveNotices = 17,     // HomeAnswer::Kind::kLeaving
 };
 
 enum class Activation : uint8_t {
@@ -66,6 +67,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kOrigin, "origin", Activation::kByDefault},
     {Feature::kOfflineWrites, "offline-writes", Activation::kPerLink},
     {Feature::kRedisQueries, "redis-queries", Activation::kPerLink},
+    {Feature::kLeaveNotices, "leave-notices", Activation::kPerLink},
 };
 
 class FeatureSet {

@@ -34,7 +34,6 @@
 #include "absl/strings/string_view.h"
 #include "crdt/codec.h"
 #include "replica/cluster/bucket_table.h"
-#include "replica/cluster/origin.h"
 #include "replica/cluster/rights_table.h"
 #include "replica/cluster/ring.h"
 #include "replica/cluster/seen_stamps.h"
@@ -42,6 +41,7 @@
 #include "replica/cluster/transfer_switch.h"
 #include "replica/features.h"
 #include "replica/ids.h"
+#include "replica/origin.h"
 #include "replica/peer_knows.h"
 #include "replica/ring_stamp.h"
 

@@ -100,7 +100,7 @@ void Append(Writer& out, const HomeAnswer& answer) {
 }
 
 HomeAnswer ReadHomeAnswer(Reader& in) {
-  constexpr auto kLast = static_cast<uint8_t>(HomeAnswer::Kind::kFilling);
+  constexpr auto kLast = static_cast<uint8_t>(HomeAnswer::Kind::kLeaving);
   return {ReadCall(in), static_cast<HomeAnswer::Kind>(ReadByteUpTo(in, kLast)),
           ReadTerm(in), ReadEvents(in), ReadFlag(in)};
 }

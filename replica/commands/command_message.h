@@ -54,6 +54,7 @@ struct HomeAnswer {
     kPromised,   // to the node of `granted`, whose lease runs
     kOtherRing,  // than that of the call
     kFilling,    // it lacks events, and will for a while
+    kLeaving,    // unsolicited: the process `call.receiver` is shutting down
   };
   HomeCall call;  // that is answered
   Kind kind = Kind::kGranted;

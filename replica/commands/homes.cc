@@ -82,7 +82,8 @@ std::optional<NodeId> Homes::Candidate(PartitionId partition, const Home& home,
   };
   const bool gives_way = leaves_ || core_.steady < home.gives_way_until;
   const auto is_best = [&](NodeId node) {
-    return is_whole(node) && !(gives_way && node == self);
+    return is_whole(node) && !(gives_way && node == self) &&
+           !leaving_peers_.contains(node);
   };
   if (home.hint && is_best(*home.hint)) return home.hint;
   const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
@@ -133,6 +134,7 @@ absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
         "no owner of partition ", Index(partition), " can be reached"));
   }
   if (*candidate != self) return candidate;
+  if (home.drains_until) return std::nullopt;
   if (asker.strict && IsCutOff(partition)) {
     return absl::UnavailableError(absl::StrCat(
         "a majority of the replicas of partition ", Index(partition),
@@ -164,6 +166,22 @@ void Homes::Leave() {
   for (auto& [partition, home] : homes_) {
     home.lease_until = -absl::InfiniteDuration();
     if (home.claim) StepDown(partition, home);
+  }
+  if (!core_.features.Has(Feature::kRedis)) return;
+  // A command passed here just before the process exits would be in doubt.
+  const crdt::ActorId process = core_.identity.actor;
+  const HomeCall notice{{1, core_.identity.self, process},
+                        core_.placement.ring(),
+                        process,
+                        1,
+                        core_.steady};
+  for (const auto& partition : core_.partitions) {
+    if (!core_.IsOwner(partition->id())) continue;
+    for (const auto& [peer, its_process] : core_.peers_up) {
+      if (!core_.Supports(peer, Feature::kLeaveNotices)) continue;
+      core_.Send(peer, partition->id(),
+                 Encode(HomeAnswer{notice, Kind::kLeaving}));
+    }
   }
 }
 
@@ -283,6 +301,7 @@ void Homes::StepDown(PartitionId partition, Home& home) {
   home.term = {};
   home.outbid = false;
   home.claim.reset();
+  home.drains_until.reset();
   home.lease_until = -absl::InfiniteDuration();
   home.hands_back_until = -absl::InfiniteDuration();
   home.at_claim = {};
@@ -323,6 +342,11 @@ Homes::Confirmed Homes::Judge(PartitionId partition, const Mark& mark,
     return node == core_.identity.self ||
            (peer != home.peers.end() && peer->second.round >= mark.round);
   };
+  if (home.drains_until) {
+    if (core_.steady >= *home.drains_until) return Confirmed::kNever;
+    return AreMajorities(partition, has_confirmed) ? Confirmed::kYes
+                                                   : Confirmed::kNotYet;
+  }
   if (IsMajority(partition, has_confirmed)) return Confirmed::kYes;
   if (!IsCutOff(partition)) return Confirmed::kNotYet;
   if (strict) return Confirmed::kNever;
@@ -335,6 +359,7 @@ Homes::Confirmed Homes::Judge(PartitionId partition, const Mark& mark,
 void Homes::OnMarksEnded(PartitionId partition) {
   Home& home = homes_.at(partition);
   home.marked = 0;
+  if (home.drains_until) StepDown(partition, home);
   if (home.outbid) changed_.insert(partition);
 }
 
@@ -369,9 +394,15 @@ void Homes::OnAnswer(NodeId from, PartitionId partition, HomeAnswer answer) {
   Home& home = At(partition);
   const HomeCall& call = answer.call;
   const auto process = core_.peers_up.find(from);
+  if (process == core_.peers_up.end() || process->second != call.receiver)
+    return;
+  if (answer.kind == Kind::kLeaving) {
+    leaving_peers_.insert(from);
+    home.hands_back_until = -absl::InfiniteDuration();
+    return;
+  }
   if (call.term != home.term || home.term.number == 0 ||
-      call.round > home.round || process == core_.peers_up.end() ||
-      process->second != call.receiver) {
+      call.round > home.round) {
     return;
   }
   if (answer.kind != Kind::kGranted) {
@@ -473,7 +504,8 @@ void Homes::SendCalls() {
         pull_(node, partition);
       }
       const bool wanted = !home.claim || peer.round < home.marked;
-      if (has_served && wanted && core_.placement.Owns(node, partition)) {
+      if (has_served && wanted &&
+          (home.drains_until || core_.placement.Owns(node, partition))) {
         call.claims = false;
         call.needs = applied.Minus(peer.has);
         core_.Send(node, partition, Encode(call));
@@ -489,6 +521,9 @@ void Homes::OnTimers(Now now) {
     changed_.insert(*partition);
     if (home.claim) {
       GoOnClaiming(*partition, home);
+    } else if (home.drains_until) {
+      if (now.steady >= *home.drains_until) StepDown(*partition, home);
+      to_call_.insert(*partition);
     } else if (home.marked > 0 &&
                now.steady <
                    home.marked_at + core_.options.request_timeout_max &&
@@ -507,6 +542,7 @@ void Homes::OnTimers(Now now) {
 void Homes::OnPeerChanged(NodeId peer) {
   next_hand_back_ = core_.steady + core_.options.home_back_after;
   had_room_.erase(peer);
+  leaving_peers_.erase(peer);
   arrears_.Forget(peer);
   for (auto& [partition, home] : homes_) {
     if (!core_.placement.Concerns(peer, partition)) continue;
@@ -533,7 +569,16 @@ void Homes::OnPeerDown(NodeId peer, Now now) {
 
 void Homes::OnRing(Now /*now*/) {
   if (DOVETAIL_MUTANT("home: a term holds for every ring")) return;
-  for (auto& [partition, home] : homes_) StepDown(partition, home);
+  for (auto& [partition, home] : homes_) {
+    if (!home.sure || home.claim || home.marked == 0 ||
+        core_.steady >= home.lease_until) {
+      StepDown(partition, home);
+      continue;
+    }
+    home.drains_until =
+        std::exchange(home.lease_until, -absl::InfiniteDuration());
+    to_call_.insert(partition);
+  }
 }
 
 void Homes::OnTurnFailed(const FailedTurn& /*why*/) {

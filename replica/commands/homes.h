@@ -33,7 +33,9 @@
 // and in a cut each side has one. It claims again after each lease.
 //
 // A term holds for one ring. An owner that is being filled confirms without
-// what the home had at its claim, which the owners before have.
+// what the home had at its claim, which the owners before have. Writes that
+// are under way when the ring changes may still be confirmed until the lease
+// ends, by majorities of both the old and the new owners.
 #ifndef DOVETAIL_REPLICA_COMMANDS_HOMES_H_
 #define DOVETAIL_REPLICA_COMMANDS_HOMES_H_
 
@@ -146,6 +148,8 @@ class Homes final : public ShardPart {
     bool sure = false;
     bool outbid = false;  // by an owner that is free to grant the next term
     absl::Duration lease_until = -absl::InfiniteDuration();
+    // The end of its lease of the previous ring, while writes wait.
+    std::optional<absl::Duration> drains_until;
     crdt::EventSet at_claim;  // E
     uint64_t round = 0;       // of the last call
     absl::Duration called_at;
@@ -196,6 +200,7 @@ class Homes final : public ShardPart {
   std::set<PartitionId> changed_;
   std::set<PartitionId> to_call_;
   bool leaves_ = false;
+  std::set<NodeId> leaving_peers_;
   Alarms<PartitionId> alarms_;
   absl::Duration last_loss_ = -absl::InfiniteDuration();  // of a peer
   // Counted from the last change of a peer, so about the same in all shards.

@@ -34,7 +34,7 @@ bool Homes::MayHandBack(PartitionId partition, const Home& home) const {
   const auto keeps_up = [&](NodeId node) {
     if (node == core_.identity.self) return true;
     const auto peer = home.peers.find(node);
-    return peer != home.peers.end() &&
+    return peer != home.peers.end() && !leaving_peers_.contains(node) &&
            peer->second.round_sent + lease > home.copies_wanted_at &&
            core_.IsProbablyWhole(node, partition);
   };

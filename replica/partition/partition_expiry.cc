@@ -9,6 +9,7 @@
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
+#include "replica/hash.h"
 #include "replica/partition/default_ttl.h"
 #include "replica/partition/partition.h"
 
@@ -82,6 +83,9 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
     time.amount = static_cast<int64_t>(
         std::min(clock.now_ms + bucket->second.ttl_ms, crdt::kExpiresMsMax));
     times.push_back(std::move(time));
+    // EXPIRE NX must tell a default from what the client has set.
+    if (IsRedisBucket(object.bucket))
+      times.push_back(crdt::SetProvisionalExpiry(object, 0).back());
   }
   return times;
 }

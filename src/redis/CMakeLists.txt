@@ -56,9 +56,13 @@ add_library(dovetail_redis STATIC
   connection_writes.cc
   door.cc
   glob.cc
+  identities.cc
+  info_command.cc
+  key_counter.cc
   logins.cc
   loop_share.cc
   own_commands.cc
+  peer_queries.cc
   pipeline.cc
   pipeline_transaction.cc
   preflight.cc

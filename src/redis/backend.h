@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -43,6 +44,22 @@ struct Facts {
   uint32_t partitions = 1;
 };
 
+// Of this node, since its start.
+struct Totals {
+  uint64_t connections = 0;
+  uint64_t commands = 0;
+  uint64_t input_bytes = 0;
+  uint64_t output_bytes = 0;
+  uint64_t memory_bytes = 0;  // now
+};
+
+struct KeyCount {
+  uint64_t keys = 0;
+  uint64_t expiring = 0;
+  double mean_ttl_ms = 0;
+};
+using KeyCounts = std::map<int, KeyCount>;  // by database
+
 // What the connections of one identity share at a node, so that no other
 // identity can use it up.
 struct Commons {
@@ -74,6 +91,13 @@ class Backend {
   virtual Channels& channels() = 0;
   // To the other nodes.
   virtual void PassOn(const net::Publication& publication) = 0;
+  // As PeerQueries::Ask.
+  using Replies = std::vector<std::vector<std::string>>;
+  using OnReplies = std::function<void(Replies)>;
+  virtual bool AskPeers(const std::vector<std::string>& /*query*/,
+                        const OnReplies& /*done*/) {
+    return false;
+  }
   // Something has come for the connection other than by a callback of these: it
   // is to work, after this call.
   virtual void Wake() = 0;
@@ -82,6 +106,9 @@ class Backend {
   virtual void After(absl::Duration pause, std::function<void()> task) = 0;
   virtual uint64_t Draw() = 0;
   virtual Facts facts() const = 0;
+  virtual void CountCommand() {}
+  virtual Totals totals() const { return {}; }
+  virtual KeyCounts CountKeys() { return {}; }
   virtual void Warn(Warning /*warning*/) {}
   void WarnOf(const absl::Status& error) {
     if (const auto warning = WarningOf(error)) Warn(*warning);

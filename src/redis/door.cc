@@ -21,7 +21,10 @@
 #include "replica/splitmix.h"
 #include "src/redis/cluster_cache.h"
 #include "src/redis/commands/call.h"
+#include "src/redis/identities.h"
+#include "src/redis/key_counter.h"
 #include "src/redis/logins.h"
+#include "src/redis/peer_queries.h"
 #include "src/redis/session.h"
 
 namespace dovetail::redis {
@@ -75,17 +78,6 @@ class Door::Impl : public std::enable_shared_from_this<Impl> {
   // Closes its socket, and removes it once its writes have ended.
   void Drop(uint64_t connection);
   void Remove(uint64_t connection);
-  std::shared_ptr<Commons> CommonsOf(net::ClientShare& share);
-  size_t CountBlocked() const;
-  auto Timer() {
-    return [&loop = loop_](absl::Duration pause, std::function<void()> task) {
-      loop.After(pause, std::move(task));
-    };
-  }
-  std::shared_ptr<LoopShare> NewLoopShare() {
-    return std::make_shared<LoopShare>(
-        LoopShare::Ways{Timer(), net::SteadyNow});
-  }
   void ShedLargest();
   void Sweep();
   void EndDrain();
@@ -102,11 +94,13 @@ class Door::Impl : public std::enable_shared_from_this<Impl> {
   ClusterCache cache_{node_, options_};
   Warnings warnings_{options_.warn};
   Channels channels_;
+  Identities identities_{loop_, node_};
+  PeerQueries queries_{loop_, node_, channels_, identities_};
+  KeyCounter key_counter_{loop_, node_, options_};
+  Totals totals_;
   std::map<uint64_t, std::shared_ptr<Connection>> connections_;
-  uint64_t next_connection_ = 1;
   std::set<uint64_t> strangers_;
   size_t bytes_ = 0;  // of all connections
-  std::map<std::string, std::shared_ptr<Commons>> commons_;  // by identity
   std::function<void()> drained_;
 };
 
@@ -187,6 +181,14 @@ class Door::Impl::Connection final
   void PassOn(const net::Publication& publication) override {
     door_.node_.peers().Publish(publication);
   }
+  bool AskPeers(const Words& query, const OnReplies& done) override {
+    return !of_cluster_ && door_.queries_.Ask(query, WhileOpen(done));
+  }
+  void CountCommand() override { ++door_.totals_.commands; }
+  Totals totals() const override { return door_.totals_; }
+  KeyCounts CountKeys() override {
+    return door_.key_counter_.Estimate(of_cluster_);
+  }
   void Wake() override { WorkSoon(); }
   bool IsSpent() const override { return loop_share_->IsSpent(); }
   void After(absl::Duration pause, std::function<void()> task) override {
@@ -196,7 +198,7 @@ class Door::Impl::Connection final
   Facts facts() const override {
     return {number_,
             door_.connections_.size(),
-            door_.CountBlocked(),
+            door_.identities_.CountBlocked(),
             door_.endpoint_.port,
             net::SteadyNow() - door_.opened_,
             absl::Now(),
@@ -265,7 +267,7 @@ class Door::Impl::Connection final
   const absl::Duration came_ = net::SteadyNow();
   std::string address_;
   // Its own, unless it has an identity.
-  std::shared_ptr<LoopShare> loop_share_ = door_.NewLoopShare();
+  std::shared_ptr<LoopShare> loop_share_ = door_.identities_.NewLoopShare();
   // Once it is known who it is.
   std::shared_ptr<net::ClientShare> share_;
   uint64_t source_ = 0;
@@ -302,7 +304,7 @@ std::string Door::Impl::Connection::Become(const net::IdentityName* who) {
   share_ = std::move(share);
   ++share_->connections;
   source_ = share_->NewSource();
-  commons_ = door_.CommonsOf(*share_);
+  commons_ = door_.identities_.CommonsOf(*share_);
   if (who != nullptr) loop_share_ = commons_->loop_share;
   gate_.emplace(door_.node_.clients().GateOf(channel_, who));
   door_.strangers_.erase(number_);
@@ -396,6 +398,7 @@ void Door::Impl::Connection::Read() {
           self->session_.EndOfInput();
         } else if (!self->lingers_) {
           self->bytes_read_ += bytes;
+          self->door_.totals_.input_bytes += bytes;
           self->session_.Feed({self->chunk_.data(), bytes});
         }
         self->WorkInTurn();
@@ -404,6 +407,7 @@ void Door::Impl::Connection::Read() {
 
 void Door::Impl::Connection::Write() {
   sending_ = std::exchange(unsent_, {});
+  door_.totals_.output_bytes += sending_.size();
   channel_.Write(boost::asio::buffer(sending_),
                  [self = shared_from_this()](const error_code& error, size_t) {
                    if (self->abandoned_) return;
@@ -452,33 +456,6 @@ absl::Status Door::Impl::Listen() {
   return absl::OkStatus();
 }
 
-std::shared_ptr<Commons> Door::Impl::CommonsOf(net::ClientShare& share) {
-  std::shared_ptr<Commons>& commons = commons_[share.who()];
-  if (commons != nullptr) return commons;
-  const auto submit = [weak = weak_from_this(),
-                       source = share.NewSource()](net::CommandPort::Run run) {
-    const auto self = weak.lock();
-    if (self == nullptr) return;
-    std::vector<net::CommandPort::Run> one;
-    one.push_back(std::move(run));
-    self->node_.commands().Submit(std::move(one), source);
-  };
-  commons = std::make_shared<Commons>(Commons{
-      share.who(),
-      Cursors(random_()),
-      std::make_shared<Waiters>(Waiters::Ways{submit, Timer(), net::SteadyNow}),
-      {},
-      NewLoopShare()});
-  return commons;
-}
-
-size_t Door::Impl::CountBlocked() const {
-  size_t blocked = 0;
-  for (const auto& [identity, commons] : commons_)
-    blocked += commons->waiters->size();
-  return blocked;
-}
-
 void Door::Impl::OnChannel(net::Channel channel, bool of_cluster) {
   if (connections_.size() >= options_.connections_max) {
     log_.Say("full",
@@ -488,7 +465,7 @@ void Door::Impl::OnChannel(net::Channel channel, bool of_cluster) {
     if (strangers_.empty()) return RefuseAsFull(std::move(channel));
     Drop(*strangers_.begin());
   }
-  const uint64_t number = next_connection_++;
+  const uint64_t number = ++totals_.connections;
   const auto connection = std::make_shared<Connection>(
       *this, number, std::move(channel), of_cluster);
   const net::IdentityName* const proved = connection->channel().peer();
@@ -540,12 +517,8 @@ void Door::Impl::ShedLargest() {
 
 void Door::Impl::Sweep() {
   channels_.NextSecond();
-  std::erase_if(commons_, [this](const auto& entry) {
-    Commons& commons = *entry.second;
-    commons.cursors.ForgetOld(net::SteadyNow() - opened_);
-    return entry.second.use_count() == 1 && commons.cursors.empty() &&
-           commons.scripts.empty();
-  });
+  if (options_.memory_used) totals_.memory_bytes = options_.memory_used();
+  identities_.Sweep(net::SteadyNow() - opened_);
   const absl::Time now = absl::Now();
   logins_.Update();
   for (auto it = connections_.begin(); it != connections_.end();) {

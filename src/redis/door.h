@@ -41,6 +41,9 @@ struct DoorOptions {
   std::string version;
   std::function<void(absl::string_view)> log;
   std::function<void(absl::string_view)> warn = nullptr;
+  // For INFO; either may be left out. The storage must outlive the listener.
+  std::function<uint64_t()> memory_used = nullptr;
+  replica::Storage* storage = nullptr;
 };
 
 class Door {

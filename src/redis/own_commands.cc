@@ -13,6 +13,7 @@
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/script_commands.h"
 #include "src/redis/glob.h"
+#include "src/redis/info_command.h"
 
 namespace dovetail::redis {
 namespace {
@@ -113,37 +114,6 @@ Answer Hello(const OwnCall& call) {
       Bulk("role"), Bulk("master"), Bulk("modules"), ArrayHeader(0));
 }
 
-Answer Info(const OwnCall& call) {
-  const Facts facts = call.backend.facts();
-  const std::pair<const char*, std::string> sections[] = {
-      {"Server",
-       absl::StrCat("redis_version:", kRedisVersion,
-                    "\r\ndovetail_version:", facts.version,
-                    "\r\nredis_mode:", ModeOf(call), "\r\narch_bits:64",
-                    "\r\ntcp_port:", facts.port, "\r\nuptime_in_seconds:",
-                    absl::ToInt64Seconds(facts.uptime))},
-      {"Clients", absl::StrCat("connected_clients:", facts.connections,
-                               "\r\nblocked_clients:", facts.blocked)},
-      {"Memory", "maxmemory:0\r\nmaxmemory_policy:noeviction"},
-      {"Persistence", "loading:0"},
-      {"Replication", "role:master\r\nconnected_slaves:0"},
-      {"Cluster",
-       absl::StrCat("cluster_enabled:", call.backend.slots() ? 1 : 0)}};
-  std::string text;
-  for (const auto& [title, lines] : sections) {
-    const auto asks_for_it = [name = title](const std::string& word) {
-      return Is(word, name) || Is(word, "all") || Is(word, "default") ||
-             Is(word, "everything");
-    };
-    if (call.words.size() == 1 ||
-        std::ranges::any_of(call.words, asks_for_it)) {
-      absl::StrAppend(&text, text.empty() ? "" : "\r\n", "# ", title, "\r\n",
-                      lines, "\r\n");
-    }
-  }
-  return Bulk(text);
-}
-
 constexpr std::pair<const char*, const char*> kSettings[] = {
     {"appendonly", "yes"}, {"databases", "16"},
     {"maxmemory", "0"},    {"maxmemory-policy", "noeviction"},
@@ -228,7 +198,7 @@ constexpr OwnRow kOwnRows[] = {
     {"echo", 2, Echo},
     {"function", -2, Function},
     {"hello", -1, Hello, false, true},
-    {"info", -1, Info},
+    {"info", -1, RunInfo},
     {"ping", -1, Ping},
     {"readonly", 1, RunCluster},
     {"readwrite", 1, RunCluster},

@@ -205,6 +205,7 @@ void Session::Refuse(const absl::Status& why) {
 }
 
 void Session::Handle(Words words) {
+  backend_.CountCommand();
   const std::string as_sent = words.front();
   absl::AsciiStrToLower(&words.front());
   // A browser was made to send it; what follows are not its user's commands.

@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "replica/cluster/origin.h"
+#include "replica/origin.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::server {

@@ -470,7 +470,7 @@ int Serve(const Config& config, Belonging& belonging,
   door.connections_max = connections_max;
   door.version = kVersion;
   door.log = Log;
-  auto begun = OpenRedisService(loop, *node, config, std::move(door));
+  auto begun = OpenRedisService(loop, *node, storage, config, std::move(door));
   if (!begun.ok()) return Fail(kExitFailed, begun.status().message());
   service = *std::move(begun);
   loop.Post([line = ReadyLine(config, state, *node, *actor)] {

@@ -8,6 +8,7 @@
 
 #include "crdt/check.h"
 #include "replica/hash.h"
+#include "src/server/memory.h"
 
 namespace dovetail::server {
 namespace {
@@ -36,6 +37,7 @@ redis::ParcelSweep::Ways WaysOf(net::EventLoop& loop, net::CommandPort& port) {
 
 absl::StatusOr<RedisService> OpenRedisService(net::EventLoop& loop,
                                               net::Node& node,
+                                              replica::Storage& storage,
                                               const Config& config,
                                               redis::DoorOptions options) {
   RedisService service;
@@ -49,6 +51,8 @@ absl::StatusOr<RedisService> OpenRedisService(net::EventLoop& loop,
   options.warn = [](absl::string_view line) {
     spdlog::warn("{}", std::string(line));
   };
+  options.memory_used = MemoryInUse;
+  options.storage = &storage;
   options.may_flush = config.redis_flush;
   options.receipts = config.redis_receipts;
   DOVETAIL_ASSIGN_OR_RETURN(service.door,

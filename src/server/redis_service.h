@@ -23,6 +23,7 @@ struct RedisService {
 // `options` has what the configuration does not say. Errors: of Door::Open.
 absl::StatusOr<RedisService> OpenRedisService(net::EventLoop& loop,
                                               net::Node& node,
+                                              replica::Storage& storage,
                                               const Config& config,
                                               redis::DoorOptions options);
 

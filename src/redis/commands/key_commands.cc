@@ -11,6 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "crdt/expiry.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/collection.h"
 #include "src/redis/commands/contents.h"
@@ -92,6 +93,19 @@ absl::StatusOr<Conditions> ParseConditions(const Call& call) {
   return when;
 }
 
+// As EndOf, but without the bucket's default TTL, which Redis would not have.
+absl::StatusOr<int64_t> RequestedEndOf(Call& call, Objects all) {
+  for (Object& object : all) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const crdt::Leaf settings,
+        call.objects().Get(object.id, crdt::Path::OfExpiry()));
+    if (!settings.empty() &&
+        crdt::ProvisionalDots(settings).size() == settings.size())
+      object.expires_ms = 0;
+  }
+  return EndOf(all);
+}
+
 // EXPIRE and EXPIREAT; with a P in milliseconds.
 Answer Expire(Call& call) {
   DOVETAIL_ASSIGN_OR_RETURN(const Conditions when, ParseConditions(call));
@@ -105,7 +119,11 @@ Answer Expire(Call& call) {
         absl::StrCat("ERR invalid expire time in '", call[0], "' command"));
   }
   DOVETAIL_ASSIGN_OR_RETURN(const Objects all, call.FindAll(call[1]));
-  if (all.empty() || !when.Allow(EndOf(all), at_ms)) return Count(0);
+  if (all.empty()) return Count(0);
+  if (call.size() > 3) {
+    DOVETAIL_ASSIGN_OR_RETURN(const int64_t end, RequestedEndOf(call, all));
+    if (!when.Allow(end, at_ms)) return Count(0);
+  }
   for (const Object& object : all) call.Expire(object, at_ms);
   return Count(1);
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "net/wire/peer_codec.h"
@@ -79,51 +80,100 @@ absl::Status Unsubscribe(Errand& errand) {
   return absl::OkStatus();
 }
 
-Answer ListChannels(Backend& backend, const std::string& pattern) {
-  DOVETAIL_RETURN_IF_ERROR(
-      PassChannel(backend.gate(), pattern, true, replica::Right::kList));
-  const std::string front = FrontOf(pattern);
-  std::string names;
-  size_t count = 0;
-  size_t work = 0;
-  backend.channels().ForEachChannel(front, [&](const std::string& name) {
-    if (!name.starts_with(front)) return false;
-    if (Matches(pattern, name)) {
-      AppendBulk(names, name);
-      ++count;
-    }
-    work += (pattern.size() + 1) * (name.size() + 1);
-    return work <= kChannelMatchWorkMax;
-  });
-  if (work > kChannelMatchWorkMax)
-    return Refusal(
-        "ERR too many channels to match; use a pattern with a longer literal "
-        "prefix");
-  return ArrayHeader(count) + names;
+absl::Status TooManyChannels() {
+  return Refusal(
+      "ERR too many channels to match; use a pattern with a longer literal "
+      "prefix");
 }
 
-// Of the subscribers at this node.
+// The distinct names in the replies of all nodes.
+absl::StatusOr<std::set<std::string>> UnionOfNames(
+    const Backend::Replies& replies) {
+  std::set<std::string> names;
+  for (const Words& reply : replies) {
+    if (reply.front() != "all") return TooManyChannels();
+    names.insert(reply.begin() + 1, reply.end());
+  }
+  return names;
+}
+
+Answer ListChannels(const std::string& pattern,
+                    const Backend::Replies& replies) {
+  DOVETAIL_ASSIGN_OR_RETURN(const auto names, UnionOfNames(replies));
+  std::vector<absl::string_view> matching;
+  size_t work = 0;
+  for (const std::string& name : names) {
+    work += (pattern.size() + 1) * (name.size() + 1);
+    if (work > kChannelMatchWorkMax) return TooManyChannels();
+    if (Matches(pattern, name)) matching.push_back(name);
+  }
+  return ArrayOf(matching);
+}
+
+Answer CountPatterns(const Backend::Replies& replies) {
+  DOVETAIL_ASSIGN_OR_RETURN(const auto names, UnionOfNames(replies));
+  return Count(names.size());
+}
+
+Answer CountSubscribers(absl::Span<const std::string> names,
+                        const Backend::Replies& replies) {
+  std::string answer = ArrayHeader(2 * names.size());
+  for (size_t i = 0; i < names.size(); ++i) {
+    uint64_t sum = 0;
+    for (const Words& reply : replies) {
+      uint32_t count = 0;
+      if (i >= reply.size() || !absl::SimpleAtoi(reply[i], &count)) {
+        return absl::InternalError("a node sent an invalid subscriber count");
+      }
+      sum += count;
+    }
+    absl::StrAppend(&answer, Bulk(names[i]), Count(sum));
+  }
+  return answer;
+}
+
+// Ends `errand` with what `combine` makes of the replies of all nodes.
+void AskAllNodes(Errand& errand, const Words& query,
+                 std::function<Answer(const Backend::Replies&)> combine) {
+  const auto done = [&errand, query,
+                     combine = std::move(combine)](Backend::Replies replies) {
+    replies.push_back(errand.backend().channels().Answer(query));
+    Answer answer = combine(replies);
+    answer.ok() ? errand.End(*std::move(answer)) : errand.Fail(answer.status());
+  };
+  if (!errand.backend().AskPeers(query, done)) done({});
+}
+
 absl::Status PubSub(Errand& errand) {
   const Words& words = errand.words();
-  Backend& backend = errand.backend();
-  std::string answer;
+  net::Gate& gate = errand.backend().gate();
   if (absl::EqualsIgnoreCase(words[1], "channels") && words.size() <= 3) {
-    DOVETAIL_ASSIGN_OR_RETURN(
-        answer, ListChannels(backend, words.size() == 3 ? words[2] : "*"));
+    const std::string pattern = words.size() == 3 ? words[2] : "*";
+    DOVETAIL_RETURN_IF_ERROR(
+        PassChannel(gate, pattern, true, replica::Right::kList));
+    AskAllNodes(errand, {"channels", FrontOf(pattern)},
+                std::bind_front(ListChannels, pattern));
   } else if (absl::EqualsIgnoreCase(words[1], "numpat") && words.size() == 2) {
-    answer = Count(backend.channels().patterns());
+    AskAllNodes(errand, {"patterns", ""}, CountPatterns);
   } else if (absl::EqualsIgnoreCase(words[1], "numsub")) {
-    answer = ArrayHeader(2 * (words.size() - 2));
-    for (const std::string& name : absl::MakeConstSpan(words).subspan(2)) {
+    const auto names = absl::MakeConstSpan(words).subspan(2);
+    Words query = {"numsub"};
+    size_t bytes = 0;
+    for (const std::string& name : names) {
       DOVETAIL_RETURN_IF_ERROR(
-          PassChannel(backend.gate(), name, false, replica::Right::kRead));
-      absl::StrAppend(&answer, Bulk(name),
-                      Count(backend.channels().SubscribersOf(name)));
+          PassChannel(gate, name, false, replica::Right::kRead));
+      bytes += name.size() + 16;
+      if (bytes > kQueriedBytesMax || names.size() > kQueriedChannelsMax) {
+        return Refusal(absl::StrCat("ERR too many channels; the limits are ",
+                                    kQueriedChannelsMax, " names and ",
+                                    kQueriedBytesMax, " bytes"));
+      }
+      query.push_back(name);
     }
+    AskAllNodes(errand, query, std::bind_front(CountSubscribers, names));
   } else {
     return NoSuchPart(words);
   }
-  errand.End(std::move(answer));
   return absl::OkStatus();
 }
 

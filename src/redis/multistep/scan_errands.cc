@@ -24,6 +24,7 @@ constexpr size_t kKeysAtOnce = 1'000;
 constexpr size_t kMatchWorkMax = 32 << 20;
 
 struct Scan {
+  uint64_t cursor = 0;
   Place after;
   std::string pattern = "*";
   size_t count = 10;
@@ -60,12 +61,33 @@ absl::StatusOr<Scan> ParseScan(Errand& errand, size_t at) {
       return SyntaxError();
     }
   }
-  if (cursor == 0) return scan;
-  scan.after = errand.backend().commons().cursors.Find(cursor);
-  if (scan.after) return scan;
-  return Refusal(
-      "ERR the cursor belongs to another node or is older than ten minutes; "
-      "restart the scan from 0");
+  scan.cursor = cursor;
+  return scan;
+}
+
+// Calls `read_page` once it is known where the cursor points. Behind a load
+// balancer another node may have issued it.
+absl::Status StartScan(Errand& errand, size_t cursor_at,
+                       void (*read_page)(Errand&, const Scan&)) {
+  DOVETAIL_ASSIGN_OR_RETURN(Scan scan, ParseScan(errand, cursor_at));
+  Backend& backend = errand.backend();
+  scan.after = backend.commons().cursors.Find(scan.cursor);
+  const auto go_on = [&errand, scan,
+                      read_page](const Backend::Replies& replies) {
+    Scan found = scan;
+    if (!replies.empty()) found.after = replies.front().front();
+    if (found.cursor == 0 || found.after) return read_page(errand, found);
+    errand.Fail(
+        Refusal("ERR the cursor belongs to another node that cannot be asked, "
+                "or is older than ten minutes; restart the scan from 0"));
+  };
+  if (scan.cursor == 0 || scan.after ||
+      !backend.AskPeers(
+          {"cursor", backend.commons().identity, absl::StrCat(scan.cursor)},
+          go_on)) {
+    go_on({});
+  }
+  return absl::OkStatus();
 }
 
 // Of one page.
@@ -103,19 +125,15 @@ void EndScan(Errand& errand, const Place& last, const std::string& items) {
   errand.End(ArrayHeader(2) + Bulk(absl::StrCat(cursor)) + items);
 }
 
-absl::Status ScanKeys(Errand& errand) {
-  DOVETAIL_ASSIGN_OR_RETURN(const Scan scan, ParseScan(errand, 1));
+void ReadKeyPage(Errand& errand, const Scan& scan) {
   errand.List(FrontOf(scan.pattern), scan.after, scan.count, scan.type,
               [&errand, pattern = scan.pattern](Errand::Keys page) {
                 Filter(pattern, page);
                 EndScan(errand, page.last, ArrayOf(page.keys));
               });
-  return absl::OkStatus();
 }
 
-// SSCAN, HSCAN and ZSCAN.
-absl::Status ScanMembers(Errand& errand) {
-  DOVETAIL_ASSIGN_OR_RETURN(const Scan scan, ParseScan(errand, 2));
+void ReadMemberPage(Errand& errand, const Scan& scan) {
   const char kind = errand.words()[0].front();
   const crdt::Type type = kind == 's'   ? crdt::Type::kSet
                           : kind == 'h' ? crdt::Type::kMap
@@ -137,7 +155,15 @@ absl::Status ScanMembers(Errand& errand) {
         EndScan(errand, more ? Place(words[i - step]) : std::nullopt,
                 ArrayOf(items));
       });
-  return absl::OkStatus();
+}
+
+absl::Status ScanKeys(Errand& errand) {
+  return StartScan(errand, 1, ReadKeyPage);
+}
+
+// SSCAN, HSCAN and ZSCAN.
+absl::Status ScanMembers(Errand& errand) {
+  return StartScan(errand, 2, ReadMemberPage);
 }
 
 void CollectKeys(Errand& errand, const Place& after,

@@ -99,12 +99,25 @@ void Channels::DropDearestFor(const std::string& channel) {
   }
 }
 
-void Channels::ForEachChannel(
-    const std::string& least,
-    absl::FunctionRef<bool(const std::string&)> visit) const {
-  for (auto it = by_channel_.lower_bound(least);
-       it != by_channel_.end() && visit(it->first); ++it) {
+std::vector<std::string> Channels::Answer(
+    const std::vector<std::string>& query) const {
+  std::vector<std::string> reply;
+  if (query.size() < 2 || query.size() > 1 + kQueriedChannelsMax) return reply;
+  if (query[0] == "numsub") {
+    for (size_t i = 1; i < query.size(); ++i)
+      reply.push_back(absl::StrCat(SubscribersOf(query[i])));
+  } else if (query[0] == "channels" || query[0] == "patterns") {
+    const Table& table = query[0] == "channels" ? by_channel_ : by_pattern_;
+    reply = {"all"};
+    size_t bytes = 0;
+    for (auto it = table.lower_bound(query[1]);
+         it != table.end() && it->first.starts_with(query[1]); ++it) {
+      bytes += it->first.size() + 16;
+      if (bytes > kQueriedBytesMax) return {"some"};
+      reply.push_back(it->first);
+    }
   }
+  return reply;
 }
 
 size_t Channels::SubscribersOf(const std::string& channel) const {

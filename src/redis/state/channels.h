@@ -12,8 +12,8 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 
 namespace dovetail::net {
@@ -34,6 +34,10 @@ inline constexpr size_t kPatternWeightMax = 256 << 10;
 // senders cannot be made to wait: a third of that time.
 inline constexpr size_t kMatchStepsMax = 64 << 20;
 
+// Of the names in a query of Channels::Answer or its reply, as they are sent.
+inline constexpr size_t kQueriedBytesMax = 3 << 20;
+inline constexpr size_t kQueriedChannelsMax = 100'000;
+
 class Subscriber;
 
 class Channels {
@@ -45,9 +49,12 @@ class Channels {
   void DeliverOfPeer(const net::Publication& publication);
   void NextSecond() { peer_steps_ = 0; }
 
-  // Those with subscribers, from `least` on, until `visit` returns false.
-  void ForEachChannel(const std::string& least,
-                      absl::FunctionRef<bool(const std::string&)> visit) const;
+  // For PUBSUB, here or at another node. An invalid query gets no words.
+  //   numsub NAME...     the number of subscribers of each
+  //   channels PREFIX    "all" and those with subscribers, or just "some"
+  //   patterns PREFIX    likewise
+  std::vector<std::string> Answer(const std::vector<std::string>& query) const;
+  size_t size() const { return by_channel_.size(); }
   size_t SubscribersOf(const std::string& channel) const;
   size_t patterns() const { return by_pattern_.size(); }
 

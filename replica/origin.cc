@@ -1,4 +1,4 @@
-#include "replica/cluster/origin.h"
+#include "replica/origin.h"
 
 #include <algorithm>
 

@@ -3,8 +3,8 @@
 // There is no consensus, so several nodes may create the origin concurrently.
 // It is therefore a set: each node uses the random numbers that the same few
 // members have announced, and two origins match if they share one.
-#ifndef DOVETAIL_REPLICA_CLUSTER_ORIGIN_H_
-#define DOVETAIL_REPLICA_CLUSTER_ORIGIN_H_
+#ifndef DOVETAIL_REPLICA_ORIGIN_H_
+#define DOVETAIL_REPLICA_ORIGIN_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -57,4 +57,4 @@ absl::StatusOr<std::optional<ClusterOrigin>> DecodeOrigin(
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_CLUSTER_ORIGIN_H_
+#endif  // DOVETAIL_REPLICA_ORIGIN_H_
