@@ -92,7 +92,7 @@ struct Hello {
   # It started on an empty disk as a first member, and knows of no member that
   # did not: replica/cluster/announcements.h.
   founder @27 :Bool;
-  nonce @28 :UInt64;  # random, of its disk: replica/cluster/origin.h
+  nonce @28 :UInt64;  # random, of its disk: replica/origin.h
 }
 
 # What a client of Redis has published, for the subscribers at the receiver.

@@ -70,17 +70,17 @@ TEST_CASE("Discard: what was replaced comes back, and no later sum has it") {
   shop.till.Do(AddTo("s", {"mine"}));
   shop.till.Do(Count("other", 7));
 
-  CHECK(shop.Finish(shop.Begin()) == 4);
+  CHECK(shop.Finish(shop.Begin()) == 3);
   CHECK(shop.changed.size() == 2);
-  CHECK(shop.till.counts().writes() == 1);
+  CHECK(shop.till.counts().writes() == 2);
   CHECK(shop.till.Show(Type::kCounter, "c") == "1");
   const Subscriptions& book = shop.till.mirror->subscriptions();
   CHECK(book.HeldOf("b", "s") == Held::kNotReadYet);
   shop.till.Do(Count("c", 4000));
   shop.Sync();
   CHECK(book.HeldOf("b", "s") == Held::kWhole);
-  CHECK(shop.till.Show(Type::kSet, "s") == "{theirs}");
-  CHECK(shop.cluster.Show(0, Type::kSet, "s") == "{theirs}");
+  CHECK(shop.till.Show(Type::kSet, "s") == "{mine, theirs}");
+  CHECK(shop.cluster.Show(0, Type::kSet, "s") == "{mine, theirs}");
   CHECK(shop.till.Show(Type::kCounter, "c") == "4001");
   CHECK(shop.cluster.Show(0, Type::kCounter, "c") == "4001");
   CHECK(shop.cluster.Show(0, Type::kCounter, "other") == "7");

@@ -42,6 +42,8 @@ class TillLink {
         const auto reply = cluster_.Take(requests[results.size()]);
         if (!reply) break;
         results.push_back(reply->body.status());
+        if (reply->body.ok())
+          too_late += std::get<WriteReply>(*reply->body).too_late.size();
       }
       const bool whole = results.size() == requests.size();
       if (whole) uploader.OnAnswer(it->first, results, now().steady);
@@ -95,6 +97,7 @@ class TillLink {
     return false;
   }
 
+  size_t too_late = 0;  // objects that nodes have reported
   // Of `follow` calls; bytes in both directions.
   size_t answered = 0;
   size_t comparisons = 0;

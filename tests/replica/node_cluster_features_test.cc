@@ -1,5 +1,6 @@
-// When features are enabled: nodes of two releases on a simulated network that
-// reorders messages, with restarts, upgrades and wiped disks.
+// Admission, and when features are enabled: nodes of two releases on a
+// simulated network that reorders messages, with restarts, upgrades and wiped
+// disks.
 #include <map>
 #include <memory>
 #include <set>
@@ -37,7 +38,7 @@ ClusterConfig FirstConfig(size_t first, size_t last) {
 }
 
 bool OldReleaseReads(const ClusterConfig& config) {
-  return config.features.empty() && config.founding_features.empty();
+  return config.features.empty() && !config.origin;
 }
 
 // Nodes are numbered from 1.
@@ -79,7 +80,8 @@ class Nodes {
     if (i == j || !links_.insert(std::minmax(i, j)).second) return;
     now += kConfigRetry;
     for (const auto& [from, to] : {std::pair(i, j), std::pair(j, i)}) {
-      (*this)[to].HandleHello(NodeId{from}, Hello(from), now);
+      if (Hello(to).features == kNew)
+        (*this)[to].HandleHello(NodeId{from}, Hello(from), starts_[from], now);
       (*this)[to].HandleLinkUp(NodeId{from}, now);
     }
   }
@@ -93,10 +95,12 @@ class Nodes {
     for (const auto& [j, node] : nodes_) Unlink(i, j);
   }
   void Heal() {
-    for (const auto& [i, one] : nodes_) {
-      for (const auto& [j, other] : nodes_) Link(i, j);
+    for (int round = 0; round < 3; ++round) {  // an adoption is a restart
+      for (const auto& [i, one] : nodes_) {
+        for (const auto& [j, other] : nodes_) Link(i, j);
+      }
+      Settle();
     }
-    Settle();
   }
   void Settle() {
     for (int step = 0; DeliverOne(); ++step) REQUIRE(step < 10'000);
@@ -116,15 +120,32 @@ class Nodes {
     if (taken.ok()) return true;
     REQUIRE(absl::IsFailedPrecondition(taken));
     refusal = std::string(taken.message());
+    // The other side sees this one's configuration before the refusal.
+    if (Hello(from).features == kNew) {
+      (*this)[from]
+          .HandleConfig(NodeId{to}, EncodeClusterConfig((*this)[to].config()),
+                        now)
+          .IgnoreError();
+    }
     Unlink(from, to);
+    AdoptIfAsked(from);
+    AdoptIfAsked(to);
     return true;
   }
 
   SplitMix random;
   absl::Duration now;
   std::string refusal;  // the last
+  std::set<size_t> with_data;
 
  private:
+  void AdoptIfAsked(size_t i) {
+    for (const ClusterEvent::Any& event : (*this)[i].TakeEvents()) {
+      const auto* const adopt = std::get_if<ClusterEvent::Adopt>(&event);
+      if (adopt == nullptr || with_data.contains(i)) continue;
+      return Start(i, {kNew, adopt->founder}, *adopt->config, {});
+    }
+  }
   void Start(size_t i, Announcement hello, ClusterConfig config,
              Announcements stored) {
     Isolate(i);
@@ -132,6 +153,9 @@ class Nodes {
     self.id = NodeId{i};
     self.name = MemberNumber(i).name;
     self.peer_address = absl::StrCat("127.0.0.1:", 7000 + i);
+    ++starts_[i];
+    const auto before = stored.Of(self.id);
+    hello.nonce = before ? before->nonce : random.Next();
     stored.Record(self.id, hello);
     nodes_[i] =
         std::make_unique<Cluster>(MembershipOptions(), self, 1, random.Next(),
@@ -151,6 +175,7 @@ class Nodes {
   }
 
   std::map<size_t, std::unique_ptr<Cluster>> nodes_;
+  std::map<size_t, uint64_t> starts_;
   std::set<std::pair<size_t, size_t>> links_;
   std::vector<std::pair<size_t, ClusterEnvelope>> flying_;
 };
@@ -181,7 +206,7 @@ TEST_CASE("Features: a new cluster has them once its founders have met") {
   nodes.StartEmpty(2, kNew, FirstConfig(1, 3));
   nodes.Heal();
   for (size_t i = 1; i <= 4; ++i) {
-    CHECK(PermanentFeatures(nodes[i].config()) == kDefaultFeatures);
+    CHECK(nodes.Enabled(i) == kDefaultFeatures);
   }
 }
 
@@ -202,6 +227,7 @@ TEST_CASE("Features: finishing an upgrade goes by the latest announcements") {
   nodes.StartAll(3, kOld);
   nodes.Restart(1, kNew);
   nodes.Link(1, 2);
+  nodes.Settle();
   const auto finish = [&] {
     return nodes[1].Enable(kDefaultFeatures, nodes.now).ToString();
   };
@@ -240,14 +266,6 @@ TEST_CASE("Features: a restart remembers previous and staged members") {
                         "node n3 runs an earlier release"));
 }
 
-TEST_CASE("Features: finishing makes those of a new cluster permanent") {
-  Nodes nodes;
-  nodes.StartAll(1, kNew);
-  CHECK(PermanentFeatures(nodes[1].config()).empty());
-  REQUIRE(nodes[1].Enable(kDefaultFeatures, nodes.now).ok());
-  CHECK(PermanentFeatures(nodes[1].config()) == kDefaultFeatures);
-}
-
 TEST_CASE("Features: wiping one member after the other enables nothing") {
   Nodes nodes;
   nodes.StartAll(3, kOld);
@@ -259,7 +277,6 @@ TEST_CASE("Features: wiping one member after the other enables nothing") {
 }
 
 TEST_CASE("Features: a wiped member without its member list enables nothing") {
-  std::set<bool> outcomes;
   for (size_t count = 2; count <= 9; ++count) {
     Nodes nodes;
     nodes.StartAll(count, kOld);
@@ -267,11 +284,8 @@ TEST_CASE("Features: a wiped member without its member list enables nothing") {
     nodes.StartEmpty(count, kNew, FirstConfig(count, count));
     nodes.Heal();
     CHECK(nodes[1].config() == FirstConfig(1, count));
-    const bool rejoined = nodes[count].config() == nodes[1].config();
-    CHECK(rejoined != absl::StrContains(nodes.refusal, "another cluster"));
-    outcomes.insert(rejoined);
+    CHECK(nodes[count].config() == nodes[1].config());
   }
-  CHECK(outcomes.size() == 2);  // the digests of the rings decide
 }
 
 // Node 4 keeps its disk. Anything else may happen.
@@ -312,8 +326,54 @@ TEST_CASE("Features: no history of faults changes those of a cluster") {
       REQUIRE(nodes.Enabled(4) == expected);
     }
     nodes.Heal();
-    for (size_t i = 1; i <= 4; ++i) REQUIRE(nodes.Enabled(i) == expected);
+    for (size_t i = 1; i <= 3; ++i) {
+      // Founders that were all wiped together have created another cluster.
+      if (nodes.Enabled(i) != expected)
+        REQUIRE_FALSE(nodes[4].IsReachable(NodeId{i}));
+    }
   }
+}
+
+// Node 1 or 2 gets an empty disk with any member list, and may then take writes
+// and commit a ring of its own before it meets the others.
+void DrawMistake(Nodes& nodes) {
+  const size_t i = 1 + nodes.random.Below(2);
+  const size_t first = 1 + nodes.random.Below(i);
+  const size_t last = i + nodes.random.Below(5);
+  nodes.StartEmpty(i, kNew, FirstConfig(first, last));
+  nodes.with_data.erase(i);
+  if (nodes.random.Below(2) == 0) return;
+  nodes.with_data.insert(i);
+  if (first != last) return;
+  nodes.Join(7, kNew, i);
+  REQUIRE(nodes.CommitJoin(i, 7).ok());
+}
+
+TEST_CASE("Origin: no history of mistakes changes the ring of a cluster") {
+  std::set<bool> outcomes;
+  for (uint64_t seed = 0; seed < 1'000; ++seed) {
+    CAPTURE(seed);
+    Nodes nodes(seed);
+    nodes.StartAll(4, seed % 2 == 0 ? kNew : kOld);
+    for (size_t i = 1; i <= 4; ++i) nodes.Restart(i, kNew);
+    nodes.Heal();
+    const ClusterConfig before = nodes[4].config();
+    for (int step = 0; step < 60; ++step) {
+      step % 20 == 0 ? DrawMistake(nodes) : DrawFault(nodes, 4, kNew);
+      REQUIRE(nodes[4].config().ring == before.ring);
+    }
+    nodes.Heal();
+    REQUIRE(nodes[4].config().ring == before.ring);
+    for (size_t i = 1; i <= 3; ++i) {
+      const bool joined = nodes[4].IsReachable(NodeId{i});
+      REQUIRE(joined == (nodes[i].config() == nodes[4].config()));
+      // Only data, or a second cluster that it has founded, keeps a node out.
+      REQUIRE((joined || nodes.with_data.contains(i) ||
+               !IsUnconfigured(nodes[i].applicant())));
+      outcomes.insert(joined);
+    }
+  }
+  CHECK(outcomes.size() == 2);
 }
 
 TEST_CASE("Features: those of a later release are refused, not dropped") {

@@ -119,7 +119,7 @@ struct PlanOptions {
   int64_t seal_intervals_min = 128;
   // 1: the cluster has the types of Redis: string, zset, list and hll.
   int64_t redis = 0;
-  // 1: nodes exchange hellos, as founders if they start on an empty disk.
+  // 1: nodes exchange hellos as founders, and are admitted to the cluster.
   int64_t founders = 0;
   // Plan time; after it everything heals.
   int64_t duration_us = 20'000'000;

@@ -222,6 +222,9 @@ void SimEdges::Send(Seat& seat) {
     seat.uploads[call.id] = {std::vector<absl::Status>(count), count};
     call.options.here = true;  // the judge follows forwards of the plan alone
     for (size_t i = 0; i < count; ++i) {
+      // The oracle does not model a coordinator's corrections, which
+      // tests/edge/offline_test.cc compares with a client's results instead.
+      call.writes[i].offline.reset();
       cluster_.Submit(*seat.gateway, {NewRequest(seat, call.id, i),
                                       call.options, std::move(call.writes[i])});
     }

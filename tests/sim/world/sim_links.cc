@@ -67,15 +67,16 @@ void SimCluster::Believe(uint32_t id, uint32_t peer, crdt::ActorId process) {
     hello =
         nodes_[peer].process->strand->cluster.announcements().Of(NodeId{peer});
   }
-  OnStrand(id,
-           [peer, up, hello](replica::Cluster& cluster, absl::Duration now) {
-             if (hello) cluster.HandleHello(NodeId{peer}, *hello, now);
-             if (up) {
-               cluster.HandleLinkUp(NodeId{peer}, now);
-             } else {
-               cluster.HandleLinkDown(NodeId{peer}, now);
-             }
-           });
+  OnStrand(id, [peer, up, hello, process](replica::Cluster& cluster,
+                                          absl::Duration now) {
+    if (hello)
+      cluster.HandleHello(NodeId{peer}, *hello, crdt::ActorBits(process), now);
+    if (up) {
+      cluster.HandleLinkUp(NodeId{peer}, now);
+    } else {
+      cluster.HandleLinkDown(NodeId{peer}, now);
+    }
+  });
 }
 
 // Who is reached is whom the link leads to. If it broke since, that is what

@@ -117,8 +117,10 @@ void SimCluster::StartStrand(uint32_t id, ClusterConfig config) {
   const uint64_t incarnation =
       std::max(before + 1, node.clock.WallMs(scheduler_.now_us()));
   replica::Announcements announced;
+  // A wiped disk gets the same nonce, so there is never a second cluster here;
+  // tests/replica/node_cluster_features_test.cc draws those.
   announced.Record(self.id,
-                   {.founder = plan_.options.founders != 0 && file.empty()});
+                   {.founder = plan_.options.founders != 0, .nonce = id + 1});
   node.process->strand.reset(
       new Strand{Cluster(MembershipOf(plan_.options), std::move(self),
                          incarnation, crdt::ActorBits(node.process->actor),
@@ -281,6 +283,10 @@ void SimCluster::SaveCluster(uint32_t id) {
 }
 
 void SimCluster::OnGossip(uint32_t from, uint32_t to, net::PeerGossip gossip) {
+  // On a real link nothing comes before the hello.
+  if (plan_.options.founders != 0 &&
+      nodes_[to].believes[from] == crdt::ActorId{})
+    return;
   OnStrand(to, [this, from, to, gossip = std::move(gossip)](
                    Cluster& cluster, absl::Duration now) {
     absl::Status handled;

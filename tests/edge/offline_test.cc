@@ -1,0 +1,272 @@
+// Writes made offline have the effect that they would have had online.
+#include <doctest/doctest.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/types/position.h"
+#include "replica/splitmix.h"
+#include "tests/edge/link.h"
+#include "tests/edge/till.h"
+#include "tests/replica/cluster.h"
+
+namespace dovetail::replica {
+namespace {
+
+using crdt::Type;
+using crdt::Verb;
+
+struct Offline {
+  explicit Offline(uint64_t ttl_ms = 0, uint32_t value_bytes_max = 0) {
+    auto buckets = std::make_shared<BucketDefaults>();
+    (*buckets)["b"].ttl_ms = ttl_ms;
+    (*buckets)["b"].value_bytes_max = value_bytes_max;
+    for (uint32_t i = 0; i < cluster.size(); ++i)
+      cluster.at(i).HandleBuckets(buckets);
+    Wait(5);  // until the nodes have compared their clocks
+  }
+  uint64_t now_ms() const { return cluster.now().wall_ms; }
+  // Ends on a whole second.
+  void Wait(uint64_t seconds) {
+    for (; seconds > 0; --seconds) {
+      cluster.Advance(absl::Milliseconds(1000 - now_ms() % 1000));
+      cluster.DeliverAll();
+    }
+  }
+  void Do(crdt::Operation operation) {
+    till.Do(std::move(operation), now_ms());
+  }
+  void Sync(uint32_t node = 0) {
+    link.Connect(node);
+    link.Run(absl::Milliseconds(500));
+    link.HangUp();
+  }
+  crdt::ReadResult Read(Type type, const char* key, uint32_t node = 0) {
+    crdt::ReadSpec spec;
+    spec.object = {"b", key, type};
+    return cluster.Read(node, spec).value();
+  }
+
+  Cluster cluster{3};
+  uint64_t actors = 0;
+  Till till{actors};
+  TillLink link{cluster, till};
+};
+
+std::string ValueAndExpiry(const crdt::ReadResult& read) {
+  if (!read.view.present) return "absent";
+  return absl::StrCat(crdt::ToString(read.view), " until ", read.expires_ms);
+}
+
+crdt::Operation ExpiringIn(Type type, uint64_t ms) {
+  crdt::Operation expire = Op(type, Verb::kExpireIn, "k");
+  expire.amount = static_cast<int64_t>(ms);
+  return expire;
+}
+
+// Any valid operation on the value of an object of `type`.
+crdt::Operation DrawValueChange(Type type, SplitMix& random) {
+  while (true) {
+    const auto verb = static_cast<Verb>(
+        random.Below(static_cast<uint64_t>(Verb::kDelete) + 1));
+    if (verb == Verb::kDelete && random.Below(3) != 0) continue;
+    crdt::Operation one = Op(type, verb, "k");
+    const uint64_t number = 1 + random.Below(3);
+    crdt::Field field{absl::StrCat(number), Type::kCounter};
+    if (type == Type::kSortedSet) field.type = Type::kScore;
+    if (type == Type::kList)
+      field = {*crdt::PositionAt(crdt::End::kBack, "", number, 0),
+               Type::kRegister};
+    if (verb == Verb::kRemoveField) {
+      one.child = field;
+    } else if (verb != Verb::kDelete &&
+               (type == Type::kMap || field.type != Type::kCounter)) {
+      one.fields = {field};
+    }
+    if (verb == Verb::kWrite || verb == Verb::kWriteBlind) {
+      one.value = absl::StrCat(number);
+    } else if (verb == Verb::kAdd && crdt::HasTallies(one.target_type())) {
+      one.amount = static_cast<int64_t>(number);
+    } else if (verb == Verb::kAdd || verb == Verb::kRemove) {
+      one.elements = {absl::StrCat(number)};
+    }
+    if (crdt::Validate(one).ok()) return one;
+  }
+}
+
+// Writes are made on whole seconds, and nothing expires during a sync.
+std::vector<crdt::Operation> DrawOfflineBatch(Type type, SplitMix& random) {
+  const crdt::Operation expire =
+      ExpiringIn(type, 1'800 + 1'000 * random.Below(9));
+  const uint64_t kind = random.Below(8);
+  if (kind == 0) return {Op(type, Verb::kPersist, "k")};
+  if (kind == 1) return {expire};
+  if (kind < 4) return {DrawValueChange(type, random), expire};
+  return {DrawValueChange(type, random)};
+}
+
+// Returns whether it ended with an extension that was reported as too late.
+bool CompareWithOnline(Type type, uint64_t seed) {
+  SplitMix random(seed);
+  const uint64_t ttl_ms = random.Below(2) * 4'800;
+  const bool syncs_between = random.Below(2) == 0;
+  Offline it(ttl_ms);
+  if (ttl_ms > 0) it.till.mirror->cluster().default_ttls["b"] = ttl_ms;
+  REQUIRE(it.till.mirror->cluster().Save(*it.till.storage).ok());
+  if (random.Below(2) == 0) REQUIRE(it.till.mirror->Subscribe({"b", "k"}).ok());
+  std::string history =
+      absl::StrCat(crdt::TypeName(type), ", default ", ttl_ms);
+  INFO("seed ", seed, ": ", history);
+  for (int left = 11; left >= 0; --left) {
+    std::vector<crdt::Operation> batch = DrawOfflineBatch(type, random);
+    REQUIRE(it.till.Write(batch, it.now_ms()).ok());
+    absl::StrAppend(&history, "\n", it.now_ms() - kNowMs, ":");
+    for (crdt::Operation& one : batch) {
+      one.object.key = "online";
+      absl::StrAppend(&history, " ", crdt::VerbName(one.verb), " ", one.amount);
+    }
+    REQUIRE(it.cluster.Take(it.cluster.Begin(0, batch)).value().body.ok());
+    it.cluster.DeliverAll();
+    if (random.Below(8) == 0) it.till.Restart();
+    it.Wait(random.Below(3));
+    if (left == 0 || (syncs_between && random.Below(3) == 0)) {
+      absl::StrAppend(&history, "\n", it.now_ms() - kNowMs, ": sync");
+      it.Sync(static_cast<uint32_t>(random.Below(3)));
+      REQUIRE(it.till.counts().writes() == 0);
+      REQUIRE((it.link.too_late == 0 || syncs_between));
+      if (it.link.too_late > 0) return true;
+      for (uint32_t node = 0; node < 3; ++node) {
+        REQUIRE(ValueAndExpiry(it.Read(type, "k", node)) ==
+                ValueAndExpiry(it.Read(type, "online")));
+      }
+    }
+    REQUIRE(ValueAndExpiry(it.till.Read(type, "k", it.now_ms())) ==
+            ValueAndExpiry(it.Read(type, "online")));
+    it.Wait(1);
+  }
+  return false;
+}
+
+TEST_CASE("Offline: any history gives what it gives through a client") {
+  uint64_t seed = 0;
+  uint64_t too_late = 0;
+  for (const Type type : crdt::kAllTypes) {
+    for (int i = 0; i < 150; ++i)
+      too_late += CompareWithOnline(type, ++seed) ? 1 : 0;
+  }
+  CHECK(too_late > 0);
+  CHECK(too_late < seed / 5);
+}
+
+TEST_CASE(
+    "Offline: a default TTL that the edge did not know can be overridden") {
+  for (const uint64_t wanted_ms : {0, 1'800, 60'000}) {
+    Offline it(5'000);
+    it.Do(AddTo("k", {"milk"}));
+    it.Do(AddTo("left alone", {"milk"}));
+    it.Do(wanted_ms == 0 ? Op(Type::kSet, Verb::kPersist, "k")
+                         : ExpiringIn(Type::kSet, wanted_ms));
+    const uint64_t expected = wanted_ms == 0 ? 0 : it.now_ms() + wanted_ms;
+    it.Sync();
+    CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) ==
+          absl::StrCat("{milk} until ", expected));
+    CHECK(it.Read(Type::kSet, "left alone").expires_ms > it.now_ms());
+  }
+}
+
+TEST_CASE(
+    "Offline: a default TTL that the edge assumes wrongly expires nothing") {
+  for (const uint64_t real_ms : {0, 2'000}) {
+    Offline it(real_ms);
+    it.cluster.Begin(
+        0, {AddTo("k", {"theirs"}), Op(Type::kSet, Verb::kPersist, "k")});
+    it.till.mirror->cluster().default_ttls["b"] = 2'000;
+    it.Do(AddTo("k", {"mine"}));
+    it.Do(AddTo("new", {"mine"}));
+    it.Wait(5);
+    it.Sync();
+    CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{mine, theirs} until 0");
+    CHECK(it.Read(Type::kSet, "new").view.present == (real_ms == 0));
+  }
+}
+
+TEST_CASE(
+    "Offline: an extension that is too late is reported and revives nothing") {
+  Offline it;
+  it.Do(AddTo("k", {"a"}));
+  it.Do(ExpiringIn(Type::kSet, 2'000));
+  it.Sync();
+  it.Do(ExpiringIn(Type::kSet, 60'000));
+  it.Wait(5);
+  it.Sync();
+  CHECK(it.link.too_late == 1);
+  REQUIRE(it.cluster.Write(0, AddTo("k", {"b"})).ok());
+  CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{b} until 0");
+}
+
+TEST_CASE("Offline: the latest value wins, however many devices write") {
+  for (const Type type : {Type::kRegister, Type::kString, Type::kHll}) {
+    Offline it;
+    const int devices = type == Type::kHll ? 800 : 210;
+    for (int i = 0; i < devices; ++i) {
+      crdt::Operation write = Op(type, Verb::kWrite, "k");
+      write.value = absl::StrCat("v", i);
+      if (type == Type::kHll) (write = AddTo("k", {"same"})).object.type = type;
+      Till till(it.actors);
+      REQUIRE(
+          till.Write({write, ExpiringIn(type, 3'600'000)}, it.now_ms()).ok());
+      const std::string expected = ValueAndExpiry(till.Read(type, "k"));
+      TillLink link(it.cluster, till);
+      link.Connect(0);
+      link.Run(absl::Milliseconds(100));
+      REQUIRE(till.counts().writes() == 0);
+      REQUIRE(ValueAndExpiry(it.Read(type, "k")) == expected);
+    }
+  }
+}
+
+TEST_CASE("Offline: overwriting a value that is too long settles its refusal") {
+  for (const Type type : {Type::kRegister, Type::kMultiValue, Type::kString}) {
+    Offline it(0, /*value_bytes_max=*/10);
+    crdt::Operation write = Op(type, Verb::kWrite, "k");
+    uint64_t refused = 0;
+    for (const char* value :
+         {"old", "far too long a value", "still too long", "short"}) {
+      write.value = value;
+      it.Do(write);
+      it.till.uploader->TryAll();
+      it.Sync();
+      refused = write.value.size() > 10 ? refused + 1 : 0;
+      CHECK(it.till.counts().writes() == refused);
+      CHECK(it.cluster.Show(0, type, "k").find(refused > 0 ? "old" : value) !=
+            std::string::npos);
+    }
+    CHECK(it.cluster.Show(0, type, "k") == it.till.Show(type, "k"));
+  }
+}
+
+TEST_CASE(
+    "Offline: pushes land at the ends of a list, whatever the clock says") {
+  uint64_t actors = 0;
+  Till till(actors);
+  SplitMix random(1);
+  for (int i = 0; i < 400; ++i) {
+    const crdt::End end = i % 4 == 0 ? crdt::End::kFront : crdt::End::kBack;
+    crdt::Operation push = Op(Type::kList, Verb::kWrite, "k");
+    push.fields = {
+        {*crdt::PositionAt(end, "", 7, random.Next()), Type::kRegister}};
+    push.value = absl::StrCat("<", i, ">");
+    push.push = end;
+    till.Do(push, 1 + random.Below(2) * random.Below(kNowMs));
+    const std::string shown = till.Show(Type::kList, "k");
+    REQUIRE(shown.find(push.value) ==
+            (end == crdt::End::kFront ? shown.find('<') : shown.rfind('<')));
+  }
+}
+
+}  // namespace
+}  // namespace dovetail::replica
