@@ -8,6 +8,11 @@ dovetail_test(edge_tests
   SOURCES library_test.cc
   LIBRARIES dovetail_edge dovetail_net dovetail_sim_support)
 
+process_test("real: everyday steps and mistakes with an edge lose nothing"
+             everyday_test.py expiry too_late another_cluster isolated_node
+             refusals disk_space another_user smaller_mistakes)
+process_test("real: a sync over a slow link ends" everyday_test.py FULL slow_link)
+
 if(NOT DOVETAIL_SANITIZE)  # it looks at memory, too
   process_test("real: edits of devices reach a secured cluster, each once"
                devices_test.py --shim $<TARGET_FILE:shifted_clock>)

@@ -202,6 +202,11 @@ TEST_CASE(
   it.Sync();
   it.Do(ExpiringIn(Type::kSet, 60'000));
   it.Wait(5);
+  SUBCASE("at the first attempt") {}
+  SUBCASE("after a lost reply") {
+    it.link.Connect(0);
+    it.link.Upload();
+  }
   it.Sync();
   CHECK(it.link.too_late == 1);
   REQUIRE(it.cluster.Write(0, AddTo("k", {"b"})).ok());

@@ -63,6 +63,18 @@ def check_hour(shop: Shop, till: Till, key: str) -> None:
              r"\b5[5-9]m")
 
 
+def check_list_and_ttl(shop: Shop, till: Till) -> None:
+    name = till.name
+    left = till.run(f"--edge {name} ttl shop {name}/wrong register --json")
+    harness.require(3e6 < json.loads(left)["ttl_ms"] < 4e6, left)
+    shop.run(f"list push-back chat {name} question --w all")
+    till.run(f"edge subscribe {name} chat")
+    till.run(f"edge sync {name}")
+    till.run(f"--edge {name} list push-back chat {name} answer")
+    till.run(f"edge sync {name}")
+    shop.run(f"list read chat {name} --r all", "question.*answer")
+
+
 def play(options: argparse.Namespace, directory: str) -> list[str]:
     binaries = str(pathlib.Path(options.bin).resolve())
     shim = os.path.abspath(options.shim)
@@ -70,6 +82,7 @@ def play(options: argparse.Namespace, directory: str) -> list[str]:
     clocks[0].shift(TEN_YEARS // 2)  # of the node that the devices talk to
     with contextlib.chdir(directory), cluster:
         shop = Shop(cluster)
+        shop.run("bucket create brief --ttl 1h")
         for name, seconds in (("early", -TEN_YEARS), ("late", TEN_YEARS)):
             till = Till(cluster, shim, name)
             till.learn(seconds)
@@ -77,7 +90,12 @@ def play(options: argparse.Namespace, directory: str) -> list[str]:
             harness.require(said in till.run(f"edge status {name}"), said)
             till.give_an_hour(f"{name}/wrong")
             check_hour(shop, till, f"{name}/wrong")
+            check_list_and_ttl(shop, till)
             till.clock.shift(1000 - time.time())
+            till.run(f"--edge {name} set add brief {name} x")
+            harness.require(
+                "never" in till.run(f"--edge {name} ttl brief {name} set"),
+                "a default TTL counts from a clock that was reset")
             till.give_an_hour(f"{name}/no-battery")
             check_hour(shop, till, f"{name}/no-battery")
             till.clock.shift(0)

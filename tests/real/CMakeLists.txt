@@ -69,6 +69,12 @@ process_test("real: nodes restart one after the other and no call fails"
              rolling_test.py FULL --import $<TARGET_FILE:import_load>)
 process_test("real: wrong paths, an unread log and deleted data are handled"
              mistakes_test.py)
+process_test("real: a reinstalled or foreign node changes no cluster"
+             origin_test.py common_mistakes founders_apart)
+process_test("real: with any disk, settings and address a node joins or is refused"
+             origin_test.py FULL all_mistakes)
+process_test("real: a cluster reaches three copies, and recovers from two lost owners"
+             origin_test.py grown_from_one two_owners_lost)
 process_test("real: TLS is turned on and off under load and no call fails"
              secure_test.py --import $<TARGET_FILE:import_load>)
 if(DOVETAIL_SANITIZE MATCHES thread)

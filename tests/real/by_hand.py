@@ -1,0 +1,142 @@
+"""Nodes started with flags, and commands typed as an operator would."""
+
+import collections
+import contextlib
+import json
+import os
+import pathlib
+import re
+import shlex
+import subprocess
+
+import harness
+from cluster import free_port
+
+
+class Site:
+    """A machine is a name, with three ports, a data directory and a log."""
+
+    def __init__(self, binaries):
+        self.binaries = binaries
+        taken = set()
+        self.ports = collections.defaultdict(lambda: free_port(taken))
+        self.processes = {}
+
+    def address(self, machine, kind="client"):
+        return f"127.0.0.1:{self.ports[machine, kind]}"
+
+    def members(self, machines):
+        return " ".join(f"--member {one[0]}={self.address(one, 'peer')}"
+                        for one in machines)
+
+    def join(self, machine):
+        return f"--join {self.address(machine)}"
+
+    def log(self, machine):
+        return pathlib.Path(f"{machine}.log").read_text(errors="replace")
+
+    def running(self, machine):
+        return self.processes[machine].poll() is None
+
+    def start(self, machine, flags=""):
+        """Until it is ready or has exited. The node's name is the machine's
+        first letter, so that two clusters can have the same names."""
+        words = (f"--cluster prod --partitions 16 --shards 1 --node {machine[0]} "
+                 f"--data-dir {machine} --backup-dir backups/{machine} "
+                 f"--request-timeout-ms 30000 --listen {self.address(machine)} "
+                 f"--peer-listen {self.address(machine, 'peer')} "
+                 f"--redis-listen {self.address(machine, 'redis')} {flags}")
+        with open(f"{machine}.log", "wb") as log:
+            self.processes[machine] = subprocess.Popen(
+                [os.path.join(self.binaries, "dovetaild"), *words.split()],
+                stdout=log, stderr=log)
+        harness.wait_until(
+            lambda: "ready: " in self.log(machine) or not self.running(machine),
+            f"{machine} to start")
+
+    def found(self, *machines):
+        for machine in machines:
+            self.start(machine, self.members(machines) * (len(machines) > 1))
+        for machine in machines:
+            self.soon(machine, "cluster status --json", r'"pending_features":\[\]')
+            self.soon(machine, "set read b k --r all --strict")
+
+    def grow(self, first, *others):
+        for machine in others:
+            self.start(machine, self.join(first))
+            self.soon(first, f"cluster join {machine[0]}")
+        self.commit(first)
+
+    def commit(self, machine):
+        plan = json.loads(self.run(machine, "cluster plan --json"))
+        return self.soon(machine, f"cluster commit --epoch {plan['epoch']}")
+
+    def settle(self, machine):
+        self.soon(machine, "cluster transfers", "nothing is on its way")
+
+    def kill(self, *machines):
+        for machine in machines:
+            self.processes[machine].kill()
+            self.processes[machine].wait()
+
+    def attempt(self, machine, command, lines=""):
+        node = ["--node", self.address(machine)] if machine else []
+        return subprocess.run(
+            [os.path.join(self.binaries, "dovetail"), *node,
+             *shlex.split(command)], input=lines, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT, text=True, check=False, timeout=120)
+
+    def run(self, machine, command, says="", status=0, lines=""):
+        done = self.attempt(machine, command, lines)
+        harness.require(
+            done.returncode == status and re.search(says, done.stdout),
+            f"{command}: status {done.returncode}, {done.stdout[-300:]}")
+        return done.stdout
+
+    def soon(self, machine, command, says=""):
+        tries = []
+
+        def says_it():
+            tries.append(self.attempt(machine, command))
+            return tries[-1].returncode == 0 and re.search(says, tries[-1].stdout)
+
+        with contextlib.suppress(harness.Wrong):
+            harness.wait_until(says_it, command, 15)
+            return tries[-1].stdout
+        return self.run(machine, command, says)
+
+    def write_keys(self, machine, value, flags="--w all"):
+        self.run(machine, f"exec {flags}", lines="".join(
+            json.dumps({"type": "mv", "verb": "write", "bucket": "b",
+                        "key": f"k{i}", "value": value}) + "\n"
+            for i in range(64)))
+
+    def require_keys(self, machine, value, flags="--r 1"):
+        lines = self.run(machine, f"exec {flags}", lines="".join(
+            json.dumps({"type": "mv", "verb": "read", "bucket": "b",
+                        "key": f"k{i}"}) + "\n" for i in range(64)))
+        found = lines.count(f'["{value}"]')
+        harness.require(found == 64, f"{machine} has {found} of 64 keys")
+
+
+def main(doc, *cases):
+    """Runs each case that is named, or all, on a site of its own."""
+    by_name = {case.__name__: case for case in cases}
+
+    def play(options, directory):
+        binaries = os.path.abspath(options.bin)
+        for name in options.cases or by_name:
+            os.mkdir(os.path.join(directory, name))
+            site = Site(binaries)
+            try:
+                with contextlib.chdir(os.path.join(directory, name)):
+                    by_name[name](site)
+            except (harness.Wrong, subprocess.TimeoutExpired) as error:
+                yield f"{name}: {error}"
+            finally:
+                site.kill(*site.processes)
+
+    os.environ.pop("DOVETAIL_IDENTITY", None)
+    parser = harness.parser_of(doc)
+    parser.add_argument("cases", nargs="*", help=", ".join(by_name))
+    return harness.run("by-hand", parser, play)

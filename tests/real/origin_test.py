@@ -1,0 +1,143 @@
+#!/usr/bin/env python3
+"""Only a commit changes a cluster, whatever is started next to it.
+
+  python3 tests/real/origin_test.py --bin build/dev/bin
+"""
+
+import itertools
+import json
+import shutil
+import sys
+
+import by_hand
+import harness
+
+DISKS = ("empty", "old", "foreign", "foreign database")
+SETTINGS = ("missing", "right", "stale", "different", "join", "another's")
+ADDRESSES = ("same", "new")
+
+
+def ring_of(site, machine):
+    status = json.loads(site.soon(machine, "cluster status --json"))
+    return status["epoch"], status.get("origin")
+
+
+def prepare_disk(machine, disk):
+    shutil.rmtree(machine, ignore_errors=True)
+    if disk != "empty":
+        shutil.copytree("c2" if disk == "foreign" else "old", machine)
+    if disk == "foreign database":
+        shutil.rmtree(f"{machine}/db")
+        shutil.copytree("c2/db", f"{machine}/db")
+
+
+def outcome_of(site, machine):
+    """None while it is undecided."""
+    if not site.running(machine):
+        return "refused"
+    if site.attempt("a", "set read b k --r all --strict").returncode == 0:
+        return "joined"
+    log = site.log(machine)
+    if "another cluster" in log and "joins the existing" not in log:
+        return "refused"
+    return None
+
+
+def try_mistake(site, disk, settings, address):
+    machine = "c" if address == "same" else "c3"
+    prepare_disk(machine, disk)
+    site.start(machine, {
+        "missing": "", "right": site.members(["a", "b", machine]),
+        "stale": site.members(["a", machine]),
+        "different": site.members(["a", "b", machine, "d"]),
+        "join": site.join("a"),
+        "another's": site.members(["x", "y", machine])}[settings])
+    # A node at a new address that names none of ours meets nobody.
+    apart = address == "new" and (
+        disk == "empty" and settings in ("missing", "another's")
+        or disk == "foreign" and settings != "join")
+    expected = (("refused",) if "foreign" in disk else ("joined",)
+                if disk == "empty" or settings in ("missing", "right", "join")
+                else ("joined", "refused"))
+    harness.wait_until(lambda: apart or outcome_of(site, machine) in expected,
+                       f"{disk}, {settings}, {address}: {expected}", 15)
+    site.kill(machine)
+
+
+def try_mistakes(site, mistakes):
+    site.found("a2", "b2", "c2")
+    site.write_keys("a2", "theirs")
+    site.kill("a2", "b2", "c2")
+    site.found("a", "b", "c")
+    site.write_keys("a", "ours")
+    site.kill("c")
+    shutil.copytree("c", "old")
+    ring = ring_of(site, "a")
+    for mistake in mistakes:
+        try_mistake(site, *mistake)
+        for machine in "ab":
+            harness.require(ring_of(site, machine) == ring,
+                            f"{mistake} changed the ring")
+            site.require_keys(machine, "ours")
+        if mistake[0] == "foreign":  # it was left untouched
+            machine = "c" if mistake[2] == "same" else "c3"
+            site.start(machine)
+            site.require_keys(machine, "theirs")
+            site.kill(machine)
+
+
+def common_mistakes(site):
+    try_mistakes(site, [(disk, "missing", "same") for disk in DISKS])
+
+
+def all_mistakes(site):
+    try_mistakes(site, [(*rest, address) for address, *rest
+                        in itertools.product(ADDRESSES, DISKS, SETTINGS)])
+
+
+def founders_apart(site):
+    for machine in "abc":
+        site.start(machine, site.members("abc"))
+        site.run(machine, f"set add b s {machine} --w 1 --fsync")
+        site.kill(machine)
+    site.found("a", "b", "c")
+    site.soon("a", "set read b s --r 1", "{a, b, c}")
+
+
+def grown_from_one(site):
+    site.found("a")
+    site.write_keys("a", "v")
+    site.run("a", "cluster status", "warning: each key has a single copy")
+    for joiners, owners in (("b", 2), ("cd", 3)):
+        site.grow("a", *joiners)
+        site.settle("a")
+        site.run("a", "cluster status", f"{owners} owners each")
+    site.kill("a", "b")
+    site.soon("c", "cluster status", "(?s)dead.*dead")
+    site.require_keys("c", "v")
+
+
+def two_owners_lost(site):
+    site.found("a", "b", "c")
+    site.write_keys("a", "v")
+    site.kill("b", "c")
+    for lost, new in ("bd", "ce"):
+        site.start(new, site.join("a"))
+        site.soon("a", f"cluster replace {lost} {new}")
+    awaited = "previous owners that are down: b, c"
+    site.soon("a", "cluster plan", awaited)
+    site.commit("a")
+    site.soon("a", "cluster transfers", awaited)
+    for lost in "bc":
+        site.run("a", f"cluster remove {lost}")
+    site.commit("a")
+    site.settle("a")
+    site.require_keys("d", "v", "--r 2 --strict")
+    harness.wait_until(
+        lambda: '"name":"b"' not in site.run("a", "cluster status --json"),
+        "the removed node to be forgotten", 15)
+
+
+if __name__ == "__main__":
+    sys.exit(by_hand.main(__doc__, common_mistakes, all_mistakes,
+                          founders_apart, grown_from_one, two_owners_lost))
