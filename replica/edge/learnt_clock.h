@@ -40,6 +40,12 @@ class LearntClock {
   absl::Status Learn(uint64_t time_ms, absl::Duration took, uint64_t wall_ms);
   // The time when the device's clock shows `wall_ms`.
   uint64_t TimeAt(uint64_t wall_ms);
+  // A clock that is so far behind was probably reset at a boot, and then misses
+  // the time for which the device was off.
+  bool MayHaveStopped(uint64_t wall_ms) {
+    return absl::Milliseconds(TimeAt(wall_ms)) >
+           absl::Milliseconds(wall_ms) + kFarBehind;
+  }
 
  private:
   Storage& storage_;

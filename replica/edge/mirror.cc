@@ -248,7 +248,8 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   OwnEntries own(storage_, writer_->actor);
   DOVETAIL_RETURN_IF_ERROR(
       CheckStringAdditions(rows_.objects(), write.operations, made.id));
-  DOVETAIL_ASSIGN_OR_RETURN(const crdt::SessionDelta built, Build(made, own));
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::SessionDelta built,
+                            Build(made, write.applies_default_ttl, own));
   write.done = !observed.more_after;
   const bool synced = write.done && write.durability == Durability::kFsync;
   if (built.delta) {
@@ -280,6 +281,7 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
 }
 
 absl::StatusOr<crdt::SessionDelta> Mirror::Build(PendingWrite& made,
+                                                 bool applies_default_ttl,
                                                  OwnEntries& own) {
   for (crdt::Operation& one : made.operations) {
     if (AddsToCounter(one)) {
@@ -292,10 +294,11 @@ absl::StatusOr<crdt::SessionDelta> Mirror::Build(PendingWrite& made,
         [&](crdt::Timestamp) { return made.id.stamp; }, crdt::Effort::kLimited);
   };
   DOVETAIL_ASSIGN_OR_RETURN(crdt::SessionDelta built, build());
+  const DefaultTtls none;
+  const DefaultTtls& ttls = applies_default_ttl ? cluster_.default_ttls : none;
   DOVETAIL_ASSIGN_OR_RETURN(
       const bool appended,
-      BeginLifetimes(rows_.objects(), cluster_.default_ttls, built.not_observed,
-                     made));
+      BeginLifetimes(rows_.objects(), ttls, built.not_observed, made));
   if (!appended) return built;
   DOVETAIL_ASSIGN_OR_RETURN(crdt::SessionDelta all, build());
   built.delta = std::move(all.delta);

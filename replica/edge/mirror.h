@@ -54,6 +54,8 @@ struct MirrorOptions {
 struct LocalWrite {
   std::vector<crdt::Operation> operations;
   Durability durability = Durability::kWal;
+  // Otherwise the coordinator does, counting from the write's arrival.
+  bool applies_default_ttl = true;
 
   bool done = false;
   WriteReply reply = {};
@@ -128,7 +130,9 @@ class Mirror {
   absl::Status DropPart(const crdt::ObjectId& object, crdt::Path& after);
   // Completes `made`, and builds its delta. `not_observed` is of the operations
   // that it had before.
-  absl::StatusOr<crdt::SessionDelta> Build(PendingWrite& made, OwnEntries& own);
+  absl::StatusOr<crdt::SessionDelta> Build(PendingWrite& made,
+                                           bool applies_default_ttl,
+                                           OwnEntries& own);
   absl::Status Apply(const crdt::Delta& delta, OwnEntries& own);
   struct Numbering {
     uint64_t next = 0;  // event

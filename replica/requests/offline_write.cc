@@ -61,6 +61,7 @@ absl::StatusOr<MutateOutcome> OfflineWrite::Run(
       crdt::BuildSessionDelta(operations_, id_, stamp, crdt::Effort::kLimited));
   if (!built.delta ||
       partition_.context().applied.ContainsRun(built.delta->events)) {
+    DOVETAIL_RETURN_IF_ERROR(FindTooLateAgain());
     return apply();
   }
   delta_ = *std::move(built.delta);
@@ -80,6 +81,18 @@ absl::StatusOr<MutateOutcome> OfflineWrite::Run(
     if (!corrected.ok()) return MarkMaybe(std::move(corrected));
   }
   return outcome;
+}
+
+absl::Status OfflineWrite::FindTooLateAgain() {
+  for (const Lifetime& one : info_.lifetimes) {
+    if (!HasPassed(one.before_ms) || HasPassed(one.final_ms)) continue;
+    DOVETAIL_RETURN_IF_ERROR(partition_.state().Allows(Use::kMint));
+    DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
+                              partition_.rows().objects().ExpiryOf(
+                                  operations_[one.operation].object));
+    if (!here.exists()) too_late_.push_back(one.operation);
+  }
+  return absl::OkStatus();
 }
 
 absl::Status OfflineWrite::CheckSizes() const {

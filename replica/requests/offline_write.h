@@ -66,6 +66,8 @@ class OfflineWrite {
     std::optional<Lifetime> lifetime;
   };
 
+  // For a retry, whose first reply may have been lost.
+  absl::Status FindTooLateAgain();
   absl::Status CheckSizes() const;
   void FindTargets(const std::vector<bool>& not_observed);
   // Returns an outcome if a large object takes more turns.

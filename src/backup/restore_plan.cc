@@ -38,13 +38,6 @@ absl::Status Collect(const std::filesystem::path& path, int depth,
                : absl::OkStatus();
 }
 
-bool AreOfOneCluster(const Source& a, const Source& b) {
-  const auto& first = a.settings.config.origin;
-  const auto& second = b.settings.config.origin;
-  return a.origin.cluster == b.origin.cluster &&
-         (!first || !second || replica::Overlap(first->ids, second->ids));
-}
-
 // Empty if it can be restored. `redis`: that is or will be enabled.
 std::string WhyNotRestorable(const Source& source,
                              const net::ClusterView& cluster,
@@ -73,6 +66,13 @@ std::string WhyNotRestorable(const Source& source,
 }
 
 }  // namespace
+
+bool AreOfOneCluster(const Source& a, const Source& b) {
+  const auto& first = a.settings.config.origin;
+  const auto& second = b.settings.config.origin;
+  return a.origin.cluster == b.origin.cluster &&
+         (!first || !second || replica::Overlap(first->ids, second->ids));
+}
 
 absl::StatusOr<Source> ReadSource(const std::string& directory) {
   DOVETAIL_ASSIGN_OR_RETURN(const Manifest manifest, ReadManifest(directory));

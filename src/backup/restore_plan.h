@@ -27,6 +27,9 @@ absl::StatusOr<Source> ReadSource(const std::string& directory);
 absl::StatusOr<std::vector<Source>> FindSources(
     const std::vector<std::string>& paths);
 
+// By their names, and by their origins if both have one.
+bool AreOfOneCluster(const Source& a, const Source& b);
+
 // Errors: FailedPrecondition, with the remedy.
 absl::Status CheckRestorable(const std::vector<Source>& sources,
                              const net::ClusterView& cluster);

@@ -136,10 +136,9 @@ absl::Status ChangeUser(replica::Storage& storage,
     return absl::OkStatus();
   }
   bool empty = true;
-  const std::string end(32, '\xff');
   for (const auto family : {replica::Family::kRows, replica::Family::kLog}) {
     DOVETAIL_RETURN_IF_ERROR(storage.Scan(
-        family, "", end,
+        family, "", "",
         [&](absl::string_view, absl::string_view) { return empty = false; }));
   }
   if (empty) return absl::OkStatus();

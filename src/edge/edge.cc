@@ -79,7 +79,7 @@ absl::Status TakeTooLate(replica::KnownCluster& cluster) {
                     crdt::ToString(object));
   }
   return absl::FailedPreconditionError(absl::StrCat(
-      "all writes were sent, but ", std::exchange(cluster.too_late_count, 0),
+      std::exchange(cluster.too_late_count, 0),
       " object(s) expired in the cluster before this edge's extension arrived, "
       "and their earlier contents are gone: ",
       objects));
@@ -199,7 +199,8 @@ void Edge::Impl::Run(std::promise<void> running) {
 void Edge::Impl::EachSecond() {
   uplink_->Turn();
   const absl::Duration until = net::SteadyNow() + absl::Milliseconds(100);
-  while (SweepExpired() && net::SteadyNow() < until) {
+  while (uplink_->has_checked_clock() && SweepExpired() &&
+         net::SteadyNow() < until) {
   }
   SyncDisk();
   loop_->After(absl::Seconds(1), [this] { EachSecond(); });
@@ -241,6 +242,7 @@ Result Edge::Impl::Write(replica::LocalWrite write) {
   absl::Status status;
   while (status.ok() && !write.done) {
     const auto lock = state.Lock();
+    write.applies_default_ttl = !state.clock->MayHaveStopped(net::WallMs());
     status = state.mirror->Step(write, state.TimeMs());
     state.unsynced = true;
     Held& held = write.reply.receipt.held;
@@ -429,6 +431,11 @@ absl::Status Edge::Impl::Sync(Edge& edge, absl::Duration timeout,
       status.pending(), status.pending() == 1 ? " write is" : " writes are",
       " pending");
   if (synced.up && !synced.up->ok()) {
+    const auto lock = state.Lock();
+    if (const auto late = TakeTooLate(state.mirror->cluster()); !late.ok()) {
+      left = absl::StrCat(late.message(), "; ", left);
+      state.SaveCluster();
+    }
     return absl::FailedPreconditionError(
         absl::StrCat(left, ", ", status.refused,
                      " refused; the oldest: ", synced.up->message()));

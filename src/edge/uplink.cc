@@ -270,6 +270,10 @@ absl::Status Uplink::LearnCluster(const net::Hello& hello) {
   const auto lock = state_.Lock();
   replica::KnownCluster known = state_.mirror->cluster();
   const std::optional<net::EdgeInfo>& info = hello.edge;
+  // First, because not even --new-cluster overrides it.
+  if (state_.mirror->partitions() != 0) {
+    DOVETAIL_RETURN_IF_ERROR(state_.mirror->LearnPartitions(hello.partitions));
+  }
   absl::Status accepted;
   if (info)
     accepted = known.Accept(info->cluster, info->origin, info->provisional);

@@ -30,6 +30,10 @@ class Uplink {
   void Turn();
   // The same, without the pause that failures have earned.
   void Hurry();
+  // After Turn(): a jump of the clock would have been corrected.
+  bool has_checked_clock() const {
+    return phase_ == Phase::kConnected && !awaits_hello_;
+  }
 
  private:
   enum class Phase { kApart, kDialling, kGreeting, kConnected };

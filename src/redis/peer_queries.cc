@@ -29,7 +29,7 @@ bool PeerQueries::Ask(const std::vector<std::string>& query,
   Asked asked{{}, {}, std::move(done)};
   const replica::Cluster& cluster = node_.cluster().cluster();
   for (const replica::MemberRecord& peer : cluster.KnownPeers()) {
-    const replica::NodeId node = peer.info.id;
+    const replica::NodeId node = peer.id;
     if (!cluster.IsReachable(node) ||
         !node_.peers().knows(node).Has(replica::Feature::kRedisQueries))
       continue;

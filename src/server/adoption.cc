@@ -30,6 +30,13 @@ absl::StatusOr<std::optional<Adoption>> CheckJoinSetting(
                       std::move(theirs->peers)};
     }
   }
+  if (!view.ok() && state.peers.empty()) {
+    spdlog::warn(
+        "join: {}; this node stays a cluster of its own. To join, restart it "
+        "before it gets any data",
+        std::string(view.status().message()));
+    return std::nullopt;
+  }
   if (same.ok()) {
     spdlog::info(
         "this node already belongs to cluster {}; --join is not needed",

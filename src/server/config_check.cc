@@ -92,8 +92,12 @@ absl::Status CheckMembers(Config& config) {
   for (const auto& [key, level] :
        {std::pair("r", config.r), std::pair("w", config.w)}) {
     if (level > config.replicas) {
-      return Wrong(key, absl::StrCat(level, " is too many for ",
-                                     config.replicas, " replicas"));
+      return Wrong(
+          key,
+          absl::StrCat(level, " is too many for ", config.replicas, " replicas",
+                       config.replicas == members
+                           ? "; set it once more members have joined"
+                           : ""));
     }
   }
   return absl::OkStatus();

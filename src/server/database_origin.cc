@@ -6,18 +6,29 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "crdt/check.h"
+#include "replica/cluster/admission.h"
 #include "src/files/files.h"
 #include "src/server/node_file.h"
 
 namespace dovetail::server {
 
 absl::Status BindOrigin(replica::Storage& storage,
-                        std::optional<replica::ClusterOrigin>& origin) {
+                        replica::ClusterConfig& config) {
   constexpr char kOriginKey[] = "no";
   DOVETAIL_ASSIGN_OR_RETURN(const auto bytes,
                             storage.Get(replica::Family::kMeta, kOriginKey));
   DOVETAIL_ASSIGN_OR_RETURN(const auto stored,
                             replica::DecodeOrigin(bytes.value_or("")));
+  std::optional<replica::ClusterOrigin>& origin = config.origin;
+  // With that origin, a ring made from wrong settings would be admitted.
+  if (!origin && stored &&
+      stored->first_ring != replica::FirstRingDigest(config)) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "data_dir: the database belongs to another cluster (origin ",
+        replica::OriginName(stored->ids),
+        "), with other initial members; move it aside, or delete the file "
+        "CLUSTER and start with --join"));
+  }
   if (!origin) origin = stored;
   if (!origin) return absl::OkStatus();
   if (!stored) {

@@ -8,15 +8,17 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "replica/cluster/cluster_config.h"
 #include "replica/origin.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::server {
 
-// Stores `origin` in the database, or if there is none, reads it from there.
-// Errors: FailedPrecondition if the database has another one; of the storage.
+// Stores the origin of `config` in the database, or if there is none, reads it
+// from there. Errors: FailedPrecondition if the database has another one; of
+// the storage.
 absl::Status BindOrigin(replica::Storage& storage,
-                        std::optional<replica::ClusterOrigin>& origin);
+                        replica::ClusterConfig& config);
 
 // Whether it has no rows and no deltas. Errors: of the storage.
 absl::StatusOr<bool> HoldsNothing(replica::Storage& storage);

@@ -356,7 +356,7 @@ net::Node::Hooks HooksOf(const Config& config, ClusterState& state,
     DOVETAIL_RETURN_IF_ERROR(SaveClusterState(config.data_dir, state));
     return had_origin || !config.restore.empty()
                ? absl::OkStatus()
-               : BindOrigin(storage, state.config.origin);
+               : BindOrigin(storage, state.config);
   };
   hooks.save_announcements = [&](const replica::Announcements& announced) {
     return SaveAnnouncements(config.data_dir, state.incarnation, announced);
@@ -489,7 +489,7 @@ absl::Status CheckBelonging(const Config& config, replica::Storage& storage,
                             Belonging& belonging) {
   ClusterState& state = belonging.state;
   if (config.restore.empty()) {
-    DOVETAIL_RETURN_IF_ERROR(BindOrigin(storage, state.config.origin));
+    DOVETAIL_RETURN_IF_ERROR(BindOrigin(storage, state.config));
   }
   const auto own = belonging.announced.Of(state.self.id);
   const bool founder = own && own->founder;

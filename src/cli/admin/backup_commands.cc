@@ -260,7 +260,8 @@ Exit RunRestore(const std::string& nodes, const BackupWords& words,
     const std::string& directory = it->directory;
     const bool more =
         std::any_of(it + 1, sources->end(), [&](const auto& next) {
-          return next.settings.config.origin == it->settings.config.origin;
+          return next.settings.config.origin &&
+                 backup::AreOfOneCluster(next, *it);
         });
     const absl::Status done = Restore(*it, more, nodes, words);
     if (!done.ok()) return Fail(output, OperationKind::kMutation, done);
