@@ -32,6 +32,17 @@ def offline(site, *commands):
         site.run("", f"--edge e {command}")
 
 
+def learn_default_ttl(site, bucket, ttl):
+    """It comes with the time, which a node that has just started lacks."""
+    def knows_it():
+        site.run("", "edge sync e")
+        offline(site, f"string write {bucket} probe x")
+        return "never" not in site.run("", f"--edge e ttl {bucket} probe string")
+
+    site.run("a", f"bucket create {bucket} --ttl {ttl}")
+    harness.wait_until(knows_it, "the edge to learn the default TTL", 15)
+
+
 @contextlib.contextmanager
 def relay(ports, bytes_per_second=1e9):
     """Its address. Connections go to `ports` in turn."""
@@ -58,8 +69,7 @@ def relay(ports, bytes_per_second=1e9):
 
 def expiry(site):
     open_edge(site)
-    site.run("a", "bucket create carts --ttl 4s")
-    site.run("", "edge sync e")
+    learn_default_ttl(site, "carts", "4s")
     offline(site, "set add carts kept milk", "persist carts kept set",
             "register write b doc text --ttl 4s", "persist b doc register",
             "set add b gone x --ttl 4s", "set add b gone y",
@@ -108,12 +118,12 @@ def isolated_node(site):
         del site.ports[machine, "peer"]
     site.start("b")
     site.start("c")
-    site.soon("b", "register write b price 2 --strict")
+    site.soon("b", "register write b price 2 --quorums strict")
     site.kill("c")
     del site.ports["c", "peer"]
     site.start("c")
     site.start("a")
-    site.soon("b", "register read b price --strict")
+    site.soon("b", "register read b price --quorums strict")
     with relay([site.ports[machine, "client"] for machine in "ab"]) as balancer:
         both = f"{site.address('a')},{site.address('b')}"
         for edge, nodes in (("e", both), ("f", balancer)):
@@ -124,7 +134,7 @@ def isolated_node(site):
     site.run("a", "edge open g")
     site.run("", "edge subscribe g b")
     site.run("", "edge sync g", "warning.*cut off")
-    site.run("", "edge sync g --r quorum", "cut off", 4)
+    site.run("", "edge sync g --r quorum", "cut off", 3)
 
 
 def slow_link(site):
@@ -155,8 +165,7 @@ def refusals(site):
 
 def disk_space(site):
     open_edge(site)
-    site.run("a", "bucket create brief --ttl 1s")
-    site.run("", "edge sync e")
+    learn_default_ttl(site, "brief", "1s")
     for bucket in ("brief", "b"):
         site.run("", "--edge e exec", lines="".join(json.dumps(
             {"type": "register", "verb": "write", "bucket": bucket,

@@ -59,7 +59,7 @@ class Site:
             self.start(machine, self.members(machines) * (len(machines) > 1))
         for machine in machines:
             self.soon(machine, "cluster status --json", r'"pending_features":\[\]')
-            self.soon(machine, "set read b k --r all --strict")
+            self.soon(machine, "set read b k --r all --quorums strict")
 
     def grow(self, first, *others):
         for machine in others:

@@ -115,7 +115,7 @@ def planned_work(site):
                 site.processes[machine].terminate()
                 site.processes[machine].wait(60)
                 site.start(machine)
-                site.soon("a", "set read b k --r all --strict")
+                site.soon("a", "set read b k --r all --quorums strict")
         finally:
             stop.set()
     harness.require(not load.result(), f"errors: {set(load.result())}")

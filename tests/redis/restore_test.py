@@ -61,7 +61,7 @@ def without_identity(site):
     site.run("", "ca init prod a --dir ca")
     site.start("a", "--identity ca/a.pem")
     site.run("a", "--identity ca/admin.pem backup create m")
-    site.run("a", "status", "requires TLS", 4)
+    site.run("a", "status", "requires TLS", 3)
     site.run("a", "--identity ca/admin.pem backup restore backups",
              "--node-identity", 1)
 
