@@ -7,6 +7,7 @@
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "replica/maybe.h"
+#include "replica/partition/default_ttl.h"
 #include "replica/requests/offline_write.h"
 
 namespace dovetail::replica {
@@ -38,6 +39,16 @@ void WriteCoordinator::Start(RequestId id, const RequestOptions& options,
   job.only_expired = ShardCore::IsOwnRequest(id);
   job.once = request.id;
   job.offline = std::move(request.offline);
+  // A string write restarts the default TTL, which therefore cannot be set
+  // ahead of a session's delta: it has to follow it, as a correction.
+  const auto restarts_ttl = [this](const crdt::Operation& one) {
+    const auto bucket = core_.buckets->find(one.object.bucket);
+    return ReplacesTime(one) && bucket != core_.buckets->end() &&
+           bucket->second.ttl_ms > 0;
+  };
+  if (job.once && !job.offline &&
+      std::ranges::any_of(job.operations, restarts_ttl))
+    job.offline.emplace();
   job.author = request.author;
   if (request.session) {
     job.reply.session =

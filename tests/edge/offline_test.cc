@@ -25,15 +25,19 @@ struct Offline {
     auto buckets = std::make_shared<BucketDefaults>();
     (*buckets)["b"].ttl_ms = ttl_ms;
     (*buckets)["b"].value_bytes_max = value_bytes_max;
-    for (uint32_t i = 0; i < cluster.size(); ++i)
+    for (uint32_t i = 0; i < cluster.size(); ++i) {
       cluster.at(i).HandleBuckets(buckets);
+      cluster.at(i).HandleFeatures(kDefaultFeatures);
+    }
     Wait(5);  // until the nodes have compared their clocks
   }
   uint64_t now_ms() const { return cluster.now().wall_ms; }
   // Ends on a whole second.
   void Wait(uint64_t seconds) {
     for (; seconds > 0; --seconds) {
-      cluster.Advance(absl::Milliseconds(1000 - now_ms() % 1000));
+      const uint64_t end = now_ms() / 1000 * 1000 + 1000;
+      while (now_ms() < end)
+        cluster.Advance(absl::Milliseconds(end - now_ms()));
       cluster.DeliverAll();
     }
   }
@@ -59,7 +63,9 @@ struct Offline {
 
 std::string ValueAndExpiry(const crdt::ReadResult& read) {
   if (!read.view.present) return "absent";
-  return absl::StrCat(crdt::ToString(read.view), " until ", read.expires_ms);
+  // Nodes agree on the time to within a few milliseconds.
+  return absl::StrCat(crdt::ToString(read.view), " until ",
+                      (read.expires_ms + 50) / 100 * 100);
 }
 
 crdt::Operation ExpiringIn(Type type, uint64_t ms) {
@@ -211,6 +217,22 @@ TEST_CASE(
   CHECK(it.link.too_late == 1);
   REQUIRE(it.cluster.Write(0, AddTo("k", {"b"})).ok());
   CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{b} until 0");
+}
+
+TEST_CASE("Offline: a session's write of any type gets the default TTL") {
+  for (const Type type : crdt::kAllTypes) {
+    Offline it(5'000);
+    SplitMix random(1);
+    for (int i = 0; i < 20; ++i) it.Do(DrawValueChange(type, random));
+    for (const WriteRequest& write :
+         it.till.Pending()) {  // without OfflineInfo
+      const RequestId id = it.cluster.Submit(0, write, Cluster::W(1));
+      it.cluster.Advance(absl::Milliseconds(1));
+      REQUIRE(it.cluster.Take(id).value().body.ok());
+      const crdt::ReadResult read = it.Read(type, "k");
+      CHECK((!read.view.present || read.expires_ms > it.now_ms()));
+    }
+  }
 }
 
 TEST_CASE("Offline: the latest value wins, however many devices write") {
