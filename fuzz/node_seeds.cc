@@ -57,6 +57,19 @@ void WriteCalls(const Folder& folder) {
   removal.object.type = crdt::Type::kCounter;
   removal.observed = {removal.object, {}, {{{}, {{kDot}, {{5, 0, 0, 0}}}}}};
   execute("token_of_a_counter", WriteRequest{{removal}});
+  crdt::Operation add;
+  add.object = kSet;
+  add.elements = {"e0"};
+  crdt::Operation expire;
+  expire.object = kSet;
+  expire.verb = crdt::Verb::kExpireAt;
+  expire.amount = 9;
+  WriteRequest offline{
+      {add, expire},
+      crdt::OperationId{{crdt::MakeActorId(crdt::ActorKind::kSession, 1), 1},
+                        {1, 0}}};
+  offline.offline = {{{1, true, 5, 9, Lifetime::kNever}}, true};
+  execute("offline", offline);
   execute("read", ReadRequest{{kSet, {}, {}, "e0", {}, 1, true}, {}, session});
   Write(folder / "list",
         Segment<wire::ListRequest>(1, EncodeList,
@@ -132,6 +145,10 @@ void WriteConfigs(const Folder& folder) {
     DOVETAIL_CHECK(change.ok());
     Write(folder / name, EncodeClusterConfig(node.config()));
   };
+  ClusterConfig founded = node.config();
+  founded.origin = {{1, 2}, FirstRingDigest(founded), 3, {7}};
+  EnableFeatures(founded, kDefaultFeatures);
+  Write(folder / "origin", EncodeClusterConfig(founded));
   after("staged", node.Stage(Replace(NodeId{4}, MemberNumber(5)), {}));
   after("committed", node.Commit(0, {}, /*force=*/true));
   after("bucket",

@@ -361,8 +361,12 @@ absl::Status Cluster::Admit(NodeId from, const ClusterConfig& theirs,
   if (!theirs.ring) return absl::InvalidArgumentError("it has no ring");
   Talk& talk = talks_[from];
   const RingMember* listed = FindMember(theirs.ring->ring(), from);
+  // It may have resigned since its hello. If that matters, the link is refused
+  // and the next hello decides.
+  const bool founder =
+      talk.hello && talk.hello->founder && !(config_.origin && talk.admitted);
   const Applicant peer{from, listed ? crdt::Word(listed->name) : NameOf(from),
-                       theirs, talk.hello && talk.hello->founder};
+                       theirs, founder};
   absl::Status same = CheckSameCluster(applicant(), peer);
   talk.admitted = same.ok();
   if (same.ok()) return same;

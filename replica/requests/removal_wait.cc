@@ -219,6 +219,10 @@ void RemovalWait::Release(uint64_t sequence, Now now) {
                        kRemovalReadAgainAfter));
   }
   held.request.options.timeout = held.deadline - now.steady;
+  if (std::holds_alternative<ReadRequest>(held.request.body)) {
+    DOVETAIL_TELL("read: released", static_cast<uint64_t>(held.request.id),
+                  Index(held.partition), 0, 0);
+  }
   execute_(std::move(held.request), held.partition, now);
 }
 

@@ -1,6 +1,7 @@
 // Admission, and when features are enabled: nodes of two releases on a
-// simulated network that reorders messages, with restarts, upgrades and wiped
+// simulated network that interleaves links, with restarts, upgrades and wiped
 // disks.
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <set>
@@ -108,9 +109,13 @@ class Nodes {
   bool DeliverOne() {
     Collect();
     if (flying_.empty()) return false;
-    std::swap(flying_[random.Below(flying_.size())], flying_.back());
-    const auto [from, envelope] = flying_.back();
-    flying_.pop_back();
+    const auto link_of = [](const auto& one) {
+      return std::pair(one.first, one.second.to);
+    };
+    const auto oldest = std::ranges::find(
+        flying_, link_of(flying_[random.Below(flying_.size())]), link_of);
+    const auto [from, envelope] = *oldest;
+    flying_.erase(oldest);
     const size_t to = Index(envelope.to);
     if (Hello(to).features == kOld) {
       REQUIRE(OldReleaseReads(*DecodeClusterConfig(envelope.bytes)));

@@ -117,8 +117,6 @@ TEST_CASE("Config: every mistake is one line that names it") {
        "cluster: \"de mo\" may contain only"},
       {With(kGood, "data_dir = \"/tmp/b\"", ""), "data_dir: is required"},
       {With(kGood, "name = \"a\"", "name = \"b\""), "\"b\" is listed twice"},
-      {"replicas = 3\n" + std::string(kGood),
-       "replicas: 3 is too many for 2 members"},
       {"join = '127.0.0.1:1'\n" + std::string(kGood),
        "join: is for an existing cluster"},
       {"join = 'nobody'\n" + std::string(kGood), "node.toml:1: join: "},

@@ -400,6 +400,7 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   DrawAbridging(plan);
   plan.options.redis = Stream(seed, "redis").OneIn(3) ? 1 : 0;
   plan.options.founders = Stream(seed, "founders").OneIn(2) ? 1 : 0;
+  plan.options.removals_read = Stream(seed, "removals").OneIn(2) ? 1 : 0;
   const bool calm = chance.OneIn(10);
   // Where every copy may go, or be damaged, nobody knows what still expires.
   const bool may_expire = profile != "loss" && profile != "damage";

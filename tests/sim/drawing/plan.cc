@@ -171,6 +171,7 @@ constexpr OptionField kOptionFields[] = {
     {"journal_bytes_max", &O::journal_bytes_max},
     {"redis", &O::redis},
     {"founders", &O::founders},
+    {"removals_read", &O::removals_read},
     {"abridged_intervals_min", &O::abridged_intervals_min},
     {"seal_intervals_min", &O::seal_intervals_min},
     {"duration_us", &O::duration_us},

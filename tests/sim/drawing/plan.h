@@ -121,6 +121,8 @@ struct PlanOptions {
   int64_t redis = 0;
   // 1: nodes exchange hellos as founders, and are admitted to the cluster.
   int64_t founders = 0;
+  // 1: removals have the default R, and wait for other replicas. 0: R = 1.
+  int64_t removals_read = 0;
   // Plan time; after it everything heals.
   int64_t duration_us = 20'000'000;
   // 1: faults may take every copy of a write; then the loss must be loud.

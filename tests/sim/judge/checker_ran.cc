@@ -90,6 +90,13 @@ void Checker::RanOne(uint32_t node, uint32_t lane, const Ran& ran,
   if (const auto ticket = taken.find(ran.id); ticket != taken.end()) {
     its = ByTicket(ran.partition, ticket->second);
   }
+  if (ran.read) {
+    if (its != pending_.end()) {
+      its->second.tries.push_back(
+          {node, cluster_->node(node).process->actor, visible});
+    }
+    return;
+  }
   if (its == pending_.end()) {
     return OnViolation(
         absl::StrCat("node ", node, " runs a write of partition ",

@@ -74,6 +74,8 @@ void Checker::SubmitWrite(size_t index, const scenario::Operate& operate) {
   replica::ClientRequest request;
   pending.level = LevelFor(event, operate.terms.write, pending.partition);
   request.options.write = pending.level;
+  if (plan_.options.removals_read == 0)
+    request.options.read = replica::Level::One();
   // A node that owns nothing of it takes it all the same.
   request.options.here = (event.value & kWayForward) == 0;
   request.options.durability =

@@ -494,6 +494,8 @@ void SimCluster::PassOnTold(uint32_t id, Shard& shard) {
       observer_.OnPassedOn(id, SeatOf(to), request, ticket);
     } else if (absl::string_view(what) == "forward: taken") {
       observer_.OnTaken(id, shard, request, ticket);
+    } else if (absl::string_view(what) == "read: released") {
+      writes.push_back({request, partition, {}, false, false, false, true});
     } else if (absl::string_view(what) == "seal: stands for") {
       sealed_[{partition, {crdt::ActorId{values[5]}, values[0]}}].InsertRun(
           {crdt::ActorId{values[2]}, values[3], values[4]});

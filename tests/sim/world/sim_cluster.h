@@ -43,6 +43,7 @@ struct Ran {
   bool duplicate = false;    // it had been here before, under its id
   bool more = false;         // its next part comes in a later turn
   bool first_alone = false;  // this is what it found expired, and no more
+  bool read = false;         // no write, but a read that has waited behind one
 };
 
 // Called at the places where an invariant can be checked. `shard` is in the

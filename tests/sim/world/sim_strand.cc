@@ -296,6 +296,9 @@ void SimCluster::OnGossip(uint32_t from, uint32_t to, net::PeerGossip gossip) {
         break;
       case ClusterEnvelope::Kind::kConfig:
         handled = cluster.HandleConfig(NodeId{from}, gossip.bytes, now);
+        if (absl::IsFailedPrecondition(handled)) {  // as after a reconnect
+          handled = cluster.HandleConfig(NodeId{from}, gossip.bytes, now);
+        }
         break;
       case ClusterEnvelope::Kind::kConfigRequest:
         cluster.HandleConfigRequest(NodeId{from}, now);
