@@ -36,8 +36,8 @@ def learn_default_ttl(site, bucket, ttl):
     """It comes with the time, which a node that has just started lacks."""
     def knows_it():
         site.run("", "edge sync e")
-        offline(site, f"string write {bucket} probe x")
-        return "never" not in site.run("", f"--edge e ttl {bucket} probe string")
+        offline(site, f"string write {bucket} try x")
+        return "never" not in site.run("", f"--edge e ttl {bucket} try string")
 
     site.run("a", f"bucket create {bucket} --ttl {ttl}")
     harness.wait_until(knows_it, "the edge to learn the default TTL", 15)

@@ -41,7 +41,8 @@ class Site:
     def start(self, machine, flags=""):
         """Until it is ready or has exited. The node's name is the machine's
         first letter, so that two clusters can have the same names."""
-        words = (f"--cluster prod --partitions 16 --shards 1 --node {machine[0]} "
+        words = (f"--cluster prod --partitions 16 --shards 1 "
+                 f"--node {machine[0]} "
                  f"--data-dir {machine} --backup-dir backups/{machine} "
                  f"--request-timeout-ms 30000 --listen {self.address(machine)} "
                  f"--peer-listen {self.address(machine, 'peer')} "
@@ -58,7 +59,8 @@ class Site:
         for machine in machines:
             self.start(machine, self.members(machines) * (len(machines) > 1))
         for machine in machines:
-            self.soon(machine, "cluster status --json", r'"pending_features":\[\]')
+            self.soon(machine, "cluster status --json",
+                      r'"pending_features":\[\]')
             self.soon(machine, "set read b k --r all --quorums strict")
 
     def grow(self, first, *others):
@@ -98,7 +100,8 @@ class Site:
 
         def says_it():
             tries.append(self.attempt(machine, command))
-            return tries[-1].returncode == 0 and re.search(says, tries[-1].stdout)
+            done = tries[-1]
+            return done.returncode == 0 and re.search(says, done.stdout)
 
         with contextlib.suppress(harness.Wrong):
             harness.wait_until(says_it, command, 15)

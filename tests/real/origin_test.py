@@ -35,7 +35,8 @@ def outcome_of(site, machine):
     """None while it is undecided."""
     if not site.running(machine):
         return "refused"
-    if site.attempt("a", "set read b k --r all --quorums strict").returncode == 0:
+    read = site.attempt("a", "set read b k --r all --quorums strict")
+    if read.returncode == 0:
         return "joined"
     log = site.log(machine)
     if "another cluster" in log and "joins the existing" not in log:

@@ -69,21 +69,25 @@ def default_ttl(site):
         client.call(name, key, *rest)
         client.expect(b":86", "ttl", key)
         client.expect(answer, "expire", key, seconds, condition)
-        client.expect(b":0" if answer == b":1" else b":1", "expire", key, 9, "nx")
+        client.expect(b":0" if answer == b":1" else b":1",
+                      "expire", key, 9, "nx")
 
 
 def info(site):
     client, = clients_of(site, "a")
     client.expect(b"+OK", "mset", *(i // 2 for i in range(10_000)))
     client.expect(b":1", "expire", 7, 1000)
-    for line in (rb"db0:keys=5000,expires=1,avg_ttl=\d{6}", rb"used_memory:[1-9]",
+    for line in (rb"db0:keys=5000,expires=1,avg_ttl=\d{6}",
+                 rb"used_memory:[1-9]",
                  rb"total_commands_processed:[1-9]",
                  rb"total_connections_received:1\r"):
-        harness.wait_until(lambda: re.search(line, client.call("info")), line, 15)
+        harness.wait_until(lambda: re.search(line, client.call("info")),
+                           line, 15)
 
 
 def password_file(site):
-    with open(os.open("passwords", os.O_CREAT | os.O_WRONLY, 0o600), "w") as file:
+    private = os.open("passwords", os.O_CREAT | os.O_WRONLY, 0o600)
+    with open(private, "w") as file:
         for form in ("{} # shop", "= {}", '"{}"', "{}#plain"):
             print("web", form.format("s" * 16), file=file)
     site.start("a", "--redis-password-file passwords")

@@ -18,7 +18,8 @@ def total_loss(site):
     client = Client(site.ports["a", "redis"])
     for i in range(16):
         client.expect_soon(b"+OK", "set", i, i)
-    for command in ("bucket create redis:1 --strict", "bucket create s --ttl 1h",
+    for command in ("bucket create redis:1 --strict",
+                    "bucket create s --ttl 1h",
                     "bucket create t --ttl 1h", "grant client/web read s",
                     "deny client/lost", "edge open till --name till"):
         site.run("a", command)
