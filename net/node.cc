@@ -75,7 +75,7 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
   }
   void Status(std::function<void(const NodeStatus&)> done);
   void Digests(std::function<void(const NodeDigests&)> done);
-  NodeStatus StatusOf(std::vector<replica::ShardStats> shards) const;
+  NodeStatus OwnStatus() const;
   void View(bool whole, std::function<void(const ClusterView&)> done);
   void Admin(ClusterAdmin admin,
              std::function<void(const absl::StatusOr<PlanView>&)> done);
@@ -322,14 +322,26 @@ void Node::Impl::OnOutput(HostOutput output) {
 }
 
 void Node::Impl::Status(std::function<void(const NodeStatus&)> done) {
-  Gather<replica::ShardStats>(
-      [](replica::Shard& shard) { return shard.stats(); },
-      [this, done](std::vector<replica::ShardStats> shards) {
-        done(StatusOf(std::move(shards)));
+  using Part = std::pair<replica::ShardStats, std::vector<replica::Transfer>>;
+  Gather<Part>(
+      [](replica::Shard& shard) {
+        return Part(shard.stats(), shard.Transfers());
+      },
+      [this, done](const std::vector<Part>& parts) {
+        NodeStatus status = OwnStatus();
+        // Right after a commit, the last sample has no transfers yet.
+        const bool sampled = !status.transfers.empty();
+        for (const auto& [stats, transfers] : parts) {
+          status.shards.push_back(stats);
+          if (sampled) continue;
+          for (const auto& one : transfers)
+            status.transfers.emplace_back().transfer = one;
+        }
+        done(status);
       });
 }
 
-NodeStatus Node::Impl::StatusOf(std::vector<replica::ShardStats> shards) const {
+NodeStatus Node::Impl::OwnStatus() const {
   NodeStatus status;
   status.id = self_;
   status.name = config_.name;
@@ -344,7 +356,6 @@ NodeStatus Node::Impl::StatusOf(std::vector<replica::ShardStats> shards) const {
                               .address = std::move(member.client_address),
                               .up = member.reachable});
   }
-  status.shards = std::move(shards);
   if (hooks_.storage) status.storage = hooks_.storage();
   if (load_ != nullptr) status.transfers = load_->transfers();
   return status;

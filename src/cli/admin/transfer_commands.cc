@@ -22,9 +22,10 @@ using replica::TransferProgress;
 struct Asked {
   const ClusterMember* member = nullptr;
   absl::StatusOr<std::vector<TransferProgress>> transfers;
+  bool starting = false;  // it may not have heard of the newest ring
 };
 
-absl::StatusOr<std::vector<TransferProgress>> Ask(const ClusterMember& member) {
+absl::StatusOr<NodeStatus> StatusOfMember(const ClusterMember& member) {
   if (member.client_address.empty()) {
     return absl::UnavailableError("its client address is not known");
   }
@@ -37,9 +38,16 @@ absl::StatusOr<std::vector<TransferProgress>> Ask(const ClusterMember& member) {
   options.route = false;
   auto client = Client::Connect({member.client_address}, options);
   if (!client.ok()) return client.status();
-  auto status = (*client)->Status();
-  if (!status.ok()) return status.status();
-  return std::move(status->transfers);
+  return (*client)->Status();
+}
+
+Asked Ask(const ClusterView& view, const ClusterMember& member) {
+  absl::StatusOr<NodeStatus> status = StatusOfMember(member);
+  if (!status.ok()) return {&member, status.status()};
+  const uint64_t epoch =
+      std::ranges::max_element(view.members, {}, &ClusterMember::epoch)->epoch;
+  return {&member, std::move(status->transfers),
+          epoch > 1 && member.epoch < epoch};
 }
 
 // All of them together.
@@ -107,7 +115,9 @@ void Print(const ClusterView& view, const std::vector<Asked>& all,
     }
   }
   const Overall sum = Sum(all);
-  if (sum.partitions == 0) {
+  if (sum.partitions == 0 && std::ranges::any_of(all, &Asked::starting)) {
+    out << "transfers are starting; ask again in a moment\n";
+  } else if (sum.partitions == 0) {
     out << (sum.silent == 0
                 ? "nothing is on its way"
                 : "nothing is on its way to the members that answered")
@@ -162,6 +172,7 @@ std::string ToJson(const ClusterView& view, const std::vector<Asked>& all) {
   const Overall sum = Sum(all);
   Json json = {{"transfers", transfers},
                {"silent", silent},
+               {"starting", std::ranges::any_of(all, &Asked::starting)},
                {"paused", view.transfers_paused},
                {"warnings", view.warnings},
                {"partitions", sum.partitions},
@@ -181,7 +192,7 @@ Exit RunClusterTransfers(Client& client, const Output& output) {
   if (!view.ok()) return Fail(output, OperationKind::kRead, view.status());
   std::vector<Asked> all;
   for (const ClusterMember& member : view->members) {
-    if (member.in_ring) all.push_back({&member, Ask(member)});
+    if (member.in_ring) all.push_back(Ask(*view, member));
   }
   if (output.json) {
     output.out << ToJson(*view, all) << "\n";
