@@ -491,10 +491,21 @@ class Versions(Elements):
                     else write.value in other.saw["values"]):
                 yield other.start
 
+    def came_late(self, write, value, known):
+        """A write without a token replaces what its node holds. Another may
+        have replaced `value` there before, and not have reached the reader."""
+        maker = self.makers[value][0] if write.saw is None else None
+        return maker is not None and any(
+            other is not maker and other.may_count() and not known(other)
+            and other.start <= write.end
+            and (maker.start <= other.end if other.saw is None
+                 else value in other.saw["values"])
+            for other in self.writes)
+
     def check_superseded(self, values, where, known):
         for value in self.shown(values):
             for write in self.superseding.get(value, ()):
-                if known(write):
+                if known(write) and not self.came_late(write, value, known):
                     yield self.find("superseded",
                                     f"{where} has {value!r}, which the "
                                     f"{write} replaced")

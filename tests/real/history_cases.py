@@ -184,6 +184,9 @@ BAD = [
 ]
 
 LEGAL = [
+    ("the write that replaced a value has not reached the reader", "mv", ["x"],
+     [do("write", "v", (1, 2)), local("write", "w", (3, 4)),
+      do("write", "x", (5, 6)), do("read", ["v", "x"], (7, 8), node="b")]),
     # --- sets that only grow ---
     ("nothing happened at all", "set", [], []),
     ("an open add had its effect", "set", ["x"],
