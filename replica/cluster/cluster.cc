@@ -193,9 +193,12 @@ void Cluster::SendConfig(NodeId to, absl::Duration now) {
 
 void Cluster::HandleLinkUp(NodeId peer, absl::Duration now) {
   Talk& talk = talks_[peer];
-  if (!std::exchange(talk.connected, true)) talk.sent = {};
-  SendConfig(peer, now);  // first: the peer ignores all that comes before it
+  if (!std::exchange(talk.connected, true) && talk.hello) {
+    talk.sent = {};
+    SendConfig(peer, now);  // first: the peer ignores all that comes before it
+  }
   UpdateLink(peer, now);
+  SendConfig(peer, now);
 }
 
 void Cluster::HandleLinkDown(NodeId peer, absl::Duration now) {

@@ -342,6 +342,12 @@ void DrawCore(Plan& plan) {
   }
 }
 
+void DrawFeatures(uint64_t seed, PlanOptions& options) {
+  options.redis = Stream(seed, "redis").OneIn(3) ? 1 : 0;
+  options.founders = Stream(seed, "founders").OneIn(2) ? 1 : 0;
+  options.removals_read = Stream(seed, "removals").OneIn(2) ? 1 : 0;
+}
+
 }  // namespace
 
 void AddOperation(Plan& plan, uint32_t node, int64_t at_us,
@@ -398,9 +404,7 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   DrawLies(plan);
   DrawEdges(plan);
   DrawAbridging(plan);
-  plan.options.redis = Stream(seed, "redis").OneIn(3) ? 1 : 0;
-  plan.options.founders = Stream(seed, "founders").OneIn(2) ? 1 : 0;
-  plan.options.removals_read = Stream(seed, "removals").OneIn(2) ? 1 : 0;
+  DrawFeatures(seed, plan.options);
   const bool calm = chance.OneIn(10);
   // Where every copy may go, or be damaged, nobody knows what still expires.
   const bool may_expire = profile != "loss" && profile != "damage";
