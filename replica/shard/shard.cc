@@ -453,7 +453,11 @@ void Shard::State::OnReplicate(NodeId from, PartitionId partition,
     }
     return core.Send(from, partition, Refuse{delta->events, outcome.status()});
   }
-  if ((replicate.sync && !DOVETAIL_MUTANT("ack: synced without an fsync")) ||
+  // Fsyncs for resent deltas would keep a slow replica from catching up.
+  const bool needs_fsync =
+      replicate.sync &&
+      !core.Get(partition).log().durable().ContainsRun(delta->events);
+  if ((needs_fsync && !DOVETAIL_MUTANT("ack: synced without an fsync")) ||
       DOVETAIL_BUGGIFY("replicate: fsynced unasked")) {
     core.turn_synced = true;
   }

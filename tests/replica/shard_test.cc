@@ -485,6 +485,19 @@ TEST_CASE("Shard: fsync durability is acknowledged after the synced commit") {
   CHECK(cluster.disk(1).unsynced_batches() == 0);
 }
 
+TEST_CASE("Shard: a resent delta that is already durable costs no fsync") {
+  Cluster cluster(2);
+  RequestOptions options = Cluster::W(2);
+  options.durability = Durability::kFsync;
+  const RequestId id = cluster.Begin(0, {Count("c", 1)}, options);
+  const auto sent = cluster.network();
+  const uint64_t before = cluster.at(1).stats().fsyncs;
+  cluster.network().insert(cluster.network().end(), sent.begin(), sent.end());
+  cluster.DeliverAll();
+  CHECK(cluster.Take(id).value().body.ok());
+  CHECK(cluster.at(1).stats().fsyncs == before + 1);
+}
+
 TEST_CASE("Shard: what is committed during an fsync is not durable by it") {
   ShardOptions options;
   options.background_fsync = true;
