@@ -48,6 +48,34 @@ crdt::Leaf LosersOf(crdt::Type type, const crdt::Leaf& leaf) {
   return losers;
 }
 
+// Whether `object` has a value that the device cannot have written since `id`.
+// Any other device session might be a later start of the same device.
+absl::StatusOr<bool> HasOlderValue(ObjectRows& rows,
+                                   const crdt::ObjectId& object,
+                                   const crdt::OperationId& id) {
+  constexpr size_t kLeavesMax = 1000;
+  const auto is_older = [&id](const crdt::Leaf::Entry& entry) {
+    const auto& [dot, payload] = entry;
+    // A counter entry keeps its dot when the expiry resets it.
+    const auto* const tally = std::get_if<crdt::Tally>(&payload);
+    if (tally != nullptr &&
+        (tally->reset_added > 0 || tally->reset_subtracted > 0))
+      return false;
+    return dot.actor == id.first.actor
+               ? dot.counter < id.first.counter
+               : crdt::KindOf(dot.actor) != crdt::KindOf(id.first.actor);
+  };
+  bool found = false;
+  size_t leaves = 0;
+  DOVETAIL_RETURN_IF_ERROR(rows.Scan(
+      object, {}, {}, [&](const crdt::Path& path, const crdt::Leaf& leaf) {
+        found =
+            !path.IsExpiry() && std::ranges::any_of(leaf.entries(), is_older);
+        return !found && ++leaves < kLeavesMax;
+      }));
+  return found;
+}
+
 }  // namespace
 
 absl::StatusOr<MutateOutcome> OfflineWrite::Run(
@@ -59,6 +87,7 @@ absl::StatusOr<MutateOutcome> OfflineWrite::Run(
   DOVETAIL_ASSIGN_OR_RETURN(
       crdt::SessionDelta built,
       crdt::BuildSessionDelta(operations_, id_, stamp, crdt::Effort::kLimited));
+  FindTargets(built.not_observed);
   if (!built.delta ||
       partition_.context().applied.ContainsRun(built.delta->events)) {
     DOVETAIL_RETURN_IF_ERROR(FindTooLateAgain());
@@ -67,7 +96,6 @@ absl::StatusOr<MutateOutcome> OfflineWrite::Run(
   delta_ = *std::move(built.delta);
   DOVETAIL_RETURN_IF_ERROR(partition_.state().Allows(Use::kMint));
   DOVETAIL_RETURN_IF_ERROR(CheckSizes());
-  FindTargets(built.not_observed);
   DOVETAIL_ASSIGN_OR_RETURN(std::optional<MutateOutcome> part, RemoveExpired());
   if (part) return *std::move(part);
   absl::StatusOr<MutateOutcome> outcome = apply();
@@ -87,10 +115,12 @@ absl::Status OfflineWrite::FindTooLateAgain() {
   for (const Lifetime& one : info_.lifetimes) {
     if (!HasPassed(one.before_ms) || HasPassed(one.final_ms)) continue;
     DOVETAIL_RETURN_IF_ERROR(partition_.state().Allows(Use::kMint));
-    DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
-                              partition_.rows().objects().ExpiryOf(
-                                  operations_[one.operation].object));
-    if (!here.exists()) too_late_.push_back(one.operation);
+    const crdt::ObjectId& object = operations_[one.operation].object;
+    if (targets_[object].replaces_value) continue;
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const bool survived,
+        HasOlderValue(partition_.rows().objects(), object, id_));
+    if (!survived) too_late_.push_back(one.operation);
   }
   return absl::OkStatus();
 }

@@ -66,7 +66,7 @@ class OfflineWrite {
     std::optional<Lifetime> lifetime;
   };
 
-  // For a retry, whose first reply may have been lost.
+  // For a retry, whose first reply may have been lost. Reports in doubt.
   absl::Status FindTooLateAgain();
   absl::Status CheckSizes() const;
   void FindTargets(const std::vector<bool>& not_observed);

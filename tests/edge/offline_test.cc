@@ -219,6 +219,30 @@ TEST_CASE(
   CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{b} until 0");
 }
 
+TEST_CASE("Offline: a retry tells a late extension from one that was in time") {
+  for (const auto& [before, after] :
+       {std::pair(AddTo("k", {"a"}), AddTo("k", {"b"})),
+        std::pair(Count("k", 1), Count("k", 2))}) {
+    for (const bool late : {false, true}) {
+      const Type type = before.object.type;
+      CAPTURE(type);
+      CAPTURE(late);
+      Offline it;
+      it.Do(before);
+      it.Do(ExpiringIn(type, 2'000));
+      it.Sync();
+      it.Do(ExpiringIn(type, 60'000));
+      it.Do(after);
+      it.Wait(late ? 5 : 0);
+      it.link.Connect(0);
+      it.link.Upload();  // and the reply is lost
+      it.Wait(5);
+      it.Sync();
+      CHECK(it.link.too_late == (late ? 1 : 0));
+    }
+  }
+}
+
 TEST_CASE("Offline: a session's write of any type gets the default TTL") {
   for (const Type type : crdt::kAllTypes) {
     Offline it(5'000);
