@@ -175,12 +175,17 @@ process_test("the table of many writers can be made"
              ../src/bench/many_writers.py FULL
              --devices 1500 --turns 1 --seconds 1)
 add_dependencies(process_programs dovetail-writers)
+if(NOT DOVETAIL_HOOKS)
+  process_test("a request costs no more instructions than recorded"
+               ../src/bench/count.py FULL)
+  add_dependencies(process_programs dovetail-count)
+endif()
 add_test(NAME "other stores are asked, counted and compared as documented"
          COMMAND ${Python3_EXECUTABLE} -B
                  ${CMAKE_CURRENT_SOURCE_DIR}/demo/other_store_test.py
                  $<TARGET_FILE:dovetail-bench>)
 full_tier(dovetail-micro dovetail-repair-table dovetail-ring-table
-          dovetail-swim-table dovetail-writers
+          dovetail-swim-table dovetail-writers dovetail-count
           "the table of repair can be made" "the table of moving can be made"
           "sim: the table of membership can be made"
           "other stores are asked, counted and compared as documented")

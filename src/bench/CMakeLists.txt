@@ -15,11 +15,16 @@ target_link_libraries(dovetail-bench
 add_executable(dovetail-micro micro.cc)
 target_link_libraries(dovetail-micro PRIVATE
   dovetail_replica_rocks dovetail_flags benchmark::benchmark)
+add_executable(dovetail-count count.cc)
+target_link_libraries(dovetail-count PRIVATE
+  dovetail_peer_codec dovetail_redis dovetail_replica_rocks dovetail_flags)
 # What the server runs, it runs with jemalloc.
 if(NOT DOVETAIL_SANITIZE)
   find_library(JEMALLOC_LIBRARY jemalloc REQUIRED)
-  target_link_options(dovetail-micro PRIVATE LINKER:--no-as-needed)
-  target_link_libraries(dovetail-micro PRIVATE ${JEMALLOC_LIBRARY})
+  foreach(program dovetail-count dovetail-micro)
+    target_link_options(${program} PRIVATE LINKER:--no-as-needed)
+    target_link_libraries(${program} PRIVATE ${JEMALLOC_LIBRARY})
+  endforeach()
 endif()
 
 add_executable(dovetail-edge-table edge_table.cc)
