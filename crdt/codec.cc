@@ -1,16 +1,46 @@
 #include "crdt/codec.h"
 
+#include <bit>
+
 #include "absl/strings/str_cat.h"
 
 namespace dovetail::crdt {
+namespace {
 
-// Not through a buffer: to read single bytes back as a word stalls.
-void Writer::LongVarint(uint64_t value) {
-  for (; value >= 0x80; value >>= 7) Byte(static_cast<uint8_t>(value | 0x80));
-  Byte(static_cast<uint8_t>(value));
+// Rare paths are kept out of line, so that the usual ones need no stack frame.
+[[gnu::noinline]] void GrowAndAppend(std::string& out, char byte) {
+  out.push_back(byte);
 }
 
-void Writer::Fixed64(uint64_t value) {
+template <class... Parts>
+[[gnu::cold, gnu::noinline]] void FailWith(Reader& in, Parts... parts) {
+  in.Fail(absl::StrCat(parts...));
+}
+
+}  // namespace
+
+[[gnu::flatten]] void Writer::Byte(uint8_t value) {
+  const auto byte = static_cast<char>(value);
+  if (out_.size() + 1 > out_.capacity()) return GrowAndAppend(out_, byte);
+  out_.push_back(byte);
+}
+
+// Assembled in a register: to read single bytes back as a word stalls.
+[[gnu::noinline]] void Writer::LongVarint(uint64_t value) {
+  const auto size = static_cast<unsigned>(std::bit_width(value) + 6) / 7;
+  if (size == 2 || size > 8 || std::endian::native != std::endian::little) {
+    for (; value >= 0x80; value >>= 7) Byte(static_cast<uint8_t>(value | 0x80));
+    return Byte(static_cast<uint8_t>(value));
+  }
+  // Spreads groups of 28, then 14, then 7 bits.
+  value = (value & 0x0000'0000'0fff'ffff) | (value >> 28 << 32);
+  value += (value & 0x0fff'c000'0fff'c000) * 3;
+  value += value & 0x3f80'3f80'3f80'3f80;
+  value |= 0x0080'8080'8080'8080U >> (64 - 8 * size);
+  out_.append(reinterpret_cast<const char*>(&value), size);
+}
+
+[[gnu::flatten]] void Writer::Fixed64(uint64_t value) {
   char bytes[8];
 #pragma GCC unroll 8  // to one store: reading eight back as one stalls
   for (size_t i = 0; i < sizeof bytes; ++i) {
@@ -19,9 +49,9 @@ void Writer::Fixed64(uint64_t value) {
   out_.append(bytes, sizeof bytes);
 }
 
-void Writer::Bytes(absl::string_view value) {
+[[gnu::flatten]] void Writer::Bytes(absl::string_view value) {
   Varint(value.size());
-  Raw(value);
+  if (!value.empty()) Raw(value);
 }
 
 uint8_t Reader::Byte() {
@@ -34,6 +64,31 @@ uint8_t Reader::Byte() {
 }
 
 uint64_t Reader::Varint() {
+  if (!ok() || remaining() == 0) return CheckedVarint();
+  const auto byte = static_cast<uint8_t>(in_.data()[at_]);
+  if (byte >= 0x80) return LongVarint();
+  ++at_;
+  return byte;
+}
+
+// Of 2 to 8 bytes, away from the end of the input.
+[[gnu::noinline]] uint64_t Reader::LongVarint() {
+  if (remaining() < 8) return CheckedVarint();
+  const char* const bytes = in_.data() + at_;
+  uint64_t value = 0;
+#pragma GCC unroll 8
+  for (size_t i = 0; i < 8; ++i) {
+    const auto byte = static_cast<uint8_t>(bytes[i]);
+    value |= static_cast<uint64_t>(byte & 0x7f) << (7 * i);
+    if (byte >= 0x80) continue;
+    if (byte == 0) break;
+    at_ += i + 1;
+    return value;
+  }
+  return CheckedVarint();
+}
+
+[[gnu::noinline]] uint64_t Reader::CheckedVarint() {
   if (!ok()) return 0;
   uint64_t value = 0;
   for (size_t i = 0; i < kVarintBytesMax; ++i) {
@@ -73,27 +128,27 @@ uint64_t Reader::Fixed64() {
   return value;
 }
 
-absl::string_view Reader::Bytes(size_t bytes_max) {
+[[gnu::flatten]] absl::string_view Reader::Bytes(size_t bytes_max) {
   const uint64_t size = Varint();
   if (!ok()) return {};
   if (size > bytes_max) {
-    Fail(absl::StrCat("string is ", size, " bytes; the limit is ", bytes_max));
+    FailWith(*this, "string is ", size, " bytes; the limit is ", bytes_max);
     return {};
   }
   if (size > remaining()) {
     Fail("the input ends inside a string");
     return {};
   }
-  const absl::string_view bytes = in_.substr(at_, size);
+  const absl::string_view bytes = {in_.data() + at_, size};
   at_ += size;
   return bytes;
 }
 
-size_t Reader::Count(size_t item_bytes_min) {
+[[gnu::flatten]] size_t Reader::Count(size_t item_bytes_min) {
   const uint64_t count = Varint();
   if (!ok()) return 0;
   if (item_bytes_min > 0 && count > remaining() / item_bytes_min) {
-    Fail(absl::StrCat("count ", count, " exceeds the remaining input"));
+    FailWith(*this, "count ", count, " exceeds the remaining input");
     return 0;
   }
   return static_cast<size_t>(count);
@@ -103,7 +158,7 @@ void Reader::ExpectVersion() {
   const uint8_t version = Byte();
   if (ok() && version != kCodecVersion) {
     --at_;
-    Fail(absl::StrCat("version is ", version, ", not ", kCodecVersion));
+    FailWith(*this, "version is ", version, ", not ", kCodecVersion);
   }
 }
 
@@ -116,7 +171,7 @@ void Reader::ExpectVersion() {
 
 absl::Status Reader::Finish() {
   if (ok() && remaining() > 0) {
-    Fail(absl::StrCat(remaining(), " trailing bytes"));
+    FailWith(*this, remaining(), " trailing bytes");
   }
   return status_;
 }

@@ -29,7 +29,7 @@ class Writer {
  public:
   // `out` must outlive the writer; bytes are appended.
   explicit Writer(std::string* out) : out_(*out) {}
-  void Byte(uint8_t value) { out_.push_back(static_cast<char>(value)); }
+  void Byte(uint8_t value);
   void Varint(uint64_t value) {
     // Nearly all are short: lengths and counts.
     if (value < 0x80) return Byte(static_cast<uint8_t>(value));
@@ -69,6 +69,9 @@ class Reader {
   const absl::Status& status() const { return status_; }
 
  private:
+  uint64_t LongVarint();
+  uint64_t CheckedVarint();
+
   absl::string_view in_;
   size_t at_ = 0;
   absl::Status status_;

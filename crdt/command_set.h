@@ -99,6 +99,12 @@ class CommandSet {
   // Writes nothing. Requires: it has keys. Errors: those of `objects`.
   virtual absl::StatusOr<CommandPlan> Plan(const Command& command,
                                            Objects& objects) const = 0;
+  // Reads about what Plan and its operations would, only to warm caches. Called
+  // on any thread. Requires: it has keys.
+  virtual absl::Status Prefetch(const Command& /*command*/,
+                                Objects& /*objects*/) const {
+    return absl::OkStatus();
+  }
 };
 
 }  // namespace dovetail::crdt

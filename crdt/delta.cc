@@ -64,7 +64,7 @@ void ReadLeafOfDelta(Reader& in, const DotRun& events, DeltaLeaf& leaf) {
   const absl::StatusOr<ParsedPath> parsed =
       ParseLeafPath(leaf.object.type, path);
   if (!parsed.ok()) return in.Fail(parsed.status().message());
-  leaf.path = Path::FromTrustedBytes(std::string(path));
+  if (!path.empty()) leaf.path = Path::FromTrustedBytes(std::string(path));
   leaf.store = ReadEntries(in, parsed->leaf_type);
   leaf.superseded = ReadDots(in);
   if (!in.ok()) return;
@@ -95,15 +95,17 @@ size_t BytesMax(const Delta& delta) {
 // Reads the leaves of one object into `leaves`.
 void ReadObjectLeaves(Reader& in, const DotRun& events,
                       std::vector<DeltaLeaf>& leaves) {
-  const ObjectId object = ReadObject(in);
+  ObjectId object = ReadObject(in);
   if (in.ok() && !leaves.empty() && object <= leaves.back().object) {
     in.Fail("objects are not in ascending order");
   }
   const size_t count = in.Count(3);
   if (in.ok() && count == 0) in.Fail("an object has no leaves");
+  if (!in.ok()) return;
+  leaves.emplace_back().object = std::move(object);
   for (size_t i = 0; i < count && in.ok(); ++i) {
-    DeltaLeaf& leaf = leaves.emplace_back();
-    leaf.object = object;
+    if (i > 0) leaves.push_back({leaves.back().object, {}, {}, {}});
+    DeltaLeaf& leaf = leaves.back();
     ReadLeafOfDelta(in, events, leaf);
     if (in.ok() && i > 0 && leaf.path <= leaves[leaves.size() - 2].path) {
       in.Fail("leaves are not in ascending order");

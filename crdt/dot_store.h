@@ -6,9 +6,9 @@
 // leave nothing behind. Joining (s, c) with (s', c'):
 //
 //   in both            keep, join the payloads
-//   only in s          keep unless c' covers the dot (they saw it and dropped it)
-//   only in s'         take unless c covers it
-//   contexts           union, formed by the caller once, after all children
+//   only in s          keep unless c' covers the dot (they saw it and dropped
+//   it) only in s'         take unless c covers it contexts           union,
+//   formed by the caller once, after all children
 //
 // Three stores share that join: DotFun (dot → payload), DotSet (the same with
 // nothing to carry), DotMap (key → store; a key whose store is empty is gone).
@@ -54,9 +54,7 @@ class DotFun {
   using Entries = absl::InlinedVector<Entry, 1>;
 
   DotFun() = default;
-  DotFun(Dot dot, V payload) {
-    entries_.emplace_back(dot, std::move(payload));
-  }
+  DotFun(Dot dot, V payload) { entries_.emplace_back(dot, std::move(payload)); }
 
   // Sorted by dot, each dot once.
   const Entries& entries() const { return entries_; }
@@ -71,6 +69,7 @@ class DotFun {
 
   // Sets the payload of `dot`, replacing one that is there.
   void Set(Dot dot, V payload) {
+    if (entries_.empty()) return Append(dot, std::move(payload));
     auto it = entries_.begin() + (LowerBound(dot) - entries_.begin());
     if (it != entries_.end() && it->first == dot) {
       it->second = std::move(payload);
@@ -84,9 +83,10 @@ class DotFun {
   }
 
   // Appends; requires `dot` greater than every dot here.
-  void Append(Dot dot, V payload) {
+  template <class P = V>
+  void Append(Dot dot, P&& payload) {
     DOVETAIL_CHECK(entries_.empty() || entries_.back().first < dot);
-    entries_.emplace_back(dot, std::move(payload));
+    entries_.emplace_back(dot, std::forward<P>(payload));
   }
 
   std::vector<Dot> Dots() const {
@@ -121,7 +121,8 @@ class DotMap {
     return it == children_.end() ? nullptr : &it->second;
   }
   // An empty `store` erases the key.
-  void Set(const K& key, S store) {
+  void Set(const K& key, const S& store) { Set(key, S(store)); }
+  void Set(const K& key, S&& store) {
     if (store.empty()) {
       children_.erase(key);
     } else {
@@ -135,7 +136,7 @@ class DotMap {
 };
 
 // Whether a causal join found one dot with two payloads that no join explains.
-enum class [[nodiscard]] JoinResult { kOk, kDotReuse };
+enum class [[nodiscard]] JoinResult{kOk, kDotReuse};
 
 // Two payloads of one dot that do not join. A session numbers its own events
 // and may break its word (session.h): the greater payload wins then,
@@ -158,6 +159,16 @@ bool SettleReuse(Dot dot, V& mine, const V& theirs) {
 template <Lattice V, DotCover MyContext, DotCover TheirContext>
 JoinResult Join(DotFun<V>& mine, const MyContext& my_context,
                 const DotFun<V>& theirs, const TheirContext& their_context) {
+  // The usual overwrite, in the memory of the old value.
+  if (mine.size() == 1 && theirs.size() == 1) {
+    const Dot old = mine.entries().front().first;
+    const Dot next = theirs.entries().front().first;
+    if (old != next && their_context.Contains(old) &&
+        !my_context.Contains(next)) {
+      mine = theirs;
+      return JoinResult::kOk;
+    }
+  }
   DotFun<V> out;
   auto a = mine.entries().begin();
   auto b = theirs.entries().begin();
@@ -188,8 +199,7 @@ JoinResult Join(DotFun<V>& mine, const MyContext& my_context,
 // The same, key by key, against the same two contexts.
 template <class K, class S, DotCover MyContext, DotCover TheirContext>
 JoinResult Join(DotMap<K, S>& mine, const MyContext& my_context,
-                const DotMap<K, S>& theirs,
-                const TheirContext& their_context) {
+                const DotMap<K, S>& theirs, const TheirContext& their_context) {
   DotMap<K, S> out;
   auto a = mine.children().begin();
   auto b = theirs.children().begin();

@@ -34,13 +34,11 @@ Polarity ReadPolarity(Reader& in) {
 }
 
 Stamped ReadStamped(Reader& in) {
-  Stamped stamped;
-  stamped.stamp.wall_ms = in.Varint();
+  const uint64_t wall_ms = in.Varint();
   const uint64_t logical = in.Varint();
   if (logical > 0xffff) in.Fail("logical clock exceeds 16 bits");
-  stamped.stamp.logical = static_cast<uint16_t>(logical);
-  stamped.bytes = std::string(in.Bytes(kValueBytesMax));
-  return stamped;
+  return {{wall_ms, static_cast<uint16_t>(logical)},
+          std::string(in.Bytes(kValueBytesMax))};
 }
 
 Expiry ReadExpiry(Reader& in) {
@@ -274,10 +272,12 @@ Leaf ReadEntries(Reader& in, Type leaf_type) {
   for (size_t i = 0; i < count; ++i) {
     const Dot dot = ReadDot(in);
     Payload payload = ReadPayload(in, leaf_type);
-    if (!in.ok()) return {};
     if (!leaf.empty() && !(leaf.entries().back().first < dot)) {
       in.Fail("entries are not in ascending order");
-      return {};
+    }
+    if (!in.ok()) {
+      leaf = {};
+      break;
     }
     leaf.Append(dot, std::move(payload));
   }

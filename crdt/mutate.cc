@@ -209,13 +209,15 @@ void DeltaBuilder::Pass(const Pending& pending) {
 }
 
 absl::StatusOr<Leaf> DeltaBuilder::Read(const Path& path) {
-  DOVETAIL_ASSIGN_OR_RETURN(Leaf leaf, state_.Get(operation_->object, path));
-  Pass(leaf);
+  absl::StatusOr<Leaf> leaf = state_.Get(operation_->object, path);
+  if (!leaf.ok()) return leaf;
+  Pass(*leaf);
   if (pending_.empty()) return leaf;
   const auto it = pending_.find({operation_->object, path});
   if (it == pending_.end()) return leaf;
   DOVETAIL_MARK("batch: an operation sees the one before it");
-  return Working(std::move(leaf), it->second);
+  *leaf = Working(*std::move(leaf), it->second);
+  return leaf;
 }
 
 const Leaf* DeltaBuilder::Written(const Path& path) const {
@@ -410,7 +412,8 @@ void DeltaBuilder::Emit(const Path& path, Leaf store,
   Pending& pending = it->second;
   if (inserted) {  // as below, with nothing to join
     std::erase_if(superseded, [&](Dot dot) { return store.Contains(dot); });
-    pending = {std::move(store), std::move(superseded)};
+    pending.store = std::move(store);
+    pending.superseded = std::move(superseded);
     bytes_ += LeafBytesMax(path, pending.store, pending.superseded);
     return;
   }

@@ -1,6 +1,7 @@
 #include "crdt/path.h"
 
 #include <algorithm>
+#include <string_view>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -89,18 +90,16 @@ void SkipEscaped(absl::string_view& in) {
 
 }  // namespace
 
-void AppendEscaped(std::string& out, absl::string_view raw) {
-  for (;;) {
-    const size_t zero = raw.find(kZero);
-    const absl::string_view plain = raw.substr(0, zero);
-    out.append(plain.data(), plain.size());
-    if (zero == absl::string_view::npos) break;
-    out += kZero;
-    out += kEscape;
-    raw.remove_prefix(zero + 1);
+[[gnu::flatten]] void AppendEscaped(std::string& out, absl::string_view raw) {
+  static constexpr char kEscaped[] = {kZero, kEscape};
+  static constexpr char kEnd[] = {kZero, kTerminator};
+  std::string_view rest(raw.data(), raw.size());
+  for (size_t zero = rest.find(kZero); zero != std::string_view::npos;
+       zero = rest.find(kZero)) {
+    out.append(rest.data(), zero).append(kEscaped, 2);
+    rest.remove_prefix(zero + 1);
   }
-  out += kZero;
-  out += kTerminator;
+  out.append(rest).append(kEnd, 2);
 }
 
 std::optional<std::string> ConsumeEscaped(absl::string_view& in) {
@@ -190,6 +189,10 @@ absl::StatusOr<ParsedPath> ParseLeafPath(Type root, absl::string_view bytes) {
     ParsedPath expiry;
     expiry.leaf_type = Type::kExpiry;
     return expiry;
+  }
+  if (bytes.empty() && root != Type::kScore && !HasFields(root) &&
+      !EndsInElement(root)) {
+    return ParsedPath{{}, std::nullopt, root};
   }
   DOVETAIL_ASSIGN_OR_RETURN(ParsedPath parsed, Parse(root, bytes));
   if (HasFields(parsed.leaf_type)) return Malformed("ends at a map");

@@ -6,6 +6,7 @@
 #include <array>
 #include <bit>
 #include <string>
+#include <string_view>
 
 #include "absl/container/fixed_array.h"
 #include "absl/strings/str_cat.h"
@@ -36,7 +37,7 @@ constexpr auto kCrcOfByte = [] {
 }();
 
 absl::string_view PlacedPartOf(absl::string_view key) {
-  const size_t open = key.find('{');
+  const size_t open = std::string_view(key.data(), key.size()).find('{');
   if (open == absl::string_view::npos) return key;
   const size_t close = key.find('}', open + 1);
   if (close == absl::string_view::npos || close == open + 1) return key;
@@ -56,7 +57,8 @@ Hash128 HashBytes(absl::string_view bytes) {
   return {hash.high64, hash.low64};
 }
 
-Hash128 HashKey(absl::string_view bucket, absl::string_view key) {
+[[gnu::flatten]] Hash128 HashKey(absl::string_view bucket,
+                                 absl::string_view key) {
   const absl::string_view placed = PlacedPartOf(key);
   absl::FixedArray<char, 256> input(4 + bucket.size() + placed.size());
   char* at = input.data();

@@ -68,7 +68,9 @@ std::optional<std::string> StringValue(const Leaf& leaf) {
 }
 
 uint64_t UntilOf(const Leaf& leaf) {
-  const Stamped* const winner = WinnerOf(leaf);
+  const Stamped* const winner = leaf.size() == 1
+                                    ? StampedIn(leaf.entries().front().second)
+                                    : WinnerOf(leaf);
   for (const auto& [dot, payload] : leaf.entries()) {
     const auto* const text = std::get_if<Text>(&payload);
     if (text != nullptr && (&text->written == winner ||

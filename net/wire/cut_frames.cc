@@ -41,7 +41,10 @@ std::vector<OutgoingFrame> CutFrames(
     auto it = std::find_if(open.begin(), open.end(), [&](const Open& frame) {
       return frame.to == envelope.to;
     });
-    if (it == open.end()) it = open.insert(open.end(), {envelope.to, 0, {}});
+    if (it == open.end()) {
+      it = open.insert(open.end(), {envelope.to, 0, {}});
+      it->messages.reserve(std::min<size_t>(messages.size(), 256));
+    }
     const size_t bytes = EstimateBytes(envelope.message);
     if (it->bytes + bytes > kFrameBytesTarget) close(*it);
     it->messages.push_back(&envelope.message);

@@ -137,7 +137,9 @@ CommandBatch ReadBatch(Reader& in) {
   size_t bytes = 0;
   for (size_t commands = in.Count(2); commands > 0 && in.ok(); --commands) {
     crdt::Words& words = batch.commands.emplace_back();
-    for (size_t count = in.Count(1); count > 0 && in.ok(); --count) {
+    size_t count = in.Count(1);
+    words.reserve(std::min<size_t>(count, 8));
+    for (; count > 0 && in.ok(); --count) {
       bytes += kWordBytes +
                words.emplace_back(in.Bytes(kCommandBatchBytesMax)).size();
       if (bytes > kCommandBatchBytesMax) in.Fail("the commands are too long");
@@ -240,7 +242,10 @@ Term ReadTerm(Reader& in) {
 }
 
 CommandMessage Encode(const CommandWord& word) {
+  constexpr size_t kUsualBytes = 127;
+  const auto* const passed = std::get_if<PassedCommands>(&word);
   CommandMessage message;
+  message.bytes.reserve(kUsualBytes + (passed ? BytesOf(passed->batch) : 0));
   Writer out(&message.bytes);
   out.Byte(static_cast<uint8_t>(word.index()));
   std::visit([&](const auto& body) { Append(out, body); }, word);

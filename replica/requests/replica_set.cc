@@ -224,6 +224,11 @@ size_t ReplicaSet::DemandOf(NodeId node) const {
 
 absl::Status ReplicaSet::CheckReachable(absl::string_view effect) const {
   const ShardCore& core = *core_;
+  // No demand exceeds its owners.
+  if (std::ranges::all_of(core.placement.Owners(partition_),
+                          [&core](NodeId owner) { return core.IsUp(owner); })) {
+    return absl::OkStatus();
+  }
   // At most as many as there are owners ever count.
   absl::InlinedVector<uint32_t, 4> reachable(demands_.size());
   absl::InlinedVector<NodeId, 8> nodes;

@@ -31,6 +31,28 @@ bool Refused(const Delta& delta) {
          absl::StatusCode::kInvalidArgument;
 }
 
+TEST_CASE("Codec: the fast paths of varints agree with LEB128 at each length") {
+  for (int shift = 0; shift < 64; ++shift) {
+    for (const uint64_t bits :
+         {~uint64_t{0}, uint64_t{1} << 63, 0x9e37'79b9'7f4a'7c15}) {
+      std::string expected;
+      for (uint64_t rest = bits >> shift; rest > 0; rest >>= 7) {
+        expected += static_cast<char>(rest >= 0x80 ? rest | 0x80 : rest);
+      }
+      std::string bytes;
+      Writer(&bytes).Varint(bits >> shift);
+      CHECK(bytes == expected);
+      CHECK(Reader(bytes).Varint() == bits >> shift);
+      bytes.append(10, 0);
+      CHECK(Reader(bytes).Varint() == bits >> shift);
+      bytes[expected.size() - 1] |= '\x80';  // now it is not the shortest form
+      Reader padded(bytes);
+      padded.Varint();
+      CHECK_FALSE(padded.ok());
+    }
+  }
+}
+
 TEST_CASE("Codec: integers come back, and only their shortest form") {
   for (const uint64_t n :
        {uint64_t{0}, uint64_t{127}, uint64_t{128}, uint64_t{1} << 53,
