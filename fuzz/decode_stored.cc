@@ -51,6 +51,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const auto log_entry = [](absl::string_view value) {
     return DecodeLogEntry(LogKey({}, {dovetail::crdt::ActorId{1}, 1}), value);
   };
-  ThereAndBack(bytes, log_entry, EncodeLogValue);
+  ThereAndBack(bytes, log_entry,
+               [](const auto& entry) { return EncodeLogValue(entry); });
   return 0;
 }

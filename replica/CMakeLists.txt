@@ -178,15 +178,20 @@ target_link_libraries(dovetail_replica_edge
 
 add_library(dovetail_replica_rocks STATIC
   store/data_directory.cc
+  store/rocks_blob_damage.cc
+  store/rocks_blob_gc.cc
   store/rocks_errors.cc
+  store/rocks_gauges.cc
   store/rocks_hooks.cc
   store/rocks_manifest.cc
   store/rocks_memtable.cc
   store/rocks_patience.cc
+  store/rocks_reader.cc
   store/rocks_settings.cc
   store/rocks_stand_ins.cc
   store/rocks_storage.cc
   store/rocks_tables.cc
+  store/rocks_tombstones.cc
 )
 # With its assertions Abseil's tree makes up to four comparisons of each one
 # (checked_compare in its btree.h).

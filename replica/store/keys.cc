@@ -1,6 +1,7 @@
 #include "replica/store/keys.h"
 
 #include <bit>
+#include <cstring>
 #include <utility>
 
 #include "crdt/check.h"
@@ -39,14 +40,17 @@ std::optional<crdt::ObjectId> ConsumeIdentity(absl::string_view& in) {
   return crdt::ObjectId{*std::move(bucket), *std::move(key), *type};
 }
 
+void StoreBigEndian64(char* to, uint64_t value) {
+  if constexpr (std::endian::native == std::endian::little)
+    value = __builtin_bswap64(value);
+  std::memcpy(to, &value, sizeof value);
+}
+
 }  // namespace
 
 void AppendBigEndian(std::string& out, uint64_t value, int bytes) {
   char all[8];
-#pragma GCC unroll 8  // to one store
-  for (size_t i = 0; i < sizeof all; ++i) {
-    all[i] = static_cast<char>(value >> (56 - 8 * i));
-  }
+  StoreBigEndian64(all, value);
   out.append(all + sizeof all - bytes, static_cast<size_t>(bytes));
 }
 
@@ -74,6 +78,11 @@ std::string ObjectKey::HeaderKey() const {
   std::string key(prefix.size() + 1, kHeaderMark);
   prefix.copy(key.data(), prefix.size());
   return key;
+}
+
+void ObjectKey::CopyHeaderKey(std::string& to) const {
+  to = prefix;
+  to.push_back(kHeaderMark);
 }
 
 std::string ObjectKey::LeafKey(const crdt::Path& path) const {
@@ -214,11 +223,10 @@ std::string LogPrefix(PartitionId partition) {
 }
 
 std::string LogKey(PartitionId partition, crdt::Dot first) {
-  std::string key;
-  key.reserve(18);
-  AppendBigEndian(key, Index(partition), 2);
-  AppendBigEndian(key, crdt::ActorBits(first.actor), 8);
-  AppendBigEndian(key, first.counter, 8);
+  std::string key(18, 0);
+  StoreBigEndian64(&key[0], uint64_t{Index(partition)} << 48);
+  StoreBigEndian64(&key[2], crdt::ActorBits(first.actor));
+  StoreBigEndian64(&key[10], first.counter);
   return key;
 }
 
@@ -294,6 +302,16 @@ std::string TenureKey(PartitionId partition) {
 
 std::string TermKey(PartitionId partition) {
   return PartitionMetaKey(partition, 'H');
+}
+
+std::string ScrubPositionKey(uint32_t shard) {
+  std::string key = "ns";
+  AppendBigEndian(key, shard, 4);
+  return key;
+}
+
+std::string LostIndexKey(PartitionId partition) {
+  return PartitionMetaKey(partition, 'I');
 }
 
 std::string SuspectKey(PartitionId partition) {

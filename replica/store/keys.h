@@ -10,12 +10,13 @@
 //          'X' such dots of nodes that did not say where   'A' live dots
 //          'D' being emptied  'R' progress of a sync by ranges  'O' tenure
 //          'T' its rows may have gone with a table
+//          'I' a range of the index that must be rebuilt from its rows
 //          'H' the greatest term of a home that was granted
 //          'P' leaf:16 begin   a piece of a large digest leaf (pieces.h)
 //          'E' at_ms:64 index   what expires, in order of time
 //          'N' index node:64    the order of a large zset or list
 //          (order_tree.h) 'n' | 'a' | ordinal:32 actor        'n' | 'h' |
-//          shard:32 clock
+//          shard:32 clock      'n' | 's' | shard:32 position of the scrub
 //   index  esc(bucket) 00 01 | esc(key) 00 01 | type:8
 //          value: nothing, or at_ms:64 when the object expires
 //
@@ -44,6 +45,7 @@ struct ObjectKey {
   uint64_t hash_high = 0;
 
   std::string HeaderKey() const;
+  void CopyHeaderKey(std::string& to) const;
   std::string LeafKey(const crdt::Path& path) const;
   // All rows of the object lie in [prefix, RangeEnd(prefix)).
 };
@@ -148,6 +150,8 @@ std::string MemberActorPrefix();
 crdt::ActorId ActorOfMemberKey(absl::string_view key);
 std::string ClockKey(uint32_t shard);
 std::string ClockPrefix();
+std::string ScrubPositionKey(uint32_t shard);
+std::string LostIndexKey(PartitionId partition);
 
 // What the keys of all trees of order begin with, and those of one.
 std::string OrderPrefix(PartitionId partition);

@@ -9,14 +9,20 @@
 namespace dovetail::replica {
 
 std::string EncodeLogValue(const LogEntry& entry) {
+  return EncodeLogValue(entry.events, entry.sequence, entry.changes,
+                        entry.delta);
+}
+
+std::string EncodeLogValue(const crdt::DotRun& events, uint64_t sequence,
+                           const SumChanges& changes, absl::string_view delta) {
   std::string value;
-  value.reserve(entry.delta.size() + 48);
+  value.reserve(delta.size() + 48);
   crdt::Writer out(&value);
   out.Byte(crdt::kCodecVersion);
-  out.Varint(entry.sequence);
-  out.Varint(entry.events.count);
-  AppendSumChanges(out, entry.changes);
-  out.Bytes(entry.delta);
+  out.Varint(sequence);
+  out.Varint(events.count);
+  AppendSumChanges(out, changes);
+  out.Bytes(delta);
   return value;
 }
 

@@ -24,6 +24,8 @@ struct LogEntry {
 };
 
 std::string EncodeLogValue(const LogEntry& entry);
+std::string EncodeLogValue(const crdt::DotRun& events, uint64_t sequence,
+                           const SumChanges& changes, absl::string_view delta);
 // DataLoss if it does not decode. The result borrows `value`.
 absl::StatusOr<LogEntry> DecodeLogEntry(absl::string_view key,
                                         absl::string_view value);

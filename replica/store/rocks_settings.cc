@@ -1,5 +1,7 @@
 #include "replica/store/rocks_settings.h"
 
+#include <algorithm>
+
 #include "replica/store/rocks_hooks.h"
 #include "replica/store/rocks_memtable.h"
 #include "rocksdb/convenience.h"
@@ -26,7 +28,11 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options,
   result.env = &env;
   result.create_if_missing = true;
   result.create_missing_column_families = true;
-  result.max_background_jobs = options.background_jobs_max;
+  result.max_background_flushes = 1;
+  result.max_background_compactions =
+      std::max(1, options.background_jobs_max - 1);
+  result.max_subcompactions =
+      static_cast<uint32_t>(std::max(1, options.background_jobs_max / 4));
   if (options.before_background_job) {
     result.listeners.push_back(
         std::make_shared<JobListener>(options.before_background_job));
@@ -34,10 +40,10 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options,
   result.max_open_files = options.open_files_max;
   // Not 16 more for the moment of opening.
   result.max_file_opening_threads = options.background_jobs_max;
-  result.db_write_buffer_size = options.memtable_bytes_max;
   result.max_total_wal_size = options.log_bytes_max;
-  // Read as a whole at a start; RocksDB begins a new one then.
-  result.max_manifest_file_size = 16 << 20;
+  // Read as a whole at a start; RocksDB begins a new one then. If the list
+  // of files alone exceeded this, every flush would rewrite it.
+  result.max_manifest_file_size = 256 << 20;
   // Spreads the writing out of tables, so that an fsync finds little to do.
   result.bytes_per_sync = 1 << 20;
 
@@ -71,11 +77,17 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
     Family family, const RocksOptions& options,
     const std::shared_ptr<rocksdb::Cache>& cache) {
   rocksdb::ColumnFamilyOptions result;
-  result.write_buffer_size = options.write_buffer_bytes;
+  const bool has_values = family == Family::kRows || family == Family::kLog;
+  // db_write_buffer_size only starts flushes. These two are a real bound: the
+  // twelve memtables add up to memtable_bytes_max.
+  result.write_buffer_size =
+      std::min(options.write_buffer_bytes,
+               options.memtable_bytes_max / (has_values ? 8 : 24));
   result.max_write_buffer_number = 3;
   result.level_compaction_dynamic_level_bytes = true;
   result.disable_auto_compactions = !options.automatic_compactions;
   result.target_file_size_base = options.table_bytes_max;
+  result.target_file_size_multiplier = 2;
   result.compression = Supported(rocksdb::kLZ4Compression);
   result.bottommost_compression = Supported(rocksdb::kZSTD);
   // What is in the log is about to be deleted.
@@ -83,6 +95,16 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
       result.bottommost_compression == rocksdb::kNoCompression) {
     result.bottommost_compression = result.compression;
   }
+
+  result.enable_blob_files = has_values && options.blob_bytes_min > 0;
+  result.min_blob_size = options.blob_bytes_min;
+  result.blob_file_size = 2 * options.table_bytes_max;
+  result.blob_compression_type = result.compression;
+  if (family == Family::kRows) result.blob_cache = cache;
+  result.enable_blob_garbage_collection = true;
+  result.blob_garbage_collection_age_cutoff = 0;  // rocks_blob_gc.h raises it
+  // Forced collection stays off: before 8.11 it aborts on blob files whose
+  // tables were all dropped, as damaged ones are.
 
   rocksdb::BlockBasedTableOptions table;
   // RocksDB 9 defaults to 6, which the 7.8 of Debian 12 reports as corrupt.
@@ -111,8 +133,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
   result.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   // Every write has rows and an entry of the log. Their keys begin with the
   // partition, so shards seldom meet at a lock.
-  const bool many = !options.one_writer &&
-                    (family == Family::kRows || family == Family::kLog);
+  const bool many = !options.one_writer && has_values;
   result.memtable_factory = NewTreeMemtables(
       many ? kMemtableTreesMax : 1,
       family == Family::kLog ? KeyFront::kPartition : KeyFront::kHash);

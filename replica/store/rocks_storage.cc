@@ -15,9 +15,11 @@
 #include "absl/synchronization/mutex.h"
 #include "crdt/check.h"
 #include "replica/store/data_directory.h"
+#include "replica/store/rocks_batch.h"
 #include "replica/store/rocks_errors.h"
 #include "replica/store/rocks_hooks.h"
 #include "replica/store/rocks_patience.h"
+#include "replica/store/rocks_reader.h"
 #include "replica/store/rocks_settings.h"
 #include "replica/store/rocks_stand_ins.h"
 #include "replica/store/rocks_tables.h"
@@ -38,36 +40,12 @@ constexpr std::array<const char*, kFamilyCount> kFamilyNames = {
 
 constexpr int64_t kSpaceCheckBytes = 1 << 20;
 
-rocksdb::Slice ToSlice(absl::string_view bytes) {
-  return rocksdb::Slice(bytes.data(), bytes.size());
-}
-
-absl::string_view ToView(const rocksdb::Slice& slice) {
-  return absl::string_view(slice.data(), slice.size());
-}
-
 // RocksDB has no code of its own for its lock file being taken.
 bool IsLockTaken(const rocksdb::Status& status) {
   const std::string text = status.ToString();
   return status.IsIOError() &&
          (absl::StrContains(text, "While lock file") ||
           absl::StrContains(text, "lock hold by current process"));
-}
-
-bool IsMostlyDeleted(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                     const rocksdb::ColumnFamilyMetaData& tables) {
-  using Properties = rocksdb::DB::Properties;
-  uint64_t entries = 0;
-  uint64_t deletions = 0;
-  db.GetIntProperty(family, Properties::kNumEntriesActiveMemTable, &entries);
-  db.GetIntProperty(family, Properties::kNumDeletesActiveMemTable, &deletions);
-  for (const rocksdb::LevelMetaData& level : tables.levels) {
-    for (const rocksdb::SstFileMetaData& file : level.files) {
-      entries += file.num_entries;
-      deletions += file.num_deletions;
-    }
-  }
-  return 3 * deletions > entries;  // each one hides another entry
 }
 
 }  // namespace
@@ -84,18 +62,10 @@ struct RocksStorage::Impl {
   void Take(rocksdb::DB* opened,
             const std::vector<rocksdb::ColumnFamilyHandle*>& handles);
 
-  rocksdb::ColumnFamilyHandle* handle(Family family) const {
-    return families[static_cast<size_t>(family)];
-  }
   // ResourceExhausted if `batch` puts something and the disk is nearly full.
   absl::Status CheckSpace(const WriteBatch& batch);
   // What an earlier write failed with.
   absl::Status failure() const;
-  // What a read came to; `damaged` learns of it.
-  absl::Status OfRead(const rocksdb::Status& status, absl::string_view action) {
-    if (!status.ok()) damaged.OnFailedRead(status);
-    return ToStatus(status, action);
-  }
   // Returns `status`, and keeps the first one that is not OK as failure().
   absl::Status Keep(absl::Status status);
   // Reads the floor; DataLoss if the files that it names are not there.
@@ -123,6 +93,9 @@ struct RocksStorage::Impl {
   std::array<rocksdb::ColumnFamilyHandle*, kFamilyCount> families = {};
   rocksdb::ColumnFamilyHandle* default_family = nullptr;  // unused
   const std::shared_ptr<rocksdb::Cache> cache;
+  std::optional<RocksMaintenance> maintenance;
+  std::atomic<bool> is_maintained = false;  // listeners may run before that
+  std::unique_ptr<Storage> reader;
   bool lost_synced_writes = false;
   const uint64_t disk_reserve_bytes;
   const decltype(RocksOptions::log) log;
@@ -157,6 +130,7 @@ RocksStorage::Impl::~Impl() {
   if (db == nullptr) return;
   patient_files->SetPatient(false);
   damaged.Stop();
+  maintenance->Stop();
   for (rocksdb::ColumnFamilyHandle* family : families) {
     db->DestroyColumnFamilyHandle(family).PermitUncheckedError();
   }
@@ -182,6 +156,7 @@ void RocksStorage::Impl::Take(
   db.reset(opened);
   std::copy_n(handles.begin(), kFamilyCount, families.begin());
   default_family = handles[kFamilyCount];
+  maintenance.emplace(RocksDatabase{*db, families, log});
 }
 
 rocksdb::Status RocksStorage::Impl::OpenDatabase(const RocksOptions& options) {
@@ -191,9 +166,12 @@ rocksdb::Status RocksStorage::Impl::OpenDatabase(const RocksOptions& options) {
       [this](rocksdb::DB& from) {
         RecordFiles(from);
         damaged.OnCompaction();
+        if (is_maintained) maintenance->OnFilesChanged();
       },
       [this](const rocksdb::Status& failed) {
-        return damaged.OnFailedCompaction(failed);
+        if (!IsBlobDamage(failed)) return damaged.OnFailedCompaction(failed);
+        if (is_maintained) maintenance->blob_collector.Pause();
+        return true;
       }));
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* opened = nullptr;
@@ -224,6 +202,7 @@ rocksdb::Status RocksStorage::Impl::OpenDatabase(const RocksOptions& options) {
 absl::Status RocksStorage::Impl::CheckSpace(const WriteBatch& batch) {
   const auto bytes = static_cast<int64_t>(batch.bytes());
   if (bytes_to_space_check.fetch_sub(bytes) > bytes) return absl::OkStatus();
+  if (!is_full) maintenance->gauges.UpdateWritePressure();
   // Deletes make room.
   const bool puts = std::any_of(
       batch.entries().begin(), batch.entries().end(),
@@ -359,7 +338,11 @@ bool RocksStorage::Impl::Replace(const Floor& next) {
 }
 
 RocksStorage::RocksStorage(std::unique_ptr<Impl> impl)
-    : impl_(std::move(impl)) {}
+    : impl_(std::move(impl)) {
+  impl_->reader = View(ReadMode::kNormal);
+  impl_->is_maintained = true;
+  impl_->maintenance->gauges.UpdateSizes();
+}
 
 RocksStorage::~RocksStorage() = default;
 
@@ -409,31 +392,25 @@ bool RocksStorage::lost_synced_writes() const {
 
 absl::StatusOr<std::optional<std::string>> RocksStorage::Get(
     Family family, absl::string_view key) {
-  std::string value;
-  const rocksdb::Status status = impl_->db->Get(
-      rocksdb::ReadOptions(), impl_->handle(family), ToSlice(key), &value);
-  if (status.IsNotFound()) return std::optional<std::string>();
-  DOVETAIL_RETURN_IF_ERROR(impl_->OfRead(status, "read a key"));
-  return std::optional<std::string>(std::move(value));
+  return impl_->reader->Get(family, key);
 }
 
-absl::Status RocksStorage::Scan(
-    Family family, absl::string_view begin, absl::string_view end,
-    absl::FunctionRef<bool(absl::string_view key, absl::string_view value)>
-        visit) {
-  const rocksdb::Slice upper_bound = ToSlice(end);
-  rocksdb::ReadOptions options;
-  if (!end.empty()) options.iterate_upper_bound = &upper_bound;
-  // There are none, and with them RocksDB before 8.7 ends a scan early and
-  // says OK: where the first block of the next table of a level cannot be read
-  // it drops the error (its pull request 11782).
-  options.ignore_range_deletions = true;
-  const std::unique_ptr<rocksdb::Iterator> it(
-      impl_->db->NewIterator(options, impl_->handle(family)));
-  for (it->Seek(ToSlice(begin)); it->Valid(); it->Next()) {
-    if (!visit(ToView(it->key()), ToView(it->value()))) break;
-  }
-  return impl_->OfRead(it->status(), "scan");
+absl::Status RocksStorage::Scan(Family family, absl::string_view begin,
+                                absl::string_view end, ScanVisitor visit) {
+  return impl_->reader->Scan(family, begin, end, visit);
+}
+
+std::unique_ptr<Storage> RocksStorage::View(ReadMode mode) {
+  return std::make_unique<RocksReader>(*this, *impl_->maintenance,
+                                       impl_->damaged, mode);
+}
+
+uint64_t RocksStorage::FileBytesReadByThread() const {
+  return impl_->reader->FileBytesReadByThread();
+}
+
+double RocksStorage::WritePressure() const {
+  return impl_->maintenance->gauges.write_pressure();
 }
 
 absl::Status RocksStorage::Commit(const WriteBatch& batch, CommitMode mode) {
@@ -442,15 +419,8 @@ absl::Status RocksStorage::Commit(const WriteBatch& batch, CommitMode mode) {
   }
   DOVETAIL_RETURN_IF_ERROR(impl_->failure());
   DOVETAIL_RETURN_IF_ERROR(impl_->CheckSpace(batch));
-  // Tag, family and two lengths for each entry, 12 bytes of header.
-  rocksdb::WriteBatch changes(batch.bytes() + 12 * batch.entries().size() + 12);
-  for (const WriteBatch::Entry& entry : batch.entries()) {
-    rocksdb::ColumnFamilyHandle* const family = impl_->handle(entry.family);
-    const rocksdb::Status added =
-        entry.value.has_value() ? changes.Put(family, entry.key, *entry.value)
-                                : changes.Delete(family, entry.key);
-    DOVETAIL_RETURN_IF_ERROR(ToStatus(added, "build a batch"));
-  }
+  rocksdb::WriteBatch changes =
+      ToRocksBatch(batch, impl_->maintenance->database);
   // Of this thread. By default RocksDB counts each comparison of two keys.
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
   rocksdb::WriteOptions options;
@@ -458,16 +428,20 @@ absl::Status RocksStorage::Commit(const WriteBatch& batch, CommitMode mode) {
   return impl_->Keep(ToStatus(impl_->db->Write(options, &changes), "commit"));
 }
 
-absl::Status RocksStorage::Sync() {
+absl::Status RocksStorage::SyncLog() {
   DOVETAIL_RETURN_IF_ERROR(impl_->failure());
-  // Read first: what is committed while the fsync runs may not be covered.
-  const uint64_t sequence = impl_->db->GetLatestSequenceNumber();
   // Fsyncs the files of all logs of this process that are not safe yet, and so
   // also what was written without `sync`: one fdatasync, as strace shows. An
   // empty batch with `sync` would do as well, but as the leader of a group of
   // writers, so that all shards would wait for the disk.
-  DOVETAIL_RETURN_IF_ERROR(impl_->Keep(ToStatus(
-      impl_->db->FlushWAL(/*sync=*/true), "fsync the write-ahead log")));
+  return impl_->Keep(ToStatus(impl_->db->FlushWAL(/*sync=*/true),
+                              "fsync the write-ahead log"));
+}
+
+absl::Status RocksStorage::Sync() {
+  // Read first: what is committed while the fsync runs may not be covered.
+  const uint64_t sequence = impl_->db->GetLatestSequenceNumber();
+  DOVETAIL_RETURN_IF_ERROR(SyncLog());
   impl_->RecordFloor(sequence);
   return absl::OkStatus();
 }
@@ -508,12 +482,16 @@ absl::Status RocksStorage::Checkpoint(const std::string& directory) {
 }
 
 std::vector<DamagedTable> RocksStorage::DamagedTables() const {
-  return impl_->damaged.List();
+  std::vector<DamagedTable> tables = impl_->damaged.List();
+  impl_->maintenance->damaged_blobs.AppendTo(tables);
+  return tables;
 }
 
 absl::Status RocksStorage::GiveUp(uint64_t table, uint32_t shard,
                                   uint32_t shards) {
-  return impl_->damaged.GiveUp(table, shard, shards);
+  if (table < DamagedBlobs::kFirstNumber)
+    return impl_->damaged.GiveUp(table, shard, shards);
+  return impl_->maintenance->damaged_blobs.GiveUp(table, shard, shards, *this);
 }
 
 absl::Status RocksStorage::MergeSmallFiles() {
@@ -568,8 +546,8 @@ RocksStats RocksStorage::stats() const {
   };
   using Properties = rocksdb::DB::Properties;
   RocksStats result;
-  result.live_data_bytes = property(Properties::kEstimateLiveDataSize);
-  result.table_file_bytes = property(Properties::kTotalSstFilesSize);
+  result.live_data_bytes = impl_->maintenance->gauges.live_bytes();
+  result.table_file_bytes = impl_->maintenance->gauges.file_bytes();
   result.memtable_bytes = property(Properties::kCurSizeAllMemTables);
   result.block_cache_bytes = impl_->cache->GetUsage();
   result.pending_compaction_bytes =
@@ -577,8 +555,9 @@ RocksStats RocksStorage::stats() const {
   result.background_errors = database_property(Properties::kBackgroundErrors);
   result.writes_stopped = database_property(Properties::kIsWriteStopped);
   result.is_read_only = impl_->has_failed.load();
-  result.tables_damaged = impl_->damaged.size();
-  result.tables_given_up = impl_->damaged.given_up();
+  const DamagedBlobs& blobs = impl_->maintenance->damaged_blobs;
+  result.tables_damaged = impl_->damaged.size() + blobs.size();
+  result.tables_given_up = impl_->damaged.given_up() + blobs.given_up();
   const absl::MutexLock lock(&impl_->mutex);
   result.floor_failures = impl_->floor_failures;
   return result;

@@ -32,6 +32,7 @@
 //    The database goes on with these, and takes writes (rocks_tables.h).
 //  - A table that does not even open at the start is one, too, also one of the
 //    newest level (rocks_stand_ins.h).
+//  - So is a value in a blob file that cannot be read (rocks_blob_damage.h).
 //  - Where descriptors or memory have run out a read is Unavailable: that
 //    passes, and nobody is to take the disk for damaged. What has to be written
 //    waits (rocks_patience.h).
@@ -68,21 +69,24 @@ struct RocksOptions {
   // A family's memtable is written out at this size: large enough that rows
   // which change often are overwritten in memory.
   size_t write_buffer_bytes = 64 << 20;
-  // A compaction begins a new table at this size.
+  // A compaction begins a new table at this size, doubled at each lower level.
   uint64_t table_bytes_max = 64 << 20;
-  // All memtables together.
-  size_t memtable_bytes_max = 256 << 20;
+  // Rows and log entries of this size or more go to blob files, which
+  // compactions do not rewrite. 0: none do.
+  size_t blob_bytes_min = 0;
+  // All memtables together, including those that are being flushed.
+  size_t memtable_bytes_max = 512 << 20;
   // Logs on disk, and so what recovery reads at a start: a few seconds. Without
   // it a family that is hardly written (meta) would keep old logs alive.
   uint64_t log_bytes_max = 256 << 20;
   // Table files held open; well below the usual 1,024 descriptors, for sockets.
   int open_files_max = 512;
-  // Threads for flushes and compactions together. Below 8 there is one flush at
+  // Threads for flushes and compactions together. There is one flush at
   // a time: several may write updates in the wrong order after one of them
   // failed (before RocksDB 7.9).
   int background_jobs_max = 2;
   // Puts are refused below so much free space, looked up once in each MiB
-  // written. As much as all memtables, so that they can be written out.
+  // written. As much as log_bytes_max, so that the memtables can be flushed.
   uint64_t disk_reserve_bytes = 256 << 20;
   // Gets RocksDB's warnings and errors, a line each; called on any thread.
   // None: they are dropped (errors reach the callers of Storage all the same).
@@ -154,6 +158,9 @@ class RocksStorage final : public Storage {
       Family family, absl::string_view begin, absl::string_view end,
       absl::FunctionRef<bool(absl::string_view key, absl::string_view value)>
           visit) override;
+  std::unique_ptr<Storage> View(ReadMode mode) override;
+  uint64_t FileBytesReadByThread() const override;
+  double WritePressure() const override;
   // Returns: ResourceExhausted below the disk reserve, DataLoss if the free
   // space cannot be found (later ones may work);
   // or, for the rest of the process: ResourceExhausted if the disk is full
@@ -162,6 +169,7 @@ class RocksStorage final : public Storage {
   // Cost: one fsync of the log and, if anything was committed since the last
   // one, one file replaced. Meant for about once a second.
   absl::Status Sync() override;
+  absl::Status SyncLog() override;
   // Returns: FailedPrecondition if `directory` exists or its parent does not.
   // Cost: writes out the memtables, then hard links (on the same file system).
   absl::Status Checkpoint(const std::string& directory) override;

@@ -207,8 +207,10 @@ TableWatch::Damaged* TableWatch::Note(const rocksdb::Status& status) {
       "SST file ", found->name, " in column family ", found->column_family_name,
       ", ", found->size, " bytes at level ", found->level,
       ", cannot be read and ",
-      damaged.can_go ? "will be dropped once another owner of its data is up: "
-                     : "cannot be dropped; replace the disk of this node: ",
+      !damaged.can_go ? "cannot be dropped; replace the disk of this node: "
+      : damaged.table.family == Family::kIndex
+          ? "will be dropped: "
+          : "will be dropped once another owner of its data is up: ",
       status.ToString()));
   return &damaged;
 }
@@ -289,9 +291,10 @@ absl::Status TableWatch::GiveUp(uint64_t table, uint32_t shard,
     return absl::UnavailableError(
         absl::StrCat("SST file ", table, " is being compacted"));
   }
-  Say(absl::StrCat(
-      "SST file ", table,
-      " was dropped; its data will be restored from other owners"));
+  Say(absl::StrCat("SST file ", table, " was dropped; its data will be ",
+                   gone.family == Family::kIndex
+                       ? "rebuilt from this node's rows"
+                       : "restored from other owners"));
   ++given_up_;
   return absl::OkStatus();
 }

@@ -181,7 +181,7 @@ void RowStore::PutCold(absl::string_view key, std::string value) {
 
 void RowStore::Delete(absl::string_view key) { Write(key, {}); }
 
-void RowStore::Write(absl::string_view key, Written written) {
+void RowStore::Write(absl::string_view key, Written&& written) {
   ++changes_;
   auto [it, inserted] = turn_.try_emplace(std::string(key));
   Undo& undo = undo_.emplace_back();
@@ -192,7 +192,11 @@ void RowStore::Write(absl::string_view key, Written written) {
 
 absl::Status RowStore::Scan(
     absl::string_view begin, absl::string_view end,
-    absl::FunctionRef<bool(absl::string_view, absl::string_view)> visit) {
+    absl::FunctionRef<bool(absl::string_view, absl::string_view)> visit,
+    ReadMode mode) {
+  const std::unique_ptr<Storage> view =
+      mode == ReadMode::kNormal ? nullptr : storage_.View(mode);
+  Storage& storage = view != nullptr ? *view : storage_;
   auto written = turn_.lower_bound(begin);
   const auto written_end = end.empty() ? turn_.end() : turn_.lower_bound(end);
   bool go_on = true;
@@ -205,7 +209,7 @@ absl::Status RowStore::Scan(
       ++written;
     }
   };
-  DOVETAIL_RETURN_IF_ERROR(storage_.Scan(
+  DOVETAIL_RETURN_IF_ERROR(storage.Scan(
       family_, begin, end, [&](absl::string_view key, absl::string_view value) {
         visit_written(key);
         if (go_on && written != written_end && written->first == key) {

@@ -96,6 +96,10 @@ class RowStore {
     return cache_.Peek(key);
   }
   void Put(absl::string_view key, std::string value);
+  // The same, more cheaply, for a row that Get has found.
+  void Overwrite(absl::string_view key, std::string value) {
+    Write(key, {std::move(value)});
+  }
   // For a row that is seldom read soon: the cache does not take it in.
   void PutCold(absl::string_view key, std::string value);
   void Delete(absl::string_view key);
@@ -109,7 +113,8 @@ class RowStore {
   // wash the hot rows out of it.
   absl::Status Scan(
       absl::string_view begin, absl::string_view end,
-      absl::FunctionRef<bool(absl::string_view, absl::string_view)> visit);
+      absl::FunctionRef<bool(absl::string_view, absl::string_view)> visit,
+      ReadMode mode = ReadMode::kNormal);
 
   // Writes to the other families go straight into the turn's batch; they are
   // not readable before Commit.
@@ -169,7 +174,7 @@ class RowStore {
   };
   RowStore(Storage& storage, Family family, size_t cache_bytes)
       : storage_(storage), family_(family), cache_(cache_bytes) {}
-  void Write(absl::string_view key, Written written);
+  void Write(absl::string_view key, Written&& written);
   void NoteAbsent(absl::string_view note_key, crdt::TypeBits absent);
   void ForgetAbsence(absl::string_view key);
   void UndoTurn();

@@ -25,6 +25,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -60,7 +61,7 @@ class WriteBatch {
     entries_.push_back({family, std::string(key), std::nullopt});
   }
   // The same for bytes that need not be copied.
-  void Add(Entry entry) {
+  void Add(Entry&& entry) {
     bytes_ += BytesOf(entry);
     entries_.push_back(std::move(entry));
   }
@@ -96,13 +97,24 @@ enum class CommitMode : uint8_t {
   kSynced,   // on stable storage, with everything committed before it
 };
 
-// A table file of which a part cannot be read, and the keys between which its
-// rows lie, both included.
+// A table file of which a part cannot be read, or unreadable values of blob
+// files, and the keys between which these rows lie, both included.
 struct DamagedTable {
   uint64_t number = 0;  // names it; never used twice
   Family family = Family::kRows;
   std::string first;
   std::string last;
+};
+
+using ScanVisitor =
+    absl::FunctionRef<bool(absl::string_view key, absl::string_view value)>;
+
+enum class ReadMode : uint8_t {
+  kNormal,
+  kSnapshot,    // all reads see the same state
+  kBackground,  // what is read does not displace cached data
+  // A read that would need the disk fails, as may that of an empty value.
+  kCachedOnly,
 };
 
 class Storage {
@@ -121,11 +133,21 @@ class Storage {
       absl::FunctionRef<bool(absl::string_view key, absl::string_view value)>
           visit) = 0;
 
+  // This storage, with reads in that mode. It must not outlive this. A storage
+  // in memory may ignore the mode.
+  virtual std::unique_ptr<Storage> View(ReadMode mode);
+  // Grows whenever a read on the calling thread goes to a file.
+  virtual uint64_t FileBytesReadByThread() const { return 0; }
+  // From 0, flushes and compactions keep up, to 1: commits are about to stall.
+  virtual double WritePressure() const { return 0; }
+
   // Applies `batch`. An empty batch with kSynced is a Sync().
   virtual absl::Status Commit(const WriteBatch& batch, CommitMode mode) = 0;
 
   // Makes everything committed so far survive a power loss.
   virtual absl::Status Sync() = 0;
+  // The same without bookkeeping that can wait, for a request that needs it.
+  virtual absl::Status SyncLog() { return Sync(); }
 
   // Writes a consistent copy of the current state to `directory`, which must
   // not exist yet. Cost: near constant on RocksDB (hard links).
@@ -146,6 +168,51 @@ class Storage {
     return absl::UnimplementedError("this storage engine has no SST files");
   }
 };
+
+// A base for decorators. Views go through the decorator unless it overrides
+// View().
+class ForwardingStorage : public Storage {
+ public:
+  // `inner` must outlive it.
+  explicit ForwardingStorage(Storage& inner) : inner_(inner) {}
+
+  absl::StatusOr<std::optional<std::string>> Get(
+      Family family, absl::string_view key) override {
+    return inner_.Get(family, key);
+  }
+  absl::Status Scan(Family family, absl::string_view begin,
+                    absl::string_view end, ScanVisitor visit) override {
+    return inner_.Scan(family, begin, end, visit);
+  }
+  uint64_t FileBytesReadByThread() const override {
+    return inner_.FileBytesReadByThread();
+  }
+  double WritePressure() const override { return inner_.WritePressure(); }
+  absl::Status Commit(const WriteBatch& batch, CommitMode mode) override {
+    return inner_.Commit(batch, mode);
+  }
+  absl::Status Sync() override { return inner_.Sync(); }
+  absl::Status Checkpoint(const std::string& directory) override {
+    return inner_.Checkpoint(directory);
+  }
+  std::vector<DamagedTable> DamagedTables() const override {
+    return inner_.DamagedTables();
+  }
+  absl::Status GiveUp(uint64_t table, uint32_t shard,
+                      uint32_t shards) override {
+    return inner_.GiveUp(table, shard, shards);
+  }
+
+ protected:
+  Storage& inner() { return inner_; }
+
+ private:
+  Storage& inner_;
+};
+
+inline std::unique_ptr<Storage> Storage::View(ReadMode /*mode*/) {
+  return std::make_unique<ForwardingStorage>(*this);
+}
 
 }  // namespace dovetail::replica
 

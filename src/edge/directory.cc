@@ -154,7 +154,7 @@ replica::RocksOptions EdgeStorageOptions() {
   replica::RocksOptions options;
   options.block_cache_bytes = 4 << 20;
   options.write_buffer_bytes = 2 << 20;
-  options.memtable_bytes_max = 6 << 20;
+  options.memtable_bytes_max = 16 << 20;
   options.table_bytes_max = 16 << 20;
   options.log_bytes_max = 16 << 20;
   options.open_files_max = 128;

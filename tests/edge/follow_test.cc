@@ -6,8 +6,8 @@
 #include "absl/strings/str_format.h"
 #include "crdt/limits.h"
 #include "replica/requests/follows.h"
+#include "replica/store/storage.h"
 #include "tests/edge/link.h"
-#include "tests/sim/disks/passing_storage.h"
 
 namespace dovetail::replica {
 namespace {
@@ -95,15 +95,15 @@ TEST_CASE("Follow: a held call is answered by a change of its keys alone") {
 
 // RocksDB keeps a mark for each row that was removed, and a scan passes over
 // all of them up to its end or its next row. This counts them.
-class Graveyard : public sim::PassingStorage {
+class Graveyard : public replica::ForwardingStorage {
  public:
-  using PassingStorage::PassingStorage;
+  using ForwardingStorage::ForwardingStorage;
   absl::Status Scan(
       Family family, absl::string_view begin, absl::string_view end,
       absl::FunctionRef<bool(absl::string_view, absl::string_view)> visit)
       override {
     std::string until(end);
-    const absl::Status scanned = PassingStorage::Scan(
+    const absl::Status scanned = ForwardingStorage::Scan(
         family, begin, end,
         [&](absl::string_view key, absl::string_view value) {
           if (visit(key, value)) return true;

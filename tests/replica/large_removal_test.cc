@@ -12,8 +12,8 @@
 #include "crdt/limits.h"
 #include "doctest/doctest.h"
 #include "replica/partition/partition.h"
+#include "replica/store/storage.h"
 #include "tests/replica/cluster.h"
-#include "tests/sim/disks/passing_storage.h"
 
 namespace dovetail::replica {
 namespace {
@@ -30,9 +30,9 @@ std::vector<std::string> Elements(absl::string_view prefix, size_t count) {
 
 // A database keeps a mark of what was removed, which a scan has to pass over.
 // Counts these.
-class WithTombstones final : public sim::PassingStorage {
+class WithTombstones final : public replica::ForwardingStorage {
  public:
-  using PassingStorage::PassingStorage;
+  using ForwardingStorage::ForwardingStorage;
   uint64_t passed = 0;
 
   absl::Status Scan(
@@ -40,7 +40,7 @@ class WithTombstones final : public sim::PassingStorage {
       absl::FunctionRef<bool(absl::string_view, absl::string_view)> visit)
       override {
     std::string last(end);
-    absl::Status status = PassingStorage::Scan(
+    absl::Status status = ForwardingStorage::Scan(
         family, begin, end,
         [&](absl::string_view key, absl::string_view value) {
           const bool go_on = visit(key, value);
@@ -62,7 +62,7 @@ class WithTombstones final : public sim::PassingStorage {
         removed.insert(entry.key);
       }
     }
-    return PassingStorage::Commit(batch, mode);
+    return ForwardingStorage::Commit(batch, mode);
   }
 
  private:

@@ -101,7 +101,7 @@ class CountingStorage final : public Storage {
       if (entry.family == Family::kRows) {
         sink->Put(entry.key, entry.value.value());
       } else {
-        others.Add(entry);
+        others.Add(WriteBatch::Entry(entry));
       }
     }
     return storage_->Commit(others, mode);

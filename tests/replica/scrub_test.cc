@@ -16,9 +16,9 @@
 #include "replica/hash.h"
 #include "replica/partition/partition.h"
 #include "replica/store/keys.h"
+#include "replica/store/storage.h"
 #include "replica/unlisted_board.h"
 #include "tests/replica/cluster.h"
-#include "tests/sim/disks/passing_storage.h"
 
 namespace dovetail::replica {
 namespace {
@@ -27,22 +27,22 @@ constexpr PartitionId kZero{0};
 constexpr crdt::Type kSet = crdt::Type::kSet;
 
 // Counts what is read.
-class Counting final : public sim::PassingStorage {
+class Counting final : public replica::ForwardingStorage {
  public:
-  using PassingStorage::PassingStorage;
+  using ForwardingStorage::ForwardingStorage;
   uint64_t rows = 0;
   uint64_t entries = 0;  // of the index, by scans
 
   absl::StatusOr<std::optional<std::string>> Get(
       Family family, absl::string_view key) override {
     rows += family == Family::kRows ? 1 : 0;
-    return PassingStorage::Get(family, key);
+    return ForwardingStorage::Get(family, key);
   }
   absl::Status Scan(
       Family family, absl::string_view begin, absl::string_view end,
       absl::FunctionRef<bool(absl::string_view, absl::string_view)> visit)
       override {
-    return PassingStorage::Scan(
+    return ForwardingStorage::Scan(
         family, begin, end,
         [&](absl::string_view key, absl::string_view value) {
           rows += family == Family::kRows ? 1 : 0;

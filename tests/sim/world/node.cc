@@ -20,7 +20,7 @@ absl::Status DiskDoor::Commit(const replica::WriteBatch& batch,
     auto value = Get(entry.family, entry.key);
     if (value.ok() && *value) leaving.emplace_back(entry.key, **value);
   }
-  DOVETAIL_RETURN_IF_ERROR(PassingStorage::Commit(batch, mode));
+  DOVETAIL_RETURN_IF_ERROR(ForwardingStorage::Commit(batch, mode));
   truncated_.insert(truncated_.end(), leaving.begin(), leaving.end());
   return absl::OkStatus();
 }

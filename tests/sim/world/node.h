@@ -24,7 +24,6 @@
 #include "replica/request.h"
 #include "replica/shard/shard.h"
 #include "replica/store/storage.h"
-#include "tests/sim/disks/passing_storage.h"
 #include "tests/sim/disks/sim_disk.h"
 
 namespace dovetail::sim {
@@ -33,9 +32,9 @@ inline constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
 
 // Between a process and its disk: time that calls take, a full disk, and what
 // leaves the logs.
-class DiskDoor final : public PassingStorage {
+class DiskDoor final : public replica::ForwardingStorage {
  public:
-  using PassingStorage::PassingStorage;
+  using ForwardingStorage::ForwardingStorage;
 
   void set_full(bool full) { full_ = full; }
   // Commits and fsyncs since the last call.
@@ -54,7 +53,7 @@ class DiskDoor final : public PassingStorage {
                       replica::CommitMode mode) override;
   absl::Status Sync() override {
     ++calls_.fsyncs;
-    return PassingStorage::Sync();
+    return ForwardingStorage::Sync();
   }
 
  private:
@@ -87,9 +86,10 @@ struct HoldingsAsked {
 using HoldingsQuery = std::shared_ptr<HoldingsAsked>;
 // What buckets say has changed.
 using BucketsChange = std::shared_ptr<const replica::BucketDefaults>;
-using Input = std::variant<replica::ClientRequest, PeerInput, PeerChange,
-                           FsyncDone, RingChange, HoldingsQuery, BucketsChange,
-                           replica::FollowRequest>;
+using Input =
+    std::variant<replica::ClientRequest, PeerInput, PeerChange, FsyncDone,
+                 replica::ReadCompletion, RingChange, HoldingsQuery,
+                 BucketsChange, replica::FollowRequest>;
 
 // One shard of a running process.
 struct Lane {

@@ -1,0 +1,42 @@
+// Figures of a database that are read often and take RocksDB's mutex to
+// compute, so they are cached. Thread-safe.
+#ifndef DOVETAIL_REPLICA_STORE_ROCKS_GAUGES_H_
+#define DOVETAIL_REPLICA_STORE_ROCKS_GAUGES_H_
+
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+
+#include "replica/store/rocks_database.h"
+
+namespace dovetail::replica {
+
+class RocksGauges {
+ public:
+  explicit RocksGauges(const RocksDatabase& database) : database_(database) {}
+
+  void UpdateWritePressure();
+  // Cost: O(files).
+  void UpdateSizes();
+
+  // As Storage::WritePressure.
+  double write_pressure() const { return write_pressure_; }
+  uint64_t live_bytes() const { return live_bytes_; }
+  // Of SST and blob files.
+  uint64_t file_bytes() const { return file_bytes_; }
+
+ private:
+  double PressureOf(Family family) const;
+
+  const RocksDatabase& database_;
+  // So that an older figure never replaces a newer one.
+  std::mutex pressure_mutex_;
+  std::mutex sizes_mutex_;
+  std::atomic<double> write_pressure_ = 0;
+  std::atomic<uint64_t> live_bytes_ = 0;
+  std::atomic<uint64_t> file_bytes_ = 0;
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_STORE_ROCKS_GAUGES_H_

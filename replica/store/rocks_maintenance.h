@@ -1,0 +1,42 @@
+// What runs beside an open database.
+#ifndef DOVETAIL_REPLICA_STORE_ROCKS_MAINTENANCE_H_
+#define DOVETAIL_REPLICA_STORE_ROCKS_MAINTENANCE_H_
+
+#include <utility>
+
+#include "replica/store/rocks_blob_damage.h"
+#include "replica/store/rocks_blob_gc.h"
+#include "replica/store/rocks_database.h"
+#include "replica/store/rocks_gauges.h"
+#include "replica/store/rocks_tombstones.h"
+#include "rocksdb/convenience.h"
+
+namespace dovetail::replica {
+
+struct RocksMaintenance {
+  explicit RocksMaintenance(RocksDatabase opened)
+      : database(std::move(opened)) {}
+
+  void OnFilesChanged() {
+    gauges.UpdateWritePressure();
+    gauges.UpdateSizes();
+    blob_collector.Adjust();
+  }
+  // Afterwards no other thread uses it, RocksDB's listeners included.
+  void Stop() {
+    tombstones.Stop();
+    damaged_blobs.Stop();
+    blob_collector.Stop();
+    rocksdb::CancelAllBackgroundWork(&database.db, /*wait=*/true);
+  }
+
+  const RocksDatabase database;
+  RocksGauges gauges{database};
+  BlobCollector blob_collector{database};
+  DamagedBlobs damaged_blobs{database};
+  TombstoneCompactor tombstones{database, gauges};
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_STORE_ROCKS_MAINTENANCE_H_

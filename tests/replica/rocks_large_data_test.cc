@@ -1,0 +1,188 @@
+// Blob files, read modes and the maintenance that large databases need.
+#include <doctest/doctest.h>
+
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <random>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "replica/store/rocks_storage.h"
+#include "tests/replica/storage_testing.h"
+#include "tests/sim/disks/rocks_disk.h"
+#include "tests/wait.h"
+
+namespace dovetail::replica {
+namespace {
+
+struct BlobDatabase {
+  static constexpr int kValues = 100;
+  static constexpr size_t kValueBytes = 4000;
+
+  BlobDatabase() {
+    options.blob_bytes_min = 1000;
+    Reopen();
+  }
+  // Recovery flushes the memtables.
+  void Reopen() {
+    storage.reset();
+    storage = RocksStorage::Open(path, options).value();
+  }
+  static std::string Key(int i) { return absl::StrCat(100'000 + i); }
+  void Write(int first, int end, Family family = Family::kRows) {
+    WriteBatch batch;
+    std::string value(kValueBytes, 0);
+    for (int i = first; i < end; ++i) {
+      for (char& byte : value) byte = static_cast<char>(random());
+      batch.Put(family, Key(i), value);
+    }
+    MustCommit(*storage, batch);
+  }
+  void Flush() {
+    REQUIRE(storage->Checkpoint(path + ".copy").ok());
+    std::filesystem::remove_all(path + ".copy");
+  }
+  std::filesystem::path OnlyBlobFile() const {
+    for (const auto& file : std::filesystem::directory_iterator(path)) {
+      if (file.path().extension() == ".blob") return file.path();
+    }
+    return {};
+  }
+  absl::StatusOr<int> Count(Family family) {
+    int count = 0;
+    const absl::Status status =
+        storage->Scan(family, "", "", [&](auto, auto) { return ++count > 0; });
+    if (!status.ok()) return status;
+    return count;
+  }
+
+  sim::TemporaryDirectory directory;
+  const std::string path = directory.path() + "/db";
+  std::minstd_rand random;
+  RocksOptions options;
+  std::unique_ptr<RocksStorage> storage;
+};
+
+void OverwriteAt(const std::filesystem::path& path, std::streamoff at) {
+  std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
+  REQUIRE(file.seekp(at).write("\xff\xfe", 2).good());
+}
+
+TEST_CASE("Blobs: unreadable values are dropped, and no others") {
+  for (const Family family : {Family::kRows, Family::kLog}) {
+    for (const std::string fault :
+         {"value", "record", "magic", "family", "truncated", "missing"}) {
+      CAPTURE(fault);
+      BlobDatabase it;
+      it.Write(0, BlobDatabase::kValues, family);
+      it.Reopen();
+      const auto file = it.OnlyBlobFile();
+      it.Write(500, 510, family);
+      if (fault == "value") OverwriteAt(file, 50'000);
+      if (fault == "record") OverwriteAt(file, 31);
+      if (fault == "magic") OverwriteAt(file, 0);
+      if (fault == "family") OverwriteAt(file, 8);
+      if (fault == "truncated") std::filesystem::resize_file(file, 9'000);
+      if (fault == "missing") std::filesystem::remove(file);
+      it.Reopen();
+      CHECK(absl::IsDataLoss(it.Count(family).status()));
+      Await([&] {
+        for (const DamagedTable& lost : it.storage->DamagedTables()) {
+          REQUIRE(it.storage->GiveUp(lost.number, 0, 2).ok());
+          CHECK(absl::IsDataLoss(it.storage->Get(family, lost.last).status()));
+          REQUIRE(it.storage->GiveUp(lost.number, 1, 2).ok());
+        }
+        return it.Count(family).ok();
+      });
+      const bool one = fault == "value" || fault == "record";
+      CHECK(it.Count(family).value() == (one ? 109 : 10));
+      CHECK(it.storage->stats().tables_given_up <= 9);
+    }
+  }
+}
+
+TEST_CASE("Blobs: values are rewritten only to free garbage") {
+  BlobDatabase it;
+  it.Write(0, 20);
+  it.Flush();
+  const auto first = it.OnlyBlobFile();
+  for (int round = 1; round < 10; ++round) {
+    it.Write(20 * round - 1, 20 * round + 20);  // overlapping, to be compacted
+    it.Flush();
+  }
+  CHECK(std::filesystem::exists(first));
+  bool corrupt = false;
+  SUBCASE("sound") {}
+  SUBCASE("collection meets a corrupt value") { corrupt = true; }
+  if (corrupt) OverwriteAt(first, 1'000);
+  // Each file keeps one live value, so only collection can delete it.
+  int round = 0;
+  Await([&] {
+    it.Write(1, 200);
+    ++round;
+    it.Write(1000 + round, 1001 + round);
+    it.Flush();
+    return corrupt ? round > 40 : !std::filesystem::exists(first);
+  });
+  CHECK(it.storage->Get(Family::kRows, BlobDatabase::Key(0)).ok() != corrupt);
+}
+
+TEST_CASE("Read modes: only normal reads fill the cache") {
+  for (const size_t blob_bytes_min : {0, 1000}) {
+    BlobDatabase it;
+    it.options.blob_bytes_min = blob_bytes_min;
+    it.Reopen();
+    it.Write(0, BlobDatabase::kValues);
+    it.Reopen();
+    const std::string key = BlobDatabase::Key(50);
+    const auto reads = [&](ReadMode mode) {
+      return it.storage->View(mode)->Get(Family::kRows, key).ok();
+    };
+    const uint64_t before = it.storage->FileBytesReadByThread();
+    CHECK_FALSE(reads(ReadMode::kCachedOnly));
+    CHECK(it.storage->FileBytesReadByThread() == before);
+    CHECK(reads(ReadMode::kBackground));
+    CHECK(it.storage->FileBytesReadByThread() > before);
+    CHECK_FALSE(reads(ReadMode::kCachedOnly));
+    CHECK(reads(ReadMode::kNormal));
+    CHECK(reads(ReadMode::kCachedOnly));
+    const auto snapshot = it.storage->View(ReadMode::kSnapshot);
+    MustCommit(*it.storage, OnePut(Family::kRows, key, "new"));
+    CHECK(MustGet(*snapshot, Family::kRows, key) != "new");
+  }
+}
+
+TEST_CASE("Tombstones: a range that scans keep skipping is compacted") {
+  BlobDatabase it;
+  WriteBatch churn = OnePut(Family::kRows, "kept", "v");
+  for (int i = 0; i < 20'000; ++i)
+    churn.Delete(Family::kRows, BlobDatabase::Key(i));
+  MustCommit(*it.storage, churn);
+  SUBCASE("in a memtable") {}
+  SUBCASE("in a table") { it.Reopen(); }
+  Await([&] {
+    REQUIRE(it.Count(Family::kRows).value() == 1);
+    const uint64_t bytes = it.storage->stats().table_file_bytes;
+    return bytes > 0 && bytes < 5'000;
+  });
+}
+
+TEST_CASE("Write pressure: it rises before a stall, and falls afterwards") {
+  std::promise<void> resume;
+  BlobDatabase it;
+  it.options.write_buffer_bytes = 4 << 20;
+  it.options.before_background_job = [wait = resume.get_future().share()] {
+    wait.wait();
+  };
+  it.Reopen();
+  CHECK(it.storage->WritePressure() == 0);
+  for (int i = 0; it.storage->WritePressure() < 0.5; i += 10)
+    it.Write(i, i + 10);
+  CHECK(it.storage->stats().writes_stopped == 0);
+  resume.set_value();
+  Await([&] { return it.storage->WritePressure() == 0; });
+}
+
+}  // namespace
+}  // namespace dovetail::replica
