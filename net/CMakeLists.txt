@@ -79,6 +79,7 @@ target_link_libraries(dovetail_peer_schema
 
 # What nodes say to each other, as bytes: no sockets here.
 add_library(dovetail_peer_codec STATIC
+  wire/cut_frames.cc
   wire/peer_codec.cc
   wire/peer_codec_decode.cc
   wire/peer_estimate.cc
@@ -111,8 +112,11 @@ add_library(dovetail_net STATIC
   admin/leave_homes.cc
   admin/redis_admin.cc
   admin/rights_admin.cc
+  host/disk_scheduler.cc
   host/host.cc
   host/lane_input.cc
+  host/read_monitor.cc
+  host/reader_pool.cc
   host/syncer.cc
   io/entrance.cc
   io/repeated_log.cc
@@ -131,7 +135,6 @@ add_library(dovetail_net STATIC
   rpc/rpc_server.cc
   rpc/rpc_service.cc
   wire/compression.cc
-  wire/cut_frames.cc
 )
 batch_by_folder(dovetail_net)
 target_link_libraries(dovetail_net

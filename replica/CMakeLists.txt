@@ -96,6 +96,7 @@ add_library(dovetail_replica STATIC
   protocol/range_message.cc
   repair/filling.cc
   repair/hints.cc
+  repair/index_rebuild.cc
   repair/lost_tables.cc
   repair/misplaced.cc
   repair/range_source.cc
@@ -110,9 +111,11 @@ add_library(dovetail_replica STATIC
   repair/roll_caller.cc
   repair/row_slices.cc
   repair/scrub.cc
+  repair/scrub_reader.cc
   repair/sync.cc
   repair/sync_lag.cc
   requests/bucket_defaults.cc
+  requests/deferred_acks.cc
   requests/follow_page.cc
   requests/follows.cc
   requests/forwarder.cc
@@ -133,6 +136,8 @@ add_library(dovetail_replica STATIC
   requests/write_coordinator.cc
   shard/abridger.cc
   shard/bent_output.cc
+  shard/dry_run.cc
+  shard/prefetch_planner.cc
   shard/shard.cc
   shard/shard_inspect.cc
   shard/shard_quick.cc

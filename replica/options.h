@@ -85,7 +85,8 @@ struct ShardOptions {
   // rest. 3 hours, as Cassandra's hint window.
   absl::Duration hint_age_max = absl::Hours(3);
   // Rows removed in one turn of a partition that is given up, and when the next
-  // turn does so. 256 and 50 ms: a few ms each, 5,000 rows a second.
+  // turn does so. 256 and 50 ms: a few ms each, 5,000 rows a second; up to 16
+  // times that while requests stay fast.
   size_t empty_rows_per_turn = 256;
   absl::Duration empty_again_after = absl::Milliseconds(50);
 
@@ -192,7 +193,7 @@ struct ShardOptions {
   absl::Duration expiry_grace = absl::Seconds(10);
   // Objects that a shard looks at for that in a maintenance round (one a
   // second). 1,000: a read from a quorum and a delete each, a few percent of
-  // what a shard does.
+  // what a shard does. More while there is a backlog (reaper.h).
   size_t expiry_objects_per_round = 1000;
 
   // A partition's context and digest sums are written out after so many
@@ -239,6 +240,12 @@ struct ShardOptions {
 
   // Log entries that are truncated together without being read (log_blocks.h).
   uint64_t log_block_events = 64;
+
+  // The fsyncs that requests ask for are left to the driver too, so that other
+  // requests do not wait for them. Requires: background_fsync.
+  bool deferred_acks = false;
+  // The scrub exceeds scrub_rows_per_round to finish a pass within this time.
+  absl::Duration scrub_period = absl::Hours(30 * 24);
 };
 
 }  // namespace dovetail::replica

@@ -4,7 +4,8 @@
 //   any thread:   Submit, Deliver, PeerUp … → two bounded queues per shard
 //   shard thread: take what is queued, hand up to turn_inputs_max of it to the
 //                 shard, EndTurn, encode what goes to peers, OnOutput once
-//   one more:     the fsync of each period, so that no shard waits for the disk
+//   one more:     fsyncs, so that no shard waits for the disk
+//   readers:      reads that miss the caches (disk_scheduler.h)
 //
 // To wake a shard's thread and to come back from it takes longer than a small
 // read. So while a shard sleeps, the thread that brings a few inputs may run
@@ -35,6 +36,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "crdt/dot.h"
+#include "net/host/read_monitor.h"
 #include "net/io/steady_now.h"
 #include "net/wire/cut_frames.h"
 #include "replica/bucket_properties.h"
@@ -53,6 +55,7 @@
 
 namespace dovetail::net {
 
+class ReaderPool;
 class Syncer;
 
 struct HostOptions {
@@ -77,6 +80,9 @@ struct HostOptions {
   uint64_t operations_in_flight_max = 1'024;
   // Inputs of a turn that Submit and Deliver run themselves; 0: they never do.
   size_t quick_inputs_max = 0;
+  // Threads for the disk reads of requests, and half as many for maintenance.
+  // 16: at 500 us a read, as many reads as a shard has the CPU for.
+  size_t readers_per_shard = 16;
 };
 
 // What one turn lets out.
@@ -110,6 +116,8 @@ struct ShardMeasures {
   size_t requests_in_flight = 0;
   std::vector<replica::SyncLag> sync_lags;
   std::vector<replica::PeerTime> peer_times;
+  uint64_t prefetches = 0;
+  uint64_t writes_delayed = 0;
 };
 
 class Host {
@@ -170,7 +178,7 @@ class Host {
   bool redis() const { return features().Has(replica::Feature::kRedis); }
   replica::FeatureSet features() const { return features_; }
   // Runs `query` on the shard's thread between two turns, after all that peers
-  // sent before it; clients' requests may still be waiting.
+  // sent before it; clients' requests, and what needs the disk, may still wait.
   void Query(uint32_t shard, std::function<void(replica::Shard&)> query);
   // Measures each shard as Query does. `done` gets one entry for each, on the
   // thread of the last to answer; it is never called if a shard has ended.
@@ -217,7 +225,11 @@ class Host {
   std::atomic<bool> fatal_told_ = false;
   std::atomic<replica::FeatureSet> features_;
   std::atomic<int64_t> time_base_ms_ = kNoTime;  // at steady time zero
+  ReadMonitor monitor_;
+  std::unique_ptr<replica::Storage> storage_;  // timed by it
   std::vector<std::unique_ptr<Lane>> lanes_;
+  std::unique_ptr<ReaderPool> readers_;
+  std::unique_ptr<ReaderPool> background_readers_;
   std::unique_ptr<Syncer> syncer_;
   std::atomic<uint64_t> requests_refused_{0};
   std::atomic<uint64_t> messages_dropped_{0};

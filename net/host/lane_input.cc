@@ -206,6 +206,8 @@ void TellShard(Input&& input, replica::Shard& shard, replica::Now now) {
     shard.HandleBuckets(std::move(buckets->buckets));
   } else if (const auto* features = std::get_if<NewFeatures>(&input)) {
     shard.HandleFeatures(features->enabled);
+  } else if (const auto* read = std::get_if<ReadDone>(&input)) {
+    shard.HandleReadDone(read->completion, now);
   } else {
     DOVETAIL_CHECK(std::holds_alternative<Fsynced>(input));
     shard.HandleFsynced();

@@ -44,11 +44,19 @@ struct NewFeatures {
   replica::FeatureSet enabled;
 };
 struct Fsynced {};
+// For the DiskScheduler.
+struct Prefetched {
+  uint64_t id = 0;
+  size_t bytes = 0;
+};
+struct ReadDone {
+  replica::ReadCompletion completion;
+};
 using ShardTask = std::function<void(replica::Shard&)>;
 using Input =
     std::variant<replica::ClientRequest, PeerInput, PeerChange, NewPlacement,
                  NewBuckets, Fsynced, ShardTask, replica::FollowRequest,
-                 replica::CommandRequest, NewFeatures>;
+                 replica::CommandRequest, NewFeatures, Prefetched, ReadDone>;
 struct Queued {
   Input input;
   size_t bytes = 0;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "net/io/steady_now.h"
+
 namespace dovetail::net {
 
 Syncer::Syncer(replica::Storage& storage,
@@ -12,10 +14,11 @@ Syncer::Syncer(replica::Storage& storage,
       on_failed_(std::move(on_failed)),
       thread_([this] { Run(); }) {}
 
-void Syncer::Request(uint32_t shard) {
+void Syncer::Request(uint32_t shard, bool urgent) {
   {
     const std::lock_guard lock(mutex_);
     shards_.push_back(shard);
+    urgent_ |= urgent;
   }
   wake_.notify_one();
 }
@@ -31,15 +34,21 @@ absl::Status Syncer::Stop() {
 }
 
 void Syncer::Run() {
+  absl::Duration full_sync_due = SteadyNow() + absl::Seconds(1);
   while (true) {
     std::vector<uint32_t> shards;
+    bool urgent = false;
     {
       std::unique_lock lock(mutex_);
       wake_.wait(lock, [&] { return stopping_ || !shards_.empty(); });
       if (stopping_) return;
       shards.swap(shards_);
+      urgent = std::exchange(urgent_, false);
     }
-    status_ = storage_.Sync();
+    // What SyncLog leaves out must not wait for ever.
+    urgent &= SteadyNow() < full_sync_due;
+    if (!urgent) full_sync_due = SteadyNow() + absl::Seconds(1);
+    status_ = urgent ? storage_.SyncLog() : storage_.Sync();
     if (!status_.ok()) return on_failed_(status_);
     for (const uint32_t shard : shards) on_synced_(shard);
   }

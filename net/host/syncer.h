@@ -1,4 +1,4 @@
-// The periodic fsync, on a thread of its own: shards go on while the disk
+// Fsyncs, on a thread of its own: shards go on while the disk
 // works.
 #ifndef DOVETAIL_NET_HOST_SYNCER_H_
 #define DOVETAIL_NET_HOST_SYNCER_H_
@@ -22,7 +22,8 @@ class Syncer {
          std::function<void(const absl::Status&)> on_failed);
 
   // One fsync, begun after this call; then `on_synced(shard)`.
-  void Request(uint32_t shard);
+  // `urgent`: a request waits for it.
+  void Request(uint32_t shard, bool urgent);
   // Must come before its end. Errors: of the last fsync.
   absl::Status Stop();
 
@@ -36,6 +37,7 @@ class Syncer {
   std::mutex mutex_;
   std::condition_variable wake_;
   std::vector<uint32_t> shards_;
+  bool urgent_ = false;
   bool stopping_ = false;
   std::thread thread_;  // last: it uses all of the above
 };

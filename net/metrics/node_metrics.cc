@@ -318,6 +318,13 @@ void AddShards(const NodeMetrics& metrics, Families& families) {
     families.Gauge("dovetail_shard_queue_bytes",
                    "Bytes of inputs waiting for the shard.",
                    uint64_t{shard.queued_bytes}, labels);
+    families.Counter("dovetail_shard_prefetches_total",
+                     "Inputs that waited for a reader thread.",
+                     shard.prefetches, labels);
+    families.Counter(
+        "dovetail_shard_writes_delayed_total",
+        "Writes delayed because flushes or compactions were behind.",
+        shard.writes_delayed, labels);
   }
   for (const ShardNumber& number : kShardNumbers) {
     uint64_t sum = 0;

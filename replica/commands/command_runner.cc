@@ -121,7 +121,8 @@ absl::StatusOr<CommandRunner::Planned> CommandRunner::Plan(uint64_t id,
   const auto count_copies = [&] {
     return homes_.CountCopies(job.partition, job.batch.own_writes);
   };
-  WorkingState state(core_, core_.Get(job.partition).rows().objects(),
+  WorkingState state({core_.options, *core_.buckets, core_.identity.actor},
+                     core_.Get(job.partition).rows().objects(),
                      core_.peer_clocks.Time(core_.time), watches_made_,
                      count_copies);
   const size_t answer_bytes = job.answer_bytes;
@@ -348,6 +349,7 @@ std::vector<CommandRunner::Done> CommandRunner::Finish(Output& output) {
     OnWritten(reply.id, reply.body.status());
     return true;
   });
+  done.reserve(to_look_at_.size());
   for (const uint64_t id : std::exchange(to_look_at_, {})) {
     Job& job = jobs_.at(id);
     if (!Conclude(job)) continue;

@@ -66,7 +66,7 @@ absl::Status WorkingState::Scan(
 
 absl::Status WorkingState::Check(const crdt::Operation& operation) const {
   DOVETAIL_RETURN_IF_ERROR(crdt::Validate(operation));
-  return CheckValueSize(core_, operation);
+  return CheckValueSize(settings_.buckets, operation);
 }
 
 absl::Status WorkingState::Suppose(const crdt::Operation& operation) {
@@ -127,7 +127,7 @@ absl::Status WorkingState::LoadOrder(const ObjectId& object, Order& order) {
   DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring there,
                             rows_.ExpiryOf(object));
   if (!there.large) {
-    OrderTree tree(order, order.root, core_.options.order_node_entries);
+    OrderTree tree(order, order.root, settings_.options.order_node_entries);
     absl::Status put;
     DOVETAIL_RETURN_IF_ERROR(rows_.Scan(
         object, Path(), Path(), [&](const Path& path, const Leaf& leaf) {
@@ -151,7 +151,7 @@ absl::Status WorkingState::WithTree(
   const auto [found, is_new] = orders_.try_emplace(object);
   Order& order = found->second;
   if (is_new) DOVETAIL_RETURN_IF_ERROR(LoadOrder(object, order));
-  OrderTree tree(order, order.root, core_.options.order_node_entries);
+  OrderTree tree(order, order.root, settings_.options.order_node_entries);
   absl::Status used = use(tree);
   if (!absl::IsDataLoss(used) || !order.stored) return used;
   order.stored->GiveUp();
@@ -185,7 +185,7 @@ absl::Status WorkingState::WalkOrder(
 std::string WorkingState::Watch(const std::string& bucket,
                                 const std::string& key) {
   return absl::StrCat(
-      crdt::ActorBits(core_.identity.actor), ".",
+      crdt::ActorBits(settings_.process), ".",
       rows_.watches().Watch(KeyWatches::PrintOf(bucket, key), ++watches_made_));
 }
 

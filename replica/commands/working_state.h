@@ -27,12 +27,17 @@ inline constexpr size_t kWorkBytesMax = 64 << 20;
 
 class WorkingState final : public crdt::Objects {
  public:
+  struct Settings {
+    const ShardOptions& options;
+    const BucketDefaults& buckets;
+    crdt::ActorId process;
+  };
   // The references must outlive it, and `rows` not change once anything is
   // supposed. `watches_made` counts those of this process.
-  WorkingState(const ShardCore& core, ObjectRows& rows, uint64_t now_ms,
+  WorkingState(const Settings& settings, ObjectRows& rows, uint64_t now_ms,
                uint64_t& watches_made,
                absl::FunctionRef<uint32_t()> count_copies)
-      : core_(core),
+      : settings_(settings),
         rows_(rows),
         now_ms_(now_ms),
         watches_made_(watches_made),
@@ -98,7 +103,7 @@ class WorkingState final : public crdt::Objects {
       const crdt::Path& after,
       absl::FunctionRef<bool(const crdt::Path&, const crdt::Leaf&)> visit);
 
-  const ShardCore& core_;
+  const Settings settings_;
   ObjectRows& rows_;
   const uint64_t now_ms_;
   uint64_t& watches_made_;

@@ -15,6 +15,7 @@
 #include "replica/edge/list_push.h"
 #include "replica/edge/observe.h"
 #include "replica/edge/overlay.h"
+#include "replica/edge_events.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
 
@@ -22,8 +23,6 @@ namespace dovetail::replica {
 namespace {
 
 constexpr char kPartitionsKey[] = "eq";
-// Each guessed partition has room for so many events of one start.
-constexpr int kGuessedRangeBits = 40;
 constexpr uint32_t kListedMax = 10'000;
 constexpr uint32_t kExpiredPerStep = 1000;
 constexpr size_t kSweptPerStep = 100;

@@ -18,15 +18,19 @@ constexpr int kUsualShare = 8;
 // partition that begins when another is done, which waits for a round of
 // maintenance.
 constexpr absl::Duration kRest = absl::Seconds(3);
+// At the minimum, as much as has moved so far takes this long.
+constexpr double kSecondsForAsMuchAgain = 6 * 3600;
+constexpr absl::Duration kLongRest = absl::Minutes(10);
 
 }  // namespace
 
 TransferPace::TransferPace(const ShardOptions& options, uint32_t shards)
     : options_(options),
       most_(static_cast<double>(options.transfer_bytes_per_second) / shards),
-      least_(std::min(
+      least_at_first_(std::min(
           most_ > 0 ? most_ : kUnlimited,
           static_cast<double>(options.transfer_bytes_per_second_min) / shards)),
+      least_(least_at_first_),
       rate_(most_) {}
 
 bool TransferPace::TooSlow(const RequestTimes& times) const {
@@ -64,11 +68,17 @@ void TransferPace::Moved(size_t rows, size_t bytes, absl::Duration now) {
   const absl::Duration waits = free_at() - now;
   debt_ =
       waits > absl::ZeroDuration() ? absl::ToDoubleSeconds(waits) * rate_ : 0;
+  const auto cost = static_cast<double>(std::max(bytes, rows * kRowBytesMin));
+  moved_in_all_ = cost + (-waits > kLongRest ? 0 : moved_in_all_);
+  least_ =
+      std::max(least_at_first_, std::min(moved_in_all_ / kSecondsForAsMuchAgain,
+                                         (most_ > 0 ? most_ : kUnlimited) / 4));
+  if (measured_) rate_ = std::max(rate_, least_);
   if (measured_ && -waits > kRest) {
     rate_ = least_;
     felt_ = false;
   }
-  debt_ += static_cast<double>(std::max(bytes, rows * kRowBytesMin));
+  debt_ += cost;
   moved_at_ = now;
   moved_ = true;
 }

@@ -8,6 +8,9 @@
 // once. To wait because of the pace is no rest: at the minimum a thousand rows
 // take longer than it is from one look to the next.
 //
+// The minimum grows with what has moved, up to a quarter of the limit, so that
+// a terabyte takes days and not months.
+//
 // What has moved is a debt, and the next waits until that is paid at the rate
 // of now: a rate that has risen meanwhile shortens the wait for what moved
 // before.
@@ -81,7 +84,9 @@ class TransferPace {
   uint32_t shard_ = 0;
   std::shared_ptr<MovingShards> moving_;  // null: its part is all it has
   double most_;                           // bytes a second; 0: no limit
-  const double least_;                    // the minimum
+  const double least_at_first_;
+  double least_;             // the minimum
+  double moved_in_all_ = 0;  // bytes, since a long rest
   double rate_;
   bool measured_ = false;  // ever
   // What was to be paid for when something moved last, in bytes, and when.

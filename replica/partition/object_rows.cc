@@ -99,14 +99,20 @@ crdt::Store ReadInline(crdt::Reader& in, crdt::Type type) {
 // Of an object whose leaves stand in its header, as those of a string do.
 uint64_t ExpiresMsOf(crdt::Type type, const crdt::Store& leaves) {
   static const Leaf& none = *new Leaf();
-  const auto at = [&](const Path& path) -> const Leaf& {
-    const Leaf* const leaf = leaves.Find(path);
-    return leaf == nullptr ? none : *leaf;
-  };
-  const Leaf& setting = at(Path::OfExpiry());
-  return type == crdt::Type::kString
-             ? crdt::ExpiresMsOfString(setting, at(Path()))
-             : crdt::ExpiresMs(setting);
+  const Leaf* setting = &none;
+  const Leaf* value = &none;
+  for (const auto& [path, leaf] : leaves.children()) {
+    const std::string& bytes = path.bytes();
+    if (bytes.empty()) {
+      value = &leaf;
+    } else if (path.IsExpiry()) {
+      setting = &leaf;
+    } else if (bytes.front() != 0) {
+      break;  // both sort before it
+    }
+  }
+  return type == crdt::Type::kString ? crdt::ExpiresMsOfString(*setting, *value)
+                                     : crdt::ExpiresMs(*setting);
 }
 
 absl::StatusOr<Leaf> DecodeLeafRow(const ObjectId& object, crdt::Type leaf_type,
@@ -130,11 +136,9 @@ bool HasStoredOrder(const ObjectId& object) {
   return crdt::IsOrdered(object.type) && IsRedisBucket(object.bucket);
 }
 
-}  // namespace
-
-absl::StatusOr<ObjectHeader> DecodeHeader(const ObjectId& object,
-                                          absl::string_view row) {
-  ObjectHeader header;
+// Requires: `header` is empty.
+absl::Status ReadHeader(const ObjectId& object, absl::string_view row,
+                        ObjectHeader& header) {
   crdt::Reader in(row);
   in.ExpectVersion();
   const uint8_t form = in.Byte();
@@ -164,6 +168,15 @@ absl::StatusOr<ObjectHeader> DecodeHeader(const ObjectId& object,
   if (absl::Status status = in.Finish(); !status.ok()) {
     return Damaged("the header", object, status);
   }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<ObjectHeader> DecodeHeader(const ObjectId& object,
+                                          absl::string_view row) {
+  ObjectHeader header;
+  DOVETAIL_RETURN_IF_ERROR(ReadHeader(object, row, header));
   return header;
 }
 
@@ -197,22 +210,32 @@ std::optional<crdt::Store> SmallRow::Leaves(crdt::Type type) const {
   return leaves;
 }
 
-absl::StatusOr<ObjectRows::Located*> ObjectRows::Locate(
-    const ObjectId& object) {
-  if (keep_located_ && located_.changes == rows_.changes() &&
-      located_.object == object) {
-    return &located_;
-  }
+void ObjectRows::LocateKeys(const ObjectId& object) {
+  if (!located_.header_key.empty() && located_.object == object) return;
   keep_located_ = false;
   located_.object = object;
   located_.key = KeyOf(object);
+  located_.key.CopyHeaderKey(located_.header_key);
+}
+
+bool ObjectRows::IsInPartition(const ObjectId& object) {
+  LocateKeys(object);
+  return PartitionOfHash({located_.key.hash_high, 0}, partitions_) ==
+         partition_;
+}
+
+absl::StatusOr<ObjectRows::Located*> ObjectRows::Locate(
+    const ObjectId& object) {
+  LocateKeys(object);
+  if (keep_located_ && located_.changes == rows_.changes()) return &located_;
+  keep_located_ = false;
   located_.header = ObjectHeader();
   located_.changes = rows_.changes();
   DOVETAIL_ASSIGN_OR_RETURN(const std::string* row,
-                            rows_.Get(located_.key.HeaderKey()));
-  if (row != nullptr) {
-    DOVETAIL_ASSIGN_OR_RETURN(located_.header, DecodeHeader(object, *row));
-  }
+                            rows_.Get(located_.header_key));
+  located_.stored = row != nullptr;
+  if (row != nullptr)
+    DOVETAIL_RETURN_IF_ERROR(ReadHeader(object, *row, located_.header));
   keep_located_ = row == nullptr || row->size() <= options_.inline_bytes_max;
   return &located_;
 }
@@ -411,8 +434,22 @@ void ObjectRows::WriteIndex(const Located& at, uint32_t partitions,
                       ExpiryKey(partition, expired_before, object));
   }
   if (expires_ms > 0) {
-    ++expiries_set_;
-    rows_.PutOther(Family::kMeta, ExpiryKey(partition, expires_ms, object), "");
+    PutExpiryEntry(partition, expires_ms, object);
+  }
+}
+
+void ObjectRows::PutExpiryEntry(PartitionId partition, uint64_t at_ms,
+                                const ObjectId& object) {
+  ++expiries_set_;
+  earliest_expiry_ = std::min(earliest_expiry_, at_ms);
+  rows_.PutOther(Family::kMeta, ExpiryKey(partition, at_ms, object), "");
+}
+
+void ObjectRows::PutHeader(Located& at, std::string row) {
+  if (std::exchange(at.stored, true)) {
+    rows_.Overwrite(at.header_key, std::move(row));
+  } else {
+    rows_.Put(at.header_key, std::move(row));
   }
 }
 
@@ -420,7 +457,8 @@ absl::Status ObjectRows::WriteHeader(Located& at, uint16_t digest_leaf) {
   ObjectHeader& header = at.header;
   if (header.count == 0) {
     DOVETAIL_MARK_IF("rows: a large object is gone", header.exploded);
-    rows_.Delete(at.key.HeaderKey());
+    rows_.Delete(at.header_key);
+    at.stored = false;
     header = ObjectHeader();
     return absl::OkStatus();
   }
@@ -433,7 +471,7 @@ absl::Status ObjectRows::WriteHeader(Located& at, uint16_t digest_leaf) {
         (header.count <= options_.inline_leaves_max && small &&
          !DOVETAIL_BUGGIFY("rows: a small object gets a row per leaf")) ||
         DOVETAIL_BUGGIFY("rows: a large object stays in one")) {
-      rows_.Put(at.key.HeaderKey(), std::move(bytes));
+      PutHeader(at, std::move(bytes));
       keep_located_ = small;
       return absl::OkStatus();
     }
@@ -442,7 +480,7 @@ absl::Status ObjectRows::WriteHeader(Located& at, uint16_t digest_leaf) {
   }
   DOVETAIL_MARK_IF("rows: a large object has become small",
                    header.count <= options_.inline_leaves_max);
-  rows_.Put(at.key.HeaderKey(), EncodeExplodedHeader(header));
+  PutHeader(at, EncodeExplodedHeader(header));
   return absl::OkStatus();
 }
 

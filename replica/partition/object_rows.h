@@ -72,6 +72,9 @@ class ObjectRows final : public crdt::StateView {
     return MakeObjectKey(object, partition_, partitions_);
   }
 
+  // Cost: none if the next call is about the same object.
+  bool IsInPartition(const crdt::ObjectId& object);
+
   absl::StatusOr<crdt::Leaf> Get(const crdt::ObjectId& object,
                                  const crdt::Path& path) override;
   absl::Status Scan(
@@ -110,8 +113,14 @@ class ObjectRows final : public crdt::StateView {
     bool exists() const { return visible > 0 || expires_ms > 0; }
   };
   absl::StatusOr<Expiring> ExpiryOf(const crdt::ObjectId& object);
+  void PutExpiryEntry(PartitionId partition, uint64_t at_ms,
+                      const crdt::ObjectId& object);
   // Counts entries by time that were written.
   uint64_t expiries_set() const { return expiries_set_; }
+  // The earliest time of those since the last call; UINT64_MAX if none.
+  uint64_t TakeEarliestExpiry() {
+    return std::exchange(earliest_expiry_, UINT64_MAX);
+  }
 
   // Of a large sorted set or list in a database of Redis.
   StoredOrder OrderOf(const crdt::ObjectId& object) {
@@ -138,6 +147,8 @@ class ObjectRows final : public crdt::StateView {
   struct Located {
     crdt::ObjectId object;
     ObjectKey key;
+    std::string header_key;
+    bool stored = false;  // its header
     ObjectHeader header;
     uint64_t changes = 0;  // of rows_, when it was true
   };
@@ -147,6 +158,9 @@ class ObjectRows final : public crdt::StateView {
   // changes, and only if it is small, for there is one of these in every
   // partition.
   absl::StatusOr<Located*> Locate(const crdt::ObjectId& object);
+  // Its first half: the keys.
+  void LocateKeys(const crdt::ObjectId& object);
+  void PutHeader(Located& at, std::string row);
   absl::Status ScanUpTo(
       const crdt::ObjectId& object, const crdt::Path& prefix,
       const crdt::Path& after, const crdt::Path& last,
@@ -174,6 +188,7 @@ class ObjectRows final : public crdt::StateView {
   bool keep_located_ = false;
   bool has_sums_ = true;
   uint64_t expiries_set_ = 0;
+  uint64_t earliest_expiry_ = UINT64_MAX;
 };
 
 // Whether all of `object` is one small row, and that is in the cache.

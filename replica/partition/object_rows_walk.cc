@@ -81,33 +81,36 @@ absl::Status ForEachLeafIn(RowStore& rows, const KeyRange& range,
     }
   }
   absl::Status damage;
-  DOVETAIL_RETURN_IF_ERROR(
-      rows.Scan(range.begin, range.end,
-                [&](absl::string_view key, absl::string_view value) {
-                  absl::StatusOr<FoundRow> row = DecodeRow(key, value);
-                  damage = row.status();
-                  return row.ok() && VisitLeaves(*std::move(row), range, visit);
-                }));
+  DOVETAIL_RETURN_IF_ERROR(rows.Scan(
+      range.begin, range.end,
+      [&](absl::string_view key, absl::string_view value) {
+        absl::StatusOr<FoundRow> row = DecodeRow(key, value);
+        damage = row.status();
+        return row.ok() && VisitLeaves(*std::move(row), range, visit);
+      },
+      ReadMode::kBackground));
   return damage;
 }
 
 absl::Status ForEachRow(RowStore& rows, const KeyRange& range,
                         absl::FunctionRef<void(FoundRow&&)> visit) {
-  return rows.Scan(range.begin, range.end,
-                   [&](absl::string_view key, absl::string_view value) {
-                     absl::StatusOr<FoundRow> row = DecodeRow(key, value);
-                     if (row.ok()) {
-                       visit(*std::move(row));
-                       return true;
-                     }
-                     FoundRow damaged;
-                     damaged.key = std::string(key);
-                     if (auto parsed = ParseRowKey(key); parsed.ok()) {
-                       damaged.header = parsed->header;
-                     }
-                     visit(std::move(damaged));
-                     return true;
-                   });
+  return rows.Scan(
+      range.begin, range.end,
+      [&](absl::string_view key, absl::string_view value) {
+        absl::StatusOr<FoundRow> row = DecodeRow(key, value);
+        if (row.ok()) {
+          visit(*std::move(row));
+          return true;
+        }
+        FoundRow damaged;
+        damaged.key = std::string(key);
+        if (auto parsed = ParseRowKey(key); parsed.ok()) {
+          damaged.header = parsed->header;
+        }
+        visit(std::move(damaged));
+        return true;
+      },
+      ReadMode::kBackground);
 }
 
 }  // namespace dovetail::replica

@@ -107,15 +107,15 @@ absl::StatusOr<ApplyOutcome> Partition::Apply(const crdt::Delta& delta,
                                               absl::string_view encoded) {
   DOVETAIL_RETURN_IF_ERROR(state_.Allows(Use::kHold));
   const crdt::EventSet& applied = context().applied;
-  if (applied.ContainsRun(delta.events)) {
+  const bool overlaps = applied.IntersectsRun(delta.events);
+  if (overlaps && applied.ContainsRun(delta.events)) {
     DOVETAIL_RETURN_IF_ERROR(CheckDuplicate(delta.events, encoded));
     if (!DOVETAIL_MUTANT("apply: a duplicate is logged again")) {
       return ApplyOutcome::kDuplicate;
     }
   }
   const crdt::Dot first{delta.events.actor, delta.events.first};
-  if (applied.IntersectsRun(delta.events) &&
-      !DOVETAIL_MUTANT("apply: a duplicate is logged again")) {
+  if (overlaps && !DOVETAIL_MUTANT("apply: a duplicate is logged again")) {
     return DotReuse(first, absl::StrCat("its ", delta.events.count,
                                         " events overlap another delta"));
   }
@@ -125,9 +125,7 @@ absl::StatusOr<ApplyOutcome> Partition::Apply(const crdt::Delta& delta,
         " carry this process's actor id, but it did not create them"));
   }
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
-    const Hash128 hash =
-        HashKeyIn(leaf.object.bucket, leaf.object.key, id_, partitions_);
-    if (PartitionOfHash(hash, partitions_) != id_) {
+    if (!rows_.objects().IsInPartition(leaf.object)) {
       return absl::InvalidArgumentError(absl::StrCat(
           crdt::ToString(leaf.object), " is not in partition ", Index(id_)));
     }
@@ -254,7 +252,7 @@ void Partition::AddToContext(const crdt::Delta& delta) {
       DOVETAIL_MARK_IF("counter: extended before its first event came",
                        !context().applied.Contains(entry.first));
       if (DOVETAIL_MUTANT("superseded: not what is extended")) break;
-      know(entry.first);
+      if (!delta.events.Contains(entry.first)) know(entry.first);
     }
     for (const crdt::Dot dot : leaf.superseded) know(dot);
   }

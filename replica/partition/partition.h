@@ -9,7 +9,7 @@
 //
 // Invariants (N1 to N3 are checked by tests, N4 by CHECK):
 //  N1. E and X are disjoint, and every live dot is in E, or known before its
-//      event (PartitionContext::MayShow).
+//      event (PartitionContext::MayShow); but see FindUnrecordedDots.
 //  N2. Replicas with equal E have equal rows, X and sums, byte for byte.
 //  N3. Every event in E whose delta some owner may lack is in the log.
 //  N4. A dot is minted once: counters only grow, also over failed turns.
@@ -162,6 +162,7 @@ class Partition {
   bool tenure_unwritten() const { return tenure_changed_; }
   void SetTenure(const Tenure& tenure);
   void SetUnheard(bool unheard);
+  void SetIndexLost(bool lost) { state_.SetIndexLost(lost); }
 
   // The hash of rows and X, the same on all replicas with the same E; zero if
   // the rows are not those of E.

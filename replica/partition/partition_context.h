@@ -38,6 +38,7 @@ class PartitionContext {
   bool MayShow(absl::string_view row_key, crdt::Dot dot) const {
     return context_.At(row_key).Contains(dot) || alive_.Contains(dot);
   }
+  size_t live_intervals() const { return alive_.interval_count(); }
   // Every dot that is known here before its event, whatever the leaf. Equal on
   // replicas with the same events and rows.
   crdt::EventSet Early() const;

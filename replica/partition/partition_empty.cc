@@ -107,11 +107,13 @@ absl::StatusOr<std::vector<std::string>> Partition::EmptyRange(
   }
   if (family != Family::kRows) {
     DOVETAIL_RETURN_IF_ERROR(
-        storage_.Scan(family, range.begin, range.end, collect));
+        storage_.View(ReadMode::kBackground)
+            ->Scan(family, range.begin, range.end, collect));
     for (const std::string& key : keys) store_.DeleteOther(family, key);
     return keys;
   }
-  DOVETAIL_RETURN_IF_ERROR(store_.Scan(range.begin, range.end, collect));
+  DOVETAIL_RETURN_IF_ERROR(
+      store_.Scan(range.begin, range.end, collect, ReadMode::kBackground));
   for (const std::string& key : keys) {
     DOVETAIL_ASSIGN_OR_RETURN(const ParsedRowKey parsed, ParseRowKey(key));
     if (parsed.header) {

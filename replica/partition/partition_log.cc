@@ -27,13 +27,16 @@ absl::StatusOr<bool> ScanEntries(Storage& storage, PartitionId partition,
                                  VisitEntry visit) {
   absl::Status damage;
   bool go_on = true;
-  const absl::Status scanned = storage.Scan(
-      Family::kLog, LogKey(partition, first), LogKey(partition, last) + '\0',
-      [&](absl::string_view key, absl::string_view value) {
-        const absl::StatusOr<LogEntry> entry = DecodeLogEntry(key, value);
-        damage = entry.status();
-        return go_on = entry.ok() && visit(*entry, value.size());
-      });
+  const absl::Status scanned =
+      storage.View(ReadMode::kBackground)
+          ->Scan(Family::kLog, LogKey(partition, first),
+                 LogKey(partition, last) + '\0',
+                 [&](absl::string_view key, absl::string_view value) {
+                   const absl::StatusOr<LogEntry> entry =
+                       DecodeLogEntry(key, value);
+                   damage = entry.status();
+                   return go_on = entry.ok() && visit(*entry, value.size());
+                 });
   damage.Update(scanned);
   DOVETAIL_RETURN_IF_ERROR(damage);
   return go_on;
@@ -69,7 +72,7 @@ absl::Status ScanLog(Storage& storage, PartitionId partition,
 
 void PartitionLog::Append(const crdt::DotRun& events, const SumChanges& changes,
                           absl::string_view encoded) {
-  std::string value = EncodeLogValue({events, sequence_ + 1, changes, encoded});
+  std::string value = EncodeLogValue(events, sequence_ + 1, changes, encoded);
   ++sequence_;
   Note(events, value.size());
   rows_.PutOther(Family::kLog, LogKey(id_, {events.actor, events.first}),
@@ -198,17 +201,19 @@ absl::Status PartitionLog::Count(
   blocks_.Clear();
   const std::string prefix = LogPrefix(id_);
   absl::Status damage;
-  DOVETAIL_RETURN_IF_ERROR(storage_.Scan(
-      Family::kLog, prefix, RangeEnd(prefix),
-      [&](absl::string_view key, absl::string_view value) {
-        const absl::StatusOr<LogEntry> entry = DecodeLogEntry(key, value);
-        damage = entry.status();
-        if (!damage.ok()) return false;
-        if (!counts(*entry)) return true;
-        Note(entry->events, value.size());
-        sequence_ = std::max(sequence_, entry->sequence);
-        return true;
-      }));
+  DOVETAIL_RETURN_IF_ERROR(
+      storage_.View(ReadMode::kBackground)
+          ->Scan(Family::kLog, prefix, RangeEnd(prefix),
+                 [&](absl::string_view key, absl::string_view value) {
+                   const absl::StatusOr<LogEntry> entry =
+                       DecodeLogEntry(key, value);
+                   damage = entry.status();
+                   if (!damage.ok()) return false;
+                   if (!counts(*entry)) return true;
+                   Note(entry->events, value.size());
+                   sequence_ = std::max(sequence_, entry->sequence);
+                   return true;
+                 }));
   return damage;
 }
 

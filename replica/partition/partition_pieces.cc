@@ -89,6 +89,7 @@ bool PartitionRows::DivideSome(uint64_t rows) {
 
 // Once a turn and piece, whatever the turn has done to its rows.
 void PartitionRows::FlushPieces() {
+  if (crossed_.empty() && !pieces_.changed()) return;
   absl::Status damage;
   for (const uint32_t leaf : std::exchange(crossed_, {})) {
     const auto count = static_cast<uint64_t>(

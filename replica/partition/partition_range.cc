@@ -15,6 +15,9 @@ namespace {
 
 // Of rows that are remembered while an answer is awaited; one may be larger.
 constexpr size_t kWatchedBytesMax = 4 << 20;
+// Rows arrive in hash order, so their dots are scattered: recording them all
+// would cost quadratic time.
+constexpr size_t kLiveIntervalsMax = 128;
 struct Nothing {
   bool Contains(crdt::Dot) const { return false; }
 };
@@ -40,8 +43,39 @@ void PartitionRepair::BeginRanges() {
 }
 
 void PartitionRepair::GiveUpAhead(const crdt::EventSet& elsewhere) {
+  given_up_.UnionWith(progress_.ahead.Minus(elsewhere));
   progress_.ahead = progress_.ahead.Intersect(elsewhere);
   progress_changed_ = true;
+  FindUnrecordedDots();
+}
+
+bool PartitionRepair::MayHaveUnrecordedDots() const {
+  return std::cmp_greater_equal(rows_.sums().total().count, kLiveIntervalsMax);
+}
+
+bool PartitionRepair::MayShow(absl::string_view row_key, crdt::Dot dot) const {
+  return known_.MayShow(row_key, dot) ||
+         (MayHaveUnrecordedDots() &&
+          (progress_.ahead.Contains(dot) || given_up_.Contains(dot)));
+}
+
+void PartitionRepair::FindUnrecordedDots() {
+  if (!MayHaveUnrecordedDots() ||
+      (finds_unrecorded_ && state_.look() == Look::kDue))
+    return;
+  finds_unrecorded_ = true;
+  state_.BeginLook();
+}
+
+absl::Status PartitionRepair::RecordLiveDots(const KeyRange& range) {
+  if (!finds_unrecorded_) return absl::OkStatus();
+  LiveDots live;
+  DOVETAIL_RETURN_IF_ERROR(ForEachLeafIn(store_, range, [&](FoundLeaf&& row) {
+    for (const crdt::Dot dot : row.leaf.Dots()) live.emplace_back(row.key, dot);
+    return true;
+  }));
+  KnowLive(live);
+  return absl::OkStatus();
 }
 
 void PartitionRepair::AbandonRanges() {
@@ -251,7 +285,12 @@ void PartitionRepair::UniteSuperseded(const crdt::Superseded& theirs) {
 }
 
 void PartitionRepair::KnowLive(const LiveDots& live) {
-  for (const auto& [key, dot] : live) known_.KnowLive(key, dot);
+  for (const auto& [key, dot] : live) {
+    if (known_.live_intervals() < kLiveIntervalsMax ||
+        !progress_.common.applied.Contains(dot)) {
+      known_.KnowLive(key, dot);
+    }
+  }
 }
 
 absl::Status PartitionRepair::TakeBackRows(absl::Status why) {
@@ -307,6 +346,8 @@ bool PartitionRepair::exact() const {
 }
 
 void PartitionRepair::Flush() {
+  if (!progress_changed_ && !progress_.filling && progress_.ahead.empty())
+    return;
   // Where rows were lost there may be more that nobody has missed yet.
   const bool looked_at =
       !progress_.mending || state_.look() == Look::kDone ||

@@ -32,7 +32,7 @@ bool PartitionRepair::KnowsAll(const FoundRow& row) const {
   for (const auto& [path, leaf] : row.leaves) {
     for (const auto& [dot, payload] : leaf.entries()) {
       if (!context().applied.Contains(dot) &&
-          !known_.MayShow(rows_.KeyOf(*row.object).LeafKey(path), dot)) {
+          !MayShow(rows_.KeyOf(*row.object).LeafKey(path), dot)) {
         return false;
       }
     }
@@ -102,8 +102,7 @@ void PartitionRepair::FitHeader(const std::string& header,
                     IndexValue(there.expires_ms));
   }
   if (there.expires_ms > 0) {
-    store_.PutOther(Family::kMeta,
-                    ExpiryKey(id_, there.expires_ms, remains.object), "");
+    rows_.objects().PutExpiryEntry(id_, there.expires_ms, remains.object);
   }
 }
 
@@ -145,6 +144,7 @@ void PartitionRepair::ForgetLook() {
 void PartitionRepair::EndLook() {
   if (state_.suspect()) store_.DeleteOther(Family::kMeta, SuspectKey(id_));
   state_.EndLook();
+  finds_unrecorded_ = false;
   ++changes_;
 }
 
@@ -288,12 +288,12 @@ absl::Status PartitionRepair::Restore(const std::string& key,
       [&](crdt::Leaf& mine) {
         crdt::Leaf mended;
         for (const auto& [dot, payload] : belongs.entries()) {
-          if (!mine.Contains(dot) && known_.MayShow(key, dot)) ++restored_;
+          if (!mine.Contains(dot) && MayShow(key, dot)) ++restored_;
           live.emplace_back(key, dot);
           mended.Set(dot, payload);
         }
         for (const auto& [dot, payload] : mine.entries()) {
-          if (!context().applied.Contains(dot) && known_.MayShow(key, dot) &&
+          if (!context().applied.Contains(dot) && MayShow(key, dot) &&
               !theirs.At(key).Contains(dot)) {
             mended.Set(dot, payload);
           }

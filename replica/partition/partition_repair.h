@@ -86,6 +86,12 @@ class PartitionRepair {
   // What rows show of events that are not here, nor `elsewhere`, is all that is
   // left of these: they are not waited for.
   void GiveUpAhead(const crdt::EventSet& elsewhere);
+  // A large transfer does not record the dots of its rows, because its end
+  // applies all of them at once. If their events turn out to be lost, this has
+  // the scrub go over the partition and call RecordLiveDots.
+  void FindUnrecordedDots();
+  // Requires: the rows of `range` match the digest.
+  absl::Status RecordLiveDots(const KeyRange& range);
   // Questions are asked of the rows as they are now: from here on rows that
   // change are remembered as they were, so that an answer of "the same" can
   // still be told apart from "what it is now".
@@ -177,6 +183,9 @@ class PartitionRepair {
   absl::Status JoinRow(const std::string& key, const RangeRow& row,
                        const crdt::Context& theirs, SumChanges& changes,
                        LiveDots& live);
+  // As that of PartitionContext, with the dots that may be unrecorded.
+  bool MayShow(absl::string_view row_key, crdt::Dot dot) const;
+  bool MayHaveUnrecordedDots() const;
   void KnowLive(const LiveDots& live);
   // Takes back what was done to rows since Mark, and returns `why`; the second
   // one takes damage for this replica's.
@@ -215,6 +224,8 @@ class PartitionRepair {
   EntryNotes& entries_;
 
   bool progress_changed_ = false;
+  bool finds_unrecorded_ = false;
+  crdt::EventSet given_up_;  // of `ahead`
   uint64_t changes_ = 0;
   uint64_t restored_ = 0;
   // Rows that have changed since they were asked about, as they were then.

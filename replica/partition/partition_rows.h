@@ -104,7 +104,11 @@ class PartitionRows {
   // Cost: O(rows). DataLoss: the disk does not let go of them, and `place` is
   // where it was.
   absl::StatusOr<std::vector<KeyRange>> FindDamage(ScrubPlace& place,
-                                                   uint64_t rows);
+                                                   uint64_t rows,
+                                                   bool with_index = true);
+  // The rows that it would look at, and the place behind them.
+  std::pair<KeyRange, ScrubPlace> SliceAt(const ScrubPlace& place,
+                                          uint64_t rows) const;
   // Quarantines the partition if rows of digest leaves or pieces that lie in
   // `range`, in part or as a whole, do not decode or do not add up: DataLoss.
   // What was looked at is not again until VouchAgain: one with a large object

@@ -68,8 +68,29 @@ KeyRange PartitionRows::PlaceOfRow(const std::string& row) const {
                                : RowsOfLeaves(id_, partitions_, leaf, leaf + 1);
 }
 
+std::pair<KeyRange, ScrubPlace> PartitionRows::SliceAt(const ScrubPlace& place,
+                                                       uint64_t rows) const {
+  const uint32_t first = place.leaf;
+  if (pieces_.Divided(first)) {
+    const KeyRange range = PiecesFrom(first, place.piece, rows);
+    const bool last =
+        range.end == RowsOfLeaves(id_, partitions_, first, first + 1).end;
+    return {range,
+            last ? ScrubPlace{first + 1, ""} : ScrubPlace{first, range.end}};
+  }
+  uint32_t end = first;
+  for (uint64_t expected = 0;
+       end < kLeavesPerPartition && expected < rows && !pieces_.Divided(end);
+       ++end) {
+    const int64_t count = sums_.leaf(static_cast<uint16_t>(end)).count;
+    // Empty leaves cost something, too.
+    expected += static_cast<uint64_t>(std::max<int64_t>(count, 0)) + 1;
+  }
+  return {RowsOfLeaves(id_, partitions_, first, end), ScrubPlace{end, ""}};
+}
+
 absl::StatusOr<std::vector<KeyRange>> PartitionRows::FindDamage(
-    ScrubPlace& place, uint64_t rows) {
+    ScrubPlace& place, uint64_t rows, bool with_index) {
   DOVETAIL_CHECK(rows > 0);
   struct Named {
     std::string header;
@@ -79,30 +100,20 @@ absl::StatusOr<std::vector<KeyRange>> PartitionRows::FindDamage(
   std::vector<Named> named;
   const auto listed = [&](const std::string& header, Family family,
                           std::string key) {
+    if (!with_index || (family == Family::kIndex && state_.index_lost()))
+      return;
     named.push_back({header, family, std::move(key)});
   };
   const uint32_t first = place.leaf;
   std::vector<KeyRange> damaged;
-  ScrubPlace next;
+  auto [slice, next] = SliceAt(place, rows);
   if (pieces_.Divided(first)) {
     DOVETAIL_MARK("scrub: piece by piece");
-    const KeyRange range = PiecesFrom(first, place.piece, rows);
-    DOVETAIL_ASSIGN_OR_RETURN(const bool fit, PiecesFit(first, range, listed));
+    DOVETAIL_ASSIGN_OR_RETURN(const bool fit, PiecesFit(first, slice, listed));
     if (!fit) {
-      DOVETAIL_ASSIGN_OR_RETURN(damaged, DamagedPieces(first, range));
+      DOVETAIL_ASSIGN_OR_RETURN(damaged, DamagedPieces(first, slice));
     }
-    const bool last =
-        range.end == RowsOfLeaves(id_, partitions_, first, first + 1).end;
-    next = last ? ScrubPlace{first + 1, ""} : ScrubPlace{first, range.end};
   } else {
-    uint64_t expected = 0;
-    for (next.leaf = first; next.leaf < kLeavesPerPartition &&
-                            expected < rows && !pieces_.Divided(next.leaf);
-         ++next.leaf) {
-      const int64_t count = sums_.leaf(static_cast<uint16_t>(next.leaf)).count;
-      // Empty leaves cost something, too.
-      expected += static_cast<uint64_t>(std::max<int64_t>(count, 0)) + 1;
-    }
     DOVETAIL_ASSIGN_OR_RETURN(const std::vector<bool> leaves,
                               CompareRows({first, next.leaf}, listed));
     for (uint32_t i = 0; i < leaves.size(); ++i) {
@@ -111,10 +122,13 @@ absl::StatusOr<std::vector<KeyRange>> PartitionRows::FindDamage(
           RowsOfLeaves(id_, partitions_, first + i, first + i + 1));
     }
   }
+  const auto background = storage_.View(ReadMode::kBackground);
   for (const auto& [header, family, key] : named) {
-    DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> entry,
-                              storage_.Get(family, key));
-    if (entry || rows_.PutsOther(family, key)) continue;
+    const auto entry = background->Get(family, key);
+    // The storage reports the table, which is rebuilt from these rows.
+    if (family == Family::kIndex && absl::IsDataLoss(entry.status())) continue;
+    DOVETAIL_RETURN_IF_ERROR(entry.status());
+    if (*entry || rows_.PutsOther(family, key)) continue;
     const bool known = std::any_of(
         damaged.begin(), damaged.end(),
         [&, &header = header](const KeyRange& range) {

@@ -109,7 +109,12 @@ class PartitionState {
 
   // Its rows are on their way here, or may have gone with a table or with the
   // disk; so may entries of the index (unlisted_board.h).
-  bool unlisted() const { return progress_.filling || suspect_ || unheard_; }
+  bool unlisted() const {
+    return progress_.filling || suspect_ || unheard_ || index_lost_;
+  }
+  // Some of its index entries are being rebuilt (index_rebuild.h).
+  bool index_lost() const { return index_lost_; }
+  void SetIndexLost(bool lost) { index_lost_ = lost; }
 
  private:
   absl::Status Refusal(Use use, Condition now) const;
@@ -127,6 +132,7 @@ class PartitionState {
   bool emptying_ = false;
   bool newborn_ = false;
   bool unheard_ = false;
+  bool index_lost_ = false;
 };
 
 }  // namespace dovetail::replica

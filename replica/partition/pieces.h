@@ -57,6 +57,9 @@ class Pieces {
          const ShardOptions& options)
       : partition_(partition), partitions_(partitions), options_(options) {}
 
+  // Since the last Write.
+  bool changed() const { return !changed_.empty(); }
+
   // Whether a row begins a piece, by its key.
   bool IsBoundary(absl::string_view key) const;
 

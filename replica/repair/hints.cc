@@ -85,7 +85,17 @@ void Hints::Round(Now now) {
     budget -= std::min(budget, *removed);
   }
   // More of this one, or of those behind it.
-  if (budget == 0) next_slice_ = now.steady + core_.options.empty_again_after;
+  if (budget == 0)
+    next_slice_ = now.steady + core_.options.empty_again_after / speedup_;
+}
+
+void Hints::OnRequestTimes(const RequestTimes& times) {
+  constexpr int kSpeedupMax = 16;
+  const bool slow =
+      times.requests > 0 && times.p99 > core_.options.transfer_yield_floor;
+  const bool emptying = next_slice_ != absl::InfiniteDuration();
+  speedup_ = emptying && !slow ? std::min(speedup_ + 1, kSpeedupMax)
+                               : std::max(speedup_ / 2, 1);
 }
 
 void Hints::OnTimers(Now now) {

@@ -39,12 +39,14 @@ class Hints final : public ShardPart {
   // Goes on between two rounds, while there is more than one turn removes.
   void OnTimers(Now now) override;
   absl::Duration next_deadline() const override { return next_slice_; }
+  void OnRequestTimes(const RequestTimes& times) override;
 
  private:
   bool MayForget(const Partition& partition, Now now);
 
   ShardCore& core_;
   const Sync& sync_;
+  int speedup_ = 1;  // of emptying
   // Since when something is held.
   std::map<PartitionId, absl::Duration> since_;
   absl::Duration next_slice_ = absl::InfiniteDuration();

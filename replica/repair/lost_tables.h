@@ -13,7 +13,8 @@
 // the process ends in between: a suspect partition is in quarantine from the
 // start. Where there is no other owner, or none within reach, the table stays,
 // for most of its rows can still be had from it; ShardOptions::accept_loss lets
-// it go all the same.
+// it go all the same. A table of the index needs neither quarantine nor another
+// owner (index_rebuild.h).
 #ifndef DOVETAIL_REPLICA_REPAIR_LOST_TABLES_H_
 #define DOVETAIL_REPLICA_REPAIR_LOST_TABLES_H_
 
@@ -21,6 +22,7 @@
 #include <map>
 #include <vector>
 
+#include "replica/repair/index_rebuild.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
 #include "replica/store/storage.h"
@@ -29,7 +31,8 @@ namespace dovetail::replica {
 
 class LostTables final : public ShardPart {
  public:
-  explicit LostTables(ShardCore& core) : core_(core) {}
+  LostTables(ShardCore& core, IndexRebuild& index)
+      : core_(core), index_(index) {}
 
   void Round(Now now) override;
   // What was suspected in this turn is not on disk.
@@ -48,6 +51,7 @@ class LostTables final : public ShardPart {
   std::vector<Partition*> Touch(const DamagedTable& table);
 
   ShardCore& core_;
+  IndexRebuild& index_;
   std::map<uint64_t, Lost> tables_;  // by number
 };
 

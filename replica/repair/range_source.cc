@@ -10,8 +10,6 @@
 namespace dovetail::replica {
 namespace {
 
-// Rows that are compared with the digest for one answer, about: a few ms.
-constexpr uint64_t kRowsPerAnswer = 1024;
 // Rows that are read for sums, which is quicker: what the cuts of one question
 // stand for that were made from rows.
 constexpr uint64_t kSumRowsPerAnswer = 64 * 256;

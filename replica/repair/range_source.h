@@ -41,6 +41,9 @@ namespace dovetail::replica {
 
 class RangeSource final : public ShardPart {
  public:
+  // Rows that are compared with the digest for one answer, about: a few ms.
+  static constexpr uint64_t kRowsPerAnswer = 1024;
+
   RangeSource(ShardCore& core, const Sync& sync)
       : core_(core),
         sync_(sync),

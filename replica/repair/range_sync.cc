@@ -50,6 +50,7 @@ void RangeSync::Unite(NodeId peer, PartitionId id, Now now) {
   if (Running(id) || core_.Get(id).StateDigest() == Hash128{}) return;
   DOVETAIL_MARK("ranges: the same events, and not the same rows");
   ++core_.stats.divergences;
+  core_.Get(id).repair().FindUnrecordedDots();
   Open(peer, id, now, std::nullopt, Kind::kUnite);
 }
 

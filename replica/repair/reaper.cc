@@ -14,6 +14,9 @@ namespace {
 // does.
 constexpr size_t kObjectsPerTurn = 100;
 constexpr absl::Duration kNextTurnAfter = absl::Milliseconds(50);
+constexpr int kExpirySpeedupMax = 16;
+constexpr size_t kObjectsPerRead = 64;
+constexpr size_t kObjectsInFlightMax = 2048;
 
 }  // namespace
 
@@ -32,24 +35,8 @@ bool Reaper::IsMine(const Partition& partition) const {
   return false;
 }
 
-absl::StatusOr<bool> Reaper::AnyUntil(Partition& partition, uint64_t until_ms) {
-  const auto [it, inserted] = seen_.try_emplace(partition.id());
-  Seen& seen = it->second;
-  if (inserted ||
-      seen.expiries_set != partition.rows().objects().expiries_set()) {
-    const std::string prefix = ExpiryPrefix(partition.id());
-    std::optional<uint64_t> first_ms;
-    DOVETAIL_RETURN_IF_ERROR(core_.storage.Scan(
-        Family::kMeta, prefix, RangeEnd(prefix),
-        [&](absl::string_view key, absl::string_view) {
-          const absl::StatusOr<ParsedExpiryKey> parsed = ParseExpiryKey(key);
-          // What does not decode is looked at at once, and removed.
-          first_ms = parsed.ok() ? parsed->at_ms : 0;
-          return false;
-        }));
-    seen = {partition.rows().objects().expiries_set(), first_ms};
-  }
-  return seen.first_ms && *seen.first_ms <= until_ms;
+uint64_t Reaper::LatestClockMs(Now now) const {
+  return std::max(now.wall_ms, core_.peer_clocks.Time(now));
 }
 
 uint64_t Reaper::UntilMs(PartitionId partition, Now now) const {
@@ -66,108 +53,155 @@ uint64_t Reaper::UntilMs(PartitionId partition, Now now) const {
 }
 
 void Reaper::Round(Now now) {
-  left_ = core_.options.expiry_objects_per_round;
-  Turn(now);
+  speedup_ = queue_.empty() ? std::max(speedup_ / 2, 1)
+                            : std::min(speedup_ * 2, kExpirySpeedupMax);
+  left_ =
+      core_.options.expiry_objects_per_round * static_cast<size_t>(speedup_);
+  core_.stats.expiry_held_back = 0;
+  for (const auto& partition : core_.partitions) {
+    if (IsMine(*partition)) BeginPass(*partition, now);
+  }
+  Refill(now);
+  while (CanRead()) ReadNext();
 }
 
-void Reaper::Turn(Now now) {
-  size_t budget = std::min(left_, kObjectsPerTurn);
-  if (DOVETAIL_BUGGIFY("reaper: one object a turn")) {
-    budget = std::min<size_t>(budget, 1);
-  }
-  left_ -= budget;
-  next_turn_ = absl::InfiniteDuration();
-  bool differs = false;
-  const auto& partitions = core_.partitions;
-  for (size_t i = 0; i < partitions.size(); ++i) {
-    Partition& partition =
-        *partitions[(next_partition_ + i) % partitions.size()];
-    if (!IsMine(partition)) continue;
-    // What this turn wrote is not in the index yet: nor must it be remembered
-    // that nothing of it is there.
-    if (std::count(core_.touched.begin(), core_.touched.end(), partition.id()) >
-        0) {
-      DOVETAIL_MARK("reaper: the partition was written in this very turn");
-      continue;
-    }
-    // Any clock may be the wrong one: it is asked about only where it matters.
-    const absl::StatusOr<bool> any =
-        AnyUntil(partition, std::max(now.wall_ms, core_.peer_clocks.Time(now)));
-    if (!any.ok()) {
-      ++core_.stats.corruptions;
-      continue;
-    }
-    if (!*any) continue;
-    const uint64_t until_ms = UntilMs(partition.id(), now);
-    if (until_ms == 0) {
-      DOVETAIL_MARK("reaper: the clock does not agree with enough others");
-      differs = true;
-      continue;
-    }
-    const size_t looked = AskDue(partition, until_ms, budget, now);
-    budget -= std::min(budget, looked);
-    if (budget == 0) {
-      DOVETAIL_MARK("reaper: the rest waits for another turn");
-      if (left_ > 0) next_turn_ = now.steady + kNextTurnAfter;
-      next_partition_ = (next_partition_ + i + 1) % partitions.size();
-      break;
-    }
-  }
-  core_.stats.expiry_held_back = differs ? 1 : 0;
-}
-
-size_t Reaper::AskDue(Partition& partition, uint64_t until_ms, size_t max,
-                      Now now) {
+void Reaper::BeginPass(Partition& partition, Now now) {
   const PartitionId id = partition.id();
-  std::vector<crdt::ObjectId> due;
-  std::vector<std::string> stale;
-  size_t looked = 0;
-  KeyRange range = ExpiryRange(id, until_ms);
-  if (auto at = go_on_at_.extract(id); at && at.mapped() < range.end) {
-    range.begin = std::move(at.mapped());
-  }
-  std::vector<std::pair<std::string, absl::StatusOr<ParsedExpiryKey>>> entries;
-  const absl::Status scanned = core_.storage.Scan(
-      Family::kMeta, range.begin, range.end,
-      [&](absl::string_view key, absl::string_view) {
-        if (looked == max) {
-          go_on_at_[id] = std::string(key);
-          return false;
+  Pass& pass = passes_[id];
+  if (pass.running) return;
+  // These may be uncommitted, so they bound the next pass too.
+  const uint64_t set_ms = partition.rows().objects().TakeEarliestExpiry();
+  pass.earliest_ms = std::min(pass.earliest_ms, set_ms);
+  if (pass.earliest_ms > LatestClockMs(now)) return;
+  pass.until_ms = UntilMs(id, now);
+  pass.held_back &= pass.until_ms == 0;
+  if (pass.held_back) core_.stats.expiry_held_back = 1;
+  if (pass.until_ms > 0 && pass.earliest_ms > pass.until_ms) return;
+  pass.next_key = pass.earliest_ms == 0
+                      ? ExpiryPrefix(id)
+                      : ExpiryRange(id, pass.earliest_ms - 1).end;
+  pass.earliest_ms = set_ms;
+  pass.running = true;
+  queue_.push_back(id);
+}
+
+void Reaper::Refill(Now now) {
+  uint64_t set = 0;
+  for (const auto& partition : core_.partitions)
+    set += partition->rows().objects().expiries_set();
+  const uint64_t newly_set = set - std::exchange(expiries_set_, set);
+  budget_ = std::min(left_, kObjectsPerTurn);
+  if (DOVETAIL_BUGGIFY("reaper: one object a turn"))
+    budget_ = std::min<size_t>(budget_, 1);
+  left_ -= budget_;
+  if (speedup_ > 1)
+    budget_ += std::min<uint64_t>(2 * newly_set, kObjectsInFlightMax / 2);
+  next_turn_ = now.steady + kNextTurnAfter / speedup_;
+}
+
+bool Reaper::CanRead() const {
+  return !queue_.empty() && budget_ > 0 &&
+         busy_.size() + reading_ < kObjectsInFlightMax;
+}
+
+absl::StatusOr<Reaper::Entries> Reaper::ReadEntries(Storage& storage,
+                                                    PartitionId partition,
+                                                    const Pass& pass,
+                                                    size_t max) {
+  Entries entries;
+  const auto collect = [&](absl::string_view key, absl::string_view) {
+    const absl::StatusOr<ParsedExpiryKey> parsed = ParseExpiryKey(key);
+    // What does not decode is due at once, and removed.
+    if (parsed.ok()) {
+      entries.earliest_ms = std::min(entries.earliest_ms, parsed->at_ms);
+      if (parsed->at_ms > pass.until_ms) return false;
+    }
+    (entries.due.size() < max ? entries.due.emplace_back() : entries.next_key) =
+        std::string(key);
+    return entries.next_key.empty();
+  };
+  DOVETAIL_RETURN_IF_ERROR(storage.Scan(Family::kMeta, pass.next_key,
+                                        RangeEnd(ExpiryPrefix(partition)),
+                                        collect));
+  return entries;
+}
+
+void Reaper::ReadNext() {
+  const PartitionId id = queue_.front();
+  queue_.pop_front();
+  const size_t max = std::min(budget_, kObjectsPerRead);
+  budget_ -= max;
+  reading_ += max;
+  core_.ReadInBackground(
+      [id, max, pass = passes_.at(id), warms = core_.background_reads,
+       partitions = core_.placement.partitions()](Storage& storage) {
+        absl::StatusOr<Entries> entries = ReadEntries(storage, id, pass, max);
+        if (!warms || !entries.ok()) return entries;
+        for (const std::string& key : entries->due) {
+          const auto entry = ParseExpiryKey(key);
+          if (!entry.ok()) continue;
+          const ObjectKey row = MakeObjectKey(entry->object, id, partitions);
+          // The shard meets an error again, and reports it.
+          if (!storage.Get(Family::kRows, row.HeaderKey()).ok()) break;
         }
-        ++looked;
-        entries.emplace_back(std::string(key), ParseExpiryKey(key));
-        return true;
+        return entries;
+      },
+      [this, id, max](const absl::StatusOr<Entries>& entries, Now now) {
+        reading_ -= max;
+        budget_ += max - (entries.ok() ? entries->due.size() : 0);
+        OnEntries(id, entries, now);
       });
-  if (!scanned.ok()) ++core_.stats.corruptions;
-  for (auto& [key, parsed] : entries) {
-    if (parsed.ok() && busy_.contains(parsed->object)) continue;
-    if (!parsed.ok()) {
-      stale.push_back(key);
-      continue;
-    }
-    const absl::StatusOr<ObjectRows::Expiring> here =
-        partition.rows().objects().ExpiryOf(parsed->object);
-    if (!here.ok()) {
-      ++core_.stats.corruptions;
-      partition.Note(here.status());
-      return looked;
-    }
-    if (here->expires_ms == parsed->at_ms) {
-      due.push_back(std::move(parsed->object));
-    } else {
-      DOVETAIL_MARK("reaper: an entry that outlived its object");
-      stale.push_back(key);
-    }
+}
+
+void Reaper::OnEntries(PartitionId id, const absl::StatusOr<Entries>& entries,
+                       Now now) {
+  Pass& pass = passes_.at(id);
+  Partition& partition = core_.Get(id);
+  absl::Status status = entries.status();
+  const bool mine = IsMine(partition);
+  for (size_t i = 0; mine && status.ok() && i < entries->due.size(); ++i) {
+    status = AskIfDue(partition, entries->due[i], now);
+    partition.Note(status);
   }
-  for (std::string& key : stale) {
-    core_.rows.DeleteOther(Family::kMeta, std::move(key));
+  if (!status.ok()) ++core_.stats.corruptions;
+  if (!status.ok() || !mine) {
+    pass = {};
+    return;
   }
-  seen_.erase(id);  // it is looked at anew until nothing is due
-  for (const crdt::ObjectId& object : due) {
-    busy_.insert(object);
-    ask_(id, object, now);
+  pass.held_back =
+      pass.until_ms == 0 && entries->earliest_ms <= LatestClockMs(now);
+  if (pass.held_back) {
+    DOVETAIL_MARK("reaper: the clock does not agree with enough others");
+    core_.stats.expiry_held_back = 1;
   }
-  return looked;
+  pass.earliest_ms = std::min(pass.earliest_ms, entries->earliest_ms);
+  pass.next_key = entries->next_key;
+  pass.running = !pass.next_key.empty();
+  if (pass.running) queue_.push_back(id);
+  DOVETAIL_MARK_IF("reaper: the rest waits for another turn", budget_ == 0);
+}
+
+absl::Status Reaper::AskIfDue(Partition& partition, const std::string& key,
+                              Now now) {
+  const absl::StatusOr<ParsedExpiryKey> entry = ParseExpiryKey(key);
+  if (entry.ok()) {
+    if (busy_.contains(entry->object)) return absl::OkStatus();
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const ObjectRows::Expiring here,
+        partition.rows().objects().ExpiryOf(entry->object));
+    if (here.expires_ms == entry->at_ms) {
+      busy_.insert(entry->object);
+      ask_(partition.id(), entry->object, now);
+      return absl::OkStatus();
+    }
+    DOVETAIL_MARK("reaper: an entry that outlived its object");
+  }
+  core_.rows.DeleteOther(Family::kMeta, key);
+  return absl::OkStatus();
+}
+
+void Reaper::OnTurnFailed(const FailedTurn& /*why*/) {
+  for (auto& [id, pass] : passes_) pass.earliest_ms = 0;
 }
 
 void Reaper::OnAnswer(const ShardCore::Reaped& answer, Now now) {
@@ -203,12 +237,14 @@ void Reaper::OnTimers(Now now) {
     busy_.erase(it->second);
     removing_.erase(it);
   }
-  if (now.steady >= next_turn_) Turn(now);
+  if (!queue_.empty() && now.steady >= next_turn_) Refill(now);
+  while (CanRead()) ReadNext();
 }
 
 absl::Duration Reaper::next_deadline() const {
-  return core_.reaped.empty() && core_.own_done.empty() ? next_turn_
-                                                        : absl::ZeroDuration();
+  if (!core_.reaped.empty() || !core_.own_done.empty() || CanRead())
+    return absl::ZeroDuration();
+  return queue_.empty() ? absl::InfiniteDuration() : next_turn_;
 }
 
 }  // namespace dovetail::replica

@@ -14,20 +14,26 @@
 // differ, and than a write is mostly on its way: an extension that was
 // acknowledged in time is seen by the quorum.
 //
-// What expires is found by an index by time: a round costs a seek for each
-// partition in which a time was set since the last one, and then only the
-// entries that are due. Two nodes may take themselves for the first owner for a
-// while; both deletes observe the same.
+// What expires is found by an index by time. A pass over a partition begins at
+// a lower bound of its entries, so it does not step over their tombstones. Two
+// nodes may take themselves for the first owner for a while; both deletes
+// observe the same.
+//
+// The rate doubles with each round that ends with a backlog, up to 16 times. On
+// top of that, two objects are looked at for each time that is set meanwhile,
+// so that no rate of writes outruns it.
 #ifndef DOVETAIL_REPLICA_REPAIR_REAPER_H_
 #define DOVETAIL_REPLICA_REPAIR_REAPER_H_
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "crdt/type.h"
@@ -51,23 +57,39 @@ class Reaper final : public ShardPart {
   void OnTimers(Now now) override;
   absl::Duration next_deadline() const override;
   // What is on disk may not be what was seen.
-  void OnTurnFailed(const FailedTurn& /*why*/) override { seen_.clear(); }
+  void OnTurnFailed(const FailedTurn& why) override;
 
  private:
-  // A part of a round, so that no turn is long.
-  void Turn(Now now);
-  // The first entry of a partition, as of so many times set.
-  struct Seen {
-    uint64_t expiries_set = 0;
-    std::optional<uint64_t> first_ms;
+  struct Pass {
+    bool running = false;
+    // No entry is earlier. While it runs: none that it has come across.
+    uint64_t earliest_ms = 0;
+    uint64_t until_ms = 0;
+    // So that objects which cannot be removed hold up none behind them.
+    std::string next_key;
+    bool held_back = false;  // by the clock
   };
+  struct Entries {
+    std::vector<std::string> due;  // keys
+    std::string next_key;          // empty: no more are due
+    uint64_t earliest_ms = UINT64_MAX;
+  };
+  static absl::StatusOr<Entries> ReadEntries(Storage& storage,
+                                             PartitionId partition,
+                                             const Pass& pass, size_t max);
 
   // The first owner in reach that has all of it.
   bool IsMine(const Partition& partition) const;
-  // Whether anything was due by then, as far as is known.
-  absl::StatusOr<bool> AnyUntil(Partition& partition, uint64_t until_ms);
-  // Asks about what is due, at most `max` objects; how many it looked at.
-  size_t AskDue(Partition& partition, uint64_t until_ms, size_t max, Now now);
+  // Any clock may be the wrong one.
+  uint64_t LatestClockMs(Now now) const;
+  void BeginPass(Partition& partition, Now now);
+  // Grants a part of the round's budget, so that no turn is long.
+  void Refill(Now now);
+  bool CanRead() const;
+  void ReadNext();
+  void OnEntries(PartitionId id, const absl::StatusOr<Entries>& entries,
+                 Now now);
+  absl::Status AskIfDue(Partition& partition, const std::string& key, Now now);
   void OnAnswer(const ShardCore::Reaped& answer, Now now);
   // Until when what expires may be removed now; 0: nothing.
   uint64_t UntilMs(PartitionId partition, Now now) const;
@@ -76,17 +98,18 @@ class Reaper final : public ShardPart {
   std::function<void(PartitionId, const crdt::ObjectId&, Now)> ask_;
   std::function<void(RequestId, PartitionId, const crdt::ObjectId&, Now)>
       remove_;
-  std::map<PartitionId, Seen> seen_;
-  // The key in the index by time at which the next turn goes on, so that
-  // objects which cannot be removed keep nobody from those behind them.
-  std::map<PartitionId, std::string> go_on_at_;
+  std::map<PartitionId, Pass> passes_;
+  std::deque<PartitionId> queue_;  // running, and not being read
   // Asked about, or being removed.
   std::set<crdt::ObjectId> busy_;
   std::map<RequestId, crdt::ObjectId> removing_;
   uint64_t next_request_ = ShardCore::kOwnRequests;
   size_t left_ = 0;  // objects that this round may still look at
   absl::Duration next_turn_ = absl::InfiniteDuration();
-  size_t next_partition_ = 0;  // where a round begins: each has its turn
+  size_t budget_ = 0;   // until the next turn
+  size_t reading_ = 0;  // objects, at most
+  int speedup_ = 1;
+  uint64_t expiries_set_ = 0;  // as of the last turn
 };
 
 }  // namespace dovetail::replica

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "crdt/check.h"
+#include "crdt/codec.h"
 #include "crdt/hooks.h"
 #include "replica/hash.h"
 #include "replica/store/keys.h"
@@ -14,12 +15,15 @@
 namespace dovetail::replica {
 namespace {
 
+using Next = ScrubReader::Next;
+
 // What finding the first row of a place costs, in rows.
 constexpr uint64_t kRowsOfSeek = 100;
 // A round of the slow pass takes so many turns, of no fewer rows than this:
 // requests wait for a turn.
 constexpr uint64_t kSlicesPerRound = 16;
 constexpr uint64_t kSliceRowsMin = 64;
+constexpr uint64_t kRoundsPerSave = 600;
 // Listings run there, too.
 constexpr uint32_t kShardOfIndex = 0;
 
@@ -47,12 +51,45 @@ absl::StatusOr<uint64_t> RowsBetween(const Partition& partition,
   return kAll - beyond;
 }
 
+struct IndexSlice {
+  std::vector<crdt::ObjectId> without_rows;
+  std::string next;  // empty at the end, and after a failure
+  bool failed = false;
+};
+
+IndexSlice ReadIndexSlice(Storage& storage, const std::string& from,
+                          uint64_t entries, uint32_t partitions, bool by_slot) {
+  const auto view = storage.View(ReadMode::kBackground);
+  IndexSlice slice;
+  const auto collect = [&](absl::string_view key, absl::string_view) {
+    if (entries-- == 0) {
+      slice.next = std::string(key);
+      return false;
+    }
+    if (auto object = ParseIndexKey(key); object.ok())
+      slice.without_rows.push_back(*std::move(object));
+    return true;
+  };
+  slice.failed = !view->Scan(Family::kIndex, from, "", collect).ok();
+  std::erase_if(slice.without_rows, [&](const crdt::ObjectId& object) {
+    const PartitionId id =
+        PartitionOf(object.bucket, object.key, partitions, by_slot);
+    const auto header = view->Get(
+        Family::kRows, MakeObjectKey(object, id, partitions).HeaderKey());
+    return header.ok() && *header &&
+           ShowsAnything(object, **header).value_or(false);
+  });
+  return slice;
+}
+
 }  // namespace
 
-bool Scrub::Look(Partition& partition, ScrubPlace& place, uint64_t rows) {
+bool Scrub::Look(Partition& partition, ScrubPlace& place, uint64_t rows,
+                 bool with_index) {
+  const KeyRange slice = partition.rows().SliceAt(place, rows).first;
   const ScrubPlace before = place;
   const absl::StatusOr<std::vector<KeyRange>> damaged =
-      partition.rows().FindDamage(place, rows);
+      partition.rows().FindDamage(place, rows, with_index);
   if (!damaged.ok()) {
     DOVETAIL_MARK("scrub: rows that the disk does not let go of");
     ++core_.stats.corruptions;
@@ -72,33 +109,42 @@ bool Scrub::Look(Partition& partition, ScrubPlace& place, uint64_t rows) {
     }
     ++core_.stats.damaged_leaves;
   }
+  if (damaged->empty())
+    partition.Note(partition.repair().RecordLiveDots(slice));
   core_.stats.scrubbed_leaves += place.leaf - before.leaf;
   return true;
 }
 
-void Scrub::LookAtAll(Partition& partition, uint64_t& rows, Now now) {
+bool Scrub::LookAtAll(Partition& partition, uint64_t& rows, Now now) {
   const PartitionId id = partition.id();
   Pass& pass = passes_[id];
   if (pass.look != partition.state().looks())
     pass = {{}, partition.state().looks()};
   while (rows > 0 && !pass.place.at_end()) {
     const ScrubPlace before = pass.place;
-    if (!Look(partition, pass.place, rows)) {
+    const Next next =
+        look_reader_.Prepare(partition, pass.place, rows, /*with_index=*/true);
+    if (next == Next::kWait) return false;
+    if (!Look(partition, pass.place, rows, next == Next::kCheckRowsAndIndex)) {
       passes_.erase(id);  // from the start, the next time
-      return;
+      if (!core_.background_reads) return true;
+      ++next_pass_;  // in the next round, or failing reads would never pause
+      return false;
     }
     const absl::StatusOr<uint64_t> read = RowsBetween(
         partition, before, pass.place, core_.placement.partitions());
     DOVETAIL_CHECK(read.ok());  // they are the partition's own
-    rows -= std::min(rows, *read + kRowsOfSeek);
+    // A slice that is read ahead must have the same size when it is checked.
+    rows -= core_.background_reads ? rows : std::min(rows, *read + kRowsOfSeek);
     pace_.Moved(*read, 0, now.steady);
   }
-  if (!pass.place.at_end()) return;
+  if (!pass.place.at_end()) return true;
   DOVETAIL_MARK_IF("scrub: a partition leaves quarantine",
                    partition.state().quarantined());
   core_.touched.push_back(id);
   passes_.erase(id);
   partition.repair().EndLook();
+  return true;
 }
 
 void Scrub::DivideLeaves() {
@@ -126,7 +172,8 @@ void Scrub::LookWhereDue(Now now) {
   for (size_t i = 0, first = next_pass_; i < count && rows > 0; ++i) {
     const size_t place = (first + i) % count;
     if (!core_.partitions[place]->state().DueForLook()) continue;
-    LookAtAll(*core_.partitions[place], rows, now);
+    next_pass_ = place;
+    if (!LookAtAll(*core_.partitions[place], rows, now)) return;
     next_pass_ = place + 1;
   }
   if (rows > 0) return;
@@ -139,48 +186,106 @@ void Scrub::OnTimers(Now now) {
   if (now.steady >= next_slice_) LookAtSlice(now);
 }
 
+absl::Status Scrub::Open() {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const std::optional<std::string> saved,
+      core_.storage.Get(Family::kMeta, ScrubPositionKey(core_.identity.shard)));
+  if (!saved) return absl::OkStatus();
+  crdt::Reader in(*saved);
+  in.ExpectVersion();
+  const uint64_t partition = in.Varint();
+  const uint64_t leaf = in.Varint();
+  const absl::string_view index_at = in.Bytes(kRowKeyBytesMax);
+  if (!in.Finish().ok() || leaf >= kLeavesPerPartition) {
+    ++core_.stats.corruptions;
+    return absl::OkStatus();  // the pass starts over
+  }
+  partition_ = partition / core_.identity.shards;
+  place_.leaf = static_cast<uint32_t>(leaf);
+  index_at_ = std::string(index_at);
+  return absl::OkStatus();
+}
+
+void Scrub::SavePosition() {
+  std::string value;
+  crdt::Writer out(&value);
+  out.Byte(crdt::kCodecVersion);
+  out.Varint(
+      Index(core_.partitions[partition_ % core_.partitions.size()]->id()));
+  out.Varint(place_.leaf);
+  out.Bytes(index_at_);
+  core_.rows.PutOther(Family::kMeta, ScrubPositionKey(core_.identity.shard),
+                      std::move(value));
+}
+
 void Scrub::Round(Now now) {
   LookWhereDue(now);
-  if (core_.partitions.empty()) return;
-  rows_left_ = entries_left_ = core_.options.scrub_rows_per_round;
+  const ShardOptions& options = core_.options;
+  if (core_.partitions.empty() || options.scrub_rows_per_round == 0) return;
+  uint64_t rows = 0;
+  for (const auto& partition : core_.partitions) {
+    rows += static_cast<uint64_t>(
+        std::max<int64_t>(0, partition->rows().sums().total().count));
+  }
+  // A short pass is not worth waking an idle disk for.
+  if (++rounds_ % kRoundsPerSave == 0 &&
+      rows / options.scrub_rows_per_round >= kRoundsPerSave &&
+      core_.RoomOnDisk().ok()) {
+    SavePosition();
+  }
+  const uint64_t needed =
+      rows / static_cast<uint64_t>(std::max<int64_t>(
+                 1, options.scrub_period / options.sync_period_min));
+  rows_left_ = std::max(options.scrub_rows_per_round, needed);
+  entries_left_ = std::max(rows_left_, needed * core_.identity.shards);
+  slice_rows_ = std::max(kSliceRowsMin, rows_left_ / kSlicesPerRound);
   LookAtSlice(now);
 }
 
 void Scrub::LookAtSlice(Now now) {
-  const uint64_t slice = std::max(
-      kSliceRowsMin, core_.options.scrub_rows_per_round / kSlicesPerRound);
-  if (const uint64_t entries = std::min(slice, entries_left_); entries > 0) {
-    LookAtIndex(entries);
-    entries_left_ = index_at_.empty() ? 0 : entries_left_ - entries;
+  if (const uint64_t entries = std::min(slice_rows_, entries_left_);
+      entries > 0) {
+    entries_left_ -= entries;
+    if (now.steady >= index_due_) LookAtIndex(entries);
   }
-  if (rows_left_ > 0) {
-    Partition& partition =
-        *core_.partitions[partition_ % core_.partitions.size()];
-    // Empty leaves count as rows, but are not worth a turn of their own.
-    const bool small =
-        partition.rows().sums().total().count <= static_cast<int64_t>(slice);
-    const uint64_t rows = small ? rows_left_ : std::min(slice, rows_left_);
-    const bool skip =
-        partition.state().quarantined() || partition.state().DueForLook() ||
-        partition.state().emptying() || (place_.leaf == 0 && partition.empty());
-    const ScrubPlace before = place_;
-    const uint64_t left = std::exchange(rows_left_, 0);
-    const bool looked = !skip && Look(partition, place_, rows);
-    if (skip || place_.at_end() || partition.state().quarantined()) {
-      place_ = {};
-      ++partition_;
-    } else if (looked) {
-      // A leaf or piece is read whole, and may be more than a slice.
-      const uint64_t read =
-          RowsBetween(partition, before, place_, core_.placement.partitions())
-              .value_or(rows);
-      rows_left_ = left - std::min(left, std::max(rows, read));
-    }
-  }
+  const bool waits = rows_left_ > 0 && !LookAtRows(now);
   const absl::Duration pause =
       core_.options.sync_period_min / (2 * kSlicesPerRound);
-  next_slice_ = rows_left_ + entries_left_ == 0 ? absl::InfiniteDuration()
-                                                : now.steady + pause;
+  next_slice_ = waits || rows_left_ + entries_left_ == 0
+                    ? absl::InfiniteDuration()
+                    : now.steady + pause;
+}
+
+bool Scrub::LookAtRows(Now now) {
+  Partition& partition =
+      *core_.partitions[partition_ % core_.partitions.size()];
+  // Empty leaves count as rows, but are not worth a turn of their own.
+  const bool small = partition.rows().sums().total().count <=
+                     static_cast<int64_t>(slice_rows_);
+  const uint64_t rows = small ? rows_left_ : std::min(slice_rows_, rows_left_);
+  const bool skip =
+      partition.state().quarantined() || partition.state().DueForLook() ||
+      partition.state().emptying() || (place_.leaf == 0 && partition.empty());
+  const ScrubPlace before = place_;
+  bool looked = false;
+  if (!skip) {
+    const Next next = slice_reader_.Prepare(
+        partition, place_, rows, now.steady >= slice_reader_.lookups_due());
+    if (next == Next::kWait) return false;
+    looked = Look(partition, place_, rows, next == Next::kCheckRowsAndIndex);
+  }
+  const uint64_t left = std::exchange(rows_left_, 0);
+  if (skip || place_.at_end() || partition.state().quarantined()) {
+    place_ = {};
+    ++partition_;
+  } else if (looked) {
+    // A leaf or piece is read whole, and may be more than a slice.
+    const uint64_t read =
+        RowsBetween(partition, before, place_, core_.placement.partitions())
+            .value_or(rows);
+    rows_left_ = left - std::min(left, std::max(rows, read));
+  }
+  return true;
 }
 
 // An entry may outlive its object, if damage took the object and its peers say
@@ -188,40 +293,31 @@ void Scrub::LookAtSlice(Now now) {
 // the node's, and in no order of partitions: one shard looks at all of it, by
 // what is on disk, and asks another about what is not there.
 void Scrub::LookAtIndex(uint64_t entries) {
-  if (core_.identity.shard != kShardOfIndex) return;
-  std::vector<crdt::ObjectId> objects;
-  std::string last;
-  const absl::Status scanned =
-      core_.storage.Scan(Family::kIndex, index_at_, "",
-                         [&](absl::string_view key, absl::string_view) {
-                           if (entries == 0) return false;
-                           --entries;
-                           last = std::string(key);
-                           if (auto object = ParseIndexKey(key); object.ok()) {
-                             objects.push_back(*std::move(object));
-                           }
-                           return true;
-                         });
-  if (!scanned.ok()) ++core_.stats.corruptions;
-  // From the start again at the end, or where the disk does not let go.
-  index_at_ = entries > 0 || !scanned.ok() ? "" : last + '\0';
-  for (crdt::ObjectId& object : objects) {
-    const PartitionId id = core_.PartitionOf(object.bucket, object.key);
-    if (core_.Owns(id)) {
-      LookAtEntry(object);
-      continue;
-    }
-    const auto header =
-        core_.storage.Get(Family::kRows, core_.KeyOf(id, object).HeaderKey());
-    if (header.ok() && *header &&
-        ShowsAnything(object, **header).value_or(false)) {
-      continue;
-    }
-    PresenceQuery query;
-    query.object = std::move(object);
-    query.required = 0;
-    core_.Send(core_.identity.self, id, std::move(query));
+  if (core_.identity.shard != kShardOfIndex) {
+    entries_left_ = 0;
+    return;
   }
+  index_due_ = absl::InfiniteDuration();
+  core_.ReadInBackground(
+      [from = index_at_, entries, partitions = core_.placement.partitions(),
+       by_slot = core_.features.Has(Feature::kRedis)](Storage& storage) {
+        return ReadIndexSlice(storage, from, entries, partitions, by_slot);
+      },
+      [this, began = core_.steady](const IndexSlice& slice, Now now) {
+        index_due_ = began + 10 * (now.steady - began);
+        index_at_ = slice.next;
+        if (index_at_.empty()) entries_left_ = 0;
+        if (slice.failed) ++core_.stats.corruptions;
+        for (const crdt::ObjectId& object : slice.without_rows) {
+          const PartitionId id = core_.PartitionOf(object.bucket, object.key);
+          if (core_.Owns(id)) {
+            LookAtEntry(object);
+          } else {
+            core_.Send(core_.identity.self, id,
+                       PresenceQuery{{}, 0, object, /*required=*/0, {}});
+          }
+        }
+      });
 }
 
 void Scrub::LookAtEntry(const crdt::ObjectId& object) {

@@ -26,6 +26,7 @@
 
 #include "absl/time/time.h"
 #include "replica/measure/transfer_pace.h"
+#include "replica/repair/scrub_reader.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
 
@@ -36,6 +37,8 @@ class Scrub final : public ShardPart {
   explicit Scrub(ShardCore& core)
       : core_(core), pace_(core.options, core.identity.shards) {}
 
+  // Loads the position of the slow pass.
+  absl::Status Open();
   // Looks at about ShardOptions::scrub_rows_per_round rows and entries of the
   // index, in slices over the first half of the round.
   void Round(Now now) override;
@@ -64,13 +67,18 @@ class Scrub final : public ShardPart {
 
   // Looks at about `rows` rows from `place` on, and moves that behind them.
   // False if they cannot be read.
-  bool Look(Partition& partition, ScrubPlace& place, uint64_t rows);
+  bool Look(Partition& partition, ScrubPlace& place, uint64_t rows,
+            bool with_index = true);
   // Looks at so many entries of the index, if that is for this shard to do.
   void LookAtIndex(uint64_t entries);
   void LookAtSlice(Now now);
+  // Returns false while it waits for the reader.
+  bool LookAtRows(Now now);
+  void SavePosition();
   void LookWhereDue(Now now);
-  // Goes on with that partition; takes what it reads off `rows`.
-  void LookAtAll(Partition& partition, uint64_t& rows, Now now);
+  // Goes on with that partition; takes what it reads off `rows`. Returns false
+  // to wait for the reader, or for the next round.
+  bool LookAtAll(Partition& partition, uint64_t& rows, Now now);
 
   ShardCore& core_;
   size_t partition_ = 0;  // where the slow pass is
@@ -84,6 +92,13 @@ class Scrub final : public ShardPart {
   size_t next_pass_ = 0;  // whose turn it is first
   absl::Duration next_look_ = absl::InfiniteDuration();
   TransferPace pace_;
+  uint64_t rounds_ = 0;
+  uint64_t slice_rows_ = 0;
+  // When the pass over the index may go on; infinite while it reads.
+  absl::Duration index_due_ = -absl::InfiniteDuration();
+  ScrubReader slice_reader_{core_,
+                            [this](Now now) { next_slice_ = now.steady; }};
+  ScrubReader look_reader_{core_, [this](Now now) { next_look_ = now.steady; }};
 };
 
 }  // namespace dovetail::replica

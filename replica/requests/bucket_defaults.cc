@@ -114,9 +114,11 @@ RequestOptions DefaultsOf(const ShardCore& core, const std::string& bucket) {
   return options;
 }
 
-absl::Status CheckValueSize(const ShardCore& core,
+absl::Status CheckValueSize(const BucketDefaults& buckets,
                             const crdt::Operation& operation) {
-  return CheckSize(PropertiesIn(core, operation.object.bucket), operation);
+  const auto bucket = buckets.find(operation.object.bucket);
+  return bucket == buckets.end() ? absl::OkStatus()
+                                 : CheckSize(bucket->second, operation);
 }
 
 absl::Status ApplyBucketDefaults(const ShardCore& core,

@@ -19,7 +19,7 @@ absl::Status ApplyBucketDefaults(const ShardCore& core, ClientRequest& request);
 // Of a request in `bucket` that says nothing: with quorums and a timeout.
 RequestOptions DefaultsOf(const ShardCore& core, const std::string& bucket);
 // Errors: ResourceExhausted, over the value_bytes_max of its bucket.
-absl::Status CheckValueSize(const ShardCore& core,
+absl::Status CheckValueSize(const BucketDefaults& buckets,
                             const crdt::Operation& operation);
 
 }  // namespace dovetail::replica

@@ -11,6 +11,7 @@
 #include "crdt/siblings.h"
 #include "crdt/types/hll.h"
 #include "crdt/types/register.h"
+#include "replica/edge_events.h"
 #include "replica/maybe.h"
 #include "replica/partition/default_ttl.h"
 #include "replica/requests/bucket_defaults.h"
@@ -62,7 +63,7 @@ absl::StatusOr<bool> HasOlderValue(ObjectRows& rows,
         (tally->reset_added > 0 || tally->reset_subtracted > 0))
       return false;
     return dot.actor == id.first.actor
-               ? dot.counter < id.first.counter
+               ? IsEarlierEvent(dot.counter, id.first.counter)
                : crdt::KindOf(dot.actor) != crdt::KindOf(id.first.actor);
   };
   bool found = false;
@@ -139,7 +140,7 @@ absl::Status OfflineWrite::CheckSizes() const {
   if (std::ranges::all_of(delta_.leaves, is_overwritten))
     return absl::OkStatus();
   for (const crdt::Operation& one : operations_) {
-    DOVETAIL_RETURN_IF_ERROR(CheckValueSize(core_, one));
+    DOVETAIL_RETURN_IF_ERROR(CheckValueSize(*core_.buckets, one));
   }
   return absl::OkStatus();
 }

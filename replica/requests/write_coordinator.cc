@@ -181,7 +181,6 @@ void WriteCoordinator::AddToSession(
 void WriteCoordinator::Spread(RequestId id, Job& job, std::string delta,
                               Now now) {
   const bool sync = job.durability == Durability::kFsync;
-  if (sync) core_.turn_synced = true;
   const NodeId self = core_.identity.self;
   job.tally = job.set.NewTally();
   if (DOVETAIL_MUTANT("write: one answer too few") && job.set.required() > 1) {
@@ -215,10 +214,18 @@ void WriteCoordinator::Spread(RequestId id, Job& job, std::string delta,
     DOVETAIL_MARK("write: a stand-in for an owner out of reach");
     AskStandIn(job);
   }
-  if (job.tally.verdict() != Verdict::kPending) return;
+  if (!AwaitOwnFsync(job) && job.tally.verdict() != Verdict::kPending) return;
   job.stood_in = false;
   job.patience.pause = core_.options.write_hedge_after;
   alarms_.Set(id, job.patience, now.steady + job.patience.pause);
+}
+
+bool WriteCoordinator::AwaitOwnFsync(const Job& job) {
+  const crdt::Dot first = job.waiting_for;
+  return job.durability == Durability::kFsync &&
+         core_.Get(job.partition).context().applied.Contains(first) &&
+         acks_.Defer(core_.identity.self, job.partition,
+                     {first.actor, first.counter, 1});
 }
 
 void WriteCoordinator::AskStandIn(Job& job) {
@@ -238,6 +245,9 @@ void WriteCoordinator::AskStandInFor(NodeId absent, Job& job) {
 }
 
 void WriteCoordinator::GoOn(RequestId id, Job& job, Now now) {
+  if (job.tally.verdict() == Verdict::kMet) {  // it waits for this node's disk
+    return alarms_.Set(id, job.patience, absl::InfiniteDuration());
+  }
   for (NodeId silent : job.tally.Silent()) {
     if (job.stood_in) {
       // Who has it already acknowledges it once more, and counts once.
@@ -357,6 +367,7 @@ void WriteCoordinator::OnVerdict(Jobs::iterator it, Verdict verdict,
     case Verdict::kPending:
       return;
     case Verdict::kMet:
+      if (AwaitOwnFsync(job)) return;
       if (job.more) {  // the next part waits for the next turn
         DOVETAIL_MARK("write: a clear goes on");
         by_delta_.erase({{job.partition, job.waiting_for}, id});
@@ -364,12 +375,6 @@ void WriteCoordinator::OnVerdict(Jobs::iterator it, Verdict verdict,
         to_continue_.push_back(id);
         alarms_.Set(id, job.patience, absl::InfiniteDuration());
         return;
-      }
-      // This node vouches, too, and may have given its copy up since and got
-      // it back.
-      if (job.durability == Durability::kFsync &&
-          !core_.Get(job.partition).log().durable().Contains(job.waiting_for)) {
-        core_.turn_synced = true;
       }
       job.reply.receipt = core_.ReceiptOf(job.partition, job.tally.succeeded(),
                                           job.set.required(), job.durability);

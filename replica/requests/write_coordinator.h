@@ -16,7 +16,8 @@
 // known. Several requests may then wait for one delta.
 //
 // The local write counts as acknowledged at once, since no output leaves the
-// shard before the turn is committed. Who counts for what: replica_set.h.
+// shard before the turn is committed; but see deferred_acks.h. Who counts for
+// what: replica_set.h.
 #ifndef DOVETAIL_REPLICA_REQUESTS_WRITE_COORDINATOR_H_
 #define DOVETAIL_REPLICA_REQUESTS_WRITE_COORDINATOR_H_
 
@@ -34,6 +35,7 @@
 #include "crdt/session.h"
 #include "replica/partition/partition.h"
 #include "replica/requests/alarms.h"
+#include "replica/requests/deferred_acks.h"
 #include "replica/requests/quorum.h"
 #include "replica/requests/replica_set.h"
 #include "replica/requests/sealer.h"
@@ -44,8 +46,8 @@ namespace dovetail::replica {
 
 class WriteCoordinator final : public ShardPart {
  public:
-  WriteCoordinator(ShardCore& core, Sealer& sealer)
-      : core_(core), sealer_(sealer) {}
+  WriteCoordinator(ShardCore& core, Sealer& sealer, DeferredAcks& acks)
+      : core_(core), sealer_(sealer), acks_(acks) {}
 
   // `partition` is that of all operations.
   void Start(RequestId id, const RequestOptions& options, PartitionId partition,
@@ -115,6 +117,9 @@ class WriteCoordinator final : public ShardPart {
                     const std::optional<MutateOutcome::Minted>& minted);
   // Sends the delta that was minted to everybody concerned.
   void Spread(RequestId id, Job& job, std::string delta, Now now);
+  // The receipt names this node. True: an Ack from it is still to come. It is
+  // asked again at the end, since the copy may have been dropped and come back.
+  bool AwaitOwnFsync(const Job& job);
   // Sends it to the next stand-in, if one is left.
   void AskStandIn(Job& job);
   // Unless nobody waits for `absent`.
@@ -133,6 +138,7 @@ class WriteCoordinator final : public ShardPart {
 
   ShardCore& core_;
   Sealer& sealer_;
+  DeferredAcks& acks_;
   Jobs jobs_;
   std::set<std::pair<DeltaName, RequestId>> by_delta_;
   Alarms<RequestId> alarms_;

@@ -67,6 +67,8 @@ absl::Status Shard::Open(Now now) {
   }
   DOVETAIL_RETURN_IF_ERROR(state_->LoadClock());
   DOVETAIL_RETURN_IF_ERROR(state_->commands.homes().Open());
+  DOVETAIL_RETURN_IF_ERROR(state_->scrub.Open());
+  DOVETAIL_RETURN_IF_ERROR(state_->index_rebuild.Open());
   // What was recovered may sit in the operating system's cache alone.
   state_->unsynced = true;
   state_->next_fsync = now.steady + state_->core.options.fsync_period;
@@ -453,17 +455,16 @@ void Shard::State::OnReplicate(NodeId from, PartitionId partition,
     }
     return core.Send(from, partition, Refuse{delta->events, outcome.status()});
   }
-  // Fsyncs for resent deltas would keep a slow replica from catching up.
-  const bool needs_fsync =
-      replicate.sync &&
-      !core.Get(partition).log().durable().ContainsRun(delta->events);
-  if ((needs_fsync && !DOVETAIL_MUTANT("ack: synced without an fsync")) ||
-      DOVETAIL_BUGGIFY("replicate: fsynced unasked")) {
+  const bool deferred = replicate.sync &&
+                        !DOVETAIL_MUTANT("ack: synced without an fsync") &&
+                        acks.Defer(from, partition, delta->events);
+  if (!replicate.sync && DOVETAIL_BUGGIFY("replicate: fsynced unasked"))
     core.turn_synced = true;
-  }
   applied_in_turn.push_back({from, partition, delta->events});
-  core.Send(from, partition,
-            Ack{delta->events, replicate.sync, core.placement.ring()});
+  if (!deferred) {
+    core.Send(from, partition,
+              Ack{delta->events, replicate.sync, core.placement.ring()});
+  }
   sessions.OnApplied(partition, now);
   removals.OnApplied(partition, now);
 }
@@ -538,6 +539,15 @@ void Shard::HandlePlacement(Placement placement, Now now) {
 
 void Shard::HandleBuckets(std::shared_ptr<const BucketDefaults> buckets) {
   state_->core.buckets = std::move(buckets);
+}
+
+void Shard::SetBackgroundReads(bool enabled) {
+  state_->core.background_reads = enabled;
+}
+
+void Shard::HandleReadDone(const ReadCompletion& completion, Now now) {
+  state_->core.SetTime(now);
+  completion(now);
 }
 
 bool Shard::LeaveHomes() { return state_->commands.Leave(); }

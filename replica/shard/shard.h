@@ -21,6 +21,7 @@
 #define DOVETAIL_REPLICA_SHARD_SHARD_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -50,6 +51,12 @@
 
 namespace dovetail::replica {
 
+// Reads on any thread, and returns what the shard is to do with the result.
+using ReadCompletion = std::function<void(Now)>;
+using BackgroundRead = std::function<ReadCompletion(Storage&)>;
+// Reads what an input will need into the caches, on any thread.
+using Prefetch = std::function<void(Storage&)>;
+
 // What a turn lets out, in this order.
 struct Output {
   std::vector<Envelope> messages;
@@ -64,6 +71,10 @@ struct Output {
   std::vector<std::string> notices;
   std::vector<FollowReply> follows = {};
   std::vector<CommandReply> commands = {};
+  // A request waits for `fsync_due`; Storage::SyncLog() is enough.
+  bool fsync_urgent = false;
+  // Only after SetBackgroundReads: run each, then call HandleReadDone.
+  std::vector<BackgroundRead> reads = {};
 };
 
 class Shard {
@@ -129,6 +140,9 @@ class Shard {
   bool LeaveHomes();
   // The Sync() that an Output asked for has returned OK.
   void HandleFsynced();
+  // Whether maintenance leaves its disk reads to the driver, in Output::reads.
+  void SetBackgroundReads(bool enabled);
+  void HandleReadDone(const ReadCompletion& completion, Now now);
 
   // How long what this node was asked took in the short while that is over:
   // transfers yield to it (transfer_pace.h).
@@ -144,6 +158,13 @@ class Shard {
   bool IsQuick(const Message& message) const;
   // The same of EndTurn.
   bool EndsQuickly() const;
+
+  // What to run before that input, so that the shard need not wait for the
+  // disk; null if all is cached. It changes no result, so it may be skipped.
+  // The shard's options must outlive it.
+  Prefetch PrefetchFor(const ClientRequest& request);
+  Prefetch PrefetchFor(const CommandRequest& request);
+  Prefetch PrefetchFor(const Message& message);
 
   // Commits the turn and releases what it may let out.
   Output EndTurn(Now now);

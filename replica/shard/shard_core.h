@@ -180,6 +180,20 @@ struct ShardCore {
   // The turn's commit must reach stable storage before its outputs leave.
   bool turn_synced = false;
 
+  // Calls `read(Storage&)` on a reader thread and `done(result, now)` in a
+  // later turn; without background_reads, both at once. `read` must own all it
+  // uses.
+  template <class Read, class Done>
+  void ReadInBackground(Read read, Done done) {
+    if (!background_reads) return done(read(storage), time);
+    reads.push_back([read = std::move(read),
+                     done = std::move(done)](Storage& from) -> ReadCompletion {
+      return [result = read(from), done](Now now) { done(result, now); };
+    });
+  }
+  bool background_reads = false;
+  std::vector<BackgroundRead> reads;  // they survive a failed turn
+
   // A write that finds the disk full fails its turn, and the reads in it. After
   // one of them the next are refused before that, until it is time to try
   // whether there is room again.

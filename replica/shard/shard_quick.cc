@@ -55,4 +55,16 @@ bool Shard::EndsQuickly() const {
          !s.follows.HasCallsInLine() && !s.commands.HasWork();
 }
 
+Prefetch Shard::PrefetchFor(const ClientRequest& request) {
+  return state_->prefetch.Plan(request);
+}
+
+Prefetch Shard::PrefetchFor(const CommandRequest& request) {
+  return state_->prefetch.Plan(request);
+}
+
+Prefetch Shard::PrefetchFor(const Message& message) {
+  return state_->prefetch.Plan(message);
+}
+
 }  // namespace dovetail::replica

@@ -32,6 +32,7 @@
 #include "replica/requests/write_coordinator.h"
 #include "replica/round_slices.h"
 #include "replica/shard/abridger.h"
+#include "replica/shard/prefetch_planner.h"
 #include "replica/shard/shard.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
@@ -44,7 +45,7 @@ struct Shard::State {
       : core(options, placement, identity, storage),
         sealer(core,
                [this](PartitionId partition) { sync.TellAll(partition); }),
-        writes(core, sealer),
+        writes(core, sealer, acks),
         reads(
             core, sealer,
             [this](NodeId peer, PartitionId partition) {
@@ -90,7 +91,7 @@ struct Shard::State {
         filling(core, sync),
         hints(core, sync),
         scrub(core),
-        lost_tables(core),
+        lost_tables(core, index_rebuild),
         reaper(
             core,
             [this](PartitionId partition, const crdt::ObjectId& object,
@@ -183,6 +184,7 @@ struct Shard::State {
 
   ShardCore core;
   Sealer sealer;
+  DeferredAcks acks{core};
   WriteCoordinator writes;
   ReadCoordinator reads;
   SessionWait sessions;
@@ -196,22 +198,24 @@ struct Shard::State {
   Filling filling;
   Hints hints;
   Scrub scrub;
+  IndexRebuild index_rebuild{core};
   LostTables lost_tables;
   Reaper reaper;
   Retirer retirer;
   Follows follows;
   CommandRouter commands;
   Abridger abridger;
+  PrefetchPlanner prefetch{core};
   // In the order in which they hear of events. By a new placement the first
   // says what this node's word is worth, and the second forgets what peers have
   // said, before anybody asks. What `reaper` begins `writes` does not go on
   // with in the same turn.
-  const std::array<ShardPart*, 22> parts = {
+  const std::array<ShardPart*, 24> parts = {
       &filling,  &sync,         &writes, &sessions,         &reads,
       &forwards, &lists,        &hints,  &lost_tables,      &scrub,
       &ranges,   &range_source, &reaper, &retirer,          &diary,
       &follows,  &abridger,     &sealer, &commands.homes(), &commands.runner(),
-      &commands, &removals};
+      &commands, &removals,     &acks,   &index_rebuild};
 
   // Partitions to be brought up to date by ranges, and by whom, while as many
   // are as may be at once.

@@ -77,9 +77,9 @@ Output Shard::EndTurn(Now now) {
     s.writes.OnTurnCommitted();
   }
   if (core.output.fatal.ok()) s.ServeFollowers(now);
-  s.fsync_due |= s.range_source.WaitsForFsync() && !s.fsync_running;
-  if (s.fsync_due && core.output.fatal.ok()) s.AskForFsync();
-  core.output.notices = s.diary.EndTurn();
+  if (core.output.fatal.ok()) s.AskForFsync();
+  core.output.reads.swap(core.reads);
+  for (auto& line : s.diary.EndTurn()) core.output.notices.push_back(line);
   for (PartitionId partition : core.touched) {
     core.Get(partition).OnTurnEnded();
     core.unlisted->Set(partition, core.Get(partition).state().unlisted());
@@ -113,6 +113,7 @@ void Shard::State::OnTurnCommitted(bool synced, Now now) {
     ++core.stats.fsyncs;
     for (const auto& partition : core.partitions) partition->log().AllSynced();
     range_source.OnFsynced();
+    acks.OnFsynced();
     unsynced = false;
     next_fsync = absl::InfiniteDuration();
   } else if (!unsynced) {
@@ -334,8 +335,12 @@ absl::Duration Shard::State::FsyncDeadline() const {
 // After the turn's commit: the fsync covers it, and what is committed later may
 // not be covered.
 void Shard::State::AskForFsync() {
-  fsync_due = false;
-  if (!unsynced) return;  // this very turn was synced
+  if (fsync_running) return;
+  const bool due =
+      std::exchange(fsync_due, false) || range_source.WaitsForFsync();
+  core.output.fsync_urgent = acks.WaitsForFsync();
+  // This very turn may have been synced.
+  if (!(due && unsynced) && !core.output.fsync_urgent) return;
   unsynced = false;
   next_fsync = absl::InfiniteDuration();
   fsync_running = true;
@@ -351,6 +356,7 @@ void Shard::HandleFsynced() {
   for (const auto& partition : s.core.partitions)
     partition->log().MarkedSynced();
   s.range_source.OnFsynced();
+  s.acks.OnFsynced();
 }
 
 void Shard::State::LookAtLogs(Now now) {
@@ -505,6 +511,7 @@ absl::Status Shard::SyncToDisk() {
   ++state_->core.stats.fsyncs;
   for (const auto& partition : state_->core.partitions)
     partition->log().AllSynced();
+  state_->acks.SendDurable();
   state_->unsynced = false;
   state_->next_fsync = absl::InfiniteDuration();
   return absl::OkStatus();

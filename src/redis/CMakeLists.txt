@@ -36,6 +36,7 @@ add_library(dovetail_redis_commands STATIC
   commands/tag_beside.cc
   commands/watch_commands.cc
   resp/resp.cc
+  resp/resp_parser.cc
 )
 set_target_properties(dovetail_redis_commands PROPERTIES
                       UNITY_BUILD_BATCH_SIZE 15)  # two equal halves
@@ -79,7 +80,6 @@ add_library(dovetail_redis STATIC
   multistep/sorted_set_errands.cc
   multistep/store_result.cc
   multistep/wait_errand.cc
-  resp/resp_parser.cc
   state/channels.cc
   state/cursors.cc
   state/passwords.cc

@@ -286,10 +286,14 @@ TEST_CASE("Edge: it catches up with a session that has seen many writers") {
                      });
     }
     written.wait();
-    auto session = client->NewSession();
-    CHECK(session.bucket("b").set("visits").Read().ok());
-    CHECK(session.Save().size() < 8 * kWriters);  // else 11 bytes for each
-    CHECK(edge->CatchUp(session.Save(), absl::Minutes(1)).ToString() == "OK");
+    std::string saved;
+    Await([&] {  // the last checkpoint may date from the middle of the writes
+      auto session = client->NewSession();
+      CHECK(session.bucket("b").set("visits").Read().ok());
+      saved = session.Save();
+      return saved.size() < 8 * kWriters;  // else 11 bytes for each
+    });
+    CHECK(edge->CatchUp(saved, absl::Minutes(1)).ToString() == "OK");
     CHECK(edge->bucket("b").set("visits").Read()->value.size() == kWriters);
 
     replica::SessionToken never{

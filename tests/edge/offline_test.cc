@@ -228,6 +228,7 @@ TEST_CASE("Offline: a retry tells a late extension from one that was in time") {
       CAPTURE(type);
       CAPTURE(late);
       Offline it;
+      it.Sync();
       it.Do(before);
       it.Do(ExpiringIn(type, 2'000));
       it.Sync();

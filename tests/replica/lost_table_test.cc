@@ -164,8 +164,24 @@ TEST_CASE("Lost table: one of the index costs no listing an object") {
   const auto reply = three.cluster.Take(id);
   REQUIRE(reply.has_value());
   CHECK_FALSE(reply->body.ok());
-  three.cluster.Scrub(1);
-  CHECK(three.Quarantined());
+  Cluster& cluster = three.cluster;
+  cluster.Scrub(1);
+  three.GiveUp(Family::kIndex);
+  SUBCASE("it keeps running") {}
+  SUBCASE("it restarts") {
+    cluster.Crash(1);
+    REQUIRE(cluster.Start(1).ok());
+  }
+  for (int i = 0; i < 50; ++i) {
+    CHECK(cluster.Show(1, kSet, "k3") == "{x}");
+    const RequestId again = cluster.BeginList(1, list, Cluster::R(1));
+    cluster.DeliverAll();
+    CHECK(std::get<ListReply>(cluster.Take(again).value().body.value())
+              .objects.size() == 20);
+    cluster.Advance(absl::Milliseconds(100));
+  }
+  CHECK(cluster.said(1).back() == "index rebuild: shard 0 is done");
+  CHECK_FALSE(cluster.disk(1).keys(Family::kMeta).contains(LostIndexKey({})));
   three.CheckWhole();
 }
 

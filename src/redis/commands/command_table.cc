@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "crdt/check.h"
 #include "crdt/types/string_value.h"
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/receipts.h"
@@ -38,6 +39,30 @@ class RedisCommands final : public crdt::CommandSet {
     if (answer.ok()) return std::move(call).PlanWith(*std::move(answer));
     if (!IsRefusal(answer.status())) return answer.status();
     return crdt::CommandPlan{Error(answer.status().message())};
+  }
+
+  absl::Status Prefetch(const crdt::Command& command,
+                        crdt::Objects& objects) const override {
+    const Words& words = command.words;
+    const std::string& name = words[HasReceipt(words) ? kReceiptWords : 0];
+    if (std::ranges::count(ScriptCommands(), absl::string_view(name),
+                           &CommandRow::name) > 0) {
+      // A script is too expensive to run twice.
+      Call call(command, objects);
+      for (const absl::string_view key : KeysOf(words)) {
+        DOVETAIL_RETURN_IF_ERROR(call.FindAll(std::string(key)).status());
+      }
+      return absl::OkStatus();
+    }
+    DOVETAIL_ASSIGN_OR_RETURN(const crdt::CommandPlan plan,
+                              Plan(command, objects));
+    if (plan.supposed) return absl::OkStatus();
+    for (const crdt::Operation& one : plan.operations) {
+      DOVETAIL_RETURN_IF_ERROR(one.object.type == crdt::Type::kString
+                                   ? objects.OutlineOf(one.object).status()
+                                   : objects.Suppose(one));
+    }
+    return absl::OkStatus();
   }
 };
 

@@ -82,6 +82,13 @@ void DrawAbridging(Plan& plan) {
     plan.options.seal_intervals_min = 1;
 }
 
+void DrawBackgroundIo(Plan& plan) {
+  Stream chance(plan.seed, "background I/O");
+  plan.options.deferred_acks = chance.OneIn(4) ? 0 : 1;
+  if (chance.Half())
+    plan.options.background_read_us = chance.LogBetween(10, 20'000);
+}
+
 // Half of the clusters have nodes that own only a part.
 void DrawPlacement(Stream& chance, PlanOptions& options) {
   if (options.nodes > 1 && chance.Half()) {
@@ -404,6 +411,7 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   DrawLies(plan);
   DrawEdges(plan);
   DrawAbridging(plan);
+  DrawBackgroundIo(plan);
   DrawFeatures(seed, plan.options);
   const bool calm = chance.OneIn(10);
   // Where every copy may go, or be damaged, nobody knows what still expires.

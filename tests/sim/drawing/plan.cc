@@ -119,6 +119,8 @@ constexpr OptionField kOptionFields[] = {
     {"inline_leaves_max", &O::inline_leaves_max},
     {"inline_bytes_max", &O::inline_bytes_max},
     {"background_fsync", &O::background_fsync},
+    {"deferred_acks", &O::deferred_acks},
+    {"background_read_us", &O::background_read_us},
     {"fsync_period_us", &O::fsync_period_us},
     {"sync_period_min_us", &O::sync_period_min_us},
     {"sync_period_max_us", &O::sync_period_max_us},

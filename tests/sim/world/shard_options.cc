@@ -9,6 +9,7 @@ replica::ShardOptions ToShardOptions(const PlanOptions& plan) {
   options.inline_leaves_max = static_cast<size_t>(plan.inline_leaves_max);
   options.inline_bytes_max = static_cast<size_t>(plan.inline_bytes_max);
   options.background_fsync = plan.background_fsync != 0;
+  options.deferred_acks = options.background_fsync && plan.deferred_acks != 0;
   options.fsync_period = absl::Microseconds(plan.fsync_period_us);
   options.sync_period_min = absl::Microseconds(plan.sync_period_min_us);
   options.sync_period_max = absl::Microseconds(plan.sync_period_max_us);

@@ -350,6 +350,7 @@ void SimCluster::Turn(uint32_t id, uint32_t lane_index) {
   ++turns_;
   hooks_.SetNode(id, node.starts);
   process.door.set_full(node.disk_full_until_us > scheduler_.now_us());
+  shard.SetBackgroundReads(plan_.options.background_read_us > 0);
   const Now now = NowAt(node);
   const size_t inputs =
       std::min(lane.answers.size() + lane.inbox.size(),
@@ -379,9 +380,7 @@ void SimCluster::Turn(uint32_t id, uint32_t lane_index) {
     trace_.Add(scheduler_.now_us(), "says", id, lane_index, HashOf(line),
                [&] { return absl::StrCat("node ", id, ": ", line); });
   }
-  if (output.fsync_due && output.fatal.ok()) {
-    output.fatal = BeginFsync(id, lane_index);
-  }
+  if (output.fatal.ok()) output.fatal = BeginDiskWork(id, lane_index, output);
   if (!output.fatal.ok()) {
     if (!node.disk_failed_ever) {
       observer_.OnViolation(
@@ -400,18 +399,22 @@ void SimCluster::Turn(uint32_t id, uint32_t lane_index) {
   }
 }
 
-// It covers what is committed by now and, as chance may have it, no more; the
-// shard hears of it later.
-absl::Status SimCluster::BeginFsync(uint32_t id, uint32_t lane) {
+// It covers what is committed by now; the shard hears of it later.
+absl::Status SimCluster::BeginDiskWork(uint32_t id, uint32_t lane,
+                                       const replica::Output& output) {
   Node& node = nodes_[id];
+  const auto finish = [&](int64_t us, const Input& done) {
+    if (node.disk_slow_until_us > scheduler_.now_us()) us = node.disk_slow_us;
+    scheduler_.After(1 + us, [this, id, lane, done, starts = node.starts] {
+      if (nodes_[id].running() && nodes_[id].starts == starts)
+        Push(id, lane, done);
+    });
+  };
+  for (const replica::BackgroundRead& read : output.reads)
+    finish(plan_.options.background_read_us, read(node.process->door));
+  if (!output.fsync_due) return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(node.process->door.Sync());
-  const bool slow_disk = node.disk_slow_until_us > scheduler_.now_us();
-  scheduler_.After(1 + (slow_disk ? node.disk_slow_us : plan_.options.fsync_us),
-                   [this, id, lane, starts = node.starts] {
-                     if (!nodes_[id].running() || nodes_[id].starts != starts)
-                       return;
-                     Push(id, lane, FsyncDone{});
-                   });
+  finish(plan_.options.fsync_us, FsyncDone{});
   return absl::OkStatus();
 }
 
@@ -446,6 +449,8 @@ void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
     shard.HandleFollow(std::move(*follow), now);
   } else if (std::holds_alternative<FsyncDone>(input)) {
     shard.HandleFsynced();
+  } else if (const auto* read = std::get_if<replica::ReadCompletion>(&input)) {
+    shard.HandleReadDone(*read, now);
   } else if (const auto* buckets = std::get_if<BucketsChange>(&input)) {
     LearnBuckets(id, shard, *buckets);
   } else if (const auto* ring = std::get_if<RingChange>(&input)) {

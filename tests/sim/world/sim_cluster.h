@@ -217,7 +217,8 @@ class SimCluster {
   std::vector<std::pair<uint32_t, std::string>> Encode(
       uint32_t node, const std::vector<replica::Envelope>& messages,
       const replica::RingStamp& ring);
-  absl::Status BeginFsync(uint32_t node, uint32_t lane);
+  absl::Status BeginDiskWork(uint32_t node, uint32_t lane,
+                             const replica::Output& output);
   int64_t TurnTime(Node& node);
   replica::Now NowAt(const Node& node) const;
 

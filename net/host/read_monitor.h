@@ -1,0 +1,31 @@
+// Tells whether reads are waiting for a device. While the caches or the page
+// cache serve them, a reader thread would cost more than the read. Thread-safe.
+#ifndef DOVETAIL_NET_HOST_READ_MONITOR_H_
+#define DOVETAIL_NET_HOST_READ_MONITOR_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
+#include "absl/time/time.h"
+#include "replica/store/storage.h"
+
+namespace dovetail::net {
+
+class ReadMonitor {
+ public:
+  // `storage`, with its reads timed. Both must outlive the result.
+  std::unique_ptr<replica::Storage> Wrap(replica::Storage& storage);
+
+  // A read that went to a file.
+  void OnFileRead(absl::Duration began, absl::Duration ended);
+  bool IsDiskSlow(absl::Duration now) const;
+
+ private:
+  std::atomic<int> score_ = 0;  // an estimate, so lost updates do no harm
+  std::atomic<int64_t> last_slow_seconds_ = 0;
+};
+
+}  // namespace dovetail::net
+
+#endif  // DOVETAIL_NET_HOST_READ_MONITOR_H_

@@ -1,0 +1,41 @@
+// Acknowledgements that promise stable storage. They wait here for the driver's
+// next fsync, while the shard serves other requests.
+#ifndef DOVETAIL_REPLICA_REQUESTS_DEFERRED_ACKS_H_
+#define DOVETAIL_REPLICA_REQUESTS_DEFERRED_ACKS_H_
+
+#include <set>
+#include <tuple>
+
+#include "absl/time/time.h"
+#include "replica/shard/shard_core.h"
+#include "replica/shard/shard_part.h"
+
+namespace dovetail::replica {
+
+class DeferredAcks final : public ShardPart {
+ public:
+  explicit DeferredAcks(ShardCore& core) : core_(core) {}
+
+  // True: `to`, which may be this node, gets an Ack once `events` are durable.
+  // False: the caller acknowledges; the turn is fsynced if that is needed.
+  bool Defer(NodeId to, PartitionId partition, const crdt::DotRun& events);
+  void OnFsynced() { due_ = !waiting_.empty(); }
+  bool WaitsForFsync() const { return !waiting_.empty() && !due_; }
+  void SendDurable();
+
+  void OnTimers(Now /*now*/) override {
+    if (due_) SendDurable();
+  }
+  absl::Duration next_deadline() const override {
+    return due_ ? absl::ZeroDuration() : absl::InfiniteDuration();
+  }
+
+ private:
+  ShardCore& core_;
+  std::set<std::tuple<NodeId, PartitionId, crdt::DotRun>> waiting_;
+  bool due_ = false;
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_REQUESTS_DEFERRED_ACKS_H_

@@ -1,0 +1,126 @@
+// Costs that must not grow with the size of a partition or the rate of writes.
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "replica/store/keys.h"
+#include "tests/replica/cluster.h"
+
+namespace dovetail::replica {
+namespace {
+
+// In one turn, with the timers that are due.
+void WriteRegisters(Cluster& cluster, int first, int end, int64_t ttl_ms = 0) {
+  for (int i = first; i < end; ++i) {
+    std::vector batch = {WriteTo(absl::StrCat("k", i), "v")};
+    if (ttl_ms > 0) {
+      batch.push_back(Op(crdt::Type::kRegister, crdt::Verb::kExpireIn,
+                         batch[0].object.key));
+      batch.back().amount = ttl_ms;
+    }
+    cluster.at(0).HandleRequest(
+        {RequestId{1'000'000 + static_cast<uint64_t>(i)}, Cluster::W(1),
+         WriteRequest{batch}},
+        cluster.now());
+  }
+  cluster.Advance(absl::Milliseconds(50));
+}
+
+void WipeAndStart(Cluster& cluster, uint32_t node) {
+  cluster.Crash(node);
+  cluster.disk(node).Wipe();
+  cluster.network().clear();
+  REQUIRE(cluster.Start(node).ok());
+}
+
+TEST_CASE("Large data: a bootstrap does not record the dot of every row") {
+  ShardOptions options;
+  options.range_chunk_bytes = 4 << 10;
+  options.transfer_bytes_per_second = 0;
+  Cluster cluster(2, 1, options);
+  WriteRegisters(cluster, 0, 3'000);
+  REQUIRE(cluster.Settle().has_value());
+  cluster.ForgetLog(0);
+  WipeAndStart(cluster, 1);
+  cluster.StartRanges(1, 0);
+  const auto rows = [&](uint32_t node) {
+    return cluster.disk(node).keys(Family::kRows).size();
+  };
+  while (rows(1) < 1'500) cluster.Deliver(0);
+  CHECK(cluster.at(1).EarlyDotsOf({}).interval_count() <= 128);
+  size_t expected = 3'000;
+  SUBCASE("it completes") {}
+  SUBCASE("it restarts") {
+    cluster.Crash(1);
+    REQUIRE(cluster.Start(1).ok());
+  }
+  SUBCASE("its only source is lost for good") {
+    expected = rows(1);
+    WipeAndStart(cluster, 0);
+  }
+  for (int second = 0; second < 300; ++second) {
+    cluster.Advance(absl::Seconds(1));
+    cluster.DeliverAll();
+  }
+  CHECK(cluster.Differences() == "");
+  CHECK(rows(1) == expected);
+  CHECK(cluster.at(1).EarlyDotsOf({}).dot_count() ==
+        (expected == 3'000 ? 0 : expected));
+}
+
+TEST_CASE("Large data: expiry keeps up with writes far above its base rate") {
+  ShardOptions options;
+  options.expiry_objects_per_round = 5;
+  options.expiry_grace = absl::ZeroDuration();
+  Cluster cluster(1, 1, options);
+  for (int i = 0; i < 400; ++i) WriteRegisters(cluster, 20 * i, 20 * i + 20, 1);
+  // The writes of three seconds, out of twenty.
+  CHECK(cluster.disk(0).keys(Family::kRows).size() < 1'200);
+}
+
+TEST_CASE("Large data: the scrub meets its period and survives a restart") {
+  ShardOptions options;
+  options.scrub_rows_per_round = 1;
+  SUBCASE("period") {
+    options.scrub_period = absl::Seconds(10);
+    Cluster cluster(1, 1, options);
+    WriteRegisters(cluster, 0, 1'000);
+    cluster.Advance(absl::Seconds(60));  // empty leaves count as rows
+    CHECK(cluster.at(0).stats().scrubbed_leaves >= kLeavesPerPartition);
+  }
+  SUBCASE("restart") {
+    options.scrub_rows_per_round = 5;
+    Cluster cluster(1, 1, options);
+    WriteRegisters(cluster, 0, 3'000);
+    const std::string last =
+        cluster.disk(0).keys(Family::kRows).rbegin()->first;
+    for (int start = 0; start < 3 && cluster.at(0).stats().damaged_leaves == 0;
+         ++start) {
+      cluster.Crash(0);
+      cluster.disk(0).Damage(last.substr(0, kRowKeyBytesMin) + "?", "?");
+      REQUIRE(cluster.Start(0).ok());
+      cluster.Advance(absl::Seconds(610));
+    }
+    CHECK(cluster.at(0).stats().damaged_leaves > 0);
+  }
+}
+
+TEST_CASE("Large data: a terabyte moves in days even at the slowest pace") {
+  ShardOptions options;
+  options.transfer_yield_factor = 0;  // slow requests never become usual
+  TransferPace pace(options, 1);
+  absl::Duration now;
+  for (int i = 0; i < 10'000; ++i) {
+    pace.OnRequestTimes({100, absl::Seconds(1)});
+    pace.Moved(1, 100'000'000, now);
+    now = pace.free_at();
+  }
+  CHECK(now < absl::Hours(72));
+  CHECK(now > absl::Hours(24));
+}
+
+}  // namespace
+}  // namespace dovetail::replica
