@@ -1,9 +1,13 @@
 #include "src/backup/backup.h"
 
 #include <algorithm>
+#include <atomic>
+#include <chrono>
 #include <filesystem>
+#include <future>
 #include <memory>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
@@ -23,7 +27,9 @@ namespace {
 namespace fs = std::filesystem;
 
 // Its blocks have checksums, and it is never written again.
-bool IsTable(absl::string_view name) { return absl::EndsWith(name, ".sst"); }
+bool IsTable(absl::string_view name) {
+  return absl::EndsWith(name, ".sst") || absl::EndsWith(name, ".blob");
+}
 
 // Of a small file, as a manifest has it.
 absl::StatusOr<std::string> HashOf(const std::string& path) {
@@ -90,34 +96,78 @@ absl::Status CheckFile(const std::string& backup, const File& file) {
       absl::StrCat(path, " has changed since the backup: checksum mismatch"));
 }
 
-// Every block of every table and log, with its checksum.
-absl::Status ReadAll(replica::Storage& storage) {
-  for (size_t i = 0; i < replica::kFamilyCount; ++i) {
-    DOVETAIL_RETURN_IF_ERROR(storage.Scan(
-        static_cast<replica::Family>(i), "", "",
-        [](absl::string_view, absl::string_view) { return true; }));
-  }
-  return absl::OkStatus();
+// Every block in `range`, with its checksum.
+absl::Status ReadAll(replica::Storage& storage, replica::Family family,
+                     const replica::KeyRange& range) {
+  return storage.View(replica::ReadMode::kBackground)
+      ->Scan(family, range.begin, range.end,
+             [](absl::string_view, absl::string_view) { return true; });
 }
 
-absl::StatusOr<Contents> Examine(const std::string& database,
-                                 const Manifest& manifest) {
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const std::unique_ptr<replica::RocksStorage> storage,
-      replica::RocksStorage::OpenForReading(database, {}));
-  DOVETAIL_RETURN_IF_ERROR(ReadAll(*storage));
+// The partitions whose number is `part` modulo `parts`, and a share of the
+// rest.
+absl::StatusOr<Contents> ExaminePart(replica::Storage& storage,
+                                     const replica::Placement& alone,
+                                     uint32_t part, uint32_t parts) {
+  for (size_t i = part; i < replica::kFamilyCount; i += parts) {
+    const auto family = static_cast<replica::Family>(i);
+    if (family == replica::Family::kRows) continue;
+    DOVETAIL_RETURN_IF_ERROR(ReadAll(storage, family, {}));
+  }
   const replica::ShardOptions options;
-  const replica::Placement alone(1, manifest.origin.partitions);
   // It only reads, so that it needs no actor of its own.
-  replica::Shard shard(options, alone, {}, *storage);
+  replica::Shard shard(options, alone, {.shard = part, .shards = parts},
+                       storage);
   DOVETAIL_RETURN_IF_ERROR(shard.Open({}));
   DOVETAIL_RETURN_IF_ERROR(shard.VerifyDigests());
   Contents contents;
-  contents.manifest = manifest;
   for (const replica::PartitionDigest& digest : shard.Digests()) {
     contents.partitions_used += digest.events > 0 ? 1 : 0;
     contents.events += digest.events;
     contents.values += digest.row_entries;
+    if (digest.events > 0) continue;
+    // A partition that was being dropped has rows, but no digest.
+    DOVETAIL_RETURN_IF_ERROR(ReadAll(
+        storage, replica::Family::kRows,
+        replica::RowsOfPartition(digest.partition, alone.partitions())));
+  }
+  return contents;
+}
+
+absl::StatusOr<Contents> Examine(const std::string& database,
+                                 const Manifest& manifest,
+                                 const VerifyProgress& progress) {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const std::unique_ptr<replica::RocksStorage> storage,
+      replica::RocksStorage::OpenForReading(database, {}));
+  const replica::Placement alone(1, manifest.origin.partitions);
+  const uint32_t parts = std::min(alone.partitions(), 128u);
+  std::vector<absl::StatusOr<Contents>> found(parts, Contents());
+  std::atomic<uint32_t> next = 0;
+  std::atomic<uint32_t> done = 0;
+  std::vector<std::future<void>> workers(
+      std::clamp(std::thread::hardware_concurrency(), 2u, 16u));
+  for (auto& worker : workers) {
+    worker = std::async(std::launch::async, [&] {
+      for (uint32_t part = next++; part < parts; part = next++, ++done) {
+        found[part] = ExaminePart(*storage, alone, part, parts);
+        if (!found[part].ok()) next = parts;
+      }
+    });
+  }
+  for (auto& worker : workers) {
+    while (worker.wait_for(std::chrono::seconds(10)) !=
+           std::future_status::ready) {
+      if (progress) progress(100 * done / parts);
+    }
+    worker.get();
+  }
+  Contents contents{manifest};
+  for (const absl::StatusOr<Contents>& part : found) {
+    DOVETAIL_RETURN_IF_ERROR(part.status());
+    contents.partitions_used += part->partitions_used;
+    contents.events += part->events;
+    contents.values += part->values;
   }
   return contents;
 }
@@ -241,12 +291,13 @@ absl::Status CopyDatabase(const std::string& backup,
   return files::SyncDirectory(fs::absolute(target).parent_path().string());
 }
 
-absl::StatusOr<Contents> Verify(const std::string& directory) {
+absl::StatusOr<Contents> Verify(const std::string& directory,
+                                const VerifyProgress& progress) {
   DOVETAIL_ASSIGN_OR_RETURN(const Manifest manifest, ReadManifest(directory));
   for (const File& file : manifest.files) {
     DOVETAIL_RETURN_IF_ERROR(CheckFile(directory, file));
   }
-  return Examine(absl::StrCat(directory, "/", kDatabase), manifest);
+  return Examine(absl::StrCat(directory, "/", kDatabase), manifest, progress);
 }
 
 }  // namespace dovetail::backup

@@ -20,6 +20,7 @@
 #define DOVETAIL_SRC_BACKUP_BACKUP_H_
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -105,8 +106,11 @@ absl::Status CopyDatabase(const std::string& backup, const std::string& target);
 // Reads everything in it: files against the manifest, blocks against their
 // checksums, rows against the digests. Writes nothing, so that it may lie on a
 // read-only medium. Errors: of ReadManifest; DataLoss, which file or partition.
-// Cost: reads all of it once, and the rows once more.
-absl::StatusOr<Contents> Verify(const std::string& directory);
+// Cost: reads all of it once, on several threads. `progress` gets the
+// percentage done every ten seconds.
+using VerifyProgress = std::function<void(uint32_t)>;
+absl::StatusOr<Contents> Verify(const std::string& directory,
+                                const VerifyProgress& progress = nullptr);
 
 }  // namespace dovetail::backup
 

@@ -4,9 +4,11 @@
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
+#include <future>
 #include <memory>
 #include <set>
 #include <system_error>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -33,8 +35,11 @@ namespace {
 namespace fs = std::filesystem;
 using replica::NodeId;
 
-// A node writes out its memtables before it answers.
-constexpr absl::Duration kCreateTimeout = absl::Minutes(10);
+// A copy to another disk can take days, so the command waits for as long as the
+// node responds to status requests.
+constexpr absl::Duration kCreateTimeout = absl::Hours(14 * 24);
+constexpr absl::Duration kBackupProbePeriod = absl::Seconds(30);
+constexpr int kBackupProbesMissedMax = 20;
 
 // What was parsed.
 struct BackupWords {
@@ -54,17 +59,39 @@ struct Made {
 };
 
 absl::StatusOr<BackupMade> MakeAt(const net::ClusterMember& member,
-                                  const std::string& name) {
+                                  const std::string& name,
+                                  std::ostream& progress) {
   if (member.client_address.empty()) {
     return absl::UnavailableError("its client address is not known");
   }
   ClientOptions options;
   options.name = "dovetail backup";
   options.route = false;
-  options.timeout = kCreateTimeout;
-  DOVETAIL_ASSIGN_OR_RETURN(const std::unique_ptr<Client> client,
+  ClientOptions patient = options;
+  patient.timeout = kCreateTimeout;
+  DOVETAIL_ASSIGN_OR_RETURN(const auto probe,
                             Client::Connect({member.client_address}, options));
-  return client->MakeBackup(name);
+  DOVETAIL_ASSIGN_OR_RETURN(const std::shared_ptr<Client> client,
+                            Client::Connect({member.client_address}, patient));
+  std::packaged_task<absl::StatusOr<BackupMade>()> call(
+      [client, name] { return client->MakeBackup(name); });
+  auto made = call.get_future();
+  std::thread caller(std::move(call));
+  for (int probes = 1, missed = 0; missed < kBackupProbesMissedMax; ++probes) {
+    if (made.wait_for(absl::ToChronoSeconds(kBackupProbePeriod)) ==
+        std::future_status::ready) {
+      caller.join();
+      return made.get();
+    }
+    missed = probe->Status().ok() ? 0 : missed + 1;
+    progress << member.name
+             << (missed == 0 ? ": still writing the backup"
+                             : ": not responding")
+             << ", after " << probes * kBackupProbePeriod << std::endl;
+  }
+  caller.detach();  // the call cannot be cancelled, and ends with the process
+  return absl::UnavailableError(
+      "the node stopped responding; the backup may be incomplete");
 }
 
 // Partitions of which no owner has made one.
@@ -127,7 +154,7 @@ Exit RunCreate(Client& client, const std::string& name, const Output& output) {
   std::set<NodeId> have;
   for (const net::ClusterMember& member : view->members) {
     if (!member.in_ring) continue;
-    all.push_back({member, MakeAt(member, name)});
+    all.push_back({member, MakeAt(member, name, output.error)});
     if (all.back().backup.ok()) have.insert(member.id);
   }
   const auto without = PartitionsWithout(*view, have);
@@ -143,7 +170,9 @@ Exit RunVerify(const std::vector<std::string>& directories,
                const Output& output) {
   Exit exit = Exit::kOk;
   for (const std::string& directory : directories) {
-    const auto found = backup::Verify(directory);
+    const auto found = backup::Verify(directory, [&](uint32_t percent) {
+      output.error << directory << ": " << percent << "% verified" << std::endl;
+    });
     if (!found.ok()) exit = Exit::kFailed;
     if (output.json) {
       Json json = {{"backup", directory}, {"ok", found.ok()}};
