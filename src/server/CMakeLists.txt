@@ -21,7 +21,7 @@ target_link_libraries(dovetail_server
   PUBLIC dovetail_net dovetail_client spdlog::spdlog
   PRIVATE dovetail_files dovetail_flags)
 
-add_executable(dovetaild backups.cc main.cc redis_service.cc)
+add_executable(dovetaild backups.cc database.cc main.cc redis_service.cc)
 target_link_libraries(dovetaild
   PRIVATE dovetail_backup dovetail_redis dovetail_server dovetail_replica_rocks spdlog::spdlog dovetail_flags)
 target_compile_definitions(dovetaild PRIVATE

@@ -11,7 +11,9 @@ namespace dovetail::server {
 
 // That file of the cgroup (version 2) that this process is in, and of each one
 // around it, where they have it.
-std::vector<std::string> ReadOfCgroups(absl::string_view file);
+// With a `controller`, those of its cgroup v1 hierarchy.
+std::vector<std::string> ReadOfCgroups(absl::string_view file,
+                                       absl::string_view controller = "");
 
 }  // namespace dovetail::server
 

@@ -27,11 +27,6 @@ inline constexpr uint32_t kReplicasDefault = 3;
 inline constexpr uint32_t kShardsMax = 64;
 inline constexpr size_t kNameBytesMax = 64;
 
-// Rows that were written and are not in a table yet, at the most.
-inline constexpr uint32_t kMemtablesMb = 256;
-// What clients need beside what a node caches, at the least.
-inline constexpr uint32_t kMemoryForClientsMb = 256;
-
 struct MemberConfig {
   std::string name;
   net::Endpoint peer;  // where the other members reach it
@@ -70,11 +65,15 @@ struct Config {
   uint32_t shards = 2;
   uint32_t r = 0;  // 0: a majority
   uint32_t w = 0;
+  // Check() replaces 0 in these six by what suits the machine (memory.h).
+  uint32_t memtables_mb = 0;
   uint32_t block_cache_mb = 0;
   uint32_t row_cache_mb = 0;
   uint32_t journal_mb = 0;
-  uint32_t memory_budget_mb = 0;  // 0: MemoryBudgetDefault()
+  uint32_t memory_budget_mb = 0;
   uint32_t disk_reserve_mb = 0;
+  bool caches_reduced = false;  // below their settings, to fit the machine
+  uint32_t scrub_days = 0;
   absl::Duration fsync_period;
   absl::Duration request_timeout;
   uint32_t transfers_at_once = 0;
@@ -86,10 +85,6 @@ struct Config {
   // A backup of some node: bring what is in it to the owners, then end.
   std::string restore;
   bool more_backups = false;  // are restored after this one
-  // What the node caches at most, in MiB: rows, disk blocks and memtables.
-  uint64_t caches_mb() const {
-    return uint64_t{row_cache_mb} + block_cache_mb + kMemtablesMb;
-  }
 
   bool insecure = false;
   std::string identity;  // a file; empty: connections are plain

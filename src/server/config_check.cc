@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "src/server/config.h"
+#include "src/server/memory.h"
 
 namespace dovetail::server {
 
@@ -190,14 +191,7 @@ absl::Status Check(Config& config) {
                                      kNameBytesMax, " bytes"));
     }
   }
-  const uint64_t memory_min = config.caches_mb() + kMemoryForClientsMb;
-  if (config.memory_budget_mb > 0 && config.memory_budget_mb < memory_min) {
-    return Wrong(
-        "memory_budget_mb",
-        absl::StrCat(config.memory_budget_mb,
-                     " is too low: with its caches the node needs at least ",
-                     memory_min));
-  }
+  DOVETAIL_RETURN_IF_ERROR(SizeMemory(config, MemoryOfMachine()));
   for (const auto& [key, rate] :
        {std::pair("identity_operations_per_second",
                   config.identity_operations_per_second),

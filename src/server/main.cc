@@ -38,6 +38,7 @@
 #include "src/server/backups.h"
 #include "src/server/config.h"
 #include "src/server/cores.h"
+#include "src/server/database.h"
 #include "src/server/database_origin.h"
 #include "src/server/identity_watch.h"
 #include "src/server/log_output.h"
@@ -190,56 +191,6 @@ absl::StatusOr<crdt::ActorId> DrawActor() {
     return absl::UnavailableError("cannot get random numbers from the system");
   }
   return crdt::MakeActorId(crdt::ActorKind::kNode, bits);
-}
-
-std::vector<std::pair<std::string, uint64_t>> StorageNumbers(
-    const replica::RocksStorage& storage) {
-  const replica::RocksStats stats = storage.stats();
-  return {{"live_data_bytes", stats.live_data_bytes},
-          {"table_file_bytes", stats.table_file_bytes},
-          {"memtable_bytes", stats.memtable_bytes},
-          {"block_cache_bytes", stats.block_cache_bytes},
-          {"pending_compaction_bytes", stats.pending_compaction_bytes},
-          {"background_errors", stats.background_errors},
-          {"tables_damaged", stats.tables_damaged},
-          {"tables_given_up", stats.tables_given_up},
-          {"writes_stopped", stats.writes_stopped},
-          {"floor_failures", stats.floor_failures}};
-}
-
-absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenStorage(
-    const Config& config, int table_files) {
-  replica::RocksOptions options;
-  options.open_files_max = table_files;
-  options.before_background_job = [] {
-    thread_local bool tried = false;
-    if (std::exchange(tried, true) || LetThisThreadGiveWay()) return;
-    spdlog::warn(
-        "storage: setpriority is not allowed, so flushes and "
-        "compactions run at the same priority as requests");
-  };
-  options.block_cache_bytes = size_t{config.block_cache_mb} << 20;
-  options.memtable_bytes_max = size_t{kMemtablesMb} << 20;
-  options.disk_reserve_bytes = uint64_t{config.disk_reserve_mb} << 20;
-  options.log = [](absl::string_view line) {
-    spdlog::warn("storage: {}", std::string(line));
-  };
-  auto storage = replica::RocksStorage::Open(
-      absl::StrCat(config.data_dir, "/", kDatabaseDirectory), options);
-  if (!storage.ok()) return storage.status();
-  if ((*storage)->lost_synced_writes() && !config.accept_loss) {
-    return absl::DataLossError(
-        absl::StrCat(config.data_dir,
-                     " has lost writes that were fsynced; check the disk, then "
-                     "start with --accept-loss. Writes that other members "
-                     "still have in their logs come back; if that is not "
-                     "enough, replace this node's data (docs/operating.md)"));
-  }
-  if ((*storage)->lost_synced_writes()) {
-    spdlog::warn("starting although {} has lost writes that were fsynced",
-                 config.data_dir);
-  }
-  return storage;
 }
 
 net::Node::Config NodeConfig(const Config& config, const ClusterState& state,

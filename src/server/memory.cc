@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <cstddef>
 #include <string>
+#include <vector>
 
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "src/files/files.h"
 #include "src/server/cgroup.h"
@@ -20,7 +22,14 @@ extern "C" __attribute__((weak)) int mallctl(const char* name, void* old_value,
 namespace dovetail::server {
 namespace {
 
-constexpr uint64_t kRoomMin = uint64_t{kMemoryForClientsMb} << 20;
+constexpr uint64_t kMachineMbMin = 192;
+constexpr uint64_t kMachineMbIfUnknown = 1024;
+
+struct CacheShare {
+  uint32_t& mb;
+  uint64_t wanted;
+  uint64_t least;
+};
 
 uint64_t Resident() {
   const auto pages = files::ReadFile("/proc/self/statm");
@@ -35,7 +44,9 @@ uint64_t Resident() {
 // 0: none.
 uint64_t CgroupLimit() {
   uint64_t least = 0;
-  for (const std::string& text : ReadOfCgroups("memory.max")) {
+  std::vector<std::string> limits = ReadOfCgroups("memory.max");
+  if (limits.empty()) limits = ReadOfCgroups("memory.limit_in_bytes", "memory");
+  for (const std::string& text : limits) {
     uint64_t bytes = 0;  // "max" is no number
     if (absl::SimpleAtoi(text, &bytes)) {
       least = least == 0 ? bytes : std::min(least, bytes);
@@ -68,8 +79,56 @@ uint64_t MemoryOfMachine() {
   return limit == 0 ? all : std::min(all, limit);
 }
 
-uint64_t MemoryBudgetDefault(uint64_t machine, uint64_t caches) {
-  return std::max(machine / 4 * 3, caches + kRoomMin);
+absl::Status SizeMemory(Config& config, uint64_t machine_bytes) {
+  const uint64_t machine =
+      machine_bytes == 0 ? kMachineMbIfUnknown : machine_bytes >> 20;
+  if (machine < kMachineMbMin) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("this process is limited to ", machine,
+                     " MiB of memory; a node needs at least ", kMachineMbMin));
+  }
+  const bool has_budget = config.memory_budget_mb > 0;
+  const uint64_t budget =
+      has_budget ? config.memory_budget_mb : machine * 3 / 4;
+  const uint64_t memory = std::min(machine, budget * 4 / 3);
+  // The rest is for requests and connections.
+  const uint64_t for_caches = budget - std::min<uint64_t>(256, budget / 3);
+  // Most memory is left to the page cache, which holds compressed blocks.
+  CacheShare caches[] = {
+      {config.block_cache_mb, memory / 8, 8},
+      {config.row_cache_mb, memory / 32, 1},
+      {config.memtables_mb,
+       std::min(memory / 4, std::clamp<uint64_t>(memory / 64, 512, 2048)), 48}};
+  uint64_t needed = 0;
+  for (const CacheShare& cache : caches)
+    needed += cache.mb > 0 ? cache.mb : cache.least;
+  if (needed > for_caches && has_budget) {
+    return Wrong(
+        "memory_budget_mb",
+        absl::StrCat(budget, " is too low: it leaves ", for_caches,
+                     " MiB for caches and memtables, which need ", needed));
+  }
+  config.caches_reduced |= needed > for_caches;
+  uint64_t spare = for_caches;
+  uint64_t wanted = 0;  // above the least
+  for (CacheShare& cache : caches) {
+    if (cache.mb > 0) cache.wanted = cache.mb;
+    if (cache.mb > 0 && needed <= for_caches) cache.least = cache.mb;
+    spare -= cache.least;
+    wanted += cache.wanted - cache.least;
+  }
+  for (CacheShare& cache : caches) {
+    cache.mb = static_cast<uint32_t>(
+        wanted <= spare
+            ? cache.wanted
+            : cache.least + (cache.wanted - cache.least) * spare / wanted);
+  }
+  config.memory_budget_mb = static_cast<uint32_t>(budget);
+  if (config.journal_mb == 0)
+    config.journal_mb =
+        static_cast<uint32_t>(std::min<uint64_t>(32, memory / 32));
+  if (config.disk_reserve_mb == 0) config.disk_reserve_mb = config.memtables_mb;
+  return absl::OkStatus();
 }
 
 }  // namespace dovetail::server

@@ -4,6 +4,9 @@
 
 #include <cstdint>
 
+#include "absl/status/status.h"
+#include "src/server/config.h"
+
 namespace dovetail::server {
 
 // What the process has allocated, in bytes, without what is merely kept for the
@@ -13,9 +16,9 @@ uint64_t MemoryInUse();
 // Of the machine, or what its cgroup allows if that is less. 0: unknown.
 uint64_t MemoryOfMachine();
 
-// What clients may make the node use if nobody says it: three quarters of the
-// machine, but never less than `caches`, which it uses anyway, and some room.
-uint64_t MemoryBudgetDefault(uint64_t machine, uint64_t caches);
+// Sets the sizes that `config` leaves open, from its memory budget or else the
+// machine's memory. Errors: InvalidArgument if the node cannot run in that.
+absl::Status SizeMemory(Config& config, uint64_t machine_bytes);
 
 }  // namespace dovetail::server
 

@@ -23,7 +23,7 @@ constexpr uint64_t kOwnDescriptors = 64;
 // Of the database beside the tables it keeps open: logs, manifests, what
 // compactions read and write.
 constexpr uint64_t kDatabaseDescriptors = 64;
-constexpr uint64_t kTableFilesMax = 512;
+constexpr uint64_t kTableFilesMax = 1 << 22;
 // Two connections to each, and strangers.
 constexpr uint64_t kNodeDescriptorsMax = 2 * replica::kMembersMax + 64;
 // However few descriptors there are: a node that nobody can ask is of no use.
@@ -68,9 +68,13 @@ DescriptorShares ShareDescriptors(uint64_t descriptors,
   const uint64_t taken = kOwnDescriptors + kDatabaseDescriptors + table_files;
   const uint64_t left = descriptors - std::min(descriptors, taken);
   const uint64_t for_clients = left - std::min(left / 4, kNodeDescriptorsMax);
-  return {.table_files = static_cast<int>(table_files),
-          .client_connections = std::min<uint64_t>(
-              std::max(for_clients, kConnectionsMin), connections_max)};
+  const uint64_t clients = std::min<uint64_t>(
+      std::max(for_clients, kConnectionsMin), connections_max);
+  // Reopening a table loads its whole index and filter, so tables get the rest.
+  const uint64_t rest = for_clients - std::min(for_clients, clients);
+  return {.table_files =
+              static_cast<int>(std::min(table_files + rest, kTableFilesMax)),
+          .client_connections = clients};
 }
 
 std::string OneLine(absl::string_view text) {

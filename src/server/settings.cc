@@ -8,7 +8,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "crdt/check.h"
-#include "src/server/memory.h"
 
 namespace dovetail::server {
 namespace {
@@ -247,16 +246,19 @@ std::vector<Setting> ResourceRows() {
              "number of shard threads (default: half of the cores, from 2\n"
              "to 8)",
              [](const Config& c, Node& n) { n.host.shards = c.shards; }),
-      Number("block_cache_mb", &Config::block_cache_mb, "128", {8, 1 << 20},
-             "size of the block cache, in MiB"),
-      Number("row_cache_mb", &Config::row_cache_mb, "64", {1, 1 << 20},
-             "size of the row cache, in MiB",
+      Number("block_cache_mb", &Config::block_cache_mb, "", {8, 1 << 20},
+             "size of the block cache, in MiB (default: 1/8 of the memory)"),
+      Number("memtables_mb", &Config::memtables_mb, "", {48, 1 << 16},
+             "limit of all memtables, in MiB (default: 1/4 of the memory,\n"
+             "up to 512; more above 32 GiB)"),
+      Number("row_cache_mb", &Config::row_cache_mb, "", {1, 1 << 20},
+             "size of the row cache, in MiB (default: 1/32 of the memory)",
              [](const Config& c, Node& n) {
                n.shard.row_cache_bytes = BytesOfMb(c.row_cache_mb) / c.shards;
              }),
-      Number("journal_mb", &Config::journal_mb, "32", {1, 1 << 14},
+      Number("journal_mb", &Config::journal_mb, "", {1, 1 << 14},
              "size of the in-memory change journal that serves edges and\n"
-             "watches, in MiB",
+             "watches, in MiB (default: 1/32 of the memory, up to 32)",
              [](const Config& c, Node& n) {
                n.shard.journal_bytes_max = BytesOfMb(c.journal_mb) / c.shards;
              }),
@@ -264,14 +266,11 @@ std::vector<Setting> ResourceRows() {
              "throttle clients before the node uses more memory than this,\n"
              "in MiB (default: three quarters of the available memory)",
              [](const Config& c, Node& n) {
-               n.rpc.memory_budget_bytes =
-                   c.memory_budget_mb > 0
-                       ? BytesOfMb(c.memory_budget_mb)
-                       : MemoryBudgetDefault(MemoryOfMachine(),
-                                             BytesOfMb(c.caches_mb()));
+               n.rpc.memory_budget_bytes = BytesOfMb(c.memory_budget_mb);
              }),
-      Number("disk_reserve_mb", &Config::disk_reserve_mb, "256", {1, 1 << 20},
-             "reject writes while less disk space is free, in MiB"),
+      Number("disk_reserve_mb", &Config::disk_reserve_mb, "", {1, 1 << 20},
+             "reject writes while less disk space is free, in MiB\n"
+             "(default: memtables_mb)"),
   };
 }
 
@@ -307,6 +306,11 @@ std::vector<Setting> MaintenanceRows() {
              "the data to its replicas, then exit"),
       Parsed("log_level", &Config::log_level, SetLogLevel, "info",
              "lowest level to log: debug, info, warn or error"),
+      Number("scrub_days", &Config::scrub_days, "30", {1, 365},
+             "check all rows for corruption within this many days",
+             [](const Config& c, Node& n) {
+               n.shard.scrub_period = absl::Hours(24) * c.scrub_days;
+             }),
       Number("transfers_at_once", &Config::transfers_at_once, "4", {1, 4096},
              "partitions that each shard bootstraps or repairs at a time",
              [](const Config& c, Node& n) {

@@ -103,9 +103,8 @@ TEST_CASE("Config: every mistake is one line that names it") {
        "node.toml:5: partitions: \"8192\" is not a number from 1 to 4096"},
       {With(kGood, "shards = 1", "shards = 32"),
        "shards: 32 is too many for 16"},
-      {With(kGood, "shards = 1", "memory_budget_mb = 700"),
-       "memory_budget_mb: 700 is too low: with its caches the node needs "
-       "at least 704"},
+      {With(kGood, "shards = 1", "memory_budget_mb = 700\nrow_cache_mb = 500"),
+       "memory_budget_mb: 700 is too low"},
       {With(kGood, "shards = 1", "shard = 1"), "\"shard\" is not a setting"},
       {With(kGood, "shards = 1", "shards = [1]"), "node.toml:6: shards:"},
       {With(kGood, "w = 2", "w = 3"), "w: 3 is too many for 2 replicas"},

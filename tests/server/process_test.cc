@@ -26,6 +26,7 @@ TEST_CASE("Process: database and nodes have their descriptors before clients") {
     CHECK(shares.client_connections <= kWanted);
   }
   CHECK(ShareDescriptors(1'000'000, kWanted).client_connections == kWanted);
+  CHECK(ShareDescriptors(1'000'000, kWanted).table_files > 980'000);
   CHECK(ShareDescriptors(1024, kWanted).client_connections > 400);
   // Too few for anything: it tries nonetheless.
   CHECK(ShareDescriptors(0, kWanted).client_connections > 0);

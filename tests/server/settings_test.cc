@@ -51,6 +51,7 @@ TEST_CASE("Settings: each number is accepted within its range only") {
 TEST_CASE("Settings: defaults and given values reach the options of the node") {
   Config config;
   REQUIRE(Set(config, "shards", "4").ok());
+  REQUIRE(Set(config, "row_cache_mb", "64").ok());
   REQUIRE(Set(config, "transfer_yield_ms", "0").ok());
   net::Node::Config node;
   ApplySettings(config, node);
