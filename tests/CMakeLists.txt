@@ -134,6 +134,7 @@ endif()
 dovetail_test(replica_storage_tests
   SOURCES
     replica/rocks_fsync_test.cc
+    replica/rocks_large_data_test.cc
     replica/rocks_memtable_test.cc
     replica/rocks_storage_test.cc
     replica/sim_disk_test.cc
@@ -174,8 +175,10 @@ process_test("the table of large objects can be made"
 process_test("the table of many writers can be made"
              ../src/bench/many_writers.py FULL
              --devices 1500 --turns 1 --seconds 1)
-add_dependencies(process_programs dovetail-writers)
+add_dependencies(process_programs dovetail-writers dovetail_slow_disk)
 if(NOT DOVETAIL_HOOKS)
+  process_test("the benchmarks of large data run" ../src/bench/disk.py FULL
+               --scale 0.005 --seconds 0.2)
   process_test("a request costs no more instructions than recorded"
                ../src/bench/count.py FULL)
   add_dependencies(process_programs dovetail-count)

@@ -12,12 +12,17 @@ target_link_libraries(dovetail-bench
   PRIVATE dovetail_bench_lib dovetail_cli CLI11::CLI11
           nlohmann_json::nlohmann_json dovetail_flags)
 
+add_library(dovetail_slow_disk MODULE slow_disk.cc)
+set_target_properties(dovetail_slow_disk PROPERTIES
+  LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+
 add_executable(dovetail-micro micro.cc)
 target_link_libraries(dovetail-micro PRIVATE
   dovetail_replica_rocks dovetail_flags benchmark::benchmark)
 add_executable(dovetail-count count.cc)
 target_link_libraries(dovetail-count PRIVATE
-  dovetail_peer_codec dovetail_redis dovetail_replica_rocks dovetail_flags)
+  dovetail_peer_codec dovetail_redis_commands dovetail_replica_rocks
+  dovetail_flags)
 # What the server runs, it runs with jemalloc.
 if(NOT DOVETAIL_SANITIZE)
   find_library(JEMALLOC_LIBRARY jemalloc REQUIRED)

@@ -54,6 +54,7 @@ struct Words {
   std::string pids;
   uint64_t records = 10'000;
   double seconds = 0;
+  bool uniform = false;
   bool skip_load = false;
   bool skip_run = false;
   bool json = false;
@@ -217,6 +218,8 @@ void AddLoadOptions(CLI::App& app, Words& words, RunOptions& options) {
       ->capture_default_str();
   app.add_option("--seed", options.seed, "random seed, for reproducible runs")
       ->capture_default_str();
+  app.add_flag("--uniform", words.uniform,
+               "choose keys uniformly, so that caches help little");
   app.add_flag("--skip-load", words.skip_load,
                "use the records of an earlier run instead of loading them");
   app.add_flag("--skip-run", words.skip_run,
@@ -294,8 +297,9 @@ int Main(int argc, char** argv) {
     std::cerr << "dovetail-bench: " << status.message() << "\n";
     return absl::IsUnavailable(status) ? 3 : 2;
   };
-  const auto workload = WorkloadByName(words.workload);
+  auto workload = WorkloadByName(words.workload);
   if (!workload.ok()) return fail(workload.status());
+  if (words.uniform) workload->spread = Spread::kUniform;
   if (const auto status = Finish(words, options); !status.ok()) {
     return fail(status);
   }

@@ -131,6 +131,8 @@ uint64_t Chooser::DrawRecord() {
       return Scatter(zipfian_.Draw(random_)) % records;
     case Spread::kLatest:
       return records - 1 - zipfian_.Draw(random_) % records;
+    case Spread::kUniform:
+      return random_() % records;
     case Spread::kSequential:
       break;
   }
@@ -148,8 +150,10 @@ Step Chooser::Next() {
 
 absl::string_view Chooser::Value(size_t size) {
   // A fresh start within a pool of random bytes: as good, and cheap.
-  if (bytes_.size() < 2 * size + 4096) {
-    bytes_.resize(2 * size + 4096);
+  // It is large enough that the values of one block seldom overlap.
+  const size_t pool = size + std::clamp<size_t>(256 * size, 4096, 1 << 20);
+  if (bytes_.size() < pool) {
+    bytes_.resize(pool);
     for (char& byte : bytes_) byte = static_cast<char>(random_());
   }
   return absl::string_view(bytes_).substr(random_() % (bytes_.size() - size),

@@ -41,7 +41,7 @@ inline constexpr size_t kKinds = 8;
 absl::string_view KindName(Kind kind);
 
 // kSequential: each record once, in order, as they come to be.
-enum class Spread : uint8_t { kZipfian, kLatest, kSequential };
+enum class Spread : uint8_t { kZipfian, kLatest, kSequential, kUniform };
 
 struct Share {
   Kind kind = Kind::kRead;

@@ -36,6 +36,8 @@ process_test("redis: a rate limiter leaves nothing"
              limiter_test.py FULL)
 process_test("redis: a restore brings back settings and keys, or sends nothing"
              restore_test.py)
+process_test("redis: a slow disk changes no result, and blob files are repaired"
+             slow_disk_test.py FULL)
 process_test("redis: clients at different nodes see one server"
              one_server_test.py subscribers cursors default_ttl info password_file)
 process_test("redis: joins, leaves and restarts give clients no errors"
