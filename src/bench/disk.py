@@ -26,8 +26,9 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from beside import Report, Store, bench_of
-from cluster import ClusterError, free_port
-from wire import RedisCluster, harness
+# Untyped helpers of the tests, which `beside` has put on the path.
+from cluster import ClusterError, free_port  # type: ignore[import]
+from wire import RedisCluster, harness  # type: ignore[import]
 
 Figures = dict[str, float]
 

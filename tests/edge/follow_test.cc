@@ -297,6 +297,23 @@ TEST_CASE("Follow: a comparison goes on after a restart, and misses nothing") {
   CHECK(shop.link.bytes < 25 * (5000 - before));
 }
 
+TEST_CASE("Follow: a journal position is void after the node restarts") {
+  Shop shop;
+  shop.Follow("");
+  for (int i = 0; i < 5; ++i) shop.Write(Count("old", 1));
+  REQUIRE(shop.link.Fetch());
+  shop.RestartNode();
+  Till other(shop.actors);  // from its call on, the new journal is in use
+  TillLink other_link(shop.cluster, other);
+  other_link.Connect(0);
+  REQUIRE(other.mirror->Subscribe({"b", ""}).ok());
+  REQUIRE(other_link.Fetch());
+  shop.Write(Count("first", 1));
+  for (int i = 0; i < 20; ++i) shop.Write(Count("later", 1));
+  REQUIRE(shop.link.Fetch());
+  CHECK(shop.till.Show(Type::kCounter, "first") == "1");
+}
+
 TEST_CASE("Follow: a batch arrives whole, however small the pages are") {
   Shop shop;
   shop.till.download.page_bytes_min = shop.till.download.page_bytes_max = 1;
