@@ -116,6 +116,7 @@ def test(options, directory):
                 harness.wait_until(lambda: large_value(key) in cluster.run(
                     ["--r", "all", "string", "read", f"redis:{database}",
                      f"v{key}"], first, False).stdout, "the repair", 60)
+    return []
 
 
 if __name__ == "__main__":
