@@ -6,9 +6,9 @@
 // leave nothing behind. Joining (s, c) with (s', c'):
 //
 //   in both            keep, join the payloads
-//   only in s          keep unless c' covers the dot (they saw it and dropped
-//   it) only in s'         take unless c covers it contexts           union,
-//   formed by the caller once, after all children
+//   only in s          keep unless c' covers the dot (they saw and dropped it)
+//   only in s'         take unless c covers it
+//   contexts           union, formed by the caller once, after all children
 //
 // Three stores share that join: DotFun (dot → payload), DotSet (the same with
 // nothing to carry), DotMap (key → store; a key whose store is empty is gone).
