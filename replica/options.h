@@ -238,7 +238,7 @@ struct ShardOptions {
   // served for so long, and no peer has come or gone.
   absl::Duration home_back_after = absl::Seconds(30);
 
-  // Log entries that are truncated together without being read (log_blocks.h).
+  // Log entries whose sizes share an allocation (log_blocks.h).
   uint64_t log_block_events = 64;
 
   // The fsyncs that requests ask for are left to the driver too, so that other

@@ -1,5 +1,8 @@
 #include "net/host/read_monitor.h"
 
+#include <sys/resource.h>
+
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -20,6 +23,12 @@ constexpr int kSlowScore = 3 * kSlowReadWeight;
 constexpr int kScoreMax = 256;
 constexpr int64_t kSlowForSeconds = 10;
 
+// How often this thread has blocked. Being preempted does not count.
+int64_t VoluntarySwitches() {
+  rusage usage{};
+  return ::getrusage(RUSAGE_THREAD, &usage) == 0 ? usage.ru_nvcsw : -1;
+}
+
 class TimedStorage final : public replica::ForwardingStorage {
  public:
   TimedStorage(ReadMonitor& monitor, Storage& storage)
@@ -33,6 +42,13 @@ class TimedStorage final : public replica::ForwardingStorage {
     auto value = inner().Get(family, key);
     End(start);
     return value;
+  }
+  absl::StatusOr<Values> MultiGet(replica::Family family,
+                                  absl::Span<const std::string> keys) override {
+    const Start start = Begin();
+    auto values = inner().MultiGet(family, keys);
+    End(start);
+    return values;
   }
   // Timed up to the first row.
   absl::Status Scan(replica::Family family, absl::string_view begin,
@@ -55,11 +71,23 @@ class TimedStorage final : public replica::ForwardingStorage {
   struct Start {
     uint64_t bytes;
     absl::Duration at;
+    int64_t switches;  // negative: unknown
   };
-  Start Begin() const { return {FileBytesReadByThread(), SteadyNow()}; }
+  // The system call is made only while slow reads occur.
+  Start Begin() const {
+    const absl::Duration now = SteadyNow();
+    return {FileBytesReadByThread(), now,
+            monitor_.HadSlowRead(now) ? VoluntarySwitches() : -1};
+  }
   void End(const Start& start) {
-    if (FileBytesReadByThread() != start.bytes)
-      monitor_.OnFileRead(start.at, SteadyNow());
+    if (FileBytesReadByThread() == start.bytes) return;
+    const absl::Duration now = SteadyNow();
+    if (now - start.at >= kSlowRead &&
+        (start.switches < 0 || VoluntarySwitches() != start.switches)) {
+      monitor_.OnSlowRead(now);
+    } else {
+      monitor_.OnFastRead();
+    }
   }
 
   ReadMonitor& monitor_;
@@ -72,15 +100,19 @@ std::unique_ptr<replica::Storage> ReadMonitor::Wrap(replica::Storage& storage) {
   return std::make_unique<TimedStorage>(*this, storage);
 }
 
-void ReadMonitor::OnFileRead(absl::Duration began, absl::Duration ended) {
-  const bool slow = ended - began >= kSlowRead;
-  score_ = std::clamp(score_ + (slow ? kSlowReadWeight : -1), 0, kScoreMax);
-  if (slow) last_slow_seconds_ = absl::ToInt64Seconds(ended);
+void ReadMonitor::OnFastRead() { score_ = std::max(score_ - 1, 0); }
+
+void ReadMonitor::OnSlowRead(absl::Duration now) {
+  score_ = std::min(score_ + kSlowReadWeight, kScoreMax);
+  last_slow_seconds_ = absl::ToInt64Seconds(now);
+}
+
+bool ReadMonitor::HadSlowRead(absl::Duration now) const {
+  return absl::ToInt64Seconds(now) - last_slow_seconds_ <= kSlowForSeconds;
 }
 
 bool ReadMonitor::IsDiskSlow(absl::Duration now) const {
-  return score_ >= kSlowScore &&
-         absl::ToInt64Seconds(now) - last_slow_seconds_ <= kSlowForSeconds;
+  return score_ >= kSlowScore && HadSlowRead(now);
 }
 
 }  // namespace dovetail::net

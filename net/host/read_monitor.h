@@ -17,8 +17,10 @@ class ReadMonitor {
   // `storage`, with its reads timed. Both must outlive the result.
   std::unique_ptr<replica::Storage> Wrap(replica::Storage& storage);
 
-  // A read that went to a file.
-  void OnFileRead(absl::Duration began, absl::Duration ended);
+  // Reads that went to a file. A slow one has blocked its thread.
+  void OnFastRead();
+  void OnSlowRead(absl::Duration now);
+  bool HadSlowRead(absl::Duration now) const;  // in the last few seconds
   bool IsDiskSlow(absl::Duration now) const;
 
  private:

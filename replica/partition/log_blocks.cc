@@ -1,5 +1,7 @@
 #include "replica/partition/log_blocks.h"
 
+#include <iterator>
+
 #include "crdt/hooks.h"
 
 namespace dovetail::replica {
@@ -9,11 +11,6 @@ bool IsOfNode(const crdt::DotRun& events) {
   return crdt::KindOf(events.actor) == crdt::ActorKind::kNode;
 }
 
-// Clients may be many, and write one entry each.
-bool IsInBlock(const crdt::DotRun& events) {
-  return events.count == 1 && IsOfNode(events);
-}
-
 }  // namespace
 
 crdt::Dot LogBlocks::BlockOf(const crdt::DotRun& events) const {
@@ -21,45 +18,50 @@ crdt::Dot LogBlocks::BlockOf(const crdt::DotRun& events) const {
 }
 
 void LogBlocks::Add(const crdt::DotRun& events, size_t bytes) {
-  if (!IsInBlock(events)) return;
-  Block& block = blocks_[BlockOf(events)];
-  ++block.entries;
-  block.bytes += bytes;
+  constexpr uint32_t kEventsMax = (1 << kEventBits) - 1;
+  constexpr uint32_t kBytesMax = (1 << kByteBits) - 1;
+  // Clients may be many, and write one entry each.
+  if (!IsOfNode(events) || events.count > kEventsMax || bytes > kBytesMax)
+    return;
+  const crdt::Dot first = BlockOf(events);
+  Block& block = blocks_[first];
+  if (block.entries.empty()) block.entries.resize(block_events_);
+  Entry& entry = block.entries[events.first - first.counter];
+  if (entry.events == 0) ++block.used;
+  entry.events = events.count & kEventsMax;
+  entry.bytes = bytes & kBytesMax;
 }
 
-void LogBlocks::Remove(const crdt::DotRun& events, size_t bytes) {
-  if (!IsInBlock(events)) return;
-  const auto block = blocks_.find(BlockOf(events));
-  if (block == blocks_.end()) return;  // a damaged disk has made it up
-  block->second.bytes -= bytes;
-  if (--block->second.entries == 0) blocks_.erase(block);
-}
-
-std::vector<LogBlocks::Full> LogBlocks::TakeFull(const crdt::EventSet& events,
-                                                 size_t entries_max) {
-  std::vector<Full> taken;
-  // Those that are not full count too: their entries are read and removed next.
-  size_t blocks_left = entries_max / block_events_;
+size_t LogBlocks::Take(const crdt::EventSet& events, size_t max,
+                       Visitor visit) {
+  size_t taken = 0;
   events.ForEachRun([&](const crdt::DotRun& run) {
     if (!IsOfNode(run)) return false;  // nodes come first
-    auto block = blocks_.lower_bound({run.actor, run.first});
-    for (; blocks_left > 0 && block != blocks_.end(); --blocks_left) {
-      const auto& [first, counted] = *block;
-      if (first.actor != run.actor || first.counter > run.last() ||
-          run.last() - first.counter < block_events_ - 1) {
-        break;
-      }
-      if (counted.entries != block_events_) {
-        ++block;
-        continue;
-      }
-      DOVETAIL_MARK("truncate: a block goes unread");
-      taken.push_back(
-          {{first.actor, first.counter, block_events_}, counted.bytes});
-      block = blocks_.erase(block);
-    }
-    return blocks_left > 0;
+    taken += TakeRun(run, max - taken, visit);
+    return taken < max;
   });
+  DOVETAIL_MARK_IF("truncate: a block goes unread", taken > 0);
+  return taken;
+}
+
+size_t LogBlocks::TakeRun(const crdt::DotRun& run, size_t max, Visitor visit) {
+  size_t taken = 0;
+  const auto end = blocks_.upper_bound({run.actor, run.last()});
+  for (auto it = blocks_.lower_bound(BlockOf(run)); it != end && taken < max;) {
+    Block& block = it->second;
+    for (size_t i = 0; i < block.entries.size() && taken < max; ++i) {
+      Entry& entry = block.entries[i];
+      const crdt::DotRun events{run.actor, it->first.counter + i, entry.events};
+      if (events.count == 0 || events.first < run.first ||
+          events.last() > run.last())
+        continue;
+      visit(events, size_t{entry.bytes});
+      entry.events = 0;
+      --block.used;
+      ++taken;
+    }
+    it = block.used == 0 ? blocks_.erase(it) : std::next(it);
+  }
   return taken;
 }
 

@@ -26,6 +26,8 @@ constexpr uint8_t kExploded = 1;
 constexpr uint8_t kExplodedExpires = 2;
 // One leaf is inline however large it is.
 constexpr size_t kSmallRowBytesMax = 16 << 10;
+// A larger row is cached on first use, so that a bulk load evicts no hot rows.
+constexpr size_t kCachedNewRowBytesMax = 2 << 10;
 // Paths on disk come from deltas whose parts were checked against limits.h.
 constexpr size_t kPathBytesMax =
     2 * (crdt::kNestingMax * (crdt::kFieldBytesMax + 3) +
@@ -448,6 +450,8 @@ void ObjectRows::PutExpiryEntry(PartitionId partition, uint64_t at_ms,
 void ObjectRows::PutHeader(Located& at, std::string row) {
   if (std::exchange(at.stored, true)) {
     rows_.Overwrite(at.header_key, std::move(row));
+  } else if (row.size() > kCachedNewRowBytesMax) {
+    rows_.PutCold(at.header_key, std::move(row));
   } else {
     rows_.Put(at.header_key, std::move(row));
   }

@@ -90,7 +90,7 @@ absl::StatusOr<size_t> PartitionLog::Truncate(const crdt::EventSet& stable,
                                               size_t max) {
   DOVETAIL_CHECK(since_checkpoint() == 0 ||
                  DOVETAIL_MUTANT("truncate: without a checkpoint"));
-  const size_t unread = RemoveFullBlocks(stable, max);
+  const size_t unread = RemoveUnread(stable, max);
   if (unread == 0) return RemoveByReading(stable, max);
   if (unread == max) return unread;
   DOVETAIL_ASSIGN_OR_RETURN(
@@ -99,18 +99,20 @@ absl::StatusOr<size_t> PartitionLog::Truncate(const crdt::EventSet& stable,
   return unread + read;
 }
 
-size_t PartitionLog::RemoveFullBlocks(const crdt::EventSet& stable,
-                                      size_t max) {
-  size_t removed = 0;
-  for (const auto& [events, bytes] : blocks_.TakeFull(stable, max)) {
-    for (uint64_t i = 0; i < events.count; ++i) {
-      rows_.DeleteOther(Family::kLog,
-                        LogKey(id_, {events.actor, events.first + i}));
-    }
-    events_.EraseRun(events);
-    removed += events.count;
+size_t PartitionLog::RemoveUnread(const crdt::EventSet& stable, size_t max) {
+  crdt::DotRun gone{{}, 1, 0};  // adjacent entries are erased together
+  const auto remove = [&](const crdt::DotRun& events, size_t bytes) {
+    rows_.DeleteOther(Family::kLog, LogKey(id_, {events.actor, events.first}));
     bytes_ -= bytes;
-  }
+    if (events.actor == gone.actor && events.first == gone.first + gone.count) {
+      gone.count += events.count;
+      return;
+    }
+    if (gone.count > 0) events_.EraseRun(gone);
+    gone = events;
+  };
+  const size_t removed = blocks_.Take(stable, max, remove);
+  if (gone.count > 0) events_.EraseRun(gone);
   entries_ -= removed;
   return removed;
 }
@@ -129,7 +131,6 @@ absl::StatusOr<size_t> PartitionLog::RemoveByReading(
                                                      entry.events.first}));
         gone.push_back(entry.events);
         bytes += value_bytes;
-        blocks_.Remove(entry.events, value_bytes);
         return true;
       });
   // What was deleted before the disk failed is gone with this turn.

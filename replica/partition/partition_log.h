@@ -95,7 +95,7 @@ class PartitionLog {
  private:
   void Note(const crdt::DotRun& events, size_t value_bytes);
   // Both return how many entries they have removed.
-  size_t RemoveFullBlocks(const crdt::EventSet& stable, size_t max);
+  size_t RemoveUnread(const crdt::EventSet& stable, size_t max);
   absl::StatusOr<size_t> RemoveByReading(const crdt::EventSet& stable,
                                          size_t max);
 

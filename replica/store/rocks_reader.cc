@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "absl/container/fixed_array.h"
+#include "crdt/check.h"
 #include "replica/store/rocks_errors.h"
 #include "rocksdb/iostats_context.h"
 #include "rocksdb/perf_context.h"
@@ -50,6 +52,30 @@ absl::StatusOr<std::optional<std::string>> RocksReader::Get(
   if (IsBlobDamage(status))
     maintenance_.damaged_blobs.OnUnreadable(family, std::string(key), status);
   return Failed(status, "read a key");
+}
+
+absl::StatusOr<Storage::Values> RocksReader::MultiGet(
+    Family family, absl::Span<const std::string> keys) {
+  constexpr size_t kUsualKeys = 8;
+  absl::FixedArray<rocksdb::Slice, kUsualKeys> slices(keys.begin(), keys.end());
+  absl::FixedArray<rocksdb::PinnableSlice, kUsualKeys> found(keys.size());
+  absl::FixedArray<rocksdb::Status, kUsualKeys> statuses(keys.size());
+  // A probe of the caches should stop at its first miss.
+  const bool batched = mode_ != ReadMode::kCachedOnly;
+  if (batched) {
+    database_.db.MultiGet(options_, database_.handle(family), keys.size(),
+                          slices.data(), found.data(), statuses.data());
+  }
+  Values values(keys.size());
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (batched && statuses[i].ok()) {
+      values[i] = found[i].ToString();
+    } else if (!statuses[i].IsNotFound()) {
+      // One error can fail the whole batch; Get attributes it to its key.
+      DOVETAIL_ASSIGN_OR_RETURN(values[i], Get(family, keys[i]));
+    }
+  }
+  return values;
 }
 
 absl::Status RocksReader::Scan(Family family, absl::string_view begin,

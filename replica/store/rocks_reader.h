@@ -21,6 +21,8 @@ class RocksReader final : public ForwardingStorage {
 
   absl::StatusOr<std::optional<std::string>> Get(
       Family family, absl::string_view key) override;
+  absl::StatusOr<Values> MultiGet(Family family,
+                                  absl::Span<const std::string> keys) override;
   absl::Status Scan(Family family, absl::string_view begin,
                     absl::string_view end, ScanVisitor visit) override;
   uint64_t FileBytesReadByThread() const override;

@@ -90,6 +90,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
   result.target_file_size_multiplier = 2;
   result.compression = Supported(rocksdb::kLZ4Compression);
   result.bottommost_compression = Supported(rocksdb::kZSTD);
+  result.bottommost_compression_opts.enabled = true;
+  result.bottommost_compression_opts.level = 1;  // the fastest
   // What is in the log is about to be deleted.
   if (family == Family::kLog ||
       result.bottommost_compression == rocksdb::kNoCompression) {

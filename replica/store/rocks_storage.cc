@@ -395,6 +395,11 @@ absl::StatusOr<std::optional<std::string>> RocksStorage::Get(
   return impl_->reader->Get(family, key);
 }
 
+absl::StatusOr<Storage::Values> RocksStorage::MultiGet(
+    Family family, absl::Span<const std::string> keys) {
+  return impl_->reader->MultiGet(family, keys);
+}
+
 absl::Status RocksStorage::Scan(Family family, absl::string_view begin,
                                 absl::string_view end, ScanVisitor visit) {
   return impl_->reader->Scan(family, begin, end, visit);

@@ -154,6 +154,8 @@ class RocksStorage final : public Storage {
 
   absl::StatusOr<std::optional<std::string>> Get(
       Family family, absl::string_view key) override;
+  absl::StatusOr<Values> MultiGet(Family family,
+                                  absl::Span<const std::string> keys) override;
   absl::Status Scan(
       Family family, absl::string_view begin, absl::string_view end,
       absl::FunctionRef<bool(absl::string_view key, absl::string_view value)>

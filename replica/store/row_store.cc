@@ -1,6 +1,7 @@
 #include "replica/store/row_store.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "crdt/check.h"
 #include "crdt/hooks.h"
@@ -99,7 +100,8 @@ absl::StatusOr<const std::string*> RowStore::Get(absl::string_view key) {
     ++hits_;
     return row;
   }
-  if (absent_at_ == changes_ && absent_ == key) return nullptr;
+  if ((absent_at_ == changes_ && absent_ == key) || NotedAbsence(key))
+    return nullptr;
   ++misses_;
   absl::StatusOr<std::optional<std::string>> row = storage_.Get(family_, key);
   DOVETAIL_MARK_IF("rows: one cannot be read", !row.ok());
@@ -132,14 +134,24 @@ absl::StatusOr<crdt::TypeBits> RowStore::TypesBeside(std::string header_key,
   if (const std::string* note = cache_.Find(header_key)) {
     return types & ~ReadBigEndian(*note);
   }
-  crdt::TypeBits absent = 0;
+  std::vector<std::string> unknown;
+  unknown.reserve(static_cast<size_t>(std::popcount(types)));
   for (const crdt::Type type : crdt::kAllTypes) {
     if ((types & crdt::BitOf(type)) == 0) continue;
     TypeIn(header_key) = static_cast<char>(type);
-    DOVETAIL_ASSIGN_OR_RETURN(const std::string* row, Get(header_key));
     // What this turn has deleted is back if the turn fails.
-    if (row == nullptr && !turn_.contains(header_key)) {
-      absent |= crdt::BitOf(type);
+    if (!turn_.contains(header_key) && !cache_.Contains(header_key))
+      unknown.push_back(header_key);
+  }
+  misses_ += unknown.size();
+  DOVETAIL_ASSIGN_OR_RETURN(const Storage::Values rows,
+                            storage_.MultiGet(family_, unknown));
+  crdt::TypeBits absent = 0;
+  for (size_t i = 0; i < rows.size(); ++i) {
+    if (rows[i]) {
+      cache_.Put(unknown[i], *rows[i]);
+    } else {
+      absent |= crdt::BitOf(static_cast<crdt::Type>(TypeIn(unknown[i])));
     }
   }
   TypeIn(header_key) = 0;
@@ -154,19 +166,26 @@ void RowStore::NoteAbsent(absl::string_view note_key, crdt::TypeBits absent) {
   notes_absence_ = true;
 }
 
-// Before the commit, and whatever becomes of that: to know less does no harm.
-void RowStore::ForgetAbsence(absl::string_view key) {
+std::optional<RowStore::Absence> RowStore::NotedAbsence(
+    absl::string_view key) const {
   if (!notes_absence_ || key.size() < kRowKeyBytesMin || key.back() != 0) {
-    return;
+    return std::nullopt;
   }
   std::string note_key(key);
   const std::optional<crdt::Type> type = crdt::TypeFromByte(
       static_cast<uint8_t>(std::exchange(TypeIn(note_key), 0)));
   const std::string* const note = cache_.Peek(note_key);
-  if (!type || note == nullptr) return;
-  const auto absent = static_cast<crdt::TypeBits>(ReadBigEndian(*note));
-  if ((absent & crdt::BitOf(*type)) == 0) return;
-  NoteAbsent(note_key, absent ^ crdt::BitOf(*type));
+  if (!type || note == nullptr) return std::nullopt;
+  auto absent = static_cast<crdt::TypeBits>(ReadBigEndian(*note));
+  if ((absent & crdt::BitOf(*type)) == 0) return std::nullopt;
+  absent ^= crdt::BitOf(*type);
+  return Absence{std::move(note_key), absent};
+}
+
+// Before the commit, and whatever becomes of that: to know less does no harm.
+void RowStore::ForgetAbsence(absl::string_view key) {
+  if (const auto noted = NotedAbsence(key))
+    NoteAbsent(noted->note_key, noted->other_types);
 }
 
 void RowStore::Put(absl::string_view key, std::string value) {

@@ -176,6 +176,12 @@ class RowStore {
       : storage_(storage), family_(family), cache_(cache_bytes) {}
   void Write(absl::string_view key, Written&& written);
   void NoteAbsent(absl::string_view note_key, crdt::TypeBits absent);
+  struct Absence {
+    std::string note_key;
+    crdt::TypeBits other_types;
+  };
+  // The cached note that says that this header does not exist, if any.
+  std::optional<Absence> NotedAbsence(absl::string_view key) const;
   void ForgetAbsence(absl::string_view key);
   void UndoTurn();
   void MoveTurnTo(WriteBatch& batch);

@@ -35,6 +35,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "absl/types/span.h"
 
 namespace dovetail::replica {
 
@@ -125,6 +126,11 @@ class Storage {
   virtual absl::StatusOr<std::optional<std::string>> Get(
       Family family, absl::string_view key) = 0;
 
+  // Get for each of `keys`, which is cheaper for adjacent keys.
+  using Values = std::vector<std::optional<std::string>>;
+  virtual absl::StatusOr<Values> MultiGet(Family family,
+                                          absl::Span<const std::string> keys);
+
   // Visits the keys in [begin, end) in byte order until `visit` returns false;
   // an empty `end` means to the end of the family. The views live for the
   // call. Sees one consistent state of the family.
@@ -169,8 +175,8 @@ class Storage {
   }
 };
 
-// A base for decorators. Views go through the decorator unless it overrides
-// View().
+// A base for decorators. Views and MultiGet go through the decorator unless it
+// overrides them.
 class ForwardingStorage : public Storage {
  public:
   // `inner` must outlive it.
@@ -209,6 +215,18 @@ class ForwardingStorage : public Storage {
  private:
   Storage& inner_;
 };
+
+inline absl::StatusOr<Storage::Values> Storage::MultiGet(
+    Family family, absl::Span<const std::string> keys) {
+  Values values;
+  values.reserve(keys.size());
+  for (const std::string& key : keys) {
+    absl::StatusOr<std::optional<std::string>> value = Get(family, key);
+    if (!value.ok()) return value.status();
+    values.push_back(*std::move(value));
+  }
+  return values;
+}
 
 inline std::unique_ptr<Storage> Storage::View(ReadMode /*mode*/) {
   return std::make_unique<ForwardingStorage>(*this);

@@ -2,7 +2,7 @@
 """Builds RocksDB for speed, once, and prints the path of the library.
 
 The source is that of the installed librocksdb-dev, whose headers therefore fit.
-Unlike Debian's build it has no assertions, no hooks for tests and no counters,
+Unlike Debian's build it has no assertions and no hooks for tests,
 and on x86-64 it leaves checksums to the processor. The library is kept in
 $XDG_CACHE_HOME/dovetail (by default below ~/.cache).
 """
@@ -21,9 +21,10 @@ FLAGS = ("-O2 -DNDEBUG -fstack-protector-strong -fstack-clash-protection "
          "-D_FORTIFY_SOURCE=2")
 # The same kinds of compression as Debian's, so that either opens all data.
 ON = ("WITH_BZ2", "WITH_LZ4", "WITH_SNAPPY", "WITH_ZLIB", "WITH_ZSTD",
-      "PORTABLE", "USE_RTTI", "CMAKE_UNITY_BUILD")
-OFF = ("WITH_GFLAGS", "WITH_LIBURING", "WITH_PERF_CONTEXT",
-       "WITH_IOSTATS_CONTEXT", "WITH_TOOLS", "WITH_CORE_TOOLS",
+      "PORTABLE", "USE_RTTI", "CMAKE_UNITY_BUILD",
+      # A node detects slow reads and tombstones by these counters.
+      "WITH_PERF_CONTEXT", "WITH_IOSTATS_CONTEXT")
+OFF = ("WITH_GFLAGS", "WITH_LIBURING", "WITH_TOOLS", "WITH_CORE_TOOLS",
        "WITH_BENCHMARK_TOOLS", "WITH_TRACE_TOOLS", "ROCKSDB_BUILD_SHARED",
        "FAIL_ON_WARNINGS")
 

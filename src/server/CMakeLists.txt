@@ -26,6 +26,13 @@ target_link_libraries(dovetaild
   PRIVATE dovetail_backup dovetail_redis dovetail_server dovetail_replica_rocks spdlog::spdlog dovetail_flags)
 target_compile_definitions(dovetaild PRIVATE
   DOVETAIL_VERSION="${PROJECT_VERSION}")
+# The tuned build's RocksDB has hardware checksums already.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT DOVETAIL_ROCKSDB_LIBRARY)
+  set(crc32c _ZN7rocksdb6crc32c6ExtendEjPKcm)
+  target_sources(dovetaild PRIVATE rocksdb_crc32c.cc)
+  target_compile_definitions(dovetaild PRIVATE DOVETAIL_CRC32C_SYMBOL="${crc32c}")
+  target_link_options(dovetaild PRIVATE LINKER:--wrap=${crc32c})
+endif()
 # A node allocates and frees many small strings on several threads; jemalloc
 # does that for less CPU (docs/decisions.md). Sanitizers bring their own.
 if(NOT DOVETAIL_SANITIZE)
