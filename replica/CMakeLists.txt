@@ -97,6 +97,7 @@ add_library(dovetail_replica STATIC
   repair/filling.cc
   repair/hints.cc
   repair/index_rebuild.cc
+  repair/log_truncator.cc
   repair/lost_tables.cc
   repair/misplaced.cc
   repair/range_source.cc
@@ -112,6 +113,7 @@ add_library(dovetail_replica STATIC
   repair/row_slices.cc
   repair/scrub.cc
   repair/scrub_reader.cc
+  repair/summary_budget.cc
   repair/sync.cc
   repair/sync_lag.cc
   requests/bucket_defaults.cc

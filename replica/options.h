@@ -246,6 +246,8 @@ struct ShardOptions {
   bool deferred_acks = false;
   // The scrub exceeds scrub_rows_per_round to finish a pass within this time.
   absl::Duration scrub_period = absl::Hours(30 * 24);
+  // Changed partitions for which a shard sends periodic summaries in one round.
+  size_t summaries_per_round = 256;
 };
 
 }  // namespace dovetail::replica

@@ -14,14 +14,14 @@ namespace {
 
 absl::Status LoadSums(Storage& storage, PartitionId partition,
                       DigestSums& sums) {
-  for (uint32_t block = 0; block < kDigestBlocks; ++block) {
-    const auto index = static_cast<uint8_t>(block);
-    DOVETAIL_ASSIGN_OR_RETURN(
-        const std::optional<std::string> bytes,
-        storage.Get(Family::kMeta, SumsKey(partition, index)));
-    if (bytes) DOVETAIL_RETURN_IF_ERROR(sums.LoadBlock(index, *bytes));
-  }
-  return absl::OkStatus();
+  absl::Status loaded;
+  DOVETAIL_RETURN_IF_ERROR(storage.Scan(
+      Family::kMeta, SumsKey(partition, 0), SumsKey(partition, kDigestBlocks),
+      [&](absl::string_view key, absl::string_view value) {
+        loaded = sums.LoadBlock(static_cast<uint8_t>(key.back()), value);
+        return loaded.ok();
+      }));
+  return loaded;
 }
 
 // The cases that a start may meet.

@@ -171,10 +171,15 @@ void PartitionLog::Checkpoint(PartitionRows& rows) {
   checkpoint_ = sequence_;
 }
 
+void PartitionLog::MarkSyncing() {
+  if (durable_ == known_.get().applied) return syncing_.reset();
+  syncing_ = known_.get().applied;
+}
+
 void PartitionLog::MarkedSynced() {
+  if (DOVETAIL_MUTANT("durable: what came while the fsync ran")) MarkSyncing();
   // A later fsync may have overtaken the one that was marked.
   if (!syncing_) return;
-  if (DOVETAIL_MUTANT("durable: what came while the fsync ran")) MarkSyncing();
   DOVETAIL_CHECK(syncing_->IsSubsetOf(known_.get().applied));
   if (!(durable_ == *syncing_)) {
     durable_ = *std::move(syncing_);
@@ -184,8 +189,8 @@ void PartitionLog::MarkedSynced() {
 }
 
 void PartitionLog::MarkSettled() {
-  settled_before_ = std::move(settled_);
-  settled_ = known_.get().applied;
+  std::swap(settled_before_, settled_);
+  if (!(settled_ == known_.get().applied)) settled_ = known_.get().applied;
 }
 
 void PartitionLog::Reset(uint64_t checkpoint) {

@@ -70,7 +70,7 @@ class PartitionLog {
     MarkedSynced();
   }
   // The same in two steps, around an fsync during which more is committed.
-  void MarkSyncing() { syncing_ = known_.get().applied; }
+  void MarkSyncing();
   void MarkedSynced();
   // The part of the applied events that survives a power loss, and how often it
   // has changed.

@@ -432,10 +432,12 @@ void Sync::OnTimers(Now now) {
   if (slices_done_ == slices_) {
     slices_done_ = 0;
     slices_ = RoundSlices::CountFor(core_.partitions);
+    budget_.BeginRound(core_);
   }
   next_round_ = now.steady +
                 core_.options.sync_period_min / static_cast<int64_t>(slices_);
   for (size_t i = slices_done_++; i < count; i += slices_) {
+    if (budget_.Defers(i)) continue;
     const auto& partition = core_.partitions[i];
     const PartitionId id = partition->id();
     for (NodeId peer : core_.placement.Owners(id)) {

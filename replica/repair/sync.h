@@ -48,6 +48,7 @@
 #include "crdt/event_set.h"
 #include "replica/measure/sync_lag.h"
 #include "replica/measure/transfer_pace.h"
+#include "replica/repair/summary_budget.h"
 #include "replica/ring_stamp.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
@@ -235,6 +236,7 @@ class Sync final : public ShardPart {
   absl::Duration next_round_ = absl::InfiniteDuration();  // its next slice
   size_t slices_ = 0;                                     // of this round
   size_t slices_done_ = 0;
+  SummaryBudget budget_;
 };
 
 }  // namespace dovetail::replica

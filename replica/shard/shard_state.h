@@ -14,6 +14,7 @@
 #include "replica/commands/command_router.h"
 #include "replica/repair/filling.h"
 #include "replica/repair/hints.h"
+#include "replica/repair/log_truncator.h"
 #include "replica/repair/lost_tables.h"
 #include "replica/repair/range_source.h"
 #include "replica/repair/range_sync.h"
@@ -30,7 +31,6 @@
 #include "replica/requests/sealer.h"
 #include "replica/requests/session_wait.h"
 #include "replica/requests/write_coordinator.h"
-#include "replica/round_slices.h"
 #include "replica/shard/abridger.h"
 #include "replica/shard/prefetch_planner.h"
 #include "replica/shard/shard.h"
@@ -166,21 +166,6 @@ struct Shard::State {
   // When the background fsync is to begin.
   absl::Duration FsyncDeadline() const;
   void AskForFsync();
-  // `regular`: a round in which idle partitions are looked at too. Returns
-  // whether there may be more to remove than one turn does.
-  bool TruncateIdleOrFull(SomePartitions partitions, bool regular);
-  void TruncateSome(SomePartitions partitions, bool regular, Now now);
-  // Returns what it has cost, in entries; about `max` at the most.
-  size_t Truncate(Partition& partition, size_t max);
-  // What may go of its log, and what an owner may lack of that.
-  struct Removable {
-    crdt::EventSet events;
-    crdt::EventSet given_up;
-  };
-  Removable RemovableOf(const Partition& partition) const;
-  // Those of the slice that is due: notes since when some owner lacks what is
-  // not new, and truncates.
-  void LookAtLogs(Now now);
 
   ShardCore core;
   Sealer sealer;
@@ -206,6 +191,7 @@ struct Shard::State {
   CommandRouter commands;
   Abridger abridger;
   PrefetchPlanner prefetch{core};
+  LogTruncator truncator{core, sync};
   // In the order in which they hear of events. By a new placement the first
   // says what this node's word is worth, and the second forgets what peers have
   // said, before anybody asks. What `reaper` begins `writes` does not go on
@@ -230,22 +216,6 @@ struct Shard::State {
   bool fsync_due = false;
   bool fsync_running = false;
   absl::Duration next_maintenance;
-  absl::Duration next_truncation;
-  uint64_t applied_at_truncation = 0;  // of the stats
-  RoundSlices log_slices{core};
-  // Of all logs of partitions that are owned, at the last round.
-  uint64_t log_bytes = 0;
-  // Since when some owner has lacked what was not new then.
-  std::map<PartitionId, absl::Duration> lacking_since;
-  // Deltas ever applied per partition at the last maintenance round: one that
-  // did not move is idle.
-  std::map<PartitionId, uint64_t> sequence_at_round;
-  std::set<PartitionId> idle;  // at the last round, and not yet truncated
-  // Logs that were full. One that stayed nearly so would need its next
-  // checkpoint, of up to 70 KB, after a few hundred deltas.
-  std::set<PartitionId> emptied_in_part;
-  // Before that no checkpoint is written for being idle.
-  std::map<PartitionId, absl::Duration> next_checkpoint;
   // Deltas of others that this turn applied: refused if the commit fails.
   struct Applied {
     NodeId from{};

@@ -12,22 +12,6 @@
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
-namespace {
-
-// A checkpoint has all of E. So many of its intervals cost as much as removing
-// an entry from the log; and with so many, one for being idle waits a round
-// more: it writes 1 KB a second then, however many have written to a partition.
-constexpr size_t kCheckpointIntervalsPerEntry = 32;
-constexpr size_t kCheckpointIntervalsPerRound = 100;
-
-absl::Duration CheckpointPause(const ShardCore& core,
-                               const Partition& partition) {
-  const size_t intervals = partition.context().applied.interval_count();
-  return core.options.sync_period_min *
-         static_cast<int64_t>(intervals / kCheckpointIntervalsPerRound);
-}
-
-}  // namespace
 
 Output Shard::EndTurn(Now now) {
   State& s = *state_;
@@ -123,13 +107,7 @@ void Shard::State::OnTurnCommitted(bool synced, Now now) {
   if (DOVETAIL_MUTANT("durable: as soon as written")) {
     for (const auto& p : core.partitions) p->log().AllSynced();
   }
-  // By the clock alone, a log would grow without end under faster writes.
-  if (next_truncation != absl::InfiniteDuration() &&
-      2 * (core.stats.deltas_applied - applied_at_truncation) >=
-          core.options.truncate_entries_per_turn &&
-      !DOVETAIL_MUTANT("truncate: by the clock alone")) {
-    next_truncation = std::min(next_truncation, now.steady);
-  }
+  truncator.OnTurnCommitted(now);
   writes.OnTurnCommitted();
 }
 
@@ -239,7 +217,7 @@ void Shard::HandleTimers(Now now) {
   State& s = *state_;
   s.core.SetTime(now);
   if (now.steady >= s.next_maintenance) s.Maintain(now);
-  s.LookAtLogs(now);
+  s.truncator.LookAtLogs(now);
   for (ShardPart* part : s.parts) part->OnTimers(now);
   s.StartRangesThatWait(now);
   if (now.steady >= s.FsyncDeadline()) {
@@ -252,19 +230,12 @@ void Shard::HandleTimers(Now now) {
     }
   }
   if (DOVETAIL_BUGGIFY("timers: a checkpoint now")) CheckpointAll();
-  if (now.steady >= s.next_truncation) {
-    s.TruncateSome(s.core.partitions, /*regular=*/false, now);
-  }
+  s.truncator.Continue(now);
 }
 
 void Shard::State::Maintain(Now now) {
   next_maintenance = now.steady + core.options.sync_period_min;
-  log_bytes = 0;
-  for (const auto& partition : core.partitions) {
-    if (core.IsOwner(partition->id())) log_bytes += partition->log().bytes();
-  }
-  log_slices.Begin();
-  LookAtLogs(now);
+  truncator.BeginRound(now);
   for (ShardPart* part : parts) part->Round(now);
   // Last: what a turn has changed the others leave alone.
   scrub.DivideLeaves();
@@ -288,8 +259,8 @@ absl::Duration Shard::next_deadline() const {
   if (!s.wait_for_room.empty() && s.ranges.HasRoom()) {
     return absl::ZeroDuration();
   }
-  absl::Duration next = std::min({s.FsyncDeadline(), s.next_maintenance,
-                                  s.next_truncation, s.log_slices.due()});
+  absl::Duration next = std::min(
+      {s.FsyncDeadline(), s.next_maintenance, s.truncator.next_deadline()});
   for (const ShardPart* part : s.parts) {
     next = std::min(next, part->next_deadline());
   }
@@ -359,129 +330,9 @@ void Shard::HandleFsynced() {
   s.acks.OnFsynced();
 }
 
-void Shard::State::LookAtLogs(Now now) {
-  const SomePartitions slice = log_slices.Take();
-  if (slice.empty()) return;
-  for (const auto& partition : slice) {
-    const PartitionId id = partition->id();
-    if (!core.IsOwner(id) ||
-        partition->log().settled().IsSubsetOf(sync.StableEvents(id))) {
-      lacking_since.erase(id);
-    } else {
-      lacking_since.try_emplace(id, now.steady);
-    }
-  }
-  TruncateSome(slice, /*regular=*/true, now);
-}
-
-Shard::State::Removable Shard::State::RemovableOf(
-    const Partition& partition) const {
-  using KeptFor = Sync::KeptFor;
-  Removable removable{sync.StableEvents(partition.id()), {}};
-  if (!core.IsOwner(partition.id())) return removable;
-  const auto since = lacking_since.find(partition.id());
-  const bool old = since != lacking_since.end() &&
-                   core.steady - since->second >= core.options.log_age_max;
-  crdt::EventSet more;
-  if (log_bytes > 2 * core.options.log_bytes_max) {
-    more = partition.log().durable();
-  } else if (old || log_bytes > core.options.log_bytes_max) {
-    more = sync.StableEvents(partition.id(), KeptFor::kReachable);
-  }
-  removable.given_up = more.Minus(removable.events);
-  DOVETAIL_MARK_IF("truncate: an owner is given up",
-                   !removable.given_up.empty());
-  removable.events.UnionWith(more);
-  return removable;
-}
-
-void Shard::State::TruncateSome(SomePartitions partitions, bool regular,
-                                Now now) {
-  if (TruncateIdleOrFull(partitions, regular)) {
-    next_truncation = now.steady + core.options.truncate_again_after;
-    applied_at_truncation = core.stats.deltas_applied;
-  } else if (partitions.size() == core.partitions.size()) {
-    next_truncation = absl::InfiniteDuration();
-  }
-}
-
-bool Shard::State::TruncateIdleOrFull(SomePartitions partitions, bool regular) {
-  if (DOVETAIL_BUGGIFY("truncate: nothing in this round")) return false;
-  size_t budget = core.options.truncate_entries_per_turn;
-  if (DOVETAIL_BUGGIFY("truncate: one entry at the most")) {
-    budget = std::min<size_t>(budget, 1);
-  }
-  const bool may_remove = budget > 0;
-  for (const auto& partition : partitions) {
-    const PartitionId id = partition->id();
-    if (regular) {
-      const uint64_t sequence = partition->log().sequence();
-      const bool still =
-          std::exchange(sequence_at_round[id], sequence) == sequence;
-      idle.erase(id);
-      // After a start they are not all due at once.
-      next_checkpoint.try_emplace(
-          id, core.steady + CheckpointPause(core, *partition) * Index(id) /
-                                core.placement.partitions());
-      const uint64_t unchecked = partition->log().since_checkpoint();
-      const bool pays = unchecked * kCheckpointIntervalsPerEntry >=
-                        partition->context().applied.interval_count();
-      if (still &&
-          (unchecked == 0 || pays || core.steady >= next_checkpoint[id])) {
-        idle.insert(id);
-      }
-    }
-    const bool is_idle = idle.contains(id);
-    const bool full =
-        partition->log().entries() >= core.options.checkpoint_deltas ||
-        log_bytes > core.options.log_bytes_max ||
-        DOVETAIL_BUGGIFY("truncate: neither idle nor full");
-    DOVETAIL_MARK_IF("truncate: full and never idle", full && !is_idle);
-    if (budget == 0 || !(is_idle || full || emptied_in_part.contains(id))) {
-      continue;
-    }
-    budget -= std::min(budget, Truncate(*partition, budget));
-    if (budget > 0) {
-      idle.erase(id);
-      emptied_in_part.erase(id);
-    } else if (full &&
-               !DOVETAIL_MUTANT("truncate: only until it is not full")) {
-      emptied_in_part.insert(id);
-    }
-  }
-  return may_remove && budget == 0;
-}
-
-size_t Shard::State::Truncate(Partition& partition, size_t max) {
-  if (partition.log().entries() == 0 || partition.state().quarantined())
-    return 0;
-  const Removable removable = RemovableOf(partition);
-  if (removable.events.empty()) return 0;
-  core.touched.push_back(partition.id());  // even if it fails half-way
-  const uint64_t kept_before =
-      partition.log().events().Intersect(removable.given_up).dot_count();
-  const uint64_t bytes_before = partition.log().bytes();
-  const uint64_t unchecked = partition.log().since_checkpoint();
-  absl::StatusOr<size_t> removed = partition.Truncate(removable.events, max);
-  if (!removed.ok()) {
-    DOVETAIL_MARK("truncate: the log cannot be read");
-    ++core.stats.corruptions;
-    return 0;
-  }
-  log_bytes -= std::min(log_bytes, bytes_before - partition.log().bytes());
-  core.stats.log_given_up +=
-      kept_before -
-      partition.log().events().Intersect(removable.given_up).dot_count();
-  if (partition.log().since_checkpoint() == unchecked) return *removed;
-  const size_t intervals = partition.context().applied.interval_count();
-  next_checkpoint[partition.id()] =
-      core.steady + CheckpointPause(core, partition);
-  return *removed + intervals / kCheckpointIntervalsPerEntry;
-}
-
 void Shard::TruncateLogs() {
   for (const auto& partition : state_->core.partitions) {
-    state_->Truncate(*partition, partition->log().entries());
+    state_->truncator.Truncate(*partition, partition->log().entries());
   }
 }
 

@@ -125,11 +125,28 @@ SumChanges ReadSumChanges(crdt::Reader& in) {
   return changes;
 }
 
+int DigestSums::Block::RankOf(uint32_t index) const {
+  if (sums_.size() == kSumsPerBlock) return static_cast<int>(index);
+  return std::popcount(present_ & ((uint64_t{1} << index) - 1));
+}
+
+LeafSum DigestSums::Block::Get(uint32_t index) const {
+  return (present_ >> index & 1) == 0 ? LeafSum{}
+                                      : sums_.begin()[RankOf(index)];
+}
+
+void DigestSums::Block::Merge(uint32_t index, const LeafSum& change) {
+  const auto sum = sums_.begin() + RankOf(index);
+  if ((present_ >> index & 1) != 0) return sum->Merge(change);
+  present_ |= uint64_t{1} << index;
+  sums_.insert(sum, change);
+}
+
 void DigestSums::Apply(const SumChanges& changes) {
   for (const auto& [index, change] : changes) {
     const uint32_t block = index / kSumsPerBlock;
     if (blocks_[block] == nullptr) blocks_[block] = std::make_unique<Block>();
-    (*blocks_[block])[index % kSumsPerBlock].Merge(change);
+    blocks_[block]->Merge(index % kSumsPerBlock, change);
     dirty_[block] = true;
     total_.Merge(change);
   }
@@ -138,14 +155,15 @@ void DigestSums::Apply(const SumChanges& changes) {
 LeafSum DigestSums::leaf(uint16_t index) const {
   DOVETAIL_CHECK(index < kDigestLeaves);
   const auto& block = blocks_[index / kSumsPerBlock];
-  return block == nullptr ? LeafSum{} : (*block)[index % kSumsPerBlock];
+  return block == nullptr ? LeafSum{} : block->Get(index % kSumsPerBlock);
 }
 
 std::string DigestSums::EncodeBlock(uint32_t block) const {
   std::string bytes;
   crdt::Writer out(&bytes);
   out.Byte(crdt::kCodecVersion);
-  for (const LeafSum& sum : *blocks_[block]) AppendSum(out, sum);
+  for (uint32_t i = 0; i < kSumsPerBlock; ++i)
+    AppendSum(out, blocks_[block]->Get(i));
   return bytes;
 }
 
@@ -153,8 +171,9 @@ absl::Status DigestSums::LoadBlock(uint8_t block, absl::string_view bytes) {
   crdt::Reader in(bytes);
   in.ExpectVersion();
   auto loaded = std::make_unique<Block>();
-  for (LeafSum& sum : *loaded) {
-    sum = ReadSum(in);
+  for (uint32_t i = 0; i < kSumsPerBlock; ++i) {
+    const LeafSum sum = ReadSum(in);
+    if (!sum.zero()) loaded->Merge(i, sum);
     total_.Merge(sum);
   }
   DOVETAIL_RETURN_IF_ERROR(in.Finish());

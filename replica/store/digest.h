@@ -91,7 +91,17 @@ class DigestSums {
   friend bool operator==(const DigestSums& a, const DigestSums& b);
 
  private:
-  using Block = std::array<LeafSum, kSumsPerBlock>;
+  // A sparse array: it stores only the sums that were ever changed.
+  class Block {
+   public:
+    LeafSum Get(uint32_t index) const;
+    void Merge(uint32_t index, const LeafSum& change);
+
+   private:
+    int RankOf(uint32_t index) const;
+    uint64_t present_ = 0;  // a bit for each index
+    std::vector<LeafSum> sums_;
+  };
   std::string EncodeBlock(uint32_t block) const;
 
   // A block without a write yet is null: small partitions stay small.
