@@ -97,6 +97,7 @@ add_library(dovetail_replica STATIC
   repair/filling.cc
   repair/hints.cc
   repair/index_rebuild.cc
+  repair/log_reader.cc
   repair/log_truncator.cc
   repair/lost_tables.cc
   repair/misplaced.cc
@@ -122,6 +123,7 @@ add_library(dovetail_replica STATIC
   requests/follows.cc
   requests/forwarder.cc
   requests/held_follows.cc
+  requests/index_pager.cc
   requests/list_coordinator.cc
   requests/list_cover.cc
   requests/list_session.cc
@@ -192,6 +194,7 @@ add_library(dovetail_replica_rocks STATIC
   store/rocks_hooks.cc
   store/rocks_manifest.cc
   store/rocks_memtable.cc
+  store/rocks_partitioner.cc
   store/rocks_patience.cc
   store/rocks_reader.cc
   store/rocks_settings.cc

@@ -248,6 +248,8 @@ struct ShardOptions {
   absl::Duration scrub_period = absl::Hours(30 * 24);
   // Changed partitions for which a shard sends periodic summaries in one round.
   size_t summaries_per_round = 256;
+  // Expired index entries that a listing skips in one turn: about 2 ms.
+  size_t list_skips_per_turn = 10'000;
 };
 
 }  // namespace dovetail::replica

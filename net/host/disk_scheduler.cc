@@ -59,6 +59,8 @@ OrderKeys OrderKeysOf(const Queued& queued) {
     return OrderKeysOfRequest(queued.source, request->body);
   if (const auto* commands = std::get_if<replica::CommandRequest>(&input))
     return {absl::HashOf(queued.source, commands->partition)};
+  if (const auto* follow = std::get_if<replica::FollowRequest>(&input))
+    return {absl::HashOf(follow->follower)};
   const auto* const peer = std::get_if<PeerInput>(&input);
   if (peer == nullptr || IsAnswer(input) ||
       IsMessage<replica::ReadQuery, replica::ListQuery>(input))
@@ -196,6 +198,8 @@ replica::Prefetch DiskScheduler::PrefetchFor(const Input& input) {
     return shard_.PrefetchFor(*request);
   if (const auto* commands = std::get_if<replica::CommandRequest>(&input))
     return shard_.PrefetchFor(*commands);
+  if (const auto* follow = std::get_if<replica::FollowRequest>(&input))
+    return shard_.PrefetchFor(*follow);
   const auto* const peer = std::get_if<PeerInput>(&input);
   return peer == nullptr ? nullptr : shard_.PrefetchFor(peer->message);
 }

@@ -124,8 +124,10 @@ class ObjectRows final : public crdt::StateView {
 
   // Of a large sorted set or list in a database of Redis.
   StoredOrder OrderOf(const crdt::ObjectId& object) {
-    return {rows_, options_, partition_, object};
+    return {rows_, options_, partition_, object, order_floor_};
   }
+  uint64_t order_floor() const { return order_floor_; }
+  void set_order_floor(uint64_t floor) { order_floor_ = floor; }
   KeyWatches& watches() { return watches_; }
   // For rows that are nobody's source: Update leaves its `changes` alone.
   void DoWithoutSums() { has_sums_ = false; }
@@ -187,6 +189,7 @@ class ObjectRows final : public crdt::StateView {
   Located located_;
   bool keep_located_ = false;
   bool has_sums_ = true;
+  uint64_t order_floor_ = 1;
   uint64_t expiries_set_ = 0;
   uint64_t earliest_expiry_ = UINT64_MAX;
 };

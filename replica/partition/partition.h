@@ -59,6 +59,7 @@
 #include "replica/protocol/range_message.h"
 #include "replica/store/digest.h"
 #include "replica/store/key_ranges.h"
+#include "replica/store/read_ahead.h"
 #include "replica/store/row_store.h"
 #include "replica/store/storage.h"
 
@@ -83,6 +84,7 @@ class Partition {
   void OnTurnEnded() {
     entries_.own_from_before.reset();
     shares_.EndTurn();
+    rows_.pieces().TrimCache();
   }
 
   // What it may be used for. All below that changes it, or reads rows, refuses
@@ -156,12 +158,15 @@ class Partition {
   // Removes up to `max` rows and log entries, at least one at a time; returns
   // how many. DataLoss: a row that cannot be read. Requires: max > 0.
   absl::StatusOr<size_t> EmptySome(size_t max);
+  // What the next call will read. Requires: it is being emptied.
+  ReadAhead NextToEmpty(size_t max) const;
 
   // As it stands on disk, or will after the next turn that touches this.
   const std::optional<Tenure>& tenure() const { return tenure_; }
   bool tenure_unwritten() const { return tenure_changed_; }
   void SetTenure(const Tenure& tenure);
   void SetUnheard(bool unheard);
+  void SetExpiryLost(bool lost) { state_.SetExpiryLost(lost); }
   void SetIndexLost(bool lost) { state_.SetIndexLost(lost); }
 
   // The hash of rows and X, the same on all replicas with the same E; zero if

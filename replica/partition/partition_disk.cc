@@ -60,6 +60,8 @@ absl::Status Partition::Load() {
   state_.SetEmptying(emptying.has_value());
   if (state_.emptying()) {
     DOVETAIL_MARK("load: goes on being emptied");
+    rows_.OpenPieces();
+    rows_.ForgetPieces();  // those on disk are being deleted
     ++version_;
     return absl::OkStatus();
   }
@@ -101,7 +103,8 @@ absl::Status Partition::Load() {
   }
   state_.SetNewborn(tenure_ ? !tenure_->complete
                             : empty() && !state_.suspect());
-  DOVETAIL_RETURN_IF_ERROR(rows_.LoadPieces());
+  rows_.OpenPieces();
+  DOVETAIL_RETURN_IF_ERROR(repair_.LoadUnrecorded(storage_));
   MarkLoad(checkpoint.has_value(), log_.entries(), log_.since_checkpoint() > 0);
   ++version_;
   return absl::OkStatus();

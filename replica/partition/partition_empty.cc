@@ -17,6 +17,23 @@
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
+namespace {
+
+std::array<std::pair<Family, KeyRange>, 6> RangesOfPartition(
+    PartitionId id, uint32_t partitions) {
+  const KeyRange rows = RowsOfPartition(id, partitions);
+  const auto all_of = [](Family family, const std::string& prefix) {
+    return std::pair(family, KeyRange{prefix, RangeEnd(prefix)});
+  };
+  return {{{Family::kRows, rows},
+           all_of(Family::kLog, LogPrefix(id)),
+           all_of(Family::kMeta, SupersededAtPrefix(id)),
+           all_of(Family::kMeta, ExpiryPrefix(id)),
+           all_of(Family::kMeta, OrderPrefix(id)),
+           all_of(Family::kMeta, PiecesPrefix(id))}};
+}
+
+}  // namespace
 
 void Partition::BeginEmptying() {
   DOVETAIL_CHECK(!state_.emptying() && !state_.quarantined());
@@ -25,6 +42,7 @@ void Partition::BeginEmptying() {
   store_.DeleteOther(Family::kMeta, CheckpointKey(id_));
   known_.DeletePieces();
   store_.DeleteOther(Family::kMeta, RangesKey(id_));
+  repair_.ForgetUnrecorded();
   if (tenure_) store_.DeleteOther(Family::kMeta, TenureKey(id_));
   tenure_.reset();
   tenure_changed_ = false;
@@ -57,17 +75,7 @@ void Partition::Forget() {
 // back there by then, so several slices are followed by a look at all of it.
 absl::StatusOr<size_t> Partition::EmptySome(size_t max) {
   DOVETAIL_CHECK(state_.emptying() && max > 0);
-  const KeyRange rows = rows_.RowRange();
-  const auto all_of = [](Family family, const std::string& prefix) {
-    return std::pair(family, KeyRange{prefix, RangeEnd(prefix)});
-  };
-  const std::array<std::pair<Family, KeyRange>, 6> places = {
-      {{Family::kRows, rows},
-       all_of(Family::kLog, LogPrefix(id_)),
-       all_of(Family::kMeta, SupersededAtPrefix(id_)),
-       all_of(Family::kMeta, ExpiryPrefix(id_)),
-       all_of(Family::kMeta, OrderPrefix(id_)),
-       all_of(Family::kMeta, PiecesPrefix(id_))}};
+  const auto places = RangesOfPartition(id_, partitions_);
   size_t removed = 0;
   bool goes_on = emptied_.place > 0 || !emptied_.to.empty();
   while (emptied_.place < places.size()) {
@@ -90,6 +98,12 @@ absl::StatusOr<size_t> Partition::EmptySome(size_t max) {
   store_.DeleteOther(Family::kMeta, EmptyingKey(id_));
   state_.SetEmptying(false);
   return removed;
+}
+
+ReadAhead Partition::NextToEmpty(size_t max) const {
+  auto [family, range] = RangesOfPartition(id_, partitions_).at(emptied_.place);
+  range.begin = std::max(range.begin, emptied_.to);
+  return {family, {std::move(range)}, max};
 }
 
 absl::StatusOr<std::vector<std::string>> Partition::EmptyRange(

@@ -73,7 +73,10 @@ absl::Status PartitionRows::DivideLeaf(uint32_t leaf, uint64_t rows) {
 }
 
 bool PartitionRows::DivideSome(uint64_t rows) {
-  if (undivided_.empty()) return false;
+  const std::optional<uint32_t> purged = pieces_.PurgeOne(rows_);
+  if (purged && IsBig(*purged) && !pieces_.Has(*purged))
+    undivided_.insert(*purged);
+  if (undivided_.empty()) return purged.has_value();
   const uint32_t leaf = *undivided_.begin();
   if (!pieces_.Has(leaf) && !IsBig(leaf)) {
     undivided_.erase(leaf);
@@ -84,7 +87,7 @@ bool PartitionRows::DivideSome(uint64_t rows) {
     pieces_.Drop(leaf, rows_);
     state_.Note(divided);
   }
-  return divided.ok();
+  return divided.ok() || purged.has_value();
 }
 
 // Once a turn and piece, whatever the turn has done to its rows.
@@ -132,16 +135,8 @@ void PartitionRows::FlushPieces() {
   state_.Note(damage);
 }
 
-absl::Status PartitionRows::LoadPieces() {
-  DOVETAIL_RETURN_IF_ERROR(pieces_.Load(storage_, rows_, sums_));
-  for (uint32_t leaf = 0; leaf < kLeavesPerPartition; ++leaf) {
-    if (IsBig(leaf) && !pieces_.Has(leaf)) undivided_.insert(leaf);
-  }
-  return absl::OkStatus();
-}
-
 absl::Status PartitionRows::VerifyPieces() {
-  for (const uint32_t leaf : pieces_.Leaves()) {
+  for (uint32_t leaf = 0; leaf < kLeavesPerPartition; ++leaf) {
     if (!pieces_.Divided(leaf)) continue;
     std::optional<std::string> rest;
     DOVETAIL_ASSIGN_OR_RETURN(
@@ -154,7 +149,7 @@ absl::Status PartitionRows::VerifyPieces() {
                        " of partition ", Index(id_), " do not match its rows"));
     }
   }
-  return pieces_.VerifyStored(storage_);
+  return pieces_.VerifyStored();
 }
 
 // --- Looking for damage ------------------------------------------------------

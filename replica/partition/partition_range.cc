@@ -60,11 +60,32 @@ bool PartitionRepair::MayShow(absl::string_view row_key, crdt::Dot dot) const {
 }
 
 void PartitionRepair::FindUnrecordedDots() {
-  if (!MayHaveUnrecordedDots() ||
-      (finds_unrecorded_ && state_.look() == Look::kDue))
-    return;
+  if (!MayHaveUnrecordedDots()) return;
+  std::string value;
+  crdt::Writer out(&value);
+  out.Byte(crdt::kCodecVersion);
+  given_up_.AppendTo(out);
+  store_.PutOther(Family::kMeta, UnrecordedKey(id_), std::move(value));
+  if (finds_unrecorded_ && state_.look() == Look::kDue) return;
   finds_unrecorded_ = true;
   state_.BeginLook();
+}
+
+absl::Status PartitionRepair::LoadUnrecorded(Storage& storage) {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> saved,
+                            storage.Get(Family::kMeta, UnrecordedKey(id_)));
+  if (!saved) return absl::OkStatus();
+  crdt::Reader in(*saved);
+  in.ExpectVersion();
+  DOVETAIL_ASSIGN_OR_RETURN(given_up_, crdt::EventSet::ReadFrom(in));
+  finds_unrecorded_ = true;
+  state_.BeginLook();
+  return in.Finish();
+}
+
+void PartitionRepair::ForgetUnrecorded() {
+  if (std::exchange(finds_unrecorded_, false))
+    store_.DeleteOther(Family::kMeta, UnrecordedKey(id_));
 }
 
 absl::Status PartitionRepair::RecordLiveDots(const KeyRange& range) {

@@ -144,7 +144,7 @@ void PartitionRepair::ForgetLook() {
 void PartitionRepair::EndLook() {
   if (state_.suspect()) store_.DeleteOther(Family::kMeta, SuspectKey(id_));
   state_.EndLook();
-  finds_unrecorded_ = false;
+  ForgetUnrecorded();
   ++changes_;
 }
 

@@ -90,6 +90,9 @@ class PartitionRepair {
   // applies all of them at once. If their events turn out to be lost, this has
   // the scrub go over the partition and call RecordLiveDots.
   void FindUnrecordedDots();
+  // That search starts again after a restart, until it is forgotten.
+  absl::Status LoadUnrecorded(Storage& storage);
+  void ForgetUnrecorded();
   // Requires: the rows of `range` match the digest.
   absl::Status RecordLiveDots(const KeyRange& range);
   // Questions are asked of the rows as they are now: from here on rows that

@@ -70,7 +70,8 @@ class PartitionRows {
   // Writes what changed of pieces; call once at the end of a turn.
   void FlushPieces();
   void WritePieces() { pieces_.Write(rows_); }
-  absl::Status LoadPieces();
+  void OpenPieces() { pieces_.Open(storage_, sums_); }
+  Pieces& pieces() { return pieces_; }
   void ForgetPieces() {
     pieces_.Forget();
     undivided_.clear();

@@ -100,8 +100,7 @@ absl::StatusOr<std::vector<KeyRange>> PartitionRows::FindDamage(
   std::vector<Named> named;
   const auto listed = [&](const std::string& header, Family family,
                           std::string key) {
-    if (!with_index || (family == Family::kIndex && state_.index_lost()))
-      return;
+    if (!with_index || state_.IsRebuilding(family)) return;
     named.push_back({header, family, std::move(key)});
   };
   const uint32_t first = place.leaf;
@@ -126,7 +125,7 @@ absl::StatusOr<std::vector<KeyRange>> PartitionRows::FindDamage(
   for (const auto& [header, family, key] : named) {
     const auto entry = background->Get(family, key);
     // The storage reports the table, which is rebuilt from these rows.
-    if (family == Family::kIndex && absl::IsDataLoss(entry.status())) continue;
+    if (absl::IsDataLoss(entry.status())) continue;
     DOVETAIL_RETURN_IF_ERROR(entry.status());
     if (*entry || rows_.PutsOther(family, key)) continue;
     const bool known = std::any_of(

@@ -112,8 +112,12 @@ class PartitionState {
   bool unlisted() const {
     return progress_.filling || suspect_ || unheard_ || index_lost_;
   }
-  // Some of its index entries are being rebuilt (index_rebuild.h).
-  bool index_lost() const { return index_lost_; }
+  // Whether entries of the key index, or in meta those of the expiry index, are
+  // being rebuilt (index_rebuild.h).
+  bool IsRebuilding(Family family) const {
+    return family == Family::kIndex ? index_lost_ : expiry_lost_;
+  }
+  void SetExpiryLost(bool lost) { expiry_lost_ = lost; }
   void SetIndexLost(bool lost) { index_lost_ = lost; }
 
  private:
@@ -133,6 +137,7 @@ class PartitionState {
   bool newborn_ = false;
   bool unheard_ = false;
   bool index_lost_ = false;
+  bool expiry_lost_ = false;
 };
 
 }  // namespace dovetail::replica

@@ -1,5 +1,6 @@
 #include "replica/partition/pieces.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -12,6 +13,11 @@
 
 namespace dovetail::replica {
 namespace {
+
+// In memory, with a typical key.
+constexpr size_t kCachedPieceBytes = 160;
+// However large they are, so that a huge object is not read for each write.
+constexpr size_t kCachedLeavesMin = 4;
 
 std::string Encode(const PieceSum& piece) {
   std::string bytes;
@@ -79,8 +85,8 @@ void Pieces::Begin(uint32_t leaf, const LeafSum& sum) {
 }
 
 bool Pieces::Divided(uint32_t leaf) const {
-  const auto it = leaves_.find(leaf);
-  return it != leaves_.end() && it->second.divided;
+  const Leaf* const its = Find(leaf);
+  return its != nullptr && its->divided;
 }
 
 KeyRange Pieces::Tail(uint32_t leaf) const {
@@ -111,6 +117,7 @@ bool Pieces::CutTail(uint32_t leaf, const Cut& cut,
   }
   DOVETAIL_MARK("pieces: a leaf is divided");
   its.divided = true;
+  added_ += its.pieces.size();
   changed_.insert(leaf);
   for (const auto& [begin, piece] : its.pieces) its.changed.insert(begin);
   return true;
@@ -181,6 +188,7 @@ bool Pieces::Replace(uint32_t leaf, const Cut& cut) {
   for (const auto& [begin, piece] : cut) left.Subtract(piece);
   if (!(left == PieceSum{})) return false;
   DOVETAIL_MARK_IF("pieces: one is cut", cut.size() > 1);
+  added_ += cut.size() - 1;
   for (const auto& [begin, piece] : cut) {
     its.pieces.insert_or_assign(begin, piece);
     its.changed.insert(begin);
@@ -258,82 +266,138 @@ bool Pieces::BeginsBetween(uint32_t leaf, absl::string_view begin,
   return next != Of(leaf).end() && BeforeEnd(next->first, end);
 }
 
-std::vector<uint32_t> Pieces::Leaves() const {
-  std::vector<uint32_t> leaves;
-  for (const auto& [leaf, its] : leaves_) leaves.push_back(leaf);
-  return leaves;
-}
-
 // --- Disk --------------------------------------------------------------------
 
 void Pieces::Forget() {
   leaves_.clear();
+  uncached_.reset();
+  stale_.clear();
   changed_.clear();
   noted_.clear();
 }
 
-absl::Status Pieces::ForEachStored(
-    Storage& storage,
-    absl::FunctionRef<void(uint32_t, std::string, const PieceSum&)> visit)
-    const {
-  const std::string prefix = PiecesPrefix(partition_);
-  absl::Status damage;
-  DOVETAIL_RETURN_IF_ERROR(storage.Scan(
-      Family::kMeta, prefix, RangeEnd(prefix),
-      [&](absl::string_view key, absl::string_view value) {
-        const absl::StatusOr<ParsedPieceKey> parsed = ParsePieceKey(key);
-        const absl::StatusOr<PieceSum> piece = Decode(value);
-        damage.Update(parsed.status());
-        damage.Update(piece.status());
-        if (!damage.ok()) return false;
-        visit(parsed->leaf, parsed->begin, *piece);
-        return true;
-      }));
-  return damage;
+void Pieces::Open(Storage& storage, const DigestSums& sums) {
+  Forget();
+  storage_ = &storage;
+  sums_ = &sums;
+  uncached_.set();
+  // This is all that there is in most partitions.
+  for (uint32_t leaf = 0, reads = 0;
+       leaf < kLeavesPerPartition && reads <= kCachedLeavesMin; ++leaf) {
+    if (!uncached_[leaf]) continue;
+    Fetch(leaf);
+    ++reads;
+  }
 }
 
-absl::Status Pieces::Load(Storage& storage, RowStore& rows,
-                          const DigestSums& sums) {
-  Forget();
-  DOVETAIL_RETURN_IF_ERROR(ForEachStored(
-      storage, [&](uint32_t leaf, std::string begin, const PieceSum& piece) {
-        leaves_[leaf].divided = true;
-        leaves_[leaf].pieces.emplace(std::move(begin), piece);
-      }));
-  for (const uint32_t leaf : Leaves()) {
-    const Cut& pieces = leaves_.at(leaf).pieces;
-    LeafSum sum;
-    for (const auto& [begin, piece] : pieces) sum.Merge(piece.sum);
-    // Of a time when a version wrote here that knows nothing of pieces.
-    if (!(sum == sums.leaf(static_cast<uint16_t>(leaf))) ||
-        pieces.begin()->first != RangeOf(leaf).begin) {
-      Drop(leaf, rows);
+absl::StatusOr<Pieces::Stored> Pieces::ReadStored(uint32_t leaf) const {
+  Stored stored;
+  const auto collect = [&](absl::string_view key, absl::string_view value) {
+    absl::StatusOr<ParsedPieceKey> parsed = ParsePieceKey(key);
+    if (!parsed.ok()) return true;  // no leaf relies on it
+    if (parsed->leaf != leaf) {
+      stored.next_leaf = parsed->leaf;
+      return false;
     }
+    // A corrupt piece keeps the leaf from adding up.
+    stored.pieces.emplace_hint(stored.pieces.end(), std::move(parsed->begin),
+                               Decode(value).value_or(PieceSum{}));
+    return true;
+  };
+  DOVETAIL_RETURN_IF_ERROR(
+      storage_->Scan(Family::kMeta, PieceKey(partition_, leaf, ""),
+                     RangeEnd(PiecesPrefix(partition_)), collect));
+  return stored;
+}
+
+void Pieces::Fetch(uint32_t leaf) const {
+  const auto sum_of = [this](uint32_t one) {
+    return sums_->leaf(static_cast<uint16_t>(one));
+  };
+  const auto is_big = [this](const LeafSum& sum) {
+    return std::cmp_greater(sum.count, options_.big_leaf_rows);
+  };
+  uncached_[leaf] = false;
+  absl::StatusOr<Stored> stored = ReadStored(leaf);
+  if (!stored.ok()) {  // the storage reports a damaged table
+    stale_.insert(leaf);
+    return;
+  }
+  for (uint32_t next = leaf + 1; next < stored->next_leaf; ++next) {
+    if (uncached_[next] && is_big(sums_->total()) && is_big(sum_of(next)))
+      stale_.insert(next);
+    uncached_[next] = false;
+  }
+  Cut& pieces = stored->pieces;
+  LeafSum sum;
+  for (const auto& [begin, piece] : pieces) sum.Merge(piece.sum);
+  if (pieces.contains(RangeOf(leaf).begin) && sum == sum_of(leaf)) {
+    added_ += pieces.size();
+    leaves_[leaf].divided = true;
+    leaves_[leaf].pieces = std::move(pieces);
+  } else if (!pieces.empty() || is_big(sum_of(leaf))) {
+    stale_.insert(leaf);
+  }
+}
+
+void Pieces::TrimCache() {
+  const size_t capacity = cache_bytes_ / kCachedPieceBytes;
+  const bool all =
+      !leaves_.empty() && DOVETAIL_BUGGIFY("pieces: all leaves are evicted");
+  if (added_ <= capacity / 4 && !all) return;
+  added_ = 0;
+  std::vector<std::pair<uint64_t, uint32_t>> by_use;
+  for (const auto& [leaf, its] : leaves_) {
+    if (its.divided && !changed_.contains(leaf) && !stale_.contains(leaf))
+      by_use.emplace_back(its.last_use, leaf);
+  }
+  std::sort(by_use.rbegin(), by_use.rend());
+  size_t pieces = 0;
+  for (size_t i = 0; i < by_use.size(); ++i) {
+    const uint32_t leaf = by_use[i].second;
+    pieces += leaves_.at(leaf).pieces.size();
+    if (!all && (i < kCachedLeavesMin || pieces <= capacity)) continue;
+    DOVETAIL_MARK("pieces: a leaf is evicted");
+    leaves_.erase(leaf);
+    uncached_[leaf] = true;
+  }
+}
+
+std::optional<uint32_t> Pieces::PurgeOne(RowStore& rows) {
+  if (stale_.empty()) return std::nullopt;
+  const uint32_t leaf = *stale_.begin();
+  const absl::StatusOr<Stored> stored = ReadStored(leaf);
+  if (!stored.ok()) return std::nullopt;  // until its table is dropped
+  for (const auto& [begin, piece] : stored->pieces) {
+    if (Divided(leaf) && Of(leaf).contains(begin)) continue;
+    rows.DeleteOther(Family::kMeta, PieceKey(partition_, leaf, begin));
+  }
+  changed_.insert(leaf);  // it is not evicted before the commit
+  stale_.erase(leaf);
+  return leaf;
+}
+
+void Pieces::OnTableDropped() {
+  for (auto& [leaf, its] : leaves_) {
+    for (const auto& [begin, piece] : its.pieces) its.changed.insert(begin);
+    changed_.insert(leaf);
+    stale_.insert(leaf);
+  }
+}
+
+absl::Status Pieces::VerifyStored() const {
+  for (uint32_t leaf = 0, next_stored = 0; leaf < kLeavesPerPartition; ++leaf) {
+    if ((!Divided(leaf) && leaf < next_stored) || stale_.contains(leaf))
+      continue;
+    DOVETAIL_ASSIGN_OR_RETURN(const Stored stored, ReadStored(leaf));
+    next_stored = stored.next_leaf;
+    if (Divided(leaf) ? stored.pieces == Of(leaf) : stored.pieces.empty())
+      continue;
+    return absl::DataLossError(absl::StrCat(
+        "the subrange digests of digest leaf ", leaf, " of partition ",
+        Index(partition_), " differ from those on disk"));
   }
   return absl::OkStatus();
-}
-
-absl::Status Pieces::VerifyStored(Storage& storage) const {
-  std::map<uint32_t, Cut> stored;
-  DOVETAIL_RETURN_IF_ERROR(ForEachStored(
-      storage, [&](uint32_t leaf, std::string begin, const PieceSum& piece) {
-        stored[leaf].emplace(std::move(begin), piece);
-      }));
-  for (const auto& [leaf, its] : leaves_) {
-    if (!its.divided) continue;
-    const auto on_disk = stored.find(leaf);
-    if (on_disk == stored.end() || !(on_disk->second == its.pieces)) {
-      return absl::DataLossError(absl::StrCat(
-          "the subrange digests of digest leaf ", leaf, " of partition ",
-          Index(partition_), " differ from those on disk"));
-    }
-    stored.erase(on_disk);
-  }
-  if (stored.empty()) return absl::OkStatus();
-  return absl::DataLossError(
-      absl::StrCat("subrange digests of digest leaf ", stored.begin()->first,
-                   " of partition ", Index(partition_),
-                   " are on disk, but the leaf is not split"));
 }
 
 }  // namespace dovetail::replica

@@ -14,9 +14,13 @@
 // behind the last cut is one piece, the tail, that nothing says where to cut.
 // Only when the last row has been read do its pieces count, for a row that was
 // lost before would else be missed in the wrong one.
+//
+// Pieces are read from disk when their leaf is first used, and evicted again.
+// If they cannot be read or do not add up, the leaf is divided anew.
 #ifndef DOVETAIL_REPLICA_PARTITION_PIECES_H_
 #define DOVETAIL_REPLICA_PARTITION_PIECES_H_
 
+#include <bitset>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -65,7 +69,7 @@ class Pieces {
 
   // --- Rows change; what is noted counts with Take ---
   // Whether changes of the leaf's rows are to be noted.
-  bool Has(uint32_t leaf) const { return leaves_.contains(leaf); }
+  bool Has(uint32_t leaf) const { return Find(leaf) != nullptr; }
   void Note(uint32_t leaf, std::string key, const PieceSum& change) {
     noted_.push_back({leaf, std::move(key), change});
   }
@@ -109,21 +113,31 @@ class Pieces {
   // Whether one begins behind `begin` and before `end`.
   bool BeginsBetween(uint32_t leaf, absl::string_view begin,
                      absl::string_view end) const;
-  // All leaves that have pieces or are being divided.
-  std::vector<uint32_t> Leaves() const;
 
   // --- Disk ---
-  // What is there on disk; leaves of which it does not add up to `sums` are
-  // given up.
-  absl::Status Load(Storage& storage, RowStore& rows, const DigestSums& sums);
+  // The references must outlive this. Has() must be called for a leaf before
+  // its sum changes.
+  void Open(Storage& storage, const DigestSums& sums);
+  // The leaves whose next use reads the disk.
+  using LeafBits = std::bitset<kLeavesPerPartition>;
+  const LeafBits& uncached() const { return uncached_; }
+  void set_cache_bytes(size_t bytes) { cache_bytes_ = bytes; }
+  // Evicts the least recently used leaves. Requires: all that Write has written
+  // is committed.
+  void TrimCache();
+  // Deletes the stale stored pieces of one leaf, and returns that leaf.
+  std::optional<uint32_t> PurgeOne(RowStore& rows);
+  // A table with stored pieces was dropped: the cached ones are written again.
+  void OnTableDropped();
   void Forget();
   // Whether what is on disk is this. For tests, between turns.
-  absl::Status VerifyStored(Storage& storage) const;
+  absl::Status VerifyStored() const;
 
  private:
   struct Leaf {
     Cut pieces;
     bool divided = false;
+    uint64_t last_use = 0;
     // Of the last turn: pieces that changed or went, and the rows that begin
     // one and came (true) or went.
     std::set<std::string> changed;
@@ -141,15 +155,33 @@ class Pieces {
   // Where the piece ends that `it` is.
   std::string EndOf(uint32_t leaf, const Cut& pieces,
                     Cut::const_iterator it) const;
-  absl::Status ForEachStored(
-      Storage& storage, absl::FunctionRef<void(uint32_t leaf, std::string begin,
-                                               const PieceSum& piece)>
-                            visit) const;
+  // Null if it has no pieces.
+  const Leaf* Find(uint32_t leaf) const {
+    if (uncached_[leaf]) Fetch(leaf);
+    const auto found = leaves_.find(leaf);
+    if (found == leaves_.end()) return nullptr;
+    found->second.last_use = ++uses_;
+    return &found->second;
+  }
+  void Fetch(uint32_t leaf) const;
+  struct Stored {
+    Cut pieces;
+    uint32_t next_leaf = kLeavesPerPartition;  // that has any
+  };
+  absl::StatusOr<Stored> ReadStored(uint32_t leaf) const;
 
   const PartitionId partition_;
   const uint32_t partitions_;
   const ShardOptions& options_;
-  std::map<uint32_t, Leaf> leaves_;
+  Storage* storage_ = nullptr;
+  const DigestSums* sums_ = nullptr;
+  size_t cache_bytes_ = 0;
+  // The cache, which queries fill.
+  mutable std::map<uint32_t, Leaf> leaves_;
+  mutable LeafBits uncached_;
+  mutable std::set<uint32_t> stale_;  // leaves whose stored pieces may be wrong
+  mutable uint64_t uses_ = 0;
+  mutable size_t added_ = 0;    // pieces, since the last TrimCache
   std::set<uint32_t> changed_;  // leaves of which pieces did since Write
   std::vector<Noted> noted_;
 };

@@ -21,11 +21,15 @@ constexpr size_t kBuildStepBytes = 1 << 20;
 }  // namespace
 
 StoredOrder::StoredOrder(RowStore& rows, const ShardOptions& options,
-                         PartitionId partition, const crdt::ObjectId& object)
+                         PartitionId partition, const crdt::ObjectId& object,
+                         uint64_t floor)
     : rows_(rows.derived()),
       options_(options),
       object_(object),
-      prefix_(OrderPrefix(partition, object)) {
+      prefix_(OrderPrefix(partition, object)),
+      root_{0, 0, floor},
+      swept_(floor),
+      first_node_(floor) {
   const absl::StatusOr<const std::string*> head = rows_.Get(KeyOf(0));
   if (head.ok() && *head == nullptr) return;
   crdt::Reader in(head.ok() ? absl::string_view(**head) : "");
@@ -37,8 +41,8 @@ StoredOrder::StoredOrder(RowStore& rows, const ShardOptions& options,
     built_until_ = crdt::Path::FromTrustedBytes(
         std::string(in.Bytes(crdt::kPathBytesMax)));
   }
-  if (in.Finish().ok() && root_.next_node > 0) return;
-  root_ = {};
+  if (in.Finish().ok() && root_.next_node > 0 && first_node_ >= floor) return;
+  root_ = {0, 0, floor};
   swept_ = 1;
   GiveUp();
 }
@@ -127,7 +131,10 @@ void StoredOrder::Clear() {
 }
 
 absl::Status StoredOrder::BuildSome(crdt::StateView& rows, uint64_t members) {
-  if (!built_until_) GiveUp();
+  if (!built_until_) {
+    swept_ = 1;  // its head may have been lost
+    GiveUp();
+  }
   const size_t most = options_.order_members_per_turn;
   std::vector<std::optional<std::string>> keys;
   crdt::Path last = *built_until_;

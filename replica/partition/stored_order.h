@@ -33,9 +33,11 @@ namespace dovetail::replica {
 class StoredOrder final : public TreeNodes {
  public:
   // The references must outlive it. A head that cannot be read is that of a
-  // tree that was given up.
+  // tree that was given up. So is one with nodes numbered below `floor`, which
+  // is raised when a lost table may have uncovered old nodes.
   StoredOrder(RowStore& rows, const ShardOptions& options,
-              PartitionId partition, const crdt::ObjectId& object);
+              PartitionId partition, const crdt::ObjectId& object,
+              uint64_t floor);
 
   // The leaf at `path` has changed (crdt/types/order.h).
   void Replace(const crdt::Path& path,
@@ -69,8 +71,8 @@ class StoredOrder final : public TreeNodes {
   const std::string prefix_;
   TreeRoot root_;
   // Nodes from the one up to the other are of trees that were given up.
-  uint64_t swept_ = 1;
-  uint64_t first_node_ = 1;
+  uint64_t swept_;
+  uint64_t first_node_;
   std::optional<crdt::Path> built_until_;  // it has the leaves up to this one
 };
 

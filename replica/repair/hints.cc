@@ -1,6 +1,7 @@
 #include "replica/repair/hints.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/hooks.h"
@@ -83,6 +84,12 @@ void Hints::Round(Now now) {
       continue;
     }
     budget -= std::min(budget, *removed);
+    if (core_.background_reads && partition->state().emptying() &&
+        !std::exchange(reading_, true)) {
+      core_.ReadInBackground(
+          partition->NextToEmpty(core_.options.empty_rows_per_turn),
+          [this](bool, Now) { reading_ = false; });
+    }
   }
   // More of this one, or of those behind it.
   if (budget == 0)
@@ -99,7 +106,7 @@ void Hints::OnRequestTimes(const RequestTimes& times) {
 }
 
 void Hints::OnTimers(Now now) {
-  if (now.steady >= next_slice_) Round(now);
+  if (now.steady >= next_deadline()) Round(now);
 }
 
 absl::Status ShardCore::RoomToStandIn(PartitionId partition) const {

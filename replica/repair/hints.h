@@ -38,7 +38,9 @@ class Hints final : public ShardPart {
   void Round(Now now) override;
   // Goes on between two rounds, while there is more than one turn removes.
   void OnTimers(Now now) override;
-  absl::Duration next_deadline() const override { return next_slice_; }
+  absl::Duration next_deadline() const override {
+    return reading_ ? absl::InfiniteDuration() : next_slice_;
+  }
   void OnRequestTimes(const RequestTimes& times) override;
 
  private:
@@ -46,7 +48,8 @@ class Hints final : public ShardPart {
 
   ShardCore& core_;
   const Sync& sync_;
-  int speedup_ = 1;  // of emptying
+  int speedup_ = 1;       // of emptying
+  bool reading_ = false;  // the next slice is being read ahead
   // Since when something is held.
   std::map<PartitionId, absl::Duration> since_;
   absl::Duration next_slice_ = absl::InfiniteDuration();

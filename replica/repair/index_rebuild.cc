@@ -12,48 +12,114 @@
 namespace dovetail::replica {
 
 absl::Status IndexRebuild::Open() {
-  for (const auto& partition : core_.partitions) {
-    DOVETAIL_ASSIGN_OR_RETURN(
-        const std::optional<std::string> saved,
-        core_.storage.Get(Family::kMeta, LostIndexKey(partition->id())));
-    if (!saved) continue;
-    crdt::Reader in(*saved);
-    in.ExpectVersion();
-    for (const KeyRange& range : KeyRanges::ReadFrom(in).All())
-      lost_.Insert(range);
-    if (!in.Finish().ok() || lost_.empty())
-      lost_.Insert({"", ""});  // all of it
-    partition->SetIndexLost(true);
-  }
+  for (const auto& partition : core_.partitions)
+    DOVETAIL_RETURN_IF_ERROR(Load(*partition));
   return absl::OkStatus();
 }
 
-void IndexRebuild::OnDamaged(const DamagedTable& table) {
-  lost_.Insert({table.first, table.last + '\0'});
-  awaited_.insert(table.number);
+absl::Status IndexRebuild::Load(Partition& partition) {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const std::optional<std::string> floor,
+      core_.storage.Get(Family::kMeta, OrderFloorKey(partition.id())));
+  if (floor)
+    partition.rows().objects().set_order_floor(
+        ReadBigEndian(floor->substr(0, 8)));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const std::optional<std::string> saved,
+      core_.storage.Get(Family::kMeta, LostIndexKey(partition.id())));
+  if (!saved) return absl::OkStatus();
+  Pass& pass = passes_[partition.id()];
+  crdt::Reader in(*saved);
+  in.ExpectVersion();
+  pass.index = KeyRanges::ReadFrom(in);
+  if (in.remaining() > 0) {  // since format version 8
+    pass.expiry = in.Byte() != 0;
+    pass.next_row = std::string(in.Bytes(kRowKeyBytesMax));
+  }
+  if (!in.Finish().ok()) {  // rebuild everything
+    pass = {};
+    pass.index.Insert({"", ""});
+    pass.expiry = true;
+  }
+  pass.committed_row = pass.next_row;
+  partition.SetIndexLost(!pass.index.empty());
+  partition.SetExpiryLost(pass.expiry);
+  return absl::OkStatus();
+}
+
+void IndexRebuild::Save(Partition& partition, const Pass& pass) {
   std::string value;
   crdt::Writer out(&value);
   out.Byte(crdt::kCodecVersion);
-  lost_.AppendTo(out);
-  for (const auto& partition : core_.partitions) {
-    partition->SetIndexLost(true);
-    core_.touched.push_back(partition->id());
-    core_.rows.PutOther(Family::kMeta, LostIndexKey(partition->id()), value);
-  }
-  StartOver();
+  pass.index.AppendTo(out);
+  out.Byte(pass.expiry ? 1 : 0);
+  out.Bytes(pass.next_row);
+  core_.rows.PutOther(Family::kMeta, LostIndexKey(partition.id()),
+                      std::move(value));
+  partition.SetIndexLost(!pass.index.empty());
+  partition.SetExpiryLost(pass.expiry);
+  core_.touched.push_back(partition.id());
 }
 
-void IndexRebuild::StartOver() {
+void IndexRebuild::InvalidateOrders(Partition& partition) {
+  constexpr uint64_t kMoreThanAnyTreeUses = uint64_t{1} << 40;
+  ObjectRows& objects = partition.rows().objects();
+  objects.set_order_floor(objects.order_floor() + kMoreThanAnyTreeUses);
+  std::string value;
+  AppendBigEndian(value, objects.order_floor(), 8);
+  core_.rows.PutOther(Family::kMeta, OrderFloorKey(partition.id()),
+                      std::move(value));
+}
+
+void IndexRebuild::OnDamaged(const DamagedTable& table) {
+  awaited_.insert(table.number);
+  CancelSlice();
+  for (const auto& partition : core_.partitions) {
+    const PartitionId id = partition->id();
+    if (table.family == Family::kIndex) {
+      passes_[id].index.Insert({table.first, table.last + '\0'});
+    } else if (table.first.starts_with(ExpiryPrefix(id))) {
+      passes_[id].expiry = true;
+    } else {
+      if (table.first.starts_with(OrderPrefix(id)))
+        InvalidateOrders(*partition);
+      continue;
+    }
+    Pass& pass = passes_[id];
+    pass.next_row = pass.committed_row = "";
+    pass.at_end = false;
+    Save(*partition, pass);
+  }
+}
+
+void IndexRebuild::OnDropped(const DamagedTable& table) {
+  awaited_.erase(table.number);
+  if (table.family != Family::kMeta) return;
+  for (const auto& partition : core_.partitions) {
+    // Again, because newer tables within its range are dropped with it.
+    if (table.first.starts_with(OrderPrefix(partition->id())))
+      InvalidateOrders(*partition);
+    if (!table.first.starts_with(PiecesPrefix(partition->id()))) continue;
+    partition->rows().pieces().OnTableDropped();
+    core_.touched.push_back(partition->id());
+  }
+}
+
+void IndexRebuild::CancelSlice() {
   ++attempt_;
-  partition_ = 0;
-  next_row_.clear();
   next_slice_ = absl::InfiniteDuration();
 }
 
-void IndexRebuild::OnTurnFailed(const FailedTurn& /*why*/) { StartOver(); }
+void IndexRebuild::OnTurnFailed(const FailedTurn& /*why*/) {
+  CancelSlice();
+  for (auto& [id, pass] : passes_) {
+    pass.next_row = pass.committed_row;
+    pass.at_end = false;
+  }
+}
 
 void IndexRebuild::Round(Now now) {
-  if (!lost_.empty() && awaited_.empty() && !reading_ &&
+  if (!passes_.empty() && awaited_.empty() && !reading_ &&
       next_slice_ == absl::InfiniteDuration()) {
     next_slice_ = now.steady;
   }
@@ -62,18 +128,22 @@ void IndexRebuild::Round(Now now) {
 void IndexRebuild::OnTimers(Now now) {
   if (now.steady < next_slice_) return;
   next_slice_ = absl::InfiniteDuration();
-  const auto& partitions = core_.partitions;
-  for (; partition_ < partitions.size() && partitions[partition_]->empty();
-       ++partition_)
-    next_row_.clear();
-  if (partition_ == partitions.size()) return Finish();
-  Partition& partition = *partitions[partition_];
+  while (!passes_.empty()) {
+    const auto& [id, pass] = *passes_.begin();
+    if (!pass.at_end && !core_.Get(id).empty()) break;
+    Finish(core_.Get(id));
+  }
+  if (passes_.empty()) return;
+  Partition& partition = core_.Get(passes_.begin()->first);
+  Pass& pass = passes_.begin()->second;
+  pass.committed_row = pass.next_row;
   KeyRange rows = partition.rows().RowRange();
-  rows.begin = std::max(rows.begin, next_row_);
+  rows.begin = std::max(rows.begin, pass.next_row);
   reading_ = true;
   core_.ReadInBackground(
-      [rows, count = core_.options.look_rows_per_turn, lost = lost_](
-          Storage& storage) { return Read(storage, rows, count, lost); },
+      [rows, count = core_.options.look_rows_per_turn, pass](Storage& storage) {
+        return Read(storage, rows, count, pass);
+      },
       [this, &partition, attempt = attempt_](const auto& slice, Now then) {
         reading_ = false;
         if (attempt != attempt_) return;
@@ -90,7 +160,7 @@ void IndexRebuild::OnTimers(Now now) {
 absl::StatusOr<IndexRebuild::Slice> IndexRebuild::Read(Storage& storage,
                                                        const KeyRange& rows,
                                                        uint64_t count,
-                                                       const KeyRanges& lost) {
+                                                       const Pass& pass) {
   Slice slice;
   const auto collect = [&](absl::string_view key, absl::string_view) {
     if (count-- == 0) {
@@ -98,7 +168,8 @@ absl::StatusOr<IndexRebuild::Slice> IndexRebuild::Read(Storage& storage,
       return false;
     }
     auto row = ParseRowKey(key);
-    if (row.ok() && row->header && lost.Contains(IndexKey(row->object)))
+    if (row.ok() && row->header &&
+        (pass.expiry || pass.index.Contains(IndexKey(row->object))))
       slice.objects.push_back(std::move(row->object));
     return true;
   };
@@ -111,32 +182,37 @@ absl::StatusOr<IndexRebuild::Slice> IndexRebuild::Read(Storage& storage,
 absl::Status IndexRebuild::Write(Partition& partition,
                                  const absl::StatusOr<Slice>& slice) {
   DOVETAIL_RETURN_IF_ERROR(slice.status());
+  Pass& pass = passes_.at(partition.id());
   for (const crdt::ObjectId& object : slice->objects) {
     // It may have changed since it was read.
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring now,
                               partition.rows().objects().ExpiryOf(object));
-    if (now.visible == 0) continue;
+    if (pass.expiry && now.expires_ms > 0) {
+      partition.rows().objects().PutExpiryEntry(partition.id(), now.expires_ms,
+                                                object);
+    }
+    if (now.visible == 0 || !pass.index.Contains(IndexKey(object))) continue;
     core_.rows.PutOther(Family::kIndex, IndexKey(object),
                         IndexValue(now.expires_ms));
   }
-  next_row_ = slice->next;
-  if (next_row_.empty() && ++partition_ % 16 == 0) {
-    core_.output.notices.push_back(absl::StrCat(
-        "index rebuild: shard ", core_.identity.shard, " has done ", partition_,
-        " of ", core_.partitions.size(), " partitions"));
-  }
+  pass.at_end = slice->next.empty();
+  if (!pass.at_end) pass.next_row = slice->next;
+  Save(partition, pass);
   return absl::OkStatus();
 }
 
-void IndexRebuild::Finish() {
-  lost_ = {};
-  core_.output.notices.push_back(
-      absl::StrCat("index rebuild: shard ", core_.identity.shard, " is done"));
-  for (const auto& partition : core_.partitions) {
-    partition->SetIndexLost(false);
-    core_.touched.push_back(partition->id());
-    core_.rows.DeleteOther(Family::kMeta, LostIndexKey(partition->id()));
-  }
+void IndexRebuild::Finish(Partition& partition) {
+  passes_.erase(partition.id());
+  partition.SetIndexLost(false);
+  partition.SetExpiryLost(false);
+  core_.touched.push_back(partition.id());
+  core_.rows.DeleteOther(Family::kMeta, LostIndexKey(partition.id()));
+  if (partition.empty() && !passes_.empty()) return;
+  core_.output.notices.push_back(absl::StrCat(
+      "index rebuild: shard ", core_.identity.shard,
+      passes_.empty()
+          ? " is done"
+          : absl::StrCat(" has ", passes_.size(), " partitions left")));
 }
 
 }  // namespace dovetail::replica

@@ -1,14 +1,18 @@
-// Rebuilds a range of the index from the rows, after a table of it was lost.
+// Rebuilds derived data from the rows, after a table of it was lost. Reads and
+// writes go on meanwhile.
 //
-// Reads and writes go on meanwhile; only listings are left to other owners. The
-// range is recorded in every partition before the table is dropped, so that a
-// restart begins the rebuild again. Entries of deleted objects that reappear
-// from under the table are removed by the scrub.
+// The key index and the expiry index are rebuilt by a pass over the rows, which
+// is recorded before the table is dropped and resumes after a restart. Listings
+// are left to other owners during a pass for the key index. Stale entries that
+// reappear from under the table are removed by the scrub and the reaper.
+//
+// Order trees and pieces are only invalidated here, and rebuilt on demand.
 #ifndef DOVETAIL_REPLICA_REPAIR_INDEX_REBUILD_H_
 #define DOVETAIL_REPLICA_REPAIR_INDEX_REBUILD_H_
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -28,7 +32,7 @@ class IndexRebuild final : public ShardPart {
   absl::Status Open();
   // The turn must be fsynced before the table is dropped.
   void OnDamaged(const DamagedTable& table);
-  void OnDropped(uint64_t table) { awaited_.erase(table); }
+  void OnDropped(const DamagedTable& table);
 
   void Round(Now now) override;
   void OnTimers(Now now) override;
@@ -36,22 +40,30 @@ class IndexRebuild final : public ShardPart {
   void OnTurnFailed(const FailedTurn& why) override;
 
  private:
+  struct Pass {
+    KeyRanges index;  // what is lost of the key index
+    bool expiry = false;
+    std::string next_row;
+    std::string committed_row;  // `next_row` before the last slice
+    bool at_end = false;
+  };
   struct Slice {
-    std::vector<crdt::ObjectId> objects;  // whose entries are in `lost_`
+    std::vector<crdt::ObjectId> objects;  // whose entries may be lost
     std::string next;                     // empty: the partition has ended
   };
+  absl::Status Load(Partition& partition);
+  void Save(Partition& partition, const Pass& pass);
+  void InvalidateOrders(Partition& partition);
   static absl::StatusOr<Slice> Read(Storage& storage, const KeyRange& rows,
-                                    uint64_t count, const KeyRanges& lost);
+                                    uint64_t count, const Pass& pass);
   absl::Status Write(Partition& partition, const absl::StatusOr<Slice>& slice);
-  void StartOver();
-  void Finish();
+  void CancelSlice();
+  void Finish(Partition& partition);
 
   ShardCore& core_;
-  KeyRanges lost_;
+  std::map<PartitionId, Pass> passes_;
   std::set<uint64_t> awaited_;  // tables
   uint64_t attempt_ = 0;
-  size_t partition_ = 0;
-  std::string next_row_;
   bool reading_ = false;
   absl::Duration next_slice_ = absl::InfiniteDuration();
 };

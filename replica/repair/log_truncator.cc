@@ -59,8 +59,9 @@ void LogTruncator::LookAtLogs(Now now) {
   for (const auto& partition : slice) {
     const PartitionId id = partition->id();
     absl::Duration& since = LogOf(id).lacking_since;
+    if (partition->log().entries() == 0 && since > now.steady) continue;
     const bool lacking =
-        core_.IsOwner(id) && partition->log().entries() > 0 &&
+        core_.IsOwner(id) &&
         !partition->log().settled().IsSubsetOf(sync_.StableEvents(id));
     since = lacking ? std::min(since, now.steady) : absl::InfiniteDuration();
   }

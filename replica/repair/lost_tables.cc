@@ -29,14 +29,14 @@ void LostTables::Round(Now /*now*/) {
       DOVETAIL_MARK("tables: what lies in one is suspected");
       for (Partition* partition : Touch(table))
         partition->repair().Suspect(table.number);
-      if (table.family == Family::kIndex) index_.OnDamaged(table);
+      if (IsDerived(table)) index_.OnDamaged(table);
       core_.turn_synced = true;
     }
     const uint64_t number = table.number;
     tables_.emplace(number, Lost{std::move(table), suspected});
   }
   for (const auto& [number, lost] : before) {
-    index_.OnDropped(number);
+    if (IsDerived(lost.table)) index_.OnDropped(lost.table);
     for (Partition* partition : Touch(lost.table)) {
       partition->repair().TableIsGone(lost.table);
     }
@@ -64,7 +64,7 @@ bool LostTables::OthersHave(const DamagedTable& table) const {
 std::vector<Partition*> LostTables::Overlapped(
     const DamagedTable& table) const {
   std::vector<Partition*> overlapped;
-  if (table.family == Family::kIndex) return overlapped;
+  if (IsDerived(table)) return overlapped;
   for (const auto& partition : core_.partitions) {
     // What is being emptied is trusted by nobody.
     if (!partition->state().emptying() &&

@@ -13,8 +13,8 @@
 // the process ends in between: a suspect partition is in quarantine from the
 // start. Where there is no other owner, or none within reach, the table stays,
 // for most of its rows can still be had from it; ShardOptions::accept_loss lets
-// it go all the same. A table of the index needs neither quarantine nor another
-// owner (index_rebuild.h).
+// it go all the same. A table of derived keys needs neither quarantine nor
+// another owner (index_rebuild.h).
 #ifndef DOVETAIL_REPLICA_REPAIR_LOST_TABLES_H_
 #define DOVETAIL_REPLICA_REPAIR_LOST_TABLES_H_
 

@@ -211,7 +211,6 @@ void RangeSync::Plan(Session& session, const Partition& partition) {
 }
 
 void RangeSync::Ask(PartitionId id, Session& session, Now now) {
-  Partition& partition = core_.Get(id);
   session.deadline = now.steady + kPatience;
   if (session.gathered.next()) {
     RangeQuery query;
@@ -221,6 +220,38 @@ void RangeSync::Ask(PartitionId id, Session& session, Now now) {
   }
   if (session.todo.empty()) return Finish(id);
   session.sequence = next_sequence_++;
+  ReadAhead ahead =
+      core_.background_reads ? RowsToAskAbout(id, session) : ReadAhead();
+  if (ahead.ranges.empty()) return SendQuery(id, session, now);
+  DOVETAIL_MARK("ranges: rows are read ahead");
+  session.deadline = absl::InfiniteDuration();
+  core_.ReadInBackground(
+      std::move(ahead),
+      [this, id, sequence = session.sequence](bool, Now then) {
+        const auto it = sessions_.find(id);
+        if (it == sessions_.end() || it->second.sequence != sequence) return;
+        SendQuery(id, it->second, then);
+      });
+}
+
+ReadAhead RangeSync::RowsToAskAbout(PartitionId id,
+                                    const Session& session) const {
+  ReadAhead ahead{Family::kRows, {}, core_.options.big_leaf_rows};
+  const size_t count =
+      std::min({session.todo.size(), session.asks_max, kPrintsPerQuery});
+  for (size_t i = 0; i < count; ++i) {
+    const Session::Todo& todo = session.todo[i];
+    const auto leaves = LeavesOf(todo.range, id, core_.placement.partitions());
+    // Several leaves are described by their sums.
+    if (todo.rows || !leaves || leaves->end - leaves->first == 1)
+      ahead.ranges.push_back(todo.range);
+  }
+  return ahead;
+}
+
+void RangeSync::SendQuery(PartitionId id, Session& session, Now now) {
+  Partition& partition = core_.Get(id);
+  session.deadline = now.steady + kPatience;
   session.salt =
       SplitMix(crdt::ActorBits(core_.identity.actor) + session.sequence).Next();
   RangeQuery query;
@@ -229,7 +260,7 @@ void RangeSync::Ask(PartitionId id, Session& session, Now now) {
   query.context_print = PrintOfContext(session.context);
   partition.repair().WatchAgain();
   size_t prints = 0, bytes = 0;
-  while (!session.todo.empty() && query.asks.size() < kRangePartsMax &&
+  while (!session.todo.empty() && query.asks.size() < session.asks_max &&
          prints < kPrintsPerQuery && bytes < kQueryBytesMax) {
     const Session::Todo todo = std::move(session.todo.front());
     session.todo.pop_front();

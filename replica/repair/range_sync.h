@@ -116,6 +116,8 @@ class RangeSync final : public ShardPart {
       uint8_t print_bytes = kPrintBytesShort;
     };
     std::deque<Todo> todo;
+    // Follows what the source answers at once: the rest is prepared in vain.
+    size_t asks_max = kRangePartsMax;
     // What was asked, of ticket `sequence`; empty if nothing.
     std::vector<RangeQuestion> asked;
     uint64_t sequence = 0;
@@ -138,6 +140,9 @@ class RangeSync final : public ShardPart {
             const std::optional<std::string>& until, Kind kind);
   void Plan(Session& session, const Partition& partition);
   void Ask(PartitionId partition, Session& session, Now now);
+  // The local rows that the next query describes.
+  ReadAhead RowsToAskAbout(PartitionId partition, const Session& session) const;
+  void SendQuery(PartitionId partition, Session& session, Now now);
   // Asks at once, or when the pace allows it: at `next`.
   void AskInTime(PartitionId partition, Session& session, absl::Duration next,
                  Now now);

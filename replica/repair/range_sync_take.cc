@@ -37,14 +37,20 @@ absl::Status RangeSync::Take(Partition& partition, Session& session,
     // pass here for rows of the events that both have.
     return absl::UnavailableError("the source's rows are ahead of its events");
   }
+  session.asks_max =
+      std::min(kRangePartsMax,
+               2 * (answer.parts.size() < asked.size() ? answer.parts.size()
+                                                       : session.asks_max));
+  // In key order, so that the finished ranges stay few and reads are
+  // sequential.
+  for (size_t i = asked.size(); i-- > answer.parts.size();) {
+    DOVETAIL_MARK("ranges: a question is left for the next time");
+    const bool rows = std::holds_alternative<AskRows>(asked[i].ask);
+    session.todo.push_front({asked[i].range, rows, PrintBytesOf(asked[i].ask)});
+  }
   for (size_t i = 0; i < answer.parts.size(); ++i) {
     DOVETAIL_RETURN_IF_ERROR(
         TakePart(partition, session, asked[i], answer.parts[i]));
-  }
-  for (size_t i = answer.parts.size(); i < asked.size(); ++i) {
-    DOVETAIL_MARK("ranges: a question is left for the next time");
-    const bool rows = std::holds_alternative<AskRows>(asked[i].ask);
-    session.todo.push_back({asked[i].range, rows, PrintBytesOf(asked[i].ask)});
   }
   return absl::OkStatus();
 }
@@ -131,9 +137,11 @@ absl::Status RangeSync::TakeRows(Partition& partition, Session& session,
           "the source's responses make no progress");
     }
     // Pieces again: an empty stretch was asked about across digest leaves.
-    for (KeyRange& piece : AtLeaves({part.rest, range.end}, partition.id(),
-                                    core_.placement.partitions())) {
-      session.todo.push_front({std::move(piece), session.kind == Kind::kMend});
+    std::vector<KeyRange> rest = AtLeaves(
+        {part.rest, range.end}, partition.id(), core_.placement.partitions());
+    for (; !rest.empty(); rest.pop_back()) {
+      session.todo.push_front(
+          {std::move(rest.back()), session.kind == Kind::kMend});
     }
     range.end = part.rest;
   }

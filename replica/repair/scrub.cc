@@ -148,6 +148,13 @@ bool Scrub::LookAtAll(Partition& partition, uint64_t& rows, Now now) {
 }
 
 void Scrub::DivideLeaves() {
+  const auto held = static_cast<size_t>(std::ranges::count_if(
+      core_.partitions, [](const auto& one) { return !one->empty(); }));
+  for (const auto& partition : core_.partitions) {
+    Pieces& pieces = partition->rows().pieces();
+    pieces.set_cache_bytes(core_.options.row_cache_bytes / 2 / (held + 1));
+    pieces.TrimCache();
+  }
   for (const auto& partition : core_.partitions) {
     if (!partition->state().May(Use::kHold)) continue;
     if (!partition->rows().DivideSome(core_.options.divide_rows_per_round))

@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "crdt/delta_size.h"
 #include "crdt/hooks.h"
-#include "replica/repair/reused_numbers.h"
 #include "replica/round_slices.h"
 
 namespace dovetail::replica {
@@ -19,9 +17,6 @@ constexpr absl::Duration kNudgePauseMin = absl::Milliseconds(10);
 // Before the same is streamed again, at the least: for a summary that was not
 // on its way yet when it was streamed.
 constexpr absl::Duration kStreamPauseMin = absl::Milliseconds(10);
-// In one SyncDeltas, unless a single delta has more: about what
-// sync_chunk_bytes has of small ones.
-constexpr size_t kChunkRows = 500;
 
 // What a planted bug takes a peer for: one that has all events up to the last.
 crdt::EventSet UpToTheLast(const crdt::EventSet& events) {
@@ -275,36 +270,8 @@ void Sync::Stream(NodeId peer, PartitionId id, crdt::EventSet missing) {
     waiting_.push_back({id, peer});
   }
   if (!logged.empty() && state.waits) return;
-  SyncDeltas chunk;
-  size_t bytes = 0, rows = 0;
-  crdt::EventSet found;
-  const auto take = [&](const crdt::DotRun& events, absl::string_view delta) {
-    const size_t its_rows = crdt::LeavesOf(delta);
-    if (!chunk.deltas.empty() &&
-        (bytes + delta.size() > core_.options.sync_chunk_bytes ||
-         rows + its_rows > kChunkRows ||
-         DOVETAIL_BUGGIFY("sync: a small chunk"))) {
-      DOVETAIL_MARK("sync: more than one chunk");
-      chunk.more = true;
-      return false;
-    }
-    bytes += delta.size();
-    rows += its_rows;
-    chunk.deltas.emplace_back(delta);
-    found.InsertRun(events);
-    return true;
-  };
-  absl::Status read = partition.log().Read(logged, take);
-  if (read.ok() && !chunk.more) {
-    crdt::EventSet unfound = logged.Minus(found);
-    // Entries of this turn are not found either, and need no search.
-    if (std::ranges::count(core_.touched, id) > 0) {
-      unfound = unfound.Intersect(partition.log().settled());
-    }
-    read = ReadStraddling(partition.log(), unfound, take);
-  }
-  DOVETAIL_MARK_IF("sync: the log cannot be read", !read.ok());
-  if (!read.ok()) ++core_.stats.corruptions;
+  if (log_reader_.Defers(peer, id, missing)) return;
+  auto [chunk, found, rows, bytes] = log_reader_.Read(id, logged);
   chunk.unlogged = missing.Minus(partition.log().events());
   if (!chunk.unlogged.empty()) {
     DOVETAIL_MARK("sync: a peer lacks what the log here has lost");
@@ -319,6 +286,18 @@ void Sync::Stream(NodeId peer, PartitionId id, crdt::EventSet missing) {
   core_.Send(peer, id, std::move(chunk));
 }
 
+void Sync::ResumeStream(NodeId peer, PartitionId id,
+                        const crdt::EventSet& missing) {
+  const Partition& partition = core_.Get(id);
+  const auto state = peers_.find({id, peer});
+  if (state == peers_.end() || !core_.IsUp(peer) ||
+      partition.state().quarantined())
+    return;
+  Stream(peer, id,
+         missing.Intersect(partition.context().applied)
+             .Minus(state->second.applied));
+}
+
 void Sync::StreamWaiting(Now now) {
   while (!waiting_.empty() && pace().free_at() <= now.steady) {
     const auto [id, peer] = waiting_.front();
@@ -326,12 +305,8 @@ void Sync::StreamWaiting(Now now) {
     const auto state = peers_.find({id, peer});
     if (state == peers_.end() || !state->second.waits) continue;
     state->second.waits = false;
-    const Partition& partition = core_.Get(id);
-    if (!core_.IsUp(peer) || partition.state().quarantined()) continue;
     // What is newer than that the next summary is answered with.
-    crdt::EventSet missing =
-        partition.log().settled().Minus(state->second.applied);
-    if (!missing.empty()) Stream(peer, id, std::move(missing));
+    ResumeStream(peer, id, core_.Get(id).log().settled());
   }
 }
 

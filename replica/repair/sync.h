@@ -48,6 +48,7 @@
 #include "crdt/event_set.h"
 #include "replica/measure/sync_lag.h"
 #include "replica/measure/transfer_pace.h"
+#include "replica/repair/log_reader.h"
 #include "replica/repair/summary_budget.h"
 #include "replica/ring_stamp.h"
 #include "replica/shard/shard_core.h"
@@ -189,6 +190,9 @@ class Sync final : public ShardPart {
                    bool periodic);
   // Without what is on its way already; or later, if it is not the time for it.
   void Stream(NodeId peer, PartitionId partition, crdt::EventSet missing);
+  // After a wait, with what is still missing of those events.
+  void ResumeStream(NodeId peer, PartitionId partition,
+                    const crdt::EventSet& missing);
   void StreamWaiting(Now now);
   // With the default minimum of 256 KiB, 16 of them: 16,000 small deltas a
   // second, about what one core applies.
@@ -237,6 +241,7 @@ class Sync final : public ShardPart {
   size_t slices_ = 0;                                     // of this round
   size_t slices_done_ = 0;
   SummaryBudget budget_;
+  LogReader log_reader_{core_, std::bind_front(&Sync::ResumeStream, this)};
 };
 
 }  // namespace dovetail::replica

@@ -16,8 +16,6 @@
 namespace dovetail::replica {
 namespace {
 
-// A few milliseconds; a row counts more for each KiB.
-constexpr size_t kPageWorkMax = 1024;
 // So many names or entries of an index cost what a row does.
 constexpr size_t kNamesPerRow = 16;
 // Of objects that are sent whole for the sake of leaves that show nothing.

@@ -22,6 +22,9 @@ namespace dovetail::replica {
 // Errors of all: those of the rows, which put their partition into quarantine.
 class FollowPage {
  public:
+  // A few milliseconds; a row counts more for each KiB.
+  static constexpr size_t kPageWorkMax = 1024;
+
   // Adds to `answer`. The references must outlive it.
   FollowPage(ShardCore& core, const FollowAsk& ask, FollowAnswer& answer);
 

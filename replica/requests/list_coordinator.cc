@@ -1,13 +1,13 @@
 #include "replica/requests/list_coordinator.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
-#include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "replica/hash.h"
@@ -16,9 +16,6 @@
 
 namespace dovetail::replica {
 namespace {
-
-// What an object takes in a page beside its key, on any wire.
-constexpr size_t kListedOverhead = 48;
 
 Hash128 DigestOfPage(const std::vector<Listed>& objects, bool more) {
   std::string bytes;
@@ -66,42 +63,6 @@ std::vector<crdt::ObjectId> InBucket(const std::string& bucket,
 
 }  // namespace
 
-absl::StatusOr<ListCoordinator::Page> ListCoordinator::LocalPage(
-    const ListRequest& request) {
-  KeyRange range = IndexRange(request.bucket, request.prefix);
-  if (request.after) {
-    range.begin = std::max(range.begin, IndexKey(*request.after) + '\0');
-  }
-  Page page;
-  absl::Status damage;
-  page.unlisted = core_.unlisted->All();  // before the index is read
-  size_t bytes = 0;
-  const uint64_t now_ms = core_.peer_clocks.Time(core_.time);
-  absl::Status scanned = core_.storage.Scan(
-      Family::kIndex, range.begin, range.end,
-      [&](absl::string_view key, absl::string_view value) {
-        if (crdt::HasExpired(ExpiresOfIndexValue(value), now_ms)) return true;
-        if (page.objects.size() >= request.limit ||
-            bytes >= crdt::kReplyBytesMax ||
-            (!page.objects.empty() && DOVETAIL_BUGGIFY("list: a short page"))) {
-          DOVETAIL_MARK("list: more than one page");
-          page.more = true;
-          return false;
-        }
-        absl::StatusOr<crdt::ObjectId> object = ParseIndexKey(key);
-        if (!object.ok()) {
-          damage = object.status();
-          return false;
-        }
-        bytes += key.size() + kListedOverhead;
-        page.objects.push_back({std::move(object->key), object->type});
-        return true;
-      });
-  damage.Update(scanned);
-  if (!damage.ok()) return damage;
-  return page;
-}
-
 void ListCoordinator::Start(RequestId id, const RequestOptions& options,
                             ListRequest request, Now now) {
   if (request.limit == 0) {
@@ -132,8 +93,15 @@ void ListCoordinator::Start(RequestId id, const RequestOptions& options,
   FindCover(std::move(job), now);
 }
 
-void ListCoordinator::Launch(Job job, Now now) {
-  absl::StatusOr<Page> page = LocalPage(job.request);
+void ListCoordinator::Launch(Job job, Now /*now*/) {
+  const auto waiting = std::make_shared<Job>(std::move(job));
+  pager_.Read(waiting->request, waiting->patience.deadline,
+              [this, waiting](absl::StatusOr<Page> page) {
+                OnOwnPage(std::move(*waiting), std::move(page), core_.time);
+              });
+}
+
+void ListCoordinator::OnOwnPage(Job job, absl::StatusOr<Page> page, Now now) {
   if (!page.ok()) return core_.Reply(job.id, page.status());
   job.unlisted.clear();
   NoteUnlisted(job, core_.identity.self, page->unlisted);
@@ -256,13 +224,21 @@ void ListCoordinator::Send(uint64_t sequence, const Job& job, NodeId node) {
 
 void ListCoordinator::OnQuery(NodeId from, PartitionId partition,
                               const ListQuery& query) {
+  const std::pair ticket(query.ticket.incarnation, query.ticket.sequence);
+  if (!answering_.insert(ticket).second) return;
+  pager_.Read(
+      query.request, core_.steady + core_.options.request_timeout_max,
+      [this, from, partition, query, ticket](absl::StatusOr<Page> page) {
+        answering_.erase(ticket);
+        Answer(from, partition, query, std::move(page));
+      });
+}
+
+void ListCoordinator::Answer(NodeId from, PartitionId partition,
+                             const ListQuery& query,
+                             absl::StatusOr<Page> page) {
   ListAnswer answer;
   answer.ticket = query.ticket;
-  absl::StatusOr<Page> page =
-      query.request.limit > 0
-          ? LocalPage(query.request)
-          : absl::InvalidArgumentError(
-                "the limit of a listing must be at least 1");
   if (!page.ok()) {
     DOVETAIL_MARK("list: a node cannot answer");
     answer.status = page.status();
@@ -509,6 +485,7 @@ void ListCoordinator::OnPeerDown(NodeId peer, Now /*now*/) {
 }
 
 void ListCoordinator::OnTimers(Now now) {
+  pager_.OnTimers(now);
   LaunchCovered(now);
   while (const auto sequence = alarms_.Take(now)) {
     const auto it = jobs_.find(*sequence);

@@ -27,6 +27,7 @@
 #ifndef DOVETAIL_REPLICA_REQUESTS_LIST_COORDINATOR_H_
 #define DOVETAIL_REPLICA_REQUESTS_LIST_COORDINATOR_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -38,6 +39,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "replica/requests/alarms.h"
+#include "replica/requests/index_pager.h"
 #include "replica/requests/list_cover.h"
 #include "replica/requests/quorum.h"
 #include "replica/shard/shard_core.h"
@@ -62,16 +64,13 @@ class ListCoordinator final : public ShardPart {
   void OnTurnFailed(const FailedTurn& why) override;
 
   absl::Duration next_deadline() const override {
-    return covered_.empty() ? alarms_.next() : absl::ZeroDuration();
+    return covered_.empty() ? std::min(alarms_.next(), pager_.next_deadline())
+                            : absl::ZeroDuration();
   }
-  size_t in_flight() const override { return jobs_.size(); }
+  size_t in_flight() const override { return jobs_.size() + pager_.size(); }
 
  private:
-  struct Page {
-    std::vector<Listed> objects;
-    bool more = false;
-    std::vector<PartitionId> unlisted;
-  };
+  using Page = IndexPager::Page;
   struct Candidate {
     Listed object;
     // nullopt: a read of it is under way.
@@ -121,9 +120,11 @@ class ListCoordinator final : public ShardPart {
   };
   using Jobs = std::map<uint64_t, Job>;
 
-  absl::StatusOr<Page> LocalPage(const ListRequest& request);
+  void Answer(NodeId from, PartitionId partition, const ListQuery& query,
+              absl::StatusOr<Page> page);
   // Takes the page that job.request names; again for the next one.
   void Launch(Job job, Now now);
+  void OnOwnPage(Job job, absl::StatusOr<Page> page, Now now);
   static void NoteUnlisted(Job& job, NodeId node,
                            const std::vector<PartitionId>& unlisted);
   void Ask(uint64_t sequence, Job& job, NodeId node);
@@ -185,6 +186,9 @@ class ListCoordinator final : public ShardPart {
   void EraseJob(Jobs::iterator job, const Patience& patience);
 
   ShardCore& core_;
+  IndexPager pager_{core_};
+  // Tickets of the queries in the pager. A peer resends a slow query.
+  std::set<std::pair<crdt::ActorId, uint64_t>> answering_;
   Jobs jobs_;
   uint64_t next_sequence_ = 1;
   Alarms<uint64_t> alarms_;

@@ -10,6 +10,7 @@
 #include "crdt/delta.h"
 #include "replica/command_request.h"
 #include "replica/partition/object_rows.h"
+#include "replica/protocol/follow_message.h"
 #include "replica/request.h"
 
 namespace dovetail::replica {
@@ -22,6 +23,7 @@ class DryRun {
     uint32_t partitions;
     uint64_t now_ms;
     size_t work_bytes_max;  // of commands; beyond it, ResourceExhausted
+    Pieces::LeafBits uncached_pieces = {};
   };
   // For commands, `storage` must not change meanwhile.
   DryRun(const Setup& setup, Storage& storage);
@@ -32,9 +34,14 @@ class DryRun {
   absl::Status Run(const std::vector<crdt::DeltaLeaf>& leaves);
   absl::Status Run(const CommandBatch& batch);
   absl::Status Run(const ListRequest& list);
+  // Requires: it asks for a comparison.
+  absl::Status Run(const FollowAsk& ask);
 
  private:
-  const Setup setup_;
+  // Those that a write to `object` updates.
+  absl::Status ReadPieces(const crdt::ObjectId& object);
+
+  Setup setup_;
   Storage& storage_;
   RowStore rows_;
   Pieces pieces_;

@@ -93,6 +93,8 @@ Prefetch PrefetchPlanner::Probe(PartitionId partition, const Work& work,
                                 ReadMode mode) {
   DryRun::Setup setup{core_.options, partition, core_.placement.partitions(),
                       core_.time.wall_ms, CacheProbe::kBytesMax};
+  if (core_.Owns(partition))
+    setup.uncached_pieces = core_.Get(partition).rows().pieces().uncached();
   CacheProbe probe(core_.rows, *cached_);
   const absl::Status probed = DryRun(setup, probe).Run(work);
   if (!probe.missed() && !absl::IsResourceExhausted(probed)) return nullptr;
@@ -124,6 +126,12 @@ Prefetch PrefetchPlanner::Plan(const CommandRequest& request) {
   return nullptr;
 }
 
+// The journal names recent changes, whose rows are mostly cached.
+Prefetch PrefetchPlanner::Plan(const FollowAsk& ask) {
+  if (!ask.compare || !Holds(ask.lead)) return nullptr;
+  return Probe(ask.lead, ask, ReadMode::kNormal);
+}
+
 Prefetch PrefetchPlanner::Plan(const Message& message) {
   const auto& body = message.body;
   const PartitionId id = message.partition;
@@ -140,6 +148,10 @@ Prefetch PrefetchPlanner::Plan(const Message& message) {
     return PlanRanges(id, *query);
   if (const auto* answer = std::get_if<RangeAnswer>(&body))
     return PlanLeaves(id, LeavesIn(*answer));
+  if (const auto* follow = std::get_if<FollowQuery>(&body)) {
+    const absl::StatusOr<FollowAsk> ask = FollowAsk::Decode(follow->ask);
+    return ask.ok() ? Plan(*ask) : nullptr;
+  }
   if (const auto* forward = std::get_if<Forward>(&body)) {
     return std::visit([this](const auto& one) { return PlanBody(one); },
                       forward->body);
@@ -216,13 +228,7 @@ Prefetch PrefetchPlanner::PlanRanges(PartitionId partition,
     scanned_.Insert(*front);
   }
   if (ranges.empty()) return nullptr;
-  return [ranges = std::move(ranges)](Storage& storage) {
-    const auto view = storage.View(ReadMode::kBackground);
-    const auto next = [](absl::string_view, absl::string_view) { return true; };
-    for (const KeyRange& range : ranges) {
-      if (!view->Scan(Family::kRows, range.begin, range.end, next).ok()) return;
-    }
-  };
+  return ReadAhead{Family::kRows, std::move(ranges)};
 }
 
 }  // namespace dovetail::replica

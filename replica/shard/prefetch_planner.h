@@ -23,6 +23,7 @@ class PrefetchPlanner {
   // As Shard::PrefetchFor. Inputs need not be valid.
   Prefetch Plan(const ClientRequest& request);
   Prefetch Plan(const CommandRequest& request);
+  Prefetch Plan(const FollowAsk& ask);
   Prefetch Plan(const Message& message);
 
  private:

@@ -164,6 +164,7 @@ class Shard {
   // The shard's options must outlive it.
   Prefetch PrefetchFor(const ClientRequest& request);
   Prefetch PrefetchFor(const CommandRequest& request);
+  Prefetch PrefetchFor(const FollowRequest& request);
   Prefetch PrefetchFor(const Message& message);
 
   // Commits the turn and releases what it may let out.

@@ -63,6 +63,10 @@ Prefetch Shard::PrefetchFor(const CommandRequest& request) {
   return state_->prefetch.Plan(request);
 }
 
+Prefetch Shard::PrefetchFor(const FollowRequest& request) {
+  return state_->prefetch.Plan(request.ask);
+}
+
 Prefetch Shard::PrefetchFor(const Message& message) {
   return state_->prefetch.Plan(message);
 }

@@ -314,6 +314,27 @@ std::string LostIndexKey(PartitionId partition) {
   return PartitionMetaKey(partition, 'I');
 }
 
+std::string UnrecordedKey(PartitionId partition) {
+  return PartitionMetaKey(partition, 'U');
+}
+
+std::string OrderFloorKey(PartitionId partition) {
+  return PartitionMetaKey(partition, 'G');
+}
+
+absl::string_view DerivedPrefixOf(absl::string_view meta_key) {
+  const bool derived =
+      meta_key.size() >= 4 && meta_key[0] == 'p' &&
+      (meta_key[3] == 'E' || meta_key[3] == 'N' || meta_key[3] == 'P');
+  return meta_key.substr(0, derived ? 4 : 0);
+}
+
+bool IsDerived(const DamagedTable& table) {
+  if (table.family != Family::kMeta) return table.family == Family::kIndex;
+  const absl::string_view prefix = DerivedPrefixOf(table.first);
+  return !prefix.empty() && prefix == DerivedPrefixOf(table.last);
+}
+
 std::string SuspectKey(PartitionId partition) {
   return PartitionMetaKey(partition, 'T');
 }

@@ -10,13 +10,15 @@
 //          'X' such dots of nodes that did not say where   'A' live dots
 //          'D' being emptied  'R' progress of a sync by ranges  'O' tenure
 //          'T' its rows may have gone with a table
-//          'I' a range of the index that must be rebuilt from its rows
+//          'I' entries of the indexes that must be rebuilt from its rows
+//          'U' its rows must be searched for unrecorded dots
 //          'H' the greatest term of a home that was granted
 //          'P' leaf:16 begin   a piece of a large digest leaf (pieces.h)
 //          'E' at_ms:64 index   what expires, in order of time
 //          'N' index node:64    the order of a large zset or list
-//          (order_tree.h) 'n' | 'a' | ordinal:32 actor        'n' | 'h' |
-//          shard:32 clock      'n' | 's' | shard:32 position of the scrub
+//          'G' the first valid node number of those trees (stored_order.h)
+//          'n' | 'a' | ordinal:32 actor      'n' | 'h' | shard:32 clock
+//          'n' | 's' | shard:32 position of the scrub
 //   index  esc(bucket) 00 01 | esc(key) 00 01 | type:8
 //          value: nothing, or at_ms:64 when the object expires
 //
@@ -152,6 +154,14 @@ std::string ClockKey(uint32_t shard);
 std::string ClockPrefix();
 std::string ScrubPositionKey(uint32_t shard);
 std::string LostIndexKey(PartitionId partition);
+std::string UnrecordedKey(PartitionId partition);
+std::string OrderFloorKey(PartitionId partition);
+
+// The ExpiryPrefix, OrderPrefix or PiecesPrefix of a partition that `meta_key`
+// starts with; empty if none. Such keys can be rebuilt from the rows.
+absl::string_view DerivedPrefixOf(absl::string_view meta_key);
+// Whether all keys in the table's range can be rebuilt from the rows.
+bool IsDerived(const DamagedTable& table);
 
 // What the keys of all trees of order begin with, and those of one.
 std::string OrderPrefix(PartitionId partition);

@@ -14,6 +14,8 @@ namespace {
 constexpr int kSingleReportsMax = 8;
 constexpr size_t kReportsMax = 64;
 constexpr size_t kReportKeyBytesMax = 8 << 20;
+// Each is read again on the thread of a shard.
+constexpr size_t kKeysPerGiveUp = 256;
 
 rocksdb::ReadOptions WithoutFillingCache() {
   rocksdb::ReadOptions options;
@@ -111,7 +113,9 @@ absl::Status DamagedBlobs::GiveUp(uint64_t number, uint32_t shard,
   report.agreed.insert(shard);
   if (report.agreed.size() < shards) return absl::OkStatus();
   WriteBatch deletes;
-  for (const std::string& key : report.keys) {
+  auto next = report.keys.lower_bound(report.next_key);
+  for (size_t i = 0; i < kKeysPerGiveUp && next != report.keys.end(); ++i) {
+    const std::string& key = *next++;
     // It may have been overwritten before its partition was quarantined.
     rocksdb::PinnableSlice value;
     if (IsBlobDamage(database_.db.Get(WithoutFillingCache(),
@@ -121,8 +125,14 @@ absl::Status DamagedBlobs::GiveUp(uint64_t number, uint32_t shard,
     }
   }
   DOVETAIL_RETURN_IF_ERROR(storage.Commit(deletes, CommitMode::kWritten));
+  report.dropped += deletes.size();
+  if (next != report.keys.end()) {
+    report.next_key = *next;
+    return absl::UnavailableError(
+        "more unreadable values remain to be dropped");
+  }
   database_.Log(absl::StrCat(
-      "dropped ", deletes.size(),
+      "dropped ", report.dropped,
       " unreadable value(s), which will be restored from other owners"));
   reports_.erase(found);
   return absl::OkStatus();

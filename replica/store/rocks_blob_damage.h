@@ -34,7 +34,8 @@ class DamagedBlobs {
   void OnUnreadable(Family family, const std::string& key,
                     const rocksdb::Status& why);
   void AppendTo(std::vector<DamagedTable>& tables) const;
-  // Commits the deletes to `storage` once all shards agree.
+  // Commits the deletes to `storage` once all shards agree, a batch in each
+  // call. Returns Unavailable while there are more.
   absl::Status GiveUp(uint64_t number, uint32_t shard, uint32_t shards,
                       Storage& storage);
   void Stop() { search_.Stop(); }
@@ -47,6 +48,8 @@ class DamagedBlobs {
     Family family = Family::kRows;
     std::set<std::string> keys = {};
     std::set<uint32_t> agreed = {};  // shards
+    std::string next_key = {};       // those before it are deleted
+    size_t dropped = 0;
   };
   void Search(Family family);
 

@@ -4,6 +4,7 @@
 
 #include "replica/store/rocks_hooks.h"
 #include "replica/store/rocks_memtable.h"
+#include "replica/store/rocks_partitioner.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/table.h"
@@ -17,6 +18,25 @@ rocksdb::CompressionType Supported(rocksdb::CompressionType wanted) {
     if (type == wanted) return wanted;
   }
   return rocksdb::kNoCompression;
+}
+
+rocksdb::BlockBasedTableOptions TableOptions(
+    const std::shared_ptr<rocksdb::Cache>& cache) {
+  rocksdb::BlockBasedTableOptions table;
+  // RocksDB 9 defaults to 6, which the 7.8 of Debian 12 reports as corrupt.
+  table.format_version = 5;
+  table.block_cache = cache;
+  // So that the cache's size bounds them too.
+  table.cache_index_and_filter_blocks = true;
+  table.cache_index_and_filter_blocks_with_high_priority = true;
+  table.pin_l0_filter_and_index_blocks_in_cache = true;
+  // In pieces, each of them cached by itself. A whole filter grows with its
+  // table; one that is larger than a part of the cache (a sixty-fourth of it)
+  // would be read and checked anew by every read: 2 MB for 2,000,000 rows.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
+  table.metadata_block_size = 4096;
+  return table;
 }
 
 }  // namespace
@@ -88,6 +108,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
   result.disable_auto_compactions = !options.automatic_compactions;
   result.target_file_size_base = options.table_bytes_max;
   result.target_file_size_multiplier = 2;
+  if (family == Family::kMeta)
+    result.sst_partitioner_factory = NewMetaPartitioner(1 << 20);
   result.compression = Supported(rocksdb::kLZ4Compression);
   result.bottommost_compression = Supported(rocksdb::kZSTD);
   result.bottommost_compression_opts.enabled = true;
@@ -108,20 +130,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
   // Forced collection stays off: before 8.11 it aborts on blob files whose
   // tables were all dropped, as damaged ones are.
 
-  rocksdb::BlockBasedTableOptions table;
-  // RocksDB 9 defaults to 6, which the 7.8 of Debian 12 reports as corrupt.
-  table.format_version = 5;
-  table.block_cache = cache;
-  // So that the cache's size bounds them too.
-  table.cache_index_and_filter_blocks = true;
-  table.cache_index_and_filter_blocks_with_high_priority = true;
-  table.pin_l0_filter_and_index_blocks_in_cache = true;
-  // In pieces, each of them cached by itself. A whole filter grows with its
-  // table; one that is larger than a part of the cache (a sixty-fourth of it)
-  // would be read and checked anew by every read: 2 MB for 2,000,000 rows.
-  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
-  table.partition_filters = true;
-  table.metadata_block_size = 4096;
+  rocksdb::BlockBasedTableOptions table = TableOptions(cache);
   if (family == Family::kRows) {
     // The read before a write is the dear part of it; for a row that is new,
     // the filter answers without a read (a tenth of the cost).

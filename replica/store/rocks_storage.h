@@ -28,7 +28,7 @@
 //    all (EIO), is DataLoss for the reads that touch it, and its table is one
 //    of DamagedTables(), also if a compaction came upon it. Two cannot be given
 //    up and are not: one of the newest level, which may hide tables that are
-//    older and overlap; and one of the family meta, which nobody can replace.
+//    older and overlap; and one of meta that has more than derived keys.
 //    The database goes on with these, and takes writes (rocks_tables.h).
 //  - A table that does not even open at the start is one, too, also one of the
 //    newest level (rocks_stand_ins.h).

@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "replica/store/keys.h"
 #include "replica/store/rocks_errors.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/options.h"
@@ -208,7 +209,7 @@ TableWatch::Damaged* TableWatch::Note(const rocksdb::Status& status) {
       ", ", found->size, " bytes at level ", found->level,
       ", cannot be read and ",
       !damaged.can_go ? "cannot be dropped; replace the disk of this node: "
-      : damaged.table.family == Family::kIndex
+      : IsDerived(damaged.table)
           ? "will be dropped: "
           : "will be dropped once another owner of its data is up: ",
       status.ToString()));
@@ -217,7 +218,8 @@ TableWatch::Damaged* TableWatch::Note(const rocksdb::Status& status) {
 
 bool TableWatch::CanGo(Family family,
                        const rocksdb::LiveFileMetaData& table) const {
-  return family != Family::kMeta &&
+  return (family != Family::kMeta ||
+          IsDerived({0, family, table.smallestkey, table.largestkey})) &&
          (table.level > 0 ||
           (stand_ins_ != nullptr && stand_ins_->Has(table.file_number)));
 }
@@ -292,9 +294,8 @@ absl::Status TableWatch::GiveUp(uint64_t table, uint32_t shard,
         absl::StrCat("SST file ", table, " is being compacted"));
   }
   Say(absl::StrCat("SST file ", table, " was dropped; its data will be ",
-                   gone.family == Family::kIndex
-                       ? "rebuilt from this node's rows"
-                       : "restored from other owners"));
+                   IsDerived(gone) ? "rebuilt from this node's rows"
+                                   : "restored from other owners"));
   ++given_up_;
   return absl::OkStatus();
 }

@@ -128,8 +128,8 @@ class TableWatch {
   // read; else null.
   Damaged* Note(const rocksdb::Status& status)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Nobody else has what is in meta. And RocksDB takes none out of level 0; but
-  // a stand-in can be emptied there.
+  // Of meta, only derived keys can be replaced. And RocksDB takes none out of
+  // level 0; but a stand-in can be emptied there.
   bool CanGo(Family family, const rocksdb::LiveFileMetaData& table) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Has nothing left of it, wherever it lies.

@@ -1,0 +1,112 @@
+#include "replica/requests/index_pager.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "crdt/expiry.h"
+#include "crdt/hooks.h"
+#include "crdt/limits.h"
+#include "replica/store/read_ahead.h"
+
+namespace dovetail::replica {
+namespace {
+
+// What an object takes in a page beside its key, on any wire.
+constexpr size_t kListedOverhead = 48;
+
+constexpr size_t kWaitingCursorsMax = 1024;
+
+}  // namespace
+
+void IndexPager::Read(const ListRequest& request, absl::Duration deadline,
+                      Done done) {
+  if (request.limit == 0) {
+    return done(absl::InvalidArgumentError(
+        "the limit of a listing must be at least 1"));
+  }
+  KeyRange range = IndexRange(request.bucket, request.prefix);
+  if (request.after)
+    range.begin = std::max(range.begin, IndexKey(*request.after) + '\0');
+  Cursor cursor{std::move(range), request.limit, deadline, std::move(done)};
+  if (Advance(cursor)) return;
+  if (waiting_.size() < kWaitingCursorsMax)
+    return waiting_.push_back(std::move(cursor));
+  cursor.done(absl::ResourceExhaustedError(
+      "too many listings are skipping expired keys; try again later"));
+}
+
+absl::Status IndexPager::Scan(Cursor& cursor) {
+  Page& page = cursor.page;
+  const std::vector<PartitionId> earlier = std::exchange(page.unlisted, {});
+  // Before the index is read.
+  std::ranges::set_union(earlier, core_.unlisted->All(),
+                         std::back_inserter(page.unlisted));
+  page.more = false;
+  absl::Status damage;
+  size_t bytes = 0;
+  size_t skips = DOVETAIL_BUGGIFY("list: one expired entry a turn")
+                     ? 1
+                     : core_.options.list_skips_per_turn;
+  const uint64_t now_ms = core_.peer_clocks.Time(core_.time);
+  const auto collect = [&](absl::string_view key, absl::string_view value) {
+    if (crdt::HasExpired(ExpiresOfIndexValue(value), now_ms)) {
+      page.more = --skips == 0;
+      if (page.more) cursor.range.begin = std::string(key) + '\0';
+      return !page.more;
+    }
+    if (page.objects.size() >= cursor.limit || bytes >= crdt::kReplyBytesMax ||
+        (!page.objects.empty() && DOVETAIL_BUGGIFY("list: a short page"))) {
+      DOVETAIL_MARK("list: more than one page");
+      page.more = true;
+      return false;
+    }
+    absl::StatusOr<crdt::ObjectId> object = ParseIndexKey(key);
+    damage = object.status();
+    if (!object.ok()) return false;
+    bytes += key.size() + kListedOverhead;
+    page.objects.push_back({std::move(object->key), object->type});
+    return true;
+  };
+  const KeyRange range = cursor.range;
+  DOVETAIL_RETURN_IF_ERROR(
+      core_.storage.Scan(Family::kIndex, range.begin, range.end, collect));
+  return damage;
+}
+
+bool IndexPager::Advance(Cursor& cursor) {
+  if (const absl::Status scanned = Scan(cursor); !scanned.ok()) {
+    cursor.done(scanned);
+  } else if (!cursor.page.more || !cursor.page.objects.empty()) {
+    cursor.done(std::move(cursor.page));
+  } else if (core_.steady >= cursor.deadline) {
+    cursor.done(absl::DeadlineExceededError(
+        "the listing timed out while skipping expired keys that await removal; "
+        "raise the timeout or try again later"));
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void IndexPager::OnTimers(Now now) {
+  if (now.steady < next_deadline()) return;
+  const auto step = [this](bool, Now then) {
+    Cursor cursor = std::move(waiting_.front());
+    waiting_.pop_front();
+    if (!Advance(cursor)) waiting_.push_back(std::move(cursor));
+    next_step_ = then.steady + absl::Milliseconds(1);
+  };
+  if (!core_.background_reads) return step(true, now);
+  next_step_ = absl::InfiniteDuration();
+  core_.ReadInBackground(ReadAhead{Family::kIndex,
+                                   {waiting_.front().range},
+                                   core_.options.list_skips_per_turn},
+                         step);
+}
+
+absl::Duration IndexPager::next_deadline() const {
+  return waiting_.empty() ? absl::InfiniteDuration() : next_step_;
+}
+
+}  // namespace dovetail::replica
