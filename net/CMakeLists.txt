@@ -38,8 +38,10 @@ add_library(dovetail_transport STATIC
   io/channel.cc
   io/endpoint.cc
   io/event_loop.cc
+  io/io_threads.cc
   io/message_stream.cc
   io/name_lookup.cc
+  io/offloaded_channel.cc
   io/socket.cc
   tls/identity.cc
   tls/openssl.cc

@@ -47,13 +47,32 @@ struct Greeting : std::enable_shared_from_this<Greeting> {
 
 }  // namespace
 
+void Channel::Offload(EventLoop& loop) {
+  boost::asio::io_context* const io = loop.NextIoContext();
+  if (io == nullptr) return;
+  from_ = from();
+  from_loopback_ = IsFromLoopback(socket());
+  TlsStream* const tls = Tls();
+  offloaded_ = std::make_shared<OffloadedChannel>(
+      loop, *io,
+      tls != nullptr ? Channel(tls->shared_from_this())
+                     : Channel(std::move(socket())));
+  if (tls == nullptr) return offloaded_->Start();
+  // The end of the handshake may still be running.
+  tls->Flush([&loop, channel = offloaded_](const error_code&, size_t) {
+    loop.Post([channel] { channel->Start(); });
+  });
+}
+
 void Channel::EndWriting() {
+  if (offloaded()) return offloaded_->EndWriting();
   if (TlsStream* const tls = Tls()) return tls->EndWriting();
   error_code ignored;  // then it is gone already
   socket().shutdown(Socket::shutdown_send, ignored);
 }
 
 std::string Channel::from() {
+  if (offloaded()) return from_;
   boost::system::error_code gone;
   const auto endpoint = socket().remote_endpoint(gone);
   return gone ? "" : endpoint.address().to_string();
@@ -65,13 +84,15 @@ std::string Channel::Objection(const Trust& trust, absl::Time now) {
     if (IsDenied(*trust.denied(), *peer())) return "denied by an admin";
     return tls->Objection(trust.context(), now);
   }
-  return trust.MayBePlain(IsFromLoopback(socket()))
+  return trust.MayBePlain(offloaded() ? from_loopback_
+                                      : IsFromLoopback(socket()))
              ? ""
              : "this node no longer accepts plaintext from this address (see "
                "the `plain` setting)";
 }
 
 void Channel::Close() {
+  if (offloaded()) return offloaded_->Close();
   if (TlsStream* const tls = Tls()) return tls->Close();
   error_code ignored;
   socket().close(ignored);

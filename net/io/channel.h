@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "net/io/endpoint.h"
 #include "net/io/event_loop.h"
+#include "net/io/offloaded_channel.h"
 #include "net/io/socket.h"
 #include "net/tls/identity.h"
 #include "net/tls/peer_check.h"
@@ -35,18 +36,30 @@ class Channel {
   explicit Channel(std::shared_ptr<TlsStream> stream)
       : over_(std::move(stream)) {}
   ~Channel() {
-    if (TlsStream* const tls = Tls()) tls->Close();
+    if (offloaded() || Tls() != nullptr) Close();
   }
   Channel(Channel&&) = default;
   Channel& operator=(Channel&&) = delete;
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
+  // Leaves all reading and writing to one of the loop's I/O threads, if it has
+  // any. Call it before the first read or write.
+  void Offload(EventLoop& loop);
+  bool offloaded() const { return offloaded_ != nullptr; }
+  // Requires: offloaded().
+  void ReadAndDecode(boost::asio::mutable_buffer into,
+                     OffloadedChannel::Decode decode,
+                     OffloadedChannel::Done handler) {
+    offloaded_->ReadSome(into, std::move(handler), std::move(decode));
+  }
+
   // As async_read_some and async_write of Asio: one of each at a time, and
   // `handler(error, bytes)` never runs inside the call. After Close() it may
   // not run at all.
   template <class Handler>
   void ReadSome(boost::asio::mutable_buffer into, Handler handler) {
+    if (offloaded()) return ReadAndDecode(into, nullptr, std::move(handler));
     if (TlsStream* const tls = Tls()) {
       return tls->ReadSome(into, std::move(handler));
     }
@@ -54,6 +67,7 @@ class Channel {
   }
   template <class Handler>
   void Write(boost::asio::const_buffer from, Handler handler) {
+    if (offloaded()) return offloaded_->Write(from, std::move(handler));
     if (TlsStream* const tls = Tls()) {
       return tls->Write(from, std::move(handler));
     }
@@ -63,7 +77,7 @@ class Channel {
   void EndWriting();
   void Close();
 
-  // For its options.
+  // For its options. Requires: !offloaded().
   Socket& socket() {
     TlsStream* const tls = Tls();
     return tls != nullptr ? tls->socket() : std::get<Socket>(over_);
@@ -92,6 +106,10 @@ class Channel {
   }
 
   std::variant<Socket, std::shared_ptr<TlsStream>> over_;
+  // If set, `over_` serves only to tell who the peer is.
+  std::shared_ptr<OffloadedChannel> offloaded_;
+  std::string from_;
+  bool from_loopback_ = false;
 };
 
 // Connects, and has both ends prove who they are: this one by `context`, the

@@ -11,6 +11,8 @@
 #include <memory>
 #include <utility>
 
+#include "net/io/io_threads.h"
+
 namespace dovetail::net {
 namespace {
 
@@ -76,10 +78,15 @@ class AsioPort final : public kj::EventPort {
 }  // namespace
 
 struct EventLoop::State {
-  State() : kj_loop(port), wait_scope(kj_loop) {
+  explicit State(size_t threads)
+      : io_threads(threads), kj_loop(port), wait_scope(kj_loop) {
     wait_scope.setBusyPollInterval(kKjEventsPerPoll);
   }
-  ~State() { port.Destroy(); }
+  ~State() {
+    io_threads.Stop();
+    port.Destroy();
+  }
+  IoThreads io_threads;
   AsioPort port;
   kj::EventLoop kj_loop;
   kj::WaitScope wait_scope;
@@ -87,7 +94,9 @@ struct EventLoop::State {
   kj::Own<kj::PromiseFulfiller<void>> stop;
 };
 
-EventLoop::EventLoop() : state_(std::make_unique<State>()) {}
+EventLoop::EventLoop() : EventLoop(0) {}
+EventLoop::EventLoop(size_t io_threads)
+    : state_(std::make_unique<State>(io_threads)) {}
 EventLoop::~EventLoop() = default;
 
 void EventLoop::Run() {
@@ -123,6 +132,9 @@ void EventLoop::After(absl::Duration delay, std::function<void()> task) {
 }
 
 asio::io_context& EventLoop::context() { return state_->port.context(); }
+asio::io_context* EventLoop::NextIoContext() {
+  return state_->io_threads.Next();
+}
 kj::WaitScope& EventLoop::wait_scope() { return state_->wait_scope; }
 
 }  // namespace dovetail::net

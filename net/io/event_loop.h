@@ -17,6 +17,7 @@
 #ifndef DOVETAIL_NET_IO_EVENT_LOOP_H_
 #define DOVETAIL_NET_IO_EVENT_LOOP_H_
 
+#include <cstddef>
 #include <functional>
 #include <memory>
 
@@ -34,6 +35,8 @@ namespace dovetail::net {
 class EventLoop {
  public:
   EventLoop();
+  // With threads for Channel::Offload.
+  explicit EventLoop(size_t io_threads);
   ~EventLoop();
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
@@ -56,6 +59,8 @@ class EventLoop {
   // Runs `task` once after `delay`, unless the loop is destroyed first.
   void After(absl::Duration delay, std::function<void()> task);
   boost::asio::io_context& context();
+  // As IoThreads::Next.
+  boost::asio::io_context* NextIoContext();
   // For promise.wait(loop.wait_scope()), outside of Run() only.
   kj::WaitScope& wait_scope();
 

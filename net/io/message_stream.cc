@@ -286,7 +286,9 @@ void SocketMessageStream::State::OnWritten(const error_code& error) {
 
 SocketMessageStream::SocketMessageStream(EventLoop& loop, Channel channel,
                                          const MessageStreamOptions& options)
-    : state_(std::make_shared<State>(loop, std::move(channel), options)) {}
+    : state_(std::make_shared<State>(loop, std::move(channel), options)) {
+  state_->channel.Offload(loop);
+}
 
 SocketMessageStream::~SocketMessageStream() {
   state_->Close(absl::UnavailableError("connection closed locally"));

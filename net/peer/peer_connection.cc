@@ -37,6 +37,7 @@ void PeerConnection::Start(size_t frame_bytes_max, absl::Duration unacked_max,
   channel_.socket().set_option(
       UserTimeout(static_cast<int>(absl::ToInt64Milliseconds(unacked_max))),
       ignored);
+  channel_.Offload(loop_);
   Read();
 }
 

@@ -204,6 +204,7 @@ void TlsStream::Shake() {
   Send();  // its next words, or why it refuses
   if (result == 1) {
     phase_ = Phase::kOpen;
+    verified_chain_ = SSL_get0_verified_chain(ssl_.get());
     return FinishHandshake(absl::OkStatus());
   }
   if (!check_.refusal().empty()) {
@@ -233,8 +234,7 @@ std::string TlsStream::Objection(
   if (now > check_.ends()) return "the remote certificate has expired";
   if (judged_by_ == context) return "";
   judged_by_ = context;
-  return context->Trusts(SSL_get0_peer_certificate(ssl_.get()),
-                         SSL_get0_verified_chain(ssl_.get()))
+  return context->Trusts(sk_X509_value(verified_chain_, 0), verified_chain_)
              ? ""
              : "the CA that issued the remote certificate is no longer trusted";
 }
@@ -298,6 +298,13 @@ void TlsStream::Write(asio::const_buffer from, Done done) {
   written_ = from.size();
   writer_ = std::move(done);
   Encrypt();
+}
+
+void TlsStream::Flush(Done done) {
+  DOVETAIL_CHECK(!writer_);
+  written_ = 0;
+  writer_ = std::move(done);
+  if (sending_.empty()) FinishWrite({});
 }
 
 void TlsStream::Encrypt() {

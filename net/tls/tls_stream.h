@@ -53,13 +53,15 @@ class TlsStream : public std::enable_shared_from_this<TlsStream> {
   // As async_read_some and async_write of Asio, one of each at a time.
   void ReadSome(boost::asio::mutable_buffer into, Done done);
   void Write(boost::asio::const_buffer from, Done done);
+  // Calls `done` once nothing is being sent, which may be at once.
+  void Flush(Done done);
   // Nothing is written any more.
   void EndWriting();
   // At once; what is pending is never done, and its callbacks are dropped soon.
   void Close();
 
   // Why the other end may not go on, as `context` and the clock have it by now;
-  // empty: it may.
+  // empty: it may. One other thread may call this and peer().
   std::string Objection(const std::shared_ptr<const TlsContext>& context,
                         absl::Time now);
 
@@ -111,6 +113,7 @@ class TlsStream : public std::enable_shared_from_this<TlsStream> {
   Wire wire_;
   std::string left_;  // of what came, while nobody reads
   OpenSslPtr<SSL> ssl_;
+  STACK_OF(X509) * verified_chain_ = nullptr;  // of `ssl_`; the peer is first
   Phase phase_ = Phase::kHandshake;
   std::function<void(absl::Status)> on_handshake_;
   std::function<void()> on_gone_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/asio/buffer.hpp>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -258,6 +259,7 @@ class Door::Impl::Connection final
   void WorkSoon();
   void Recount();
   void Read();
+  void OnRead(const error_code& error, size_t bytes);
   void Write();
 
   Impl& door_;
@@ -278,6 +280,7 @@ class Door::Impl::Connection final
   replica::SplitMix chance_;
   Session session_{*this};
   std::vector<char> chunk_ = std::vector<char>(kReadBytes);
+  std::optional<RespParser> lent_;  // the I/O thread's during a read
   std::string sending_;
   std::string unsent_;
   size_t bytes_ = 0;  // as the door has counted them
@@ -388,21 +391,32 @@ void Door::Impl::Connection::Recount() {
 
 void Door::Impl::Connection::Read() {
   reads_ = true;
-  channel_.ReadSome(
-      boost::asio::buffer(chunk_),
-      [self = shared_from_this()](const error_code& error, size_t bytes) {
-        if (self->abandoned_) return;
-        self->reads_ = false;
-        if (error) {
-          self->heard_end_ = true;
-          self->session_.EndOfInput();
-        } else if (!self->lingers_) {
-          self->bytes_read_ += bytes;
-          self->door_.totals_.input_bytes += bytes;
-          self->session_.Feed({self->chunk_.data(), bytes});
-        }
-        self->WorkInTurn();
-      });
+  auto on_read = std::bind_front(&Connection::OnRead, shared_from_this());
+  if (channel_.offloaded() && !lingers_) lent_ = session_.LendParser();
+  if (!lent_)
+    return channel_.ReadSome(boost::asio::buffer(chunk_), std::move(on_read));
+  const auto parse = [this](size_t bytes) {
+    lent_->Feed({chunk_.data(), bytes});
+    lent_->ParseAhead();
+  };
+  channel_.ReadAndDecode(boost::asio::buffer(chunk_), parse,
+                         std::move(on_read));
+}
+
+void Door::Impl::Connection::OnRead(const error_code& error, size_t bytes) {
+  if (abandoned_) return;
+  reads_ = false;
+  if (error) {
+    heard_end_ = true;
+    session_.EndOfInput();
+  } else if (!lingers_) {
+    bytes_read_ += bytes;
+    door_.totals_.input_bytes += bytes;
+    lent_ ? session_.ReturnParser(*std::move(lent_))
+          : session_.Feed({chunk_.data(), bytes});
+  }
+  lent_.reset();
+  WorkInTurn();
 }
 
 void Door::Impl::Connection::Write() {
@@ -474,6 +488,7 @@ void Door::Impl::OnChannel(net::Channel channel, bool of_cluster) {
   } else if (!connection->Become(proved).empty()) {
     return RefuseAsFull(std::move(connection->channel()));
   }
+  connection->channel().Offload(loop_);
   connections_.emplace(number, connection);
   connection->WorkInTurn();
 }

@@ -52,6 +52,18 @@ void Session::Feed(absl::string_view bytes) {
   starved_ = false;
 }
 
+std::optional<RespParser> Session::LendParser() {
+  if (!starved_) return std::nullopt;
+  lent_bytes_ = parser_.bytes();
+  return std::exchange(parser_, {});
+}
+
+void Session::ReturnParser(RespParser fed) {
+  parser_ = std::move(fed);
+  lent_bytes_ = 0;
+  starved_ = false;
+}
+
 bool Session::wants_bytes() const {
   const bool blocked = errand_ && errand_->waits();
   return !input_ended_ && !quits_ &&
@@ -112,7 +124,7 @@ void Session::Dismiss() {
 }
 
 size_t Session::bytes() const {
-  return parser_.bytes() + pipeline_.bytes() + watched_.bytes +
+  return parser_.bytes() + lent_bytes_ + pipeline_.bytes() + watched_.bytes +
          (transaction_ ? transaction_->bytes : 0) +
          (subscriber_ ? subscriber_->bytes() : 0) +
          (errand_ ? errand_->bytes() : 0);

@@ -31,6 +31,10 @@ class Session {
   explicit Session(Backend& backend) : backend_(backend), pipeline_(backend) {}
 
   void Feed(absl::string_view bytes);
+  // Instead of Feed, so that another thread can parse. It lends nothing while
+  // it has commands left.
+  std::optional<RespParser> LendParser();
+  void ReturnParser(RespParser fed);
   // The client sends no more. What it has sent is carried out.
   void EndOfInput() { input_ended_ = true; }
   // The node stops: what has begun is answered, and what has come is refused.
@@ -103,6 +107,7 @@ class Session {
 
   Backend& backend_;
   RespParser parser_;
+  size_t lent_bytes_ = 0;
   Pipeline pipeline_;
   Choices choices_;
   Watched watched_;

@@ -108,6 +108,7 @@ struct Config {
 
   // By a file or a flag. Else a node goes by its cores (cores.h).
   bool shards_given = false;
+  std::optional<uint32_t> io_threads;  // none: by the cores
 };
 
 // The settings that a file and flags share: key in the file, flag (the same

@@ -43,6 +43,11 @@ std::optional<uint32_t> CoresOfQuota(absl::string_view text) {
 // of sockets feeds no more than 8 (docs/decisions.md).
 uint32_t ShardsDefault(uint32_t cores) { return std::clamp(cores / 2, 2u, 8u); }
 
+// Without spare cores, handing work to another thread only adds to it.
+uint32_t IoThreadsDefault(uint32_t cores) {
+  return cores < 8 ? 0 : std::min(cores / 4, 8u);
+}
+
 // On Linux each thread has a nice value, and the process that of its first.
 bool LetThisThreadGiveWay() {
   const int nice = ::getpriority(PRIO_PROCESS, static_cast<id_t>(::getpid()));

@@ -16,6 +16,7 @@ uint32_t CoresOfMachine();
 std::optional<uint32_t> CoresOfQuota(absl::string_view text);
 
 uint32_t ShardsDefault(uint32_t cores);
+uint32_t IoThreadsDefault(uint32_t cores);
 
 // From now on it gets a third of what another thread gets of a busy core.
 // False: the system does not allow it.

@@ -371,7 +371,8 @@ int Serve(const Config& config, Belonging& belonging,
   ClusterState& state = belonging.state;
   bool stopping = false;
   bool restored = false;
-  net::EventLoop loop;
+  net::EventLoop loop(
+      config.io_threads.value_or(IoThreadsDefault(CoresOfMachine())));
   RemovalWatch database(absl::StrCat(config.data_dir, "/", kDatabaseDirectory));
   WatchFiles(loop, config, database);
   std::optional<Reloading> reloading;

@@ -94,6 +94,10 @@ void SetShards(Config& config, uint32_t shards) {
   config.shards_given = true;
 }
 
+void SetIoThreads(Config& config, uint32_t threads) {
+  config.io_threads = threads;
+}
+
 uint64_t BytesOfMb(uint64_t mb) { return mb << 20; }
 
 // --- Kinds of rows ----------------------------------------------------------
@@ -246,6 +250,9 @@ std::vector<Setting> ResourceRows() {
              "number of shard threads (default: half of the cores, from 2\n"
              "to 8)",
              [](const Config& c, Node& n) { n.host.shards = c.shards; }),
+      Number("io_threads", SetIoThreads, "", {0, 64},
+             "threads for sockets, TLS and RESP parsing (default: none below\n"
+             "8 cores, else a quarter of them, up to 8)"),
       Number("block_cache_mb", &Config::block_cache_mb, "", {8, 1 << 20},
              "size of the block cache, in MiB (default: 1/8 of the memory)"),
       Number("memtables_mb", &Config::memtables_mb, "", {48, 1 << 16},

@@ -34,6 +34,9 @@ TEST_CASE("Cores: shards follow them, within bounds") {
   CHECK(ShardsDefault(4) == 2);
   CHECK(ShardsDefault(12) == 6);
   CHECK(ShardsDefault(192) == 8);
+  CHECK(IoThreadsDefault(4) == 0);
+  CHECK(IoThreadsDefault(8) == 2);
+  CHECK(IoThreadsDefault(192) == 8);
 }
 
 TEST_CASE("Cores: a thread gives way, once and alone") {

@@ -19,6 +19,15 @@ constexpr int64_t kArrayLengthMax = std::numeric_limits<int32_t>::max();
 constexpr int64_t kBulkLengthMax = 512 << 20;
 // An idle connection keeps no larger buffer.
 constexpr size_t kKeptBytesMax = 4 << 10;
+constexpr size_t kAheadBytesMax = 64 << 10;
+
+size_t MemoryOfParsed(const absl::StatusOr<crdt::Words>& command) {
+  size_t bytes = sizeof command;
+  if (!command.ok()) return bytes;
+  for (const std::string& word : *command)
+    bytes += sizeof(std::string) + word.size();
+  return bytes;
+}
 
 absl::Status NotResp(absl::string_view why) {
   return absl::InvalidArgumentError(absl::StrCat("Protocol error: ", why));
@@ -146,7 +155,27 @@ absl::StatusOr<bool> RespParser::TakeWord() {
   return true;
 }
 
+void RespParser::ParseAhead() {
+  if (!ahead_.empty()) return;
+  while (ahead_bytes_ < kAheadBytesMax &&
+         (ahead_.empty() || ahead_.back().ok())) {
+    Result next = Parse();
+    if (!next) break;
+    ahead_bytes_ += MemoryOfParsed(ahead_.emplace_back(*std::move(next)));
+  }
+  std::ranges::reverse(ahead_);
+}
+
 RespParser::Result RespParser::Next() {
+  if (ahead_.empty()) return Parse();
+  Result next = std::move(ahead_.back());
+  ahead_bytes_ -= MemoryOfParsed(*next);
+  ahead_.pop_back();
+  if (ahead_.empty()) ahead_.shrink_to_fit();
+  return next;
+}
+
+RespParser::Result RespParser::Parse() {
   while (true) {
     if (bytes_left_) {
       DOVETAIL_ASSIGN_OR_RETURN(const bool whole, TakeWord());

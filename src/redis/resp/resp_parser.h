@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -27,18 +28,21 @@ class RespParser {
   // ResourceExhausted, a command over a limit, which has been passed over;
   // InvalidArgument, this is not RESP, and nothing can be made of the rest.
   std::optional<absl::StatusOr<crdt::Words>> Next();
+  // Does the work of the next calls of that now, on another thread for example.
+  void ParseAhead();
 
   // In memory.
   size_t bytes() const {
-    return buffer_.capacity() + command_bytes_ +
+    return buffer_.capacity() + command_bytes_ + ahead_bytes_ +
            words_.capacity() * sizeof(std::string);
   }
-  // Of what it was fed.
-  size_t unread() const { return buffer_.size() - at_; }
+  // Of what it was fed; parsed commands count with their size in memory.
+  size_t unread() const { return buffer_.size() - at_ + ahead_bytes_; }
 
  private:
   using Result = std::optional<absl::StatusOr<crdt::Words>>;
 
+  Result Parse();
   // Without its end; nullopt if that has not come.
   std::optional<absl::string_view> TakeLine();
   Result TakeFirstLine(absl::string_view line);
@@ -46,6 +50,8 @@ class RespParser {
   // Whether all of the word has come.
   absl::StatusOr<bool> TakeWord();
 
+  std::vector<absl::StatusOr<crdt::Words>> ahead_;  // the next one is last
+  size_t ahead_bytes_ = 0;
   std::string buffer_;
   size_t at_ = 0;
   size_t searched_ = 0;  // bytes from there on in which no line ends
