@@ -80,6 +80,19 @@ std::vector<std::string> WarningsOf(const replica::Ring& ring,
   return warnings;
 }
 
+void WarnOfFewPartitions(const replica::Ring& ring,
+                         std::vector<std::string>& warnings) {
+  constexpr size_t kPartitionsPerNodeMin = 12;
+  const size_t nodes = ring.spec().members.size();
+  if (nodes <= ring.replicas()) return;  // each has everything
+  const size_t each = size_t{ring.partitions()} * ring.replicas() / nodes;
+  if (each >= kPartitionsPerNodeMin) return;
+  warnings.push_back(
+      absl::StrCat("nodes own about ", each,
+                   " partitions each; with fewer than ", kPartitionsPerNodeMin,
+                   ", load is uneven and rebuilds are slow (docs/sizing.md)"));
+}
+
 std::vector<std::string> WarningsOf(const replica::Cluster& cluster) {
   const auto& origin = cluster.config().origin;
   return WarningsOf(cluster.ring(), cluster.Awaited(),
@@ -148,6 +161,7 @@ void ShowCost(const replica::Plan& plan, const replica::Cluster& cluster,
   view.warnings = WarningsOf(
       *after, FindAwaitedOwners(cluster.ring(), *after, plan.gone, is_up),
       plan.target.replicas > 1);
+  WarnOfFewPartitions(*after, view.warnings);
   view.bytes_unknown = estimate.unknown;
   view.below_n_meanwhile = estimate.below_n_meanwhile;
   view.meanwhile = estimate.time;

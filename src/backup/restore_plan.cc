@@ -47,7 +47,9 @@ std::string WhyNotRestorable(const Source& source,
     return absl::StrCat("the cluster has ", partitions, " partitions, not ",
                         source.origin.partitions,
                         "; create one with --partitions ",
-                        source.origin.partitions);
+                        source.origin.partitions,
+                        ". To change the number, copy the data from there with "
+                        "`dovetail export` and `dovetail exec`");
   }
   if (redis && !source.settings.bucket_placed_by_hash.empty()) {
     return absl::StrCat("its bucket ", source.settings.bucket_placed_by_hash,

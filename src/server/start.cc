@@ -162,9 +162,11 @@ absl::StatusOr<ClusterState> JoinedState(Config& config,
   }
   const uint32_t partitions = state.config.ring->ring().partitions;
   if (config.partitions != 0 && config.partitions != partitions) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("partitions: the cluster has ", partitions, ", not ",
-                     config.partitions, "; remove the setting"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "partitions: the cluster has ", partitions, ", not ", config.partitions,
+        "; the number cannot change. Remove the setting to join this cluster, "
+        "or copy the data to a new cluster with `dovetail export` and "
+        "`dovetail exec`"));
   }
   config.partitions = partitions;
   config.joins_founders = view.provisional;
