@@ -188,7 +188,7 @@ add_test(NAME "other stores are asked, counted and compared as documented"
                  ${CMAKE_CURRENT_SOURCE_DIR}/demo/other_store_test.py
                  $<TARGET_FILE:dovetail-bench>)
 full_tier(dovetail-micro dovetail-repair-table dovetail-ring-table
-          dovetail-swim-table dovetail-writers dovetail-count
+          dovetail-swim-table dovetail-writers dovetail-count dovetail-tables
           "the table of repair can be made" "the table of moving can be made"
           "sim: the table of membership can be made"
           "other stores are asked, counted and compared as documented")

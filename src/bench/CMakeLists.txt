@@ -36,6 +36,10 @@ add_executable(dovetail-edge-table edge_table.cc)
 target_link_libraries(dovetail-edge-table
   PRIVATE dovetail_bench_lib dovetail_edge dovetail_flags RocksDB::rocksdb)
 
+add_executable(dovetail-tables tables.cc)
+target_link_libraries(dovetail-tables
+  PRIVATE dovetail_replica_rocks dovetail_flags)
+
 add_executable(dovetail-writers writers.cc)
 target_link_libraries(dovetail-writers PRIVATE dovetail_client dovetail_flags)
 

@@ -8,147 +8,37 @@
   load       4 GB of incompressible 4 KB values, then uniform reads
   bootstrap  4,000,000 rows to an empty node, in 1 partition and in 64
   expiry     keys with a TTL, written as fast as the node takes them
+  tables     cold reads of the same rows in about 150 and 15,000 SST files
+  partitions the same load on three nodes with 256 and 4,096 partitions
+  memory     redis-benchmark on data that fits the caches
+  threads    CPU of the event loop, without and with I/O threads
+  large      only if named: 50,000,000 rows and 20 GB in 2 GiB of memory
 """
 
 import argparse
 import concurrent.futures
-import contextlib
-import json
-import os
-import re
+import csv
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 
-from beside import Report, Store, bench_of
-# Untyped helpers of the tests, which `beside` has put on the path.
-from cluster import ClusterError, free_port  # type: ignore[import]
-from wire import RedisCluster, harness  # type: ignore[import]
-
-Figures = dict[str, float]
-
-
-class Server:
-    """One process that is measured."""
-    process: subprocess.Popen[bytes]
-    port: int  # for Redis clients
-    native = ""  # the address of Dovetail's own API
-
-    def __init__(self, options: argparse.Namespace) -> None:
-        self.options = options
-
-    def restart(self, environment: dict[str, str]) -> None:
-        raise NotImplementedError
-
-    def bench(self, arguments: str, native: bool = False) -> Report:
-        address = self.native if native else f"127.0.0.1:{self.port}"
-        command = bench_of(self.options.bin, [address], [self.process.pid])
-        return Store(arguments, command).run(
-            ["--store", "dovetail" if native else "door", "--uniform",
-             "--connections", "1", *arguments.split()])
-
-
-class Dovetail(Server):
-    def __init__(self, options: argparse.Namespace,
-                 cluster: RedisCluster) -> None:
-        super().__init__(options)
-        self.cluster = cluster
-        self.node = cluster.nodes[0]
-        self.process = self.node.process
-        self.port = cluster.port(self.node)
-        self.native = self.node.address
-        cluster.enable()
-
-    def restart(self, environment: dict[str, str]) -> None:
-        self.cluster.stop_all()
-        self.node.environment = environment
-        self.cluster.launch(self.node)
-        self.cluster.wait_ready(self.node)
-        self.cluster.enable()
-        self.process = self.node.process
-
-    def rows(self, node: int = 0) -> int:
-        digest = self.cluster.digest(self.cluster.nodes[node])
-        return sum(one["row_entries"] for one in digest["partitions"])
-
-
-class Kvrocks(Server):
-    def __init__(self, options: argparse.Namespace, directory: str,
-                 settings: str) -> None:
-        super().__init__(options)
-        self.port = free_port(set())
-        self.config = Path(directory, "kvrocks.conf")
-        self.config.write_text(
-            f"bind 127.0.0.1\nport {self.port}\ndir {json.dumps(directory)}\n"
-            f"{settings}\n", encoding="utf-8")
-        self.start({})
-
-    def start(self, environment: dict[str, str]) -> None:
-        self.process = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", "kvrocks", "-c", self.config],
-            stdout=subprocess.DEVNULL, env={**os.environ, **environment})
-        harness.wait_until(self.listens, "Kvrocks to listen", 60)
-
-    def listens(self) -> bool:
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", self.port)) == 0
-
-    def stop(self) -> None:
-        self.process.terminate()
-        self.process.wait()
-
-    def restart(self, environment: dict[str, str]) -> None:
-        self.stop()
-        self.start(environment)
-
-
-@contextlib.contextmanager
-def dovetail(options: argparse.Namespace, binaries: str, settings: str = "",
-             names: str = "a", partitions: int = 256,
-             shards: int = 2) -> Iterator[Dovetail]:
-    with tempfile.TemporaryDirectory() as directory, RedisCluster(
-            binaries, directory, list(names), shards=shards,
-            partitions=partitions, settings=settings) as cluster:
-        yield Dovetail(options, cluster)
-
-
-@contextlib.contextmanager
-def started(options: argparse.Namespace, store: str,
-            small_caches: bool) -> Iterator[Server]:
-    if store != "kvrocks":
-        settings = "block_cache_mb = 8\nrow_cache_mb = 4" * small_caches
-        with dovetail(options, store, settings) as node:
-            yield node
-        return
-    with tempfile.TemporaryDirectory() as directory:
-        server = Kvrocks(options, directory,
-                         "rocksdb.block_cache_size 12" * small_caches)
-        try:
-            yield server
-        finally:
-            server.stop()
-
-
-def usage(pid: int) -> Figures:
-    stat = Path(f"/proc/{pid}/stat").read_text("ascii").split(")")[-1].split()
-    io = Path(f"/proc/{pid}/io").read_text("ascii")
-    ticks = int(stat[11]) + int(stat[12])
-    return {"CPU, s": ticks / os.sysconf("SC_CLK_TCK"),
-            "written, MB": int(re.findall(r"write_bytes: (\d+)", io)[0]) / 1e6}
+from beside import Report
+# An untyped helper of the tests, which `beside` has put on the path.
+from cluster import ClusterError  # type: ignore[import]
+from large_node import LARGE_DISK_BYTES, large
+from servers import (Figures, Server, dovetail, peak_mib, slow_disk, started,
+                     usage)
 
 
 def cold_figures(server: Server, native: bool) -> Figures:
     options = server.options
     data = f"--records {int(60_000 * options.scale)} --value-bytes 2000"
     server.bench(f"{data} --skip-run", native)
-    library = Path(options.bin, "libdovetail_slow_disk.so").resolve(True)
-    server.restart({"LD_PRELOAD": str(library),
-                    "DOVETAIL_DISK_US": str(options.disk_us)})
+    server.restart(slow_disk(options))
 
     def run(keys: str, workload: str, clients: int) -> Report:
         return server.bench(
@@ -227,15 +117,94 @@ def expiry(options: argparse.Namespace, store: str) -> Figures:
     return figures
 
 
+def tables(options: argparse.Namespace, store: str) -> Figures:
+    data = f"--records {int(200_000 * options.scale)} --value-bytes 1000"
+    reads = (f"{data} --skip-load --workload c --in-flight 1 --seconds "
+             f"{options.seconds}")
+    figures: Figures = {}
+    with dovetail(options, store,
+                  "block_cache_mb = 32\nrow_cache_mb = 1") as node:
+        node.bench(f"{data} --skip-run", native=True)
+        database = Path(node.node.data, "db")
+        for name, table_bytes in (("few", 1_400_000), ("many", 12_000)):
+            node.cluster.stop_all()
+            subprocess.run([Path(options.bin, "dovetail-tables"), database,
+                            str(table_bytes)], check=True)
+            figures[f"{name}: SST files"] = len(list(database.glob("*.sst")))
+            node.start(slow_disk(options))
+            node.bench(f"{data} --skip-load --workload c --operations 100000",
+                       native=True)  # opens the files
+            report = node.bench(f"{reads} --seed 2", native=True)
+            figures[f"{name}: mean read, us"] = report["latency_us"]["mean"]
+            figures[f"{name}: CPU per read, us"] = (
+                report["server_cpu_us_per_operation"])
+    return figures
+
+
+def many_partitions(options: argparse.Namespace, store: str) -> Figures:
+    """Per node."""
+    data = f"--records {int(100_000 * options.scale)} --value-bytes 100"
+    steady = "--skip-load --workload a --rate 5000 --seconds 20"
+    figures: Figures = {}
+    for count in (256, 4096):
+        with dovetail(options, store, "", "abc", count, 1) as three:
+            pids = [node.process.pid for node in three.cluster.nodes]
+            for phase, arguments in (("load", "--skip-run"),
+                                     ("5000/s", steady)):
+                before = [usage(pid) for pid in pids]
+                three.bench(f"{data} {arguments}", native=True)
+                for name in before[0]:
+                    figures[f"{count}, {phase}: {name}"] = sum(
+                        usage(pid)[name] - earlier[name]
+                        for pid, earlier in zip(pids, before)) / len(pids)
+            figures[f"{count}: peak memory, MiB"] = peak_mib(pids[0])
+    return figures
+
+
+def redis_benchmark(server: Server, commands: str, requests: int,
+                    pipeline: int) -> Figures:
+    output = subprocess.run(
+        f"redis-benchmark -p {server.port} -r 100000 -d 100 --csv "
+        f"-t {commands} -n {requests} -P {pipeline}".split(),
+        capture_output=True, text=True, check=True).stdout
+    return {f"{row['test']}/s, pipeline {pipeline}": float(row["rps"])
+            for row in csv.DictReader(output.splitlines())}
+
+
+def memory(options: argparse.Namespace, store: str) -> Figures:
+    commands = "set,get,incr,lpush,lpop,sadd,hset,zadd"
+    requests = int(20_000 * options.seconds)
+    with started(options, store, small_caches=False) as server:
+        return {**redis_benchmark(server, commands, requests, 1),
+                **redis_benchmark(server, commands, requests, 64)}
+
+
+def threads(options: argparse.Namespace, store: str) -> Figures:
+    """The event loop is the main thread; its CPU bounds a node's rate."""
+    requests = int(50_000 * options.seconds)
+    figures = {}
+    for count in (0, 2):
+        with dovetail(options, store, f"io_threads = {count}") as node:
+            loop = Path(f"/proc/{node.process.pid}/schedstat")
+            before = int(loop.read_text("ascii").split()[0])
+            rate, = redis_benchmark(node, "set", requests, 1).values()
+            spent = int(loop.read_text("ascii").split()[0]) - before
+        figures[f"{count} I/O threads: SET/s"] = rate
+        figures[f"{count} I/O threads: loop, us/SET"] = spent / 1e3 / requests
+    return figures
+
+
 CASES: dict[str, Callable[[argparse.Namespace, str], Figures]] = {
-    "cold": cold, "load": load, "bootstrap": bootstrap, "expiry": expiry}
+    "cold": cold, "load": load, "bootstrap": bootstrap, "expiry": expiry,
+    "tables": tables, "partitions": many_partitions, "memory": memory,
+    "threads": threads, "large": large}
 
 
 def compare(options: argparse.Namespace, case: str) -> None:
     stores = {"dovetail": options.bin}
-    if options.kvrocks and case in ("cold", "load"):
+    if options.kvrocks and case in ("cold", "load", "memory"):
         stores["kvrocks"] = "kvrocks"
-    if options.other:
+    if options.other and case != "threads":
         stores["other"] = options.other
     columns = []
     for name, store in stores.items():
@@ -267,13 +236,14 @@ def main() -> int:
         parser.error("--seconds and --scale must be above 0")
     if options.kvrocks and shutil.which("kvrocks") is None:
         parser.error("kvrocks is not in PATH; conda-forge has a package of it")
-    needed = 15e9 * options.scale
+    cases = options.cases or [case for case in CASES if case != "large"]
+    needed = (LARGE_DISK_BYTES if "large" in cases else 15e9) * options.scale
     if shutil.disk_usage(tempfile.gettempdir()).free < needed:
         parser.error(f"{tempfile.gettempdir()} needs {needed / 1e9:g} GB free")
     try:
-        for case in options.cases or CASES:
+        for case in cases:
             compare(options, case)
-    except (ClusterError, OSError) as error:
+    except (ClusterError, OSError, subprocess.CalledProcessError) as error:
         print(f"bench: {error}", file=sys.stderr)
         return 1
     print("bench: done")
