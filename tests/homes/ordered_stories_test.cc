@@ -258,5 +258,31 @@ TEST_CASE("Redis: a script has only what computes, and only its keys") {
   }
 }
 
+TEST_CASE("Redis: an old order that a lost table uncovers is not used") {
+  constexpr auto kMeta = replica::Family::kMeta;
+  Story story({.small_trees = true});
+  FillSorted(story, 60);
+  const std::string prefix = replica::OrderPrefix(
+      replica::PartitionOf("redis:0", "z", 4, /*by_slot=*/true));
+  replica::WriteBatch old;
+  for (const auto& [key, value] : story.disk(0).keys(kMeta)) {
+    if (key.starts_with(prefix)) old.Put(kMeta, key, value);
+  }
+  REQUIRE(story.Do(0, "zadd z -100 m0") == ":0");
+  story.RunFor(absl::Seconds(2));
+  for (size_t node = 0; node < 3; ++node) {
+    const std::string& head = old.entries().front().key;
+    story.disk(node).FailTable(7, kMeta, head, old.entries().back().key);
+    REQUIRE_FALSE(story.storage(node).Get(kMeta, head).ok());
+    story.RunFor(absl::Seconds(5));
+    REQUIRE(story.storage(node).DamagedTables().empty());
+    REQUIRE(story.storage(node).Commit(old, replica::CommitMode::kSynced).ok());
+    story.Kill(node, /*power=*/false);
+    story.Start(node);
+  }
+  story.RunFor(absl::Seconds(5));
+  CHECK(story.Do(0, "zrange z 0 1") == "*2 $2 m0 $3 m59");
+}
+
 }  // namespace
 }  // namespace dovetail::homes

@@ -2,7 +2,9 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -60,6 +62,18 @@ TEST_CASE("Large data: a bootstrap does not record the dot of every row") {
   SUBCASE("its only source is lost for good") {
     expected = rows(1);
     WipeAndStart(cluster, 0);
+  }
+  SUBCASE("then it restarts while it searches its rows for their dots") {
+    expected = rows(1);
+    WipeAndStart(cluster, 0);
+    const auto& meta = cluster.disk(1).keys(Family::kMeta);
+    for (int i = 0; !meta.contains(UnrecordedKey({})); ++i) {
+      REQUIRE(i < 30'000);
+      cluster.DeliverAll();
+      cluster.Advance(absl::Milliseconds(10));
+    }
+    cluster.Crash(1);
+    REQUIRE(cluster.Start(1).ok());
   }
   for (int second = 0; second < 300; ++second) {
     cluster.Advance(absl::Seconds(1));
@@ -120,6 +134,93 @@ TEST_CASE("Large data: a terabyte moves in days even at the slowest pace") {
   }
   CHECK(now < absl::Hours(72));
   CHECK(now > absl::Hours(24));
+}
+
+TEST_CASE("Large data: a bootstrap asks for few ranges at a time") {
+  ShardOptions options;
+  options.range_chunk_bytes = 1 << 10;
+  options.transfer_bytes_per_second = 0;
+  Cluster cluster(2, 1, options);
+  WriteRegisters(cluster, 0, 3'000);
+  REQUIRE(cluster.Settle().has_value());
+  cluster.ForgetLog(0);
+  WipeAndStart(cluster, 1);
+  cluster.StartRanges(1, 0);
+  size_t most = 0;
+  cluster.DeliverAll([&](const Cluster::InFlight& one) {
+    if (const auto* query = std::get_if<RangeQuery>(&one.message.body))
+      most = std::max(most, query->asks.size());
+    return false;
+  });
+  CHECK(cluster.disk(1).keys(Family::kRows).size() == 3'000);
+  CHECK(most <= 4);
+}
+
+TEST_CASE("Large data: a listing skips expired keys over several turns") {
+  ShardOptions options;
+  options.list_skips_per_turn = 10;
+  options.expiry_grace = absl::Hours(1);
+  Cluster cluster(2, 1, options);
+  WriteRegisters(cluster, 100, 300, 1);
+  WriteRegisters(cluster, 300, 302);
+  WriteRegisters(cluster, 302, 400, 1);
+  REQUIRE(cluster.Settle().has_value());
+  const auto finish = [&](RequestId id) {
+    CHECK_FALSE(cluster.Take(id).has_value());
+    for (int i = 0; i < 100; ++i) {
+      cluster.Advance(absl::Milliseconds(1));
+      cluster.DeliverAll();
+    }
+    return cluster.Take(id).value().body;
+  };
+  for (const uint32_t r : {1u, 2u}) {
+    ListRequest list;
+    list.bucket = "b";
+    RequestOptions level = Cluster::R(r);
+    const auto first =
+        std::get<ListReply>(finish(cluster.BeginList(0, list, level)).value());
+    REQUIRE(first.objects.size() == 2);
+    CHECK(first.more);
+    list.after = first.objects.back();
+    const auto last =
+        std::get<ListReply>(finish(cluster.BeginList(0, list, level)).value());
+    CHECK((last.objects.empty() && !last.more));
+    level.timeout = absl::Milliseconds(3);
+    CHECK(absl::IsDeadlineExceeded(
+        finish(cluster.BeginList(0, list, level)).status()));
+  }
+}
+
+TEST_CASE("Large data: summaries have a budget, and no partition starves") {
+  ShardOptions options;
+  options.summaries_per_round = 4;
+  Cluster cluster(2, 16, options);
+  REQUIRE(cluster.Settle().has_value());
+  std::multiset<PartitionId> told;
+  for (int round = 0; round < 4; ++round) {
+    WriteRegisters(cluster, 200 * round, 200 * round + 200);
+    cluster.Advance(absl::Milliseconds(950));
+    for (const auto& one : std::exchange(cluster.network(), {})) {
+      if (one.from == NodeId{0} &&
+          std::holds_alternative<Summary>(one.message.body))
+        told.insert(one.message.partition);
+    }
+  }
+  for (uint16_t p = 0; p < 16; ++p) CHECK(told.count(PartitionId{p}) == 1);
+  CHECK(cluster.Settle().has_value());
+}
+
+TEST_CASE("Large data: a node's own writes leave the log without being read") {
+  Cluster cluster(1);
+  WriteRegisters(cluster, 0, 5);
+  WriteRegisters(cluster, 5, 10, 1'000'000);  // several events each
+  const auto& log = cluster.disk(0).keys(Family::kLog);
+  REQUIRE(log.size() == 10);
+  for (const auto& [key, value] : log)
+    cluster.disk(0).FailRead(Family::kLog, key);
+  cluster.Advance(absl::Seconds(5));
+  CHECK(log.empty());
+  CHECK(cluster.at(0).stats().corruptions == 0);
 }
 
 }  // namespace

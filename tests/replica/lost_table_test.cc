@@ -2,6 +2,7 @@
 // itself, and in between nobody takes what was in them for absent.
 #include <doctest/doctest.h>
 
+#include <map>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -245,6 +246,53 @@ TEST_CASE("Lost table: what it had covered in the log is no news") {
   for (const uint32_t node : {0, 1, 2}) {
     CHECK(cluster.Show(node, kSet, "k3") == "{x, y}");
     CHECK(cluster.Show(node, kSet, "k4") == "{x, z}");
+  }
+}
+
+TEST_CASE("Lost table: a single node rebuilds derived data while it serves") {
+  for (const std::string& prefix : {ExpiryPrefix({}), PiecesPrefix({})}) {
+    for (const bool restarts : {false, true}) {
+      CAPTURE(prefix.back());
+      CAPTURE(restarts);
+      ShardOptions options;
+      options.big_leaf_rows = 16;
+      options.piece_bits = 2;
+      options.look_rows_per_turn = 4;
+      options.look_again_after = absl::Seconds(1);  // outlasts a process
+      Cluster cluster(1, 1, options);
+      for (int i = 0; i < 30; ++i) {
+        crdt::Operation expire =
+            Op(kSet, crdt::Verb::kExpireIn, absl::StrCat("k", i));
+        expire.amount = 1'000'000;
+        cluster.Begin(0, {AddTo(expire.object.key, {"x"}), expire,
+                          AddTo("large", {expire.object.key})});
+      }
+      const auto derived = [&] {
+        const auto& meta = cluster.disk(0).keys(Family::kMeta);
+        return std::map(meta.lower_bound(prefix),
+                        meta.lower_bound(RangeEnd(prefix)));
+      };
+      const auto before = derived();
+      REQUIRE(before.size() > 2);
+      cluster.disk(0).FailTable(kTable, Family::kMeta, before.begin()->first,
+                                before.rbegin()->first);
+      bool was_dropped = false;
+      for (int second = 0; second < 60; ++second) {
+        if (second == 0 || (restarts && second % 5 == 0)) {
+          cluster.Crash(0);
+          REQUIRE(cluster.Start(0).ok());
+        }
+        cluster.Advance(absl::Seconds(1));
+        was_dropped |= derived().size() < before.size();
+        REQUIRE(cluster.Show(0, kSet, "k3") == "{x}");
+      }
+      CHECK(
+          (was_dropped || prefix == PiecesPrefix({})));  // these return at once
+      CHECK(derived() == before);
+      CHECK(cluster.at(0).VerifyDigests().ok());
+      CHECK_FALSE(
+          cluster.disk(0).keys(Family::kMeta).contains(LostIndexKey({})));
+    }
   }
 }
 

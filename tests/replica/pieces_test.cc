@@ -499,5 +499,36 @@ TEST_CASE("Pieces: what would take too many rows is said to differ") {
   CHECK(pieces->differ.empty());
 }
 
+TEST_CASE("Pieces: they are read on demand, and evicted") {
+  ShardOptions options = Small();
+  options.row_cache_bytes = 0;
+  Cluster cluster(1, 1, options);
+  for (int round = 0; round < 3; ++round) {
+    for (int set = 0; set < 20; ++set) {
+      REQUIRE(cluster
+                  .Write(0, AddTo(absl::StrCat("k", set),
+                                  Elements(20 * round, 20 * round + 20)))
+                  .ok());
+    }
+    CHECK(StoredPieces(cluster, 0) == RowsByPiece(cluster, 0, 2));
+  }
+  CHECK(cluster.at(0).VerifyDigests().ok());
+  cluster.Crash(0);
+  sim::SimStorage storage(cluster.disk(0));
+  RowStore rows(storage, 0);
+  SupersededBytes superseded;
+  Partition partition(kZero, 1, cluster.actor(0), options, rows, storage,
+                      superseded);
+  REQUIRE(partition.Load().ok());
+  Pieces& pieces = partition.rows().pieces();
+  CHECK(pieces.uncached().any());
+  size_t divided = 0;
+  for (uint32_t leaf = 0; leaf < kLeavesPerPartition; ++leaf)
+    divided += pieces.Divided(leaf) ? 1 : 0;
+  CHECK(divided == 20);
+  pieces.TrimCache();
+  CHECK(pieces.uncached().count() == 16);
+}
+
 }  // namespace
 }  // namespace dovetail::replica

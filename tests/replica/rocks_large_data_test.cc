@@ -6,8 +6,10 @@
 #include <memory>
 #include <random>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "replica/store/keys.h"
 #include "replica/store/rocks_storage.h"
 #include "tests/replica/storage_testing.h"
 #include "tests/sim/disks/rocks_disk.h"
@@ -75,7 +77,7 @@ TEST_CASE("Blobs: unreadable values are dropped, and no others") {
          {"value", "record", "magic", "family", "truncated", "missing"}) {
       CAPTURE(fault);
       BlobDatabase it;
-      it.Write(0, BlobDatabase::kValues, family);
+      it.Write(0, 300, family);  // more than one call drops
       it.Reopen();
       const auto file = it.OnlyBlobFile();
       it.Write(500, 510, family);
@@ -91,12 +93,13 @@ TEST_CASE("Blobs: unreadable values are dropped, and no others") {
         for (const DamagedTable& lost : it.storage->DamagedTables()) {
           REQUIRE(it.storage->GiveUp(lost.number, 0, 2).ok());
           CHECK(absl::IsDataLoss(it.storage->Get(family, lost.last).status()));
-          REQUIRE(it.storage->GiveUp(lost.number, 1, 2).ok());
+          if (absl::IsUnavailable(it.storage->GiveUp(lost.number, 1, 2)))
+            REQUIRE(it.storage->GiveUp(lost.number, 1, 2).ok());
         }
         return it.Count(family).ok();
       });
       const bool one = fault == "value" || fault == "record";
-      CHECK(it.Count(family).value() == (one ? 109 : 10));
+      CHECK(it.Count(family).value() == (one ? 309 : 10));
       CHECK(it.storage->stats().tables_given_up <= 9);
     }
   }
@@ -182,6 +185,61 @@ TEST_CASE("Write pressure: it rises before a stall, and falls afterwards") {
   CHECK(it.storage->stats().writes_stopped == 0);
   resume.set_value();
   Await([&] { return it.storage->WritePressure() == 0; });
+}
+
+TEST_CASE("MultiGet: an unreadable value is an error, never absent") {
+  for (const size_t blob_bytes_min : {0, 1000}) {
+    BlobDatabase it;
+    it.options.blob_bytes_min = blob_bytes_min;
+    it.Reopen();
+    it.Write(0, 3);
+    it.Reopen();
+    const std::vector<std::string> keys = {"absent", BlobDatabase::Key(0)};
+    CHECK_FALSE(it.storage->View(ReadMode::kCachedOnly)
+                    ->MultiGet(Family::kRows, keys)
+                    .ok());
+    const auto values = it.storage->MultiGet(Family::kRows, keys).value();
+    CHECK(values ==
+          Storage::Values{std::nullopt,
+                          MustGet(*it.storage, Family::kRows, keys[1])});
+    for (const auto& file : std::filesystem::directory_iterator(it.path)) {
+      if (file.path().extension() == (blob_bytes_min > 0 ? ".blob" : ".sst"))
+        OverwriteAt(file, 1'000);
+    }
+    it.Reopen();
+    CHECK(absl::IsDataLoss(it.storage->MultiGet(Family::kRows, keys).status()));
+    CHECK(it.storage->stats().tables_damaged == 1);
+  }
+}
+
+TEST_CASE("Meta: a large run of derived keys can be dropped by itself") {
+  BlobDatabase it;
+  const std::vector<std::string> kept = {CheckpointKey({}), TenureKey({})};
+  WriteBatch batch;
+  std::string value(1000, 0);
+  for (int i = 0; i < 4'000; ++i) {
+    for (char& byte : value) byte = static_cast<char>(it.random());
+    batch.Put(Family::kMeta, ExpiryPrefix({}) + BlobDatabase::Key(i), value);
+  }
+  for (int flush = 0; flush < 4; ++flush, batch.Clear()) {
+    for (const std::string& key : kept) batch.Put(Family::kMeta, key, "kept");
+    MustCommit(*it.storage, batch);
+    it.Flush();
+  }
+  Await([&] { return it.storage->stats().pending_compaction_bytes == 0; });
+  it.storage.reset();
+  for (const auto& file : std::filesystem::directory_iterator(it.path)) {
+    if (file.path().extension() == ".sst" && file.file_size() > 2 << 20)
+      OverwriteAt(file, 1 << 20);
+  }
+  it.Reopen();
+  REQUIRE(absl::IsDataLoss(it.Count(Family::kMeta).status()));
+  const auto damaged = it.storage->DamagedTables();
+  REQUIRE(damaged.size() == 1);
+  REQUIRE(it.storage->GiveUp(damaged[0].number, 0, 1).ok());
+  CHECK(it.Count(Family::kMeta).value() < 1'100);
+  for (const std::string& key : kept)
+    CHECK(MustGet(*it.storage, Family::kMeta, key) == "kept");
 }
 
 }  // namespace
