@@ -125,7 +125,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   node.of_cluster = size % 3 == 0;
   dovetail::redis::Session session(node);
   node.session = &session;
-  session.Feed({reinterpret_cast<const char*>(data), size});
+  dovetail::redis::RespParser parser;
+  parser.Feed({reinterpret_cast<const char*>(data), size});
+  if (size % 5 < 3) parser.ParseAhead();
+  session.ReturnParser(std::move(parser));
   session.EndOfInput();
   for (bool moved = true; moved;) {
     std::string out;

@@ -218,7 +218,8 @@ class Cluster:
             node.process = subprocess.Popen(
                 [*node.place.inside, "setpriv", "--pdeathsig", "KILL",
                  os.path.join(self.binaries, "dovetaild"), "--config",
-                 node.config],
+                 node.config,
+                 *os.environ.get("DOVETAIL_TEST_NODE_FLAGS", "").split()],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                 env={**os.environ, **node.environment})
 

@@ -71,7 +71,8 @@ def speak_redis(cluster: RedisCluster, node: Node,
 
 
 def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
-    cluster = RedisCluster(options.bin, directory, secured=True, shards=2)
+    cluster = RedisCluster(options.bin, directory, secured=True, shards=2,
+                           settings="io_threads = 2")
     with cluster, open(os.path.join(directory, "clients.log"), "wb") as log:
         recorder = harness.recorder_in(directory, cluster)
         loads = [clients.Load(cluster, node, "quorum", clients.of_all_kinds(

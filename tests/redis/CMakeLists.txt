@@ -42,3 +42,9 @@ process_test("redis: clients at different nodes see one server"
              one_server_test.py subscribers cursors default_ttl info password_file)
 process_test("redis: joins, leaves and restarts give clients no errors"
              one_server_test.py FULL TIMED planned_work)
+foreach(script atomicity clients failover limits passwords)
+  set(name "redis: the ${script} test passes with I/O threads")
+  process_test(${name} ${script}_test.py FULL)
+  set_property(TEST ${name} APPEND PROPERTY
+               ENVIRONMENT DOVETAIL_TEST_NODE_FLAGS=--io-threads=2)
+endforeach()

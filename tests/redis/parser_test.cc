@@ -23,6 +23,7 @@ std::string Parsed(absl::string_view bytes, size_t piece,
   std::string all;
   for (size_t at = 0; at < bytes.size(); at += piece) {
     parser.Feed(bytes.substr(at, piece));
+    if (piece % 2 == 0) parser.ParseAhead();
     while (const auto next = parser.Next()) {
       absl::StrAppend(
           &all,

@@ -63,8 +63,9 @@ inline absl::StatusOr<Channel> Visit(EventLoop& loop, const Endpoint& where,
 class Door {
  public:
   explicit Door(std::shared_ptr<Trust> trust, std::vector<Role> roles = {},
-                EntranceOptions options = {})
-      : entrance(std::make_unique<Entrance>(
+                EntranceOptions options = {}, size_t io_threads = 0)
+      : loop(io_threads),
+        entrance(std::make_unique<Entrance>(
             loop, std::move(trust), std::move(roles),
             [this](Channel channel) { inside.push_back(std::move(channel)); },
             [this](absl::string_view why) { refused.emplace_back(why); },
