@@ -17,8 +17,10 @@ void Rebind(Socket& socket, boost::asio::io_context& to) {
   Socket moved(to);
   const auto protocol = socket.local_endpoint(error).protocol();
   const int descriptor = error ? -1 : socket.release(error);
-  if (!error && moved.assign(protocol, descriptor, error)) ::close(descriptor);
-  if (!error && moved.non_blocking(true, error)) moved.close(error);
+  if (!error) moved.assign(protocol, descriptor, error);
+  if (error && descriptor >= 0) ::close(descriptor);
+  if (!error) moved.non_blocking(true, error);
+  if (error) moved.close(error);
   socket = std::move(moved);
 }
 

@@ -60,8 +60,6 @@ absl::Status Partition::Load() {
   state_.SetEmptying(emptying.has_value());
   if (state_.emptying()) {
     DOVETAIL_MARK("load: goes on being emptied");
-    rows_.OpenPieces();
-    rows_.ForgetPieces();  // those on disk are being deleted
     ++version_;
     return absl::OkStatus();
   }
@@ -103,7 +101,7 @@ absl::Status Partition::Load() {
   }
   state_.SetNewborn(tenure_ ? !tenure_->complete
                             : empty() && !state_.suspect());
-  rows_.OpenPieces();
+  rows_.pieces().Open();
   DOVETAIL_RETURN_IF_ERROR(repair_.LoadUnrecorded(storage_));
   MarkLoad(checkpoint.has_value(), log_.entries(), log_.since_checkpoint() > 0);
   ++version_;

@@ -47,7 +47,9 @@ class PartitionRows {
         state_(state),
         entries_(entries),
         pieces_(id, partitions, options),
-        objects_(rows, options, pieces_, id, partitions) {}
+        objects_(rows, options, pieces_, id, partitions) {
+    pieces_.Attach(storage, sums_);
+  }
 
   // The same rows as values. What is changed there is to be added to the sums.
   ObjectRows& objects() { return objects_; }
@@ -70,7 +72,6 @@ class PartitionRows {
   // Writes what changed of pieces; call once at the end of a turn.
   void FlushPieces();
   void WritePieces() { pieces_.Write(rows_); }
-  void OpenPieces() { pieces_.Open(storage_, sums_); }
   Pieces& pieces() { return pieces_; }
   void ForgetPieces() {
     pieces_.Forget();

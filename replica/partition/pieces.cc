@@ -276,10 +276,8 @@ void Pieces::Forget() {
   noted_.clear();
 }
 
-void Pieces::Open(Storage& storage, const DigestSums& sums) {
+void Pieces::Open() {
   Forget();
-  storage_ = &storage;
-  sums_ = &sums;
   uncached_.set();
   // This is all that there is in most partitions.
   for (uint32_t leaf = 0, reads = 0;

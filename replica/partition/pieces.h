@@ -117,7 +117,12 @@ class Pieces {
   // --- Disk ---
   // The references must outlive this. Has() must be called for a leaf before
   // its sum changes.
-  void Open(Storage& storage, const DigestSums& sums);
+  void Attach(Storage& storage, const DigestSums& sums) {
+    storage_ = &storage;
+    sums_ = &sums;
+  }
+  // After the sums have been loaded.
+  void Open();
   // The leaves whose next use reads the disk.
   using LeafBits = std::bitset<kLeavesPerPartition>;
   const LeafBits& uncached() const { return uncached_; }

@@ -78,10 +78,13 @@ class LargeRun:
              cluster.nodes[node].address, *arguments],
             stdout=subprocess.PIPE, text=True, check=True).stdout
 
-    def progress(self, node: int) -> float:
+    def digest(self, node: int, field: str) -> list[str]:
         digest = json.loads(
             self.command("digest", "--json", "--timeout", "60s", node=node))
-        rows: int = sum(one["row_entries"] for one in digest["partitions"])
+        return [str(one[field]) for one in digest["partitions"]]
+
+    def progress(self, node: int) -> float:
+        rows = sum(map(int, self.digest(node, "row_entries")))
         print(f"  {rows:,} rows", end="\r", file=sys.stderr)
         return rows / sum(self.rows.values())
 
@@ -137,10 +140,12 @@ class LargeRun:
         with (self.metered("source", first), self.metered("new node", node),
               self.timed("bootstrap")):
             self.command("cluster", "join")
-            self.command("cluster", "commit")
+            plan = json.loads(self.command("cluster", "plan", "--json"))
+            self.command("cluster", "commit", "--epoch", str(plan["epoch"]))
             while self.progress(1) < 1 or self.is_moving():
                 time.sleep(2)
-        self.command("digest", "--compare")
+        if self.digest(0, "rows") != self.digest(1, "rows"):
+            raise ClusterError("the new node's rows differ from the source's")
 
     def is_moving(self) -> bool:
         seen = json.loads(self.command("cluster", "transfers", "--json"))

@@ -74,7 +74,7 @@ process_test("real: a reinstalled or foreign node changes no cluster"
 process_test("real: with any disk, settings and address a node joins or is refused"
              origin_test.py FULL all_mistakes)
 process_test("real: a cluster reaches three copies, and recovers from two lost owners"
-             origin_test.py grown_from_one two_owners_lost)
+             origin_test.py grown_from_one two_owners_lost few_partitions)
 process_test("real: TLS is turned on and off under load and no call fails"
              secure_test.py --import $<TARGET_FILE:import_load>)
 if(DOVETAIL_SANITIZE MATCHES thread)

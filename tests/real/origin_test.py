@@ -117,6 +117,14 @@ def grown_from_one(site):
     site.require_keys("c", "v")
 
 
+def few_partitions(site):
+    site.found("a", "b", "c")
+    for machine, warnings in (("d", "]"), ("e", '"nodes own about 9 parti')):
+        site.start(machine, site.join("a"))
+        site.soon("a", f"cluster join {machine}")
+        site.soon("a", "cluster plan --json", r'"warnings":\[' + warnings)
+
+
 def two_owners_lost(site):
     site.found("a", "b", "c")
     site.write_keys("a", "v")
@@ -140,4 +148,5 @@ def two_owners_lost(site):
 
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, common_mistakes, all_mistakes,
-                          founders_apart, grown_from_one, two_owners_lost))
+                          founders_apart, grown_from_one, two_owners_lost,
+                          few_partitions))

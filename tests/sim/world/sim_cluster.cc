@@ -431,15 +431,8 @@ int64_t SimCluster::TurnTime(Node& node) {
 }
 
 void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
-  if (plan_.options.background_read_us > 0) {
-    const auto prefetch = [&](const auto& work) {
-      if (const auto read = shard.PrefetchFor(work))
-        read(nodes_[id].process->door);
-    };
-    if (auto* it = std::get_if<replica::ClientRequest>(&input)) prefetch(*it);
-    if (auto* it = std::get_if<replica::FollowRequest>(&input)) prefetch(*it);
-    if (auto* it = std::get_if<PeerInput>(&input)) prefetch(it->message);
-  }
+  if (plan_.options.background_read_us > 0)
+    RunPrefetch(shard, input, nodes_[id].process->door);
   if (auto* request = std::get_if<replica::ClientRequest>(&input)) {
     request->options.client = replica::ClientTag{
         static_cast<uint16_t>(1 + static_cast<uint64_t>(request->id) % 3)};
