@@ -82,10 +82,7 @@ struct EventLoop::State {
       : io_threads(threads), kj_loop(port), wait_scope(kj_loop) {
     wait_scope.setBusyPollInterval(kKjEventsPerPoll);
   }
-  ~State() {
-    io_threads.Stop();
-    port.Destroy();
-  }
+  ~State() { port.Destroy(); }
   IoThreads io_threads;
   AsioPort port;
   kj::EventLoop kj_loop;
@@ -97,7 +94,8 @@ struct EventLoop::State {
 EventLoop::EventLoop() : EventLoop(0) {}
 EventLoop::EventLoop(size_t io_threads)
     : state_(std::make_unique<State>(io_threads)) {}
-EventLoop::~EventLoop() = default;
+// First, because they post to this loop.
+EventLoop::~EventLoop() { state_->io_threads.Stop(); }
 
 void EventLoop::Run() {
   if (!state_->stopped) {

@@ -91,17 +91,6 @@ using Input =
                  replica::ReadCompletion, RingChange, HoldingsQuery,
                  BucketsChange, replica::FollowRequest>;
 
-// As a reader thread does on a slow disk. It must change no result.
-inline void RunPrefetch(replica::Shard& shard, const Input& input,
-                        replica::Storage& storage) {
-  const auto run = [&](const auto& work) {
-    if (const auto read = shard.PrefetchFor(work)) read(storage);
-  };
-  if (const auto* it = std::get_if<replica::ClientRequest>(&input)) run(*it);
-  if (const auto* it = std::get_if<replica::FollowRequest>(&input)) run(*it);
-  if (const auto* it = std::get_if<PeerInput>(&input)) run(it->message);
-}
-
 // One shard of a running process.
 struct Lane {
   std::unique_ptr<replica::Shard> shard;
@@ -171,6 +160,16 @@ struct Node {
 
   bool running() const { return process != nullptr; }
 };
+
+// As a reader thread does on a slow disk. It must change no result.
+inline void Warm(Node& node, replica::Shard& shard, const Input& input) {
+  const auto run = [&](const auto& work) {
+    if (const auto read = shard.PrefetchFor(work)) read(node.process->door);
+  };
+  if (const auto* it = std::get_if<replica::ClientRequest>(&input)) run(*it);
+  if (const auto* it = std::get_if<replica::FollowRequest>(&input)) run(*it);
+  if (const auto* it = std::get_if<PeerInput>(&input)) run(it->message);
+}
 
 }  // namespace dovetail::sim
 

@@ -431,8 +431,7 @@ int64_t SimCluster::TurnTime(Node& node) {
 }
 
 void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
-  if (plan_.options.background_read_us > 0)
-    RunPrefetch(shard, input, nodes_[id].process->door);
+  if (plan_.options.background_read_us > 0) Warm(nodes_[id], shard, input);
   if (auto* request = std::get_if<replica::ClientRequest>(&input)) {
     request->options.client = replica::ClientTag{
         static_cast<uint16_t>(1 + static_cast<uint64_t>(request->id) % 3)};
