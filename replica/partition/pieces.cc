@@ -372,6 +372,13 @@ std::optional<uint32_t> Pieces::PurgeOne(RowStore& rows) {
   }
   changed_.insert(leaf);  // it is not evicted before the commit
   stale_.erase(leaf);
+  // Small leaves that only ran into the same unreadable table need nothing.
+  for (auto next = stale_.begin();
+       next != stale_.end() && *next < stored->next_leaf;) {
+    const int64_t rows = sums_->leaf(static_cast<uint16_t>(*next)).count;
+    if (std::cmp_greater(rows, options_.big_leaf_rows)) break;
+    next = stale_.erase(next);
+  }
   return leaf;
 }
 
