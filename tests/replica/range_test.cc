@@ -264,5 +264,37 @@ TEST_CASE("Ranges: wiped, restored and damaged disks heal together") {
              {.wipes = true, .damages = true});
 }
 
+TEST_CASE("Ranges: an event that rows show is awaited while an owner has it") {
+  ShardOptions options;
+  options.range_chunk_bytes = 1;
+  options.transfer_bytes_per_second = 0;
+  Cluster cluster(3, 1, options);
+  std::vector<crdt::Operation> all;
+  for (int i = 0; i < 20; ++i) all.push_back(WriteTo(std::to_string(i), "v"));
+  cluster.Begin(0, all);
+  REQUIRE(cluster.Settle().has_value());
+  cluster.Crash(2);
+  cluster.disk(2).Wipe();
+  REQUIRE(cluster.Start(2).ok());
+  cluster.network().clear();
+  cluster.StartRanges(2, 0);
+  while (cluster.disk(2).keys(Family::kRows).size() < 5) cluster.Deliver(0);
+  // The remaining rows show this write, but its delta reaches nobody.
+  cluster.Begin(0, all);
+  for (int second = 0; second < 150; ++second) {
+    cluster.DeliverAll([&](const Cluster::InFlight& one) {
+      const auto& body = one.message.body;
+      return one.from == NodeId{0} && !std::holds_alternative<Summary>(body) &&
+             (second > 0 || !std::holds_alternative<RangeAnswer>(body));
+    });
+    cluster.network().clear();
+    cluster.Advance(absl::Seconds(1));
+  }
+  CHECK(cluster.at(2).stats().range_syncs_done > 1);  // again, from node 1
+  CHECK(cluster.at(1).stats().divergences + cluster.at(2).stats().divergences ==
+        0);
+  CHECK(cluster.Settle(200).has_value());
+}
+
 }  // namespace
 }  // namespace dovetail::replica
