@@ -375,8 +375,8 @@ std::optional<uint32_t> Pieces::PurgeOne(RowStore& rows) {
   // Small leaves that only ran into the same unreadable table need nothing.
   for (auto next = stale_.begin();
        next != stale_.end() && *next < stored->next_leaf;) {
-    const int64_t rows = sums_->leaf(static_cast<uint16_t>(*next)).count;
-    if (std::cmp_greater(rows, options_.big_leaf_rows)) break;
+    const int64_t count = sums_->leaf(static_cast<uint16_t>(*next)).count;
+    if (std::cmp_greater(count, options_.big_leaf_rows)) break;
     next = stale_.erase(next);
   }
   return leaf;
