@@ -29,11 +29,9 @@ target_compile_definitions(dovetaild PRIVATE
 # The tuned build's RocksDB has hardware checksums already.
 add_library(dovetail_crc32c INTERFACE)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT DOVETAIL_ROCKSDB_LIBRARY)
-  set(crc32c _ZN7rocksdb6crc32c6ExtendEjPKcm)
   target_sources(dovetail_crc32c INTERFACE rocksdb_crc32c.cc)
-  target_compile_definitions(dovetail_crc32c INTERFACE
-    DOVETAIL_CRC32C_SYMBOL="${crc32c}")
-  target_link_options(dovetail_crc32c INTERFACE LINKER:--wrap=${crc32c})
+  target_link_options(dovetail_crc32c INTERFACE
+    LINKER:--wrap=_ZN7rocksdb6crc32c6ExtendEjPKcm)
 endif()
 target_link_libraries(dovetaild PRIVATE dovetail_crc32c)
 # A node allocates and frees many small strings on several threads; jemalloc

@@ -6,6 +6,9 @@
 #include <cstdint>
 #include <cstring>
 
+// Also in CMakeLists.txt.
+#define DOVETAIL_CRC32C_SYMBOL "_ZN7rocksdb6crc32c6ExtendEjPKcm"
+
 namespace dovetail::server {
 namespace {
 
