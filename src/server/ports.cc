@@ -2,8 +2,10 @@
 
 #include <spdlog/spdlog.h>
 
+#include <filesystem>
 #include <memory>
 #include <optional>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -11,8 +13,25 @@
 #include "net/io/event_loop.h"
 #include "net/io/socket.h"
 #include "net/rpc/rpc_server.h"
+#include "src/server/node_file.h"
 
 namespace dovetail::server {
+namespace {
+
+// Opening the database reports a directory that cannot be read.
+uint64_t CountDataFiles(const std::filesystem::path& data_dir) {
+  uint64_t count = 0;
+  std::error_code error;
+  for (std::filesystem::directory_iterator file(
+           data_dir / std::string(kDatabaseDirectory), error);
+       !error && file != end(file); file.increment(error)) {
+    const auto extension = file->path().extension();
+    if (extension == ".sst" || extension == ".blob") ++count;
+  }
+  return count;
+}
+
+}  // namespace
 
 absl::Status CheckPorts(const Config& config) {
   const std::pair<const char*, std::optional<net::Endpoint>> ports[] = {
@@ -40,7 +59,15 @@ DescriptorShares ShareOutDescriptors(const Config& config) {
   const uint64_t descriptors = RaiseDescriptorLimit();
   const size_t wanted = net::RpcServerOptions().connections_max;
   const size_t ports = config.redis_endpoint ? 2 : 1;
-  DescriptorShares shares = ShareDescriptors(descriptors, ports * wanted);
+  const uint64_t files = CountDataFiles(config.data_dir);
+  DescriptorShares shares =
+      ShareDescriptors(descriptors, ports * wanted, files);
+  if (std::cmp_less(shares.table_files, files)) {
+    spdlog::warn(
+        "reads will be slow: only {} of {} data files can stay open; raise the "
+        "limit of {} open files (ulimit -Hn)",
+        shares.table_files, files, descriptors);
+  }
   shares.client_connections /= ports;
   if (shares.client_connections < wanted) {
     spdlog::warn(

@@ -24,6 +24,8 @@ constexpr uint64_t kOwnDescriptors = 64;
 // compactions read and write.
 constexpr uint64_t kDatabaseDescriptors = 64;
 constexpr uint64_t kTableFilesMax = 1 << 22;
+// For connections, however many files the database has.
+constexpr uint64_t kKeptFromDataFiles = 2048;
 // Two connections to each, and strangers.
 constexpr uint64_t kNodeDescriptorsMax = 2 * replica::kMembersMax + 64;
 // However few descriptors there are: a node that nobody can ask is of no use.
@@ -61,10 +63,15 @@ uint64_t RaiseDescriptorLimit() {
   return ::setrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : before;
 }
 
-DescriptorShares ShareDescriptors(uint64_t descriptors,
-                                  size_t connections_max) {
-  const uint64_t table_files =
-      std::clamp(descriptors / 4, kTableFilesMin, kTableFilesMax);
+DescriptorShares ShareDescriptors(uint64_t descriptors, size_t connections_max,
+                                  uint64_t data_files) {
+  // With room to grow, and because RocksDB divides the limit among cache
+  // shards.
+  const uint64_t for_existing =
+      std::min(data_files + data_files / 4,
+               descriptors - std::min(descriptors, kKeptFromDataFiles));
+  const uint64_t table_files = std::clamp(
+      std::max(descriptors / 4, for_existing), kTableFilesMin, kTableFilesMax);
   const uint64_t taken = kOwnDescriptors + kDatabaseDescriptors + table_files;
   const uint64_t left = descriptors - std::min(descriptors, taken);
   const uint64_t for_clients = left - std::min(left / 4, kNodeDescriptorsMax);

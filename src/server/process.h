@@ -38,8 +38,10 @@ struct DescriptorShares {
   int table_files = 0;  // of the database
   size_t client_connections = 0;
 };
-// `connections_max`: more are not wanted, for their memory.
-DescriptorShares ShareDescriptors(uint64_t descriptors, size_t connections_max);
+// `connections_max`: more are not wanted, for their memory. `data_files`: the
+// SST and blob files that exist.
+DescriptorShares ShareDescriptors(uint64_t descriptors, size_t connections_max,
+                                  uint64_t data_files = 0);
 
 // `text` without line breaks and other control characters, which others may
 // have put there: these are shown as \n and \x1b. For a line of the log.

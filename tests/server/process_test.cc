@@ -28,6 +28,10 @@ TEST_CASE("Process: database and nodes have their descriptors before clients") {
   CHECK(ShareDescriptors(1'000'000, kWanted).client_connections == kWanted);
   CHECK(ShareDescriptors(1'000'000, kWanted).table_files > 980'000);
   CHECK(ShareDescriptors(1024, kWanted).client_connections > 400);
+  // Existing files stay open, but never at the cost of all clients.
+  CHECK(ShareDescriptors(20'000, kWanted, 15'000).table_files > 15'000);
+  CHECK(ShareDescriptors(20'000, kWanted, 99'000).client_connections > 1'000);
+  CHECK(ShareDescriptors(1024, kWanted, 99'000).client_connections > 400);
   // Too few for anything: it tries nonetheless.
   CHECK(ShareDescriptors(0, kWanted).client_connections > 0);
 }
