@@ -189,6 +189,7 @@ add_library(dovetail_replica_rocks STATIC
   store/data_directory.cc
   store/rocks_blob_damage.cc
   store/rocks_blob_gc.cc
+  store/rocks_cache.cc
   store/rocks_errors.cc
   store/rocks_gauges.cc
   store/rocks_hooks.cc

@@ -16,6 +16,7 @@
 #include "crdt/check.h"
 #include "replica/store/data_directory.h"
 #include "replica/store/rocks_batch.h"
+#include "replica/store/rocks_cache.h"
 #include "replica/store/rocks_errors.h"
 #include "replica/store/rocks_hooks.h"
 #include "replica/store/rocks_patience.h"
@@ -122,7 +123,7 @@ RocksStorage::Impl::Impl(const RocksOptions& options, const std::string& at)
       patient_files(std::make_shared<PatientFiles>(env, options.log)),
       database_env(EnvWith(env, patient_files)),
       damaged(options.log),
-      cache(rocksdb::NewLRUCache(options.block_cache_bytes)),
+      cache(NewBlockCache(options.block_cache_bytes)),
       disk_reserve_bytes(options.disk_reserve_bytes),
       log(options.log) {}
 

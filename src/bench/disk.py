@@ -123,7 +123,7 @@ def tables(options: argparse.Namespace, store: str) -> Figures:
              f"{options.seconds}")
     figures: Figures = {}
     with dovetail(options, store,
-                  "block_cache_mb = 32\nrow_cache_mb = 1") as node:
+                  "block_cache_mb = 64\nrow_cache_mb = 1") as node:
         node.bench(f"{data} --skip-run", native=True)
         database = Path(node.node.data, "db")
         for name, table_bytes in (("few", 1_400_000), ("many", 12_000)):

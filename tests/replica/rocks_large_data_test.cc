@@ -242,5 +242,24 @@ TEST_CASE("Meta: a large run of derived keys can be dropped by itself") {
     CHECK(MustGet(*it.storage, Family::kMeta, key) == "kept");
 }
 
+TEST_CASE("Block cache: prefetched data evicts no filters") {
+  BlobDatabase it;
+  it.options.block_cache_bytes = 256 << 10;
+  it.options.table_bytes_max = 100'000;
+  it.options.blob_bytes_min = 0;
+  it.Reopen();
+  for (int flush = 0; flush < 4; ++flush) {  // filters of level 0 are pinned
+    it.Write(0, 300);
+    it.Flush();
+  }
+  Await([&] { return it.storage->stats().pending_compaction_bytes == 0; });
+  for (int i = 0; i < 600; ++i)
+    MustGet(*it.storage, Family::kRows, BlobDatabase::Key(i / 2));
+  const auto cached = it.storage->View(ReadMode::kCachedOnly);
+  CHECK_FALSE(cached->Get(Family::kRows, BlobDatabase::Key(1)).ok());
+  CHECK(cached->Get(Family::kRows, BlobDatabase::Key(1) + " absent").ok());
+  CHECK(it.storage->stats().block_cache_bytes < 280 << 10);
+}
+
 }  // namespace
 }  // namespace dovetail::replica
