@@ -37,6 +37,8 @@ class DryRun {
   // Requires: it asks for a comparison.
   absl::Status Run(const FollowAsk& ask);
 
+  const RowStore& rows() const { return rows_; }
+
  private:
   // Those that a write to `object` updates.
   absl::Status ReadPieces(const crdt::ObjectId& object);

@@ -32,9 +32,13 @@ class CacheProbe final : public ForwardingStorage {
       Family family, absl::string_view key) override {
     if (missed_) return Miss();
     const RowStore& store = family == Family::kRows ? rows_ : rows_.derived();
-    const std::string* const hot = store.Cached(key);
     absl::StatusOr<std::optional<std::string>> row =
-        hot != nullptr ? std::optional(*hot) : inner().Get(family, key);
+        std::optional<std::string>();
+    if (const std::string* const hot = store.Cached(key)) {
+      row = std::optional(*hot);
+    } else if (!store.IsCachedAbsent(key)) {
+      row = inner().Get(family, key);
+    }
     if (!row.ok() || !Count(*row ? (*row)->size() : 0)) return Miss();
     return row;
   }
@@ -96,7 +100,9 @@ Prefetch PrefetchPlanner::Probe(PartitionId partition, const Work& work,
   if (core_.Owns(partition))
     setup.uncached_pieces = core_.Get(partition).rows().pieces().uncached();
   CacheProbe probe(core_.rows, *cached_);
-  const absl::Status probed = DryRun(setup, probe).Run(work);
+  DryRun dry_run(setup, probe);
+  const absl::Status probed = dry_run.Run(work);
+  core_.rows.CopyAbsences(dry_run.rows());
   if (!probe.missed() && !absl::IsResourceExhausted(probed)) return nullptr;
   setup.work_bytes_max = kCommandBatchBytesMax;
   return [setup, work, mode](Storage& storage) {

@@ -56,19 +56,18 @@ absl::StatusOr<std::optional<std::string>> RocksReader::Get(
 
 absl::StatusOr<Storage::Values> RocksReader::MultiGet(
     Family family, absl::Span<const std::string> keys) {
+  // A probe of the caches should stop at its first miss.
+  if (mode_ == ReadMode::kCachedOnly)
+    return ForwardingStorage::MultiGet(family, keys);
   constexpr size_t kUsualKeys = 8;
   absl::FixedArray<rocksdb::Slice, kUsualKeys> slices(keys.begin(), keys.end());
   absl::FixedArray<rocksdb::PinnableSlice, kUsualKeys> found(keys.size());
   absl::FixedArray<rocksdb::Status, kUsualKeys> statuses(keys.size());
-  // A probe of the caches should stop at its first miss.
-  const bool batched = mode_ != ReadMode::kCachedOnly;
-  if (batched) {
-    database_.db.MultiGet(options_, database_.handle(family), keys.size(),
-                          slices.data(), found.data(), statuses.data());
-  }
+  database_.db.MultiGet(options_, database_.handle(family), keys.size(),
+                        slices.data(), found.data(), statuses.data());
   Values values(keys.size());
   for (size_t i = 0; i < keys.size(); ++i) {
-    if (batched && statuses[i].ok()) {
+    if (statuses[i].ok()) {
       values[i] = found[i].ToString();
     } else if (!statuses[i].IsNotFound()) {
       // One error can fail the whole batch; Get attributes it to its key.

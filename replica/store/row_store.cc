@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "absl/strings/match.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "replica/store/keys.h"
@@ -100,8 +101,9 @@ absl::StatusOr<const std::string*> RowStore::Get(absl::string_view key) {
     ++hits_;
     return row;
   }
-  if ((absent_at_ == changes_ && absent_ == key) || NotedAbsence(key))
-    return nullptr;
+  if (absent_at_ == changes_ && absent_ == key) return nullptr;
+  const std::optional<Note> note = NoteOf(key);
+  if (note && note->lacks_header()) return nullptr;
   ++misses_;
   absl::StatusOr<std::optional<std::string>> row = storage_.Get(family_, key);
   DOVETAIL_MARK_IF("rows: one cannot be read", !row.ok());
@@ -112,6 +114,7 @@ absl::StatusOr<const std::string*> RowStore::Get(absl::string_view key) {
   if (!*row) {
     absent_.assign(key.data(), key.size());
     absent_at_ = changes_;
+    if (note) NoteAbsent(note->key, note->absent | note->header_type);
     return nullptr;
   }
   scratch_ = **std::move(row);
@@ -166,8 +169,7 @@ void RowStore::NoteAbsent(absl::string_view note_key, crdt::TypeBits absent) {
   notes_absence_ = true;
 }
 
-std::optional<RowStore::Absence> RowStore::NotedAbsence(
-    absl::string_view key) const {
+std::optional<RowStore::Note> RowStore::NoteOf(absl::string_view key) const {
   if (!notes_absence_ || key.size() < kRowKeyBytesMin || key.back() != 0) {
     return std::nullopt;
   }
@@ -176,16 +178,34 @@ std::optional<RowStore::Absence> RowStore::NotedAbsence(
       static_cast<uint8_t>(std::exchange(TypeIn(note_key), 0)));
   const std::string* const note = cache_.Peek(note_key);
   if (!type || note == nullptr) return std::nullopt;
-  auto absent = static_cast<crdt::TypeBits>(ReadBigEndian(*note));
-  if ((absent & crdt::BitOf(*type)) == 0) return std::nullopt;
-  absent ^= crdt::BitOf(*type);
-  return Absence{std::move(note_key), absent};
+  return Note{std::move(note_key),
+              static_cast<crdt::TypeBits>(ReadBigEndian(*note)),
+              crdt::BitOf(*type)};
+}
+
+bool RowStore::IsCachedAbsent(absl::string_view key) const {
+  const std::optional<Note> note = NoteOf(key);
+  return note && note->lacks_header();
+}
+
+void RowStore::CopyAbsences(const RowStore& dry_run) {
+  if (!dry_run.notes_absence_) return;
+  dry_run.cache_.ForEach([this](absl::string_view key, absl::string_view note) {
+    if (!absl::EndsWith(key, absl::string_view("\0\0", 2))) return;
+    // The dry run has not seen what this turn writes.
+    const auto written = turn_.lower_bound(key);
+    if (written != turn_.end() &&
+        absl::StartsWith(written->first, key.substr(0, key.size() - 2)))
+      return;
+    NoteAbsent(key, static_cast<crdt::TypeBits>(ReadBigEndian(note)));
+  });
 }
 
 // Before the commit, and whatever becomes of that: to know less does no harm.
 void RowStore::ForgetAbsence(absl::string_view key) {
-  if (const auto noted = NotedAbsence(key))
-    NoteAbsent(noted->note_key, noted->other_types);
+  const std::optional<Note> note = NoteOf(key);
+  if (note && note->lacks_header())
+    NoteAbsent(note->key, note->absent ^ note->header_type);
 }
 
 void RowStore::Put(absl::string_view key, std::string value) {

@@ -51,6 +51,11 @@ class RowCache {
   void Erase(absl::string_view key);
   void Clear();
   size_t bytes() const { return bytes_; }
+  void ForEach(
+      absl::FunctionRef<void(absl::string_view key, absl::string_view value)>
+          visit) const {
+    for (const Row& row : rows_) visit(row.key_view(), row.value);
+  }
 
  private:
   struct Row {
@@ -95,6 +100,11 @@ class RowStore {
   const std::string* Cached(absl::string_view key) const {
     return cache_.Peek(key);
   }
+  // Whether the cache knows that no such header is committed.
+  bool IsCachedAbsent(absl::string_view key) const;
+  // Caches the absent types that `dry_run` has found. Requires: it read this
+  // store's committed state, and there was no commit since.
+  void CopyAbsences(const RowStore& dry_run);
   void Put(absl::string_view key, std::string value);
   // The same, more cheaply, for a row that Get has found.
   void Overwrite(absl::string_view key, std::string value) {
@@ -176,12 +186,15 @@ class RowStore {
       : storage_(storage), family_(family), cache_(cache_bytes) {}
   void Write(absl::string_view key, Written&& written);
   void NoteAbsent(absl::string_view note_key, crdt::TypeBits absent);
-  struct Absence {
-    std::string note_key;
-    crdt::TypeBits other_types;
+  struct Note {
+    std::string key;
+    crdt::TypeBits absent;
+    crdt::TypeBits header_type;
+
+    bool lacks_header() const { return (absent & header_type) != 0; }
   };
-  // The cached note that says that this header does not exist, if any.
-  std::optional<Absence> NotedAbsence(absl::string_view key) const;
+  // The cached note beside this header, if it is one and there is one.
+  std::optional<Note> NoteOf(absl::string_view key) const;
   void ForgetAbsence(absl::string_view key);
   void UndoTurn();
   void MoveTurnTo(WriteBatch& batch);

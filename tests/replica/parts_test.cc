@@ -312,6 +312,22 @@ TEST_CASE("RowStore: which types a hot key lacks is not read again") {
   CHECK(rows.misses() == 2);
 }
 
+TEST_CASE("RowStore: what a dry run found absent is not read again") {
+  using crdt::Type;
+  sim::SimDisk disk;
+  sim::SimStorage storage(disk);
+  RowStore dry_run(storage, 1 << 20);
+  RowStore rows(storage, 1 << 20);
+  const std::string header = HeaderOf("k", Type::kString);
+  for (RowStore* store : {&dry_run, &rows}) {
+    CHECK(*store->TypesBeside(header, BitOf(Type::kSet)) == 0);
+    CHECK(*store->Get(header) == nullptr);
+    rows.CopyAbsences(dry_run);
+  }
+  CHECK(dry_run.misses() == 2);
+  CHECK(rows.misses() == 0);
+}
+
 TEST_CASE("RowStore: a type that is there never counts as absent") {
   constexpr crdt::Type kTypes[] = {crdt::Type::kSet, crdt::Type::kHll};
   for (uint64_t seed = 1; seed <= 200; ++seed) {
@@ -335,8 +351,17 @@ TEST_CASE("RowStore: a type that is there never counts as absent") {
         const bool fails = rng.OneIn(2);
         if (fails) disk.FailCommit(1, absl::ResourceExhaustedError("full"));
         REQUIRE(rows.Commit(CommitMode::kWritten).ok() != fails);
-      } else if (*rows.TypesBeside(header, BitOf(type)) == 0) {
-        REQUIRE(*rows.Get(header) == nullptr);
+      } else if (choice == 7) {
+        RowStore dry_run(storage, 2'000);
+        REQUIRE(dry_run.TypesBeside(header, BitOf(type)).ok());
+        rows.CopyAbsences(dry_run);
+      } else if (*rows.TypesBeside(header, BitOf(type)) == 0 ||
+                 *rows.Get(header) == nullptr) {
+        bool found = false;
+        REQUIRE(rows.Scan(header, header + '\0',
+                          [&](auto, auto) { return found = true; })
+                    .ok());
+        REQUIRE_FALSE(found);
       }
     }
   }

@@ -187,6 +187,30 @@ TEST_CASE("Write pressure: it rises before a stall, and falls afterwards") {
   Await([&] { return it.storage->WritePressure() == 0; });
 }
 
+TEST_CASE("Cached reads: a stored key is never reported as absent") {
+  for (const size_t blob_bytes_min : {0, 1000}) {
+    BlobDatabase it;
+    it.options.blob_bytes_min = blob_bytes_min;
+    it.options.automatic_compactions = false;
+    it.options.open_files_max = 20;
+    it.options.block_cache_bytes = 64 << 10;
+    it.Reopen();
+    constexpr int kTables = 30;
+    for (int i = 0; i < kTables; ++i) {
+      it.Write(3 * i, 3 * i + 3);
+      it.Flush();
+    }
+    it.Reopen();
+    const auto cached = it.storage->View(ReadMode::kCachedOnly);
+    for (int i = 0; i < 3 * kTables; ++i) {
+      const auto probed = cached->Get(Family::kRows, BlobDatabase::Key(i));
+      const auto stored =
+          MustGet(*it.storage, Family::kRows, BlobDatabase::Key(i));
+      CHECK((!probed.ok() || *probed == stored));
+    }
+  }
+}
+
 TEST_CASE("MultiGet: an unreadable value is an error, never absent") {
   for (const size_t blob_bytes_min : {0, 1000}) {
     BlobDatabase it;
