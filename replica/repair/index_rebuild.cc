@@ -10,6 +10,15 @@
 #include "crdt/codec.h"
 
 namespace dovetail::replica {
+namespace {
+
+// The shard reports a header that cannot be decoded.
+bool MayExpire(const crdt::ObjectId& object, absl::string_view header_row) {
+  const absl::StatusOr<ObjectHeader> header = DecodeHeader(object, header_row);
+  return !header.ok() || header->expires_ms > 0;
+}
+
+}  // namespace
 
 absl::Status IndexRebuild::Open() {
   for (const auto& partition : core_.partitions)
@@ -66,7 +75,10 @@ void IndexRebuild::InvalidateOrders(Partition& partition) {
   ObjectRows& objects = partition.rows().objects();
   objects.set_order_floor(objects.order_floor() + kMoreThanAnyTreeUses);
   std::string value;
-  AppendBigEndian(value, objects.order_floor(), 8);
+  // The stored floor anticipates each pending drop, whose own invalidation a
+  // crash or a failed commit could lose.
+  AppendBigEndian(
+      value, objects.order_floor() + awaited_.size() * kMoreThanAnyTreeUses, 8);
   core_.rows.PutOther(Family::kMeta, OrderFloorKey(partition.id()),
                       std::move(value));
 }
@@ -162,14 +174,15 @@ absl::StatusOr<IndexRebuild::Slice> IndexRebuild::Read(Storage& storage,
                                                        uint64_t count,
                                                        const Pass& pass) {
   Slice slice;
-  const auto collect = [&](absl::string_view key, absl::string_view) {
+  const auto collect = [&](absl::string_view key, absl::string_view value) {
     if (count-- == 0) {
       slice.next = std::string(key);
       return false;
     }
     auto row = ParseRowKey(key);
     if (row.ok() && row->header &&
-        (pass.expiry || pass.index.Contains(IndexKey(row->object))))
+        (pass.index.Contains(IndexKey(row->object)) ||
+         (pass.expiry && MayExpire(row->object, value))))
       slice.objects.push_back(std::move(row->object));
     return true;
   };

@@ -284,5 +284,27 @@ TEST_CASE("Redis: an old order that a lost table uncovers is not used") {
   CHECK(story.Do(0, "zrange z 0 1") == "*2 $2 m0 $3 m59");
 }
 
+TEST_CASE(
+    "Redis: orders are invalid if a node dies as their table is dropped") {
+  constexpr auto kMeta = replica::Family::kMeta;
+  Story story({.small_trees = true});
+  FillSorted(story, 60);
+  const auto partition =
+      replica::PartitionOf("redis:0", "z", 4, /*by_slot=*/true);
+  const auto& meta = story.disk(0).keys(kMeta);
+  const std::string head =
+      meta.lower_bound(replica::OrderPrefix(partition))->first;
+  story.disk(0).FailTable(7, kMeta, head, head);
+  REQUIRE_FALSE(story.storage(0).Get(kMeta, head).ok());
+  for (int i = 0; !story.storage(0).DamagedTables().empty(); ++i) {
+    REQUIRE(i < 1'000);
+    story.RunFor(absl::Milliseconds(10));
+  }
+  // What a restart would find is already the final floor.
+  const std::string at_drop = meta.at(replica::OrderFloorKey(partition));
+  story.RunFor(absl::Seconds(5));
+  CHECK(meta.at(replica::OrderFloorKey(partition)) == at_drop);
+}
+
 }  // namespace
 }  // namespace dovetail::homes
