@@ -312,9 +312,6 @@ void Pieces::Fetch(uint32_t leaf) const {
   const auto sum_of = [this](uint32_t one) {
     return sums_->leaf(static_cast<uint16_t>(one));
   };
-  const auto is_big = [this](const LeafSum& sum) {
-    return std::cmp_greater(sum.count, options_.big_leaf_rows);
-  };
   uncached_[leaf] = false;
   absl::StatusOr<Stored> stored = ReadStored(leaf);
   if (!stored.ok()) {  // the storage reports a damaged table
@@ -322,7 +319,7 @@ void Pieces::Fetch(uint32_t leaf) const {
     return;
   }
   for (uint32_t next = leaf + 1; next < stored->next_leaf; ++next) {
-    if (uncached_[next] && is_big(sums_->total()) && is_big(sum_of(next)))
+    if (uncached_[next] && IsBig(sums_->total()) && IsBig(sum_of(next)))
       stale_.insert(next);
     uncached_[next] = false;
   }
@@ -333,7 +330,7 @@ void Pieces::Fetch(uint32_t leaf) const {
     added_ += pieces.size();
     leaves_[leaf].divided = true;
     leaves_[leaf].pieces = std::move(pieces);
-  } else if (!pieces.empty() || is_big(sum_of(leaf))) {
+  } else if (!pieces.empty() || IsBig(sum_of(leaf))) {
     stale_.insert(leaf);
   }
 }
@@ -375,8 +372,7 @@ std::optional<uint32_t> Pieces::PurgeOne(RowStore& rows) {
   // Small leaves that only ran into the same unreadable table need nothing.
   for (auto next = stale_.begin();
        next != stale_.end() && *next < stored->next_leaf;) {
-    const int64_t count = sums_->leaf(static_cast<uint16_t>(*next)).count;
-    if (std::cmp_greater(count, options_.big_leaf_rows)) break;
+    if (IsBig(sums_->leaf(static_cast<uint16_t>(*next)))) break;
     next = stale_.erase(next);
   }
   return leaf;

@@ -139,6 +139,9 @@ class Pieces {
   absl::Status VerifyStored() const;
 
  private:
+  bool IsBig(const LeafSum& sum) const {
+    return std::cmp_greater(sum.count, options_.big_leaf_rows);
+  }
   struct Leaf {
     Cut pieces;
     bool divided = false;

@@ -19,7 +19,7 @@ constexpr size_t kWaitingCursorsMax = 1024;
 
 }  // namespace
 
-void IndexPager::Read(const ListRequest& request, absl::Duration deadline,
+void IndexPager::Read(const ListRequest& request, Deadline deadline,
                       Done done) {
   if (request.limit == 0) {
     return done(absl::InvalidArgumentError(
@@ -28,7 +28,8 @@ void IndexPager::Read(const ListRequest& request, absl::Duration deadline,
   KeyRange range = IndexRange(request.bucket, request.prefix);
   if (request.after)
     range.begin = std::max(range.begin, IndexKey(*request.after) + '\0');
-  Cursor cursor{std::move(range), request.limit, deadline, std::move(done)};
+  Cursor cursor{std::move(range), request.limit, std::move(deadline),
+                std::move(done)};
   if (Advance(cursor)) return;
   if (waiting_.size() < kWaitingCursorsMax)
     return waiting_.push_back(std::move(cursor));
@@ -79,7 +80,7 @@ bool IndexPager::Advance(Cursor& cursor) {
     cursor.done(scanned);
   } else if (!cursor.page.more || !cursor.page.objects.empty()) {
     cursor.done(std::move(cursor.page));
-  } else if (core_.steady >= cursor.deadline) {
+  } else if (core_.steady >= cursor.deadline()) {
     cursor.done(absl::DeadlineExceededError(
         "the listing timed out while skipping expired keys that await removal; "
         "raise the timeout or try again later"));

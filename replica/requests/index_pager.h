@@ -26,13 +26,14 @@ class IndexPager {
     bool more = false;
     std::vector<PartitionId> unlisted;
   };
+  using Deadline = std::function<absl::Duration()>;  // it may be extended
   using Done = std::function<void(absl::StatusOr<Page>)>;
 
   // `core` must outlive it.
   explicit IndexPager(ShardCore& core) : core_(core) {}
 
   // Calls `done` once, usually before it returns.
-  void Read(const ListRequest& request, absl::Duration deadline, Done done);
+  void Read(const ListRequest& request, Deadline deadline, Done done);
   void OnTimers(Now now);
   absl::Duration next_deadline() const;
   size_t size() const { return waiting_.size(); }
@@ -41,7 +42,7 @@ class IndexPager {
   struct Cursor {
     KeyRange range;
     size_t limit = 0;
-    absl::Duration deadline;
+    Deadline deadline;
     Done done;
     Page page = {};
   };

@@ -89,16 +89,17 @@ void ListCoordinator::Start(RequestId id, const RequestOptions& options,
   job.local = IsLocal(options.read);
   job.here = options.here;
   job.patience.deadline = now.steady + options.timeout;
-  if (job.seen.empty()) return Launch(std::move(job), now);
+  if (job.seen.empty()) return Launch(std::move(job));
   FindCover(std::move(job), now);
 }
 
-void ListCoordinator::Launch(Job job, Now /*now*/) {
+void ListCoordinator::Launch(Job job) {
   const auto waiting = std::make_shared<Job>(std::move(job));
-  pager_.Read(waiting->request, waiting->patience.deadline,
-              [this, waiting](absl::StatusOr<Page> page) {
-                OnOwnPage(std::move(*waiting), std::move(page), core_.time);
-              });
+  pager_.Read(
+      waiting->request, [waiting] { return waiting->patience.deadline; },
+      [this, waiting](absl::StatusOr<Page> page) {
+        OnOwnPage(std::move(*waiting), std::move(page), core_.time);
+      });
 }
 
 void ListCoordinator::OnOwnPage(Job job, absl::StatusOr<Page> page, Now now) {
@@ -225,9 +226,14 @@ void ListCoordinator::Send(uint64_t sequence, const Job& job, NodeId node) {
 void ListCoordinator::OnQuery(NodeId from, PartitionId partition,
                               const ListQuery& query) {
   const std::pair ticket(query.ticket.incarnation, query.ticket.sequence);
-  if (!answering_.insert(ticket).second) return;
+  const auto [entry, is_new] =
+      answering_.try_emplace(ticket, Answering{core_.steady, {}});
+  // A coordinator that still waits repeats its query at doubling intervals.
+  entry->second.deadline = core_.steady + absl::Seconds(10) +
+                           2 * (core_.steady - entry->second.since);
+  if (!is_new) return;
   pager_.Read(
-      query.request, core_.steady + core_.options.request_timeout_max,
+      query.request, [this, ticket] { return answering_.at(ticket).deadline; },
       [this, from, partition, query, ticket](absl::StatusOr<Page> page) {
         answering_.erase(ticket);
         Answer(from, partition, query, std::move(page));
@@ -443,7 +449,7 @@ void ListCoordinator::Finish(Jobs::iterator it, Now now) {
     rest.request.after =
         crdt::ObjectId{rest.request.bucket, rest.end->key, rest.end->type};
     EraseJob(it, rest.patience);
-    return Launch(std::move(rest), now);
+    return Launch(std::move(rest));
   }
   core_.Reply(
       job.id,

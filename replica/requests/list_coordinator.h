@@ -70,6 +70,10 @@ class ListCoordinator final : public ShardPart {
   size_t in_flight() const override { return jobs_.size() + pager_.size(); }
 
  private:
+  struct Answering {
+    absl::Duration since;
+    absl::Duration deadline;
+  };
   using Page = IndexPager::Page;
   struct Candidate {
     Listed object;
@@ -123,7 +127,7 @@ class ListCoordinator final : public ShardPart {
   void Answer(NodeId from, PartitionId partition, const ListQuery& query,
               absl::StatusOr<Page> page);
   // Takes the page that job.request names; again for the next one.
-  void Launch(Job job, Now now);
+  void Launch(Job job);
   void OnOwnPage(Job job, absl::StatusOr<Page> page, Now now);
   static void NoteUnlisted(Job& job, NodeId node,
                            const std::vector<PartitionId>& unlisted);
@@ -188,7 +192,7 @@ class ListCoordinator final : public ShardPart {
   ShardCore& core_;
   IndexPager pager_{core_};
   // Tickets of the queries in the pager. A peer resends a slow query.
-  std::set<std::pair<crdt::ActorId, uint64_t>> answering_;
+  std::map<std::pair<crdt::ActorId, uint64_t>, Answering> answering_;
   Jobs jobs_;
   uint64_t next_sequence_ = 1;
   Alarms<uint64_t> alarms_;

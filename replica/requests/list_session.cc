@@ -152,7 +152,7 @@ void ListCoordinator::LaunchCovered(Now now) {
     Job job = std::move(it->second);
     EraseJob(it, job.patience);
     job.covering = false;
-    Launch(std::move(job), now);
+    Launch(std::move(job));
   }
 }
 

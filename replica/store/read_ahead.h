@@ -18,7 +18,7 @@ struct ReadAhead {
   std::vector<KeyRange> ranges = {};
   // For all ranges together.
   size_t rows_max = SIZE_MAX;
-  size_t bytes_max = SIZE_MAX;
+  size_t bytes_max = 64 << 20;  // more could be evicted before its use
 
   // False after an error, which the shard meets again and reports.
   bool operator()(Storage& storage) const {

@@ -1,6 +1,9 @@
 #include "replica/store/rocks_gauges.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
 
 namespace dovetail::replica {
 namespace {
@@ -58,6 +61,26 @@ void RocksGauges::UpdateSizes() {
   }
   live_bytes_ = live;
   file_bytes_ = files;
+  WarnOfClosedFiles();
+}
+
+void RocksGauges::WarnOfClosedFiles() {
+  uint64_t files = 0;
+  for (size_t i = 0; i < kFamilyCount; ++i) {
+    const auto family = static_cast<Family>(i);
+    files += database_.Property(family, rocksdb::DB::Properties::kNumBlobFiles);
+    for (int level = 0; level < database_.db.NumberLevels(); ++level)
+      files += database_.TablesAtLevel(family, level);
+  }
+  const int open_max = database_.db.GetDBOptions().max_open_files;
+  if (open_max < 0 || std::cmp_less_equal(files, open_max) ||
+      files < 2 * warned_at_files_)
+    return;
+  warned_at_files_ = files;
+  database_.Log(absl::StrCat("reads will be slow: only ", open_max, " of ",
+                             files,
+                             " data files can stay open; raise the limit on "
+                             "open files (ulimit -Hn) and restart the node"));
 }
 
 }  // namespace dovetail::replica

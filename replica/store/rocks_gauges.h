@@ -27,11 +27,13 @@ class RocksGauges {
 
  private:
   double PressureOf(Family family) const;
+  void WarnOfClosedFiles();
 
   const RocksDatabase& database_;
   // So that an older figure never replaces a newer one.
   std::mutex pressure_mutex_;
   std::mutex sizes_mutex_;
+  uint64_t warned_at_files_ = 0;  // guarded by sizes_mutex_
   std::atomic<double> write_pressure_ = 0;
   std::atomic<uint64_t> live_bytes_ = 0;
   std::atomic<uint64_t> file_bytes_ = 0;

@@ -78,6 +78,7 @@ bool Session::over() const {
 void Session::Abandon() {
   quits_ = input_ended_ = true;
   std::exchange(parser_, {});  // unlike an assignment, this frees its buffer
+  lent_bytes_ = 0;
   transaction_.reset();
   if (std::exchange(to_start_, nullptr) != nullptr) errand_.reset();
   subscriber_.reset();

@@ -62,12 +62,6 @@ DescriptorShares ShareOutDescriptors(const Config& config) {
   const uint64_t files = CountDataFiles(config.data_dir);
   DescriptorShares shares =
       ShareDescriptors(descriptors, ports * wanted, files);
-  if (std::cmp_less(shares.table_files, files)) {
-    spdlog::warn(
-        "reads will be slow: only {} of {} data files can stay open; raise the "
-        "limit of {} open files (ulimit -Hn)",
-        shares.table_files, files, descriptors);
-  }
   shares.client_connections /= ports;
   if (shares.client_connections < wanted) {
     spdlog::warn(

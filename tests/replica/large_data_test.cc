@@ -191,6 +191,30 @@ TEST_CASE("Large data: a listing skips expired keys over several turns") {
   }
 }
 
+TEST_CASE("Large data: a peer stops a listing whose coordinator has gone") {
+  ShardOptions options;
+  options.list_skips_per_turn = 1;
+  options.expiry_grace = absl::Hours(1);
+  Cluster cluster(2, 1, options);
+  WriteRegisters(cluster, 0, 1'000, 1);
+  REQUIRE(cluster.Settle().has_value());
+  ListQuery query;
+  query.request.bucket = "b";
+  // They share one step a millisecond, so they would take 20 seconds.
+  for (query.ticket.sequence = 0; query.ticket.sequence < 20;
+       ++query.ticket.sequence)
+    cluster.at(1).HandleMessage(NodeId{0}, {PartitionId{0}, query},
+                                cluster.now());
+  size_t abandoned = 0;
+  for (int ms = 0; ms < 11'000; ++ms) cluster.Advance(absl::Milliseconds(1));
+  for (const Cluster::InFlight& one : cluster.network()) {
+    const auto* answer = std::get_if<ListAnswer>(&one.message.body);
+    if (answer != nullptr && absl::IsDeadlineExceeded(answer->status))
+      ++abandoned;
+  }
+  CHECK(abandoned == 20);
+}
+
 TEST_CASE("Large data: summaries have a budget, and no partition starves") {
   ShardOptions options;
   options.summaries_per_round = 4;

@@ -1,6 +1,7 @@
 // Blob files, read modes and the maintenance that large databases need.
 #include <doctest/doctest.h>
 
+#include <atomic>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -8,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "replica/store/keys.h"
 #include "replica/store/rocks_storage.h"
@@ -209,6 +211,24 @@ TEST_CASE("Cached reads: a stored key is never reported as absent") {
       CHECK((!probed.ok() || *probed == stored));
     }
   }
+}
+
+TEST_CASE("Open files: a database that outgrows its limit warns once") {
+  std::atomic<int> warnings = 0;
+  BlobDatabase it;
+  it.options.open_files_max = 20;
+  it.options.automatic_compactions = false;
+  it.options.log = [&](absl::string_view line) {
+    if (absl::StrContains(line, "data files can stay open")) ++warnings;
+  };
+  it.Reopen();
+  for (int i = 0; i < 15; ++i) {  // a table and a blob file each
+    if (i == 5) CHECK(warnings == 0);
+    it.Write(i, i + 1);
+    it.Flush();
+  }
+  it.storage.reset();
+  CHECK(warnings == 1);
 }
 
 TEST_CASE("MultiGet: an unreadable value is an error, never absent") {
