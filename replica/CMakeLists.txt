@@ -203,6 +203,7 @@ add_library(dovetail_replica_rocks STATIC
   store/rocks_storage.cc
   store/rocks_tables.cc
   store/rocks_tombstones.cc
+  store/rocks_type_filter.cc
 )
 # With its assertions Abseil's tree makes up to four comparisons of each one
 # (checked_compare in its btree.h).

@@ -314,7 +314,7 @@ void ListCoordinator::Decide(Jobs::iterator it, Now now) {
     }
   }
   BeginToConfirm(it->first, job);
-  if (job.undecided == 0 && job.unconfirmed == 0) return Finish(it, now);
+  if (job.undecided == 0 && job.unconfirmed == 0) return Finish(it);
   HedgeLater(it->first, job, now);
 }
 
@@ -412,7 +412,7 @@ void ListCoordinator::AskPresence(uint64_t sequence, const Job& job,
   core_.Send(owner, partition, std::move(query));
 }
 
-void ListCoordinator::OnPresence(const PresenceAnswer& answer, Now now) {
+void ListCoordinator::OnPresence(const PresenceAnswer& answer) {
   if (answer.ticket.incarnation != core_.identity.actor) return;
   auto it = jobs_.find(answer.ticket.sequence);
   if (it == jobs_.end()) return;
@@ -427,10 +427,10 @@ void ListCoordinator::OnPresence(const PresenceAnswer& answer, Now now) {
   DOVETAIL_MARK_IF("list: some node shows what is gone", !answer.present);
   candidate.present = answer.present;
   --job.undecided;
-  if (job.undecided == 0 && job.unconfirmed == 0) Finish(it, now);
+  if (job.undecided == 0 && job.unconfirmed == 0) Finish(it);
 }
 
-void ListCoordinator::Finish(Jobs::iterator it, Now now) {
+void ListCoordinator::Finish(Jobs::iterator it) {
   Job& job = it->second;
   if (job.different.empty()) {
     core_.Reply(job.id, ListReply{InBucket(job.request.bucket,
@@ -492,7 +492,7 @@ void ListCoordinator::OnPeerDown(NodeId peer, Now /*now*/) {
 
 void ListCoordinator::OnTimers(Now now) {
   pager_.OnTimers(now);
-  LaunchCovered(now);
+  LaunchCovered();
   while (const auto sequence = alarms_.Take(now)) {
     const auto it = jobs_.find(*sequence);
     DOVETAIL_CHECK(it != jobs_.end());

@@ -56,7 +56,7 @@ class ListCoordinator final : public ShardPart {
   // Any node's part: answers a coordinator's question.
   void OnQuery(NodeId from, PartitionId partition, const ListQuery& query);
   void OnAnswer(NodeId from, ListAnswer answer, Now now);
-  void OnPresence(const PresenceAnswer& answer, Now now);
+  void OnPresence(const PresenceAnswer& answer);
   void OnCoverAnswer(NodeId from, const CoverAnswer& answer, Now now);
   void OnPeerDown(NodeId peer, Now now) override;
   void OnTimers(Now now) override;
@@ -177,14 +177,14 @@ class ListCoordinator final : public ShardPart {
   void AskToConfirm(uint64_t sequence, const Job& job);
   void OnConfirmed(Jobs::iterator job, NodeId from, const CoverAnswer& answer,
                    Now now);
-  void LaunchCovered(Now now);
+  void LaunchCovered();
   absl::Status DeadlineOf(const Job& job) const;
 
   void Hedge(uint64_t sequence, Job& job, Now now);
   void HedgeLater(uint64_t sequence, Job& job, Now now) {
     alarms_.Set(sequence, job.patience, now.steady + job.patience.pause);
   }
-  void Finish(Jobs::iterator job, Now now);
+  void Finish(Jobs::iterator job);
   void Fail(Jobs::iterator job, absl::Status why);
   // `patience` is its own; the job may have moved out of the map.
   void EraseJob(Jobs::iterator job, const Patience& patience);

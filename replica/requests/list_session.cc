@@ -145,7 +145,7 @@ void ListCoordinator::OnCover(Jobs::iterator it, NodeId from,
   if (all) covered_.push_back(it->first);
 }
 
-void ListCoordinator::LaunchCovered(Now now) {
+void ListCoordinator::LaunchCovered() {
   for (uint64_t sequence : std::exchange(covered_, {})) {
     auto it = jobs_.find(sequence);
     if (it == jobs_.end()) continue;
@@ -241,7 +241,7 @@ void ListCoordinator::OnConfirmed(Jobs::iterator it, NodeId from,
   }
   seen.confirmed = true;
   --job.unconfirmed;
-  if (job.undecided == 0 && job.unconfirmed == 0) Finish(it, now);
+  if (job.undecided == 0 && job.unconfirmed == 0) Finish(it);
 }
 
 absl::Status ListCoordinator::DeadlineOf(const Job& job) const {

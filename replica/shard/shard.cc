@@ -307,7 +307,7 @@ void Shard::State::OnMessage(NodeId from, Message&& message, Now now,
       [&](const CommandMessage& m) {
         commands.OnMessage(from, partition, m, message.client, waited);
       },
-      [&](const PresenceAnswer& m) { lists.OnPresence(m, now); });
+      [&](const PresenceAnswer& m) { lists.OnPresence(m); });
 }
 
 void Shard::State::RefuseMisplaced(NodeId from, RangeAnswer& answer) {

@@ -9,6 +9,7 @@
 #include "replica/store/rocks_database.h"
 #include "replica/store/rocks_gauges.h"
 #include "replica/store/rocks_tombstones.h"
+#include "replica/store/rocks_type_filter.h"
 #include "rocksdb/convenience.h"
 
 namespace dovetail::replica {
@@ -24,6 +25,7 @@ struct RocksMaintenance {
   }
   // Afterwards no other thread uses it, RocksDB's listeners included.
   void Stop() {
+    types.Stop();
     tombstones.Stop();
     damaged_blobs.Stop();
     blob_collector.Stop();
@@ -35,6 +37,7 @@ struct RocksMaintenance {
   BlobCollector blob_collector{database};
   DamagedBlobs damaged_blobs{database};
   TombstoneCompactor tombstones{database, gauges};
+  TypeFilter types{database};
 };
 
 }  // namespace dovetail::replica

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/container/fixed_array.h"
+#include "absl/container/inlined_vector.h"
 #include "crdt/check.h"
 #include "replica/store/rocks_errors.h"
 #include "rocksdb/iostats_context.h"
@@ -41,6 +42,8 @@ absl::Status RocksReader::Failed(const rocksdb::Status& status,
 
 absl::StatusOr<std::optional<std::string>> RocksReader::Get(
     Family family, absl::string_view key) {
+  if (!maintenance_.types.MayContain(family, key))
+    return std::optional<std::string>();
   std::string value;
   const rocksdb::Status status = database_.db.Get(
       options_, database_.handle(family), ToSlice(key), &value);
@@ -60,18 +63,27 @@ absl::StatusOr<Storage::Values> RocksReader::MultiGet(
   if (mode_ == ReadMode::kCachedOnly)
     return ForwardingStorage::MultiGet(family, keys);
   constexpr size_t kUsualKeys = 8;
-  absl::FixedArray<rocksdb::Slice, kUsualKeys> slices(keys.begin(), keys.end());
-  absl::FixedArray<rocksdb::PinnableSlice, kUsualKeys> found(keys.size());
-  absl::FixedArray<rocksdb::Status, kUsualKeys> statuses(keys.size());
-  database_.db.MultiGet(options_, database_.handle(family), keys.size(),
-                        slices.data(), found.data(), statuses.data());
-  Values values(keys.size());
+  absl::InlinedVector<rocksdb::Slice, kUsualKeys> slices;
+  absl::InlinedVector<size_t, kUsualKeys> positions;
+  maintenance_.types.Load();
   for (size_t i = 0; i < keys.size(); ++i) {
+    if (!maintenance_.types.MayContain(family, keys[i])) continue;
+    slices.emplace_back(keys[i]);
+    positions.push_back(i);
+  }
+  Values values(keys.size());
+  if (slices.empty()) return values;
+  absl::FixedArray<rocksdb::PinnableSlice, kUsualKeys> found(slices.size());
+  absl::FixedArray<rocksdb::Status, kUsualKeys> statuses(slices.size());
+  database_.db.MultiGet(options_, database_.handle(family), slices.size(),
+                        slices.data(), found.data(), statuses.data());
+  for (size_t i = 0; i < slices.size(); ++i) {
+    const size_t at = positions[i];
     if (statuses[i].ok()) {
-      values[i] = found[i].ToString();
+      values[at] = found[i].ToString();
     } else if (!statuses[i].IsNotFound()) {
       // One error can fail the whole batch; Get attributes it to its key.
-      DOVETAIL_ASSIGN_OR_RETURN(values[i], Get(family, keys[i]));
+      DOVETAIL_ASSIGN_OR_RETURN(values[at], Get(family, keys[at]));
     }
   }
   return values;

@@ -5,6 +5,7 @@
 #include "replica/store/rocks_hooks.h"
 #include "replica/store/rocks_memtable.h"
 #include "replica/store/rocks_partitioner.h"
+#include "replica/store/rocks_type_filter.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/table.h"
@@ -108,6 +109,9 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
   result.disable_auto_compactions = !options.automatic_compactions;
   result.target_file_size_base = options.table_bytes_max;
   result.target_file_size_multiplier = 2;
+  // The limit on logs flushes the index in small pieces, and only listings read
+  // it.
+  if (family == Family::kIndex) result.level0_file_num_compaction_trigger = 8;
   if (family == Family::kMeta)
     result.sst_partitioner_factory = NewMetaPartitioner(1 << 20);
   result.compression = Supported(rocksdb::kLZ4Compression);
@@ -140,6 +144,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
     // be a tenth of its write. 1% is 8 bits for a row of 100 bytes.
     result.memtable_whole_key_filtering = true;
     result.memtable_prefix_bloom_size_ratio = 0.01;
+    result.table_properties_collector_factories = {NewTypeCollectors()};
   }
   result.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   // Every write has rows and an entry of the log. Their keys begin with the

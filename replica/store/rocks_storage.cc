@@ -425,6 +425,7 @@ absl::Status RocksStorage::Commit(const WriteBatch& batch, CommitMode mode) {
   }
   DOVETAIL_RETURN_IF_ERROR(impl_->failure());
   DOVETAIL_RETURN_IF_ERROR(impl_->CheckSpace(batch));
+  impl_->maintenance->types.BeforeCommit(batch);
   rocksdb::WriteBatch changes =
       ToRocksBatch(batch, impl_->maintenance->database);
   // Of this thread. By default RocksDB counts each comparison of two keys.

@@ -13,6 +13,8 @@
 #include "absl/strings/str_cat.h"
 #include "replica/store/keys.h"
 #include "replica/store/rocks_storage.h"
+#include "rocksdb/perf_context.h"
+#include "rocksdb/perf_level.h"
 #include "tests/replica/storage_testing.h"
 #include "tests/sim/disks/rocks_disk.h"
 #include "tests/wait.h"
@@ -229,6 +231,37 @@ TEST_CASE("Open files: a database that outgrows its limit warns once") {
   }
   it.storage.reset();
   CHECK(warnings == 1);
+}
+
+TEST_CASE("Type filter: only types that were never stored are skipped") {
+  using crdt::Type;
+  const auto header = [](Type type) {
+    return MakeObjectKey({"b", "k", type}).HeaderKey();
+  };
+  BlobDatabase it;
+  const auto store = [&](const std::vector<std::string>& keys) {
+    WriteBatch batch;
+    for (const std::string& key : keys) batch.Put(Family::kRows, key, "row");
+    MustCommit(*it.storage, batch);
+  };
+  store({header(Type::kSet)});
+  it.Reopen();
+  store({header(Type::kString)});
+  // Once it is loaded, an absent type costs no lookup in the memtable or a
+  // table.
+  rocksdb::SetPerfLevel(rocksdb::kEnableCount);
+  for (const WaitDeadline deadline;; deadline.Check()) {
+    REQUIRE(it.storage->MultiGet(Family::kRows, {header(Type::kList)}).ok());
+    rocksdb::get_perf_context()->Reset();
+    REQUIRE_FALSE(it.storage->Get(Family::kRows, header(Type::kList)).value());
+    if (rocksdb::get_perf_context()->get_from_memtable_count == 0) break;
+  }
+  store({header(Type::kHll)});
+  CHECK(
+      it.storage
+          ->MultiGet(Family::kRows, {header(Type::kSet), header(Type::kList),
+                                     header(Type::kString), header(Type::kHll)})
+          .value() == Storage::Values{"row", std::nullopt, "row", "row"});
 }
 
 TEST_CASE("MultiGet: an unreadable value is an error, never absent") {
