@@ -9,6 +9,7 @@
 #include "fuzz/first_config.h"
 #include "fuzz/seed_file.h"
 #include "net/wire/client_codec.h"
+#include "replica/cluster/ring_proposal.h"
 #include "replica/follow/name_watch.h"
 #include "replica/partition/range_progress.h"
 #include "replica/protocol/range_message.h"
@@ -208,6 +209,29 @@ void WriteFollows(const Folder& folder) {
   Write(folder / "answer_behind", '\1' + answer.Encode());
 }
 
+void WriteVotes(const Folder& folder) {
+  const replica::Cluster node = NodeOfFirstConfig();
+  replica::Plan plan = PlanChanges(node.config(), {}, {NodeId{4}}).value();
+  plan.full_weights[NodeId{3}] = 200;
+  replica::ClusterConfig next =
+      MakeProposal(node.voting().Snapshot({}), plan, false).value();
+  next.autopilot.Exclude(NodeId{3}, 7, {});
+  DOVETAIL_CHECK(
+      next.autopilot.Set({}, {}).ok() &&
+      next.staged.Stage(NodeId{2}, replica::SetReplicas("", 2)).ok());
+  const std::string value = EncodeClusterConfig(next);
+  Write(folder / "voted", value);
+  using Kind = replica::VoteMessage::Kind;
+  const replica::Ballot ballot{1, NodeId{2}};
+  Write(folder / "prepare",
+        replica::VoteMessage{Kind::kPrepare, {node.ring_stamp(), ballot}}
+            .Encode());
+  Write(folder / "accept",
+        replica::VoteMessage{Kind::kAccept,
+                             {node.ring_stamp(), ballot, ballot, value}}
+            .Encode());
+}
+
 // Any bytes are a story.
 void WriteStories(const Folder& folder) {
   std::minstd_rand random(1);
@@ -225,6 +249,7 @@ void WriteNodeSeeds(const Folder& root) {
   WriteCallsWithIds(root / "client_call");
   WriteReplies(root / "decode_reply");
   WriteConfigs(root / "cluster_config");
+  WriteVotes(root / "cluster_config");
   WriteStored(root / "decode_stored");
   WriteFollows(root / "follow_call");
   WriteStories(root / "lying_peer");

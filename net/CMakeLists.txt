@@ -114,6 +114,7 @@ add_library(dovetail_net STATIC
   admin/leave_homes.cc
   admin/redis_admin.cc
   admin/rights_admin.cc
+  admin/ring_admin.cc
   host/disk_scheduler.cc
   host/host.cc
   host/lane_input.cc

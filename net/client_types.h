@@ -119,6 +119,7 @@ struct ClusterMember {
   std::vector<std::string> slow_for;  // names of who finds it slow
   // When its certificate ends; never: it has none, or that is not known.
   absl::Time identity_ends = absl::InfiniteFuture();
+  bool excluded = false;  // the autopilot drains it, or does not let it join
   friend bool operator==(const ClusterMember&, const ClusterMember&) = default;
 };
 
@@ -150,6 +151,9 @@ struct ClusterView {
   std::optional<replica::ClusterOrigin> origin = std::nullopt;
   bool provisional = false;  // its initial members have not all met yet
   std::vector<std::string> warnings = {};
+  // With votes: `config` with the ring's disk IDs and the autopilot's settings.
+  std::string voting_config = {};
+  replica::AutopilotStatus autopilot = {};
   friend bool operator==(const ClusterView&, const ClusterView&) = default;
 };
 
@@ -172,8 +176,9 @@ struct ShowPlan {
   friend bool operator==(ShowPlan, ShowPlan) = default;
 };
 struct CommitPlan {
-  uint64_t base_epoch = 0;  // of the plan that was looked at; 0: none was
-  bool force = false;       // though data is still on its way
+  uint64_t base_epoch = 0;    // of the plan that was looked at; 0: none was
+  bool force = false;         // though data is still on its way
+  bool without_vote = false;  // though a majority of the members is lost
   friend bool operator==(CommitPlan, CommitPlan) = default;
 };
 // Transfers rest, or go on, in the whole cluster.
@@ -196,10 +201,21 @@ struct RestoreSettings {
   friend bool operator==(const RestoreSettings&,
                          const RestoreSettings&) = default;
 };
+// From now on a majority of the members chooses each ring. Cannot be undone.
+struct EnableVotes {
+  friend bool operator==(EnableVotes, EnableVotes) = default;
+};
+// The autopilot takes the node out of the ring once that is safe.
+struct DrainNode {
+  std::string name;
+  friend bool operator==(const DrainNode&, const DrainNode&) = default;
+};
 // A replica::NamedChange stages a change of a member.
-using ClusterAdmin = std::variant<StageJoins, replica::NamedChange, AbortStaged,
-                                  ShowPlan, CommitPlan, PauseTransfers,
-                                  EnableRedis, FinishUpgrade, RestoreSettings>;
+using ClusterAdmin =
+    std::variant<StageJoins, replica::NamedChange, AbortStaged, ShowPlan,
+                 CommitPlan, PauseTransfers, EnableRedis, FinishUpgrade,
+                 RestoreSettings, EnableVotes, replica::SetAutopilot,
+                 DrainNode>;
 
 // What comes to a node and goes from it.
 struct PlanNode {

@@ -15,6 +15,7 @@
 #include "net/admin/edge_info.h"
 #include "net/admin/redis_admin.h"
 #include "net/admin/rights_admin.h"
+#include "net/admin/ring_admin.h"
 #include "net/client_types.h"
 #include "net/host/shard_answers.h"
 #include "net/metrics/load_watch.h"
@@ -100,6 +101,8 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
   std::unique_ptr<MetricsServer> metrics_;
   std::shared_ptr<LoadWatch> load_;
   std::shared_ptr<DataWatch> data_;
+  std::shared_ptr<RingAdmin> ring_admin_;
+  replica::DiskId disk_ = 0;
   EdgeInfoCache edge_info_{config_.cluster};
   replica::RingStamp placed_;  // the ring that the shards know,
   bool placed_moves_ = false;  // and whether they know the one before
@@ -108,10 +111,15 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
 };
 
 absl::Status Node::Impl::Start(replica::Storage& storage) {
+  // A database is identified by the actor of its first start.
+  DOVETAIL_ASSIGN_OR_RETURN(const auto actors,
+                            replica::RecordedActors(storage));
+  disk_ = crdt::ActorBits(actors.empty() ? config_.actor : actors.front());
   DOVETAIL_RETURN_IF_ERROR(StartHost(storage));
   DOVETAIL_RETURN_IF_ERROR(StartRpc());
   DOVETAIL_RETURN_IF_ERROR(StartCluster());
   DOVETAIL_RETURN_IF_ERROR(StartMetrics());
+  ring_admin_ = std::make_shared<RingAdmin>(loop_, *cluster_);
   data_ = std::make_shared<DataWatch>(loop_, *host_, *cluster_);
   data_->Start(config_.hand_over ? hooks_.handed_over : nullptr);
   StartLoad();
@@ -131,7 +139,8 @@ absl::Status Node::Impl::StartHost(replica::Storage& storage) {
                             .self = self_,
                             .actor = config_.actor,
                             .region = config_.region,
-                            .features = EnabledFeatures(config_.config)};
+                            .features = EnabledFeatures(config_.config),
+                            .disk = disk_};
   // Turns end on shard threads; sockets belong to the loop's.
   auto on_output = [this, weak = weak_from_this()](HostOutput output) {
     auto shared = std::make_shared<HostOutput>(std::move(output));
@@ -216,6 +225,8 @@ absl::Status Node::Impl::StartCluster() {
                  .zone = config_.zone,
                  .region = config_.region,
                  .redis_address = config_.redis_address};
+  config.self.nonce = disk_;
+  config.voting = config_.voting;
   config.listen = config_.peer_listen;
   config.config = config_.config;
   config.peers = config_.peers;
@@ -238,9 +249,10 @@ ClusterDriver::Events Node::Impl::ClusterEvents() {
     if (stamp == placed_ && moves == placed_moves_) return;
     placed_ = stamp;
     placed_moves_ = moves;
-    host_->SetPlacement(replica::PlacementOf(*event.ring, event.lineage,
-                                             event.before.get(), event.gone),
-                        stamp);
+    host_->SetPlacement(
+        replica::PlacementOf(*event.ring, event.lineage, event.before.get(),
+                             event.gone, event.voted),
+        stamp);
     ring_waits_.OnRing(stamp);
   };
   events.on_buckets = [this](auto buckets) {
@@ -391,6 +403,7 @@ NodeMetrics Node::Impl::MetricsOf(std::vector<ShardMeasures> shards) const {
   metrics.local_health = membership.local_health();
   metrics.rumors_queued = membership.rumors_queued();
   metrics.ring_epoch = cluster.config().epoch();
+  metrics.autopilot_waiting = cluster.voting().status().reason;
   if (hooks_.storage) metrics.storage = hooks_.storage();
   if (hooks_.counters) metrics.counters = hooks_.counters();
   return metrics;
@@ -429,14 +442,7 @@ void Node::Impl::Admin(
   // What the others said of their data may be a moment old; what this node
   // says, not.
   data_->Look([this, admin = std::move(admin), done](bool /*empty*/) {
-    absl::StatusOr<PlanView> plan = PlanView();
-    const absl::Status stored = cluster_->Do(
-        [&](replica::Cluster& cluster, absl::Duration now) -> absl::Status {
-          plan = Administer(cluster, admin, WallMs(), now);
-          return absl::OkStatus();
-        });
-    if (plan.ok() && !stored.ok()) plan = stored;
-    done(plan);
+    ring_admin_->Run(admin, done);
   });
 }
 
@@ -486,6 +492,11 @@ void Node::Impl::StartLoad() {
           .data_bytes = [this] { return DataBytes(); },
           .tell =
               [this](replica::NodeLoad load) {
+                if (hooks_.disk_space) {
+                  const std::filesystem::space_info space = hooks_.disk_space();
+                  load.disk_bytes = space.capacity;
+                  load.disk_free_bytes = space.available;
+                }
                 cluster_->SetLoad(std::move(load));
               },
           .transfer_bytes_per_second = config_.shard.transfer_bytes_per_second,
@@ -517,6 +528,7 @@ absl::Status Node::Impl::Stop() {
   if (backups_ != nullptr) backups_->Abandon();
   load_.reset();
   data_.reset();
+  ring_admin_.reset();
   metrics_.reset();
   rpc_.reset();
   commands_.reset();

@@ -5,6 +5,7 @@
 #define DOVETAIL_NET_NODE_H_
 
 #include <cstdint>
+#include <filesystem>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -67,6 +68,7 @@ class Node {
     std::shared_ptr<Trust> trust;
     // It came to bring what it holds to the owners and goes when they have it.
     bool hand_over = false;
+    replica::VotingOptions voting;
   };
   struct Hooks {
     // One line for people; on the loop's thread.
@@ -98,6 +100,8 @@ class Node {
     std::function<std::vector<ProcessCounter>()> counters = nullptr;
     // On the loop's thread, if the node had no data a moment ago.
     std::function<void(const replica::ClusterEvent::Adopt&)> adopt = nullptr;
+    // Of the file system that has the data; zeros if unknown. Once a second.
+    std::function<std::filesystem::space_info()> disk_space = nullptr;
   };
 
   // Opens the shards, then starts to listen and to dial. Runs while `loop`

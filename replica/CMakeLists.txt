@@ -13,13 +13,17 @@ add_library(dovetail_replica_common STATIC
   seal.cc
   session_token.cc
   subscription.cc
+  cluster/autopilot_config.cc
   cluster/bucket_table.cc
   cluster/cluster_config.cc
+  cluster/committed_ring.cc
+  cluster/config_fields.cc
   cluster/rights_table.cc
   cluster/ring.cc
   cluster/ring_place.cc
   cluster/seen_stamps.cc
   cluster/transfer_switch.cc
+  cluster/voted_ring.cc
   follow/follower.cc
   follow/name_watch.cc
   measure/node_load.cc
@@ -39,10 +43,14 @@ endif()
 add_library(dovetail_replica STATIC
   cluster/admission.cc
   cluster/announcements.cc
+  cluster/autopilot.cc
+  cluster/autopilot_plan.cc
+  cluster/autopilot_survey.cc
   cluster/awaited_owners.cc
   cluster/broadcast_queue.cc
   cluster/cluster.cc
   cluster/cluster_holdings.cc
+  cluster/cluster_snapshot.cc
   cluster/cluster_stage.cc
   cluster/enabled_features.cc
   cluster/gossip_codec.cc
@@ -53,6 +61,10 @@ add_library(dovetail_replica STATIC
   cluster/placement_of.cc
   cluster/plan_estimate.cc
   cluster/ring_plan.cc
+  cluster/ring_proposal.cc
+  cluster/ring_vote.cc
+  cluster/vote_message.cc
+  cluster/voting.cc
   commands/arrears.cc
   commands/command_message.cc
   commands/command_router.cc

@@ -33,6 +33,7 @@ enum class Feature : uint8_t {
   kOfflineWrites = 15,    // WriteRequest::offline in a Forward
   kRedisQueries = 16,     // net::PeerQuery
   kLeaveNotices = 17,     // HomeAnswer::Kind::kLeaving
+  kVotes = 18,            // VotedRing, VoteMessage, ClusterConfig::autopilot
 };
 
 enum class Activation : uint8_t {
@@ -68,6 +69,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kOfflineWrites, "offline-writes", Activation::kPerLink},
     {Feature::kRedisQueries, "redis-queries", Activation::kPerLink},
     {Feature::kLeaveNotices, "leave-notices", Activation::kPerLink},
+    {Feature::kVotes, "votes", Activation::kOptIn},
 };
 
 class FeatureSet {

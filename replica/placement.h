@@ -23,6 +23,9 @@
 
 namespace dovetail::replica {
 
+// The fewest of `replicas` that overlap every majority.
+constexpr uint32_t HalfOf(uint32_t replicas) { return (replicas + 1) / 2; }
+
 class Placement {
  public:
   // What requests need to know of a node.
@@ -31,6 +34,7 @@ class Placement {
     std::string name;
     std::string zone;
     std::string region;
+    uint64_t disk = 0;  // that a voted ring names
   };
   // One partition: the owners in order of preference, then those who stand in
   // for owners that cannot be reached, in the order in which they are asked.
@@ -41,6 +45,7 @@ class Placement {
     // whose disks are lost; and how many these were with them.
     std::vector<NodeId> before = {};
     uint32_t owners_before = 0;
+    std::vector<NodeId> lost = {};  // the rest of them
   };
 
   // Members are NodeId 0 .. members-1 and own every partition; `partitions` is
@@ -61,10 +66,20 @@ class Placement {
   }
   // Whether new owners may still have to be filled from those of before.
   enum class Transfers : bool { kDone, kUnderWay };
+  // How the ring was committed, which decides what strict quorums guarantee.
+  enum class Commit : uint8_t {
+    kWithoutVotes,
+    kVoted,
+    kVotedRemoval,  // an operator has declared disks lost
+    kVotedForced,   // VotedRing::forced
+  };
+
   // One row for each partition. Requires: members of all nodes in the rows.
   Placement(const RingLineage& lineage, absl::Span<const Member> members,
-            std::vector<Row> rows, Transfers transfers)
+            std::vector<Row> rows, Transfers transfers,
+            Commit commit = Commit::kWithoutVotes)
       : lineage_(lineage),
+        commit_(commit),
         moves_(transfers == Transfers::kUnderWay),
         rows_(std::move(rows)) {
     for (const Member& member : members) {
@@ -100,6 +115,8 @@ class Placement {
   // Whether owners may have to be filled: not by a first ring, and no longer
   // once all have said that they are complete.
   bool moves() const { return moves_; }
+  Commit commit() const { return commit_; }
+  bool voted() const { return commit_ != Commit::kWithoutVotes; }
   // Whether what a node says by the ring `by` counts for requests by this one.
   // That of the ring before does, while its owners are asked, too. By any other
   // ring, one that lost to this among them, the node may hold what it has for
@@ -133,6 +150,18 @@ class Placement {
   uint32_t replicas_before(PartitionId partition) const {
     return rows_[Index(partition)].owners_before;
   }
+  // Here and below, a null `region` stands for all.
+  uint32_t replicas_before(PartitionId partition,
+                           const std::string* region) const {
+    return CountIn(region, Before(partition)) +
+           CountIn(region, rows_[Index(partition)].lost);
+  }
+  uint32_t CountIn(const std::string* region,
+                   absl::Span<const NodeId> nodes) const {
+    return static_cast<uint32_t>(std::ranges::count_if(nodes, [&](NodeId node) {
+      return region == nullptr || RegionOf(node) == *region;
+    }));
+  }
   bool OwnedBefore(NodeId node, PartitionId partition) const {
     const absl::Span<const NodeId> owners = Before(partition);
     return std::find(owners.begin(), owners.end(), node) != owners.end();
@@ -163,6 +192,7 @@ class Placement {
 
  private:
   RingLineage lineage_;
+  Commit commit_ = Commit::kWithoutVotes;
   bool moves_ = false;
   bool one_region_ = true;
   std::map<NodeId, Member> members_;

@@ -29,6 +29,10 @@ inline bool SameRing(const RingStamp& a, const RingStamp& b) {
                                 b.digest == Hash128{});
 }
 
+// What a node says on a disk that its ring does not name. It is the same ring
+// for sloppy quorums, but strict ones ask for an equal stamp.
+inline RingStamp EpochOnly(const RingStamp& ring) { return {ring.epoch, {}}; }
+
 // Whether everybody ends with `a` rather than with `b`.
 inline bool IsNewerRing(const RingStamp& a, const RingStamp& b) {
   if (SameRing(a, b)) return false;

@@ -14,6 +14,7 @@
 #ifndef DOVETAIL_REPLICA_UNLISTED_BOARD_H_
 #define DOVETAIL_REPLICA_UNLISTED_BOARD_H_
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <vector>
@@ -25,7 +26,8 @@ namespace dovetail::replica {
 
 class UnlistedBoard {
  public:
-  explicit UnlistedBoard(uint32_t partitions) : named_(partitions) {
+  explicit UnlistedBoard(uint32_t partitions)
+      : named_(partitions), epochs_(partitions) {
     for (auto& named : named_) named.store(true, std::memory_order_relaxed);
   }
 
@@ -44,8 +46,19 @@ class UnlistedBoard {
     return all;
   }
 
+  // Of the voted ring that the partition's shard uses. Set after Set(), and
+  // read before All().
+  void SetEpoch(PartitionId partition, uint64_t epoch) {
+    epochs_[Index(partition)] = epoch;
+  }
+  bool AllUseEpoch(uint64_t epoch) const {
+    return std::ranges::all_of(epochs_,
+                               [&](const auto& its) { return its == epoch; });
+  }
+
  private:
   std::vector<std::atomic<bool>> named_;
+  std::vector<std::atomic<uint64_t>> epochs_;
 };
 
 }  // namespace dovetail::replica

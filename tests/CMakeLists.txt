@@ -130,6 +130,7 @@ add_subdirectory(redis)
 if(DOVETAIL_HOOKS)
   add_subdirectory(sim)
   add_subdirectory(homes)
+  add_subdirectory(autopilot)
 endif()
 dovetail_test(replica_storage_tests
   SOURCES
@@ -221,8 +222,9 @@ endif()
 # Planted bugs and unit tests that catch them.
 add_executable(planted_tests replica/planted_main.cc sim/marks.cc
   $<TARGET_OBJECTS:replica_tests> $<TARGET_OBJECTS:membership_tests>
-  $<TARGET_OBJECTS:mirror_tests>)
+  $<TARGET_OBJECTS:mirror_tests> $<TARGET_OBJECTS:autopilot_tests>)
 target_link_libraries(planted_tests PRIVATE dovetail_replica_edge
+  dovetail_autopilot_world
   dovetail_test_cluster dovetail_swim_world dovetail_test_flags dovetail_doctest)
 # One a line, with the case that catches it.
 file(STRINGS replica/planted.txt planted REGEX "^[^#]")

@@ -66,7 +66,7 @@ ROCKSDB_FILES = re.compile(
     r"(replica/store/(rocks_\w+|data_directory)|"
     r"tests/sim/disks/fault_(file_system|file_handles|disk)|"
     r"src/bench/edge_table|"
-    r"tests/replica/(table_ingest|rocks_memtable_test))\.(h|cc)$")
+    r"tests/replica/(table_ingest|rocks_(memtable|large_data)_test))\.(h|cc)$")
 # The pairs that are the disk itself (dovetail_replica_rocks): they may use
 # the operating system's files and lock.
 DISK_FILES = re.compile(

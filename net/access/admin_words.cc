@@ -31,6 +31,8 @@ struct Words {
         return absl::StrCat(member, " for a weight change to ", change.weight);
       case ChangeKind::kRemove:
         return absl::StrCat(member, " for removal");
+      case ChangeKind::kReplicas:
+        return absl::StrCat("stage a replication factor of ", change.weight);
       case ChangeKind::kJoin:
         break;
     }
@@ -42,8 +44,17 @@ struct Words {
   std::string operator()(const RestoreSettings&) const {
     return "restore the settings of a backup";
   }
+  std::string operator()(EnableVotes) const { return "enable votes"; }
+  std::string operator()(const replica::SetAutopilot& change) const {
+    if (change.hold) return "hold the autopilot";
+    return change.on ? "turn the autopilot on" : "turn the autopilot off";
+  }
+  std::string operator()(const DrainNode& drain) const {
+    return absl::StrCat("drain node ", Shown(drain.name));
+  }
   std::string operator()(ShowPlan) const { return "view the plan"; }
   std::string operator()(const CommitPlan& commit) const {
+    if (commit.without_vote) return "commit staged changes without a vote";
     return commit.force ? "force-commit staged changes"
                         : "commit staged changes";
   }

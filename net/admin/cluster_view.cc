@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "crdt/check.h"
+#include "crdt/text.h"
 #include "net/io/repeated_log.h"
 #include "replica/cluster/plan_estimate.h"
 
@@ -52,6 +53,8 @@ std::string InWords(const replica::StagedChange& change,
       return absl::StrCat(name, " leaves");
     case replica::ChangeKind::kReplace:
       return absl::StrCat(change.member.name, " replaces ", name);
+    case replica::ChangeKind::kReplicas:
+      return absl::StrCat(name, " becomes ", change.weight);
     case replica::ChangeKind::kWeight:
       return absl::StrCat(name, " gets weight ", change.weight,
                           member == nullptr
@@ -69,7 +72,8 @@ std::vector<std::string> WarningsOf(const replica::Ring& ring,
     warnings.push_back(absl::StrCat(
         "each key has a single copy, so losing one disk loses data; ",
         may_grow ? "add nodes"
-                 : "the replication factor of this cluster is 1"));
+                 : "the replication factor of this cluster is 1; see `dovetail "
+                   "cluster replicas`"));
   }
   if (awaited.without_copy > 0) {
     warnings.push_back(absl::StrCat(
@@ -93,11 +97,34 @@ void WarnOfFewPartitions(const replica::Ring& ring,
                    ", load is uneven and rebuilds are slow (docs/sizing.md)"));
 }
 
+// Of buckets whose numeric levels stop overlapping.
+void WarnOfQuorums(const replica::Cluster& cluster, const replica::Ring& after,
+                   std::vector<std::string>& warnings) {
+  using Kind = replica::Level::Kind;
+  for (const auto& [bucket, info] : cluster.config().buckets.All()) {
+    const replica::BucketProperties levels = PropertiesOf(info.settings);
+    const auto overlap = [&](uint32_t replicas) {
+      const auto count = [&](const replica::Level& level) {
+        return level.kind == Kind::kCount ? level.count
+               : level.kind == Kind::kAll ? replicas
+                                          : replicas / 2 + 1;
+      };
+      return count(levels.read) + count(levels.write) > replicas;
+    };
+    if (!overlap(cluster.ring().replicas()) || overlap(after.replicas()))
+      continue;
+    warnings.push_back(absl::StrCat(
+        "in bucket ", crdt::Word(bucket), ", R + W no longer exceeds ",
+        after.replicas(), ", so reads can miss acknowledged writes"));
+  }
+}
+
 std::vector<std::string> WarningsOf(const replica::Cluster& cluster) {
   const auto& origin = cluster.config().origin;
   return WarningsOf(cluster.ring(), cluster.Awaited(),
                     cluster.ring().spec().replicas > 1 ||
-                        (origin && origin->replicas_goal > 1));
+                        (origin && origin->replicas_goal > 1 &&
+                         !cluster.config().ring->voted()));
 }
 
 PlanView PlanOf(const replica::Cluster& cluster) {
@@ -110,8 +137,14 @@ PlanView PlanOf(const replica::Cluster& cluster) {
     const replica::RingMember* member = cluster.ring().Find(subject);
     if (member == nullptr)
       member = FormerMember(*cluster.config().ring, subject);
-    const std::string& name =
-        member != nullptr ? member->name : change.member.name;
+    const auto& voted = cluster.config().ring->voted();
+    if (member == nullptr && voted) member = voted->FindOut(subject);
+    std::string name = member != nullptr ? member->name : change.member.name;
+    if (change.kind == replica::ChangeKind::kReplicas) {
+      const std::string& region = change.member.region;
+      name = absl::StrCat("the replication factor",
+                          region.empty() ? "" : " of region ", region);
+    }
     changes[name] = InWords(change, name, member);
   }
   for (auto& [name, words] : changes) {
@@ -162,6 +195,8 @@ void ShowCost(const replica::Plan& plan, const replica::Cluster& cluster,
       *after, FindAwaitedOwners(cluster.ring(), *after, plan.gone, is_up),
       plan.target.replicas > 1);
   WarnOfFewPartitions(*after, view.warnings);
+  if (cluster.voting().required())
+    WarnOfQuorums(cluster, *after, view.warnings);
   view.bytes_unknown = estimate.unknown;
   view.below_n_meanwhile = estimate.below_n_meanwhile;
   view.meanwhile = estimate.time;
@@ -260,8 +295,7 @@ ClusterView ViewOf(const replica::Cluster& cluster, absl::Duration now) {
   view.node = cluster.membership().self().info.id;
   view.node_name = cluster.membership().self().info.name;
   // Clients go by the ring, also those that know no properties of buckets.
-  view.config = replica::EncodeClusterConfig(
-      {cluster.config().ring, cluster.config().staged, {}, {}, {}});
+  view.config = replica::EncodeClusterConfig(ForClients(cluster.config()));
   view.redis = cluster.config().redis;
   view.origin = cluster.config().origin;
   view.provisional = cluster.provisional();
@@ -300,10 +334,22 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
     cluster.PauseTransfers(pause->paused, wall_ms, now);
   } else if (const auto* change = std::get_if<replica::NamedChange>(&admin)) {
     DOVETAIL_RETURN_IF_ERROR(cluster.StageNamed(*change, now));
+  } else if (std::holds_alternative<EnableVotes>(admin)) {
+    DOVETAIL_RETURN_IF_ERROR(cluster.voting().Enable(now));
+    return PlanOf(cluster);
+  } else if (const auto* set = std::get_if<replica::SetAutopilot>(&admin)) {
+    DOVETAIL_RETURN_IF_ERROR(cluster.voting().Set(*set, now));
+    return PlanOf(cluster);
+  } else if (const auto* drain = std::get_if<DrainNode>(&admin)) {
+    DOVETAIL_RETURN_IF_ERROR(cluster.voting().Drain(drain->name, now));
+    return PlanOf(cluster);
   } else if (const auto* commit = std::get_if<CommitPlan>(&admin)) {
-    DOVETAIL_ASSIGN_OR_RETURN(const replica::Plan plan, cluster.MakePlan());
-    DOVETAIL_RETURN_IF_ERROR(
-        cluster.Commit(commit->base_epoch, now, commit->force));
+    using Rule = replica::CommitRule;
+    const Rule rule = commit->without_vote ? Rule::kWithoutVote
+                      : commit->force      ? Rule::kForce
+                                           : Rule::kSafe;
+    DOVETAIL_ASSIGN_OR_RETURN(const replica::Plan plan, cluster.MakePlan(rule));
+    DOVETAIL_RETURN_IF_ERROR(cluster.Commit(commit->base_epoch, now, rule));
     PlanView view = PlanOf(cluster);
     Show(plan, view);
     return view;
@@ -316,6 +362,14 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
   return view;
 }
 
+void RefreshPlan(const replica::Cluster& cluster, PlanView& view) {
+  PlanView now = PlanOf(cluster);
+  view.epoch = now.epoch;
+  view.staged = std::move(now.staged);
+  view.changes = std::move(now.changes);
+  view.warnings = std::move(now.warnings);
+}
+
 void AddDetails(const replica::Cluster& cluster, ClusterView& view) {
   const replica::FeatureSet enabled = EnabledFeatures(cluster.config());
   const replica::FeatureSet pending =
@@ -325,6 +379,16 @@ void AddDetails(const replica::Cluster& cluster, ClusterView& view) {
   view.pending_features = pending.Names();
   view.upgrade_blocked_by =
       std::string(cluster.CheckSupported(pending).message());
+  if (!enabled.Has(replica::Feature::kVotes)) return;
+  replica::ClusterConfig voting{
+      cluster.config().ring, cluster.config().staged, {}, {}, {}};
+  voting.features = {replica::Feature::kVotes};
+  voting.autopilot = cluster.config().autopilot;
+  view.voting_config = replica::EncodeClusterConfig(voting);
+  view.autopilot = cluster.voting().status();
+  const std::set<NodeId> excluded = cluster.voting().Excluded();
+  for (ClusterMember& member : view.members)
+    member.excluded = excluded.contains(member.id);
 }
 
 }  // namespace dovetail::net

@@ -35,6 +35,9 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
                                     const ClusterAdmin& admin, uint64_t wall_ms,
                                     absl::Duration now);
 
+// Updates the result of Administer once its vote has ended.
+void RefreshPlan(const replica::Cluster& cluster, PlanView& view);
+
 // Which features are enabled, which are not yet, and why.
 void AddDetails(const replica::Cluster& cluster, ClusterView& view);
 

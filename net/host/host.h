@@ -131,6 +131,7 @@ class Host {
     crdt::ActorId actor{};    // recorded already (replica::RecordActor)
     std::string region = {};  // the label of this node
     replica::FeatureSet features = {};  // enabled in the cluster
+    uint64_t disk = 0;                  // replica/cluster/voted_ring.h
   };
   // Both are called on shard threads, OnOutput with quick_inputs_max also
   // inside of Submit and Deliver, OnFatal on the thread of the fsync too. After

@@ -54,7 +54,7 @@ class Host::Lane {
         shard_(host.config_.shard, host.config_.placement,
                {host.config_.self, host.config_.actor, index,
                 host.config_.options.shards, host.config_.region,
-                host.unlisted_, host.moving_},
+                host.unlisted_, host.moving_, host.config_.disk},
                storage),
         disk_(shard_, host.config_.shard.commands,
               std::bind_front(&Lane::StartPrefetch, this)),

@@ -483,6 +483,11 @@ void AddGossip(const NodeMetrics& metrics, Families& families) {
                  uint64_t{metrics.rumors_queued});
   families.Gauge("dovetail_ring_epoch",
                  "Epoch of the ring that this node uses.", metrics.ring_epoch);
+  const std::string& reason = metrics.autopilot_waiting;
+  families.Gauge("dovetail_autopilot_waiting",
+                 "1 while the autopilot waits, with its reason.",
+                 reason.empty() ? 0.0 : 1.0,
+                 {{"reason", reason.empty() ? "none" : reason}});
 }
 
 }  // namespace

@@ -53,6 +53,7 @@ struct NodeMetrics {
   uint32_t local_health = 0;
   size_t rumors_queued = 0;
   uint64_t ring_epoch = 0;
+  std::string autopilot_waiting;  // the reason, if any
 
   // Of the storage engine: name and value, each a gauge.
   std::vector<std::pair<std::string, uint64_t>> storage;

@@ -74,6 +74,7 @@ class ClusterDriver::Impl : public std::enable_shared_from_this<Impl> {
   absl::Status Drain();
   void Handle(const ClusterEvent::Any& event);
   absl::Status Save();
+  absl::Status SaveConfig(const replica::ClusterConfig& config);
   absl::Status SaveChanged();
   void Arm();
 
@@ -96,6 +97,7 @@ absl::Status ClusterDriver::Impl::Start(Config config) {
   auto own = config.announcements.Of(config.self.node)
                  .value_or(replica::Announcement());
   own.features = config.self.features;
+  if (config.self.nonce != 0) own.nonce = config.self.nonce;
   if (own.nonce == 0) own.nonce = crdt::ActorBits(config.self.incarnation);
   config.self.founder = own.founder;
   config.self.nonce = own.nonce;
@@ -108,10 +110,11 @@ absl::Status ClusterDriver::Impl::Start(Config config) {
   config.membership.start_wall_ms = static_cast<uint64_t>(std::max<int64_t>(
       0,
       absl::ToUnixMillis(absl::FromChrono(std::chrono::system_clock::now()))));
+  config.voting.save_config = std::bind_front(&Impl::SaveConfig, this);
   cluster_ = std::make_unique<Cluster>(
       config.membership, InfoOf(config.self), config.incarnation,
       crdt::ActorBits(config.self.incarnation), std::move(config.config), now(),
-      std::move(config.announcements));
+      std::move(config.announcements), std::move(config.voting));
   for (const replica::MemberRecord& peer : config.peers) {
     const auto endpoint = ParseEndpoint(peer.peer_address);
     if (endpoint.ok()) links_->AddPeer(peer.id, peer.name, *endpoint);
@@ -148,17 +151,7 @@ absl::Status ClusterDriver::Impl::StartLinks(Config& config) {
   events.on_gossip = [with](NodeId from, PeerGossip gossip) -> absl::Status {
     absl::Status handled;
     with([&](Cluster& cluster, absl::Duration now) {
-      switch (gossip.kind) {
-        case ClusterEnvelope::Kind::kGossip:
-          handled = cluster.HandleGossip(from, gossip.bytes, now);
-          break;
-        case ClusterEnvelope::Kind::kConfig:
-          handled = cluster.HandleConfig(from, gossip.bytes, now);
-          break;
-        case ClusterEnvelope::Kind::kConfigRequest:
-          cluster.HandleConfigRequest(from, now);
-          break;
-      }
+      handled = cluster.HandleMessage(from, gossip.kind, gossip.bytes, now);
       return absl::OkStatus();
     }).IgnoreError();  // logged; what is not stored is no fault of the sender
     return handled;
@@ -189,6 +182,7 @@ absl::Status ClusterDriver::Impl::StartLinks(Config& config) {
 
 absl::Status ClusterDriver::Impl::Do(
     absl::FunctionRef<absl::Status(Cluster&, absl::Duration)> input) {
+  cluster_->voting().SetWallClock(WallMs());
   const absl::Status status = input(*cluster_, now());
   const absl::Status drained = Drain();
   return status.ok() ? drained : status;
@@ -269,14 +263,20 @@ absl::Status ClusterDriver::Impl::Save() {
   return told;
 }
 
-absl::Status ClusterDriver::Impl::SaveChanged() {
+absl::Status ClusterDriver::Impl::SaveConfig(
+    const replica::ClusterConfig& config) {
   // What gossip says of a peer also changes in things that are not stored: how
   // many partitions it is yet to fill, once a second while data moves.
-  auto state = std::pair(cluster_->config(), cluster_->KnownPeers());
+  auto state = std::pair(config, cluster_->KnownPeers());
   if (saved_ != state) {
     DOVETAIL_RETURN_IF_ERROR(events_.save(state.first, state.second));
     saved_ = std::move(state);
   }
+  return absl::OkStatus();
+}
+
+absl::Status ClusterDriver::Impl::SaveChanged() {
+  DOVETAIL_RETURN_IF_ERROR(SaveConfig(cluster_->config()));
   const replica::Announcements& announcements = cluster_->announcements();
   if (events_.save_announcements && saved_announcements_ != announcements) {
     DOVETAIL_RETURN_IF_ERROR(events_.save_announcements(announcements));

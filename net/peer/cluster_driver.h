@@ -36,6 +36,7 @@ class ClusterDriver {
     replica::MembershipOptions membership;
     PeerLinkOptions links;
     std::shared_ptr<Trust> trust;
+    replica::VotingOptions voting;  // `save_config` is filled in
   };
   // All on the loop's thread.
   struct Events {

@@ -119,6 +119,25 @@ struct ClusterView {
   origin @16 :Data;  # docs/formats.md, "Cluster configuration"; empty: none
   provisional @17 :Bool;  # a new cluster whose initial members have not all met
   warnings @18 :List(Text);
+  # With votes: `config` with the ring's disk IDs and the autopilot's settings.
+  votingConfig @19 :Data;
+  autopilot @20 :AutopilotStatus;  # null: off
+}
+
+# Meanings in replica/cluster/autopilot_config.h.
+struct AutopilotStatus {
+  state @0 :Text;
+  next @1 :Text;
+  reason @2 :Text;
+  waiting @3 :Text;
+}
+
+struct SetAutopilot {
+  on @0 :Bool;
+  steadyMs @1 :Int64 = -1;  # here and below, -1: not given
+  deadAfterMs @2 :Int64 = -1;
+  diskMaxPercent @3 :Int64 = -1;
+  holdMs @4 :Int64 = -1;
 }
 
 struct ClusterMember {
@@ -143,6 +162,7 @@ struct ClusterMember {
   slowFor @16 :List(Text);  # names of the nodes that find it slow
   # When its certificate ends, in ms since 1970; 0: not known, or there is none.
   identityEndsMs @17 :UInt64;
+  excluded @18 :Bool;  # the autopilot drains it, or does not let it join
 }
 
 # Meanings in replica/measure/node_load.h.
@@ -157,6 +177,9 @@ struct NodeLoad {
   slow @7 :List(UInt64);
   transferRate @8 :UInt64;
   transferRateMax @9 :UInt64;
+  diskBytes @10 :UInt64;
+  diskFreeBytes @11 :UInt64;
+  weight @12 :UInt32;
 }
 
 # As the node that answers sees it.
@@ -191,8 +214,16 @@ struct ClusterAdmin {
     # The cluster configuration in a backup: merges its permissions and bucket
     # properties, and accepts the edges of its origin.
     restoreSettings @15 :Data;
+    enableVotes @16 :Void;  # ring changes need a majority from now on
+    autopilot @17 :SetAutopilot;
+    drain @18 :Text;
+    replicas :group {  # stages another replication factor
+      count @19 :UInt32;
+      region @20 :Text;  # empty: all
+    }
   }
   force @12 :Bool;  # beside commit: though data is still on its way
+  withoutVote @21 :Bool;  # beside commit: though a majority is lost
 }
 
 struct ClusterAdminReply {

@@ -51,6 +51,7 @@ void EncodeMember(const ClusterMember& member,
   out.setInRing(member.in_ring);
   out.setPartitions(member.partitions);
   out.setStaged(member.staged);
+  out.setExcluded(member.excluded);
   if (member.load.has_value()) EncodeLoad(*member.load, out.initLoad());
   out.setLoadAgeMs(ToMs(member.load_age));
   EncodeNames(member.slow_for, out.initSlowFor(Size(member.slow_for.size())));
@@ -79,6 +80,7 @@ absl::StatusOr<ClusterMember> DecodeMember(wire::ClusterMember::Reader in) {
   member.in_ring = in.getInRing();
   member.partitions = in.getPartitions();
   member.staged = in.getStaged();
+  member.excluded = in.getExcluded();
   if (in.hasLoad()) {
     DOVETAIL_ASSIGN_OR_RETURN(member.load, DecodeLoad(in.getLoad()));
   }
@@ -196,6 +198,9 @@ void EncodeLoad(const replica::NodeLoad& load, wire::NodeLoad::Builder out) {
   out.setFilling(load.filling);
   out.setTransferRate(load.transfer_rate);
   out.setTransferRateMax(load.transfer_rate_max);
+  out.setDiskBytes(load.disk_bytes);
+  out.setDiskFreeBytes(load.disk_free_bytes);
+  out.setWeight(load.weight);
   auto slow = out.initSlow(Size(load.slow.size()));
   for (unsigned i = 0; i < slow.size(); ++i) {
     slow.set(i, replica::Index(load.slow[i]));
@@ -213,6 +218,9 @@ absl::StatusOr<replica::NodeLoad> DecodeLoad(wire::NodeLoad::Reader in) {
   load.filling = in.getFilling();
   load.transfer_rate = in.getTransferRate();
   load.transfer_rate_max = in.getTransferRateMax();
+  load.disk_bytes = in.getDiskBytes();
+  load.disk_free_bytes = in.getDiskFreeBytes();
+  load.weight = std::min(in.getWeight(), replica::kWeightMax);
   const auto slow = in.getSlow();
   if (slow.size() > replica::kMembersMax) {
     return absl::InvalidArgumentError(
@@ -243,6 +251,12 @@ void EncodeClusterView(const ClusterView& view,
   out.setRedis(view.redis);
   out.setOrigin(AsData(replica::EncodeOrigin(view.origin)));
   out.setProvisional(view.provisional);
+  out.setVotingConfig(AsData(view.voting_config));
+  auto autopilot = out.initAutopilot();
+  autopilot.setState(AsText(view.autopilot.state));
+  autopilot.setNext(AsText(view.autopilot.next));
+  autopilot.setReason(AsText(view.autopilot.reason));
+  autopilot.setWaiting(AsText(view.autopilot.waiting));
   EncodeNames(view.warnings, out.initWarnings(Size(view.warnings.size())));
   EncodeNames(view.features, out.initFeatures(Size(view.features.size())));
   EncodeNames(view.pending_features,
@@ -275,6 +289,12 @@ absl::StatusOr<ClusterView> DecodeClusterView(wire::ClusterView::Reader in) {
     DOVETAIL_ASSIGN_OR_RETURN(view.origin,
                               replica::DecodeOrigin(AsString(in.getOrigin())));
     view.provisional = in.getProvisional();
+    view.voting_config = AsString(in.getVotingConfig());
+    if (const auto status = in.getAutopilot(); in.hasAutopilot()) {
+      view.autopilot = {AsString(status.getState()), AsString(status.getNext()),
+                        AsString(status.getReason()),
+                        AsString(status.getWaiting())};
+    }
     for (const auto warning : in.getWarnings()) {
       view.warnings.push_back(AsString(warning));
     }
@@ -294,6 +314,32 @@ absl::StatusOr<ClusterView> DecodeClusterView(wire::ClusterView::Reader in) {
 
 namespace {
 
+void EncodeAutopilot(const replica::SetAutopilot& change,
+                     wire::SetAutopilot::Builder out) {
+  const auto ms = [](std::optional<absl::Duration> time) {
+    return time ? static_cast<int64_t>(ToMs(*time)) : -1;
+  };
+  out.setOn(change.on);
+  out.setSteadyMs(ms(change.steady));
+  out.setDeadAfterMs(ms(change.dead_after));
+  out.setHoldMs(ms(change.hold));
+  if (change.disk_max_percent) out.setDiskMaxPercent(*change.disk_max_percent);
+}
+
+replica::SetAutopilot DecodeAutopilot(wire::SetAutopilot::Reader in) {
+  const auto time = [](int64_t ms) {
+    return ms < 0 ? std::nullopt : std::optional(absl::Milliseconds(ms));
+  };
+  replica::SetAutopilot change{.on = in.getOn(),
+                               .steady = time(in.getSteadyMs()),
+                               .dead_after = time(in.getDeadAfterMs()),
+                               .hold = time(in.getHoldMs())};
+  if (const int64_t percent = in.getDiskMaxPercent(); percent >= 0)
+    change.disk_max_percent =
+        static_cast<uint32_t>(std::min<int64_t>(percent, UINT32_MAX));
+  return change;
+}
+
 void EncodeChange(const replica::NamedChange& change,
                   wire::ClusterAdmin::Builder out) {
   switch (change.kind) {
@@ -307,6 +353,11 @@ void EncodeChange(const replica::NamedChange& change,
       auto replace = out.initReplace();
       replace.setName(AsText(change.name));
       return replace.setBy(AsText(change.by));
+    }
+    case ChangeKind::kReplicas: {
+      auto replicas = out.initReplicas();
+      replicas.setRegion(AsText(change.name));
+      return replicas.setCount(change.weight);
     }
     case ChangeKind::kWeight: {
       auto weight = out.initWeight();
@@ -331,6 +382,7 @@ void EncodeClusterAdmin(const ClusterAdmin& admin,
       [&](CommitPlan commit) {
         out.setCommit(commit.base_epoch);
         out.setForce(commit.force);
+        out.setWithoutVote(commit.without_vote);
       },
       [&](PauseTransfers pause) {
         pause.paused ? out.setPause() : out.setResume();
@@ -340,6 +392,11 @@ void EncodeClusterAdmin(const ClusterAdmin& admin,
       [&](const RestoreSettings& restore) {
         out.setRestoreSettings(AsData(restore.config));
       },
+      [&](EnableVotes) { out.setEnableVotes(); },
+      [&](const replica::SetAutopilot& change) {
+        EncodeAutopilot(change, out.initAutopilot());
+      },
+      [&](const DrainNode& drain) { out.setDrain(AsText(drain.name)); },
       [&](ShowPlan) { out.setPlan(); });
 }
 
@@ -351,7 +408,17 @@ absl::StatusOr<ClusterAdmin> DecodeClusterAdmin(wire::ClusterAdmin::Reader in) {
       case wire::ClusterAdmin::ABORT:
         return AbortStaged{};
       case wire::ClusterAdmin::COMMIT:
-        return CommitPlan{in.getCommit(), in.getForce()};
+        return CommitPlan{in.getCommit(), in.getForce(), in.getWithoutVote()};
+      case wire::ClusterAdmin::ENABLE_VOTES:
+        return EnableVotes{};
+      case wire::ClusterAdmin::AUTOPILOT:
+        return DecodeAutopilot(in.getAutopilot());
+      case wire::ClusterAdmin::DRAIN:
+        return DrainNode{AsString(in.getDrain())};
+      case wire::ClusterAdmin::REPLICAS:
+        return replica::NamedChange{ChangeKind::kReplicas,
+                                    AsString(in.getReplicas().getRegion()), "",
+                                    in.getReplicas().getCount()};
       case wire::ClusterAdmin::ENABLE_REDIS:
         return EnableRedis{};
       case wire::ClusterAdmin::FINISH_UPGRADE:

@@ -30,6 +30,8 @@ struct PeerFrame {
     published @12 :Publication;
     # From the dialer, if the other announces the feature `redis-queries`.
     query @13 :Query;
+    # From the dialer, if the other announces the feature `votes`.
+    vote @14 :Data;  # replica/cluster/vote_message.h
   }
   # Beside messages: the committed ring by which the sender placed them.
   ringEpoch @7 :UInt64;
@@ -190,6 +192,9 @@ struct PeerMessage {
       objects @35 :List(Listed);  # in order, each once
       more @36 :Bool;
       unlisted @86 :List(UInt16);  # partitions, in order
+      epoch @119 :UInt64;  # as in ack; only with the feature `votes`
+      ringHigh @120 :UInt64;
+      ringLow @121 :UInt64;
     }
     presenceQuery :group {
       ticket @37 :ReadTicket;
@@ -198,6 +203,8 @@ struct PeerMessage {
       required @40 :UInt32;
       timeoutUs @41 :UInt64;
       session @78 :Data;  # docs/formats.md, "session token"; absent: none
+      majority @122 :Bool;  # only with the feature `votes`
+      local @123 :Bool;
     }
     presenceAnswer :group {
       ticket @42 :ReadTicket;

@@ -276,6 +276,7 @@ struct BodyEncoder {
     Encode(m.status, body.initStatus());
     body.setSame(m.same);
     if (!m.status.ok()) return;
+    EncodeRing(m.ring, body);
     auto unlisted = body.initUnlisted(static_cast<unsigned>(m.unlisted.size()));
     for (unsigned i = 0; i < unlisted.size(); ++i) {
       unlisted.set(i, Index(m.unlisted[i]));
@@ -294,6 +295,8 @@ struct BodyEncoder {
     body.setPlace(m.place);
     Encode(m.object, body.initObject());
     body.setRequired(m.required);
+    body.setMajority(m.majority);
+    body.setLocal(m.local);
     body.setTimeoutUs(static_cast<uint64_t>(
         std::max<int64_t>(0, absl::ToInt64Microseconds(m.timeout))));
     if (m.session) body.setSession(AsData(m.session->Encode()));
@@ -456,6 +459,9 @@ absl::StatusOr<std::string> EncodeGossip(const PeerGossip& gossip) {
       break;
     case Kind::kConfig:
       out.setClusterConfig(AsData(gossip.bytes));
+      break;
+    case Kind::kVote:
+      out.setVote(AsData(gossip.bytes));
       break;
     case Kind::kConfigRequest:
       out.setConfigRequest();

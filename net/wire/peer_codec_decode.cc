@@ -323,6 +323,7 @@ absl::StatusOr<replica::ListAnswer> DecodeListAnswer(
   DOVETAIL_RETURN_IF_ERROR(DecodeStatus(in.getStatus(), answer.status));
   answer.same = in.getSame();
   if (!answer.status.ok()) return answer;
+  answer.ring = DecodeRing(in);
   for (const uint16_t entry : in.getUnlisted()) {
     const replica::PartitionId partition{entry};
     if (!answer.unlisted.empty() && !(answer.unlisted.back() < partition)) {
@@ -352,6 +353,8 @@ absl::StatusOr<replica::PresenceQuery> DecodePresenceQuery(
   query.place = in.getPlace();
   DOVETAIL_ASSIGN_OR_RETURN(query.object, DecodeObject(in.getObject()));
   query.required = in.getRequired();
+  query.majority = in.getMajority();
+  query.local = in.getLocal();
   query.timeout = absl::Microseconds(static_cast<int64_t>(std::min<uint64_t>(
       in.getTimeoutUs(), std::numeric_limits<int64_t>::max())));
   if (in.hasSession()) {
@@ -552,6 +555,8 @@ absl::StatusOr<PeerFrame> Decode(peer_wire::PeerFrame::Reader in,
     case peer_wire::PeerFrame::CLUSTER_CONFIG:
       return PeerGossip{Kind::kConfig,
                         std::string(AsView(in.getClusterConfig()))};
+    case peer_wire::PeerFrame::VOTE:
+      return PeerGossip{Kind::kVote, std::string(AsView(in.getVote()))};
     case peer_wire::PeerFrame::CONFIG_REQUEST:
       return PeerGossip{Kind::kConfigRequest, ""};
     case peer_wire::PeerFrame::COMPRESSED:

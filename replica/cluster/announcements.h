@@ -24,7 +24,7 @@ namespace dovetail::replica {
 struct Announcement {
   FeatureSet features = FeatureSet::All();
   bool founder = false;
-  uint64_t nonce = 0;  // random, drawn once for each disk; 0: none
+  uint64_t nonce = 0;  // its DiskId; 0: none
   // Of this node alone, and not sent: ClusterOrigin::replicas_goal.
   uint8_t replicas_goal = 0;
   friend bool operator==(const Announcement&, const Announcement&) = default;

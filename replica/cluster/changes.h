@@ -24,9 +24,9 @@ struct BucketChange {
 // What an operator wants of a member.
 struct NamedChange {
   ChangeKind kind = ChangeKind::kLeave;  // never kJoin
-  std::string name;                      // the member
-  std::string by;                        // of kReplace: who takes its place
-  uint32_t weight = 0;                   // of kWeight
+  std::string name;     // the member; of kReplicas: a region, or none
+  std::string by;       // of kReplace: who takes its place
+  uint32_t weight = 0;  // of kWeight; of kReplicas: N
   friend bool operator==(const NamedChange&, const NamedChange&) = default;
 };
 

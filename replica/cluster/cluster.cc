@@ -28,13 +28,15 @@ bool IsGone(const Member* member) {
 
 Cluster::Cluster(const MembershipOptions& options, MemberInfo self,
                  uint64_t incarnation, uint64_t seed, ClusterConfig config,
-                 absl::Duration now, Announcements announced)
+                 absl::Duration now, Announcements announced,
+                 VotingOptions voting)
     : membership_(options, std::move(self), incarnation, seed, now),
       process_(membership_.self().info.id, seed),
       config_(std::move(config)),
       announced_(std::move(announced)),
       buckets_(std::make_shared<const BucketDefaults>()),
-      random_(seed) {
+      random_(seed),
+      voting_(*this, std::move(voting), seed, now) {
   DOVETAIL_CHECK(config_.ring.has_value());
   const Announcement own =
       announced_.Of(process_.node).value_or(Announcement());
@@ -95,22 +97,59 @@ absl::Status Cluster::HandleGossip(NodeId from, absl::string_view bytes,
   return absl::OkStatus();
 }
 
-absl::Status Cluster::HandleConfig(NodeId from, absl::string_view bytes,
-                                   absl::Duration now) {
-  DOVETAIL_ASSIGN_OR_RETURN(const ClusterConfig theirs,
-                            DecodeClusterConfig(bytes));
+absl::Status Cluster::HandleMessage(NodeId from, Kind kind,
+                                    absl::string_view bytes,
+                                    absl::Duration now) {
+  switch (kind) {
+    case Kind::kGossip:
+      return HandleGossip(from, bytes, now);
+    case Kind::kConfig:
+      return HandleConfig(from, bytes, now);
+    case Kind::kVote:
+      return voting_.HandleMessage(from, bytes, now);
+    case Kind::kConfigRequest:
+      HandleConfigRequest(from, now);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<ClusterConfig> Cluster::DecodeConfig(
+    absl::string_view bytes) const {
+  if (bytes == encoded_) return config_;  // on most new links
+  DOVETAIL_ASSIGN_OR_RETURN(ClusterConfig theirs, DecodeClusterConfig(bytes));
   if (theirs.ring.has_value() &&
       theirs.ring->ring().partitions != ring_->partitions()) {
     return absl::InvalidArgumentError(
         absl::StrCat("a ring of ", theirs.ring->ring().partitions,
                      " partitions in a cluster of ", ring_->partitions()));
   }
+  return theirs;
+}
+
+absl::Status Cluster::HandleConfig(NodeId from, absl::string_view bytes,
+                                   absl::Duration now) {
+  DOVETAIL_ASSIGN_OR_RETURN(ClusterConfig theirs, DecodeConfig(bytes));
   if (absl::Status same = Admit(from, theirs, now); !same.ok()) {
     // It is refused only once it has been sent this node's configuration.
     return talks_[from].connected ? same : absl::OkStatus();
   }
   talks_[from].epoch = theirs.epoch();
   talks_[from].merged = true;
+  // Gossip offers the ring again.
+  if (!voting_.StoreRingOf(theirs).ok()) theirs.ring = config_.ring;
+  MergeConfig(theirs, from, now);
+  RecordHello(from, now);
+  if (!linked_.contains(from)) UpdateLink(from, now);
+  if (!(config_ == theirs)) {
+    DOVETAIL_MARK("cluster: answered a configuration with a fuller one");
+    SendConfig(from, now);
+  }
+  Drain(now);
+  return CheckCompatible(from, NameOf(from));
+}
+
+void Cluster::MergeConfig(const ClusterConfig& theirs,
+                          std::optional<NodeId> from, absl::Duration now) {
   const std::optional<CommittedRing> before = config_.ring;
   const ConfigMerge merged = Merge(config_, theirs);
   if (merged.superseded.has_value()) OnSuperseded(*merged.superseded);
@@ -122,19 +161,17 @@ absl::Status Cluster::HandleConfig(NodeId from, absl::string_view bytes,
     const bool new_ring = config_.ring != before;
     if (new_ring) {
       Log(absl::StrCat("ring of epoch ", config_.epoch(), ", committed at ",
-                       NameOf(config_.ring->committed_by()), ", received from ",
-                       NameOf(from)));
+                       NameOf(config_.ring->committed_by()),
+                       from ? ", received from " + NameOf(*from) : ""));
     }
     OnChanged(new_ring, from, now);
   }
-  RecordHello(from, now);
-  if (!linked_.contains(from)) UpdateLink(from, now);
-  if (!(config_ == theirs)) {
-    DOVETAIL_MARK("cluster: answered a configuration with a fuller one");
-    SendConfig(from, now);
-  }
-  Drain(now);
-  return CheckCompatible(from, NameOf(from));
+}
+
+void Cluster::SendVote(NodeId to, std::string bytes) {
+  if (linked_.contains(to) &&
+      announced_.MissingAt(to, {Feature::kVotes}).empty())
+    messages_.push_back({to, Kind::kVote, std::move(bytes)});
 }
 
 void Cluster::HandleConfigRequest(NodeId from, absl::Duration now) {
@@ -226,6 +263,9 @@ void Cluster::HandleLoad(NodeId from, NodeLoad load, absl::Duration now) {
 
 const NodeLoad& Cluster::SetOwnLoad(NodeLoad load, absl::Duration now) {
   load.epoch = config_.epoch();
+  load.weight = voting_.options().weight;
+  if (!told_features_.Has(Feature::kVotes))
+    load.disk_bytes = load.disk_free_bytes = load.weight = 0;
   const NodeId self = membership_.self().info.id;
   loads_.Heard(self, std::move(load), now);
   return loads_.Of(self)->load;
@@ -237,27 +277,13 @@ void Cluster::HandleTimers(absl::Duration now) {
     if (talk.connected && !talk.admitted) AskForConfig(peer, 0, now);
   }
   Drain(now);
+  voting_.HandleTimers(now);
 }
 
 void Cluster::SetSelfInfo(MemberInfo info, absl::Duration now) {
   info.payload = membership_.self().info.payload;
   membership_.SetSelfInfo(std::move(info), now);
   Drain(now);
-}
-
-void Cluster::SetHoldings(Holdings holdings, absl::Duration now) {
-  holdings.settled = settled_ && holdings.ring == ring_stamp();
-  MemberInfo info = membership_.self().info;
-  std::string payload = EncodeHoldings(holdings);
-  if (info.payload == payload) return;
-  info.payload = std::move(payload);
-  membership_.SetSelfInfo(std::move(info), now);
-  Drain(now);
-  UpdateSettled();
-}
-
-void Cluster::SetHoldsData(bool holds, absl::Duration now) {
-  SetHoldings({holds, ring_stamp(), 0, false}, now);
 }
 
 void Cluster::Leave(absl::Duration now) {
@@ -330,6 +356,7 @@ void Cluster::UpdateReach(NodeId node) {
   const bool reachable =
       linked_.contains(node) && !gone && MissingAt(node).empty();
   if (reachable == reachable_.contains(node)) return;
+  voting_.OnLinkChanged(node);
   if (reachable) {
     reachable_.insert(node);
     events_.push_back(ClusterEvent::Reachable{node});
@@ -399,6 +426,7 @@ bool Cluster::UpdateFounding() {
   if (features.empty()) return false;
   CreateOrigin(std::max<uint32_t>(ring.replicas, own.replicas_goal));
   EnableFeatures(config_, features);
+  voting_.OnFounded(config_);
   return true;
 }
 
@@ -464,10 +492,11 @@ void Cluster::OnChanged(bool new_ring, std::optional<NodeId> but,
   config_digest_ = {config_.epoch(), HashBytes(encoded_)};
   unsaved_ = true;
   if (new_ring) {
-    DOVETAIL_CHECK(config_.ring.has_value());
-    ring_ = Computed(config_.ring->ring());
     const std::optional<RingBefore>& before = config_.ring->before();
-    ring_before_ = before ? Computed(before->ring) : nullptr;
+    const bool follows = before && ring_ && ring_->spec() == before->ring;
+    ring_before_ = follows ? ring_ : before ? Computed(before->ring) : nullptr;
+    ring_ = Computed(config_.ring->ring());
+    voting_.OnRing();
     settled_ = ring_before_ == nullptr;
     TellRing();
   }
@@ -514,32 +543,6 @@ void Cluster::OnSuperseded(const CommittedRing& lost) {
       NameOf(lost.committed_by()),
       " is void, because another was committed at the same time; see `dovetail "
       "cluster status`, then stage and commit its changes again"));
-}
-
-absl::StatusOr<Plan> Cluster::MakePlan() const {
-  return replica::MakePlan(config_);
-}
-
-absl::Status Cluster::Commit(uint64_t base_epoch, absl::Duration now,
-                             bool force) {
-  DOVETAIL_ASSIGN_OR_RETURN(const Plan plan, MakePlan());
-  if (base_epoch != 0 && base_epoch != plan.base_epoch) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("the ring is at epoch ", plan.base_epoch,
-                     " now; check the plan again"));
-  }
-  if (!force) DOVETAIL_RETURN_IF_ERROR(CheckTransfers());
-  for (const RingMember& member : plan.target.members) {
-    if (ring_->Find(member.id) != nullptr) continue;
-    DOVETAIL_RETURN_IF_ERROR(
-        CheckCompatible(member.id, crdt::Word(member.name)));
-  }
-  DOVETAIL_RETURN_IF_ERROR(
-      replica::Commit(config_, plan, membership_.self().info.id));
-  Log(absl::StrCat("committed the ring of epoch ", config_.epoch(), " with ",
-                   config_.ring->ring().members.size(), " members"));
-  OnChanged(/*new_ring=*/true, std::nullopt, now);
-  return absl::OkStatus();
 }
 
 StampAuthor Cluster::AuthorFor(const SeenStamps& seen) const {

@@ -27,6 +27,7 @@
 #ifndef DOVETAIL_REPLICA_CLUSTER_CLUSTER_H_
 #define DOVETAIL_REPLICA_CLUSTER_CLUSTER_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -51,6 +52,7 @@
 #include "replica/cluster/ring.h"
 #include "replica/cluster/ring_plan.h"
 #include "replica/cluster/stamp_author.h"
+#include "replica/cluster/voting.h"
 #include "replica/ids.h"
 #include "replica/measure/node_load.h"
 #include "replica/ring_stamp.h"
@@ -74,6 +76,7 @@ struct ClusterEvent {
     // and who of these have lost their disks.
     std::shared_ptr<const Ring> before;
     std::vector<NodeId> gone;
+    std::optional<VotedRing> voted = std::nullopt;
   };
   // The properties of buckets have changed.
   struct NewBuckets {
@@ -120,10 +123,10 @@ struct ClusterEvent {
 
 // To a node there is a link to.
 struct ClusterEnvelope {
-  enum class Kind : uint8_t { kGossip, kConfig, kConfigRequest };
+  enum class Kind : uint8_t { kGossip, kConfig, kConfigRequest, kVote };
   NodeId to{};
   Kind kind = Kind::kGossip;
-  std::string bytes;  // EncodeGossip, EncodeClusterConfig, or none
+  std::string bytes;  // EncodeGossip, EncodeClusterConfig, none, VoteMessage
 };
 
 // What a node says of its data, in the payload of its info.
@@ -152,11 +155,15 @@ class Cluster {
   // process announces.
   Cluster(const MembershipOptions& options, MemberInfo self,
           uint64_t incarnation, uint64_t seed, ClusterConfig config,
-          absl::Duration now, Announcements announced = {});
+          absl::Duration now, Announcements announced = {},
+          VotingOptions voting = {});
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
   // --- From other nodes; `from` is whom the link authenticated ---
+  // Calls the handler for `kind`.
+  absl::Status HandleMessage(NodeId from, ClusterEnvelope::Kind kind,
+                             absl::string_view bytes, absl::Duration now);
   // InvalidArgument: not what a node of ours sends; close the link.
   absl::Status HandleGossip(NodeId from, absl::string_view bytes,
                             absl::Duration now);
@@ -175,7 +182,7 @@ class Cluster {
                    absl::Duration now);
   void HandleLinkUp(NodeId peer, absl::Duration now);
   void HandleLinkDown(NodeId peer, absl::Duration now);
-  // What the node says of its load; nothing comes of it but to be shown.
+  // What the node says of its load, for people and for the autopilot.
   void HandleLoad(NodeId from, NodeLoad load, absl::Duration now);
   void HandleTimers(absl::Duration now);
 
@@ -204,13 +211,21 @@ class Cluster {
   absl::Status StageNamed(const NamedChange& change, absl::Duration now);
   // Takes back all that is staged.
   void Abort(absl::Duration now);
-  absl::StatusOr<Plan> MakePlan() const;
+  // With votes, a forced commit needs no staged change: it accepts lost disks.
+  absl::StatusOr<Plan> MakePlan(CommitRule rule = CommitRule::kSafe) const;
   // Commits what is staged. `base_epoch`: of the plan that was looked at, 0 if
   // none was. FailedPrecondition: the ring has changed since; or there is data,
   // and partitions are still on their way by the ring that there is: what a
   // quorum of its new owners holds might not be all. `force`: for all that.
   absl::Status Commit(uint64_t base_epoch, absl::Duration now,
-                      bool force = false);
+                      bool force = false) {
+    return Commit(base_epoch, now,
+                  force ? CommitRule::kForce : CommitRule::kSafe);
+  }
+  // With votes, OK means that the ring is proposed (Voting::Commit).
+  absl::Status Commit(uint64_t base_epoch, absl::Duration now, CommitRule rule);
+  Voting& voting() { return voting_; }
+  const Voting& voting() const { return voting_; }
   // `wall_ms`: of this node's clock; orders changes that were made apart.
   // Errors: of CheckSettings and BucketTable; nothing has changed.
   absl::Status ChangeBucket(const BucketChange& change, uint64_t wall_ms,
@@ -241,7 +256,9 @@ class Cluster {
   // the last call.
   bool TakeUnsaved();
   std::vector<ClusterEnvelope> TakeMessages();
-  absl::Duration next_deadline() const { return membership_.next_deadline(); }
+  absl::Duration next_deadline() const {
+    return std::min(membership_.next_deadline(), voting_.next_deadline());
+  }
 
   // --- What is known ---
   const ClusterConfig& config() const { return config_; }
@@ -269,6 +286,8 @@ class Cluster {
   std::vector<MemberRecord> KnownPeers() const;
 
  private:
+  friend class Voting;
+
   using Kind = ClusterEnvelope::Kind;
   // What was last said to a node, so as not to repeat it.
   struct Talk {
@@ -289,6 +308,10 @@ class Cluster {
   void OnConflict(const MemberInfo& other);
   void UpdateReach(NodeId node);
   void MeetConfig(NodeId from, const ConfigDigest& theirs, absl::Duration now);
+  absl::StatusOr<ClusterConfig> DecodeConfig(absl::string_view bytes) const;
+  void MergeConfig(const ClusterConfig& theirs, std::optional<NodeId> from,
+                   absl::Duration now);
+  void SendVote(NodeId to, std::string bytes);
   void OnChanged(bool new_ring, std::optional<NodeId> but, absl::Duration now);
   // Tells of the properties of buckets if they are not what they were.
   void TellBuckets();
@@ -324,6 +347,7 @@ class Cluster {
   // InvalidArgument: there is none.
   absl::StatusOr<NodeId> MemberCalled(const std::string& name) const;
   absl::StatusOr<StagedChange> Named(const NamedChange& change) const;
+  absl::StatusOr<StagedChange> NamedReplicas(const NamedChange& change) const;
   void Log(std::string text);
 
   Membership membership_;
@@ -348,6 +372,7 @@ class Cluster {
   bool unsaved_ = false;
   std::vector<ClusterEvent::Any> events_;
   std::vector<ClusterEnvelope> messages_;
+  Voting voting_;
 };
 
 }  // namespace dovetail::replica

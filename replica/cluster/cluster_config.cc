@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "replica/cluster/config_fields.h"
 #include "replica/hash.h"
 
 namespace dovetail::replica {
@@ -31,96 +32,22 @@ FeatureSet ReadFeatures(crdt::Reader& in) {
   return features;
 }
 
-void AppendId(crdt::Writer& out, NodeId id) {
-  out.Fixed64(static_cast<uint64_t>(id));
+void AppendVoting(crdt::Writer& out, const ClusterConfig& config) {
+  config.autopilot.AppendTo(out);
+  const bool voted = config.ring && config.ring->voted();
+  out.Varint(voted ? 1 : 0);
+  if (voted) config.ring->voted()->AppendTo(out);
 }
 
-NodeId ReadId(crdt::Reader& in) {
-  const uint64_t bits = in.Fixed64();
-  const auto id = static_cast<NodeId>(bits);
-  if (static_cast<uint64_t>(id) != bits) in.Fail("node id out of range");
-  return id;
-}
-
-std::string ReadString(crdt::Reader& in, size_t bytes_max) {
-  return std::string(in.Bytes(bytes_max));
-}
-
-std::string ReadName(crdt::Reader& in) {
-  std::string name = ReadString(in, kMemberNameBytesMax);
-  if (in.ok() && name.empty()) in.Fail("empty member name");
-  return name;
-}
-
-uint32_t ReadUint32(crdt::Reader& in, uint32_t most) {
-  const uint64_t value = in.Varint();
-  if (value > most) {
-    in.Fail(absl::StrCat(value, " is above the limit of ", most));
-    return 0;
-  }
-  return static_cast<uint32_t>(value);
-}
-
-// A member takes at least its id, its place, its weight, three lengths and a
-// name of one byte.
-constexpr size_t kMemberBytesMin = 8 + 8 + 1 + 3 + 1;
-
-void AppendMember(crdt::Writer& out, const RingMember& member) {
-  AppendId(out, member.id);
-  out.Fixed64(PlaceOf(member));
-  out.Varint(member.weight);
-  out.Bytes(member.zone);
-  out.Bytes(member.region);
-  out.Bytes(member.name);
-}
-
-RingMember ReadMember(crdt::Reader& in) {
-  RingMember member;
-  member.id = ReadId(in);
-  member.place = in.Fixed64();
-  member.weight = ReadUint32(in, kWeightMax);
-  member.zone = ReadString(in, kZoneBytesMax);
-  member.region = ReadString(in, kZoneBytesMax);
-  member.name = ReadName(in);
-  if (in.ok() && PlaceOf(member) != member.place) {
-    in.Fail("invalid member placement id");
-  }
-  return member;
-}
-
-absl::Status CheckNames(const RingSpec& ring) {
-  auto longer = [](absl::string_view what, const std::string& text,
-                   size_t most) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(what, " \"", text, "\" is ", text.size(),
-                     " bytes; the limit is ", most));
-  };
-  std::set<std::string> names;
-  for (const RingMember& member : ring.members) {
-    if (member.name.empty()) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "node ", static_cast<uint64_t>(member.id), " has no name"));
-    }
-    if (member.name.size() > kMemberNameBytesMax) {
-      return longer("name", member.name, kMemberNameBytesMax);
-    }
-    if (member.zone.size() > kZoneBytesMax) {
-      return longer("zone", member.zone, kZoneBytesMax);
-    }
-    if (member.region.size() > kZoneBytesMax) {
-      return longer("region", member.region, kZoneBytesMax);
-    }
-    if (!names.insert(member.name).second) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "two members would have the name \"", member.name, "\""));
-    }
-  }
-  for (const auto& [region, replicas] : ring.replicas_in_region) {
-    if (region.size() > kZoneBytesMax) {
-      return longer("region", region, kZoneBytesMax);
-    }
-  }
-  return absl::OkStatus();
+void ReadVoting(crdt::Reader& in, ClusterConfig& config) {
+  config.autopilot = AutopilotConfig::ReadFrom(in);
+  if (ReadUint32(in, 1) == 0) return;
+  if (!config.ring || !config.ring->before())
+    return in.Fail("a voted ring must follow another ring");
+  const Hash128 digest = config.ring->digest();
+  config.ring = config.ring->WithVotes(VotedRing::ReadFrom(in));
+  if (config.ring->digest() != digest)
+    in.Fail("the disk IDs are those of another ring");
 }
 
 }  // namespace
@@ -152,172 +79,6 @@ absl::StatusOr<MemberRecord> DecodeMemberRecord(absl::string_view bytes) {
   return record;
 }
 
-// --- The committed ring -----------------------------------------------------
-
-namespace {
-
-// Members by id, each with its place: equal rings, equal bytes.
-void Normalize(RingSpec& ring) {
-  for (RingMember& member : ring.members) member.place = PlaceOf(member);
-  std::sort(
-      ring.members.begin(), ring.members.end(),
-      [](const RingMember& a, const RingMember& b) { return a.id < b.id; });
-}
-
-absl::Status CheckBefore(const RingBefore& before, const RingSpec& ring) {
-  if (before.ring.epoch + 1 != ring.epoch ||
-      before.ring.partitions != ring.partitions) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("the previous ring (epoch ", before.ring.epoch, ", ",
-                     before.ring.partitions,
-                     " partitions) does not match the ring at epoch ",
-                     ring.epoch, " with partition count ", ring.partitions));
-  }
-  DOVETAIL_RETURN_IF_ERROR(CheckRingSpec(before.ring));
-  DOVETAIL_RETURN_IF_ERROR(CheckNames(before.ring));
-  for (size_t i = 0; i < before.gone.size(); ++i) {
-    const NodeId id = before.gone[i];
-    if ((i > 0 && id <= before.gone[i - 1]) ||
-        FindMember(ring, id) != nullptr ||
-        FindMember(before.ring, id) == nullptr) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "node ", static_cast<uint64_t>(id),
-          " is wrongly listed as removed in the ring at epoch ", ring.epoch));
-    }
-  }
-  return absl::OkStatus();
-}
-
-}  // namespace
-
-absl::StatusOr<CommittedRing> CommittedRing::Make(
-    RingSpec ring, NodeId committed_by, std::vector<Hash128> ancestors,
-    std::optional<RingBefore> before) {
-  if (ring.epoch < 1 || ring.epoch > kCounterMax) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("the committed ring has invalid epoch ", ring.epoch));
-  }
-  // All there are, up to the limit: otherwise a ring could disown one.
-  if (ancestors.size() != std::min<uint64_t>(ring.epoch - 1, kAncestorsMax)) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        ancestors.size(),
-        " is the wrong number of ancestors for a ring at epoch ", ring.epoch));
-  }
-  DOVETAIL_RETURN_IF_ERROR(CheckRingSpec(ring));
-  DOVETAIL_RETURN_IF_ERROR(CheckNames(ring));
-  CommittedRing made;
-  made.ring_ = std::move(ring);
-  Normalize(made.ring_);
-  if (before.has_value()) {
-    DOVETAIL_RETURN_IF_ERROR(CheckBefore(*before, made.ring_));
-    Normalize(before->ring);
-  }
-  made.committed_by_ = committed_by;
-  made.ancestors_ = std::move(ancestors);
-  made.before_ = std::move(before);
-  std::string bytes;
-  crdt::Writer out(&bytes);
-  AppendCommittedRing(out, made);
-  made.digest_ = HashBytes(bytes);
-  return made;
-}
-
-bool CommittedRing::GrewFrom(const CommittedRing& older) const {
-  if (older.epoch() >= epoch()) return false;
-  const uint64_t back = epoch() - older.epoch() - 1;
-  return back >= ancestors_.size() || ancestors_[back] == older.digest_;
-}
-
-bool Precedes(const CommittedRing& a, const CommittedRing& b) {
-  return std::make_pair(a.epoch(), a.digest()) <
-         std::make_pair(b.epoch(), b.digest());
-}
-
-namespace {
-
-void AppendSpec(crdt::Writer& out, const RingSpec& spec) {
-  out.Varint(spec.epoch);
-  out.Varint(spec.partitions);
-  out.Varint(spec.replicas);
-  out.Varint(spec.replicas_in_region.size());
-  for (const auto& [region, replicas] : spec.replicas_in_region) {
-    out.Bytes(region);
-    out.Varint(replicas);
-  }
-  out.Varint(spec.members.size());
-  for (const RingMember& member : spec.members) AppendMember(out, member);
-}
-
-RingSpec ReadSpec(crdt::Reader& in) {
-  RingSpec spec;
-  spec.epoch = in.Varint();
-  spec.partitions = ReadUint32(in, kPartitionsMax);
-  spec.replicas = ReadUint32(in, kReplicasMax);
-  const size_t regions = in.Count(2);
-  for (size_t i = 0; i < regions && in.ok(); ++i) {
-    std::string region = ReadString(in, kZoneBytesMax);
-    const uint32_t replicas = ReadUint32(in, kReplicasMax);
-    if (i > 0 && region <= spec.replicas_in_region.rbegin()->first) {
-      in.Fail("regions out of order");
-    }
-    spec.replicas_in_region[std::move(region)] = replicas;
-  }
-  const size_t members = in.Count(kMemberBytesMin);
-  if (members > kMembersMax) in.Fail("too many members");
-  for (size_t i = 0; i < members && in.ok(); ++i) {
-    spec.members.push_back(ReadMember(in));
-    if (i > 0 && spec.members[i].id <= spec.members[i - 1].id) {
-      in.Fail("members out of order");
-    }
-  }
-  return spec;
-}
-
-RingBefore ReadBefore(crdt::Reader& in) {
-  RingBefore before;
-  before.ring = ReadSpec(in);
-  before.gone.resize(in.Count(8));
-  for (NodeId& id : before.gone) id = ReadId(in);
-  return before;
-}
-
-}  // namespace
-
-void AppendCommittedRing(crdt::Writer& out, const CommittedRing& ring) {
-  AppendId(out, ring.committed_by());
-  AppendSpec(out, ring.ring());
-  out.Varint(ring.ancestors().size());
-  for (const Hash128& ancestor : ring.ancestors()) {
-    out.Fixed64(ancestor.high);
-    out.Fixed64(ancestor.low);
-  }
-  if (!ring.before().has_value()) return;
-  AppendSpec(out, ring.before()->ring);
-  out.Varint(ring.before()->gone.size());
-  for (const NodeId id : ring.before()->gone) AppendId(out, id);
-}
-
-std::optional<CommittedRing> ReadCommittedRing(crdt::Reader& in,
-                                               bool with_before) {
-  const NodeId committed_by = ReadId(in);
-  RingSpec spec = ReadSpec(in);
-  std::vector<Hash128> ancestors(in.Count(16));
-  for (Hash128& ancestor : ancestors) {
-    ancestor.high = in.Fixed64();
-    ancestor.low = in.Fixed64();
-  }
-  std::optional<RingBefore> before;
-  if (with_before) before = ReadBefore(in);
-  if (!in.ok()) return std::nullopt;
-  auto ring = CommittedRing::Make(std::move(spec), committed_by,
-                                  std::move(ancestors), std::move(before));
-  if (!ring.ok()) {
-    in.Fail(ring.status().message());
-    return std::nullopt;
-  }
-  return *std::move(ring);
-}
-
 // --- Staged changes ---------------------------------------------------------
 
 StagedChange Join(RingMember member) {
@@ -331,6 +92,16 @@ StagedChange Replace(NodeId old, RingMember by) {
 }
 StagedChange SetWeight(NodeId id, uint32_t weight) {
   return {ChangeKind::kWeight, id, {}, weight};
+}
+
+StagedChange SetReplicas(const std::string& region, uint32_t replicas) {
+  // The subject only has to differ by region, and from every node.
+  StagedChange change{ChangeKind::kReplicas,
+                      NodeId{HashBytes("replicas " + region).high},
+                      {},
+                      replicas};
+  change.member.region = region;
+  return change;
 }
 
 absl::Status StagedChanges::Stage(NodeId node, StagedChange change) {
@@ -395,6 +166,9 @@ void AppendStaged(crdt::Writer& out, const StagedChanges& staged) {
       case ChangeKind::kLeave:
       case ChangeKind::kRemove:
         break;
+      case ChangeKind::kReplicas:
+        out.Bytes(change.member.region);
+        [[fallthrough]];
       case ChangeKind::kWeight:
         out.Varint(change.weight);
         break;
@@ -423,6 +197,13 @@ StagedChange ReadChange(crdt::Reader& in, NodeId subject) {
       return Remove(subject);
     case ChangeKind::kWeight:
       return SetWeight(subject, ReadUint32(in, kWeightMax));
+    case ChangeKind::kReplicas: {
+      const std::string region = ReadString(in, kZoneBytesMax);
+      StagedChange change = SetReplicas(region, ReadUint32(in, kReplicasMax));
+      if (change.subject != subject)
+        in.Fail("staged replication factor has the wrong subject");
+      return change;
+    }
   }
   in.Fail(absl::StrCat("unknown change type ", kind));
   return {};
@@ -491,6 +272,9 @@ ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
     mine.rights = std::move(rights);
     result.changed = true;
   }
+  const AutopilotConfig autopilot = mine.autopilot;
+  mine.autopilot.Merge(theirs.autopilot);
+  result.changed |= mine.autopilot != autopilot;
   if (theirs.redis && !mine.redis) mine.redis = result.changed = true;
   if (mine.additions < theirs.additions) {
     mine.additions = theirs.additions;
@@ -501,6 +285,14 @@ ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
     result.changed = true;
   }
   return result;
+}
+
+ClusterConfig ForClients(const ClusterConfig& config) {
+  ClusterConfig shown{config.ring->WithoutVotes(), config.staged, {}, {}, {}};
+  for (const auto& [subject, change] : config.staged.Effective()) {
+    if (change.kind == ChangeKind::kReplicas) shown.staged.Abort(subject);
+  }
+  return shown;
 }
 
 std::string EncodeClusterConfig(const ClusterConfig& config) {
@@ -525,6 +317,7 @@ std::string EncodeClusterConfig(const ClusterConfig& config) {
   } else {
     out.Byte(kNoRing);
   }
+  if (config.features.Has(Feature::kVotes)) AppendVoting(out, config);
   AppendStaged(out, config.staged);
   // What is not used is left out: so nodes of earlier releases, which refuse
   // what they do not know, understand it until it is.
@@ -567,6 +360,7 @@ absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
   if (rings != kNoRing && in.ok()) {
     config.ring = ReadCommittedRing(in, rings == kRingAndBefore);
   }
+  if (config.features.Has(Feature::kVotes)) ReadVoting(in, config);
   config.staged = ReadStaged(in);
   if (in.ok() && in.remaining() > 0) {
     config.buckets = ReadBuckets(in);

@@ -1,4 +1,4 @@
-// What the nodes of a cluster have agreed on without ever voting: the committed
+// What the nodes of a cluster share: the committed
 // ring, the changes that operators have staged for the next one, the properties
 // of buckets (bucket_table.h), and who may do what (rights_table.h). A value
 // that gossip spreads; any two meet in Merge(), in any order and any number of
@@ -10,6 +10,8 @@
 // operator can be told and look at what it would have changed. A ring names the
 // digests of the rings it grew from, so that a loser is told from an ancestor
 // also when later commits have come meanwhile.
+//
+// A cluster that votes (ring_vote.h) has only one ring for each epoch.
 //
 // Staged changes are an observed-remove map, as all data here: an entry has a
 // stamp (counter, node), `seen` covers every stamp that was ever heard of, and
@@ -33,7 +35,9 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "crdt/codec.h"
+#include "replica/cluster/autopilot_config.h"
 #include "replica/cluster/bucket_table.h"
+#include "replica/cluster/committed_ring.h"
 #include "replica/cluster/rights_table.h"
 #include "replica/cluster/ring.h"
 #include "replica/cluster/seen_stamps.h"
@@ -50,13 +54,10 @@ namespace dovetail::replica {
 inline constexpr size_t kMemberNameBytesMax = 64;
 inline constexpr size_t kZoneBytesMax = 64;      // of a region's name too
 inline constexpr size_t kAddressBytesMax = 262;  // a DNS name, ':', a port
-// How many ancestors a ring names. Rings that went apart longer ago than that
-// are not told from ancestors.
-inline constexpr size_t kAncestorsMax = 16;
 inline constexpr size_t kStagedMax = kMembersMax;
 // A full cluster, every name as long as it may be, the one before it, as much
 // staged, as many properties of buckets, and as many rules of who may do what.
-inline constexpr size_t kClusterConfigBytesMax = size_t{9} << 20;
+inline constexpr size_t kClusterConfigBytesMax = size_t{11} << 20;
 
 // A node as gossip introduces it, whether it owns anything or not. Known by its
 // id: addresses may change from one start to the next.
@@ -72,71 +73,14 @@ struct MemberRecord {
 std::string EncodeMemberRecord(const MemberRecord& record);
 absl::StatusOr<MemberRecord> DecodeMemberRecord(absl::string_view bytes);
 
-// The ring before a committed one: where the data comes from. So a node that
-// hears of a ring needs to have seen none before it.
-struct RingBefore {
-  RingSpec ring;
-  // Its members that are none any more, and whose disks are lost: no data is
-  // waited for from them. Ascending.
-  std::vector<NodeId> gone;
-  friend bool operator==(const RingBefore&, const RingBefore&) = default;
-};
-
-class CommittedRing {
- public:
-  // Returns: InvalidArgument if a ring cannot be computed, is of epoch 0, or
-  // has a name that is empty, too long or there twice; or if `before` is not of
-  // the epoch before, or names as gone who is a member, or never was one.
-  static absl::StatusOr<CommittedRing> Make(
-      RingSpec ring, NodeId committed_by, std::vector<Hash128> ancestors,
-      std::optional<RingBefore> before = std::nullopt);
-
-  uint64_t epoch() const { return ring_.epoch; }
-  NodeId committed_by() const { return committed_by_; }
-  // Of the canonical encoding. Orders rings of one epoch.
-  const Hash128& digest() const { return digest_; }
-  // Members ascend by id, and each has its place filled in.
-  const RingSpec& ring() const { return ring_; }
-  RingStamp stamp() const { return {epoch(), digest_}; }
-  RingLineage lineage() const {
-    const auto before = [&](size_t back) {
-      return back > ancestors_.size()
-                 ? RingStamp{}
-                 : RingStamp{epoch() - back, ancestors_[back - 1]};
-    };
-    return {stamp(), before(1), before(2)};
-  }
-  // Of the epochs before this one, the latest first.
-  const std::vector<Hash128>& ancestors() const { return ancestors_; }
-  // Absent: the first ring of a cluster, or one that an earlier version made.
-  const std::optional<RingBefore>& before() const { return before_; }
-
-  // Whether this one grew from `older`, or nobody can tell any more.
-  bool GrewFrom(const CommittedRing& older) const;
-
-  friend bool operator==(const CommittedRing&, const CommittedRing&) = default;
-
- private:
-  CommittedRing() = default;
-  RingSpec ring_;
-  NodeId committed_by_{};
-  std::vector<Hash128> ancestors_;
-  std::optional<RingBefore> before_;
-  Hash128 digest_;
-};
-// The total order.
-bool Precedes(const CommittedRing& a, const CommittedRing& b);
-void AppendCommittedRing(crdt::Writer& out, const CommittedRing& ring);
-// `with_before`: whether the encoding says what was before; it does not show.
-std::optional<CommittedRing> ReadCommittedRing(crdt::Reader& in,
-                                               bool with_before);
-
 enum class ChangeKind : uint8_t {
   kJoin = 1,     // `member` becomes a member
   kLeave = 2,    // `subject` is one no longer
   kReplace = 3,  // `member` takes the place of `subject`
   kWeight = 4,   // `subject` weighs `weight` from now on
   kRemove = 5,   // as kLeave, and its disk is lost
+  kReplicas =
+      6,  // N becomes `weight` in `member.region`, or if empty everywhere
 };
 
 struct StagedChange {
@@ -151,6 +95,7 @@ StagedChange Leave(NodeId id);
 StagedChange Remove(NodeId id);
 StagedChange Replace(NodeId old, RingMember by);
 StagedChange SetWeight(NodeId id, uint32_t weight);
+StagedChange SetReplicas(const std::string& region, uint32_t replicas);
 
 class StagedChanges {
  public:
@@ -201,6 +146,7 @@ struct ClusterConfig {
   // Absent until the founders have met (announcements.h), and in a cluster of
   // an earlier release until `upgrade finish`.
   std::optional<ClusterOrigin> origin = std::nullopt;
+  AutopilotConfig autopilot = {};  // unused without Feature::kVotes
 
   uint64_t epoch() const { return ring.has_value() ? ring->epoch() : 0; }
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;
@@ -218,6 +164,10 @@ struct ConfigMerge {
 // Joins `theirs` into `mine`: commutative, associative and idempotent in what
 // becomes of `mine`. Requires: they are of one cluster (admission.h).
 ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs);
+
+// The ring and the staged changes, as clients of every release can decode them.
+// Requires: it has a ring.
+ClusterConfig ForClients(const ClusterConfig& config);
 
 std::string EncodeClusterConfig(const ClusterConfig& config);
 // Returns: InvalidArgument for anything that EncodeClusterConfig does not make.

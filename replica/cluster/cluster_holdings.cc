@@ -70,6 +70,22 @@ bool HoldsData(const MemberInfo& info) {
   return holdings && holdings->data;
 }
 
+void Cluster::SetHoldings(Holdings holdings, absl::Duration now) {
+  if (!voting_.IsDiskAdmitted()) holdings.ring = EpochOnly(holdings.ring);
+  holdings.settled = settled_ && holdings.ring == ring_stamp();
+  MemberInfo info = membership_.self().info;
+  std::string payload = EncodeHoldings(holdings);
+  if (info.payload == payload) return;
+  info.payload = std::move(payload);
+  membership_.SetSelfInfo(std::move(info), now);
+  Drain(now);
+  UpdateSettled();
+}
+
+void Cluster::SetHoldsData(bool holds, absl::Duration now) {
+  SetHoldings({holds, ring_stamp(), 0, false}, now);
+}
+
 std::optional<Holdings> Cluster::SaidOf(const RingMember& member) const {
   const auto known = membership_.members().find(member.id);
   if (known == membership_.members().end()) return std::nullopt;
@@ -79,7 +95,8 @@ std::optional<Holdings> Cluster::SaidOf(const RingMember& member) const {
 }
 
 void Cluster::TellRing() {
-  ClusterEvent::NewRing event{ring_, config_.ring->lineage(), nullptr, {}};
+  ClusterEvent::NewRing event{
+      ring_, config_.ring->lineage(), nullptr, {}, config_.ring->voted()};
   if (!settled_) {
     event.before = ring_before_;
     event.gone = config_.ring->before()->gone;

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "crdt/text.h"
 #include "replica/cluster/cluster.h"
 
 namespace dovetail::replica {
@@ -54,13 +55,32 @@ absl::StatusOr<NodeId> Cluster::MemberCalled(const std::string& name) const {
   for (const RingMember& member : ring_->spec().members) {
     if (member.name == name) return member.id;
   }
+  if (const auto& voted = config_.ring->voted()) {
+    const auto out = std::ranges::find(voted->out, name, &RingMember::name);
+    if (out != voted->out.end()) return out->id;
+  }
   return absl::InvalidArgumentError(absl::StrCat(
       "\"", name, "\" is not a member",
       Known(name) == nullptr ? ""
                              : "; the node is known but owns no partitions"));
 }
 
+absl::StatusOr<StagedChange> Cluster::NamedReplicas(
+    const NamedChange& change) const {
+  if (!config_.features.Has(Feature::kVotes)) {
+    return absl::FailedPreconditionError(
+        "changing the replication factor needs votes; run `dovetail cluster "
+        "enable-votes` first");
+  }
+  if (change.weight < 1 || change.weight > kReplicasMax) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the replication factor must be from 1 to ", kReplicasMax));
+  }
+  return SetReplicas(change.name, change.weight);
+}
+
 absl::StatusOr<StagedChange> Cluster::Named(const NamedChange& change) const {
+  if (change.kind == ChangeKind::kReplicas) return NamedReplicas(change);
   if (change.kind == ChangeKind::kRemove && !settled_) {
     for (const RingMember& owner : ring_before_->spec().members) {
       if (owner.name == change.name) return Remove(owner.id);
@@ -69,6 +89,7 @@ absl::StatusOr<StagedChange> Cluster::Named(const NamedChange& change) const {
   DOVETAIL_ASSIGN_OR_RETURN(const NodeId subject, MemberCalled(change.name));
   switch (change.kind) {
     case ChangeKind::kJoin:
+    case ChangeKind::kReplicas:
       break;
     case ChangeKind::kLeave:
       return replica::Leave(subject);
@@ -114,7 +135,8 @@ absl::StatusOr<std::vector<std::string>> Cluster::StageJoins(
     if (found == known.end()) {
       return NotKnown(name);
     }
-    if (ring_->Find(found->second->info.id) != nullptr) {
+    const NodeId id = found->second->info.id;
+    if (ring_->Find(id) != nullptr && !voting_.Excluded().contains(id)) {
       return IsMember(name);
     }
     joining.push_back(&found->second->info);
@@ -131,8 +153,16 @@ absl::StatusOr<std::vector<std::string>> Cluster::StageJoins(
   }
   std::vector<std::string> staged;
   for (const MemberInfo* info : joining) {
+    if (ring_->Find(info->id) != nullptr) {
+      voting_.CancelDrain(info->id, now);
+      continue;
+    }
+    RingMember member = MemberOf(*info);
+    const LoadTable::Known* const asked = loads_.Of(info->id);
+    if (asked != nullptr && asked->load.weight > 0)
+      member.weight = asked->load.weight;
     DOVETAIL_RETURN_IF_ERROR(config_.staged.Stage(
-        AuthorFor(config_.staged.seen()).id, Join(MemberOf(*info))));
+        AuthorFor(config_.staged.seen()).id, Join(std::move(member))));
     staged.push_back(info->name);
   }
   OnChanged(/*new_ring=*/false, std::nullopt, now);
@@ -147,13 +177,40 @@ void Cluster::Abort(absl::Duration now) {
 
 void Cluster::PauseTransfers(bool paused, uint64_t wall_ms,
                              absl::Duration now) {
-  // Later than what is known here, whatever the clock says. One that is far in
-  // the future would leave no stamp for the next change.
-  const uint64_t wall = wall_ms > kWallMsMax ? 0 : wall_ms;
-  const uint64_t counter = std::min(
-      kCounterMax, std::max(wall, config_.transfers.changed.counter + 1));
-  config_.transfers = {{counter, membership_.self().info.id}, paused};
+  config_.transfers = {
+      StampAfter(config_.transfers.changed, process_.node, wall_ms), paused};
   OnChanged(/*new_ring=*/false, std::nullopt, now);
+}
+
+absl::StatusOr<Plan> Cluster::MakePlan(CommitRule rule) const {
+  if (config_.staged.empty() && rule != CommitRule::kSafe && voting_.required())
+    return PlanChanges(config_, {});
+  return replica::MakePlan(config_);
+}
+
+absl::Status Cluster::Commit(uint64_t base_epoch, absl::Duration now,
+                             CommitRule rule) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Plan plan, MakePlan(rule));
+  if (base_epoch != 0 && base_epoch != plan.base_epoch) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the ring is at epoch ", plan.base_epoch,
+                     " now; check the plan again"));
+  }
+  if (rule == CommitRule::kSafe && !voting_.required()) {
+    DOVETAIL_RETURN_IF_ERROR(CheckTransfers());
+  }
+  for (const RingMember& member : plan.target.members) {
+    if (ring_->Find(member.id) != nullptr) continue;
+    DOVETAIL_RETURN_IF_ERROR(
+        CheckCompatible(member.id, crdt::Word(member.name)));
+  }
+  if (voting_.required()) return voting_.Commit(plan, rule, now);
+  DOVETAIL_RETURN_IF_ERROR(
+      replica::Commit(config_, plan, membership_.self().info.id));
+  Log(absl::StrCat("committed the ring of epoch ", config_.epoch(), " with ",
+                   config_.ring->ring().members.size(), " members"));
+  OnChanged(/*new_ring=*/true, std::nullopt, now);
+  return absl::OkStatus();
 }
 
 }  // namespace dovetail::replica

@@ -10,11 +10,13 @@
 namespace dovetail::replica {
 
 Placement PlacementOf(const Ring& ring, const RingLineage& lineage,
-                      const Ring* before, const std::vector<NodeId>& gone) {
+                      const Ring* before, const std::vector<NodeId>& gone,
+                      const std::optional<VotedRing>& voted) {
   DOVETAIL_CHECK(lineage.ring.epoch == ring.epoch());
   std::vector<Placement::Member> members;
   const auto add = [&](const RingMember& member) {
-    members.push_back({member.id, member.name, member.zone, member.region});
+    members.push_back({member.id, member.name, member.zone, member.region,
+                       voted ? voted->DiskOf(member.id) : 0});
   };
   for (const RingMember& member : ring.spec().members) add(member);
   if (before != nullptr) {
@@ -36,15 +38,22 @@ Placement PlacementOf(const Ring& ring, const RingLineage& lineage,
       for (const NodeId node : before->Owners(partition)) {
         ++row.owners_before;
         const bool lost =
-            std::find(gone.begin(), gone.end(), node) != gone.end();
-        if (!lost) row.before.push_back(node);
+            std::find(gone.begin(), gone.end(), node) != gone.end() ||
+            (voted && voted->new_disks.contains(node));
+        (lost ? row.lost : row.before).push_back(node);
       }
     }
     rows.push_back(std::move(row));
   }
+  using Commit = Placement::Commit;
+  const Commit commit = !voted          ? Commit::kWithoutVotes
+                        : voted->forced ? Commit::kVotedForced
+                        : gone.empty()  ? Commit::kVoted
+                                        : Commit::kVotedRemoval;
   return Placement(lineage, members, std::move(rows),
                    before != nullptr ? Placement::Transfers::kUnderWay
-                                     : Placement::Transfers::kDone);
+                                     : Placement::Transfers::kDone,
+                   commit);
 }
 
 absl::StatusOr<Placement> PlacementOf(const CommittedRing& committed) {
@@ -52,7 +61,8 @@ absl::StatusOr<Placement> PlacementOf(const CommittedRing& committed) {
   const std::optional<RingBefore>& moves_from = committed.before();
   if (!moves_from) return PlacementOf(ring, committed.lineage());
   DOVETAIL_ASSIGN_OR_RETURN(const Ring before, Ring::Compute(moves_from->ring));
-  return PlacementOf(ring, committed.lineage(), &before, moves_from->gone);
+  return PlacementOf(ring, committed.lineage(), &before, moves_from->gone,
+                     committed.voted());
 }
 
 }  // namespace dovetail::replica

@@ -4,6 +4,7 @@
 #define DOVETAIL_REPLICA_CLUSTER_PLACEMENT_OF_H_
 
 #include <cstddef>
+#include <optional>
 #include <vector>
 
 #include "replica/cluster/cluster_config.h"
@@ -25,7 +26,8 @@ inline constexpr size_t kStandInsMax = 16;
 // members. Requires: rings of as many partitions.
 Placement PlacementOf(const Ring& ring, const RingLineage& lineage,
                       const Ring* before = nullptr,
-                      const std::vector<NodeId>& gone = {});
+                      const std::vector<NodeId>& gone = {},
+                      const std::optional<VotedRing>& voted = std::nullopt);
 
 // The same of a ring as a node finds it at its start. Errors: of Ring::Compute.
 absl::StatusOr<Placement> PlacementOf(const CommittedRing& committed);

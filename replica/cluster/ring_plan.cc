@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
 #include "crdt/check.h"
+#include "crdt/text.h"
 #include "replica/hash.h"
 
 namespace dovetail::replica {
@@ -54,7 +55,8 @@ absl::Status AddMember(RingMember member, uint64_t place, Members& members) {
 // All but joins, of whoever is a member now.
 absl::Status ApplyToOld(const StagedChange& change, const Members& old,
                         Members& members) {
-  if (change.kind == ChangeKind::kJoin) return absl::OkStatus();
+  if (change.kind == ChangeKind::kJoin || change.kind == ChangeKind::kReplicas)
+    return absl::OkStatus();
   const auto found = old.find(change.subject);
   if (found == old.end()) {
     return Refusal(change.subject, nullptr,
@@ -68,6 +70,7 @@ absl::Status ApplyToOld(const StagedChange& change, const Members& old,
   }
   switch (change.kind) {
     case ChangeKind::kJoin:
+    case ChangeKind::kReplicas:
       break;
     case ChangeKind::kLeave:
     case ChangeKind::kRemove:
@@ -85,6 +88,62 @@ absl::Status ApplyToOld(const StagedChange& change, const Members& old,
       members.erase(change.subject);
       return AddMember(change.member, PlaceOf(found->second), members);
     }
+  }
+  return absl::OkStatus();
+}
+
+// Each new member makes up for one node of its region that is out. Within a
+// zone it inherits that node's place, so that no other partitions move.
+void FillVacancies(std::map<NodeId, StagedChange>& changes,
+                   std::vector<RingMember>& out) {
+  std::vector<RingMember*> joining;
+  for (auto& [subject, change] : changes) {
+    if (change.kind == ChangeKind::kJoin) joining.push_back(&change.member);
+  }
+  const auto match_by = [&](auto key) {
+    std::erase_if(joining, [&](RingMember* member) {
+      const auto vacancy = std::ranges::find(out, key(*member), key);
+      if (vacancy == out.end()) return false;
+      if (vacancy->zone == member->zone) member->place = vacancy->place;
+      out.erase(vacancy);
+      return true;
+    });
+  };
+  match_by([](const RingMember& it) { return it.id; });
+  match_by([](const RingMember& it) { return std::pair(it.region, it.zone); });
+  match_by([](const RingMember& it) { return it.region; });
+}
+
+absl::Status ApplyReplicas(const ClusterConfig& config,
+                           const std::map<NodeId, StagedChange>& changes,
+                           RingSpec& target) {
+  if (config.origin && !config.ring->voted()) {
+    target.replicas = std::max(target.replicas, config.origin->replicas_goal);
+  }
+  std::map<std::string, uint32_t> wanted;  // "everywhere" sorts first
+  for (const auto& [subject, change] : changes) {
+    if (change.kind == ChangeKind::kReplicas)
+      wanted[change.member.region] = change.weight;
+  }
+  if (wanted.empty()) return absl::OkStatus();
+  for (const auto& [region, replicas] : wanted) {
+    if (region.empty()) {
+      target.replicas = replicas;
+      target.replicas_in_region.clear();
+    } else if (std::ranges::count(target.members, region, &RingMember::region) >
+               0) {
+      target.replicas_in_region[region] = replicas;
+    } else {
+      return absl::InvalidArgumentError(
+          absl::StrCat("no member is in region ", crdt::Word(region)));
+    }
+  }
+  for (const auto& [bucket, info] : config.buckets.All()) {
+    const absl::Status fits = CheckSettings(info.settings, target);
+    if (fits.ok()) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("bucket ", crdt::Word(bucket), " needs more replicas (",
+                     fits.message(), "); update it first"));
   }
   return absl::OkStatus();
 }
@@ -200,18 +259,52 @@ absl::StatusOr<Plan> MakePlan(const ClusterConfig& config) {
   if (config.staged.empty()) {
     return absl::InvalidArgumentError("nothing is staged");
   }
+  DOVETAIL_ASSIGN_OR_RETURN(Plan plan,
+                            PlanChanges(config, config.staged.Effective()));
+  for (const auto& [key, change] : config.staged.entries()) {
+    plan.included.insert(key);
+  }
+  return plan;
+}
+
+absl::StatusOr<Plan> PlanChanges(const ClusterConfig& config,
+                                 std::map<NodeId, StagedChange> changes,
+                                 const std::vector<NodeId>& dead) {
   Members old;
   for (const RingMember& member : config.ring->ring().members) {
     old.emplace(member.id, member);
   }
   // Joins come last: the name or place of one who leaves may be taken.
   Members members = old;
-  std::map<NodeId, StagedChange> changes = config.staged.Effective();
-  // Any commit ends the wait for the owners in the ring before.
+  VotedRing voted = config.ring->voted().value_or(VotedRing());
+  const auto forget_out = [&voted](NodeId id) {
+    return std::erase_if(voted.out, [id](const RingMember& it) {
+             return it.id == id;
+           }) > 0;
+  };
+  // Any commit ends the wait for the owners in the ring before. The autopilot
+  // may have taken out a node while its departure was staged.
   std::erase_if(changes, [&](const auto& staged) {
-    return staged.second.kind == ChangeKind::kRemove &&
-           FormerMember(*config.ring, staged.first) != nullptr;
+    const auto& [id, change] = staged;
+    const bool removes = change.kind == ChangeKind::kRemove;
+    return ((removes || change.kind == ChangeKind::kLeave) && forget_out(id)) ||
+           (removes && FormerMember(*config.ring, id) != nullptr);
   });
+  for (const NodeId id : dead) {
+    changes[id] = Leave(id);
+    RingMember& entry = voted.out.emplace_back(old.at(id));
+    if (voted.full_weights.contains(id)) entry.weight = voted.full_weights[id];
+  }
+  for (auto& [subject, change] : changes) {
+    voted.full_weights.erase(subject);
+    if (change.kind != ChangeKind::kReplace) continue;
+    forget_out(change.member.id);
+    if (const RingMember* const replaced = voted.FindOut(subject)) {
+      members[subject] = old[subject] = *replaced;
+      forget_out(subject);
+    }
+  }
+  FillVacancies(changes, voted.out);
   for (const auto& [subject, change] : changes) {
     DOVETAIL_RETURN_IF_ERROR(ApplyToOld(change, old, members));
   }
@@ -221,16 +314,13 @@ absl::StatusOr<Plan> MakePlan(const ClusterConfig& config) {
     DOVETAIL_RETURN_IF_ERROR(AddMember(change.member, place, members));
   }
   RingSpec target = config.ring->ring();
-  if (config.origin) {
-    target.replicas = std::max(target.replicas, config.origin->replicas_goal);
-  }
   target.members.clear();
   for (auto& [id, member] : members) target.members.push_back(member);
+  DOVETAIL_RETURN_IF_ERROR(ApplyReplicas(config, changes, target));
   DOVETAIL_ASSIGN_OR_RETURN(Plan plan,
                             PlanFor(*config.ring, std::move(target)));
-  for (const auto& [key, change] : config.staged.entries()) {
-    plan.included.insert(key);
-  }
+  plan.out = std::move(voted.out);
+  plan.full_weights = std::move(voted.full_weights);
   for (const auto& [subject, change] : changes) {
     // In vain where it has joined again by the same commit.
     const bool joined = members.contains(subject);

@@ -6,6 +6,7 @@
 #define DOVETAIL_REPLICA_CLUSTER_RING_PLAN_H_
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -47,6 +48,10 @@ struct Plan {
   std::vector<NodeChange> nodes;        // members before or after, by id
   std::vector<Shortfall> below_n;       // fewer than N owners
   std::vector<Shortfall> zones_shared;  // owners that share a zone
+
+  // As in VotedRing.
+  std::vector<RingMember> out = {};
+  std::map<NodeId, uint32_t> full_weights = {};
 };
 
 // The first ring of a cluster: epoch 1.
@@ -62,6 +67,12 @@ const RingMember* FormerMember(const CommittedRing& ring, NodeId id);
 // leaves, is removed, replaced or weighed is none, two members of one name,
 // nobody left to own anything, a limit exceeded.
 absl::StatusOr<Plan> MakePlan(const ClusterConfig& config);
+
+// The same for `changes`, which may be none. Those in `dead` leave and are
+// listed as out.
+absl::StatusOr<Plan> PlanChanges(const ClusterConfig& config,
+                                 std::map<NodeId, StagedChange> changes,
+                                 const std::vector<NodeId>& dead = {});
 
 // The same for any ring of the cluster in place of the committed one, such as
 // one that was superseded.

@@ -3,6 +3,7 @@
 #ifndef DOVETAIL_REPLICA_CLUSTER_STAMP_H_
 #define DOVETAIL_REPLICA_CLUSTER_STAMP_H_
 
+#include <algorithm>
 #include <compare>
 #include <cstdint>
 
@@ -22,6 +23,13 @@ struct Stamp {
   NodeId node{};
   friend auto operator<=>(const Stamp&, const Stamp&) = default;
 };
+
+// The stamp of a register's next value: later than `last` whatever the clock
+// says.
+inline Stamp StampAfter(const Stamp& last, NodeId node, uint64_t wall_ms) {
+  const uint64_t wall = wall_ms > kWallMsMax ? 0 : wall_ms;
+  return {std::min(kCounterMax, std::max(wall, last.counter + 1)), node};
+}
 
 inline void AppendStamp(crdt::Writer& out, const Stamp& stamp) {
   out.Varint(stamp.counter);

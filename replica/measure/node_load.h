@@ -1,7 +1,7 @@
 // How much does each node have to carry? Each tells the others once a second
-// (net/peer/peer_link.h); what was said last is kept here, for people, who look at
-// it, and for plans, which estimate by it what will move. Nothing else depends
-// on it: it may be old, or missing.
+// (net/peer/peer_link.h); what was said last is kept here, for people, who look
+// at it, and for plans, which estimate by it what will move. Nothing else
+// depends on it: it may be old, or missing.
 #ifndef DOVETAIL_REPLICA_MEASURE_NODE_LOAD_H_
 #define DOVETAIL_REPLICA_MEASURE_NODE_LOAD_H_
 
@@ -29,6 +29,10 @@ struct NodeLoad {
   // limit, or an older node.
   uint64_t transfer_rate = 0;
   uint64_t transfer_rate_max = 0;
+  // For the autopilot; 0 unless the cluster votes on rings.
+  uint64_t disk_bytes = 0;  // of the file system that has its data
+  uint64_t disk_free_bytes = 0;
+  uint32_t weight = 0;  // that it asks for as a new member; 0: it does not join
   friend bool operator==(const NodeLoad&, const NodeLoad&) = default;
 };
 

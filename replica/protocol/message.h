@@ -183,6 +183,8 @@ struct ListAnswer {
   // Of these the answerer's index may lack objects: they are being filled, or
   // mended. In order.
   std::vector<PartitionId> unlisted = {};
+  // The voted ring that all its shards use, if there is one.
+  RingStamp ring = {};
 };
 
 // Coordinator of a listing → an owner, often itself: "does `required` of you,
@@ -196,6 +198,9 @@ struct PresenceQuery {
   absl::Duration timeout;  // what is left of the listing's
   // What the listing's session has seen of the partition, if anything.
   std::optional<SessionToken> session = std::nullopt;
+  // With votes: R is a majority in the owner's ring, or in its region.
+  bool majority = false;
+  bool local = false;
 };
 
 // Owner → coordinator of a listing. Lost: as PresenceQuery.

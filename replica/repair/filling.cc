@@ -128,6 +128,7 @@ void Filling::WriteDown(Partition& partition, bool complete) {
   if (partition.tenure() == tenure) return;
   core_.touched.push_back(partition.id());
   partition.SetTenure(tenure);
+  core_.turn_synced |= complete && core_.placement.voted();
   if (complete && partition.state().unheard()) partition.SetUnheard(false);
 }
 
@@ -155,6 +156,31 @@ void Filling::Round(Now now) {
     core_.turn_synced = true;
     sync_.TellAll(id);
   }
+}
+
+bool Filling::HasHeardHalf(const Partition& partition) const {
+  const PartitionId id = partition.id();
+  const Placement& placement = core_.placement;
+  std::vector<NodeId> whole;
+  if (core_.StandingOf(id) != Standing::kPartial && core_.IsDiskAdmitted())
+    whole.push_back(core_.identity.self);
+  for (const NodeId node : core_.OwnersAndBefore(id)) {
+    const auto said = core_.exact_standings.find({id, node});
+    if (said != core_.exact_standings.end() &&
+        said->second != Standing::kPartial &&
+        Covers(partition, sync_.WordOfAny(node, id))) {
+      whole.push_back(node);
+    }
+  }
+  // Fewer than half are left only if an operator has accepted that.
+  const auto has_half = [&](const std::string* region) {
+    return placement.CountIn(region, whole) >=
+           std::min(HalfOf(placement.replicas_before(id, region)),
+                    placement.CountIn(region, placement.Before(id)));
+  };
+  return !whole.empty() && has_half(nullptr) &&
+         (has_half(&core_.Region()) ||
+          DOVETAIL_MUTANT("votes: any region completes an owner"));
 }
 
 bool Filling::HasAll(const Partition& partition) const {
@@ -185,7 +211,11 @@ bool Filling::HasAll(const Partition& partition) const {
   // Of those of before nobody else may be left: then it is for this node to
   // say, if its own disk has what it had.
   const bool enough = wanted > 0 || core_.StandingOf(id) != Standing::kPartial;
-  if (whole >= wanted && enough) return true;
+  if (placement.voted() ? HasHeardHalf(partition) : whole >= wanted && enough)
+    return true;
+  if (placement.commit() == Placement::Commit::kVoted &&
+      !DOVETAIL_MUTANT("votes: partial copies complete an owner"))
+    return false;
   // Of those of before too many have lost their disks, or never got it all
   // before the next ring came: then it is with owners of a still older one.
   if (!heard_all) return false;

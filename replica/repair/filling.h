@@ -22,6 +22,10 @@
 // Where too few are whole (disks were lost, a ring was forced on another): when
 // all of them have been heard, whole or not.
 //
+// Under a voted ring, 1 asks for half of the previous owners, overall and in
+// this node's region, and the last rule applies only after `remove` or
+// `--force`.
+//
 // That it is complete is written down in the turn that finds it so (Tenure),
 // fsynced before anybody hears of it: those of before drop what they hold on
 // the strength of it. What is not written down is not so: an owner without that
@@ -75,6 +79,7 @@ class Filling final : public ShardPart {
  private:
   void OnPeers();
   void WriteDown(Partition& partition, bool complete);
+  bool HasHeardHalf(const Partition& partition) const;
   bool HasAll(const Partition& partition) const;
   void LookAtNewborn(Partition& partition);
   // Of a newborn one; writes down what it is.

@@ -14,6 +14,11 @@ namespace {
 // taken for.
 bool WasWholeBefore(const Tenure& tenure, const Placement& placement) {
   const RingStamp& before = placement.parent();
+  if (placement.voted() &&
+      placement.commit() != Placement::Commit::kVotedForced &&
+      !DOVETAIL_MUTANT("votes: a skipped ring does not matter")) {
+    return tenure.ring == before;
+  }
   // By that ring; or by the one before it, if it slept through one that left
   // the partition with it.
   if (SameRing(tenure.ring, before) ||
@@ -159,8 +164,13 @@ Standing ShardCore::StandingOf(PartitionId partition) const {
              : placement.parent().epoch != 1 || mine.state().newborn()) {
     return Standing::kPartial;
   }
+  const std::string* const region = &Region();
   const bool fewer =
-      placement.replicas(partition) < placement.replicas_before(partition);
+      (placement.replicas(partition) < placement.replicas_before(partition) ||
+       (placement.voted() &&
+        placement.CountIn(region, placement.Owners(partition)) <
+            placement.replicas_before(partition, region))) &&
+      !DOVETAIL_MUTANT("votes: fewer owners need no bootstrap");
   return owner && !fewer ? Standing::kComplete : Standing::kBefore;
 }
 

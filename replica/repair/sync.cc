@@ -37,7 +37,10 @@ void Sync::Open(Now now) {
 bool Sync::Concerns(NodeId peer, const Partition& partition) const {
   const PartitionId id = partition.id();
   if (core_.placement.Owns(peer, id)) {
-    return core_.IsOwner(id) || !partition.empty();
+    // Strict writes wait to hear that previous owners use a voted ring.
+    return core_.IsOwner(id) || !partition.empty() ||
+           (core_.placement.voted() &&
+            core_.placement.OwnedBefore(core_.identity.self, id));
   }
   if (!core_.placement.OwnedBefore(peer, id) || !core_.IsOwner(id)) {
     return false;
@@ -54,6 +57,7 @@ void Sync::OnPlacement(Now now) {
   });
   for (auto& [name, peer] : peers_) peer.heard = false;
   core_.standings.clear();
+  core_.exact_standings.clear();
   pulls_.clear();
   for (const auto& [peer, incarnation] : core_.peers_up) OnPeerUp(peer, now);
 }
@@ -135,7 +139,7 @@ void Sync::SendSummary(NodeId peer, PartitionId id, bool answer,
                   answer && !DOVETAIL_BUGGIFY("sync: wants no answer"),
                   core_.IsOwner(id),
                   periodic,
-                  core_.placement.ring(),
+                  core_.AnswerStamp(),
                   partition.StateDigest(),
                   standing,
                   core_.time.wall_ms};
@@ -169,6 +173,11 @@ void Sync::OnSummary(NodeId from, PartitionId id, const Summary& summary,
   state.standing = summary.standing;
   if (!IsNewerRing(core_.placement.ring(), summary.ring)) {
     core_.standings[{id, from}] = summary.standing;
+  }
+  if (core_.placement.voted() && core_.placement.moves()) {
+    core_.exact_standings.erase({id, from});
+    if (summary.ring == core_.placement.ring())
+      core_.exact_standings[{id, from}] = summary.standing;
   }
   state.lag.OnTheirs();
 

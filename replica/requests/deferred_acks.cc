@@ -23,7 +23,7 @@ void DeferredAcks::SendDurable() {
     const auto& [to, id, events] = ack;
     const Partition& partition = core_.Get(id);
     if (partition.log().durable().ContainsRun(events)) {
-      core_.Send(to, id, Ack{events, true, core_.placement.ring()});
+      core_.Send(to, id, Ack{events, true, core_.AnswerStamp()});
       return true;
     }
     // If its turn failed or its partition was dropped, it is sent again.

@@ -7,6 +7,7 @@
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "replica/maybe.h"
+#include "replica/requests/replica_set.h"
 
 namespace dovetail::replica {
 namespace {
@@ -28,7 +29,8 @@ bool StaysHere(const ClientRequest& request) {
 
 }  // namespace
 
-std::optional<NodeId> Forwarder::PickOwner(PartitionId partition) const {
+std::optional<NodeId> Forwarder::PickOwner(PartitionId partition,
+                                           const ClientRequest& request) const {
   const std::string& here = core_.Region();
   // Region before speed: a local level means the coordinator's region.
   // Before either, who is not being filled: a mutation sees what is there.
@@ -37,9 +39,18 @@ std::optional<NodeId> Forwarder::PickOwner(PartitionId partition) const {
                       core_.placement.RegionOf(node) != here,
                       core_.peer_times.IsSlow(node));
   };
+  // Quorums of different regions do not overlap.
+  const RequestOptions& options = request.options;
+  const bool stays_in_region =
+      core_.IsFenced(options) &&
+      IsLocal(std::holds_alternative<WriteRequest>(request.body)
+                  ? options.write
+                  : options.read) &&
+      core_.placement.CountIn(&here, core_.placement.Owners(partition)) > 0;
   std::optional<NodeId> picked;
   for (NodeId owner : core_.placement.Owners(partition)) {
     if (owner == core_.identity.self || !core_.IsUp(owner)) continue;
+    if (stays_in_region && core_.placement.RegionOf(owner) != here) continue;
     DOVETAIL_MARK_IF("forward: past an owner that is slow",
                      picked && rank(owner) < rank(*picked));
     if (!picked || rank(owner) < rank(*picked)) picked = owner;
@@ -55,7 +66,7 @@ bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
       (mine && core_.StandingOf(partition) != Standing::kPartial)) {
     return false;
   }
-  const std::optional<NodeId> owner = PickOwner(partition);
+  const std::optional<NodeId> owner = PickOwner(partition, request);
   if (!owner || (mine && !core_.IsProbablyWhole(*owner, partition))) {
     return false;
   }
@@ -218,7 +229,8 @@ void Forwarder::OnPeerDown(NodeId peer, Now now) {
     }
     // The ring may have moved the partition to this very node meanwhile.
     const std::optional<NodeId> other =
-        core_.IsOwner(job.partition) ? std::nullopt : PickOwner(job.partition);
+        core_.IsOwner(job.partition) ? std::nullopt
+                                     : PickOwner(job.partition, job.request);
     if (other) {
       job.owner = *other;
       job.patience.pause = kForwardAgainAfter;

@@ -73,7 +73,8 @@ class Forwarder final : public ShardPart {
   };
   using Jobs = std::map<uint64_t, Job>;
 
-  std::optional<NodeId> PickOwner(PartitionId partition) const;
+  std::optional<NodeId> PickOwner(PartitionId partition,
+                                  const ClientRequest& request) const;
   // To the process that its owner is now.
   void SendNew(uint64_t sequence, Job& job, Now now);
   void Send(uint64_t sequence, Job& job, Now now);

@@ -25,6 +25,7 @@ class IndexPager {
     std::vector<Listed> objects;
     bool more = false;
     std::vector<PartitionId> unlisted;
+    RingStamp ring = {};  // as in ListAnswer
   };
   using Deadline = std::function<absl::Duration()>;  // it may be extended
   using Done = std::function<void(absl::StatusOr<Page>)>;

@@ -69,11 +69,10 @@ void ListCoordinator::Start(RequestId id, const RequestOptions& options,
     return core_.Reply(id, absl::InvalidArgumentError(
                                "the limit of a listing must be at least 1"));
   }
-  absl::StatusOr<std::vector<uint32_t>> required =
-      RequiredOwners(core_.placement, options.read, core_.options.read_default,
-                     core_.Region());
-  if (!required.ok()) return core_.Reply(id, required.status());
   Job job;
+  job.options = options;
+  if (absl::Status valid = Resolve(job); !valid.ok())
+    return core_.Reply(id, std::move(valid));
   job.id = id;
   for (SessionToken& token : std::exchange(request.session, {})) {
     if (token.events.empty() || DOVETAIL_MUTANT("list: a session is ignored")) {
@@ -83,14 +82,35 @@ void ListCoordinator::Start(RequestId id, const RequestOptions& options,
     job.seen[partition].token.MergeFrom(token);
   }
   job.request = std::move(request);
-  job.required = *std::move(required);
-  job.before = RequiredBefore(core_.placement, options.read,
-                              core_.options.read_default, core_.Region());
   job.local = IsLocal(options.read);
   job.here = options.here;
   job.patience.deadline = now.steady + options.timeout;
   if (job.seen.empty()) return Launch(std::move(job));
   FindCover(std::move(job), now);
+}
+
+absl::Status ListCoordinator::Resolve(Job& job) const {
+  const uint32_t fallback = core_.options.read_default;
+  DOVETAIL_ASSIGN_OR_RETURN(
+      job.required, RequiredOwners(core_.placement, job.options.read, fallback,
+                                   core_.Region()));
+  job.before = RequiredBefore(core_.placement, job.options.read, fallback,
+                              core_.Region());
+  return absl::OkStatus();
+}
+
+void ListCoordinator::OnRing(Now now) {
+  std::vector<uint64_t> outdated;
+  for (const auto& [sequence, job] : jobs_) {
+    if (core_.IsFenced(job.options) && !job.covering && !job.deciding)
+      outdated.push_back(sequence);
+  }
+  for (const uint64_t sequence : outdated) {
+    const auto it = jobs_.find(sequence);
+    Job job = std::move(it->second);
+    EraseJob(it, job.patience);
+    job.seen.empty() ? Launch(std::move(job)) : FindCover(std::move(job), now);
+  }
 }
 
 void ListCoordinator::Launch(Job job) {
@@ -104,6 +124,11 @@ void ListCoordinator::Launch(Job job) {
 
 void ListCoordinator::OnOwnPage(Job job, absl::StatusOr<Page> page, Now now) {
   if (!page.ok()) return core_.Reply(job.id, page.status());
+  if (core_.IsFenced(job.options)) {  // the ring may have changed
+    if (absl::Status valid = Resolve(job); !valid.ok())
+      return core_.Reply(job.id, std::move(valid));
+  }
+  job.page.ring = page->ring;
   job.unlisted.clear();
   NoteUnlisted(job, core_.identity.self, page->unlisted);
   const bool enough = IsCovered(job, {core_.identity.self});
@@ -207,7 +232,17 @@ std::function<bool(NodeId, PartitionId)> ListCoordinator::ListsAll(
   const bool all =
       (whose == CoverOf::kOwners && core_.placement.moves()) ||
       DOVETAIL_MUTANT("moves: who lost its disk lists all there is");
-  return [&job, all](NodeId node, PartitionId partition) {
+  return [this, &job, all, whose](NodeId node, PartitionId partition) {
+    if (core_.IsFenced(job.options)) {
+      const Placement& placement = core_.placement;
+      const std::string& here = core_.Region();
+      if (node == core_.identity.self && job.page.ring != placement.ring())
+        return false;
+      if (job.local && placement.RegionOf(node) != here &&
+          (whose == CoverOf::kOwners ||
+           placement.CountIn(&here, placement.Before(partition)) > 0))
+        return false;
+    }
     return all || !job.unlisted.contains({node, partition});
   };
 }
@@ -254,6 +289,7 @@ void ListCoordinator::Answer(NodeId from, PartitionId partition,
     answer.same = DigestOfPage(page->objects, page->more) == query.digest &&
                   !DOVETAIL_BUGGIFY("list: the same, in full");
     answer.unlisted = std::move(page->unlisted);
+    answer.ring = page->ring;
     if (!answer.same) {
       answer.objects = std::move(page->objects);
       answer.more = page->more;
@@ -271,6 +307,12 @@ void ListCoordinator::OnAnswer(NodeId from, ListAnswer answer, Now now) {
   if (job.covering || job.deciding || !job.pages.WasAsked(from) ||
       job.pages.Answered(from)) {
     return;
+  }
+  if (answer.status.ok() && core_.IsFenced(job.options) &&
+      answer.ring != core_.placement.ring() &&
+      !DOVETAIL_MUTANT("votes: listings count any ring")) {
+    answer.status = CheckDiskAdmitted(core_.placement, from, answer.ring);
+    if (answer.status.ok()) return;  // it is asked again
   }
   if (answer.status.ok() && !answer.same) {
     answer.status = CheckAnswer(job.request, answer);
@@ -397,13 +439,20 @@ void ListCoordinator::AskPresence(uint64_t sequence, const Job& job,
   const PartitionId partition =
       core_.PartitionOf(query.object.bucket, query.object.key);
   query.required = job.required[Index(partition)];
+  if (core_.IsFenced(job.options)) {
+    const Level::Kind level = job.options.read.kind;
+    query.local = level == Level::Kind::kLocalQuorum;
+    query.majority =
+        query.local || level == Level::Kind::kQuorum ||
+        (level == Level::Kind::kDefault && core_.options.read_default == 0);
+  }
   const auto seen = job.seen.find(partition);
   if (seen != job.seen.end() &&
       !DOVETAIL_MUTANT("list: what some show is decided without the session")) {
     query.session = seen->second.token;
   }
   NodeId owner = core_.identity.self;
-  if (!core_.placement.Owns(owner, partition)) {
+  if (!core_.placement.Owns(owner, partition) && !query.local) {
     const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
     const auto up = std::find_if(owners.begin(), owners.end(),
                                  [&](NodeId node) { return core_.IsUp(node); });

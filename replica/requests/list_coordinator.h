@@ -59,6 +59,7 @@ class ListCoordinator final : public ShardPart {
   void OnPresence(const PresenceAnswer& answer);
   void OnCoverAnswer(NodeId from, const CoverAnswer& answer, Now now);
   void OnPeerDown(NodeId peer, Now now) override;
+  void OnRing(Now now) override;
   void OnTimers(Now now) override;
   // What the reads of the turn decided was never committed.
   void OnTurnFailed(const FailedTurn& why) override;
@@ -98,6 +99,7 @@ class ListCoordinator final : public ShardPart {
   struct Job {
     RequestId id{};
     ListRequest request;
+    RequestOptions options;
     Patience patience;               // until others are asked, or the silent
     std::vector<uint32_t> required;  // R by partition
     std::vector<uint32_t> before;    // of owners of before, while it moves
@@ -127,6 +129,7 @@ class ListCoordinator final : public ShardPart {
   void Answer(NodeId from, PartitionId partition, const ListQuery& query,
               absl::StatusOr<Page> page);
   // Takes the page that job.request names; again for the next one.
+  absl::Status Resolve(Job& job) const;
   void Launch(Job job);
   void OnOwnPage(Job job, absl::StatusOr<Page> page, Now now);
   static void NoteUnlisted(Job& job, NodeId node,

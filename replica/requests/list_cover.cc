@@ -41,7 +41,11 @@ std::vector<uint32_t> RequiredBefore(const Placement& placement,
     const auto here = static_cast<uint32_t>(std::count_if(
         before.begin(), before.end(),
         [&](NodeId node) { return placement.RegionOf(node) == region; }));
-    if (IsLocal(level) && here > 0) left = all = here;
+    if (IsLocal(level) && here > 0) {
+      left = here;
+      all = placement.voted() ? placement.replicas_before(partition, &region)
+                              : here;
+    }
     const absl::StatusOr<uint32_t> wanted =
         all > 0 ? ResolveCount(level, fallback, all, "R") : 0;
     required.push_back(wanted.ok() ? std::min(*wanted, left) : left);

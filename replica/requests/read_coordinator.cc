@@ -196,7 +196,9 @@ void ReadCoordinator::Launch(Job&& job) {
   job.complete = job.set.NewTally();
   job.tally.Ask(self, DemandOf(job, self));
   job.complete.Ask(self, DemandOf(job, self));
-  Count(job, self, core_.StandingOf(job.partition));
+  Count(job, self,
+        job.set.Ignores(core_.AnswerStamp()) ? Standing::kPartial
+                                             : core_.StandingOf(job.partition));
   // This node's own page is there even where it does not count.
   const bool counts = DemandOf(job, self) != Tally::kNoDemand;
   // Who owns nothing of it may have to wait for an owner after R answers.
@@ -314,7 +316,7 @@ void ReadCoordinator::OnQuery(NodeId from, PartitionId partition,
                               const ReadQuery& query) {
   ReadAnswer answer;
   answer.ticket = query.ticket;
-  answer.ring = core_.placement.ring();
+  answer.ring = core_.AnswerStamp();
   answer.standing = core_.StandingOf(partition);
   const absl::Status valid = crdt::Validate(query.spec);
   if (valid.ok() && !query.want_context && IsSameInMemory(partition, query)) {
@@ -357,6 +359,10 @@ void ReadCoordinator::OnAnswer(NodeId from, PartitionId partition,
   const bool late = job.tally.Failed(from) && answer.status.ok();
   if (!job.tally.WasAsked(from) || (job.tally.Answered(from) && !late)) return;
   if (!CountsByRing(answer.ring)) return;
+  if (job.set.Ignores(answer.ring) && !job.only) {
+    answer.status = CheckDiskAdmitted(core_.placement, from, answer.ring);
+    if (answer.status.ok()) return;  // it is asked again
+  }
   if (answer.status.ok() && !answer.same) {
     answer.status = CheckPage(job.spec, answer.page);
     core_.stats.corruptions += answer.status.ok() ? 0 : 1;

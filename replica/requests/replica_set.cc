@@ -50,14 +50,20 @@ absl::StatusOr<uint32_t> ResolveCount(const Level& level, uint32_t fallback,
       name, "=", ToString(level), ": there are ", replicas, " replicas"));
 }
 
+absl::Status CheckDiskAdmitted(const Placement& placement, NodeId node,
+                               const RingStamp& ring) {
+  if (ring != EpochOnly(placement.ring())) return absl::OkStatus();
+  return absl::UnavailableError(
+      absl::StrCat(placement.NameOf(node),
+                   " has a new disk, which does not count for strict quorums "
+                   "until the next ring"));
+}
+
 absl::StatusOr<ReplicaSet> ReplicaSet::Resolve(
     const ShardCore& core, PartitionId partition, const Level& level,
     uint32_t fallback, const RequestOptions& options, absl::string_view name) {
   ReplicaSet set(core, partition);
-  const Quorums quorums = options.quorums == Quorums::kDefault
-                              ? core.options.quorums_default
-                              : options.quorums;
-  set.strict_ = quorums == Quorums::kStrict;
+  set.strict_ = core.IsStrict(options);
   const absl::Span<const NodeId> owners = core.placement.Owners(partition);
   const std::string& here = core.Region();
   if (level.kind == Level::Kind::kEachQuorum) {
@@ -93,6 +99,7 @@ absl::StatusOr<ReplicaSet> ReplicaSet::Resolve(
   if (core.placement.moves()) set.DemandOfOthersBefore(level, fallback);
   set.self_counts_ = core.IsOwner(partition) || set.missing_owners_ > 0 ||
                      (options.here && set.required() == 1);
+  if (set.fenced() && !core.IsDiskAdmitted()) set.self_counts_ = false;
   return set;
 }
 
@@ -118,7 +125,9 @@ void ReplicaSet::DemandOfOthersBefore(const Level& level, uint32_t fallback) {
     if (left == 0) left = static_cast<uint32_t>(before.size());
     if (left == 0) continue;  // nothing is left of what was
     const uint32_t all =
-        demand.before_everywhere ? placement.replicas_before(partition_) : left;
+        demand.before_everywhere ? placement.replicas_before(partition_)
+        : fenced() ? placement.replicas_before(partition_, &demand.region)
+                   : left;
     demand.before = std::min(WantedOf(level, fallback, all), left);
     if (strict_) continue;
     const auto counts = [&](NodeId node) {
@@ -225,7 +234,8 @@ size_t ReplicaSet::DemandOf(NodeId node) const {
 absl::Status ReplicaSet::CheckReachable(absl::string_view effect) const {
   const ShardCore& core = *core_;
   // No demand exceeds its owners.
-  if (std::ranges::all_of(core.placement.Owners(partition_),
+  if (core.IsDiskAdmitted() &&
+      std::ranges::all_of(core.placement.Owners(partition_),
                           [&core](NodeId owner) { return core.IsUp(owner); })) {
     return absl::OkStatus();
   }
@@ -263,6 +273,43 @@ absl::Status ReplicaSet::CheckReachable(absl::string_view effect) const {
         effect));
   }
   return absl::OkStatus();
+}
+
+bool ReplicaSet::Ignores(const RingStamp& ring) const {
+  return fenced() && ring != core_->placement.ring() &&
+         !DOVETAIL_MUTANT("votes: answers by the previous ring count");
+}
+
+bool ReplicaSet::AwaitsFence(const std::vector<NodeId>& acknowledged) const {
+  const Placement& placement = core_->placement;
+  if (!fenced() || !placement.moves() ||
+      DOVETAIL_MUTANT("votes: writes are not fenced"))
+    return false;
+  const auto standing_of = [&](NodeId node) -> std::optional<Standing> {
+    if (node == core_->identity.self) {
+      if (!core_->IsDiskAdmitted()) return std::nullopt;
+      return core_->StandingOf(partition_);
+    }
+    const auto said = core_->exact_standings.find({partition_, node});
+    if (said != core_->exact_standings.end()) return said->second;
+    if (std::ranges::count(acknowledged, node) > 0) return Standing::kPartial;
+    return std::nullopt;
+  };
+  absl::InlinedVector<NodeId, 8> switched;
+  absl::InlinedVector<NodeId, 8> complete;
+  for (const NodeId node : placement.Before(partition_)) {
+    if (standing_of(node)) switched.push_back(node);
+  }
+  for (const NodeId node : placement.Owners(partition_)) {
+    if (standing_of(node) == Standing::kComplete) complete.push_back(node);
+  }
+  return std::ranges::any_of(demands_, [&](const Demand& demand) {
+    const std::string* const region =
+        demand.everywhere ? nullptr : &demand.region;
+    return placement.CountIn(region, switched) <
+               HalfOf(placement.replicas_before(partition_, region)) &&
+           placement.CountIn(region, complete) < HalfOf(demand.owners);
+  });
 }
 
 Tally ReplicaSet::NewTally() const {

@@ -52,6 +52,10 @@ absl::StatusOr<uint32_t> ResolveCount(const Level& level, uint32_t fallback,
                                       uint32_t replicas,
                                       absl::string_view name);
 
+// Unavailable if the stamp on an answer shows that `node` is on a new disk.
+absl::Status CheckDiskAdmitted(const Placement& placement, NodeId node,
+                               const RingStamp& ring);
+
 class ReplicaSet {
  public:
   // `name` is "R" or "W"; `fallback` the default of the options, 0 for a
@@ -78,6 +82,13 @@ class ReplicaSet {
   // Sums over the demands.
   uint32_t required() const;
   bool strict() const { return strict_; }
+  bool fenced() const { return strict_ && core_->placement.voted(); }
+  // Whether a fenced request ignores an answer with this stamp.
+  bool Ignores(const RingStamp& ring) const;
+  // Whether a read by the previous ring could still reach its quorum, and so
+  // miss a fenced write. It cannot once half of the previous owners use this
+  // ring, or half of the new ones are complete.
+  bool AwaitsFence(const std::vector<NodeId>& acknowledged) const;
 
   // The owners but for this node, those that can be reached first, who is slow
   // last of these (peer_times.h), of this node's region first among equals,

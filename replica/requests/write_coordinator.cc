@@ -207,6 +207,7 @@ void WriteCoordinator::Spread(RequestId id, Job& job, std::string delta,
     sent += core_.IsUp(owner) ? 1 : 0;
   }
   job.stand_ins_asked = 0;
+  job.awaits_fence = false;
   job.delta = std::move(delta);
   // This node is one of them already if it owns nothing of the partition.
   const uint32_t stands_in = core_.IsOwner(job.partition) ? 0 : 1;
@@ -245,8 +246,12 @@ void WriteCoordinator::AskStandInFor(NodeId absent, Job& job) {
 }
 
 void WriteCoordinator::GoOn(RequestId id, Job& job, Now now) {
-  if (job.tally.verdict() == Verdict::kMet) {  // it waits for this node's disk
-    return alarms_.Set(id, job.patience, absl::InfiniteDuration());
+  if (job.tally.verdict() ==
+      Verdict::kMet) {  // waits for the fence or an fsync
+    alarms_.Set(id, job.patience, absl::InfiniteDuration());
+    if (job.awaits_fence)
+      OnVerdict(jobs_.find(id), Verdict::kMet, absl::OkStatus());
+    return;
   }
   for (NodeId silent : job.tally.Silent()) {
     if (job.stood_in) {
@@ -300,7 +305,14 @@ void WriteCoordinator::OnAck(NodeId from, PartitionId partition,
     // A plain acknowledgement of a write that asked for stable storage proves
     // nothing; the synced one is still to come.
     if (job->second.durability == Durability::kFsync && !ack.synced) continue;
-    OnVerdict(job, job->second.tally.AddSuccess(from), absl::OkStatus());
+    Tally& tally = job->second.tally;
+    if (!job->second.set.Ignores(ack.ring)) {
+      OnVerdict(job, tally.AddSuccess(from), absl::OkStatus());
+      continue;
+    }
+    const absl::Status disk =
+        CheckDiskAdmitted(core_.placement, from, ack.ring);
+    if (!disk.ok()) OnVerdict(job, tally.AddFailure(from), disk);
   }
 }
 
@@ -343,16 +355,19 @@ void WriteCoordinator::OnPeerDown(NodeId peer, Now /*now*/) {
 void WriteCoordinator::OnRing(Now now) {
   std::vector<RequestId> waiting;
   for (const auto& [id, job] : jobs_) {
-    if (job.waiting_for.counter != 0) waiting.push_back(id);
+    if (job.waiting_for.counter != 0 || job.set.fenced()) waiting.push_back(id);
   }
   for (const RequestId id : waiting) {
     Job& job = jobs_.at(id);
     absl::StatusOr<ReplicaSet> set =
         ReplicaSet::Resolve(core_, job.partition, job.options.write,
                             core_.options.write_default, job.options, "W");
+    if (!set.ok() && job.set.fenced())
+      OnVerdict(jobs_.find(id), Verdict::kImpossible, set.status());
     if (!set.ok()) continue;  // it goes on with whom it has asked
     DOVETAIL_MARK("write: sent again by a newer ring");
     job.set = *std::move(set);
+    if (job.waiting_for.counter == 0) continue;  // between two parts
     Spread(id, job, std::move(job.delta), now);
     OnVerdict(jobs_.find(id), job.tally.verdict(),
               absl::UnavailableError("too few owners can be reached"));
@@ -367,6 +382,10 @@ void WriteCoordinator::OnVerdict(Jobs::iterator it, Verdict verdict,
     case Verdict::kPending:
       return;
     case Verdict::kMet:
+      job.awaits_fence = job.set.AwaitsFence(job.tally.succeeded());
+      if (job.awaits_fence)
+        return alarms_.Set(id, job.patience,
+                           core_.steady + absl::Milliseconds(20));
       if (AwaitOwnFsync(job)) return;
       if (job.more) {  // the next part waits for the next turn
         DOVETAIL_MARK("write: a clear goes on");
@@ -434,6 +453,11 @@ void WriteCoordinator::ContinueOne(Now now) {
 
 // Of a clear in parts W was met for all of them but the last.
 absl::Status WriteCoordinator::TooLate(const Job& job) {
+  if (job.awaits_fence) {
+    return absl::DeadlineExceededError(
+        "timed out: too few previous owners are known to use the new ring; the "
+        "write may still take effect");
+  }
   const uint64_t parts =
       job.reply.deltas - (job.waiting_for.counter != 0 ? 1 : 0);
   if (parts > 0) {

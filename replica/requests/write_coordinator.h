@@ -101,6 +101,7 @@ class WriteCoordinator final : public ShardPart {
     std::string delta;         // that one
     size_t stand_ins_asked = 0;
     bool stood_in = false;  // for those that were slow
+    bool awaits_fence = false;
     Tally tally;
   };
   using Jobs = std::map<RequestId, Job>;

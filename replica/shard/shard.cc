@@ -77,9 +77,7 @@ absl::Status Shard::Open(Now now) {
   state_->core.SetTime(now);
   state_->core.opened = now.steady;
   state_->filling.Open();
-  for (const auto& partition : state_->core.partitions) {
-    state_->core.unlisted->Set(partition->id(), partition->state().unlisted());
-  }
+  state_->core.PublishUnlisted(/*committed=*/true);
   return absl::OkStatus();
 }
 
@@ -380,7 +378,9 @@ void Shard::State::OnPresenceQuery(NodeId from, PartitionId partition,
         PresenceAnswer{query.ticket, query.place, std::move(refused), false});
   }
   RequestOptions options;
-  options.read = Level::Count(query.required);
+  options.read = !query.majority ? Level::Count(query.required)
+                 : query.local   ? Level::LocalQuorum()
+                                 : Level::Quorum();
   // A listing speaks of owners: a stand-in might know nothing of what the page
   // of an owner has shown.
   options.quorums = Quorums::kStrict;
@@ -448,9 +448,8 @@ void Shard::State::OnReplicate(NodeId from, PartitionId partition,
   if (!outcome.ok()) {
     DOVETAIL_MARK("replicate: refused");
     if (DOVETAIL_MUTANT("ack: also of what cannot be applied")) {
-      return core.Send(
-          from, partition,
-          Ack{delta->events, replicate.sync, core.placement.ring()});
+      return core.Send(from, partition,
+                       Ack{delta->events, replicate.sync, core.AnswerStamp()});
     }
     return core.Send(from, partition, Refuse{delta->events, outcome.status()});
   }
@@ -462,7 +461,7 @@ void Shard::State::OnReplicate(NodeId from, PartitionId partition,
   applied_in_turn.push_back({from, partition, delta->events});
   if (!deferred) {
     core.Send(from, partition,
-              Ack{delta->events, replicate.sync, core.placement.ring()});
+              Ack{delta->events, replicate.sync, core.AnswerStamp()});
   }
   sessions.OnApplied(partition, now);
   removals.OnApplied(partition, now);
@@ -531,6 +530,8 @@ void Shard::HandlePlacement(Placement placement, Now now) {
   state_->filling.BeforePlacement(placement);
   state_->core.placement = std::move(placement);
   for (ShardPart* part : state_->parts) part->OnPlacement(now);
+  if (state_->core.placement.voted())
+    state_->core.PublishUnlisted(/*committed=*/false);
   // Two rings of one epoch are two.
   if (state_->core.placement.ring() == ring) return;
   for (ShardPart* part : state_->parts) part->OnRing(now);

@@ -91,6 +91,7 @@ class Shard {
     // What the node's shards have in common. Null: it has no other.
     std::shared_ptr<UnlistedBoard> unlisted = nullptr;
     std::shared_ptr<MovingShards> moving = nullptr;
+    uint64_t disk = 0;  // cluster/voted_ring.h
   };
 
   // The references must outlive the shard.

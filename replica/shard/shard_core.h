@@ -13,6 +13,7 @@
 
 #include "absl/types/span.h"
 #include "crdt/hlc.h"
+#include "crdt/hooks.h"
 #include "replica/hash.h"
 #include "replica/measure/peer_clocks.h"
 #include "replica/measure/peer_times.h"
@@ -129,6 +130,41 @@ struct ShardCore {
   bool IsOwner(PartitionId partition) const {
     return placement.Owns(identity.self, partition);
   }
+  // False on another disk than a voted ring names for this node.
+  bool IsDiskAdmitted() const {
+    const Placement::Member* const self =
+        placement.voted() ? placement.Find(identity.self) : nullptr;
+    return self == nullptr || self->disk == identity.disk ||
+           DOVETAIL_MUTANT("votes: a new disk counts for quorums");
+  }
+  // What acknowledgements, answers and summaries carry.
+  RingStamp AnswerStamp() const {
+    return IsDiskAdmitted() ? placement.ring() : EpochOnly(placement.ring());
+  }
+  bool IsStrict(const RequestOptions& request) const {
+    return (request.quorums == Quorums::kDefault
+                ? options.quorums_default
+                : request.quorums) == Quorums::kStrict;
+  }
+  // A strict request under a voted ring counts only answers with that ring's
+  // stamp.
+  bool IsFenced(const RequestOptions& request) const {
+    return placement.voted() && IsStrict(request);
+  }
+  // For the board: whether a listing here may lack objects of the partition.
+  bool IsUnlisted(PartitionId partition) const {
+    return Get(partition).state().unlisted() ||
+           (placement.voted() && placement.Concerns(identity.self, partition) &&
+            StandingOf(partition) == Standing::kPartial);
+  }
+  // A partition leaves the board only if its state is `committed`.
+  void PublishUnlisted(bool committed) {
+    for (const auto& partition : partitions) {
+      const PartitionId id = partition->id();
+      if (IsUnlisted(id) || committed) unlisted->Set(id, IsUnlisted(id));
+      unlisted->SetEpoch(id, placement.epoch());
+    }
+  }
   // What this node's word about the partition is worth (filling.h).
   Standing StandingOf(PartitionId partition) const;
   // Whether what is here of the partition may be told as such. While partitions
@@ -144,6 +180,8 @@ struct ShardCore {
   absl::Status Readable(PartitionId partition) const;
   // What others have said of theirs by this placement.
   std::map<std::pair<PartitionId, NodeId>, Standing> standings;
+  // Those of them that came with the stamp of this voted ring.
+  std::map<std::pair<PartitionId, NodeId>, Standing> exact_standings;
   // Whether what `node` holds is probably not a part of the truth alone. Who
   // has said nothing yet is taken at what the placement makes it.
   bool IsProbablyWhole(NodeId node, PartitionId partition) const;

@@ -64,7 +64,13 @@ ShardStats Shard::stats() const {
     stats.held += partition->context().applied.empty() ? 0 : 1;
     stats.context_intervals += partition->context().applied.interval_count();
     const bool complete = state_->core.StandingOf(id) == Standing::kComplete;
-    stats.incomplete += owner && !complete ? 1 : 0;
+    // The next voted ring relies on the record of that.
+    const Placement& placement = state_->core.placement;
+    const bool recorded =
+        !placement.voted() || !placement.moves() ||
+        (partition->tenure() && partition->tenure()->ring == placement.ring() &&
+         !partition->tenure_unwritten());
+    stats.incomplete += owner && !(complete && recorded) ? 1 : 0;
     stats.ids_reused += partition->ids_reused();
     stats.restored += partition->repair().restored();
     stats.filling += partition->repair().progress().filling ? 1 : 0;

@@ -30,8 +30,7 @@ Output Shard::EndTurn(Now now) {
   // may have ended, or damage have been mended, without changing a row.
   for (PartitionId partition : core.touched) {
     core.Get(partition).FlushTurn();
-    if (core.Get(partition).state().unlisted())
-      core.unlisted->Set(partition, true);
+    if (core.IsUnlisted(partition)) core.unlisted->Set(partition, true);
   }
   if (core.rows.dirty() || core.turn_synced) {
     s.SaveClock();
@@ -66,7 +65,7 @@ Output Shard::EndTurn(Now now) {
   for (auto& line : s.diary.EndTurn()) core.output.notices.push_back(line);
   for (PartitionId partition : core.touched) {
     core.Get(partition).OnTurnEnded();
-    core.unlisted->Set(partition, core.Get(partition).state().unlisted());
+    core.unlisted->Set(partition, core.IsUnlisted(partition));
   }
   core.touched.clear();
   core.turn_synced = false;
@@ -163,7 +162,7 @@ void Shard::State::FailTurn(const absl::Status& why) {
     if (on_disk.applied.ContainsRun(applied.events)) {
       // A duplicate: an earlier turn committed it.
       core.Send(applied.from, applied.partition,
-                Ack{applied.events, false, core.placement.ring()});
+                Ack{applied.events, false, core.AnswerStamp()});
     } else {
       core.Send(applied.from, applied.partition,
                 Refuse{applied.events, failed.of_writes});

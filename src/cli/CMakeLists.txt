@@ -11,6 +11,7 @@ add_library(dovetail_cli STATIC
   session_file.cc
   shared_options.cc
   usage.cc
+  admin/autopilot_commands.cc
   admin/backup_commands.cc
   admin/bucket_commands.cc
   admin/ca_commands.cc

@@ -71,7 +71,8 @@ If the export fails, the exit code is 1, and the last line on standard output is
 incomplete.)";
 
 const char kClusterFooter[] = R"(
-Membership changes are staged first and take effect on commit:
+With `autopilot on`, nodes join automatically and `drain` removes one.
+Manual changes are staged first and take effect on commit:
   dovetail cluster replace b e      (or join, leave, weight; repeatable)
   dovetail cluster plan
   dovetail cluster commit --epoch 4

@@ -156,7 +156,7 @@ class Client::Impl final : public internal::Caller, public internal::Lister {
   template <class T>
   absl::StatusOr<T> Await(
       std::function<void(Session&, std::function<void(absl::StatusOr<T>)>)> ask,
-      bool ends_with_node = false) {
+      bool ends_with_node = false, absl::Duration extra_time = {}) {
     CheckMayBlock();
     std::promise<absl::StatusOr<T>> promise;
     auto future = promise.get_future();
@@ -165,7 +165,7 @@ class Client::Impl final : public internal::Caller, public internal::Lister {
         [promise = std::move(promise)](absl::StatusOr<T> answer) mutable {
           promise.set_value(std::move(answer));
         },
-        Deadline(absl::ZeroDuration()));
+        Deadline(absl::ZeroDuration()) + extra_time);
     lookup.ends_with_node = ends_with_node;
     Submit(std::move(lookup));
     return future.get();
@@ -493,11 +493,16 @@ absl::StatusOr<ClusterView> Client::Cluster() {
 }
 
 absl::StatusOr<PlanView> Client::Administer(const ClusterAdmin& admin) {
+  const bool may_vote = std::holds_alternative<net::CommitPlan>(admin) ||
+                        std::holds_alternative<net::EnableVotes>(admin) ||
+                        std::holds_alternative<replica::SetAutopilot>(admin);
   return impl_->Await<PlanView>(
       [admin](Session& session,
               std::function<void(absl::StatusOr<PlanView>)> then) {
         session.Admin(admin, std::move(then));
-      });
+      },
+      /*ends_with_node=*/false,
+      may_vote ? replica::kVoteTimeout : absl::ZeroDuration());
 }
 
 absl::StatusOr<BucketPage> Client::Buckets(const BucketRequest& request) {

@@ -14,6 +14,7 @@ namespace {
 
 constexpr absl::string_view kLayout = "dovetail cluster, layout 1\n";
 constexpr absl::string_view kFeaturesLayout = "dovetail features, layout 1\n";
+constexpr absl::string_view kVotesLayout = "dovetail votes, layout 1\n";
 constexpr size_t kTextBytesMax = 4 << 10;
 constexpr size_t kStateBytesMax = 16 << 20;
 
@@ -147,6 +148,32 @@ absl::Status SaveAnnouncements(const std::string& data_dir,
   announcements.AppendTo(out);
   return files::WriteFile(absl::StrCat(data_dir, "/", kFeaturesFile),
                           WithChecksum(kFeaturesLayout, body));
+}
+
+absl::StatusOr<replica::VoteState> LoadVoteState(const std::string& data_dir) {
+  const std::string path = absl::StrCat(data_dir, "/", kVotesFile);
+  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
+                            files::ReadFileIfAny(path));
+  if (!bytes.has_value()) return replica::VoteState();
+  const absl::StatusOr<absl::string_view> body =
+      CheckedBody(kVotesLayout, *bytes);
+  crdt::Reader in(body.value_or(""));
+  replica::VoteState state = replica::VoteState::ReadFrom(in);
+  const absl::Status read = body.ok() ? in.Finish() : body.status();
+  if (read.ok()) return state;
+  return absl::DataLossError(
+      absl::StrCat(path, " is corrupt: ", read.message(),
+                   "; remove it once all other members are up and show the "
+                   "same epoch in `dovetail cluster status`"));
+}
+
+absl::Status SaveVoteState(const std::string& data_dir,
+                           const replica::VoteState& state) {
+  std::string body;
+  crdt::Writer out(&body);
+  state.AppendTo(out);
+  return files::WriteFile(absl::StrCat(data_dir, "/", kVotesFile),
+                          WithChecksum(kVotesLayout, body));
 }
 
 }  // namespace dovetail::server

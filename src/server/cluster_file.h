@@ -15,6 +15,11 @@
 //
 //   "dovetail features, layout 1\n" bytes(state) hash(state)
 //   state = version, varint incarnation, replica::Announcements
+//
+// VOTES has what this node has promised and accepted in a vote on the next
+// ring:
+//
+//   "dovetail votes, layout 1\n" bytes(replica::VoteState) hash(state)
 #ifndef DOVETAIL_SRC_SERVER_CLUSTER_FILE_H_
 #define DOVETAIL_SRC_SERVER_CLUSTER_FILE_H_
 
@@ -28,11 +33,13 @@
 #include "absl/strings/string_view.h"
 #include "replica/cluster/announcements.h"
 #include "replica/cluster/cluster_config.h"
+#include "replica/cluster/vote_message.h"
 
 namespace dovetail::server {
 
 inline constexpr char kClusterFile[] = "CLUSTER";
 inline constexpr char kFeaturesFile[] = "FEATURES";
+inline constexpr char kVotesFile[] = "VOTES";
 
 struct ClusterState {
   // Of gossip, at the last start.
@@ -65,6 +72,12 @@ absl::StatusOr<replica::Announcements> LoadAnnouncements(
 absl::Status SaveAnnouncements(const std::string& data_dir,
                                uint64_t incarnation,
                                const replica::Announcements& announcements);
+
+// Empty if there is no file. Errors: as LoadClusterState.
+absl::StatusOr<replica::VoteState> LoadVoteState(const std::string& data_dir);
+// Durable when it returns OK. Errors: FailedPrecondition.
+absl::Status SaveVoteState(const std::string& data_dir,
+                           const replica::VoteState& state);
 
 }  // namespace dovetail::server
 

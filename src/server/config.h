@@ -87,6 +87,8 @@ struct Config {
   bool more_backups = false;  // are restored after this one
 
   bool insecure = false;
+  bool autopilot = false;
+  uint32_t weight = 0;
   std::string identity;  // a file; empty: connections are plain
   // With an identity: from where plain connections are taken all the same.
   net::PlainFrom plain = net::PlainFrom::kNowhere;

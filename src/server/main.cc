@@ -14,6 +14,8 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
+#include <functional>
 #include <limits>
 #include <map>
 #include <memory>
@@ -193,8 +195,10 @@ absl::StatusOr<crdt::ActorId> DrawActor() {
   return crdt::MakeActorId(crdt::ActorKind::kNode, bits);
 }
 
-net::Node::Config NodeConfig(const Config& config, const ClusterState& state,
-                             crdt::ActorId actor, size_t connections_max) {
+absl::StatusOr<net::Node::Config> NodeConfig(const Config& config,
+                                             const ClusterState& state,
+                                             crdt::ActorId actor,
+                                             size_t connections_max) {
   net::Node::Config out;
   ApplySettings(config, out);
   out.rpc.connections_max = connections_max;
@@ -209,12 +213,15 @@ net::Node::Config NodeConfig(const Config& config, const ClusterState& state,
   }
   out.version = kVersion;
   out.actor = actor;
+  DOVETAIL_ASSIGN_OR_RETURN(out.voting.stored, LoadVoteState(config.data_dir));
+  out.voting.save_vote = std::bind_front(SaveVoteState, config.data_dir);
   // Of more, the hand-over is a small part.
   out.host.quick_inputs_max = 8;
   out.shard.accept_loss = config.accept_loss;
   out.shard.newborn_patience = kNewbornPatience;
   if (!config.restore.empty()) {
     out.hand_over = true;
+    out.voting.weight = 0;
     // All of it is for others, and none of it is given up early.
     out.shard.hint_bytes_max = std::numeric_limits<size_t>::max();
     out.shard.hint_age_max = absl::InfiniteDuration();
@@ -293,6 +300,13 @@ net::Node::Hooks HooksOf(const Config& config, ClusterState& state,
     return MakeBackup(config, storage, name);
   };
   hooks.memory_used = MemoryInUse;
+  hooks.disk_space = [&config] {
+    std::error_code error;
+    auto space = std::filesystem::space(
+        absl::StrCat(config.data_dir, "/", kDatabaseDirectory), error);
+    space.capacity -= space.free - space.available;  // as df counts it
+    return error ? std::filesystem::space_info{} : space;
+  };
   hooks.storage = [&storage] { return StorageNumbers(storage); };
   hooks.save = [&](const replica::ClusterConfig& cluster,
                    const std::vector<replica::MemberRecord>& peers) {
@@ -409,12 +423,12 @@ int Serve(const Config& config, Belonging& belonging,
     belonging.adoption = {*adopt.config, adopt.founder};
     Drain(loop, *node, service.door.get());
   };
-  net::Node::Config node_config =
-      NodeConfig(config, state, *actor, connections_max);
-  node_config.announcements = belonging.announced;
-  node_config.trust = credentials.trust;
+  auto setup = NodeConfig(config, state, *actor, connections_max);
+  if (!setup.ok()) return Fail(kExitFailed, setup.status().message());
+  setup->announcements = belonging.announced;
+  setup->trust = credentials.trust;
   auto opened =
-      net::Node::Open(loop, std::move(node_config), storage, std::move(hooks));
+      net::Node::Open(loop, *std::move(setup), storage, std::move(hooks));
   if (!opened.ok()) return Fail(kExitFailed, opened.status().message());
   node = *std::move(opened);  // before the loop runs, and with it the signals
   redis::DoorOptions door;
@@ -450,7 +464,17 @@ absl::Status CheckBelonging(const Config& config, replica::Storage& storage,
                state.config.origin ? state.config.origin->replicas_goal
                : founder           ? own->replicas_goal
                                    : 0u);
-  if (config.replicas_goal != 0 && config.replicas_goal != goal) {
+  if (config.autopilot && config.join.empty() &&
+      state.config.autopilot.unused() && (state.config.origin || !founder)) {
+    spdlog::warn(
+        "autopilot: ignored in an existing cluster; run `dovetail cluster "
+        "autopilot on`");
+  }
+  if (const replica::CommittedRing& ring = *state.config.ring; ring.voted()) {
+    if (config.replicas_goal != 0 &&
+        config.replicas_goal != ring.ring().replicas)
+      spdlog::warn("replicas: ignored; see `dovetail cluster replicas`");
+  } else if (config.replicas_goal != 0 && config.replicas_goal != goal) {
     spdlog::warn("replicas: ignored; the cluster was created with {}", goal);
   }
   if (!std::exchange(belonging.check_join, false)) return absl::OkStatus();

@@ -165,8 +165,16 @@ std::vector<Setting> ClusterRows() {
              [](const Config& c, Node& n) { n.name = c.node; }),
       Parsed("join", &Config::join, SetJoin, "",
              "client addresses of nodes in the cluster to join,\n"
-             "HOST:PORT[,...]; this node owns no data until `dovetail\n"
-             "cluster join` and `dovetail cluster commit`"),
+             "HOST:PORT[,...]; without the autopilot, this node owns no\n"
+             "data until `dovetail cluster join` and `commit`"),
+      Parsed(
+          "autopilot", &Config::autopilot, SetFlag, "false",
+          "turn the autopilot on if this node founds a new cluster",
+          [](const Config& c, Node& n) { n.voting.autopilot = c.autopilot; }),
+      Number("weight", &Config::weight, "100", {0, replica::kWeightMax},
+             "share of the data that this node asks the autopilot for\n"
+             "when it joins; with 0 it does not join",
+             [](const Config& c, Node& n) { n.voting.weight = c.weight; }),
       Parsed("zone", &Config::zone, SetText, "",
              "zone of this node, such as a rack; replicas are spread over\n"
              "zones",

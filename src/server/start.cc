@@ -154,8 +154,10 @@ absl::StatusOr<ClusterState> JoinedState(Config& config,
   }
   config.cluster = view.cluster;
   ClusterState state;
-  DOVETAIL_ASSIGN_OR_RETURN(state.config,
-                            replica::DecodeClusterConfig(view.config));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      state.config, replica::DecodeClusterConfig(view.voting_config.empty()
+                                                     ? view.config
+                                                     : view.voting_config));
   if (!state.config.ring.has_value()) {
     return absl::FailedPreconditionError(
         "join: the node that answered has no ring");

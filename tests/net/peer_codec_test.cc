@@ -326,11 +326,32 @@ TEST_CASE("Peer codec: hello, refusal and keepalive come back") {
         absl::StatusCode::kInvalidArgument);
 }
 
+TEST_CASE("Peer codec: listings keep their ring and their level") {
+  const auto round_trip = []<class Body>(Body body) {
+    body.ticket = {crdt::MakeActorId(crdt::ActorKind::kNode, 1), 1};
+    const replica::Message message{{}, body};
+    const auto frame =
+        DecodePeerFrame(Cut(EncodeMessages({&message}, kRing).value()), kQ)
+            .value();
+    return std::get<Body>(std::get<PeerMessages>(frame).messages.at(0).body);
+  };
+  replica::ListAnswer answer;
+  answer.same = true;
+  answer.ring = kRing;
+  CHECK(round_trip(answer).ring == kRing);
+  replica::PresenceQuery query;
+  query.object = {"b", "k", crdt::Type::kSet};
+  query.majority = true;
+  CHECK((round_trip(query).majority && !round_trip(query).local));
+  query.local = true;
+  CHECK(round_trip(query).local);
+}
+
 TEST_CASE("Peer codec: gossip comes back, and the ring that placed messages") {
   using Kind = replica::ClusterEnvelope::Kind;
   for (const PeerGossip& gossip :
        {PeerGossip{Kind::kGossip, std::string("\0news", 5)},
-        PeerGossip{Kind::kConfig, "ring"},
+        PeerGossip{Kind::kConfig, "ring"}, PeerGossip{Kind::kVote, "ballot"},
         PeerGossip{Kind::kConfigRequest, ""}}) {
     auto wire = EncodeGossip(gossip);
     REQUIRE(wire.ok());

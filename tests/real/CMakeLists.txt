@@ -75,6 +75,14 @@ process_test("real: with any disk, settings and address a node joins or is refus
              origin_test.py FULL all_mistakes)
 process_test("real: a cluster reaches three copies, and recovers from two lost owners"
              origin_test.py grown_from_one two_owners_lost few_partitions)
+process_test("real: the autopilot's commands and settings"
+             autopilot_test.py commands package_settings)
+process_test("real: votes admit new disks, and a lost majority can be overruled"
+             autopilot_test.py lost_disks)
+process_test("real: an undecided vote, and votes after the previous release"
+             autopilot_test.py FULL undecided previous)
+process_test("real: the autopilot's demo ends with three copies of every write"
+             ../demo/grow_demo.py FULL)
 process_test("real: TLS is turned on and off under load and no call fails"
              secure_test.py --import $<TARGET_FILE:import_load>)
 if(DOVETAIL_SANITIZE MATCHES thread)

@@ -152,18 +152,10 @@ class World {
     if (!links_.contains({flying.from, flying.to})) return;
     Cluster& to = at(flying.to);
     const NodeId from = IdOf(flying.from);
-    switch (flying.envelope.kind) {
-      case ClusterEnvelope::Kind::kGossip:
-        REQUIRE(to.HandleGossip(from, flying.envelope.bytes, now).ok());
-        break;
-      case ClusterEnvelope::Kind::kConfig:
-        ++configs_sent;
-        REQUIRE(to.HandleConfig(from, flying.envelope.bytes, now).ok());
-        break;
-      case ClusterEnvelope::Kind::kConfigRequest:
-        to.HandleConfigRequest(from, now);
-        break;
-    }
+    if (flying.envelope.kind == ClusterEnvelope::Kind::kConfig) ++configs_sent;
+    REQUIRE(
+        to.HandleMessage(from, flying.envelope.kind, flying.envelope.bytes, now)
+            .ok());
     Drain(flying.to);
   }
   void Drain(size_t i) {

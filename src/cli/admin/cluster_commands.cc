@@ -13,6 +13,7 @@
 #include "replica/cluster/placement_of.h"
 #include "replica/cluster/ring.h"
 #include "replica/hash.h"
+#include "src/cli/admin/autopilot_commands.h"
 #include "src/cli/admin/regions.h"
 #include "src/cli/format/json_tree.h"
 #include "src/cli/format/words.h"
@@ -184,6 +185,8 @@ Json StatusJson(const Seen& seen) {
                {"pending_features", seen.view.pending_features},
                {"upgrade_blocked_by", seen.view.upgrade_blocked_by},
                {"plain_clients", seen.view.plain_clients}};
+  json["autopilot"] = {{"state", seen.view.autopilot.state},
+                       {"waiting", seen.view.autopilot.waiting}};
   if (seen.view.origin)
     json["origin"] = replica::OriginName(seen.view.origin->ids);
   if (seen.view.superseded_epoch != 0) {
@@ -212,6 +215,8 @@ std::string RegionsAfter(Client& client, const PlanView& plan) {
   if (!plan.planned) return "";
   const auto seen = See(client);
   if (!seen.ok()) return "";
+  // A staged replication factor is not in the ring yet.
+  if (!plan.staged.empty() && !seen->view.voting_config.empty()) return "";
   replica::RingSpec after = seen->ring.spec();
   after.members.clear();
   for (const net::PlanNode& node : plan.nodes) {
@@ -358,6 +363,8 @@ Exit RunClusterStatus(Client& client, const Output& output) {
                        : view.upgrade_blocked_by)
                << "\n";
   }
+  if (!view.voting_config.empty())
+    output.out << "autopilot: " << AutopilotSummary(view.autopilot) << "\n";
   PrintWarnings(view.warnings, output.out);
   if (staged) {
     output.out << "changes are staged: see `dovetail cluster plan`\n";
@@ -474,6 +481,9 @@ Exit RunClusterAdmin(Client& client, const ClusterAdmin& admin,
   } else if (std::holds_alternative<net::EnableRedis>(admin)) {
     output.out << "the cluster is open for Redis; nodes take its clients at "
                   "their redis_listen\n";
+  } else if (std::holds_alternative<net::EnableVotes>(admin)) {
+    output.out
+        << "votes are enabled: a commit now needs a majority of the members\n";
   } else if (std::holds_alternative<net::FinishUpgrade>(admin)) {
     output.out << "upgrade finished: all default features are enabled\n";
   } else {

@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "replica/cluster/ring.h"
+#include "src/cli/admin/autopilot_commands.h"
 #include "src/cli/admin/cluster_commands.h"
 #include "src/cli/admin/transfer_commands.h"
+#include "src/cli/format/words.h"
 #include "src/cli/help.h"
 #include "src/client/client.h"
 
@@ -48,6 +50,7 @@ class ClusterLine {
   }
   void AddViews(std::string& bucket, std::string& key);
   void AddChanges();
+  void AddAutopilot();
   void AddFeatures();
   void AddLocal();
 
@@ -66,6 +69,7 @@ void ClusterLine::AddTo(CLI::App& app, std::string& bucket, std::string& key) {
   group_->footer(kClusterFooter);
   AddViews(bucket, key);
   AddChanges();
+  AddAutopilot();
   AddFeatures();
   AddLocal();
 }
@@ -139,7 +143,7 @@ void ClusterLine::AddChanges() {
   CLI::App* commit = Admin(
       "commit", "apply the staged changes; data then moves to its new owners",
       [&words] {
-        return net::CommitPlan{words.epoch, words.force};
+        return net::CommitPlan{words.epoch, words.force, words.without_vote};
       });
   commit->add_option(
       "--epoch", words.epoch,
@@ -148,10 +152,89 @@ void ClusterLine::AddChanges() {
       "--force", words.force,
       "commit while the last change is still moving data; reads may\n"
       "miss data until it has arrived");
+  commit->add_flag(
+      "--without-vote", words.without_vote,
+      "like --force, after most members were permanently lost; run it\n"
+      "on one node only");
   Admin("pause", "pause hash-tree partition transfers cluster-wide",
         [] { return net::PauseTransfers{true}; });
   Admin("resume", "resume partition transfers",
         [] { return net::PauseTransfers{false}; });
+}
+
+void AddTime(CLI::App& command, const std::string& name,
+             std::optional<absl::Duration>& time, const char* help) {
+  const auto parse = [name, &time](const std::string& word) {
+    const absl::StatusOr<int64_t> ms = ParseTtl(word);
+    if (!ms.ok())
+      throw CLI::ValidationError(name,
+                                 "expected a time such as 30s, 10m, 2h or 1d");
+    time = absl::Milliseconds(*ms);
+  };
+  command.add_option_function<std::string>(name, parse, help)
+      ->required(!name.starts_with("--"));
+}
+
+void ClusterLine::AddAutopilot() {
+  ClusterWords& words = words_;
+  replica::SetAutopilot& change = words.autopilot;
+  CLI::App* group =
+      Add("autopilot", "show what the autopilot does next, or why it waits");
+  group->require_subcommand(0, 1);
+  CLI::App* on = group
+                     ->add_subcommand(
+                         "on",
+                         "add new nodes and rebuild the replicas of dead ones\n"
+                         "automatically; also enables votes")
+                     ->fallthrough();
+  AddTime(
+      *on, "--steady", change.steady,
+      "how long all nodes must be up before a join or a drain\n(initially 1m)");
+  AddTime(*on, "--dead-after", change.dead_after,
+          "how long a node must be down before its replicas are\n"
+          "rebuilt (initially 30m)");
+  on->add_option("--disk-max", change.disk_max_percent,
+                 "percentage up to which a disk may be filled (initially 80)")
+      ->check(CLI::Range(1u, 100u));
+  CLI::App* off =
+      group->add_subcommand("off", "stop automatic changes; votes stay enabled")
+          ->fallthrough();
+  CLI::App* hold =
+      group
+          ->add_subcommand("hold",
+                           "start no changes for some time, as for maintenance")
+          ->fallthrough();
+  AddTime(*hold, "TIME", change.hold, "such as 2h");
+  group->callback([choose = choose_, group, off, &change] {
+    change.on = !off->parsed();
+    const auto given =
+        group->get_subcommands().empty() ? std::nullopt : std::optional(change);
+    choose([given](Caller& caller, const Output& output) {
+      return RunAutopilot(caller.client(), given, output);
+    });
+  });
+
+  CLI::App* drain = Add(
+      "drain", "have the autopilot move all data off a node; `join` cancels it",
+      [&words](Caller& caller, const Output& output) {
+        return RunDrain(caller.client(), words.node, words.wait, output);
+      });
+  drain->add_option("NODE", words.node)->required();
+  drain->add_flag("--wait", words.wait,
+                  "return when the node can be shut down");
+
+  CLI::App* replicas = Admin(
+      "replicas", "stage another replication factor; needs votes", [&words] {
+        return NamedChange{ChangeKind::kReplicas, words.node, "", words.weight};
+      });
+  replicas->add_option("N", words.weight, "replicas in each region")
+      ->required()
+      ->check(CLI::Range(1u, replica::kReplicasMax));
+  replicas->add_option("--region", words.node, "change only this region");
+  Admin("enable-votes",
+        "require a majority of the members for each ring change;\n"
+        "cannot be undone",
+        [] { return net::EnableVotes{}; });
 }
 
 void ClusterLine::AddFeatures() {

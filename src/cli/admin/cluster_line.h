@@ -22,6 +22,9 @@ struct ClusterWords {
   uint64_t epoch = 0;
   uint32_t weight = 0;
   bool force = false;
+  bool without_vote = false;
+  bool wait = false;
+  replica::SetAutopilot autopilot;
   LocalCluster local;
 };
 

@@ -289,21 +289,13 @@ void SimCluster::OnGossip(uint32_t from, uint32_t to, net::PeerGossip gossip) {
     return;
   OnStrand(to, [this, from, to, gossip = std::move(gossip)](
                    Cluster& cluster, absl::Duration now) {
-    absl::Status handled;
-    switch (gossip.kind) {
-      case ClusterEnvelope::Kind::kGossip:
-        handled = cluster.HandleGossip(NodeId{from}, gossip.bytes, now);
-        break;
-      case ClusterEnvelope::Kind::kConfig:
-        handled = cluster.HandleConfig(NodeId{from}, gossip.bytes, now);
-        if (absl::IsFailedPrecondition(handled)) {  // as after a reconnect
-          handled = cluster.HandleConfig(NodeId{from}, gossip.bytes, now);
-        }
-        break;
-      case ClusterEnvelope::Kind::kConfigRequest:
-        cluster.HandleConfigRequest(NodeId{from}, now);
-        break;
-    }
+    const auto handle = [&] {
+      return cluster.HandleMessage(NodeId{from}, gossip.kind, gossip.bytes,
+                                   now);
+    };
+    absl::Status handled = handle();
+    if (absl::IsFailedPrecondition(handled))
+      handled = handle();  // as after a reconnect
     if (handled.ok()) return;
     observer_.OnViolation(absl::StrCat("node ", to, " refuses what node ", from,
                                        " gossips: ", handled.ToString()));

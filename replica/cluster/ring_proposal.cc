@@ -1,0 +1,131 @@
+#include "replica/cluster/ring_proposal.h"
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/string_view.h"
+#include "crdt/check.h"
+#include "crdt/hooks.h"
+
+namespace dovetail::replica {
+namespace {
+
+// Half in each region is also half of all.
+absl::Status CheckHalfDone(const ClusterSnapshot& cluster,
+                           PartitionId partition) {
+  std::map<absl::string_view, std::vector<NodeId>> incomplete;
+  for (const NodeId owner : cluster.ring.Owners(partition)) {
+    const NodeReport& node = cluster.nodes.at(owner);
+    if (!node.done) incomplete[node.member.region].push_back(owner);
+  }
+  for (const auto& [region, owners] : incomplete) {
+    if (2 * owners.size() <= cluster.ring.replicas(region)) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("most replicas of partition ", Index(partition),
+                     " are incomplete or lost (", cluster.Names(owners),
+                     "); wait for them, or accept a possible loss with "
+                     "`dovetail cluster commit --force`"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+size_t VoteQuorum(const CommittedRing& ring) {
+  const size_t members = ring.ring().members.size();
+  return ring.voted() || DOVETAIL_MUTANT("votes: a majority enables them")
+             ? members / 2 + 1
+             : members;
+}
+
+absl::Status CheckVoteQuorum(const ClusterSnapshot& cluster) {
+  std::vector<NodeId> unreachable;
+  std::vector<NodeId> wiped;
+  for (const auto& [id, node] : cluster.nodes) {
+    if (node.in_ring && !node.up_for) unreachable.push_back(id);
+    if (node.new_disk) wiped.push_back(id);
+  }
+  const size_t members = cluster.ring.spec().members.size();
+  const size_t voters = members - unreachable.size() - wiped.size();
+  const size_t quorum = VoteQuorum(*cluster.config.ring);
+  if (voters >= quorum) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the vote needs ", quorum, " of ", members, " members, but only ", voters,
+      " can take part",
+      unreachable.empty() ? "" : "; unreachable: ", cluster.Names(unreachable),
+      wiped.empty() ? "" : "; on a new disk: ", cluster.Names(wiped),
+      cluster.config.features.Has(Feature::kVotes)
+          ? ". If their disks are permanently lost, see `dovetail cluster "
+            "commit --without-vote`"
+          : ""));
+}
+
+absl::Status CheckRebalanced(const ClusterSnapshot& cluster,
+                             const std::set<NodeId>& leaving) {
+  std::vector<NodeId> awaited;
+  bool all_done = true;
+  for (const auto& [id, node] : cluster.nodes) {
+    if (!node.in_ring || node.done || node.member.weight == 0) continue;
+    all_done = false;
+    if (!leaving.contains(id) && !node.new_disk) awaited.push_back(id);
+  }
+  if (!awaited.empty() &&
+      !DOVETAIL_MUTANT("votes: incomplete members are not awaited")) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "data is still moving to its owners in the ring of epoch ",
+        cluster.ring.epoch(), "; not complete yet: ", cluster.Names(awaited)));
+  }
+  for (uint32_t p = 0; !all_done && p < cluster.ring.partitions(); ++p) {
+    DOVETAIL_RETURN_IF_ERROR(
+        CheckHalfDone(cluster, static_cast<PartitionId>(p)));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<ClusterConfig> MakeProposal(const ClusterSnapshot& cluster,
+                                           const Plan& plan, bool forced) {
+  const ClusterConfig& current = cluster.config;
+  const std::optional<VotedRing>& last = current.ring->voted();
+  ClusterConfig next{current.ring, current.staged, {}, {}, {}};
+  next.features = {Feature::kVotes};
+  next.autopilot = current.autopilot;
+  DOVETAIL_RETURN_IF_ERROR(Commit(next, plan, cluster.self));
+
+  const AutopilotConfig::Author author{cluster.self, cluster.wall_ms};
+  const auto disk_of = [&](NodeId id) {
+    return cluster.nodes.contains(id) ? cluster.nodes.at(id).disk : 0;
+  };
+  VotedRing voted{cluster.self, forced || !last, {},
+                  {},           plan.out,        plan.full_weights};
+  for (const RingMember& member : cluster.ring.spec().members) {
+    voted.disks[member.id] =
+        last ? last->DiskOf(member.id) : disk_of(member.id);
+    if (cluster.nodes.at(member.id).new_disk && cluster.IsExcluded(member.id))
+      next.autopilot.Exclude(member.id, disk_of(member.id), author);
+  }
+  for (const RingMember& member : plan.target.members) {
+    voted.disks[member.id] = disk_of(member.id);
+    if (cluster.ring.Find(member.id) != nullptr &&
+        cluster.nodes.at(member.id).new_disk)
+      voted.new_disks.insert(member.id);
+  }
+  next.ring = next.ring->WithVotes(std::move(voted));
+  if (plan.included.empty()) return next;
+
+  // The autopilot must not undo what an operator commits.
+  for (const auto& [subject, change] : current.staged.Effective()) {
+    using enum ChangeKind;
+    if (change.kind == kJoin || change.kind == kReplace)
+      next.autopilot.Include(change.member.id, author);
+    if (change.kind == kLeave || change.kind == kRemove ||
+        change.kind == kReplace)
+      next.autopilot.Exclude(subject, disk_of(subject), author);
+  }
+  return next;
+}
+
+}  // namespace dovetail::replica

@@ -1,0 +1,35 @@
+// When a ring may be put to the vote, and the value that is voted on.
+#ifndef DOVETAIL_REPLICA_CLUSTER_RING_PROPOSAL_H_
+#define DOVETAIL_REPLICA_CLUSTER_RING_PROPOSAL_H_
+
+#include <cstddef>
+#include <set>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "replica/cluster/cluster_snapshot.h"
+#include "replica/cluster/ring_plan.h"
+
+namespace dovetail::replica {
+
+// A majority of the members. The first vote needs all of them, because until
+// then each may commit alone.
+size_t VoteQuorum(const CommittedRing& ring);
+
+// Errors: FailedPrecondition if fewer voters than that are reachable.
+absl::Status CheckVoteQuorum(const ClusterSnapshot& cluster);
+
+// The next ring remembers only this one, so this one must have all the data:
+// every member that stays must be done, and half of each partition's owners in
+// each region. Errors: FailedPrecondition.
+absl::Status CheckRebalanced(const ClusterSnapshot& cluster,
+                             const std::set<NodeId>& leaving);
+
+// What every node merges into its configuration if `plan` is chosen. The ring
+// admits the new disks of its members. Errors: of Commit.
+absl::StatusOr<ClusterConfig> MakeProposal(const ClusterSnapshot& cluster,
+                                           const Plan& plan, bool forced);
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_CLUSTER_RING_PROPOSAL_H_

@@ -1,0 +1,335 @@
+#include "replica/cluster/voting.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/hooks.h"
+#include "crdt/text.h"
+#include "replica/cluster/cluster.h"
+#include "replica/cluster/ring_proposal.h"
+
+namespace dovetail::replica {
+
+Voting::Voting(Cluster& cluster, VotingOptions options, uint64_t seed,
+               absl::Duration now)
+    : cluster_(cluster),
+      options_(std::move(options)),
+      vote_(
+          options_.stored,
+          [this](const VoteState& state) {
+            return !options_.save_vote || NoteSaved(options_.save_vote(state));
+          },
+          seed),
+      next_tick_(now) {}
+
+NodeId Voting::self() const { return cluster_.membership().self().info.id; }
+
+bool Voting::required() const {
+  return cluster_.config().features.Has(Feature::kVotes) ||
+         vote_.undecided() != nullptr;
+}
+
+bool Voting::IsDiskAdmitted() const {
+  const std::optional<VotedRing>& voted = cluster_.config().ring->voted();
+  return !voted || cluster_.ring().Find(self()) == nullptr ||
+         voted->DiskOf(self()) == cluster_.announcements().Of(self())->nonce ||
+         DOVETAIL_MUTANT("votes: a new disk votes");
+}
+
+ClusterSnapshot Voting::Snapshot(absl::Duration now) const {
+  ClusterSnapshot snapshot{cluster_.config(), cluster_.ring(), cluster_.loads(),
+                           self(), wall_ms_};
+  const RingStamp ring = cluster_.ring_stamp();
+  for (const RingMember& member : cluster_.ring().spec().members) {
+    NodeReport& node = snapshot.nodes[member.id];
+    node.member = member;
+    node.in_ring = true;
+    node.done = cluster_.settled();
+    // Gossip forgets a dead node when all others restart.
+    if (!cluster_.IsReachable(member.id))
+      node.down_for = absl::InfiniteDuration();
+  }
+  for (const auto& [id, known] : cluster_.membership().members()) {
+    NodeReport& node = snapshot.nodes[id];
+    if (!node.in_ring) {
+      const LoadTable::Known* const load = cluster_.loads().Of(id);
+      node.member = {id,
+                     known.info.zone,
+                     known.info.region,
+                     load != nullptr ? load->load.weight : 0,
+                     0,
+                     known.info.name};
+    }
+    node.down_for = known.state >= MemberState::kDead
+                        ? std::optional(now - known.since)
+                        : std::nullopt;
+    const std::optional<Holdings> said = HoldingsOf(known.info);
+    if (said && said->ring.epoch == ring.epoch)
+      node.done = said->ring == ring && said->incomplete == 0;
+  }
+  const std::optional<VotedRing>& voted = cluster_.config().ring->voted();
+  for (auto& [id, node] : snapshot.nodes) {
+    if (id == self() || cluster_.IsReachable(id)) {
+      const auto since = up_since_.find(id);
+      node.up_for =
+          since == up_since_.end() ? absl::ZeroDuration() : now - since->second;
+    }
+    node.disk = cluster_.announcements().Of(id).value_or(Announcement()).nonce;
+    if (!voted || !node.in_ring) continue;
+    if (!node.up_for) node.disk = voted->DiskOf(id);  // its hello may be old
+    node.new_disk = node.disk != voted->DiskOf(id);
+    node.done &= !node.new_disk;
+  }
+  return snapshot;
+}
+
+// --- The operator -----------------------------------------------------------
+
+absl::Status Voting::CheckCanEnable(absl::Duration now) const {
+  if (cluster_.config().ring->voted()) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(cluster_.CheckSupported({Feature::kVotes}));
+  DOVETAIL_RETURN_IF_ERROR(CheckVoteQuorum(Snapshot(now)));
+  // Without an origin, a long history of rings would let other clusters in.
+  if (!cluster_.config().origin) {
+    return absl::FailedPreconditionError(
+        "run `dovetail cluster upgrade finish` first");
+  }
+  return cluster_.CheckTransfers();
+}
+
+absl::Status Voting::Enable(absl::Duration now) {
+  if (cluster_.config().ring->voted()) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(CheckCanEnable(now));
+  DOVETAIL_ASSIGN_OR_RETURN(const Plan plan,
+                            PlanChanges(cluster_.config(), {}));
+  DOVETAIL_RETURN_IF_ERROR(cluster_.Enable({Feature::kVotes}, now));
+  return Propose(Snapshot(now), plan, CommitRule::kSafe, now);
+}
+
+absl::Status Voting::Commit(const Plan& plan, CommitRule rule,
+                            absl::Duration now) {
+  const ClusterSnapshot snapshot = Snapshot(now);
+  if (rule != CommitRule::kWithoutVote) {
+    DOVETAIL_RETURN_IF_ERROR(CheckVoteQuorum(snapshot));
+  }
+  if (rule == CommitRule::kSafe) {
+    std::set<NodeId> leaving;
+    for (const RingMember& member : cluster_.ring().spec().members)
+      leaving.insert(member.id);
+    for (const RingMember& member : plan.target.members)
+      leaving.erase(member.id);
+    DOVETAIL_RETURN_IF_ERROR(CheckRebalanced(snapshot, leaving));
+  }
+  return Propose(snapshot, plan, rule, now);
+}
+
+absl::Status Voting::Set(const SetAutopilot& change, absl::Duration now) {
+  AutopilotConfig autopilot = cluster_.config().autopilot;
+  const bool is_first = autopilot.settings().changed.counter == 0;
+  DOVETAIL_RETURN_IF_ERROR(autopilot.Set(change, {self(), wall_ms_}));
+  if (is_first && !change.on) return absl::OkStatus();
+  if (is_first) {
+    DOVETAIL_RETURN_IF_ERROR(Enable(now));
+    // These may have been taken out on purpose.
+    for (const auto& [id, node] : Snapshot(now).nodes) {
+      if (!node.in_ring) autopilot.Exclude(id, node.disk, {self(), wall_ms_});
+    }
+  }
+  Publish(std::move(autopilot), now);
+  return absl::OkStatus();
+}
+
+absl::Status Voting::Drain(const std::string& name, absl::Duration now) {
+  AutopilotConfig autopilot = cluster_.config().autopilot;
+  if (!autopilot.settings().on) {
+    return absl::FailedPreconditionError(
+        "the autopilot is off; run `dovetail cluster autopilot on`, or use "
+        "`dovetail cluster leave` and `commit`");
+  }
+  for (const auto& [id, node] : Snapshot(now).nodes) {
+    if (node.member.name != name) continue;
+    autopilot.Exclude(id, node.disk, {self(), wall_ms_});
+    Publish(std::move(autopilot), now);
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat("unknown node ", crdt::Word(name),
+                   "; `dovetail cluster members` lists the names"));
+}
+
+std::set<NodeId> Voting::Excluded() const {
+  const ClusterSnapshot snapshot = Snapshot(next_tick_);
+  std::set<NodeId> excluded;
+  for (const auto& [id, node] : snapshot.nodes) {
+    if (snapshot.IsExcluded(id)) excluded.insert(id);
+  }
+  return excluded;
+}
+
+void Voting::CancelDrain(NodeId node, absl::Duration now) {
+  AutopilotConfig autopilot = cluster_.config().autopilot;
+  autopilot.Include(node, {self(), wall_ms_});
+  Publish(std::move(autopilot), now);
+}
+
+void Voting::Publish(AutopilotConfig autopilot, absl::Duration now) {
+  ClusterConfig change;
+  change.autopilot = std::move(autopilot);
+  cluster_.MergeConfig(change, std::nullopt, now);
+  Tick(now);  // so that the operator sees the new status
+}
+
+// --- The vote ---------------------------------------------------------------
+
+void Voting::OnFounded(ClusterConfig& config) const {
+  const auto supports_votes = [this](const RingMember& member) {
+    return cluster_.announcements()
+        .MissingAt(member.id, {Feature::kVotes})
+        .empty();
+  };
+  if (!options_.autopilot ||
+      !std::ranges::all_of(config.ring->ring().members, supports_votes))
+    return;
+  // At time 0, so that any operator's command overrides it.
+  DOVETAIL_CHECK(config.autopilot.Set({}, {}).ok());
+  config.features.Add({Feature::kVotes});
+}
+
+void Voting::OnRing() {
+  RingVote::Electorate electorate{
+      cluster_.ring_stamp(), {}, VoteQuorum(*cluster_.config().ring)};
+  for (const RingMember& member : cluster_.ring().spec().members)
+    electorate.members.insert(member.id);
+  electorate.includes_self =
+      electorate.members.contains(self()) && IsDiskAdmitted();
+  vote_.SetElectorate(std::move(electorate));
+  next_tick_ -= kAutopilotPeriod;  // the status is out of date
+}
+
+absl::Status Voting::Propose(const ClusterSnapshot& snapshot, const Plan& plan,
+                             CommitRule rule, absl::Duration now) {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const ClusterConfig proposal,
+      MakeProposal(snapshot, plan, rule != CommitRule::kSafe));
+  last_proposal_ = proposal.ring->stamp();
+  if (rule == CommitRule::kWithoutVote) return Install(proposal, now);
+  vote_.Propose(EncodeClusterConfig(proposal), now);
+  Flush(now);
+  return absl::OkStatus();
+}
+
+absl::Status Voting::HandleMessage(NodeId from, absl::string_view bytes,
+                                   absl::Duration now) {
+  DOVETAIL_ASSIGN_OR_RETURN(const VoteMessage message,
+                            VoteMessage::Decode(bytes));
+  if (!cluster_.IsAdmitted(from)) return absl::OkStatus();
+  if (!message.state.value.empty()) {
+    DOVETAIL_RETURN_IF_ERROR(
+        cluster_.DecodeConfig(message.state.value).status());
+  }
+  if (message.state.base != cluster_.ring_stamp())
+    cluster_.MeetConfig(from, message.state.base, now);
+  Receive(from, message, now);
+  Flush(now);
+  return absl::OkStatus();
+}
+
+void Voting::Receive(NodeId from, const VoteMessage& message,
+                     absl::Duration now) {
+  const std::optional<std::string> chosen = vote_.Handle(from, message, now);
+  if (!chosen) return;
+  const absl::StatusOr<ClusterConfig> proposal = DecodeClusterConfig(*chosen);
+  DOVETAIL_CHECK(proposal.ok());  // made here, or checked on arrival
+  // A failure is logged, and the members that accepted the ring finish the
+  // vote.
+  Install(*proposal, now).IgnoreError();
+}
+
+void Voting::Flush(absl::Duration now) {
+  for (auto outbox = vote_.TakeMessages(); !outbox.empty();
+       outbox = vote_.TakeMessages()) {
+    for (const auto& [to, message] : outbox) {
+      to == self() ? Receive(to, message, now)
+                   : cluster_.SendVote(to, message.Encode());
+    }
+  }
+}
+
+absl::Status Voting::Install(const ClusterConfig& change, absl::Duration now) {
+  DOVETAIL_RETURN_IF_ERROR(StoreRingOf(change));
+  cluster_.MergeConfig(change, std::nullopt, now);
+  return absl::OkStatus();
+}
+
+absl::Status Voting::StoreRingOf(const ClusterConfig& theirs) {
+  if (!options_.save_config || !theirs.ring->voted() ||
+      !Precedes(*cluster_.config().ring, *theirs.ring) ||
+      DOVETAIL_MUTANT("votes: a ring is used before it is stored")) {
+    return absl::OkStatus();
+  }
+  ClusterConfig merged = cluster_.config();
+  Merge(merged, theirs);
+  absl::Status saved = options_.save_config(merged);
+  NoteSaved(saved);
+  return saved;
+}
+
+bool Voting::NoteSaved(const absl::Status& saved) {
+  if (!std::exchange(save_failed_, !saved.ok()) && !saved.ok()) {
+    cluster_.Log(
+        absl::StrCat("this node cannot vote, and stays on the ring of epoch ",
+                     cluster_.config().epoch(), ": ", saved.message()));
+  }
+  return saved.ok();
+}
+
+// --- Timers -----------------------------------------------------------------
+
+absl::Duration Voting::next_deadline() const {
+  return required() ? std::min(next_tick_, vote_.next_deadline())
+                    : absl::InfiniteDuration();
+}
+
+void Voting::HandleTimers(absl::Duration now) {
+  if (!required()) return;
+  vote_.HandleTimers(now);
+  Flush(now);
+  if (now >= next_tick_) Tick(now);
+}
+
+void Voting::Tick(absl::Duration now) {
+  next_tick_ = now + kAutopilotPeriod;
+  const ClusterSnapshot snapshot = Snapshot(now);
+  for (const auto& [id, node] : snapshot.nodes) {
+    if (node.up_for) up_since_.try_emplace(id, now);
+  }
+  const std::string last_reason = status().reason;
+  const std::optional<Plan> plan = autopilot_.Tick(snapshot, now);
+  if (!status().reason.empty() && status().reason != last_reason) {
+    cluster_.Log(absl::StrCat("autopilot: waiting: ", status().waiting));
+  }
+  if (!snapshot.nodes.at(self()).in_ring || vote_.proposing() ||
+      now < vote_.last_request() + 2 * kAutopilotPeriod +
+                ProposalDelay(snapshot)) {
+    return;
+  }
+  if (vote_.undecided() != nullptr && CheckVoteQuorum(snapshot).ok()) {
+    cluster_.Log("finishing an interrupted vote on the next ring");
+    vote_.Propose(*vote_.undecided(), now);
+    Flush(now);
+  } else if (plan) {
+    cluster_.Log(absl::StrCat("autopilot: proposing the ring of epoch ",
+                              plan->target.epoch, ": ", status().next));
+    const absl::Status proposed =
+        Propose(snapshot, *plan, CommitRule::kSafe, now);
+    if (!proposed.ok())
+      cluster_.Log(absl::StrCat("autopilot: ", proposed.message()));
+  }
+}
+
+}  // namespace dovetail::replica
