@@ -215,7 +215,7 @@ void WriteVotes(const Folder& folder) {
   plan.full_weights[NodeId{3}] = 200;
   replica::ClusterConfig next =
       MakeProposal(node.voting().Snapshot({}), plan, false).value();
-  next.autopilot.Exclude(NodeId{3}, 7, {});
+  next.autopilot.Drain(NodeId{3}, 7, {});
   DOVETAIL_CHECK(
       next.autopilot.Set({}, {}).ok() &&
       next.staged.Stage(NodeId{2}, replica::SetReplicas("", 2)).ok());

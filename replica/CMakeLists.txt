@@ -73,6 +73,7 @@ add_library(dovetail_replica STATIC
   commands/grants.cc
   commands/homes.cc
   commands/homes_hand_back.cc
+  commands/lease_quorum.cc
   commands/working_state.cc
   measure/peer_clocks.cc
   measure/request_stats.cc
@@ -138,6 +139,7 @@ add_library(dovetail_replica STATIC
   requests/index_pager.cc
   requests/list_coordinator.cc
   requests/list_cover.cc
+  requests/list_quorum.cc
   requests/list_session.cc
   requests/offline_write.cc
   requests/read_coordinator.cc

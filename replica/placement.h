@@ -116,6 +116,9 @@ class Placement {
   // once all have said that they are complete.
   bool moves() const { return moves_; }
   Commit commit() const { return commit_; }
+  // Whether the autopilot took out nodes that may return with their data.
+  bool has_nodes_out() const { return has_nodes_out_; }
+  void set_has_nodes_out(bool any) { has_nodes_out_ = any; }
   bool voted() const { return commit_ != Commit::kWithoutVotes; }
   // Whether what a node says by the ring `by` counts for requests by this one.
   // That of the ring before does, while its owners are asked, too. By any other
@@ -194,6 +197,7 @@ class Placement {
   RingLineage lineage_;
   Commit commit_ = Commit::kWithoutVotes;
   bool moves_ = false;
+  bool has_nodes_out_ = false;
   bool one_region_ = true;
   std::map<NodeId, Member> members_;
   std::vector<Row> rows_;

@@ -14,9 +14,9 @@
 #ifndef DOVETAIL_REPLICA_UNLISTED_BOARD_H_
 #define DOVETAIL_REPLICA_UNLISTED_BOARD_H_
 
-#include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "crdt/check.h"
@@ -27,7 +27,7 @@ namespace dovetail::replica {
 class UnlistedBoard {
  public:
   explicit UnlistedBoard(uint32_t partitions)
-      : named_(partitions), epochs_(partitions) {
+      : named_(partitions), rings_(partitions) {
     for (auto& named : named_) named.store(true, std::memory_order_relaxed);
   }
 
@@ -46,19 +46,25 @@ class UnlistedBoard {
     return all;
   }
 
-  // Of the voted ring that the partition's shard uses. Set after Set(), and
-  // read before All().
-  void SetEpoch(PartitionId partition, uint64_t epoch) {
-    epochs_[Index(partition)] = epoch;
+  // Under a voted ring: the epoch that the partition's shard uses, and whether
+  // this node is a complete owner. Set after Set(), and read before All().
+  void SetRing(PartitionId partition, uint64_t epoch, bool complete) {
+    rings_[Index(partition)] = 2 * epoch + (complete ? 1 : 0);
   }
-  bool AllUseEpoch(uint64_t epoch) const {
-    return std::ranges::all_of(epochs_,
-                               [&](const auto& its) { return its == epoch; });
+  // The complete partitions, in order; nullopt unless all shards use `epoch`.
+  std::optional<std::vector<PartitionId>> CompleteIn(uint64_t epoch) const {
+    std::vector<PartitionId> complete;
+    for (uint32_t p = 0; p < rings_.size(); ++p) {
+      const uint64_t state = rings_[p];
+      if (state / 2 != epoch) return std::nullopt;
+      if (state % 2 == 1) complete.push_back(static_cast<PartitionId>(p));
+    }
+    return complete;
   }
 
  private:
   std::vector<std::atomic<bool>> named_;
-  std::vector<std::atomic<uint64_t>> epochs_;
+  std::vector<std::atomic<uint64_t>> rings_;
 };
 
 }  // namespace dovetail::replica

@@ -195,6 +195,7 @@ struct PeerMessage {
       epoch @119 :UInt64;  # as in ack; only with the feature `votes`
       ringHigh @120 :UInt64;
       ringLow @121 :UInt64;
+      complete @124 :List(UInt16);  # partitions, in order
     }
     presenceQuery :group {
       ticket @37 :ReadTicket;

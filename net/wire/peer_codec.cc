@@ -277,10 +277,15 @@ struct BodyEncoder {
     body.setSame(m.same);
     if (!m.status.ok()) return;
     EncodeRing(m.ring, body);
-    auto unlisted = body.initUnlisted(static_cast<unsigned>(m.unlisted.size()));
-    for (unsigned i = 0; i < unlisted.size(); ++i) {
-      unlisted.set(i, Index(m.unlisted[i]));
-    }
+    const auto fill = [](auto list, const auto& partitions) {
+      for (unsigned i = 0; i < list.size(); ++i)
+        list.set(i, Index(partitions[i]));
+    };
+    fill(body.initUnlisted(static_cast<unsigned>(m.unlisted.size())),
+         m.unlisted);
+    if (!m.complete.empty())
+      fill(body.initComplete(static_cast<unsigned>(m.complete.size())),
+           m.complete);
     if (m.same) return;
     auto list = body.initObjects(static_cast<unsigned>(m.objects.size()));
     for (unsigned i = 0; i < list.size(); ++i) {

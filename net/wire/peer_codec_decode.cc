@@ -324,12 +324,13 @@ absl::StatusOr<replica::ListAnswer> DecodeListAnswer(
   answer.same = in.getSame();
   if (!answer.status.ok()) return answer;
   answer.ring = DecodeRing(in);
-  for (const uint16_t entry : in.getUnlisted()) {
-    const replica::PartitionId partition{entry};
-    if (!answer.unlisted.empty() && !(answer.unlisted.back() < partition)) {
-      return Malformed("partitions are not in ascending order");
+  for (auto [from, to] : {std::pair(in.getUnlisted(), &answer.unlisted),
+                          std::pair(in.getComplete(), &answer.complete)}) {
+    for (const uint16_t entry : from) {
+      if (!to->empty() && Index(to->back()) >= entry)
+        return Malformed("partitions are not in ascending order");
+      to->push_back(replica::PartitionId{entry});
     }
-    answer.unlisted.push_back(partition);
   }
   if (answer.same) return answer;
   for (const auto entry : in.getObjects()) {

@@ -72,8 +72,8 @@ struct BlobBytes {
     return bytes;
   }
   size_t operator()(const replica::ListAnswer& m) {
-    size_t bytes =
-        m.status.message().size() + m.unlisted.size() * sizeof(uint16_t);
+    size_t bytes = m.status.message().size() +
+                   (m.unlisted.size() + m.complete.size()) * sizeof(uint16_t);
     for (const replica::Listed& object : m.objects) {
       bytes += object.key.size() + kListedBytes;
     }

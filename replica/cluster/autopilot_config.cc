@@ -64,23 +64,24 @@ absl::Status AutopilotConfig::Set(const SetAutopilot& change,
   return absl::OkStatus();
 }
 
-void AutopilotConfig::Exclude(NodeId node, DiskId disk, const Author& author) {
+void AutopilotConfig::Mark(NodeId node, Rule rule, DiskId disk,
+                           const Author& author) {
   Exclusion& entry = exclusions_[node];
-  entry = {StampAfter(entry.changed, author.node, author.wall_ms), true, disk};
+  entry = {StampAfter(entry.changed, author.node, author.wall_ms), rule, disk};
   DropOldest();
 }
 
 void AutopilotConfig::Include(NodeId node, const Author& author) {
-  const auto found = exclusions_.find(node);
-  if (found == exclusions_.end()) return;
-  found->second = {
-      StampAfter(found->second.changed, author.node, author.wall_ms)};
+  if (exclusions_.contains(node)) Mark(node, Rule::kNone, 0, author);
 }
 
-bool AutopilotConfig::Excludes(NodeId node, DiskId disk) const {
+bool AutopilotConfig::Excludes(NodeId node, DiskId disk, bool is_member) const {
   const auto found = exclusions_.find(node);
-  return found != exclusions_.end() && found->second.active &&
-         (found->second.disk == 0 || found->second.disk == disk);
+  if (found == exclusions_.end()) return false;
+  const Exclusion& entry = found->second;
+  return (is_member ? entry.rule == Rule::kDrained
+                    : entry.rule != Rule::kNone) &&
+         (entry.disk == 0 || entry.disk == disk);
 }
 
 void AutopilotConfig::DropOldest() {
@@ -110,7 +111,7 @@ void AutopilotConfig::AppendTo(crdt::Writer& out) const {
   for (const auto& [node, exclusion] : exclusions_) {
     AppendId(out, node);
     AppendStamp(out, exclusion.changed);
-    out.Varint(exclusion.active ? 1 : 0);
+    out.Varint(static_cast<uint8_t>(exclusion.rule));
     out.Fixed64(exclusion.disk);
   }
 }
@@ -127,7 +128,8 @@ AutopilotConfig AutopilotConfig::ReadFrom(crdt::Reader& in) {
       config.settings_ != AutopilotSettings())
     in.Fail("autopilot settings without a stamp");
   ReadByNode(in, kMembersMax, [&](NodeId node) {
-    config.exclusions_[node] = {ReadRegisterStamp(in), ReadUint32(in, 1) == 1,
+    config.exclusions_[node] = {ReadRegisterStamp(in),
+                                static_cast<Rule>(ReadUint32(in, 2)),
                                 in.Fixed64()};
   });
   return config;

@@ -68,11 +68,17 @@ class AutopilotConfig {
   // Errors: InvalidArgument, FailedPrecondition; nothing has changed.
   absl::Status Set(const SetAutopilot& change, const Author& author);
 
-  // An excluded member is drained, and an excluded node does not join. The same
-  // name on another disk is a new node. Only the latest kMembersMax are kept.
-  void Exclude(NodeId node, DiskId disk, const Author& author);
+  // An excluded node does not join; Drain also makes a member leave. The same
+  // name on another disk is a new node. Only the latest kMembersMax entries are
+  // kept.
+  void Exclude(NodeId node, DiskId disk, const Author& author) {
+    Mark(node, Rule::kExcluded, disk, author);
+  }
+  void Drain(NodeId node, DiskId disk, const Author& author) {
+    Mark(node, Rule::kDrained, disk, author);
+  }
   void Include(NodeId node, const Author& author);
-  bool Excludes(NodeId node, DiskId disk) const;
+  bool Excludes(NodeId node, DiskId disk, bool is_member) const;
 
   void Merge(const AutopilotConfig& theirs);
   bool unused() const { return *this == AutopilotConfig(); }
@@ -85,12 +91,14 @@ class AutopilotConfig {
                          const AutopilotConfig&) = default;
 
  private:
+  enum class Rule : uint8_t { kNone, kDrained, kExcluded };
   struct Exclusion {
     Stamp changed;
-    bool active = false;
+    Rule rule = Rule::kNone;
     DiskId disk = 0;  // 0: any
     friend auto operator<=>(const Exclusion&, const Exclusion&) = default;
   };
+  void Mark(NodeId node, Rule rule, DiskId disk, const Author& author);
   void DropOldest();
 
   AutopilotSettings settings_;

@@ -148,9 +148,8 @@ void Surveyor::FindChanges() {
          "cluster abort`");
     due = {due.dead, {}, {}};
   }
-  for (const AutopilotStep& step :
-       {due, AutopilotStep{due.dead, due.joins, {}},
-        AutopilotStep{{}, due.joins, {}}, AutopilotStep{due.dead, {}, {}}}) {
+  for (const AutopilotStep& step : {due, AutopilotStep{due.dead, due.joins, {}},
+                                    AutopilotStep{due.dead, {}, {}}}) {
     if (step != AutopilotStep()) Offer(step);
   }
 }
@@ -193,11 +192,7 @@ std::vector<NodeId> Surveyor::FindNewNodes() {
 bool Surveyor::AreMembersSteady(const std::set<NodeId>& leaving) {
   std::vector<NodeId> unsteady;
   for (const auto& [id, node] : cluster_.nodes) {
-    // A member that is dead and has to stay may need the new nodes to replace
-    // it.
-    if (!node.in_ring || leaving.contains(id) ||
-        node.down_for >= settings_.dead_after())
-      continue;
+    if (!node.in_ring || leaving.contains(id)) continue;
     if (!node.up_for || *node.up_for < settings_.steady())
       unsteady.push_back(id);
   }

@@ -135,8 +135,7 @@ absl::Status Cluster::HandleConfig(NodeId from, absl::string_view bytes,
   }
   talks_[from].epoch = theirs.epoch();
   talks_[from].merged = true;
-  // Gossip offers the ring again.
-  if (!voting_.StoreRingOf(theirs).ok()) theirs.ring = config_.ring;
+  if (!voting_.StoreRingOf(theirs).ok()) theirs.ring.reset();  // it comes again
   MergeConfig(theirs, from, now);
   RecordHello(from, now);
   if (!linked_.contains(from)) UpdateLink(from, now);

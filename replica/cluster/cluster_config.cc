@@ -35,13 +35,15 @@ FeatureSet ReadFeatures(crdt::Reader& in) {
 void AppendVoting(crdt::Writer& out, const ClusterConfig& config) {
   config.autopilot.AppendTo(out);
   const bool voted = config.ring && config.ring->voted();
-  out.Varint(voted ? 1 : 0);
+  out.Varint(!voted ? 0 : config.ring_settled ? 2 : 1);
   if (voted) config.ring->voted()->AppendTo(out);
 }
 
 void ReadVoting(crdt::Reader& in, ClusterConfig& config) {
   config.autopilot = AutopilotConfig::ReadFrom(in);
-  if (ReadUint32(in, 1) == 0) return;
+  const uint32_t state = ReadUint32(in, 2);
+  if (state == 0) return;
+  config.ring_settled = state == 2;
   if (!config.ring || !config.ring->before())
     return in.Fail("a voted ring must follow another ring");
   const Hash128 digest = config.ring->digest();
@@ -245,9 +247,12 @@ ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
     }
     if (mine_loses) {
       mine.ring = theirs.ring;
+      mine.ring_settled = false;
       result.changed = true;
     }
   }
+  if (theirs.ring_settled && !mine.ring_settled && mine.ring == theirs.ring)
+    mine.ring_settled = result.changed = true;
   result.changed |= !theirs.features.Without(mine.features).empty();
   mine.features.Add(theirs.features);
   if (std::optional<ClusterOrigin> origin = theirs.origin) {

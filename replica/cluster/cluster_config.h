@@ -147,6 +147,9 @@ struct ClusterConfig {
   // an earlier release until `upgrade finish`.
   std::optional<ClusterOrigin> origin = std::nullopt;
   AutopilotConfig autopilot = {};  // unused without Feature::kVotes
+  // All owners of this voted ring have become complete. Gossip says so too, but
+  // forgets it when all nodes restart.
+  bool ring_settled = false;
 
   uint64_t epoch() const { return ring.has_value() ? ring->epoch() : 0; }
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;

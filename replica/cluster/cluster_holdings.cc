@@ -113,7 +113,7 @@ void Cluster::UpdateSettled() {
     if (!mine || mine->incomplete > 0) return;
   }
   bool all = true;
-  bool told = false;
+  bool told = config_.ring_settled;
   for (const RingMember& member : ring_->spec().members) {
     const std::optional<Holdings> said = SaidOf(member);
     told = told || (said && said->settled);

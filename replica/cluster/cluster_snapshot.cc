@@ -12,9 +12,10 @@ namespace dovetail::replica {
 bool ClusterSnapshot::IsExcluded(NodeId node) const {
   const NodeReport& report = nodes.at(node);
   // A drain continues on a new disk.
-  return config.autopilot.Excludes(node, report.disk) ||
+  return config.autopilot.Excludes(node, report.disk, report.in_ring) ||
          (report.new_disk &&
-          config.autopilot.Excludes(node, config.ring->voted()->DiskOf(node)));
+          config.autopilot.Excludes(node, config.ring->voted()->DiskOf(node),
+                                    report.in_ring));
 }
 
 std::string ClusterSnapshot::Names(const std::vector<NodeId>& ids) const {

@@ -50,10 +50,12 @@ Placement PlacementOf(const Ring& ring, const RingLineage& lineage,
                         : voted->forced ? Commit::kVotedForced
                         : gone.empty()  ? Commit::kVoted
                                         : Commit::kVotedRemoval;
-  return Placement(lineage, members, std::move(rows),
-                   before != nullptr ? Placement::Transfers::kUnderWay
-                                     : Placement::Transfers::kDone,
-                   commit);
+  Placement placement(lineage, members, std::move(rows),
+                      before != nullptr ? Placement::Transfers::kUnderWay
+                                        : Placement::Transfers::kDone,
+                      commit);
+  placement.set_has_nodes_out(voted && !voted->out.empty());
+  return placement;
 }
 
 absl::StatusOr<Placement> PlacementOf(const CommittedRing& committed) {

@@ -105,7 +105,7 @@ absl::StatusOr<ClusterConfig> MakeProposal(const ClusterSnapshot& cluster,
     voted.disks[member.id] =
         last ? last->DiskOf(member.id) : disk_of(member.id);
     if (cluster.nodes.at(member.id).new_disk && cluster.IsExcluded(member.id))
-      next.autopilot.Exclude(member.id, disk_of(member.id), author);
+      next.autopilot.Drain(member.id, disk_of(member.id), author);
   }
   for (const RingMember& member : plan.target.members) {
     voted.disks[member.id] = disk_of(member.id);

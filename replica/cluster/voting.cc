@@ -49,7 +49,7 @@ ClusterSnapshot Voting::Snapshot(absl::Duration now) const {
     NodeReport& node = snapshot.nodes[member.id];
     node.member = member;
     node.in_ring = true;
-    node.done = cluster_.settled();
+    node.done = cluster_.settled() || cluster_.config().ring_settled;
     // Gossip forgets a dead node when all others restart.
     if (!cluster_.IsReachable(member.id))
       node.down_for = absl::InfiniteDuration();
@@ -114,8 +114,10 @@ absl::Status Voting::Enable(absl::Duration now) {
 absl::Status Voting::Commit(const Plan& plan, CommitRule rule,
                             absl::Duration now) {
   const ClusterSnapshot snapshot = Snapshot(now);
-  if (rule != CommitRule::kWithoutVote) {
-    DOVETAIL_RETURN_IF_ERROR(CheckVoteQuorum(snapshot));
+  if (absl::Status quorum = CheckVoteQuorum(snapshot); quorum.ok()) {
+    rule = std::min(rule, CommitRule::kForce);
+  } else if (rule != CommitRule::kWithoutVote) {
+    return quorum;
   }
   if (rule == CommitRule::kSafe) {
     std::set<NodeId> leaving;
@@ -123,7 +125,13 @@ absl::Status Voting::Commit(const Plan& plan, CommitRule rule,
       leaving.insert(member.id);
     for (const RingMember& member : plan.target.members)
       leaving.erase(member.id);
-    DOVETAIL_RETURN_IF_ERROR(CheckRebalanced(snapshot, leaving));
+    const absl::Status done = CheckRebalanced(snapshot, leaving);
+    if (const AwaitedOwners awaited = cluster_.Awaited();
+        !done.ok() && !awaited.names.empty()) {
+      return absl::FailedPreconditionError(awaited.Describe() +
+                                           " with --force");
+    }
+    DOVETAIL_RETURN_IF_ERROR(done);
   }
   return Propose(snapshot, plan, rule, now);
 }
@@ -153,7 +161,13 @@ absl::Status Voting::Drain(const std::string& name, absl::Duration now) {
   }
   for (const auto& [id, node] : Snapshot(now).nodes) {
     if (node.member.name != name) continue;
-    autopilot.Exclude(id, node.disk, {self(), wall_ms_});
+    if (!cluster_.config().ring->voted() &&
+        cluster_.ring().spec().members.size() == 1 && node.in_ring) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(crdt::Word(name),
+                       " is the only node; start another with --join first"));
+    }
+    autopilot.Drain(id, node.disk, {self(), wall_ms_});
     Publish(std::move(autopilot), now);
     return absl::OkStatus();
   }
@@ -304,6 +318,12 @@ void Voting::HandleTimers(absl::Duration now) {
 
 void Voting::Tick(absl::Duration now) {
   next_tick_ = now + kAutopilotPeriod;
+  if (const ClusterConfig& config = cluster_.config();
+      cluster_.settled() && config.ring->voted() && !config.ring_settled) {
+    ClusterConfig change{config.ring, {}, {}, {}, {}};
+    change.ring_settled = true;
+    cluster_.MergeConfig(change, std::nullopt, now);
+  }
   const ClusterSnapshot snapshot = Snapshot(now);
   for (const auto& [id, node] : snapshot.nodes) {
     if (node.up_for) up_since_.try_emplace(id, now);

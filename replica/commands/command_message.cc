@@ -97,12 +97,18 @@ void Append(Writer& out, const HomeAnswer& answer) {
   AppendTerm(out, answer.granted);
   answer.applied.AppendTo(out);
   out.Byte(answer.doubts ? 1 : 0);
+  if (answer.standing) out.Byte(static_cast<uint8_t>(*answer.standing));
 }
 
 HomeAnswer ReadHomeAnswer(Reader& in) {
   constexpr auto kLast = static_cast<uint8_t>(HomeAnswer::Kind::kLeaving);
-  return {ReadCall(in), static_cast<HomeAnswer::Kind>(ReadByteUpTo(in, kLast)),
-          ReadTerm(in), ReadEvents(in), ReadFlag(in)};
+  HomeAnswer answer{ReadCall(in),
+                    static_cast<HomeAnswer::Kind>(ReadByteUpTo(in, kLast)),
+                    ReadTerm(in), ReadEvents(in), ReadFlag(in)};
+  if (in.remaining() > 0)
+    answer.standing = static_cast<Standing>(
+        ReadByteUpTo(in, static_cast<uint8_t>(Standing::kPartial)));
+  return answer;
 }
 
 void Append(Writer& out, const PassedCommands& passed) {

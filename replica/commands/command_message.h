@@ -6,6 +6,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <variant>
 
 #include "absl/status/statusor.h"
@@ -17,6 +18,7 @@
 #include "replica/ids.h"
 #include "replica/protocol/message.h"
 #include "replica/ring_stamp.h"
+#include "replica/standing.h"
 
 namespace dovetail::replica {
 
@@ -62,6 +64,8 @@ struct HomeAnswer {
   // To a claim: its E, and whether a restart may have cost it some of that.
   crdt::EventSet applied = {};
   bool doubts = false;
+  // Also to a claim, under a voted ring that names its disk.
+  std::optional<Standing> standing = std::nullopt;
   friend bool operator==(const HomeAnswer&, const HomeAnswer&) = default;
 };
 

@@ -89,12 +89,6 @@ void Grants::Grant(PartitionId partition, const Term& term) {
 
 bool Grants::Doubts(PartitionId partition) {
   if (DOVETAIL_MUTANT("home: a start has lost nothing")) return false;
-  if (!core_.IsDiskAdmitted() ||
-      (core_.placement.voted() &&
-       core_.placement.OwnedBefore(core_.identity.self, partition) &&
-       core_.StandingOf(partition) == Standing::kPartial)) {
-    return true;
-  }
   Doubt& doubt = doubts_[partition];
   if (doubt.over) return false;
   const crdt::EventSet& applied = core_.Get(partition).context().applied;
@@ -146,7 +140,8 @@ bool Grants::OnCall(NodeId from, PartitionId partition, HomeCall call,
     Send(from, partition,
          {.call = std::move(call),
           .applied = core_.Get(partition).context().applied,
-          .doubts = Doubts(partition)});
+          .doubts = Doubts(partition),
+          .standing = core_.ExactStandingOf(partition)});
   } else {
     Confirm(partition, std::move(call));
   }

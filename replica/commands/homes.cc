@@ -33,26 +33,11 @@ bool Homes::Reaches(NodeId node) const {
   return node == core_.identity.self || core_.Supports(node, Feature::kRedis);
 }
 
-bool Homes::IsMajority(PartitionId partition, Test counts) const {
-  const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
-  return 2 * std::ranges::count_if(owners, counts) > std::ssize(owners);
-}
-
-bool Homes::AreMajorities(PartitionId partition, Test counts) const {
-  // Without those whose disks are lost.
-  const absl::Span<const NodeId> before = core_.placement.Before(partition);
-  const size_t needed = std::min<size_t>(
-      before.size(), core_.placement.replicas_before(partition) / 2 + 1);
-  return IsMajority(partition, counts) &&
-         (static_cast<size_t>(std::ranges::count_if(before, counts)) >=
-              needed ||
-          DOVETAIL_MUTANT("home: the owners before are not asked"));
-}
-
 bool Homes::IsCutOff(PartitionId partition) const {
   const absl::Duration since = std::max(last_loss_, core_.opened);
   return core_.steady >= since + core_.options.home_alone_after &&
-         !AreMajorities(partition, [&](NodeId node) { return Reaches(node); });
+         !quorum_.AreMajorities(partition,
+                                [&](NodeId node) { return Reaches(node); });
 }
 
 bool Homes::Serves(PartitionId partition, bool strict) const {
@@ -100,7 +85,7 @@ std::optional<NodeId> Homes::OwnerAhead(PartitionId partition) const {
   const auto is_level = [&](NodeId node) {
     return Reaches(node) && !is_ahead(node);
   };
-  if (IsMajority(partition, is_level)) return std::nullopt;
+  if (quorum_.IsMajority(partition, is_level)) return std::nullopt;
   const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
   const auto found = std::ranges::find_if(owners, is_ahead);
   return found == owners.end() ? std::nullopt : std::optional(*found);
@@ -221,10 +206,16 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
   }
   const auto counts = [&](NodeId node) { return caught_up.contains(node); };
   const std::vector<NodeId> others = core_.OwnersAndBefore(partition);
-  const bool sure = std::ranges::all_of(others, counts) ||
-                    AreMajorities(partition, [&](NodeId node) {
-                      return counts(node) && !caught_up.at(node);
-                    });
+  const bool all = std::ranges::all_of(others, counts);
+  const auto trusted = [&](NodeId node) {
+    return all || (counts(node) && !caught_up.at(node));
+  };
+  const auto standing = [&](NodeId node) {
+    return node == self ? core_.ExactStandingOf(partition)
+                        : home.peers.at(node).grant->standing;
+  };
+  const bool sure = quorum_.AreMajorities(partition, counts) &&
+                    quorum_.HaveEveryWrite(partition, trusted, standing);
   const bool all_in_reach = std::ranges::all_of(
       others, [&](NodeId node) { return counts(node) || !Reaches(node); });
   // Just after a start, an owner that is out of reach may be well, and the only
@@ -234,7 +225,7 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
       DOVETAIL_MUTANT("home: serves before its links are made");
   const bool will_do =
       home.claim->sloppy && all_in_reach && links_are_made &&
-      (AreMajorities(partition, counts) || IsCutOff(partition));
+      (quorum_.AreMajorities(partition, counts) || IsCutOff(partition));
   if (!sure && !will_do) return;
   if (home.term != grants_.granted(partition)) {
     if (!core_.RoomOnDisk().ok()) return;
@@ -344,10 +335,10 @@ Homes::Confirmed Homes::Judge(PartitionId partition, const Mark& mark,
   };
   if (home.drains_until) {
     if (core_.steady >= *home.drains_until) return Confirmed::kNever;
-    return AreMajorities(partition, has_confirmed) ? Confirmed::kYes
-                                                   : Confirmed::kNotYet;
+    return quorum_.AreMajorities(partition, has_confirmed) ? Confirmed::kYes
+                                                           : Confirmed::kNotYet;
   }
-  if (IsMajority(partition, has_confirmed)) return Confirmed::kYes;
+  if (quorum_.IsMajority(partition, has_confirmed)) return Confirmed::kYes;
   if (!IsCutOff(partition)) return Confirmed::kNotYet;
   if (strict) return Confirmed::kNever;
   const bool all_in_reach = std::ranges::all_of(
@@ -428,7 +419,7 @@ void Homes::OnConfirmed(PartitionId partition, Home& home, Peer& peer,
   peer.round_sent = call.sent;
   changed_.insert(partition);
   if (!home.sure || home.outbid || core_.steady >= home.lease_until) return;
-  const bool by_most = IsMajority(partition, [&](NodeId node) {
+  const bool by_most = quorum_.IsMajority(partition, [&](NodeId node) {
     const auto other = home.peers.find(node);
     return node == core_.identity.self ||
            (other != home.peers.end() && other->second.round_sent >= call.sent);

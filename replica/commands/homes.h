@@ -50,6 +50,7 @@
 #include "replica/commands/arrears.h"
 #include "replica/commands/command_message.h"
 #include "replica/commands/grants.h"
+#include "replica/commands/lease_quorum.h"
 #include "replica/requests/alarms.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
@@ -164,13 +165,9 @@ class Homes final : public ShardPart {
     std::map<NodeId, Peer> peers;
     Patience patience;
   };
-  using Test = absl::FunctionRef<bool(NodeId)>;
 
   Home& At(PartitionId partition);
   bool Reaches(NodeId node) const;
-  bool IsMajority(PartitionId partition, Test counts) const;
-  // Of the owners, and of those before.
-  bool AreMajorities(PartitionId partition, Test counts) const;
   // No majority is in reach, and none is about to be.
   bool IsCutOff(PartitionId partition) const;
   std::optional<NodeId> Candidate(PartitionId partition, const Home& home,
@@ -194,6 +191,7 @@ class Homes final : public ShardPart {
 
   ShardCore& core_;
   const PullFrom pull_;
+  const LeaseQuorum quorum_{core_.placement};
   Grants grants_;
   Arrears arrears_;
   std::map<PartitionId, Home> homes_;

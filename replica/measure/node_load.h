@@ -1,7 +1,6 @@
-// How much does each node have to carry? Each tells the others once a second
-// (net/peer/peer_link.h); what was said last is kept here, for people, who look
-// at it, and for plans, which estimate by it what will move. Nothing else
-// depends on it: it may be old, or missing.
+// Each node reports its load to the others once a second. The last report is
+// kept for operators, for the estimates of plans and for the autopilot. It may
+// be old or missing.
 #ifndef DOVETAIL_REPLICA_MEASURE_NODE_LOAD_H_
 #define DOVETAIL_REPLICA_MEASURE_NODE_LOAD_H_
 

@@ -185,6 +185,8 @@ struct ListAnswer {
   std::vector<PartitionId> unlisted = {};
   // The voted ring that all its shards use, if there is one.
   RingStamp ring = {};
+  // Those that it owns and has completely under that ring, in order.
+  std::vector<PartitionId> complete = {};
 };
 
 // Coordinator of a listing → an owner, often itself: "does `required` of you,

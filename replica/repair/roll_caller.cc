@@ -34,7 +34,9 @@ bool RollCaller::IsStranger(PartitionId partition,
 
 std::optional<Processes> RollCaller::Present() const {
   // While data moves, those of the ring before would have to be asked, too.
-  if (core_.placement.moves()) return std::nullopt;
+  // So would nodes that are out: no timeout may declare their events lost.
+  if (core_.placement.moves() || core_.placement.has_nodes_out())
+    return std::nullopt;
   Processes present;
   for (const auto& [node, member] : core_.placement.members()) {
     if (node == core_.identity.self) {

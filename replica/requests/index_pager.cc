@@ -30,9 +30,12 @@ void IndexPager::Read(const ListRequest& request, Deadline deadline,
     range.begin = std::max(range.begin, IndexKey(*request.after) + '\0');
   Cursor cursor{std::move(range), request.limit, std::move(deadline),
                 std::move(done)};
-  if (core_.placement.voted() &&
-      core_.unlisted->AllUseEpoch(core_.placement.epoch()))
-    cursor.page.ring = core_.AnswerStamp();
+  if (core_.placement.voted()) {
+    if (auto complete = core_.unlisted->CompleteIn(core_.placement.epoch())) {
+      cursor.page.ring = core_.AnswerStamp();
+      cursor.page.complete = *std::move(complete);
+    }
+  }
   if (Advance(cursor)) return;
   if (waiting_.size() < kWaitingCursorsMax)
     return waiting_.push_back(std::move(cursor));

@@ -25,7 +25,9 @@ class IndexPager {
     std::vector<Listed> objects;
     bool more = false;
     std::vector<PartitionId> unlisted;
-    RingStamp ring = {};  // as in ListAnswer
+    // As in ListAnswer.
+    RingStamp ring = {};
+    std::vector<PartitionId> complete = {};
   };
   using Deadline = std::function<absl::Duration()>;  // it may be extended
   using Done = std::function<void(absl::StatusOr<Page>)>;

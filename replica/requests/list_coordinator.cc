@@ -69,10 +69,9 @@ void ListCoordinator::Start(RequestId id, const RequestOptions& options,
     return core_.Reply(id, absl::InvalidArgumentError(
                                "the limit of a listing must be at least 1"));
   }
-  Job job;
-  job.options = options;
-  if (absl::Status valid = Resolve(job); !valid.ok())
-    return core_.Reply(id, std::move(valid));
+  absl::StatusOr<ListQuorum> quorum = ListQuorum::Resolve(core_, options);
+  if (!quorum.ok()) return core_.Reply(id, quorum.status());
+  Job job(*std::move(quorum));
   job.id = id;
   for (SessionToken& token : std::exchange(request.session, {})) {
     if (token.events.empty() || DOVETAIL_MUTANT("list: a session is ignored")) {
@@ -89,20 +88,10 @@ void ListCoordinator::Start(RequestId id, const RequestOptions& options,
   FindCover(std::move(job), now);
 }
 
-absl::Status ListCoordinator::Resolve(Job& job) const {
-  const uint32_t fallback = core_.options.read_default;
-  DOVETAIL_ASSIGN_OR_RETURN(
-      job.required, RequiredOwners(core_.placement, job.options.read, fallback,
-                                   core_.Region()));
-  job.before = RequiredBefore(core_.placement, job.options.read, fallback,
-                              core_.Region());
-  return absl::OkStatus();
-}
-
 void ListCoordinator::OnRing(Now now) {
   std::vector<uint64_t> outdated;
   for (const auto& [sequence, job] : jobs_) {
-    if (core_.IsFenced(job.options) && !job.covering && !job.deciding)
+    if (job.quorum.fenced() && !job.covering && !job.deciding)
       outdated.push_back(sequence);
   }
   for (const uint64_t sequence : outdated) {
@@ -124,13 +113,10 @@ void ListCoordinator::Launch(Job job) {
 
 void ListCoordinator::OnOwnPage(Job job, absl::StatusOr<Page> page, Now now) {
   if (!page.ok()) return core_.Reply(job.id, page.status());
-  if (core_.IsFenced(job.options)) {  // the ring may have changed
-    if (absl::Status valid = Resolve(job); !valid.ok())
-      return core_.Reply(job.id, std::move(valid));
-  }
-  job.page.ring = page->ring;
-  job.unlisted.clear();
-  NoteUnlisted(job, core_.identity.self, page->unlisted);
+  if (absl::Status valid = job.quorum.Restart(); !valid.ok())
+    return core_.Reply(job.id, std::move(valid));
+  job.quorum.NotePage(core_.identity.self, page->ring, page->unlisted,
+                      std::move(page->complete));
   const bool enough = IsCovered(job, {core_.identity.self});
   if (enough && job.seen.empty()) {
     return core_.Reply(job.id, ListReply{InBucket(job.request.bucket,
@@ -164,87 +150,19 @@ void ListCoordinator::OnOwnPage(Job job, absl::StatusOr<Page> page, Now now) {
 absl::Status ListCoordinator::AskMore(uint64_t sequence, Job& job,
                                       std::vector<NodeId> nodes) {
   const size_t given = nodes.size();
-  const Placement& placement = core_.placement;
-  const auto usable = [&](NodeId node) {
-    return core_.IsUp(node) && !job.pages.WasAsked(node) &&
-           (!job.local || placement.RegionOf(node) == core_.Region());
-  };
-  // Local levels too may need to know what there was elsewhere.
-  const auto reachable = [&](NodeId node) {
-    return core_.IsUp(node) && !job.pages.WasAsked(node);
-  };
-  const auto of_owners = ListsAll(job, CoverOf::kOwners);
-  const auto of_before = ListsAll(job, CoverOf::kBefore);
-  absl::Status lacking;
-  nodes = WithCover(job, std::move(nodes));
-  if (HasBefore(job)) {
-    Cover before = GrowCover(placement, job.before, std::move(nodes), reachable,
-                             of_before, CoverOf::kBefore);
-    nodes = std::move(before.nodes);
-    lacking = std::move(before.lacking);
-  }
-  if (core_.peer_times.any_slow()) {  // who is slow only as far as needed
-    nodes = GrowCover(
-                placement, job.required, std::move(nodes),
-                [&](NodeId node) {
-                  return usable(node) && !core_.peer_times.IsSlow(node);
-                },
-                of_owners)
-                .nodes;
-  }
-  Cover cover =
-      GrowCover(placement, job.required, std::move(nodes), usable, of_owners);
+  const Cover cover =
+      job.quorum.Grow(WithCover(job, std::move(nodes)), [&](NodeId node) {
+        return core_.IsUp(node) && !job.pages.WasAsked(node);
+      });
   for (size_t i = given; i < cover.nodes.size(); ++i) {
     Ask(sequence, job, cover.nodes[i]);
   }
-  cover.lacking.Update(lacking);
   return cover.lacking;
-}
-
-bool ListCoordinator::HasBefore(const Job& job) const {
-  return core_.placement.moves() && !job.before.empty();
 }
 
 bool ListCoordinator::IsCovered(const Job& job,
                                 const std::vector<NodeId>& nodes) const {
-  if (!ShowsSeen(job, nodes)) return false;
-  if (job.here) return true;
-  const auto of_owners = ListsAll(job, CoverOf::kOwners);
-  const auto of_before = ListsAll(job, CoverOf::kBefore);
-  return Covers(core_.placement, job.required, nodes, of_owners) &&
-         (!HasBefore(job) ||
-          DOVETAIL_MUTANT("moves: who is filled lists all there is") ||
-          Covers(core_.placement, job.before, nodes, of_before,
-                 CoverOf::kBefore));
-}
-
-void ListCoordinator::NoteUnlisted(Job& job, NodeId node,
-                                   const std::vector<PartitionId>& unlisted) {
-  for (PartitionId partition : unlisted) {
-    job.unlisted.emplace(node, partition);
-  }
-}
-
-// While partitions move an owner that is being filled counts for what has come
-// since; what was there before is known to owners of before.
-std::function<bool(NodeId, PartitionId)> ListCoordinator::ListsAll(
-    const Job& job, CoverOf whose) const {
-  const bool all =
-      (whose == CoverOf::kOwners && core_.placement.moves()) ||
-      DOVETAIL_MUTANT("moves: who lost its disk lists all there is");
-  return [this, &job, all, whose](NodeId node, PartitionId partition) {
-    if (core_.IsFenced(job.options)) {
-      const Placement& placement = core_.placement;
-      const std::string& here = core_.Region();
-      if (node == core_.identity.self && job.page.ring != placement.ring())
-        return false;
-      if (job.local && placement.RegionOf(node) != here &&
-          (whose == CoverOf::kOwners ||
-           placement.CountIn(&here, placement.Before(partition)) > 0))
-        return false;
-    }
-    return all || !job.unlisted.contains({node, partition});
-  };
+  return ShowsSeen(job, nodes) && (job.here || job.quorum.IsMetBy(nodes));
 }
 
 void ListCoordinator::Ask(uint64_t sequence, Job& job, NodeId node) {
@@ -290,6 +208,7 @@ void ListCoordinator::Answer(NodeId from, PartitionId partition,
                   !DOVETAIL_BUGGIFY("list: the same, in full");
     answer.unlisted = std::move(page->unlisted);
     answer.ring = page->ring;
+    answer.complete = std::move(page->complete);
     if (!answer.same) {
       answer.objects = std::move(page->objects);
       answer.more = page->more;
@@ -308,7 +227,7 @@ void ListCoordinator::OnAnswer(NodeId from, ListAnswer answer, Now now) {
       job.pages.Answered(from)) {
     return;
   }
-  if (answer.status.ok() && core_.IsFenced(job.options) &&
+  if (answer.status.ok() && job.quorum.fenced() &&
       answer.ring != core_.placement.ring() &&
       !DOVETAIL_MUTANT("votes: listings count any ring")) {
     answer.status = CheckDiskAdmitted(core_.placement, from, answer.ring);
@@ -333,13 +252,16 @@ void ListCoordinator::OnAnswer(NodeId from, ListAnswer answer, Now now) {
     return;
   }
   job.pages.AddSuccess(from);
-  NoteUnlisted(job, from, answer.unlisted);
+  job.quorum.NotePage(from, answer.ring, answer.unlisted,
+                      std::move(answer.complete));
   if (!answer.same) {
     job.different.emplace_back(
         from, Page{std::move(answer.objects), answer.more, {}});
   }
   if (IsCovered(job, job.pages.succeeded())) return Decide(it, now);
-  if (answer.unlisted.empty()) return;
+  if (answer.unlisted.empty() &&
+      !(core_.placement.voted() && core_.placement.moves()))
+    return;
   DOVETAIL_MARK("list: a node is being filled, and others are asked");
   absl::Status asked = AskMore(it->first, job, job.pages.Hoped());
   if (!asked.ok()) Fail(it, std::move(asked));
@@ -399,7 +321,7 @@ void ListCoordinator::Gather(Job& job) const {
     // what came since a new ring, or what the session saw): then it may be gone
     // there.
     const auto says = [&](NodeId node) {
-      return owns(node) && (!job.unlisted.contains({node, partition}) ||
+      return owns(node) && (!job.quorum.IsUnlisted(node, partition) ||
                             CoversSeen(job, partition, node) ||
                             (core_.placement.moves() &&
                              core_.placement.Owns(node, partition)));
@@ -438,14 +360,7 @@ void ListCoordinator::AskPresence(uint64_t sequence, const Job& job,
   query.timeout = job.patience.deadline - now.steady;
   const PartitionId partition =
       core_.PartitionOf(query.object.bucket, query.object.key);
-  query.required = job.required[Index(partition)];
-  if (core_.IsFenced(job.options)) {
-    const Level::Kind level = job.options.read.kind;
-    query.local = level == Level::Kind::kLocalQuorum;
-    query.majority =
-        query.local || level == Level::Kind::kQuorum ||
-        (level == Level::Kind::kDefault && core_.options.read_default == 0);
-  }
+  job.quorum.SetLevel(partition, query);
   const auto seen = job.seen.find(partition);
   if (seen != job.seen.end() &&
       !DOVETAIL_MUTANT("list: what some show is decided without the session")) {

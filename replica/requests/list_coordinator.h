@@ -41,6 +41,7 @@
 #include "replica/requests/alarms.h"
 #include "replica/requests/index_pager.h"
 #include "replica/requests/list_cover.h"
+#include "replica/requests/list_quorum.h"
 #include "replica/requests/quorum.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
@@ -97,20 +98,18 @@ class ListCoordinator final : public ShardPart {
     bool confirmed = false;
   };
   struct Job {
+    explicit Job(ListQuorum needed) : quorum(std::move(needed)) {}
+
+    ListQuorum quorum;
     RequestId id{};
     ListRequest request;
-    RequestOptions options;
-    Patience patience;               // until others are asked, or the silent
-    std::vector<uint32_t> required;  // R by partition
-    std::vector<uint32_t> before;    // of owners of before, while it moves
-    bool local = false;              // of this node's region alone
-    bool here = false;               // what this node holds is the answer
-    Page page;                       // this node's own
+    Patience patience;   // until others are asked, or the silent
+    bool local = false;  // of this node's region alone
+    bool here = false;   // what this node holds is the answer
+    Page page;           // this node's own
     Hash128 digest;
     Tally pages;  // whose page is asked for; this node too
     std::vector<std::pair<NodeId, Page>> different;
-    // What is being filled there, of those that have answered.
-    std::set<std::pair<NodeId, PartitionId>> unlisted;
     absl::Status last_error;
     // --- Of a session ---
     std::map<PartitionId, Seen> seen;
@@ -129,19 +128,10 @@ class ListCoordinator final : public ShardPart {
   void Answer(NodeId from, PartitionId partition, const ListQuery& query,
               absl::StatusOr<Page> page);
   // Takes the page that job.request names; again for the next one.
-  absl::Status Resolve(Job& job) const;
   void Launch(Job job);
   void OnOwnPage(Job job, absl::StatusOr<Page> page, Now now);
-  static void NoteUnlisted(Job& job, NodeId node,
-                           const std::vector<PartitionId>& unlisted);
   void Ask(uint64_t sequence, Job& job, NodeId node);
   void Send(uint64_t sequence, const Job& job, NodeId node);
-  // Whether owners of before have to be asked, too.
-  bool HasBefore(const Job& job) const;
-  // Whether a node's page has all that it is to have of a partition, as far as
-  // it has answered. Requires: `job` outlives the result.
-  std::function<bool(NodeId, PartitionId)> ListsAll(const Job& job,
-                                                    CoverOf whose) const;
   // Whether the pages of these are enough.
   bool IsCovered(const Job& job, const std::vector<NodeId>& nodes) const;
   // Asks usable nodes on top of `nodes` as far as the partitions need it.

@@ -286,10 +286,7 @@ bool ReplicaSet::AwaitsFence(const std::vector<NodeId>& acknowledged) const {
       DOVETAIL_MUTANT("votes: writes are not fenced"))
     return false;
   const auto standing_of = [&](NodeId node) -> std::optional<Standing> {
-    if (node == core_->identity.self) {
-      if (!core_->IsDiskAdmitted()) return std::nullopt;
-      return core_->StandingOf(partition_);
-    }
+    if (node == core_->identity.self) return core_->ExactStandingOf(partition_);
     const auto said = core_->exact_standings.find({partition_, node});
     if (said != core_->exact_standings.end()) return said->second;
     if (std::ranges::count(acknowledged, node) > 0) return Standing::kPartial;

@@ -77,7 +77,8 @@ absl::Status Shard::Open(Now now) {
   state_->core.SetTime(now);
   state_->core.opened = now.steady;
   state_->filling.Open();
-  state_->core.PublishUnlisted(/*committed=*/true);
+  for (const auto& partition : state_->core.partitions)
+    state_->core.Publish(partition->id(), /*committed=*/true);
   return absl::OkStatus();
 }
 
@@ -530,8 +531,12 @@ void Shard::HandlePlacement(Placement placement, Now now) {
   state_->filling.BeforePlacement(placement);
   state_->core.placement = std::move(placement);
   for (ShardPart* part : state_->parts) part->OnPlacement(now);
-  if (state_->core.placement.voted())
-    state_->core.PublishUnlisted(/*committed=*/false);
+  for (const auto& partition : state_->core.partitions) {
+    if (state_->core.placement.voted())
+      state_->core.Publish(partition->id(),
+                           /*committed=*/!state_->core.rows.dirty() &&
+                               !partition->tenure_unwritten());
+  }
   // Two rings of one epoch are two.
   if (state_->core.placement.ring() == ring) return;
   for (ShardPart* part : state_->parts) part->OnRing(now);

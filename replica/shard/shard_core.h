@@ -8,6 +8,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -157,16 +158,22 @@ struct ShardCore {
            (placement.voted() && placement.Concerns(identity.self, partition) &&
             StandingOf(partition) == Standing::kPartial);
   }
-  // A partition leaves the board only if its state is `committed`.
-  void PublishUnlisted(bool committed) {
-    for (const auto& partition : partitions) {
-      const PartitionId id = partition->id();
-      if (IsUnlisted(id) || committed) unlisted->Set(id, IsUnlisted(id));
-      unlisted->SetEpoch(id, placement.epoch());
-    }
+  // Updates the board. A partition leaves it only if its state is `committed`.
+  void Publish(PartitionId partition, bool committed) {
+    const bool lacks = IsUnlisted(partition);
+    if (lacks || committed) unlisted->Set(partition, lacks);
+    if (!placement.voted()) return;
+    unlisted->SetRing(
+        partition, placement.epoch(),
+        committed && StandingOf(partition) == Standing::kComplete);
   }
   // What this node's word about the partition is worth (filling.h).
   Standing StandingOf(PartitionId partition) const;
+  // The same, if a voted ring names this node's disk.
+  std::optional<Standing> ExactStandingOf(PartitionId partition) const {
+    if (!placement.voted() || !IsDiskAdmitted()) return std::nullopt;
+    return StandingOf(partition);
+  }
   // Whether what is here of the partition may be told as such. While partitions
   // move, it is known to be a part of the truth.
   absl::Status MayAnswer(PartitionId partition) const {

@@ -65,7 +65,7 @@ Output Shard::EndTurn(Now now) {
   for (auto& line : s.diary.EndTurn()) core.output.notices.push_back(line);
   for (PartitionId partition : core.touched) {
     core.Get(partition).OnTurnEnded();
-    core.unlisted->Set(partition, core.IsUnlisted(partition));
+    core.Publish(partition, /*committed=*/true);
   }
   core.touched.clear();
   core.turn_synced = false;

@@ -215,6 +215,7 @@ absl::Status RocksStorage::Impl::CheckSpace(const WriteBatch& batch) {
       absl::StrCat("get the free disk space of ", directory)));
   if (available < disk_reserve_bytes) {
     bytes_to_space_check = 0;
+    if (MayUseReserve(batch, available)) return absl::OkStatus();
     const std::string why = absl::StrCat(
         "the disk holding ", directory, " has ", available,
         " bytes free, less than the reserve of ", disk_reserve_bytes);

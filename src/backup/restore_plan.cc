@@ -57,7 +57,9 @@ std::string WhyNotRestorable(const Source& source,
                         "places keys differently; restore it into a cluster "
                         "without Redis, then export and import that bucket");
   }
-  for (const std::string& name : config.features.Names()) {
+  // Votes concern the ring, which is not restored.
+  for (const std::string& name :
+       config.features.Without({replica::Feature::kVotes}).Names()) {
     if (cluster.provisional || std::ranges::count(cluster.features, name) > 0)
       continue;
     return absl::StrCat(

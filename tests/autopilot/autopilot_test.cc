@@ -58,6 +58,7 @@ TEST_CASE("Autopilot: a lone founder keeps its first ring and then grows") {
   Story story({.founders = Machines(1), .autopilot = true}, /*votes=*/false);
   REQUIRE(story.clients.Write({0}).ok());
   CHECK(story.status().state == "on");
+  CHECK(Mentions(story.DrainNode(0), "the only node"));
   CHECK(IsUnconfigured(story.cluster(0).applicant()));
   story.Add();
   story.RunFor(absl::Seconds(20));
@@ -84,6 +85,35 @@ TEST_CASE(
   story.Changes();
   CHECK(story.ring().ring().members == members);
   CHECK(story.ring().voted()->out.empty());
+}
+
+TEST_CASE("Autopilot: no actor is retired while a node is out") {
+  Story story({.founders = Machines(4)});
+  const auto apply = [&](crdt::Verb verb, int64_t amount) {
+    crdt::Operation operation;
+    operation.object = {"b", "c", crdt::Type::kCounter};
+    operation.verb = verb;
+    operation.amount = amount;
+    story.Submit(
+        0, replica::ClientRequest{{}, {}, replica::WriteRequest{{operation}}},
+        [](const auto& reply) {
+          CHECK(reply.body.status() == absl::OkStatus());
+        });
+    story.RunFor(absl::Seconds(3));
+  };
+  REQUIRE(story.Set({true, kSteady, kSteady}).ok());
+  story.Kill(3);
+  story.Settle(3);
+  apply(crdt::Verb::kAdd, 1);
+  story.Kill(0);
+  story.Start(0);
+  story.RunFor(absl::Seconds(3));
+  apply(crdt::Verb::kDelete, 0);
+  const auto is_retired = [&] { return story.shard(0).Load().entries == 0; };
+  CHECK_FALSE(story.RunUntil(is_retired, absl::Minutes(10)));
+  REQUIRE(story.Stage(0, {replica::ChangeKind::kRemove, "n3", "", 0}).ok());
+  REQUIRE(story.Commit(0).ok());
+  CHECK(story.RunUntil(is_retired, absl::Minutes(10)));
 }
 
 TEST_CASE("Autopilot: a start or a stall or a hold restarts the clocks") {
@@ -173,6 +203,11 @@ TEST_CASE(
     Piloted story(InZones(5, 3));
     story.Kill(2);
     CHECK(story.Waits() == "redundancy");
+    story.Add({"z0"});  // the dead node could never complete that ring
+    CHECK(story.Waits() == "redundancy");
+    story.Add({"z2"});
+    story.Changes();
+    CHECK(story.Members() == Nodes{0, 1, 3, 4, 5, 6});
   }
   SUBCASE("quarter") {
     Piloted story(Machines(7));
@@ -217,6 +252,19 @@ TEST_CASE(
   story.Wipe(3);
   story.Start(3);
   story.Settle(3);
+  CHECK(story.Members().size() == 4);
+}
+
+TEST_CASE(
+    "Autopilot: turning it on does not drain a node that is just joining") {
+  Story story({.shards = 0});
+  story.Add();
+  story.RunFor(absl::Seconds(1));
+  REQUIRE(story.StageJoin(3).ok());
+  REQUIRE(
+      story.Do(0, [](auto& its, auto now) { return its.Commit(0, now); }).ok());
+  REQUIRE(story.Set({true, kSteady}).ok());
+  story.RunFor(5 * kSteady);
   CHECK(story.Members().size() == 4);
 }
 

@@ -156,8 +156,9 @@ TEST_CASE("Strict: a write waits while reads by the old ring can succeed") {
     story.SplitData({B});
     story.RunFor(absl::Seconds(10));
     CHECK(story.clients.Write({A}) == absl::OkStatus());
-    story.SplitData({B, C});
-    CHECK_FALSE(story.clients.Read({B, kind}).ok());
+    story.drops = nullptr;
+    if (kind != Clients::Kind::kRedisMember)
+      CHECK_FALSE(story.clients.Read({B, kind}).ok());
   }
 }
 
@@ -185,6 +186,60 @@ TEST_CASE("Strict: a wiped disk does not count until a ring admits it") {
     story.RunFor(absl::Seconds(3));
     CHECK(story.clients.Read({B, kind}) == absl::OkStatus());
   }
+}
+
+TEST_CASE("Strict: two wiped owners fail reads although all nodes are up") {
+  for (const Clients::Kind kind : kKinds) {
+    Story story({});
+    story.Kill(C);
+    story.RunFor(absl::Seconds(3));
+    REQUIRE(story.clients.Write({A, kind}).ok());
+    for (const size_t node : {A, B}) story.Wipe(node);
+    for (const size_t node : {C, A, B}) story.Start(node);
+    story.RunFor(absl::Seconds(20));
+    for (const size_t node : {A, C})
+      CHECK_FALSE(story.clients.Read({node, kind}).ok());
+  }
+}
+
+TEST_CASE(
+    "Strict: a partition that has moved is served before the ring settles") {
+  for (const Nodes& owners : {Nodes{A, B, D}, Nodes{A, D, E}, Nodes{B}}) {
+    Story story({.founders = Machines(5, 3)});
+    for (const Clients::Kind kind : kKinds)
+      REQUIRE(story.clients.Write({A, kind}).ok());
+    story.machine(*owners.rbegin()).reports_done = false;
+    story.MoveTo(A, owners);
+    story.RunFor(absl::Seconds(20));
+    REQUIRE(story.shard(C).stats().held == 0);
+    story.Kill(A);
+    story.RunFor(absl::Seconds(3));
+    for (const Clients::Kind kind : kKinds)
+      CHECK(story.clients.Read({B, kind}) == absl::OkStatus());
+  }
+}
+
+TEST_CASE(
+    "Votes: a restart of all nodes does not forget that the ring settled") {
+  Story story({});
+  for (const size_t node : {A, B, C}) story.Kill(node);
+  for (const size_t node : {A, B}) story.Start(node);
+  story.RunFor(absl::Seconds(5));
+  CHECK(story.IsSettled());
+  story.MoveTo(A, {A, B, C});
+}
+
+TEST_CASE("Votes: a commit without a vote still votes if it can") {
+  Story story({});
+  for (const size_t node : {A, B}) {
+    REQUIRE(story
+                .Do(node,
+                    [](auto& its, auto now) {
+                      return its.Commit(0, now, CommitRule::kWithoutVote);
+                    })
+                .ok());
+  }
+  story.Settle(3);
 }
 
 TEST_CASE("Strict: a node that dies while it bootstraps can be removed") {

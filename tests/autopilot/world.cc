@@ -297,7 +297,8 @@ void World::Report(size_t node) {
     if (runs(peer) && its.IsReachable(IdOf(peer)))
       nodes_[peer].process->cluster->HandleLoad(IdOf(node), load, now_);
   }
-  replica::Holdings holdings{true, its.ring_stamp()};
+  replica::Holdings holdings{true, its.ring_stamp(),
+                             machine(node).reports_done ? 0u : 1u};
   if (process.lanes.empty() && !its.settled() &&
       now_ < process.ring_at + absl::Seconds(3))
     return;

@@ -37,6 +37,7 @@ struct Machine {
   uint32_t weight = replica::kWeightDefault;  // read at a start
   bool stores_rings = true;
   bool stores_votes = true;
+  bool reports_done = true;  // false: as if another partition were still moving
   absl::Duration paused_until = {};
   replica::FeatureSet features = replica::FeatureSet::All();
   uint64_t disk_bytes = 1'000'000;

@@ -338,7 +338,9 @@ TEST_CASE("Peer codec: listings keep their ring and their level") {
   replica::ListAnswer answer;
   answer.same = true;
   answer.ring = kRing;
+  answer.complete = {replica::PartitionId{1}};
   CHECK(round_trip(answer).ring == kRing);
+  CHECK(round_trip(answer).complete == answer.complete);
   replica::PresenceQuery query;
   query.object = {"b", "k", crdt::Type::kSet};
   query.majority = true;

@@ -76,7 +76,7 @@ process_test("real: with any disk, settings and address a node joins or is refus
 process_test("real: a cluster reaches three copies, and recovers from two lost owners"
              origin_test.py grown_from_one two_owners_lost few_partitions)
 process_test("real: the autopilot's commands and settings"
-             autopilot_test.py commands package_settings)
+             autopilot_test.py commands package_settings backups dead_drain)
 process_test("real: votes admit new disks, and a lost majority can be overruled"
              autopilot_test.py lost_disks)
 process_test("real: an undecided vote, and votes after the previous release"

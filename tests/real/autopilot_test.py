@@ -118,6 +118,26 @@ def package_settings(site):
     site.run("y", "cluster autopilot --json", '"votes":false')
 
 
+def backups(site):
+    site.found("a")
+    site.write_keys("a", "v")
+    site.run("a", ON)
+    site.run("a", "backup create x")
+    site.found("b")
+    for machine in "ab":
+        site.run(machine, "backup restore backups/a/x")
+        site.require_keys(machine, "v")
+    site.run("a", "cluster status", "epoch 2 with 1 members")
+    site.run("b", "cluster autopilot --json", '"votes":false')
+
+
+def dead_drain(site):
+    site.found("a", "b", "c", "d")
+    site.run("a", ON)
+    site.kill("d")
+    site.run("a", "cluster drain d --wait", "d has left .* unreachable", 4)
+
+
 def previous(site):
     """A cluster that the last release left with one copy of each key."""
     old, new = previous_release.binaries(), site.binaries
@@ -149,4 +169,4 @@ def previous(site):
 
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, commands, lost_disks, undecided,
-                          package_settings, previous))
+                          package_settings, backups, dead_drain, previous))

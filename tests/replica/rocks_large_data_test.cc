@@ -264,6 +264,22 @@ TEST_CASE("Type filter: only types that were never stored are skipped") {
           .value() == Storage::Values{"row", std::nullopt, "row", "row"});
 }
 
+TEST_CASE("Full disk: only a change of ownership may use the reserve") {
+  BlobDatabase it;
+  it.options.disk_reserve_bytes = UINT64_MAX;
+  it.Reopen();
+  for (const std::string& key : {TenureKey({}), EmptyingKey({}), TermKey({})}) {
+    WriteBatch batch;
+    batch.Put(Family::kMeta, key, "x");
+    batch.Delete(Family::kRows, "old");
+    CHECK(it.storage->Commit(batch, CommitMode::kSynced).ok() ==
+          (key != TermKey({})));
+    batch.Put(Family::kRows, "new", "x");
+    CHECK(absl::IsResourceExhausted(
+        it.storage->Commit(batch, CommitMode::kSynced)));
+  }
+}
+
 TEST_CASE("MultiGet: an unreadable value is an error, never absent") {
   for (const size_t blob_bytes_min : {0, 1000}) {
     BlobDatabase it;

@@ -84,6 +84,7 @@ absl::StatusOr<std::optional<uint64_t>> LeftToDrain(const ClusterView& view,
                             replica::DecodeClusterConfig(view.config));
   uint64_t left = 0;
   bool needed = false;
+  bool reachable = false;
   for (const net::ClusterMember& member : view.members) {
     const bool current = member.load && member.load->epoch == config.epoch();
     if (member.name == name) {
@@ -93,15 +94,21 @@ absl::StatusOr<std::optional<uint64_t>> LeftToDrain(const ClusterView& view,
             member.excluded ? "the autopilot was turned off"
                             : "the drain was cancelled");
       }
+      reachable = member.reachable;
       left = member.reachable && member.load ? member.load->held : 0;
       if (member.in_ring) left = std::max<uint64_t>(left, member.partitions);
       needed |= member.in_ring || left > 0 || (member.reachable && !current);
-    } else if (member.in_ring) {
+    } else if (member.in_ring && member.reachable) {
       // New owners need to hear from it even about an empty partition.
       needed |= !current || member.load->filling > 0;
     }
   }
-  return needed ? std::optional(left) : std::nullopt;
+  if (needed) return left;
+  if (reachable) return std::nullopt;
+  return absl::UnavailableError(
+      absl::StrCat(name,
+                   " has left the ring, but is unreachable; start it to hand "
+                   "off any writes that only it has"));
 }
 
 absl::Status AwaitDrain(Client& client, const std::string& name,
