@@ -167,6 +167,12 @@ std::variant<Plan, AutopilotWait> PlanStep(const ClusterSnapshot& cluster,
   for (const NodeId id : step.joins)
     changes[id] = ChangeToWeight(cluster.nodes.at(id), FullWeight(cluster, id));
 
+  if (step.joins.empty() && step.dead.size() + step.drains.size() ==
+                                cluster.ring.spec().members.size()) {
+    return AutopilotWait{
+        "redundancy",
+        step.Describe(cluster) + " would leave no member; add a node"};
+  }
   Plan plan;
   PlanEstimate estimate;
   const auto make_plan = [&]() -> std::optional<AutopilotWait> {

@@ -13,12 +13,6 @@
 namespace dovetail::replica {
 namespace {
 
-std::shared_ptr<const Ring> Computed(const RingSpec& spec) {
-  auto ring = Ring::Compute(spec);
-  DOVETAIL_CHECK(ring.ok());  // CommittedRing::Make has checked it
-  return std::make_shared<const Ring>(*std::move(ring));
-}
-
 bool IsGone(const Member* member) {
   return member != nullptr && (member->state == MemberState::kDead ||
                                member->state == MemberState::kLeft);
@@ -29,14 +23,15 @@ bool IsGone(const Member* member) {
 Cluster::Cluster(const MembershipOptions& options, MemberInfo self,
                  uint64_t incarnation, uint64_t seed, ClusterConfig config,
                  absl::Duration now, Announcements announced,
-                 VotingOptions voting)
+                 VotingOptions voting, ComputeRing compute)
     : membership_(options, std::move(self), incarnation, seed, now),
       process_(membership_.self().info.id, seed),
       config_(std::move(config)),
       announced_(std::move(announced)),
       buckets_(std::make_shared<const BucketDefaults>()),
       random_(seed),
-      voting_(*this, std::move(voting), seed, now) {
+      voting_(*this, std::move(voting), seed, now),
+      compute_(std::move(compute)) {
   DOVETAIL_CHECK(config_.ring.has_value());
   const Announcement own =
       announced_.Of(process_.node).value_or(Announcement());
@@ -493,8 +488,8 @@ void Cluster::OnChanged(bool new_ring, std::optional<NodeId> but,
   if (new_ring) {
     const std::optional<RingBefore>& before = config_.ring->before();
     const bool follows = before && ring_ && ring_->spec() == before->ring;
-    ring_before_ = follows ? ring_ : before ? Computed(before->ring) : nullptr;
-    ring_ = Computed(config_.ring->ring());
+    ring_before_ = follows ? ring_ : before ? compute_(before->ring) : nullptr;
+    ring_ = compute_(config_.ring->ring());
     voting_.OnRing();
     settled_ = ring_before_ == nullptr;
     TellRing();

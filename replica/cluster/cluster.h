@@ -30,6 +30,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -149,6 +150,10 @@ bool HoldsData(const MemberInfo& info);
 
 class Cluster {
  public:
+  // Simulated nodes share the result, which is expensive for large rings.
+  using ComputeRing =
+      std::function<std::shared_ptr<const Ring>(const RingSpec&)>;
+
   // Times are since a fixed point of this process and never go back.
   // Requires: `config` has a ring; no earlier process of the node had this
   // `seed`; the rest as Membership. `announced`: as stored, and what this
@@ -156,7 +161,7 @@ class Cluster {
   Cluster(const MembershipOptions& options, MemberInfo self,
           uint64_t incarnation, uint64_t seed, ClusterConfig config,
           absl::Duration now, Announcements announced = {},
-          VotingOptions voting = {});
+          VotingOptions voting = {}, ComputeRing compute = ComputeShared);
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
@@ -373,6 +378,7 @@ class Cluster {
   std::vector<ClusterEvent::Any> events_;
   std::vector<ClusterEnvelope> messages_;
   Voting voting_;
+  const ComputeRing compute_;
 };
 
 }  // namespace dovetail::replica

@@ -266,4 +266,10 @@ const RingMember* Ring::Find(NodeId id) const {
   return at == spec_.members.end() || at->id != id ? nullptr : &*at;
 }
 
+std::shared_ptr<const Ring> ComputeShared(const RingSpec& spec) {
+  auto ring = Ring::Compute(spec);
+  DOVETAIL_CHECK(ring.ok());
+  return std::make_shared<const Ring>(*std::move(ring));
+}
+
 }  // namespace dovetail::replica

@@ -17,6 +17,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -125,6 +126,9 @@ class Ring {
   uint32_t replicas_ = 0;
   std::vector<NodeId> owners_;  // replicas_ of each partition
 };
+
+// Requires: `spec` passes CheckRingSpec.
+std::shared_ptr<const Ring> ComputeShared(const RingSpec& spec);
 
 }  // namespace dovetail::replica
 

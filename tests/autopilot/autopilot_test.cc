@@ -209,6 +209,12 @@ TEST_CASE(
     story.Changes();
     CHECK(story.Members() == Nodes{0, 1, 3, 4, 5, 6});
   }
+  SUBCASE("all members") {
+    Piloted story(Machines(3));
+    for (const size_t node : story.Members())
+      REQUIRE(story.DrainNode(node).ok());
+    CHECK(story.Waits() == "redundancy");
+  }
   SUBCASE("quarter") {
     Piloted story(Machines(7));
     story.Kill(6);

@@ -172,7 +172,13 @@ void World::OpenCluster(size_t node, uint64_t disk) {
       Clocks().wall_ms, crdt::ActorBits(it.actor), *it.config, now_, own,
       replica::VotingOptions{it.machine.weight, setup_.autopilot, it.vote,
                              saver(it.machine.stores_votes, it.vote),
-                             saver(it.machine.stores_rings, it.config)});
+                             saver(it.machine.stores_rings, it.config)},
+      [this](const replica::RingSpec& spec) {
+        auto& shared = computed_[spec.epoch];
+        if (shared == nullptr || shared->spec() != spec)
+          shared = ComputeShared(spec);
+        return shared;
+      });
 }
 
 void World::Kill(size_t node, bool power_loss) {

@@ -170,6 +170,7 @@ class World {
   std::deque<Node> nodes_;
   std::map<std::pair<size_t, size_t>, Link> links_;
   std::map<uint64_t, replica::CommittedRing> rings_;  // by epoch
+  std::map<uint64_t, std::shared_ptr<const replica::Ring>> computed_;
   uint64_t next_request_ = 1;
   std::map<replica::RequestId, OnReply> requests_;
   std::map<replica::RequestId, OnCommandReply> commands_;
