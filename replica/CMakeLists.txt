@@ -60,6 +60,7 @@ add_library(dovetail_replica STATIC
   cluster/membership_probe.cc
   cluster/placement_of.cc
   cluster/plan_estimate.cc
+  cluster/ring_balance.cc
   cluster/ring_plan.cc
   cluster/ring_proposal.cc
   cluster/ring_vote.cc

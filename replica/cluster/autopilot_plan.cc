@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/hooks.h"
 #include "replica/cluster/plan_estimate.h"
+#include "replica/cluster/ring_balance.h"
 
 namespace dovetail::replica {
 namespace {
@@ -195,6 +196,16 @@ std::variant<Plan, AutopilotWait> PlanStep(const ClusterSnapshot& cluster,
         absl::FDivDuration(kAutopilotStepTime, *estimate.time), changes);
     wait = make_plan();
     plan.full_weights.merge(unfinished);
+  } else if (!wait && step != AutopilotStep()) {
+    const auto weights = BalanceWeights(plan.target, plan.full_weights);
+    Plan unbalanced = plan;
+    for (const auto& [id, weight] : weights)
+      changes[id] = ChangeToWeight(cluster.nodes.at(id), weight);
+    if (weights.empty() || make_plan().has_value()) return unbalanced;
+    for (const auto& [id, weight] : weights) {
+      if (weight != FullWeight(cluster, id))
+        plan.full_weights[id] = FullWeight(cluster, id);
+    }
   }
   if (!wait) return plan;
   return AutopilotWait{wait->reason,

@@ -124,6 +124,7 @@ AutopilotSurvey Surveyor::Run() && {
 }
 
 void Surveyor::FindChanges() {
+  const auto& full_weights = cluster_.config.ring->voted()->full_weights;
   AutopilotStep due;
   for (const auto& [id, node] : cluster_.nodes) {
     if (!node.in_ring) continue;
@@ -136,7 +137,8 @@ void Surveyor::FindChanges() {
            absl::StrCat(
                cluster_.Names({id}), " is down; it counts as dead in ",
                InWholeSeconds(settings_.dead_after() - *node.down_for)));
-    } else if (cluster_.config.ring->voted()->full_weights.contains(id)) {
+    } else if (full_weights.contains(id) &&
+               node.member.weight < full_weights.at(id)) {
       due.joins.push_back(id);
     }
   }

@@ -32,7 +32,8 @@ struct VotedRing {
   std::set<NodeId> new_disks;
   // Dead nodes that the autopilot took out and no new node has made up for.
   std::vector<RingMember> out;
-  // The full weight of members that join or drain in steps.
+  // The weight that members asked for, while they join or drain in steps or
+  // have a higher one for balance (ring_balance.h).
   std::map<NodeId, uint32_t> full_weights;
 
   DiskId DiskOf(NodeId node) const;

@@ -310,29 +310,56 @@ TEST_CASE("Autopilot: a full cluster accepts a new node but not a rebuild") {
 
 TEST_CASE("Autopilot: long joins and drains go in steps of weight") {
   Piloted story(Machines(5), 4'000, 4);  // a join takes about nine hours
-  const auto steps_until = [&](uint32_t weight) {
-    int steps = 0;
-    for (; story.WeightOf(5) != weight; ++steps) {
-      const uint64_t epoch = story.ring().epoch();
-      REQUIRE(story.RunUntil([&] { return story.ring().epoch() > epoch; },
-                             kDeadAfter));
-    }
-    return steps;
-  };
   story.Add();
-  const int steps = steps_until(100);
+  int steps = 0;
+  for (; story.WeightOf(5) < 100; ++steps) {
+    const uint64_t epoch = story.ring().epoch();
+    REQUIRE(story.RunUntil([&] { return story.ring().epoch() > epoch; },
+                           kDeadAfter));
+  }
   CHECK((steps >= 3 && steps <= 6));
-  CHECK(story.ring().voted()->full_weights.empty());
+  CHECK(story.Waits() == "");
 
   Piloted slow(Machines(6), 4'000, 1);
   REQUIRE(slow.DrainNode(5).ok());
   REQUIRE(slow.RunUntil([&] { return slow.WeightOf(5) < 100; }, kDeadAfter));
   CHECK(slow.WeightOf(5) > 50);
   REQUIRE(slow.StageJoin(5).ok());  // cancels it
-  REQUIRE(slow.RunUntil([&] { return slow.WeightOf(5) == 100; }, kDeadAfter));
+  REQUIRE(slow.RunUntil([&] { return slow.WeightOf(5) >= 100; }, kDeadAfter));
   REQUIRE(slow.DrainNode(5).ok());
   CHECK(slow.RunUntil([&] { return slow.Members().size() == 5; },
                       5 * kDeadAfter));
+}
+
+void CheckBalance(const Story& story, size_t members) {
+  const uint32_t partitions = story.ring().ring().partitions;
+  REQUIRE(story.Members().size() == members);
+  std::map<replica::NodeId, double> owned;
+  for (uint32_t p = 0; p < partitions; ++p) {
+    for (const auto owner :
+         story.cluster(0).ring().Owners(static_cast<replica::PartitionId>(p)))
+      ++owned[owner];
+  }
+  const double mean = 3.0 * partitions / static_cast<double>(members);
+  std::set<double> shares;
+  for (const size_t node : story.Members())
+    shares.insert(owned[IdOf(node)] / mean);
+  CHECK(*shares.rbegin() <= 1.2);
+  CHECK(*shares.begin() >= 0.8);
+}
+
+TEST_CASE("Autopilot: members that own too little by chance get more weight") {
+  Story story({.founders = InZones(27, 3),
+               .partitions = 256,
+               .shards = 0,
+               .gossip_scale = 1});
+  REQUIRE(story.Set({true, kSteady}).ok());
+  for (const Machine& machine : InZones(3, 3)) story.Add(machine);
+  story.Settle(3);
+  CheckBalance(story, 30);
+  CHECK_FALSE(story.ring().voted()->full_weights.empty());
+  story.RunFor(3 * kSteady);
+  CHECK(story.ring().epoch() == 3);
 }
 
 TEST_CASE("Autopilot: 300 nodes stay balanced as 30 join and 3 die" *
@@ -344,31 +371,16 @@ TEST_CASE("Autopilot: 300 nodes stay balanced as 30 join and 3 die" *
                .autopilot = true,
                .gossip_scale = 1},
               /*votes=*/false);
-  const auto check_balance = [&](size_t members) {
-    REQUIRE(story.Members().size() == members);
-    std::map<replica::NodeId, double> owned;
-    for (uint32_t p = 0; p < 4096; ++p) {
-      for (const auto owner :
-           story.cluster(0).ring().Owners(static_cast<replica::PartitionId>(p)))
-        ++owned[owner];
-    }
-    const double mean = 3.0 * 4096 / static_cast<double>(members);
-    std::set<double> shares;
-    for (const size_t node : story.Members())
-      shares.insert(owned[IdOf(node)] / mean);
-    CHECK(*shares.rbegin() <= 1.2);
-    MESSAGE("shares of the mean: ", *shares.begin(), " to ", *shares.rbegin());
-  };
   story.Settle(2, absl::Minutes(10));
   REQUIRE(story.Set({true, kSteady, kSteady}).ok());
   for (size_t node = 270; node < 300; ++node) story.Add(machines[node]);
   story.Settle(3, absl::Minutes(10));
-  check_balance(300);
+  CheckBalance(story, 300);
   for (const size_t node : Nodes{10, 101, 290}) story.Kill(node);
   REQUIRE(story.RunUntil(
       [&] { return story.Members().size() == 297 && story.IsSettled(); },
       absl::Minutes(10)));
-  check_balance(297);
+  CheckBalance(story, 297);
 }
 
 }  // namespace
