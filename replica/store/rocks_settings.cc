@@ -109,9 +109,6 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
   result.disable_auto_compactions = !options.automatic_compactions;
   result.target_file_size_base = options.table_bytes_max;
   result.target_file_size_multiplier = 2;
-  // The limit on logs flushes the index in small pieces, and only listings read
-  // it.
-  if (family == Family::kIndex) result.level0_file_num_compaction_trigger = 8;
   if (family == Family::kMeta)
     result.sst_partitioner_factory = NewMetaPartitioner(1 << 20);
   result.compression = Supported(rocksdb::kLZ4Compression);
