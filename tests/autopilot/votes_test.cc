@@ -162,6 +162,16 @@ TEST_CASE("Strict: a write waits while reads by the old ring can succeed") {
   }
 }
 
+TEST_CASE("Strict: a listing by the old ring does not count a former owner") {
+  Story story({.founders = Machines(4, 3)});
+  story.machine(B).stores_rings = false;
+  story.SplitData({B});
+  story.MoveTo(A, {A, B, D});
+  REQUIRE(story.clients.Write({A, Clients::Kind::kListedKey}).ok());
+  story.SplitData({B, C});
+  CHECK_FALSE(story.clients.Read({B, Clients::Kind::kListedKey}).ok());
+}
+
 TEST_CASE("Strict: a wiped disk does not count until a ring admits it") {
   for (const Clients::Kind kind : kKinds) {
     Story story({});
