@@ -96,18 +96,19 @@ void Append(Writer& out, const HomeAnswer& answer) {
   out.Byte(static_cast<uint8_t>(answer.kind));
   AppendTerm(out, answer.granted);
   answer.applied.AppendTo(out);
-  out.Byte(answer.doubts ? 1 : 0);
-  if (answer.standing) out.Byte(static_cast<uint8_t>(*answer.standing));
+  const int standing =
+      answer.standing ? 1 + static_cast<int>(*answer.standing) : 0;
+  out.Byte(static_cast<uint8_t>(2 * standing + (answer.doubts ? 1 : 0)));
 }
 
 HomeAnswer ReadHomeAnswer(Reader& in) {
   constexpr auto kLast = static_cast<uint8_t>(HomeAnswer::Kind::kLeaving);
   HomeAnswer answer{ReadCall(in),
                     static_cast<HomeAnswer::Kind>(ReadByteUpTo(in, kLast)),
-                    ReadTerm(in), ReadEvents(in), ReadFlag(in)};
-  if (in.remaining() > 0)
-    answer.standing = static_cast<Standing>(
-        ReadByteUpTo(in, static_cast<uint8_t>(Standing::kPartial)));
+                    ReadTerm(in), ReadEvents(in)};
+  const uint8_t state = ReadByteUpTo(in, 7);
+  answer.doubts = state % 2 == 1;
+  if (state >= 2) answer.standing = static_cast<Standing>(state / 2 - 1);
   return answer;
 }
 

@@ -49,6 +49,16 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("CommandMessage: a grant keeps its standing") {
+  auto answer = std::get<HomeAnswer>(Examples()[1]);
+  for (const Standing standing :
+       {Standing::kComplete, Standing::kBefore, Standing::kPartial}) {
+    answer.standing = standing;
+    answer.doubts = !answer.doubts;
+    CHECK((std::get<HomeAnswer>(Decode(Encode(answer)).value()) == answer));
+  }
+}
+
 TEST_CASE("CommandMessage: own writes stand behind what all releases know") {
   const crdt::DotRun run{crdt::ActorId{5}, 1, 9};
   std::vector<CommandWord> words = Examples();
