@@ -41,7 +41,7 @@ void AddFairShares(const RingSpec& ring, const std::string& region,
 std::map<NodeId, uint32_t> BalanceWeights(
     RingSpec ring, const std::map<NodeId, uint32_t>& full_weights) {
   constexpr int kRoundsMax = 6;
-  constexpr double kTolerance = 0.2;
+  constexpr double kTolerance = 0.18;  // leaves a margin for uneven zones
   constexpr double kShareMin =
       12;  // below it, single partitions are too coarse
   RingSpec nominal = ring;
