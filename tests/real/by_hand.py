@@ -104,7 +104,9 @@ class Site:
             return done.returncode == 0 and re.search(says, done.stdout)
 
         with contextlib.suppress(harness.Wrong):
-            harness.wait_until(says_it, command, 15)
+            # A rumour that went only to dead nodes arrives with the next full
+            # exchange, after up to 30 s.
+            harness.wait_until(says_it, command, 45)
             return tries[-1].stdout
         return self.run(machine, command, says)
 
