@@ -182,7 +182,7 @@ if(NOT DOVETAIL_HOOKS)
                --scale 0.005 --seconds 0.2)
   process_test("a request costs no more instructions than recorded"
                ../src/bench/count.py FULL)
-  add_dependencies(process_programs dovetail-count)
+  add_dependencies(process_programs dovetail-count dovetail-tables)
 endif()
 add_test(NAME "other stores are asked, counted and compared as documented"
          COMMAND ${Python3_EXECUTABLE} -B
