@@ -14,8 +14,8 @@ namespace dovetail::replica {
 
 // Returns the weights to change so that members own within 20% of their share,
 // as far as a few rounds achieve that. Shares follow `full_weights` for members
-// whose weight was raised before. Cost: computes the ring up to six times.
-// Requires: `ring` passes CheckRingSpec.
+// whose weight was raised before. Cost: computes the ring once a round, up to
+// 16 times. Requires: `ring` passes CheckRingSpec.
 std::map<NodeId, uint32_t> BalanceWeights(
     RingSpec ring, const std::map<NodeId, uint32_t>& full_weights);
 

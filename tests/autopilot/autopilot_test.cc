@@ -1,6 +1,7 @@
 // What the autopilot does, and when it waits.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -12,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "replica/cluster/ring_balance.h"
 #include "tests/autopilot/story.h"
 
 namespace dovetail::autopilot {
@@ -360,6 +362,30 @@ TEST_CASE("Autopilot: members that own too little by chance get more weight") {
   CHECK_FALSE(story.ring().voted()->full_weights.empty());
   story.RunFor(3 * kSteady);
   CHECK(story.ring().epoch() == 3);
+}
+
+TEST_CASE("Autopilot: balancing converges and overfills no member") {
+  replica::SplitMix random(1);
+  for (int run = 0; run < 40; ++run) {
+    const size_t members = run % 2 == 0 ? 30 : 60;
+    replica::RingSpec spec;
+    for (size_t node = 0; node < members; ++node)
+      spec.members.push_back(
+          {IdOf(node), absl::StrCat(node % 3), "", 100, random.Next(), ""});
+    for (const auto& [id, weight] : BalanceWeights(spec, {}))
+      spec.members[NumberOf(id)].weight = weight;
+    const auto ring = ComputeShared(spec);
+    std::vector<double> shares(members);
+    for (uint32_t p = 0; p < spec.partitions; ++p) {
+      for (const auto owner :
+           ring->Owners(static_cast<replica::PartitionId>(p)))
+        shares[NumberOf(owner)] +=
+            static_cast<double>(members) / 3 / spec.partitions;
+    }
+    CHECK(std::ranges::max(shares) <= 1.2);
+    // With 13 partitions each, the lower bound is not always reached.
+    if (members == 30) CHECK(std::ranges::min(shares) >= 0.8);
+  }
 }
 
 TEST_CASE("Autopilot: 300 nodes stay balanced as 30 join and 3 die" *
