@@ -383,8 +383,7 @@ TEST_CASE("Autopilot: balancing converges and overfills no member") {
             static_cast<double>(members) / 3 / spec.partitions;
     }
     CHECK(std::ranges::max(shares) <= 1.2);
-    // With 13 partitions each, the lower bound is not always reached.
-    if (members == 30) CHECK(std::ranges::min(shares) >= 0.8);
+    CHECK(std::ranges::min(shares) >= 0.8);
   }
 }
 
