@@ -68,16 +68,22 @@ absl::Status CheckRebalanced(const ClusterSnapshot& cluster,
                              const std::set<NodeId>& leaving) {
   std::vector<NodeId> awaited;
   bool all_done = true;
+  bool lost_disk = false;
   for (const auto& [id, node] : cluster.nodes) {
     if (!node.in_ring || node.done || node.member.weight == 0) continue;
     all_done = false;
+    lost_disk |= node.new_disk;
     if (!leaving.contains(id) && !node.new_disk) awaited.push_back(id);
   }
   if (!awaited.empty() &&
       !DOVETAIL_MUTANT("votes: incomplete members are not awaited")) {
     return absl::FailedPreconditionError(absl::StrCat(
         "data is still moving to its owners in the ring of epoch ",
-        cluster.ring.epoch(), "; not complete yet: ", cluster.Names(awaited)));
+        cluster.ring.epoch(), "; not complete yet: ", cluster.Names(awaited),
+        lost_disk
+            ? ". A disk was lost; if `dovetail cluster transfers` shows no "
+              "progress, `dovetail cluster commit --force` accepts the loss"
+            : ""));
   }
   for (uint32_t p = 0; !all_done && p < cluster.ring.partitions(); ++p) {
     DOVETAIL_RETURN_IF_ERROR(

@@ -330,7 +330,12 @@ void Voting::Tick(absl::Duration now) {
   }
   const std::string last_reason = status().reason;
   const std::optional<Plan> plan = autopilot_.Tick(snapshot, now);
-  if (!status().reason.empty() && status().reason != last_reason) {
+  // Every node is in a minority until its links are up, which is not worth a
+  // line.
+  const absl::Duration connected_for =
+      now - up_since_.at(self()) - absl::Seconds(5);
+  if (!status().reason.empty() && connected_for >= absl::ZeroDuration() &&
+      (status().reason != last_reason || connected_for < kAutopilotPeriod)) {
     cluster_.Log(absl::StrCat("autopilot: waiting: ", status().waiting));
   }
   if (!snapshot.nodes.at(self()).in_ring || vote_.proposing() ||

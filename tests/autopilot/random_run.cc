@@ -277,7 +277,9 @@ RunResult RandomRun::Run() {
     });
   }
   bool recovered = Recovers();
-  const bool rescued = !recovered && wipes_ > (fewest_replicas_ < 3 ? 0 : 1);
+  const bool tolerates_wipe =
+      fewest_replicas_ >= 3 && !world_.LostIncompleteMember();
+  const bool rescued = !recovered && wipes_ > (tolerates_wipe ? 1 : 0);
   if (rescued) {
     Rescue();
     recovered = Recovers();

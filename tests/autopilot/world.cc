@@ -266,6 +266,7 @@ void World::OnRing(size_t node, const ClusterEvent::NewRing& event) {
   if (known->second != used)
     Violate(absl::StrCat("two rings of epoch ", used.epoch()));
   if (event.before != nullptr) nodes_[node].process->ring_at = now_;
+  if (event.before == nullptr) settled_epochs_.insert(used.epoch());
   if (setup_.shards == 0) return;
   const auto placement = replica::PlacementOf(
       *event.ring, event.lineage, event.before.get(), event.gone, event.voted);
@@ -315,6 +316,16 @@ void World::Report(size_t node) {
   }
   its.SetHoldings(holdings, now_);
   Drain(node);
+}
+
+bool World::LostIncompleteMember() const {
+  for (const auto& [epoch, next] : rings_) {
+    if (!next.before() || settled_epochs_.contains(epoch - 1)) continue;
+    for (const auto& member : next.before()->ring.members) {
+      if (FindMember(next.ring(), member.id) == nullptr) return true;
+    }
+  }
+  return false;
 }
 
 bool World::IsSettled() const {

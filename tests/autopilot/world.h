@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -99,6 +100,8 @@ class World {
   const replica::CommittedRing& ring() const { return rings_.rbegin()->second; }
   // Whether all running nodes use it, and know that its owners are complete.
   bool IsSettled() const;
+  // Whether a member left a ring before all its owners were complete.
+  bool LostIncompleteMember() const;
   // The first broken invariant, such as two rings of one epoch.
   const std::string& violation() const { return violation_; }
   void Violate(const std::string& what);
@@ -170,6 +173,7 @@ class World {
   std::deque<Node> nodes_;
   std::map<std::pair<size_t, size_t>, Link> links_;
   std::map<uint64_t, replica::CommittedRing> rings_;  // by epoch
+  std::set<uint64_t> settled_epochs_;
   std::map<uint64_t, std::shared_ptr<const replica::Ring>> computed_;
   uint64_t next_request_ = 1;
   std::map<replica::RequestId, OnReply> requests_;
