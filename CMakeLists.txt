@@ -14,6 +14,7 @@ option(DOVETAIL_FUZZ "Build the libFuzzer targets (clang)" OFF)
 option(DOVETAIL_CLIENT_ONLY
   "Only the client library, which needs fewer packages than a node" OFF)
 
+include(GNUInstallDirs)
 include(src/batches.cmake)
 
 find_program(CCACHE_PROGRAM ccache)

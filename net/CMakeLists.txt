@@ -14,6 +14,8 @@ target_include_directories(dovetail_client_schema SYSTEM PUBLIC
   $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}>)
 target_link_libraries(dovetail_client_schema
   PUBLIC CapnProto::capnp CapnProto::capnp-rpc)
+install(FILES wire/operation.capnp wire/admin.capnp wire/dovetail.capnp
+        DESTINATION ${CMAKE_INSTALL_DATADIR}/dovetail COMPONENT client)
 
 add_library(dovetail_client_codec STATIC
   wire/backup_codec.cc
@@ -22,6 +24,7 @@ add_library(dovetail_client_codec STATIC
   wire/client_codec_decode.cc
   wire/client_codec_inspect.cc
   client_types.cc
+  new_position.cc
   wire/cluster_codec.cc
   wire/frame.cc
   wire/option_codec.cc

@@ -8,6 +8,7 @@
 #include "net/admin/bucket_admin.h"
 #include "net/io/promised.h"
 #include "net/io/steady_now.h"
+#include "net/new_position.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
 #include "net/wire/wire_data.h"
@@ -27,6 +28,25 @@ int64_t OperationsIn(const ExecuteCall& call) {
     count += write == nullptr ? 1 : std::ssize(write->operations);
   }
   return count;
+}
+
+// Turns list pushes into writes, which nodes of every release understand.
+void ChoosePositions(ExecuteCall& call) {
+  for (auto& one : call.operations) {
+    auto* write =
+        one.ok() ? std::get_if<replica::WriteRequest>(&*one) : nullptr;
+    if (write == nullptr) continue;
+    for (crdt::Operation& mutation : write->operations) {
+      if (!mutation.push) continue;
+      if (write->id) {
+        one = absl::InvalidArgumentError(
+            "a push cannot have an operation id, because a retry would get "
+            "another position");
+        break;
+      }
+      mutation.fields.front().name = NewPosition(*mutation.push);
+    }
+  }
 }
 
 int64_t DeferredIn(const std::vector<ClientResult>& results) {
@@ -357,6 +377,7 @@ class Service final : public wire::Dovetail::Server {
       EncodeFailure(decoded.status(), context.getResults());
       return kj::READY_NOW;
     }
+    ChoosePositions(*decoded);
     if (limited_) Charge({.operations = OperationsIn(*decoded)});
     const absl::Duration timeout = decoded->options.timeout;
     return serving_.calls.Execute(gate_.Pass(*std::move(decoded)), source_)

@@ -162,6 +162,18 @@ absl::StatusOr<crdt::ObservedToken> DecodeToken(capnp::Data::Reader in) {
       absl::string_view(reinterpret_cast<const char*>(in.begin()), in.size()));
 }
 
+// The position is left empty, and so invalid, until the node has chosen one.
+absl::Status DecodePush(capnp::Data::Reader value, crdt::End end,
+                        crdt::Operation& out) {
+  if (out.object.type != crdt::Type::kList || !out.fields.empty())
+    return absl::InvalidArgumentError("a push needs a list and no fields");
+  DOVETAIL_ASSIGN_OR_RETURN(out.value, DecodeValue(value));
+  out.verb = Verb::kWrite;
+  out.fields = {{"", crdt::Type::kRegister}};
+  out.push = end;
+  return absl::OkStatus();
+}
+
 absl::Status DecodeAction(wire::Mutation::Action::Reader in,
                           crdt::Operation& out) {
   const auto set = [&out](Verb verb) {
@@ -219,6 +231,10 @@ absl::Status DecodeAction(wire::Mutation::Action::Reader in,
       return set(Verb::kExpireAt);
     case wire::Mutation::Action::PERSIST:
       return set(Verb::kPersist);
+    case wire::Mutation::Action::PUSH_BACK:
+      return DecodePush(in.getPushBack(), crdt::End::kBack, out);
+    case wire::Mutation::Action::PUSH_FRONT:
+      return DecodePush(in.getPushFront(), crdt::End::kFront, out);
   }
   return absl::InvalidArgumentError(
       absl::StrCat("unknown action ", static_cast<uint16_t>(in.which())));

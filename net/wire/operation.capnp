@@ -157,6 +157,9 @@ struct Mutation {
     expireIn @14 :Int64;  # milliseconds from now, by the node that coordinates
     expireAt @15 :Int64;  # milliseconds since 1970
     persist @16 :Void;    # never
+    # list: the node chooses the position. Not allowed with an operation ID.
+    pushBack @17 :Data;
+    pushFront @18 :Data;
   }
 }
 

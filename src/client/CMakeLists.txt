@@ -6,7 +6,6 @@ add_library(dovetail_client STATIC
   client.cc
   dispatcher.cc
   handles.cc
-  new_position.cc
   once_session.cc
   once_submitter.cc
   packing.cc

@@ -5,9 +5,9 @@
 #include <variant>
 
 #include "crdt/types/score.h"
+#include "net/new_position.h"
 #include "src/client/answers.h"
 #include "src/client/awaited.h"
-#include "src/client/new_position.h"
 
 namespace dovetail {
 namespace {
@@ -372,18 +372,17 @@ requires Reads<M> {
 template <Mode M>
 auto BasicList<M>::PushBack(absl::string_view value,
                             const Options& options) const -> Mutated {
-  return Mutate<M>(
-      this->place_,
-      internal::NewPush(this->place_.object, crdt::End::kBack, value), options);
+  return Mutate<M>(this->place_,
+                   net::NewPush(this->place_.object, crdt::End::kBack, value),
+                   options);
 }
 
 template <Mode M>
 auto BasicList<M>::PushFront(absl::string_view value,
                              const Options& options) const -> Mutated {
-  return Mutate<M>(
-      this->place_,
-      internal::NewPush(this->place_.object, crdt::End::kFront, value),
-      options);
+  return Mutate<M>(this->place_,
+                   net::NewPush(this->place_.object, crdt::End::kFront, value),
+                   options);
 }
 
 template <Mode M>

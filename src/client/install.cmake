@@ -1,6 +1,5 @@
 # `cmake --install` of the client library, for find_package(dovetail): headers,
 # archives and the package file of CMake. All of it is the component `client`.
-include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
 # A released header that has moved leaves a forwarding header at its old path.

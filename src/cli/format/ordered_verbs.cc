@@ -6,7 +6,7 @@
 #include "crdt/check.h"
 #include "crdt/text.h"
 #include "crdt/types/score.h"
-#include "src/client/new_position.h"
+#include "net/new_position.h"
 
 namespace dovetail::cli {
 namespace {
@@ -82,7 +82,7 @@ absl::StatusOr<Mutation> MutationOfMember(const ObjectId& object,
     return HowToUse(verb);
   }
   if (verb.element.empty()) {
-    Mutation push = internal::NewPush(
+    Mutation push = net::NewPush(
         object, name == "push-back" ? crdt::End::kBack : crdt::End::kFront,
         *arguments.value);
     push.observed = arguments.token;

@@ -1,4 +1,4 @@
-#include "src/client/new_position.h"
+#include "net/new_position.h"
 
 #include <algorithm>
 #include <atomic>
@@ -7,7 +7,7 @@
 
 #include "absl/time/clock.h"
 
-namespace dovetail::internal {
+namespace dovetail::net {
 
 std::string NewPosition(crdt::End end) {
   static std::atomic<int64_t> last_us = 0;
@@ -34,4 +34,4 @@ crdt::Operation NewPush(const crdt::ObjectId& list, crdt::End end,
   return push;
 }
 
-}  // namespace dovetail::internal
+}  // namespace dovetail::net
