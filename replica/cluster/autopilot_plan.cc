@@ -24,7 +24,8 @@ using ChangesByNode = std::map<NodeId, StagedChange>;
 
 uint32_t FullWeight(const ClusterSnapshot& cluster, NodeId id) {
   const VotedRing& voted = *cluster.config.ring->voted();
-  if (const RingMember* out = voted.FindOut(id)) return out->weight;
+  const RingMember* const out = voted.FindOut(id);
+  if (out != nullptr && out->weight > 0) return out->weight;
   const auto full = voted.full_weights.find(id);
   return full != voted.full_weights.end() ? full->second
                                           : cluster.nodes.at(id).member.weight;
@@ -76,8 +77,9 @@ std::optional<AutopilotWait> CheckRedundancy(const ClusterSnapshot& cluster,
   }
   for (const NodeId id : step.dead) {
     const auto count = [&](const std::vector<RingMember>& nodes) {
-      return std::ranges::count(nodes, cluster.ring.Find(id)->region,
-                                &RingMember::region);
+      return std::ranges::count_if(nodes, [&](const RingMember& node) {
+        return node.weight > 0 && node.region == cluster.ring.Find(id)->region;
+      });
     };
     const auto out = count(plan.out);
     if (out <= 1 || 4 * out <= out + count(plan.target.members)) continue;

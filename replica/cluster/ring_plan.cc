@@ -93,7 +93,8 @@ absl::Status ApplyToOld(const StagedChange& change, const Members& old,
 }
 
 // Each new member makes up for one node of its region that is out. Within a
-// zone it inherits that node's place, so that no other partitions move.
+// zone it inherits that node's place, so that no other partitions move. That
+// node stays out: it may still return with writes that no other node has.
 void FillVacancies(std::map<NodeId, StagedChange>& changes,
                    std::vector<RingMember>& out) {
   std::vector<RingMember*> joining;
@@ -102,16 +103,72 @@ void FillVacancies(std::map<NodeId, StagedChange>& changes,
   }
   const auto match_by = [&](auto key) {
     std::erase_if(joining, [&](RingMember* member) {
-      const auto vacancy = std::ranges::find(out, key(*member), key);
+      const auto vacancy = std::ranges::find_if(out, [&](const RingMember& it) {
+        return key(it) == key(*member) &&
+               (it.weight > 0 || it.id == member->id);
+      });
       if (vacancy == out.end()) return false;
-      if (vacancy->zone == member->zone) member->place = vacancy->place;
-      out.erase(vacancy);
-      return true;
+      const bool vacant = std::exchange(vacancy->weight, 0) > 0;
+      if (vacant && vacancy->zone == member->zone)
+        member->place = vacancy->place;
+      if (vacancy->id == member->id) out.erase(vacancy);
+      return vacant;
     });
   };
   match_by([](const RingMember& it) { return it.id; });
   match_by([](const RingMember& it) { return std::pair(it.region, it.zone); });
   match_by([](const RingMember& it) { return it.region; });
+}
+
+// Takes `dead` out, and resolves the changes that concern nodes that are out.
+// Those that are replaced are added to `old`.
+absl::StatusOr<VotedRing> UpdateOutNodes(
+    const CommittedRing& ring, const std::vector<NodeId>& dead,
+    std::map<NodeId, StagedChange>& changes, Members& old) {
+  VotedRing voted = ring.voted().value_or(VotedRing());
+  const auto forget_out = [&voted](NodeId id) {
+    voted.full_weights.erase(id);
+    return std::erase_if(voted.out, [id](const RingMember& it) {
+             return it.id == id;
+           }) > 0;
+  };
+  // Any commit ends the wait for the owners in the ring before. The autopilot
+  // may have taken out a node while its departure was staged.
+  std::erase_if(changes, [&](const auto& staged) {
+    const auto& [id, change] = staged;
+    const bool removes = change.kind == ChangeKind::kRemove;
+    return ((removes || change.kind == ChangeKind::kLeave) && forget_out(id)) ||
+           (removes && FormerMember(ring, id) != nullptr);
+  });
+  for (const NodeId id : dead) {
+    changes[id] = Leave(id);
+    RingMember& entry = voted.out.emplace_back(old.at(id));
+    if (voted.full_weights.contains(id)) entry.weight = voted.full_weights[id];
+  }
+  for (auto& [subject, change] : changes) {
+    voted.full_weights.erase(subject);
+    if (change.kind != ChangeKind::kReplace) continue;
+    forget_out(change.member.id);
+    if (const RingMember* const replaced = voted.FindOut(subject)) {
+      if (replaced->weight == 0) {
+        return absl::FailedPreconditionError(
+            absl::StrCat(replaced->name,
+                         " has no partitions left to take over; use `dovetail "
+                         "cluster join` and `remove` instead"));
+      }
+      old[subject] = *replaced;
+      forget_out(subject);
+    }
+  }
+  for (const NodeId id : dead) {
+    if (voted.FindOut(id)->weight == 0) voted.full_weights[id] = 0;
+  }
+  FillVacancies(changes, voted.out);
+  if (voted.out.size() <= kMembersMax) return voted;
+  return absl::ResourceExhaustedError(
+      absl::StrCat("more than ", kMembersMax,
+                   " dead nodes would be out; run `dovetail cluster remove` "
+                   "for those that will not return"));
 }
 
 absl::Status ApplyReplicas(const ClusterConfig& config,
@@ -274,37 +331,10 @@ absl::StatusOr<Plan> PlanChanges(const ClusterConfig& config,
   for (const RingMember& member : config.ring->ring().members) {
     old.emplace(member.id, member);
   }
+  DOVETAIL_ASSIGN_OR_RETURN(VotedRing voted,
+                            UpdateOutNodes(*config.ring, dead, changes, old));
   // Joins come last: the name or place of one who leaves may be taken.
   Members members = old;
-  VotedRing voted = config.ring->voted().value_or(VotedRing());
-  const auto forget_out = [&voted](NodeId id) {
-    return std::erase_if(voted.out, [id](const RingMember& it) {
-             return it.id == id;
-           }) > 0;
-  };
-  // Any commit ends the wait for the owners in the ring before. The autopilot
-  // may have taken out a node while its departure was staged.
-  std::erase_if(changes, [&](const auto& staged) {
-    const auto& [id, change] = staged;
-    const bool removes = change.kind == ChangeKind::kRemove;
-    return ((removes || change.kind == ChangeKind::kLeave) && forget_out(id)) ||
-           (removes && FormerMember(*config.ring, id) != nullptr);
-  });
-  for (const NodeId id : dead) {
-    changes[id] = Leave(id);
-    RingMember& entry = voted.out.emplace_back(old.at(id));
-    if (voted.full_weights.contains(id)) entry.weight = voted.full_weights[id];
-  }
-  for (auto& [subject, change] : changes) {
-    voted.full_weights.erase(subject);
-    if (change.kind != ChangeKind::kReplace) continue;
-    forget_out(change.member.id);
-    if (const RingMember* const replaced = voted.FindOut(subject)) {
-      members[subject] = old[subject] = *replaced;
-      forget_out(subject);
-    }
-  }
-  FillVacancies(changes, voted.out);
   for (const auto& [subject, change] : changes) {
     DOVETAIL_RETURN_IF_ERROR(ApplyToOld(change, old, members));
   }

@@ -30,7 +30,8 @@ struct VotedRing {
   std::map<NodeId, DiskId> disks;
   // Members that had another disk in the previous ring: they are new owners.
   std::set<NodeId> new_disks;
-  // Dead nodes that the autopilot took out and no new node has made up for.
+  // Dead nodes that the autopilot took out. The weight is 0 once a new node has
+  // made up for one.
   std::vector<RingMember> out;
   // The weight that members asked for, while they join or drain in steps or
   // have a higher one for balance (ring_balance.h).

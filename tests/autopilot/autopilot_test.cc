@@ -89,6 +89,20 @@ TEST_CASE(
   CHECK(story.ring().voted()->out.empty());
 }
 
+TEST_CASE("Autopilot: a node whose place was taken returns as a new one") {
+  Piloted story(Machines(4));
+  story.Kill(3);
+  story.Settle(3);
+  story.Add();
+  story.Settle(4);
+  REQUIRE(story.ring().voted()->out.size() == 1);
+  story.Start(3);
+  story.Settle(5);
+  CHECK(story.Members() == Nodes{0, 1, 2, 3, 4});
+  CHECK(story.ring().ring().members[3].weight > 0);
+  CHECK(story.ring().voted()->out.empty());
+}
+
 TEST_CASE("Autopilot: no actor is retired while a node is out") {
   Story story({.founders = Machines(4)});
   const auto apply = [&](crdt::Verb verb, int64_t amount) {
@@ -106,6 +120,11 @@ TEST_CASE("Autopilot: no actor is retired while a node is out") {
   REQUIRE(story.Set({true, kSteady, kSteady}).ok());
   story.Kill(3);
   story.Settle(3);
+  SUBCASE("its place is vacant") {}
+  SUBCASE("a new node has taken its place") {
+    story.Add();
+    story.Settle(4);
+  }
   apply(crdt::Verb::kAdd, 1);
   story.Kill(0);
   story.Start(0);
