@@ -111,7 +111,6 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
 };
 
 absl::Status Node::Impl::Start(replica::Storage& storage) {
-  // A database is identified by the actor of its first start.
   DOVETAIL_ASSIGN_OR_RETURN(const auto actors,
                             replica::RecordedActors(storage));
   disk_ = crdt::ActorBits(actors.empty() ? config_.actor : actors.front());

@@ -236,10 +236,14 @@ class Shard {
   std::unique_ptr<State> state_;
 };
 
+enum class DiskState : uint8_t { kIntact, kLostSyncedWrites };
+
 // Records `actor` in `storage`, fsynced: required before a shard mints with
-// it. One call per start of the process.
-absl::Status RecordActor(Storage& storage, crdt::ActorId actor);
-// Every actor recorded there, oldest first.
+// it. One call per start of the process. On a disk that has lost writes it
+// becomes the disk ID, so that voted rings treat the disk as new.
+absl::Status RecordActor(Storage& storage, crdt::ActorId actor,
+                         DiskState disk = DiskState::kIntact);
+// Every actor recorded there. The first is the disk ID.
 absl::StatusOr<std::vector<crdt::ActorId>> RecordedActors(Storage& storage);
 
 }  // namespace dovetail::replica

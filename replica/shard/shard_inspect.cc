@@ -193,7 +193,8 @@ absl::Status Shard::VerifyDigests() {
   return absl::OkStatus();
 }
 
-absl::Status RecordActor(Storage& storage, crdt::ActorId actor) {
+absl::Status RecordActor(Storage& storage, crdt::ActorId actor,
+                         DiskState disk) {
   const absl::StatusOr<std::vector<crdt::ActorId>> read =
       RecordedActors(storage);
   if (absl::IsDataLoss(read.status())) {
@@ -210,11 +211,15 @@ absl::Status RecordActor(Storage& storage, crdt::ActorId actor) {
           "number source is broken");
     }
   }
-  std::string value;
-  crdt::Writer(&value).Fixed64(crdt::ActorBits(actor));
   WriteBatch batch;
-  batch.Put(Family::kMeta, ActorKey(static_cast<uint32_t>(recorded.size())),
-            value);
+  const auto put = [&batch](size_t ordinal, crdt::ActorId id) {
+    std::string value;
+    crdt::Writer(&value).Fixed64(crdt::ActorBits(id));
+    batch.Put(Family::kMeta, ActorKey(static_cast<uint32_t>(ordinal)), value);
+  };
+  if (disk == DiskState::kLostSyncedWrites && !recorded.empty())
+    put(0, std::exchange(actor, recorded.front()));
+  put(recorded.size(), actor);
   return storage.Commit(batch, CommitMode::kSynced);
 }
 

@@ -73,4 +73,9 @@ absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenStorage(
   return storage;
 }
 
+replica::DiskState StateOf(const replica::RocksStorage& storage) {
+  return storage.lost_synced_writes() ? replica::DiskState::kLostSyncedWrites
+                                      : replica::DiskState::kIntact;
+}
+
 }  // namespace dovetail::server

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "replica/shard/shard.h"
 #include "replica/store/rocks_storage.h"
 #include "src/server/config.h"
 
@@ -21,6 +22,8 @@ absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenStorage(
 // For `status` and metrics.
 std::vector<std::pair<std::string, uint64_t>> StorageNumbers(
     const replica::RocksStorage& storage);
+
+replica::DiskState StateOf(const replica::RocksStorage& storage);
 
 }  // namespace dovetail::server
 

@@ -407,7 +407,7 @@ int Serve(const Config& config, Belonging& belonging,
 
   const auto actor = DrawActor();
   if (!actor.ok()) return Fail(kExitFailed, actor.status().message());
-  const absl::Status recorded = replica::RecordActor(storage, *actor);
+  const auto recorded = replica::RecordActor(storage, *actor, StateOf(storage));
   if (!recorded.ok()) return Fail(kExitFailed, recorded.message());
 
   net::Node::Hooks hooks = HooksOf(config, state, storage);

@@ -173,13 +173,17 @@ TEST_CASE("Strict: a listing by the old ring does not count a former owner") {
 }
 
 TEST_CASE("Strict: a wiped disk does not count until a ring admits it") {
+  bool wiped = true;
+  SUBCASE("wiped") {}
+  SUBCASE("it has lost fsynced writes") { wiped = false; }
   for (const Clients::Kind kind : kKinds) {
     Story story({});
+    const sim::SimDisk image = story.disk(B);
     story.Kill(C);
     story.RunFor(absl::Seconds(3));
     REQUIRE(story.clients.Write({A, kind}) == absl::OkStatus());
     story.Kill(A);
-    story.Wipe(B);
+    wiped ? story.Wipe(B) : story.LoseWritesSince(B, image);
     story.Start(C);
     story.Start(B);
     story.RunFor(absl::Seconds(20));

@@ -122,7 +122,9 @@ void World::Start(size_t node) {
   }
   it.actor = crdt::MakeActorId(crdt::ActorKind::kNode, random_.Next());
   it.process = std::make_unique<Process>(it.disk);
-  DOVETAIL_CHECK(replica::RecordActor(it.process->storage, it.actor).ok());
+  DOVETAIL_CHECK(
+      replica::RecordActor(it.process->storage, it.actor, it.disk_state).ok());
+  it.disk_state = replica::DiskState::kIntact;
   const uint64_t disk = crdt::ActorBits(
       replica::RecordedActors(it.process->storage).value().front());
   OpenShards(node, disk);
@@ -201,6 +203,12 @@ void World::Wipe(size_t node, bool files_too) {
   nodes_[node].config.reset();
   nodes_[node].vote = {};
   nodes_[node].founder = false;
+}
+
+void World::LoseWritesSince(size_t node, const sim::SimDisk& image) {
+  Kill(node);
+  nodes_[node].disk = image;
+  nodes_[node].disk_state = replica::DiskState::kLostSyncedWrites;
 }
 
 // --- The cluster, driven as by net/peer/cluster_driver.cc -------------------

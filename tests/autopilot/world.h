@@ -94,6 +94,9 @@ class World {
   void Kill(size_t node, bool power_loss = false);
   // Kills it, and erases its database and optionally its other files.
   void Wipe(size_t node, bool files_too = true);
+  const sim::SimDisk& disk(size_t node) const { return nodes_[node].disk; }
+  // Kills it and reverts its database. The next start accepts the loss.
+  void LoseWritesSince(size_t node, const sim::SimDisk& image);
   void SetCut(size_t a, size_t b, bool cut);
 
   // The newest ring that any node has used.
@@ -131,6 +134,7 @@ class World {
   struct Node {
     Machine machine;
     sim::SimDisk disk;
+    replica::DiskState disk_state = replica::DiskState::kIntact;
     std::optional<replica::ClusterConfig> config;
     replica::VoteState vote;
     bool founder = false;
