@@ -13,6 +13,7 @@ option(DOVETAIL_HOOKS "Compile in the hooks of the simulator: for tests" OFF)
 option(DOVETAIL_FUZZ "Build the libFuzzer targets (clang)" OFF)
 option(DOVETAIL_CLIENT_ONLY
   "Only the client library, which needs fewer packages than a node" OFF)
+option(DOVETAIL_UNTESTED_ROCKSDB "Accept any version of RocksDB" OFF)
 
 include(GNUInstallDirs)
 include(src/batches.cmake)
@@ -89,6 +90,7 @@ else()
 endif()
 if(NOT DOVETAIL_CLIENT_ONLY)
   find_package(RocksDB REQUIRED)
+  include(replica/store/rocksdb_versions.cmake)
   include(src/package/tuned.cmake)
   find_package(spdlog REQUIRED)
   find_package(benchmark REQUIRED)
@@ -99,6 +101,16 @@ add_subdirectory(crdt ${on_demand})
 add_subdirectory(replica ${on_demand})
 add_subdirectory(net ${on_demand})
 add_subdirectory(src ${on_demand})
+
+# These also go into libdovetail.so, which lets nothing override their symbols.
+foreach(part crdt replica_common replica replica_edge replica_rocks client_schema
+             client_codec transport client files edge c_objects)
+  if(TARGET dovetail_${part})
+    set_property(TARGET dovetail_${part} PROPERTY POSITION_INDEPENDENT_CODE ON)
+    target_compile_options(dovetail_${part} PRIVATE
+      -fno-semantic-interposition -fvisibility-inlines-hidden)
+  endif()
+endforeach()
 
 if(PROJECT_IS_TOP_LEVEL AND NOT DOVETAIL_CLIENT_ONLY)
   find_package(doctest REQUIRED)

@@ -1,6 +1,7 @@
 #include "crdt/text.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstdint>
 
 #include "absl/strings/ascii.h"
@@ -98,6 +99,19 @@ std::string Word(absl::string_view bytes) {
   const bool bare =
       !bytes.empty() && std::all_of(bytes.begin(), bytes.end(), IsBare);
   return bare ? std::string(bytes) : QuoteJson(bytes);
+}
+
+std::optional<std::string> FromHex(absl::string_view hex) {
+  if (hex.size() % 2 != 0) return std::nullopt;
+  std::string bytes;
+  for (; !hex.empty(); hex.remove_prefix(2)) {
+    unsigned char byte = 0;
+    const char* const end = hex.data() + 2;
+    if (std::from_chars(hex.data(), end, byte, 16).ptr != end)
+      return std::nullopt;
+    bytes.push_back(static_cast<char>(byte));
+  }
+  return bytes;
 }
 
 }  // namespace dovetail::crdt

@@ -3,6 +3,7 @@
 #ifndef DOVETAIL_CRDT_TEXT_H_
 #define DOVETAIL_CRDT_TEXT_H_
 
+#include <optional>
 #include <string>
 
 #include "absl/strings/string_view.h"
@@ -18,6 +19,10 @@ std::string QuoteJson(absl::string_view bytes);
 
 // As it is if it is made of [A-Za-z0-9_.:@/+-] only and not empty, else quoted.
 std::string Word(absl::string_view bytes);
+
+// nullopt unless `hex` consists of pairs of hexadecimal digits. Abseil has no
+// such function that all supported versions share.
+std::optional<std::string> FromHex(absl::string_view hex);
 
 }  // namespace dovetail::crdt
 

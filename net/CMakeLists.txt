@@ -1,5 +1,8 @@
 # The outside world: schemas, frames, sockets, RPC, peer links, shard threads.
 # Boost is header-only here (Asio, Beast).
+if(POLICY CMP0167)
+  cmake_policy(SET CMP0167 NEW)  # use the package file of Boost itself
+endif()
 find_package(Boost 1.81 REQUIRED)
 
 # --- Client schema and codec -------------------------------------------------
@@ -100,7 +103,8 @@ target_link_libraries(dovetail_peer_codec
 # Not by find_package: its file asks for the libraries of parts not used here.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(PROMETHEUS REQUIRED IMPORTED_TARGET prometheus-cpp-core)
-pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET GLOBAL libzstd)
+# The package file of RocksDB 9 has cache variables that start with ZSTD_.
+pkg_check_modules(LIBZSTD REQUIRED IMPORTED_TARGET GLOBAL libzstd)
 add_library(dovetail_net STATIC
   node.cc
   access/admin_words.cc
@@ -145,4 +149,4 @@ add_library(dovetail_net STATIC
 batch_by_folder(dovetail_net)
 target_link_libraries(dovetail_net
   PUBLIC dovetail_replica dovetail_peer_codec dovetail_transport
-  PRIVATE PkgConfig::PROMETHEUS PkgConfig::ZSTD dovetail_flags)
+  PRIVATE PkgConfig::PROMETHEUS PkgConfig::LIBZSTD dovetail_flags)

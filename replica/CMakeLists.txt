@@ -224,7 +224,10 @@ add_library(dovetail_replica_rocks STATIC
 # (checked_compare in its btree.h).
 set_source_files_properties(store/rocks_memtable.cc PROPERTIES
   COMPILE_DEFINITIONS NDEBUG SKIP_UNITY_BUILD_INCLUSION ON)
+# Debian's librocksdb.a cannot be linked into a shared library.
+set(into_shared "$<STREQUAL:$<TARGET_PROPERTY:TYPE>,SHARED_LIBRARY>")
+set(rocksdb "$<IF:${into_shared},RocksDB::rocksdb-shared,RocksDB::rocksdb>")
 target_link_libraries(dovetail_replica_rocks
   PUBLIC dovetail_replica
-  PRIVATE $<BUILD_INTERFACE:dovetail_flags> RocksDB::rocksdb absl::cleanup
+  PRIVATE $<BUILD_INTERFACE:dovetail_flags> ${rocksdb} absl::cleanup
           absl::synchronization)

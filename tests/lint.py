@@ -33,7 +33,7 @@ UNTYPED_RELEASE = "666189f"
 TOGETHER_MAX = 60        # files in one run of clang-tidy
 FLAKE8 = ("flake8", "--isolated", "--max-line-length=80")
 MYPY = ("mypy", "--strict", "--follow-imports=silent", "--no-error-summary")
-CLANG_TIDY = "clang-tidy-14"
+CLANG_TIDY = "clang-tidy"
 # Programs as they were written against a release: never changed.
 KEPT = re.compile(r"tests/released/[0-9a-f]{7}/")
 WITH_TEST_CLUSTER = re.compile(r"tests/replica/|tests/edge/(?!library)|"

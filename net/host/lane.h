@@ -308,8 +308,8 @@ class Host::Lane {
       ended_.push_back({queued.source, CostOf(input)});
       shard_.HandleFollow(std::move(*follow), now);
     } else if (auto* commands = std::get_if<replica::CommandRequest>(&input)) {
-      (commands->waits ? ended_.emplace_back() : commands_[commands->id]) = {
-          queued.source, CostOf(input)};
+      (commands->waits ? ended_.emplace_back() : commands_[commands->id]) =
+          replica::RequestWatch::Sender{queued.source, CostOf(input)};
       shard_.HandleCommands(std::move(*commands), now, now.steady - queued.at);
     } else if (auto* query = std::get_if<ShardTask>(&input)) {
       queries_.push_back(std::move(*query));

@@ -340,6 +340,7 @@ kj::Promise<void> SocketMessageStream::writeMessage(
     state.Close(std::move(status));
     return state.ClosedException();
   }
+  if (state.options.on_send) state.options.on_send(segments);
   state.Append(segments);
   return kj::READY_NOW;
 }

@@ -51,6 +51,9 @@ struct MessageStreamOptions {
   // message is read under the limits for its own size, so that pointers which
   // overlap cannot make a large request of a small frame.
   std::function<absl::Status(capnp::MessageReader&)> screen = nullptr;
+  // Sees the segments of each outgoing message.
+  std::function<void(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>>)>
+      on_send = nullptr;
   // For clients: called for each heartbeat, which is then no message.
   std::function<void()> on_heartbeat = nullptr;
 };

@@ -49,4 +49,15 @@ absl::Status RpcScreen::Admit(capnp::MessageReader& message) {
   });
 }
 
+void RpcScreen::OnSend(
+    [[maybe_unused]] kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>>
+        segments) {
+#if CAPNP_VERSION_MAJOR >= 1
+  capnp::SegmentArrayMessageReader message(segments);
+  const auto root = message.getRoot<capnp::rpc::Message>();
+  if (root.isReturn() && root.getReturn().getNoFinishNeeded())
+    questions_.erase(root.getReturn().getAnswerId());
+#endif
+}
+
 }  // namespace dovetail::net

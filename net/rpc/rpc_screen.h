@@ -26,6 +26,8 @@ class RpcScreen {
   // Call it before the library sees the message. Errors: InvalidArgument; the
   // connection must end.
   absl::Status Admit(capnp::MessageReader& message);
+  // Since Cap'n Proto 1.0, an answer can finish its question.
+  void OnSend(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments);
 
   // About what the library keeps of questions that are not finished.
   size_t kept_bytes() const { return questions_.size() * kQuestionBytes; }

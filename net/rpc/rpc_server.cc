@@ -150,7 +150,8 @@ struct RpcServer::Impl::Connection {
                 .screen =
                     [this](capnp::MessageReader& message) {
                       return screen.Admit(message);
-                    }}),
+                    },
+                .on_send = [this](auto segments) { screen.OnSend(segments); }}),
         network(stream, capnp::rpc::twoparty::Side::SERVER,
                 ReaderOptionsFor(kClientFrameBytesMax)),
         rpc(capnp::makeRpcServer(

@@ -21,28 +21,54 @@ class SplitCache final : public rocksdb::Cache {
 
   const char* Name() const override { return "dovetail.SplitCache"; }
 
-  rocksdb::Status Insert(const Slice& key, void* value, size_t charge,
-                         DeleterFn deleter, Handle** handle,
-                         Priority priority) override {
-    if (priority != Priority::HIGH)
-      return data_->Insert(key, value, charge, deleter, handle, priority);
-    rocksdb::Status status =
-        metadata_->Insert(key, value, charge, deleter, handle, priority);
-    if (status.ok() && handle != nullptr) *handle = Tagged(*handle);
-    if ((inserted_ += charge) > capacity_ / 64) ResizeData();
-    return status;
+#if ROCKSDB_MAJOR >= 8
+  using ItemKind = const CacheItemHelper*;
+  rocksdb::Status Insert(const Slice& key, void* value, ItemKind kind,
+                         size_t charge, Handle** handle, Priority priority,
+                         const Slice& /*compressed*/,
+                         rocksdb::CompressionType /*type*/) override {
+    return InsertWith(priority, charge, handle, [&](Cache& cache) {
+      return cache.Insert(key, value, kind, charge, handle, priority);
+    });
   }
-  Handle* Lookup(const Slice& key, rocksdb::Statistics* stats) override {
-    Handle* const found = data_->Lookup(key, stats);
-    return found != nullptr ? found : Tagged(metadata_->Lookup(key, stats));
+  Handle* CreateStandalone(const Slice& key, void* value, ItemKind kind,
+                           size_t charge, bool allow_uncharged) override {
+    return data_->CreateStandalone(key, value, kind, charge, allow_uncharged);
+  }
+  Handle* Lookup(const Slice& key, ItemKind /*kind*/, CreateContext* /*create*/,
+                 Priority priority, rocksdb::Statistics* /*stats*/) override {
+    return Find(key, priority);
+  }
+  ItemKind GetCacheItemHelper(Handle* it) const override {
+    return Of(it).GetCacheItemHelper(Untagged(it));
+  }
+#else
+  using ItemKind = DeleterFn;
+  rocksdb::Status Insert(const Slice& key, void* value, size_t charge,
+                         ItemKind kind, Handle** handle,
+                         Priority priority) override {
+    return InsertWith(priority, charge, handle, [&](Cache& cache) {
+      return cache.Insert(key, value, charge, kind, handle, priority);
+    });
+  }
+  Handle* Lookup(const Slice& key, rocksdb::Statistics* /*stats*/) override {
+    return Find(key, Priority::LOW);
   }
   Handle* Lookup(const Slice& key, const CacheItemHelper* /*helper*/,
                  const CreateCallback& /*create*/, Priority priority,
-                 bool /*wait*/, rocksdb::Statistics* stats) override {
-    if (priority != Priority::HIGH) return Lookup(key, stats);
-    Handle* const found = metadata_->Lookup(key, stats);
-    return found != nullptr ? Tagged(found) : data_->Lookup(key, stats);
+                 bool /*wait*/, rocksdb::Statistics* /*stats*/) override {
+    return Find(key, priority);
   }
+  ItemKind GetDeleter(Handle* it) const override {
+    return Of(it).GetDeleter(Untagged(it));
+  }
+#endif
+  using Visit = std::function<void(const Slice&, void*, size_t, ItemKind)>;
+#if ROCKSDB_MAJOR >= 9
+  void ApplyToHandle(Cache* /*self*/, Handle* it, const Visit& visit) override {
+    Of(it).ApplyToHandle(&Of(it), Untagged(it), visit);
+  }
+#endif
 
   bool Ref(Handle* it) override { return Of(it).Ref(Untagged(it)); }
   bool Release(Handle* it, bool erase) override {
@@ -55,9 +81,6 @@ class SplitCache final : public rocksdb::Cache {
   size_t GetCharge(Handle* it) const override {
     return Of(it).GetCharge(Untagged(it));
   }
-  DeleterFn GetDeleter(Handle* it) const override {
-    return Of(it).GetDeleter(Untagged(it));
-  }
 
   void Erase(const Slice& key) override {
     data_->Erase(key);
@@ -67,9 +90,8 @@ class SplitCache final : public rocksdb::Cache {
     data_->EraseUnRefEntries();
     metadata_->EraseUnRefEntries();
   }
-  void ApplyToAllEntries(
-      const std::function<void(const Slice&, void*, size_t, DeleterFn)>& visit,
-      const ApplyToAllEntriesOptions& options) override {
+  void ApplyToAllEntries(const Visit& visit,
+                         const ApplyToAllEntriesOptions& options) override {
     data_->ApplyToAllEntries(visit, options);
     metadata_->ApplyToAllEntries(visit, options);
   }
@@ -103,6 +125,25 @@ class SplitCache final : public rocksdb::Cache {
   static Handle* Tagged(Handle* it) { return it == nullptr ? it : it + 1; }
   static Handle* Untagged(Handle* it) { return IsTagged(it) ? it - 1 : it; }
   Cache& Of(Handle* it) const { return IsTagged(it) ? *metadata_ : *data_; }
+
+  template <class InsertInto>
+  rocksdb::Status InsertWith(Priority priority, size_t charge, Handle** handle,
+                             InsertInto insert) {
+    if (priority != Priority::HIGH) return insert(*data_);
+    rocksdb::Status status = insert(*metadata_);
+    if (status.ok() && handle != nullptr) *handle = Tagged(*handle);
+    if ((inserted_ += charge) > capacity_ / 64) ResizeData();
+    return status;
+  }
+
+  Handle* Find(const Slice& key, Priority priority) {
+    if (priority == Priority::HIGH) {
+      Handle* const found = metadata_->Lookup(key);
+      return found != nullptr ? Tagged(found) : data_->Lookup(key);
+    }
+    Handle* const found = data_->Lookup(key);
+    return found != nullptr ? found : Tagged(metadata_->Lookup(key));
+  }
 
   void ResizeData() {
     inserted_ = 0;

@@ -11,6 +11,10 @@
 #include <memory>
 
 #include "rocksdb/cache.h"
+#include "rocksdb/version.h"
+#if ROCKSDB_MAJOR >= 8
+#include "rocksdb/advanced_cache.h"
+#endif
 
 namespace dovetail::replica {
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "crdt/text.h"
 #include "replica/edge/pending.h"
 
 namespace dovetail::replica {
@@ -22,7 +23,7 @@ TEST_CASE("Edge format: a stored write makes the delta that it always made") {
   std::set<std::pair<crdt::Type, crdt::Verb>> kinds;
   for (std::string stored, delta; golden >> stored >> delta;) {
     INFO(stored);
-    const std::string bytes = absl::HexStringToBytes(stored);
+    const std::string bytes = crdt::FromHex(stored).value();
     const auto write = PendingWrite::Decode(bytes);
     REQUIRE(write.ok());
     CHECK(write->Encode() == bytes);

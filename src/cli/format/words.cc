@@ -25,13 +25,6 @@ absl::Status NotA(absl::string_view what, absl::string_view word,
                    crdt::QuoteJson(word), "; ", may_be));
 }
 
-bool IsHex(absl::string_view word) {
-  return !word.empty() && word.size() % 2 == 0 &&
-         std::all_of(word.begin(), word.end(), [](char c) {
-           return absl::ascii_isxdigit(static_cast<unsigned char>(c));
-         });
-}
-
 absl::StatusOr<std::vector<std::string>> ParseList(absl::string_view word) {
   DOVETAIL_ASSIGN_OR_RETURN(const Json list, ParseJsonLine(word));
   std::vector<std::string> parts;
@@ -151,8 +144,8 @@ absl::StatusOr<int64_t> ParseAmount(absl::string_view word) {
 }
 
 absl::StatusOr<Token> ParseToken(absl::string_view word) {
-  if (IsHex(word)) {
-    auto token = Token::Decode(absl::HexStringToBytes(word));
+  if (const auto hex = crdt::FromHex(word)) {
+    auto token = Token::Decode(*hex);
     if (token.ok()) return token;
   }
   std::string bytes;

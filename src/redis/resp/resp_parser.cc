@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "crdt/check.h"
+#include "crdt/text.h"
 #include "crdt/types/string_value.h"
 
 namespace dovetail::redis {
@@ -44,7 +45,7 @@ bool IsHex(char c) {
 // After a backslash in double quotes. Requires: `line` is not empty.
 char TakeEscaped(absl::string_view& line) {
   if (line.size() >= 3 && line[0] == 'x' && IsHex(line[1]) && IsHex(line[2])) {
-    const char byte = absl::HexStringToBytes(line.substr(1, 2)).front();
+    const char byte = crdt::FromHex(line.substr(1, 2))->front();
     line.remove_prefix(3);
     return byte;
   }

@@ -52,7 +52,7 @@ void ExpiryWatch::OnTurnEnded(uint32_t node, uint32_t shard) {
 TimeSpan ExpiryWatch::TimeAt(uint32_t node, uint32_t shard,
                              replica::Now now) const {
   std::vector<int64_t> least = {BaseOf(now.wall_ms, now)};
-  std::vector<int64_t> most = least;
+  std::vector<int64_t> most = {least.front()};
   const auto its = ears_.find({node, shard});
   if (its != ears_.end()) {
     for (const auto& [peer, bases] : its->second.peers) {
