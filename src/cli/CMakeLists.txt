@@ -3,6 +3,7 @@ add_library(dovetail_cli STATIC
   cluster_job.cc
   command_line.cc
   commands.cc
+  document_commands.cc
   edge_commands.cc
   guard.cc
   help.cc
@@ -41,7 +42,7 @@ set_source_files_properties(
   admin/backup_commands.cc admin/bucket_commands.cc admin/ca_commands.cc
   admin/cluster_line.cc admin/rights_commands.cc bulk/export_command.cc
   command_line.cc edge_commands.cc format/value_forms.cc shared_options.cc
-  usage.cc
+  document_commands.cc usage.cc
   PROPERTIES UNITY_GROUP arguments)
 batch_by_folder(dovetail_cli)
 target_link_libraries(dovetail_cli

@@ -23,7 +23,7 @@ class Edge;
 
 namespace dovetail::cli {
 
-class Caller {
+class Caller final : public internal::Submitter {
  public:
   // `client` or `edge` must outlive it.
   explicit Caller(Client& client) : client_(&client) {}
@@ -39,7 +39,9 @@ class Caller {
   absl::Status SaveSession();
 
   void Submit(Operation operation, const CallOptions& options,
-              absl::AnyInvocable<void(Result)> done);
+              absl::AnyInvocable<void(Result)> done) override;
+  // Commands wait only on the main thread.
+  void CheckMayBlock() const override {}
   // Submits and waits.
   Result Run(Operation operation, const CallOptions& options);
 

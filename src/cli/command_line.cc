@@ -20,6 +20,7 @@
 #include "src/cli/caller.h"
 #include "src/cli/cluster_job.h"
 #include "src/cli/commands.h"
+#include "src/cli/document_commands.h"
 #include "src/cli/edge_commands.h"
 #include "src/cli/format/operation.h"
 #include "src/cli/format/value_forms.h"
@@ -114,6 +115,8 @@ CommandLine::CommandLine(const Streams& streams) : streams_(streams) {
   words_.shared.AddTo(app_);
   AddTypes();
   AddMap();
+  AddDocumentCommands(app_, words_.shared, streams_,
+                      [this](auto make_job) { chosen_ = std::move(make_job); });
   AddObjects();
   AddExpiry();
   AddInspection();

@@ -15,49 +15,21 @@
 #include "src/cli/format/json.h"
 #include "src/cli/format/json_tree.h"
 #include "src/cli/format/words.h"
+#include "src/client/awaited.h"
+#include "src/client/whole_read.h"
 
 namespace dovetail::cli {
 namespace {
 
 using replica::NodeId;
 
-// Reads on from `reply` until there is nothing more, and joins the pages. A
-// token then lists what all of them saw.
-Result ReadOn(Caller& caller, replica::ReadRequest request,
-              replica::ReadReply reply, const CallOptions& call) {
-  while (reply.result.more) {
-    View& view = reply.result.view;
-    if (!view.values.empty()) {
-      request.spec.after_element = view.values.back();
-    } else if (!view.fields.empty()) {
-      request.spec.after_field = view.fields.back().first;
-    } else {
-      break;
-    }
-    Result next = caller.Run(request, call);
-    if (!next.ok()) return next;
-    auto& page = std::get<replica::ReadReply>(*next).result;
-    if (page.view.values.empty() && page.view.fields.empty()) break;
-    std::move(page.view.values.begin(), page.view.values.end(),
-              std::back_inserter(view.values));
-    std::move(page.view.fields.begin(), page.view.fields.end(),
-              std::back_inserter(view.fields));
-    if (reply.result.token.has_value() && page.token.has_value()) {
-      reply.result.token->leaves.merge(page.token->leaves);
-    }
-    reply.result.more = page.more;
-  }
-  reply.result.more = false;
-  return reply;
-}
-
 // A read to the end, unless it has a limit of its own.
 Result ReadAll(Caller& caller, const replica::ReadRequest& request,
                const CallOptions& call) {
-  Result first = caller.Run(request, call);
-  if (!first.ok() || request.spec.limit != 0) return first;
-  return ReadOn(caller, request,
-                std::get<replica::ReadReply>(*std::move(first)), call);
+  internal::Awaited<Result> whole;
+  internal::ReadWhole(caller, request.spec, call,
+                      [&](Result it) { whole.Set(std::move(it)); });
+  return whole.Take();
 }
 
 // Fails where a value is not one string of bytes.

@@ -14,9 +14,19 @@ add_library(dovetail_client STATIC
   session.cc
   slow_nodes.cc
   watch.cc
+  whole_read.cc
   saved_session.cc
   sealed_view.cc
 )
+# Optional, so that programs without documents need no further package.
+find_package(nlohmann_json QUIET)
+if(nlohmann_json_FOUND)
+  target_sources(dovetail_client PRIVATE document.cc document_json.cc)
+  target_link_libraries(dovetail_client
+    PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+else()
+  message(STATUS "dovetail: no dovetail::Document, which needs nlohmann_json")
+endif()
 target_include_directories(dovetail_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 target_link_libraries(dovetail_client

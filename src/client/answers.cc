@@ -1,5 +1,6 @@
 #include "src/client/answers.h"
 
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -146,10 +147,14 @@ std::future<absl::StatusOr<BatchWritten>> RunBatch(
         "set tokens on the individual operations, not on the batch"));
     return future;
   }
-  submitter.Submit(replica::WriteRequest{batch.mutations()},
-                   AsCallOptions(options),
-                   [promise = std::move(promise)](Result result) mutable {
-                     promise.set_value(ToBatchWritten(std::move(result)));
+  replica::WriteRequest request{batch.mutations()};
+  AppendExpiries(options.ttl, request.operations);
+  submitter.Submit(std::move(request), AsCallOptions(options),
+                   [promise = std::move(promise),
+                    size = batch.size()](Result result) mutable {
+                     auto written = ToBatchWritten(std::move(result));
+                     if (written.ok()) written->not_observed.resize(size);
+                     promise.set_value(std::move(written));
                    });
   return future;
 }
@@ -162,6 +167,33 @@ CallOptions AsCallOptions(const WriteOptions& options) {
   out.quorums = options.quorums;
   out.timeout = options.timeout;
   return out;
+}
+
+CallOptions AsCallOptions(const ReadOptions& options) {
+  CallOptions out;
+  out.read = options.r;
+  out.quorums = options.quorums;
+  out.here = options.here;
+  out.timeout = options.timeout;
+  return out;
+}
+
+Mutation NewExpiry(const ObjectId& object, absl::Duration ttl) {
+  Mutation out;
+  out.object = object;
+  out.verb = crdt::Verb::kExpireIn;
+  // Rounded up, so that a short TTL does not become 0.
+  out.amount =
+      absl::ToInt64Milliseconds(absl::Ceil(ttl, absl::Milliseconds(1)));
+  return out;
+}
+
+void AppendExpiries(absl::Duration ttl, std::vector<Mutation>& mutations) {
+  if (ttl == absl::ZeroDuration()) return;
+  std::set<ObjectId> objects;
+  for (const Mutation& mutation : mutations) objects.insert(mutation.object);
+  for (const ObjectId& object : objects)
+    mutations.push_back(NewExpiry(object, ttl));
 }
 
 }  // namespace dovetail::internal

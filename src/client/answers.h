@@ -35,6 +35,11 @@ std::future<absl::StatusOr<BatchWritten>> RunBatch(Submitter& submitter,
                                                    const WriteOptions& options);
 
 CallOptions AsCallOptions(const WriteOptions& options);
+CallOptions AsCallOptions(const ReadOptions& options);
+
+Mutation NewExpiry(const ObjectId& object, absl::Duration ttl);
+// Sets the TTL of every object that `mutations` change, unless `ttl` is zero.
+void AppendExpiries(absl::Duration ttl, std::vector<Mutation>& mutations);
 
 }  // namespace dovetail::internal
 

@@ -48,18 +48,6 @@ Mutation NewMutation(const Place& place, Verb verb) {
   return out;
 }
 
-// Milliseconds, the last one begun counting whole: what is longer than nothing
-// must not become nothing.
-int64_t MillisecondsOf(absl::Duration ttl) {
-  return absl::ToInt64Milliseconds(absl::Ceil(ttl, absl::Milliseconds(1)));
-}
-
-Mutation ExpiryIn(const Place& place, absl::Duration ttl) {
-  Mutation out = NewMutation(place, Verb::kExpireIn);
-  out.amount = MillisecondsOf(ttl);
-  return out;
-}
-
 template <Mode M>
 typename M::template Answer<Written> Mutate(
     const Place& place, Mutation mutation,
@@ -70,11 +58,7 @@ typename M::template Answer<Written> Mutate(
   } else {
     replica::WriteRequest request;
     request.operations.push_back(std::move(mutation));
-    if (options.ttl != absl::ZeroDuration()) {
-      Place object = place;
-      object.fields.clear();
-      request.operations.push_back(ExpiryIn(object, options.ttl));
-    }
+    internal::AppendExpiries(options.ttl, request.operations);
     return Run<M, Written>(place, std::move(request), AsCallOptions(options),
                            &internal::ToWritten);
   }
@@ -112,13 +96,9 @@ template <Mode M, class T>
 typename M::template Answer<Reading<T>> Fetch(
     const Place& place, replica::ReadRequest request,
     const ReadOptions& options, absl::StatusOr<Reading<T>> (*convert)(Result)) {
-  CallOptions call;
-  call.read = options.r;
-  call.quorums = options.quorums;
-  call.here = options.here;
-  call.timeout = options.timeout;
   if constexpr (Reads<M>) {
-    return Run<M, Reading<T>>(place, std::move(request), call, convert);
+    return Run<M, Reading<T>>(place, std::move(request), AsCallOptions(options),
+                              convert);
   }
 }
 
@@ -152,7 +132,9 @@ auto Handle<M>::Delete(const Options& options) const -> Mutated {
 template <Mode M>
 auto Handle<M>::ExpireIn(absl::Duration ttl, const Options& options) const
     -> Mutated {
-  return Mutate<M>(place_, ExpiryIn(place_, ttl), options);
+  Mutation mutation = internal::NewExpiry(place_.object, ttl);
+  mutation.fields = place_.fields;
+  return Mutate<M>(place_, std::move(mutation), options);
 }
 
 template <Mode M>

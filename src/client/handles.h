@@ -129,6 +129,8 @@ class Handle {
   // Takes back the settings that were observed.
   Mutated Persist(const Options& options = {}) const;
 
+  const internal::Place& place() const { return place_; }
+
  protected:
   internal::Place place_;
 };

@@ -7,7 +7,7 @@ set(forwarding ${CMAKE_CURRENT_BINARY_DIR}/forwarding)
 file(STRINGS released_headers.txt released REGEX "^[^#]")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
              released_headers.txt)
-set(open "")
+set(open src/client/document.h)
 foreach(line IN LISTS released)
   string(REGEX MATCH "^[^ ]+" old ${line})
   string(REGEX MATCH "[^ ]+$" present ${line})

@@ -53,6 +53,16 @@ absl::Status OnceSession::Resolve(absl::Duration timeout) {
   return promise->get_future().get();
 }
 
+void OnceSession::ResolveAsync(absl::Duration timeout,
+                               std::function<void(absl::Status)> done) {
+  submitter_->Resolve(timeout, std::move(done));
+}
+
+void OnceSession::Submit(Operation operation, const CallOptions& options,
+                         absl::AnyInvocable<void(Result)> done) {
+  submitter_->Submit(std::move(operation), options, std::move(done));
+}
+
 size_t OnceSession::in_doubt() const { return submitter_->in_doubt(); }
 
 }  // namespace dovetail

@@ -92,10 +92,16 @@ class OnceSession {
   std::future<absl::StatusOr<BatchWritten>> RunAsync(
       const Batch& batch, const WriteOptions& options = {});
 
+  // As Client::Submit.
+  void Submit(Operation operation, const CallOptions& options,
+              absl::AnyInvocable<void(Result)> done);
+
   // Sends everything in doubt again, each under its id. OK: all of it has now
   // taken effect, once. Else the first failure; the rest stays in doubt.
   // Zero: ClientOptions::timeout.
   absl::Status Resolve(absl::Duration timeout = absl::ZeroDuration());
+  void ResolveAsync(absl::Duration timeout,
+                    std::function<void(absl::Status)> done);
   // Operations in doubt. At kInDoubtMax mutations fail with ResourceExhausted.
   size_t in_doubt() const;
   static constexpr size_t kInDoubtMax = 1'000;

@@ -210,6 +210,7 @@ void OnceSubmitter::ReadTokens(LaneId id, Job& job) {
     if (!crdt::NeedsToken(operations[i]) && !NeedsSketch(operations, i)) {
       continue;
     }
+    if (crdt::NeedsToken(operations[i])) job.without_token.push_back(i);
     for (replica::ReadRequest& read : ReadsFor(operations[i])) {
       reads.emplace_back(i, std::move(read));
     }
@@ -251,11 +252,8 @@ void OnceSubmitter::OnToken(LaneId id, size_t operation, Result result) {
   if (--job.reads_left > 0) return;
   if (job.read_status.ok()) return Prepare(id, job);
   // Tokens of one reading only: the next attempt reads all of them again.
-  for (Mutation& mutation : job.request.operations) {
-    Mutation bare = mutation;
-    bare.observed.reset();
-    if (crdt::NeedsToken(bare)) mutation.observed.reset();
-  }
+  for (const size_t index : std::exchange(job.without_token, {}))
+    job.request.operations[index].observed.reset();
   if (IsFinal(job.read_status)) return Finish(id, job.read_status);
   TryAgain(id, job.read_status, &OnceSubmitter::Begin);
 }

@@ -54,6 +54,8 @@ class OnceSubmitter final : public Submitter {
     // Reads of tokens that are unanswered, and how they went.
     size_t reads_left = 0;
     absl::Status read_status;
+    std::vector<size_t>
+        without_token;  // operations whose tokens are being read
   };
   struct Lane {
     explicit Lane(crdt::ActorId session) : writer(session) {}

@@ -246,5 +246,36 @@ TEST_CASE("Client codec: an operation id survives the wire, a read has none") {
   CHECK(absl::IsInvalidArgument(refused->operations[0].status()));
 }
 
+TEST_CASE("OnceSession: a retried batch keeps the tokens of its caller") {
+  FakeNode node;
+  auto [client, session] = Open({node.address()});
+  const Set set = client->bucket("b").set("k");
+  REQUIRE(set.Add("seen").ok());
+  Batch batch;
+  batch.bucket("b").set("k").Clear({set.Read({}, {.want_token = true})->token});
+  batch.bucket("b").reg("k").Write("needs a read");
+  REQUIRE(set.Add("unseen").ok());
+  node.Refuse(1, absl::UnavailableError("too few replicas"));
+  REQUIRE(session->Run(batch).ok());
+  CHECK(set.Read()->value == std::vector<std::string>{"unseen"});
+}
+
+TEST_CASE("Batch: a TTL applies to each of its objects") {
+  FakeNode node;
+  auto [client, session] = Open({node.address()});
+  CausalSession causal = client->NewSession();
+  const auto check = [](auto& db, const char* key) {
+    Batch batch;
+    batch.bucket("b").set(key).Add("x");
+    batch.bucket("b").map(key).counter("n").Add(1);
+    CHECK(db.Run(batch, {.ttl = absl::Hours(1)})->not_observed.size() == 2);
+    CHECK(db.bucket("b").set(key).Read()->expires.has_value());
+    CHECK(db.bucket("b").map(key).Read()->expires.has_value());
+  };
+  check(*client, "client");
+  check(*session, "once");
+  check(causal, "causal");
+}
+
 }  // namespace
 }  // namespace dovetail

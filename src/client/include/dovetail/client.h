@@ -4,5 +4,6 @@
 #define DOVETAIL_SRC_CLIENT_INCLUDE_DOVETAIL_CLIENT_H_
 
 #include "src/client/client.h"
+#include "src/client/document.h"
 
 #endif  // DOVETAIL_SRC_CLIENT_INCLUDE_DOVETAIL_CLIENT_H_
