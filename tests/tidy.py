@@ -350,10 +350,10 @@ def check_dead(tree):
         elif (path.endswith(".h") and
               path.rsplit("/include/", 1)[-1] not in included):
             yield path, 1, "nothing includes it"
-        elif path.endswith((".py", ".sh")):
+        elif path.endswith((".py", ".sh")) and name != "__init__.py":
             stem = name.rsplit(".", 1)[0]
             if not re.search(rf"\b{re.escape(name)}\b|import {stem}\b|"
-                             rf"from {stem} import", scripts):
+                             rf"from \.?{stem} import", scripts):
                 yield path, 1, "nothing runs or imports it"
         elif path.startswith("docs/") and path.endswith(".md"):
             if name not in docs.replace(tree.text(path), ""):

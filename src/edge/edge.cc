@@ -472,6 +472,12 @@ absl::Status Edge::CatchUp(absl::string_view session, absl::Duration timeout) {
                   status);
 }
 
+void Edge::CancelSyncs() {
+  const auto lock = impl_->state.Lock();
+  impl_->state.syncs_cancelled = true;
+  impl_->state.progressed.notify_all();
+}
+
 absl::StatusOr<std::string> Edge::AddToSession(absl::string_view session) {
   std::map<replica::PartitionId, replica::SessionToken> tokens;
   if (!session.empty()) {

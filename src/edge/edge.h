@@ -188,6 +188,9 @@ class Edge {
   // Errors: InvalidArgument (no session, or one of another cluster); as of
   // SyncNow(), but for refused writes.
   absl::Status CatchUp(absl::string_view session, absl::Duration timeout);
+  // Makes these three fail with Unavailable, now and from now on, so that other
+  // threads return before the edge is destroyed.
+  void CancelSyncs();
   // The other way round: `session`, or a new one, with the writes that nodes
   // have taken from this edge since it was opened. A client that restores it
   // (CausalSession::Restore) sees them at any node. Call SyncNow() before.

@@ -50,6 +50,7 @@ class EdgeState {
   std::optional<replica::Uploader> uploader;
   std::optional<replica::Downloader> downloader;
   size_t syncs_waiting = 0;
+  bool syncs_cancelled = false;
   std::condition_variable progressed;
   bool wake_on_write = false;   // the uplink has nothing else to wait for
   bool unsynced = false;        // written since the last fsync

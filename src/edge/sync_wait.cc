@@ -72,8 +72,11 @@ absl::StatusOr<bool> SyncWait::Until(absl::FunctionRef<bool()> done) {
   };
   wake_();
   for (auto before = progress();;) {
-    const bool in_time = state_.progressed.wait_until(
-        lock_, deadline_, [&] { return done() || !state_.wrong_cluster.ok(); });
+    const bool in_time = state_.progressed.wait_until(lock_, deadline_, [&] {
+      return done() || !state_.wrong_cluster.ok() || state_.syncs_cancelled;
+    });
+    if (state_.syncs_cancelled)
+      return absl::UnavailableError("the sync was cancelled");
     DOVETAIL_RETURN_IF_ERROR(state_.wrong_cluster);
     if (kind_ == Timeout::kTotal || before == progress()) return in_time;
     before = progress();

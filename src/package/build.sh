@@ -1,8 +1,8 @@
 #!/bin/bash
 # Makes Debian packages of what is built: src/package/build.sh BUILD OUTPUT [NODE]
 #
-# BUILD is the folder of a build that has dovetail, dovetaild and the client
-# library; the packages go to OUTPUT, whose content is deleted first. What
+# BUILD is the folder of a build that has dovetail, dovetaild and the Python
+# package; the packages go to OUTPUT, whose content is deleted first. What
 # Debian's tools want to find as debian/ is made there, too. The maintainer is
 # $DEBFULLNAME <$DEBEMAIL>. NODE is a dovetaild to pack in place of the build's.
 set -euo pipefail

@@ -24,6 +24,8 @@ import tour_test  # noqa: E402
 
 SKIPPED = 77
 UNIT = "/lib/systemd/system/dovetaild.service"
+PYTHON_READ = """import dovetail
+print(list(dovetail.connect().bucket("shop").set("cart:1")))"""
 NOTIFY = "/run/notify"
 DATA = "/var/lib/dovetail"
 SETTINGS = "/etc/dovetail/dovetail.toml"
@@ -120,6 +122,8 @@ def check_service(machine: Machine) -> None:
             said = machine.run("sh", "-c", "dovetail set add shop cart:1 milk "
                                "bread && dovetail set read shop cart:1")
             require(said == "ok, 1 acknowledgement\n{bread, milk}\n", said)
+            said = machine.run("/usr/bin/python3", "-c", PYTHON_READ)
+            require(said == "['bread', 'milk']\n", said)
             said = machine.run("sh", "-c", "dovetail cluster start-local || :")
             require("7101 is in use by node" in said, said)
             node.terminate()

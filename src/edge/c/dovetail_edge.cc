@@ -1,19 +1,14 @@
 // dovetail_edge.h in terms of edge.h.
 #include "src/edge/c/dovetail_edge.h"
 
-#include <deque>
 #include <memory>
 #include <new>
-#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
-#include <vector>
 
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
-#include "absl/types/span.h"
 #include "crdt/check.h"
+#include "src/edge/c/conversions.h"
 #include "src/edge/edge.h"
 
 struct dovetail_edge {
@@ -23,53 +18,19 @@ struct dovetail_edge {
 namespace dovetail::c_interface {
 namespace {
 
-static_assert(DOVETAIL_PERSIST - DOVETAIL_ADD ==
-              static_cast<int>(crdt::Verb::kPersist));
-static_assert(DOVETAIL_MAP == static_cast<int>(Type::kMap));
-static_assert(DOVETAIL_SCORE == static_cast<int>(Type::kScore));
-static_assert(DOVETAIL_HLL == static_cast<int>(Type::kHll));
-
 // --- Results ---
 
 // Owns what the members of its base point to.
 struct OwnedResult : dovetail_result {
   std::string words;
   View view;
-  std::deque<std::vector<dovetail_bytes>> value_lists;
-  std::deque<std::vector<dovetail_value>> field_lists;
+  LentView lent;
 };
 
 constexpr dovetail_result kNoMemory{
     DOVETAIL_RESOURCE_EXHAUSTED, "out of memory", {}, false, 0, 0};
 constexpr dovetail_result kException{
     DOVETAIL_INTERNAL, "a C++ exception was thrown", {}, false, 0, 0};
-
-dovetail_bytes Lend(const std::string& bytes) {
-  return {bytes.c_str(), bytes.size()};
-}
-
-dovetail_value Lend(const View& view, OwnedResult& owner) {
-  std::vector<dovetail_bytes>& values = owner.value_lists.emplace_back();
-  for (const std::string& value : view.values) values.push_back(Lend(value));
-  std::vector<dovetail_value>& fields = owner.field_lists.emplace_back();
-  for (const auto& [field, inner] : view.fields) {
-    fields.push_back(Lend(inner, owner));
-    fields.back().name = {Lend(field.name), static_cast<int>(field.type)};
-  }
-  return {{{"", 0}, static_cast<int>(view.type)},
-          view.present,
-          view.flag,
-          view.number,
-          values.data(),
-          values.size(),
-          fields.data(),
-          fields.size()};
-}
-
-int HeldOf(Held held) {
-  if (held == Held::kWhole) return DOVETAIL_HELD;
-  return held == Held::kNotHeld ? DOVETAIL_NOT_HELD : DOVETAIL_NOT_READ_YET;
-}
 
 // No exception may reach a caller in C.
 template <class Call>
@@ -80,7 +41,7 @@ const dovetail_result* ResultOf(Call call) noexcept {
     result->words = std::string(status.message());
     result->code = static_cast<int>(status.code());
     result->message = result->words.c_str();
-    result->value = Lend(result->view, *result);
+    result->value = result->lent.Lend(result->view);
     return result.release();
   } catch (const std::bad_alloc&) {
     return &kNoMemory;
@@ -91,89 +52,11 @@ const dovetail_result* ResultOf(Call call) noexcept {
 
 // --- Arguments ---
 
-absl::Status Null(const char* what) {
-  return absl::InvalidArgumentError(absl::StrCat(what, " is a null pointer"));
-}
-
 template <class Call>
 const dovetail_result* WithEdge(dovetail_edge* edge, Call call) noexcept {
   return ResultOf([&](OwnedResult& result) -> absl::Status {
     return edge == nullptr ? Null("the edge") : call(*edge->edge, result);
   });
-}
-
-absl::Status Copy(dovetail_bytes bytes, std::string& to) {
-  if (bytes.size == 0) return absl::OkStatus();
-  if (bytes.data == nullptr)
-    return Null("the data of a non-empty dovetail_bytes");
-  to.assign(bytes.data, bytes.size);
-  return absl::OkStatus();
-}
-
-absl::Status Copy(int type, Type& to) {
-  if (type < DOVETAIL_REGISTER || type > DOVETAIL_HLL) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(type, " is not a valid type"));
-  }
-  to = static_cast<Type>(type);
-  return absl::OkStatus();
-}
-
-absl::Status Copy(const dovetail_name& name, Field& to) {
-  DOVETAIL_RETURN_IF_ERROR(Copy(name.name, to.name));
-  return Copy(name.type, to.type);
-}
-
-absl::Status Copy(const dovetail_change& change, Mutation& to);
-
-template <class From, class To>
-absl::Status CopyAll(const From* first, size_t count, std::vector<To>& to) {
-  if (first == nullptr && count > 0)
-    return Null("an array with a nonzero count");
-  for (const From& one : absl::MakeSpan(first, count)) {
-    DOVETAIL_RETURN_IF_ERROR(Copy(one, to.emplace_back()));
-  }
-  return absl::OkStatus();
-}
-
-// Into a mutation, or a read.
-template <class To>
-absl::Status CopyPlace(const dovetail_place* place, To& to) {
-  if (place == nullptr) return Null("the dovetail_place argument");
-  DOVETAIL_RETURN_IF_ERROR(Copy(place->bucket, to.object.bucket));
-  DOVETAIL_RETURN_IF_ERROR(Copy(place->key, to.object.key));
-  DOVETAIL_RETURN_IF_ERROR(Copy(place->type, to.object.type));
-  return CopyAll(place->path, place->path_count, to.fields);
-}
-
-absl::Status Copy(const dovetail_change& change, Mutation& to) {
-  DOVETAIL_RETURN_IF_ERROR(CopyPlace(&change.place, to));
-  if (change.verb < DOVETAIL_ADD || change.verb > DOVETAIL_PERSIST) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(change.verb, " is not a valid verb"));
-  }
-  to.verb = static_cast<crdt::Verb>(change.verb - DOVETAIL_ADD);
-  to.amount = change.amount;
-  if (change.verb == DOVETAIL_REMOVE_FIELD) {
-    DOVETAIL_RETURN_IF_ERROR(Copy(change.field, to.child));
-  }
-  DOVETAIL_RETURN_IF_ERROR(Copy(change.value, to.value));
-  return CopyAll(change.elements, change.element_count, to.elements);
-}
-
-EdgeOptions OptionsOf(const dovetail_edge_options& given) {
-  EdgeOptions options;
-  if (given.cluster != nullptr) options.cluster = given.cluster;
-  if (given.name != nullptr) options.name = given.name;
-  if (given.nodes != nullptr) {
-    options.nodes = absl::StrSplit(given.nodes, ',', absl::SkipEmpty());
-  }
-  if (given.identity != nullptr) options.identity = given.identity;
-  options.sync_by_itself = !given.sync_on_request_only;
-  if (given.pending_bytes_max != 0) {
-    options.pending_bytes_max = given.pending_bytes_max;
-  }
-  return options;
 }
 
 // `call` gets the edge, the bucket, the prefix and the result.
@@ -196,15 +79,6 @@ absl::Status CountInto(const absl::StatusOr<uint64_t>& count,
 
 // --- Reads ---
 
-absl::Status CopyPage(const dovetail_page& page, crdt::ReadSpec& to) {
-  to.limit = page.limit;
-  if (page.after == nullptr) return absl::OkStatus();
-  const Type type = to.fields.empty() ? to.object.type : to.fields.back().type;
-  return crdt::HasFields(type)
-             ? Copy(*page.after, to.after_field.emplace())
-             : Copy(page.after->name, to.after_element.emplace());
-}
-
 absl::Status ReadInto(Edge& edge, replica::ReadRequest request,
                       OwnedResult& result) {
   DOVETAIL_ASSIGN_OR_RETURN(auto answer, edge.Execute(std::move(request)));
@@ -219,20 +93,12 @@ absl::Status ReadInto(Edge& edge, replica::ReadRequest request,
 absl::Status ListInto(Edge& edge, const std::string& bucket,
                       const std::string& prefix, const dovetail_page& page,
                       OwnedResult& result) {
-  std::optional<ObjectId> after;
-  if (page.after != nullptr) {
-    Field last;
-    DOVETAIL_RETURN_IF_ERROR(Copy(*page.after, last));
-    after = ObjectId{bucket, std::move(last.name), last.type};
-  }
+  DOVETAIL_ASSIGN_OR_RETURN(const auto after, ListedAfter(bucket, page));
   // First, so that it claims no more than the listing had.
   result.held = HeldOf(edge.Holds(bucket, prefix));
   DOVETAIL_ASSIGN_OR_RETURN(Listing listing,
                             edge.List(bucket, prefix, after, page.limit));
-  for (ObjectId& object : listing.objects) {
-    result.view.fields.emplace_back(Field{std::move(object.key), object.type},
-                                    View());
-  }
+  result.view = NamesOf(std::move(listing.objects));
   result.more = listing.more;
   return absl::OkStatus();
 }

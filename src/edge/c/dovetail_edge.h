@@ -1,6 +1,7 @@
 // The edge for C, and for every language that calls C: include this, and link
-// dovetail::edge. What each call means and promises is in src/edge/edge.h and
-// docs/edge.md.
+// dovetail::edge or libdovetail.so. What each call means and promises is in
+// src/edge/edge.h and docs/edge.md. dovetail.h builds on these types, and also
+// serves clients.
 //
 // A call that can fail returns a result, never null, which the caller gives to
 // dovetail_result_free(); all that it points to lives until then. Arguments are
@@ -73,7 +74,9 @@ enum {
   DOVETAIL_DELETE = 10,
   DOVETAIL_EXPIRE_IN = 11,  // amount: milliseconds
   DOVETAIL_EXPIRE_AT = 12,  // amount: milliseconds since 1970
-  DOVETAIL_PERSIST = 13
+  DOVETAIL_PERSIST = 13,
+  DOVETAIL_PUSH_BACK = 14,  // list: value
+  DOVETAIL_PUSH_FRONT = 15  // list: value
 };
 
 // What is not `present` is absent in the cluster only with DOVETAIL_HELD.

@@ -1,0 +1,459 @@
+// The entry points of dovetail.h: they check and copy the arguments.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "crdt/check.h"
+#include "crdt/limits.h"
+#include "dovetail.h"
+#include "src/c/client_database.h"
+#include "src/c/edge_database.h"
+#include "src/c/edge_reports.h"
+#include "src/client/answers.h"
+#include "src/client/document.h"
+#include "src/client/whole_read.h"
+#include "src/edge/c/conversions.h"
+
+namespace dovetail::c_interface {
+namespace {
+
+constexpr uint64_t kDefaultPageSize = 1'000;
+
+// `start` gets the target of the handle and the call.
+template <class T, class Start>
+dovetail_call* With(OpaqueHandle<T>* handle, Start start) {
+  return StartCall([&](const CallPtr& call) -> absl::Status {
+    if (handle == nullptr) return Null("the first argument");
+    if (handle->fork.inherited())
+      return absl::FailedPreconditionError(kInheritedMessage);
+    return start(*handle->target, call);
+  });
+}
+
+template <class T>
+bool CloseHandle(OpaqueHandle<T>* handle) {
+  if (handle == nullptr || handle->fork.inherited()) return false;
+  handle->target->Close();
+  return true;
+}
+
+// The wire format has 32 bits, or 49 days.
+absl::Duration TimeoutOf(uint64_t ms) {
+  return absl::Milliseconds(std::min<uint64_t>(ms, UINT32_MAX));
+}
+
+absl::StatusOr<Level> LevelOf(int level) {
+  if (level > 0) return Level::Count(static_cast<uint32_t>(level));
+  const Level named[] = {{},
+                         Level::Quorum(),
+                         Level::All(),
+                         Level::LocalOne(),
+                         Level::LocalQuorum(),
+                         Level::EachQuorum()};
+  if (level >= DOVETAIL_EACH_QUORUM) return named[-level];
+  return absl::InvalidArgumentError(
+      absl::StrCat(level, " is not a valid consistency level"));
+}
+
+absl::StatusOr<WriteOptions> WriteOptionsOf(const dovetail_options* given) {
+  WriteOptions options;
+  if (given == nullptr) return options;
+  DOVETAIL_ASSIGN_OR_RETURN(options.r, LevelOf(given->r));
+  DOVETAIL_ASSIGN_OR_RETURN(options.w, LevelOf(given->w));
+  if (given->quorums < 0 || given->quorums > DOVETAIL_STRICT)
+    return absl::InvalidArgumentError("`quorums` is not valid");
+  if (given->durability < 0 || given->durability > DOVETAIL_FSYNC)
+    return absl::InvalidArgumentError("`durability` is not valid");
+  static_assert(DOVETAIL_STRICT == static_cast<int>(Quorums::kStrict));
+  options.quorums = static_cast<Quorums>(given->quorums);
+  if (given->durability != 0)
+    options.durability = given->durability == DOVETAIL_WAL ? Durability::kWal
+                                                           : Durability::kFsync;
+  options.timeout = TimeoutOf(given->timeout_ms);
+  options.ttl = absl::Milliseconds(given->ttl_ms);
+  return options;
+}
+
+absl::StatusOr<ReadOptions> ReadOptionsOf(const dovetail_options* given) {
+  DOVETAIL_ASSIGN_OR_RETURN(const WriteOptions all, WriteOptionsOf(given));
+  return ReadOptions{all.r, all.timeout, given != nullptr && given->want_token,
+                     all.quorums};
+}
+
+absl::StatusOr<replica::Subscription> KeysOf(dovetail_bytes bucket,
+                                             dovetail_bytes prefix) {
+  replica::Subscription keys;
+  DOVETAIL_RETURN_IF_ERROR(Copy(bucket, keys.bucket));
+  DOVETAIL_RETURN_IF_ERROR(Copy(prefix, keys.prefix));
+  return keys;
+}
+
+absl::StatusOr<std::vector<Mutation>> MutationsOf(
+    const dovetail_mutation* first, size_t count) {
+  if (count == 0)
+    return absl::InvalidArgumentError("the write has no mutations");
+  if (first == nullptr) return Null("the array of mutations");
+  if (count > crdt::kOperationsPerBatchMax) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("the batch has ", count, " operations; the limit is ",
+                     crdt::kOperationsPerBatchMax));
+  }
+  std::vector<Mutation> mutations;
+  size_t bytes = 0;
+  for (const dovetail_mutation& given : absl::MakeSpan(first, count)) {
+    const dovetail_change& change = given.change;
+    bytes += change.value.size + given.token.size;
+    for (size_t i = 0; change.elements != nullptr && i < change.element_count;
+         ++i)
+      bytes += change.elements[i].size;
+    if (bytes > 2 * crdt::kDeltaBytesMax) {
+      return absl::ResourceExhaustedError(absl::StrCat(
+          "the write has at least ", bytes, " bytes; the limit is ",
+          crdt::kValueBytesMax, " for a value and ", crdt::kDeltaBytesMax,
+          " for a batch"));
+    }
+    Mutation& mutation = mutations.emplace_back();
+    DOVETAIL_RETURN_IF_ERROR(Copy(change, mutation));
+    if (given.token.size > 0) {
+      if (given.token.data == nullptr) return Null("the token");
+      DOVETAIL_ASSIGN_OR_RETURN(
+          mutation.observed,
+          Token::Decode({given.token.data, given.token.size}));
+    }
+    DOVETAIL_RETURN_IF_ERROR(crdt::Validate(mutation));
+  }
+  return mutations;
+}
+
+Outcome WriteOutcome(absl::StatusOr<Written> written) {
+  Outcome outcome{.status = written.status(), .is_write = true};
+  if (!written.ok()) return outcome;
+  outcome.read.receipt = std::move(written->receipt);
+  outcome.changed = written->deltas > 0;
+  return outcome;
+}
+
+Outcome BatchOutcome(Result result, size_t mutations) {
+  auto written = internal::ToBatchWritten(std::move(result));
+  Outcome outcome{.status = written.status(), .is_write = true};
+  if (!written.ok()) return outcome;
+  outcome.read.receipt = std::move(written->receipt);
+  outcome.changed = std::ranges::count(written->not_observed, false) > 0;
+  outcome.not_observed = std::move(written->not_observed);
+  outcome.not_observed.resize(mutations);  // without those of a TTL
+  return outcome;
+}
+
+Outcome DocumentOutcome(absl::StatusOr<Reading<std::string>> json) {
+  if (!json.ok()) return {json.status()};
+  View text;
+  text.present = json->present;
+  text.values.push_back(std::move(json->value));
+  return {.read = {std::move(text), json->present, /*more=*/false,
+                   json->expires, std::move(json->token),
+                   std::move(json->receipt)}};
+}
+
+absl::StatusOr<Document> DocumentAt(Database& db, const dovetail_place* map) {
+  internal::Place place;
+  place.submitter = &db;
+  DOVETAIL_RETURN_IF_ERROR(CopyPlace(map, place));
+  DOVETAIL_RETURN_IF_ERROR(crdt::ValidateTarget(place.object, place.fields));
+  if ((place.fields.empty() ? place.object.type : place.fields.back().type) !=
+      Type::kMap)
+    return absl::InvalidArgumentError("a document needs a place of type map");
+  return Document(Map(std::move(place)));
+}
+
+// Here and below, `keep` lets operations of several steps outlive the handle.
+dovetail_call* StartRead(dovetail_db* db, const dovetail_place* place,
+                         const dovetail_page* page,
+                         const dovetail_bytes* element,
+                         const dovetail_options* given) {
+  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
+    DOVETAIL_ASSIGN_OR_RETURN(const ReadOptions options, ReadOptionsOf(given));
+    crdt::ReadSpec spec;
+    spec.want_token = options.want_token;
+    DOVETAIL_RETURN_IF_ERROR(CopyPlace(place, spec));
+    if (page != nullptr) DOVETAIL_RETURN_IF_ERROR(CopyPage(*page, spec));
+    if (page != nullptr && spec.limit == 0) spec.limit = kDefaultPageSize;
+    if (element != nullptr)
+      DOVETAIL_RETURN_IF_ERROR(Copy(*element, spec.element.emplace()));
+    DOVETAIL_RETURN_IF_ERROR(crdt::Validate(spec));
+    auto done = [call, keep = db->target](Result result) {
+      auto read = internal::ToView(std::move(result));
+      call->Complete(read.ok() ? Outcome{.read = *std::move(read)}
+                               : Outcome{read.status()});
+    };
+    internal::ReadWhole(it, std::move(spec), internal::AsCallOptions(options),
+                        std::move(done));
+    return absl::OkStatus();
+  });
+}
+
+template <class Start>
+dovetail_call* WithEdge(dovetail_db* db, Start start) {
+  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
+    auto* const edge = dynamic_cast<EdgeDatabase*>(&it);
+    if (edge != nullptr) return start(*edge, call);
+    return absl::InvalidArgumentError("this call needs an edge, not a client");
+  });
+}
+
+template <class Work>
+dovetail_call* OnEdge(dovetail_db* db, Work work) {
+  return WithEdge(db, [&](EdgeDatabase& it, const CallPtr& call) {
+    return it.Run(call, work);
+  });
+}
+
+Outcome EdgeOutcome(absl::Status status) { return {std::move(status)}; }
+Outcome EdgeOutcome(const absl::StatusOr<uint64_t>& count) {
+  Outcome outcome{count.status()};
+  outcome.read.value.type = Type::kCounter;
+  outcome.read.value.number = static_cast<int64_t>(count.value_or(0));
+  return outcome;
+}
+
+template <class Method>
+dovetail_call* OnEdgeKeys(dovetail_db* db, dovetail_bytes bucket,
+                          dovetail_bytes prefix, Method method) {
+  return WithEdge(
+      db, [&](EdgeDatabase& it, const CallPtr& call) -> absl::Status {
+        DOVETAIL_ASSIGN_OR_RETURN(const auto keys, KeysOf(bucket, prefix));
+        return it.Run(call, [keys, method](Edge& edge) {
+          return EdgeOutcome((edge.*method)(keys.bucket, keys.prefix));
+        });
+      });
+}
+
+}  // namespace
+
+extern "C" {
+
+const char* dovetail_version() { return DOVETAIL_VERSION; }
+
+dovetail_call* dovetail_connect(const char* nodes,
+                                const dovetail_client_options* given) {
+  return StartCall([&](const CallPtr& call) {
+    if (nodes == nullptr) return Null("the list of nodes");
+    const std::vector<std::string> addresses =
+        absl::StrSplit(nodes, absl::ByAnyChar(", "), absl::SkipEmpty());
+    ClientOptions options;
+    options.name = "libdovetail " DOVETAIL_VERSION;
+    if (given != nullptr) {
+      if (given->identity != nullptr) options.identity = given->identity;
+      if (given->region != nullptr) options.region = given->region;
+      if (given->zone != nullptr) options.zone = given->zone;
+      if (given->timeout_ms != 0)
+        options.timeout = TimeoutOf(given->timeout_ms);
+      options.route = !given->no_routing;
+    }
+    CompleteOnThread(call, [=] { return ConnectClient(addresses, options); });
+    return absl::OkStatus();
+  });
+}
+
+dovetail_call* dovetail_open(const char* directory,
+                             const dovetail_edge_options* given,
+                             unsigned flags) {
+  return StartCall([&](const CallPtr& call) {
+    if (directory == nullptr) return Null("the directory");
+    if (flags > (DOVETAIL_MUST_EXIST | DOVETAIL_ACCEPT_NEW_CLUSTER))
+      return absl::InvalidArgumentError("unknown flags");
+    EdgeOptions options = given == nullptr ? EdgeOptions() : OptionsOf(*given);
+    options.create = (flags & DOVETAIL_MUST_EXIST) == 0;
+    options.accept_new_cluster = (flags & DOVETAIL_ACCEPT_NEW_CLUSTER) != 0;
+    CompleteOnThread(call, [path = std::string(directory), options] {
+      return EdgeDatabase::Open(path, options);
+    });
+    return absl::OkStatus();
+  });
+}
+
+dovetail_call* dovetail_session(dovetail_db* db, dovetail_bytes saved,
+                                uint64_t timeout_ms) {
+  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
+    std::string bytes;
+    DOVETAIL_RETURN_IF_ERROR(Copy(saved, bytes));
+    return it.OpenSession(bytes, TimeoutOf(timeout_ms), call);
+  });
+}
+
+dovetail_call* dovetail_session_save(dovetail_db* session) {
+  return With(session, std::mem_fn(&Database::SaveSession));
+}
+
+dovetail_call* dovetail_exactly_once(dovetail_db* db) {
+  return With(db, std::mem_fn(&Database::OpenExactlyOnce));
+}
+
+dovetail_call* dovetail_resolve(dovetail_db* session, uint64_t timeout_ms) {
+  return With(session, [&](Database& it, const CallPtr& call) {
+    return it.Resolve(TimeoutOf(timeout_ms), call);
+  });
+}
+
+void dovetail_close(dovetail_db* db) { CloseHandle(db); }
+
+void dovetail_db_free(dovetail_db* db) {
+  if (CloseHandle(db)) delete db;
+}
+
+dovetail_call* dovetail_write(dovetail_db* db,
+                              const dovetail_mutation* mutations, size_t count,
+                              const dovetail_options* given) {
+  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
+    DOVETAIL_ASSIGN_OR_RETURN(const auto options, WriteOptionsOf(given));
+    replica::WriteRequest request;
+    DOVETAIL_ASSIGN_OR_RETURN(request.operations,
+                              MutationsOf(mutations, count));
+    internal::AppendExpiries(options.ttl, request.operations);
+    it.Submit(std::move(request), internal::AsCallOptions(options),
+              [call, count](Result result) {
+                call->Complete(BatchOutcome(std::move(result), count));
+              });
+    return absl::OkStatus();
+  });
+}
+
+dovetail_call* dovetail_read(dovetail_db* db, const dovetail_place* place,
+                             const dovetail_page* page,
+                             const dovetail_options* options) {
+  return StartRead(db, place, page, nullptr, options);
+}
+
+dovetail_call* dovetail_contains(dovetail_db* db, const dovetail_place* set,
+                                 dovetail_bytes element,
+                                 const dovetail_options* options) {
+  return StartRead(db, set, nullptr, &element, options);
+}
+
+dovetail_call* dovetail_list(dovetail_db* db, dovetail_bytes bucket,
+                             dovetail_bytes prefix, const dovetail_page* page,
+                             const dovetail_options* given) {
+  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
+    const dovetail_page part = page == nullptr ? dovetail_page() : *page;
+    DOVETAIL_ASSIGN_OR_RETURN(const auto options, ReadOptionsOf(given));
+    DOVETAIL_ASSIGN_OR_RETURN(const auto keys, KeysOf(bucket, prefix));
+    DOVETAIL_RETURN_IF_ERROR(replica::Validate(keys));
+    DOVETAIL_ASSIGN_OR_RETURN(const auto after, ListedAfter(keys.bucket, part));
+    return it.List({keys.bucket, keys.prefix, after, part.limit},
+                   internal::AsCallOptions(options), call);
+  });
+}
+
+dovetail_call* dovetail_document_read(dovetail_db* db,
+                                      const dovetail_place* map,
+                                      const dovetail_options* given) {
+  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
+    DOVETAIL_ASSIGN_OR_RETURN(const auto options, ReadOptionsOf(given));
+    DOVETAIL_ASSIGN_OR_RETURN(const Document document, DocumentAt(it, map));
+    document.ReadAsync(options, [call, keep = db->target](auto json) {
+      call->Complete(DocumentOutcome(std::move(json)));
+    });
+    return absl::OkStatus();
+  });
+}
+
+dovetail_call* dovetail_document_save(dovetail_db* db,
+                                      const dovetail_place* map,
+                                      dovetail_bytes original,
+                                      dovetail_bytes edited,
+                                      const dovetail_options* given) {
+  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
+    DOVETAIL_ASSIGN_OR_RETURN(const auto options, WriteOptionsOf(given));
+    DOVETAIL_ASSIGN_OR_RETURN(const Document document, DocumentAt(it, map));
+    std::optional<std::string> before;
+    std::string after;
+    if (original.size > 0)
+      DOVETAIL_RETURN_IF_ERROR(Copy(original, before.emplace()));
+    DOVETAIL_RETURN_IF_ERROR(Copy(edited, after));
+    document.SaveAsync({before, after}, options,
+                       [call, keep = db->target](auto written) {
+                         call->Complete(WriteOutcome(std::move(written)));
+                       });
+    return absl::OkStatus();
+  });
+}
+
+dovetail_call* dovetail_watch_open(dovetail_db* db, dovetail_bytes bucket,
+                                   dovetail_bytes prefix,
+                                   dovetail_bytes cursor) {
+  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
+    DOVETAIL_ASSIGN_OR_RETURN(const auto keys, KeysOf(bucket, prefix));
+    std::string bytes;
+    DOVETAIL_RETURN_IF_ERROR(Copy(cursor, bytes));
+    return it.OpenWatch(keys, bytes, call);
+  });
+}
+
+dovetail_call* dovetail_watch_next(dovetail_watch* watch) {
+  return With(watch, std::mem_fn(&Watch::Next));
+}
+
+void dovetail_watch_close(dovetail_watch* watch) { CloseHandle(watch); }
+
+void dovetail_watch_free(dovetail_watch* watch) {
+  if (CloseHandle(watch)) delete watch;
+}
+
+dovetail_call* dovetail_subscribe(dovetail_db* edge, dovetail_bytes bucket,
+                                  dovetail_bytes prefix) {
+  return OnEdgeKeys(edge, bucket, prefix, &Edge::Subscribe);
+}
+
+dovetail_call* dovetail_unsubscribe(dovetail_db* edge, dovetail_bytes bucket,
+                                    dovetail_bytes prefix) {
+  return OnEdgeKeys(edge, bucket, prefix, &Edge::Unsubscribe);
+}
+
+dovetail_call* dovetail_evict(dovetail_db* edge, dovetail_bytes bucket,
+                              dovetail_bytes prefix) {
+  return OnEdgeKeys(edge, bucket, prefix, &Edge::Evict);
+}
+
+dovetail_call* dovetail_discard(dovetail_db* edge, dovetail_bytes bucket,
+                                dovetail_bytes key) {
+  return OnEdgeKeys(edge, bucket, key, &Edge::Discard);
+}
+
+dovetail_call* dovetail_discard_all(dovetail_db* edge) {
+  return OnEdge(edge, [](Edge& it) { return EdgeOutcome(it.DiscardAll()); });
+}
+
+dovetail_call* dovetail_sync(dovetail_db* edge, uint64_t timeout_ms) {
+  return WithEdge(edge, [&](EdgeDatabase& it, const CallPtr& call) {
+    return it.Sync(TimeoutOf(timeout_ms), call);
+  });
+}
+
+dovetail_call* dovetail_flush(dovetail_db* edge) {
+  return OnEdge(edge, [](Edge& it) { return EdgeOutcome(it.Flush()); });
+}
+
+dovetail_call* dovetail_status(dovetail_db* edge) {
+  return OnEdge(edge,
+                [](Edge& it) { return OutcomeOf(ReportOf(it.Status())); });
+}
+
+dovetail_call* dovetail_refused(dovetail_db* edge, uint64_t limit) {
+  return OnEdge(edge, [limit](Edge& it) {
+    const auto writes = limit == 0 ? it.Refused() : it.Refused(limit);
+    return writes.ok() ? OutcomeOf(ReportOf(*writes))
+                       : Outcome{writes.status()};
+  });
+}
+
+}  // extern "C"
+
+}  // namespace dovetail::c_interface

@@ -1,0 +1,95 @@
+// The futures of the C API, and their completion queues.
+#ifndef DOVETAIL_SRC_C_CALL_H_
+#define DOVETAIL_SRC_C_CALL_H_
+
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <exception>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "absl/types/span.h"
+#include "dovetail.h"
+#include "src/c/resource.h"
+#include "src/client/watch.h"
+
+namespace dovetail::c_interface {
+
+// The C++ form of a dovetail_reply.
+struct Outcome {
+  absl::Status status = {};
+  bool is_write = false;
+  // Freed if the call was abandoned.
+  std::unique_ptr<dovetail_db, void (*)(dovetail_db*)> db{nullptr,
+                                                          dovetail_db_free};
+  std::unique_ptr<dovetail_watch, void (*)(dovetail_watch*)> watch{
+      nullptr, dovetail_watch_free};
+  Reading<View> read = {};  // also has the receipt of a write
+  bool changed = false;
+  std::vector<bool> not_observed = {};
+  Changes changes = {};
+};
+
+Outcome OutcomeOf(View view);
+Outcome OutcomeOf(absl::StatusOr<Listing> listing);
+// Requires: a catch block.
+absl::Status CurrentException();
+
+class CompletionQueue {
+ public:
+  // Owns `event_fd`.
+  explicit CompletionQueue(int event_fd) : fd_(event_fd) {}
+  ~CompletionQueue();
+
+  void Add(uint64_t tag);
+  size_t Take(absl::Span<uint64_t> tags);
+  int fd() const { return fd_; }
+
+ private:
+  const int fd_;
+  std::mutex mutex_;
+  std::deque<uint64_t> tags_;
+};
+
+class Call {
+ public:
+  // From any thread.
+  void Complete(Outcome outcome);
+
+  void Notify(std::shared_ptr<CompletionQueue> queue, uint64_t tag);
+  bool Wait(absl::Duration timeout);
+  // Waits for the outcome.
+  Outcome Take();
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable completed_;
+  std::optional<Outcome> outcome_;
+  std::shared_ptr<CompletionQueue> queue_;
+  uint64_t tag_ = 0;
+};
+
+using CallPtr = std::shared_ptr<Call>;
+
+// `start` either arranges for the call to complete or returns an error. Null
+// stands for a call that ran out of memory.
+dovetail_call* StartCall(
+    absl::FunctionRef<absl::Status(const CallPtr&)> start) noexcept;
+
+// Completes `call` with the result of `work`, or with its exception.
+void CompleteWith(Call& call, absl::FunctionRef<Outcome()> work);
+// The same on a new thread, for connecting and opening.
+void CompleteOnThread(CallPtr call, std::function<Outcome()> work);
+
+}  // namespace dovetail::c_interface
+
+#endif  // DOVETAIL_SRC_C_CALL_H_

@@ -1,0 +1,84 @@
+// What stands behind a dovetail_db and a dovetail_watch. A method that takes a
+// call either arranges for it to complete or returns an error. None blocks.
+#ifndef DOVETAIL_SRC_C_DATABASE_H_
+#define DOVETAIL_SRC_C_DATABASE_H_
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "replica/subscription.h"
+#include "src/c/call.h"
+#include "src/client/handles.h"
+
+namespace dovetail::c_interface {
+
+class Watch : public Resource {
+ public:
+  absl::Status Next(const CallPtr& call) {
+    const std::lock_guard lock(mutex_);
+    if (closed()) return ClosedError();
+    if (next_ != nullptr)
+      return absl::FailedPreconditionError(
+          "another call is already waiting for this watch");
+    next_ = call;
+    absl::Status status = OnNext();
+    if (!status.ok()) next_ = nullptr;
+    return status;
+  }
+
+ protected:
+  // Both require `mutex_`.
+  virtual absl::Status OnNext() = 0;
+  void Deliver(Outcome outcome) {
+    if (next_ != nullptr)
+      std::exchange(next_, nullptr)->Complete(std::move(outcome));
+  }
+
+  CallPtr next_;
+};
+
+class Database : public Resource, public internal::Submitter {
+ public:
+  void CheckMayBlock() const final {}
+
+  virtual absl::Status List(replica::ListRequest request,
+                            const CallOptions& options,
+                            const CallPtr& call) = 0;
+  virtual absl::Status OpenWatch(const replica::Subscription& keys,
+                                 const std::string& cursor,
+                                 const CallPtr& call) = 0;
+  virtual absl::Status OpenSession(const std::string& saved,
+                                   absl::Duration timeout,
+                                   const CallPtr& call) = 0;
+  virtual absl::Status SaveSession(const CallPtr& call) = 0;
+  virtual absl::Status OpenExactlyOnce(const CallPtr& call) = 0;
+  virtual absl::Status Resolve(absl::Duration timeout, const CallPtr& call) = 0;
+};
+
+}  // namespace dovetail::c_interface
+
+struct dovetail_db
+    : dovetail::c_interface::OpaqueHandle<dovetail::c_interface::Database> {};
+struct dovetail_watch
+    : dovetail::c_interface::OpaqueHandle<dovetail::c_interface::Watch> {};
+
+namespace dovetail::c_interface {
+
+inline Outcome OutcomeOf(std::shared_ptr<Database> db) {
+  Outcome outcome;
+  outcome.db.reset(new dovetail_db{{std::move(db)}});
+  return outcome;
+}
+
+inline Outcome OutcomeOf(std::shared_ptr<Watch> watch) {
+  Outcome outcome;
+  outcome.watch.reset(new dovetail_watch{{std::move(watch)}});
+  return outcome;
+}
+
+}  // namespace dovetail::c_interface
+
+#endif  // DOVETAIL_SRC_C_DATABASE_H_

@@ -1,0 +1,141 @@
+#include "src/c/edge_database.h"
+
+#include <cstdint>
+#include <mutex>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "src/c/edge_watch.h"
+
+namespace dovetail::c_interface {
+namespace {
+
+absl::Duration SyncTimeout(absl::Duration given) {
+  return given > absl::ZeroDuration() ? given : absl::Seconds(30);
+}
+
+}  // namespace
+
+Outcome EdgeDatabase::Open(const std::string& directory,
+                           const EdgeOptions& options) {
+  // RocksDB's thread pools are global, and are not restarted in a child.
+  static const ForkCheck rocksdb_threads;
+  if (rocksdb_threads.inherited()) {
+    return {absl::FailedPreconditionError(
+        "cannot open an edge after fork() because the parent process has "
+        "opened one; fork earlier, or spawn a new process")};
+  }
+  auto edge = Edge::Open(directory, options);
+  if (!edge.ok()) return {edge.status()};
+  return OutcomeOf(std::make_shared<EdgeDatabase>(
+      std::make_shared<EdgeWorker>(*std::move(edge)), std::nullopt));
+}
+
+void EdgeDatabase::Submit(Operation operation, const CallOptions& options,
+                          absl::AnyInvocable<void(Result)> done) {
+  if (const absl::Status open = CheckOpen(); !open.ok()) return done(open);
+  const auto shared = std::make_shared<decltype(done)>(std::move(done));
+  const absl::Status posted = worker_->Post(
+      [operation = std::move(operation), options, shared](Edge& edge) mutable {
+        (*shared)(edge.Execute(std::move(operation), options));
+      });
+  if (!posted.ok()) (*shared)(posted);
+}
+
+absl::Status EdgeDatabase::List(replica::ListRequest request,
+                                const CallOptions& /*options*/,
+                                const CallPtr& call) {
+  return Run(call, [request = std::move(request)](Edge& edge) {
+    // First, so that it claims no more than the listing had.
+    const Held held = edge.Holds(request.bucket, request.prefix);
+    Outcome outcome = OutcomeOf(edge.List(request.bucket, request.prefix,
+                                          request.after, request.limit));
+    outcome.read.receipt.held = held;
+    return outcome;
+  });
+}
+
+absl::Status EdgeDatabase::OpenWatch(const replica::Subscription& keys,
+                                     const std::string& cursor,
+                                     const CallPtr& call) {
+  DOVETAIL_RETURN_IF_ERROR(replica::Validate(keys));
+  if (!cursor.empty())
+    return absl::InvalidArgumentError("a watch on an edge takes no cursor");
+  return Run(call, [self = shared_from_this(), keys](Edge&) {
+    const auto watch = std::make_shared<EdgeWatch>(*self->worker_, keys);
+    self->Adopt(watch);
+    return OutcomeOf(watch);
+  });
+}
+
+absl::Status EdgeDatabase::OpenSession(const std::string& saved,
+                                       absl::Duration timeout,
+                                       const CallPtr& call) {
+  DOVETAIL_RETURN_IF_ERROR(CheckOpen());
+  if (session_) return absl::InvalidArgumentError("sessions cannot be nested");
+  const auto open = [self = shared_from_this(), saved,
+                     timeout](Edge& edge) -> Outcome {
+    if (!saved.empty()) {
+      if (auto fetched = edge.CatchUp(saved, SyncTimeout(timeout));
+          !fetched.ok())
+        return {fetched};
+    }
+    const auto session = std::make_shared<EdgeDatabase>(self->worker_, saved);
+    self->Adopt(session);
+    return OutcomeOf(session);
+  };
+  return saved.empty() ? Run(call, open) : worker_->PostSync(call, open);
+}
+
+// As on a client, this also works after the session was closed.
+absl::Status EdgeDatabase::SaveSession(const CallPtr& call) {
+  return worker_->Post([call, earlier = session_.value_or("")](Edge& edge) {
+    const EdgeStatus status = edge.Status();
+    if (const uint64_t unsent = status.waiting + status.refused; unsent > 0) {
+      return call->Complete({absl::FailedPreconditionError(
+          absl::StrCat(unsent,
+                       " write(s) have not reached the cluster, so the session "
+                       "would omit them; sync first"))});
+    }
+    const absl::StatusOr<std::string> saved = edge.AddToSession(earlier);
+    Outcome outcome{saved.status()};
+    outcome.changes.session = saved.value_or("");
+    call->Complete(std::move(outcome));
+  });
+}
+
+absl::Status EdgeDatabase::OpenExactlyOnce(const CallPtr& call) {
+  return OpenSession("", {}, call);
+}
+
+absl::Status EdgeDatabase::Resolve(absl::Duration /*timeout*/,
+                                   const CallPtr& call) {
+  return Run(call, [](Edge&) { return Outcome(); });
+}
+
+absl::Status EdgeDatabase::Sync(absl::Duration timeout, const CallPtr& call) {
+  DOVETAIL_RETURN_IF_ERROR(CheckOpen());
+  return worker_->PostSync(call, [timeout](Edge& edge) {
+    return Outcome{edge.SyncUntilStalled(SyncTimeout(timeout))};
+  });
+}
+
+absl::Status EdgeDatabase::Run(const CallPtr& call,
+                               std::function<Outcome(Edge&)> work) {
+  DOVETAIL_RETURN_IF_ERROR(CheckOpen());
+  return worker_->Post([call, work = std::move(work)](Edge& edge) {
+    CompleteWith(*call, [&] { return work(edge); });
+  });
+}
+
+void EdgeDatabase::Shutdown() {
+  if (!session_) worker_->Stop();
+}
+
+absl::Status EdgeDatabase::CheckOpen() {
+  const std::lock_guard lock(mutex_);
+  return closed() ? ClosedError() : absl::OkStatus();
+}
+
+}  // namespace dovetail::c_interface

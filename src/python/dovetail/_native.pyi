@@ -1,0 +1,68 @@
+"""The functions of dovetail.h. A struct is a tuple of its members."""
+
+from typing import Any, Callable
+
+class Call: ...
+class Queue: ...
+
+class Value:
+    name: Any
+    type: int
+    present: bool
+    flag: bool
+    number: int
+    values: list[Any]
+    fields: list[Value]
+
+class Reply:
+    code: int
+    message: str
+    may_have_taken_effect: bool
+    handle: object
+    value: Value
+    more: bool
+    held: int
+    expires_ms: int
+    token: bytes
+    changed: bool
+    replicas: int
+    fallback_nodes: int
+    fsynced: bool
+    session: bytes
+    cursor: bytes
+    missed: bool
+    caught_up: bool
+
+def version() -> str: ...
+def finish(call: Call, binary: bool, /) -> Reply: ...
+def finish_within(call: Call, binary: bool, ms: int, /) -> Reply | None: ...
+def close(db: object, /) -> None: ...
+def watch_close(watch: object, /) -> None: ...
+def queue_new() -> Queue: ...
+def queue_fd(queue: Queue, /) -> int: ...
+def queue_take(queue: Queue, /) -> bytes: ...
+def notify(call: Call, queue: Queue, tag: int, /) -> None: ...
+
+connect: Callable[..., Call]
+open: Callable[..., Call]
+session: Callable[..., Call]
+session_save: Callable[..., Call]
+exactly_once: Callable[..., Call]
+resolve: Callable[..., Call]
+write: Callable[..., Call]
+read: Callable[..., Call]
+contains: Callable[..., Call]
+list_keys: Callable[..., Call]
+document_read: Callable[..., Call]
+document_save: Callable[..., Call]
+watch_open: Callable[..., Call]
+watch_next: Callable[..., Call]
+subscribe: Callable[..., Call]
+unsubscribe: Callable[..., Call]
+evict: Callable[..., Call]
+sync: Callable[..., Call]
+flush: Callable[..., Call]
+status: Callable[..., Call]
+refused: Callable[..., Call]
+discard: Callable[..., Call]
+discard_all: Callable[..., Call]

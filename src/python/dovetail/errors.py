@@ -1,0 +1,83 @@
+"""Exceptions. Each Error is either a NoEffect or an OutcomeUnknown."""
+
+from __future__ import annotations
+
+from . import _native
+
+
+class Error(Exception):
+    """An operation has failed. `code` names the cause, as in the manual."""
+
+    code = "INTERNAL"
+    may_have_taken_effect = False
+
+
+class OutcomeUnknown(Error):
+    """A write has failed, but may have taken effect or may still do so.
+
+    Repeating an increment or a push can apply it twice. To retry those safely,
+    use `exactly_once()`.
+    """
+
+    may_have_taken_effect = True
+
+
+class NoEffect(Error):
+    """The operation has changed nothing, so it is safe to repeat."""
+
+
+class InvalidArgument(NoEffect, ValueError):
+    """The request is invalid."""
+
+    code = "INVALID_ARGUMENT"
+
+
+class DeadlineExceeded(NoEffect):
+    """A read or sync has timed out. Writes raise OutcomeUnknown instead."""
+
+    code = "DEADLINE_EXCEEDED"
+
+
+class PermissionDenied(NoEffect):
+    """The identity lacks a permission."""
+
+    code = "PERMISSION_DENIED"
+
+
+class ResourceExhausted(NoEffect):
+    """A limit was exceeded, or the node is overloaded."""
+
+    code = "RESOURCE_EXHAUSTED"
+
+
+class FailedPrecondition(NoEffect):
+    """Another step is required first, such as reopening after close or fork."""
+
+    code = "FAILED_PRECONDITION"
+
+
+class Unavailable(NoEffect):
+    """Too few nodes are reachable."""
+
+    code = "UNAVAILABLE"
+
+
+class DataLoss(NoEffect):
+    """The replica's copy is corrupt."""
+
+    code = "DATA_LOSS"
+
+
+_BY_CODE: dict[int, type[Error]] = {
+    3: InvalidArgument, 4: DeadlineExceeded, 7: PermissionDenied,
+    8: ResourceExhausted, 9: FailedPrecondition, 14: Unavailable, 15: DataLoss}
+
+
+def error_of(reply: _native.Reply) -> Error:
+    """Returns the exception for a failed call."""
+    kind = _BY_CODE.get(reply.code, NoEffect)
+    if not reply.may_have_taken_effect:
+        return kind(reply.message)
+    error = OutcomeUnknown(reply.message)
+    error.code = kind.code
+    return error

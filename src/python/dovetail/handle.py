@@ -1,0 +1,142 @@
+"""What the handles of all types have in common."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Any, Callable, Generic, NoReturn, Protocol, TypeVar
+
+from . import _native
+from ._modes import HasMode, M, T, operation
+from ._options import (Data, Durability, Duration, Level, Options, Quorums,
+                       Verb, milliseconds)
+from ._resource import Decode, Resource
+from .errors import InvalidArgument
+from .pages import Pages
+from .results import Reading, Written, reading_of, value_of
+
+S = TypeVar("S")  # str or bytes
+V = TypeVar("V")
+L = TypeVar("L", bound="Location[Any]")
+# Bucket, key, type and path.
+Place = tuple[Data, Data, int, tuple[tuple[Data, int], ...]]
+Mutation = tuple[Any, ...]  # a dovetail_mutation
+
+_NO_FIELD = (b"", 0)
+
+
+class Target(Protocol):
+    """A database or a batch."""
+
+    def _write(self, mutations: tuple[Mutation, ...],
+               options: Options) -> Written:
+        ...
+
+    def _reader(self) -> Resource[Any]:
+        ...
+
+
+class Location(HasMode[M]):
+    """A bucket, object or field. It is immutable, and holds no data."""
+
+    def __init__(self, target: Target, place: Place, options: Options,
+                 binary: bool) -> None:
+        self._target = target
+        self._place = place
+        self._options = options
+        self._binary = binary
+
+    def with_options(self: L, *, r: Level | None = None, w: Level | None = None,
+                     quorums: Quorums | None = None,
+                     durability: Durability | None = None,
+                     timeout: Duration | None = None) -> L:
+        """Returns a handle with other request options."""
+        options = self._options.updated(r, w, quorums, durability, timeout)
+        return type(self)(self._target, self._place, options, self._binary)
+
+    def __repr__(self) -> str:
+        bucket, key, kind, path = self._place
+        names = [bucket, key, *(name for name, _ in path)] if kind else [bucket]
+        return f"<{type(self).__name__} {' '.join(map(repr, names))}>"
+
+
+class Object(Location[M]):
+    """A stored value. Deletion and expiry need a whole object, not a field.
+
+    Writes take `ttl`, which sets the object's time to live atomically, and
+    `token`, which limits them to what `observe()` saw.
+    """
+
+    @operation
+    def delete(self, *, token: bytes | None = None) -> Written:
+        """Removes the observed content."""
+        return self._mutate(Verb.DELETE, token)
+
+    @operation
+    def expire(self, when: Duration | datetime, *,
+               token: bytes | None = None) -> Written:
+        """Makes an existing object expire after a duration or at a time."""
+        if isinstance(when, datetime):
+            return self._mutate(Verb.EXPIRE_AT, token,
+                                amount=round(when.timestamp() * 1000))
+        return self._mutate(Verb.EXPIRE_IN, token,
+                            amount=milliseconds("the TTL", when))
+
+    @operation
+    def persist(self, *, token: bytes | None = None) -> Written:
+        """Removes the expiry time."""
+        return self._mutate(Verb.PERSIST, token)
+
+    def __bool__(self) -> NoReturn:
+        raise TypeError("a handle has no truth value; use read()")
+
+    def _below(self, name: Data, kind: int) -> Place:
+        bucket, key, root, path = self._place
+        return bucket, key, root, (*path, (name, kind))
+
+    def _mutate(self, verb: int, token: bytes | None = None,
+                ttl: Duration | None = None, *, elements: tuple[Data, ...] = (),
+                value: Data = b"", amount: int = 0,
+                field: tuple[Data, int] = _NO_FIELD,
+                place: Place | None = None) -> Written:
+        if token is not None and not token:
+            raise InvalidArgument("the token is empty")
+        mutations: tuple[Mutation, ...] = ((
+            place or self._place, verb, elements, value, amount, field,
+            token or b""),)
+        if ttl is not None:
+            mutations += (((*self._place[:3], ()), Verb.EXPIRE_IN, (), b"",
+                           milliseconds("ttl", ttl), _NO_FIELD, b""),)
+        return self._target._write(mutations, self._options)
+
+
+class Handle(Object[M], Generic[M, V]):
+    """An object or field whose value has the type V."""
+
+    @operation
+    def read(self) -> V:
+        """Returns the whole value, or the type's empty value if absent."""
+        value: V = self._read(value_of, self._place, self._options)
+        return value
+
+    @operation
+    def observe(self) -> Reading[V]:
+        """Returns the whole value with its token, presence and expiry time."""
+        return self._read(reading_of, self._place,
+                          self._options._replace(want_token=True))
+
+    def _read(self, decode: Decode[T], place: Place, options: Options) -> T:
+        return self._target._reader()._run(decode, _native.read, place, None,
+                                           options, binary=self._binary)
+
+    def _pages(self, convert: Callable[[_native.Value], T]) -> Pages[T]:
+        return Pages(self._target._reader(), _native.read, (self._place,),
+                     self._options, self._binary, convert)
+
+
+class Clearable(Handle[M, V]):
+    """A value that can be emptied."""
+
+    @operation
+    def clear(self, *, token: bytes | None = None) -> Written:
+        """Removes the observed content."""
+        return self._mutate(Verb.CLEAR, token)

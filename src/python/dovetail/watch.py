@@ -1,0 +1,117 @@
+"""Notifications of changed objects (docs/semantics.md, "Watching")."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import sys
+import threading
+from dataclasses import dataclass, field
+from typing import Iterator, cast
+
+from . import _completions, _native
+from ._modes import M, operation
+from ._options import Duration, milliseconds
+from ._resource import Resource, checked
+from .errors import FailedPrecondition
+from .results import Name, name_of
+
+
+@dataclass(frozen=True)
+class Changes:
+    """Objects that were written or removed. Each is reported at least once."""
+
+    objects: list[Name]
+    #: Some removals were not reported; all existing objects follow.
+    missed: bool
+    #: Everything from before the start of the watch has been reported.
+    caught_up: bool
+    #: For `watch()`, to continue after these changes. Empty on an edge.
+    cursor: bytes = field(repr=False)
+    #: For `session()`, whose reads then reflect these changes.
+    session: bytes = field(repr=False)
+
+
+class Watch(Resource[M]):
+    """An iterator of Changes, which ends when the watch is closed."""
+
+    _close_native = staticmethod(_native.watch_close)
+
+    def __init__(self, opening: _native.Call, parent: Resource[M]) -> None:
+        # Kept after a timeout or an interrupt, so that no change is lost.
+        self._next: _native.Call | None = None
+        self._consumer = threading.Lock()
+        self._closed = False
+        super().__init__(opening, parent)
+
+    @operation
+    def poll(self, timeout: Duration) -> Changes | None:
+        """Returns the next changes, or None after the timeout."""
+        timeout_ms = milliseconds("timeout", timeout or None)
+        if self._is_async:
+            return cast(None, self._poll_async(timeout_ms))
+        return self._poll(timeout_ms)
+
+    def __iter__(self) -> Watch[M]:
+        return self
+
+    def __next__(self) -> Changes:
+        self._require_blocking("`async for`")
+        with self._unless_closed():
+            return cast(Changes, self._poll(sys.maxsize))
+        raise StopIteration
+
+    def __aiter__(self) -> Watch[M]:
+        return self
+
+    async def __anext__(self) -> Changes:
+        with self._unless_closed():
+            return await self._next_async()
+        raise StopAsyncIteration
+
+    def _poll(self, timeout_ms: int) -> Changes | None:
+        with self._next_call() as call:
+            reply = _native.finish_within(call, False, timeout_ms)
+            return None if reply is None else self._take(reply)
+
+    async def _poll_async(self, timeout_ms: int) -> Changes | None:
+        await self
+        try:
+            async with asyncio.timeout(timeout_ms / 1000):
+                return await self._next_async()
+        except TimeoutError:
+            return self._poll(0)
+
+    async def _next_async(self) -> Changes:
+        await self
+        with self._next_call() as call:
+            return self._take(await _completions.finish(call, False))
+
+    @contextlib.contextmanager
+    def _next_call(self) -> Iterator[_native.Call]:
+        if not self._consumer.acquire(blocking=False):
+            raise RuntimeError("another thread or task is using this watch")
+        try:
+            if self._next is None:
+                self._next = _native.watch_next(self._opened())
+            yield self._next
+        finally:
+            self._consumer.release()
+
+    @contextlib.contextmanager
+    def _unless_closed(self) -> Iterator[None]:
+        try:
+            yield
+        except FailedPrecondition:
+            if not self._closed:
+                raise
+
+    def _take(self, reply: _native.Reply) -> Changes:
+        self._next = None
+        objects = [name_of(it) for it in checked(reply).value.fields]
+        return Changes(objects, reply.missed, reply.caught_up, reply.cursor,
+                       reply.session)
+
+    def _close(self) -> None:
+        self._closed = True
+        super()._close()

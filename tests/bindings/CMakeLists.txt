@@ -1,0 +1,19 @@
+# The C library, the Python package and stock Cap'n Proto clients.
+if(DOVETAIL_SANITIZE OR NOT TARGET dovetail_python)
+  return()
+endif()
+add_executable(stock_client stock_client.cc)
+target_link_libraries(stock_client PRIVATE dovetail_client_schema CapnProto::capnpc)
+add_dependencies(process_programs dovetail_python stock_client)
+
+process_test("python: the same calls on a client and an edge" api_test.py)
+process_test("python: JSON documents" document_test.py)
+process_test("python: interrupts and forks and bad input" robustness_test.py)
+process_test("python: the examples of the semantics" semantics_test.py Merging)
+process_test("python: the examples of expiry" semantics_test.py FULL Expiry)
+process_test("python: the benchmark runs" bench.py FULL --seconds 0.05
+             --calls 2000)
+process_test("outside: the C library and the schemas" install_test.py Native)
+process_test("outside: the wheel" install_test.py FULL Python.test_wheel)
+process_test("outside: pip builds from git" install_test.py FULL SECONDS 1500
+             Python.test_git)

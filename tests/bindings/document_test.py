@@ -1,0 +1,136 @@
+"""JSON documents, through Python and the command line."""
+
+import copy
+import json
+import random
+
+from fixture import ClusterCase, dovetail, main, unique
+
+# The original, two concurrent edits, and their merge.
+MERGES = [
+    ({"a": 1, "b": 1}, {"a": 2, "b": 1}, {"a": 1, "b": 2}, {"a": 2, "b": 2}),
+    ({"a": 1, "b": 1}, {"b": 1}, {"a": 1, "b": 2}, {"b": 2}),
+    ({"a": 1}, {}, {"a": 2}, {"a": 2}),
+    ({}, {"o": {"x": 1}}, {"o": {"y": 1}}, {"o": {"x": 1, "y": 1}}),
+    ({"o": {}}, {"o": {"x": 1}}, {"o": {"y": 1}}, {"o": {"x": 1, "y": 1}}),
+    ({"o": {"x": 1}}, {}, {"o": {"x": 1, "y": 1}}, {"o": {"y": 1}}),
+    ({"o": {"x": 1}}, {"o": {}}, {"o": {"x": 1, "y": 1}}, {"o": {"y": 1}}),
+    ({"l": [1]}, {"l": [1, 2]}, {"l": [1], "n": None},
+     {"l": [1, 2], "n": None}),
+]
+SCALARS = [None, True, False, 0, 1, 1.0, -0.0, 1e300, 2**64 - 1, -2**63, "",
+           "1", "\0\n\"é😀", [], [{"b": [1], "": {}}], {}, {"": 1}]
+
+
+def nested(depth):
+    return {"d": nested(depth - 1)} if depth else 1
+
+
+class Documents(ClusterCase):
+    def assert_same(self, found, expected):
+        self.assertEqual(*(json.dumps(it, sort_keys=True)
+                           for it in (found, expected)))
+
+    def test_any_edit_is_read_back(self):
+        chance = random.Random(1)
+
+        def draw():
+            return {key: draw() if chance.random() < 0.4
+                    else chance.choice(SCALARS)
+                    for key in chance.sample("abc", chance.randint(0, 3))}
+
+        for db in (self.db, self.edge(), self.db.exactly_once()):
+            document = db.bucket("b").map(unique()).document("inside")
+            draft = document.read()
+            for wanted in [nested(40), *(draw() for _ in range(100))]:
+                draft.clear()
+                draft.update(wanted)
+                chance.choice([document.save, document.write])(draft)
+                self.assert_same(document.read(), wanted)
+                self.assertFalse(document.write(wanted).changed)
+
+    def test_concurrent_edits_merge(self):
+        bucket = self.db.bucket("merged", w="all")
+        for key, (original, *edits, merged) in enumerate(MERGES):
+            document = bucket.document(str(key))
+            for order in (edits, edits[::-1]):
+                document.write(original)
+                for edit in order:
+                    document.save(edit, original=original)
+                self.assert_same(document.read(), merged)
+            document.write(original)
+        edges = self.edge("merged"), self.edge("merged")
+        for key, (_, *edits, _) in enumerate(MERGES):
+            for edge, edit in zip(edges, edits):
+                edge.bucket("merged").document(str(key)).write(edit)
+        self.sync(*edges)
+        for key, case in enumerate(MERGES):
+            for db in (self.db, *edges):
+                self.assert_same(db.bucket("merged").document(str(key)).read(),
+                                 case[-1])
+
+    def test_a_draft_is_saved_repeatedly(self):
+        document = self.db.bucket("b").document(unique())
+        document.write({"a": 1, "b": 1})
+        mine, theirs = copy.deepcopy(document.read()), document.read().copy()
+        for draft, key, value in (mine, "a", 2), (theirs, "a", 3), (mine, "b",
+                                                                    4):
+            draft[key] = value
+            document.save(draft)
+        self.assertEqual(document.read(), {"a": 3, "b": 4})
+        self.assertRaises(dovetail.InvalidArgument, document.save, dict(mine))
+        self.assertRaises(dovetail.InvalidArgument,
+                          self.db.bucket("b").document("other").save, mine)
+
+    def test_large_documents(self):
+        large = {"many": {str(n): n for n in range(2500)},
+                 "long": {key: key * 900_000 for key in "abcd"}}
+        for db in (self.db, self.edge()):
+            document = db.bucket("b").document("large")
+            for wanted in (large, {"many": 1}):
+                document.write(wanted, ttl=3600)
+                self.assertTrue(document.read() == wanted)
+            self.assertIsNotNone(db.bucket("b").map("large").observe().expires)
+
+    def test_invalid_documents_change_nothing(self):
+        fields = self.db.bucket("b").map("typed")
+        fields.counter("n").add(3)
+        fields.register("plain").write("not JSON")
+        document = self.db.bucket("b").document("typed")
+        stored = {"n": 3, "plain": "not JSON"}
+        for bad in ({"n": 4}, {"z": 2**64}, {"z": float("nan")}, {1: 2},
+                    {"z": [{None: 1}]}, {"z": b""}, {"": 1}, nested(200),
+                    {"z": "\udc80"}, {"z": "x" * 2**20}):
+            with self.assertRaises((dovetail.NoEffect, TypeError, ValueError)):
+                document.write({**stored, "a": 1, **bad})
+            self.assertEqual(document.read(), stored)
+        document.write({**stored, "a": 1})
+        self.assertEqual(fields.register("plain").read(), "not JSON")
+        fields.set("n").add("x")
+        self.assertRaisesRegex(dovetail.NoEffect, "same name", document.read)
+
+    def test_command_line(self):
+        old, new = self.folder / "old.json", self.folder / "new.json"
+        self.cli("edge", "open", self.folder / "cli")
+        for where in ((), ("--edge", self.folder / "cli")):
+            def run(verb, *words, check=True):
+                return self.cli(*where, "document", verb, "b", "[cli]", *words,
+                                check=check)
+
+            new.write_bytes(b'\xef\xbb\xbf{\r\n"a": 1, "b": {"c": 1}}\r\n')
+            run("write", new)
+            old.write_text(run("read").stdout)
+            for edit in ('{"a": 2, "b": {"c": 1}}', '{"a": 1, "b": {"c": 2}}'):
+                new.write_text(edit)
+                run("save", new, "--original", old)
+            for bad, why in [(b"", "end of input"), (b"[]", "object"),
+                             (b'{"a": 1, "a": 2}', "duplicate"),
+                             (b"{} {}", "line 1"), (b"[" * 10**6, "deeper"),
+                             ("{}".encode("utf-16"), "UTF-8")]:
+                new.write_bytes(bad)
+                self.assertIn(why, run("write", new, check=False).stderr)
+            self.assertEqual(run("read", "--json").stdout,
+                             '{"a":2,"b":{"c":2}}\n')
+
+
+main()

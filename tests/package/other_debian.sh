@@ -1,0 +1,46 @@
+#!/bin/bash
+# Usage, as root: ./dev test --debian SUITE FOLDER
+#
+# Installs a minimal Debian SUITE in FOLDER, and runs `./dev demo`, `./dev test`
+# and `./dev package` on the last commit there. Then it moves data between that
+# build and this system's. A second run reuses FOLDER.
+set -euo pipefail
+(($# == 2 && EUID == 0)) || { sed -n 's/^# //; 2p' "$0" >&2; exit 2; }
+# The mounts below disappear with this process.
+[[ ${DOVETAIL_OWN_MOUNTS:-} ]] ||
+  DOVETAIL_OWN_MOUNTS=1 exec unshare --mount "$0" "$@"
+source=$(readlink -f "$(dirname "$0")/../..")
+system=$(readlink -m "$2")
+checkout=/srv/dovetail
+
+if [[ ! -d $system$checkout ]]; then
+  if [[ -d $system && $(ls -A "$system") ]]; then
+    echo "$system is not empty; give a new folder" >&2
+    exit 2
+  fi
+  debootstrap --variant=minbase "$1" "$system"
+  # Packages must not start their services.
+  printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$system/usr/sbin/policy-rc.d"
+  git init --quiet "$system$checkout"
+fi
+git -C "$system$checkout" fetch --quiet "$source" HEAD
+git -C "$system$checkout" checkout --quiet --detach FETCH_HEAD
+
+mount --bind "$system" "$system"  # some tests need / to be a mount point
+for folder in dev proc sys; do mount --rbind "/$folder" "$system/$folder"; done
+for command in demo package test; do
+  chroot "$system" env -i HOME=/var/tmp LANG=C.UTF-8 PATH=/usr/sbin:/usr/bin \
+    "$checkout/dev" "$command" </dev/null
+done
+
+shared=$(mktemp -d)
+mkdir -p "$system$shared"
+mount --bind "$shared" "$system$shared"
+for program in dovetail dovetaild; do
+  printf '#!/bin/bash\nexec chroot %q %q "$@"\n' "$system" \
+    "$checkout/build/release/bin/$program" | install /dev/stdin "$shared/$program"
+done
+TMPDIR=$shared python3 -B "$source/tests/package/two_builds_test.py" \
+  --bin "$source/build/release/bin" --other "$shared"
+rm -r "$shared"
+echo "Debian $1: demo, test and package pass, and data moves both ways"
