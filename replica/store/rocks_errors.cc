@@ -20,9 +20,10 @@ bool EndsInOneOf(const rocksdb::Status& status,
   });
 }
 
+// A failure to write the OPTIONS file keeps only the text of its cause.
 bool IsFull(const rocksdb::Status& status) {
   return status.IsNoSpace() ||
-         (status.IsIOError() && EndsInOneOf(status, {EDQUOT}));
+         (status.IsIOError() && EndsInOneOf(status, {EDQUOT, ENOSPC}));
 }
 
 bool IsForbidden(const rocksdb::Status& status) {

@@ -23,8 +23,10 @@ using rocksdb::IOStatus;
 using rocksdb::Slice;
 
 constexpr char kBlockBytes = 8;
-constexpr char kMetadataAt = 16;
-constexpr char kIndexAt = 32;
+constexpr char kPropertiesAt = 16;
+constexpr char kMetadataAt = 32;
+constexpr char kIndexAt = 72;
+constexpr absl::string_view kPropertiesName = "rocksdb.properties";
 constexpr size_t kTrailerBytes = 5;
 // Behind all keys of ours, none of which begins with so many bytes of ones.
 constexpr char kLastKeyBytes = 64;
@@ -49,13 +51,20 @@ Image MakeImage() {
   index.append(kKeySuffix, sizeof kKeySuffix);
   index += {0, kBlockBytes};
   index += restarts;
+  // A compaction in RocksDB 9 dereferences the properties of every input
+  // (CompactionJob::UpdateCompactionStats), so there is an empty block of them.
+  std::string metadata = {0, kPropertiesName.size(), 2};
+  absl::StrAppend(&metadata, kPropertiesName);
+  metadata += {kPropertiesAt, kBlockBytes};
+  metadata += restarts;
   Image image;
   image.blocks.assign(kIndexAt, '\0');
   image.blocks.replace(0, kBlockBytes, restarts);
-  image.blocks.replace(kMetadataAt, kBlockBytes, restarts);
+  image.blocks.replace(kPropertiesAt, kBlockBytes, restarts);
+  image.blocks.replace(kMetadataAt, metadata.size(), metadata);
   image.blocks += index;
   image.blocks.append(kTrailerBytes, '\0');
-  image.footer = {0, kMetadataAt, kBlockBytes, kIndexAt,
+  image.footer = {0, kMetadataAt, static_cast<char>(metadata.size()), kIndexAt,
                   static_cast<char>(index.size())};
   image.footer.resize(1 + kFooterHandlesBytes);
   image.footer += {2, 0, 0, 0};
@@ -81,7 +90,7 @@ class StandIns::File final : public rocksdb::FSRandomAccessFile {
                 IODebugContext* /*debug*/) const override {
     static const Image& image = *new Image(MakeImage());
     *result = Slice();
-    if (offset < kMetadataAt && !table_->empty) return table_->cause;
+    if (offset < kPropertiesAt && !table_->empty) return table_->cause;
     const absl::string_view found =
         offset < image.blocks.size()
             ? absl::string_view(image.blocks).substr(offset, n)

@@ -12,10 +12,10 @@
 // how a table of level 0 is given up, which RocksDB takes out only by a
 // compaction. A start before that meets it again, and all is done once more.
 //
-// Format: RocksDB's block-based table, without checksums or properties.
-//   table  = block index_of_metadata index gap footer
-//   block  = restart:32 count:32, 0 and 1: no entry
-//   each of the first three is followed by five bytes: not compressed, no sum
+// Format: RocksDB's block-based table, without checksums.
+//   table  = block properties index_of_metadata index gap footer
+//   block  = restart:32 count:32, 0 and 1: no entry; properties likewise
+//   each of the first four is followed by five bytes: not compressed, no sum
 //   footer = no_sum:8 two handles, padded to 40 bytes, version:32 magic:64
 // Where the footer begins only the manifest knows, so that is whatever is read
 // behind the blocks.
