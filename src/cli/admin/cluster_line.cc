@@ -107,15 +107,16 @@ void ClusterLine::AddChanges() {
         })
       ->add_option("NODE", words.node)
       ->required();
-  Admin("replace",
-        "stage replacing member OLD with node NEW, which takes over\n"
-        "exactly its partitions",
-        [&names] {
-          return NamedChange{ChangeKind::kReplace, names[0], names[1], 0};
-        })
-      ->add_option("OLD NEW", names)
-      ->required()
-      ->expected(2);
+  CLI::App* replace =
+      Admin("replace",
+            "stage replacing member OLD with node NEW, which takes over\n"
+            "exactly its partitions",
+            [&words] {
+              return NamedChange{ChangeKind::kReplace, words.node,
+                                 words.replacement, 0};
+            });
+  replace->add_option("OLD", words.node)->required();
+  replace->add_option("NEW", words.replacement)->required();
   CLI::App* weight = Admin(
       "weight", "stage a new weight: the share of the data that a member owns",
       [&words] {

@@ -19,6 +19,7 @@ namespace dovetail::cli {
 // What the words are parsed into, beside those that other commands have, too.
 struct ClusterWords {
   std::string node;
+  std::string replacement;
   uint64_t epoch = 0;
   uint32_t weight = 0;
   bool force = false;
