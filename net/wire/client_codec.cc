@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/string_view.h"
+#include "net/wire/error_codes.h"
 #include "net/wire/wire_data.h"
 
 namespace dovetail::net {
@@ -27,28 +28,6 @@ wire::ObjectType AsWire(crdt::Type type) {
   return static_cast<wire::ObjectType>(type);
 }
 
-// None: the schema has no name for it.
-wire::ErrorCode AsWire(absl::StatusCode code) {
-  switch (code) {
-    case absl::StatusCode::kInvalidArgument:
-      return wire::ErrorCode::INVALID_ARGUMENT;
-    case absl::StatusCode::kDataLoss:
-      return wire::ErrorCode::DATA_LOSS;
-    case absl::StatusCode::kUnavailable:
-      return wire::ErrorCode::UNAVAILABLE;
-    case absl::StatusCode::kDeadlineExceeded:
-      return wire::ErrorCode::DEADLINE_EXCEEDED;
-    case absl::StatusCode::kFailedPrecondition:
-      return wire::ErrorCode::FAILED_PRECONDITION;
-    case absl::StatusCode::kResourceExhausted:
-      return wire::ErrorCode::RESOURCE_EXHAUSTED;
-    case absl::StatusCode::kPermissionDenied:
-      return wire::ErrorCode::PERMISSION_DENIED;
-    default:
-      return wire::ErrorCode::NONE;
-  }
-}
-
 void EncodeField(const crdt::Field& field, wire::Field::Builder out) {
   out.setName(AsData(field.name));
   out.setType(AsWire(field.type));
@@ -57,7 +36,7 @@ void EncodeField(const crdt::Field& field, wire::Field::Builder out) {
 }  // namespace
 
 void EncodeError(const absl::Status& status, wire::Error::Builder out) {
-  const wire::ErrorCode code = AsWire(status.code());
+  const wire::ErrorCode code = EncodeCode(status.code());
   if (code == wire::ErrorCode::NONE) {
     // A fault of ours that must not end the node. Who asked learns what it was,
     // and that nobody vouches for what became of it.

@@ -14,6 +14,7 @@
 #include "crdt/check.h"
 #include "crdt/limits.h"
 #include "net/wire/client_codec.h"
+#include "net/wire/error_codes.h"
 #include "net/wire/guarded.h"
 
 namespace dovetail::net {
@@ -58,27 +59,6 @@ absl::StatusOr<crdt::Field> DecodeField(wire::Field::Reader in) {
                                     crdt::kFieldBytesMax));
   DOVETAIL_ASSIGN_OR_RETURN(field.type, DecodeType(in.getType()));
   return field;
-}
-
-absl::StatusCode DecodeCode(wire::ErrorCode code) {
-  switch (code) {
-    case wire::ErrorCode::DATA_LOSS:
-      return absl::StatusCode::kDataLoss;
-    case wire::ErrorCode::UNAVAILABLE:
-      return absl::StatusCode::kUnavailable;
-    case wire::ErrorCode::DEADLINE_EXCEEDED:
-      return absl::StatusCode::kDeadlineExceeded;
-    case wire::ErrorCode::FAILED_PRECONDITION:
-      return absl::StatusCode::kFailedPrecondition;
-    case wire::ErrorCode::RESOURCE_EXHAUSTED:
-      return absl::StatusCode::kResourceExhausted;
-    case wire::ErrorCode::PERMISSION_DENIED:
-      return absl::StatusCode::kPermissionDenied;
-    case wire::ErrorCode::NONE:
-    case wire::ErrorCode::INVALID_ARGUMENT:
-      break;
-  }
-  return absl::StatusCode::kInvalidArgument;  // also a code of a later version
 }
 
 }  // namespace
