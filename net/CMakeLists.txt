@@ -30,6 +30,7 @@ add_library(dovetail_client_codec STATIC
   new_position.cc
   wire/cluster_codec.cc
   wire/frame.cc
+  wire/health_codec.cc
   wire/option_codec.cc
   wire/rights_codec.cc
   wire/stranger.cc
@@ -72,6 +73,10 @@ endif()
 if(DOVETAIL_CLIENT_ONLY)
   return()
 endif()
+
+# --- Listeners, which `dovetail console` also uses ---------------------------
+add_library(dovetail_http STATIC io/entrance.cc io/http_server.cc)
+target_link_libraries(dovetail_http PUBLIC dovetail_transport PRIVATE dovetail_flags)
 
 # --- Peer schema -------------------------------------------------------------
 # The generated code is not ours: it is compiled without our warnings.
@@ -128,17 +133,19 @@ add_library(dovetail_net STATIC
   host/read_monitor.cc
   host/reader_pool.cc
   host/syncer.cc
-  io/entrance.cc
   io/repeated_log.cc
   metrics/load_watch.cc
   metrics/metrics_server.cc
   metrics/node_metrics.cc
+  metrics/node_monitor.cc
+  metrics/recent_activity.cc
   peer/cluster_driver.cc
   peer/outgoing_link.cc
   peer/peer_connection.cc
   peer/peer_greeting.cc
   peer/peer_link.cc
   rpc/client_calls.cc
+  rpc/edge_registry.cc
   rpc/follow_calls.cc
   rpc/ring_waits.cc
   rpc/rpc_screen.cc
@@ -148,5 +155,5 @@ add_library(dovetail_net STATIC
 )
 batch_by_folder(dovetail_net)
 target_link_libraries(dovetail_net
-  PUBLIC dovetail_replica dovetail_peer_codec dovetail_transport
+  PUBLIC dovetail_replica dovetail_peer_codec dovetail_http
   PRIVATE PkgConfig::PROMETHEUS PkgConfig::LIBZSTD dovetail_flags)

@@ -17,11 +17,13 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "crdt/dot.h"
+#include "net/health_report.h"
 #include "replica/bucket_properties.h"
 #include "replica/cluster/changes.h"
 #include "replica/ids.h"
 #include "replica/maybe.h"
 #include "replica/measure/node_load.h"
+#include "replica/object_copy.h"
 #include "replica/request.h"
 #include "replica/retry_after.h"
 #include "replica/rights.h"
@@ -120,6 +122,7 @@ struct ClusterMember {
   // When its certificate ends; never: it has none, or that is not known.
   absl::Time identity_ends = absl::InfiniteFuture();
   bool excluded = false;  // the autopilot drains it, or does not let it join
+  std::optional<HealthReport> health = std::nullopt;  // while it is reachable
   friend bool operator==(const ClusterMember&, const ClusterMember&) = default;
 };
 

@@ -19,7 +19,7 @@
 #include "net/client_types.h"
 #include "net/host/shard_answers.h"
 #include "net/metrics/load_watch.h"
-#include "net/metrics/node_metrics.h"
+#include "net/metrics/node_monitor.h"
 #include "net/rpc/ring_waits.h"
 #include "net/wire/dovetail.capnp.h"
 #include "replica/cluster/placement_of.h"
@@ -45,8 +45,7 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
         self_(replica::NodeIdOf(config_.cluster, config_.name)),
         hooks_(std::move(hooks)),
         rights_(config_.trust),
-        started_(std::chrono::steady_clock::now()),
-        started_at_(absl::FromChrono(std::chrono::system_clock::now())) {}
+        started_(std::chrono::steady_clock::now()) {}
 
   absl::Status Start(replica::Storage& storage);
   absl::Status Stop();
@@ -82,7 +81,9 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
              std::function<void(const absl::StatusOr<PlanView>&)> done);
   void Buckets(BucketRequest request,
                std::function<void(const absl::StatusOr<BucketPage>&)> done);
-  NodeMetrics MetricsOf(std::vector<ShardMeasures> shards) const;
+  void Inspect(
+      const crdt::ObservedToken& asked,
+      std::function<void(const absl::StatusOr<replica::ObjectCopy>&)> done);
   void StartLoad();
   uint64_t DataBytes() const;
 
@@ -92,7 +93,6 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
   const Hooks hooks_;
   RightsAdmin rights_;
   const std::chrono::steady_clock::time_point started_;
-  const absl::Time started_at_;
   ShardAnswers shard_answers_{loop_};
   std::unique_ptr<Host> host_;
   std::unique_ptr<CommandPort> commands_;
@@ -100,6 +100,7 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
   std::unique_ptr<ClusterDriver> cluster_;
   std::unique_ptr<MetricsServer> metrics_;
   std::shared_ptr<LoadWatch> load_;
+  std::shared_ptr<NodeMonitor> monitor_;
   std::shared_ptr<DataWatch> data_;
   std::shared_ptr<RingAdmin> ring_admin_;
   replica::DiskId disk_ = 0;
@@ -122,6 +123,9 @@ absl::Status Node::Impl::Start(replica::Storage& storage) {
   data_ = std::make_shared<DataWatch>(loop_, *host_, *cluster_);
   data_->Start(config_.hand_over ? hooks_.handed_over : nullptr);
   StartLoad();
+  monitor_ = std::make_shared<NodeMonitor>(NodeMonitor::Parts{
+      loop_, config_, hooks_, *host_, *rpc_, *commands_, *cluster_, *load_});
+  monitor_->Start();
   return absl::OkStatus();
 }
 
@@ -201,6 +205,9 @@ absl::Status Node::Impl::StartRpc() {
   backend.rights = [this](Allowed<RightsRequest> request) {
     return rights_.Run(*request, *cluster_, WallMs());
   };
+  backend.inspect = [this](Allowed<AskInspect> ask, auto done) {
+    Inspect(ask->token, std::move(done));
+  };
   backend.rules = rights_.rules();
   backend.memory_used = hooks_.memory_used;
   backend.log = hooks_.log;
@@ -218,9 +225,8 @@ absl::Status Node::Impl::StartCluster() {
                  .incarnation = config_.actor,
                  .name = config_.name,
                  .peer_address = config_.peer_address,
-                 .client_address = config_.client_address.empty()
-                                       ? ToString(rpc_->endpoint())
-                                       : config_.client_address,
+                 .client_address = AdvertisedAddress(config_.client_address,
+                                                     rpc_->endpoint()),
                  .zone = config_.zone,
                  .region = config_.region,
                  .redis_address = config_.redis_address};
@@ -292,21 +298,11 @@ ClusterDriver::Events Node::Impl::ClusterEvents() {
 
 absl::Status Node::Impl::StartMetrics() {
   if (!config_.metrics_listen) return absl::OkStatus();
-  auto collect = [this](std::function<void(std::string)> done) {
-    host_->Measure([this, weak = weak_from_this(),
-                    done](std::vector<ShardMeasures> shards) {
-      const auto shared =
-          std::make_shared<std::vector<ShardMeasures>>(std::move(shards));
-      loop_.Post([weak, done, shared] {
-        const auto self = weak.lock();
-        if (self == nullptr || self->metrics_ == nullptr) return;  // stopped
-        done(ToPrometheusText(self->MetricsOf(std::move(*shared))));
-      });
-    });
-  };
-  auto opened =
-      MetricsServer::Open(loop_, *config_.metrics_listen, config_.metrics,
-                          std::move(collect), config_.trust);
+  auto opened = MetricsServer::Open(
+      loop_, *config_.metrics_listen, config_.metrics,
+      [this](auto done) { monitor_->CollectMetrics(std::move(done)); },
+      config_.trust,
+      {[this] { return monitor_->CheckReady(); }, hooks_.console});
   if (!opened.ok()) {
     return absl::Status(
         opened.status().code(),
@@ -372,60 +368,42 @@ NodeStatus Node::Impl::OwnStatus() const {
   return status;
 }
 
-NodeMetrics Node::Impl::MetricsOf(std::vector<ShardMeasures> shards) const {
-  NodeMetrics metrics;
-  metrics.version = config_.version;
-  metrics.started = started_at_;
-  metrics.now = SteadyNow();
-  metrics.shards = std::move(shards);
-  metrics.host = host_->stats();
-  metrics.client_connections = rpc_->connections();
-  metrics.memory = rpc_->memory();
-  metrics.rates = rpc_->rates();
-  if (config_.trust != nullptr) {
-    metrics.identity_left = config_.trust->context()->ends() - absl::Now();
-  }
-  const replica::Cluster& cluster = cluster_->cluster();
-  for (ClusterMember& member : MembersOf(cluster, cluster_->now())) {
-    if (member.id == self_) continue;
-    metrics.peers.push_back({.id = member.id,
-                             .name = std::move(member.name),
-                             .reachable = member.reachable,
-                             .link = cluster_->links().stats(member.id)});
-  }
-  const replica::Membership& membership = cluster.membership();
-  for (const auto& [id, member] : membership.members()) {
-    if (IsForgotten(cluster, member)) continue;
-    ++metrics.members[static_cast<size_t>(member.state)];
-  }
-  metrics.gossip = membership.counters();
-  metrics.local_health = membership.local_health();
-  metrics.rumors_queued = membership.rumors_queued();
-  metrics.ring_epoch = cluster.config().epoch();
-  metrics.autopilot_waiting = cluster.voting().status().reason;
-  if (hooks_.storage) metrics.storage = hooks_.storage();
-  if (hooks_.counters) metrics.counters = hooks_.counters();
-  return metrics;
-}
-
 void Node::Impl::View(bool whole,
                       std::function<void(const ClusterView&)> done) {
   ClusterView known = ViewOf(cluster_->cluster(), cluster_->now());
   known.cluster = config_.cluster;
   if (!whole) return done(ForRouting(std::move(known)));
   AddDetails(cluster_->cluster(), known);
-  Status(
-      [this, done, view = std::move(known)](const NodeStatus& status) mutable {
-        for (const replica::ShardStats& shard : status.shards) {
+  monitor_->AddHealth(known);
+  known.data_bytes = DataBytes();
+  if (config_.trust != nullptr) {
+    AddIdentities(*config_.trust, cluster_->links(), known);
+    known.plain_clients = rpc_->PlainClients(kPlainClientsShown);
+  }
+  if (monitor_->stalled()) return done(known);
+  Gather<replica::ShardStats>(
+      &replica::Shard::stats,
+      [done, view = std::move(known)](const auto& shards) mutable {
+        for (const replica::ShardStats& shard : shards) {
           view.hints += shard.hints;
           view.hint_bytes += shard.hint_bytes;
         }
-        view.data_bytes = DataBytes();
-        if (config_.trust != nullptr) {
-          AddIdentities(*config_.trust, cluster_->links(), view);
-          view.plain_clients = rpc_->PlainClients(kPlainClientsShown);
-        }
         done(view);
+      });
+}
+
+void Node::Impl::Inspect(
+    const crdt::ObservedToken& asked,
+    std::function<void(const absl::StatusOr<replica::ObjectCopy>&)> done) {
+  using Part = absl::StatusOr<std::optional<replica::ObjectCopy>>;
+  Gather<Part>(
+      [asked](replica::Shard& shard) { return shard.Inspect(asked); },
+      [done](const std::vector<Part>& parts) {
+        for (const Part& part : parts) {
+          if (!part.ok()) return done(part.status());
+          if (*part) return done(**part);
+        }
+        done(absl::UnavailableError("the key's placement is changing; retry"));
       });
 }
 
@@ -525,6 +503,7 @@ void Node::Impl::Digests(std::function<void(const NodeDigests&)> done) {
 absl::Status Node::Impl::Stop() {
   shard_answers_.Stop();
   if (backups_ != nullptr) backups_->Abandon();
+  monitor_.reset();
   load_.reset();
   data_.reset();
   ring_admin_.reset();

@@ -69,6 +69,7 @@ class Node {
     // It came to bring what it holds to the owners and goes when they have it.
     bool hand_over = false;
     replica::VotingOptions voting;
+    uint64_t disk_reserve_bytes = 0;  // of the storage, for health reports
   };
   struct Hooks {
     // One line for people; on the loop's thread.
@@ -102,6 +103,10 @@ class Node {
     std::function<void(const replica::ClusterEvent::Adopt&)> adopt = nullptr;
     // Of the file system that has the data; zeros if unknown. Once a second.
     std::function<std::filesystem::space_info()> disk_space = nullptr;
+    // Since 1970; 0: none. Once a second.
+    std::function<uint64_t()> last_backup_ms = nullptr;
+    // Serves the other paths of `metrics_listen`.
+    HttpServer::Handler console = nullptr;
   };
 
   // Opens the shards, then starts to listen and to dial. Runs while `loop`

@@ -34,6 +34,7 @@ enum class Feature : uint8_t {
   kRedisQueries = 16,     // net::PeerQuery
   kLeaveNotices = 17,     // HomeAnswer::Kind::kLeaving
   kVotes = 18,            // VotedRing, VoteMessage, ClusterConfig::autopilot
+  kHealthReports = 19,    // net::HealthReport
 };
 
 enum class Activation : uint8_t {
@@ -70,6 +71,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kRedisQueries, "redis-queries", Activation::kPerLink},
     {Feature::kLeaveNotices, "leave-notices", Activation::kPerLink},
     {Feature::kVotes, "votes", Activation::kOptIn},
+    {Feature::kHealthReports, "health-reports", Activation::kPerLink},
 };
 
 class FeatureSet {

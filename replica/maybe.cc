@@ -2,6 +2,7 @@
 
 #include "absl/strings/cord.h"
 #include "absl/strings/string_view.h"
+#include "replica/retry_after.h"
 
 namespace dovetail::replica {
 namespace {
@@ -16,6 +17,12 @@ absl::Status MarkMaybe(absl::Status status) {
 bool MayHaveTakenEffect(const absl::Status& status) {
   return absl::IsDeadlineExceeded(status) ||
          status.GetPayload(kMaybeMark).has_value();
+}
+
+bool IsRefusedWrite(const absl::Status& status) {
+  return !MayHaveTakenEffect(status) && !RetryAfterOf(status) &&
+         (absl::IsPermissionDenied(status) || absl::IsInvalidArgument(status) ||
+          absl::IsResourceExhausted(status));
 }
 
 }  // namespace dovetail::replica

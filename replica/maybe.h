@@ -12,6 +12,9 @@ absl::Status MarkMaybe(absl::Status status);
 // Every DeadlineExceeded, and whatever was marked.
 bool MayHaveTakenEffect(const absl::Status& status);
 
+// It had no effect, and sending it again soon would not help.
+bool IsRefusedWrite(const absl::Status& status);
+
 }  // namespace dovetail::replica
 
 #endif  // DOVETAIL_REPLICA_MAYBE_H_

@@ -12,6 +12,7 @@ add_subdirectory(c)
 add_subdirectory(python)
 add_subdirectory(backup)
 add_subdirectory(ca)
+add_subdirectory(console)
 add_subdirectory(cli)
 add_subdirectory(bench)
 # --- End of the client's side ------------------------------------------------

@@ -17,6 +17,7 @@
 #include "net/host/host.h"
 #include "net/io/event_loop.h"
 #include "replica/command_request.h"
+#include "replica/measure/request_stats.h"
 
 namespace dovetail::net {
 
@@ -53,6 +54,9 @@ class CommandPort {
   // Takes out what is for this port.
   void OnOutput(HostOutput& output);
 
+  // Counted by the listener, which knows whether it will retry.
+  replica::RequestCounts& outcomes() { return outcomes_; }
+
  private:
   void StartListing(replica::ListRequest request,
                     const replica::RequestOptions& options, uint64_t source,
@@ -64,6 +68,7 @@ class CommandPort {
   Host& host_;
   const uint32_t partitions_;
   uint64_t next_id_ = 1;
+  replica::RequestCounts outcomes_;
   absl::flat_hash_map<replica::RequestId, OnAnswers> runs_;
   absl::flat_hash_map<replica::RequestId, OnListing> listings_;
   // Last, so first to go: what a posted task holds on to.

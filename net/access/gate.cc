@@ -274,4 +274,13 @@ Allowed<AskCluster> Gate::Pass(AskCluster ask) {
   return Allowed(ask);
 }
 
+absl::StatusOr<Allowed<AskInspect>> Gate::Pass(AskInspect ask) {
+  const crdt::ObjectId& object = ask.token.object;
+  DOVETAIL_RETURN_IF_ERROR(Check(Right::kInspect, "*", ""));
+  DOVETAIL_RETURN_IF_ERROR(Check(Right::kRead, object.bucket, object.key));
+  return Allowed(std::move(ask));
+}
+
+bool Gate::MayReadAll() { return free_ || Rights().May(Right::kRead, "*", ""); }
+
 }  // namespace dovetail::net

@@ -47,6 +47,9 @@ struct AskDigests {};
 struct AskCluster {
   bool whole = true;  // else what one has to know to find the nodes
 };
+struct AskInspect {
+  crdt::ObservedToken token;
+};
 struct MakeBackup {
   std::string name;
 };
@@ -108,10 +111,14 @@ class Gate {
   absl::StatusOr<Allowed<AskStatus>> Pass(AskStatus ask);
   absl::StatusOr<Allowed<AskDigests>> Pass(AskDigests ask);
   Allowed<AskCluster> Pass(AskCluster ask);
+  absl::StatusOr<Allowed<AskInspect>> Pass(AskInspect ask);
 
   // For what is left out of an answer rather than refused; nothing is audited.
   bool MayUse(const std::string& bucket);
   bool MayList(const std::string& bucket);
+  bool MayReadAll();
+
+  const std::optional<IdentityName>& identity() const { return identity_; }
 
  private:
   const replica::RightsOf& Rights();

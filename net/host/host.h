@@ -37,6 +37,7 @@
 #include "absl/status/statusor.h"
 #include "crdt/dot.h"
 #include "net/host/read_monitor.h"
+#include "net/host/syncer.h"
 #include "net/io/steady_now.h"
 #include "net/wire/cut_frames.h"
 #include "replica/bucket_properties.h"
@@ -187,6 +188,10 @@ class Host {
 
   uint32_t shards() const { return static_cast<uint32_t>(lanes_.size()); }
   HostStats stats() const;
+  absl::Duration FsyncLatency() { return syncer_->Latency(); }
+  absl::Duration DiskReadLatency() {
+    return monitor_.latency().Median(SteadyNow());
+  }
   // As Shard::ClusterTimeMs, whatever this node's clock has done since.
   uint64_t ClusterTimeMs() const {
     const int64_t base = time_base_ms_;

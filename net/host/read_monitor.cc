@@ -47,7 +47,7 @@ class TimedStorage final : public replica::ForwardingStorage {
                                   absl::Span<const std::string> keys) override {
     const Start start = Begin();
     auto values = inner().MultiGet(family, keys);
-    End(start);
+    End(start, std::max<size_t>(keys.size(), 1));
     return values;
   }
   // Timed up to the first row.
@@ -79,12 +79,13 @@ class TimedStorage final : public replica::ForwardingStorage {
     return {FileBytesReadByThread(), now,
             monitor_.HadSlowRead(now) ? VoluntarySwitches() : -1};
   }
-  void End(const Start& start) {
+  void End(const Start& start, size_t reads = 1) {
     if (FileBytesReadByThread() == start.bytes) return;
     const absl::Duration now = SteadyNow();
     if (now - start.at >= kSlowRead &&
         (start.switches < 0 || VoluntarySwitches() != start.switches)) {
       monitor_.OnSlowRead(now);
+      monitor_.latency().Add(now - (now - start.at) / reads, now);
     } else {
       monitor_.OnFastRead();
     }

@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "absl/time/time.h"
+#include "net/host/recent_latency.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::net {
@@ -22,8 +23,10 @@ class ReadMonitor {
   void OnSlowRead(absl::Duration now);
   bool HadSlowRead(absl::Duration now) const;  // in the last few seconds
   bool IsDiskSlow(absl::Duration now) const;
+  RecentLatency& latency() { return latency_; }  // of the slow reads
 
  private:
+  RecentLatency latency_;
   std::atomic<int> score_ = 0;  // an estimate, so lost updates do no harm
   std::atomic<int64_t> last_slow_seconds_ = 0;
 };

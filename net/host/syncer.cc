@@ -33,6 +33,13 @@ absl::Status Syncer::Stop() {
   return status_;
 }
 
+absl::Duration Syncer::Latency() {
+  const std::lock_guard lock(mutex_);
+  const absl::Duration now = SteadyNow();
+  return now - busy_since_ > absl::Seconds(5) ? now - busy_since_
+                                              : latency_.Median(now);
+}
+
 void Syncer::Run() {
   absl::Duration full_sync_due = SteadyNow() + absl::Seconds(1);
   while (true) {
@@ -40,8 +47,10 @@ void Syncer::Run() {
     bool urgent = false;
     {
       std::unique_lock lock(mutex_);
+      busy_since_ = absl::InfiniteDuration();
       wake_.wait(lock, [&] { return stopping_ || !shards_.empty(); });
       if (stopping_) return;
+      busy_since_ = SteadyNow();
       shards.swap(shards_);
       urgent = std::exchange(urgent_, false);
     }
@@ -50,6 +59,7 @@ void Syncer::Run() {
     if (!urgent) full_sync_due = SteadyNow() + absl::Seconds(1);
     status_ = urgent ? storage_.SyncLog() : storage_.Sync();
     if (!status_.ok()) return on_failed_(status_);
+    latency_.Add(busy_since_, SteadyNow());
     for (const uint32_t shard : shards) on_synced_(shard);
   }
 }

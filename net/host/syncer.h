@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "net/host/recent_latency.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::net {
@@ -26,6 +27,8 @@ class Syncer {
   void Request(uint32_t shard, bool urgent);
   // Must come before its end. Errors: of the last fsync.
   absl::Status Stop();
+  // Of recent fsyncs, or of the current one if that seems to hang.
+  absl::Duration Latency();
 
  private:
   void Run();
@@ -38,6 +41,8 @@ class Syncer {
   std::condition_variable wake_;
   std::vector<uint32_t> shards_;
   bool urgent_ = false;
+  absl::Duration busy_since_ = absl::InfiniteDuration();
+  RecentLatency latency_;
   bool stopping_ = false;
   std::thread thread_;  // last: it uses all of the above
 };

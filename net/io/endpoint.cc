@@ -55,4 +55,15 @@ bool IsLoopback(const Endpoint& endpoint) {
   return !error && address.is_loopback();
 }
 
+bool IsWildcard(const Endpoint& endpoint) {
+  return endpoint.host.find_first_not_of("0.:") == std::string::npos;
+}
+
+std::string AdvertisedAddress(absl::string_view configured,
+                              const Endpoint& bound) {
+  Endpoint advertised = ParseEndpoint(configured).value_or(bound);
+  if (advertised.port == 0) advertised.port = bound.port;
+  return ToString(advertised);
+}
+
 }  // namespace dovetail::net

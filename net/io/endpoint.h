@@ -27,6 +27,14 @@ std::string ToString(const Endpoint& endpoint);
 // "localhost". Other names are not looked up and count as reachable.
 bool IsLoopback(const Endpoint& endpoint);
 
+// 0.0.0.0 or ::, in any spelling.
+bool IsWildcard(const Endpoint& endpoint);
+
+// `configured`, with port 0 replaced by that of `bound`; `bound` if it is
+// empty.
+std::string AdvertisedAddress(absl::string_view configured,
+                              const Endpoint& bound);
+
 }  // namespace dovetail::net
 
 #endif  // DOVETAIL_NET_IO_ENDPOINT_H_

@@ -108,7 +108,8 @@ void Entrance::Impl::OnFirstByte(const GuestPtr& guest) {
                             boost::asio::socket_base::message_peek, error);
   if (error || bytes == 0) return Close(*guest);  // it has gone
   if (first == kTlsBegins) return Greet(guest);
-  if (!trust_->MayBePlain(IsFromLoopback(guest->socket))) {
+  if (!options_.or_plaintext &&
+      !trust_->MayBePlain(IsFromLoopback(guest->socket))) {
     Refuse(*guest,
            "TLS is required for connections from this address (see the `plain` "
            "setting)");

@@ -30,6 +30,8 @@ struct EntranceOptions {
   // It takes TLS without a certificate, too. Such a channel has no peer, like a
   // plain one: who gets it has to find out who is there.
   bool or_nobody = false;
+  // It takes plaintext from anywhere, whatever the Trust allows.
+  bool or_plaintext = false;
 };
 
 class Entrance {

@@ -1,39 +1,24 @@
-// The HTTP door for Prometheus: `GET /metrics` on the event loop, nothing else.
-//
-// Boost.Beast reads and writes the HTTP; the text comes from `collect`, which
-// may answer later, so that a scrape never holds up the loop, and no shard ever
-// waits for a scrape. One request a connection: a scrape comes every few
-// seconds, and what need not be kept cannot pile up.
-//
-// Limits: connections and the size of a request are bounded; whoever is slow to
-// ask or to read is cut off; if the text does not come in time the answer is
-// 503.
+// The paths of `metrics_listen`: /metrics for Prometheus, /live and /ready for
+// probes, and the console. Only the probes are open to every client.
 #ifndef DOVETAIL_NET_METRICS_METRICS_SERVER_H_
 #define DOVETAIL_NET_METRICS_METRICS_SERVER_H_
 
-#include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/time/time.h"
-#include "net/io/endpoint.h"
-#include "net/io/event_loop.h"
-#include "net/tls/tls_context.h"
+#include "net/io/http_server.h"
 
 namespace dovetail::net {
 
-struct MetricsServerOptions {
-  // For one more the oldest is closed that has asked for nothing yet, so that
-  // idle sockets keep nobody out; if all have asked, the new one is.
-  size_t connections_max = 16;
-  size_t request_bytes_max = 8 << 10;
-  // For the request to arrive, and again for the answer to leave.
-  absl::Duration io_timeout = absl::Seconds(10);
-  // For the text: below Prometheus' own patience of 10 s, so that it gets an
-  // answer that says why.
-  absl::Duration collect_timeout = absl::Seconds(5);
+using MetricsServerOptions = HttpServerOptions;
+
+// Either may be empty; its paths are then not found.
+struct OtherPaths {
+  std::function<absl::Status()> ready;
+  HttpServer::Handler console;
 };
 
 class MetricsServer {
@@ -46,19 +31,17 @@ class MetricsServer {
   static absl::StatusOr<std::unique_ptr<MetricsServer>> Open(
       EventLoop& loop, const Endpoint& endpoint,
       const MetricsServerOptions& options, Collect collect,
-      std::shared_ptr<Trust> trust = nullptr);
-  // Closes all connections; `collect` is not called any more.
-  ~MetricsServer();
-  MetricsServer(const MetricsServer&) = delete;
-  MetricsServer& operator=(const MetricsServer&) = delete;
+      std::shared_ptr<Trust> trust = nullptr, OtherPaths others = {});
 
   // Where it listens: port 0 has become a number.
-  const Endpoint& endpoint() const;
+  const Endpoint& endpoint() const { return http_->endpoint(); }
 
  private:
-  class Impl;
-  explicit MetricsServer(std::shared_ptr<Impl> impl);
-  std::shared_ptr<Impl> impl_;
+  void Handle(const HttpRequest& request, HttpServer::Respond respond);
+
+  Collect collect_;
+  OtherPaths others_;
+  std::unique_ptr<HttpServer> http_;
 };
 
 }  // namespace dovetail::net

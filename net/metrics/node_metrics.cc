@@ -306,6 +306,43 @@ void AddRequests(const NodeMetrics& metrics, Families& families) {
   }
 }
 
+void AddRedis(const RequestCounts& counts, Families& families) {
+  for (const RequestKind kind : {RequestKind::kRead, RequestKind::kWrite}) {
+    const ClientMetric::Label label{"kind", std::string(NameOf(kind))};
+    families.Histogram("dovetail_redis_request_duration_seconds",
+                       "Time from parsing to the reply, including retries.",
+                       counts.durations(kind, {}), {label});
+    for (size_t o = 0; o < replica::kOutcomes; ++o) {
+      const auto outcome = static_cast<absl::StatusCode>(o);
+      const uint64_t count = counts.count(kind, {}, outcome);
+      if (count == 0 && !IsExpected(outcome)) continue;
+      families.Counter("dovetail_redis_requests_total",
+                       "Redis data commands, once for each partition.", count,
+                       {label, {"outcome", replica::OutcomeName(outcome)}});
+    }
+  }
+}
+
+void AddDisk(const HealthReport& health, Families& families) {
+  families.Gauge("dovetail_disk_bytes", "Size of the data's file system.",
+                 health.disk_bytes);
+  families.Gauge("dovetail_disk_free_bytes",
+                 "Free space on the data's file system.",
+                 health.disk_free_bytes);
+  families.Gauge("dovetail_disk_reserve_bytes",
+                 "Writes are rejected with less free space.",
+                 health.disk_reserve_bytes);
+  for (const auto& [operation, us] : {std::pair("fsync", health.fsync_us),
+                                      std::pair("read", health.disk_read_us)}) {
+    families.Gauge("dovetail_disk_latency_seconds",
+                   "Median of the last few disk operations.",
+                   static_cast<double>(us) / 1e6, {{"operation", operation}});
+  }
+  families.Gauge("dovetail_last_backup_timestamp_seconds",
+                 "Start of the last complete backup; 0 if there is none.",
+                 health.last_backup_ms / 1000);
+}
+
 void AddShards(const NodeMetrics& metrics, Families& families) {
   for (size_t i = 0; i < metrics.shards.size(); ++i) {
     const ShardMeasures& shard = metrics.shards[i];
@@ -496,6 +533,8 @@ std::string ToPrometheusText(const NodeMetrics& metrics) {
   Families families;
   AddProcess(metrics, families);
   AddRequests(metrics, families);
+  AddRedis(metrics.redis, families);
+  AddDisk(metrics.health, families);
   AddShards(metrics, families);
   AddPeers(metrics, families);
   AddPeerTimes(metrics, families);

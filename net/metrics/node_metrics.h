@@ -58,6 +58,8 @@ struct NodeMetrics {
   // Of the storage engine: name and value, each a gauge.
   std::vector<std::pair<std::string, uint64_t>> storage;
   std::vector<ProcessCounter> counters;
+  HealthReport health;
+  replica::RequestCounts redis;  // at the default level
 };
 
 // In Prometheus' text format 0.0.4.

@@ -104,9 +104,8 @@ absl::Status ClusterDriver::Impl::Start(Config config) {
   saved_announcements_ = config.announcements;
   config.announcements.Record(config.self.node, own);
   DOVETAIL_RETURN_IF_ERROR(StartLinks(config));
-  config.self.peer_address = config.self.peer_address.empty()
-                                 ? ToString(links_->endpoint())
-                                 : config.self.peer_address;
+  config.self.peer_address =
+      AdvertisedAddress(config.self.peer_address, links_->endpoint());
   config.membership.start_wall_ms = static_cast<uint64_t>(std::max<int64_t>(
       0,
       absl::ToUnixMillis(absl::FromChrono(std::chrono::system_clock::now()))));

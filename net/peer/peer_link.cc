@@ -71,6 +71,7 @@ class PeerLinks::Impl : public std::enable_shared_from_this<PeerLinks::Impl> {
 
   std::function<void(const Publication&)> hear_publication;
   std::function<void(NodeId, PeerQuery)> hear_query;
+  std::optional<HealthReport> health;
 
  private:
   // Peers are never removed.
@@ -152,9 +153,8 @@ absl::Status PeerLinks::Impl::Start() {
       refuse);
   if (!listener.ok()) return listener.status();
   listener_ = *std::move(listener);
-  if (config_.self.peer_address.empty()) {
-    config_.self.peer_address = ToString(listener_->endpoint());
-  }
+  config_.self.peer_address =
+      AdvertisedAddress(config_.self.peer_address, listener_->endpoint());
   Tick();
   return absl::OkStatus();
 }
@@ -216,8 +216,10 @@ void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
 void PeerLinks::Impl::Tick() {
   ++shared_.ticks;
   const std::string keepalive = EncodeKeepalive({load_});
+  const std::string with_health = EncodeKeepalive({load_, health});
   for (auto& [id, peer] : peers_) {
-    peer.outgoing->Tick(keepalive);
+    const bool reports = peer.knows.Has(replica::Feature::kHealthReports);
+    peer.outgoing->Tick(reports ? with_health : keepalive);
     TickIncoming(peer);
   }
   for (auto it = newcomers_.begin(); it != newcomers_.end();) {
@@ -421,6 +423,7 @@ absl::Status PeerLinks::Impl::OnPeerFrame(Peer& peer, PeerFrame frame) {
         Send(peer.id, *EncodeQuery({query.id, true}), Place::kIfRoom);
       },
       [&](PeerKeepalive& keepalive) {
+        peer.health = std::move(keepalive.health);
         if (keepalive.load.has_value() && events_.on_load) {
           events_.on_load(peer.id, *std::move(keepalive.load));
         }
@@ -470,6 +473,7 @@ void PeerLinks::Impl::UpdateUp(Peer& peer, absl::string_view reason) {
                   peer.incoming_incarnation == peer.incarnation;
   if (up == peer.stats.up) return;
   peer.stats.up = up;
+  peer.health.reset();
   if (up) {
     ++peer.stats.times_up;
     Log(peer, absl::StrCat(Name(peer), " is up"));
@@ -525,6 +529,13 @@ void PeerLinks::SendFirst(NodeId to, std::string frame) {
 }
 void PeerLinks::SetLoad(replica::NodeLoad load) {
   impl_->SetLoad(std::move(load));
+}
+void PeerLinks::SetHealth(HealthReport health) {
+  impl_->health = std::move(health);
+}
+std::optional<HealthReport> PeerLinks::health(NodeId peer) const {
+  const Peer* known = impl_->Find(peer);
+  return known == nullptr ? std::nullopt : known->health;
 }
 bool PeerLinks::up(NodeId peer) const { return stats(peer).up; }
 PeerLinkStats PeerLinks::stats(NodeId peer) const {

@@ -151,6 +151,7 @@ class PeerLinks {
   // What this node carries, for the peers: it goes out with each keepalive
   // from now on.
   void SetLoad(replica::NodeLoad load);
+  void SetHealth(HealthReport health);
 
   // Of a node that is no peer: nothing.
   bool up(replica::NodeId peer) const;
@@ -162,6 +163,8 @@ class PeerLinks {
   absl::Time identity_ends(replica::NodeId peer) const;
   // The actor of its process, as it said last; 0 before it was greeted.
   crdt::ActorId incarnation(replica::NodeId peer) const;
+  // Its last report since the link came up.
+  std::optional<HealthReport> health(replica::NodeId peer) const;
   // What its hello says.
   replica::FeatureSet knows(replica::NodeId peer) const;
   // Where it listens; port 0 has become a number.

@@ -88,6 +88,7 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
   }
   const Endpoint& endpoint() const { return endpoint_; }
   size_t connections() const { return by_silence_.size(); }
+  bool draining() const { return serving_.drains; }
   const MemoryNumbers& memory() const { return serving_.memory.numbers(); }
   const RateNumbers& rates() const { return serving_.rates.numbers(); }
   std::vector<std::string> PlainClients(size_t max) const;
@@ -159,6 +160,7 @@ struct RpcServer::Impl::Connection {
                                  impl.GateOf(stream.channel(),
                                              stream.channel().peer())))) {
     ++share->connections;
+    owed->address = stream.channel().from();
     rpc.setFlowLimit(impl.serving_.options.connection_in_flight_bytes_max /
                      sizeof(capnp::word));
     impl.loop_.After(
@@ -469,6 +471,7 @@ const Endpoint& RpcServer::endpoint() const { return impl_->endpoint(); }
 std::vector<std::string> RpcServer::PlainClients(size_t max) const {
   return impl_->PlainClients(max);
 }
+bool RpcServer::draining() const { return impl_->draining(); }
 size_t RpcServer::connections() const { return impl_->connections(); }
 const MemoryNumbers& RpcServer::memory() const { return impl_->memory(); }
 const RateNumbers& RpcServer::rates() const { return impl_->rates(); }

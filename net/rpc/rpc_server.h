@@ -124,6 +124,10 @@ class RpcServer {
         std::function<void(const absl::StatusOr<BackupMade>&)> done)>
         backup;
     std::function<absl::StatusOr<RightsRules>(Allowed<RightsRequest>)> rights;
+    std::function<void(
+        Allowed<AskInspect>,
+        std::function<void(const absl::StatusOr<replica::ObjectCopy>&)> done)>
+        inspect;
     // What the gates go by.
     std::shared_ptr<const Rulebook> rules = std::make_shared<Rulebook>();
     // What the process has allocated, in bytes. May be left out: no budget.
@@ -164,6 +168,7 @@ class RpcServer {
   // Where it listens: port 0 has become a number.
   const Endpoint& endpoint() const;
   size_t connections() const;
+  bool draining() const;
   const MemoryNumbers& memory() const;
   const RateNumbers& rates() const;
   // Who is there without an identity though this node has one: addresses and

@@ -5,12 +5,15 @@
 #include <variant>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "net/admin/bucket_admin.h"
 #include "net/io/promised.h"
 #include "net/io/steady_now.h"
 #include "net/new_position.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
+#include "net/wire/health_codec.h"
 #include "net/wire/wire_data.h"
 
 namespace dovetail::net {
@@ -49,6 +52,20 @@ void ChoosePositions(ExecuteCall& call) {
   }
 }
 
+// Empty if the client is no edge. A client with an identity cannot choose its
+// name, so it cannot crowd out the registry.
+std::string EdgeName(const std::optional<IdentityName>& who,
+                     const Owed& connection) {
+  constexpr size_t kEdgeNameBytesMax = 64;
+  absl::string_view claimed = connection.client;
+  if (!absl::ConsumePrefix(&claimed, kEdgeClientName)) return "";
+  if (who && who->role != Role::kAdmin) return ToString(*who);
+  claimed = absl::StripAsciiWhitespace(claimed).substr(0, kEdgeNameBytesMax);
+  if (!who && !claimed.empty()) return absl::StrCat("edge/", claimed);
+  return absl::StrCat(who ? ToString(*who) : "unnamed", " at ",
+                      connection.address);
+}
+
 int64_t DeferredIn(const std::vector<ClientResult>& results) {
   return std::count_if(results.begin(), results.end(), [](const auto& result) {
     return IsDeferredRead(result.status());
@@ -80,6 +97,8 @@ class Service final : public wire::Dovetail::Server {
     const auto name = context.getParams().getClient();
     owed_->client.assign(name.begin(),
                          std::min(name.size(), kClientNameBytesMax));
+    edge_name_ = EdgeName(gate_.identity(), *owed_);
+    NoteContact({});
     const auto secret = context.getParams().getSessionSecret();
     gate_.OnSessionSecret(
         {reinterpret_cast<const char*>(secret.begin()), secret.size()});
@@ -137,6 +156,7 @@ class Service final : public wire::Dovetail::Server {
 
   // Nothing is owed for it: a held call keeps no place from another client.
   kj::Promise<void> follow(FollowContext context) override {
+    NoteContact({});
     absl::StatusOr<replica::FollowAsk> ask = AdmitFollow(context.getParams());
     context.releaseParams();
     if (!ask.ok()) return AnswerFollow(ask.status(), {}, context);
@@ -274,7 +294,51 @@ class Service final : public wire::Dovetail::Server {
     });
   }
 
+  kj::Promise<void> edges(EdgesContext context) override {
+    return Aside([this, context]() mutable -> kj::Promise<void> {
+      if (const auto allowed = gate_.Pass(AskStatus()); !allowed.ok()) {
+        EncodeEdgesReply(allowed.status(), context.getResults());
+        return kj::READY_NOW;
+      }
+      EdgePage page =
+          serving_.edges.List(AsString(context.getParams().getFilter()));
+      if (!gate_.MayReadAll()) {
+        for (EdgeContact& edge : page.edges) edge.last_refusal.clear();
+      }
+      EncodeEdgesReply(page, context.getResults());
+      return kj::READY_NOW;
+    });
+  }
+
+  kj::Promise<void> inspect(InspectContext context) override {
+    return Aside([this, context]() mutable -> kj::Promise<void> {
+      auto ask = Passed(Guarded([&]() -> absl::StatusOr<AskInspect> {
+        DOVETAIL_ASSIGN_OR_RETURN(
+            auto token, crdt::ObservedToken::Decode(
+                            AsString(context.getParams().getToken())));
+        DOVETAIL_RETURN_IF_ERROR(crdt::ValidateTarget(token.object, {}));
+        return AskInspect{std::move(token)};
+      }));
+      if (!ask.ok()) {
+        EncodeInspectReply(ask.status(), context.getResults());
+        return kj::READY_NOW;
+      }
+      using Copy = absl::StatusOr<replica::ObjectCopy>;
+      return Promised<Copy>([&](auto done) {
+               serving_.backend.inspect(*std::move(ask), std::move(done));
+             })
+          .then([context](Copy&& copy) mutable {
+            EncodeInspectReply(copy, context.getResults());
+          });
+    });
+  }
+
  private:
+  void NoteContact(absl::Span<const ClientResult> results) {
+    if (!edge_name_.empty())
+      serving_.edges.OnContact(edge_name_, owed_->address, WallMs(), results);
+  }
+
   // What the gate says of a request, unless it makes no sense or comes too
   // late.
   template <class Request>
@@ -383,6 +447,7 @@ class Service final : public wire::Dovetail::Server {
     return serving_.calls.Execute(gate_.Pass(*std::move(decoded)), source_)
         .then([this, context, theirs,
                timeout](std::vector<ClientResult>&& results) mutable {
+          NoteContact(results);
           EncodeResults(results, context.getResults());
           TellNewerRing(theirs, context.getResults());
           if (limited_) Charge({.operations = -DeferredIn(results)});
@@ -434,6 +499,7 @@ class Service final : public wire::Dovetail::Server {
   const std::shared_ptr<ClientShare> share_;
   const bool limited_;  // to a rate
   Gate gate_;
+  std::string edge_name_;
   const std::shared_ptr<CallSource> source_ = std::make_shared<CallSource>();
 };
 

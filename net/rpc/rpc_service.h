@@ -13,6 +13,7 @@
 #include "net/access/gate.h"
 #include "net/access/memory_budget.h"
 #include "net/rpc/client_calls.h"
+#include "net/rpc/edge_registry.h"
 #include "net/rpc/follow_calls.h"
 #include "net/rpc/rpc_server.h"
 #include "net/wire/dovetail.capnp.h"
@@ -29,11 +30,13 @@ struct Serving {
   EventLoop& loop;
   bool drains = false;  // new calls are refused
   FollowCalls follows{backend.follow};
+  EdgeRegistry edges = {};
 };
 
 // What a connection owes, and whether its client ends it by itself.
 struct Owed {
-  std::string client;      // as it calls itself
+  std::string client;  // as it calls itself
+  std::string address;
   size_t calls = 0;        // unanswered
   size_t frame_bytes = 0;  // of what came last: about a call that begins
   bool leaves = false;

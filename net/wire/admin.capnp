@@ -163,6 +163,67 @@ struct ClusterMember {
   # When its certificate ends, in ms since 1970; 0: not known, or there is none.
   identityEndsMs @17 :UInt64;
   excluded @18 :Bool;  # the autopilot drains it, or does not let it join
+  health @19 :HealthReport;  # null: unreachable, or an earlier release
+}
+
+# Meanings of these two in net/health_report.h.
+struct HealthReport {
+  uptimeMs @0 :UInt64;
+  stalledMs @1 :UInt64;
+  diskBytes @2 :UInt64;
+  diskFreeBytes @3 :UInt64;
+  diskReserveBytes @4 :UInt64;
+  fsyncUs @5 :UInt64;
+  diskReadUs @6 :UInt64;
+  memoryBytes @7 :UInt64;
+  memoryBudgetBytes @8 :UInt64;
+  identityEndsMs @9 :UInt64;
+  lastBackupMs @10 :UInt64;
+  quarantined @11 :UInt64;
+  expiryHeldBack @12 :UInt64;
+  transfers @13 :UInt64;
+  transfersLeftMs @14 :UInt64;
+  windowMs @15 :UInt64;
+  reads @16 :UInt64;
+  writes @17 :UInt64;
+  failures @18 :UInt64;
+  p50Us @19 :UInt64;
+  p99Us @20 :UInt64;
+  unreachable @21 :List(UInt64);
+  lagging @22 :List(Lag);
+
+  struct Lag {
+    node @0 :UInt64;
+    ms @1 :UInt64;
+  }
+}
+
+struct EdgeContact {
+  name @0 :Text;
+  address @1 :Text;
+  lastContactMs @2 :UInt64;
+  refusals @3 :UInt64;
+  lastRefusalMs @4 :UInt64;
+  lastRefusal @5 :Text;
+}
+
+struct EdgesReply {
+  error @0 :Error;
+  edges @1 :List(EdgeContact);
+  more @2 :Bool;
+}
+
+# Meanings in replica/object_copy.h; bytes in docs/formats.md.
+struct InspectReply {
+  error @0 :Error;
+  leaves @1 :List(Leaf);
+  end @2 :Data;   # a path; null: the object has no further leaves
+  seen @3 :Data;  # an observed token
+
+  struct Leaf {
+    path @0 :Data;
+    leaf @1 :Data;
+  }
 }
 
 # Meanings in replica/measure/node_load.h.

@@ -8,6 +8,7 @@
 #include "crdt/check.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
+#include "net/wire/health_codec.h"
 #include "net/wire/wire_data.h"
 #include "replica/dispatch.h"
 
@@ -53,6 +54,7 @@ void EncodeMember(const ClusterMember& member,
   out.setStaged(member.staged);
   out.setExcluded(member.excluded);
   if (member.load.has_value()) EncodeLoad(*member.load, out.initLoad());
+  if (member.health) EncodeHealth(*member.health, out.initHealth());
   out.setLoadAgeMs(ToMs(member.load_age));
   EncodeNames(member.slow_for, out.initSlowFor(Size(member.slow_for.size())));
   if (member.identity_ends != absl::InfiniteFuture()) {
@@ -83,6 +85,9 @@ absl::StatusOr<ClusterMember> DecodeMember(wire::ClusterMember::Reader in) {
   member.excluded = in.getExcluded();
   if (in.hasLoad()) {
     DOVETAIL_ASSIGN_OR_RETURN(member.load, DecodeLoad(in.getLoad()));
+  }
+  if (in.hasHealth()) {
+    DOVETAIL_ASSIGN_OR_RETURN(member.health, DecodeHealth(in.getHealth()));
   }
   member.load_age = FromMs(in.getLoadAgeMs());
   for (const auto name : in.getSlowFor()) {

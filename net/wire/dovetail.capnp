@@ -64,6 +64,13 @@ interface Dovetail {
   # What has changed in some buckets and prefixes: how an edge reads. The answer
   # may wait a minute for a change. Bytes: docs/formats.md, "Following changes".
   follow @11 (ask :Data) -> (answer :Data, error :Operations.Error);
+
+  # The edges whose name contains `filter` that this node has heard from.
+  edges @12 (filter :Text) -> Admin.EdgesReply;
+
+  # This node's copy of the object of an observed token, and which of the token's
+  # dots it has seen.
+  inspect @13 (token :Data) -> Admin.InspectReply;
 }
 
 struct HelloRequest {

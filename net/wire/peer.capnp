@@ -7,6 +7,7 @@ using Cxx = import "/capnp/c++.capnp";
 # A forwarded request is what the client has sent.
 using Client = import "operation.capnp";
 using Load = import "admin.capnp".NodeLoad;
+using Health = import "admin.capnp".HealthReport;
 $Cxx.namespace("dovetail::net::peer_wire");
 
 struct PeerFrame {
@@ -39,6 +40,7 @@ struct PeerFrame {
   ringDigestLow @9 :UInt64;
   # Beside a keepalive: what the sender carries. Null: it does not say.
   load @10 :Load;
+  health @15 :Health;  # likewise, if the other announces `health-reports`
 }
 
 struct Hello {

@@ -16,6 +16,7 @@
 #include "crdt/dot_codec.h"
 #include "crdt/leaf.h"
 #include "net/wire/client_codec.h"
+#include "net/wire/health_codec.h"
 #include "net/wire/peer.capnp.h"
 #include "net/wire/peer_hello.h"
 #include "net/wire/peer_rolls.h"
@@ -413,6 +414,7 @@ std::string EncodeKeepalive(const PeerKeepalive& keepalive) {
   auto out = message.initRoot<peer_wire::PeerFrame>();
   out.setKeepalive();
   if (keepalive.load.has_value()) EncodeLoad(*keepalive.load, out.initLoad());
+  if (keepalive.health) EncodeHealth(*keepalive.health, out.initHealth());
   return ToSmallFrame(message);
 }
 

@@ -20,6 +20,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "crdt/dot.h"
+#include "net/health_report.h"
 #include "net/wire/frame.h"
 #include "replica/cluster/cluster.h"
 #include "replica/features.h"
@@ -61,6 +62,7 @@ struct PeerRefusal {
 };
 struct PeerKeepalive {
   std::optional<replica::NodeLoad> load;  // of the sender, if it says
+  std::optional<HealthReport> health = std::nullopt;
   friend bool operator==(const PeerKeepalive&, const PeerKeepalive&) = default;
 };
 struct PeerMessages {

@@ -22,6 +22,7 @@
 #include "crdt/operation.h"
 #include "crdt/path.h"
 #include "net/wire/client_codec.h"
+#include "net/wire/health_codec.h"
 #include "net/wire/peer.capnp.h"
 #include "net/wire/peer_codec.h"
 #include "net/wire/peer_hello.h"
@@ -548,6 +549,10 @@ absl::StatusOr<PeerFrame> Decode(peer_wire::PeerFrame::Reader in,
       PeerKeepalive keepalive;
       if (in.hasLoad()) {
         DOVETAIL_ASSIGN_OR_RETURN(keepalive.load, DecodeLoad(in.getLoad()));
+      }
+      if (in.hasHealth()) {
+        DOVETAIL_ASSIGN_OR_RETURN(keepalive.health,
+                                  DecodeHealth(in.getHealth()));
       }
       return keepalive;
     }

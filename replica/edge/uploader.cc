@@ -15,12 +15,6 @@ namespace {
 
 using State = PendingWrite::State;
 
-bool IsRefusal(const absl::Status& status) {
-  return !MayHaveTakenEffect(status) && !RetryAfterOf(status) &&
-         (absl::IsPermissionDenied(status) || absl::IsInvalidArgument(status) ||
-          absl::IsResourceExhausted(status));
-}
-
 RequestOptions OptionsOfUpload(bool to_majority) {
   RequestOptions options;
   options.write = to_majority ? Level::Quorum() : Level::One();
@@ -238,7 +232,7 @@ void Uploader::OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
     if (flight.discarded.contains(logged.place)) continue;
     if (results[i].ok()) NoteArrived(logged.write, now);
     if (logged.write.state == State::kLastWord &&
-        (results[i].ok() || IsRefusal(results[i]))) {
+        (results[i].ok() || IsRefusedWrite(results[i]))) {
       safe.push_back(std::move(logged));
     } else if (!results[i].ok()) {
       if (OnFailed(logged, results[i], now) && flight.to_majority) {
@@ -280,7 +274,7 @@ std::vector<SessionToken> Uploader::Arrived() const {
 
 bool Uploader::OnFailed(LoggedWrite& logged, const absl::Status& why,
                         absl::Duration now) {
-  if (IsRefusal(why)) {
+  if (IsRefusedWrite(why)) {
     NoteTrouble(log_.SetState(logged, State::kRefused, why), now);
     Park(logged.write, now);
     // The full disk of one node has the same code as the limit of a bucket.

@@ -39,6 +39,9 @@ class LagMark {
             const crdt::EventSet& theirs, absl::Duration now);
   // The peer has said something new.
   void OnTheirs() { level_ = false; }
+  bool IsLevelAt(uint64_t version) const {
+    return level_ && version == version_;
+  }
   // What was here before is there; infinite before the first look.
   absl::Duration has_all_until() const { return has_all_until_; }
 

@@ -12,7 +12,7 @@ void LagMark::Look(const crdt::EventSet& mine, uint64_t version,
                    const crdt::EventSet& theirs, absl::Duration now) {
   if (!looked_) has_all_until_ = now;  // of before nothing is known
   looked_ = true;
-  level_ = (level_ && version == version_) || mine.IsSubsetOf(theirs);
+  level_ = IsLevelAt(version) || mine.IsSubsetOf(theirs);
   version_ = version;
   if (level_) {
     has_all_until_ = now;
@@ -47,7 +47,9 @@ std::vector<SyncLag> Sync::Lags() const {
         continue;
       }
       const crdt::EventSet& mine = partition->context().applied;
-      if (mine.IsSubsetOf(it->second.applied)) continue;
+      if (it->second.lag.IsLevelAt(partition->version()) ||
+          mine.IsSubsetOf(it->second.applied))
+        continue;
       ++lag.partitions_behind;
       lag.events += mine.Minus(it->second.applied).dot_count();
       lag.has_all_until =

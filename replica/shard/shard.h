@@ -40,6 +40,7 @@
 #include "replica/measure/peer_times.h"
 #include "replica/measure/sync_lag.h"
 #include "replica/measure/transfer_pace.h"
+#include "replica/object_copy.h"
 #include "replica/options.h"
 #include "replica/placement.h"
 #include "replica/protocol/follow_message.h"
@@ -219,6 +220,9 @@ class Shard {
   // holds an object, in order, the first `max` of them.
   absl::StatusOr<std::vector<std::string>> BucketsInUse(
       const std::optional<std::string>& after, size_t max) const;
+  // The local state of `asked.object`; nullopt if it is in another shard.
+  absl::StatusOr<std::optional<ObjectCopy>> Inspect(
+      const crdt::ObservedToken& asked);
   // The context of one of this shard's partitions.
   const crdt::Context& ContextOf(PartitionId partition) const;
   // What is known there before its event (PartitionContext::Early).

@@ -155,6 +155,36 @@ int64_t Shard::ClockAheadMs(uint64_t wall_ms) const {
          static_cast<int64_t>(wall_ms);
 }
 
+absl::StatusOr<std::optional<ObjectCopy>> Shard::Inspect(
+    const crdt::ObservedToken& asked) {
+  ShardCore& core = state_->core;
+  const PartitionId id =
+      core.PartitionOf(asked.object.bucket, asked.object.key);
+  if (std::ranges::find(core.partitions, id, &Partition::id) ==
+      core.partitions.end())
+    return std::nullopt;
+  DOVETAIL_RETURN_IF_ERROR(core.MayAnswer(id));
+  Partition& partition = core.Get(id);
+  crdt::ReadSpec spec;
+  spec.object = asked.object;
+  if (crdt::HasElements(spec.object.type) || crdt::HasFields(spec.object.type))
+    spec.limit = kInspectedUnitsMax;
+  ObjectCopy copy{{}, {asked.object, {}, {}}};
+  DOVETAIL_ASSIGN_OR_RETURN(
+      copy.page, crdt::CollectPage(partition.rows().objects(), spec));
+  const ObjectKey keys = core.KeyOf(id, asked.object);
+  for (const auto& [path, leaf] : asked.leaves) {
+    const std::string key = keys.LeafKey(path);
+    for (size_t i = 0; i < leaf.dots.size(); ++i) {
+      if (!partition.context().At(key).Contains(leaf.dots[i])) continue;
+      crdt::ObservedLeaf& seen = copy.seen.leaves[path];
+      seen.dots.push_back(leaf.dots[i]);
+      if (!leaf.tallies.empty()) seen.tallies.push_back(leaf.tallies[i]);
+    }
+  }
+  return copy;
+}
+
 const crdt::Context& Shard::ContextOf(PartitionId partition) const {
   return state_->core.Get(partition).context();
 }

@@ -8,6 +8,7 @@ add_library(dovetail_cli STATIC
   guard.cc
   help.cc
   input.cc
+  inspection_commands.cc
   progress.cc
   session_file.cc
   shared_options.cc
@@ -18,7 +19,11 @@ add_library(dovetail_cli STATIC
   admin/ca_commands.cc
   admin/cluster_commands.cc
   admin/cluster_line.cc
+  admin/console_command.cc
   admin/daemon.cc
+  admin/explain_command.cc
+  admin/explanation.cc
+  admin/health_command.cc
   admin/local_cluster.cc
   admin/regions.cc
   admin/rights_commands.cc
@@ -42,11 +47,11 @@ set_source_files_properties(
   admin/backup_commands.cc admin/bucket_commands.cc admin/ca_commands.cc
   admin/cluster_line.cc admin/rights_commands.cc bulk/export_command.cc
   command_line.cc edge_commands.cc format/value_forms.cc shared_options.cc
-  document_commands.cc usage.cc
+  document_commands.cc inspection_commands.cc usage.cc
   PROPERTIES UNITY_GROUP arguments)
 batch_by_folder(dovetail_cli)
 target_link_libraries(dovetail_cli
-  PUBLIC dovetail_client
+  PUBLIC dovetail_client dovetail_console
   PRIVATE dovetail_backup dovetail_ca dovetail_edge dovetail_files
           absl::synchronization CLI11::CLI11
           nlohmann_json::nlohmann_json Threads::Threads dovetail_flags)

@@ -27,6 +27,7 @@
 #include "src/cli/format/words.h"
 #include "src/cli/guard.h"
 #include "src/cli/help.h"
+#include "src/cli/inspection_commands.h"
 #include "src/cli/scoped_variable.h"
 #include "src/cli/shared_options.h"
 #include "src/cli/usage.h"
@@ -68,7 +69,6 @@ class CommandLine {
   void AddMap();
   void AddObjects();
   void AddExpiry();
-  void AddInspection();
   void AddCluster();
   void AddBuckets();
   void AddExec();
@@ -119,7 +119,9 @@ CommandLine::CommandLine(const Streams& streams) : streams_(streams) {
                       [this](auto make_job) { chosen_ = std::move(make_job); });
   AddObjects();
   AddExpiry();
-  AddInspection();
+  AddInspectionCommands(app_, words_.shared, [this](Job job) {
+    chosen_ = [job]() -> absl::StatusOr<Job> { return job; };
+  });
   AddCluster();
   AddBuckets();
   AddExec();
@@ -277,19 +279,6 @@ void CommandLine::AddExpiry() {
     command->callback(
         [this, verb] { chosen_ = [this, verb] { return ExpiryJob(verb); }; });
   }
-}
-
-void CommandLine::AddInspection() {
-  AddCommand(&app_, "status", "show the state of the connected node")
-      ->callback([this] {
-        chosen_ = []() -> absl::StatusOr<Job> { return OfClient(RunStatus); };
-      });
-  AddCommand(&app_, "digest",
-             "show digests of the partitions on the connected node;\n"
-             "replicas with the same data have equal digests")
-      ->callback([this] {
-        chosen_ = []() -> absl::StatusOr<Job> { return OfClient(RunDigest); };
-      });
 }
 
 void CommandLine::AddCluster() {

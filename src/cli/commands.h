@@ -25,6 +25,8 @@ enum class Exit : int {
   kUnreachable = 3,  // no node could be reached
   kMaybe = 4,        // failed, but may have taken effect
   kAbsent = 5,       // read, and there is nothing: where that was asked for
+  kDegraded = 6,     // `cluster health`
+  kCritical = 7,     // `cluster health`
 };
 
 struct Output {

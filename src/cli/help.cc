@@ -12,6 +12,7 @@ Exit codes:
   3  no node could be reached
   4  failed, but may have taken effect: timeout or lost connection
   5  not found (only with --exit-status or --raw; otherwise 0)
+  6, 7  `cluster health` found the cluster degraded (6) or critical (7)
 Examples:
   dovetail set add shop cart:1 milk bread
   dovetail --r all set read shop cart:1

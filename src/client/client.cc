@@ -484,6 +484,19 @@ absl::StatusOr<NodeDigests> Client::Digests() {
       });
 }
 
+absl::StatusOr<net::EdgePage> Client::Edges(const std::string& filter) {
+  return impl_->Await<net::EdgePage>([filter](Session& session, auto then) {
+    session.Edges(filter, std::move(then));
+  });
+}
+
+absl::StatusOr<replica::ObjectCopy> Client::Inspect(const Token& token) {
+  return impl_->Await<replica::ObjectCopy>(
+      [token](Session& session, auto then) {
+        session.Inspect(token, std::move(then));
+      });
+}
+
 absl::StatusOr<ClusterView> Client::Cluster() {
   return impl_->Await<ClusterView>(
       [](Session& session,

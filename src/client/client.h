@@ -163,6 +163,10 @@ class Client {
   // Of the node in use for these: node().
   absl::StatusOr<NodeStatus> Status();
   absl::StatusOr<NodeDigests> Digests();
+  // The edges that it has heard from whose name contains `filter`.
+  absl::StatusOr<net::EdgePage> Edges(const std::string& filter);
+  // Its copy of the token's object, and which of the token's dots it has seen.
+  absl::StatusOr<replica::ObjectCopy> Inspect(const Token& token);
   // The cluster as that node sees it.
   absl::StatusOr<ClusterView> Cluster();
   // Stages, shows or commits changes of the membership. A connection that

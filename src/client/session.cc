@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "net/io/message_stream.h"
 #include "net/wire/client_codec.h"
+#include "net/wire/health_codec.h"
 #include "net/wire/wire_data.h"
 
 namespace dovetail::internal {
@@ -295,6 +296,21 @@ void Session::Backup(const std::string& name, Done<net::BackupMade> done) {
                                  [](wire::BackupReply::Reader reply) {
                                    return net::DecodeBackupReply(reply);
                                  });
+}
+
+void Session::Edges(const std::string& filter, Done<net::EdgePage> done) {
+  auto call = state_->node.edgesRequest();
+  call.setFilter(net::AsText(filter));
+  state_->Await<net::EdgePage>(call.send(), std::move(done),
+                               net::DecodeEdgesReply);
+}
+
+void Session::Inspect(const crdt::ObservedToken& token,
+                      Done<replica::ObjectCopy> done) {
+  auto call = state_->node.inspectRequest();
+  call.setToken(net::AsData(token.Encode()));
+  state_->Await<replica::ObjectCopy>(call.send(), std::move(done),
+                                     net::DecodeInspectReply);
 }
 
 size_t Session::unfinished_bytes() const {

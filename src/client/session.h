@@ -83,6 +83,9 @@ class Session {
   void Buckets(const net::BucketRequest& request, Done<net::BucketPage> done);
   void Rights(const net::RightsRequest& request, Done<net::RightsRules> done);
   void Backup(const std::string& name, Done<net::BackupMade> done);
+  void Edges(const std::string& filter, Done<net::EdgePage> done);
+  void Inspect(const crdt::ObservedToken& token,
+               Done<replica::ObjectCopy> done);
 
   // Of an answer that is on its way in: it grows while a slow link works.
   size_t unfinished_bytes() const;

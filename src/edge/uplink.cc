@@ -14,7 +14,10 @@
 namespace dovetail::internal {
 namespace {
 
-constexpr char kClientName[] = "dovetail edge";
+std::string ClientName(const EdgeState& state) {
+  return absl::StrCat(net::kEdgeClientName, " ", state.settings.who.name);
+}
+
 constexpr absl::Duration kDialTimeout = absl::Seconds(5);
 constexpr absl::Duration kDialPauseMin = absl::Milliseconds(100);
 constexpr absl::Duration kDialPauseMax = absl::Seconds(30);
@@ -252,7 +255,7 @@ void Uplink::Hello(std::function<absl::Status(const net::Hello&)> then) {
   time_due_at_ = sent + kTimeUnknownPause;
   wall_at_steady_zero_ = WallAtSteadyZero();
   awaits_hello_ = true;
-  session_->Hello(kClientName, secret_,
+  session_->Hello(ClientName(state_), secret_,
                   OfThisLink([this, sent, then](const auto& hello) {
                     if (!hello.ok()) return hello.status();
                     awaits_hello_ = false;
@@ -356,9 +359,9 @@ void Uplink::Fail(const absl::Status& why) {
 void Uplink::Send(replica::UploadCall call) {
   // A node takes calls in order, and checks each by the hello before it.
   if (std::exchange(secret_, call.secret) != call.secret) {
-    session_->Hello(kClientName, secret_, OfThisLink([](const auto& hello) {
-                      return hello.status();
-                    }));
+    session_->Hello(
+        ClientName(state_), secret_,
+        OfThisLink([](const auto& hello) { return hello.status(); }));
   }
   std::vector<ExpiringObjects> writes;
   for (const replica::WriteRequest& write : call.writes) {

@@ -27,7 +27,7 @@ mkdir -p "$source/manual" "$source/completion"
 cd "$source"
 cp -r "$package/debian" debian
 cp -r "$package/../../docs" docs
-for library in librocksdb-dev lua-bitop-dev; do
+for library in librocksdb-dev lua-bitop-dev libjs-dygraphs; do
   cp "/usr/share/doc/$library/copyright" "copyright.$library"
 done
 sed -i "s/@MAINTAINER@/$maintainer/" debian/control

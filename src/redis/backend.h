@@ -107,6 +107,10 @@ class Backend {
   virtual uint64_t Draw() = 0;
   virtual Facts facts() const = 0;
   virtual void CountCommand() {}
+  virtual absl::Duration Now() const { return {}; }
+  virtual void CountOutcome(replica::RequestKind /*kind*/,
+                            absl::StatusCode /*outcome*/,
+                            absl::Duration /*took*/) {}
   virtual Totals totals() const { return {}; }
   virtual KeyCounts CountKeys() { return {}; }
   virtual void Warn(Warning /*warning*/) {}

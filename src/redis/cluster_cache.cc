@@ -20,7 +20,8 @@ std::shared_ptr<const SlotMap> ClusterCache::Slots() {
   slots_made_ = net::SteadyNow();
   slots_ = std::make_shared<const SlotMap>(SlotMap::Of(
       node_.cluster().cluster().ring(),
-      {options_.node, *options_.cluster_listen},
+      {options_.node,
+       options_.cluster_advertise.value_or(*options_.cluster_listen)},
       [this](replica::NodeId node) -> std::optional<net::Endpoint> {
         auto endpoint = net::ParseEndpoint(node_.peers().redis_address(node));
         if (!endpoint.ok() || !node_.peers().up(node)) return std::nullopt;

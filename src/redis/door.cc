@@ -186,6 +186,11 @@ class Door::Impl::Connection final
     return !of_cluster_ && door_.queries_.Ask(query, WhileOpen(done));
   }
   void CountCommand() override { ++door_.totals_.commands; }
+  absl::Duration Now() const override { return net::SteadyNow(); }
+  void CountOutcome(replica::RequestKind kind, absl::StatusCode outcome,
+                    absl::Duration took) override {
+    port().outcomes().Count(kind, {}, outcome, took);
+  }
   Totals totals() const override { return door_.totals_; }
   KeyCounts CountKeys() override {
     return door_.key_counter_.Estimate(of_cluster_);

@@ -25,6 +25,8 @@ struct DoorOptions {
   net::Endpoint listen;
   // For clients of Redis Cluster; it is what they are told, too.
   std::optional<net::Endpoint> cluster_listen;
+  std::optional<net::Endpoint> cluster_advertise =
+      std::nullopt;  // if it differs
   // Empty: there are none (passwords.h). Else who has no certificate needs one.
   std::string password_file;
   std::string cluster;

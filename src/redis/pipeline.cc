@@ -35,6 +35,15 @@ constexpr absl::Duration kAfterFailure = absl::Milliseconds(50);
 // A blocked client that is throttled, or does not read, delays a push so long.
 constexpr absl::Duration kHeldMax = absl::Milliseconds(250);
 
+using replica::RequestKind;
+
+// Errors that Redis would give too, such as WRONGTYPE, are the client's.
+absl::StatusCode OutcomeOf(const absl::StatusOr<std::string>& answer) {
+  return (answer.ok() ? IsError(*answer) : IsRefusal(answer.status()))
+             ? absl::StatusCode::kInvalidArgument
+             : answer.status().code();
+}
+
 bool Announces(Effect effect) {
   return effect == Effect::kAnnounces || effect == Effect::kMoves ||
          effect == Effect::kAnything;
@@ -101,6 +110,7 @@ void Pipeline::Ask(Pieces pieces, std::function<void(std::string)> done) {
 
 void Pipeline::Queue(Unit&& unit) {
   unit.number = next_number_++;
+  unit.queued = backend_.Now();
   open_.Add(unit.number);
   if (unit.is_awaited) {
     awaited_.Add(unit.number);
@@ -272,6 +282,7 @@ void Pipeline::OnAnswers(replica::PartitionId partition,
   } else if (reply.own_writes.lacking) {
     writes_.GiveUp(partition);
   }
+  const absl::Duration now = backend_.Now();
   // Slots are filled last: that may add to the lines.
   absl::InlinedVector<std::pair<std::shared_ptr<Slot>, std::string>, 4> filled;
   Waiters::Hold hold;
@@ -293,6 +304,9 @@ void Pipeline::OnAnswers(replica::PartitionId partition,
     for (Command& command : unit.commands) {
       if (unit.in_doubt && !next->ok())
         *next = replica::MarkMaybe(next->status());
+      backend_.CountOutcome(
+          unit.is_awaited ? RequestKind::kWrite : RequestKind::kRead,
+          OutcomeOf(*next), now - unit.queued);
       std::string answer = Conclude(command, std::move(*next), hold);
       filled.emplace_back(std::move(command.slot), std::move(answer));
       ++next;

@@ -134,6 +134,7 @@ class Pipeline {
     // With receipts, or if it goes on: until when it is sent again.
     std::optional<absl::Duration> repeated_until;
     bool in_doubt = false;
+    absl::Duration queued;
   };
   // Of one partition. The first `sent` are in flight.
   struct Line {

@@ -1,5 +1,6 @@
 add_library(dovetail_server STATIC
   adoption.cc
+  advertise.cc
   cgroup.cc
   cluster_file.cc
   config.cc
@@ -9,19 +10,22 @@ add_library(dovetail_server STATIC
   identity_watch.cc
   log_output.cc
   memory.cc
+  node_console.cc
   node_file.cc
   notify.cc
   ports.cc
   process.cc
   removal_watch.cc
+  seed_finder.cc
   settings.cc
   start.cc
 )
 target_link_libraries(dovetail_server
-  PUBLIC dovetail_net dovetail_client spdlog::spdlog
+  PUBLIC dovetail_net dovetail_console spdlog::spdlog
   PRIVATE dovetail_files dovetail_flags)
 
-add_executable(dovetaild backups.cc database.cc main.cc redis_service.cc)
+add_executable(dovetaild
+  backups.cc command_line.cc database.cc main.cc redis_service.cc)
 target_link_libraries(dovetaild
   PRIVATE dovetail_backup dovetail_redis dovetail_server dovetail_replica_rocks spdlog::spdlog dovetail_flags)
 target_compile_definitions(dovetaild PRIVATE

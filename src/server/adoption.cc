@@ -39,7 +39,8 @@ absl::StatusOr<std::optional<Adoption>> CheckJoinSetting(
   }
   if (same.ok()) {
     spdlog::info(
-        "this node already belongs to cluster {}; --join is not needed",
+        "this node already belongs to cluster {}; `join` only helps to find "
+        "members that have moved",
         config.cluster);
     return std::nullopt;
   }

@@ -5,12 +5,21 @@
 #include <filesystem>
 #include <system_error>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "net/io/steady_now.h"
 #include "src/backup/restore_plan.h"
+#include "src/files/files.h"
 
 namespace dovetail::server {
+namespace {
+
+std::string LastBackupFile(const Config& config) {
+  return absl::StrCat(config.data_dir, "/", kDatabaseDirectory, "/LAST_BACKUP");
+}
+
+}  // namespace
 
 absl::Status FillInRestore(Config& config, const Known& known) {
   if (config.restore.empty()) return absl::OkStatus();
@@ -115,7 +124,18 @@ absl::StatusOr<net::BackupMade> MakeBackup(const Config& config,
                                            &state->config));
   spdlog::info("backup {}: {} files, {} bytes", directory, made.files.size(),
                made.bytes());
+  const absl::Status noted = files::WriteFile(
+      LastBackupFile(config), absl::StrCat(made.origin.time_ms, "\n"));
+  if (!noted.ok())
+    spdlog::warn("the metrics will not show this backup: {}",
+                 std::string(noted.message()));
   return net::BackupMade{directory, made.files.size(), made.bytes()};
+}
+
+uint64_t ReadLastBackup(const Config& config) {
+  const auto text = files::ReadFile(LastBackupFile(config));
+  uint64_t time_ms = 0;
+  return text.ok() && absl::SimpleAtoi(*text, &time_ms) ? time_ms : 0;
 }
 
 }  // namespace dovetail::server

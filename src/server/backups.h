@@ -33,6 +33,10 @@ absl::Status CopyBackup(const Config& config);
 // earlier, they would drop what the cluster does not have yet.
 absl::Status FinishRestore(const Config& config);
 
+// When the last complete backup began, in ms since 1970; 0: there is none. It
+// is kept beside the database, because backups are usually moved away.
+uint64_t ReadLastBackup(const Config& config);
+
 }  // namespace dovetail::server
 
 #endif  // DOVETAIL_SRC_SERVER_BACKUPS_H_

@@ -2,8 +2,11 @@
 
 #include <tuple>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "src/files/files.h"
 #include "src/server/settings.h"
@@ -87,6 +90,25 @@ absl::Status ApplyMembers(Config& config, const toml::node& node,
                     absl::StrCat("members: ", member.status().message()));
     }
     config.members.push_back(*std::move(member));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ApplyVariable(Config& config, const std::string& key,
+                           const std::string& value) {
+  // Kubernetes sets such variables for services named dovetaild or dovetaild-*.
+  const bool of_service =
+      absl::StrContains("_" + key, "_port") || key.ends_with("service_host");
+  if (value.empty() || key == "config" || of_service) return absl::OkStatus();
+  if (key != "members") return Set(config, key, value);
+  config.members.clear();
+  for (const absl::string_view member :
+       absl::StrSplit(value, absl::ByAnyChar(" \t\r\n;"), absl::SkipEmpty())) {
+    auto parsed = ParseMember(std::string(member));
+    if (!parsed.ok())
+      return absl::InvalidArgumentError(absl::StrCat(
+          parsed.status().message(), "; separate members with spaces"));
+    config.members.push_back(*std::move(parsed));
   }
   return absl::OkStatus();
 }
@@ -175,6 +197,20 @@ absl::Status ApplyToml(Config& config, absl::string_view toml,
 absl::Status ApplyFile(Config& config, const std::string& path) {
   DOVETAIL_ASSIGN_OR_RETURN(const std::string content, files::ReadFile(path));
   return ApplyToml(config, content, path);
+}
+
+absl::Status ApplyEnvironment(Config& config, const char* const* environment) {
+  for (; *environment != nullptr; ++environment) {
+    const std::pair<absl::string_view, absl::string_view> variable =
+        absl::StrSplit(*environment, absl::MaxSplits('=', 1));
+    absl::string_view name = variable.first;
+    if (!absl::ConsumePrefix(&name, "DOVETAILD_")) continue;
+    const absl::Status applied =
+        ApplyVariable(config, absl::AsciiStrToLower(name),
+                      std::string(absl::StripAsciiWhitespace(variable.second)));
+    if (!applied.ok()) return Wrong(variable.first, applied.message());
+  }
+  return absl::OkStatus();
 }
 
 absl::Status BecomeIdentity(Config& config, const net::IdentityName& who) {

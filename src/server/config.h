@@ -1,5 +1,6 @@
-// What a node is told: a TOML file, then flags that override it. Every mistake
-// is one line that names the setting and says what would be right.
+// What a node is told: a TOML file, overridden by the environment and then by
+// flags. Every mistake is one line that names the setting and says what would
+// be right.
 #ifndef DOVETAIL_SRC_SERVER_CONFIG_H_
 #define DOVETAIL_SRC_SERVER_CONFIG_H_
 
@@ -52,6 +53,12 @@ struct Config {
   std::string metrics_listen;        // HOST:PORT; empty: no metrics
   std::string redis_listen;          // HOST:PORT; empty: no clients of Redis
   std::string redis_cluster_listen;  // the same of Redis Cluster
+  // An empty host, or port 0, is filled in by advertise.h.
+  net::Endpoint advertise;
+  net::Endpoint peer_advertise;
+  net::Endpoint metrics_advertise;
+  net::Endpoint redis_cluster_advertise;
+  bool console_data = false;
   std::string redis_password_file;
   bool redis_flush = false;
   bool redis_receipts = false;
@@ -80,6 +87,7 @@ struct Config {
   uint32_t transfer_mb_per_second = 0;  // 0: no limit
   uint32_t transfer_yield_ms = 0;       // 0: they never yield
   std::string log_level;
+  bool log_json = false;
   // Where backups go; empty: "backups" in data_dir.
   std::string backup_dir;
   // A backup of some node: bring what is in it to the owners, then end.
@@ -134,6 +142,9 @@ absl::Status ApplyToml(Config& config, absl::string_view toml,
                        const std::string& name);
 // Errors: FailedPrecondition if the file cannot be read.
 absl::Status ApplyFile(Config& config, const std::string& path);
+// Applies the DOVETAILD_* entries of `environment`, an array of NAME=VALUE that
+// ends with null. Errors: InvalidArgument with the variable's name.
+absl::Status ApplyEnvironment(Config& config, const char* const* environment);
 
 // This node is `who`, of whom its identity file speaks. Errors: InvalidArgument
 // if that is no node, or not the one that was named.

@@ -122,17 +122,6 @@ absl::Status CheckEndpoint(absl::string_view key, const std::string& text,
   return absl::OkStatus();
 }
 
-// Others are told where a node that is in no list listens.
-absl::Status CheckDialable(absl::string_view key,
-                           const net::Endpoint& endpoint) {
-  if (endpoint.host != "0.0.0.0" && endpoint.host != "::") {
-    return absl::OkStatus();
-  }
-  return Wrong(key, absl::StrCat(ToString(endpoint),
-                                 " is not an address that other nodes can "
-                                 "connect to; set this machine's address"));
-}
-
 absl::Status CheckRedis(Config& config) {
   constexpr char kOfCluster[] = "redis_cluster_listen";
   const bool of_cluster = !config.redis_cluster_listen.empty();
@@ -150,12 +139,10 @@ absl::Status CheckRedis(Config& config) {
   net::Endpoint& told = config.redis_cluster_endpoint.emplace();
   DOVETAIL_RETURN_IF_ERROR(
       CheckEndpoint(kOfCluster, config.redis_cluster_listen, config, told));
-  if (told.port != 0 && CheckDialable(kOfCluster, told).ok()) {
-    return absl::OkStatus();
-  }
+  if (told.port != 0) return absl::OkStatus();
   return Wrong(kOfCluster,
                absl::StrCat("clients cannot be redirected to ", ToString(told),
-                            "; set this machine's address and a nonzero port"));
+                            "; set a nonzero port"));
 }
 
 }  // namespace
@@ -218,10 +205,7 @@ absl::Status Check(Config& config) {
                                            config.metrics_listen, config,
                                            config.metrics_endpoint.emplace()));
   }
-  DOVETAIL_RETURN_IF_ERROR(CheckRedis(config));
-  if (!joins) return absl::OkStatus();
-  DOVETAIL_RETURN_IF_ERROR(CheckDialable("listen", config.client_endpoint));
-  return CheckDialable("peer_listen", config.peer_endpoint);
+  return CheckRedis(config);
 }
 
 }  // namespace dovetail::server

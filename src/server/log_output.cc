@@ -7,27 +7,37 @@
 
 #include <algorithm>
 #include <climits>
+#include <cstdio>
 #include <ctime>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "crdt/text.h"
 #include "src/server/process.h"
 
 namespace dovetail::server {
 namespace {
 
+constexpr char kJsonLogger[] = "json";
+
 // What is logged may quote others: a line stays one line.
 class OneLineFlag final : public spdlog::custom_flag_formatter {
  public:
+  explicit OneLineFlag(LogFormat format) : format_(format) {}
   void format(const spdlog::details::log_msg& message, const std::tm&,
               spdlog::memory_buf_t& out) override {
+    const absl::string_view text(message.payload.data(),
+                                 message.payload.size());
     const std::string line =
-        OneLine({message.payload.data(), message.payload.size()});
+        format_ == LogFormat::kJson ? crdt::QuoteJson(text) : OneLine(text);
     out.append(line.data(), line.data() + line.size());
   }
   std::unique_ptr<custom_flag_formatter> clone() const override {
-    return std::make_unique<OneLineFlag>();
+    return std::make_unique<OneLineFlag>(format_);
   }
+
+ private:
+  const LogFormat format_;
 };
 
 }  // namespace
@@ -77,16 +87,27 @@ void LogOutput::WriteSome() {
   queued_.erase(0, done);
 }
 
-std::shared_ptr<LogOutput> StartLog(const std::string& level) {
+std::shared_ptr<LogOutput> StartLog(const std::string& level,
+                                    LogFormat format) {
   auto formatter = std::make_unique<spdlog::pattern_formatter>();
-  formatter->add_flag<OneLineFlag>('*').set_pattern(
-      "%Y-%m-%dT%H:%M:%S.%e %l %*");
+  formatter->add_flag<OneLineFlag>('*', format)
+      .set_pattern(
+          format == LogFormat::kJson
+              ? R"({"time":"%Y-%m-%dT%H:%M:%S.%e%z","level":"%l","message":%*})"
+              : "%Y-%m-%dT%H:%M:%S.%e %l %*");
   auto output = std::make_shared<LogOutput>(STDERR_FILENO);
   output->set_formatter(std::move(formatter));
-  spdlog::set_default_logger(
-      std::make_shared<spdlog::logger>("dovetaild", output));
+  spdlog::set_default_logger(std::make_shared<spdlog::logger>(
+      format == LogFormat::kJson ? kJsonLogger : "text", output));
   spdlog::set_level(spdlog::level::from_str(level));
   return output;
+}
+
+void LogExitReason(absl::string_view reason) {
+  const std::string line(reason);
+  if (spdlog::default_logger()->name() == kJsonLogger)
+    return spdlog::critical("{}", line);
+  std::fprintf(stderr, "dovetaild: %s\n", line.c_str());
 }
 
 }  // namespace dovetail::server

@@ -11,6 +11,8 @@
 #include <mutex>
 #include <string>
 
+#include "absl/strings/string_view.h"
+
 namespace dovetail::server {
 
 inline constexpr size_t kQueuedLogBytesMax = 1 << 20;
@@ -33,8 +35,14 @@ class LogOutput final : public spdlog::sinks::base_sink<std::mutex> {
   uint64_t reported_ = 0;  // of those, in the log itself
 };
 
+enum class LogFormat : uint8_t { kText, kJson };
+
 // Directs spdlog's default logger to standard error.
-std::shared_ptr<LogOutput> StartLog(const std::string& level);
+std::shared_ptr<LogOutput> StartLog(const std::string& level,
+                                    LogFormat format = LogFormat::kText);
+
+// Writes "dovetaild: REASON", or a line of the JSON log if that has started.
+void LogExitReason(absl::string_view reason);
 
 }  // namespace dovetail::server
 

@@ -7,17 +7,15 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
+#include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <csignal>
-#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <functional>
 #include <limits>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -26,7 +24,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "absl/strings/str_replace.h"
 #include "crdt/check.h"
 #include "net/admin/leave_homes.h"
 #include "net/io/event_loop.h"
@@ -37,7 +34,9 @@
 #include "src/redis/commands/command_table.h"
 #include "src/redis/state/passwords.h"
 #include "src/server/adoption.h"
+#include "src/server/advertise.h"
 #include "src/server/backups.h"
+#include "src/server/command_line.h"
 #include "src/server/config.h"
 #include "src/server/cores.h"
 #include "src/server/database.h"
@@ -45,12 +44,14 @@
 #include "src/server/identity_watch.h"
 #include "src/server/log_output.h"
 #include "src/server/memory.h"
+#include "src/server/node_console.h"
 #include "src/server/node_file.h"
 #include "src/server/notify.h"
 #include "src/server/ports.h"
 #include "src/server/process.h"
 #include "src/server/redis_service.h"
 #include "src/server/removal_watch.h"
+#include "src/server/seed_finder.h"
 #include "src/server/settings.h"
 #include "src/server/start.h"
 
@@ -71,7 +72,7 @@ constexpr absl::Duration kWatchFilesEvery = absl::Milliseconds(100);
 void Log(absl::string_view line) { spdlog::info("{}", std::string(line)); }
 
 int Fail(int code, absl::string_view line) {
-  std::fprintf(stderr, "dovetaild: %s\n", std::string(line).c_str());
+  LogExitReason(line);
   return code;
 }
 
@@ -84,94 +85,8 @@ void Announce(ServiceState state, const std::string& line) {
   if (!told.ok()) spdlog::warn("{}", std::string(told.message()));
 }
 
-struct CommandLine {
-  std::string config_file;
-  std::map<std::string, std::string> settings;  // by key
-  std::vector<std::string> members;
-  bool insecure = false;
-  bool accept_loss = false;
-  bool more_backups = false;
-};
-
-// Nullopt: `exit` is the status to end with.
-std::optional<CommandLine> ParseCommandLine(int argc, char** argv, int& exit) {
-  CommandLine line;
-  CLI::App app(
-      "One node of Dovetail, a leaderless key-value store built on CRDTs.",
-      "dovetaild");
-  app.set_version_flag("--version", std::string("dovetaild ") + kVersion);
-  app.add_option(
-      "-c,--config", line.config_file,
-      "TOML file with the settings below, written with '_' instead of '-'");
-  for (const SettingHelp& setting : Settings()) {
-    const std::string key = setting.key;
-    if (key == "insecure") continue;
-    app.add_option("--" + absl::StrReplaceAll(key, {{"_", "-"}}),
-                   line.settings[key], setting.help);
-  }
-  app.add_option("--member", line.members,
-                 "one of the first members of a new cluster,\n"
-                 "NAME=HOST:PORT[,zone=ZONE][,region=REGION]; repeat it for\n"
-                 "each member, this node included, and give the same list to\n"
-                 "all of them (in the file: [[members]] with name, address,\n"
-                 "peer_address, zone, region)");
-  app.add_flag("--insecure", line.insecure,
-               "allow addresses that other machines can reach, without\n"
-               "encryption or authentication");
-  app.add_flag("--accept-loss", line.accept_loss,
-               "start although the disk has lost writes that were fsynced,\n"
-               "and discard damaged rows that no reachable replica has");
-  app.add_flag("--more-backups", line.more_backups,
-               "with --restore: other backups follow, so do not admit the\n"
-               "edges of their cluster yet");
-  app.footer(
-      "The first start of a node names its cluster: with --member a new one, "
-      "with --join an existing one.\nLater starts need only --data-dir.\nExit "
-      "status: 0 clean stop, 1 could not start or continue, 2 wrong "
-      "configuration.");
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::Success& asked) {  // --help, --version
-    exit = app.exit(asked);
-    return std::nullopt;
-  } catch (const CLI::ParseError& error) {
-    exit = Fail(kExitConfig, error.what());
-    return std::nullopt;
-  }
-  for (auto it = line.settings.begin(); it != line.settings.end();) {
-    it = it->second.empty() ? line.settings.erase(it) : std::next(it);
-  }
-  return line;
-}
-
-// What the file and the flags say.
-absl::StatusOr<Config> ReadSettings(const CommandLine& line) {
-  Config config;
-  if (!line.config_file.empty()) {
-    const absl::Status read = ApplyFile(config, line.config_file);
-    if (!read.ok()) return read;
-  }
-  for (const auto& [key, text] : line.settings) {
-    const absl::Status set = Set(config, key, text);
-    if (!set.ok()) {
-      return absl::InvalidArgumentError(absl::StrCat("--", set.message()));
-    }
-  }
-  if (!line.members.empty()) config.members.clear();
-  for (const std::string& text : line.members) {
-    auto member = ParseMember(text);
-    if (!member.ok()) return member.status();
-    config.members.push_back(*std::move(member));
-  }
-  config.insecure |= line.insecure;
-  config.accept_loss |= line.accept_loss;
-  config.more_backups = line.more_backups;
-  return config;
-}
-
-absl::StatusOr<Config> LoadConfig(const CommandLine& line, Known& known,
+absl::StatusOr<Config> LoadConfig(Config config, Known& known,
                                   std::shared_ptr<net::Trust>& trust) {
-  DOVETAIL_ASSIGN_OR_RETURN(Config config, ReadSettings(line));
   if (!config.identity.empty()) {
     DOVETAIL_ASSIGN_OR_RETURN(trust, net::Trust::Open(config.identity));
     trust->SetPlain(config.plain);
@@ -187,16 +102,31 @@ absl::StatusOr<Config> LoadConfig(const CommandLine& line, Known& known,
   return config;
 }
 
-absl::StatusOr<crdt::ActorId> DrawActor() {
+absl::StatusOr<crdt::ActorId> NewActor(replica::RocksStorage& storage) {
   uint64_t bits = 0;
   if (::getrandom(&bits, sizeof(bits), 0) != sizeof(bits)) {
     return absl::UnavailableError("cannot get random numbers from the system");
   }
-  return crdt::MakeActorId(crdt::ActorKind::kNode, bits);
+  const crdt::ActorId actor = crdt::MakeActorId(crdt::ActorKind::kNode, bits);
+  DOVETAIL_RETURN_IF_ERROR(RecordActor(storage, actor, StateOf(storage)));
+  return actor;
+}
+
+Advertised Advertise(const Config& config, const ClusterState& state) {
+  const std::vector<std::string> own = AddressesOfMachine();
+  Advertised chosen = ChooseAdvertised(config, state.self, own);
+  if (!chosen.guessed_host.empty()) {
+    spdlog::log(own.size() == 1 ? spdlog::level::info : spdlog::level::warn,
+                "advertising {} instead of the wildcard address; if others "
+                "cannot reach that, set `advertise`",
+                chosen.guessed_host);
+  }
+  return chosen;
 }
 
 absl::StatusOr<net::Node::Config> NodeConfig(const Config& config,
                                              const ClusterState& state,
+                                             const Advertised& advertised,
                                              crdt::ActorId actor,
                                              size_t connections_max) {
   net::Node::Config out;
@@ -206,11 +136,11 @@ absl::StatusOr<net::Node::Config> NodeConfig(const Config& config,
   out.config = state.config;
   out.peers = state.peers;
   out.incarnation = state.incarnation;
-  out.client_address = state.self.client_address;
-  out.peer_address = state.self.peer_address;
-  if (config.redis_cluster_endpoint) {
-    out.redis_address = ToString(*config.redis_cluster_endpoint);
-  }
+  out.client_address = ToString(advertised.client);
+  out.peer_address = ToString(advertised.peer);
+  if (advertised.redis_cluster)
+    out.redis_address = ToString(*advertised.redis_cluster);
+  out.metrics.request_bytes_max = console::kRequestBytesMax;
   out.version = kVersion;
   out.actor = actor;
   DOVETAIL_ASSIGN_OR_RETURN(out.voting.stored, LoadVoteState(config.data_dir));
@@ -296,8 +226,13 @@ net::Node::Hooks HooksOf(const Config& config, ClusterState& state,
                      std::string(why.message()));
     ::_exit(kExitFailed);
   };
-  hooks.backup = [&](const std::string& name) {
-    return MakeBackup(config, storage, name);
+  const auto last_backup =
+      std::make_shared<std::atomic<uint64_t>>(ReadLastBackup(config));
+  hooks.last_backup_ms = [last_backup] { return last_backup->load(); };
+  hooks.backup = [&, last_backup](const std::string& name) {
+    auto made = MakeBackup(config, storage, name);
+    *last_backup = ReadLastBackup(config);
+    return made;
   };
   hooks.memory_used = MemoryInUse;
   hooks.disk_space = [&config] {
@@ -371,6 +306,20 @@ void Drain(net::EventLoop& loop, net::Node& node, redis::Door* door) {
   net::LeaveHomes(loop, node.host(), kDrainMax, ended);
 }
 
+void OnStopSignal(net::EventLoop& loop, boost::asio::signal_set& signals,
+                  std::function<void()> stop) {
+  signals.async_wait(
+      [&, stop](const boost::system::error_code& error, int signal) {
+        if (error) return;
+        Announce(ServiceState::kStopping,
+                 signal == SIGTERM ? "stopping: SIGTERM" : "stopping: SIGINT");
+        signals.async_wait([&](const boost::system::error_code& again, int) {
+          if (!again) loop.Stop();  // a second signal: without waiting
+        });
+        stop();
+      });
+}
+
 // What outlasts a node that starts again in this process.
 struct Belonging {
   ClusterState state;
@@ -394,21 +343,13 @@ int Serve(const Config& config, Belonging& belonging,
   std::unique_ptr<net::Node> node;
   RedisService service;
   boost::asio::signal_set signals(loop.context(), SIGTERM, SIGINT);
-  signals.async_wait([&](const boost::system::error_code& error, int signal) {
-    if (error) return;
-    Announce(ServiceState::kStopping,
-             signal == SIGTERM ? "stopping: SIGTERM" : "stopping: SIGINT");
-    signals.async_wait([&](const boost::system::error_code& again, int) {
-      if (!again) loop.Stop();  // a second signal: without waiting
-    });
+  OnStopSignal(loop, signals, [&] {
     belonging.adoption.reset();
     if (!std::exchange(stopping, true)) Drain(loop, *node, service.door.get());
   });
 
-  const auto actor = DrawActor();
+  const auto actor = NewActor(storage);
   if (!actor.ok()) return Fail(kExitFailed, actor.status().message());
-  const auto recorded = replica::RecordActor(storage, *actor, StateOf(storage));
-  if (!recorded.ok()) return Fail(kExitFailed, recorded.message());
 
   net::Node::Hooks hooks = HooksOf(config, state, storage);
   hooks.counters = [&] { return CountersOf(service, log); };
@@ -423,7 +364,10 @@ int Serve(const Config& config, Belonging& belonging,
     belonging.adoption = {*adopt.config, adopt.founder};
     Drain(loop, *node, service.door.get());
   };
-  auto setup = NodeConfig(config, state, *actor, connections_max);
+  std::unique_ptr<console::Console> web;
+  hooks.console = [&](auto& request, auto done) { web->Handle(request, done); };
+  const Advertised told = Advertise(config, state);
+  auto setup = NodeConfig(config, state, told, *actor, connections_max);
   if (!setup.ok()) return Fail(kExitFailed, setup.status().message());
   setup->announcements = belonging.announced;
   setup->trust = credentials.trust;
@@ -431,7 +375,12 @@ int Serve(const Config& config, Belonging& belonging,
       net::Node::Open(loop, *std::move(setup), storage, std::move(hooks));
   if (!opened.ok()) return Fail(kExitFailed, opened.status().message());
   node = *std::move(opened);  // before the loop runs, and with it the signals
+  web = OpenConsole(loop, *node, config, told);
+  auto seeds =
+      std::make_shared<SeedFinder>(loop, *node, config, credentials.trust);
+  seeds->Start();
   redis::DoorOptions door;
+  door.cluster_advertise = told.redis_cluster;
   door.trust = credentials.trust;
   door.connections_max = connections_max;
   door.version = kVersion;
@@ -515,19 +464,24 @@ int Run(const Config& config, Belonging belonging,
 }
 
 int Main(int argc, char** argv) {
-  int exit = kExitOk;
-  const auto line = ParseCommandLine(argc, argv, exit);
-  if (!line.has_value()) return exit;
+  const auto parsed = ParseCommandLine(argc, argv);
+  if (!parsed.ok()) return Fail(kExitConfig, parsed.status().message());
+  const std::optional<CommandLine>& line = *parsed;
+  if (!line) return kExitOk;
+  auto settings = ReadSettings(*line);
+  if (!settings.ok()) return Fail(kExitConfig, settings.status().message());
+  const std::shared_ptr<LogOutput> log =
+      StartLog(settings->log_level,
+               settings->log_json ? LogFormat::kJson : LogFormat::kText);
   Known known;
   std::shared_ptr<net::Trust> trust;
-  auto config = LoadConfig(*line, known, trust);
+  auto config = LoadConfig(*std::move(settings), known, trust);
   if (!config.ok()) {
     // A clock that is behind at boot is corrected soon, so a restart helps.
     return Fail(net::IsNotYetValid(config.status()) ? kExitFailed : kExitConfig,
                 config.status().message());
   }
 
-  const std::shared_ptr<LogOutput> log = StartLog(config->log_level);
   // Before anything is claimed or written.
   const absl::Status free = CheckPorts(*config);
   if (!free.ok()) return Fail(kExitFailed, free.message());

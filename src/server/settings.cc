@@ -1,8 +1,11 @@
 #include "src/server/settings.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -82,6 +85,35 @@ absl::Status SetJoin(std::vector<std::string>& out, const std::string& text) {
     if (!endpoint.ok()) return endpoint.status();
   }
   return absl::OkStatus();
+}
+
+absl::Status SetLogFormat(bool& json, const std::string& text) {
+  json = text == "json";
+  if (json || text == "text") return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("\"", text, "\" is neither text nor json"));
+}
+
+// HOST[:PORT], or an IPv6 address without brackets.
+absl::Status SetAdvertised(net::Endpoint& out, const std::string& text) {
+  const auto colons = std::ranges::count(text, ':');
+  const bool bare_v6 =
+      colons > 1 && text.find_first_of("[/") == std::string::npos;
+  const bool has_port = colons > 0 && !text.ends_with(']');
+  DOVETAIL_ASSIGN_OR_RETURN(
+      out, net::ParseEndpoint(bare_v6    ? absl::StrCat("[", text, "]:0")
+                              : has_port ? text
+                                         : text + ":0"));
+  constexpr size_t kHostBytesMax = 253;
+  const auto is_valid = [](unsigned char c) {
+    return absl::ascii_isalnum(c) ||
+           absl::StrContains(".-_:%", static_cast<char>(c));
+  };
+  if (!net::IsWildcard(out) && out.host.size() <= kHostBytesMax &&
+      std::ranges::all_of(out.host, is_valid))
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "\"", text, "\" is not an address that others can connect to"));
 }
 
 absl::Status SetText(std::string& out, const std::string& text) {
@@ -166,7 +198,8 @@ std::vector<Setting> ClusterRows() {
       Parsed("join", &Config::join, SetJoin, "",
              "client addresses of nodes in the cluster to join,\n"
              "HOST:PORT[,...]; without the autopilot, this node owns no\n"
-             "data until `dovetail cluster join` and `commit`"),
+             "data until `dovetail cluster join` and `commit`. At later\n"
+             "starts they help to find members that have moved"),
       Parsed(
           "autopilot", &Config::autopilot, SetFlag, "false",
           "turn the autopilot on if this node founds a new cluster",
@@ -190,7 +223,7 @@ std::vector<Setting> ClusterRows() {
              "member list)",
              [](const Config& c, Node& n) { n.peer_listen = c.peer_endpoint; }),
       Parsed("metrics_listen", &Config::metrics_listen, SetText, "",
-             "HOST:PORT for Prometheus metrics, served at /metrics",
+             "HOST:PORT for the console, /metrics, /live and /ready",
              [](const Config& c, Node& n) {
                n.metrics_listen = c.metrics_endpoint;
              }),
@@ -202,6 +235,21 @@ std::vector<Setting> ClusterRows() {
       Number("replicas", &Config::replicas, "", {1, 32},
              "replication factor of a new cluster, reached as members\n"
              "join (default: 3)"),
+  };
+}
+
+std::vector<Setting> AdvertiseRows() {
+  return {
+      Parsed("advertise", &Config::advertise, SetAdvertised, "",
+             "HOST[:PORT] at which clients reach `listen`; its host is the\n"
+             "default of the next three"),
+      Parsed("peer_advertise", &Config::peer_advertise, SetAdvertised, "",
+             "HOST[:PORT] at which other nodes reach peer_listen"),
+      Parsed("metrics_advertise", &Config::metrics_advertise, SetAdvertised, "",
+             "HOST[:PORT] at which browsers reach the console"),
+      Parsed("redis_cluster_advertise", &Config::redis_cluster_advertise,
+             SetAdvertised, "",
+             "HOST[:PORT] to which Redis Cluster clients are redirected"),
   };
 }
 
@@ -234,6 +282,9 @@ std::vector<Setting> SecurityRows() {
       Parsed("insecure", &Config::insecure, SetFlag, "false",
              "allow non-loopback addresses without encryption or\n"
              "authentication"),
+      Parsed("console_data", &Config::console_data, SetFlag, "false",
+             "let the console show keys and values to browsers that have\n"
+             "no identity"),
       Number("identity_operations_per_second",
              &Config::identity_operations_per_second, "0", {0, 100'000'000},
              "rate limit of each client or edge; 0: no limit",
@@ -285,7 +336,10 @@ std::vector<Setting> ResourceRows() {
              }),
       Number("disk_reserve_mb", &Config::disk_reserve_mb, "", {1, 1 << 20},
              "reject writes while less disk space is free, in MiB\n"
-             "(default: memtables_mb)"),
+             "(default: memtables_mb)",
+             [](const Config& c, Node& n) {
+               n.disk_reserve_bytes = BytesOfMb(c.disk_reserve_mb);
+             }),
   };
 }
 
@@ -321,6 +375,8 @@ std::vector<Setting> MaintenanceRows() {
              "the data to its replicas, then exit"),
       Parsed("log_level", &Config::log_level, SetLogLevel, "info",
              "lowest level to log: debug, info, warn or error"),
+      Parsed("log_format", &Config::log_json, SetLogFormat, "text",
+             "text, or json for one object per line"),
       Number("scrub_days", &Config::scrub_days, "30", {1, 365},
              "check all rows for corruption within this many days",
              [](const Config& c, Node& n) {
@@ -356,8 +412,8 @@ std::vector<Setting> MaintenanceRows() {
 const std::vector<Setting>& SettingTable() {
   static const auto& table = *[] {
     auto* all = new std::vector<Setting>;
-    for (const auto rows : {ClusterRows, RedisRows, SecurityRows, ResourceRows,
-                            RequestRows, MaintenanceRows}) {
+    for (const auto rows : {ClusterRows, AdvertiseRows, RedisRows, SecurityRows,
+                            ResourceRows, RequestRows, MaintenanceRows}) {
       for (Setting& row : rows()) all->push_back(WithFullHelp(std::move(row)));
     }
     return all;

@@ -27,6 +27,7 @@
 #include "src/cli/admin/daemon.h"
 #include "src/cli/format/json_tree.h"
 #include "src/client/session.h"
+#include "src/console/members.h"
 #include "src/files/files.h"
 
 namespace dovetail::cli {
@@ -61,18 +62,15 @@ struct Made {
 absl::StatusOr<BackupMade> MakeAt(const net::ClusterMember& member,
                                   const std::string& name,
                                   std::ostream& progress) {
-  if (member.client_address.empty()) {
-    return absl::UnavailableError("its client address is not known");
-  }
   ClientOptions options;
   options.name = "dovetail backup";
   options.route = false;
   ClientOptions patient = options;
   patient.timeout = kCreateTimeout;
   DOVETAIL_ASSIGN_OR_RETURN(const auto probe,
-                            Client::Connect({member.client_address}, options));
+                            console::ConnectToMember(member, options));
   DOVETAIL_ASSIGN_OR_RETURN(const std::shared_ptr<Client> client,
-                            Client::Connect({member.client_address}, patient));
+                            console::ConnectToMember(member, patient));
   std::packaged_task<absl::StatusOr<BackupMade>()> call(
       [client, name] { return client->MakeBackup(name); });
   auto made = call.get_future();

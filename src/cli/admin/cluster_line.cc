@@ -6,6 +6,7 @@
 #include "replica/cluster/ring.h"
 #include "src/cli/admin/autopilot_commands.h"
 #include "src/cli/admin/cluster_commands.h"
+#include "src/cli/admin/health_command.h"
 #include "src/cli/admin/transfer_commands.h"
 #include "src/cli/format/words.h"
 #include "src/cli/help.h"
@@ -75,6 +76,13 @@ void ClusterLine::AddTo(CLI::App& app, std::string& bucket, std::string& key) {
 }
 
 void ClusterLine::AddViews(std::string& bucket, std::string& key) {
+  Add("health", "say what is wrong and what helps; exits with 0 if healthy",
+      [&node = words_.can_stop](Caller& caller, const Output& output) {
+        return node ? RunCanStop(caller.client(), *node, output)
+                    : RunHealth(caller.client(), output);
+      })
+      ->add_option("--can-stop", words_.can_stop,
+                   "instead, say whether this node can be restarted now");
   Add("status", "show all nodes, as the connected node sees them",
       OfClient(RunClusterStatus));
   Add("members", "list the nodes with their zones, regions and addresses",
@@ -275,7 +283,7 @@ void ClusterLine::AddLocal() {
   start
       ->add_option("--base-port", local.base_port,
                    "client port of the first node; the others use consecutive\n"
-                   "ports. Peer ports are 500 higher")
+                   "ports. Peer ports are 500 higher, console ports 1000")
       ->capture_default_str();
   start
       ->add_option(

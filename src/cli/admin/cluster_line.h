@@ -25,6 +25,7 @@ struct ClusterWords {
   bool force = false;
   bool without_vote = false;
   bool wait = false;
+  std::optional<std::string> can_stop;
   replica::SetAutopilot autopilot;
   LocalCluster local;
 };

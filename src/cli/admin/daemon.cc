@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 
@@ -37,7 +38,7 @@ absl::StatusOr<int> RunDaemon(const std::vector<std::string>& arguments) {
   argv.push_back(nullptr);
   pid_t pid = 0;
   const int error = ::posix_spawn(&pid, daemon.c_str(), nullptr, nullptr,
-                                  argv.data(), environ);
+                                  argv.data(), DaemonEnvironment().data());
   if (error != 0) {
     return absl::FailedPreconditionError(
         absl::StrCat("cannot start ", daemon, ": ", std::strerror(error)));
@@ -53,6 +54,15 @@ absl::StatusOr<int> RunDaemon(const std::vector<std::string>& arguments) {
         absl::StrCat(daemon, " was terminated by signal ", WTERMSIG(status)));
   }
   return WEXITSTATUS(status);
+}
+
+std::vector<char*> DaemonEnvironment() {
+  std::vector<char*> kept;
+  for (char** it = environ; *it != nullptr; ++it) {
+    if (!absl::StartsWith(*it, "DOVETAILD_")) kept.push_back(*it);
+  }
+  kept.push_back(nullptr);
+  return kept;
 }
 
 }  // namespace dovetail::cli

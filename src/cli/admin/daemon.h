@@ -18,6 +18,10 @@ absl::StatusOr<std::string> FindDaemon();
 // status. Errors: FailedPrecondition, Aborted (a signal ended it).
 absl::StatusOr<int> RunDaemon(const std::vector<std::string>& arguments);
 
+// This process's environment without DOVETAILD_*, which describes the node of
+// this machine or container, not one that is started here. Ends with null.
+std::vector<char*> DaemonEnvironment();
+
 }  // namespace dovetail::cli
 
 #endif  // DOVETAIL_SRC_CLI_ADMIN_DAEMON_H_

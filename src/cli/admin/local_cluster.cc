@@ -22,6 +22,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
+#include "net/io/event_loop.h"
+#include "net/io/socket.h"
 #include "src/ca/authority.h"
 #include "src/cli/admin/daemon.h"
 #include "src/cli/format/json_tree.h"
@@ -34,6 +36,7 @@ namespace fs = std::filesystem;
 
 // From the ports for clients to those between nodes.
 constexpr uint16_t kPeerPortOffset = 500;
+constexpr uint16_t kConsolePortOffset = 1000;
 constexpr char kLocalName[] = "local";
 constexpr char kAdminName[] = "admin";
 constexpr std::chrono::milliseconds kLook{50};
@@ -47,6 +50,29 @@ std::string ClientAddress(const LocalCluster& cluster, uint32_t i) {
 }
 std::string PeerAddress(const LocalCluster& cluster, uint32_t i) {
   return absl::StrCat("127.0.0.1:", cluster.base_port + kPeerPortOffset + i);
+}
+
+// A port that is taken or out of range is replaced by any free one.
+absl::StatusOr<std::vector<std::string>> ConsoleAddresses(
+    const LocalCluster& cluster) {
+  net::EventLoop loop;
+  const auto listen = [&loop](uint32_t port) {
+    return net::Listener::Open(loop, {"127.0.0.1", static_cast<uint16_t>(port)},
+                               [](net::Socket) {});
+  };
+  std::vector<std::unique_ptr<net::Listener>> reserved;
+  std::vector<std::string> addresses;
+  for (uint32_t i = 0; i < cluster.nodes; ++i) {
+    const uint32_t port = cluster.base_port + kConsolePortOffset + i;
+    const bool for_redis =
+        port >= cluster.redis_port && port < cluster.redis_port + cluster.nodes;
+    auto listener = listen(port > 65'535 || for_redis ? 0 : port);
+    if (!listener.ok()) listener = listen(0);
+    if (!listener.ok()) return listener.status();
+    addresses.push_back(ToString((*listener)->endpoint()));
+    reserved.push_back(*std::move(listener));
+  }
+  return addresses;
 }
 
 // How the command line of a node begins.
@@ -171,8 +197,9 @@ absl::StatusOr<pid_t> Spawn(const std::vector<std::string>& arguments,
   posix_spawnattr_init(&attributes);
   posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
   pid_t pid = 0;
-  const int error = ::posix_spawn(&pid, arguments[0].c_str(), &files,
-                                  &attributes, argv.data(), environ);
+  const int error =
+      ::posix_spawn(&pid, arguments[0].c_str(), &files, &attributes,
+                    argv.data(), DaemonEnvironment().data());
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&files);
   if (error != 0) {
@@ -252,7 +279,8 @@ absl::Status CheckLocal(const LocalCluster& cluster) {
                    cluster.directory, "`"));
 }
 
-absl::Status Launch(const LocalCluster& cluster) {
+absl::Status Launch(const LocalCluster& cluster,
+                    const std::vector<std::string>& consoles) {
   DOVETAIL_ASSIGN_OR_RETURN(const std::string daemon, FindDaemon());
   std::error_code error;
   fs::create_directories(cluster.directory, error);
@@ -264,8 +292,10 @@ absl::Status Launch(const LocalCluster& cluster) {
   std::vector<pid_t> pids;
   for (uint32_t i = 0; i < cluster.nodes; ++i) {
     const std::string base = absl::StrCat(cluster.directory, "/", NameOf(i));
-    DOVETAIL_ASSIGN_OR_RETURN(
-        const pid_t pid, Spawn(ArgumentsOf(cluster, i, daemon), base + ".log"));
+    std::vector<std::string> arguments = ArgumentsOf(cluster, i, daemon);
+    arguments.insert(arguments.end(), {"--metrics-listen", consoles[i],
+                                       "--console-data", "true"});
+    DOVETAIL_ASSIGN_OR_RETURN(const pid_t pid, Spawn(arguments, base + ".log"));
     pids.push_back(pid);
     std::ofstream(base + ".pid") << pid << "\n";
   }
@@ -283,8 +313,10 @@ absl::Status Launch(const LocalCluster& cluster) {
 
 Exit StartLocal(const LocalCluster& cluster, const Output& output) {
   absl::Status started = CheckLocal(cluster);
+  const auto consoles = ConsoleAddresses(cluster);
+  started.Update(consoles.status());
   if (started.ok()) {
-    started = Launch(cluster);
+    started = Launch(cluster, *consoles);
     if (!started.ok()) {
       const Output quiet{output.error, output.error, false};
       StopLocal(cluster.directory, quiet);
@@ -299,10 +331,12 @@ Exit StartLocal(const LocalCluster& cluster, const Output& output) {
   const std::string nodes = absl::StrJoin(addresses, ",");
   const std::string identity =
       fs::absolute(IdentityFile(cluster, kAdminName)).string();
+  const std::string console = absl::StrCat("http://", consoles->front(), "/");
   if (output.json) {
     output.out << Json{{"directory", cluster.directory},
                        {"nodes", addresses},
-                       {"identity", identity}}
+                       {"identity", identity},
+                       {"console", console}}
                       .dump()
                << "\n";
     return Exit::kOk;
@@ -314,7 +348,7 @@ Exit StartLocal(const LocalCluster& cluster, const Output& output) {
              << "  dovetail cluster status\n"
              << "  dovetail set add shop cart:1 milk\n"
              << "  dovetail cluster stop-local --dir " << cluster.directory
-             << "\n";
+             << "\nthe console is at " << console << "\n";
   return Exit::kOk;
 }
 

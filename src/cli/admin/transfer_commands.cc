@@ -11,6 +11,7 @@
 #include "absl/strings/str_format.h"
 #include "src/cli/format/json_tree.h"
 #include "src/cli/format/words.h"
+#include "src/console/members.h"
 
 namespace dovetail::cli {
 namespace {
@@ -26,17 +27,11 @@ struct Asked {
 };
 
 absl::StatusOr<NodeStatus> StatusOfMember(const ClusterMember& member) {
-  if (member.client_address.empty()) {
-    return absl::UnavailableError("its client address is not known");
-  }
   if (!member.reachable) {
     return absl::UnavailableError(
         absl::StrCat("it is ", net::ToString(member.condition)));
   }
-  ClientOptions options;
-  options.name = "dovetail command";
-  options.route = false;
-  auto client = Client::Connect({member.client_address}, options);
+  auto client = console::ConnectToMember(member, {.name = "dovetail command"});
   if (!client.ok()) return client.status();
   return (*client)->Status();
 }

@@ -16,10 +16,7 @@
 namespace dovetail::cli {
 namespace {
 
-// "1 object", "2 objects"
-std::string Counted(uint64_t count, const std::string& noun) {
-  return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
-}
+using console::Counted;
 
 void PrintSummary(const ExportSummary& summary, const std::string& file,
                   const Output& output) {

@@ -16,6 +16,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "src/client/types.h"
+#include "src/console/phrases.h"
 
 namespace dovetail::cli {
 
@@ -37,8 +38,7 @@ absl::StatusOr<Token> ParseToken(absl::string_view word);
 // Base64, as ParseToken takes it.
 std::string TokenText(const Token& token);
 
-// A number of bytes for people: 734 B, 12.3 KiB, 4.0 GiB.
-std::string BytesText(uint64_t bytes);
+using console::BytesText;
 
 }  // namespace dovetail::cli
 

@@ -1,0 +1,170 @@
+#include "net/wire/health_codec.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/codec.h"
+#include "net/wire/client_codec.h"
+#include "net/wire/frame.h"
+#include "net/wire/guarded.h"
+#include "net/wire/wire_data.h"
+
+namespace dovetail::net {
+
+void EncodeHealth(const HealthReport& report, wire::HealthReport::Builder out) {
+  out.setUptimeMs(report.uptime_ms);
+  out.setStalledMs(report.stalled_ms);
+  out.setDiskBytes(report.disk_bytes);
+  out.setDiskFreeBytes(report.disk_free_bytes);
+  out.setDiskReserveBytes(report.disk_reserve_bytes);
+  out.setFsyncUs(report.fsync_us);
+  out.setDiskReadUs(report.disk_read_us);
+  out.setMemoryBytes(report.memory_bytes);
+  out.setMemoryBudgetBytes(report.memory_budget_bytes);
+  out.setIdentityEndsMs(report.identity_ends_ms);
+  out.setLastBackupMs(report.last_backup_ms);
+  out.setQuarantined(report.quarantined);
+  out.setExpiryHeldBack(report.expiry_held_back);
+  out.setTransfers(report.transfers);
+  out.setTransfersLeftMs(report.transfers_left_ms);
+  out.setWindowMs(report.window_ms);
+  out.setReads(report.reads);
+  out.setWrites(report.writes);
+  out.setFailures(report.failures);
+  out.setP50Us(report.p50_us);
+  out.setP99Us(report.p99_us);
+  auto unreachable = out.initUnreachable(Size(report.unreachable.size()));
+  for (unsigned i = 0; i < unreachable.size(); ++i)
+    unreachable.set(i, replica::Index(report.unreachable[i]));
+  auto next = report.lagging.begin();
+  for (auto lag : out.initLagging(Size(report.lagging.size()))) {
+    lag.setNode(replica::Index(next->first));
+    lag.setMs(next++->second);
+  }
+}
+
+absl::StatusOr<HealthReport> DecodeHealth(wire::HealthReport::Reader in) {
+  HealthReport report;
+  report.uptime_ms = in.getUptimeMs();
+  report.stalled_ms = in.getStalledMs();
+  report.disk_bytes = in.getDiskBytes();
+  report.disk_free_bytes = in.getDiskFreeBytes();
+  report.disk_reserve_bytes = in.getDiskReserveBytes();
+  report.fsync_us = in.getFsyncUs();
+  report.disk_read_us = in.getDiskReadUs();
+  report.memory_bytes = in.getMemoryBytes();
+  report.memory_budget_bytes = in.getMemoryBudgetBytes();
+  report.identity_ends_ms = in.getIdentityEndsMs();
+  report.last_backup_ms = in.getLastBackupMs();
+  report.quarantined = in.getQuarantined();
+  report.expiry_held_back = in.getExpiryHeldBack();
+  report.transfers = in.getTransfers();
+  report.transfers_left_ms = in.getTransfersLeftMs();
+  report.window_ms = in.getWindowMs();
+  report.reads = in.getReads();
+  report.writes = in.getWrites();
+  report.failures = in.getFailures();
+  report.p50_us = in.getP50Us();
+  report.p99_us = in.getP99Us();
+  if (std::max(in.getUnreachable().size(), in.getLagging().size()) >
+      replica::kMembersMax)
+    return absl::InvalidArgumentError("a health report names too many nodes");
+  for (const uint64_t id : in.getUnreachable())
+    report.unreachable.push_back(replica::NodeId{id});
+  for (const auto lag : in.getLagging())
+    report.lagging[replica::NodeId{lag.getNode()}] = lag.getMs();
+  return report;
+}
+
+void EncodeEdgesReply(const absl::StatusOr<EdgePage>& page,
+                      wire::EdgesReply::Builder out) {
+  if (!page.ok()) return EncodeError(page.status(), out.initError());
+  out.setMore(page->more);
+  auto next = page->edges.begin();
+  for (auto to : out.initEdges(Size(page->edges.size()))) {
+    const EdgeContact& edge = *next++;
+    to.setName(AsText(edge.name));
+    to.setAddress(AsText(edge.address));
+    to.setLastContactMs(edge.last_contact_ms);
+    to.setRefusals(edge.refusals);
+    to.setLastRefusalMs(edge.last_refusal_ms);
+    to.setLastRefusal(AsText(edge.last_refusal));
+  }
+}
+
+absl::StatusOr<EdgePage> DecodeEdgesReply(wire::EdgesReply::Reader in) {
+  return Guarded([&]() -> absl::StatusOr<EdgePage> {
+    if (in.hasError()) return DecodeError(in.getError());
+    if (in.getEdges().size() > kEdgesPerPage)
+      return absl::InvalidArgumentError("the reply lists too many edges");
+    EdgePage page{{}, in.getMore()};
+    for (const auto edge : in.getEdges()) {
+      page.edges.push_back(
+          {AsString(edge.getName()), AsString(edge.getAddress()),
+           edge.getLastContactMs(), edge.getRefusals(), edge.getLastRefusalMs(),
+           AsString(edge.getLastRefusal())});
+    }
+    return page;
+  });
+}
+
+void EncodeInspectReply(const absl::StatusOr<replica::ObjectCopy>& copy,
+                        wire::InspectReply::Builder out) {
+  if (!copy.ok()) return EncodeError(copy.status(), out.initError());
+  constexpr size_t kLeafOverheadBytes = 32;
+  const std::string seen = copy->seen.Encode();
+  const auto& leaves = copy->page.leaves.children();
+  size_t size = seen.size();
+  for (const auto& [path, leaf] : leaves)
+    size +=
+        path.bytes().size() + crdt::EntriesBytesMax(leaf) + kLeafOverheadBytes;
+  if (size > kClientFrameBytesMax / 4 * 3)
+    return EncodeError(
+        absl::ResourceExhaustedError(absl::StrCat(
+            "the object is too large to inspect: ", size, " bytes")),
+        out.initError());
+  out.setSeen(AsData(seen));
+  if (copy->page.truncated) out.setEnd(AsData(copy->page.end.bytes()));
+  auto next = leaves.begin();
+  for (auto to : out.initLeaves(Size(leaves.size()))) {
+    const auto& [path, leaf] = *next++;
+    std::string bytes;
+    crdt::Writer writer(&bytes);
+    crdt::AppendLeaf(
+        writer, crdt::LeafTypeOf(copy->seen.object.type, path.bytes()), leaf);
+    to.setPath(AsData(path.bytes()));
+    to.setLeaf(AsData(bytes));
+  }
+}
+
+absl::StatusOr<replica::ObjectCopy> DecodeInspectReply(
+    wire::InspectReply::Reader in) {
+  return Guarded([&]() -> absl::StatusOr<replica::ObjectCopy> {
+    if (in.hasError()) return DecodeError(in.getError());
+    replica::ObjectCopy copy;
+    DOVETAIL_ASSIGN_OR_RETURN(
+        copy.seen, crdt::ObservedToken::Decode(AsString(in.getSeen())));
+    copy.page.truncated = in.hasEnd();
+    copy.page.end =
+        crdt::Path::FromTrustedBytes(AsString(in.getEnd()));  // only compared
+    for (const auto item : in.getLeaves()) {
+      const std::string path = AsString(item.getPath());
+      const std::string bytes = AsString(item.getLeaf());
+      DOVETAIL_ASSIGN_OR_RETURN(
+          const auto parsed, crdt::ParseLeafPath(copy.seen.object.type, path));
+      crdt::Reader reader(bytes);
+      crdt::Leaf leaf = crdt::ReadLeaf(reader, parsed.leaf_type);
+      DOVETAIL_RETURN_IF_ERROR(reader.Finish());
+      copy.page.leaves.Set(crdt::Path::FromTrustedBytes(path), std::move(leaf));
+    }
+    return copy;
+  });
+}
+
+}  // namespace dovetail::net

@@ -1,0 +1,410 @@
+#include "src/console/health.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/string_view.h"
+#include "absl/time/time.h"
+#include "crdt/text.h"
+#include "net/tls/identity.h"
+#include "src/console/phrases.h"
+
+namespace dovetail::console {
+namespace {
+
+using enum Severity;
+using net::ClusterMember;
+using net::HealthReport;
+using replica::NodeId;
+
+// src/package/monitoring/alerts.yml has the same thresholds.
+constexpr uint64_t kSlowFsyncUs = 200'000;
+constexpr uint64_t kSlowDiskReadUs = 20'000;
+constexpr uint64_t kDiskFreePercentMin = 10;
+constexpr uint64_t kMemoryPercentMax = 85;
+constexpr uint64_t kLagMsMax = 60'000;
+constexpr absl::Duration kCertificateUrgent = absl::Hours(72);
+
+// Nodes with the same problem share a finding. NODE stands for the first.
+struct Problem {
+  Severity severity;
+  const char* kind;
+  const char* title;
+  const char* advice;
+  const char* command = "";
+};
+
+constexpr Problem kUnreachable{
+    kDegraded, "unreachable", "Unreachable",
+    "Start the node or repair its network. Only if it is gone for good:",
+    "dovetail cluster remove NODE"};
+constexpr Problem kBrokenLinks{
+    kDegraded, "partial_partition", "Partial network partition",
+    "Check the firewall and the advertised peer addresses:",
+    "dovetail cluster members"};
+constexpr Problem kStalled{kCritical, "stalled", "Not serving requests",
+                           "Check its disk and log. Before restarting it:",
+                           "dovetail cluster health --can-stop NODE"};
+constexpr char kFreeSpace[] =
+    "Move old backups away, enlarge the disk, or start another node and run:";
+constexpr Problem kDiskFull{kCritical, "disk_full",
+                            "Disk full, writes are rejected", kFreeSpace,
+                            "dovetail cluster join"};
+constexpr Problem kDiskLow{kDegraded, "disk_nearly_full", "Disk nearly full",
+                           kFreeSpace, "dovetail cluster join"};
+constexpr Problem kSlowDisk{
+    kDegraded, "slow_disk", "Slow disk",
+    "Check the device and what else uses it. To move its data to a new node:",
+    "dovetail cluster replace NODE NEW"};
+constexpr Problem kSlowNode{
+    kHealthy, "slow_node", "Slow to answer reads",
+    "Reads avoid it. If this persists, check its CPU and network."};
+constexpr char kRenew[] =
+    "Renew it, and copy the new file to the node, which reloads it:";
+constexpr Problem kExpiring{kDegraded, "certificate", "Certificate expiring",
+                            kRenew, "dovetail ca renew"};
+constexpr Problem kExpiringNow{kCritical, "certificate", "Certificate expiring",
+                               kRenew, "dovetail ca renew"};
+constexpr Problem kCorrupt{
+    kDegraded, "corruption", "Corrupt data",
+    "The node repairs it from other replicas. If the disk is failing:",
+    "dovetail cluster replace NODE NEW"};
+constexpr Problem kMemory{
+    kDegraded, "memory", "Low on memory",
+    "Clients are throttled. Add memory, or reduce the node's caches."};
+constexpr Problem kClock{
+    kDegraded, "clock", "Clock not confirmed by its peers",
+    "Expired objects stay on disk. Check the time synchronization:",
+    "timedatectl"};
+constexpr Problem kFailing{
+    kDegraded, "failing_requests", "Requests are failing",
+    "The outcome label of the request metrics shows why."};
+constexpr Problem kLagging{
+    kDegraded, "lag", "Replica is behind",
+    "It catches up by itself. If the lag grows, check its load and network:",
+    "dovetail cluster status"};
+constexpr Problem kBootstrapping{
+    kHealthy, "transfers", "Receiving data",
+    "To follow the progress:", "dovetail cluster transfers"};
+constexpr Problem kNoReport{
+    kHealthy, "no_report", "No health report",
+    "It has just connected, or a node runs an earlier release."};
+constexpr Problem kOut{kHealthy, "out", "Taken out as dead",
+                       "Reset counters are not garbage-collected meanwhile. If "
+                       "it is gone for good:",
+                       "dovetail cluster remove NODE"};
+
+// Partitions in which the owners that are not `absent` are no majority of some
+// region. With `owner`, only its partitions and its region count.
+uint32_t CountWithoutMajority(const replica::Ring& ring,
+                              const std::set<NodeId>& absent,
+                              const ClusterMember* owner = nullptr) {
+  uint32_t count = 0;
+  for (uint32_t p = 0; !absent.empty() && p < ring.partitions(); ++p) {
+    const auto partition = static_cast<replica::PartitionId>(p);
+    if (owner != nullptr && !ring.Owns(owner->id, partition)) continue;
+    std::map<absl::string_view, uint32_t> by_region;
+    uint32_t total = 0;
+    bool lost = false;
+    for (const NodeId id : ring.Owners(partition)) {
+      if (!absent.contains(id)) continue;
+      const std::string& region = ring.Find(id)->region;
+      lost |= 2 * ++total >= ring.replicas();
+      // With fewer than three, a region relies on the others anyway.
+      if (ring.replicas(region) >= 3 &&
+          (owner == nullptr || owner->region == region))
+        lost |= 2 * ++by_region[region] >= ring.replicas(region);
+    }
+    count += lost ? 1 : 0;
+  }
+  return count;
+}
+
+// The largest lag that any peer reports, in ms.
+std::map<NodeId, uint64_t> LagsIn(const ClusterView& view) {
+  std::map<NodeId, uint64_t> lags;
+  for (const ClusterMember& member : view.members) {
+    if (!member.health) continue;
+    for (const auto& [peer, ms] : member.health->lagging)
+      lags[peer] = std::max(lags[peer], ms);
+  }
+  return lags;
+}
+
+class Assessment {
+ public:
+  Assessment(const Survey& cluster, absl::Time now)
+      : cluster_(cluster),
+        view_(cluster.view),
+        now_(now),
+        lags_(LagsIn(view_)) {
+    for (const ClusterMember& member : view_.members) {
+      if (member.in_ring && !member.reachable) down_.insert(member.id);
+    }
+  }
+
+  Health Run() && {
+    CheckQuorums();
+    for (const ClusterMember& member : view_.members) {
+      if (down_.contains(member.id))
+        Note(kUnreachable, member.name,
+             member.condition == net::Condition::kDead
+                 ? "for " + DurationText(member.since)
+                 : "");
+    }
+    for (const ClusterMember& member : view_.members) {
+      if (!member.reachable) continue;
+      CheckCertificate(member);
+      if (!member.health) {
+        Note(kNoReport, member.name, "");
+        continue;
+      }
+      CheckDisk(member.name, *member.health);
+      CheckService(member, *member.health);
+    }
+    CheckSettings();
+    for (const auto& [problem, group] : groups_)
+      findings_[group.finding].summary =
+          absl::StrCat(problem->title, ": ", ShortList(group.details));
+    std::ranges::stable_sort(findings_, std::greater(), &Finding::severity);
+    const Severity worst =
+        findings_.empty() ? kHealthy : findings_.front().severity;
+    return {worst, std::move(findings_)};
+  }
+
+ private:
+  void Note(const Problem& problem, const std::string& node,
+            absl::string_view detail) {
+    const auto [group, added] =
+        groups_.try_emplace(&problem, Group{findings_.size(), {}});
+    if (added) {
+      // The command is meant to be pasted into a shell.
+      const std::string name = crdt::Word(node) == node ? node : "NODE";
+      findings_.push_back(
+          {problem.severity, problem.kind, "", problem.advice,
+           absl::StrReplaceAll(problem.command, {{"NODE", name}})});
+    }
+    findings_[group->second.finding].nodes.push_back(node);
+    group->second.details.push_back(
+        detail.empty() ? crdt::Word(node)
+                       : absl::StrCat(crdt::Word(node), " (", detail, ")"));
+  }
+
+  void CheckQuorums() {
+    const replica::Ring& ring = *cluster_.ring;
+    const uint32_t lost = CountWithoutMajority(ring, down_);
+    if (lost == 0) return;
+    const bool minority = 2 * down_.size() >= ring.spec().members.size();
+    findings_.push_back(
+        {kCritical, "no_quorum",
+         absl::StrCat("No quorum: ", lost, " of ", ring.partitions(),
+                      " partitions lack a majority of their replicas"),
+         minority ? absl::StrCat(
+                        crdt::Word(view_.node_name),
+                        " may be the node that is cut off. Ask another one:")
+                  : "Strict requests fail there, and others may miss writes. "
+                    "Bring the unreachable nodes back.",
+         minority ? "dovetail --node HOST:PORT cluster health" : ""});
+  }
+
+  void CheckCertificate(const ClusterMember& member) {
+    const uint64_t ends_ms =
+        member.health ? member.health->identity_ends_ms : 0;
+    const absl::Duration left =
+        (ends_ms == 0 ? member.identity_ends
+                      : absl::UnixEpoch() + absl::Milliseconds(ends_ms)) -
+        now_;
+    if (left > net::kWarnBeforeEnd) return;
+    Note(left < kCertificateUrgent ? kExpiringNow : kExpiring, member.name,
+         left > absl::ZeroDuration() ? "in " + DurationText(left) : "expired");
+  }
+
+  void CheckDisk(const std::string& node, const HealthReport& report) {
+    const uint64_t free = report.disk_free_bytes;
+    if (report.disk_bytes > 0 &&
+        free < std::max(2 * report.disk_reserve_bytes,
+                        report.disk_bytes / 100 * kDiskFreePercentMin)) {
+      Note(free < report.disk_reserve_bytes ? kDiskFull : kDiskLow, node,
+           absl::StrCat(BytesText(free), " of ", BytesText(report.disk_bytes),
+                        " free"));
+    }
+    if (report.fsync_us >= kSlowFsyncUs) {
+      Note(kSlowDisk, node,
+           "an fsync takes " +
+               DurationText(absl::Microseconds(report.fsync_us)));
+    } else if (report.disk_read_us >= kSlowDiskReadUs) {
+      Note(kSlowDisk, node,
+           "a read takes " +
+               DurationText(absl::Microseconds(report.disk_read_us)));
+    }
+    if (report.quarantined > 0)
+      Note(kCorrupt, node, Counted(report.quarantined, "partition"));
+  }
+
+  void CheckService(const ClusterMember& member, const HealthReport& report) {
+    const std::string& node = member.name;
+    if (report.stalled_ms >= net::kStalledMs)
+      Note(kStalled, node,
+           "for " + DurationText(absl::Milliseconds(report.stalled_ms)));
+    if (report.memory_budget_bytes > 0 &&
+        report.memory_bytes >
+            report.memory_budget_bytes / 100 * kMemoryPercentMax)
+      Note(kMemory, node,
+           absl::StrCat(BytesText(report.memory_bytes), " of ",
+                        BytesText(report.memory_budget_bytes), " used"));
+    if (report.expiry_held_back > 0) Note(kClock, node, "");
+    if (const uint64_t requests = report.reads + report.writes;
+        report.failures > std::max<uint64_t>(requests / 100, 2))
+      Note(kFailing, node,
+           absl::StrCat(report.failures, " of the last ", requests));
+    if (report.transfers > 0) {
+      Note(kBootstrapping, node, Counted(report.transfers, "partition"));
+    } else if (lags_[member.id] > kLagMsMax) {
+      Note(kLagging, node,
+           "by " + DurationText(absl::Milliseconds(lags_[member.id])));
+    }
+    if (member.slow_for.size() > 1) Note(kSlowNode, node, "");
+    CheckLinks(node, report);
+  }
+
+  // Nodes that have just started are still connecting.
+  void CheckLinks(const std::string& node, const HealthReport& report) {
+    constexpr uint64_t kConnectingMs = 10'000;
+    std::vector<std::string> peers;
+    for (const NodeId id : report.unreachable) {
+      const ClusterMember* const peer =
+          down_.contains(id) ? nullptr : cluster_.Find(id);
+      if (peer != nullptr && peer->health &&
+          std::min(report.uptime_ms, peer->health->uptime_ms) > kConnectingMs)
+        peers.push_back(crdt::Word(peer->name));
+    }
+    if (!peers.empty())
+      Note(kBrokenLinks, node, "cannot reach " + ShortList(peers));
+  }
+
+  void CheckSettings() {
+    for (const std::string& warning : view_.warnings)
+      findings_.push_back(
+          {kDegraded, "redundancy", "Redundancy: " + warning, "", ""});
+    if (view_.transfers_paused)
+      findings_.push_back({kDegraded, "paused", "Transfers are paused",
+                           "Lost replicas are not rebuilt until you run:",
+                           "dovetail cluster resume"});
+    const std::set<std::string> passing = {"",          "steady", "down",
+                                           "transfers", "hold",   "paused"};
+    if (!passing.contains(view_.autopilot.reason))
+      findings_.push_back({kDegraded, "autopilot", "The autopilot is blocked",
+                           view_.autopilot.waiting,
+                           "dovetail cluster autopilot"});
+    if (const auto& voted = cluster_.config.ring->voted()) {
+      for (const replica::RingMember& member : voted->out)
+        Note(kOut, member.name, "");
+    }
+  }
+
+  struct Group {
+    size_t finding;
+    std::vector<std::string> details;
+  };
+
+  const Survey& cluster_;
+  const ClusterView& view_;
+  const absl::Time now_;
+  std::map<NodeId, uint64_t> lags_;
+  std::set<NodeId> down_;
+  std::vector<Finding> findings_;
+  std::map<const Problem*, Group> groups_;
+};
+
+// Null if requests can rely on it.
+const char* WhyUnreliable(const Survey& cluster, const ClusterMember& member,
+                          const std::map<NodeId, uint64_t>& lags) {
+  if (!member.reachable) return "is unreachable";
+  if (!member.load || member.load_age > absl::Seconds(5))
+    return "has not reported lately";
+  if (member.load->filling > 0 || member.load->epoch != cluster.ring->epoch())
+    return "is still receiving data";
+  if (lags.contains(member.id)) return "is catching up";
+  if (!member.health) return nullptr;  // an earlier release
+  const HealthReport& report = *member.health;
+  if (report.uptime_ms < 2 * net::kLagReportedMs) return "has just started";
+  if (report.quarantined > 0) return "has corrupt partitions";
+  if (report.disk_bytes > 0 &&
+      report.disk_free_bytes < report.disk_reserve_bytes)
+    return "has a full disk";
+  return report.stalled_ms >= net::kStalledMs ? "is not serving requests"
+                                              : nullptr;
+}
+
+}  // namespace
+
+const char* NameOf(Severity severity) {
+  if (severity == kHealthy) return "healthy";
+  return severity == kDegraded ? "degraded" : "critical";
+}
+
+Health AssessHealth(const Survey& cluster, absl::Time now) {
+  return Assessment(cluster, now).Run();
+}
+
+nlohmann::ordered_json ToJson(const Health& health) {
+  auto findings = nlohmann::ordered_json::array();
+  for (const Finding& it : health.findings) {
+    findings.push_back({{"severity", it.label()},
+                        {"kind", it.kind},
+                        {"nodes", it.nodes},
+                        {"summary", it.summary},
+                        {"advice", it.advice},
+                        {"command", it.command}});
+  }
+  return {{"verdict", NameOf(health.verdict)}, {"findings", findings}};
+}
+
+absl::StatusOr<std::vector<std::string>> ObjectionsToStopping(
+    const Survey& cluster, const std::string& node) {
+  const auto& members = cluster.view.members;
+  const auto stopped = std::ranges::find(members, node, &ClusterMember::name);
+  if (stopped == members.end())
+    return absl::InvalidArgumentError(
+        absl::StrCat("there is no node named ", crdt::Word(node),
+                     "; see `dovetail cluster members`"));
+  const auto lags = LagsIn(cluster.view);
+  std::set<NodeId> absent = {stopped->id};
+  std::vector<std::string> reasons;
+  bool moving = false;
+  for (const ClusterMember& member : members) {
+    if (member.id == stopped->id || member.partitions == 0) continue;
+    moving |= member.reachable && member.load &&
+              (member.load->filling > 0 ||
+               member.load->epoch != cluster.ring->epoch());
+    if (const char* const why = WhyUnreliable(cluster, member, lags)) {
+      absent.insert(member.id);
+      reasons.push_back(absl::StrCat(crdt::Word(member.name), " ", why));
+    }
+  }
+  std::vector<std::string> objections;
+  if (const uint32_t lost =
+          CountWithoutMajority(*cluster.ring, absent, &*stopped);
+      lost > 0) {
+    if (cluster.ring->replicas() < 3)
+      reasons.push_back(
+          absl::StrCat("the replication factor is ", cluster.ring->replicas()));
+    objections.push_back(absl::StrCat(
+        Counted(lost, "partition"),
+        " would lack a majority of up-to-date replicas: ", ShortList(reasons)));
+  }
+  if (moving && stopped->reachable && stopped->load && stopped->load->held > 0)
+    objections.push_back(
+        "data is moving, and this node may be a source; see `dovetail cluster "
+        "transfers`");
+  return objections;
+}
+
+}  // namespace dovetail::console

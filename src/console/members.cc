@@ -1,0 +1,58 @@
+#include "src/console/members.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+
+namespace dovetail::console {
+
+const net::ClusterMember* Survey::Find(replica::NodeId id) const {
+  const auto found =
+      std::ranges::find(view.members, id, &net::ClusterMember::id);
+  return found == view.members.end() ? nullptr : &*found;
+}
+
+absl::StatusOr<Survey> SurveyOf(ClusterView view,
+                                std::shared_ptr<const replica::Ring> earlier) {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      replica::ClusterConfig config,
+      replica::DecodeClusterConfig(
+          view.voting_config.empty() ? view.config : view.voting_config));
+  if (!config.ring)
+    return absl::FailedPreconditionError("the node has no ring");
+  if (earlier == nullptr || earlier->spec() != config.ring->ring())
+    earlier = replica::ComputeShared(config.ring->ring());
+  return Survey{std::move(view), std::move(config), std::move(earlier)};
+}
+
+absl::StatusOr<ClusterView> FetchWholeView(Client& client) {
+  DOVETAIL_ASSIGN_OR_RETURN(ClusterView view, client.Cluster());
+  const bool reduced = std::ranges::all_of(
+      view.members, [](const auto& it) { return it.peer_address.empty(); });
+  if (reduced) DOVETAIL_RETURN_IF_ERROR(client.Status().status());
+  return view;
+}
+
+absl::StatusOr<Survey> FetchSurvey(Client& client) {
+  DOVETAIL_ASSIGN_OR_RETURN(ClusterView view, FetchWholeView(client));
+  return SurveyOf(std::move(view));
+}
+
+absl::StatusOr<std::unique_ptr<Client>> ConnectToMember(
+    const net::ClusterMember& member, ClientOptions options) {
+  if (member.client_address.empty())
+    return absl::UnavailableError("its client address is not known");
+  options.route = false;
+  DOVETAIL_ASSIGN_OR_RETURN(auto client,
+                            Client::Connect({member.client_address}, options));
+  DOVETAIL_ASSIGN_OR_RETURN(const NodeStatus status, client->Status());
+  if (status.id == member.id) return client;
+  return absl::UnavailableError(absl::StrCat(
+      "its address ", member.client_address, " leads to another node, ",
+      status.name, "; correct its `advertise` setting"));
+}
+
+}  // namespace dovetail::console

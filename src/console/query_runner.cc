@@ -1,0 +1,292 @@
+#include "src/console/query_runner.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <future>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
+#include "crdt/check.h"
+#include "crdt/text.h"
+#include "net/io/steady_now.h"
+#include "src/client/answers.h"
+#include "src/console/health.h"
+#include "src/console/phrases.h"
+
+namespace dovetail::console {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr size_t kRowBytesShown = 300;
+constexpr size_t kValueBytesShown = 16 << 10;
+constexpr size_t kMembersAskedAtOnce = 16;
+// After this, no further member is asked.
+constexpr absl::Duration kAskMembersFor = absl::Seconds(2);
+
+Json TextOf(const std::string& bytes, size_t bytes_max = kRowBytesShown) {
+  const bool binary = !crdt::IsUtf8(bytes);
+  std::string shown = bytes.substr(0, bytes_max);
+  while (!binary && !crdt::IsUtf8(shown)) shown.pop_back();
+  return {{"text", binary ? absl::CHexEscape(shown) : shown},
+          {"binary", binary},
+          {"omitted", bytes.size() - shown.size()}};
+}
+
+Json RowOf(const Field& name) {
+  return {{"id", IdOf(name)},
+          {"name", TextOf(name.name)},
+          {"type", std::string(crdt::TypeName(name.type))}};
+}
+
+// Numbers are text, because JavaScript would round them.
+Json ValuesOf(const View& view, size_t bytes_max) {
+  Json values = Json::array();
+  if (view.type == Type::kCounter || view.type == Type::kHll) {
+    values.push_back(TextOf(absl::StrCat(view.number)));
+  } else if (view.type == Type::kEnableFlag ||
+             view.type == Type::kDisableFlag) {
+    values.push_back(TextOf(view.flag ? "true" : "false"));
+  } else {
+    for (const std::string& value : view.values)
+      values.push_back(TextOf(value, bytes_max));
+  }
+  return values;
+}
+
+Json FieldRow(const Field& field, const View& view) {
+  Json row = RowOf(field);
+  if (crdt::HasFields(field.type)) {
+    row["summary"] = Counted(view.fields.size(), "field");
+  } else if (crdt::HasElements(field.type)) {
+    row["summary"] = Counted(view.values.size(), "element");
+  } else {
+    row["values"] = ValuesOf(view, kRowBytesShown);
+  }
+  return row;
+}
+
+Json NodeRow(const net::ClusterMember& member) {
+  Json row = {
+      {"name", member.name},           {"region", member.region},
+      {"zone", member.zone},           {"address", member.client_address},
+      {"reachable", member.reachable}, {"in_ring", member.in_ring},
+      {"excluded", member.excluded},   {"partitions", member.partitions}};
+  if (member.load) {
+    row["data_bytes"] = member.load->data_bytes;
+    row["hints"] = member.load->hints;
+    row["transfer_rate"] = member.load->transfer_rate;
+  }
+  if (!member.health) return row;
+  using Report = net::HealthReport;
+  constexpr std::pair<const char*, uint64_t Report::*> kShown[] = {
+      {"uptime_ms", &Report::uptime_ms},
+      {"disk_bytes", &Report::disk_bytes},
+      {"disk_free_bytes", &Report::disk_free_bytes},
+      {"fsync_us", &Report::fsync_us},
+      {"last_backup_ms", &Report::last_backup_ms},
+      {"transfers", &Report::transfers},
+      {"transfers_left_ms", &Report::transfers_left_ms},
+      {"window_ms", &Report::window_ms},
+      {"reads", &Report::reads},
+      {"writes", &Report::writes},
+      {"failures", &Report::failures},
+      {"p50_us", &Report::p50_us},
+      {"p99_us", &Report::p99_us}};
+  for (const auto& [name, field] : kShown) row[name] = *member.health.*field;
+  return row;
+}
+
+// One edge, as all nodes have seen it.
+struct MergedEdge : net::EdgeContact {
+  std::string node;  // of the last contact
+
+  void Add(const net::EdgeContact& seen, const std::string& by) {
+    name = seen.name;
+    refusals += seen.refusals;
+    if (seen.last_contact_ms > last_contact_ms) {
+      last_contact_ms = seen.last_contact_ms;
+      address = seen.address;
+      node = by;
+    }
+    if (seen.last_refusal_ms > last_refusal_ms) {
+      last_refusal_ms = seen.last_refusal_ms;
+      last_refusal = seen.last_refusal;
+    }
+  }
+};
+
+}  // namespace
+
+QueryRunner::Answer QueryRunner::Run(const Query& query) {
+  if (const std::lock_guard lock(mutex_); client_ == nullptr) {
+    DOVETAIL_ASSIGN_OR_RETURN(client_, Client::Connect(nodes_, options_));
+  }
+  return std::visit([this](const auto& it) { return Run(*client_, it); },
+                    query);
+}
+
+QueryRunner::Answer QueryRunner::Run(Client& client, const OverviewQuery&) {
+  DOVETAIL_ASSIGN_OR_RETURN(ClusterView fetched, FetchWholeView(client));
+  const std::lock_guard lock(mutex_);
+  DOVETAIL_ASSIGN_OR_RETURN(const Survey cluster,
+                            SurveyOf(std::move(fetched), ring_));
+  ring_ = cluster.ring;
+  const ClusterView& view = cluster.view;
+  Json answer = {{"cluster", view.cluster},
+                 {"node", view.node_name},
+                 {"now_ms", net::WallMs()},
+                 {"epoch", ring_->epoch()},
+                 {"partitions", ring_->partitions()},
+                 {"replicas", ring_->replicas()},
+                 {"paused", view.transfers_paused},
+                 {"autopilot",
+                  {{"state", view.autopilot.state},
+                   {"next", view.autopilot.next},
+                   {"waiting", view.autopilot.waiting}}},
+                 {"health", ToJson(AssessHealth(cluster, absl::Now()))}};
+  Json& nodes = answer["nodes"] = Json::array();
+  for (const net::ClusterMember& member : view.members)
+    nodes.push_back(NodeRow(member));
+  return answer;
+}
+
+// A node knows only the buckets of its own partitions.
+QueryRunner::Answer QueryRunner::Run(Client& client, const ListBuckets& query) {
+  DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, FetchWholeView(client));
+  std::mutex mutex;
+  std::set<std::string> names;
+  bool more = false;
+  const auto silent =
+      AskMembers(view, [&](const auto&, Client& member) -> absl::Status {
+        DOVETAIL_ASSIGN_OR_RETURN(const BucketPage page, member.Buckets(query));
+        const std::lock_guard lock(mutex);
+        for (const BucketView& it : page.buckets) names.insert(it.bucket);
+        more |= page.more || names.size() > kRowsPerPage;
+        while (names.size() > kRowsPerPage) names.erase(std::prev(names.end()));
+        return absl::OkStatus();
+      });
+  Json rows = Json::array();
+  for (const std::string& name : names)
+    rows.push_back(
+        {{"id", absl::BytesToHexString(name)}, {"name", TextOf(name)}});
+  return Json{{"rows", rows},
+              {"next", more && !rows.empty() ? rows.back()["id"] : Json()},
+              {"silent", ShortList(silent)}};
+}
+
+QueryRunner::Answer QueryRunner::Run(Client& client,
+                                     const replica::ListRequest& query) {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const Listing page,
+      client.List(query.bucket, query.prefix, query.after, query.limit));
+  Json rows = Json::array();
+  for (const ObjectId& object : page.objects)
+    rows.push_back(RowOf({object.key, object.type}));
+  return Json{
+      {"rows", rows},
+      {"next", page.more && !rows.empty() ? rows.back()["id"] : Json()}};
+}
+
+QueryRunner::Answer QueryRunner::Run(Client& client,
+                                     const replica::ReadRequest& query) {
+  const auto read =
+      internal::ToView(std::move(client.Execute({query}).front()));
+  if (const auto field = crdt::OversizeFieldOf(read.status())) {
+    Json row = RowOf(*field);
+    row["summary"] = "more than 2 MiB";
+    return Json{{"present", true},
+                {"rows", Json::array({row})},
+                {"next", IdOf(*field)}};
+  }
+  if (!read.ok()) return read.status();
+  const View& view = read->value;
+  Json answer = {{"present", read->present},
+                 {"replicas", read->receipt.nodes.size()}};
+  if (read->expires) answer["expires_ms"] = absl::ToUnixMillis(*read->expires);
+  if (crdt::HasFields(view.type)) {
+    answer["rows"] = Json::array();
+    for (const auto& [field, inner] : view.fields)
+      answer["rows"].push_back(FieldRow(field, inner));
+    if (read->more && !view.fields.empty())
+      answer["next"] = IdOf(view.fields.back().first);
+  } else {
+    answer["values"] = ValuesOf(
+        view, crdt::HasElements(view.type) ? kRowBytesShown : kValueBytesShown);
+    if (read->more && !view.values.empty())
+      answer["next"] = IdOf({view.values.back(), view.type});
+  }
+  return answer;
+}
+
+QueryRunner::Answer QueryRunner::Run(Client& client, const EdgesQuery& query) {
+  DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, FetchWholeView(client));
+  std::mutex mutex;
+  std::map<std::string, MergedEdge> by_name;
+  bool more = false;
+  const auto silent =
+      AskMembers(view, [&](const auto& member, Client& its) -> absl::Status {
+        DOVETAIL_ASSIGN_OR_RETURN(const net::EdgePage page,
+                                  its.Edges(query.filter));
+        const std::lock_guard lock(mutex);
+        for (const net::EdgeContact& edge : page.edges)
+          by_name[edge.name].Add(edge, member.name);
+        more |= page.more || by_name.size() > net::kEdgesPerPage;
+        return absl::OkStatus();
+      });
+  std::vector<MergedEdge> edges;
+  for (auto& [name, edge] : by_name) edges.push_back(std::move(edge));
+  std::ranges::sort(edges, net::IsListedBefore);
+  edges.resize(std::min(edges.size(), net::kEdgesPerPage));
+  Json rows = Json::array();
+  for (const MergedEdge& it : edges) {
+    rows.push_back(
+        {{"name", it.name},
+         {"address", it.address},
+         {"node", it.node},
+         {"last_contact_ms", it.last_contact_ms},
+         {"refusals", it.refusals},
+         {"last_refusal_ms", it.last_refusal_ms},
+         {"last_refusal", query.with_reasons ? it.last_refusal : ""}});
+  }
+  return Json{{"rows", rows},
+              {"more", more},
+              {"silent", ShortList(silent)},
+              {"now_ms", net::WallMs()}};
+}
+
+std::vector<std::string> QueryRunner::AskMembers(
+    const ClusterView& view,
+    absl::FunctionRef<absl::Status(const net::ClusterMember&, Client&)> ask)
+    const {
+  const absl::Duration deadline = net::SteadyNow() + kAskMembersFor;
+  std::vector<std::string> silent(view.members.size());
+  std::atomic<size_t> next = 0;
+  const auto answers = [&](const net::ClusterMember& member) {
+    if (member.id == view.node && nodes_.size() == 1)
+      return ask(member, *client_).ok();
+    if (!member.reachable || net::SteadyNow() > deadline) return false;
+    const auto client = ConnectToMember(member, options_);
+    return client.ok() && ask(member, **client).ok();
+  };
+  std::vector<std::future<void>> workers;
+  while (workers.size() < std::min(silent.size(), kMembersAskedAtOnce)) {
+    workers.push_back(
+        std::async(std::launch::async | std::launch::deferred, [&] {
+          for (size_t i = next++; i < silent.size(); i = next++) {
+            if (!answers(view.members[i])) silent[i] = view.members[i].name;
+          }
+        }));
+  }
+  for (auto& worker : workers) worker.get();
+  std::erase(silent, "");
+  return silent;
+}
+
+}  // namespace dovetail::console

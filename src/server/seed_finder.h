@@ -1,0 +1,42 @@
+// Finds members that have moved. While a ring member is unreachable, it asks
+// the nodes of `join` where their peers are. A name is looked up each time, and
+// all of its addresses are asked.
+#ifndef DOVETAIL_SRC_SERVER_SEED_FINDER_H_
+#define DOVETAIL_SRC_SERVER_SEED_FINDER_H_
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "net/node.h"
+#include "src/client/session.h"
+#include "src/server/config.h"
+
+namespace dovetail::server {
+
+class SeedFinder : public std::enable_shared_from_this<SeedFinder> {
+ public:
+  // The references must outlive it.
+  SeedFinder(net::EventLoop& loop, net::Node& node, const Config& config,
+             std::shared_ptr<net::Trust> trust)
+      : loop_(loop), node_(node), config_(config), trust_(std::move(trust)) {}
+
+  void Start() { Round(); }
+
+ private:
+  void Round();
+  void Ask(const net::Endpoint& seed);
+  void OnView(const net::ClusterView& view);
+
+  net::EventLoop& loop_;
+  net::Node& node_;
+  const Config& config_;
+  const std::shared_ptr<net::Trust> trust_;
+  std::vector<std::unique_ptr<internal::Session>> sessions_;  // of this round
+  uint64_t rounds_missing_ = 0;
+};
+
+}  // namespace dovetail::server
+
+#endif  // DOVETAIL_SRC_SERVER_SEED_FINDER_H_
