@@ -1,6 +1,9 @@
 #include "src/c/edge_database.h"
 
+#include <atomic>
 #include <cstdint>
+#include <cstdio>
+#include <cstdlib>
 #include <mutex>
 
 #include "absl/status/statusor.h"
@@ -15,18 +18,38 @@ absl::Duration SyncTimeout(absl::Duration given) {
   return given > absl::ZeroDuration() ? given : absl::Seconds(30);
 }
 
+// RocksDB's thread pools are global, and are not restarted in a child.
+bool RocksDbThreadsAreGone() {
+  static const ForkCheck first_use;
+  return first_use.inherited();
+}
+
+// Its static destructors wait for those threads, which hangs or crashes a
+// child. Exit handlers run in reverse order, so call this after they are
+// registered.
+void SkipRocksDbDestructorsInChildren() {
+  const auto handler = [](int status, void*) {
+    if (!RocksDbThreadsAreGone()) return;
+    std::fflush(nullptr);
+    std::_Exit(status);
+  };
+  DOVETAIL_CHECK(on_exit(handler, nullptr) == 0);
+}
+
 }  // namespace
 
 Outcome EdgeDatabase::Open(const std::string& directory,
                            const EdgeOptions& options) {
-  // RocksDB's thread pools are global, and are not restarted in a child.
-  static const ForkCheck rocksdb_threads;
-  if (rocksdb_threads.inherited()) {
+  if (RocksDbThreadsAreGone()) {
     return {absl::FailedPreconditionError(
         "cannot open an edge after fork() because the parent process has "
         "opened one; fork earlier, or spawn a new process")};
   }
   auto edge = Edge::Open(directory, options);
+  // A failed attempt may have created only some of RocksDB's static objects.
+  static std::atomic<bool> has_opened = false;
+  if (!has_opened) SkipRocksDbDestructorsInChildren();
+  if (edge.ok()) has_opened = true;
   if (!edge.ok()) return {edge.status()};
   return OutcomeOf(std::make_shared<EdgeDatabase>(
       std::make_shared<EdgeWorker>(*std::move(edge)), std::nullopt));

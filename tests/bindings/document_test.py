@@ -123,7 +123,7 @@ class Documents(ClusterCase):
             for edit in ('{"a": 2, "b": {"c": 1}}', '{"a": 1, "b": {"c": 2}}'):
                 new.write_text(edit)
                 run("save", new, "--original", old)
-            for bad, why in [(b"", "end of input"), (b"[]", "object"),
+            for bad, why in [(b"", "column 1"), (b"[]", "object"),
                              (b'{"a": 1, "a": 2}', "duplicate"),
                              (b"{} {}", "line 1"), (b"[" * 10**6, "deeper"),
                              ("{}".encode("utf-16"), "UTF-8")]:
