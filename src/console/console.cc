@@ -92,8 +92,8 @@ void Console::Handle(const net::HttpRequest& request,
     return respond({404, "not found\n"});
   }
   absl::StatusOr<Query> query = ParseQuery(request.path, request.query);
-  const absl::Status allowed =
-      query.ok() ? options_.authorize(request, *query) : query.status();
+  if (!query.ok()) return respond({400, ErrorResponse(query.status()).body});
+  const absl::Status allowed = options_.authorize(request, *query);
   if (!allowed.ok()) return respond(ErrorResponse(allowed));
   if (workers_ == nullptr) workers_ = std::make_unique<Workers>();
   if (workers_->queued >= kQueuedQueriesMax)

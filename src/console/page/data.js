@@ -1,0 +1,113 @@
+// The data browser: buckets, their keys, and values, one page at a time.
+// The location is {bucket, prefix, path, after}, as ../queries.h describes.
+
+import {fromHex, query, queryString, toHex} from "./api.js";
+import {byId, element, link, note, show, table, userText} from "./dom.js";
+import {counted} from "./format.js";
+
+const SET_TYPES = ["set", "rwset", "gset"];
+const href = (place) => `#data?${queryString(place)}`;
+const typeOf = (path) => path.split(".").at(-1);
+
+function showPath({bucket, path}) {
+  const steps = path?.split("/") ?? [];
+  const step = (id, place) =>
+    [" / ", link(href(place), userText(fromHex(id.split(".")[0])))];
+  show(byId("path"), link("#data", "Buckets"), bucket && step(bucket, {bucket}),
+    steps.map((id, i) =>
+      step(id, {bucket, path: steps.slice(0, i + 1).join("/")})),
+    path && [" ", element("span.tag", typeOf(path))]);
+}
+
+// An identity may have access to a bucket, or a prefix, that it cannot list.
+function showForm({bucket, prefix = "", path}) {
+  const form = byId("find");
+  const [input, button] = form.elements;
+  form.hidden = Boolean(path);
+  input.placeholder = input.ariaLabel = bucket ? "Key prefix" : "Bucket name";
+  input.value = fromHex(prefix).text;
+  show(button, bucket ? "Filter" : "Open");
+  form.onsubmit = (event) => {
+    event.preventDefault();
+    const typed = toHex(input.value);
+    location.hash = href(bucket ? {bucket, prefix: typed} : {bucket: typed});
+  };
+}
+
+const buckets = ({rows, silent}) => [
+  rows.length === 0 ? note("There are no buckets.") : table(["Bucket"],
+    rows.map(({id, name}) => [link(href({bucket: id}), userText(name))])),
+  silent && note(`The list may be incomplete: no response from ${silent}.`),
+];
+
+const keys = ({rows}, {bucket}) => rows.length === 0 ? note("No key matches.") :
+  table(["Key", "Type"], rows.map(({id, name, type}) =>
+    [link(href({bucket, path: id}), userText(name)), type]));
+
+const sideBySide = (values) =>
+  element("ul.values", values.map((value) => element("li", userText(value))));
+
+function fields(rows, {bucket, path}) {
+  const open = ({id}, label) =>
+    link(href({bucket, path: `${path}/${id}`}), label);
+  const content = ({summary, values}) => summary ??
+    (values.length > 1 ? sideBySide(values) : values.map(userText));
+  switch (typeOf(path)) {
+    case "list":
+      return table(["Item"], rows.map((row) => [content(row)]));
+    case "zset":
+      return table(["Member", "Score"],
+        rows.map((row) => [userText(row.name), content(row)]));
+    default:
+      return table(["Field", "Type", "Value"], rows.map(
+        (row) => [open(row, userText(row.name)), row.type, content(row)]));
+  }
+}
+
+function leaf(values, type) {
+  if (SET_TYPES.includes(type))
+    return table(["Element"], values.map((it) => [userText(it)]));
+  return [
+    type === "hll" && note("Estimated number of distinct elements:"),
+    values.length > 1 && element("p",
+      element("b", `${values.length} concurrent values. `),
+      "None of these writes saw another. One that has seen them replaces them."),
+    sideBySide(values),
+  ];
+}
+
+function value({present, rows, values, replicas, expires_ms}, place) {
+  if (!present) return note("There is no value here.");
+  return [
+    rows ? fields(rows, place) : leaf(values, typeOf(place.path)),
+    note(replicas > 0 && `Read from ${counted(replicas, "replica")}. `,
+      expires_ms && `Expires ${new Date(expires_ms).toLocaleString()}.`),
+  ];
+}
+
+const PAGES = {buckets, keys, value};
+
+function pageOf({bucket, path}) {
+  if (!bucket) return "buckets";
+  return path ? "value" : "keys";
+}
+
+export const data = {
+  enter(place) {
+    if (document.activeElement.closest("#contents, #pages"))
+      byId("path").focus();
+    showPath(place);
+    showForm(place);
+    show(byId("contents"));
+    show(byId("pages"));
+  },
+  load: (place) => query(pageOf(place), place),
+  // A listing queries the whole cluster, so only values refresh by themselves.
+  refreshMs: ({path}, backoff) => path ? Math.max(2000, backoff) : null,
+  render(answer, place) {
+    show(byId("contents"), PAGES[pageOf(place)](answer, place));
+    show(byId("pages"),
+      place.after && link(href({...place, after: undefined}), "First page"),
+      answer.next && link(href({...place, after: answer.next}), "Next page"));
+  },
+};
