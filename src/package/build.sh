@@ -26,6 +26,7 @@ source=$output/dovetail-$version
 mkdir -p "$source/manual" "$source/completion"
 cd "$source"
 cp -r "$package/debian" debian
+cp -r "$package/monitoring" monitoring
 cp -r "$package/../../docs" docs
 for library in librocksdb-dev lua-bitop-dev libjs-dygraphs; do
   cp "/usr/share/doc/$library/copyright" "copyright.$library"
