@@ -46,7 +46,8 @@ absl::StatusOr<std::optional<CommandLine>> ParseCommandLine(int argc,
                "edges of their cluster yet");
   app.footer(
       "The first start of a node names its cluster: with --member a new one, "
-      "with --join an existing one.\nLater starts need only --data-dir.\n"
+      "with --join an existing one.\nThe data directory remembers the cluster "
+      "and the two listening addresses.\n"
       "Each setting is also an environment variable, as in DOVETAILD_DATA_DIR; "
       "flags override it.\nExit "
       "status: 0 clean stop, 1 could not start or continue, 2 wrong "

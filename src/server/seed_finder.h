@@ -1,6 +1,6 @@
 // Finds members that have moved. While a ring member is unreachable, it asks
 // the nodes of `join` where their peers are. A name is looked up each time, and
-// all of its addresses are asked.
+// a few of its addresses are asked.
 #ifndef DOVETAIL_SRC_SERVER_SEED_FINDER_H_
 #define DOVETAIL_SRC_SERVER_SEED_FINDER_H_
 

@@ -215,7 +215,7 @@ absl::StatusOr<ClusterState> StartState(
     DOVETAIL_ASSIGN_OR_RETURN(state.config.ring, RingOf(config));
     state.peers = PeersOf(config);
   }
-  const bool listed = !config.members.empty();
+  const bool listed = !config.members.empty() || !config.advertise.host.empty();
   const replica::MemberRecord before = state.self;
   state.self = SelfOf(config);
   if (!listed && config.listen == state.listen) {
