@@ -6,6 +6,7 @@
 #include "fuzz/choices.h"
 #include "fuzz/segment.h"
 #include "net/wire/client_codec.h"
+#include "net/wire/health_codec.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace dovetail::net;
@@ -20,6 +21,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   };
   one_of(DecodeResults, DecodeListReply, DecodeHello, DecodeStatus,
          DecodeDigests, DecodeClusterView, DecodeClusterAdminReply,
-         DecodeBucketReply, DecodeRightsReply, DecodeBackupReply);
+         DecodeBucketReply, DecodeRightsReply, DecodeBackupReply,
+         DecodeEdgesReply, DecodeInspectReply);
   return 0;
 }

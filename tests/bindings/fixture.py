@@ -36,13 +36,18 @@ def blocks(page, language):
 
 class ClusterCase(unittest.TestCase):
     secured = True
+    settings = ""
+
+    @classmethod
+    def make_cluster(cls, **given):
+        return Cluster(str(BIN), str(cls.folder),
+                       f"{harness.PATIENT_SETTINGS}\n{cls.settings}",
+                       secured=cls.secured, **given)
 
     @classmethod
     def setUpClass(cls):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        cls.cluster = cls.enterClassContext(Cluster(
-            str(BIN), str(cls.folder), harness.PATIENT_SETTINGS,
-            secured=cls.secured))
+        cls.cluster = cls.enterClassContext(cls.make_cluster())
         cls.nodes = [node.address for node in cls.cluster.nodes]
         cls.identity = os.environ["DOVETAIL_IDENTITY"]
         cls.everywhere("hll", "read", "ready", "k")

@@ -21,6 +21,7 @@ if [[ ! -d $system$checkout ]]; then
   debootstrap --variant=minbase "$1" "$system"
   # Packages must not start their services.
   printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$system/usr/sbin/policy-rc.d"
+  echo "127.0.0.1 localhost" >>"$system/etc/hosts"
   git init --quiet "$system$checkout"
 fi
 git -C "$system$checkout" fetch --quiet "$source" HEAD

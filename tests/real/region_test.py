@@ -37,11 +37,10 @@ import demo  # noqa: E402
 import loads  # noqa: E402
 import verify  # noqa: E402
 from cluster import Cluster, ClusterError, Place  # noqa: E402
+from namespaces import FORWARD, enter_namespace, ip  # noqa: E402
 
-INSIDE = "DOVETAIL_IN_NETWORK_NAMESPACE"
 REGIONS = {"east": 1, "west": 2}   # the third byte of their addresses
 NODES = ("e1", "w1", "e2", "w2", "e3", "w3")
-FORWARD = "/proc/sys/net/ipv4/ip_forward"
 WARM_SECONDS = 3
 AFTER_SECONDS = 2       # of load, after the heal
 CONVERGE_SECONDS_MAX = 10
@@ -68,30 +67,6 @@ with urllib.request.urlopen(sys.argv[1], timeout=20, context=context) as page:
 METRICS = re.compile(r"metrics: (https://\S+)")
 SENT = re.compile(r'^dovetail_peer_(frame|sent)_bytes_total\{peer="(\w+)"\} '
                   r"(\S+)$", re.MULTILINE)
-PROBE = f"""\
-mount -t tmpfs tmpfs /run && ip netns add probe &&
-ip link add to-probe type veth peer name wan netns probe &&
-ip netns exec probe ip link set lo up && echo 1 > {FORWARD}"""
-
-
-def enter_namespace():
-    """Runs this program again where networks and mounts are its own, and vanish
-    with it."""
-    if INSIDE in os.environ:
-        return
-    if not harness.works(["ip", "-V"]):
-        harness.skip("there is no `ip` (package iproute2)")
-    unshare = ["unshare", "--net", "--mount", "--propagation", "private"]
-    if os.geteuid() != 0:
-        unshare.append("--map-root-user")
-    if not harness.works([*unshare, "sh", "-c", PROBE]):
-        harness.skip("no network namespaces can be made and joined here")
-    os.environ[INSIDE] = "1"
-    os.execvp("unshare", [*unshare, sys.executable, *sys.argv])
-
-
-def ip(*words):
-    subprocess.run(["ip", *words], check=True, stdin=subprocess.DEVNULL)
 
 
 def forward(on):

@@ -1,0 +1,17 @@
+# The console, the health verdict, monitoring, and nodes in containers.
+if(DOVETAIL_SANITIZE OR NOT TARGET dovetail_python)
+  return()
+endif()
+add_executable(simulated_cluster
+  simulated_cluster.cc ../client/fake_node.cc ../client/memory_replica.cc)
+target_link_libraries(simulated_cluster
+  PRIVATE dovetail_client dovetail_net dovetail_test_flags)
+full_tier(simulated_cluster)
+add_dependencies(process_programs simulated_cluster)
+
+process_test("console: who can see what" access_test.py)
+process_test("console: explain and can-stop" commands_test.py)
+process_test("console: four faults are all named" health_test.py FULL)
+process_test("console: the page in Chromium" page_test.py FULL)
+process_test("console: alerts and dashboard on Prometheus" monitoring_test.py FULL)
+process_test("containers: all addresses change" containers_test.py)
