@@ -12,6 +12,8 @@ namespace {
 constexpr size_t kEdgeTasksMax = 65'536;
 constexpr size_t kEdgeSyncsMax = 256;
 
+thread_local const EdgeWorker* running_worker = nullptr;
+
 absl::Status TooMany(size_t limit, const char* what) {
   return absl::ResourceExhaustedError(absl::StrCat(
       "the edge has ", limit, " unfinished ", what, ", which is the limit"));
@@ -24,6 +26,10 @@ EdgeWorker::EdgeWorker(std::unique_ptr<Edge> edge)
 
 absl::Status EdgeWorker::Post(absl::AnyInvocable<void(Edge&)> task) {
   std::unique_lock lock(mutex_);
+  if (running_worker == this) {
+    tasks_.push_front(std::move(task));
+    return absl::OkStatus();
+  }
   if (stopping_) return ClosedError();
   if (tasks_.size() >= kEdgeTasksMax) return TooMany(kEdgeTasksMax, "calls");
   tasks_.push_back(std::move(task));
@@ -53,6 +59,7 @@ absl::Status EdgeWorker::PostSync(CallPtr call,
 }
 
 void EdgeWorker::Run() {
+  running_worker = this;
   while (true) {
     std::unique_lock lock(mutex_);
     posted_.wait(lock, [this] { return stopping_ || !tasks_.empty(); });

@@ -24,6 +24,7 @@ class EdgeWorker {
   explicit EdgeWorker(std::unique_ptr<Edge> edge);
   ~EdgeWorker() { Stop(); }
 
+  // A task that a task posts continues the same call, so it always runs next.
   // Errors: FailedPrecondition after Stop(); ResourceExhausted.
   absl::Status Post(absl::AnyInvocable<void(Edge&)> task);
   // For work that waits for the network. It starts in order, but on a thread of

@@ -1,5 +1,6 @@
 """JSON documents, through Python and the command line."""
 
+import asyncio
 import copy
 import json
 import random
@@ -108,6 +109,42 @@ class Documents(ClusterCase):
         self.assertEqual(fields.register("plain").read(), "not JSON")
         fields.set("n").add("x")
         self.assertRaisesRegex(dovetail.NoEffect, "same name", document.read)
+
+    def test_an_edge_runs_saves_in_order(self):
+        async def run():
+            async with dovetail.AsyncEdge(self.folder / unique()) as edge:
+                document = edge.bucket("b").document("k")
+                busy = edge.bucket("b").document("busy")
+                await busy.write({str(n): n for n in range(2000)})
+                for last, expected in [(document.write({"0": 1}), {"0": 1}),
+                                       (document.delete(), {})]:
+                    await document.write({"0": 1})
+                    await asyncio.gather(
+                        *(busy.read() for _ in range(20)),
+                        document.write({"0": 2}), last)
+                    self.assertEqual(await document.read(), expected)
+
+        asyncio.run(run())
+
+    def test_an_undo_after_an_unknown_outcome_is_refused(self):
+        async def run():
+            async with dovetail.connect_async(self.nodes, timeout=90) as db:
+                document = db.bucket("b").document(unique())
+                draft = await document.read()
+                draft.update((str(n), n) for n in range(400))
+                saving = asyncio.ensure_future(document.save(draft))
+                await asyncio.sleep(0)
+                self.assertTrue(saving.cancel())
+                undone = draft.copy()
+                undone.clear()
+                with self.assertRaisesRegex(dovetail.NoEffect, "earlier save"):
+                    await document.save(undone)
+                await document.save(draft)
+                draft["new"] = 1
+                await document.save(draft)
+                self.assertEqual(await document.read(), draft)
+
+        asyncio.run(run())
 
     def test_command_line(self):
         old, new = self.folder / "old.json", self.folder / "new.json"

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import contextlib
 import copy
 import json
-from typing import Any
+from typing import Any, Awaitable, Iterator, cast
 
 from . import _native
 from ._modes import M, operation
 from ._options import Duration, milliseconds
-from .errors import InvalidArgument
+from .errors import FailedPrecondition, InvalidArgument, NoEffect
 from .handle import Object
 from .results import Written, written_of
 
@@ -19,10 +20,29 @@ class Draft(dict[str, Any]):
 
     _original: str
     _source: object
+    _unconfirmed: str | None = None  # a save that may have taken effect
 
     def copy(self) -> Draft:
         """Returns a shallow copy that can be saved too."""
         return copy.copy(self)
+
+    def _baseline(self, text: str) -> str:
+        """Raises if it is unknown what `text` changes: an undo may be lost."""
+        if self._unconfirmed not in (None, text):
+            raise FailedPrecondition(
+                "an earlier save of this document may have taken effect; "
+                "complete it unchanged, or read the document again")
+        return self._original
+
+    @contextlib.contextmanager
+    def _saving(self, text: str) -> Iterator[None]:
+        before, self._unconfirmed = self._unconfirmed, text
+        try:
+            yield
+        except (NoEffect, TypeError, ValueError):
+            self._unconfirmed = before
+            raise
+        self._original, self._unconfirmed = text, None
 
 
 def _dump(document: dict[str, Any]) -> str:
@@ -77,29 +97,42 @@ class Document(Object[M]):
         """
         if original is edited:
             raise InvalidArgument("`original` is the edited object itself")
-        if original is not None:
-            return self._save(
-                self._original_of(original) or _dump(original), edited, ttl)
-        if text := self._original_of(edited):
-            return self._save(text, edited, ttl)
-        raise InvalidArgument("save() needs a result of this document's read(),"
-                              " or `original`; to replace it, use write()")
+        if original is None and self._is_draft(edited):
+            return self._save(None, edited, ttl)
+        if original is None:
+            raise InvalidArgument(
+                "save() needs a result of this document's read(), or "
+                "`original`; to replace it, use write()")
+        text = _dump(original)
+        if (isinstance(original, Draft) and self._is_draft(original)
+                and text != _dump(json.loads(original._original))):
+            raise InvalidArgument(
+                "`original` has changed since it was read; edit a deep copy, "
+                "or edit and save the result of read() itself")
+        return self._save(text, edited, ttl)
 
-    def _original_of(self, document: object) -> str | None:
-        if (isinstance(document, Draft)
-                and getattr(document, "_source", None) == self._place):
-            return document._original
-        return None
+    def _is_draft(self, document: object) -> bool:
+        return getattr(document, "_source", None) == self._place
 
-    def _save(self, original: str, edited: dict[str, Any],
+    def _save(self, original: str | None, edited: dict[str, Any],
               ttl: Duration | None) -> Written:
         text = _dump(edited)
+        draft = cast(Draft, edited) if self._is_draft(edited) else Draft()
+        database = self._target._reader()
+        options = self._options._replace(ttl_ms=milliseconds("ttl", ttl))
 
-        def decode(reply: _native.Reply) -> Written:
-            if isinstance(edited, Draft) and self._original_of(edited):
-                edited._original = text
-            return written_of(reply)
+        @contextlib.contextmanager
+        def started() -> Iterator[Written]:
+            baseline = draft._baseline(text) if original is None else original
+            with draft._saving(text):
+                yield database._run(written_of, _native.document_save,
+                                    self._place, baseline, text, options)
 
-        return self._target._reader()._run(
-            decode, _native.document_save, self._place, original, text,
-            self._options._replace(ttl_ms=milliseconds("ttl", ttl)))
+        async def awaited() -> Written:
+            with started() as call:
+                return await cast(Awaitable[Written], call)
+
+        if database._is_async:
+            return cast(Written, awaited())
+        with started() as written:
+            return written
