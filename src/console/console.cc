@@ -17,7 +17,8 @@
 namespace dovetail::console {
 namespace {
 
-constexpr size_t kQueuedQueriesMax = 16;
+// Well below the port's connection limit, which leaves room for probes.
+constexpr size_t kQueuedQueriesMax = 5;
 
 net::HttpResponse ResponseOf(const QueryRunner::Answer& answer) {
   if (!answer.ok()) return ErrorResponse(answer.status());

@@ -325,6 +325,7 @@ class Assessment {
 
 // Null if requests can rely on it.
 const char* WhyUnreliable(const Survey& cluster, const ClusterMember& member,
+                          NodeId stopped,
                           const std::map<NodeId, uint64_t>& lags) {
   if (!member.reachable) return "is unreachable";
   if (!member.load || member.load_age > absl::Seconds(5))
@@ -335,6 +336,11 @@ const char* WhyUnreliable(const Survey& cluster, const ClusterMember& member,
   if (!member.health) return nullptr;  // an earlier release
   const HealthReport& report = *member.health;
   if (report.uptime_ms < 2 * net::kLagReportedMs) return "has just started";
+  for (const NodeId id : report.unreachable) {
+    const ClusterMember* const peer = cluster.Find(id);
+    if (id != stopped && peer != nullptr && peer->reachable)
+      return "cannot reach a node that is up";
+  }
   if (report.quarantined > 0) return "has corrupt partitions";
   if (report.disk_bytes > 0 &&
       report.disk_free_bytes < report.disk_reserve_bytes)
@@ -384,7 +390,8 @@ absl::StatusOr<std::vector<std::string>> ObjectionsToStopping(
     moving |= member.reachable && member.load &&
               (member.load->filling > 0 ||
                member.load->epoch != cluster.ring->epoch());
-    if (const char* const why = WhyUnreliable(cluster, member, lags)) {
+    if (const char* const why =
+            WhyUnreliable(cluster, member, stopped->id, lags)) {
       absent.insert(member.id);
       reasons.push_back(absl::StrCat(crdt::Word(member.name), " ", why));
     }

@@ -1,13 +1,40 @@
 #include "src/console/members.h"
 
 #include <algorithm>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/udp.hpp>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "net/io/endpoint.h"
 
 namespace dovetail::console {
+namespace {
+
+// A node on a wildcard address advertises an interface, but with `plain =
+// "loopback"` it admits a local operator without an identity only on loopback.
+absl::StatusOr<std::unique_ptr<Client>> ConnectOrUseLoopback(
+    const std::string& address, const ClientOptions& options) {
+  auto client = Client::Connect({address}, options);
+  auto endpoint = net::ParseEndpoint(address);
+  if (client.ok() || !endpoint.ok() || net::IsLoopback(*endpoint))
+    return client;
+  boost::system::error_code not_local;
+  const boost::asio::ip::udp::endpoint host(
+      boost::asio::ip::make_address(endpoint->host, not_local), 0);
+  boost::asio::io_context context;
+  boost::asio::ip::udp::socket socket(context);
+  if (!not_local) socket.open(host.protocol(), not_local);
+  if (!not_local) socket.bind(host, not_local);
+  if (not_local) return client;
+  endpoint->host = host.address().is_v6() ? "::1" : "127.0.0.1";
+  auto local = Client::Connect({ToString(*endpoint)}, options);
+  return std::move(local.ok() ? local : client);
+}
+
+}  // namespace
 
 const net::ClusterMember* Survey::Find(replica::NodeId id) const {
   const auto found =
@@ -46,8 +73,8 @@ absl::StatusOr<std::unique_ptr<Client>> ConnectToMember(
   if (member.client_address.empty())
     return absl::UnavailableError("its client address is not known");
   options.route = false;
-  DOVETAIL_ASSIGN_OR_RETURN(auto client,
-                            Client::Connect({member.client_address}, options));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      auto client, ConnectOrUseLoopback(member.client_address, options));
   DOVETAIL_ASSIGN_OR_RETURN(const NodeStatus status, client->Status());
   if (status.id == member.id) return client;
   return absl::UnavailableError(absl::StrCat(

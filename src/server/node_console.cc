@@ -17,8 +17,11 @@ absl::Status AuthorizeQuery(net::RpcServer& clients, const Config& config,
                             const net::HttpRequest& request,
                             console::Query& query) {
   const net::IdentityName* const who = request.channel.peer();
-  DOVETAIL_RETURN_IF_ERROR(
-      clients.Admit(*clients.ShareOf(who), {.operations = 1}));
+  // An overloaded node still has to say that it is.
+  if (!std::holds_alternative<console::OverviewQuery>(query)) {
+    DOVETAIL_RETURN_IF_ERROR(
+        clients.Admit(*clients.ShareOf(who), {.operations = 1}));
+  }
   net::Gate gate = clients.GateOf(request.channel, who);
   absl::Status allowed;
   if (who == nullptr && !config.console_data) {

@@ -99,6 +99,11 @@ TEST_CASE("Can stop: not while another replica is unreliable") {
       {"n2 is still receiving", [](Members& m) { m[1].load->filling = 1; }},
       {"n2 is catching up",
        [](Members& m) { m[2].health->lagging[m[1].id] = 4'000; }},
+      {"n2 cannot reach",
+       [](Members& m) {
+         m[1].health->unreachable = {m[2].id};
+         m[2].health->unreachable = {m[1].id};
+       }},
       {"n2 has just started", [](Members& m) { m[1].health->uptime_ms = 1; }},
       {"n2 has corrupt", [](Members& m) { m[1].health->quarantined = 1; }},
       {"n2 has a full", [](Members& m) { m[1].health->disk_free_bytes = 1; }}};

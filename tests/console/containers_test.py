@@ -106,6 +106,14 @@ class Containers(unittest.TestCase):
             self.check_cluster(turn)
             self.move()
 
+    def test_an_operator_inside_needs_no_identity(self):
+        self.start("a", plain="loopback")
+        harness.wait_until(lambda: self.cli("status").returncode == 0, "a")
+        for command in ("counter add b k 1", "backup create x", "explain b k",
+                        "cluster transfers", "export b"):
+            subprocess.run([*INSIDE["a"], BIN / "dovetail", *command.split()],
+                           check=True)
+
     def test_one_seed_and_changing_addresses(self):
         for turn in (1, 2):
             for name in "cb":

@@ -36,7 +36,7 @@ namespace fs = std::filesystem;
 
 // From the ports for clients to those between nodes.
 constexpr uint16_t kPeerPortOffset = 500;
-constexpr uint16_t kConsolePortOffset = 1000;
+constexpr uint16_t kConsolePortOffset = 250;
 constexpr char kLocalName[] = "local";
 constexpr char kAdminName[] = "admin";
 constexpr std::chrono::milliseconds kLook{50};
