@@ -76,7 +76,8 @@ absl::StatusOr<std::unique_ptr<Client>> ConnectToMember(
   DOVETAIL_ASSIGN_OR_RETURN(
       auto client, ConnectOrUseLoopback(member.client_address, options));
   DOVETAIL_ASSIGN_OR_RETURN(const NodeStatus status, client->Status());
-  if (status.id == member.id) return client;
+  const bool names_itself = status.id != replica::NodeId{};
+  if (!names_itself || status.id == member.id) return client;
   return absl::UnavailableError(absl::StrCat(
       "its address ", member.client_address, " leads to another node, ",
       status.name, "; correct its `advertise` setting"));

@@ -76,6 +76,8 @@ void ClusterLine::AddTo(CLI::App& app, std::string& bucket, std::string& key) {
 }
 
 void ClusterLine::AddViews(std::string& bucket, std::string& key) {
+  Add("status", "show all nodes, as the connected node sees them",
+      OfClient(RunClusterStatus));
   Add("health", "say what is wrong and what helps; exits with 0 if healthy",
       [&node = words_.can_stop](Caller& caller, const Output& output) {
         return node ? RunCanStop(caller.client(), *node, output)
@@ -83,8 +85,6 @@ void ClusterLine::AddViews(std::string& bucket, std::string& key) {
       })
       ->add_option("--can-stop", words_.can_stop,
                    "instead, say whether this node can be restarted now");
-  Add("status", "show all nodes, as the connected node sees them",
-      OfClient(RunClusterStatus));
   Add("members", "list the nodes with their zones, regions and addresses",
       OfClient(RunClusterMembers));
   Add("ring", "list the owners of each partition", OfClient(RunClusterRing));
@@ -283,7 +283,7 @@ void ClusterLine::AddLocal() {
   start
       ->add_option("--base-port", local.base_port,
                    "client port of the first node; the others use consecutive\n"
-                   "ports. Peer ports are 500 higher, console ports 1000")
+                   "ports. Peer ports are 500 higher, console ports 250")
       ->capture_default_str();
   start
       ->add_option(
