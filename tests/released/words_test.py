@@ -87,8 +87,10 @@ def lost_commands(then: Iterable[str], now: Iterable[str]) -> Iterator[str]:
             yield (f"{command} took \"{arguments.strip()}\", and takes "
                    f"\"{takes[command].strip()}\"")
     known = set(then)
+    existed = {line.split(":")[0] for line in known if ":" in line}
     for line in now:
-        if line.endswith(" REQUIRED") and line not in known:
+        if (line.endswith(" REQUIRED") and line not in known
+                and line.split(" -")[0] in existed):
             yield f"needed now, and was not: {line}"
 
 

@@ -56,11 +56,27 @@ def strangers(cluster: Cluster, address: str) -> Iterator[str]:
             one.sendall(words)
             if one.recv(1):
                 yield f"{address} answers {words[:8]!r} in plain"
+    heard = refusal(address, visitor.tls_of(cluster, None))
+    if "certificate required" not in heard:
+        yield f"{address} requires no certificate: {heard}"
+
+
+def probes_only(cluster: Cluster, address: str) -> Iterator[str]:
+    for wrap in (lambda it: it, visitor.tls_of(cluster, None).wrap_socket):
+        for path, status in {"/live": 200, "/ready": 200, "/metrics": 403,
+                             "/": 403, "/api/overview": 403}.items():
+            with wrap(visitor.connect(address)) as one:
+                one.sendall(f"GET {path} HTTP/1.1\r\n"
+                            f"Host: {address}\r\n\r\n".encode())
+                if one.recv(12) != b"HTTP/1.1 %d" % status:
+                    yield f"a stranger's {path} does not get status {status}"
+
+
+def old_tls(cluster: Cluster, address: str) -> Iterator[str]:
     old, curved = (visitor.tls_of(cluster, "a.pem") for _ in range(2))
     old.maximum_version = ssl.TLSVersion.TLSv1_2
     curved.set_ecdh_curve("secp384r1")
-    for tls, why in ((visitor.tls_of(cluster, None), "certificate required"),
-                     (old, "protocol version"), (curved, "handshake failure")):
+    for tls, why in ((old, "protocol version"), (curved, "handshake failure")):
         heard = refusal(address, tls)
         if why not in heard:
             yield f"{address}: expected '{why}', heard: {heard}"
@@ -125,7 +141,9 @@ def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
         file.write(OPENSSL_CNF)
     with cluster:
         for address in (node.address, node.peer_address, metrics):
-            yield from strangers(cluster, address)
+            check = probes_only if address == metrics else strangers
+            yield from check(cluster, address)
+            yield from old_tls(cluster, address)
         yield from resumption(cluster)
         yield from secrets(cluster, metrics)
 
