@@ -3,7 +3,6 @@
 import {element, show} from "./dom.js";
 
 const HISTORY_MS = 300000;
-const WINDOW_MS_MIN = 30000;
 const SAMPLE_MS = 10000;  // the nodes report averages over this time
 const GAP_MS = 30000;  // a longer pause breaks the line
 
@@ -48,7 +47,7 @@ export class Chart {
     const options = {
       labels: ["time", ...this.series.map(([label]) => label)],
       colors: this.series.map(([, tone]) => color(tone)),
-      dateWindow: [Math.min(this.points[0][0], now - WINDOW_MS_MIN), now],
+      dateWindow: [Number(this.points[0][0]), now],
       valueRange: [0, Math.max(1, highest * 1.2)],
       gridLineColor: color("muted"),
       gridLineWidth: 0.15,

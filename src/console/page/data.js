@@ -71,7 +71,7 @@ function leaf(values, type) {
     type === "hll" && note("Estimated number of distinct elements:"),
     values.length > 1 && element("p",
       element("b", `${values.length} concurrent values. `),
-      "None of these writes saw another. One that has seen them replaces them."),
+      "They are all kept until a writer that has read them overwrites them."),
     sideBySide(values),
   ];
 }

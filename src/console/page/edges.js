@@ -31,7 +31,7 @@ export const edges = {
       rows.length > 0 && table(HEADINGS, rows.map((edge) => row(edge, now_ms))),
       rows.length === 0 &&
         note(filter ? "No edge matches." : "No edge has connected."),
-      note("A node remembers edges until it restarts."),
+      note("Since each node's last start. Refusals include retries."),
       more && note("There are more. Filter to see them."),
       silent && note(`The list may be incomplete: no response from ${silent}.`));
   },
