@@ -27,7 +27,7 @@ struct Asked {
 };
 
 absl::StatusOr<NodeStatus> StatusOfMember(const ClusterMember& member) {
-  if (!member.reachable) {
+  if (!member.reachable && !member.client_address.empty()) {
     return absl::UnavailableError(
         absl::StrCat("it is ", net::ToString(member.condition)));
   }
