@@ -131,6 +131,9 @@ def wiped_founder_among_old_nodes(options, directory):
         expect(cluster, b, "cluster status", "epoch 2")
         for binaries in (options.bin, options.old):
             restart(cluster, a, binaries, wipe=binaries == options.bin)
+            # It closes its ports for a moment when it adopts the ring.
+            harness.wait_until(lambda: "epoch 2" in cluster.run(
+                ["cluster", "status"], a, check=False).stdout, "the ring")
             wait_linked(cluster)
 
 
