@@ -177,6 +177,8 @@ def check(packages: str, directory: str) -> None:
     check_first_screen(machine)
     check_completion(machine)
     require(machine.has("/usr/share/man/man1/dovetail.1.gz"), "no manual")
+    for name in ("alerts.yml", "dashboard.json"):
+        require(machine.has(f"/usr/share/dovetail/monitoring/{name}"), name)
     require(machine.has(f"{NOTICES}/copyright.librocksdb-dev"), "no notice")
     version = machine.run("dpkg-query", "-Wf=${Version}", "dovetail")
     require(re.search(r"\+\d{8}\.\d{6}$", version) is not None, version)
