@@ -17,7 +17,8 @@ from wire import DEBIAN_PYTHON, Client, RedisCluster, harness  # noqa: E402
 PROGRAM = """
 import sys, threading, redis
 r = redis.Redis(port=int(sys.argv[1]), db=1, ssl=True, ssl_certfile=sys.argv[2],
-                ssl_ca_certs=sys.argv[2], decode_responses=True)
+                ssl_ca_certs=sys.argv[2], ssl_check_hostname=False,
+                decode_responses=True)
 with r.pipeline() as p:
     for i in range(5000):
         p.hset("stock", f"item{i}", i).incr(f"seen:{i % 50}")

@@ -24,6 +24,11 @@ from wire import Client, RedisCluster, free_port, harness  # noqa: E402
 PIPELINE_MAX = 60
 # Redis says it after the error of a script, and we do not.
 PLACE_IN_SCRIPT = re.compile(rb" script: \w{40}, on @user_script:\d+\.")
+# We follow Redis 7.0. Against another, commands with all these words are left
+# out: 8.0 validates before it looks up the key, prints tiny scores with an
+# exponent, and truncates LSET's index.
+CHANGED_SINCE_7_0 = [{b"bitpos"}, {b"bitcount"}, {b"weights", b"0.5"},
+                     {b"lset", b"%d" % (2**63 - 1)}, {b"lset", b"%d" % -2**63}]
 
 
 def comparable(command: list[bytes], parts: list[bytes]) -> list[bytes]:
@@ -103,9 +108,12 @@ def compare_all(cluster: RedisCluster, port: int, seed: int, count: int
             pairs.append((cluster.client(node), connect(port)))
             for client in pairs[-1]:
                 client.call("hello", protocol)
+    is_7_0 = b"redis_version:7.0." in pairs[0][1].call("info", "server")
     done = 0
     while done < count:
-        commands = draw_pipeline(chance)
+        commands = [command for command in draw_pipeline(chance)
+                    if is_7_0 or not any(words.issubset(command)
+                                         for words in CHANGED_SINCE_7_0)]
         findings = list(compare(*chance.choice(pairs), commands))
         if findings:
             yield from findings

@@ -7,6 +7,7 @@
 import os
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, Iterator
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
@@ -31,8 +32,10 @@ def await_true(what: str, condition: Callable[[], bool]) -> None:
 
 
 def is_closed(client: Client) -> bool:
+    # Python 3.13 reports a failed TLS write again on the thread's next socket.
     try:
-        client.call("ping")
+        with ThreadPoolExecutor(1) as thread:
+            thread.submit(client.call, "ping").result()
     except OSError:
         return True
     return False
