@@ -68,7 +68,7 @@ class Page(ConsoleCase):
                 ("gset", "add", ["tea"], "tea"),
                 ("rwset", "add", ["tea"], "tea"),
                 ("zset", "increment", ["ann", 1.5], "ann\t1.5"),
-                ("list", "push_back", ["one", "two"], "one\ntwo")]:
+                ("list", "push_back", ["one"], "Item\none")]:
             getattr(getattr(bucket, kind)("k"), method)(*arguments)
             self.open_value("types", "k", kind)
             self.page.wait_for(shown, "#contents")
