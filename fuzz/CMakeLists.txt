@@ -54,5 +54,6 @@ set_target_properties(fuzz_lying_peer PROPERTIES UNITY_BUILD OFF)
 # Writes the seeds of corpus/; run by hand when a format changes.
 add_executable(fuzz_make_seeds make_seeds.cc node_seeds.cc)
 target_link_libraries(fuzz_make_seeds PRIVATE dovetail_crdt_model
-  dovetail_client_codec dovetail_test_cluster dovetail_test_flags)
+  dovetail_client_codec dovetail_peer_codec dovetail_test_cluster
+  dovetail_test_flags)
 full_tier(fuzz_make_seeds)

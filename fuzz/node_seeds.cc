@@ -9,6 +9,8 @@
 #include "fuzz/first_config.h"
 #include "fuzz/seed_file.h"
 #include "net/wire/client_codec.h"
+#include "net/wire/health_codec.h"
+#include "net/wire/peer_codec.h"
 #include "replica/cluster/ring_proposal.h"
 #include "replica/follow/name_watch.h"
 #include "replica/partition/range_progress.h"
@@ -118,6 +120,25 @@ void WriteCallsWithIds(const Folder& folder) {
                                              std::vector{all, all + 1, all + 2},
                                              RequestOptions()));
   }
+}
+
+void WriteHealth(const Folder& root) {
+  using namespace net;
+  HealthReport report;
+  report.unreachable = {NodeId{1}};
+  report.lagging = {{NodeId{2}, 3}};
+  Write(root / "decode_peer_frame/health",
+        EncodeKeepalive({NodeLoad(), report}));
+  Write(root / "decode_reply/edges",
+        Segment<wire::EdgesReply>(10, EncodeEdgesReply,
+                                  EdgePage{{{"e", "a", 1, 2, 3, "no"}}}));
+  ObjectCopy copy;
+  copy.seen.object = {"b", "k", crdt::Type::kMultiValue};
+  crdt::Leaf leaf;
+  leaf.Append(kDot, crdt::Value{"v"});
+  copy.page.leaves.Set({}, leaf);
+  Write(root / "decode_reply/inspect",
+        Segment<wire::InspectReply>(11, EncodeInspectReply, copy));
 }
 
 void WriteReplies(const Folder& folder) {
@@ -248,6 +269,7 @@ void WriteNodeSeeds(const Folder& root) {
   WriteCalls(root / "client_call");
   WriteCallsWithIds(root / "client_call");
   WriteReplies(root / "decode_reply");
+  WriteHealth(root);
   WriteConfigs(root / "cluster_config");
   WriteVotes(root / "cluster_config");
   WriteStored(root / "decode_stored");
