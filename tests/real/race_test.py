@@ -3,19 +3,23 @@
 
   python3 tests/real/race_test.py --bin build/tsan/bin [--seconds 60]
 
-Under clients of all kinds, those of Redis too, each node in turn is inspected,
-backed up, told to read its identity again, stopped and started.
+Under clients of all kinds, including Redis clients and browsers, each node in
+turn is inspected, backed up, told to read its identity again, stopped and
+started.
 """
 
 import argparse
+import http.client
 import itertools
 import os
 import pathlib
 import random
+import re
 import signal
 import sys
 import threading
 import time
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from typing import Iterator
@@ -29,10 +33,16 @@ import random_commands  # noqa: E402
 from cluster import START_SECONDS_MAX, Cluster, Node  # noqa: E402
 from wire import RedisCluster  # noqa: E402
 
+SETTINGS = """io_threads = 2
+metrics_listen = "127.0.0.1:0"
+plain = "loopback"
+console_data = true"""
+
 
 def bother(cluster: Cluster, node: Node, turn: int) -> None:
     node.process.send_signal(signal.SIGHUP)
     for command in (["status"], ["digest"], ["cluster", "status"],
+                    ["explain", "b", "k"],
                     ["bucket", "create", f"b{turn}", "--r", "1"],
                     ["backup", "create", f"b{turn}"]):
         cluster.run(command, node)
@@ -70,9 +80,23 @@ def speak_redis(cluster: RedisCluster, node: Node,
     return answered
 
 
+def browse(node: Node, query: str, over: threading.Event) -> int:
+    """How many times the node's console has answered."""
+    answered = 0
+    while not over.wait(0.2):
+        log = pathlib.Path(node.log).read_text(errors="replace")
+        try:
+            for url in re.findall(r"console: (\S+)", log)[-1:]:
+                urllib.request.urlopen(f"{url}api/{query}", timeout=60).close()
+                answered += 1
+        except (OSError, http.client.HTTPException):  # it is being restarted
+            continue
+    return answered
+
+
 def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
     cluster = RedisCluster(options.bin, directory, secured=True, shards=2,
-                           settings="io_threads = 2")
+                           settings=SETTINGS)
     with cluster, open(os.path.join(directory, "clients.log"), "wb") as log:
         recorder = harness.recorder_in(directory, cluster)
         loads = [clients.Load(cluster, node, "quorum", clients.of_all_kinds(
@@ -82,7 +106,9 @@ def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
             load.start()
         cluster.enable()
         over = threading.Event()
-        with ThreadPoolExecutor(len(cluster.nodes)) as pool:
+        with ThreadPoolExecutor(len(cluster.nodes) + 3) as pool:
+            browsers = [pool.submit(browse, cluster.nodes[0], query, over)
+                        for query in ("overview", "edges", "buckets")]
             speakers = [pool.submit(speak_redis, cluster, node, over)
                         for node in cluster.nodes]
             try:
@@ -93,6 +119,8 @@ def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
         print(f"commands of Redis that each node answered: {answered}")
         if not all(answered):
             yield "a node has answered no command of Redis"
+        if not all(browser.result() for browser in browsers):
+            yield "a query of the console has never been answered"
         yield from harness.judge(cluster, loads, recorder)
         print(harness.summary(recorder))
         cluster.stop_all()
