@@ -28,9 +28,15 @@ def load(cluster, values, prefix):
     values.update(added)
 
 
+def run(cluster, *words):
+    """Without --node, which commands for an edge refuse."""
+    return subprocess.check_output([f"{cluster.binaries}/dovetail", *words])
+
+
 def verify(cluster, values, *where):
     for node in cluster.nodes:
-        lines = cluster.run([*where, "--r", "1", "export", "b"], node).stdout
+        lines = run(cluster, "export", "b",
+                    *(where or ("--node", node.address, "--r", "1")))
         found = {it["key"]: it["value"]
                  for it in map(json.loads, lines.splitlines())}
         harness.require(found == values, f"{cluster.binaries} {where}: read "
@@ -52,20 +58,22 @@ def take_turns(first, second, directory):
                          os.environ["DOVETAIL_IDENTITY"]], node)
             verify(cluster, values, "--edge", edge)
             load(cluster, values, f"flushed{turn}-")
-            cluster.run(["edge", "subscribe", edge, "b"], node)
-            cluster.run(["edge", "sync", edge], node)
+            run(cluster, "edge", "subscribe", edge, "b")
+            run(cluster, "edge", "sync", edge)
             cluster.run(["backup", "create", f"turn{turn}"], node)
             backed_up = dict(values)
             load(cluster, values, f"logged{turn}-")
-            cluster.run(["edge", "sync", edge], node)
+            run(cluster, "edge", "sync", edge)
             verify(cluster, values)
-            cluster.run(["--edge", edge, "register", "write", "b",
-                         f"pending{turn}", "x"], node)
+            run(cluster, "--edge", edge, "register", "write", "b",
+                f"pending{turn}", "x")
             values[f"pending{turn}"] = "x"
             if turn >= 2:
                 cluster.stop_all()
     with new_cluster(second, directory, "restored") as restored:
-        restored.run(["backup", "restore", f"{node.data}/backups/turn4"],
+        restored.ca("issue", "node", "restorer")
+        restored.run(["backup", "restore", f"{node.data}/backups/turn4",
+                      "--node-identity", f"{restored.authority}/restorer.pem"],
                      restored.nodes[0])
         verify(restored, backed_up)
 
