@@ -50,7 +50,8 @@ absl::Status ToStatus(const rocksdb::Status& status, absl::string_view action) {
   std::string message =
       absl::StrCat("cannot ", action, ": ", status.ToString());
   // A commit may hear of a failed fsync before the thread that asked for it.
-  if (absl::StrContains(message, "Writer has previous error")) {
+  if (absl::StrContains(message, "Writer has previous error") ||
+      absl::StrContains(message, "Seen error. Skip writing buffer")) {
     absl::StrAppend(&message,
                     " (a write or fsync of the write-ahead log failed)");
   }
