@@ -10,6 +10,7 @@ import contextlib
 import json
 import os
 import pathlib
+import platform
 import re
 import select
 import shutil
@@ -29,7 +30,9 @@ from cluster import Cluster  # noqa: E402
 
 WRITES = 10_000
 LINK_BYTES = 200_000  # after so many in one direction a poor link breaks
-MEMORY_MIB_MAX = 32
+# With Debian 13's libraries, an empty edge already takes 4 MiB more.
+DEBIAN_12 = platform.freedesktop_os_release().get("VERSION_ID") == "12"
+MEMORY_MIB_MAX = 32 if DEBIAN_12 else 36
 SYNC_MS_MAX = 30_000
 
 
