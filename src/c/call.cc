@@ -202,7 +202,9 @@ const dovetail_reply* dovetail_finish(dovetail_call* call) {
 }
 
 void dovetail_abandon(dovetail_call* call) {
-  if (IsUsable(call)) delete call;
+  if (!IsUsable(call)) return;
+  call->target->Abandon();
+  delete call;
 }
 
 void dovetail_reply_free(const dovetail_reply* reply) {

@@ -2,6 +2,7 @@
 #ifndef DOVETAIL_SRC_C_CALL_H_
 #define DOVETAIL_SRC_C_CALL_H_
 
+#include <atomic>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
@@ -69,6 +70,8 @@ class Call {
   bool Wait(absl::Duration timeout);
   // Waits for the outcome.
   Outcome Take();
+  void Abandon() { abandoned_ = true; }
+  bool abandoned() const { return abandoned_; }
 
  private:
   std::mutex mutex_;
@@ -76,6 +79,7 @@ class Call {
   std::optional<Outcome> outcome_;
   std::shared_ptr<CompletionQueue> queue_;
   uint64_t tag_ = 0;
+  std::atomic<bool> abandoned_ = false;
 };
 
 using CallPtr = std::shared_ptr<Call>;

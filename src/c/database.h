@@ -20,10 +20,14 @@ class Watch : public Resource {
   absl::Status Next(const CallPtr& call) {
     const std::lock_guard lock(mutex_);
     if (closed()) return ClosedError();
+    if (last_ != nullptr && last_->abandoned())
+      return absl::FailedPreconditionError(
+          "a call for this watch was abandoned, so it could miss changes; open "
+          "the watch again");
     if (next_ != nullptr)
       return absl::FailedPreconditionError(
           "another call is already waiting for this watch");
-    next_ = call;
+    last_ = next_ = call;
     absl::Status status = OnNext();
     if (!status.ok()) next_ = nullptr;
     return status;
@@ -38,6 +42,9 @@ class Watch : public Resource {
   }
 
   CallPtr next_;
+
+ private:
+  CallPtr last_;  // also after it has completed
 };
 
 class Database : public Resource, public internal::Submitter {

@@ -85,6 +85,14 @@ class Robustness(ClusterCase):
             harness.heal(self.cluster)
         self.assertEqual(handle.read(), {"x"})
 
+    def test_an_abandoned_call_ends_a_watch(self):
+        for db in (self.db, self.edge()):
+            with db.bucket("abandoned").watch() as watch:
+                dovetail._native.watch_next(watch._opened())
+                with self.assertRaisesRegex(dovetail.FailedPrecondition,
+                                            "was abandoned"):
+                    watch.poll(1)
+
     def test_fork(self):
         self.assertEqual(self.run_program(sys.executable, "-Bc", FORK,
                                           self.nodes[0], timeout=120),

@@ -191,7 +191,7 @@ dovetail_call* dovetail_watch_open(dovetail_db* db, dovetail_bytes bucket,
                                    dovetail_bytes prefix,
                                    dovetail_bytes cursor);
 // Completes with the next changed objects, in the form of a listing. One such
-// call may be pending, and abandoning it drops the changes that it receives.
+// call may be pending, and once it is abandoned, further ones fail.
 dovetail_call* dovetail_watch_next(dovetail_watch* watch);
 // Like dovetail_close() and dovetail_db_free().
 void dovetail_watch_close(dovetail_watch* watch);
