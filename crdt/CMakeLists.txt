@@ -7,6 +7,7 @@ add_library(dovetail_crdt STATIC
   delta_size.cc
   dot.cc
   dot_codec.cc
+  entry_window.cc
   event_set.cc
   expiry.cc
   hlc.cc
@@ -26,6 +27,7 @@ add_library(dovetail_crdt STATIC
   token.cc
   type.cc
   view_text.cc
+  wide_leaf.cc
   types/counter.cc
   types/flag.cc
   types/hll.cc

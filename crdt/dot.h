@@ -27,6 +27,10 @@ constexpr ActorId MakeActorId(ActorKind kind, uint64_t random_bits) {
 constexpr ActorKind KindOf(ActorId actor) {
   return static_cast<ActorKind>(static_cast<uint64_t>(actor) >> 62);
 }
+// A session or an edge.
+constexpr bool IsClient(ActorId actor) {
+  return KindOf(actor) != ActorKind::kNode;
+}
 constexpr uint64_t ActorBits(ActorId actor) {
   return static_cast<uint64_t>(actor);
 }
@@ -49,6 +53,13 @@ struct DotRun {
            dot.counter - first < count;
   }
   friend auto operator<=>(const DotRun&, const DotRun&) = default;
+};
+
+// All dots from `first` to `last`, of any actors.
+struct DotSpan {
+  Dot first;
+  Dot last;
+  friend auto operator<=>(const DotSpan&, const DotSpan&) = default;
 };
 
 // "3f2a…:17", hexadecimal actor and decimal counter; for logs and errors.

@@ -83,8 +83,6 @@ Intervals Common(const Intervals& a, const Intervals& b) {
   return out;
 }
 
-bool IsClient(ActorId actor) { return KindOf(actor) != ActorKind::kNode; }
-
 void CheckRun(const DotRun& run) {
   DOVETAIL_CHECK(run.first >= 1);
   DOVETAIL_CHECK(run.count >= 1);

@@ -43,6 +43,10 @@ Dot LastWord::id() const {
   return {entry_.actor, kLastWordsFrom + last_};
 }
 
+bool HasLastWord(const DotRun& events) {
+  return events.last() > kLastWordsFrom;
+}
+
 bool IsLastWord(const Delta& delta) {
   if (delta.events.first <= kLastWordsFrom || delta.leaves.size() != 1) {
     return false;

@@ -39,6 +39,9 @@ class LastWord {
   uint64_t last_ = 0;
 };
 
+// Whether the run reaches the numbers of last words.
+bool HasLastWord(const DotRun& events);
+
 // By its looks. An honest one changes no row.
 bool IsLastWord(const Delta& delta);
 

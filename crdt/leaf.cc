@@ -76,6 +76,45 @@ Tally ReadTally(Reader& in) {
   return tally;
 }
 
+// No digest covers a total, so it has a checksum.
+uint64_t ChecksumOf(const Total& total) {
+  constexpr uint64_t kOddMultiplier = 0x9e3779b97f4a7c15;
+  uint64_t checksum = 0;
+  for (const uint64_t word :
+       {static_cast<uint64_t>(total.sum_high), total.sum_low, total.count,
+        total.live, total.hash_high, total.hash_low}) {
+    checksum = (checksum ^ (checksum >> 32) ^ word) * kOddMultiplier;
+  }
+  return checksum;
+}
+
+void AppendTotal(Writer& out, const Total& total) {
+  out.Varint(static_cast<uint64_t>(total.sum_high));
+  out.Varint(total.sum_low);
+  out.Varint(total.count);
+  out.Varint(total.live);
+  out.Fixed64(total.hash_high);
+  out.Fixed64(total.hash_low);
+  out.Fixed64(ChecksumOf(total));
+}
+
+Total ReadTotal(Reader& in) {
+  // Far above any real sum, and far below an overflow.
+  constexpr int64_t kSumHighMax = int64_t{1} << 60;
+  const Total total{static_cast<int64_t>(in.Varint()),
+                    in.Varint(),
+                    in.Varint(),
+                    in.Varint(),
+                    in.Fixed64(),
+                    in.Fixed64()};
+  if (in.Fixed64() != ChecksumOf(total) || total.count == 0 ||
+      total.live > total.count || total.sum_high > kSumHighMax ||
+      total.sum_high < -kSumHighMax) {
+    in.Fail("invalid counter total");
+  }
+  return total;
+}
+
 Payload ReadEntryOfString(Reader& in) {
   const uint8_t kind = in.Byte();
   if (kind == kTextEntry) return ReadText(in);
@@ -149,8 +188,10 @@ bool IsVisible(Type leaf_type, const Leaf& leaf) {
     case Type::kString:
     case Type::kScore:
       return std::any_of(entries.begin(), entries.end(), [](const auto& entry) {
-        const auto* const tally = std::get_if<Tally>(&entry.second);
-        return tally == nullptr || !tally->fully_reset();
+        if (const auto* const tally = std::get_if<Tally>(&entry.second))
+          return !tally->fully_reset();
+        const auto* const total = std::get_if<Total>(&entry.second);
+        return total == nullptr || total->live > 0;
       });
     case Type::kRegister:
     case Type::kMultiValue:
@@ -182,6 +223,7 @@ size_t PayloadBytesMax(const Payload& payload) {
     return 4 * kVarintBytesMax + text->written.bytes.size();
   }
   if (std::holds_alternative<Tally>(payload)) return 4 * kVarintBytesMax;
+  if (std::holds_alternative<Total>(payload)) return 7 * kVarintBytesMax;
   return std::holds_alternative<Expiry>(payload) ? kVarintBytesMax : 1;
 }
 
@@ -214,6 +256,7 @@ void AppendPayload(Writer& out, const Payload& payload) {
       out.Varint(tally.reset_added);
       out.Varint(tally.reset_subtracted);
     }
+    void operator()(const Total& total) const { AppendTotal(out, total); }
     void operator()(Expiry expiry) const { out.Varint(expiry.at_ms); }
     void operator()(const Text& text) const {
       (*this)(text.written);
@@ -286,12 +329,28 @@ Leaf ReadEntries(Reader& in, Type leaf_type) {
 
 void AppendLeaf(Writer& out, Type leaf_type, const Leaf& leaf) {
   DOVETAIL_CHECK(!leaf.empty());
-  AppendEntries(out, leaf_type, leaf);
+  const Total* const total = TotalOf(leaf);
+  if (total == nullptr) return AppendEntries(out, leaf_type, leaf);
+  out.Varint(0);
+  AppendTotal(out, *total);
+  Leaf base = leaf;
+  base.Erase(kTotalDot);
+  AppendEntries(out, leaf_type, base);
 }
 
 Leaf ReadLeaf(Reader& in, Type leaf_type) {
   Leaf leaf = ReadEntries(in, leaf_type);
   if (in.ok() && leaf.empty()) in.Fail("the leaf has no entries");
+  return leaf;
+}
+
+Leaf ReadLeafOrHead(Reader& in, Type leaf_type) {
+  Leaf leaf = ReadEntries(in, leaf_type);
+  if (!leaf.empty()) return leaf;
+  if (!HasTallies(leaf_type)) in.Fail("the leaf has no entries");
+  const Total total = ReadTotal(in);
+  leaf = ReadEntries(in, leaf_type);
+  if (in.ok()) leaf.Set(kTotalDot, total);
   return leaf;
 }
 

@@ -67,8 +67,23 @@ struct Text {
   friend auto operator<=>(const Text&, const Text&) = default;
 };
 
+// Stands for the counter entries that a wide leaf stores in rows of their own
+// (wide_leaf.h). It is never part of a delta or a token.
+struct Total {
+  int64_t sum_high = 0;
+  uint64_t sum_low = 0;
+  uint64_t count = 0;
+  uint64_t live = 0;  // not wholly reset
+  // What the entries add to the partition's digest.
+  uint64_t hash_high = 0;
+  uint64_t hash_low = 0;
+  friend auto operator<=>(const Total&, const Total&) = default;
+};
+// The dot that it stands under, which precedes all others.
+inline constexpr Dot kTotalDot{};
+
 using Payload =
-    std::variant<Unit, Polarity, Value, Stamped, Tally, Expiry, Text>;
+    std::variant<Unit, Polarity, Value, Stamped, Tally, Expiry, Text, Total>;
 
 // Of a register's write or a string's text; else null.
 const Stamped* StampedIn(const Payload& payload);
@@ -81,6 +96,12 @@ bool JoinPayload(Payload& mine, const Payload& theirs);
 using Leaf = DotFun<Payload>;
 // A whole object (or the part of it that a delta or a reply carries).
 using Store = DotMap<Path, Leaf>;
+
+// Null unless `leaf` is the head of a wide leaf.
+inline const Total* TotalOf(const Leaf& leaf) {
+  return leaf.empty() ? nullptr
+                      : std::get_if<Total>(&leaf.entries().front().second);
+}
 
 // Whether `payload` holds the alternative of `leaf_type`'s leaves.
 bool PayloadMatches(Type leaf_type, const Payload& payload);
@@ -95,6 +116,8 @@ bool IsVisible(Type leaf_type, const Leaf& leaf);
 void AppendLeaf(Writer& out, Type leaf_type, const Leaf& leaf);
 // Fails the reader on anything that is not canonical or over a limit.
 Leaf ReadLeaf(Reader& in, Type leaf_type);
+// The same where it may be a head: in rows, and in the pages of reads.
+Leaf ReadLeafOrHead(Reader& in, Type leaf_type);
 // The same where no entries are a possibility (in a delta).
 void AppendEntries(Writer& out, Type leaf_type, const Leaf& leaf);
 Leaf ReadEntries(Reader& in, Type leaf_type);

@@ -31,10 +31,14 @@ inline constexpr size_t kDotsPassedPerBatchMax = 4'000'000;
 // removes: clearing more is a series of deltas.
 inline constexpr size_t kElementsPerOperationMax = 1'000;
 inline constexpr size_t kDotsPerClearDelta = 1'000;
+// Counter entries that one delta resets; a larger reset is a series of deltas.
+inline constexpr size_t kEntriesPerResetMax = 50'000;
 // One encoded delta, and with it what one atomic batch may write.
 inline constexpr size_t kDeltaBytesMax = 3 << 20;
 // An observed token as a client sends it back.
 inline constexpr size_t kTokenBytesMax = 1 << 20;
+// No more counter entries can fit it: each takes at least 13 bytes.
+inline constexpr size_t kTokenEntriesMax = kTokenBytesMax / 13;
 // Bytes of elements, fields and values in one answer; larger objects are read
 // in pages.
 inline constexpr size_t kReplyBytesMax = 2 << 20;

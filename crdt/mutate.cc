@@ -17,6 +17,7 @@
 #include "crdt/types/register.h"
 #include "crdt/types/set.h"
 #include "crdt/types/string_value.h"
+#include "crdt/wide_leaf.h"
 
 namespace dovetail::crdt {
 namespace {
@@ -197,6 +198,21 @@ Leaf DeltaBuilder::Working(Leaf leaf, const Pending& pending) {
   return leaf;
 }
 
+absl::Status DeltaBuilder::ExpandFor(const Path& path, const Pending& pending,
+                                     Leaf& leaf) {
+  const auto is_stored = [this](Dot dot) {
+    return IsClient(dot.actor) && (dot.actor != first_.actor || dot < first_);
+  };
+  if (TotalOf(leaf) == nullptr ||
+      (std::ranges::none_of(pending.store.Dots(), is_stored) &&
+       std::ranges::none_of(pending.superseded, is_stored))) {
+    return absl::OkStatus();
+  }
+  passed_ += TotalOf(leaf)->count;
+  return Expand(state_, operation_->object, path, Entries::kLive, kLeafDotsMax,
+                leaf);
+}
+
 void DeltaBuilder::Pass(const Leaf& leaf) {
   constexpr size_t kBytesPerDot = 256;
   if (operations_ == 1) return;
@@ -216,6 +232,7 @@ absl::StatusOr<Leaf> DeltaBuilder::Read(const Path& path) {
   const auto it = pending_.find({operation_->object, path});
   if (it == pending_.end()) return leaf;
   DOVETAIL_MARK("batch: an operation sees the one before it");
+  DOVETAIL_RETURN_IF_ERROR(ExpandFor(path, it->second, *leaf));
   *leaf = Working(*std::move(leaf), it->second);
   return leaf;
 }
@@ -230,7 +247,9 @@ absl::StatusOr<ObservedLeaf> DeltaBuilder::Observe(const Path& path) {
   if (operation_->observed && !DOVETAIL_MUTANT("token: ignored")) {
     return Observe(path, Leaf());
   }
-  DOVETAIL_ASSIGN_OR_RETURN(const Leaf leaf, Read(path));
+  DOVETAIL_ASSIGN_OR_RETURN(Leaf leaf, Read(path));
+  DOVETAIL_RETURN_IF_ERROR(Expand(state_, operation_->object, path,
+                                  Entries::kLive, kLeafDotsMax, leaf));
   return Observe(path, leaf);
 }
 
@@ -262,10 +281,20 @@ absl::Status DeltaBuilder::ObserveAll(
     return absl::OkStatus();
   }
 
-  const Type root = operation_->object.type;
-  return ScanAll(prefix, after, [&](const Path& path, const Leaf& leaf) {
-    return visit(path, ObserveLeaf(LeafTypeOf(root, path.bytes()), leaf));
-  });
+  const ObjectId& object = operation_->object;
+  return ScanResetParts(
+      state_, object, after, SIZE_MAX,
+      [&](const Path& from, LeafVisitor show) {
+        return ScanAll(prefix, from, show);
+      },
+      [&](const Path& path, const Leaf& leaf,
+          const std::optional<Path>& more_after) {
+        observed_until_ = more_after;
+        const bool go_on = visit(
+            path, ObserveLeaf(LeafTypeOf(object.type, path.bytes()), leaf));
+        observed_until_.reset();
+        return go_on;
+      });
 }
 
 absl::Status DeltaBuilder::ScanAll(
@@ -282,6 +311,7 @@ absl::Status DeltaBuilder::ScanAll(
   // Leaves that only the operations before this one know of come in between.
   // `visit` may add to `pending_`, but only at the path it is shown.
   auto it = pending_.lower_bound({object, std::max(prefix, after)});
+  absl::Status expanded;
   bool go_on = true;
   const auto show_pending_before = [&](const Path* bound) {
     for (; go_on && it != pending_.end() && it->first.first == object &&
@@ -301,14 +331,17 @@ absl::Status DeltaBuilder::ScanAll(
         if (!go_on) return false;
         if (it != pending_.end() && it->first == LeafKey(object, path)) {
           const auto mine = it++;
-          go_on = show(path, Working(leaf, mine->second));
+          Leaf held = leaf;
+          expanded = ExpandFor(path, mine->second, held);
+          go_on = expanded.ok() &&
+                  show(path, Working(std::move(held), mine->second));
         } else {
           go_on = show(path, leaf);
         }
         return go_on;
       }));
   show_pending_before(nullptr);
-  return absl::OkStatus();
+  return expanded;
 }
 
 absl::StatusOr<bool> DeltaBuilder::TokenShows(const Path& path,
@@ -353,6 +386,7 @@ absl::StatusOr<bool> DeltaBuilder::LeavesAnyVisible(uint64_t visible) {
     Pass(leaf);
     Pass(it->second);
     hidden += IsVisible(type, leaf) ? 1 : 0;
+    DOVETAIL_RETURN_IF_ERROR(ExpandFor(path, it->second, leaf));
     if (IsVisible(type, Working(std::move(leaf), it->second))) return true;
   }
   return visible > hidden;

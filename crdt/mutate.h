@@ -98,12 +98,15 @@ class DeltaBuilder {
   // What the operation observes at `path`: its token's dots if it has a token,
   // else what is there.
   absl::StatusOr<ObservedLeaf> Observe(const Path& path);
-  // The same where Read(path) has given `held`.
+  // The same where Read(path) has given `held`, which must not be a head.
   ObservedLeaf Observe(const Path& path, const Leaf& held) const;
   // Visits all observed leaves under `prefix` after `after`, in path order.
   absl::Status ObserveAll(
       const Path& prefix, const Path& after,
       absl::FunctionRef<bool(const Path&, const ObservedLeaf&)> visit);
+  // During a visit: the wide leaf is shown in part, and has more after this
+  // place, which ObserveAll accepts as `after`.
+  const std::optional<Path>& observed_until() const { return observed_until_; }
   // Whether it observes anything of the object that a reader is shown. What the
   // operations before it have written counts, though no token can know of it.
   // Cost: O(leaves that are not shown before the first that is).
@@ -147,6 +150,8 @@ class DeltaBuilder {
   void Pass(const Pending& pending);
   // What `pending` makes of `leaf`.
   static Leaf Working(Leaf leaf, const Pending& pending);
+  // Expands a head if `pending` changes entries that its Total stands for.
+  absl::Status ExpandFor(const Path& path, const Pending& pending, Leaf& leaf);
 
   StateView& state_;
   const Dot first_;
@@ -162,6 +167,7 @@ class DeltaBuilder {
   size_t bytes_ = 0;      // upper bound of the encoded delta
   size_t passed_ = 0;     // dots, by all operations but the first
   std::map<LeafKey, Pending> pending_;
+  std::optional<Path> observed_until_;
 };
 
 }  // namespace dovetail::crdt

@@ -74,6 +74,8 @@ void AddLeaf(PageUnit& unit, Type place_type, Type leaf_type, const Path& path,
       kDotBytesMax + (HasTallies(leaf_type) ? kTallyBytesMax : 0);
   unit.token_bytes +=
       path.bytes().size() + kLeafOverheadBytes + dot_bytes * leaf.size();
+  if (const Total* const total = TotalOf(leaf))
+    unit.token_bytes += dot_bytes * total->live;
   unit.held_bytes += EntriesBytesMax(leaf);
   unit.oversize = unit.bytes > kReplyBytesMax ||
                   (unit.held_bytes > kLeafBytesMax && !unit.leaves.empty());

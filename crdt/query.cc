@@ -15,6 +15,7 @@
 #include "crdt/types/register.h"
 #include "crdt/types/score.h"
 #include "crdt/types/string_value.h"
+#include "crdt/wide_leaf.h"
 
 namespace dovetail::crdt {
 namespace {
@@ -223,7 +224,10 @@ absl::StatusOr<ReadResult> QueryPage(StateView& state, const ReadSpec& spec,
     }
     Show(spec, place, unit, result.view);
     if (result.token) {
-      for (const auto& [path, leaf] : unit.leaves) {
+      for (auto& [path, leaf] : unit.leaves) {
+        status = Expand(state, spec.object, path, Entries::kLive,
+                        kTokenEntriesMax, leaf);
+        if (!status.ok()) return false;
         result.token->Observe(path, LeafTypeOf(spec.object.type, path.bytes()),
                               leaf);
       }

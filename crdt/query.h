@@ -91,6 +91,8 @@ struct LeafPage {
   // an end is what StateView::Scan takes as `after` to go on.
   Path end;
   bool truncated = false;
+  // Of a window (entry_window.h): it lacks the client entries from here on.
+  std::optional<Dot> entries_end = std::nullopt;
 
   // Whether the page says all there is to say of `path` at its replica.
   bool Covers(const Path& path) const {

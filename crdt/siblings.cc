@@ -18,7 +18,8 @@ static_assert(kSketchParts * kPartSiblingsBytesMax <= kReplyBytesMax / 4 * 3);
 static_assert(kLeafDotsMax * kDotBytesMax + kPathBytesMax < kDeltaBytesMax);
 
 bool IsValue(const Leaf::Entry& entry) {
-  return !std::holds_alternative<Tally>(entry.second);
+  return !std::holds_alternative<Tally>(entry.second) &&
+         entry.first != kTotalDot;
 }
 
 }  // namespace

@@ -30,6 +30,17 @@ class StateView {
       const ObjectId& object, const Path& prefix, const Path& after,
       absl::FunctionRef<bool(const Path&, const Leaf&)> visit) = 0;
 
+  // Get and Scan return the head of a wide leaf (wide_leaf.h). This visits the
+  // entries that its Total stands for, within `span` and in order, until
+  // `visit` returns false.
+  using EntryVisitor = absl::FunctionRef<bool(Dot, const Tally&)>;
+  virtual absl::Status ScanEntries(const ObjectId& /*object*/,
+                                   const Path& /*path*/,
+                                   const DotSpan& /*span*/,
+                                   EntryVisitor /*visit*/) {
+    return absl::InternalError("this view lacks the entries of a wide counter");
+  }
+
   // How many leaves of `object` show something; nullopt: only a scan can tell.
   virtual absl::StatusOr<std::optional<uint64_t>> CountVisible(
       const ObjectId& /*object*/) {

@@ -77,6 +77,7 @@ void ObservedToken::Observe(const Path& path, Type leaf_type,
 }
 
 ObservedLeaf ObserveLeaf(Type leaf_type, const Leaf& leaf) {
+  DOVETAIL_CHECK(TotalOf(leaf) == nullptr);
   ObservedLeaf observed;
   observed.dots = leaf.Dots();
   if (!HasTallies(leaf_type) && observed.dots.size() > 1 &&

@@ -172,6 +172,9 @@ class Bender {
   void Bend(Ack& it) { OneOf(it.events, it.synced, it.ring); }
   void Bend(Refuse& it) { OneOf(it.events, it.reason); }
   void Bend(Abridgement& it) { OneOf(it.base, it.becomes, it.gone); }
+  void Bend(replica::FoldMessage& it) {
+    Bend(it.folds.empty() ? it.wanted : it.folds.front().events);
+  }
   void Bend(BaseUnknown& it) { Bend(it.base); }
   void Bend(CommandMessage& it) { Bend(it.bytes); }
   void Bend(Summary& it) {

@@ -3,6 +3,7 @@
 add_library(dovetail_replica_common STATIC
   bucket_properties.cc
   features.cc
+  fold.cc
   hash.cc
   maybe.cc
   offline_info.cc
@@ -82,6 +83,12 @@ add_library(dovetail_replica STATIC
   measure/transfer_pace.cc
   measure/transfer_rates.cc
   partition/journal.cc
+  partition/coverage.cc
+  partition/entry_rows.cc
+  partition/fold_table.cc
+  partition/leaf_parts.cc
+  partition/object_codec.cc
+  partition/source_rows.cc
   partition/key_watches.cc
   partition/log_blocks.cc
   partition/object_rows.cc
@@ -109,6 +116,7 @@ add_library(dovetail_replica STATIC
   partition/stored_order.cc
   protocol/range_message.cc
   repair/filling.cc
+  repair/folder.cc
   repair/hints.cc
   repair/index_rebuild.cc
   repair/log_reader.cc
@@ -134,6 +142,7 @@ add_library(dovetail_replica STATIC
   requests/bucket_defaults.cc
   requests/deferred_acks.cc
   requests/follow_page.cc
+  requests/page_join.cc
   requests/follows.cc
   requests/forwarder.cc
   requests/held_follows.cc

@@ -35,6 +35,8 @@ enum class Feature : uint8_t {
   kLeaveNotices = 17,     // HomeAnswer::Kind::kLeaving
   kVotes = 18,            // VotedRing, VoteMessage, ClusterConfig::autopilot
   kHealthReports = 19,    // net::HealthReport
+  kFolds = 20,            // fold.h, FoldMessage, version 2 of `follow`
+  kWideCounters = 21,     // crdt/wide_leaf.h, ReadQuery::entries_from
 };
 
 enum class Activation : uint8_t {
@@ -72,6 +74,8 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kLeaveNotices, "leave-notices", Activation::kPerLink},
     {Feature::kVotes, "votes", Activation::kOptIn},
     {Feature::kHealthReports, "health-reports", Activation::kPerLink},
+    {Feature::kFolds, "folds", Activation::kByDefault},
+    {Feature::kWideCounters, "wide-counters", Activation::kByDefault},
 };
 
 class FeatureSet {

@@ -250,6 +250,13 @@ struct ShardOptions {
   size_t summaries_per_round = 256;
   // Expired index entries that a listing skips in one turn: about 2 ms.
   size_t list_skips_per_turn = 10'000;
+
+  // A fold is made once so many writers of a partition are due for one
+  // (repair/folder.h). 128: about 3 KB of E.
+  size_t fold_writers_min = 128;
+  // A leaf with more counter entries of clients stores each in a row of its own
+  // (crdt/wide_leaf.h).
+  size_t narrow_entries_max = 64;
 };
 
 }  // namespace dovetail::replica

@@ -26,7 +26,7 @@ class RoundSlices {
     constexpr size_t kManyIntervals = 100'000;
     size_t intervals = 0;
     for (const auto& partition : all) {
-      intervals += partition->context().applied.client_interval_count();
+      intervals += partition->applied().compact().client_interval_count();
     }
     const size_t usual =
         std::clamp<size_t>(all.size() / kPartitionsMin, 1, kSlicesMax);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "replica/fold.h"
+
 namespace dovetail::replica {
 namespace {
 
@@ -23,6 +25,7 @@ crdt::EventSet SealsIn(const crdt::EventSet& dots) {
     seals.InsertRun({run.actor, first, run.last() - first + 1});
     return true;
   });
+  seals.Subtract(FoldsIn(seals));
   return seals;
 }
 
@@ -30,14 +33,14 @@ bool AreAllSeals(const crdt::EventSet& dots) {
   bool all = true;
   dots.ForEachRun([&all](const crdt::DotRun& run) {
     return all = crdt::KindOf(run.actor) == crdt::ActorKind::kNode &&
-                 run.first > kSealsAbove;
+                 run.first > kSealsAbove && run.last() <= kFoldsAbove;
   });
   return all;
 }
 
 void AddToken(crdt::EventSet& seen, const crdt::EventSet& sent,
               const crdt::EventSet& answer) {
-  if (!SealsIn(answer).empty()) seen.Subtract(sent);
+  if (!SealsIn(answer).empty() || HasFolds(answer)) seen.Subtract(sent);
   seen.UnionWith(answer);
 }
 

@@ -25,9 +25,9 @@ crdt::Dot SealOf(crdt::ActorId process, uint64_t number);
 crdt::EventSet SealsIn(const crdt::EventSet& dots);
 bool AreAllSeals(const crdt::EventSet& dots);
 
-// Adds the token of an answer to what its session has seen. One with a seal
-// covers what was sent with the request, and takes the place of that: otherwise
-// a long session would gather every writer again.
+// Adds the token of an answer to what its session has seen. One with a seal or
+// a fold covers what was sent with the request, and takes the place of that:
+// otherwise a long session would gather every writer again.
 void AddToken(crdt::EventSet& seen, const crdt::EventSet& sent,
               const crdt::EventSet& answer);
 

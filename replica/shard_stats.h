@@ -82,9 +82,12 @@ struct ShardStats {
   uint64_t journal_bytes = 0;    // now
   // Of clients of Redis (commands/homes.h).
   uint64_t commands_run = 0;
-  uint64_t commands_passed = 0;  // batches, to another node
-  uint64_t homes_taken = 0;      // under a new term
-  uint64_t homes_unsure = 0;     // of these, without a majority that has all
+  uint64_t commands_passed = 0;   // batches, to another node
+  uint64_t homes_taken = 0;       // under a new term
+  uint64_t homes_unsure = 0;      // of these, without a majority that has all
+  uint64_t folded_intervals = 0;  // in the fold tables of all partitions, now
+  uint64_t windowed_reads =
+      0;  // quorum reads that joined a wide leaf entry by entry
 };
 
 // A partition that this node owns and does not yet have all of.

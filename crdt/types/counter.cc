@@ -9,6 +9,7 @@
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
+#include "crdt/wide_leaf.h"
 
 namespace dovetail::crdt {
 namespace {
@@ -127,8 +128,13 @@ std::vector<Dot> EntriesToRetire(const Leaf& leaf,
   return dots;
 }
 
+std::vector<Dot> ResetEntries(const Leaf& leaf) {
+  return EntriesToRetire(leaf, [](Dot) { return true; });
+}
+
 absl::int128 SumOf(const Leaf& leaf) {
-  absl::int128 sum = 0;
+  const Total* const total = TotalOf(leaf);
+  absl::int128 sum = total == nullptr ? 0 : SumOf(*total);
   for (const auto& [dot, payload] : leaf.entries()) {
     const auto* const tally = std::get_if<Tally>(&payload);
     if (tally == nullptr) continue;

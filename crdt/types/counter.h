@@ -57,6 +57,9 @@ Removal RemovalOf(const DeltaBuilder& builder, Type leaf_type,
 std::vector<Dot> EntriesToRetire(const Leaf& leaf,
                                  absl::FunctionRef<bool(Dot)> may_retire);
 
+// All its wholly reset entries.
+std::vector<Dot> ResetEntries(const Leaf& leaf);
+
 // Of all entries.
 absl::int128 SumOf(const Leaf& leaf);
 // The value, saturated at the ends of int64.

@@ -13,8 +13,6 @@ namespace {
 
 // Leaves half of a delta to what the estimate below does not see.
 constexpr size_t kClearBytesMax = kDeltaBytesMax / 2;
-// Of a counter whose reset no one delta holds.
-constexpr size_t kEntriesPerResetMax = 50'000;
 static_assert(kEntriesPerResetMax * (kDotBytesMax + 4 * kVarintBytesMax) +
                   kPathBytesMax <
               kDeltaBytesMax);
@@ -79,6 +77,10 @@ absl::StatusOr<MutationOutcome> RemoveAll(DeltaBuilder& builder,
           outcome.more = true;
           outcome.resume_after = resume_after;
           removal = RemovalOf(builder, type, FirstToReset(leaf));
+        }
+        if (!outcome.more && builder.observed_until()) {
+          outcome.more = true;
+          outcome.resume_after = *builder.observed_until();
         }
         builder.Emit(path, std::move(removal.store),
                      std::move(removal.superseded));

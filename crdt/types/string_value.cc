@@ -27,7 +27,12 @@ std::string Digits(absl::int128 number) {
 
 absl::Status WriteString(DeltaBuilder& builder, const Path& path) {
   DOVETAIL_ASSIGN_OR_RETURN(const Leaf held, builder.Read(path));
-  const ObservedLeaf observed = builder.Observe(path, held);
+  ObservedLeaf observed;
+  if (TotalOf(held) == nullptr) {
+    observed = builder.Observe(path, held);
+  } else {
+    DOVETAIL_ASSIGN_OR_RETURN(observed, builder.Observe(path));
+  }
   DOVETAIL_ASSIGN_OR_RETURN(const Timestamp latest,
                             LatestReplaced(held, observed.dots));
   Removal removal = RemovalOf(builder, Type::kString, observed);

@@ -198,8 +198,16 @@ constexpr ShardNumber kShardNumbers[] = {
      &ShardStats::emptying},
     {"dovetail_context_intervals",
      "Intervals in the causal contexts of all partitions: about one for each "
-     "start of a node, session or edge, in each partition that it wrote to.",
+     "start of a node, session or edge, in each partition that it wrote to, "
+     "until it is folded.",
      &ShardStats::context_intervals},
+    {"dovetail_folded_intervals",
+     "Intervals that have moved from causal contexts to the fold tables on "
+     "disk.",
+     &ShardStats::folded_intervals},
+    {"dovetail_windowed_reads_total",
+     "Quorum reads that had to merge a wide counter entry by entry.",
+     &ShardStats::windowed_reads},
     {"dovetail_whole_summaries_total",
      "Large causal contexts sent to peers in full rather than incrementally.",
      &ShardStats::whole_summaries},

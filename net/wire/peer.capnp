@@ -158,6 +158,7 @@ struct PeerMessage {
       digestHigh @15 :UInt64;
       digestLow @16 :UInt64;
       wantContext @23 :Bool;
+      entriesFrom @125 :DotRun;  # of one dot; only with wide counters
     }
     readAnswer :group {
       ticket @17 :ReadTicket;
@@ -289,6 +290,10 @@ struct PeerMessage {
       base @111 :UInt64;
     }
     commands @114 :Data;  # docs/formats.md, "Commands between nodes"
+    folds :group {
+      wanted @126 :Data;  # an event set
+      folds @127 :List(Fold);
+    }
   }
 }
 
@@ -377,10 +382,16 @@ struct ReadSpec {
   wantToken @11 :Bool;
 }
 
+struct Fold {
+  name @0 :DotRun;  # of one dot
+  events @1 :Data;
+}
+
 struct LeafPage {
   leaves @0 :List(PageLeaf);  # in order of their paths, each once
   end @1 :Data;
   truncated @2 :Bool;
+  entriesEnd @3 :DotRun;  # of one dot; only in answer to entriesFrom
 }
 
 struct PageLeaf {

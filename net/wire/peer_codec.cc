@@ -102,6 +102,10 @@ void Encode(const crdt::ReadSpec& spec, peer_wire::ReadSpec::Builder out) {
   out.setWantToken(spec.want_token);
 }
 
+void Encode(crdt::Dot dot, peer_wire::DotRun::Builder out) {
+  Encode(crdt::DotRun{dot.actor, dot.counter, 1}, out);
+}
+
 void Encode(const crdt::ObjectId& object, peer_wire::Object::Builder out) {
   out.setBucket(AsData(object.bucket));
   out.setKey(AsData(object.key));
@@ -121,6 +125,7 @@ crdt::Type TypeOfPayload(const crdt::Payload& payload) {
       return crdt::Type::kRegister;
     }
     crdt::Type operator()(const crdt::Tally&) { return crdt::Type::kCounter; }
+    crdt::Type operator()(const crdt::Total&) { return crdt::Type::kCounter; }
     crdt::Type operator()(crdt::Expiry) { return crdt::Type::kExpiry; }
     crdt::Type operator()(const crdt::Text&) { return crdt::Type::kString; }
   };
@@ -148,6 +153,7 @@ void Encode(const crdt::LeafPage& page, peer_wire::LeafPage::Builder out) {
     ++i;
   }
   out.setEnd(AsData(page.end.bytes()));
+  if (page.entries_end) Encode(*page.entries_end, out.initEntriesEnd());
   out.setTruncated(page.truncated);
 }
 
@@ -244,6 +250,7 @@ struct BodyEncoder {
     body.setDigestHigh(m.digest.high);
     body.setDigestLow(m.digest.low);
     body.setWantContext(m.want_context);
+    if (m.entries_from) Encode(*m.entries_from, body.initEntriesFrom());
   }
   void operator()(const replica::ReadAnswer& m) {
     auto body = out.initReadAnswer();
@@ -386,6 +393,15 @@ struct BodyEncoder {
   }
   void operator()(const replica::CommandMessage& m) {
     out.setCommands(AsData(m.bytes));
+  }
+  void operator()(const replica::FoldMessage& m) {
+    auto body = out.initFolds();
+    body.setWanted(AsData(m.wanted.Encode()));
+    auto list = body.initFolds(static_cast<unsigned>(m.folds.size()));
+    for (unsigned i = 0; i < list.size(); ++i) {
+      Encode(m.folds[i].name, list[i].initName());
+      list[i].setEvents(AsData(m.folds[i].events.Encode()));
+    }
   }
   void operator()(const replica::BaseUnknown& m) {
     auto body = out.initBaseUnknown();

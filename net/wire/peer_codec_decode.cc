@@ -36,8 +36,10 @@ namespace {
 using peer_parts::AsView;
 using peer_parts::DecodeActor;
 using peer_parts::DecodeBytes;
+using peer_parts::DecodeDot;
 using peer_parts::DecodeEvents;
 using peer_parts::DecodeObject;
+using peer_parts::DecodeRun;
 using peer_parts::DecodeSeals;
 using peer_parts::DecodeStatus;
 using peer_parts::DecodeText;
@@ -50,17 +52,6 @@ using replica::Message;
 // path); 16 leaves room for fields to come.
 // As deep as a client's request or a view may be, and what stands around it.
 constexpr int kPeerNestingMax = 64;
-absl::StatusOr<crdt::DotRun> DecodeRun(peer_wire::DotRun::Reader in) {
-  crdt::DotRun run;
-  DOVETAIL_ASSIGN_OR_RETURN(run.actor, DecodeActor(in.getActor()));
-  run.first = in.getFirst();
-  run.count = in.getCount();
-  if (run.first == 0 || run.count == 0 ||
-      run.count - 1 > std::numeric_limits<uint64_t>::max() - run.first) {
-    return Malformed("event range is empty or overflows");
-  }
-  return run;
-}
 
 absl::StatusOr<std::string> DecodeDelta(capnp::Data::Reader in) {
   if (in.size() == 0) return Malformed("an empty delta");
@@ -120,7 +111,7 @@ absl::StatusOr<crdt::Leaf> DecodeLeaf(peer_wire::PageLeaf::Reader in) {
   }
   if (crdt::HasFields(type)) return Malformed("leaf has a container type");
   crdt::Reader reader(AsView(in.getLeaf()));
-  crdt::Leaf leaf = crdt::ReadLeaf(reader, type);
+  crdt::Leaf leaf = crdt::ReadLeafOrHead(reader, type);
   const absl::Status status = reader.Finish();
   if (!status.ok()) return Malformed(status.message());
   return leaf;
@@ -145,16 +136,10 @@ absl::StatusOr<crdt::LeafPage> DecodePage(peer_wire::LeafPage::Reader in) {
       std::string end, DecodeBytes(in.getEnd(), "a path", crdt::kPathBytesMax));
   page.end = crdt::Path::FromTrustedBytes(std::move(end));
   page.truncated = in.getTruncated();
+  if (in.hasEntriesEnd()) {
+    DOVETAIL_ASSIGN_OR_RETURN(page.entries_end, DecodeDot(in.getEntriesEnd()));
+  }
   return page;
-}
-
-absl::StatusOr<replica::Refuse> DecodeRefuse(
-    peer_wire::PeerMessage::Refuse::Reader in) {
-  replica::Refuse refuse;
-  DOVETAIL_ASSIGN_OR_RETURN(refuse.events, DecodeRun(in.getEvents()));
-  DOVETAIL_RETURN_IF_ERROR(DecodeStatus(in.getReason(), refuse.reason));
-  if (refuse.reason.ok()) return Malformed("a refusal without a reason");
-  return refuse;
 }
 
 absl::StatusOr<replica::Standing> DecodeStanding(uint8_t byte) {
@@ -276,6 +261,20 @@ absl::StatusOr<replica::RangeAnswer> DecodeRangeAnswer(
                             replica::DecodeRangeParts(AsView(in.getParts())));
   answer.slice = DecodeSlice(in);
   return answer;
+}
+
+absl::StatusOr<replica::ReadQuery> DecodeReadQuery(
+    peer_wire::PeerMessage::ReadQuery::Reader in) {
+  replica::ReadQuery query;
+  DOVETAIL_ASSIGN_OR_RETURN(query.ticket, DecodeTicket(in.getTicket()));
+  DOVETAIL_ASSIGN_OR_RETURN(query.spec, DecodeSpec(in.getSpec()));
+  query.digest = {in.getDigestHigh(), in.getDigestLow()};
+  query.want_context = in.getWantContext();
+  if (in.hasEntriesFrom()) {
+    DOVETAIL_ASSIGN_OR_RETURN(query.entries_from,
+                              DecodeDot(in.getEntriesFrom()));
+  }
+  return query;
 }
 
 absl::StatusOr<replica::ReadAnswer> DecodeReadAnswer(
@@ -449,20 +448,13 @@ absl::StatusOr<decltype(Message::body)> DecodeBody(
       return ack;
     }
     case peer_wire::PeerMessage::REFUSE:
-      return DecodeRefuse(in.getRefuse());
+      return peer_parts::DecodeRefuse(in.getRefuse());
     case peer_wire::PeerMessage::SUMMARY:
       return DecodeSummary(in.getSummary());
     case peer_wire::PeerMessage::SYNC_DELTAS:
       return DecodeSyncDeltas(in.getSyncDeltas());
-    case peer_wire::PeerMessage::READ_QUERY: {
-      const auto body = in.getReadQuery();
-      replica::ReadQuery query;
-      DOVETAIL_ASSIGN_OR_RETURN(query.ticket, DecodeTicket(body.getTicket()));
-      DOVETAIL_ASSIGN_OR_RETURN(query.spec, DecodeSpec(body.getSpec()));
-      query.digest = {body.getDigestHigh(), body.getDigestLow()};
-      query.want_context = body.getWantContext();
-      return query;
-    }
+    case peer_wire::PeerMessage::READ_QUERY:
+      return DecodeReadQuery(in.getReadQuery());
     case peer_wire::PeerMessage::READ_ANSWER:
       return DecodeReadAnswer(in.getReadAnswer());
     case peer_wire::PeerMessage::LIST_QUERY:
@@ -497,6 +489,8 @@ absl::StatusOr<decltype(Message::body)> DecodeBody(
       const auto bytes = in.getCommands().asChars();
       return replica::CommandMessage{{bytes.begin(), bytes.end()}};
     }
+    case peer_wire::PeerMessage::FOLDS:
+      return peer_parts::DecodeFolds(in.getFolds());
     case peer_wire::PeerMessage::BASE_UNKNOWN:
       return peer_parts::DecodeBaseUnknown(in.getBaseUnknown());
   }

@@ -29,6 +29,13 @@ size_t EstimateBytes(const std::optional<replica::Abridgement>& abridged) {
 }
 
 struct BlobBytes {
+  size_t operator()(const replica::FoldMessage& m) {
+    constexpr size_t kFoldBytes = 64;
+    size_t bytes = EstimateBytes(m.wanted);
+    for (const replica::Fold& fold : m.folds)
+      bytes += kFoldBytes + EstimateBytes(fold.events);
+    return bytes;
+  }
   size_t operator()(const replica::BaseUnknown&) { return 0; }
   size_t operator()(const replica::CommandMessage& m) { return m.bytes.size(); }
   size_t operator()(const replica::Replicate& m) { return m.delta.size(); }

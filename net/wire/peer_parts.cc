@@ -1,5 +1,6 @@
 #include "net/wire/peer_parts.h"
 
+#include <limits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -161,6 +162,50 @@ absl::StatusOr<PeerQuery> DecodePeerQuery(peer_wire::Query::Reader in) {
     out.words.emplace_back(AsView(word));
   }
   return out;
+}
+
+absl::StatusOr<crdt::DotRun> DecodeRun(peer_wire::DotRun::Reader in) {
+  crdt::DotRun run;
+  DOVETAIL_ASSIGN_OR_RETURN(run.actor, DecodeActor(in.getActor()));
+  run.first = in.getFirst();
+  run.count = in.getCount();
+  if (run.first == 0 || run.count == 0 ||
+      run.count - 1 > std::numeric_limits<uint64_t>::max() - run.first) {
+    return Malformed("event range is empty or overflows");
+  }
+  return run;
+}
+
+absl::StatusOr<replica::Refuse> DecodeRefuse(
+    peer_wire::PeerMessage::Refuse::Reader in) {
+  replica::Refuse refuse;
+  DOVETAIL_ASSIGN_OR_RETURN(refuse.events, DecodeRun(in.getEvents()));
+  DOVETAIL_RETURN_IF_ERROR(DecodeStatus(in.getReason(), refuse.reason));
+  if (refuse.reason.ok()) return Malformed("a refusal without a reason");
+  return refuse;
+}
+
+absl::StatusOr<crdt::Dot> DecodeDot(peer_wire::DotRun::Reader in) {
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::DotRun run, DecodeRun(in));
+  if (run.count != 1) return Malformed("several events in place of one");
+  return crdt::Dot{run.actor, run.first};
+}
+
+absl::StatusOr<replica::FoldMessage> DecodeFolds(
+    peer_wire::PeerMessage::Folds::Reader in) {
+  replica::FoldMessage message;
+  DOVETAIL_ASSIGN_OR_RETURN(message.wanted, DecodeEvents(in.getWanted()));
+  for (const auto one : in.getFolds()) {
+    replica::Fold& fold = message.folds.emplace_back();
+    DOVETAIL_ASSIGN_OR_RETURN(fold.name, DecodeDot(one.getName()));
+    DOVETAIL_ASSIGN_OR_RETURN(fold.events, DecodeEvents(one.getEvents()));
+    const size_t runs = fold.events.interval_count();
+    if (!replica::IsFold(fold.name) || runs > replica::kFoldRunsMax ||
+        runs != fold.events.client_interval_count()) {
+      return Malformed("invalid fold");
+    }
+  }
+  return message;
 }
 
 }  // namespace dovetail::net::peer_parts

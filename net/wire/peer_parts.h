@@ -33,6 +33,8 @@ absl::StatusOr<std::string> DecodeText(capnp::Text::Reader text,
                                        absl::string_view what,
                                        size_t bytes_max);
 absl::StatusOr<crdt::ActorId> DecodeActor(uint64_t bits);
+absl::StatusOr<crdt::DotRun> DecodeRun(peer_wire::DotRun::Reader in);
+absl::StatusOr<crdt::Dot> DecodeDot(peer_wire::DotRun::Reader in);
 // The result is no StatusOr<Status>: in that, an error would be a value.
 absl::Status DecodeStatus(peer_wire::Status::Reader in, absl::Status& out);
 absl::StatusOr<crdt::EventSet> DecodeEvents(capnp::Data::Reader in);
@@ -55,6 +57,10 @@ absl::StatusOr<crdt::EventSet> DecodeApplied(
 }
 absl::StatusOr<replica::BaseUnknown> DecodeBaseUnknown(
     peer_wire::PeerMessage::BaseUnknown::Reader in);
+absl::StatusOr<replica::Refuse> DecodeRefuse(
+    peer_wire::PeerMessage::Refuse::Reader in);
+absl::StatusOr<replica::FoldMessage> DecodeFolds(
+    peer_wire::PeerMessage::Folds::Reader in);
 
 // What these two carry stays bytes here.
 absl::StatusOr<replica::FollowQuery> DecodeFollowQuery(

@@ -5,12 +5,14 @@ namespace dovetail::replica {
 void Arrears::Note(NodeId peer, PartitionId partition,
                    const crdt::EventSet& has) {
   if (!core_.IsOwner(partition)) return;
-  const crdt::EventSet& applied = core_.Get(partition).context().applied;
+  const Coverage applied = core_.Get(partition).applied();
   const auto [found, is_first] = lacks_.try_emplace({peer, partition});
   Lack& lack = found->second;
   // The oldest lack stands, unless the peer has lost it: it would never come.
-  if (!lack.events.IsSubsetOf(applied) && lack.events.IsSubsetOf(has)) return;
-  lack.events = has.Minus(applied);
+  if (!applied.Covers(lack.events) &&
+      Coverage(has, core_.Get(partition).folds()).Covers(lack.events))
+    return;
+  lack.events = applied.Missing(has);
   lack.due = is_first ? core_.steady : core_.steady + core_.options.home_lease;
 }
 
@@ -24,7 +26,7 @@ bool Arrears::IsBehind(NodeId peer, PartitionId partition) const {
   if (found == lacks_.end()) return false;
   const Lack& lack = found->second;
   return core_.steady >= lack.due &&
-         !lack.events.IsSubsetOf(core_.Get(partition).context().applied);
+         !core_.Get(partition).applied().Covers(lack.events);
 }
 
 }  // namespace dovetail::replica

@@ -36,10 +36,10 @@ void CommandRunner::Start(uint64_t id, PartitionId partition,
   job.partition = partition;
   job.batch = std::move(batch);
   job.options = options;
-  const crdt::EventSet& applied = core_.Get(partition).context().applied;
+  const Coverage applied = core_.Get(partition).applied();
   job.own_writes.lacking = !std::ranges::all_of(
       job.batch.own_writes,
-      [&](const crdt::DotRun& run) { return applied.ContainsRun(run); });
+      [&](const crdt::DotRun& run) { return applied.Covers(run); });
   if (job.own_writes.lacking) {
     job.runs = false;
     Fail(job.answers, 0, job.batch.commands.size(),
@@ -317,7 +317,7 @@ bool CommandRunner::Conclude(Job& job) {
       homes_.Judge(job.partition, *job.mark, IsStrict(job));
   if (confirmed == Homes::Confirmed::kYes) {
     const crdt::Dot last = job.last_event;
-    if (auto run = core_.Get(job.partition).context().applied.RunOf(last)) {
+    if (auto run = core_.Get(job.partition).applied().compact().RunOf(last)) {
       job.own_writes.made = {last.actor, run->first,
                              last.counter - run->first + 1};
     }

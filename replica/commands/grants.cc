@@ -91,10 +91,10 @@ bool Grants::Doubts(PartitionId partition) {
   if (DOVETAIL_MUTANT("home: a start has lost nothing")) return false;
   Doubt& doubt = doubts_[partition];
   if (doubt.over) return false;
-  const crdt::EventSet& applied = core_.Get(partition).context().applied;
+  const Coverage applied = core_.Get(partition).applied();
   for (const NodeId owner : core_.OwnersAndBefore(partition)) {
     const auto heard = doubt.lacks.find(owner);
-    if (heard == doubt.lacks.end() || !heard->second.IsSubsetOf(applied)) {
+    if (heard == doubt.lacks.end() || !applied.Covers(heard->second)) {
       return true;
     }
   }
@@ -110,7 +110,7 @@ void Grants::OnSummary(NodeId from, PartitionId partition,
   if (doubt.over) return;
   if (!doubt.lacks.contains(from)) {
     doubts_before_turn_.try_emplace(partition, doubt);
-    doubt.lacks[from] = applied.Minus(core_.Get(partition).context().applied);
+    doubt.lacks[from] = core_.Get(partition).applied().Missing(applied);
   }
   Doubts(partition);
 }
@@ -139,7 +139,7 @@ bool Grants::OnCall(NodeId from, PartitionId partition, HomeCall call,
   if (call.claims) {
     Send(from, partition,
          {.call = std::move(call),
-          .applied = core_.Get(partition).context().applied,
+          .applied = core_.Get(partition).applied().compact(),
           .doubts = Doubts(partition),
           .standing = core_.ExactStandingOf(partition)});
   } else {
@@ -150,7 +150,7 @@ bool Grants::OnCall(NodeId from, PartitionId partition, HomeCall call,
 
 void Grants::Confirm(PartitionId partition, HomeCall call) {
   const NodeId home = call.term.node;
-  if (call.needs.IsSubsetOf(core_.Get(partition).context().applied) ||
+  if (core_.Get(partition).applied().Covers(call.needs) ||
       DOVETAIL_MUTANT("home: confirmed by who lacks events")) {
     return Send(home, partition, {std::move(call)});
   }
@@ -169,7 +169,7 @@ void Grants::OnApplied(PartitionId partition) {
   if (promise == promises_.end()) return;
   std::erase_if(promise->second.unmet, [&](const HomeCall& call) {
     if (!SameRing(call.ring, core_.placement.ring())) return true;
-    if (!call.needs.IsSubsetOf(core_.Get(partition).context().applied)) {
+    if (!core_.Get(partition).applied().Covers(call.needs)) {
       return false;
     }
     Send(call.term.node, partition, {call});

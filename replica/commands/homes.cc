@@ -192,13 +192,13 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
   if (!home.claim || grants_.Judge(partition, home.term) != Kind::kGranted) {
     return;
   }
-  const crdt::EventSet& applied = core_.Get(partition).context().applied;
+  const Coverage applied = core_.Get(partition).applied();
   // Who has granted it, and has nothing that is lacking here; and its doubt.
   std::map<NodeId, bool> caught_up = {{self, grants_.Doubts(partition)}};
   absl::Duration sent = core_.steady;
   for (const auto& [node, peer] : home.peers) {
     if (!peer.grant) continue;
-    if (peer.grant->applied.IsSubsetOf(applied) ||
+    if (applied.Covers(peer.grant->applied) ||
         DOVETAIL_MUTANT("home: serves before it has caught up")) {
       caught_up[node] = peer.grant->doubts;
       sent = std::min(sent, peer.grant->call.sent);
@@ -242,7 +242,7 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
   home.hint = self;
   home.gives_way_until = -absl::InfiniteDuration();
   home.sure = sure;
-  home.at_claim = applied;
+  home.at_claim = applied.compact();
   home.lease_until = DOVETAIL_MUTANT("home: a lease never ends")
                          ? absl::InfiniteDuration()
                          : sent + core_.options.home_lease * kLeasePart;
@@ -403,7 +403,7 @@ void Homes::OnAnswer(NodeId from, PartitionId partition, HomeAnswer answer) {
   if (!call.needs.empty()) had_room_[from] = core_.steady;
   if (!call.claims) return OnConfirmed(partition, home, peer, call);
   if (!home.claim || call.round < home.claim->first_round) return;
-  if (!answer.applied.IsSubsetOf(core_.Get(partition).context().applied)) {
+  if (!core_.Get(partition).applied().Covers(answer.applied)) {
     pull_(from, partition);
   }
   arrears_.Note(from, partition, answer.applied);
@@ -414,6 +414,8 @@ void Homes::OnAnswer(NodeId from, PartitionId partition, HomeAnswer answer) {
 void Homes::OnConfirmed(PartitionId partition, Home& home, Peer& peer,
                         const HomeCall& call) {
   peer.has.UnionWith(call.needs);
+  if (HasFolds(call.needs))  // or it would gather every writer
+    peer.has = peer.has.Intersect(core_.Get(partition).applied().compact());
   if (call.round <= peer.round) return;
   peer.round = call.round;
   peer.round_sent = call.sent;
@@ -482,7 +484,7 @@ void Homes::SendCalls() {
     home.called_at = core_.steady;
     HomeCall call{
         home.term, core_.placement.ring(), {}, ++home.round, core_.steady};
-    const crdt::EventSet& applied = core_.Get(partition).context().applied;
+    const Coverage applied = core_.Get(partition).applied();
     for (const NodeId node : core_.OwnersAndBefore(partition)) {
       if (!Reaches(node)) continue;
       const Peer& peer = home.peers[node];
@@ -491,14 +493,14 @@ void Homes::SendCalls() {
         call.claims = true;
         call.needs = {};
         core_.Send(node, partition, Encode(call));
-      } else if (home.claim && !peer.grant->applied.IsSubsetOf(applied)) {
+      } else if (home.claim && !applied.Covers(peer.grant->applied)) {
         pull_(node, partition);
       }
       const bool wanted = !home.claim || peer.round < home.marked;
       if (has_served && wanted &&
           (home.drains_until || core_.placement.Owns(node, partition))) {
         call.claims = false;
-        call.needs = applied.Minus(peer.has);
+        call.needs = applied.compact().Minus(peer.has);
         core_.Send(node, partition, Encode(call));
       }
     }
@@ -579,8 +581,8 @@ void Homes::OnTurnFailed(const FailedTurn& /*why*/) {
   // What a claim has caught up with may have been of this turn.
   for (const PartitionId partition : core_.touched) {
     const auto home = homes_.find(partition);
-    const crdt::EventSet& on_disk = core_.Get(partition).context().applied;
-    if (home != homes_.end() && !home->second.at_claim.IsSubsetOf(on_disk)) {
+    const Coverage on_disk = core_.Get(partition).applied();
+    if (home != homes_.end() && !on_disk.Covers(home->second.at_claim)) {
       GiveWay(partition, home->second);
     }
   }

@@ -9,6 +9,7 @@
 #include "crdt/check.h"
 #include "crdt/delta.h"
 #include "crdt/expiry.h"
+#include "crdt/limits.h"
 #include "crdt/mutate.h"
 #include "crdt/types/order.h"
 #include "replica/requests/bucket_defaults.h"
@@ -101,6 +102,11 @@ absl::Status WorkingState::SupposeLeaf(const crdt::DeltaLeaf& part,
   const crdt::Type root = part.object.type;
   DOVETAIL_ASSIGN_OR_RETURN(const Leaf before, Get(part.object, part.path));
   Leaf after = before;
+  if (crdt::TotalOf(after) != nullptr && !crdt::ClientDotsOf(part).empty()) {
+    DOVETAIL_RETURN_IF_ERROR(crdt::Expand(*this, part.object, part.path,
+                                          crdt::Entries::kLive,
+                                          crdt::kLeafDotsMax, after));
+  }
   for (const crdt::Dot dot : part.superseded) after.Erase(dot);
   for (const auto& [dot, payload] : part.store.entries())
     after.Set(dot, payload);

@@ -27,6 +27,12 @@ inline constexpr size_t kWorkBytesMax = 64 << 20;
 
 class WorkingState final : public crdt::Objects {
  public:
+  absl::Status ScanEntries(const crdt::ObjectId& object, const crdt::Path& path,
+                           const crdt::DotSpan& span,
+                           EntryVisitor visit) override {
+    return rows_.ScanEntries(object, path, span, visit);
+  }
+
   struct Settings {
     const ShardOptions& options;
     const BucketDefaults& buckets;

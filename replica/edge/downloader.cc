@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "replica/hash.h"
 
@@ -62,12 +63,7 @@ bool Downloader::IsLevel(uint64_t since) {
 
 bool Downloader::HasFetched(PartitionId partition, const crdt::EventSet& seen) {
   Notice();
-  if (!follower_.Follows(partition)) return true;
-  const std::optional<crdt::EventSet> events =
-      follower_.Unseal(partition, seen);
-  const FollowCursor& cursor = subscriptions_.CursorOf(partition);
-  return events && !cursor.compares &&
-         events->IsSubsetOf(cursor.shown.Minus(cursor.unseen));
+  return !follower_.Follows(partition) || follower_.HasFetched(partition, seen);
 }
 
 absl::Status Downloader::trouble() const {
@@ -119,15 +115,26 @@ absl::StatusOr<std::vector<NumberedAsk>> Downloader::Next(Now now) {
 }
 
 absl::Status Downloader::AddHeld(FollowAsk& ask) {
+  if (ask.version == FollowVersion::k2) {
+    DOVETAIL_RETURN_IF_ERROR(overlay_.CatchUp().status());
+    ask.writers = overlay_.Writers();
+    if (ask.writers.size() > kFollowWritersMax) {
+      return absl::ResourceExhaustedError(absl::StrCat(
+          "the edge has unconfirmed writes of more than ", kFollowWritersMax,
+          " starts (kFollowWritersMax); unsubscribe until they are sent"));
+    }
+  }
   if (!ask.compare) return absl::OkStatus();
   const auto asked = [&](const crdt::ObjectId& object) {
     return ask.Find(PartitionOf(object.bucket, object.key,
                                 mirror_.partitions())) != nullptr;
   };
   DOVETAIL_ASSIGN_OR_RETURN(
-      ask.compare,
-      mirror_.rows().PageOf(SubscribedKeys(ask.subscriptions),
-                            ask.compare->from, asked, ask.page_bytes));
+      ask.compare, mirror_.rows().PageOf(
+                       SubscribedKeys(ask.subscriptions), ask.compare->from,
+                       asked, ask.page_bytes,
+                       ask.version == FollowVersion::k1 ? WideLeaves::kWhole
+                                                        : WideLeaves::kTotals));
   return absl::OkStatus();
 }
 

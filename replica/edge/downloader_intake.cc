@@ -1,9 +1,11 @@
 // Downloader: what needs no network. Answers become rows and cursors, and the
 // rows of subscriptions that have ended go.
+#include <algorithm>
 #include <utility>
 
 #include "crdt/check.h"
 #include "replica/edge/downloader.h"
+#include "replica/fold.h"
 #include "replica/hash.h"
 
 namespace dovetail::replica {
@@ -12,7 +14,8 @@ absl::Duration Downloader::NextWork() {
   Notice();
   const bool any = follower_.HasAnswer() || !subscriptions_.left().empty() ||
                    review_.HasWork();
-  return any ? work_due_ : absl::InfiniteDuration();
+  return any && !mirror_.IsResettingInParts() ? work_due_
+                                              : absl::InfiniteDuration();
 }
 
 std::set<crdt::ObjectId> Downloader::Work(Now now) {
@@ -44,9 +47,20 @@ absl::Status Downloader::Step(Now now, std::set<crdt::ObjectId>& changed) {
     follower_.DropOldest();
     return taken;
   }
-  if (!answer.objects.empty()) {
+  const bool folds =
+      ask.version == FollowVersion::k2 &&
+      std::ranges::any_of(answer.parts, [this](const FollowAnswer::Part& part) {
+        return part.applied ||
+               HasFolds(subscriptions_.CursorOf(part.partition).shown);
+      });
+  if (folds || !answer.objects.empty()) {
     DOVETAIL_ASSIGN_OR_RETURN(const bool indexed, overlay_.CatchUp());
     if (!indexed) return absl::OkStatus();
+  }
+  // It does not say whether a writer that has appeared since is in a fold.
+  if (folds && !std::ranges::includes(ask.writers, overlay_.Writers())) {
+    follower_.DropOldest();
+    return absl::OkStatus();
   }
   return Take(now, changed);
 }
@@ -85,11 +99,19 @@ absl::Status Downloader::TakeRows(FollowAnswer& answer, FollowCursors& cursors,
         !subscriptions_.keys().Has(object.bucket, object.key)) {
       continue;
     }
+    DOVETAIL_ASSIGN_OR_RETURN(const std::optional<LeafPlace> missed,
+                              mirror_.rows().FindWrongGuess(followed));
+    if (FollowCursor& its = cursor->second;
+        missed && (!its.compares || missed < its.from)) {
+      its.compares = true;
+      its.from = missed;
+    }
     const auto lay = [&](FollowedLeaf& leaf) {
       return overlay_.Lay(object, cursor->second.shown, leaf);
     };
-    DOVETAIL_ASSIGN_OR_RETURN(const MirrorRows::Replaced replaced,
-                              mirror_.rows().Replace(std::move(followed), lay));
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const MirrorRows::Replaced replaced,
+        mirror_.rows().Replace(std::move(followed), answer.version, lay));
     if (replaced == MirrorRows::Replaced::kChanged) changed.insert(object);
     if (replaced == MirrorRows::Replaced::kTooLarge) {
       cursor->second.BeginComparing();
@@ -120,7 +142,7 @@ absl::Status Downloader::Sweep(std::set<crdt::ObjectId>& changed) {
   DOVETAIL_ASSIGN_OR_RETURN(
       const HeldPage page,
       rows.PageOf(SubscribedKeys({left.begin(), left.end()}), swept_until_,
-                  unwanted, kFollowPageBytesMax));
+                  unwanted, kFollowPageBytesMax, WideLeaves::kEntries));
   LeafPlace place = swept_until_.value_or(LeafPlace());
   for (const HeldCut& cut : page.cuts) {
     if (cut.object != place.object) place = {cut.object, {}};
@@ -130,7 +152,8 @@ absl::Status Downloader::Sweep(std::set<crdt::ObjectId>& changed) {
     };
     DOVETAIL_ASSIGN_OR_RETURN(
         const MirrorRows::Replaced replaced,
-        rows.Replace({cut.object, true, place.after, cut.last}, lay));
+        rows.Replace({cut.object, true, place.after, cut.last},
+                     FollowVersion::k2, lay));
     if (replaced == MirrorRows::Replaced::kChanged) changed.insert(cut.object);
     place.after = cut.last;
   }

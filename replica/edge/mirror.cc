@@ -61,7 +61,7 @@ bool IsPartitionCount(uint32_t count) {
 Mirror::Mirror(Storage& storage, MirrorOptions options)
     : storage_(storage),
       options_(std::move(options)),
-      rows_(storage, options_.cache_bytes),
+      rows_(storage, options_.cache_bytes, options_.narrow_entries_max),
       subscriptions_(storage, rows_.turn()),
       pending_(storage, options_.pending_bytes_max,
                [this](const auto& safe) { return InsistOn(safe); }) {
@@ -215,6 +215,9 @@ absl::StatusOr<PartitionId> Mirror::PartitionOfAll(
 absl::Status Mirror::Step(LocalWrite& write, uint64_t wall_ms) {
   rows_.turn().Mark();
   absl::Status status = TryStep(write, wall_ms);
+  const bool in_parts =
+      status.ok() && !write.done && crdt::ParseEntryPath(write.removed_until);
+  write.resetting = in_parts ? resetting_ : nullptr;
   if (status.ok()) return status;
   rows_.turn().RollBack();
   if (write.reply.deltas == 0) return status;
@@ -319,7 +322,11 @@ absl::Status Mirror::Apply(const crdt::Delta& delta, OwnEntries& own) {
       DOVETAIL_RETURN_IF_ERROR(crdt::CheckLeafRoom(held, leaf));
       return JoinOwn(delta.events, leaf, held);
     };
-    DOVETAIL_RETURN_IF_ERROR(rows_.Update(leaf.object, leaf.path, join));
+    DOVETAIL_RETURN_IF_ERROR(rows_.Update(
+        leaf.object, leaf.path,
+        crdt::HasTallies(type) ? crdt::Scope::Of(delta.events, leaf)
+                               : crdt::Scope{true, {}},
+        join));
   }
   return absl::OkStatus();
 }
@@ -378,24 +385,42 @@ absl::StatusOr<bool> Mirror::SweepExpired(uint64_t wall_ms) {
 
 absl::Status Mirror::DropPart(const crdt::ObjectId& object, crdt::Path& after) {
   std::vector<crdt::Path> paths;
-  DOVETAIL_RETURN_IF_ERROR(rows_.objects().Scan(
-      object, {}, after, [&](const crdt::Path& path, const crdt::Leaf&) {
-        if (!path.IsExpiry()) paths.push_back(path);
-        return paths.size() < crdt::kDotsPerClearDelta;
+  crdt::Path end;
+  size_t dots = 0;
+  DOVETAIL_RETURN_IF_ERROR(ForEachLeafPart(
+      rows_.objects(), object, after, {}, WideLeaves::kEntries,
+      [&](const LeafPart& part) {
+        if (part.path.IsExpiry()) return true;
+        if (paths.empty() || paths.back() != part.path)
+          paths.push_back(part.path);
+        end = part.end;
+        dots += std::max<size_t>(1, crdt::CountClientEntries(part.leaf));
+        return dots < crdt::kDotsPerClearDelta;
       }));
+  const auto clear = [](crdt::Leaf& leaf) {
+    leaf = crdt::Leaf();
+    return absl::OkStatus();
+  };
+  // Within a wide leaf the base stays: a string's text may have its time.
+  if (const auto inside = crdt::ParseEntryPath(end);
+      inside && inside->dot != crdt::kClientDots.last &&
+      dots >= crdt::kDotsPerClearDelta) {
+    DOVETAIL_RETURN_IF_ERROR(rows_.Update(
+        object, inside->leaf,
+        {false, ScopeBetween(inside->leaf, after, end).spans}, clear));
+    paths.pop_back();
+  }
   DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring expiring,
                             rows_.objects().ExpiryOf(object));
   // The time goes last, or what is left would show again.
   const bool last = paths.size() + 1 == expiring.leaves ||
-                    (paths.empty() && after == crdt::Path());
-  after = paths.empty() ? crdt::Path() : paths.back();
+                    (dots == 0 && after == crdt::Path());
+  after = std::move(end);
   if (last) paths.push_back(crdt::Path::OfExpiry());
   for (const crdt::Path& path : paths) {
     ForgetOwnEntry(object, path, rows_.turn());
-    DOVETAIL_RETURN_IF_ERROR(rows_.Update(object, path, [](crdt::Leaf& leaf) {
-      leaf = crdt::Leaf();
-      return absl::OkStatus();
-    }));
+    DOVETAIL_RETURN_IF_ERROR(
+        rows_.Update(object, path, crdt::Scope::All(), clear));
   }
   if (last && !rows_.turn().dirty()) {
     return absl::DataLossError(

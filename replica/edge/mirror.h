@@ -48,6 +48,7 @@ struct MirrorOptions {
   uint32_t partitions_guess = 256;
   uint64_t pending_bytes_max = 256 << 20;
   size_t cache_bytes = 4 << 20;
+  size_t narrow_entries_max = ShardOptions().narrow_entries_max;
 };
 
 // One operation or one atomic batch on its way through Mirror::Step.
@@ -62,6 +63,8 @@ struct LocalWrite {
   // Where the removal of something large goes on.
   crdt::Path removed_until = {};
   std::map<crdt::ObjectId, crdt::Path> expired_until = {};
+  // Held while it resets a wide leaf in parts (Mirror::IsResettingInParts).
+  std::shared_ptr<const void> resetting = nullptr;
 };
 
 // One page of a listing on its way through Mirror::Step.
@@ -86,6 +89,10 @@ class Mirror {
   // delta; others may read and write between two. Errors: as at a node; marked
   // (maybe.h) unless nothing has changed.
   absl::Status Step(LocalWrite& write, uint64_t wall_ms);
+  // No answer may be taken in meanwhile: the next parts would reset additions
+  // that the caller has not seen.
+  bool IsResettingInParts() const { return resetting_.use_count() > 1; }
+
   absl::StatusOr<crdt::ReadResult> Read(const crdt::ReadSpec& spec,
                                         uint64_t wall_ms);
   // Likewise in steps: any number of expired objects may lie before a page.
@@ -152,6 +159,7 @@ class Mirror {
   std::string swept_until_;  // a key of the expiry index
   crdt::Path swept_leaves_;  // of the next object there
   uint32_t partitions_ = 0;
+  const std::shared_ptr<const void> resetting_ = std::make_shared<bool>();
   std::optional<EdgeWriter> writer_;
   // Of that writer, by partition; null where it has not written.
   std::vector<std::unique_ptr<Numbering>> numberings_;

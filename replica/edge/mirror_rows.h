@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "replica/options.h"
+#include "replica/partition/leaf_parts.h"
 #include "replica/partition/object_rows.h"
 #include "replica/protocol/follow_message.h"
 #include "replica/store/row_store.h"
@@ -22,36 +23,46 @@ namespace dovetail::replica {
 class MirrorRows {
  public:
   // `storage` must outlive it.
-  MirrorRows(Storage& storage, size_t cache_bytes);
+  MirrorRows(Storage& storage, size_t cache_bytes, size_t narrow_entries_max);
 
   RowStore& turn() { return rows_; }
   ObjectRows& objects() { return objects_; }
 
   absl::Status Update(const crdt::ObjectId& object, const crdt::Path& path,
-                      absl::FunctionRef<absl::Status(crdt::Leaf&)> change);
+                      const crdt::Scope& scope, ObjectRows::Change change);
 
   // What is held of the `wanted` objects in `keys`, from `from` on: as much as
   // a node compares in one step, in about `bytes_max`.
   absl::StatusOr<HeldPage> PageOf(
       const SubscribedKeys& keys, const std::optional<LeafPlace>& from,
-      absl::FunctionRef<bool(const crdt::ObjectId&)> wanted, size_t bytes_max);
+      absl::FunctionRef<bool(const crdt::ObjectId&)> wanted, size_t bytes_max,
+      WideLeaves wide);
 
   enum class Replaced { kSame, kChanged, kTooLarge };
   // Makes the leaves that `followed` speaks of what `lay` makes of them.
   // kTooLarge, and nothing is changed: it removes more than a step may.
   absl::StatusOr<Replaced> Replace(
-      FollowedObject followed,
+      FollowedObject followed, FollowVersion version,
       absl::FunctionRef<absl::Status(FollowedLeaf&)> lay);
+
+  // Where the comparison has to go on, if `followed` is a guess at a wide leaf
+  // and other entries differ too.
+  absl::StatusOr<std::optional<LeafPlace>> FindWrongGuess(
+      const FollowedObject& followed);
 
  private:
   struct PageRoom;
   // Appends its cuts; false if the page ends inside it.
-  absl::StatusOr<bool> CutObject(const LeafPlace& from, PageRoom& room,
-                                 HeldPage& page);
+  absl::StatusOr<bool> CutObject(const LeafPlace& from, WideLeaves wide,
+                                 PageRoom& room, HeldPage& page);
   absl::StatusOr<bool> IsHidden(const crdt::ObjectId& object);
+  // The held leaves that `followed` removes without naming them; nullopt if it
+  // removes more than a step may.
+  absl::StatusOr<std::optional<std::vector<FollowedLeaf>>> DroppedBy(
+      const FollowedObject& followed, FollowVersion version);
 
   Storage& storage_;
-  const ShardOptions options_;
+  ShardOptions options_;
   Pieces no_pieces_;
   RowStore rows_;
   ObjectRows objects_;

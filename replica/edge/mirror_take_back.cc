@@ -17,9 +17,9 @@ const crdt::Tally* TallyBefore(const PendingWrite& write,
     const auto seen = one.observed->leaves.find(leaf.path);
     if (seen == one.observed->leaves.end()) continue;
     const crdt::ObservedLeaf& it = seen->second;
-    const auto at = static_cast<size_t>(std::ranges::find(it.dots, entry) -
-                                        it.dots.begin());
-    if (at < it.tallies.size()) return &it.tallies[at];
+    const auto at = static_cast<size_t>(
+        std::ranges::lower_bound(it.dots, entry) - it.dots.begin());
+    if (at < it.tallies.size() && it.dots[at] == entry) return &it.tallies[at];
   }
   return nullptr;
 }
@@ -38,7 +38,8 @@ absl::Status TakeOutOfRows(const PendingWrite& write, MirrorRows& rows) {
       }
       return absl::OkStatus();
     };
-    DOVETAIL_RETURN_IF_ERROR(rows.Update(leaf.object, leaf.path, take_out));
+    DOVETAIL_RETURN_IF_ERROR(rows.Update(
+        leaf.object, leaf.path, crdt::Scope::Of(delta.events, leaf), take_out));
   }
   return absl::OkStatus();
 }

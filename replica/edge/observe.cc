@@ -11,6 +11,7 @@
 #include "crdt/limits.h"
 #include "crdt/types/counter.h"
 #include "crdt/types/hll.h"
+#include "crdt/wide_leaf.h"
 
 namespace dovetail::replica {
 namespace {
@@ -23,6 +24,8 @@ using crdt::Verb;
 
 // Of the paths in one part of a removal; the rest of a token is for dots.
 constexpr size_t kPartPathBytesMax = crdt::kTokenBytesMax / 2;
+// Of the entries of a wide leaf, beside its path and its base.
+constexpr size_t kPartEntryBytesMax = crdt::kTokenBytesMax / 4 * 3;
 
 bool RemovesAll(Verb verb) {
   return verb == Verb::kClear || verb == Verb::kReset ||
@@ -89,8 +92,10 @@ crdt::Type TypeAt(const ObservedToken& token, const Path& path) {
 
 absl::Status ObserveAt(crdt::StateView& state, const Path& path,
                        ObservedToken& token) {
-  DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf leaf,
-                            state.Get(token.object, path));
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::Leaf leaf, state.Get(token.object, path));
+  DOVETAIL_RETURN_IF_ERROR(crdt::Expand(state, token.object, path,
+                                        crdt::Entries::kLive,
+                                        crdt::kEntriesPerResetMax, leaf));
   token.Observe(path, TypeAt(token, path), leaf);
   return absl::OkStatus();
 }
@@ -99,24 +104,36 @@ absl::Status ObserveAt(crdt::StateView& state, const Path& path,
 // one that the batch has not removed.
 absl::Status ObserveWitness(crdt::StateView& state, const Touched& touched,
                             ObservedToken& token) {
-  return state.Scan(token.object, Path(), Path(),
-                    [&](const Path& path, const crdt::Leaf& leaf) {
-                      const crdt::Type type = TypeAt(token, path);
-                      if (!crdt::IsVisible(type, leaf)) return true;
-                      token.Observe(path, type, leaf);
-                      return touched.Covers(path);
-                    });
+  absl::Status status;
+  const auto observe = [&](const Path& path, const crdt::Leaf& leaf) {
+    const crdt::Type type = TypeAt(token, path);
+    if (!crdt::IsVisible(type, leaf)) return true;
+    // Of the entries of clients, one will do.
+    crdt::Leaf witness = crdt::Inside({true, {}}, leaf);
+    if (!crdt::IsVisible(type, witness)) {
+      status = crdt::ForEachClientEntry(
+          state, token.object, path, leaf, crdt::kClientDots,
+          [&witness](crdt::Dot dot, const crdt::Tally& tally) {
+            if (!tally.fully_reset()) witness.Set(dot, tally);
+            return tally.fully_reset();
+          });
+    }
+    token.Observe(path, type, witness);
+    return status.ok() && touched.Covers(path);
+  };
+  DOVETAIL_RETURN_IF_ERROR(state.Scan(token.object, Path(), Path(), observe));
+  return status;
 }
 
 // As much below `place` as one delta removes: of the caller's token if there is
-// one, else of `state`. Returns whether there is more.
-absl::StatusOr<bool> ObservePart(crdt::StateView& state,
-                                 const std::optional<ObservedToken>& given,
-                                 const Path& place, const Path& after,
-                                 ObservedToken& token) {
+// one, else of `state`. Returns where the next part begins, if there is one.
+absl::StatusOr<std::optional<Path>> ObservePart(
+    crdt::StateView& state, const std::optional<ObservedToken>& given,
+    const Path& place, const Path& after, ObservedToken& token) {
   size_t dots = 0;
   size_t bytes = 0;
   bool more = false;
+  std::optional<Path> inside;  // of a wide leaf
   const auto take = [&](const Path& path, ObservedLeaf leaf) {
     const size_t here = crdt::DotsToRemove(TypeAt(token, path), leaf);
     if (path.IsExpiry() || here == 0) return true;
@@ -135,21 +152,29 @@ absl::StatusOr<bool> ObservePart(crdt::StateView& state,
       ++it;
     }
   } else {
-    DOVETAIL_RETURN_IF_ERROR(state.Scan(
-        token.object, place, after,
-        [&](const Path& path, const crdt::Leaf& leaf) {
-          return take(path, crdt::ObserveLeaf(TypeAt(token, path), leaf));
+    DOVETAIL_RETURN_IF_ERROR(crdt::ScanResetParts(
+        state, token.object, after, kPartEntryBytesMax,
+        [&](const Path& from, crdt::LeafVisitor visit) {
+          return state.Scan(token.object, place, from, visit);
+        },
+        [&](const Path& path, const crdt::Leaf& leaf,
+            const std::optional<Path>& more_after) {
+          if (take(path, crdt::ObserveLeaf(TypeAt(token, path), leaf)))
+            inside = more_after;
+          return !more;
         }));
   }
+  if (inside) return inside;
+  if (more) return token.leaves.rbegin()->first;
   // The time goes last, so that what is left of an object still expires.
-  if (more || place != Path()) return more;
+  if (place != Path()) return std::nullopt;
   const Path time = Path::OfExpiry();
   if (!given) {
     DOVETAIL_RETURN_IF_ERROR(ObserveAt(state, time, token));
   } else if (given->leaves.contains(time)) {
     token.leaves.emplace(time, given->leaves.at(time));
   }
-  return false;
+  return std::nullopt;
 }
 
 // What the batch has deleted is not carried, or it would be back.
@@ -168,25 +193,27 @@ absl::Status CarryParts(crdt::StateView& state, const std::vector<Path>& parts,
   return absl::OkStatus();
 }
 
-// Gives `operation` its token. Returns whether there is more to remove.
-absl::StatusOr<bool> SetToken(crdt::StateView& state,
-                              const std::vector<Path>& places, Touched& touched,
-                              const Path& after, Operation& operation) {
+// Gives `operation` its token. Returns where a removal goes on, if it does.
+absl::StatusOr<std::optional<Path>> SetToken(crdt::StateView& state,
+                                             const std::vector<Path>& places,
+                                             Touched& touched,
+                                             const Path& after,
+                                             Operation& operation) {
   if (crdt::AddsToHll(operation)) {
     DOVETAIL_RETURN_IF_ERROR(CarryParts(state, places, touched, operation));
-    return false;
+    return std::nullopt;
   }
   if (AddsToCounter(operation) || operation.verb == Verb::kWriteBlind) {
     operation.observed.reset();
-    return false;
+    return std::nullopt;
   }
   ObservedToken token{operation.object, Path::OfFields(operation.fields), {}};
-  bool more = false;
+  std::optional<Path> more;
   if (RemovesAll(operation.verb)) {
     DOVETAIL_ASSIGN_OR_RETURN(
         more, ObservePart(state, operation.observed, places[0], after, token));
   } else if (operation.observed) {
-    return false;
+    return std::nullopt;
   } else {
     for (const Path& path : places) {
       DOVETAIL_RETURN_IF_ERROR(ObserveAt(state, path, token));
@@ -229,7 +256,7 @@ absl::StatusOr<Observed> Observe(crdt::StateView& state,
     }
     const std::vector<Path> places = PlacesOf(given);
     Operation& made = out.operations.emplace_back(given);
-    DOVETAIL_ASSIGN_OR_RETURN(const bool more,
+    DOVETAIL_ASSIGN_OR_RETURN(const std::optional<Path> more,
                               SetToken(state, places, touched, after, made));
     if (more && operations.size() > 1) {
       return absl::ResourceExhaustedError(absl::StrCat(
@@ -237,7 +264,7 @@ absl::StatusOr<Observed> Observe(crdt::StateView& state,
           "is ",
           crdt::kDotsPerClearDelta, " observed dots (kDotsPerClearDelta)"));
     }
-    if (more) out.more_after = made.observed->leaves.rbegin()->first;
+    out.more_after = more;
     // With a token it sees the rows alone, without one the batch alone. Where
     // it has to see both, it is there twice.
     if (made.observed && !given.observed &&

@@ -14,6 +14,7 @@ namespace {
 
 constexpr size_t kIndexedBytesPerStep = 128 << 10;
 constexpr size_t kBuiltDeltasMax = 8;
+constexpr size_t kLargeResetEntries = 64;
 
 uint64_t HashOfLeaf(const crdt::ObjectId& object, const crdt::Path& path) {
   return HashBytes(IndexKey(object) + path.bytes()).low;
@@ -71,8 +72,14 @@ absl::StatusOr<bool> Overlay::CatchUp() {
     damage.Update(delta.status());
     if (!delta.ok()) return false;
     for (const crdt::DeltaLeaf& leaf : delta->leaves) {
-      index_[{HashOfLeaf(leaf.object, leaf.path), logged.place}] =
-          logged.write.id.first;
+      const std::pair key(HashOfLeaf(leaf.object, leaf.path), logged.place);
+      if (index_.emplace(key, logged.write.id.first).second)
+        ++writers_[delta->events.actor];
+      latest_writer_ = delta->events.actor;
+      const crdt::Leaf::Entries& entries = leaf.store.entries();
+      if (entries.size() >= kLargeResetEntries && leaf.superseded.empty() &&
+          crdt::CountClientEntries(leaf.store) == entries.size())
+        spans_[key] = {entries.front().first, entries.back().first};
     }
     return true;
   };
@@ -108,6 +115,9 @@ absl::Status Overlay::LayOver(const crdt::ObjectId& object,
        it != index_.end() && it->first.first == hash; ++it) {
     const uint64_t place = it->first.second;
     if (applied != nullptr && applied->Contains(it->second)) continue;
+    if (const auto span = spans_.find(it->first);
+        span != spans_.end() && leaf.scope && !leaf.scope->Meets(span->second))
+      continue;
     if (applied == nullptr ||
         DOVETAIL_MUTANT("edge: safe before the mirror has it")) {
       DOVETAIL_ASSIGN_OR_RETURN(const bool pending, log_.IsPending(place));
@@ -134,9 +144,22 @@ absl::Status Overlay::LayOver(const crdt::ObjectId& object,
   return absl::OkStatus();
 }
 
+std::vector<crdt::ActorId> Overlay::Writers() const {
+  std::vector<crdt::ActorId> writers;
+  writers.reserve(writers_.size() + 1);
+  for (const auto& [writer, leaves] : writers_) writers.push_back(writer);
+  if (latest_writer_ && !writers_.contains(*latest_writer_))
+    writers.insert(std::ranges::lower_bound(writers, *latest_writer_),
+                   *latest_writer_);
+  return writers;
+}
+
 void Overlay::Lift(uint64_t place, const crdt::Delta& delta) {
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
-    index_.erase({HashOfLeaf(leaf.object, leaf.path), place});
+    const std::pair key(HashOfLeaf(leaf.object, leaf.path), place);
+    spans_.erase(key);
+    if (index_.erase(key) > 0 && --writers_[delta.events.actor] == 0)
+      writers_.erase(delta.events.actor);
   }
   built_.erase(place);
 }
@@ -144,6 +167,8 @@ void Overlay::Lift(uint64_t place, const crdt::Delta& delta) {
 void Overlay::Clear() {
   indexed_until_ = 0;
   index_.clear();
+  spans_.clear();
+  writers_.clear();
   built_.clear();
 }
 

@@ -10,7 +10,9 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
+#include <vector>
 
 #include "absl/container/btree_map.h"
 #include "absl/status/status.h"
@@ -33,11 +35,15 @@ class Overlay {
   // Indexes some more of the log; true if that was the rest.
   absl::StatusOr<bool> CatchUp();
   // Requires: CatchUp has returned true, and nothing was written since.
-  // `applied` are the events of the owner that sent `leaf`.
+  // `applied` are the events of the owner that sent `leaf`, and list those of
+  // Writers().
   absl::Status Lay(const crdt::ObjectId& object, const crdt::EventSet& applied,
                    FollowedLeaf& leaf);
   // The same for a leaf that no owner is asked about: pending writes alone.
   absl::Status LayPending(const crdt::ObjectId& object, FollowedLeaf& leaf);
+
+  // Those of the indexed writes that are laid over, and the latest. Ascending.
+  std::vector<crdt::ActorId> Writers() const;
 
   // The write at `place` is no longer laid over.
   void Lift(uint64_t place, const crdt::Delta& delta);
@@ -54,6 +60,10 @@ class Overlay {
   uint64_t indexed_until_ = 0;  // a place
   // (hash of a leaf, place of a write) → its first event
   absl::btree_map<std::pair<uint64_t, uint64_t>, crdt::Dot> index_;
+  // Of those that are part of a large reset: the entries that it spans.
+  std::map<std::pair<uint64_t, uint64_t>, crdt::DotSpan> spans_;
+  std::map<crdt::ActorId, size_t> writers_;  // how often each is in `index_`
+  std::optional<crdt::ActorId> latest_writer_;
   // By place, of late: one write may have a thousand leaves.
   std::map<uint64_t, crdt::Delta> built_;
 };

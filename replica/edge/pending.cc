@@ -294,7 +294,12 @@ absl::Status PendingLog::ScanSaved(
 }
 
 absl::Status PendingLog::ChangeSaved(const SavedChange& change) {
-  DOVETAIL_RETURN_IF_ERROR(forgetting_(change.forget));
+  // Cursors cover the others already, perhaps under a fold.
+  std::vector<LoggedWrite> laid_over = change.forget;
+  std::erase_if(laid_over, [this](const LoggedWrite& logged) {
+    return logged.place < saved_.shown_until;
+  });
+  DOVETAIL_RETURN_IF_ERROR(forgetting_(laid_over));
   SavedCounts saved = saved_;
   saved.shown_until = change.shown_until;
   saved.in_doubt = change.in_doubt;

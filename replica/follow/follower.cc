@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/hooks.h"
+#include "replica/fold.h"
 #include "replica/retry_after.h"
 #include "replica/seal.h"
 
@@ -87,6 +88,7 @@ void Follower::AbandonIf(absl::FunctionRef<bool(const Flight&)> is_over) {
 void Follower::OnLinkChanged() {
   AbandonIf([](const Flight& flight) { return !flight.answer; });
   page_bytes_ = options_.page_bytes_min;
+  version_1_until_ = -absl::InfiniteDuration();
   failures_ = 0;
 }
 
@@ -110,18 +112,20 @@ absl::Status Follower::trouble() const {
   return first;
 }
 
-std::optional<crdt::EventSet> Follower::Unseal(PartitionId partition,
-                                               const crdt::EventSet& seen) {
+bool Follower::HasFetched(PartitionId partition, const crdt::EventSet& seen) {
   Track::Seals& known = tracks_.at(partition).seals;
-  const crdt::EventSet seals = SealsIn(seen);
-  if (seals.empty()) return seen;
-  if (!seals.IsSubsetOf(known.opened)) {
-    known.wanted.UnionWith(seals);
-    return std::nullopt;
+  const FollowCursor& cursor = CursorOf(partition);
+  crdt::EventSet opaque = SealsIn(seen);
+  opaque.UnionWith(FoldsIn(seen));
+  if (HasFolds(cursor.shown))
+    opaque.UnionWith(seen.OfClients().Minus(cursor.shown));
+  if (!opaque.IsSubsetOf(known.opened)) {
+    known.wanted.UnionWith(opaque);
+    return false;
   }
-  crdt::EventSet events = seen.Minus(seals);
-  events.UnionWith(known.events);
-  return events;
+  return !cursor.compares && !HasFolds(cursor.unseen) &&
+         seen.Minus(opaque).IsSubsetOf(cursor.shown.Minus(cursor.unseen)) &&
+         (opaque.empty() || known.unseen.Intersect(cursor.unseen).empty());
 }
 
 void Follower::ForgetSeals() {
@@ -158,6 +162,10 @@ std::vector<NumberedAsk> Follower::Next(
     last_lead_ = it->first;
     FollowAsk ask = AskAbout(last_lead_, now);
     const absl::Status completed = complete(ask);
+    if (ask.compare &&
+        std::ranges::none_of(ask.compare->cuts, &HeldCut::total)) {
+      for (FollowAsk::Part& part : ask.parts) part.fetched = {};
+    }
     const uint64_t id = next_call_;
     Launch(ask, now);
     if (completed.ok()) {
@@ -174,11 +182,48 @@ void Follower::Launch(FollowAsk ask, absl::Duration now) {
     Track& track = tracks_.at(part.partition);
     track.call = next_call_;
     track.voided = false;
-    track.seals.asked = track.seals.wanted;
+
     part = {part.partition, part.position};
   }
   if (ask.compare) ask.compare->cuts = std::vector<HeldCut>();
   flights_[next_call_++] = {std::move(ask), now, std::nullopt};
+}
+
+bool Follower::IsOversized(PartitionId partition) const {
+  return CursorOf(partition).shown.client_interval_count() >
+         options_.cursor_intervals_max;
+}
+
+FollowAsk::Part Follower::PartOf(PartitionId partition, FollowVersion version) {
+  Track& track = tracks_.at(partition);
+  const FollowCursor& cursor = CursorOf(partition);
+  FollowAsk::Part part{partition};
+  track.piece = track.seals.asked = {};
+  if (track.seals.wanted.empty()) part.position = track.position;
+  if (part.position == 0 && version == FollowVersion::k2 &&
+      IsOversized(partition) && !std::exchange(track.sends_whole, false)) {
+    cursor.shown.OfClients().ForEachRun([&](const crdt::DotRun& run) {
+      track.piece.InsertRun(run);
+      return track.piece.interval_count() <= options_.cursor_intervals_max / 4;
+    });
+    part.shown = track.piece;
+    return part;
+  }
+  if (part.position == 0) part.shown = cursor.shown;
+  if (!cursor.compares) part.unseen = cursor.unseen;
+  track.seals.asked = track.seals.wanted;
+  if (version == FollowVersion::k1) {
+    // Events in `shown` would never be sent.
+    track.seals.asked.Subtract(track.seals.wanted.OfClients());
+    part.shown.UnionWith(track.seals.asked);
+    return part;
+  }
+  part.required = track.seals.asked;
+  if (track.fetched.empty() || (!cursor.compares && cursor.unseen.empty()))
+    track.fetched = cursor.shown.Minus(cursor.unseen);
+  if (cursor.compares && WireBytesOf(track.fetched) < kFollowEventBytesMax)
+    part.fetched = track.fetched;
+  return part;
 }
 
 FollowAsk Follower::AskAbout(PartitionId lead, absl::Duration now) {
@@ -191,6 +236,11 @@ FollowAsk Follower::AskAbout(PartitionId lead, absl::Duration now) {
   ask.journal = leader.journal;
   ask.page_bytes = page_bytes_;
   if (leads.compares) ask.compare = {leads.from, std::nullopt, {}};
+  ask.version =
+      now < version_1_until_ ? FollowVersion::k1 : options_.version_max;
+  if (ask.version == FollowVersion::k1 && ask.compare && leads.from &&
+      crdt::ParseEntryPath(leads.from->after))
+    ask.compare->from->after = {};
   bool holds = !leads.compares && leader.journal != 0;
   // A shard holds one call of a follower, so this one takes over what is there.
   AbandonIf([&](const Flight& flight) {
@@ -205,14 +255,12 @@ FollowAsk Follower::AskAbout(PartitionId lead, absl::Duration now) {
          cursor.from != leads.from || event_bytes > kFollowEventBytesMax)) {
       continue;
     }
-    FollowAsk::Part& part = ask.parts.emplace_back(FollowAsk::Part{partition});
-    if (track.seals.wanted.empty()) part.position = track.position;
-    if (part.position == 0) {
-      part.shown = cursor.shown;
-      part.shown.UnionWith(track.seals.wanted);
-    }
-    if (!cursor.compares) part.unseen = cursor.unseen;
-    event_bytes += WireBytesOf(part.shown) + WireBytesOf(part.unseen);
+    if (partition != lead && (IsOversized(partition) || IsOversized(lead)))
+      continue;
+    const FollowAsk::Part& part =
+        ask.parts.emplace_back(PartOf(partition, ask.version));
+    event_bytes += WireBytesOf(part.shown) + WireBytesOf(part.unseen) +
+                   WireBytesOf(part.fetched);
     holds = holds && track.level_at >= wanted_ && part.position != 0 &&
             cursor.unseen.empty();
   }
@@ -236,6 +284,8 @@ void Follower::OnAnswer(uint64_t call,
   absl::StatusOr<FollowAnswer> decoded =
       DecodeAnswerTo(it->second.ask, *answer);
   if (!decoded.ok()) return OnFailed(call, decoded.status(), now);
+  // That owner may lack the rest of the cursor.
+  if (!tracks_.at(it->second.ask.lead).piece.empty()) decoded->objects.clear();
   it->second.answer = *std::move(decoded);
   answered_.push_back(call);
 }
@@ -252,6 +302,11 @@ void Follower::OnFailed(uint64_t call, const absl::Status& why,
   const std::optional<absl::Duration> wait = RetryAfterOf(why);
   // A node of an earlier release does not know the call.
   const bool unknown = absl::IsInvalidArgument(why);
+  if (unknown && ask.version != FollowVersion::k1) {
+    constexpr absl::Duration kTryAgainAfter = absl::Minutes(10);
+    version_1_until_ = now + kTryAgainAfter;
+    return;
+  }
   if (!wait) failures_ += unknown ? kFailuresPerGateway : 1;
   const absl::Duration pause =
       unknown ? options_.pause_max / 2
@@ -282,6 +337,15 @@ FollowCursors Follower::CursorsAfterOldest(uint64_t wall_ms) {
       continue;
     }
     FollowCursor& cursor = cursors[part.partition] = CursorOf(part.partition);
+    if (const crdt::EventSet& piece = tracks_.at(part.partition).piece;
+        !piece.empty()) {
+      if (!part.applied) continue;
+      cursor.shown.Subtract(piece);
+      cursor.shown.UnionWith(*part.applied);
+      cursor.BeginComparing();
+      continue;
+    }
+    if (part.applied) cursor.shown = *part.applied;
     cursor.shown.UnionWith(part.events);
     if (part.verdict == Verdict::kCompare) {
       cursor.BeginComparing();
@@ -292,7 +356,8 @@ FollowCursors Follower::CursorsAfterOldest(uint64_t wall_ms) {
       if (!ask.compare->from) {
         cursor.unseen = {};
       } else if (!DOVETAIL_MUTANT("edge: a comparison covers what it meets")) {
-        cursor.unseen.UnionWith(part.events);
+        cursor.unseen.UnionWith(
+            answer.version == FollowVersion::k1 ? part.events : part.unseen);
       }
       cursor.from = answer.next;
       cursor.compares = answer.next.has_value();
@@ -312,10 +377,10 @@ FollowCursors Follower::TookOldest(absl::Duration now) {
     if (tracks_.at(part.partition).voided) continue;
     if (part.verdict != FollowAnswer::Verdict::kBehind) {
       MoveTrack(call, part, now);
-    } else if (const auto lost = OnBehind(flight, part, now); !lost.empty()) {
+    } else if (auto shown = OnBehind(flight, part, now)) {
       FollowCursor& cursor = set_back[part.partition] =
           CursorOf(part.partition);
-      cursor.shown.Subtract(lost);
+      cursor.shown = *std::move(shown);
       cursor.BeginComparing();
     }
   }
@@ -332,6 +397,10 @@ void Follower::MoveTrack(uint64_t call, const FollowAnswer::Part& part,
   const Flight& flight = flights_.at(call);
   const FollowAnswer& answer = *flight.answer;
   Track& track = tracks_.at(part.partition);
+  if (!track.piece.empty()) {
+    track.sends_whole = !part.applied || track.piece.IsSubsetOf(*part.applied);
+    return;
+  }
   track.node = answer.node;
   track.journal = answer.journal;
   track.position = answer.position;
@@ -347,7 +416,7 @@ void Follower::MoveTrack(uint64_t call, const FollowAnswer::Part& part,
   if (!track.seals.asked.empty()) {
     track.seals.wanted.Subtract(track.seals.asked);
     track.seals.opened.UnionWith(track.seals.asked);
-    track.seals.events.UnionWith(cursor.shown);
+    track.seals.unseen.UnionWith(cursor.unseen);
   }
   if (part.verdict == FollowAnswer::Verdict::kCompare) {
     // Where the journal outruns each comparison, these come with pauses.
@@ -368,9 +437,9 @@ void Follower::MoveTrack(uint64_t call, const FollowAnswer::Part& part,
   }
 }
 
-crdt::EventSet Follower::OnBehind(const Flight& flight,
-                                  const FollowAnswer::Part& part,
-                                  absl::Duration now) {
+std::optional<crdt::EventSet> Follower::OnBehind(const Flight& flight,
+                                                 const FollowAnswer::Part& part,
+                                                 absl::Duration now) {
   Track& track = tracks_.at(part.partition);
   track.Displace();
   if (part.partition == flight.ask.lead) {
@@ -382,22 +451,29 @@ crdt::EventSet Follower::OnBehind(const Flight& flight,
       "the reachable replicas of partition ", Index(part.partition),
       " are missing previously seen writes; waiting for a replica that has "
       "them"));
-  track.lacking[flight.answer->node] = part.events;
+  track.lacking[flight.answer->node] = part;
   crdt::EventSet lost = part.owners.empty() ? crdt::EventSet() : part.events;
-  lost.Subtract(SealsIn(lost));  // they are a session's, and were never shown
+  crdt::EventSet shown = CursorOf(part.partition).shown;
+  lost = lost.Intersect(shown);  // the rest is a session's
   for (const NodeId owner : part.owners) {
     const auto said = track.lacking.find(owner);
     if (said != track.lacking.end()) {
-      lost = lost.Intersect(said->second);
+      lost = lost.Intersect(said->second.events);
     } else if (!DOVETAIL_MUTANT("edge: lost on the word of one owner")) {
       return {};
     }
   }
-  if (lost.empty()) return lost;
+  if (lost.empty()) return {};
+  shown.Subtract(lost);
+  for (const NodeId owner : part.owners) {
+    const std::optional<crdt::EventSet>& applied = track.lacking[owner].applied;
+    if (applied && HasFolds(lost)) shown.UnionWith(*applied);
+  }
+  track.seals.opened = {};
   track.lacking.clear();
   track.level_at = 0;
   track.due = now;
-  return lost;
+  return shown;
 }
 
 }  // namespace dovetail::replica

@@ -8,7 +8,10 @@
 //
 //   behind   the owner lacks what was shown: another one is asked, later
 //   lost     every owner lacks an event that was shown: the cursor has to give
-//            it up, and to compare
+//            it up, and to compare. In place of a fold it takes what the
+//            owners have, since part of that fold may have survived
+//
+// It asks in version 2, and in version 1 while it meets earlier releases.
 #ifndef DOVETAIL_REPLICA_FOLLOW_FOLLOWER_H_
 #define DOVETAIL_REPLICA_FOLLOW_FOLLOWER_H_
 
@@ -56,6 +59,10 @@ struct FollowerOptions {
   size_t page_bytes_max = kFollowPageBytesMax;
   absl::Duration pause_min = absl::Milliseconds(20);
   absl::Duration pause_max = absl::Seconds(10);
+  // A cursor with more does not fit a call (kClientFollowBytesMax). It is sent
+  // in pieces, until owners have replaced enough of them by folds.
+  size_t cursor_intervals_max = 140'000;
+  FollowVersion version_max = FollowVersion::k2;
 };
 
 struct NumberedAsk {
@@ -111,11 +118,10 @@ class Follower {
   bool IsLevel(PartitionId partition, uint64_t call) const {
     return tracks_.at(partition).level_at >= call;
   }
-  // The events of a session's token, with at least those that its seals
-  // (seal.h) stand for in their place. None yet: only an owner that has these
-  // seals may answer the next question. Requires: Follows(partition).
-  std::optional<crdt::EventSet> Unseal(PartitionId partition,
-                                       const crdt::EventSet& seen);
+  // Whether all changes of the events in a session's token are fetched. What
+  // `shown` cannot tell, because of seals (seal.h) or folds, is required of the
+  // owner that answers next. Requires: Follows(partition).
+  bool HasFetched(PartitionId partition, const crdt::EventSet& seen);
   // Nobody waits for that any more.
   void ForgetSeals();
   bool Follows(PartitionId partition) const {
@@ -142,14 +148,17 @@ class Follower {
     uint64_t attempt = 0;
     uint64_t level_at = 0;    // the call as of which it has everything
     uint64_t compare_at = 0;  // the call that began its comparison
-    std::map<NodeId, crdt::EventSet> lacking;  // by owners that were behind
+    std::map<NodeId, FollowAnswer::Part> lacking;  // by owners that were behind
     absl::Status trouble;
     struct Seals {
       crdt::EventSet wanted;
       crdt::EventSet asked;   // in `call`
-      crdt::EventSet opened;  // an owner had these, and no more than `events`
-      crdt::EventSet events;
+      crdt::EventSet opened;  // an owner had these
+      crdt::EventSet unseen;  // and these were still to fetch then
     } seals;
+    crdt::EventSet fetched;  // `shown` when nothing was left to fetch
+    crdt::EventSet piece;    // of an oversized `shown`, if `call` has only this
+    bool sends_whole = false;  // next, since the owner had no fold for a piece
 
     void Displace() { journal = position = 0; }
   };
@@ -163,6 +172,8 @@ class Follower {
 
   const FollowCursor& CursorOf(PartitionId partition) const;
   FollowAsk AskAbout(PartitionId lead, absl::Duration now);
+  FollowAsk::Part PartOf(PartitionId partition, FollowVersion version);
+  bool IsOversized(PartitionId partition) const;
   void Launch(FollowAsk ask, absl::Duration now);
   bool HasRoomForCall() const;
   void Abandon(uint64_t call);
@@ -171,9 +182,10 @@ class Follower {
   absl::Duration PauseAfter(uint64_t failures) const;
   void MoveTrack(uint64_t call, const FollowAnswer::Part& part,
                  absl::Duration now);
-  // Returns the events that are lost.
-  crdt::EventSet OnBehind(const Flight& flight, const FollowAnswer::Part& part,
-                          absl::Duration now);
+  // Returns what `shown` becomes, if events are lost.
+  std::optional<crdt::EventSet> OnBehind(const Flight& flight,
+                                         const FollowAnswer::Part& part,
+                                         absl::Duration now);
 
   const FollowCursors& cursors_;
   const FollowCursor new_cursor_;
@@ -187,6 +199,7 @@ class Follower {
   uint64_t wanted_ = 1;  // calls are not held until all is level as of this one
   PartitionId last_lead_{};
   size_t page_bytes_;
+  absl::Duration version_1_until_ = -absl::InfiniteDuration();
   uint64_t failures_ = 0;  // in a row
 };
 

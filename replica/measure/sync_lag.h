@@ -11,6 +11,7 @@
 
 #include <cstdint>
 
+#include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "crdt/event_set.h"
 #include "replica/ids.h"
@@ -37,6 +38,10 @@ class LagMark {
   // Cost: nothing while nothing changes, else O(intervals of both).
   void Look(const crdt::EventSet& mine, uint64_t version,
             const crdt::EventSet& theirs, absl::Duration now);
+  // The same, where `has` says whether the peer has all of a set.
+  void Look(const crdt::EventSet& mine, uint64_t version,
+            absl::FunctionRef<bool(const crdt::EventSet&)> has,
+            absl::Duration now);
   // The peer has said something new.
   void OnTheirs() { level_ = false; }
   bool IsLevelAt(uint64_t version) const {

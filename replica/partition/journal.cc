@@ -1,5 +1,5 @@
 // entry = position:varint, actor, first:varint, count:varint, names:bytes
-// names = { bucket:bytes, [key:bytes, type:8], path:bytes }
+// names = { bucket:bytes, [key:bytes, type:8], path:bytes, dots:bytes }
 // An empty bucket stands for the object of the previous name.
 #include "replica/partition/journal.h"
 
@@ -10,6 +10,7 @@
 #include "crdt/dot_codec.h"
 #include "crdt/hooks.h"
 #include "crdt/last_word.h"
+#include "crdt/wide_leaf.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
@@ -19,16 +20,30 @@ constexpr size_t kJournalBlockBytes = 2 << 10;
 constexpr size_t kJournalHeadBytesMax = 8 + 4 * crdt::kVarintBytesMax;
 
 void AppendChanged(crdt::Writer& out, const crdt::ObjectId* object,
-                   const crdt::Path& path) {
+                   crdt::Type root, const crdt::Path& path,
+                   const std::vector<crdt::Dot>& dots) {
   out.Bytes(object == nullptr ? absl::string_view() : object->bucket);
   if (object != nullptr) {
     out.Bytes(object->key);
     out.Byte(static_cast<uint8_t>(object->type));
   }
   out.Bytes(path.bytes());
+  if (dots.empty() || !crdt::HasTallies(crdt::LeafTypeOf(root, path.bytes())))
+    return out.Byte(0);
+  std::string encoded;
+  crdt::Writer list(&encoded);
+  for (const crdt::Dot dot : dots) crdt::AppendDot(list, dot);
+  out.Bytes(encoded);
 }
 
 }  // namespace
+
+std::vector<crdt::Dot> Journal::Name::Dots() const {
+  std::vector<crdt::Dot> dots;
+  for (crdt::Reader in(encoded_dots); in.ok() && in.remaining() > 0;)
+    dots.push_back(crdt::ReadDot(in));
+  return dots;
+}
 
 void Journal::Entry::ForEachName(
     absl::FunctionRef<void(const Name&)> visit) const {
@@ -36,9 +51,10 @@ void Journal::Entry::ForEachName(
   for (crdt::Reader in(names); in.remaining() > 0;) {
     if (const auto bucket = in.Bytes(names.size()); !bucket.empty()) {
       name = {bucket, in.Bytes(names.size()),
-              static_cast<crdt::Type>(in.Byte()), ""};
+              static_cast<crdt::Type>(in.Byte()), "", ""};
     }
     name.path = in.Bytes(names.size());
+    name.encoded_dots = in.Bytes(names.size());
     visit(name);
   }
 }
@@ -66,12 +82,14 @@ void Journal::Append(PartitionId partition, const crdt::Delta& delta,
     if (nameless) break;
     const bool same = previous != nullptr && *previous == leaf.object;
     previous = &leaf.object;
-    AppendChanged(names, same ? nullptr : previous, leaf.path);
+    AppendChanged(names, same ? nullptr : previous, leaf.object.type, leaf.path,
+                  crdt::ClientDotsOf(leaf));
   }
   if (!superseded.empty()) {
     for (const auto& [dot, row_key] : superseded.Of(delta.events)) {
       const absl::StatusOr<ParsedRowKey> row = ParseRowKey(row_key);
-      if (row.ok()) AppendChanged(names, &row->object, row->path);
+      if (row.ok())
+        AppendChanged(names, &row->object, row->object.type, row->path, {dot});
     }
   }
 

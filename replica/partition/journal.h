@@ -14,6 +14,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
@@ -32,6 +33,9 @@ class Journal {
     absl::string_view key;
     crdt::Type type = crdt::Type::kRegister;
     absl::string_view path;
+    // The dots of clients that the event names, in a leaf with tallies.
+    std::vector<crdt::Dot> Dots() const;
+    absl::string_view encoded_dots;
   };
   struct Entry {
     uint64_t position = 0;

@@ -5,13 +5,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "crdt/codec.h"
-#include "crdt/dot_codec.h"
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
-#include "crdt/limits.h"
 #include "crdt/types/order.h"
 #include "replica/hash.h"
+#include "replica/partition/entry_rows.h"
 #include "replica/store/key_ranges.h"
 
 namespace dovetail::replica {
@@ -21,116 +19,22 @@ using crdt::Leaf;
 using crdt::ObjectId;
 using crdt::Path;
 
-constexpr uint8_t kInline = 0;
-constexpr uint8_t kExploded = 1;
-constexpr uint8_t kExplodedExpires = 2;
-// One leaf is inline however large it is.
-constexpr size_t kSmallRowBytesMax = 16 << 10;
 // A larger row is cached on first use, so that a bulk load evicts no hot rows.
 constexpr size_t kCachedNewRowBytesMax = 2 << 10;
-// Paths on disk come from deltas whose parts were checked against limits.h.
-constexpr size_t kPathBytesMax =
-    2 * (crdt::kNestingMax * (crdt::kFieldBytesMax + 3) +
-         crdt::kElementBytesMax + 2);
-
-absl::Status Damaged(absl::string_view what, const ObjectId& object,
-                     const absl::Status& why) {
-  DOVETAIL_MARK("rows: one does not decode");
-  return absl::DataLossError(absl::StrCat(what, " of ", crdt::ToString(object),
-                                          " is corrupt: ", why.message()));
-}
-
-size_t LeafBytesMax(const Leaf& leaf) {
-  size_t bytes = crdt::kVarintBytesMax;
-  for (const Leaf::Entry& entry : leaf.entries()) {
-    bytes += crdt::kDotBytesMax + crdt::PayloadBytesMax(entry.second);
-  }
-  return bytes;
-}
 
 void PutLeafRow(RowStore& rows, absl::string_view key, crdt::Type leaf_type,
                 const Leaf& leaf) {
-  std::string bytes;
-  bytes.reserve(1 + LeafBytesMax(leaf));
-  crdt::Writer out(&bytes);
-  out.Byte(crdt::kCodecVersion);
-  crdt::AppendLeaf(out, leaf_type, leaf);
+  std::string bytes = EncodeLeafRow(leaf_type, leaf);
   // Or a set that grows would wash all other rows out of the cache.
   if (leaf_type == crdt::Type::kSet) return rows.PutCold(key, std::move(bytes));
   rows.Put(key, std::move(bytes));
 }
 
-std::string EncodeInline(crdt::Type type, const crdt::Store& leaves) {
-  size_t bytes_max = 2 + crdt::kVarintBytesMax;
-  for (const auto& [path, leaf] : leaves.children()) {
-    bytes_max +=
-        crdt::kVarintBytesMax + path.bytes().size() + LeafBytesMax(leaf);
-  }
-  std::string bytes;
-  bytes.reserve(bytes_max);
-  crdt::Writer out(&bytes);
-  out.Byte(crdt::kCodecVersion);
-  out.Byte(kInline);
-  out.Varint(leaves.children().size());
-  for (const auto& [path, leaf] : leaves.children()) {
-    out.Bytes(path.bytes());
-    crdt::AppendLeaf(out, crdt::LeafTypeOf(type, path.bytes()), leaf);
-  }
-  return bytes;
-}
-
-crdt::Store ReadInline(crdt::Reader& in, crdt::Type type) {
-  crdt::Store leaves;
-  const size_t count = in.Count(2);
-  for (size_t i = 0; i < count && in.ok(); ++i) {
-    const absl::string_view bytes = in.Bytes(kPathBytesMax);
-    if (!in.ok()) break;
-    if (absl::StatusOr<crdt::ParsedPath> parsed =
-            crdt::ParseLeafPath(type, bytes);
-        !parsed.ok()) {
-      in.Fail(parsed.status().message());
-      break;
-    } else {
-      leaves.Set(Path::FromTrustedBytes(std::string(bytes)),
-                 crdt::ReadLeaf(in, parsed->leaf_type));
-    }
-  }
-  return leaves;
-}
-
-// Of an object whose leaves stand in its header, as those of a string do.
-uint64_t ExpiresMsOf(crdt::Type type, const crdt::Store& leaves) {
-  static const Leaf& none = *new Leaf();
-  const Leaf* setting = &none;
-  const Leaf* value = &none;
-  for (const auto& [path, leaf] : leaves.children()) {
-    const std::string& bytes = path.bytes();
-    if (bytes.empty()) {
-      value = &leaf;
-    } else if (path.IsExpiry()) {
-      setting = &leaf;
-    } else if (bytes.front() != 0) {
-      break;  // both sort before it
-    }
-  }
-  return type == crdt::Type::kString ? crdt::ExpiresMsOfString(*setting, *value)
-                                     : crdt::ExpiresMs(*setting);
-}
-
-absl::StatusOr<Leaf> DecodeLeafRow(const ObjectId& object, crdt::Type leaf_type,
-                                   absl::string_view row) {
-  crdt::Reader in(row);
-  in.ExpectVersion();
-  Leaf leaf = crdt::ReadLeaf(in, leaf_type);
-  if (absl::Status status = in.Finish(); !status.ok()) {
-    return Damaged("a leaf", object, status);
-  }
-  return leaf;
-}
-
-bool IsSmallAndInline(const std::string* row) {
-  return row != nullptr && row->size() > 1 &&
-         row->size() <= kSmallRowBytesMax && (*row)[1] == kInline;
+// Whether the place is a leaf with tallies. A field's path ends in its type.
+bool IsCounterPath(crdt::Type root, const Path& place) {
+  const std::string& bytes = place.bytes();
+  return crdt::HasTallies(
+      bytes.empty() ? root : static_cast<crdt::Type>(bytes.back()));
 }
 
 // Only commands ask for it.
@@ -138,79 +42,7 @@ bool HasStoredOrder(const ObjectId& object) {
   return crdt::IsOrdered(object.type) && IsRedisBucket(object.bucket);
 }
 
-// Requires: `header` is empty.
-absl::Status ReadHeader(const ObjectId& object, absl::string_view row,
-                        ObjectHeader& header) {
-  crdt::Reader in(row);
-  in.ExpectVersion();
-  const uint8_t form = in.Byte();
-  if (form == kInline) {
-    header.leaves = ReadInline(in, object.type);
-    header.count = header.leaves.children().size();
-    for (const auto& [path, leaf] : header.leaves.children()) {
-      if (crdt::IsVisible(crdt::LeafTypeOf(object.type, path.bytes()), leaf)) {
-        ++header.visible;
-      }
-    }
-    header.expires_ms = ExpiresMsOf(object.type, header.leaves);
-  } else if (form == kExploded || form == kExplodedExpires) {
-    header.exploded = true;
-    header.visible = in.Varint();
-    header.count = in.Varint();
-    if (form == kExplodedExpires) {
-      header.expires_ms = in.Varint();
-      if (header.expires_ms == 0) in.Fail("invalid expiry time");
-    }
-    if (header.count == 0 || header.visible > header.count) {
-      in.Fail("invalid element counts");
-    }
-  } else {
-    in.Fail("unknown object layout");
-  }
-  if (absl::Status status = in.Finish(); !status.ok()) {
-    return Damaged("the header", object, status);
-  }
-  return absl::OkStatus();
-}
-
 }  // namespace
-
-absl::StatusOr<ObjectHeader> DecodeHeader(const ObjectId& object,
-                                          absl::string_view row) {
-  ObjectHeader header;
-  DOVETAIL_RETURN_IF_ERROR(ReadHeader(object, row, header));
-  return header;
-}
-
-absl::StatusOr<Leaf> DecodeFoundLeafRow(const ObjectId& object,
-                                        const Path& path,
-                                        absl::string_view row) {
-  absl::StatusOr<crdt::ParsedPath> parsed =
-      crdt::ParseLeafPath(object.type, path.bytes());
-  if (!parsed.ok()) return Damaged("a leaf's path", object, parsed.status());
-  return DecodeLeafRow(object, parsed->leaf_type, row);
-}
-
-bool IsWholeInCache(const RowStore& rows, const ObjectKey& object) {
-  return IsSmallAndInline(rows.Cached(object.HeaderKey()));
-}
-
-std::optional<SmallRow> SmallRow::Find(RowStore& rows,
-                                       const ObjectKey& object) {
-  const std::string* const row = rows.InMemory(object.HeaderKey());
-  if (!IsSmallAndInline(row) || row->size() <= kHeadBytes ||
-      (*row)[0] != crdt::kCodecVersion || ((*row)[2] & 0x80) != 0) {
-    return std::nullopt;
-  }
-  return SmallRow(*row);
-}
-
-std::optional<crdt::Store> SmallRow::Leaves(crdt::Type type) const {
-  crdt::Reader in(row_.substr(2));
-  crdt::Store leaves = ReadInline(in, type);
-  if (!in.Finish().ok()) return std::nullopt;
-  return leaves;
-}
 
 void ObjectRows::LocateKeys(const ObjectId& object) {
   if (!located_.header_key.empty() && located_.object == object) return;
@@ -255,7 +87,9 @@ absl::StatusOr<Leaf> ObjectRows::Get(const ObjectId& object, const Path& path) {
   DOVETAIL_ASSIGN_OR_RETURN(const Located* at, Locate(object));
   if (at->header.exploded) {
     // Asked with every read, and mostly not there.
-    if (path.IsExpiry() && at->header.expires_ms == 0) return Leaf();
+    if (path.IsExpiry() && at->header.expires_ms == 0 &&
+        object.type != crdt::Type::kString)
+      return Leaf();
     return ReadLeafRow(*at, path, crdt::LeafTypeOf(object.type, path.bytes()));
   }
   const Leaf* leaf = at->header.leaves.Find(path);
@@ -289,6 +123,15 @@ absl::Status ObjectRows::ScanUpTo(
     const crdt::Store leaves = std::move(at->header.leaves);
     return crdt::StoreView(leaves).Scan(object, prefix, after, visit);
   }
+  if (IsCounterPath(object.type,
+                    prefix)) {  // lookups are cheaper than an iterator
+    crdt::Store leaves;
+    for (const Path& path : {prefix, Path::OfExpiry()}) {
+      DOVETAIL_ASSIGN_OR_RETURN(Leaf leaf, Get(object, path));
+      leaves.Set(path, std::move(leaf));
+    }
+    return crdt::StoreView(leaves).Scan(object, prefix, after, visit);
+  }
   const std::string first = at->key.LeafKey(prefix);
   std::string begin = first;
   if (!after.bytes().empty()) {
@@ -298,19 +141,44 @@ absl::Status ObjectRows::ScanUpTo(
       last != Path() && !DOVETAIL_MUTANT("rows: a scan has no end");
   const std::string end =
       bounded ? at->key.LeafKey(last) + '\0' : RangeEnd(first);
-  if (begin >= end) return absl::OkStatus();
-  const size_t path_at = at->key.prefix.size() + 1;
+  return ScanLeafRows(object, at->key.prefix.size() + 1,
+                      {std::move(begin), end}, visit);
+}
+
+absl::Status ObjectRows::ScanLeafRows(const ObjectId& object, size_t path_at,
+                                      KeyRange range, crdt::LeafVisitor visit) {
   absl::Status damage;
-  DOVETAIL_RETURN_IF_ERROR(rows_.Scan(
-      begin, end, [&](absl::string_view row_key, absl::string_view value) {
-        const Path path =
-            Path::FromTrustedBytes(std::string(row_key.substr(path_at)));
-        const absl::StatusOr<Leaf> leaf =
-            DecodeFoundLeafRow(object, path, value);
-        damage = leaf.status();
-        return leaf.ok() && visit(path, *leaf);
-      }));
+  while (range.begin < range.end) {
+    std::string after_entries;
+    const auto show = [&](absl::string_view row_key, absl::string_view value) {
+      const Path path =
+          Path::FromTrustedBytes(std::string(row_key.substr(path_at)));
+      const absl::StatusOr<Leaf> leaf = DecodeFoundLeafRow(object, path, value);
+      damage = leaf.status();
+      if (!leaf.ok() || !visit(path, *leaf)) return false;
+      if (crdt::TotalOf(*leaf) != nullptr)
+        after_entries = EntryKeys(row_key).end;
+      return after_entries.empty();
+    };
+    DOVETAIL_RETURN_IF_ERROR(rows_.Scan(range.begin, range.end, show));
+    if (after_entries.empty()) break;
+    range.begin = std::move(after_entries);
+  }
   return damage;
+}
+
+absl::Status ObjectRows::ScanEntries(const ObjectId& object, const Path& path,
+                                     const crdt::DotSpan& span,
+                                     EntryVisitor visit) {
+  const ObjectKey key = KeyOf(object);
+  return EntryRows(rows_, key, path).Scan(span, visit);
+}
+
+absl::StatusOr<Leaf> ObjectRows::GetExcerpt(const ObjectId& object,
+                                            const Path& path,
+                                            const crdt::Scope& scope) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Leaf held, Get(object, path));
+  return crdt::ExcerptOf(*this, object, path, held, scope);
 }
 
 absl::StatusOr<bool> ObjectRows::IsListed(const ObjectId& object) {
@@ -337,12 +205,10 @@ absl::StatusOr<std::optional<uint64_t>> ObjectRows::CountVisible(
 }
 
 absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
-                                uint32_t partitions,
-                                absl::FunctionRef<absl::Status(Leaf&)> change,
+                                LazyScope scope, Change change,
                                 SumChanges& changes) {
   DOVETAIL_ASSIGN_OR_RETURN(Located* const at, Locate(object));
-  const ObjectKey& key = at->key;
-  ObjectHeader& header = at->header;
+  const ObjectHeader& header = at->header;
   const crdt::Type leaf_type = crdt::LeafTypeOf(object.type, path.bytes());
   Leaf in_row;
   if (header.exploded) {
@@ -351,10 +217,130 @@ absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
   const Leaf* const in_header = header.leaves.Find(path);
   const Leaf& before = in_header != nullptr ? *in_header : in_row;
   Leaf after = before;
+  if (crdt::TotalOf(before) != nullptr) {
+    EntryRows rows(rows_, at->key, path);
+    DOVETAIL_ASSIGN_OR_RETURN(Leaf entries, rows.Read(scope().spans));
+    after.Erase(crdt::kTotalDot);
+    after = crdt::Merged(after, entries);
+    DOVETAIL_RETURN_IF_ERROR(change(after));
+    // A text replaces an entry that a lying client has put under its dot.
+    for (const auto& [dot, payload] : after.entries()) {
+      if (!std::holds_alternative<crdt::Text>(payload) ||
+          !crdt::IsClient(dot.actor) || before.Contains(dot))
+        continue;
+      DOVETAIL_ASSIGN_OR_RETURN(const Leaf planted, rows.Read({{dot, dot}}));
+      entries = crdt::Merged(entries, planted);
+    }
+    return StoreWide(*at, path, before, entries, after, changes);
+  }
   DOVETAIL_RETURN_IF_ERROR(change(after));
+  if (ShouldBeWide(after)) {
+    DOVETAIL_MARK("wide: a leaf becomes wide");
+    return StoreWide(*at, path, before, Leaf(), after, changes);
+  }
   if (after == before) return absl::OkStatus();
+  return StoreLeaf(*at, path, leaf_type, before, std::move(after), 0, changes);
+}
+
+absl::Status ObjectRows::UpdateExcerpt(const ObjectId& object, const Path& path,
+                                       const crdt::Scope& scope, Change change,
+                                       SumChanges& changes) {
+  const bool whole = scope.base && !IsCounterPath(object.type, path);
+  const auto within = [&](Leaf& held) {
+    if (whole) return change(held);
+    Leaf excerpt = crdt::Inside(scope, held);
+    DOVETAIL_RETURN_IF_ERROR(change(excerpt));
+    held =
+        crdt::Merged(crdt::Outside(scope, held), crdt::Inside(scope, excerpt));
+    return absl::OkStatus();
+  };
+  return Update(
+      object, path, [&scope] { return scope; }, within, changes);
+}
+
+absl::Status ObjectRows::StoreWide(Located& at, const Path& path, Leaf before,
+                                   const Leaf& old_entries, const Leaf& after,
+                                   SumChanges& changes) {
+  const uint16_t digest_leaf = DigestLeafOf(at.key.hash_high, partitions_);
+  if (!at.header.exploded) {
+    keep_located_ = false;  // in case of an error
+    DOVETAIL_RETURN_IF_ERROR(CheckNoRows(at, digest_leaf));
+    Explode(at);
+  }
+  int64_t entry_rows = 0;
+  const auto changed = [&](std::string key, const LeafSum& change) {
+    entry_rows += change.count;
+    if (has_sums_) AddChange(digest_leaf, change, changes);
+    if (pieces_.Has(digest_leaf))
+      pieces_.Note(digest_leaf, std::move(key), {change, change.count, 0});
+  };
+  const crdt::Scope base{true, {}};
+  EntryRows entries(rows_, at.key, path);
+  crdt::Total total =
+      crdt::TotalOf(before) == nullptr ? crdt::Total() : *crdt::TotalOf(before);
+  bool fits = old_entries.size() <= total.count;
+  entries.Replace(old_entries, crdt::Outside(base, after), total, changed);
+  Leaf head = crdt::Inside(base, after);
+  if (total.count > options_.narrow_entries_max) {
+    fits = fits && total.live <= total.count;
+    head.Set(crdt::kTotalDot, total);
+  } else {
+    DOVETAIL_MARK("wide: a leaf becomes narrow again");
+    DOVETAIL_ASSIGN_OR_RETURN(const Leaf rest,
+                              entries.Read({crdt::kClientDots}));
+    entries.Replace(rest, Leaf(), total, changed);
+    fits = fits && total == crdt::Total();
+    head = crdt::Merged(head, rest);
+  }
+  if (!fits) {
+    return absl::DataLossError(absl::StrCat("the total of ",
+                                            crdt::ToString(at.object),
+                                            " does not match its entries"));
+  }
+  if (head == before) return absl::OkStatus();
+  return StoreLeaf(at, path, crdt::LeafTypeOf(at.object.type, path.bytes()),
+                   before, std::move(head), entry_rows, changes);
+}
+
+absl::StatusOr<bool> ObjectRows::RecountHead(const ObjectId& object,
+                                             const Path& path,
+                                             SumChanges& changes) {
+  DOVETAIL_ASSIGN_OR_RETURN(Located* const at, Locate(object));
+  if (!at->header.exploded) return true;
+  const crdt::Type type = crdt::LeafTypeOf(object.type, path.bytes());
+  DOVETAIL_ASSIGN_OR_RETURN(const Leaf before, ReadLeafRow(*at, path, type));
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::Total total,
+                            EntryRows(rows_, at->key, path).Recount());
+  const bool had_head = crdt::TotalOf(before) != nullptr;
+  if (!had_head && total.count == 0) return true;
+  Leaf head = crdt::Inside({true, {}}, before);
+  if (total.count > 0) head.Set(crdt::kTotalDot, total);
+  if (head != before) {
+    DOVETAIL_RETURN_IF_ERROR(
+        StoreLeaf(*at, path, type, before, std::move(head), 0, changes));
+  }
+  return had_head;
+}
+
+absl::Status ObjectRows::SetExpiryOfLargeString(Located& at) {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const Leaf setting,
+      ReadLeafRow(at, Path::OfExpiry(), crdt::Type::kExpiry));
+  DOVETAIL_ASSIGN_OR_RETURN(const Leaf value,
+                            ReadLeafRow(at, Path(), crdt::Type::kString));
+  at.header.expires_ms = crdt::ExpiresMsOfString(setting, value);
+  return absl::OkStatus();
+}
+
+absl::Status ObjectRows::StoreLeaf(Located& at, const Path& path,
+                                   crdt::Type leaf_type, const Leaf& before,
+                                   Leaf&& after, int64_t entry_rows,
+                                   SumChanges& changes) {
+  const ObjectId& object = at.object;
+  const ObjectKey& key = at.key;
+  ObjectHeader& header = at.header;
   watches_.OnChange(object.bucket, object.key);
-  const uint16_t digest_leaf = DigestLeafOf(key.hash_high, partitions);
+  const uint16_t digest_leaf = DigestLeafOf(key.hash_high, partitions_);
   const LeafSum of_sum =
       has_sums_ ? ChangeOfLeaf(key.prefix, path, before, after) : LeafSum();
   AddChange(digest_leaf, of_sum, changes);
@@ -373,10 +359,11 @@ absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
   const uint64_t expired_before = header.expires_ms;
   if (path.IsExpiry()) header.expires_ms = crdt::ExpiresMs(after);
   const uint64_t count_before = header.count;
+  header.count += static_cast<uint64_t>(entry_rows);
   header.count += after.empty() ? 0 : 1;
   header.count -= before.empty() ? 0 : 1;
   if (header.exploded) {
-    KeepOrder(*at, path, before, after);
+    KeepOrder(at, path, before, after);
     if (after.empty()) {
       DOVETAIL_MARK("rows: a leaf of a large object is gone");
       if (!DOVETAIL_MUTANT("rows: a leaf of a large object stays")) {
@@ -385,24 +372,26 @@ absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
     } else {
       PutLeafRow(rows_, key.LeafKey(path), leaf_type, after);
     }
+    if (object.type == crdt::Type::kString)
+      DOVETAIL_RETURN_IF_ERROR(SetExpiryOfLargeString(at));
     // A changed payload alone leaves the counts, and so the header, alone.
     if (header.count != count_before || was_listed != is_listed ||
         header.expires_ms != expired_before ||
         crdt::IsVisible(leaf_type, after) !=
             crdt::IsVisible(leaf_type, before)) {
-      DOVETAIL_RETURN_IF_ERROR(WriteHeader(*at, digest_leaf));
+      DOVETAIL_RETURN_IF_ERROR(WriteHeader(at, digest_leaf));
     }
   } else {
     header.leaves.Set(path, std::move(after));
     header.expires_ms = ExpiresMsOf(object.type, header.leaves);
-    DOVETAIL_RETURN_IF_ERROR(WriteHeader(*at, digest_leaf));
+    DOVETAIL_RETURN_IF_ERROR(WriteHeader(at, digest_leaf));
   }
   DOVETAIL_MARK_IF("rows: leaves that nobody can see",
                    header.count > 0 && !is_listed);
   DOVETAIL_MARK_IF("index: an object with hidden leaves appears again",
                    !was_listed && is_listed && count_before > 0);
-  WriteIndex(*at, partitions, was_listed, expired_before);
-  at->changes = rows_.changes();
+  WriteIndex(at, partitions_, was_listed, expired_before);
+  at.changes = rows_.changes();
   return absl::OkStatus();
 }
 
@@ -525,24 +514,6 @@ void ObjectRows::Explode(Located& at) {
   }
   at.header.leaves = crdt::Store();
   at.header.exploded = true;
-}
-
-absl::StatusOr<bool> ShowsAnything(const ObjectId& object,
-                                   absl::string_view header) {
-  DOVETAIL_ASSIGN_OR_RETURN(const ObjectHeader decoded,
-                            DecodeHeader(object, header));
-  return decoded.visible > 0;
-}
-
-std::string EncodeExplodedHeader(const ObjectHeader& header) {
-  std::string bytes;
-  crdt::Writer out(&bytes);
-  out.Byte(crdt::kCodecVersion);
-  out.Byte(header.expires_ms > 0 ? kExplodedExpires : kExploded);
-  out.Varint(header.visible);
-  out.Varint(header.count);
-  if (header.expires_ms > 0) out.Varint(header.expires_ms);
-  return bytes;
 }
 
 }  // namespace dovetail::replica

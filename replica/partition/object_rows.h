@@ -3,10 +3,7 @@
 // keeps two counts. So adding to a set of a million elements writes one small
 // row, and reading a map of five fields reads one.
 //
-//   header  = version 00 | count | { path leaf }            inline
-//           | version 01 | visible | leaves                 exploded
-//           | version 02 | visible | leaves | expires_ms     and it expires
-//   leaf    = version | leaf
+// A counter of many clients also has a row for each of them (entry_rows.h).
 //
 // What a replica holds is defined on (path, dot, payload) alone: two replicas
 // may explode the same object at different times and are still identical.
@@ -28,8 +25,10 @@
 #include "crdt/path.h"
 #include "crdt/state_view.h"
 #include "crdt/type.h"
+#include "crdt/wide_leaf.h"
 #include "replica/options.h"
 #include "replica/partition/key_watches.h"
+#include "replica/partition/object_codec.h"
 #include "replica/partition/pieces.h"
 #include "replica/partition/stored_order.h"
 #include "replica/store/digest.h"
@@ -37,23 +36,6 @@
 #include "replica/store/row_store.h"
 
 namespace dovetail::replica {
-
-// A header, decoded.
-struct ObjectHeader {
-  bool exploded = false;
-  crdt::Store leaves;       // inline
-  uint64_t visible = 0;     // leaves a reader can see
-  uint64_t count = 0;       // leaves in all
-  uint64_t expires_ms = 0;  // crdt/expiry.h; 0: never
-};
-
-// Errors of both: DataLoss.
-absl::StatusOr<ObjectHeader> DecodeHeader(const crdt::ObjectId& object,
-                                          absl::string_view row);
-// For a row that a scan came upon, whose path nobody vouches for.
-absl::StatusOr<crdt::Leaf> DecodeFoundLeafRow(const crdt::ObjectId& object,
-                                              const crdt::Path& path,
-                                              absl::string_view row);
 
 // All rows that do not decode are DataLoss.
 class ObjectRows final : public crdt::StateView {
@@ -82,6 +64,9 @@ class ObjectRows final : public crdt::StateView {
       const crdt::Path& after,
       absl::FunctionRef<bool(const crdt::Path&, const crdt::Leaf&)> visit)
       override;
+  absl::Status ScanEntries(const crdt::ObjectId& object, const crdt::Path& path,
+                           const crdt::DotSpan& span,
+                           EntryVisitor visit) override;
   absl::StatusOr<std::optional<uint64_t>> CountVisible(
       const crdt::ObjectId& object) override;
 
@@ -107,7 +92,7 @@ class ObjectRows final : public crdt::StateView {
   struct Expiring {
     uint64_t expires_ms = 0;
     bool large = false;
-    uint64_t leaves = 0;  // in all, that of its time among them
+    uint64_t leaves = 0;  // with that of its time, and entry rows
     uint64_t visible = 0;
     // Of a counter that was reset there may be a row that shows nothing.
     bool exists() const { return visible > 0 || expires_ms > 0; }
@@ -131,15 +116,38 @@ class ObjectRows final : public crdt::StateView {
   KeyWatches& watches() { return watches_; }
   // For rows that are nobody's source: Update leaves its `changes` alone.
   void DoWithoutSums() { has_sums_ = false; }
+  // Whether leaves may become wide. Those that are stay readable without it.
+  void AllowWideLeaves(bool allowed) { allows_wide_ = allowed; }
+  bool allows_wide_leaves() const { return allows_wide_; }
+  // Whether the next Update makes this leaf wide, even if it changes nothing.
+  bool ShouldBeWide(const crdt::Leaf& leaf) const {
+    return leaf.size() > options_.narrow_entries_max && allows_wide_ &&
+           crdt::CountClientEntries(leaf) > options_.narrow_entries_max;
+  }
 
   // Replaces the leaf at `path` by what `change` makes of it, keeping header,
   // index, order and `changes` of the sums right, and noting those of pieces.
   // An error of `change` is returned as it is and leaves this object's rows
   // alone. Cost: a small object, one row read and written; a large one, two.
+  // Of a wide leaf `change` gets the base and the entries in `scope()`, and
+  // must add no others.
+  using Change = absl::FunctionRef<absl::Status(crdt::Leaf&)>;
+  using LazyScope = absl::FunctionRef<crdt::Scope()>;
   absl::Status Update(const crdt::ObjectId& object, const crdt::Path& path,
-                      uint32_t partitions,
-                      absl::FunctionRef<absl::Status(crdt::Leaf&)> change,
-                      SumChanges& changes);
+                      LazyScope scope, Change change, SumChanges& changes);
+  // The same for exactly the excerpt in `scope`, whatever the layout. What
+  // `change` adds outside of it is ignored.
+  absl::Status UpdateExcerpt(const crdt::ObjectId& object,
+                             const crdt::Path& path, const crdt::Scope& scope,
+                             Change change, SumChanges& changes);
+  absl::StatusOr<crdt::Leaf> GetExcerpt(const crdt::ObjectId& object,
+                                        const crdt::Path& path,
+                                        const crdt::Scope& scope);
+
+  // After corruption: makes the head that of the entry rows which are left.
+  // Returns false if these had no head. Cost: all of them.
+  absl::StatusOr<bool> RecountHead(const crdt::ObjectId& object,
+                                   const crdt::Path& path, SumChanges& changes);
 
  private:
   // In all partitions of a node: some 30 MB.
@@ -170,6 +178,19 @@ class ObjectRows final : public crdt::StateView {
   absl::StatusOr<crdt::Leaf> ReadLeafRow(const Located& at,
                                          const crdt::Path& path,
                                          crdt::Type leaf_type);
+  absl::Status ScanLeafRows(const crdt::ObjectId& object, size_t path_at,
+                            KeyRange range, crdt::LeafVisitor visit);
+  // Replaces the entry rows `old_entries` and the leaf's row `before` by the
+  // excerpt `after`.
+  absl::Status StoreWide(Located& at, const crdt::Path& path, crdt::Leaf before,
+                         const crdt::Leaf& old_entries, const crdt::Leaf& after,
+                         SumChanges& changes);
+  // Replaces the leaf's own row. `entry_rows` have been added beside it.
+  absl::Status StoreLeaf(Located& at, const crdt::Path& path,
+                         crdt::Type leaf_type, const crdt::Leaf& before,
+                         crdt::Leaf&& after, int64_t entry_rows,
+                         SumChanges& changes);
+  absl::Status SetExpiryOfLargeString(Located& at);
   absl::Status WriteHeader(Located& at, uint16_t digest_leaf);
   absl::Status CheckNoRows(const Located& at, uint16_t digest_leaf);
   // The entries by name and by time, after what was `before`.
@@ -189,28 +210,10 @@ class ObjectRows final : public crdt::StateView {
   Located located_;
   bool keep_located_ = false;
   bool has_sums_ = true;
+  bool allows_wide_ = false;
   uint64_t order_floor_ = 1;
   uint64_t expiries_set_ = 0;
   uint64_t earliest_expiry_ = UINT64_MAX;
-};
-
-// Whether all of `object` is one small row, and that is in the cache.
-bool IsWholeInCache(const RowStore& rows, const ObjectKey& object);
-
-// A small object that is one row in memory. Valid until the next call of
-// `rows`.
-class SmallRow {
- public:
-  static std::optional<SmallRow> Find(RowStore& rows, const ObjectKey& object);
-  // { path leaf }, not checked.
-  absl::string_view encoded_leaves() const { return row_.substr(kHeadBytes); }
-  // nullopt: it does not decode.
-  std::optional<crdt::Store> Leaves(crdt::Type type) const;
-
- private:
-  static constexpr size_t kHeadBytes = 3;  // with a count of one byte
-  explicit SmallRow(absl::string_view row) : row_(row) {}
-  absl::string_view row_;
 };
 
 // Visits every leaf of the rows in [begin, end), in key order: how a partition
@@ -227,12 +230,17 @@ struct FoundLeaf {
   std::string key;
   crdt::ObjectId object;
   crdt::Path path;
-  crdt::Leaf leaf;
+  crdt::Leaf leaf;  // of a wide leaf: its base, or one entry
+  bool visible = false;
 };
 // Visits the leaves whose keys lie in `range`, in order, until `visit` returns
 // false. DataLoss as above.
 absl::Status ForEachLeafIn(RowStore& rows, const KeyRange& range,
                            absl::FunctionRef<bool(FoundLeaf&&)> visit);
+// The same for exactly the entries whose places (entry_rows.h) lie in `range`,
+// which may begin or end within a narrow leaf. None is empty.
+absl::Status ForEachExcerptIn(RowStore& rows, const KeyRange& range,
+                              absl::FunctionRef<bool(FoundLeaf&&)> visit);
 
 // The rows of one object, as they are on disk: what can be read of them.
 struct FoundRow {
@@ -244,17 +252,16 @@ struct FoundRow {
   // Of a header, all that stand in it.
   std::vector<std::pair<crdt::Path, crdt::Leaf>> leaves;
   ObjectHeader decoded;
+  bool entry = false;  // of a wide leaf
+
+  bool IsVisible(const crdt::Path& path, const crdt::Leaf& leaf) const {
+    return !entry &&
+           crdt::IsVisible(crdt::LeafTypeOf(object->type, path.bytes()), leaf);
+  }
 };
 // Visits the rows in [begin, end), those that do not decode too.
 absl::Status ForEachRow(RowStore& rows, const KeyRange& range,
                         absl::FunctionRef<void(FoundRow&&)> visit);
-// Whether anything of `object` is visible, by its header row. DataLoss as
-// above.
-absl::StatusOr<bool> ShowsAnything(const crdt::ObjectId& object,
-                                   absl::string_view header);
-// The header row of an object whose leaves have rows of their own.
-std::string EncodeExplodedHeader(const ObjectHeader& header);
-
 }  // namespace dovetail::replica
 
 #endif  // DOVETAIL_REPLICA_PARTITION_OBJECT_ROWS_H_

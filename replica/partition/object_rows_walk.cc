@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "crdt/check.h"
+#include "replica/partition/entry_rows.h"
 #include "replica/partition/object_rows.h"
 #include "replica/store/key_ranges.h"
 
@@ -15,10 +16,22 @@ using crdt::Path;
 absl::Status ForEachLeaf(
     RowStore& rows, const KeyRange& range,
     absl::FunctionRef<void(const ObjectId&, const Path&, const Leaf&)> visit) {
-  return ForEachLeafIn(rows, range, [&](FoundLeaf&& found) {
-    visit(found.object, found.path, found.leaf);
+  std::optional<FoundLeaf> whole;
+  const auto flush = [&] {
+    if (whole) visit(whole->object, whole->path, whole->leaf);
+  };
+  DOVETAIL_RETURN_IF_ERROR(ForEachLeafIn(rows, range, [&](FoundLeaf&& found) {
+    if (whole && whole->path == found.path && whole->object == found.object) {
+      for (const auto& [dot, tally] : found.leaf.entries())
+        whole->leaf.Set(dot, tally);
+    } else {
+      flush();
+      whole = std::move(found);
+    }
     return true;
-  });
+  }));
+  flush();
+  return absl::OkStatus();
 }
 
 namespace {
@@ -36,6 +49,15 @@ absl::StatusOr<FoundRow> DecodeRow(absl::string_view key,
     for (const auto& [path, leaf] : row.decoded.leaves.children()) {
       row.leaves.emplace_back(path, leaf);
     }
+  } else if (auto place = crdt::ParseEntryPath(parsed.path)) {
+    const auto leaf =
+        crdt::ParseLeafPath(parsed.object.type, place->leaf.bytes());
+    if (!leaf.ok() || !crdt::HasTallies(leaf->leaf_type))
+      return absl::DataLossError("the key of a counter's entry is corrupt");
+    DOVETAIL_ASSIGN_OR_RETURN(const crdt::Tally tally,
+                              DecodeEntryRow(place->dot, value));
+    row.entry = true;
+    row.leaves.emplace_back(std::move(place->leaf), Leaf(place->dot, tally));
   } else {
     DOVETAIL_ASSIGN_OR_RETURN(
         Leaf leaf, DecodeFoundLeafRow(parsed.object, parsed.path, value));
@@ -50,8 +72,10 @@ bool VisitLeaves(FoundRow row, const KeyRange& range,
                  absl::FunctionRef<bool(FoundLeaf&&)> visit) {
   const std::string prefix = row.key.substr(0, row.key.size() - 1);
   for (auto& [path, leaf] : row.leaves) {
+    const bool visible = row.IsVisible(path, leaf);
+    if (crdt::TotalOf(leaf) != nullptr) leaf.Erase(crdt::kTotalDot);
     FoundLeaf found{row.header ? ObjectKey{prefix, 0}.LeafKey(path) : row.key,
-                    *row.object, std::move(path), std::move(leaf)};
+                    *row.object, std::move(path), std::move(leaf), visible};
     if (found.key < range.begin || !BeforeEnd(found.key, range.end)) continue;
     if (!visit(std::move(found))) return false;
   }
@@ -90,6 +114,31 @@ absl::Status ForEachLeafIn(RowStore& rows, const KeyRange& range,
       },
       ReadMode::kBackground));
   return damage;
+}
+
+absl::Status ForEachExcerptIn(RowStore& rows, const KeyRange& range,
+                              absl::FunctionRef<bool(FoundLeaf&&)> visit) {
+  const std::string first_leaf = LeafKeyOf(range.begin);
+  const std::string last_leaf = LeafKeyOf(range.end);
+  bool go_on = true;
+  const auto clip = [&](FoundLeaf&& found) {
+    if (found.key < range.begin || found.key == last_leaf) {
+      Leaf inside;
+      for (const Leaf::Entry& entry : found.leaf.entries()) {
+        const std::string place = PlaceOf(found.key, entry);
+        if (place >= range.begin && BeforeEnd(place, range.end))
+          inside.Append(entry.first, entry.second);
+      }
+      found.leaf = std::move(inside);
+      found.key = std::max(found.key, range.begin);
+    }
+    return go_on = found.leaf.empty() || visit(std::move(found));
+  };
+  if (first_leaf != range.begin) {
+    DOVETAIL_RETURN_IF_ERROR(
+        ForEachLeafIn(rows, {first_leaf, first_leaf + '\0'}, clip));
+  }
+  return go_on ? ForEachLeafIn(rows, range, clip) : absl::OkStatus();
 }
 
 absl::Status ForEachRow(RowStore& rows, const KeyRange& range,

@@ -7,8 +7,10 @@
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
+#include "crdt/types/counter.h"
 #include "crdt/types/register.h"
 #include "replica/hash.h"
+#include "replica/partition/entry_rows.h"
 #include "replica/store/keys.h"
 #include "replica/store/log_entry.h"
 
@@ -18,11 +20,13 @@ namespace {
 // What is known here of the dots of one row: more than E and X say where a sync
 // by ranges has been (the cursor rule of range_sync.h).
 struct Known {
-  const crdt::Context& context;
-  const RangeProgress& progress;
+  const FoldedContext& context;
   const std::string& key;
+  FoldedContext::AtLeaf here;
+  std::vector<crdt::Dot> repaired;  // by the cursor rule; sorted
+
   bool Contains(crdt::Dot dot) const {
-    return context.At(key).Contains(dot) || progress.Covers(key, dot) ||
+    return here.Contains(dot) || std::ranges::binary_search(repaired, dot) ||
            (DOVETAIL_SIMULATED && IsSpoilt(dot));
   }
 
@@ -30,14 +34,15 @@ struct Known {
   // Planted bugs: what is superseded at one leaf counts at others.
   bool IsSpoilt(crdt::Dot dot) const {
     if (DOVETAIL_MUTANT("superseded: counts at every leaf")) {
-      return context.superseded.dots().Contains(dot);
+      return context.superseded().dots().Contains(dot);
     }
     if (key.empty() ||
         !DOVETAIL_MUTANT("superseded: counts at every leaf of its object")) {
       return false;
     }
     const std::string object = MakeObjectKey(ParseRowKey(key)->object).prefix;
-    return context.superseded.Between(object, RangeEnd(object))
+    return context.superseded()
+        .Between(object, RangeEnd(object))
         .dots()
         .Contains(dot);
   }
@@ -47,13 +52,11 @@ crdt::JoinResult JoinLeaf(crdt::Leaf& mine, const Known& known,
                           const crdt::DeltaLeaf& leaf,
                           const crdt::DeltaLeafContext& theirs) {
   if (DOVETAIL_MUTANT("join: looks at the events alone")) {
-    return crdt::Join(mine, known.context.applied, leaf.store, theirs);
-  }
-  if (known.key.empty()) {  // nothing but E says anything
-    return crdt::Join(mine, known.context.applied, leaf.store, theirs);
+    return crdt::Join(mine, known.context.compact().applied, leaf.store,
+                      theirs);
   }
   if (DOVETAIL_MUTANT("ranges: no cursor rule for what comes late")) {
-    return crdt::Join(mine, known.context.At(known.key), leaf.store, theirs);
+    return crdt::Join(mine, known.here, leaf.store, theirs);
   }
   return crdt::Join(mine, known, leaf.store, theirs);
 }
@@ -96,7 +99,7 @@ Partition::Partition(PartitionId id, uint32_t partitions, crdt::ActorId actor,
       storage_(storage),
       store_(rows),
       options_(options),
-      known_(id, rows, superseded_bytes),
+      known_(id, rows, superseded_bytes, state_),
       log_(id, known_, rows, storage, options.log_block_events),
       state_(id, progress_),
       rows_(id, partitions, options, rows, storage, state_, entries_),
@@ -106,9 +109,9 @@ Partition::Partition(PartitionId id, uint32_t partitions, crdt::ActorId actor,
 absl::StatusOr<ApplyOutcome> Partition::Apply(const crdt::Delta& delta,
                                               absl::string_view encoded) {
   DOVETAIL_RETURN_IF_ERROR(state_.Allows(Use::kHold));
-  const crdt::EventSet& applied = context().applied;
-  const bool overlaps = applied.IntersectsRun(delta.events);
-  if (overlaps && applied.ContainsRun(delta.events)) {
+  DOVETAIL_ASSIGN_OR_RETURN(const bool overlaps,
+                            applied().Intersects(delta.events));
+  if (overlaps && applied().Covers(delta.events)) {
     DOVETAIL_RETURN_IF_ERROR(CheckDuplicate(delta.events, encoded));
     if (!DOVETAIL_MUTANT("apply: a duplicate is logged again")) {
       return ApplyOutcome::kDuplicate;
@@ -146,7 +149,7 @@ absl::StatusOr<ApplyOutcome> Partition::Apply(const crdt::Delta& delta,
     store_.DeleteOther(Family::kLog, LogKey(id_, first));
   }
   if (journal_ != nullptr) {
-    journal_->Append(id_, delta, context().superseded, !changes.empty());
+    journal_->Append(id_, delta, context().superseded(), !changes.empty());
   }
   AddToContext(delta);
   rows_.AddToSums(changes);
@@ -174,28 +177,42 @@ absl::Status Partition::ApplyLeaf(const crdt::DotRun& events,
                                   SumChanges& changes) {
   const crdt::DeltaLeafContext their_context(events, leaf);
   std::string row_key;  // empty: nothing depends on it
-  if (progress_.active || !context().superseded.empty()) {
+  if (progress_.active || !context().superseded().empty()) {
     const ObjectKey key = rows_.KeyOf(leaf.object);
     row_key = key.LeafKey(leaf.path);
     if (progress_.active) {
-      DOVETAIL_RETURN_IF_ERROR(repair_.Watch(key, leaf.object, leaf.path));
+      DOVETAIL_RETURN_IF_ERROR(
+          repair_.Watch(leaf.object, leaf.path, crdt::ClientDotsOf(leaf)));
     }
   }
-  return rows_.objects().Update(
-      leaf.object, leaf.path, partitions_,
-      [&](crdt::Leaf& mine) {
-        const crdt::JoinResult joined = JoinLeaf(
-            mine, Known{context(), progress_, row_key}, leaf, their_context);
-        if (DOVETAIL_SIMULATED) SpoilJoin(leaf, mine);
-        if (joined == crdt::JoinResult::kOk) {
-          rows_.NoteReset(leaf.object, leaf.path, mine);
-          return absl::OkStatus();
-        }
-        return absl::DataLossError(absl::StrCat(
-            "two replicas hold different values for the same dot at ",
-            crdt::ToString(leaf.object)));
-      },
-      changes);
+  bool wide = false;
+  const auto scope = [&] {
+    wide = true;
+    return crdt::Scope::Of(events, leaf);
+  };
+  const auto join = [&](crdt::Leaf& mine) {
+    DOVETAIL_ASSIGN_OR_RETURN(FoldedContext::AtLeaf here,
+                              context().At(folds(), row_key, leaf.store, mine));
+    Known known{context(), row_key, std::move(here), {}};
+    if (progress_.active) {
+      DOVETAIL_ASSIGN_OR_RETURN(
+          known.repaired, progress_.Covered(folds(), row_key, leaf.store));
+    }
+    const crdt::JoinResult joined = JoinLeaf(mine, known, leaf, their_context);
+    if (DOVETAIL_SIMULATED) SpoilJoin(leaf, mine);
+    if (joined != crdt::JoinResult::kOk) {
+      return absl::DataLossError(absl::StrCat(
+          "two replicas hold different values for the same dot at ",
+          crdt::ToString(leaf.object)));
+    }
+    if (const std::vector<crdt::Dot> reset = crdt::ResetEntries(mine);
+        !reset.empty()) {
+      rows_.NoteReset(leaf.object, leaf.path, reset,
+                      wide || rows_.objects().ShouldBeWide(mine));
+    }
+    return absl::OkStatus();
+  };
+  return rows_.objects().Update(leaf.object, leaf.path, scope, join, changes);
 }
 
 // A counter's entry may arrive before the event that began it: in a delta that
@@ -203,11 +220,11 @@ absl::Status Partition::ApplyLeaf(const crdt::DotRun& events,
 // entry was made up by a token, and goes.
 absl::Status Partition::DropPlanted(const crdt::Delta& delta,
                                     SumChanges& changes) {
-  if (context().superseded.empty() ||
+  if (context().superseded().empty() ||
       DOVETAIL_MUTANT("superseded: what was planted stays")) {
     return absl::OkStatus();
   }
-  for (const auto& [dot, row_key] : context().superseded.Of(delta.events)) {
+  for (const auto& [dot, row_key] : context().superseded().Of(delta.events)) {
     DOVETAIL_ASSIGN_OR_RETURN(const ParsedRowKey row, ParseRowKey(row_key));
     const auto written = std::find_if(
         delta.leaves.begin(), delta.leaves.end(), [&](const auto& leaf) {
@@ -215,11 +232,10 @@ absl::Status Partition::DropPlanted(const crdt::Delta& delta,
         });
     if (written != delta.leaves.end() && written->store.Contains(dot)) continue;
     if (progress_.active) {
-      DOVETAIL_RETURN_IF_ERROR(
-          repair_.Watch(rows_.KeyOf(row.object), row.object, row.path));
+      DOVETAIL_RETURN_IF_ERROR(repair_.Watch(row.object, row.path, {dot}));
     }
-    DOVETAIL_RETURN_IF_ERROR(rows_.objects().Update(
-        row.object, row.path, partitions_,
+    DOVETAIL_RETURN_IF_ERROR(rows_.objects().UpdateExcerpt(
+        row.object, row.path, {true, {{dot, dot}}},
         [&, planted = dot](crdt::Leaf& mine) {
           DOVETAIL_MARK_IF("token: an entry that it made up goes",
                            mine.Contains(planted));
@@ -239,7 +255,7 @@ void Partition::AddToContext(const crdt::Delta& delta) {
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
     std::string row_key;  // made for what is not known yet, which is rare
     const auto know = [&](crdt::Dot dot) {
-      if (context().applied.Contains(dot)) return;
+      if (applied().Covers(dot)) return;
       DOVETAIL_MARK("apply: a dot is known before its event");
       DOVETAIL_MARK_IF("token: it names an event that has not come here",
                        delta.events.actor == actor_);
@@ -250,7 +266,7 @@ void Partition::AddToContext(const crdt::Delta& delta) {
     };
     for (const crdt::Leaf::Entry& entry : leaf.store.entries()) {
       DOVETAIL_MARK_IF("counter: extended before its first event came",
-                       !context().applied.Contains(entry.first));
+                       !applied().Covers(entry.first));
       if (DOVETAIL_MUTANT("superseded: not what is extended")) break;
       if (!delta.events.Contains(entry.first)) know(entry.first);
     }
@@ -360,10 +376,21 @@ absl::StatusOr<MutateOutcome> Partition::ApplyMinted(
   }
   DOVETAIL_CHECK(delta->events.first == next_counter_);
   next_counter_ += delta->events.count;
-  DOVETAIL_ASSIGN_OR_RETURN(const ApplyOutcome applied, Apply(*delta, encoded));
-  DOVETAIL_CHECK(applied == ApplyOutcome::kApplied);
+  DOVETAIL_ASSIGN_OR_RETURN(const ApplyOutcome result, Apply(*delta, encoded));
+  DOVETAIL_CHECK(result == ApplyOutcome::kApplied);
   outcome.minted = {delta->events, std::move(encoded)};
   return outcome;
+}
+
+void Partition::AdoptFold(const Fold& fold) {
+  const size_t before = applied().compact().client_interval_count();
+  known_.AdoptFold(fold);
+  shares_.Scale(applied().compact().client_interval_count(), before);
+  if (journal_ != nullptr) {
+    journal_->Append(id_, {{fold.name.actor, fold.name.counter, 1}, {}}, {},
+                     /*changed_rows=*/false);
+  }
+  ++version_;
 }
 
 Hash128 Partition::StateDigest() const {

@@ -57,6 +57,7 @@
 #include "replica/partition/session_shares.h"
 #include "replica/partition/tenure.h"
 #include "replica/protocol/range_message.h"
+#include "replica/session_token.h"
 #include "replica/store/digest.h"
 #include "replica/store/key_ranges.h"
 #include "replica/store/read_ahead.h"
@@ -142,6 +143,9 @@ class Partition {
     ++version_;  // peers are told
   }
 
+  // Requires: the fold is known, E covers its events, and Checkpoint follows.
+  void AdoptFold(const Fold& fold);
+
   // Writes what changed outside rows and log (X) into the turn; call once at
   // its end.
   void FlushTurn();
@@ -181,10 +185,16 @@ class Partition {
   void Note(const absl::Status& status) { state_.Note(status); }
   // --- Reads, as of this turn ---
 
-  const crdt::Context& context() const { return known_.get(); }
+  const FoldedContext& context() const { return known_.get(); }
+  Coverage applied() const { return known_.applied(); }
+  FoldTable& folds() const { return known_.folds(); }
   // By this process; counter 0 before the first.
   crdt::Dot last_minted() const { return {actor_, next_counter_ - 1}; }
   const crdt::EventSet& seals() const { return known_.seals(); }
+  // What is lacking here of the events and seals in a session token.
+  crdt::EventSet MissingOfSession(const crdt::EventSet& seen) const {
+    return applied().Missing(MissingAt(context().compact(), seals(), seen));
+  }
   // What is known here before its event (PartitionContext::Early).
   crdt::EventSet EarlyDots() const { return known_.Early(); }
   // Nothing was ever applied here, or all of it was given up.

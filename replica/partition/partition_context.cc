@@ -8,6 +8,7 @@
 #include "crdt/check.h"
 #include "crdt/codec.h"
 #include "crdt/hooks.h"
+#include "replica/partition/entry_rows.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
@@ -31,6 +32,32 @@ void PartitionContext::AddEvents(const crdt::EventSet& events) {
     EventsHaveCome(run);
     return true;
   });
+  if (!folds_.empty()) RemoveFolded();
+}
+
+void PartitionContext::RemoveFolded() {
+  crdt::EventSet listed = context_.applied.OfClients();
+  listed.UnionWith(Early().OfClients());
+  crdt::ActorId writer{};
+  listed.ForEachRun([&](const crdt::DotRun& first) {
+    if (std::exchange(writer, first.actor) == first.actor) return true;
+    const absl::StatusOr<crdt::EventSet> folded = applied().FoldedOf(writer);
+    if (!folded.ok())
+      return false;  // what stays listed is redundant, not wrong
+    folded->ForEachRun([this](const crdt::DotRun& run) {
+      context_.applied.EraseRun(run);
+      EventsHaveCome(run);
+      return true;
+    });
+    return true;
+  });
+  seals_changed_ = !seals_.empty();  // their row has the size of E
+}
+
+void PartitionContext::AdoptFold(const Fold& fold) {
+  context_.applied.Subtract(fold.events);
+  AddEvents(crdt::DotRun{fold.name.actor, fold.name.counter, 1});
+  seals_changed_ = !seals_.empty();
 }
 
 void PartitionContext::EventsHaveCome(const crdt::DotRun& events) {
@@ -61,8 +88,7 @@ void PartitionContext::Count() {
 }
 
 void PartitionContext::Supersede(absl::string_view row_key, crdt::Dot dot) {
-  if (context_.applied.Contains(dot) ||
-      DOVETAIL_MUTANT("superseded: not remembered") ||
+  if (applied().Covers(dot) || DOVETAIL_MUTANT("superseded: not remembered") ||
       !context_.superseded.Insert(row_key, dot)) {
     return;
   }
@@ -75,15 +101,20 @@ void PartitionContext::SupersedeBetween(absl::string_view begin,
                                         absl::string_view end,
                                         const crdt::Superseded& theirs) {
   if (theirs.empty()) return;
-  theirs.Between(begin, end)
+  // The range may begin or end among the entries of a leaf.
+  theirs.Between(LeafKeyOf(begin), end)
       .ForEach([&](absl::string_view row_key, crdt::Dot dot) {
-        Supersede(row_key, dot);
+        const std::string place = crdt::IsClient(dot.actor)
+                                      ? EntryKey(row_key, dot)
+                                      : std::string(row_key);
+        if (place >= begin && (end.empty() || place < end))
+          Supersede(row_key, dot);
       });
 }
 
 void PartitionContext::SupersedeAnywhere(const crdt::EventSet& dots) {
   const crdt::EventSet more =
-      dots.Minus(context_.applied).Minus(context_.superseded.anywhere());
+      applied().Missing(dots).Minus(context_.superseded.anywhere());
   if (more.empty()) return;
   context_.superseded.InsertAnywhere(more);
   anywhere_changed_ = true;
@@ -125,12 +156,14 @@ void PartitionContext::Flush() {
 void PartitionContext::Forget() {
   ++leaps_;
   context_ = {};
+  folds_.Forget();
   Count();
   alive_ = seals_ = {};
   alive_changed_ = anywhere_changed_ = seals_changed_ = false;
 }
 
 void PartitionContext::DeletePieces() {
+  folds_.Drop();
   rows_.DeleteOther(Family::kMeta, SupersededKey(id_));
   rows_.DeleteOther(Family::kMeta, AliveKey(id_));
   if (!seals_.empty()) rows_.DeleteOther(Family::kMeta, SealsKey(id_));

@@ -15,6 +15,7 @@
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
 #include "replica/ids.h"
+#include "replica/partition/coverage.h"
 #include "replica/store/row_store.h"
 #include "replica/store/storage.h"
 
@@ -28,15 +29,22 @@ struct SupersededBytes {
 class PartitionContext {
  public:
   // The references must outlive it.
-  PartitionContext(PartitionId id, RowStore& rows, SupersededBytes& bytes)
-      : id_(id), rows_(rows), bytes_(bytes) {}
+  PartitionContext(PartitionId id, RowStore& rows, SupersededBytes& bytes,
+                   PartitionState& state)
+      : id_(id),
+        rows_(rows),
+        bytes_(bytes),
+        folds_(id, context_.applied, rows, state) {}
 
   // Leaves are named by their row keys.
-  const crdt::Context& get() const { return context_; }
+  const FoldedContext& get() const { return folded_; }
+  Coverage applied() const { return folded_.applied(folds_); }
+  FoldTable& folds() const { return folds_; }
   // Whether a value under `dot` may be alive at a row (N1 of partition.h). More
   // than a join may ask: who knows that a value exists has not seen it go.
   bool MayShow(absl::string_view row_key, crdt::Dot dot) const {
-    return context_.At(row_key).Contains(dot) || alive_.Contains(dot);
+    return context_.At(row_key).Contains(dot) || alive_.Contains(dot) ||
+           applied().IsFolded(dot).value_or(true);
   }
   size_t live_intervals() const { return alive_.interval_count(); }
   // Every dot that is known here before its event, whatever the leaf. Equal on
@@ -59,6 +67,8 @@ class PartitionContext {
   // These are applied here now: what was known of them before goes.
   void AddEvents(const crdt::DotRun& events);
   void AddEvents(const crdt::EventSet& events);
+  // Puts a known fold in the place of its events. Requires: E covers them.
+  void AdoptFold(const Fold& fold);
   // Unless its event is here.
   void Supersede(absl::string_view row_key, crdt::Dot dot);
   // All that `theirs` says of rows in [begin, end), `end` empty for no end.
@@ -83,6 +93,8 @@ class PartitionContext {
 
  private:
   void EventsHaveCome(const crdt::DotRun& events);
+  // Restores the invariant of `folded_` after a union.
+  void RemoveFolded();
   // X has changed.
   void Count();
   absl::Status LoadSeals(Storage& storage);
@@ -91,7 +103,10 @@ class PartitionContext {
   RowStore& rows_;
   SupersededBytes& bytes_;
   size_t counted_ = 0;  // of that
-  crdt::Context context_;
+  // No fold in E covers an event that E lists, or a dot of X.
+  FoldedContext folded_;
+  crdt::Context& context_ = folded_.compact_;
+  mutable FoldTable folds_;  // lookups fill its cache
   uint64_t leaps_ = 0;
   // Live dots of rows that came by ranges, without their deltas. No join looks
   // at these.

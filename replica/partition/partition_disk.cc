@@ -69,12 +69,13 @@ absl::Status Partition::Load() {
     crdt::Reader in(*checkpoint);
     in.ExpectVersion();
     log_.Reset(in.Varint());
-    DOVETAIL_ASSIGN_OR_RETURN(const crdt::EventSet applied,
+    DOVETAIL_ASSIGN_OR_RETURN(const crdt::EventSet events,
                               crdt::EventSet::ReadFrom(in));
     DOVETAIL_RETURN_IF_ERROR(in.Finish());
-    known_.AddEvents(applied);
+    known_.AddEvents(events);
     DOVETAIL_RETURN_IF_ERROR(LoadSums(storage_, id_, rows_.sums()));
   }
+  DOVETAIL_RETURN_IF_ERROR(folds().Load());
   DOVETAIL_RETURN_IF_ERROR(LoadSuspicion());
   if (state_.suspect()) {
     // Nothing has been applied since the checkpoint that it began with.
@@ -86,10 +87,11 @@ absl::Status Partition::Load() {
     DOVETAIL_RETURN_IF_ERROR(LoadLog());
   }
   if (DOVETAIL_MUTANT("actor: kept over restarts")) {
-    context().applied.OfActor(actor_).ForEachRun([&](const crdt::DotRun& run) {
-      next_counter_ = std::max(next_counter_, run.last() + 1);
-      return true;
-    });
+    applied().compact().OfActor(actor_).ForEachRun(
+        [&](const crdt::DotRun& run) {
+          next_counter_ = std::max(next_counter_, run.last() + 1);
+          return true;
+        });
   }
 
   DOVETAIL_RETURN_IF_ERROR(LoadContext());
@@ -182,7 +184,9 @@ absl::Status Partition::LoadContext() {
 absl::Status Partition::LoadLog() {
   const uint64_t checkpoint = log_.sequence();
   return log_.Count([&](const LogEntry& entry) {
-    known_.AddEvents(entry.events);
+    // The checkpoint has the earlier ones, perhaps under a fold.
+    if (entry.sequence > checkpoint || folds().empty())
+      known_.AddEvents(entry.events);
     if (entry.sequence > checkpoint ||
         (entry.sequence == checkpoint &&
          DOVETAIL_MUTANT("load: the checkpoint's last delta counts twice"))) {

@@ -19,7 +19,7 @@
 namespace dovetail::replica {
 namespace {
 
-std::array<std::pair<Family, KeyRange>, 6> RangesOfPartition(
+std::array<std::pair<Family, KeyRange>, 7> RangesOfPartition(
     PartitionId id, uint32_t partitions) {
   const KeyRange rows = RowsOfPartition(id, partitions);
   const auto all_of = [](Family family, const std::string& prefix) {
@@ -30,6 +30,7 @@ std::array<std::pair<Family, KeyRange>, 6> RangesOfPartition(
            all_of(Family::kMeta, SupersededAtPrefix(id)),
            all_of(Family::kMeta, ExpiryPrefix(id)),
            all_of(Family::kMeta, OrderPrefix(id)),
+           all_of(Family::kMeta, FoldsPrefix(id)),
            all_of(Family::kMeta, PiecesPrefix(id))}};
 }
 
@@ -113,10 +114,11 @@ absl::StatusOr<std::vector<std::string>> Partition::EmptyRange(
     keys.emplace_back(key);
     return keys.size() < max;
   };
-  if (family == Family::kMeta && range.begin.starts_with(OrderPrefix(id_))) {
-    RowStore& trees = store_.derived();
-    DOVETAIL_RETURN_IF_ERROR(trees.Scan(range.begin, range.end, collect));
-    for (const std::string& key : keys) trees.Delete(key);
+  if (family == Family::kMeta && (range.begin.starts_with(OrderPrefix(id_)) ||
+                                  range.begin.starts_with(FoldsPrefix(id_)))) {
+    RowStore& cached = store_.derived();
+    DOVETAIL_RETURN_IF_ERROR(cached.Scan(range.begin, range.end, collect));
+    for (const std::string& key : keys) cached.Delete(key);
     return keys;
   }
   if (family != Family::kRows) {

@@ -157,7 +157,7 @@ void PartitionLog::Checkpoint(PartitionRows& rows) {
   crdt::Writer out(&value);
   out.Byte(crdt::kCodecVersion);
   out.Varint(sequence_);
-  known_.get().applied.AppendTo(out);
+  known_.applied().compact().AppendTo(out);
   rows_.PutOther(Family::kMeta, CheckpointKey(id_), value);
   rows.sums().ForEachDirtyBlock([&](uint8_t block, const std::string& bytes) {
     if (DOVETAIL_MUTANT("checkpoint: without the sums")) return;
@@ -172,15 +172,15 @@ void PartitionLog::Checkpoint(PartitionRows& rows) {
 }
 
 void PartitionLog::MarkSyncing() {
-  if (durable_ == known_.get().applied) return syncing_.reset();
-  syncing_ = known_.get().applied;
+  if (durable_ == known_.applied().compact()) return syncing_.reset();
+  syncing_ = known_.applied().compact();
 }
 
 void PartitionLog::MarkedSynced() {
   if (DOVETAIL_MUTANT("durable: what came while the fsync ran")) MarkSyncing();
   // A later fsync may have overtaken the one that was marked.
   if (!syncing_) return;
-  DOVETAIL_CHECK(syncing_->IsSubsetOf(known_.get().applied));
+  DOVETAIL_CHECK(!known_.folds().empty() || known_.applied().Covers(*syncing_));
   if (!(durable_ == *syncing_)) {
     durable_ = *std::move(syncing_);
     ++durable_changes_;
@@ -188,9 +188,18 @@ void PartitionLog::MarkedSynced() {
   syncing_.reset();
 }
 
+crdt::EventSet PartitionLog::DurableEvents() const {
+  crdt::EventSet events = durable_;
+  if (known_.folds().empty()) return events;
+  events.UnionWith(durable().Covered(events_));
+  events.UnionWith(durable().Covered(settled_before_));
+  return events;
+}
+
 void PartitionLog::MarkSettled() {
   std::swap(settled_before_, settled_);
-  if (!(settled_ == known_.get().applied)) settled_ = known_.get().applied;
+  if (!(settled_ == known_.applied().compact()))
+    settled_ = known_.applied().compact();
 }
 
 void PartitionLog::Reset(uint64_t checkpoint) {
@@ -225,7 +234,7 @@ absl::Status PartitionLog::Count(
 
 absl::Status PartitionLog::Recount() {
   return Count([&](const LogEntry& entry) {
-    if (known_.get().applied.ContainsRun(entry.events)) return true;
+    if (known_.applied().Covers(entry.events)) return true;
     // Of a time before this replica gave up what it held.
     rows_.DeleteOther(Family::kLog,
                       LogKey(id_, {entry.events.actor, entry.events.first}));

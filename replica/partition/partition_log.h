@@ -74,8 +74,10 @@ class PartitionLog {
   void MarkedSynced();
   // The part of the applied events that survives a power loss, and how often it
   // has changed.
-  const crdt::EventSet& durable() const { return durable_; }
+  Coverage durable() const { return {durable_, known_.folds()}; }
   uint64_t durable_changes() const { return durable_changes_; }
+  // The same, and it lists what its folds cover of events() and settled().
+  crdt::EventSet DurableEvents() const;
 
   // The applied events as they were at the last and at the second last
   // MarkSettled.

@@ -15,10 +15,11 @@
 namespace dovetail::replica {
 namespace {
 
-bool BeginsInterval(const crdt::EventSet& applied, const crdt::DotRun& events) {
-  return !applied.Contains({events.actor, events.first}) &&
-         !applied.Contains({events.actor, events.first - 1}) &&
-         !applied.Contains({events.actor, events.last() + 1});
+bool BeginsInterval(const Coverage& applied, const crdt::DotRun& events) {
+  return !(events.first > 1 &&
+           applied.Covers(crdt::Dot{events.actor, events.first - 1})) &&
+         !applied.Covers(crdt::Dot{events.actor, events.first}) &&
+         !applied.Covers(crdt::Dot{events.actor, events.last() + 1});
 }
 
 }  // namespace
@@ -44,9 +45,9 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
         "the operation writes ", encoded.size(), " bytes; the limit is ",
         crdt::kDeltaBytesMax, " (kDeltaBytesMax)"));
   }
-  const bool begins = BeginsInterval(context().applied, events);
+  const bool begins = BeginsInterval(applied(), events);
   if (begins) DOVETAIL_RETURN_IF_ERROR(CheckContextRoom(author));
-  if (context().applied.ContainsRun(events)) {
+  if (applied().Covers(events)) {
     DOVETAIL_MARK("once: a retry of what is applied here");
     if (DOVETAIL_MUTANT("once: a retry is applied anew")) {
       return Mutate(operations, crdt::Path(), stamp);
@@ -69,10 +70,10 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
         TimesByBucket(operations, built.not_observed, expired, clock));
     if (!times.empty()) return MutateFirst(times, stamp);
   }
-  DOVETAIL_ASSIGN_OR_RETURN(const ApplyOutcome applied,
+  DOVETAIL_ASSIGN_OR_RETURN(const ApplyOutcome result,
                             Apply(*built.delta, encoded));
   if (begins) shares_.Count(author);
-  outcome.duplicate = applied == ApplyOutcome::kDuplicate;
+  outcome.duplicate = result == ApplyOutcome::kDuplicate;
   outcome.minted = {events, std::move(encoded)};
   return outcome;
 }
@@ -110,22 +111,25 @@ absl::Status Partition::CheckLeafRoom(const crdt::Delta& delta) {
       DOVETAIL_MARK_IF("once: too many concurrent values", !room.ok());
       DOVETAIL_RETURN_IF_ERROR(room);
     }
+    // This very write splits a row that is full of counter entries.
+    if (rows_.objects().ShouldBeWide(*held)) continue;
     DOVETAIL_RETURN_IF_ERROR(crdt::CheckLeafRoom(*held, leaf));
   }
   return absl::OkStatus();
 }
 
-// Each session, and each gap in its numbers, stays in E for ever, and owners
-// that cannot tell each other their E are never repaired again.
+// Each session, and each gap in its numbers, stays in E until it is folded, and
+// owners that cannot tell each other their E are never repaired again.
 absl::Status Partition::CheckContextRoom(AuthorId author) const {
   constexpr absl::string_view kIntervals =
       " exactly-once sessions, edge starts and sequence gaps";
-  const size_t held = context().applied.client_interval_count();
+  const size_t held = applied().compact().client_interval_count();
   if (held >= options_.session_intervals_max) {
     return absl::ResourceExhaustedError(absl::StrCat(
         "partition ", Index(id_), " tracks ", held, kIntervals,
         "; the limit is ", options_.session_intervals_max,
-        " (session_intervals_max). Writes without an id still work"));
+        " (session_intervals_max). Writes without an id still work. Room is "
+        "freed once the owners are up and `cluster upgrade finish` has run"));
   }
   const size_t left = options_.session_intervals_max - held;
   const size_t taken = shares_.TakenBy(author);
@@ -152,13 +156,15 @@ absl::Status Partition::CheckTokenRoom(
       DOVETAIL_MUTANT("token: may name any number of events to come")) {
     return absl::OkStatus();
   }
-  const crdt::Superseded& superseded = context().superseded;
+  const crdt::Superseded& superseded = context().superseded();
+  bool names_fold = false;
   size_t dots = superseded.size();
   size_t bytes = superseded.leaf_bytes();
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
     std::string row_key;
     const auto count = [&](crdt::Dot dot) {
-      if (context().applied.Contains(dot) || delta.events.Contains(dot)) return;
+      names_fold = names_fold || IsFold(dot);
+      if (applied().Covers(dot) || delta.events.Contains(dot)) return;
       if (row_key.empty()) {
         row_key = rows_.KeyOf(leaf.object).LeafKey(leaf.path);
       }
@@ -169,6 +175,9 @@ absl::Status Partition::CheckTokenRoom(
     for (const auto& [dot, payload] : leaf.store.entries()) count(dot);
     for (const crdt::Dot dot : leaf.superseded) count(dot);
   }
+  if (names_fold)
+    return absl::InvalidArgumentError(
+        "the token references an event that cannot exist");
   const size_t more = dots - superseded.size();
   if (more == 0) return absl::OkStatus();
   const size_t in_shard = known_.bytes_in_shard() +

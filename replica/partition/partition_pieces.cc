@@ -46,10 +46,8 @@ absl::StatusOr<Pieces::Cut> PartitionRows::CutRows(
       }
       piece = cut.emplace(found.key, PieceSum{}).first;
     }
-    const crdt::Type type =
-        crdt::LeafTypeOf(found.object.type, found.path.bytes());
-    piece->second.Merge(
-        {SumOfRow(found), 1, crdt::IsVisible(type, found.leaf) ? 1 : 0});
+
+    piece->second.Merge({SumOfRow(found), 1, found.visible ? 1 : 0});
     rows -= rows > 0 ? 1 : 0;
     return true;
   }));
@@ -191,11 +189,14 @@ absl::Status PartitionRows::CountBeyond(uint32_t leaf, const std::string& from,
       there.visible += static_cast<uint64_t>(piece->second.visible);
     }
   }
-  const std::string expiry = key.LeafKey(crdt::Path::OfExpiry());
-  if (expiry < from) return absl::OkStatus();
-  return ForEachRow(rows_, {expiry, expiry + '\0'}, [&](FoundRow&& row) {
-    if (row.object) there.expires_ms = crdt::ExpiresMs(row.leaves[0].second);
-  });
+  for (const crdt::Path& path : {crdt::Path(), crdt::Path::OfExpiry()}) {
+    const std::string at = key.LeafKey(path);
+    if (at < from) continue;
+    DOVETAIL_RETURN_IF_ERROR(
+        ForEachRow(rows_, {at, at + '\0'},
+                   [&](FoundRow&& row) { remains.NoteExpiry(row); }));
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<bool> PartitionRows::PiecesFit(uint32_t leaf,
@@ -211,14 +212,14 @@ absl::StatusOr<bool> PartitionRows::PiecesFit(uint32_t leaf,
   const auto add = [&](const FoundRow& row) {
     object->Add(row);
     const ObjectKey key = KeyOf(*row.object);
+    NoteCounters(row);
     for (const auto& [path, value] : row.leaves) {
-      NoteReset(*row.object, path, value);
-      const std::string at = key.LeafKey(path);
+      const std::string at = row.header ? key.LeafKey(path) : row.key;
       if (at < range.begin || !BeforeEnd(at, range.end)) continue;
-      const crdt::Type type = crdt::LeafTypeOf(row.object->type, path.bytes());
+
       found[std::prev(pieces.upper_bound(at))->first].Merge(
           {SumOfRow({"", *row.object, path, value}), 1,
-           crdt::IsVisible(type, value) ? 1 : 0});
+           row.IsVisible(path, value) ? 1 : 0});
     }
   };
   const auto end_object = [&] {
@@ -378,7 +379,7 @@ absl::StatusOr<std::optional<LeafSum>> PartitionRows::SumOfRange(
         DOVETAIL_MUTANT("pieces: what is no whole one is in no sum")) {
       return absl::OkStatus();
     }
-    return ForEachLeafIn(rows_, part, [&](FoundLeaf&& found) {
+    return ForEachExcerptIn(rows_, part, [&](FoundLeaf&& found) {
       enough = rows > 0;
       if (!enough) return false;
       --rows;

@@ -8,6 +8,7 @@
 #include "crdt/codec.h"
 #include "crdt/hooks.h"
 #include "replica/hash.h"
+#include "replica/partition/entry_rows.h"
 #include "replica/partition/partition_repair.h"
 
 namespace dovetail::replica {
@@ -27,6 +28,7 @@ struct Nothing {
 // --- Receiving ---------------------------------------------------------------
 
 void PartitionRepair::Reset() {
+  recounted_.clear();
   progress_ = {};
   progress_changed_ = false;
   StopWatching();
@@ -43,8 +45,10 @@ void PartitionRepair::BeginRanges() {
 }
 
 void PartitionRepair::GiveUpAhead(const crdt::EventSet& elsewhere) {
-  given_up_.UnionWith(progress_.ahead.Minus(elsewhere));
-  progress_.ahead = progress_.ahead.Intersect(elsewhere);
+  const Coverage there(elsewhere, folds());
+  given_up_.UnionWith(there.Missing(progress_.ahead));
+  // After an error it waits for all of it again.
+  progress_.ahead = there.Intersect(progress_.ahead).value_or(progress_.ahead);
   progress_changed_ = true;
   FindUnrecordedDots();
 }
@@ -56,7 +60,8 @@ bool PartitionRepair::MayHaveUnrecordedDots() const {
 bool PartitionRepair::MayShow(absl::string_view row_key, crdt::Dot dot) const {
   return known_.MayShow(row_key, dot) ||
          (MayHaveUnrecordedDots() &&
-          (progress_.ahead.Contains(dot) || given_up_.Contains(dot)));
+          (Coverage(progress_.ahead, folds()).Covers(dot) ||
+           Coverage(given_up_, folds()).Covers(dot)));
 }
 
 void PartitionRepair::FindUnrecordedDots() {
@@ -90,13 +95,13 @@ void PartitionRepair::ForgetUnrecorded() {
 
 absl::Status PartitionRepair::RecordLiveDots(const KeyRange& range) {
   if (!finds_unrecorded_) return absl::OkStatus();
-  LiveDots live;
-  DOVETAIL_RETURN_IF_ERROR(ForEachLeafIn(store_, range, [&](FoundLeaf&& row) {
-    for (const crdt::Dot dot : row.leaf.Dots()) live.emplace_back(row.key, dot);
+  return ForEachLeafIn(store_, range, [&](FoundLeaf&& row) {
+    const std::string key = LeafKeyOf(row.key);
+    LiveDots live;
+    for (const crdt::Dot dot : row.leaf.Dots()) live.emplace_back(key, dot);
+    KnowLive(live);
     return true;
-  }));
-  KnowLive(live);
-  return absl::OkStatus();
+  });
 }
 
 void PartitionRepair::AbandonRanges() {
@@ -119,39 +124,49 @@ void PartitionRepair::StopWatching() {
   watched_until_.reset();
 }
 
-absl::Status PartitionRepair::Watch(const ObjectKey& key,
-                                    const crdt::ObjectId& object,
-                                    const crdt::Path& path) {
+absl::Status PartitionRepair::Watch(const crdt::ObjectId& object,
+                                    const crdt::Path& path,
+                                    absl::Span<const crdt::Dot> dots) {
   if (!watching_) return absl::OkStatus();
-  std::string row_key = key.LeafKey(path);
-  if (watched_.contains(row_key) || progress_.done.Contains(row_key) ||
-      (watched_until_ && row_key >= *watched_until_)) {
-    return absl::OkStatus();
+  std::optional<crdt::Leaf> held;
+  for (std::string& place : PlacesIn(rows_.objects(), object, path, dots)) {
+    if (watched_.contains(place) || progress_.done.Contains(place) ||
+        (watched_until_ && place >= *watched_until_))
+      continue;
+    if (!held) {
+      DOVETAIL_ASSIGN_OR_RETURN(held, rows_.objects().Get(object, path));
+    }
+    DOVETAIL_ASSIGN_OR_RETURN(PlacedRow before, NothingAt(place));
+    DOVETAIL_ASSIGN_OR_RETURN(
+        before.row.leaf,
+        crdt::ExcerptOf(rows_.objects(), object, path, *held, before.scope));
+    watched_bytes_ += place.size() + BytesOf(before.row);
+    DOVETAIL_MARK("ranges: a row changes while it is asked about");
+    watched_.emplace(std::move(place), std::move(before));
   }
-  DOVETAIL_ASSIGN_OR_RETURN(crdt::Leaf before,
-                            rows_.objects().Get(object, path));
-  RangeRow row{object, path, std::move(before)};
-  watched_bytes_ += row_key.size() + BytesOf(row);
-  DOVETAIL_MARK("ranges: a row changes while it is asked about");
-  watched_.emplace(std::move(row_key), std::move(row));
-  while (watched_.size() > 1 &&
-         (watched_bytes_ > kWatchedBytesMax ||
+  if (!held) return absl::OkStatus();
+  // Whole leaves are forgotten: a source of an earlier release knows no bounds
+  // within one.
+  while (watched_bytes_ > kWatchedBytesMax ||
+         (watched_.size() > 1 &&
           DOVETAIL_BUGGIFY("ranges: few rows are remembered"))) {
-    auto last = watched_.extract(std::prev(watched_.end()));
-    watched_bytes_ -= last.key().size() + BytesOf(last.mapped());
-    watched_until_ = std::move(last.key());
+    std::string last = LeafKeyOf(watched_.rbegin()->first);
+    auto it = watched_.lower_bound(last);
+    if (it == watched_.begin()) break;
+    for (; it != watched_.end(); it = watched_.erase(it))
+      watched_bytes_ -= it->first.size() + BytesOf(it->second.row);
+    watched_until_ = std::move(last);
   }
   return absl::OkStatus();
 }
 
 // Nobody else mints under this incarnation (as in Apply). What the source
 // itself waits for proves nothing: a token may have made it up.
-absl::Status PartitionRepair::CheckSource(const crdt::Context& theirs) const {
-  const crdt::DotRun coming{
-      actor_, next_counter_,
-      std::numeric_limits<uint64_t>::max() - next_counter_ + 1};
-  if (theirs.applied.IntersectsRun(coming) ||
-      (theirs.superseded.dots().IntersectsRun(coming) &&
+absl::Status PartitionRepair::CheckSource(const FoldedContext& theirs) const {
+  const crdt::DotRun coming{actor_, next_counter_,
+                            kFoldsAbove - next_counter_ + 1};
+  if (theirs.compact().applied.IntersectsRun(coming) ||
+      (theirs.superseded().dots().IntersectsRun(coming) &&
        DOVETAIL_MUTANT("ranges: a planted dot is damage"))) {
     return absl::DataLossError(
         "the source reports events with this process's actor id that this "
@@ -164,7 +179,11 @@ absl::Status PartitionRepair::CheckRows(
     const KeyRange& range, const std::vector<RangeRow>& rows) const {
   for (const RangeRow& row : rows) {
     const std::string key = rows_.KeyOf(row.object).LeafKey(row.path);
-    if (key < range.begin || !BeforeEnd(key, range.end)) {
+    const auto is_outside = [&](const crdt::Leaf::Entry& entry) {
+      const std::string place = PlaceOf(key, entry);
+      return place < range.begin || !BeforeEnd(place, range.end);
+    };
+    if (std::ranges::any_of(row.leaf.entries(), is_outside)) {
       return absl::InvalidArgumentError(
           absl::StrCat("the source sent a row of ", crdt::ToString(row.object),
                        " that was not requested"));
@@ -173,39 +192,26 @@ absl::Status PartitionRepair::CheckRows(
   return absl::OkStatus();
 }
 
-absl::StatusOr<PartitionRepair::SourceRows> PartitionRepair::NamedRows(
-    const KeyRange& range, const std::vector<RangeRow>& theirs,
-    const std::vector<std::string>& differ) const {
-  SourceRows rows;
-  for (const std::string& key : differ) {
-    DOVETAIL_ASSIGN_OR_RETURN(ParsedRowKey parsed, ParseRowKey(key));
-    rows.emplace(key, RangeRow{std::move(parsed.object), std::move(parsed.path),
-                               crdt::Leaf()});
-  }
-  for (const RangeRow& row : theirs) {
-    std::string key = rows_.KeyOf(row.object).LeafKey(row.path);
-    if (BeforeEnd(key, range.end)) rows.insert_or_assign(std::move(key), row);
-  }
-  return rows;
-}
-
 absl::Status PartitionRepair::JoinRange(const KeyRange& range,
                                         const std::vector<RangeRow>& theirs,
                                         const std::vector<std::string>& differ,
-                                        const crdt::Context& context) {
+                                        const FoldedContext& context) {
   DOVETAIL_CHECK(progress_.active);
   store_.KeepCache();
-  DOVETAIL_ASSIGN_OR_RETURN(SourceRows rows, NamedRows(range, theirs, differ));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      SourceRows places,
+      SourceRows::Of(rows_.objects(), theirs, range.end, differ));
   // Of what it did not name it holds what this replica held when it asked.
   for (auto it = watched_.lower_bound(range.begin);
        it != watched_.end() && BeforeEnd(it->first, range.end); ++it) {
-    rows.emplace(it->first, it->second);
+    places.Add(it->first, it->second);
   }
+  const auto rows = std::move(places).ByLeaf();
   SumChanges changes;
   LiveDots live;
   store_.Mark();
   if (DOVETAIL_MUTANT("ranges: what is superseded comes before the rows")) {
-    known_.SupersedeBetween(range.begin, range.end, context.superseded);
+    known_.SupersedeBetween(range.begin, range.end, context.superseded());
   }
   for (const auto& [key, row] : rows) {
     if (absl::Status status = JoinRow(key, row, context, changes, live);
@@ -221,7 +227,7 @@ absl::Status PartitionRepair::JoinRange(const KeyRange& range,
     said = rows_.RowRange();
   }
   if (!DOVETAIL_MUTANT("ranges: forgets what was superseded")) {
-    known_.SupersedeBetween(said.begin, said.end, context.superseded);
+    known_.SupersedeBetween(said.begin, said.end, context.superseded());
   }
   KnowLive(live);
   progress_.done.Insert(range);
@@ -230,30 +236,32 @@ absl::Status PartitionRepair::JoinRange(const KeyRange& range,
 }
 
 absl::Status PartitionRepair::JoinRow(const std::string& key,
-                                      const RangeRow& row,
-                                      const crdt::Context& theirs,
+                                      const PlacedRow& source,
+                                      const FoldedContext& theirs,
                                       SumChanges& changes, LiveDots& live) {
-  // Of what was damaged here a payload may have been altered.
-  const bool lost = !progress_.lost.empty() && progress_.lost.Contains(key);
-  return rows_.objects().Update(
-      row.object, row.path, partitions_,
+  const RangeRow& row = source.row;
+  return rows_.objects().UpdateExcerpt(
+      row.object, row.path, source.scope,
       [&](crdt::Leaf& mine) {
-        if (lost) {
-          for (const auto& [dot, payload] : row.leaf.entries()) {
-            if (mine.Contains(dot)) mine.Set(dot, payload);
-          }
+        // Of what was damaged here a payload may have been altered.
+        for (const crdt::Leaf::Entry& entry : row.leaf.entries()) {
+          if (progress_.lost.empty()) break;
+          if (mine.Contains(entry.first) &&
+              progress_.lost.Contains(PlaceOf(key, entry)))
+            mine.Set(entry.first, entry.second);
         }
-        const crdt::JoinResult joined =
+        DOVETAIL_ASSIGN_OR_RETURN(
+            const crdt::JoinResult joined,
             DOVETAIL_MUTANT("ranges: absence deletes nothing")
-                ? crdt::Join(mine, context().At(key), row.leaf, Nothing{})
-                : crdt::Join(mine, context().At(key), row.leaf, theirs.At(key));
+                ? JoinFolded(folds(), key, mine, context(), row.leaf, {})
+                : JoinFolded(folds(), key, mine, context(), row.leaf, theirs));
         if (joined != crdt::JoinResult::kOk) {
           return absl::DataLossError(absl::StrCat(
               "two replicas hold different values for the same dot at ",
               crdt::ToString(row.object)));
         }
         for (const auto& [dot, payload] : mine.entries()) {
-          if (!context().applied.Contains(dot)) live.emplace_back(key, dot);
+          if (!applied().Covers(dot)) live.emplace_back(key, dot);
         }
         return absl::OkStatus();
       },
@@ -262,16 +270,19 @@ absl::Status PartitionRepair::JoinRow(const std::string& key,
 
 absl::Status PartitionRepair::UniteRange(const KeyRange& range,
                                          const std::vector<RangeRow>& theirs) {
-  DOVETAIL_ASSIGN_OR_RETURN(const SourceRows rows,
-                            NamedRows(range, theirs, {}));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      SourceRows places,
+      SourceRows::Of(rows_.objects(), theirs, range.end, {}));
+  const auto rows = std::move(places).ByLeaf();
   SumChanges changes;
   LiveDots live;
   store_.Mark();
   uint64_t restored = 0;
-  for (const auto& [key, row] : rows) {
-    absl::Status status = rows_.objects().Update(
-        row.object, row.path, partitions_,
-        [&, &key = key, &row = row](crdt::Leaf& mine) {
+  for (const auto& [key, source] : rows) {
+    const RangeRow& row = source.row;
+    absl::Status status = rows_.objects().UpdateExcerpt(
+        row.object, row.path, source.scope,
+        [&, &key = key](crdt::Leaf& mine) {
           const size_t held = mine.size();
           if (crdt::Join(mine, Nothing{}, row.leaf, Nothing{}) !=
               crdt::JoinResult::kOk) {
@@ -299,16 +310,16 @@ absl::Status PartitionRepair::UniteRange(const KeyRange& range,
 
 void PartitionRepair::UniteSuperseded(const crdt::Superseded& theirs) {
   const KeyRange all = rows_.RowRange();
-  const size_t before = context().superseded.size();
+  const size_t before = context().superseded().size();
   known_.SupersedeBetween(all.begin, all.end, theirs);
   known_.SupersedeAnywhere(theirs.anywhere());
-  if (context().superseded.size() != before) ++changes_;
+  if (context().superseded().size() != before) ++changes_;
 }
 
 void PartitionRepair::KnowLive(const LiveDots& live) {
   for (const auto& [key, dot] : live) {
     if (known_.live_intervals() < kLiveIntervalsMax ||
-        !progress_.common.applied.Contains(dot)) {
+        !progress_.common.applied(folds()).Covers(dot)) {
       known_.KnowLive(key, dot);
     }
   }
@@ -325,11 +336,11 @@ absl::Status PartitionRepair::RollBackRows(absl::Status why) {
   return TakeBackRows(std::move(why));
 }
 
-void PartitionRepair::ReadFrom(const crdt::Context& theirs,
-                               const crdt::EventSet& ahead) {
+absl::Status PartitionRepair::ReadFrom(const FoldedContext& theirs,
+                                       const crdt::EventSet& ahead) {
   DOVETAIL_CHECK(progress_.active);
-  progress_.Read(theirs, ahead);
   progress_changed_ = true;
+  return progress_.Read(folds(), theirs, ahead);
 }
 
 void PartitionRepair::WaitFor(const crdt::EventSet& ahead) {
@@ -345,12 +356,12 @@ bool PartitionRepair::RangesDone() const {
 
 void PartitionRepair::FinishRanges() {
   DOVETAIL_CHECK(RangesDone());
-  const crdt::Context common = std::move(progress_.common);
-  known_.AddEvents(common.applied);
+  const FoldedContext common = std::move(progress_.common);
+  known_.AddEvents(common.compact().applied);
   if (!DOVETAIL_MUTANT("ranges: forgets what was superseded")) {
     const KeyRange all = rows_.RowRange();
-    known_.SupersedeBetween(all.begin, all.end, common.superseded);
-    known_.SupersedeAnywhere(common.superseded.anywhere());
+    known_.SupersedeBetween(all.begin, all.end, common.superseded());
+    known_.SupersedeAnywhere(common.superseded().anywhere());
   }
   AbandonRanges();
   ++changes_;
@@ -363,7 +374,7 @@ bool PartitionRepair::lacks_rows() const {
 }
 
 bool PartitionRepair::exact() const {
-  return !progress_.active && progress_.ahead.IsSubsetOf(context().applied);
+  return !progress_.active && applied().Covers(progress_.ahead);
 }
 
 void PartitionRepair::Flush() {

@@ -8,12 +8,14 @@
 #include "replica/partition/partition_repair.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "replica/hash.h"
+#include "replica/partition/entry_rows.h"
 #include "replica/partition/remains.h"
 
 namespace dovetail::replica {
@@ -31,7 +33,7 @@ constexpr uint64_t kReplayedMax = 10'000;
 bool PartitionRepair::KnowsAll(const FoundRow& row) const {
   for (const auto& [path, leaf] : row.leaves) {
     for (const auto& [dot, payload] : leaf.entries()) {
-      if (!context().applied.Contains(dot) &&
+      if (dot != crdt::kTotalDot && !applied().Covers(dot) &&
           !MayShow(rows_.KeyOf(*row.object).LeafKey(path), dot)) {
         return false;
       }
@@ -46,7 +48,15 @@ absl::StatusOr<uint64_t> PartitionRepair::ClearDamage(const KeyRange& damaged) {
   const KeyRange range = rows_.WholeAround(leaf, damaged);
   std::vector<std::string> gone;
   std::map<std::string, Remains> objects;  // by header key
+  std::set<std::string> wide;              // row keys of leaves that may be
+  for (const std::string& bound : {range.begin, range.end}) {
+    if (std::string key = LeafKeyOf(bound); key != bound)
+      wide.insert(std::move(key));
+  }
   const auto look = [&](FoundRow&& row) {
+    if (!row.header && (!row.object || row.entry ||
+                        crdt::TotalOf(row.leaves[0].second) != nullptr))
+      wide.insert(LeafKeyOf(row.key));
     if (!row.object || !KnowsAll(row)) return gone.push_back(row.key);
     Remains& remains = objects[rows_.KeyOf(*row.object).HeaderKey()];
     // Written since the header was lost.
@@ -84,7 +94,41 @@ absl::StatusOr<uint64_t> PartitionRepair::ClearDamage(const KeyRange& damaged) {
   progress_changed_ = true;
   ++changes_;  // peers are told
   if (state_.look() != Look::kDue) state_.BeginLook();
+  DOVETAIL_RETURN_IF_ERROR(RecountHeads(wide, range, !gone.empty()));
   return gone.size();
+}
+
+// Like headers, heads are made to fit what is left. Nobody reads them until the
+// lost entries are back.
+absl::Status PartitionRepair::RecountHeads(const std::set<std::string>& leaves,
+                                           const KeyRange& range,
+                                           bool rows_removed) {
+  for (const std::string& key : leaves) {
+    const absl::StatusOr<ParsedRowKey> at = ParseRowKey(key);
+    const auto path =
+        at.ok() ? crdt::ParseLeafPath(at->object.type, at->path.bytes())
+                : at.status();
+    if (!path.ok() || !crdt::HasTallies(path->leaf_type)) continue;
+    // One count serves all pieces of a leaf that went with the same SST file.
+    if (std::exchange(recounted_, key) == key && key < range.begin &&
+        !rows_removed)
+      continue;
+    SumChanges changes;
+    store_.Mark();
+    const absl::StatusOr<bool> had_head =
+        rows_.objects().RecountHead(at->object, at->path, changes);
+    if (!had_head.ok()) {
+      recounted_.clear();
+      absl::Status failed = TakeBackRows(had_head.status());
+      // A corrupt head or header is cleared with its own piece.
+      if (absl::IsDataLoss(failed)) continue;
+      return failed;
+    }
+    rows_.AddToSums(changes);
+    // Without the head, writes have met none of the entries.
+    if (!*had_head) progress_.lost.Insert({key, EntryKeys(key).end});
+  }
+  return absl::OkStatus();
 }
 
 void PartitionRepair::FitHeader(const std::string& header,
@@ -142,6 +186,8 @@ void PartitionRepair::ForgetLook() {
 }
 
 void PartitionRepair::EndLook() {
+  recounted_.clear();
+  folds().EndRepair();
   if (state_.suspect()) store_.DeleteOther(Family::kMeta, SuspectKey(id_));
   state_.EndLook();
   ForgetUnrecorded();
@@ -151,8 +197,10 @@ void PartitionRepair::EndLook() {
 // --- Mending -----------------------------------------------------------------
 
 absl::StatusOr<std::optional<PartitionRepair::Replay>>
-PartitionRepair::ReplayOver(const crdt::Context& theirs, bool partly) const {
-  crdt::EventSet missing = context().applied.Minus(theirs.applied);
+PartitionRepair::ReplayOver(const FoldedContext& theirs, bool partly) const {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      crdt::EventSet missing,
+      theirs.applied(folds()).MissingEvents(applied().compact(), kReplayedMax));
   if (partly) missing = missing.Intersect(log_.events());
   Replay replay;
   if (missing.empty()) return replay;
@@ -183,13 +231,17 @@ PartitionRepair::ReplayOver(const crdt::Context& theirs, bool partly) const {
 // What belongs in a row that was lost: what the source has, with the deltas
 // over it that it lacks.
 absl::StatusOr<crdt::Leaf> PartitionRepair::Belongs(
-    const std::string& key, crdt::Leaf theirs, const crdt::Context& context,
+    const std::string& key, crdt::Leaf theirs, const FoldedContext& context,
     const Replay& replay) const {
   const auto deltas = replay.find(key);
   if (deltas == replay.end()) return theirs;
-  crdt::EventSet known = context.applied;
-  known.UnionWith(context.superseded.Between(key, key + '\0').dots());
+  crdt::EventSet known;
   for (const auto& [events, leaf] : deltas->second) {
+    DOVETAIL_ASSIGN_OR_RETURN(const auto there,
+                              context.At(folds(), key, leaf.store));
+    for (const auto& [dot, payload] : leaf.store.entries()) {
+      if (there.Contains(dot)) known.Insert(dot);
+    }
     const crdt::DeltaLeafContext its(events, leaf);
     if (crdt::Join(theirs, known, leaf.store, its) != crdt::JoinResult::kOk) {
       return absl::DataLossError(
@@ -205,20 +257,55 @@ absl::StatusOr<crdt::Leaf> PartitionRepair::Belongs(
 // Where a loss is accepted the source lacks events that are in no log: of their
 // values those are kept that are still here.
 absl::StatusOr<crdt::Leaf> PartitionRepair::WithOwn(
-    const std::string& key, const RangeRow& row, const crdt::Context& theirs) {
-  crdt::Leaf leaf = row.leaf;
-  DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf mine,
-                            rows_.objects().Get(row.object, row.path));
+    const std::string& key, const PlacedRow& source,
+    const FoldedContext& theirs) {
+  crdt::Leaf leaf = source.row.leaf;
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const crdt::Leaf mine,
+      rows_.objects().GetExcerpt(source.row.object, source.row.path,
+                                 source.scope));
+  DOVETAIL_ASSIGN_OR_RETURN(const auto there, theirs.At(folds(), key, mine));
   for (const auto& [dot, payload] : mine.entries()) {
-    if (!theirs.At(key).Contains(dot)) leaf.Set(dot, payload);
+    if (!there.Contains(dot)) leaf.Set(dot, payload);
   }
   return leaf;
+}
+
+// What only this replica's log has may be lost, too.
+absl::Status PartitionRepair::AddReplayed(const Replay& replay,
+                                          const RangeQuestion& question,
+                                          const KeyRange& range,
+                                          SourceRows& rows) {
+  std::vector<std::string> listed;
+  for (size_t i = 0; i < question.keys.size(); ++i)
+    question.AppendPlaces(i, range.end, listed);
+  for (auto it = replay.lower_bound(LeafKeyOf(range.begin));
+       it != replay.end() && BeforeEnd(it->first, range.end); ++it) {
+    for (const auto& [events, leaf] : it->second) {
+      for (const std::string& place :
+           PlacesIn(rows_.objects(), leaf.object, leaf.path,
+                    crdt::ClientDotsOf(leaf))) {
+        if (place < range.begin || !BeforeEnd(place, range.end) ||
+            rows.Has(place))
+          continue;
+        // If it was listed, the source has the same as was here.
+        const auto before = watched_.find(place);
+        DOVETAIL_ASSIGN_OR_RETURN(
+            const PlacedRow held,
+            !std::ranges::binary_search(listed, place) ? NothingAt(place)
+            : before != watched_.end()                 ? before->second
+                                       : HeldAt(rows_.objects(), place));
+        rows.Add(place, held);
+      }
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<bool> PartitionRepair::MendRange(
     const RangeQuestion& question, const KeyRange& range,
     const std::vector<RangeRow>& theirs, const std::vector<std::string>& differ,
-    const crdt::Context& context, bool accept_loss) {
+    const FoldedContext& context, bool accept_loss) {
   DOVETAIL_CHECK(progress_.mending);
   DOVETAIL_ASSIGN_OR_RETURN(const std::optional<Replay> replay,
                             ReplayOver(context, accept_loss));
@@ -226,40 +313,24 @@ absl::StatusOr<bool> PartitionRepair::MendRange(
     DOVETAIL_MARK("mend: the source lacks what no log here has");
     return false;
   }
-  DOVETAIL_ASSIGN_OR_RETURN(SourceRows rows, NamedRows(range, theirs, differ));
-  // What only this replica's log has may be lost, too.
-  for (auto it = replay->lower_bound(range.begin);
-       it != replay->end() && BeforeEnd(it->first, range.end); ++it) {
-    const crdt::DeltaLeaf& leaf = it->second.front().second;
-    RangeRow row{leaf.object, leaf.path, crdt::Leaf()};
-    // Both in the order of keys.
-    const bool listed =
-        std::binary_search(question.keys.begin(), question.keys.end(),
-                           it->first) &&
-        !std::binary_search(differ.begin(), differ.end(), it->first);
-    if (listed) {  // the source has the same as was here
-      const auto before = watched_.find(it->first);
-      if (before != watched_.end()) {
-        row.leaf = before->second.leaf;
-      } else {
-        DOVETAIL_ASSIGN_OR_RETURN(row.leaf,
-                                  rows_.objects().Get(leaf.object, leaf.path));
-      }
-    }
-    rows.emplace(it->first, std::move(row));
-  }
+  DOVETAIL_ASSIGN_OR_RETURN(
+      SourceRows places,
+      SourceRows::Of(rows_.objects(), theirs, range.end, differ));
+  DOVETAIL_RETURN_IF_ERROR(AddReplayed(*replay, question, range, places));
+  const auto rows = std::move(places).ByLeaf();
   SumChanges changes;
   LiveDots live;
   const uint64_t restored = restored_;
   store_.Mark();
   for (const auto& [key, row] : rows) {
-    absl::StatusOr<crdt::Leaf> belongs = row.leaf;
+    absl::StatusOr<crdt::Leaf> belongs = row.row.leaf;
     if (accept_loss) belongs = WithOwn(key, row, context);
     if (belongs.ok()) {
       belongs = Belongs(key, *std::move(belongs), context, *replay);
     }
     absl::Status status =
-        belongs.ok() ? Restore(key, row, *belongs, context, changes, live)
+        belongs.ok() ? Restore(key, row, crdt::Inside(row.scope, *belongs),
+                               context, changes, live)
                      : belongs.status();
     if (!status.ok()) {
       restored_ = restored;
@@ -268,7 +339,7 @@ absl::StatusOr<bool> PartitionRepair::MendRange(
   }
   KnowLive(live);
   rows_.AddToSums(changes);
-  progress_.ahead.UnionWith(context.applied);
+  progress_.ahead.UnionWith(context.compact().applied);
   progress_.lost.Erase(range);
   progress_changed_ = true;
   return true;
@@ -279,13 +350,15 @@ absl::StatusOr<bool> PartitionRepair::MendRange(
 // What is shown beyond that is damage, but for values whose events have not
 // come to the source either.
 absl::Status PartitionRepair::Restore(const std::string& key,
-                                      const RangeRow& row,
+                                      const PlacedRow& source,
                                       const crdt::Leaf& belongs,
-                                      const crdt::Context& theirs,
+                                      const FoldedContext& theirs,
                                       SumChanges& changes, LiveDots& live) {
-  return rows_.objects().Update(
-      row.object, row.path, partitions_,
+  return rows_.objects().UpdateExcerpt(
+      source.row.object, source.row.path, source.scope,
       [&](crdt::Leaf& mine) {
+        DOVETAIL_ASSIGN_OR_RETURN(const auto there,
+                                  theirs.At(folds(), key, mine));
         crdt::Leaf mended;
         for (const auto& [dot, payload] : belongs.entries()) {
           if (!mine.Contains(dot) && MayShow(key, dot)) ++restored_;
@@ -293,8 +366,8 @@ absl::Status PartitionRepair::Restore(const std::string& key,
           mended.Set(dot, payload);
         }
         for (const auto& [dot, payload] : mine.entries()) {
-          if (!context().applied.Contains(dot) && MayShow(key, dot) &&
-              !theirs.At(key).Contains(dot)) {
+          if (!applied().Covers(dot) && MayShow(key, dot) &&
+              !there.Contains(dot)) {
             mended.Set(dot, payload);
           }
         }

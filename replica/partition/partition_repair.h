@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,6 +26,7 @@
 #include "replica/partition/partition_state.h"
 #include "replica/partition/range_progress.h"
 #include "replica/partition/range_question.h"
+#include "replica/partition/source_rows.h"
 #include "replica/protocol/range_message.h"
 #include "replica/store/key_ranges.h"
 #include "replica/store/row_store.h"
@@ -107,7 +109,7 @@ class PartitionRepair {
   }
   // Call it before anything of an answer is used. Errors: DataLoss if no honest
   // source can have this context.
-  absl::Status CheckSource(const crdt::Context& theirs) const;
+  absl::Status CheckSource(const FoldedContext& theirs) const;
   // The same for its rows. Errors: InvalidArgument if one is not in `range`.
   absl::Status CheckRows(const KeyRange& range,
                          const std::vector<RangeRow>& rows) const;
@@ -119,9 +121,10 @@ class PartitionRepair {
   absl::Status JoinRange(const KeyRange& range,
                          const std::vector<RangeRow>& theirs,
                          const std::vector<std::string>& differ,
-                         const crdt::Context& context);
+                         const FoldedContext& context);
   // `theirs` is the context of a source whose rows are joined in this turn.
-  void ReadFrom(const crdt::Context& theirs, const crdt::EventSet& ahead);
+  absl::Status ReadFrom(const FoldedContext& theirs,
+                        const crdt::EventSet& ahead);
   // Rows that a source mends in this turn may show the effects of these.
   void WaitFor(const crdt::EventSet& ahead);
   bool RangesDone() const;
@@ -133,9 +136,10 @@ class PartitionRepair {
                           const std::vector<RangeRow>& theirs);
   // Takes over what a source with the same E knows to be superseded.
   void UniteSuperseded(const crdt::Superseded& theirs);
-  // The row changes; call before it does, while a question is out.
-  absl::Status Watch(const ObjectKey& key, const crdt::ObjectId& object,
-                     const crdt::Path& path);
+  // The base of the leaf and its entries at `dots` change; call before they do,
+  // while a question is out.
+  absl::Status Watch(const crdt::ObjectId& object, const crdt::Path& path,
+                     absl::Span<const crdt::Dot> dots);
 
   // --- Damage ---
   // Removes what does not decode, makes the rest consistent, and remembers
@@ -151,7 +155,7 @@ class PartitionRepair {
                                  const KeyRange& range,
                                  const std::vector<RangeRow>& theirs,
                                  const std::vector<std::string>& differ,
-                                 const crdt::Context& context,
+                                 const FoldedContext& context,
                                  bool accept_loss);
   // What was damaged and not put back is lost.
   void AcceptLoss();
@@ -171,20 +175,20 @@ class PartitionRepair {
   uint64_t restored() const { return restored_; }
 
  private:
-  const crdt::Context& context() const { return known_.get(); }
+  const FoldedContext& context() const { return known_.get(); }
+  Coverage applied() const { return known_.applied(); }
+  FoldTable& folds() const { return known_.folds(); }
   // Writes the header, and what the indexes are to have, for what is there.
   void FitHeader(const std::string& header, const Remains& remains);
-  // What a source holds of the rows in `range` that it named: `theirs`, and
-  // nothing of those at `differ` beyond them. By row key.
-  using SourceRows = std::map<std::string, RangeRow>;
-  absl::StatusOr<SourceRows> NamedRows(
-      const KeyRange& range, const std::vector<RangeRow>& theirs,
-      const std::vector<std::string>& differ) const;
+  // Of the wide leaves among these row keys, after damage was cleared in
+  // `range`.
+  absl::Status RecountHeads(const std::set<std::string>& leaves,
+                            const KeyRange& range, bool rows_removed);
   // What rows of a source show whose events may still have to come: known once
   // all of them are joined. A row's key, and a dot; borrows the keys.
   using LiveDots = std::vector<std::pair<absl::string_view, crdt::Dot>>;
-  absl::Status JoinRow(const std::string& key, const RangeRow& row,
-                       const crdt::Context& theirs, SumChanges& changes,
+  absl::Status JoinRow(const std::string& key, const PlacedRow& source,
+                       const FoldedContext& theirs, SumChanges& changes,
                        LiveDots& live);
   // As that of PartitionContext, with the dots that may be unrecorded.
   bool MayShow(absl::string_view row_key, crdt::Dot dot) const;
@@ -201,17 +205,20 @@ class PartitionRepair {
                std::vector<std::pair<crdt::DotRun, crdt::DeltaLeaf>>>;
   // Nullopt if some of it is in no log here, but for `partly`, or it is too
   // much.
-  absl::StatusOr<std::optional<Replay>> ReplayOver(const crdt::Context& theirs,
+  absl::StatusOr<std::optional<Replay>> ReplayOver(const FoldedContext& theirs,
                                                    bool partly) const;
+  // Adds the places in `range` that only `replay` names.
+  absl::Status AddReplayed(const Replay& replay, const RangeQuestion& question,
+                           const KeyRange& range, SourceRows& rows);
   absl::StatusOr<crdt::Leaf> Belongs(const std::string& key, crdt::Leaf theirs,
-                                     const crdt::Context& context,
+                                     const FoldedContext& context,
                                      const Replay& replay) const;
   // What the source has of the row, with what is here of which it never heard.
   absl::StatusOr<crdt::Leaf> WithOwn(const std::string& key,
-                                     const RangeRow& row,
-                                     const crdt::Context& theirs);
-  absl::Status Restore(const std::string& key, const RangeRow& row,
-                       const crdt::Leaf& belongs, const crdt::Context& theirs,
+                                     const PlacedRow& source,
+                                     const FoldedContext& theirs);
+  absl::Status Restore(const std::string& key, const PlacedRow& source,
+                       const crdt::Leaf& belongs, const FoldedContext& theirs,
                        SumChanges& changes, LiveDots& live);
 
   const PartitionId id_;
@@ -231,9 +238,10 @@ class PartitionRepair {
   crdt::EventSet given_up_;  // of `ahead`
   uint64_t changes_ = 0;
   uint64_t restored_ = 0;
+  std::string recounted_;  // the head that RecountHeads saw last in this look
   // Rows that have changed since they were asked about, as they were then.
   bool watching_ = false;
-  std::map<std::string, RangeRow> watched_;
+  std::map<std::string, PlacedRow> watched_;  // by place
   size_t watched_bytes_ = 0;
   std::optional<std::string> watched_until_;
 };

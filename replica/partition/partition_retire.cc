@@ -2,11 +2,13 @@
 //
 // An entry that is wholly reset shows nothing and takes a row. It goes by an
 // ordinary delta, made by somebody who has every addition to it that exists
-// (crdt/types/counter.h): so replicas differ by nothing but events, and nodes of
-// earlier versions understand it.
+// (crdt/types/counter.h): so replicas differ by nothing but events, and nodes
+// of earlier versions understand it.
 #include "replica/partition/partition_retire.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -31,6 +33,34 @@ constexpr size_t kRetiredEntriesMax = 50'000;
 static_assert(kRetiredEntriesMax * crdt::kDotBytesMax <
               crdt::kDeltaBytesMax / 3);
 
+// A wide leaf is retired by spans of actors, of which clients have 2,048. Its
+// entries cost more than those in one row.
+constexpr uint64_t kRetiredSpanActors = uint64_t{1} << 52;
+constexpr size_t kCostOfEntryRow = 25;
+
+crdt::DotSpan RetiredSpanOf(crdt::Dot entry) {
+  const uint64_t first =
+      crdt::ActorBits(entry.actor) & ~(kRetiredSpanActors - 1);
+  return {{crdt::ActorId{first}, 1},
+          {crdt::ActorId{first + kRetiredSpanActors - 1}, UINT64_MAX}};
+}
+
+// What a noted row key stands for. `at` becomes the leaf's.
+absl::StatusOr<crdt::Leaf> ReadNoted(ObjectRows& rows, ParsedRowKey& at) {
+  const std::optional<crdt::EntryPlace> span = crdt::ParseEntryPath(at.path);
+  if (span) at.path = span->leaf;
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::Leaf held, rows.Get(at.object, at.path));
+  if (!span) return held;
+  crdt::Leaf entries;
+  DOVETAIL_RETURN_IF_ERROR(crdt::ForEachClientEntry(
+      rows, at.object, at.path, held, RetiredSpanOf(span->dot),
+      [&entries](crdt::Dot dot, const crdt::Tally& tally) {
+        entries.Append(dot, tally);
+        return entries.size() < kRetiredEntriesMax;
+      }));
+  return entries;
+}
+
 bool IsOfNode(crdt::Dot entry) {
   return crdt::KindOf(entry.actor) == crdt::ActorKind::kNode;
 }
@@ -40,18 +70,24 @@ bool IsOfNode(crdt::Dot entry) {
 bool Partition::IsOver(crdt::Dot entry) const {
   // While rows are on their way they may show less than E says.
   if (repair_.lacks_rows()) return false;
-  return IsOfNode(entry) ? entries_.over.contains(entry.actor)
-                         : crdt::HasEnded(entry, context().applied);
+  if (IsOfNode(entry)) return entries_.over.contains(entry.actor);
+  const absl::StatusOr<crdt::EventSet> events = applied().AllOf(entry.actor);
+  return events.ok() && crdt::HasEnded(entry, *events);
 }
 
 void PartitionRows::NoteReset(const crdt::ObjectId& object,
-                              const crdt::Path& path, const crdt::Leaf& leaf) {
-  if (!crdt::HasTallies(crdt::LeafTypeOf(object.type, path.bytes())) ||
-      entries_.reset_rows.size() >= kResetRowsMax ||
-      crdt::EntriesToRetire(leaf, [](crdt::Dot) { return true; }).empty()) {
-    return;
+                              const crdt::Path& path,
+                              const std::vector<crdt::Dot>& reset, bool wide) {
+  std::vector<std::string>& noted = entries_.reset_rows;
+  for (const crdt::Dot entry : reset) {
+    if (noted.size() >= kResetRowsMax) return;
+    std::string row = KeyOf(object).LeafKey(
+        wide && !IsOfNode(entry)
+            ? crdt::EntryPath(path, RetiredSpanOf(entry).first)
+            : path);
+    if (noted.empty() || noted.back() != row) noted.push_back(std::move(row));
+    if (!wide) return;
   }
-  entries_.reset_rows.push_back(KeyOf(object).LeafKey(path));
 }
 
 absl::StatusOr<Retired> Partition::Retire(absl::Span<const std::string> rows) {
@@ -65,7 +101,7 @@ absl::StatusOr<Retired> Partition::Retire(absl::Span<const std::string> rows) {
     return IsOfNode(entry) && !may_retire(entry);
   };
   Retired retired;
-  crdt::Delta delta;
+  std::map<std::pair<crdt::ObjectId, crdt::Path>, std::set<crdt::Dot>> by_leaf;
   size_t bytes = 0;
   size_t room = DOVETAIL_MUTANT("retire: any number of entries in one delta")
                     ? SIZE_MAX
@@ -74,8 +110,8 @@ absl::StatusOr<Retired> Partition::Retire(absl::Span<const std::string> rows) {
     if (bytes > kRetiredKeyBytesMax || room == 0) break;
     ++retired.rows;
     DOVETAIL_ASSIGN_OR_RETURN(ParsedRowKey at, ParseRowKey(row));
-    const absl::StatusOr<crdt::Leaf> leaf =
-        rows_.objects().Get(at.object, at.path);
+    const size_t cost = crdt::ParseEntryPath(at.path) ? kCostOfEntryRow : 1;
+    const absl::StatusOr<crdt::Leaf> leaf = ReadNoted(rows_.objects(), at);
     if (!leaf.ok()) {
       state_.Note(leaf.status());
       return leaf.status();
@@ -87,23 +123,23 @@ absl::StatusOr<Retired> Partition::Retire(absl::Span<const std::string> rows) {
     if (!kept.writers.empty()) retired.kept.push_back(std::move(kept));
     std::vector<crdt::Dot> gone = crdt::EntriesToRetire(*leaf, may_retire);
     gone.resize(std::min(gone.size(), room));
-    room -= std::min(leaf->size(), room);
+    room -= std::min(cost * leaf->size(), room);
     if (gone.empty()) continue;
     bytes += row.size();
-    delta.leaves.push_back({std::move(at.object), std::move(at.path),
-                            crdt::Leaf(), std::move(gone)});
+    by_leaf[{at.object, at.path}].insert(gone.begin(), gone.end());
   }
-  if (delta.leaves.empty()) return retired;
+  if (by_leaf.empty()) return retired;
   DOVETAIL_MARK("retire: entries of counters that were reset go");
-  std::sort(delta.leaves.begin(), delta.leaves.end(),
-            [](const crdt::DeltaLeaf& a, const crdt::DeltaLeaf& b) {
-              return std::tie(a.object, a.path) < std::tie(b.object, b.path);
-            });
+  crdt::Delta delta;
+  for (const auto& [at, gone] : by_leaf) {
+    delta.leaves.push_back(
+        {at.first, at.second, {}, {gone.begin(), gone.end()}});
+  }
   delta.events = {actor_, next_counter_, 1};
   ++next_counter_;
   std::string encoded = delta.Encode();
-  DOVETAIL_ASSIGN_OR_RETURN(const ApplyOutcome applied, Apply(delta, encoded));
-  DOVETAIL_CHECK(applied == ApplyOutcome::kApplied);
+  DOVETAIL_ASSIGN_OR_RETURN(const ApplyOutcome result, Apply(delta, encoded));
+  DOVETAIL_CHECK(result == ApplyOutcome::kApplied);
   retired.minted = {delta.events, std::move(encoded)};
   return retired;
 }

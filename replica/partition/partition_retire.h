@@ -1,7 +1,7 @@
-// What a partition replica knows of counters' entries (crdt/types/counter.h) beside
-// its rows, in memory alone: whose it may take away once they are wholly reset,
-// and where there may be such. It goes with a restart, for it is about this
-// process and about the disk as it is.
+// What a partition replica knows of counters' entries (crdt/types/counter.h)
+// beside its rows, in memory alone: whose it may take away once they are wholly
+// reset, and where there may be such. It goes with a restart, for it is about
+// this process and about the disk as it is.
 #ifndef DOVETAIL_REPLICA_PARTITION_PARTITION_RETIRE_H_
 #define DOVETAIL_REPLICA_PARTITION_PARTITION_RETIRE_H_
 
@@ -37,7 +37,8 @@ struct EntryNotes {
   // Processes of nodes that have ended, of which all that exists is here
   // (roll_call.h).
   std::set<crdt::ActorId> over;
-  // Keys of rows that were left with a wholly reset entry.
+  // Keys of rows that were left with a wholly reset entry; in a wide leaf, of
+  // spans of its entries.
   std::vector<std::string> reset_rows;
 };
 

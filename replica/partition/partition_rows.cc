@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "crdt/hooks.h"
+#include "replica/partition/entry_rows.h"
 #include "replica/store/digest.h"
 
 namespace dovetail::replica {
@@ -74,19 +75,20 @@ absl::StatusOr<RangeQuestion> PartitionRows::Ask(const KeyRange& range,
     cut_sums.push_back(std::exchange(sum, {}));
   };
   bool whole = true;
-  DOVETAIL_RETURN_IF_ERROR(ForEachLeafIn(rows_, range, [&](FoundLeaf&& found) {
-    if (question.keys.size() == kRowsPerList) {
-      // The next one would be too many: what there is makes a cut.
-      whole = false;
-      cut(found.key);
-      if (cuts.ends.size() == kCutsPerAsk) return false;
-      question.keys.clear();
-    }
-    if (whole) AddRow(found, salt, list, question);
-    if (!whole) question.keys.push_back(found.key);
-    sum.Merge(SumOfRow(found));
-    return true;
-  }));
+  DOVETAIL_RETURN_IF_ERROR(
+      ForEachExcerptIn(rows_, range, [&](FoundLeaf&& found) {
+        if (question.keys.size() == kRowsPerList) {
+          // The next one would be too many: what there is makes a cut.
+          whole = false;
+          cut(found.key);
+          if (cuts.ends.size() == kCutsPerAsk) return false;
+          question.keys.clear();
+        }
+        if (whole) AddRow(found, salt, list, question);
+        if (!whole) question.keys.push_back(found.key);
+        sum.Merge(SumOfRow(found));
+        return true;
+      }));
   if (whole) return question;
   DOVETAIL_MARK("ranges: a digest leaf is cut");
   if (cuts.ends.size() < kCutsPerAsk) cut(range.end);
@@ -100,14 +102,15 @@ absl::StatusOr<RangeQuestion> PartitionRows::AskForRows(const KeyRange& range,
                                                         uint8_t print_bytes) {
   RangeQuestion question{range, AskRows{range, print_bytes, {}}, {}, {}};
   auto& list = std::get<AskRows>(question.ask);
-  DOVETAIL_RETURN_IF_ERROR(ForEachLeafIn(rows_, range, [&](FoundLeaf&& found) {
-    if (question.keys.size() == kRangePrintsMax) {
-      list.range.end = found.key;
-      return false;
-    }
-    AddRow(found, salt, list, question);
-    return true;
-  }));
+  DOVETAIL_RETURN_IF_ERROR(
+      ForEachExcerptIn(rows_, range, [&](FoundLeaf&& found) {
+        if (question.keys.size() == kRangePrintsMax) {
+          list.range.end = found.key;
+          return false;
+        }
+        AddRow(found, salt, list, question);
+        return true;
+      }));
   // Of very many rows most short prints would be taken for another's.
   if (question.keys.size() > kRowsPerList && print_bytes < kPrintBytesWhole) {
     return AskForRows(range, salt, kPrintBytesWhole);
@@ -122,6 +125,10 @@ void PartitionRows::AddRow(const FoundLeaf& found, uint64_t salt, AskRows& list,
       ShortPrint(PrintOfRow(found.object, found.path, found.leaf, salt),
                  list.print_bytes));
   question.keys.push_back(found.key);
+  for (const crdt::Leaf::Entry& entry : found.leaf.entries()) {
+    if (crdt::IsClientEntry(entry))
+      question.entries[question.keys.size() - 1].push_back(entry.first);
+  }
   question.sums.push_back(SumOfRow(found));
 }
 
@@ -168,7 +175,7 @@ absl::StatusOr<RangePart> PartitionRows::AnswerRows(const AskRows& ask,
   LeafSum equal;
   size_t bytes = 0;
   DOVETAIL_RETURN_IF_ERROR(
-      ForEachLeafIn(rows_, ask.range, [&](FoundLeaf&& found) {
+      ForEachExcerptIn(rows_, ask.range, [&](FoundLeaf&& found) {
         const uint64_t print =
             ShortPrint(PrintOfRow(found.object, found.path, found.leaf, salt),
                        ask.print_bytes);

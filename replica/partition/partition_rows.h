@@ -60,9 +60,9 @@ class PartitionRows {
   DigestSums& sums() { return sums_; }
   KeyRange RowRange() const { return RowsOfPartition(id_, partitions_); }
 
-  // Tells `entries` if this leaf is left with an entry that is wholly reset.
+  // Tells `entries` that the leaf is left with these wholly reset entries.
   void NoteReset(const crdt::ObjectId& object, const crdt::Path& path,
-                 const crdt::Leaf& leaf);
+                 const std::vector<crdt::Dot>& reset, bool wide);
 
   // --- Changes; they become part of the turn ---
   // The sums and pieces of what was done to rows.
@@ -108,6 +108,9 @@ class PartitionRows {
   absl::StatusOr<std::vector<KeyRange>> FindDamage(ScrubPlace& place,
                                                    uint64_t rows,
                                                    bool with_index = true);
+  // Makes those leaves wide that the last FindDamage found too long. Returns
+  // whether there were any.
+  absl::StatusOr<bool> WidenLongLeaves();
   // The rows that it would look at, and the place behind them.
   std::pair<KeyRange, ScrubPlace> SliceAt(const ScrubPlace& place,
                                           uint64_t rows) const;
@@ -124,6 +127,8 @@ class PartitionRows {
   void VouchAgain() {
     vouched_.clear();
     vouched_pieces_ = {};
+    wide_seen_.clear();
+    long_seen_.clear();
   }
   // Recomputes the sums from the rows. DataLoss if they differ.
   absl::Status VerifySums();
@@ -151,6 +156,10 @@ class PartitionRows {
                                       std::optional<std::string>& rest);
   absl::Status DivideLeaf(uint32_t leaf, uint64_t rows);
   absl::Status VerifyPieces();
+  // Of each row that is checked against the digest.
+  void NoteCounters(const FoundRow& row);
+  // The row keys of those of `wide_seen_` whose heads do not match the digest.
+  absl::StatusOr<std::vector<std::string>> WrongHeads(const KeyRange& slice);
   // Is told what the indexes are to have for the object with that header.
   using Listed = absl::FunctionRef<void(const std::string& header,
                                         Family family, std::string key)>;
@@ -211,6 +220,9 @@ class PartitionRows {
   std::set<uint32_t> crossed_;
   std::set<uint32_t> vouched_;  // digest leaves, since VouchAgain
   KeyRanges vouched_pieces_;    // of others
+  // By NoteCounters, since the last FindDamage began.
+  std::set<std::pair<crdt::ObjectId, crdt::Path>> wide_seen_;
+  std::set<std::pair<crdt::ObjectId, crdt::Path>> long_seen_;
 };
 
 }  // namespace dovetail::replica

@@ -7,6 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "crdt/types/counter.h"
+#include "replica/partition/entry_rows.h"
 #include "replica/partition/partition_rows.h"
 #include "replica/partition/remains.h"
 
@@ -39,8 +41,8 @@ absl::StatusOr<std::vector<bool>> PartitionRows::CompareRows(LeafSpan leaves,
       its_leaf = leaf;
     }
     current->Add(row);
+    NoteCounters(row);
     for (auto& [path, value] : row.leaves) {
-      NoteReset(*row.object, path, value);
       found[leaf].Merge(SumOfRow({"", *row.object, path, value}));
     }
     if (row.header && row.decoded.visible > 0) {
@@ -60,6 +62,58 @@ absl::StatusOr<std::vector<bool>> PartitionRows::CompareRows(LeafSpan leaves,
     }
   }
   return damaged;
+}
+
+void PartitionRows::NoteCounters(const FoundRow& row) {
+  for (const auto& [path, leaf] : row.leaves) {
+    NoteReset(*row.object, path, crdt::ResetEntries(leaf), row.entry);
+    if (row.entry || crdt::TotalOf(leaf) != nullptr) {
+      wide_seen_.emplace(*row.object, path);
+    } else if (objects_.ShouldBeWide(leaf)) {
+      long_seen_.emplace(*row.object, path);
+    }
+  }
+}
+
+absl::StatusOr<std::vector<std::string>> PartitionRows::WrongHeads(
+    const KeyRange& slice) {
+  std::vector<std::string> wrong;
+  for (const auto& [object, path] : std::exchange(wide_seen_, {})) {
+    const std::string key = KeyOf(object).LeafKey(path);
+    std::optional<LeafSum> claimed;
+    DOVETAIL_RETURN_IF_ERROR(
+        ForEachRow(rows_, {key, key + '\0'}, [&](FoundRow&& row) {
+          const crdt::Total* const total =
+              row.object ? crdt::TotalOf(row.leaves[0].second) : nullptr;
+          if (total != nullptr) claimed = DigestOf(*total);
+        }));
+    if (claimed && key < slice.begin)
+      continue;  // it was checked with its slice
+    uint64_t unlimited = UINT64_MAX;
+    const auto sum = SumOfRange(EntryKeys(key), unlimited);
+    // A corrupt entry in a later slice is found there.
+    if (!absl::IsDataLoss(sum.status())) DOVETAIL_RETURN_IF_ERROR(sum.status());
+    if (!claimed || (sum.ok() && *sum != claimed)) wrong.push_back(key);
+  }
+  return wrong;
+}
+
+absl::StatusOr<bool> PartitionRows::WidenLongLeaves() {
+  if (long_seen_.empty()) return false;
+  for (const auto& [object, path] : std::exchange(long_seen_, {})) {
+    SumChanges none;
+    rows_.Mark();
+    if (absl::Status split = objects_.UpdateExcerpt(
+            object, path, {}, [](crdt::Leaf&) { return absl::OkStatus(); },
+            none);
+        !split.ok()) {
+      rows_.RollBack();
+      RollBack();
+      return split;
+    }
+    AddToSums(none);
+  }
+  return true;
 }
 
 KeyRange PartitionRows::PlaceOfRow(const std::string& row) const {
@@ -103,6 +157,8 @@ absl::StatusOr<std::vector<KeyRange>> PartitionRows::FindDamage(
     if (!with_index || state_.IsRebuilding(family)) return;
     named.push_back({header, family, std::move(key)});
   };
+  wide_seen_.clear();
+  long_seen_.clear();
   const uint32_t first = place.leaf;
   std::vector<KeyRange> damaged;
   auto [slice, next] = SliceAt(place, rows);
@@ -121,19 +177,21 @@ absl::StatusOr<std::vector<KeyRange>> PartitionRows::FindDamage(
           RowsOfLeaves(id_, partitions_, first + i, first + i + 1));
     }
   }
+  const auto add_row = [&](const std::string& row) {
+    const bool known = std::ranges::any_of(damaged, [&](const KeyRange& range) {
+      return range.begin <= row && BeforeEnd(row, range.end);
+    });
+    if (!known) damaged.push_back(PlaceOfRow(row));
+  };
+  DOVETAIL_ASSIGN_OR_RETURN(const auto heads, WrongHeads(slice));
+  std::ranges::for_each(heads, add_row);
   const auto background = storage_.View(ReadMode::kBackground);
   for (const auto& [header, family, key] : named) {
     const auto entry = background->Get(family, key);
     // The storage reports the table, which is rebuilt from these rows.
     if (absl::IsDataLoss(entry.status())) continue;
     DOVETAIL_RETURN_IF_ERROR(entry.status());
-    if (*entry || rows_.PutsOther(family, key)) continue;
-    const bool known = std::any_of(
-        damaged.begin(), damaged.end(),
-        [&, &header = header](const KeyRange& range) {
-          return range.begin <= header && BeforeEnd(header, range.end);
-        });
-    if (!known) damaged.push_back(PlaceOfRow(header));
+    if (!*entry && !rows_.PutsOther(family, key)) add_row(header);
   }
   place = std::move(next);
   return damaged;
@@ -141,11 +199,18 @@ absl::StatusOr<std::vector<KeyRange>> PartitionRows::FindDamage(
 
 absl::Status PartitionRows::VerifySums() {
   if (state_.emptying()) return absl::OkStatus();
+  wide_seen_.clear();
   DOVETAIL_ASSIGN_OR_RETURN(
       const std::vector<bool> damaged,
       CompareRows({0, kLeavesPerPartition}, [](auto&, Family, auto) {}));
   const auto first = std::find(damaged.begin(), damaged.end(), true);
-  if (first == damaged.end()) return VerifyPieces();
+  if (first == damaged.end()) {
+    DOVETAIL_ASSIGN_OR_RETURN(const auto heads, WrongHeads(RowRange()));
+    return heads.empty()
+               ? VerifyPieces()
+               : absl::DataLossError(
+                     "the total of a wide counter does not match its entries");
+  }
   return absl::DataLossError(absl::StrCat(
       "the rows of partition ", Index(id_), " do not match its digest in ",
       std::count(damaged.begin(), damaged.end(), true),

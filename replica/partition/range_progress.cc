@@ -5,6 +5,7 @@
 #include "crdt/check.h"
 #include "crdt/codec.h"
 #include "crdt/hooks.h"
+#include "replica/partition/entry_rows.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
@@ -17,20 +18,17 @@ constexpr uint8_t kMending = 8;
 // What was superseded is told leaf by leaf.
 constexpr uint8_t kByLeaf = 16;
 
-// What both know at the same leaves of what `some` says is superseded.
-void AddCommon(const crdt::Superseded& some, const crdt::Context& a,
-               const crdt::Context& b, crdt::Superseded& common) {
+// Adds what `some` says is superseded, and `other` knows at the same leaves.
+void AddCommon(FoldTable& table, const crdt::Superseded& some,
+               const FoldedContext& other, crdt::Superseded& common) {
+  const Coverage applied = other.applied(table);
   some.ForEach([&](absl::string_view leaf, crdt::Dot dot) {
-    if (a.At(leaf).Contains(dot) && b.At(leaf).Contains(dot)) {
+    if (other.superseded().Contains(leaf, dot) || applied.Covers(dot))
       common.Insert(leaf, dot);
-    }
   });
-}
-
-crdt::EventSet KnownAnywhere(const crdt::Context& context) {
-  crdt::EventSet known = context.applied;
-  known.UnionWith(context.superseded.anywhere());
-  return known;
+  common.InsertAnywhere(applied.Covered(some.anywhere()));
+  common.InsertAnywhere(
+      some.anywhere().Intersect(other.superseded().anywhere()));
 }
 
 }  // namespace
@@ -38,16 +36,16 @@ crdt::EventSet KnownAnywhere(const crdt::Context& context) {
 std::string RangeProgress::Encode() const {
   std::string bytes;
   crdt::Writer out(&bytes);
-  const bool by_leaf = common.superseded.size() > 0;
+  const bool by_leaf = common.compact().superseded.size() > 0;
   out.Byte(crdt::kCodecVersion);
   out.Byte(static_cast<uint8_t>(
       (active ? kActive : 0) | (begun ? kBegun : 0) | (filling ? kFilling : 0) |
       (mending ? kMending : 0) | (by_leaf ? kByLeaf : 0)));
-  common.applied.AppendTo(out);
+  common.compact().applied.AppendTo(out);
   if (by_leaf) {
-    common.superseded.AppendTo(out);
+    common.compact().superseded.AppendTo(out);
   } else {
-    common.superseded.anywhere().AppendTo(out);
+    common.compact().superseded.anywhere().AppendTo(out);
   }
   ahead.AppendTo(out);
   done.AppendTo(out);
@@ -67,16 +65,17 @@ absl::StatusOr<RangeProgress> RangeProgress::Decode(absl::string_view bytes) {
   progress.begun = (flags & kBegun) != 0;
   progress.filling = (flags & kFilling) != 0;
   progress.mending = (flags & kMending) != 0;
-  DOVETAIL_ASSIGN_OR_RETURN(progress.common.applied,
-                            crdt::EventSet::ReadFrom(in));
+  crdt::Context context;
+  DOVETAIL_ASSIGN_OR_RETURN(context.applied, crdt::EventSet::ReadFrom(in));
   if ((flags & kByLeaf) != 0) {
-    DOVETAIL_ASSIGN_OR_RETURN(progress.common.superseded,
+    DOVETAIL_ASSIGN_OR_RETURN(context.superseded,
                               crdt::Superseded::ReadFrom(in, kRowKeyBytesMax));
   } else {
     DOVETAIL_ASSIGN_OR_RETURN(const crdt::EventSet anywhere,
                               crdt::EventSet::ReadFrom(in));
-    progress.common.superseded.InsertAnywhere(anywhere);
+    context.superseded.InsertAnywhere(anywhere);
   }
+  progress.common = FoldedContext(std::move(context));
   DOVETAIL_ASSIGN_OR_RETURN(progress.ahead, crdt::EventSet::ReadFrom(in));
   progress.done = KeyRanges::ReadFrom(in);
   progress.lost = KeyRanges::ReadFrom(in);
@@ -84,31 +83,43 @@ absl::StatusOr<RangeProgress> RangeProgress::Decode(absl::string_view bytes) {
   return progress;
 }
 
-void RangeProgress::Read(const crdt::Context& theirs,
-                         const crdt::EventSet& theirs_ahead) {
-  ahead.UnionWith(theirs.applied);
-  ahead.UnionWith(theirs_ahead);
+absl::Status RangeProgress::Read(FoldTable& table, const FoldedContext& theirs,
+                                 const crdt::EventSet& theirs_ahead) {
+  const Coverage there = theirs.applied(table);
   if (!begun || DOVETAIL_MUTANT("ranges: claims all of its last source")) {
     begun = true;
     common = theirs;
-    return;
+  } else if (!there.Covers(common.compact().applied)) {
+    // A source never has less than before, unless it is another one, or was set
+    // back: then only what all of them had can be claimed.
+    DOVETAIL_MARK("ranges: goes on with a source that has less");
+    crdt::Context both;
+    DOVETAIL_ASSIGN_OR_RETURN(both.applied,
+                              there.Intersect(common.compact().applied));
+    if (!DOVETAIL_MUTANT(
+            "ranges: of two sources only the events are compared")) {
+      AddCommon(table, common.superseded(), theirs, both.superseded);
+      AddCommon(table, theirs.superseded(), common, both.superseded);
+    }
+    both.superseded.Subtract(both.applied);
+    common = FoldedContext(std::move(both));
   }
-  // A source never has less than before, unless it is another one, or was set
-  // back: then only what all of them had can be claimed.
-  if (common.applied.IsSubsetOf(theirs.applied)) return;
-  DOVETAIL_MARK("ranges: goes on with a source that has less");
-  crdt::Superseded known;
-  if (!DOVETAIL_MUTANT("ranges: of two sources only the events are compared")) {
-    AddCommon(common.superseded, common, theirs, known);
-    AddCommon(theirs.superseded, common, theirs, known);
-    crdt::EventSet anywhere = common.superseded.anywhere();
-    anywhere.UnionWith(theirs.superseded.anywhere());
-    known.InsertAnywhere(anywhere.Intersect(KnownAnywhere(common))
-                             .Intersect(KnownAnywhere(theirs)));
+  // What has been folded since would pile up in a long transfer.
+  if (!table.empty()) ahead = there.Missing(ahead);
+  ahead.UnionWith(there.compact());
+  ahead.UnionWith(theirs_ahead);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<crdt::Dot>> RangeProgress::Covered(
+    FoldTable& table, absl::string_view key, const crdt::Leaf& written) const {
+  DOVETAIL_ASSIGN_OR_RETURN(const auto known, common.At(table, key, written));
+  std::vector<crdt::Dot> dots;
+  for (const crdt::Leaf::Entry& entry : written.entries()) {
+    if (known.Contains(entry.first) && done.Contains(PlaceOf(key, entry)))
+      dots.push_back(entry.first);
   }
-  common.applied = common.applied.Intersect(theirs.applied);
-  known.Subtract(common.applied);
-  common.superseded = std::move(known);
+  return dots;
 }
 
 }  // namespace dovetail::replica

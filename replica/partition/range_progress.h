@@ -4,11 +4,13 @@
 #define DOVETAIL_REPLICA_PARTITION_RANGE_PROGRESS_H_
 
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "crdt/context.h"
 #include "crdt/event_set.h"
+#include "replica/partition/coverage.h"
 #include "replica/store/key_ranges.h"
 
 namespace dovetail::replica {
@@ -21,7 +23,7 @@ struct RangeProgress {
   // What every source that was read knew then, at least; its events are this
   // replica's when all is done. Nothing before the first answer.
   bool begun = false;
-  crdt::Context common;
+  FoldedContext common;
   // Events whose effects the rows may show: until all of them have been
   // applied, the rows are not those of E alone.
   crdt::EventSet ahead;
@@ -41,11 +43,13 @@ struct RangeProgress {
 
   // A source has been read whose context was `theirs`, and whose rows showed
   // `theirs_ahead`, too.
-  void Read(const crdt::Context& theirs, const crdt::EventSet& theirs_ahead);
-  // A dot is known to be superseded, if it is not in the row of `key`.
-  bool Covers(absl::string_view key, crdt::Dot dot) const {
-    return active && common.At(key).Contains(dot) && done.Contains(key);
-  }
+  // Errors: those of the table; then nothing has changed.
+  absl::Status Read(FoldTable& table, const FoldedContext& theirs,
+                    const crdt::EventSet& theirs_ahead);
+  // The dots of `written` that are known to be superseded, if they are not in
+  // the leaf of `key`. Requires: `active`.
+  absl::StatusOr<std::vector<crdt::Dot>> Covered(
+      FoldTable& table, absl::string_view key, const crdt::Leaf& written) const;
 };
 
 }  // namespace dovetail::replica

@@ -4,7 +4,22 @@
 #include <utility>
 #include <variant>
 
+#include "replica/partition/entry_rows.h"
+
 namespace dovetail::replica {
+
+void RangeQuestion::AppendPlaces(size_t row, const std::string& end,
+                                 std::vector<std::string>& places) const {
+  if (BeforeEnd(keys[row], end)) places.push_back(keys[row]);
+  const auto dots = entries.find(row);
+  if (dots == entries.end()) return;
+  const std::string leaf = LeafKeyOf(keys[row]);
+  for (const crdt::Dot dot : dots->second) {
+    std::string place = EntryKey(leaf, dot);
+    if (place != keys[row] && BeforeEnd(place, end))
+      places.push_back(std::move(place));
+  }
+}
 
 size_t PrintsIn(const RangeAsk& ask) {
   return std::visit([](const auto& a) { return a.prints.size(); }, ask);

@@ -3,6 +3,7 @@
 #define DOVETAIL_REPLICA_PARTITION_RANGE_QUESTION_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,6 +27,13 @@ struct RangeQuestion {
   // An AskCuts of what is to be cut further where it differs, by sums that need
   // no rows to be read (pieces.h).
   bool coarse = false;
+  // The dots of client entries (crdt/wide_leaf.h), by the index of their row.
+  std::map<size_t, std::vector<crdt::Dot>> entries = {};
+
+  // Appends the key of a listed row and the places of its client entries, as
+  // far as they lie before `end`.
+  void AppendPlaces(size_t row, const std::string& end,
+                    std::vector<std::string>& places) const;
 };
 
 size_t PrintsIn(const RangeAsk& ask);

@@ -32,12 +32,25 @@ struct Remains {
       decoded.expires_ms = row.decoded.expires_ms;
     }
     for (const auto& [path, leaf] : row.leaves) {
-      const crdt::Type type = crdt::LeafTypeOf(object.type, path.bytes());
-      there.visible += crdt::IsVisible(type, leaf) ? 1 : 0;
+      there.visible += row.IsVisible(path, leaf) ? 1 : 0;
       ++there.count;
-      if (path.IsExpiry()) there.expires_ms = crdt::ExpiresMs(leaf);
+    }
+    NoteExpiry(row);
+  }
+
+  // In key order: a string's setting overrides the time of its text.
+  void NoteExpiry(const FoundRow& row) {
+    const bool is_string = object.type == crdt::Type::kString;
+    for (const auto& [path, leaf] : row.leaves) {
+      if (path.IsExpiry()) {
+        there.expires_ms = is_string ? crdt::ExpiresMsOfString(leaf, {})
+                                     : crdt::ExpiresMs(leaf);
+      } else if (is_string && !row.entry) {
+        there.expires_ms = crdt::ExpiresMsOfString({}, leaf);
+      }
     }
   }
+
   // Whether readers, who begin at the header, see all of it.
   bool Fits() const {
     return inline_rows ? !hidden

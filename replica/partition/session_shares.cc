@@ -20,4 +20,11 @@ size_t SessionShares::TakenBy(AuthorId author) const {
   return it == taken_.end() ? 0 : it->second;
 }
 
+void SessionShares::Scale(size_t after, size_t before) {
+  if (after >= before) return;
+  if (!before_turn_) before_turn_ = taken_;
+  for (auto& [author, count] : taken_) count = count * after / before;
+  std::erase_if(taken_, [](const auto& it) { return it.second == 0; });
+}
+
 }  // namespace dovetail::replica

@@ -1,9 +1,9 @@
 // How much of a partition's room for sessions each author has taken.
 //
-// A session, and each gap in its numbers, stays in E for ever, and E has a
-// limit. So that no author can use it up for all others, an owner lets each
-// take a part of what is left. It counts what it has coordinated itself since
-// its start: E does not say whose a session is.
+// A session, and each gap in its numbers, stays in E until it is folded, and E
+// has a limit. So that no author can use it up for all others, an owner lets
+// each take a part of what is left. It counts what it has coordinated itself
+// since its start: E does not say whose a session is.
 //
 // Only the greatest takers are counted, in constant memory (Misra and Gries,
 // "Finding repeated elements", 1982). A count is never too high, and too low by
@@ -30,6 +30,8 @@ class SessionShares {
   // `author` has added an interval.
   void Count(AuthorId author);
   size_t TakenBy(AuthorId author) const;
+  // A fold has left `after` of `before` intervals: all counts shrink alike.
+  void Scale(size_t after, size_t before);
 
   // What a failed turn has counted has not been added.
   void TakeBackTurn();

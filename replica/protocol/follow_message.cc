@@ -15,6 +15,8 @@ namespace dovetail::replica {
 namespace {
 
 constexpr size_t kFollowRefusalBytesMax = 4096;
+// In the byte of a partition's status.
+constexpr uint8_t kHasApplied = 0x80;
 
 bool ReadYesOrNo(crdt::Reader& in) {
   const uint8_t byte = in.Byte();
@@ -44,13 +46,72 @@ crdt::ObjectId ReadObjectId(crdt::Reader& in) {
   return object;
 }
 
-// The path of a leaf, or an empty one.
+FollowVersion ReadFollowVersion(crdt::Reader& in) {
+  const auto version = static_cast<FollowVersion>(in.Byte());
+  if (version != FollowVersion::k1 && version != FollowVersion::k2)
+    in.Fail("unknown version");
+  return version;
+}
+
+// The path of a leaf or of an entry, or an empty one.
 crdt::Path ReadBound(crdt::Reader& in, crdt::Type root) {
-  const absl::string_view bytes = in.Bytes(crdt::kPathBytesMax);
-  if (!bytes.empty() && !crdt::ParseLeafPath(root, bytes).ok()) {
+  crdt::Path bound =
+      crdt::Path::FromTrustedBytes(std::string(in.Bytes(crdt::kPathBytesMax)));
+  if (bound == crdt::Path()) return bound;
+  const std::optional<crdt::EntryPlace> entry = crdt::ParseEntryPath(bound);
+  const auto leaf =
+      crdt::ParseLeafPath(root, (entry ? entry->leaf : bound).bytes());
+  if (!leaf.ok() || (entry && !crdt::HasTallies(leaf->leaf_type)))
     in.Fail("invalid leaf path");
+  return bound;
+}
+
+// What follows a leaf with tallies in version 2.
+enum class LeafExtent : uint8_t { kWhole, kBaseAndEntries, kGuess };
+
+void AppendExtent(crdt::Writer& out, const FollowedLeaf& leaf) {
+  out.Byte(static_cast<uint8_t>(!leaf.scope ? LeafExtent::kWhole
+                                : leaf.rest ? LeafExtent::kGuess
+                                            : LeafExtent::kBaseAndEntries));
+  if (!leaf.scope) return;
+  out.Varint(leaf.scope->spans.size());
+  for (const auto& [first, last] : leaf.scope->spans) {
+    DOVETAIL_CHECK(first.actor == last.actor);
+    crdt::AppendDot(out, first);
+    out.Varint(last.counter - first.counter);
   }
-  return crdt::Path::FromTrustedBytes(std::string(bytes));
+  if (leaf.rest) out.Fixed64(*leaf.rest);
+}
+
+void ReadExtent(crdt::Reader& in, FollowedLeaf& leaf) {
+  const auto extent = static_cast<LeafExtent>(in.Byte());
+  if (extent == LeafExtent::kWhole) return;
+  if (extent > LeafExtent::kGuess) in.Fail("unknown kind of excerpt");
+  crdt::Scope& scope = leaf.scope.emplace();
+  scope.base = extent == LeafExtent::kBaseAndEntries;
+  for (size_t left = in.Count(crdt::kDotBytesMin); left > 0 && in.ok();
+       --left) {
+    const crdt::Dot first = crdt::ReadDot(in);
+    const crdt::Dot last{first.actor, first.counter + in.Varint()};
+    if (last < first || !crdt::IsClient(first.actor) ||
+        (!scope.spans.empty() && first <= scope.spans.back().last))
+      in.Fail("invalid span of dots");
+    scope.spans.push_back({first, last});
+  }
+  if (extent == LeafExtent::kGuess) leaf.rest = in.Fixed64();
+}
+
+std::vector<crdt::ActorId> ReadWriters(crdt::Reader& in) {
+  std::vector<crdt::ActorId> writers;
+  for (size_t left = ReadCountUpTo(in, kFollowWritersMax); left > 0 && in.ok();
+       --left) {
+    const crdt::ActorId writer = crdt::ReadActor(in);
+    if (!crdt::IsClient(writer) ||
+        (!writers.empty() && writer <= writers.back()))
+      in.Fail("invalid list of writers");
+    writers.push_back(writer);
+  }
+  return writers;
 }
 
 // Partitions ascend, and each is written as the gap before it.
@@ -76,6 +137,7 @@ void AppendHeldPage(crdt::Writer& out, const HeldPage& page) {
     AppendObjectId(out, cut.object);
     out.Bytes(cut.last.bytes());
     out.Fixed64(cut.sum);
+    if (crdt::ParseEntryPath(cut.last)) out.Byte(cut.total ? 1 : 0);
   }
 }
 
@@ -96,6 +158,7 @@ HeldPage ReadHeldPage(crdt::Reader& in, const SubscribedKeys& keys) {
     HeldCut cut{ReadObjectId(in), {}, 0};
     cut.last = ReadBound(in, cut.object.type);
     cut.sum = in.Fixed64();
+    if (crdt::ParseEntryPath(cut.last)) cut.total = ReadYesOrNo(in);
     const bool object_ended = !page.cuts.empty() && begin.after == crdt::Path();
     if (!LiesAfter(cut, begin) ||
         (object_ended && cut.object == begin.object)) {
@@ -110,7 +173,8 @@ HeldPage ReadHeldPage(crdt::Reader& in, const SubscribedKeys& keys) {
   return page;
 }
 
-void AppendFollowed(crdt::Writer& out, const FollowedObject& followed) {
+void AppendFollowed(crdt::Writer& out, const FollowedObject& followed,
+                    FollowVersion version) {
   AppendObjectId(out, followed.object);
   out.Byte(followed.complete ? 1 : 0);
   if (followed.complete) {
@@ -120,14 +184,16 @@ void AppendFollowed(crdt::Writer& out, const FollowedObject& followed) {
   out.Varint(followed.leaves.size());
   for (const FollowedLeaf& one : followed.leaves) {
     out.Bytes(one.path.bytes());
-    crdt::AppendEntries(
-        out, crdt::LeafTypeOf(followed.object.type, one.path.bytes()),
-        one.leaf);
+    const crdt::Type type =
+        crdt::LeafTypeOf(followed.object.type, one.path.bytes());
+    crdt::AppendEntries(out, type, one.leaf);
     crdt::AppendDots(out, one.superseded);
+    if (version == FollowVersion::k2 && crdt::HasTallies(type))
+      AppendExtent(out, one);
   }
 }
 
-FollowedObject ReadFollowed(crdt::Reader& in) {
+FollowedObject ReadFollowed(crdt::Reader& in, FollowVersion version) {
   FollowedObject followed{ReadObjectId(in), ReadYesOrNo(in)};
   const crdt::Type root = followed.object.type;
   if (followed.complete) {
@@ -145,6 +211,8 @@ FollowedObject ReadFollowed(crdt::Reader& in) {
     followed.leaves.push_back({crdt::Path::FromTrustedBytes(std::string(path)),
                                crdt::ReadEntries(in, parsed->leaf_type),
                                crdt::ReadDots(in)});
+    if (version == FollowVersion::k2 && crdt::HasTallies(parsed->leaf_type))
+      ReadExtent(in, followed.leaves.back());
   }
   return followed;
 }
@@ -152,12 +220,40 @@ FollowedObject ReadFollowed(crdt::Reader& in) {
 }  // namespace
 
 LeafWeight Weigh(crdt::Type root, const crdt::Path& path,
-                 const crdt::Leaf& leaf) {
+                 const crdt::Leaf& leaf, FollowVersion version) {
   std::string bytes;
   crdt::Writer out(&bytes);
   out.Bytes(path.bytes());
-  crdt::AppendEntries(out, crdt::LeafTypeOf(root, path.bytes()), leaf);
-  return {HashBytes(bytes).low, bytes.size() + 1};
+  if (version == FollowVersion::k1 ||
+      (!leaf.empty() && crdt::CountClientEntries(leaf) == 0)) {
+    crdt::AppendEntries(out, crdt::LeafTypeOf(root, path.bytes()), leaf);
+    return {HashBytes(bytes).low, bytes.size() + 1};
+  }
+  // The parts of a leaf add up, wherever it is cut.
+  const size_t named = bytes.size();
+  const crdt::Leaf base = crdt::Inside({true, {}}, leaf);
+  LeafWeight weight =
+      base.empty() ? LeafWeight{0, named + 2} : Weigh(root, path, base);
+  for (const crdt::Leaf::Entry& entry : leaf.entries()) {
+    if (!crdt::IsClientEntry(entry)) continue;
+    bytes.resize(named);
+    crdt::AppendDot(out, entry.first);
+    crdt::AppendPayload(out, entry.second);
+    weight.sum += HashBytes(bytes).low;
+    weight.bytes += bytes.size() - named;
+  }
+  return weight;
+}
+
+crdt::Scope ScopeBetween(const crdt::Path& path, const crdt::Path& after,
+                         const crdt::Path& last) {
+  crdt::DotSpan span = crdt::kClientDots;
+  const auto begin = crdt::ParseEntryPath(after);
+  const bool base = !begin || begin->leaf != path;
+  if (!base) span = crdt::ClientDotsAfter(begin->dot);
+  if (const auto end = crdt::ParseEntryPath(last); end && end->leaf == path)
+    span.last = std::min(span.last, end->dot);
+  return crdt::Scope::Of(base, {span});
 }
 
 void AppendPlace(crdt::Writer& out, const std::optional<LeafPlace>& place) {
@@ -190,13 +286,15 @@ const FollowAsk::Part* FollowAsk::Find(PartitionId partition) const {
 
 size_t MemoryOf(const FollowAsk& ask) {
   constexpr size_t kTreeNodeBytes = 112;
-  size_t bytes = 1024;
+  size_t bytes = 1024 + sizeof(crdt::ActorId) * ask.writers.size();
   for (const Subscription& one : ask.subscriptions) {
     bytes += 3 * kTreeNodeBytes + 2 * (one.bucket.size() + one.prefix.size());
   }
   for (const FollowAsk::Part& part : ask.parts) {
     bytes += sizeof part + kTreeNodeBytes * (part.shown.interval_count() +
-                                             part.unseen.interval_count());
+                                             part.unseen.interval_count() +
+                                             part.required.interval_count() +
+                                             part.fetched.interval_count());
   }
   if (!ask.compare) return bytes;
   for (const auto* place : {&ask.compare->from, &ask.compare->until}) {
@@ -212,7 +310,7 @@ size_t MemoryOf(const FollowAsk& ask) {
 std::string FollowAsk::Encode() const {
   std::string bytes;
   crdt::Writer out(&bytes);
-  out.Byte(crdt::kCodecVersion);
+  out.Byte(static_cast<uint8_t>(version));
   out.Varint(subscriptions.size());
   for (const Subscription& one : subscriptions) {
     out.Bytes(one.bucket);
@@ -236,6 +334,13 @@ std::string FollowAsk::Encode() const {
   out.Byte(names_only ? 1 : 0);
   out.Byte(compare ? 1 : 0);
   if (compare) AppendHeldPage(out, *compare);
+  if (version == FollowVersion::k1) return bytes;
+  for (const Part& part : parts) {
+    if (part.position == 0) part.required.AppendTo(out);
+    if (compare) part.fetched.AppendTo(out);
+  }
+  out.Varint(writers.size());
+  for (const crdt::ActorId writer : writers) crdt::AppendActor(out, writer);
   return bytes;
 }
 
@@ -244,7 +349,7 @@ absl::StatusOr<FollowAsk> FollowAsk::Decode(absl::string_view bytes) {
   crdt::Reader in(bytes);
   if (bytes.size() > kFollowBytesMax)
     in.Fail("message exceeds kFollowBytesMax");
-  in.ExpectVersion();
+  ask.version = ReadFollowVersion(in);
   for (size_t left = ReadCountUpTo(in, kSubscriptionsMax); left > 0 && in.ok();
        --left) {
     ask.subscriptions.push_back({std::string(in.Bytes(crdt::kBucketBytesMax)),
@@ -278,6 +383,13 @@ absl::StatusOr<FollowAsk> FollowAsk::Decode(absl::string_view bytes) {
   if (ReadYesOrNo(in)) {
     ask.compare = ReadHeldPage(in, SubscribedKeys(ask.subscriptions));
   }
+  if (ask.version == FollowVersion::k2) {
+    for (Part& part : ask.parts) {
+      if (part.position == 0) part.required = ReadEventSet(in);
+      if (ask.compare) part.fetched = ReadEventSet(in);
+    }
+    ask.writers = ReadWriters(in);
+  }
   DOVETAIL_RETURN_IF_ERROR(in.Finish());
   return ask;
 }
@@ -285,7 +397,7 @@ absl::StatusOr<FollowAsk> FollowAsk::Decode(absl::string_view bytes) {
 std::string FollowAnswer::Encode() const {
   std::string bytes;
   crdt::Writer out(&bytes);
-  out.Byte(crdt::kCodecVersion);
+  out.Byte(static_cast<uint8_t>(version));
   out.Varint(refusals.size());
   for (const Refusal& refusal : refusals) {
     out.Varint(refusal.subscription);
@@ -298,7 +410,9 @@ std::string FollowAnswer::Encode() const {
   uint64_t partition = 0;
   for (const Part& part : parts) {
     AppendPartition(out, part, partition);
-    out.Byte(static_cast<uint8_t>(part.verdict));
+    out.Byte(static_cast<uint8_t>(part.verdict) |
+             (part.applied ? kHasApplied : 0));
+    if (part.applied) part.applied->AppendTo(out);
     part.events.AppendTo(out);
     if (part.verdict == Verdict::kTold) part.unseen.AppendTo(out);
     if (part.verdict != Verdict::kBehind) continue;
@@ -306,7 +420,8 @@ std::string FollowAnswer::Encode() const {
     for (const NodeId owner : part.owners) out.Fixed64(Index(owner));
   }
   out.Varint(objects.size());
-  for (const FollowedObject& object : objects) AppendFollowed(out, object);
+  for (const FollowedObject& object : objects)
+    AppendFollowed(out, object, version);
   AppendPlace(out, next);
   return bytes;
 }
@@ -316,7 +431,7 @@ absl::StatusOr<FollowAnswer> FollowAnswer::Decode(absl::string_view bytes) {
   crdt::Reader in(bytes);
   if (bytes.size() > kFollowBytesMax)
     in.Fail("message exceeds kFollowBytesMax");
-  in.ExpectVersion();
+  answer.version = ReadFollowVersion(in);
   for (size_t left = ReadCountUpTo(in, kSubscriptionsMax); left > 0 && in.ok();
        --left) {
     answer.refusals.push_back(
@@ -329,7 +444,12 @@ absl::StatusOr<FollowAnswer> FollowAnswer::Decode(absl::string_view bytes) {
   for (size_t left = in.Count(3); left > 0 && in.ok(); --left) {
     Part& part = answer.parts.emplace_back();
     part.partition = ReadPartition(in, partition);
-    part.verdict = static_cast<Verdict>(in.Byte());
+    uint8_t status = in.Byte();
+    if (answer.version == FollowVersion::k2 && status >= kHasApplied) {
+      status -= kHasApplied;
+      part.applied = ReadEventSet(in);
+    }
+    part.verdict = static_cast<Verdict>(status);
     if (part.verdict > Verdict::kBehind) in.Fail("unknown partition status");
     part.events = ReadEventSet(in);
     if (part.verdict == Verdict::kTold) part.unseen = ReadEventSet(in);
@@ -340,7 +460,7 @@ absl::StatusOr<FollowAnswer> FollowAnswer::Decode(absl::string_view bytes) {
     }
   }
   for (size_t left = in.Count(7); left > 0 && in.ok(); --left) {
-    answer.objects.push_back(ReadFollowed(in));
+    answer.objects.push_back(ReadFollowed(in, answer.version));
   }
   answer.next = ReadPlace(in);
   DOVETAIL_RETURN_IF_ERROR(in.Finish());
@@ -368,6 +488,8 @@ absl::StatusOr<FollowAnswer> DecodeAnswerTo(const FollowAsk& ask,
     }
     leads = leads || part.partition == ask.lead;
   }
+  if (!answer->parts.empty() && answer->version > ask.version)
+    return malformed("it has a later version than the request");
   if (!leads) return malformed("it omits the leading partition");
   if (answer->next && (!ask.compare || answer->next <= ask.compare->from)) {
     return malformed("its comparison makes no progress");

@@ -15,6 +15,11 @@
 // has; the device asks again for the others. From then on a *position* in that
 // shard's journal stands for `shown`, so that events travel once.
 //
+// Version 2 adds folds (replica/fold.h) and wide leaves (crdt/wide_leaf.h).
+// `shown` may name folds, which a device cannot open: so it names the writers
+// that it cares about, and the owner lists their folded events. Of a wide leaf
+// only excerpts travel. Version 1 gets all events, and whole leaves.
+//
 // Grammar: docs/formats.md, "Following changes".
 #ifndef DOVETAIL_REPLICA_PROTOCOL_FOLLOW_MESSAGE_H_
 #define DOVETAIL_REPLICA_PROTOCOL_FOLLOW_MESSAGE_H_
@@ -34,6 +39,7 @@
 #include "crdt/leaf.h"
 #include "crdt/path.h"
 #include "crdt/type.h"
+#include "crdt/wide_leaf.h"
 #include "replica/ids.h"
 #include "replica/request.h"
 #include "replica/subscription.h"
@@ -47,7 +53,20 @@ inline constexpr size_t kFollowPageBytesMax = 256 << 10;
 // Of the events in a question or answer; the last partition may exceed it.
 inline constexpr size_t kFollowEventBytesMax = 256 << 10;
 inline constexpr size_t kFollowCutsMax = 1024;
+inline constexpr size_t kFollowWritersMax = 100'000;
 inline constexpr absl::Duration kFollowWaitMax = absl::Seconds(60);
+
+enum class FollowVersion : uint8_t { k1 = 1, k2 = 2 };
+
+// In version 2, a bound within an object may be a crdt::EntryPath. These lie
+// before all client entries of a leaf. After the first, a wide leaf is compared
+// by its total; after the second, entry by entry.
+inline constexpr crdt::Dot kBeforeTotal{{}, 0};
+inline constexpr crdt::Dot kBeforeEntries{{}, 1};
+
+// The part of the leaf at `path` that lies after `after` and up to `last`.
+crdt::Scope ScopeBetween(const crdt::Path& path, const crdt::Path& after,
+                         const crdt::Path& last);
 
 // A point in the order of objects, then of their leaves.
 struct LeafPlace {
@@ -61,6 +80,9 @@ struct HeldCut {
   crdt::ObjectId object;
   crdt::Path last;  // empty: up to the end of the object
   uint64_t sum = 0;
+  // The cut is all client entries of a wide leaf, and `sum` is the low hash of
+  // its total.
+  bool total = false;
   friend bool operator==(const HeldCut&, const HeldCut&) = default;
 };
 // What a leaf adds to the sum of its cut, and about what it takes in an answer.
@@ -69,7 +91,8 @@ struct LeafWeight {
   size_t bytes = 0;
 };
 LeafWeight Weigh(crdt::Type root, const crdt::Path& path,
-                 const crdt::Leaf& leaf);
+                 const crdt::Leaf& leaf,
+                 FollowVersion version = FollowVersion::k1);
 
 // All that the device holds of its partitions between two places.
 struct HeldPage {
@@ -85,6 +108,11 @@ struct FollowAsk {
     uint64_t position = 0;  // in `journal`; 0: `shown` is given
     crdt::EventSet shown = {};
     crdt::EventSet unseen = {};
+    // Version 2, with `shown`: the owner must have these, too.
+    crdt::EventSet required = {};
+    // Version 2, with the total of a wide leaf: the device probably has all
+    // changes of these events.
+    crdt::EventSet fetched = {};
     friend bool operator==(const Part&, const Part&) = default;
   };
   std::vector<Subscription> subscriptions;
@@ -101,6 +129,9 @@ struct FollowAsk {
   size_t page_bytes = kFollowPageBytesMax;
   bool names_only = false;          // of objects, without their leaves
   std::optional<HeldPage> compare;  // none: it asks the journal
+  FollowVersion version = FollowVersion::k1;
+  // Version 2: of the writes that the device lays over answers. Ascending.
+  std::vector<crdt::ActorId> writers;
 
   // Null if it is not asked about.
   const Part* Find(PartitionId partition) const;
@@ -117,6 +148,10 @@ struct FollowedLeaf {
   crdt::Path path;
   crdt::Leaf leaf = {};                    // empty: there is none
   std::vector<crdt::Dot> superseded = {};  // X at this leaf (crdt/context.h)
+  // Version 2: `leaf` is an excerpt, of this scope and of its own dots.
+  std::optional<crdt::Scope> scope = std::nullopt;
+  // If that is a guess at what differs: the low hash of the other entries.
+  std::optional<uint64_t> rest = std::nullopt;
   friend bool operator==(const FollowedLeaf&, const FollowedLeaf&) = default;
 };
 
@@ -144,10 +179,14 @@ struct FollowAnswer {
     Verdict verdict = Verdict::kTold;
     // Applied here beyond `shown`; with kBehind: lacking here.
     crdt::EventSet events = {};
-    crdt::EventSet unseen = {};  // from now on, if it asked the journal
+    crdt::EventSet unseen =
+        {};  // from now on; in version 1 only if it asked the journal
     // With kBehind: if each of these lacks an event, it is lost. Empty while
     // other nodes may have it.
     std::vector<NodeId> owners = {};
+    // Version 2: the owner's E, if it has folds. Except with kBehind, it
+    // replaces `shown` before `events` are added.
+    std::optional<crdt::EventSet> applied = std::nullopt;
     friend bool operator==(const Part&, const Part&) = default;
   };
   struct Refusal {
@@ -162,6 +201,7 @@ struct FollowAnswer {
   uint64_t position = 0;
   std::vector<Part> parts;  // in order; the others are to be asked elsewhere
   std::vector<FollowedObject> objects;
+  FollowVersion version = FollowVersion::k1;
   std::optional<LeafPlace>
       next;  // where a comparison goes on; none: it is over
 

@@ -23,6 +23,7 @@
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
 #include "crdt/query.h"
+#include "replica/fold.h"
 #include "replica/ids.h"
 #include "replica/protocol/range_message.h"
 #include "replica/protocol/roll_message.h"
@@ -133,6 +134,9 @@ struct ReadQuery {
   // A third replica may differ, and then it matters what is known to be
   // deleted by one whose page is the same: it sends its context too.
   bool want_context = false;
+  // Asks for a window of counter entries in place of their totals
+  // (crdt/entry_window.h).
+  std::optional<crdt::Dot> entries_from = std::nullopt;
 };
 
 // Owner → coordinator. Either `same`, or the page; and the whole context it is
@@ -312,13 +316,21 @@ struct CommandMessage {
   std::string bytes;
 };
 
+// Between replicas (repair/folder.h): "send me these folds", or "store these".
+// Only to nodes that have announced it. Lost: it is sent again in the next
+// round.
+struct FoldMessage {
+  crdt::EventSet wanted;
+  std::vector<Fold> folds;
+};
+
 struct Message {
   PartitionId partition{};
   std::variant<Replicate, Ack, Refuse, Summary, SyncDeltas, ReadQuery,
                ReadAnswer, ListQuery, ListAnswer, PresenceQuery, PresenceAnswer,
                CoverQuery, CoverAnswer, Forward, Forwarded, RangeQuery,
                RangeAnswer, RollQuestion, RollAnswer, FollowQuery,
-               FollowQueryAnswer, BaseUnknown, CommandMessage>
+               FollowQueryAnswer, BaseUnknown, CommandMessage, FoldMessage>
       body;
   // Whose request it is, if it may cost the receiver much: a Forward, passed
   // commands, the ReadQuery for a large page. It waits there in a line of that

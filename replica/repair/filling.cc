@@ -9,8 +9,7 @@ namespace {
 
 // Whether the partition has had all of that; not if nothing has been said.
 bool Covers(const Partition& partition, const Sync::Word& word) {
-  return word.events != nullptr &&
-         word.events->IsSubsetOf(partition.context().applied);
+  return word.events != nullptr && partition.applied().Covers(*word.events);
 }
 
 }  // namespace

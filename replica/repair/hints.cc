@@ -38,6 +38,7 @@ bool WasWholeBefore(const Tenure& tenure, const Placement& placement) {
 }  // namespace
 
 bool Hints::MayForget(const Partition& partition, Now now) {
+  if (partition.empty()) return true;  // it had only fetched the fold table
   const PartitionId id = partition.id();
   const auto since = since_.try_emplace(id, now.steady).first->second;
   const size_t owners = core_.placement.Owners(id).size();
@@ -45,9 +46,9 @@ bool Hints::MayForget(const Partition& partition, Now now) {
   if (partition.tenure() &&
       !DOVETAIL_MUTANT("moves: what a former owner holds are hints")) {
     return owners > 0 && owners == sync_.CompleteOwnersThatHave(
-                                       id, partition.context().applied);
+                                       id, partition.applied().compact());
   }
-  const uint32_t have = sync_.OwnersThatHave(id, partition.context().applied);
+  const uint32_t have = sync_.OwnersThatHave(id, partition.applied().compact());
   if (DOVETAIL_MUTANT("hints: dropped when one owner has them") && have > 0) {
     return true;
   }
@@ -68,7 +69,8 @@ void Hints::Round(Now now) {
     const PartitionId id = partition->id();
     if (partition->state().emptying()) {
       DOVETAIL_MARK("hints: emptied in several turns");
-    } else if (core_.IsOwner(id) || partition->empty() ||
+    } else if (core_.IsOwner(id) ||
+               (partition->empty() && partition->folds().empty()) ||
                partition->state().quarantined()) {
       since_.erase(id);
       continue;
@@ -203,6 +205,14 @@ bool ShardCore::AnotherIsWhole(PartitionId partition) const {
   return std::any_of(others.begin(), others.end(), [&](NodeId node) {
     return IsProbablyWhole(node, partition);
   });
+}
+
+bool ShardCore::IsFirstOwner(PartitionId partition) const {
+  for (const NodeId owner : placement.Owners(partition)) {
+    if (owner == identity.self) return true;
+    if (IsUp(owner) && IsProbablyWhole(owner, partition)) return false;
+  }
+  return false;
 }
 
 }  // namespace dovetail::replica

@@ -18,7 +18,7 @@ constexpr size_t kPartitionsPerQuietRound = 256;
 
 absl::Duration CheckpointPause(const ShardCore& core,
                                const Partition& partition) {
-  const size_t intervals = partition.context().applied.interval_count();
+  const size_t intervals = partition.applied().compact().interval_count();
   return core.options.sync_period_min *
          static_cast<int64_t>(intervals / kCheckpointIntervalsPerRound);
 }
@@ -76,7 +76,7 @@ LogTruncator::Removable LogTruncator::RemovableOf(const Partition& partition) {
                    core_.options.log_age_max;
   crdt::EventSet more;
   if (log_bytes_ > 2 * core_.options.log_bytes_max) {
-    more = partition.log().durable();
+    more = partition.log().DurableEvents();
   } else if (old || log_bytes_ > core_.options.log_bytes_max) {
     more = sync_.StableEvents(partition.id(), KeptFor::kReachable);
   }
@@ -110,7 +110,7 @@ void LogTruncator::UpdateIdle(const Partition& partition) {
   }
   const uint64_t unchecked = partition.log().since_checkpoint();
   const bool pays = unchecked * kCheckpointIntervalsPerEntry >=
-                    partition.context().applied.interval_count();
+                    partition.applied().compact().interval_count();
   log.idle = log.quiet_rounds * kPartitionsPerQuietRound >= partitions &&
              (unchecked == 0 || pays || core_.steady >= *log.next_checkpoint);
 }
@@ -166,7 +166,7 @@ size_t LogTruncator::Truncate(Partition& partition, size_t max) {
       kept_before -
       partition.log().events().Intersect(removable.given_up).dot_count();
   if (partition.log().since_checkpoint() == unchecked) return *removed;
-  const size_t intervals = partition.context().applied.interval_count();
+  const size_t intervals = partition.applied().compact().interval_count();
   LogOf(partition.id()).next_checkpoint =
       core_.steady + CheckpointPause(core_, partition);
   return *removed + intervals / kCheckpointIntervalsPerEntry;

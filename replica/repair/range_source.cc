@@ -201,11 +201,11 @@ void RangeSource::Answer(NodeId from, PartitionId id, const RangeQuery& query,
   }
   if (answer.status.ok()) {
     answer.context_same =
-        PrintOfContext(partition.context()) == query.context_print;
-    if (!answer.context_same) answer.context = partition.context();
+        PrintOfContext(partition.context().compact()) == query.context_print;
+    if (!answer.context_same) answer.context = partition.context().compact();
     if (!DOVETAIL_MUTANT("ranges: a source hides what it is ahead by")) {
-      answer.ahead = partition.repair().progress().ahead.Minus(
-          partition.context().applied);
+      answer.ahead =
+          partition.applied().Missing(partition.repair().progress().ahead);
     }
     DOVETAIL_MARK_IF("ranges: a source is ahead itself", !answer.ahead.empty());
   } else {
@@ -214,14 +214,14 @@ void RangeSource::Answer(NodeId from, PartitionId id, const RangeQuery& query,
   answer = SliceIfLarge(from, id, std::move(answer), now);
   CountSent(answer, now);
   if (!answer.status.ok() ||
-      partition.context().applied.IsSubsetOf(partition.log().durable()) ||
+      partition.log().durable().Covers(partition.applied().compact()) ||
       DOVETAIL_MUTANT("ranges: answers before it is durable")) {
     return core_.Send(from, id, std::move(answer));
   }
   if (core_.options.background_fsync && unsynced_.size() < kWaitingMax) {
     DOVETAIL_MARK("ranges: an answer waits for an fsync");
     unsynced_.push_back(
-        {from, id, std::move(answer), partition.context().applied});
+        {from, id, std::move(answer), partition.applied().compact()});
     return;
   }
   core_.turn_synced = true;
@@ -275,7 +275,7 @@ void RangeSource::CountSent(const RangeAnswer& answer, Now now) {
 void RangeSource::OnFsynced() {
   std::vector<Unsynced> later;
   for (Unsynced& it : std::exchange(unsynced_, {})) {
-    if (it.events.IsSubsetOf(core_.Get(it.partition).log().durable())) {
+    if (core_.Get(it.partition).log().durable().Covers(it.events)) {
       core_.Send(it.to, it.partition, std::move(it.answer));
     } else if (++it.fsyncs < 2) {
       later.push_back(std::move(it));  // that fsync had begun before it

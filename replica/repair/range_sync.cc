@@ -83,7 +83,9 @@ void RangeSync::Round(Now now) {
               ? crdt::EventSet()
               : said_by_owners_(id);
       LetGo& let_go = let_go_[id];
-      let_go.events.UnionWith(partition->repair().progress().ahead.Minus(said));
+      let_go.events.UnionWith(
+          Coverage(said, partition->folds())
+              .Missing(partition->repair().progress().ahead));
       let_go.round = rounds_;
       partition->repair().GiveUpAhead(said);
       partition->repair().BeginRanges();
@@ -257,7 +259,7 @@ void RangeSync::SendQuery(PartitionId id, Session& session, Now now) {
   RangeQuery query;
   query.ticket = {core_.identity.actor, session.sequence};
   query.salt = session.salt;
-  query.context_print = PrintOfContext(session.context);
+  query.context_print = PrintOfContext(session.context.compact());
   partition.repair().WatchAgain();
   size_t prints = 0, bytes = 0;
   while (!session.todo.empty() && query.asks.size() < session.asks_max &&
@@ -327,7 +329,8 @@ void RangeSync::OnAnswer(NodeId from, PartitionId id, RangeAnswer answer,
     return End(id);
   }
   if (session.gathered.next()) return AskInTime(id, session, next, now);
-  if (!answer.context_same) session.context = std::move(answer.context);
+  if (!answer.context_same)
+    session.context = FoldedContext(std::move(answer.context));
   core_.touched.push_back(id);
   const absl::Status taken = Take(partition, session, answer);
   if (!taken.ok()) {
@@ -372,8 +375,8 @@ void RangeSync::Finish(PartitionId id) {
     return;
   }
   if (session.kind == Kind::kUnite) {
-    if (session.context.applied == partition.context().applied) {
-      partition.repair().UniteSuperseded(session.context.superseded);
+    if (session.context.compact().applied == partition.applied().compact()) {
+      partition.repair().UniteSuperseded(session.context.compact().superseded);
     }
     return;
   }

@@ -124,7 +124,7 @@ class RangeSync final : public ShardPart {
     uint64_t salt = 0;
     GatheredRow gathered;  // of the answer to that
     // Of the last answer.
-    crdt::Context context;
+    FoldedContext context;
     // When to ask, or to ask again.
     absl::Duration deadline;
     int failures = 0;

@@ -33,7 +33,7 @@ double FractionDone(const Partition& partition, uint32_t partitions) {
   const int64_t even = (rows - in_part) / std::max<int64_t>(1, leaves);
   if (in_part <= 2 * even + kFew) return by_keys;
   const size_t events =
-      partition.repair().progress().common.applied.dot_count();
+      partition.repair().progress().common.compact().applied.dot_count();
   return std::min(1 - 1.0 / kLeavesPerPartition,
                   static_cast<double>(rows) /
                       static_cast<double>(std::max<size_t>(1, events)));

@@ -23,12 +23,13 @@ absl::Status RangeSync::Take(Partition& partition, Session& session,
   DOVETAIL_RETURN_IF_ERROR(partition.repair().CheckSource(session.context));
   const std::vector<RangeQuestion> asked = std::exchange(session.asked, {});
   if (session.kind == Kind::kCatchUp) {
-    partition.repair().ReadFrom(session.context,
-                                WithoutLetGo(partition.id(), answer.ahead));
+    DOVETAIL_RETURN_IF_ERROR(partition.repair().ReadFrom(
+        session.context, WithoutLetGo(partition.id(), answer.ahead)));
   } else if (session.kind == Kind::kMend) {
     partition.repair().WaitFor(WithoutLetGo(partition.id(), answer.ahead));
   } else if (session.kind == Kind::kUnite &&
-             !(session.context.applied == partition.context().applied)) {
+             !(session.context.compact().applied ==
+               partition.applied().compact())) {
     DOVETAIL_MARK("ranges: no longer the same events");
     return absl::UnavailableError("the replicas' events differ again");
   } else if (!answer.ahead.empty() &&
@@ -157,8 +158,7 @@ absl::Status RangeSync::TakeRows(Partition& partition, Session& session,
   }
   std::vector<std::string> differ;
   for (const uint32_t place : part.differ) {
-    const std::string& key = question.keys[place];
-    if (BeforeEnd(key, range.end)) differ.push_back(key);
+    question.AppendPlaces(place, range.end, differ);
   }
   if (session.kind == Kind::kMend) {
     DOVETAIL_ASSIGN_OR_RETURN(

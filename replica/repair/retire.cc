@@ -34,15 +34,6 @@ bool Retirer::HasAll(const Partition& partition) const {
          !partition.repair().lacks_rows();
 }
 
-bool Retirer::IsFirst(const Partition& partition) const {
-  const PartitionId id = partition.id();
-  for (const NodeId owner : core_.placement.Owners(id)) {
-    if (owner == core_.identity.self) return true;
-    if (core_.IsUp(owner) && core_.IsProbablyWhole(owner, id)) return false;
-  }
-  return false;
-}
-
 void Retirer::Round(Now now) {
   rolls_.Round();
   CollectRows(now);
@@ -86,7 +77,7 @@ void Retirer::CallRolls(Now now) {
     }
     if (!HasAll(*partition)) continue;
     Known& known = known_[partition->id()];
-    if (!IsFirst(*partition) && !known.left_by_others) {
+    if (!core_.IsFirstOwner(partition->id()) && !known.left_by_others) {
       if (now.steady < known.kept_since + kOthersRetireIn) continue;
       known.left_by_others = true;
       LookAgain(known, now.steady);

@@ -93,8 +93,6 @@ class Retirer final : public ShardPart {
   };
 
   bool HasAll(const Partition& partition) const;
-  // Whether it is for this node to retire what those have left who are over.
-  bool IsFirst(const Partition& partition) const;
   size_t RowCount() const;
   void CollectRows(Now now);
   void CallRolls(Now now);

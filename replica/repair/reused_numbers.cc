@@ -46,16 +46,16 @@ absl::Status ReadStraddling(
 }
 
 std::vector<crdt::Delta> BlanksFor(const crdt::Delta& delta,
-                                   const crdt::EventSet& applied) {
+                                   const Coverage& applied) {
   const crdt::DotRun& events = delta.events;
   if (crdt::KindOf(events.actor) != crdt::ActorKind::kSession ||
-      !applied.IntersectsRun(events) ||
+      !applied.Intersects(events).value_or(false) ||
       DOVETAIL_MUTANT("reuse: the rest of a delta stays missing")) {
     return {};
   }
   crdt::EventSet lacking;
   lacking.InsertRun(events);
-  lacking.Subtract(applied);
+  lacking = applied.Missing(lacking);
   std::vector<crdt::Delta> blanks;
   lacking.ForEachRun([&](const crdt::DotRun& gap) {
     DOVETAIL_MARK("reuse: a blank for the rest of a delta");

@@ -33,7 +33,7 @@ absl::Status ReadStraddling(
 // Empty unless `delta` is a session's, and `applied` has a part of its events.
 // Of very many gaps the rest is left for its next arrival.
 std::vector<crdt::Delta> BlanksFor(const crdt::Delta& delta,
-                                   const crdt::EventSet& applied);
+                                   const Coverage& applied);
 
 }  // namespace dovetail::replica
 

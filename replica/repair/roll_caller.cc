@@ -102,7 +102,7 @@ bool RollCaller::Call(Partition& partition) {
       calls_.size() >= kRollsAtOnce) {
     return false;
   }
-  std::set<crdt::ActorId> about = NodesOf(partition.context().applied);
+  std::set<crdt::ActorId> about = NodesOf(partition.applied().compact());
   about.merge(NodesOf(partition.repair().progress().ahead));
   const std::set<crdt::ActorId>& over = partition.entries().over;
   std::erase_if(about, [&](crdt::ActorId process) {
@@ -134,7 +134,7 @@ void RollCaller::OnQuestion(NodeId from, PartitionId partition,
   links[core_.identity.self] = core_.identity.actor;
   core_.Send(from, partition,
              AnswerRoll(question, {core_.placement.ring(), std::move(links),
-                                   of_members_, mine.context().applied,
+                                   of_members_, mine.applied().compact(),
                                    mine.repair().progress().ahead}));
 }
 
@@ -156,7 +156,7 @@ bool RollCaller::OnAnswer(NodeId from, PartitionId partition,
 bool RollCaller::Conclude(Partition& partition, const RollCall& call) {
   if (partition.repair().lacks_rows()) return false;
   RollCall::Outcome outcome = call.Conclude(
-      partition.context().applied, partition.repair().progress().ahead);
+      partition.applied().compact(), partition.repair().progress().ahead);
   if (outcome.ahead) return false;
   DOVETAIL_MARK_IF("roll: processes are over", !outcome.over.empty());
   partition.entries().over.merge(outcome.over);

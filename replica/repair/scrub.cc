@@ -111,8 +111,37 @@ bool Scrub::Look(Partition& partition, ScrubPlace& place, uint64_t rows,
   }
   if (damaged->empty())
     partition.Note(partition.repair().RecordLiveDots(slice));
+  if (damaged->empty() && partition.state().May(Use::kMint) &&
+      core_.RoomOnDisk().ok()) {
+    const absl::StatusOr<bool> widened = partition.rows().WidenLongLeaves();
+    partition.Note(widened.status());
+    if (widened.value_or(true)) core_.touched.push_back(partition.id());
+  }
   core_.stats.scrubbed_leaves += place.leaf - before.leaf;
   return true;
+}
+
+bool Scrub::RepairFolds(Partition& partition, uint64_t& rows) {
+  FoldTable& table = partition.folds();
+  if (table.empty() || !partition.state().quarantined()) return true;
+  core_.touched.push_back(partition.id());
+  const absl::StatusOr<bool> done =
+      table.RepairSome(partition.state().looks(), rows);
+  if (!done.ok()) ++core_.stats.corruptions;
+  if (done.ok() && !*done) rows = 0;
+  return done.value_or(false) && table.missing().empty();
+}
+
+// One fold in each round, of the next partition that has any.
+void Scrub::LookAtFold() {
+  for (size_t left = core_.partitions.size(); left > 0; --left) {
+    const Partition& partition =
+        *core_.partitions[next_folds_++ % core_.partitions.size()];
+    if (partition.folds().empty() || !partition.state().May(Use::kHold))
+      continue;
+    if (!partition.folds().ScrubNext().ok()) ++core_.stats.corruptions;
+    return;
+  }
 }
 
 bool Scrub::LookAtAll(Partition& partition, uint64_t& rows, Now now) {
@@ -120,6 +149,7 @@ bool Scrub::LookAtAll(Partition& partition, uint64_t& rows, Now now) {
   Pass& pass = passes_[id];
   if (pass.look != partition.state().looks())
     pass = {{}, partition.state().looks()};
+  if (!RepairFolds(partition, rows)) return true;
   while (rows > 0 && !pass.place.at_end()) {
     const ScrubPlace before = pass.place;
     const Next next =
@@ -229,6 +259,7 @@ void Scrub::Round(Now now) {
   LookWhereDue(now);
   const ShardOptions& options = core_.options;
   if (core_.partitions.empty() || options.scrub_rows_per_round == 0) return;
+  LookAtFold();
   uint64_t rows = 0;
   for (const auto& partition : core_.partitions) {
     rows += static_cast<uint64_t>(
@@ -365,6 +396,13 @@ void Scrub::LookAtEntry(const crdt::ObjectId& object) {
 void Scrub::All() {
   for (const auto& partition : core_.partitions) {
     if (partition->state().emptying()) continue;
+    FoldTable& table = partition->folds();
+    table.ClearCache();
+    for (uint64_t left = table.known().dot_count();
+         left > 0 && table.ScrubNext().ok();)
+      --left;
+    uint64_t all = UINT32_MAX;
+    if (!RepairFolds(*partition, all)) continue;
     ScrubPlace place;
     while (!place.at_end()) {
       if (!Look(*partition, place, uint64_t{1} << 20)) break;

@@ -80,8 +80,13 @@ class Scrub final : public ShardPart {
   // to wait for the reader, or for the next round.
   bool LookAtAll(Partition& partition, uint64_t& rows, Now now);
 
+  // The first step out of quarantine. Returns whether the fold table is intact.
+  bool RepairFolds(Partition& partition, uint64_t& rows);
+  void LookAtFold();
+
   ShardCore& core_;
-  size_t partition_ = 0;  // where the slow pass is
+  size_t next_folds_ = 0;  // a partition
+  size_t partition_ = 0;   // where the slow pass is
   ScrubPlace place_;
   std::string index_at_;  // the key from which the pass over the index goes on
   // What this round has yet to look at, and when.

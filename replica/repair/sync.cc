@@ -28,6 +28,14 @@ crdt::EventSet UpToTheLast(const crdt::EventSet& events) {
   return all;
 }
 
+// A peer that is no owner has no fold table, so the folded part of what it
+// holds is listed for it. `durable` may predate a fold, and has to be a subset.
+void AdaptToFolds(const Partition& partition,
+                  const crdt::EventSet& held_by_peer, Summary& summary) {
+  summary.applied.UnionWith(partition.applied().Covered(held_by_peer));
+  summary.durable = partition.log().durable().Covered(summary.applied);
+}
+
 }  // namespace
 
 void Sync::Open(Now now) {
@@ -130,12 +138,12 @@ void Sync::SendSummary(NodeId peer, PartitionId id, bool answer,
   PeerState& state = peers_[{id, peer}];
   state.sent_version = partition.version();
   state.told_of_less = standing != Standing::kComplete;
-  crdt::EventSet applied = partition.context().applied;
+  crdt::EventSet applied = partition.applied().compact();
   if (DOVETAIL_MUTANT("sync: compares contexts")) {
-    applied.UnionWith(partition.context().superseded.dots());
+    applied.UnionWith(partition.context().superseded().dots());
   }
   Summary summary{std::move(applied),
-                  partition.log().durable(),
+                  partition.log().durable().compact(),
                   answer && !DOVETAIL_BUGGIFY("sync: wants no answer"),
                   core_.IsOwner(id),
                   periodic,
@@ -143,6 +151,10 @@ void Sync::SendSummary(NodeId peer, PartitionId id, bool answer,
                   partition.StateDigest(),
                   standing,
                   core_.time.wall_ms};
+  if (!partition.folds().empty())
+    AdaptToFolds(partition,
+                 state.owner ? crdt::EventSet() : state.applied.compact(),
+                 summary);
   if (core_.Supports(peer, Feature::kTokenCheckpoints))
     summary.seals = partition.seals();
   core_.Send(peer, id, std::move(summary));
@@ -161,12 +173,13 @@ void Sync::OnSummary(NodeId from, PartitionId id, const Summary& summary,
   core_.peer_clocks.Heard(from, summary.wall_ms, now);
   if (partition.state().quarantined()) return;
   PeerState& state = peers_[{id, from}];
+  const Coverage theirs(summary.applied, partition.folds());
   DOVETAIL_MARK_IF("sync: a peer has less than it once said",
-                   !state.applied.IsSubsetOf(summary.applied));
+                   !theirs.Covers(state.applied.compact()));
   // Replaced, not joined: a peer that was restored from an old backup has
   // less than it once said.
-  state.applied = summary.applied;
-  state.durable = summary.durable;
+  state.applied = FoldedSet(summary.applied);
+  state.durable = FoldedSet(summary.durable);
   state.heard = true;
   state.owner = summary.pull;
   state.ring = summary.ring;
@@ -183,7 +196,7 @@ void Sync::OnSummary(NodeId from, PartitionId id, const Summary& summary,
 
   // Unite() leaves it alone if nothing can be said of the rows here.
   if (summary.pull && core_.IsOwner(id) && summary.state != Hash128{} &&
-      summary.applied == partition.context().applied &&
+      summary.applied == partition.applied().compact() &&
       summary.state != partition.StateDigest() &&
       !DOVETAIL_MUTANT("sync: equal events are taken for equal rows")) {
     unite_(from, id, now);
@@ -191,19 +204,17 @@ void Sync::OnSummary(NodeId from, PartitionId id, const Summary& summary,
 
   const bool held_back =
       summary.periodic && !DOVETAIL_BUGGIFY("sync: nothing is held back");
-  crdt::EventSet missing =
-      (held_back ? partition.log().settled() : partition.context().applied)
-          .Minus(summary.applied);
+  crdt::EventSet missing = theirs.Missing(
+      held_back ? partition.log().settled() : partition.applied().compact());
   if (DOVETAIL_MUTANT("sync: a peer has all up to its last event")) {
     missing.Subtract(UpToTheLast(summary.applied));
   }
+  DOVETAIL_MARK_IF("sync: what may be on its way is held back",
+                   held_back && missing.empty() &&
+                       !theirs.Covers(partition.applied().compact()));
   DOVETAIL_MARK_IF(
-      "sync: what may be on its way is held back",
-      held_back && missing.empty() &&
-          !partition.context().applied.IsSubsetOf(summary.applied));
-  DOVETAIL_MARK_IF("sync: each lacks something of the other",
-                   !missing.empty() && !summary.applied.IsSubsetOf(
-                                           partition.context().applied));
+      "sync: each lacks something of the other",
+      !missing.empty() && !partition.applied().Covers(summary.applied));
   if (!missing.empty() && summary.pull &&
       !DOVETAIL_BUGGIFY("sync: a summary is answered without deltas")) {
     Stream(from, id, std::move(missing));
@@ -221,7 +232,7 @@ void Sync::Answer(NodeId from, const Partition& partition,
     DOVETAIL_MARK("sync: an owner of before says what it has");
     return SendSummary(from, id, /*answer=*/false, summary.periodic);
   }
-  const bool lacks = !summary.applied.IsSubsetOf(partition.context().applied);
+  const bool lacks = !partition.applied().Covers(summary.applied);
   const bool wants_seals = core_.Supports(from, Feature::kTokenCheckpoints) &&
                            !partition.seals().IsSubsetOf(summary.seals);
   if (!summary.answer || (!lacks && summary.pull && !filled && !wants_seals)) {
@@ -303,8 +314,8 @@ void Sync::ResumeStream(NodeId peer, PartitionId id,
       partition.state().quarantined())
     return;
   Stream(peer, id,
-         missing.Intersect(partition.context().applied)
-             .Minus(state->second.applied));
+         state->second.applied.In(partition.folds())
+             .Missing(partition.applied().Covered(missing)));
 }
 
 void Sync::StreamWaiting(Now now) {
@@ -344,13 +355,17 @@ void Sync::OnUnlogged(NodeId from, PartitionId id,
   peers_[{id, from}].unlogged = unlogged;
   if (unlogged.empty() || !core_.IsOwner(id) || partition.state().quarantined())
     return;
-  const crdt::EventSet lacking = unlogged.Minus(partition.context().applied);
-  if (lacking.empty()) return;
+  const crdt::EventSet lacking = partition.applied().Missing(unlogged);
+  // The fold table comes first (folder.h).
+  if (lacking.empty() ||
+      !FoldsIn(lacking).IsSubsetOf(partition.folds().known()))
+    return;
   crdt::EventSet out_of_reach = lacking;
   for (NodeId owner : core_.OwnersAndBefore(id)) {
     if (owner == from || !core_.IsUp(owner)) continue;
     const PeerState& peer = peers_[{id, owner}];
-    const crdt::EventSet there = peer.applied.Intersect(lacking);
+    // What it has folded it does not stream.
+    const crdt::EventSet there = peer.applied.compact().Intersect(lacking);
     if (there.empty() && peer.heard) continue;
     if (!peer.heard || !there.IsSubsetOf(peer.unlogged)) {
       DOVETAIL_MARK("sync: what one log has lost another may have");
@@ -392,10 +407,10 @@ bool Sync::MayBeSource(NodeId node, PartitionId partition) const {
 bool Sync::HasAllOfWhole(NodeId node, PartitionId partition) const {
   const auto applied_at = [&](NodeId at) -> const crdt::EventSet* {
     if (at == core_.identity.self) {
-      return &core_.Get(partition).context().applied;
+      return &core_.Get(partition).applied().compact();
     }
     const auto peer = peers_.find({partition, at});
-    return peer == peers_.end() ? nullptr : &peer->second.applied;
+    return peer == peers_.end() ? nullptr : &peer->second.applied.compact();
   };
   const crdt::EventSet* const its = applied_at(node);
   if (its == nullptr) return false;
@@ -403,7 +418,8 @@ bool Sync::HasAllOfWhole(NodeId node, PartitionId partition) const {
   return std::none_of(nodes.begin(), nodes.end(), [&](NodeId whole) {
     const crdt::EventSet* const there = applied_at(whole);
     return there != nullptr && core_.IsUp(whole) &&
-           core_.IsProbablyWhole(whole, partition) && !there->IsSubsetOf(*its);
+           core_.IsProbablyWhole(whole, partition) &&
+           !Coverage(*its, core_.Get(partition).folds()).Covers(*there);
   });
 }
 
@@ -446,7 +462,7 @@ void Sync::RoundWith(NodeId peer, Partition& partition, Now now) {
   PeerState& state = peers_[{partition.id(), peer}];
   const bool changed = state.sent_version != partition.version();
   const bool equal =
-      state.heard && state.applied == partition.context().applied;
+      state.heard && state.applied.compact() == partition.applied().compact();
   if (DOVETAIL_BUGGIFY("sync: a round is left out")) return;
   if (!changed && now.steady < state.next_send &&
       !DOVETAIL_BUGGIFY("sync: a summary though nothing changed")) {
@@ -491,7 +507,8 @@ crdt::EventSet Sync::StableEvents(PartitionId partition,
   const Partition& mine = core_.Get(partition);
   // What stands here for owners goes all at once (hints.h).
   if (!core_.IsOwner(partition)) return {};
-  crdt::EventSet stable = hasty ? mine.context().applied : mine.log().durable();
+  crdt::EventSet stable =
+      hasty ? mine.applied().compact() : mine.log().DurableEvents();
   for (NodeId owner : core_.OtherOwners(partition)) {
     if (kept_for == KeptFor::kReachable && !core_.IsUp(owner)) continue;
     const PeerState* peer = WordOf(owner, partition);
@@ -501,7 +518,9 @@ crdt::EventSet Sync::StableEvents(PartitionId partition,
       if (DOVETAIL_MUTANT("truncate: waits for nobody")) continue;
       return {};
     }
-    stable = stable.Intersect(hasty ? peer->applied : peer->durable);
+    stable = (hasty ? peer->applied : peer->durable)
+                 .In(mine.folds())
+                 .Covered(stable);
   }
   return stable;
 }
@@ -512,11 +531,11 @@ Sync::Word Sync::WordOfAny(NodeId node, PartitionId partition) const {
       IsNewerRing(core_.placement.ring(), peer->second.ring)) {
     return {};
   }
-  return {&peer->second.applied, peer->second.standing};
+  return {&peer->second.applied.compact(), peer->second.standing};
 }
 
 std::vector<NodeId> Sync::OutsidersAhead(PartitionId partition) const {
-  const crdt::EventSet& mine = core_.Get(partition).context().applied;
+  const Coverage mine = core_.Get(partition).applied();
   std::vector<NodeId> ahead;
   for (auto peer = peers_.lower_bound({partition, NodeId{}});
        peer != peers_.end() && peer->first.first == partition; ++peer) {
@@ -525,7 +544,7 @@ std::vector<NodeId> Sync::OutsidersAhead(PartitionId partition) const {
       continue;
     }
     const Word word = WordOfAny(node, partition);
-    if (word.events != nullptr && !word.events->IsSubsetOf(mine)) {
+    if (word.events != nullptr && !mine.Covers(*word.events)) {
       ahead.push_back(node);
     }
   }
@@ -545,9 +564,9 @@ uint64_t Sync::LackingOf(PartitionId partition) const {
   crdt::EventSet there;
   for (auto peer = peers_.lower_bound({partition, NodeId{}});
        peer != peers_.end() && peer->first.first == partition; ++peer) {
-    there.UnionWith(peer->second.applied);
+    there.UnionWith(peer->second.applied.compact());
   }
-  return there.Minus(core_.Get(partition).context().applied).dot_count();
+  return core_.Get(partition).applied().Missing(there).dot_count();
 }
 
 uint32_t Sync::CompleteOwnersThatHave(PartitionId partition,
@@ -555,10 +574,11 @@ uint32_t Sync::CompleteOwnersThatHave(PartitionId partition,
   uint32_t owners = 0;
   for (NodeId owner : core_.placement.Owners(partition)) {
     const PeerState* peer = WordOf(owner, partition);
-    const bool has = peer != nullptr &&
-                     (peer->standing == Standing::kComplete ||
-                      DOVETAIL_MUTANT("moves: handed over to who is filled")) &&
-                     events.IsSubsetOf(peer->durable);
+    const bool has =
+        peer != nullptr &&
+        (peer->standing == Standing::kComplete ||
+         DOVETAIL_MUTANT("moves: handed over to who is filled")) &&
+        peer->durable.In(core_.Get(partition).folds()).Covers(events);
     owners += has ? 1 : 0;
   }
   return owners;
@@ -570,8 +590,9 @@ uint32_t Sync::OwnersThatHave(PartitionId partition,
   for (NodeId owner : core_.placement.Owners(partition)) {
     const PeerState* peer = WordOf(owner, partition);
     const bool hasty = DOVETAIL_MUTANT("hints: dropped when applied");
-    const bool has = peer != nullptr &&
-                     events.IsSubsetOf(hasty ? peer->applied : peer->durable);
+    const bool has = peer != nullptr && (hasty ? peer->applied : peer->durable)
+                                            .In(core_.Get(partition).folds())
+                                            .Covers(events);
     owners += has ? 1 : 0;
   }
   return owners;

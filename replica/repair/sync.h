@@ -157,8 +157,8 @@ class Sync final : public ShardPart {
  private:
   // What is known of one peer's replica of one partition.
   struct PeerState {
-    crdt::EventSet applied;
-    crdt::EventSet durable;
+    FoldedSet applied;
+    FoldedSet durable;
     crdt::EventSet unlogged;  // of what this node lacked then, not in its log
     bool heard = false;
     bool owner = false;  // it said that it is one, by `ring`

@@ -10,9 +10,17 @@ namespace dovetail::replica {
 
 void LagMark::Look(const crdt::EventSet& mine, uint64_t version,
                    const crdt::EventSet& theirs, absl::Duration now) {
+  Look(
+      mine, version,
+      [&](const crdt::EventSet& some) { return some.IsSubsetOf(theirs); }, now);
+}
+
+void LagMark::Look(const crdt::EventSet& mine, uint64_t version,
+                   absl::FunctionRef<bool(const crdt::EventSet&)> has,
+                   absl::Duration now) {
   if (!looked_) has_all_until_ = now;  // of before nothing is known
   looked_ = true;
-  level_ = IsLevelAt(version) || mine.IsSubsetOf(theirs);
+  level_ = IsLevelAt(version) || has(mine);
   version_ = version;
   if (level_) {
     has_all_until_ = now;
@@ -20,7 +28,7 @@ void LagMark::Look(const crdt::EventSet& mine, uint64_t version,
     mark_ = {};
     return;
   }
-  if (marked_ && !mark_.IsSubsetOf(theirs)) return;
+  if (marked_ && !has(mark_)) return;
   if (marked_) has_all_until_ = marked_at_;
   marked_ = true;
   mark_ = mine;
@@ -30,8 +38,12 @@ void LagMark::Look(const crdt::EventSet& mine, uint64_t version,
 void Sync::LookAtLag(NodeId peer, const Partition& partition, Now now) {
   const auto it = peers_.find({partition.id(), peer});
   if (it == peers_.end() || !it->second.heard) return;
-  it->second.lag.Look(partition.context().applied, partition.version(),
-                      it->second.applied, now.steady);
+  it->second.lag.Look(
+      partition.applied().compact(), partition.version(),
+      [&](const crdt::EventSet& some) {
+        return it->second.applied.In(partition.folds()).Covers(some);
+      },
+      now.steady);
 }
 
 std::vector<SyncLag> Sync::Lags() const {
@@ -46,12 +58,12 @@ std::vector<SyncLag> Sync::Lags() const {
         ++lag.partitions_unheard;
         continue;
       }
-      const crdt::EventSet& mine = partition->context().applied;
-      if (it->second.lag.IsLevelAt(partition->version()) ||
-          mine.IsSubsetOf(it->second.applied))
+      const crdt::EventSet& mine = partition->applied().compact();
+      const Coverage theirs = it->second.applied.In(partition->folds());
+      if (it->second.lag.IsLevelAt(partition->version()) || theirs.Covers(mine))
         continue;
       ++lag.partitions_behind;
-      lag.events += mine.Minus(it->second.applied).dot_count();
+      lag.events += theirs.Missing(mine).dot_count();
       lag.has_all_until =
           std::min(lag.has_all_until, it->second.lag.has_all_until());
     }

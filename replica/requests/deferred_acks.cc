@@ -7,7 +7,7 @@ namespace dovetail::replica {
 bool DeferredAcks::Defer(NodeId to, PartitionId partition,
                          const crdt::DotRun& events) {
   // Fsyncs for resent deltas would keep a slow replica from catching up.
-  if (core_.Get(partition).log().durable().ContainsRun(events)) return false;
+  if (core_.Get(partition).log().durable().Covers(events)) return false;
   if (!core_.options.deferred_acks ||
       waiting_.size() >= core_.options.requests_in_flight_max) {
     core_.turn_synced = true;
@@ -22,12 +22,12 @@ void DeferredAcks::SendDurable() {
   std::erase_if(waiting_, [this](const auto& ack) {
     const auto& [to, id, events] = ack;
     const Partition& partition = core_.Get(id);
-    if (partition.log().durable().ContainsRun(events)) {
+    if (partition.log().durable().Covers(events)) {
       core_.Send(to, id, Ack{events, true, core_.AnswerStamp()});
       return true;
     }
     // If its turn failed or its partition was dropped, it is sent again.
-    return !partition.context().applied.ContainsRun(events);
+    return !partition.applied().Covers(events);
   });
 }
 

@@ -10,6 +10,7 @@
 #include "crdt/limits.h"
 #include "crdt/types/register.h"
 #include "replica/hash.h"
+#include "replica/partition/leaf_parts.h"
 #include "replica/store/keys.h"
 #include "replica/store/subscribed_index.h"
 
@@ -18,6 +19,12 @@ namespace {
 
 // So many names or entries of an index cost what a row does.
 constexpr size_t kNamesPerRow = 16;
+// Likewise entries of a wide leaf, when they are looked up and when scanned.
+constexpr size_t kLookedUpEntriesPerRow = 2;
+constexpr size_t kScannedEntriesPerRow = 4;
+constexpr size_t kUsualTallyEntryBytes = 13;
+// Intervals of events that a guess goes by: a week of 1,000 starts a day.
+constexpr size_t kGuessedRunsMax = 16'384;
 // Of objects that are sent whole for the sake of leaves that show nothing.
 constexpr size_t kSmallLeavesMax = 32;
 constexpr size_t kWholeBytesMax = 32 << 10;
@@ -74,20 +81,24 @@ absl::Status FollowPage::AddChanges(FollowAnswer::Part& part) {
   named_.clear();
   absl::Status status;
   size_t names = 0;
-  const bool reaches = core_.journal.ForEachOf(
-      part.partition, sought, [&](const Journal::Entry& entry) {
-        entry.ForEachName([&](const Journal::Name& name) {
-          if (++names % kNamesPerRow == 0) ++work_;
-          if (!status.ok() || bytes_ > kPageBytesHardMax) return;
-          if (!keys_.Has(name.bucket, name.key)) return;
-          status = AddName(partition, name, changed);
-        });
-        part.unseen.EraseRun(entry.events);
-        return status.ok() && !IsFull();
-      });
+  // A fold that was too much to open stands for events that are long past.
+  const bool reaches =
+      !HasFolds(sought) &&
+      core_.journal.ForEachOf(
+          part.partition, sought, [&](const Journal::Entry& entry) {
+            entry.ForEachName([&](const Journal::Name& name) {
+              if (++names % kNamesPerRow == 0) ++work_;
+              if (!status.ok() || bytes_ > kPageBytesHardMax) return;
+              if (!keys_.Has(name.bucket, name.key)) return;
+              status = AddName(partition, name, changed);
+            });
+            part.unseen.EraseRun(entry.events);
+            return status.ok() && !IsFull();
+          });
   for (auto& [object, followed] : changed) {
-    if (status.ok() && !ask_.names_only)
-      status = AddHidden(partition, followed);
+    if (ask_.names_only) break;
+    if (status.ok()) status = AddEntries(partition, followed);
+    if (status.ok()) status = AddHidden(partition, followed);
   }
   partition.Note(status);
   DOVETAIL_RETURN_IF_ERROR(status);
@@ -113,24 +124,68 @@ absl::Status FollowPage::AddName(Partition& partition,
                               name.type};
   const auto [it, fresh] = changed.try_emplace(object, FollowedObject{object});
   if (fresh) bytes_ += BytesOfName(object);
-  if (ask_.names_only || !named_.emplace(&it->second, name.path).second) {
-    return absl::OkStatus();
+  if (ask_.names_only) return absl::OkStatus();
+  FollowedObject& followed = it->second;
+  const auto [found, first] = named_.try_emplace({&followed, name.path});
+  Named& named = found->second;
+  if (first) {
+    named.index = followed.leaves.size();
+    DOVETAIL_ASSIGN_OR_RETURN(
+        named.entry_rows,
+        AddLeaf(partition, crdt::Path::FromTrustedBytes(std::string(name.path)),
+                followed));
   }
-  return AddLeaf(partition,
-                 crdt::Path::FromTrustedBytes(std::string(name.path)),
-                 it->second);
+  if (!followed.leaves[named.index].scope) return absl::OkStatus();
+  for (const crdt::Dot dot : name.Dots()) {
+    if (!crdt::IsClient(dot.actor) || !named.dots.insert(dot).second) continue;
+    bytes_ += kUsualTallyEntryBytes;
+    if (named.dots.size() % kLookedUpEntriesPerRow == 0) ++work_;
+  }
+  return absl::OkStatus();
 }
 
-absl::Status FollowPage::AddLeaf(Partition& partition, crdt::Path path,
-                                 FollowedObject& followed) {
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const crdt::Leaf leaf,
-      partition.rows().objects().Get(followed.object, path));
-  FollowedLeaf one{std::move(path), FitForAnswer(leaf)};
+absl::StatusOr<uint64_t> FollowPage::AddLeaf(Partition& partition,
+                                             crdt::Path path,
+                                             FollowedObject& followed) {
+  ObjectRows& rows = partition.rows().objects();
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::Leaf leaf, rows.Get(followed.object, path));
+  const uint64_t entry_rows =
+      crdt::TotalOf(leaf) == nullptr ? 0 : crdt::TotalOf(leaf)->count;
+  FollowedLeaf one{std::move(path)};
+  if (ask_.version == FollowVersion::k1) {
+    DOVETAIL_RETURN_IF_ERROR(
+        ExpandWhole(rows, followed.object, one.path, leaf));
+  } else if (entry_rows > 0) {
+    DOVETAIL_MARK("follow: an excerpt of a wide leaf");
+    leaf.Erase(crdt::kTotalDot);
+    one.scope = {true, {}};
+  }
+  one.leaf = FitForAnswer(leaf);
   const size_t bytes = Weigh(followed.object.type, one.path, one.leaf).bytes;
   bytes_ += bytes;
   work_ += 1 + (bytes >> 10);
   followed.leaves.push_back(std::move(one));
+  return entry_rows;
+}
+
+absl::Status FollowPage::AddEntries(Partition& partition,
+                                    FollowedObject& followed) {
+  for (FollowedLeaf& one : followed.leaves) {
+    if (!one.scope) continue;
+    crdt::Scope named;
+    for (const crdt::Dot dot : named_.at({&followed, one.path.bytes()}).dots)
+      named.spans.push_back({dot, dot});
+    DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf entries,
+                              partition.rows().objects().GetExcerpt(
+                                  followed.object, one.path, named));
+    bytes_ += Weigh(followed.object.type, one.path, entries).bytes -
+              kUsualTallyEntryBytes * entries.size();
+    one.leaf = crdt::Merged(one.leaf, entries);
+    std::erase_if(named.spans, [&](const crdt::DotSpan& span) {
+      return entries.Contains(span.first);
+    });
+    one.scope->spans = std::move(named.spans);
+  }
   return absl::OkStatus();
 }
 
@@ -140,8 +195,11 @@ absl::Status FollowPage::AddLeaf(Partition& partition, crdt::Path path,
 absl::Status FollowPage::AddHidden(Partition& partition,
                                    FollowedObject& followed) {
   DOVETAIL_ASSIGN_OR_RETURN(
-      const ObjectRows::Expiring its,
+      ObjectRows::Expiring its,
       partition.rows().objects().ExpiryOf(followed.object));
+  // Entries that were reset win over nothing.
+  for (const FollowedLeaf& one : followed.leaves)
+    its.leaves -= named_.at({&followed, one.path.bytes()}).entry_rows;
   const bool expires = its.expires_ms != 0;
   const bool hides = its.leaves > its.visible + (expires ? 1 : 0);
   // Of a larger object that is known only if all that it shows has changed.
@@ -163,7 +221,7 @@ absl::Status FollowPage::AddHidden(Partition& partition,
   if (!expires || named_.contains({&followed, time.bytes()})) {
     return absl::OkStatus();
   }
-  return AddLeaf(partition, time, followed);
+  return AddLeaf(partition, time, followed).status();
 }
 
 // --- By comparing ---
@@ -220,6 +278,11 @@ absl::StatusOr<bool> FollowPage::CompareCut(const LeafPlace& from,
   }
   Partition& partition = core_.Get(PartitionOf(
       cut.object.bucket, cut.object.key, core_.placement.partitions()));
+  if (cut.total && ask_.version == FollowVersion::k2) {
+    absl::StatusOr<bool> goes_on = CompareTotal(partition, cut);
+    partition.Note(goes_on.status());
+    return goes_on;
+  }
   absl::StatusOr<Run> run = ReadRun(partition, from, cut.last, ask_.page_bytes);
   partition.Note(run.status());
   DOVETAIL_RETURN_IF_ERROR(run.status());
@@ -235,6 +298,75 @@ absl::StatusOr<bool> FollowPage::CompareCut(const LeafPlace& from,
   return !run->cut_short;
 }
 
+absl::StatusOr<std::optional<crdt::Scope>> FollowPage::RecentWriters(
+    const Partition& partition) {
+  const crdt::EventSet& fetched = ask_.Find(partition.id())->fetched;
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const crdt::EventSet recent,
+      Coverage(fetched, partition.folds())
+          .MissingEvents(partition.applied().compact(), kGuessedRunsMax));
+  work_ += recent.interval_count() / kNamesPerRow;
+  if (HasFolds(recent) ||
+      recent.interval_count() + ask_.writers.size() > 2 * kGuessedRunsMax)
+    return std::nullopt;
+  std::vector<crdt::DotSpan> spans;
+  recent.OfClients().ForEachRun([&spans](const crdt::DotRun& run) {
+    spans.push_back(crdt::DotsOf(run.actor));
+    return true;
+  });
+  for (const crdt::ActorId writer : ask_.writers)
+    spans.push_back(crdt::DotsOf(writer));
+  return crdt::Scope::Of(/*base=*/false, std::move(spans));
+}
+
+// Mostly the totals differ by what has been added since the follower had
+// everything. So those entries are sent, with the hash of the others.
+absl::StatusOr<bool> FollowPage::CompareTotal(Partition& partition,
+                                              const HeldCut& cut) {
+  ObjectRows& rows = partition.rows().objects();
+  const crdt::Path path = crdt::ParseEntryPath(cut.last)->leaf;
+  const auto hash_of = [&](const crdt::Leaf& entries) {
+    return ChangeOfLeaf(rows.KeyOf(cut.object).prefix, path, {}, entries)
+        .sum.low;
+  };
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf held, rows.Get(cut.object, path));
+  work_ += 1 + held.size() / kNamesPerRow;
+  const crdt::Total* const total = crdt::TotalOf(held);
+  const uint64_t hash = total != nullptr
+                            ? total->hash_low
+                            : hash_of(crdt::Outside({true, {}}, held));
+  if (hash == cut.sum) return true;
+
+  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<crdt::Scope> recent,
+                            RecentWriters(partition));
+  FollowedLeaf guess{path};
+  size_t bytes = 0;
+  if (recent) {
+    // A scan is cheaper than more seeks than there are entries.
+    const bool scans = total != nullptr && total->count < recent->spans.size();
+    DOVETAIL_ASSIGN_OR_RETURN(
+        guess.leaf, crdt::ExcerptOf(rows, cut.object, path, held,
+                                    scans ? crdt::Scope::All() : *recent));
+    guess.leaf = crdt::Inside(*recent, guess.leaf);
+    work_ +=
+        (scans ? total->count : recent->spans.size()) / kLookedUpEntriesPerRow;
+    bytes = Weigh(cut.object.type, path, guess.leaf).bytes +
+            2 * crdt::kDotBytesMax * ask_.writers.size();
+  }
+  if (!recent || bytes > 2 * kFollowPageBytesMax) {
+    answer_.next = {cut.object, crdt::EntryPath(path, kBeforeEntries)};
+    return false;
+  }
+  DOVETAIL_MARK("follow: a guess at a wide leaf");
+  guess.rest = hash - hash_of(guess.leaf);
+  guess.scope.emplace();
+  for (const crdt::ActorId writer : ask_.writers)
+    guess.scope->spans.push_back(crdt::DotsOf(writer));
+  bytes_ += BytesOfName(cut.object) + bytes;
+  Finish(partition, {.object = cut.object, .leaves = {std::move(guess)}});
+  return true;
+}
+
 absl::StatusOr<FollowPage::Run> FollowPage::ReadRun(Partition& partition,
                                                     const LeafPlace& from,
                                                     const crdt::Path& last,
@@ -242,27 +374,44 @@ absl::StatusOr<FollowPage::Run> FollowPage::ReadRun(Partition& partition,
   Run run{{from.object, true, from.after, last}};
   std::vector<FollowedLeaf>& leaves = run.followed.leaves;
   ++work_;
-  DOVETAIL_RETURN_IF_ERROR(partition.rows().objects().ScanBetween(
-      from.object, from.after, last,
-      [&](const crdt::Path& path, const crdt::Leaf& leaf) {
-        run.cut_short = leaves.size() >= kPageWorkMax || run.bytes >= bytes_max;
-        if (run.cut_short) return false;
-        leaves.push_back({path, FitForAnswer(leaf)});
-        const LeafWeight weight =
-            Weigh(from.object.type, path, leaves.back().leaf);
-        run.sum += weight.sum;
-        run.bytes += weight.bytes;
-        return true;
-      }));
-  work_ += leaves.size() / 2 + (run.bytes >> 10);
-  if (run.cut_short) run.followed.last = leaves.back().path;
+  crdt::Path end;
+  size_t entries = 0;  // of wide leaves
+  const auto add = [&](const LeafPart& part) {
+    run.cut_short =
+        end != crdt::Path() &&
+        (leaves.size() + entries / kScannedEntriesPerRow >= kPageWorkMax ||
+         run.bytes >= bytes_max);
+    if (run.cut_short) return false;
+    crdt::Leaf fit = FitForAnswer(part.leaf);
+    const LeafWeight weight =
+        Weigh(from.object.type, part.path, fit, ask_.version);
+    run.sum += weight.sum;
+    run.bytes += weight.bytes;
+    end = part.end;
+    if (leaves.empty() || leaves.back().path != part.path) {
+      leaves.push_back({part.path, std::move(fit)});
+      return true;
+    }
+    entries += fit.size();
+    for (const auto& [dot, tally] : fit.entries())
+      leaves.back().leaf.Set(dot, tally);
+    return true;
+  };
+  DOVETAIL_RETURN_IF_ERROR(
+      ForEachLeafPart(partition.rows().objects(), from.object, from.after, last,
+                      ask_.version == FollowVersion::k1 ? WideLeaves::kWhole
+                                                        : WideLeaves::kEntries,
+                      add));
+  work_ +=
+      leaves.size() / 2 + entries / kScannedEntriesPerRow + (run.bytes >> 10);
+  if (run.cut_short) run.followed.last = std::move(end);
   return run;
 }
 
 void FollowPage::Finish(const Partition& partition, FollowedObject followed) {
   std::vector<FollowedLeaf>& leaves = followed.leaves;
   std::sort(leaves.begin(), leaves.end(), IsByPath);
-  const crdt::Superseded& superseded = partition.context().superseded;
+  const crdt::Superseded& superseded = partition.context().superseded();
   if (!superseded.empty() &&
       !DOVETAIL_MUTANT("follow: what is superseded early is not told")) {
     const std::string rows =
@@ -274,7 +423,9 @@ void FollowPage::Finish(const Partition& partition, FollowedObject followed) {
       if (bytes_ > kPageBytesHardMax) return;  // forged tokens made so many
       if (it == leaves.end() || it->path != gone.path) {
         const bool inside =
-            followed.complete && gone.path > followed.after &&
+            followed.complete &&
+            (gone.path > followed.after ||
+             !ScopeBetween(gone.path, followed.after, {}).base) &&
             (followed.last == crdt::Path() || gone.path <= followed.last);
         if (!inside) return;
         it = leaves.insert(it, gone);

@@ -50,8 +50,12 @@ class FollowPage {
   bool IsFull() const;
   absl::Status AddName(Partition& partition, const Journal::Name& name,
                        Changed& changed);
-  absl::Status AddLeaf(Partition& partition, crdt::Path path,
-                       FollowedObject& followed);
+  // Of a wide leaf only the base, in version 2. Returns how many entry rows it
+  // has.
+  absl::StatusOr<uint64_t> AddLeaf(Partition& partition, crdt::Path path,
+                                   FollowedObject& followed);
+  // Adds the named entries to the wide leaves.
+  absl::Status AddEntries(Partition& partition, FollowedObject& followed);
   // Adds what the follower cannot know of an object that no index named.
   absl::Status AddHidden(Partition& partition, FollowedObject& followed);
   absl::StatusOr<Run> ReadRun(Partition& partition, const LeafPlace& from,
@@ -60,12 +64,24 @@ class FollowPage {
   void Finish(const Partition& partition, FollowedObject followed);
   // Returns whether the page goes on.
   absl::StatusOr<bool> CompareCut(const LeafPlace& from, const HeldCut& cut);
+  // The same for a cut that is the total of a wide leaf.
+  absl::StatusOr<bool> CompareTotal(Partition& partition, const HeldCut& cut);
+  // The writers whose entries the follower may lack; nullopt if there are too
+  // many to guess.
+  absl::StatusOr<std::optional<crdt::Scope>> RecentWriters(
+      const Partition& partition);
 
   ShardCore& core_;
   const FollowAsk& ask_;
   FollowAnswer& answer_;
   const SubscribedKeys keys_;
-  std::set<std::pair<const FollowedObject*, absl::string_view>> named_;
+  // The leaves that the journal has named. Of a wide one, also the dots.
+  struct Named {
+    size_t index = 0;  // among the leaves of its object
+    uint64_t entry_rows = 0;
+    std::set<crdt::Dot> dots;
+  };
+  std::map<std::pair<const FollowedObject*, absl::string_view>, Named> named_;
   size_t bytes_ = 0;
   size_t work_ = 0;
 };

@@ -19,12 +19,51 @@ constexpr size_t kFollowWorkPerTurn = 512;
 constexpr size_t kEntriesPerRow = 32;  // of the journal, in time
 constexpr absl::Duration kRestPerRow = absl::Microseconds(8);
 constexpr size_t kFollowsPassedMax = 65'536;
+// A follower that has missed more folded intervals compares.
+constexpr size_t kOpenedRunsMax = 16'384;
+// More than a cursor of version 1 can have, even if each is in two folds.
+constexpr size_t kUnfoldedRunsMax = 2 * kFollowBytesMax / 11;
+constexpr size_t kFoldReadsPerRow = 4;
 
 absl::Status TooManyFollows() {
   return WithRetryAfter(absl::ResourceExhaustedError(
                             "overloaded: too many edge subscriptions and "
                             "watches on this node; try again shortly"),
                         absl::Seconds(1));
+}
+
+// For a follower of version 1, which knows no folds.
+absl::StatusOr<crdt::EventSet> UnfoldedEvents(const Partition& partition) {
+  if (partition.folds().run_count() > kUnfoldedRunsMax) {
+    return absl::UnavailableError(
+        absl::StrCat("partition ", Index(partition.id()),
+                     " has had too many writers for an edge or client of an "
+                     "earlier release; upgrade it"));
+  }
+  return Coverage({}, partition.folds())
+      .MissingEvents(partition.applied().compact(), SIZE_MAX);
+}
+
+// Completes the answer about a partition with folds. `events` are new to the
+// follower.
+absl::Status TellFolds(const FollowAsk& ask, const FollowAsk::Part& asked,
+                       const Partition& partition, FollowAnswer::Part& part) {
+  const Coverage applied = partition.applied();
+  crdt::EventSet own;
+  for (const crdt::ActorId writer : ask.writers) {
+    if (DOVETAIL_MUTANT("folds: a device is not told of its own events")) break;
+    DOVETAIL_ASSIGN_OR_RETURN(const crdt::EventSet folded,
+                              applied.FoldedOf(writer));
+    own.UnionWith(folded);
+  }
+  if (HasFolds(part.events) ||
+      !asked.shown.Minus(own).IsSubsetOf(applied.compact())) {
+    DOVETAIL_MARK("follow: a cursor is replaced");
+    part.applied = applied.compact();
+    part.events = {};
+  }
+  part.events.UnionWith(own);
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -49,6 +88,12 @@ void Follows::Start(FollowRequest request) {
     return Enqueue({{*owner, request.follower},
                     {{}, static_cast<uint64_t>(request.id)},
                     std::move(request.ask)});
+  }
+  if (ask.version != FollowVersion::k1 &&
+      !core_.Supports(*owner, Feature::kFolds)) {
+    return fail(absl::InvalidArgumentError(
+        absl::StrCat(core_.placement.NameOf(*owner),
+                     " supports only version 1 of the call")));
   }
   if (passed_.size() >= kFollowsPassedMax) return fail(TooManyFollows());
   DOVETAIL_MARK("follow: passed on to an owner");
@@ -242,8 +287,12 @@ size_t Follows::Answer(FollowCall call) {
   }
   Unsynced waits{std::move(call), answer.Encode(), {}, core_.stats.fsyncs};
   for (FollowAnswer::Part& part : answer.parts) {
-    if (part.verdict == FollowAnswer::Verdict::kBehind ||
-        part.events.IsSubsetOf(core_.Get(part.partition).log().durable()) ||
+    if (part.verdict == FollowAnswer::Verdict::kBehind) part.events = {};
+    if (part.applied) part.events.UnionWith(*part.applied);
+    // Unfolded for version 1, they would each cost a lookup.
+    if (part.events.client_interval_count() > kOpenedRunsMax)
+      part.events = core_.Get(part.partition).applied().compact();
+    if (core_.Get(part.partition).log().durable().Covers(part.events) ||
         DOVETAIL_MUTANT("follow: answers before it is durable")) {
       continue;
     }
@@ -269,59 +318,98 @@ absl::StatusOr<size_t> Follows::Fill(const FollowAsk& ask,
   FollowPage page(core_, ask, answer);
   std::set<PartitionId> told;
   size_t event_bytes = 0;
+  uint64_t fold_reads = 0;
   for (const FollowAsk::Part& asked : ask.parts) {
     const PartitionId id = asked.partition;
-    if (id != ask.lead && (event_bytes > kFollowEventBytesMax ||
-                           !core_.Owns(id) || !LookAt(id).ok())) {
+    if (id != ask.lead &&
+        (event_bytes > kFollowEventBytesMax || fold_reads > kOpenedRunsMax ||
+         !core_.Owns(id) || !LookAt(id).ok())) {
       continue;
     }
-    FollowAnswer::Part& part = answer.parts.emplace_back(Judge(ask, asked));
-    if (part.verdict == FollowAnswer::Verdict::kTold) told.insert(id);
-    if (part.verdict == FollowAnswer::Verdict::kTold && !ask.compare) {
-      part.unseen = part.events;
-      if (!DOVETAIL_MUTANT("follow: a position without the events beside it")) {
-        part.unseen.UnionWith(asked.unseen);
+    const Partition& partition = core_.Get(id);
+    const uint64_t reads = partition.folds().reads();
+    FollowAnswer::Part& part = answer.parts.emplace_back();
+    DOVETAIL_ASSIGN_OR_RETURN(part, Judge(ask, asked));
+    if (part.verdict == FollowAnswer::Verdict::kTold) {
+      told.insert(id);
+      if (ask.version == FollowVersion::k2 && !partition.folds().empty()) {
+        DOVETAIL_RETURN_IF_ERROR(TellFolds(ask, asked, partition, part));
       }
-      DOVETAIL_RETURN_IF_ERROR(page.AddChanges(part));
+      if (!ask.compare) {
+        if (!DOVETAIL_MUTANT("follow: a position without the events beside it"))
+          part.unseen.UnionWith(asked.unseen);
+        DOVETAIL_RETURN_IF_ERROR(page.AddChanges(part));
+      } else if (ask.version == FollowVersion::k1 || !ask.compare->from) {
+        part.unseen = {};
+      }
     }
-    event_bytes += WireBytesOf(part.events) + WireBytesOf(part.unseen);
+    fold_reads += partition.folds().reads() - reads;
+    event_bytes += WireBytesOf(part.events) + WireBytesOf(part.unseen) +
+                   (part.applied ? WireBytesOf(*part.applied) : 0);
   }
   if (ask.compare && !told.empty()) {
     DOVETAIL_RETURN_IF_ERROR(page.AddDifferences(told));
   }
+  answer.version = ask.version;
   answer.node = core_.identity.self;
   answer.journal = JournalName();
   answer.position = core_.journal.position();
-  return page.work() + event_bytes / 256;
+  return page.work() + event_bytes / 256 + fold_reads / kFoldReadsPerRow;
 }
 
-FollowAnswer::Part Follows::Judge(const FollowAsk& ask,
-                                  const FollowAsk::Part& part) {
+absl::StatusOr<FollowAnswer::Part> Follows::Judge(const FollowAsk& ask,
+                                                  const FollowAsk::Part& part) {
   const PartitionId id = part.partition;
   FollowAnswer::Part judged{id};
   if (part.position != 0) {
     if (ask.journal != JournalName() ||
         !core_.journal.Reaches(id, part.position)) {
-      return {id, FollowAnswer::Verdict::kSendEvents};
+      return FollowAnswer::Part{id, FollowAnswer::Verdict::kSendEvents};
     }
     core_.journal.ForEachAfter(id, part.position, [&](const auto& entry) {
       judged.events.InsertRun(entry.events);
       return true;
     });
+    judged.unseen = judged.events.Minus(FoldsIn(judged.events));
+    if (ask.version == FollowVersion::k1) judged.events = judged.unseen;
     return judged;
   }
-  const crdt::EventSet& applied = core_.Get(id).context().applied;
-  crdt::EventSet lacking = part.shown.Minus(applied);
-  lacking.Subtract(core_.Get(id).seals());
-  if (lacking.empty() || DOVETAIL_MUTANT("follow: any owner answers")) {
-    judged.events = applied.Minus(part.shown);
-    return judged;
+  const Partition& partition = core_.Get(id);
+  crdt::EventSet applied = partition.applied().compact();
+  if (ask.version == FollowVersion::k1) {
+    DOVETAIL_ASSIGN_OR_RETURN(applied, UnfoldedEvents(partition));
   }
+  crdt::EventSet needed = part.shown.Minus(applied);
+  needed.UnionWith(part.required);
+  crdt::EventSet lacking =
+      partition.applied().Missing(needed).Minus(partition.seals());
+  // A failed lookup must not pass for lost events.
+  DOVETAIL_RETURN_IF_ERROR(partition.state().Allows(Use::kHold));
+  if (!lacking.empty() && !DOVETAIL_MUTANT("follow: any owner answers"))
+    return Behind(ask, id, std::move(lacking));
+  judged.unseen = judged.events = applied.Minus(part.shown);
+  if (HasFolds(judged.events) && (!ask.compare || ask.compare->from)) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        judged.unseen,
+        Coverage(part.shown, partition.folds())
+            .MissingEvents(judged.events,
+                           DOVETAIL_BUGGIFY("follow: few folds are opened")
+                               ? 1
+                               : kOpenedRunsMax));
+  }
+  return judged;
+}
+
+FollowAnswer::Part Follows::Behind(const FollowAsk& ask, PartitionId id,
+                                   crdt::EventSet lacking) {
   DOVETAIL_MARK("follow: an owner is behind its follower");
   for (const NodeId peer : core_.OwnersAndBefore(id)) {
     if (core_.IsUp(peer)) pull_(peer, id);
   }
-  judged = {id, FollowAnswer::Verdict::kBehind, std::move(lacking)};
+  FollowAnswer::Part judged{id, FollowAnswer::Verdict::kBehind,
+                            std::move(lacking)};
+  if (ask.version == FollowVersion::k2 && HasFolds(judged.events))
+    judged.applied = core_.Get(id).applied().compact();
   if (!core_.placement.moves()) {
     const absl::Span<const NodeId> owners = core_.placement.Owners(id);
     judged.owners.assign(owners.begin(), owners.end());
@@ -332,7 +420,7 @@ FollowAnswer::Part Follows::Judge(const FollowAsk& ask,
 void Follows::ReleaseSynced() {
   for (Unsynced& it : std::exchange(unsynced_, {})) {
     std::erase_if(it.events, [this](const auto& of) {
-      return of.second.IsSubsetOf(core_.Get(of.first).log().durable());
+      return core_.Get(of.first).log().durable().Covers(of.second);
     });
     // The first fsync may have begun before the answer was made.
     if (!it.events.empty() && core_.stats.fsyncs < it.since + 2) {

@@ -81,7 +81,11 @@ class Follows final : public ShardPart {
   // Returns how much work it was (follow_page.h).
   size_t Answer(FollowCall call);
   absl::StatusOr<size_t> Fill(const FollowAsk& ask, FollowAnswer& answer);
-  FollowAnswer::Part Judge(const FollowAsk& ask, const FollowAsk::Part& part);
+  // With kTold, `unseen` has the events beyond `shown`.
+  absl::StatusOr<FollowAnswer::Part> Judge(const FollowAsk& ask,
+                                           const FollowAsk::Part& part);
+  FollowAnswer::Part Behind(const FollowAsk& ask, PartitionId id,
+                            crdt::EventSet lacking);
   void ReleaseSynced();
   void Reply(const FollowCall& call, absl::StatusOr<std::string> answer);
   void EndPassed(uint64_t sequence, absl::StatusOr<std::string> answer);

@@ -57,6 +57,7 @@ absl::StatusOr<bool> HasOlderValue(ObjectRows& rows,
   constexpr size_t kLeavesMax = 1000;
   const auto is_older = [&id](const crdt::Leaf::Entry& entry) {
     const auto& [dot, payload] = entry;
+    if (dot == crdt::kTotalDot) return false;
     // A counter entry keeps its dot when the expiry resets it.
     const auto* const tally = std::get_if<crdt::Tally>(&payload);
     if (tally != nullptr &&
@@ -66,14 +67,23 @@ absl::StatusOr<bool> HasOlderValue(ObjectRows& rows,
                ? IsEarlierEvent(dot.counter, id.first.counter)
                : crdt::KindOf(dot.actor) != crdt::KindOf(id.first.actor);
   };
+  std::vector<crdt::Path> wide;
   bool found = false;
   size_t leaves = 0;
   DOVETAIL_RETURN_IF_ERROR(rows.Scan(
       object, {}, {}, [&](const crdt::Path& path, const crdt::Leaf& leaf) {
         found =
             !path.IsExpiry() && std::ranges::any_of(leaf.entries(), is_older);
+        if (crdt::TotalOf(leaf) != nullptr) wide.push_back(path);
         return !found && ++leaves < kLeavesMax;
       }));
+  for (size_t i = 0; i < wide.size() && !found; ++i) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const crdt::Leaf own,
+        rows.GetExcerpt(object, wide[i],
+                        {false, {crdt::DotsOf(id.first.actor)}}));
+    found = std::ranges::any_of(own.entries(), is_older);
+  }
   return found;
 }
 
@@ -89,8 +99,7 @@ absl::StatusOr<MutateOutcome> OfflineWrite::Run(
       crdt::SessionDelta built,
       crdt::BuildSessionDelta(operations_, id_, stamp, crdt::Effort::kLimited));
   FindTargets(built.not_observed);
-  if (!built.delta ||
-      partition_.context().applied.ContainsRun(built.delta->events)) {
+  if (!built.delta || partition_.applied().Covers(built.delta->events)) {
     DOVETAIL_RETURN_IF_ERROR(FindTooLateAgain());
     return apply();
   }
@@ -134,7 +143,7 @@ absl::Status OfflineWrite::CheckSizes() const {
     return leaf.path.IsExpiry() ||
            std::ranges::all_of(leaf.store.Dots(), [&](crdt::Dot dot) {
              return !delta_.events.Contains(dot) ||
-                    partition_.context().superseded.Contains(row, dot);
+                    partition_.context().superseded().Contains(row, dot);
            });
   };
   if (std::ranges::all_of(delta_.leaves, is_overwritten))

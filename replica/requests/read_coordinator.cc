@@ -88,9 +88,10 @@ std::optional<absl::StatusOr<ReadReply>> ReadCoordinator::AnswerHere(
                       options.durability.value_or(Durability::kWal)),
       *std::move(result)};
   if (request.session) {
-    reply.session = SessionToken{
-        core_.placement.partitions(), partition,
-        sealer_.Shorten(partition, mine.context().applied), core_.clock.last()};
+    reply.session =
+        SessionToken{core_.placement.partitions(), partition,
+                     sealer_.Shorten(partition, mine.applied().compact()),
+                     core_.clock.last()};
   }
   return reply;
 }
@@ -144,9 +145,8 @@ void ReadCoordinator::Start(Asker asker, const RequestOptions& options,
         core_.StandingOf(partition) == Standing::kComplete ||
         DOVETAIL_MUTANT("moves: who is filled is read as if it had all")));
   const Partition& mine = core_.Get(partition);
-  const bool covered =
-      !request.session ||
-      MissingAt(mine.context(), mine.seals(), request.session->events).empty();
+  const bool covered = !request.session ||
+                       mine.MissingOfSession(request.session->events).empty();
   if (set->required() == 1 && request.only.empty() && mine_counts &&
       mine_is_enough && covered &&
       !DOVETAIL_BUGGIFY("read: one replica by the long way")) {
@@ -207,13 +207,15 @@ void ReadCoordinator::Launch(Job&& job) {
                 IsInconclusive(job);
   if (job.session) {
     const Partition& mine = core_.Get(job.partition);
-    job.session->answered = AppliedAt(mine.context(), mine.seals());
+    job.session->answered =
+        FoldedSet(AppliedAt(mine.context().compact(), mine.seals()));
     job.session->again_at = absl::InfiniteDuration();
   }
   job.not_asked = job.others;
   job.refused.clear();
   job.different.clear();
   job.same.reset();
+  job.postponed_at.reset();
   const uint64_t sequence = next_sequence_++;
   Job& placed =
       jobs_.emplace_hint(jobs_.end(), sequence, std::move(job))->second;
@@ -276,11 +278,13 @@ void ReadCoordinator::Ask(uint64_t sequence, Job& job, NodeId peer) {
 }
 
 void ReadCoordinator::Send(uint64_t sequence, const Job& job, NodeId peer) {
-  core_.Send(
-      peer, job.partition,
-      ReadQuery{
-          {core_.identity.actor, sequence}, job.spec, job.digest, job.several},
-      job.dear ? job.options.client : ClientTag::kNone);
+  core_.Send(peer, job.partition,
+             ReadQuery{{core_.identity.actor, sequence},
+                       job.spec,
+                       job.digest,
+                       job.several,
+                       job.entries_from()},
+             job.dear ? job.options.client : ClientTag::kNone);
 }
 
 void ReadCoordinator::Replace(Jobs::iterator it, NodeId peer,
@@ -325,7 +329,7 @@ void ReadCoordinator::OnQuery(NodeId from, PartitionId partition,
     return core_.Send(from, partition, std::move(answer));
   }
   absl::StatusOr<LeafPage> page =
-      valid.ok() ? LocalPage(partition, query.spec) : valid;
+      valid.ok() ? LocalPage(partition, query.spec, query.entries_from) : valid;
   if (!page.ok()) {
     DOVETAIL_MARK("read: an owner cannot answer");
     answer.status = page.status();
@@ -364,7 +368,7 @@ void ReadCoordinator::OnAnswer(NodeId from, PartitionId partition,
     if (answer.status.ok()) return;  // it is asked again
   }
   if (answer.status.ok() && !answer.same) {
-    answer.status = CheckPage(job.spec, answer.page);
+    answer.status = CheckPage(job.spec, answer.page, job.entries_from());
     core_.stats.corruptions += answer.status.ok() ? 0 : 1;
   }
   if (answer.status.ok() && !core_.placement.moves() && !job.only &&
@@ -382,11 +386,12 @@ void ReadCoordinator::OnAnswer(NodeId from, PartitionId partition,
   }
   if (!answer.same && !DOVETAIL_MUTANT("read: another answer is not joined")) {
     job.different.emplace_back(
-        from, Answer{std::move(answer.page), std::move(answer.context),
-                     answer.standing == Standing::kComplete});
+        from, ReplicaPage{std::move(answer.page),
+                          FoldedContext(std::move(answer.context)),
+                          answer.standing == Standing::kComplete});
   } else if (job.several) {
     if (!job.same) job.same.emplace();
-    job.same->UnionWith(answer.context);
+    job.same->UnionWith(FoldedContext(std::move(answer.context)));
   }
   Count(job, from, answer.standing);
   if (VerdictOf(job) == Verdict::kMet) return Finish(it);
@@ -412,6 +417,7 @@ bool ReadCoordinator::MayEndOnDisk(const ReadTicket& ticket) const {
   const auto it = jobs_.find(ticket.sequence);
   return it != jobs_.end() &&
          (!it->second.different.empty() || it->second.session ||
+          it->second.windows != nullptr ||
           std::holds_alternative<ForRemoval>(it->second.asker));
 }
 
@@ -423,11 +429,11 @@ bool ReadCoordinator::IsInconclusive(const Job& job) {
 void ReadCoordinator::FinishForRemoval(Jobs::iterator it) {
   const Job& job = it->second;
   crdt::EventSet missing;
-  if (job.same && IsInconclusive(job)) missing = job.same->applied;
+  if (job.same && IsInconclusive(job)) missing = job.same->compact().applied;
   for (const auto& [peer, answer] : job.different) {
-    missing.UnionWith(answer.context.applied);
+    missing.UnionWith(answer.context.compact().applied);
   }
-  missing.Subtract(core_.Get(job.partition).context().applied);
+  missing = core_.Get(job.partition).applied().Missing(missing);
   removal_results_[std::get<ForRemoval>(job.asker).sequence] =
       std::move(missing);
   EraseJob(it, job.patience);
@@ -438,22 +444,13 @@ void ReadCoordinator::Finish(Jobs::iterator it) {
   if (std::holds_alternative<ForRemoval>(job.asker))
     return FinishForRemoval(it);
   if (!Covered(job)) return AskMore(it);
-  LeafPage page;
-  if (job.different.empty()) {
-    page = std::move(job.page);
-  } else {
-    DOVETAIL_MARK("read: replicas differ");
-    ++core_.stats.read_mismatches;
-    absl::StatusOr<LeafPage> joined = JoinPages(job);
-    if (!joined.ok()) return Fail(it, joined.status());
-    page = *std::move(joined);
-    for (const auto& [peer, answer] : job.different) {
-      nudge_(peer, job.partition);
-    }
-    if (std::holds_alternative<ForReaper>(job.asker)) {
-      return Fail(it, absl::UnavailableError("replicas differ"));
-    }
+  std::optional<LeafPage> resolved;
+  if (!job.different.empty() || job.windows != nullptr ||
+      (job.spec.want_token && crdt::CountHiddenEntries(job.page) > 0)) {
+    resolved = Resolve(it);
+    if (!resolved) return;
   }
+  const LeafPage& page = resolved ? *resolved : job.page;
   crdt::StoreView view(page.leaves);
   const uint64_t asked_for = std::exchange(job.spec.limit, job.limit);
   absl::StatusOr<crdt::ReadResult> result =
@@ -464,7 +461,7 @@ void ReadCoordinator::Finish(Jobs::iterator it) {
   result->more = result->more || cut;
   if (cut && ShowsNothing(job.spec, result->view)) {
     DOVETAIL_MARK("read: a page of nothing but removed elements");
-    return PassOver(it, page);
+    return PassOver(it, page.end);
   }
   if (!job.inspects) {
     const std::vector<NodeId>& answered = job.tally.succeeded();
@@ -478,7 +475,7 @@ void ReadCoordinator::Finish(Jobs::iterator it) {
         CheckAbsence(job.partition, job.spec, result->view, whole);
     if (!absence.ok() && AwaitOwner(it)) {
       DOVETAIL_MARK("read: stand-ins show nothing, so it waits for an owner");
-      if (job.different.empty()) job.page = std::move(page);
+
       return;
     }
     if (!absence.ok()) return Fail(it, std::move(absence));
@@ -533,6 +530,12 @@ void ReadCoordinator::OnTimers(Now now) {
       Fail(it, DeadlineOf(job));
     } else if (job.session && job.session->again_at <= now.steady) {
       AskAgain(it);
+    } else if (job.postponed_at && VerdictOf(job) == Verdict::kMet) {
+      DOVETAIL_TELL("read: resumed", 0, Index(job.partition),
+                    crdt::ActorBits(core_.identity.actor), *sequence);
+      job.hedge_at = job.patience.deadline;
+      SetAlarm(*sequence, job);
+      Finish(it);
     } else {
       Hedge(*sequence, job, now);
       SetAlarm(*sequence, job);

@@ -34,6 +34,11 @@
 // is asked too, this node catches up, and all is asked again after a while. So
 // contexts are needed even with equal pages: they say what was applied.
 //
+// The totals of wide leaves (crdt/wide_leaf.h) cannot be joined. If they
+// differ, the page of a replica that has all events of the others is the
+// answer, and the coordinator pulls until its own is. If that takes too long,
+// the entries are joined window by window (crdt/entry_window.h).
+//
 // Pages of a large collection end at different places on different replicas.
 // The joined page ends at the least of them: beyond it, some replica has said
 // nothing, and silence is not absence. A page of nothing but removed elements
@@ -45,15 +50,19 @@
 #include <functional>
 #include <list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "crdt/entry_window.h"
 #include "crdt/query.h"
 #include "replica/partition/object_rows.h"
 #include "replica/requests/alarms.h"
+#include "replica/requests/forwarder.h"
+#include "replica/requests/page_join.h"
 #include "replica/requests/quorum.h"
 #include "replica/requests/replica_set.h"
 #include "replica/requests/sealer.h"
@@ -67,11 +76,12 @@ class ReadCoordinator final : public ShardPart {
  public:
   // `nudge(peer, partition)` asks for a sync with a replica found to differ,
   // `pull(peer, partition)` asks a peer for what is missing here.
-  ReadCoordinator(ShardCore& core, Sealer& sealer,
+  ReadCoordinator(ShardCore& core, Sealer& sealer, Forwarder& forwarder,
                   std::function<void(NodeId, PartitionId)> nudge,
                   std::function<void(NodeId, PartitionId)> pull)
       : core_(core),
         sealer_(sealer),
+        forwarder_(forwarder),
         nudge_(std::move(nudge)),
         pull_(std::move(pull)) {}
 
@@ -124,17 +134,11 @@ class ReadCoordinator final : public ShardPart {
   }
 
  private:
-  struct Answer {
-    crdt::LeafPage page;
-    crdt::Context context;
-    // Its rows are those of its events, as far as is known.
-    bool exact = false;
-  };
   // Of a read with a session.
   struct Session {
-    Session() {}              // clang 14 refuses emplace() without it, here
-    SessionToken seen;        // what the answer has to show
-    crdt::EventSet answered;  // E and seals of those who have answered
+    Session() {}         // clang 14 refuses emplace() without it, here
+    SessionToken seen;   // what the answer has to show
+    FoldedSet answered;  // E and seals of those who have answered
     // What pages that showed nothing and were passed over have told.
     crdt::EventSet passed_over;
     uint64_t missing = 0;  // events that those who answered did not have
@@ -169,14 +173,21 @@ class ReadCoordinator final : public ShardPart {
     std::vector<NodeId> not_asked;
     // Those that could not answer then: they may be able to by and by.
     std::vector<NodeId> refused;
-    std::vector<std::pair<NodeId, Answer>> different;
+    std::vector<std::pair<NodeId, ReplicaPage>> different;
     // What those know whose page equals `page`, united: one page under several
     // contexts joins to that page under their union. Kept if `several`.
-    std::optional<crdt::Context> same;
+    std::optional<FoldedContext> same;
     // Two others or more must answer, or may have to; or there is a session.
     bool several = false;
     std::optional<Session> session;
     absl::Status last_error;
+    // Since then all have answered, and it waits for this node to catch up.
+    std::optional<absl::Duration> postponed_at;
+    std::unique_ptr<crdt::WindowedPage> windows;  // mostly null
+
+    std::optional<crdt::Dot> entries_from() const {
+      return windows == nullptr ? std::nullopt : windows->next();
+    }
   };
   using Jobs = std::map<uint64_t, Job>;
 
@@ -220,7 +231,7 @@ class ReadCoordinator final : public ShardPart {
       const Asker& asker, const RequestOptions& options, PartitionId partition,
       const ReadRequest& request);
   // Whether those who have answered cover the session.
-  static bool Covered(const Job& job);
+  bool Covered(const Job& job) const;
   // They do not: asks who was not asked, or everybody again after a while.
   void AskMore(Jobs::iterator job);
   void ScheduleAskingAgain(Now now);
@@ -238,19 +249,28 @@ class ReadCoordinator final : public ShardPart {
   static bool IsInconclusive(const Job& job);
   void Fail(Jobs::iterator job, absl::Status why);
   // Goes on after a page that shows nothing.
-  void PassOver(Jobs::iterator job, const crdt::LeafPage& page);
+  void PassOver(Jobs::iterator job, const crdt::Path& end);
   void LaunchNextPages(Now now);
   void StartAnew(Job job, Now now);
-  absl::StatusOr<crdt::LeafPage> JoinPages(const Job& job);
-  static std::optional<crdt::Path> UnitePages(crdt::LeafPage& mine,
-                                              const crdt::LeafPage& theirs);
+  // The page that the answers come to. Nullopt: the read has failed, waits or
+  // asks again, and `job` is no longer valid.
+  std::optional<crdt::LeafPage> Resolve(Jobs::iterator job);
+  std::optional<crdt::LeafPage> ResolveDifferent(Jobs::iterator job);
+  // Nullopt: totals differ, and no page is the newest.
+  absl::StatusOr<std::optional<crdt::LeafPage>> JoinAnswers(const Job& job);
+  // Calls Finish again in a moment.
+  void Postpone(Jobs::iterator job);
+  void NextWindow(Jobs::iterator job);
+  // For a node without the fold table. False: no owner can take the read.
+  bool LeaveToOwner(Jobs::iterator job);
   // Has the row looked at there and here.
   void HaveLookedAt(NodeId peer, PartitionId partition,
                     const std::string& row_key);
   // E, and what is superseded of the object: what its leaves are joined under.
   crdt::Context ContextOf(PartitionId partition, const crdt::ObjectId& object);
-  absl::StatusOr<crdt::LeafPage> LocalPage(PartitionId partition,
-                                           const crdt::ReadSpec& spec);
+  absl::StatusOr<crdt::LeafPage> LocalPage(
+      PartitionId partition, const crdt::ReadSpec& spec,
+      std::optional<crdt::Dot> entries_from);
   // Sets the page of the job, and its digest.
   absl::Status TakeLocalPage(Job& job);
   // Whether the local page has that digest, as far as a row in memory shows.
@@ -263,6 +283,7 @@ class ReadCoordinator final : public ShardPart {
 
   ShardCore& core_;
   Sealer& sealer_;
+  Forwarder& forwarder_;
   std::function<void(NodeId, PartitionId)> nudge_;
   std::function<void(NodeId, PartitionId)> pull_;
   Jobs jobs_;
@@ -276,7 +297,8 @@ class ReadCoordinator final : public ShardPart {
 
 // InvalidArgument unless every leaf is one that such a read may come upon, and
 // the page ends where it can go on.
-absl::Status CheckPage(const crdt::ReadSpec& spec, const crdt::LeafPage& page);
+absl::Status CheckPage(const crdt::ReadSpec& spec, const crdt::LeafPage& page,
+                       std::optional<crdt::Dot> entries_from);
 
 // A hash of everything in a page that a reader could tell apart.
 Hash128 DigestOf(crdt::Type type, const crdt::LeafPage& page);

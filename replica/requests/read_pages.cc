@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
+#include "crdt/dot_codec.h"
 #include "crdt/hooks.h"
 #include "replica/hash.h"
 #include "replica/requests/read_coordinator.h"
@@ -25,6 +26,11 @@ namespace {
 // Up to so many elements or fields a page grows by itself; as many as fit into
 // a reply come to less, if they are not tiny.
 constexpr uint64_t kPassOverLimitMax = 1 << 16;
+
+// A read waits for its coordinator to catch up about as long as the entries
+// would take to join.
+constexpr absl::Duration kJoinTimePerEntry = absl::Microseconds(2);
+constexpr absl::Duration kPostponedMin = absl::Microseconds(250);
 
 // `spec` from after the unit that a page of it ended with; nullopt if that is
 // no unit of what was read, or none that comes after where it began.
@@ -57,42 +63,6 @@ std::optional<crdt::ReadSpec> SpecAfter(crdt::ReadSpec spec,
   return spec;
 }
 
-// A page that grows by those of others. `known`: all that the owners of the
-// pages so far know of the object.
-struct Joined {
-  ObjectKey key;
-  LeafPage page;
-  crdt::Context known;
-
-  [[nodiscard]] crdt::JoinResult Add(const LeafPage& theirs,
-                                     const crdt::Context& context) {
-    if (theirs.truncated && (!page.truncated || theirs.end < page.end)) {
-      page.truncated = true;
-      page.end = theirs.end;
-    }
-    const crdt::JoinResult result =
-        DOVETAIL_MUTANT("read: joins under the events alone")
-            ? crdt::Join(page.leaves, known.applied, theirs.leaves,
-                         context.applied)
-            : crdt::JoinLeaves(
-                  page.leaves, known, theirs.leaves, context,
-                  [&](const crdt::Path& path) { return key.LeafKey(path); });
-    known.UnionWith(context);
-    return result;
-  }
-
-  // Takes away what only some have said something about.
-  void CutAtEnd() {
-    if (!page.truncated) return;
-    DOVETAIL_MARK("read: the joined page ends at the least end");
-    crdt::Store cut;
-    for (const auto& [path, leaf] : page.leaves.children()) {
-      if (page.Covers(path)) cut.Set(path, leaf);
-    }
-    page.leaves = std::move(cut);
-  }
-};
-
 constexpr size_t kUsualPageBytes = 512;
 
 // DigestOf the page that has all of its leaves: a row encodes them alike.
@@ -116,15 +86,19 @@ Hash128 DigestOf(crdt::Type type, const LeafPage& page) {
     out.Bytes(path.bytes());
     crdt::AppendLeaf(out, crdt::LeafTypeOf(type, path.bytes()), leaf);
   }
+  if (page.entries_end) crdt::AppendDot(out, *page.entries_end);
   return HashBytes(bytes);
 }
 
 // A page is a peer's word: before anything trusts its paths, each must be that
 // of a leaf that was read, with payloads of that leaf's type, and it must end
 // where the read can go on.
-absl::Status CheckPage(const crdt::ReadSpec& spec, const LeafPage& page) {
+absl::Status CheckPage(const crdt::ReadSpec& spec, const LeafPage& page,
+                       std::optional<crdt::Dot> entries_from) {
   const crdt::Type type = spec.object.type;
-  if (page.truncated && !SpecAfter(spec, page.end)) {
+  if ((page.truncated && !SpecAfter(spec, page.end)) ||
+      (page.entries_end &&
+       (!entries_from || page.entries_end <= entries_from))) {
     return absl::InvalidArgumentError(
         "a peer answered with a page that ends outside the range of the read");
   }
@@ -138,6 +112,9 @@ absl::Status CheckPage(const crdt::ReadSpec& spec, const LeafPage& page) {
         crdt::ParseLeafPath(type, path.bytes());
     if (!parsed.ok()) return parsed.status();
     for (const crdt::Leaf::Entry& entry : leaf.entries()) {
+      if (entry.first == crdt::kTotalDot && !entries_from &&
+          crdt::HasTallies(parsed->leaf_type))
+        continue;
       if (!crdt::PayloadMatches(parsed->leaf_type, entry.second)) {
         return absl::InvalidArgumentError(
             "a peer returned a payload of the wrong type");
@@ -148,11 +125,17 @@ absl::Status CheckPage(const crdt::ReadSpec& spec, const LeafPage& page) {
 }
 
 absl::StatusOr<LeafPage> ReadCoordinator::LocalPage(
-    PartitionId partition, const crdt::ReadSpec& spec) {
+    PartitionId partition, const crdt::ReadSpec& spec,
+    std::optional<crdt::Dot> entries_from) {
   Partition& mine = core_.Get(partition);
   DOVETAIL_RETURN_IF_ERROR(core_.MayAnswer(partition));
   absl::StatusOr<LeafPage> page =
       crdt::CollectPage(mine.rows().objects(), spec);
+  if (page.ok() && entries_from) {
+    absl::Status opened = crdt::OpenWindow(mine.rows().objects(), spec.object,
+                                           *entries_from, *page);
+    if (!opened.ok()) page = std::move(opened);
+  }
   if (!page.ok() && absl::IsDataLoss(page.status())) {
     ++core_.stats.corruptions;
     mine.Note(page.status());
@@ -175,13 +158,15 @@ absl::Status ReadCoordinator::TakeLocalPage(Job& job) {
   const crdt::Type type = job.spec.object.type;
   const std::optional<SmallRow> row = RowOfWholePage(job.partition, job.spec);
   // Damage is reported by the long way.
-  if (auto leaves = row ? row->Leaves(type) : std::nullopt) {
+  if (auto leaves =
+          row && job.windows == nullptr ? row->Leaves(type) : std::nullopt) {
     job.page = {};
     job.page.leaves = *std::move(leaves);
     job.digest = DigestOfRow(*row);
     return absl::OkStatus();
   }
-  DOVETAIL_ASSIGN_OR_RETURN(job.page, LocalPage(job.partition, job.spec));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      job.page, LocalPage(job.partition, job.spec, job.entries_from()));
   job.digest = DigestOf(type, job.page);
   return absl::OkStatus();
 }
@@ -189,47 +174,18 @@ absl::Status ReadCoordinator::TakeLocalPage(Job& job) {
 bool ReadCoordinator::IsSameInMemory(PartitionId partition,
                                      const ReadQuery& query) {
   const std::optional<SmallRow> row = RowOfWholePage(partition, query.spec);
-  return row && DigestOfRow(*row) == query.digest;
+  return row && !query.entries_from && DigestOfRow(*row) == query.digest;
 }
 
 crdt::Context ReadCoordinator::ContextOf(PartitionId partition,
                                          const crdt::ObjectId& object) {
-  const crdt::Context& all = core_.Get(partition).context();
+  const crdt::Context& all = core_.Get(partition).context().compact();
   crdt::Context context{all.applied, {}};
   if (!all.superseded.empty()) {
     const std::string begin = core_.KeyOf(partition, object).prefix;
     context.superseded = all.superseded.Between(begin, RangeEnd(begin));
   }
   return context;
-}
-
-// Pages of two replicas that have applied the same events: what only one of
-// them holds nobody has removed, so the other has lost it. All is kept. Returns
-// where they differ first.
-std::optional<crdt::Path> ReadCoordinator::UnitePages(LeafPage& mine,
-                                                      const LeafPage& theirs) {
-  std::optional<crdt::Path> differs;
-  const auto look = [&](const crdt::Path& path) {
-    const crdt::Leaf* const here = mine.leaves.Find(path);
-    const crdt::Leaf* const there = theirs.leaves.Find(path);
-    const bool same = here != nullptr && there != nullptr && *here == *there;
-    if (same || !mine.Covers(path) || !theirs.Covers(path)) return;
-    if (!differs || path < *differs) differs = path;
-  };
-  for (const auto& [path, leaf] : mine.leaves.children()) look(path);
-  for (const auto& [path, leaf] : theirs.leaves.children()) look(path);
-  for (const auto& [path, leaf] : theirs.leaves.children()) {
-    crdt::Leaf all = leaf;
-    if (const crdt::Leaf* const here = mine.leaves.Find(path)) {
-      for (const auto& [dot, payload] : here->entries()) all.Set(dot, payload);
-    }
-    mine.leaves.Set(path, std::move(all));
-  }
-  if (theirs.truncated && (!mine.truncated || theirs.end < mine.end)) {
-    mine.truncated = true;
-    mine.end = theirs.end;
-  }
-  return differs;
 }
 
 // One of the two has a damaged disk, which no checksum may tell. Whoever is
@@ -247,63 +203,166 @@ void ReadCoordinator::HaveLookedAt(NodeId peer, PartitionId partition,
                         {AskRows{row, kPrintBytesWhole, {}}}});
 }
 
-absl::StatusOr<LeafPage> ReadCoordinator::JoinPages(const Job& job) {
+absl::StatusOr<std::optional<LeafPage>> ReadCoordinator::JoinAnswers(
+    const Job& job) {
+  const Partition& mine = core_.Get(job.partition);
   // The local page anew: it and the context it is joined under must be of one
   // moment, and replicas only grow.
-  std::vector<Answer> states(1);
-  DOVETAIL_ASSIGN_OR_RETURN(states.front().page,
-                            LocalPage(job.partition, job.spec));
-  states.front().context = ContextOf(job.partition, job.spec.object);
-  states.front().exact = core_.Get(job.partition).repair().exact();
+  std::vector<ReplicaPage> all(1);
+  DOVETAIL_ASSIGN_OR_RETURN(
+      all.front().page, LocalPage(job.partition, job.spec, job.entries_from()));
+  all.front().context =
+      FoldedContext(ContextOf(job.partition, job.spec.object));
+  all.front().exact = mine.repair().exact();
+  for (const auto& [peer, answer] : job.different) all.push_back(answer);
+  // Theirs was the same as the page at the start, not as the one of now.
+  if (job.same && !DOVETAIL_MUTANT("read: \"the same\" says nothing more"))
+    all.push_back({job.page, *job.same});
+  if (!TotalsAgree(all)) {
+    const LeafPage* const newest = NewestPage(mine.folds(), all);
+    return newest == nullptr ? std::nullopt : std::optional(*newest);
+  }
+
   const ObjectKey key = core_.KeyOf(job.partition, job.spec.object);
-  for (const auto& [peer, answer] : job.different) {
-    const auto same = std::find_if(
-        states.begin(), states.end(), [&theirs = answer](const Answer& it) {
+  std::vector<ReplicaPage> states;
+  for (size_t i = 0; i < all.size(); ++i) {
+    const auto same =
+        std::ranges::find_if(states, [&theirs = all[i]](const ReplicaPage& it) {
           return it.exact && theirs.exact && it.context == theirs.context;
         });
     if (same == states.end() ||
         DOVETAIL_MUTANT("read: what is lost counts as removed")) {
-      states.push_back(answer);
-      continue;
+      states.push_back(std::move(all[i]));
+    } else if (const auto differs = UnitePages(same->page, all[i].page)) {
+      HaveLookedAt(job.different[i - 1].first, job.partition,
+                   key.LeafKey(*differs));
     }
-    if (const auto differs = UnitePages(same->page, answer.page)) {
-      HaveLookedAt(peer, job.partition, key.LeafKey(*differs));
-    }
   }
-  Joined joined{key, std::move(states.front().page),
-                std::move(states.front().context)};
-  if (DOVETAIL_MUTANT("read: joins without contexts")) joined.known = {};
-  crdt::JoinResult result = crdt::JoinResult::kOk;
-  // Theirs was the same as the page at the start, not as the one of now.
-  if (job.same && !DOVETAIL_MUTANT("read: \"the same\" says nothing more")) {
-    result = joined.Add(job.page, *job.same);
+  absl::StatusOr<LeafPage> joined =
+      JoinPages(mine.folds(), job.spec.object, key, std::move(states));
+  if (absl::IsDataLoss(joined.status())) ++core_.stats.corruptions;
+  if (!joined.ok()) return joined.status();
+  return *std::move(joined);
+}
+
+std::optional<LeafPage> ReadCoordinator::ResolveDifferent(Jobs::iterator it) {
+  Job& job = it->second;
+  DOVETAIL_MARK("read: replicas differ");
+  if (!job.postponed_at) ++core_.stats.read_mismatches;
+  absl::StatusOr<std::optional<LeafPage>> joined = JoinAnswers(job);
+  const bool lacks_folds = absl::IsUnavailable(joined.status()) &&
+                           core_.MayAnswer(job.partition).ok();
+  if (!joined.ok() && !lacks_folds) {
+    Fail(it, joined.status());
+    return std::nullopt;
   }
-  for (size_t i = 1; i < states.size(); ++i) {
-    if (result == crdt::JoinResult::kDotReuse) break;
-    result = joined.Add(states[i].page, states[i].context);
+  uint64_t entries = crdt::CountHiddenEntries(job.page);
+  for (const auto& [peer, answer] : job.different) {
+    nudge_(peer, job.partition);
+    entries = std::max(entries, crdt::CountHiddenEntries(answer.page));
   }
-  if (result == crdt::JoinResult::kDotReuse) {
-    ++core_.stats.corruptions;
-    return absl::DataLossError(
-        absl::StrCat("replicas hold different values for the same dot at ",
-                     crdt::ToString(job.spec.object)));
+  const bool owner = core_.IsOwner(job.partition);
+  const absl::Duration waited =
+      core_.steady - job.postponed_at.value_or(core_.steady);
+  if (std::holds_alternative<ForReaper>(job.asker)) {
+    Fail(it, absl::UnavailableError("replicas differ"));
+  } else if (lacks_folds && owner) {
+    job.last_error = joined.status();
+    Postpone(it);
+  } else if (lacks_folds) {
+    if (!LeaveToOwner(it)) Fail(it, joined.status());
+  } else if (joined->has_value()) {
+    return *std::move(joined);
+  } else if (owner && waited < std::min(kJoinTimePerEntry * entries,
+                                        job.options.timeout / 4)) {
+    Postpone(it);
+  } else {
+    NextWindow(it);
   }
-  joined.CutAtEnd();
-  return std::move(joined.page);
+  return std::nullopt;
+}
+
+std::optional<LeafPage> ReadCoordinator::Resolve(Jobs::iterator it) {
+  Job& job = it->second;
+  std::optional<LeafPage> page =
+      job.different.empty() ? job.page : ResolveDifferent(it);
+  if (!page) return page;
+  if (job.windows == nullptr) {
+    if (!job.spec.want_token || crdt::CountHiddenEntries(*page) == 0)
+      return page;
+    NextWindow(it);
+    return std::nullopt;
+  }
+  // The last window may be joined again, with the answer of a further replica.
+  std::optional<crdt::WindowedPage> last;
+  if (!page->entries_end) last = *job.windows;
+  if (absl::Status added =
+          (last ? *last : *job.windows).Add(job.spec.object, *page);
+      !added.ok()) {
+    Fail(it, std::move(added));
+  } else if (last) {
+    return std::move(*last).Finish();
+  } else {
+    NextWindow(it);
+  }
+  return std::nullopt;
+}
+
+void ReadCoordinator::Postpone(Jobs::iterator it) {
+  DOVETAIL_MARK("read: waits for its coordinator to catch up");
+  Job& job = it->second;
+  if (!job.postponed_at) job.postponed_at = core_.steady;
+  for (const auto& [peer, answer] : job.different) pull_(peer, job.partition);
+  job.hedge_at =
+      core_.steady +
+      std::max(kPostponedMin, (core_.steady - *job.postponed_at) / 2);
+  SetAlarm(it->first, job);
+}
+
+void ReadCoordinator::NextWindow(Jobs::iterator it) {
+  DOVETAIL_MARK("read: a wide leaf is joined entry by entry");
+  Job job = std::move(it->second);
+  EraseJob(it, job.patience);
+  if (job.windows == nullptr) {
+    ++core_.stats.windowed_reads;
+    job.windows = std::make_unique<crdt::WindowedPage>(job.spec.want_token);
+  } else if (job.session) {
+    job.session->passed_over = BasisOf(job);
+  }
+  Launch(std::move(job));
+}
+
+bool ReadCoordinator::LeaveToOwner(Jobs::iterator it) {
+  const Job& job = it->second;
+  const auto* const id = std::get_if<RequestId>(&job.asker);
+  if (id == nullptr || job.only) return false;
+  ReadRequest read;
+  read.spec = job.spec;
+  read.spec.limit = job.limit;
+  if (job.session) read.session = job.session->seen;
+  ClientRequest request{*id, job.options, std::move(read)};
+  request.options.here = false;
+  request.options.timeout =
+      std::max(absl::Milliseconds(1), job.patience.deadline - core_.steady);
+  if (!forwarder_.Start(request, job.partition, core_.time)) return false;
+  DOVETAIL_MARK("read: left to an owner, which has the fold table");
+  EraseJob(it, job.patience);
+  return true;
 }
 
 // All of this page is deleted somewhere. An empty page would leave the client
 // without a place to go on from, so the read goes on by itself: with pages of
 // twice the size each time, or a read of one element would take a round for
 // each of a million that some replica has not seen removed yet.
-void ReadCoordinator::PassOver(Jobs::iterator it, const LeafPage& page) {
+void ReadCoordinator::PassOver(Jobs::iterator it, const crdt::Path& end) {
+  // First, since `end` may be part of the job.
+  std::optional<crdt::ReadSpec> after = SpecAfter(it->second.spec, end);
   Job rest = std::move(it->second);
   EraseJob(it, rest.patience);
   if (rest.session) rest.session->passed_over = BasisOf(rest);
-  std::optional<crdt::ReadSpec> after =
-      SpecAfter(std::move(rest.spec), page.end);
   DOVETAIL_CHECK(after.has_value());  // CheckPage
   rest.spec = *std::move(after);
+  rest.windows.reset();
   if (rest.spec.limit < kPassOverLimitMax &&
       !DOVETAIL_MUTANT("read: passes over one page like the other")) {
     rest.spec.limit *= 2;

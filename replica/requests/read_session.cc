@@ -10,16 +10,23 @@
 
 namespace dovetail::replica {
 
-bool ReadCoordinator::Covered(const Job& job) {
+bool ReadCoordinator::Covered(const Job& job) const {
   return !job.session ||
-         job.session->seen.events.IsSubsetOf(job.session->answered) ||
+         job.session->answered.In(core_.Get(job.partition).folds())
+             .Covers(job.session->seen.events) ||
          DOVETAIL_MUTANT("session: a read answers what it has");
 }
 
 void ReadCoordinator::AskMore(Jobs::iterator it) {
   Job& job = it->second;
   Session& session = *job.session;
-  session.missing = session.seen.events.Minus(session.answered).dot_count();
+  const crdt::EventSet missing =
+      session.answered.In(core_.Get(job.partition).folds())
+          .Missing(session.seen.events);
+  session.missing = missing.dot_count();
+  if (!core_.IsOwner(job.partition) && missing.client_interval_count() > 0 &&
+      HasFolds(session.answered.compact()) && LeaveToOwner(it))
+    return;
   const auto ask = [&](absl::Span<const NodeId> nodes) {
     for (NodeId node : nodes) {
       if (job.tally.WasAsked(node) || !core_.IsUp(node)) continue;
@@ -48,8 +55,8 @@ void ReadCoordinator::AskAgain(Jobs::iterator it) {
 }
 
 crdt::EventSet ReadCoordinator::BasisOf(const Job& job) const {
-  const crdt::EventSet& here = core_.Get(job.partition).context().applied;
-  crdt::EventSet events = job.session->answered;
+  const crdt::EventSet& here = core_.Get(job.partition).applied().compact();
+  crdt::EventSet events = job.session->answered.compact();
   if (DOVETAIL_MUTANT("session: a read's token is what is here")) events = here;
   // The joined page has the local one of now.
   if (!job.different.empty()) events.UnionWith(here);

@@ -173,7 +173,7 @@ void RemovalWait::OnApplied(PartitionId partition, Now now) {
   for (; it != catching_up_.end() && it->first == partition;
        it = catching_up_.erase(it)) {
     Held& held = held_.at(it->second);
-    if (!held.missing.IsSubsetOf(core_.Get(partition).context().applied)) break;
+    if (!core_.Get(partition).applied().Covers(held.missing)) break;
     held.checking = held.behind = false;
     runnable_.insert(it->second);
   }

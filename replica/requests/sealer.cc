@@ -39,11 +39,15 @@ Sealer::Own& Sealer::OwnOf(PartitionId id) {
 }
 
 void Sealer::CatchUp(PartitionId id, Own& own) {
-  crdt::EventSet now = core_.Get(id).context().applied.OfClients();
+  crdt::EventSet now = core_.Get(id).applied().compact().OfClients();
   if (own.used || own.fresh) {
     const crdt::EventSet added = now.Minus(own.recent);
-    if (own.used) own.used->since.UnionWith(added);
-    if (own.fresh) own.fresh->since.UnionWith(added);
+    const crdt::EventSet folded = own.recent.Minus(now);
+    for (std::optional<Sealed>* const sealed : {&own.used, &own.fresh}) {
+      if (!*sealed) continue;
+      (*sealed)->since.UnionWith(added);
+      (*sealed)->since.Subtract(folded);
+    }
   }
   own.recent = std::move(now);
 }
@@ -156,7 +160,7 @@ bool Sealer::Take(PartitionId id, const Offer& offer) {
   if (!core_.IsOwner(id) || offer.seals.IsSubsetOf(partition.seals())) {
     return true;
   }
-  if (!MayWrite(id) || (!offer.events.IsSubsetOf(partition.context().applied) &&
+  if (!MayWrite(id) || (!partition.applied().Covers(offer.events) &&
                         !DOVETAIL_MUTANT("seal: taken without its events"))) {
     return false;
   }
@@ -178,6 +182,7 @@ void Sealer::OnSummary(NodeId from, PartitionId id, const Summary& summary) {
   }
   if (summary.seals.IsSubsetOf(core_.Get(id).seals())) return;
   Offer offer{summary.seals, summary.applied.OfClients()};
+  offer.events.UnionWith(FoldsIn(summary.applied));
   if (Take(id, offer)) return;
   DOVETAIL_MARK("seal: waits for its events");
   offers_[{id, from}] = std::move(offer);

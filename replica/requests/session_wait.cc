@@ -28,9 +28,9 @@ crdt::EventSet SessionWait::MissingFor(const Write& write) const {
   if (!write.request.session) return {};
   const Partition& mine = core_.Get(write.partition);
   const crdt::EventSet& seen = write.request.session->events;
-  if (seen.IsSubsetOf(mine.context().applied)) return {};
+  if (mine.applied().Covers(seen)) return {};
   if (DOVETAIL_MUTANT("session: a write waits for nothing")) return {};
-  return MissingAt(mine.context(), mine.seals(), seen);
+  return mine.MissingOfSession(seen);
 }
 
 absl::Status SessionWait::CheckRoom(size_t bytes) const {
@@ -86,8 +86,7 @@ void SessionWait::OnCoverQuery(NodeId from, PartitionId partition,
   }
   if (answer.status.ok()) {
     const Partition& mine = core_.Get(partition);
-    answer.missing =
-        MissingAt(mine.context(), mine.seals(), query.seen).dot_count();
+    answer.missing = mine.MissingOfSession(query.seen).dot_count();
   }
   if (answer.missing > 0) {
     DOVETAIL_MARK("session: a listing asks who lacks what it saw");
@@ -173,8 +172,7 @@ void SessionWait::OnApplied(PartitionId partition, Now now) {
     for (auto it = first; it != lacking_.end() && it->first.first == partition;
          ++it) {
       const crdt::Dot lacks = it->first.second;
-      if (!mine.context().applied.Contains(lacks) &&
-          !mine.seals().Contains(lacks)) {
+      if (!mine.applied().Covers(lacks) && !mine.seals().Contains(lacks)) {
         continue;
       }
       for (RequestId id : it->second) concerned.emplace_back(partition, id);

@@ -171,7 +171,7 @@ void WriteCoordinator::AddToSession(
       std::find(missed.begin(), missed.end(), true) != missed.end()) {
     // It says that something is not there, as this replica knows it.
     session.events.UnionWith(sealer_.Shorten(
-        job.partition, core_.Get(job.partition).context().applied));
+        job.partition, core_.Get(job.partition).applied().compact()));
   }
   if (minted && !DOVETAIL_MUTANT("session: a write is not in its token")) {
     session.events.InsertRun(minted->events);
@@ -187,7 +187,7 @@ void WriteCoordinator::Spread(RequestId id, Job& job, std::string delta,
     job.tally = Tally(job.set.required() - 1);
   }
   job.tally.Ask(self, job.set.DemandOf(self));
-  if (core_.Get(job.partition).context().applied.Contains(job.waiting_for)) {
+  if (core_.Get(job.partition).applied().Covers(job.waiting_for)) {
     job.tally.AddSuccess(self);
   } else {
     DOVETAIL_MARK("write: given up here since it was made");
@@ -224,7 +224,7 @@ void WriteCoordinator::Spread(RequestId id, Job& job, std::string delta,
 bool WriteCoordinator::AwaitOwnFsync(const Job& job) {
   const crdt::Dot first = job.waiting_for;
   return job.durability == Durability::kFsync &&
-         core_.Get(job.partition).context().applied.Contains(first) &&
+         core_.Get(job.partition).applied().Covers(first) &&
          acks_.Defer(core_.identity.self, job.partition,
                      {first.actor, first.counter, 1});
 }

@@ -170,7 +170,7 @@ void Abridger::OnTimers(Now now) {
       auto next = pace.waiting.upper_bound(pace.last);
       if (next == pace.waiting.end()) next = pace.waiting.begin();
       pace.last = pace.waiting.extract(next).value();
-      free_at += TimeOfWhole(core_.Get(pace.last).context().applied);
+      free_at += TimeOfWhole(core_.Get(pace.last).applied().compact());
       tell_(peer, pace.last);
     }
   }
@@ -199,7 +199,7 @@ bool Abridger::Expand(NodeId from, Message& message) {
   // A summary is kept until the next one, and is mostly what is here.
   const crdt::EventSet* const like =
       summary == nullptr ? nullptr
-                         : &core_.Get(message.partition).context().applied;
+                         : &core_.Get(message.partition).applied().compact();
   if (how && how->base != 0) {
     const crdt::EventSet* const base = FindBase(key, *how);
     crdt::EventSet whole;

@@ -73,6 +73,9 @@ struct Loses {
   bool operator()(const FollowQueryAnswer&) const {
     return DOVETAIL_BUGGIFY("link: a FollowQueryAnswer is lost");
   }
+  bool operator()(const FoldMessage&) const {
+    return DOVETAIL_BUGGIFY("link: a FoldMessage is lost");
+  }
   bool operator()(const BaseUnknown&) const {
     return DOVETAIL_BUGGIFY("link: a BaseUnknown is lost");
   }

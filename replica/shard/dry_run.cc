@@ -73,8 +73,9 @@ absl::Status DryRun::Run(const std::vector<crdt::DeltaLeaf>& leaves) {
         leaf.Set(dot, payload);
       return absl::OkStatus();
     };
-    DOVETAIL_RETURN_IF_ERROR(objects_.Update(change.object, change.path,
-                                             setup_.partitions, join, unused));
+    DOVETAIL_RETURN_IF_ERROR(objects_.Update(
+        change.object, change.path,
+        [&change] { return crdt::Scope::Of({}, change); }, join, unused));
   }
   return absl::OkStatus();
 }
@@ -137,8 +138,8 @@ absl::Status DryRun::Run(const FollowAsk& ask) {
   for (const crdt::ObjectId& object : found.objects) {
     DOVETAIL_RETURN_IF_ERROR(any_partition.Scan(
         object, {}, object == from.object ? from.after : crdt::Path(),
-        [&](const crdt::Path& path, const crdt::Leaf& leaf) {
-          work += 1 + (Weigh(object.type, path, leaf).bytes >> 10);
+        [&](const crdt::Path&, const crdt::Leaf& leaf) {
+          work += 1 + (crdt::EntriesBytesMax(leaf) >> 10);
           return work < FollowPage::kPageWorkMax;
         }));
     if (work >= FollowPage::kPageWorkMax) break;

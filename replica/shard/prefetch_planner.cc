@@ -198,11 +198,11 @@ Prefetch PrefetchPlanner::PlanCommands(PartitionId partition,
 
 Prefetch PrefetchPlanner::PlanDeltas(PartitionId partition,
                                      absl::Span<const std::string> deltas) {
-  const crdt::EventSet& applied = core_.Get(partition).context().applied;
+  const Coverage applied = core_.Get(partition).applied();
   std::vector<crdt::DeltaLeaf> leaves;
   for (const std::string& encoded : deltas) {
     absl::StatusOr<crdt::Delta> delta = crdt::Delta::Decode(encoded);
-    if (!delta.ok() || applied.ContainsRun(delta->events)) continue;
+    if (!delta.ok() || applied.Covers(delta->events)) continue;
     std::ranges::move(delta->leaves, std::back_inserter(leaves));
   }
   return PlanLeaves(partition, leaves);

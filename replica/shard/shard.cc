@@ -261,16 +261,19 @@ void Shard::State::OnMessage(NodeId from, Message&& message, Now now,
       [&](const Ack& m) { writes.OnAck(from, partition, m); },
       [&](const Refuse& m) { writes.OnRefuse(from, partition, m); },
       [&](const Summary& m) {
+        folder.OnPeerHas(from, partition, m.applied);
         sealer.OnSummary(from, partition, m);
         commands.homes().OnSummary(from, partition, m);
         sync.OnSummary(from, partition, m, now);
         filling.OnWord(partition);
-        if (!m.seals.empty()) sessions.OnApplied(partition, now);
+        if (!m.seals.empty() || HasFolds(m.applied))
+          sessions.OnApplied(partition, now);
       },
       [&](const SyncDeltas& m) { OnSyncDeltas(from, partition, m, now); },
       [&](const ReadQuery& m) { reads.OnQuery(from, partition, m); },
       [&](ReadAnswer& m) {
         const bool may_write = !m.same || reads.MayEndOnDisk(m.ticket);
+        folder.Fetch(from, partition, m.context.applied);
         reads.OnAnswer(from, partition, std::move(m));
         if (may_write) removals.Proceed(now);
       },
@@ -291,13 +294,8 @@ void Shard::State::OnMessage(NodeId from, Message&& message, Now now,
       [&](RangeQuery& m) {
         range_source.OnQuery(from, partition, std::move(m), now);
       },
-      [&](RangeAnswer& m) {
-        if (!core.RoomOnDisk().ok()) return;  // as if it were lost
-        if (IsMisplaced(core, from, partition, m)) RefuseMisplaced(from, m);
-        ranges.OnAnswer(from, partition, std::move(m), now);
-        filling.OnWord(partition);
-        sessions.OnApplied(partition, now);
-      },
+      [&](RangeAnswer& m) { OnRangeAnswer(from, partition, m, now); },
+      [&](const FoldMessage& m) { folder.OnMessage(from, partition, m); },
       [&](const RollQuestion& m) { retirer.OnQuestion(from, partition, m); },
       [&](const RollAnswer& m) { retirer.OnAnswer(from, partition, m, now); },
       [&](const FollowQuery& m) { follows.OnQuery(from, partition, m); },
@@ -307,6 +305,18 @@ void Shard::State::OnMessage(NodeId from, Message&& message, Now now,
         commands.OnMessage(from, partition, m, message.client, waited);
       },
       [&](const PresenceAnswer& m) { lists.OnPresence(m); });
+}
+
+void Shard::State::OnRangeAnswer(NodeId from, PartitionId partition,
+                                 RangeAnswer& answer, Now now) {
+  if (!core.RoomOnDisk().ok() ||
+      !folder.Fetch(from, partition, answer.context.applied) ||
+      !folder.Fetch(from, partition, answer.ahead))
+    return;  // as if it were lost
+  if (IsMisplaced(core, from, partition, answer)) RefuseMisplaced(from, answer);
+  ranges.OnAnswer(from, partition, std::move(answer), now);
+  filling.OnWord(partition);
+  sessions.OnApplied(partition, now);
 }
 
 void Shard::State::RefuseMisplaced(NodeId from, RangeAnswer& answer) {
@@ -490,7 +500,7 @@ void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
     DOVETAIL_MARK_IF("sync: a delta that cannot be applied", !outcome.ok());
     if (absl::IsInvalidArgument(outcome.status())) {
       for (const crdt::Delta& blank :
-           BlanksFor(*delta, core.Get(partition).context().applied)) {
+           BlanksFor(*delta, core.Get(partition).applied())) {
         progress |= Apply(partition, blank, blank.Encode(), now).ok();
       }
     }
@@ -502,6 +512,7 @@ void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
   const bool more =
       chunk.more && progress && !DOVETAIL_BUGGIFY("sync: asks for no more");
   sync.OnChunkApplied(from, partition, progress, more, now);
+  folder.OnPeerHas(from, partition, unlogged);
   sync.OnUnlogged(from, partition, unlogged, now);
   filling.OnWord(partition);
   sessions.OnApplied(partition, now);
@@ -559,6 +570,9 @@ bool Shard::LeaveHomes() { return state_->commands.Leave(); }
 
 void Shard::HandleFeatures(FeatureSet enabled) {
   state_->core.features = enabled;
+  for (const auto& partition : state_->core.partitions)
+    partition->rows().objects().AllowWideLeaves(
+        enabled.Has(Feature::kWideCounters));
 }
 
 void Shard::StartSync(NodeId peer, Now now) {

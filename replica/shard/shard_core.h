@@ -194,6 +194,8 @@ struct ShardCore {
   bool IsProbablyWhole(NodeId node, PartitionId partition) const;
   // Whether that is so of anybody but this node, within reach or not.
   bool AnotherIsWhole(PartitionId partition) const;
+  // Whether no such owner within reach comes before this node.
+  bool IsFirstOwner(PartitionId partition) const;
 
   // ResourceExhausted if this node holds as much for other nodes as it may, and
   // this would be more of it.

@@ -4,6 +4,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/codec.h"
+#include "crdt/limits.h"
 #include "replica/hash.h"
 #include "replica/shard/shard_state.h"
 #include "replica/store/keys.h"
@@ -20,10 +21,10 @@ std::vector<PartitionDigest> Shard::Digests() const {
         static_cast<uint64_t>(partition->rows().sums().total().count);
     std::string context;
     crdt::Writer out(&context);
-    partition->context().applied.AppendTo(out);
+    partition->applied().compact().AppendTo(out);
     partition->EarlyDots().AppendTo(out);
     digest.context = HashBytes(context);
-    digest.events = partition->context().applied.dot_count();
+    digest.events = partition->applied().compact().dot_count();
     digest.log_entries = partition->log().entries();
     digest.log_bytes = partition->log().bytes();
     digests.push_back(digest);
@@ -61,8 +62,8 @@ ShardStats Shard::stats() const {
     if (!owner && !partition->tenure()) {
       stats.hints += partition->log().entries();
     }
-    stats.held += partition->context().applied.empty() ? 0 : 1;
-    stats.context_intervals += partition->context().applied.interval_count();
+    stats.held += partition->applied().compact().empty() ? 0 : 1;
+    stats.context_intervals += partition->applied().compact().interval_count();
     const bool complete = state_->core.StandingOf(id) == Standing::kComplete;
     // The next voted ring relies on the record of that.
     const Placement& placement = state_->core.placement;
@@ -71,6 +72,7 @@ ShardStats Shard::stats() const {
         (partition->tenure() && partition->tenure()->ring == placement.ring() &&
          !partition->tenure_unwritten());
     stats.incomplete += owner && !(complete && recorded) ? 1 : 0;
+    stats.folded_intervals += partition->folds().run_count();
     stats.ids_reused += partition->ids_reused();
     stats.restored += partition->repair().restored();
     stats.filling += partition->repair().progress().filling ? 1 : 0;
@@ -172,11 +174,23 @@ absl::StatusOr<std::optional<ObjectCopy>> Shard::Inspect(
   ObjectCopy copy{{}, {asked.object, {}, {}}};
   DOVETAIL_ASSIGN_OR_RETURN(
       copy.page, crdt::CollectPage(partition.rows().objects(), spec));
+  size_t room = crdt::kTokenEntriesMax;
+  for (const crdt::Store heads = copy.page.leaves;
+       const auto& [path, head] : heads.children()) {
+    crdt::Leaf leaf = head;
+    DOVETAIL_RETURN_IF_ERROR(crdt::Expand(partition.rows().objects(),
+                                          spec.object, path,
+                                          crdt::Entries::kAll, room, leaf));
+    room -= std::min(room, leaf.size());
+    copy.page.leaves.Set(path, std::move(leaf));
+  }
   const ObjectKey keys = core.KeyOf(id, asked.object);
   for (const auto& [path, leaf] : asked.leaves) {
     const std::string key = keys.LeafKey(path);
     for (size_t i = 0; i < leaf.dots.size(); ++i) {
-      if (!partition.context().At(key).Contains(leaf.dots[i])) continue;
+      if (!partition.applied().Covers(leaf.dots[i]) &&
+          !partition.context().superseded().Contains(key, leaf.dots[i]))
+        continue;
       crdt::ObservedLeaf& seen = copy.seen.leaves[path];
       seen.dots.push_back(leaf.dots[i]);
       if (!leaf.tallies.empty()) seen.tallies.push_back(leaf.tallies[i]);
@@ -186,7 +200,7 @@ absl::StatusOr<std::optional<ObjectCopy>> Shard::Inspect(
 }
 
 const crdt::Context& Shard::ContextOf(PartitionId partition) const {
-  return state_->core.Get(partition).context();
+  return state_->core.Get(partition).context().compact();
 }
 
 crdt::EventSet Shard::EarlyDotsOf(PartitionId partition) const {
@@ -194,7 +208,7 @@ crdt::EventSet Shard::EarlyDotsOf(PartitionId partition) const {
 }
 
 const crdt::EventSet& Shard::DurableOf(PartitionId partition) const {
-  return state_->core.Get(partition).log().durable();
+  return state_->core.Get(partition).log().durable().compact();
 }
 
 absl::StatusOr<std::vector<std::string>> Shard::DumpRows(

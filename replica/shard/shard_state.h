@@ -13,6 +13,7 @@
 
 #include "replica/commands/command_router.h"
 #include "replica/repair/filling.h"
+#include "replica/repair/folder.h"
 #include "replica/repair/hints.h"
 #include "replica/repair/log_truncator.h"
 #include "replica/repair/lost_tables.h"
@@ -47,7 +48,7 @@ struct Shard::State {
                [this](PartitionId partition) { sync.TellAll(partition); }),
         writes(core, sealer, acks),
         reads(
-            core, sealer,
+            core, sealer, forwards,
             [this](NodeId peer, PartitionId partition) {
               sync.Nudge(peer, partition);
             },
@@ -131,6 +132,8 @@ struct Shard::State {
                  absl::Duration waited = absl::ZeroDuration());
   void OnPresenceQuery(NodeId from, PartitionId partition, PresenceQuery query,
                        Now now);
+  void OnRangeAnswer(NodeId from, PartitionId partition, RangeAnswer& answer,
+                     Now now);
   void RefuseMisplaced(NodeId from, RangeAnswer& answer);
   void OnForward(NodeId from, PartitionId partition, Forward forward, Now now,
                  absl::Duration waited);
@@ -192,16 +195,17 @@ struct Shard::State {
   Abridger abridger;
   PrefetchPlanner prefetch{core};
   LogTruncator truncator{core, sync};
+  Folder folder{core, sync};
   // In the order in which they hear of events. By a new placement the first
   // says what this node's word is worth, and the second forgets what peers have
   // said, before anybody asks. What `reaper` begins `writes` does not go on
   // with in the same turn.
-  const std::array<ShardPart*, 24> parts = {
+  const std::array<ShardPart*, 25> parts = {
       &filling,  &sync,         &writes, &sessions,         &reads,
       &forwards, &lists,        &hints,  &lost_tables,      &scrub,
       &ranges,   &range_source, &reaper, &retirer,          &diary,
       &follows,  &abridger,     &sealer, &commands.homes(), &commands.runner(),
-      &commands, &removals,     &acks,   &index_rebuild};
+      &commands, &removals,     &acks,   &index_rebuild,    &folder};
 
   // Partitions to be brought up to date by ranges, and by whom, while as many
   // are as may be at once.

@@ -158,8 +158,7 @@ void Shard::State::FailTurn(const absl::Status& why) {
   core.to_self.clear();  // it was for those
   for (const Applied& applied : applied_in_turn) {
     DOVETAIL_MARK("turn: failed, and takes back acknowledgements");
-    const crdt::Context& on_disk = core.Get(applied.partition).context();
-    if (on_disk.applied.ContainsRun(applied.events)) {
+    if (core.Get(applied.partition).applied().Covers(applied.events)) {
       // A duplicate: an earlier turn committed it.
       core.Send(applied.from, applied.partition,
                 Ack{applied.events, false, core.AnswerStamp()});

@@ -59,6 +59,7 @@ LeafSum ChangeOfLeaf(absl::string_view object_prefix, const crdt::Path& path,
   };
   LeafSum change;
   for (const crdt::Leaf::Entry& entry : before.entries()) {
+    if (entry.first == crdt::kTotalDot) continue;
     const crdt::Payload* kept = after.Find(entry.first);
     if (kept != nullptr &&
         (*kept == entry.second ||
@@ -69,6 +70,7 @@ LeafSum ChangeOfLeaf(absl::string_view object_prefix, const crdt::Path& path,
     --change.count;
   }
   for (const crdt::Leaf::Entry& entry : after.entries()) {
+    if (entry.first == crdt::kTotalDot) continue;
     const crdt::Payload* was = before.Find(entry.first);
     if (was != nullptr &&
         (*was == entry.second ||

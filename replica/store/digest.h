@@ -48,7 +48,7 @@ struct LeafSum {
 // Changes of a few sums, by digest leaf, in order.
 using SumChanges = std::map<uint16_t, LeafSum>;
 
-// What replacing `before` by `after` does to a sum.
+// What replacing `before` by `after` does to a sum; a Total does nothing.
 // `object_prefix` is MakeObjectKey(object).prefix.
 LeafSum ChangeOfLeaf(absl::string_view object_prefix, const crdt::Path& path,
                      const crdt::Leaf& before, const crdt::Leaf& after);

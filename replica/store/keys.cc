@@ -209,8 +209,10 @@ bool MayLieBetween(Family family, absl::string_view first,
   KeyRange range;
   if (family == Family::kRows) {
     range = RowsOfPartition(partition, partitions);
-  } else if (family == Family::kLog) {
-    range.begin = LogPrefix(partition);
+  } else if (family != Family::kIndex) {
+    // Of meta, only a fold table can be lost and not be derived again.
+    range.begin =
+        family == Family::kLog ? LogPrefix(partition) : FoldsPrefix(partition);
     range.end = RangeEnd(range.begin);
   }
   return last >= range.begin && (range.end.empty() || first < range.end);
@@ -296,6 +298,27 @@ std::string SealsKey(PartitionId partition) {
   return PartitionMetaKey(partition, 'Z');
 }
 
+std::string KnownFoldsKey(PartitionId partition) {
+  return PartitionMetaKey(partition, 'J');
+}
+
+std::string FoldsPrefix(PartitionId partition) {
+  return PartitionMetaKey(partition, 'F');
+}
+
+std::string FoldKey(PartitionId partition, crdt::Dot fold) {
+  std::string key = FoldsPrefix(partition) + 'f';
+  AppendBigEndian(key, crdt::ActorBits(fold.actor), 8);
+  AppendBigEndian(key, fold.counter, 8);
+  return key;
+}
+
+std::string FoldedWriterKey(PartitionId partition, crdt::ActorId writer) {
+  std::string key = FoldsPrefix(partition) + 'w';
+  AppendBigEndian(key, crdt::ActorBits(writer), 8);
+  return key;
+}
+
 std::string TenureKey(PartitionId partition) {
   return PartitionMetaKey(partition, 'O');
 }
@@ -322,17 +345,24 @@ std::string OrderFloorKey(PartitionId partition) {
   return PartitionMetaKey(partition, 'G');
 }
 
-absl::string_view DerivedPrefixOf(absl::string_view meta_key) {
-  const bool derived =
-      meta_key.size() >= 4 && meta_key[0] == 'p' &&
-      (meta_key[3] == 'E' || meta_key[3] == 'N' || meta_key[3] == 'P');
-  return meta_key.substr(0, derived ? 4 : 0);
+absl::string_view RecoverablePrefixOf(absl::string_view meta_key) {
+  const bool recoverable = meta_key.size() >= 4 && meta_key[0] == 'p' &&
+                           (meta_key[3] == 'E' || meta_key[3] == 'N' ||
+                            meta_key[3] == 'P' || meta_key[3] == 'F');
+  return meta_key.substr(0, recoverable ? 4 : 0);
+}
+
+bool HoldsOnlyFolds(const DamagedTable& table) {
+  const absl::string_view prefix = RecoverablePrefixOf(table.first);
+  return table.family == Family::kMeta && !prefix.empty() &&
+         prefix.back() == 'F' && prefix == RecoverablePrefixOf(table.last);
 }
 
 bool IsDerived(const DamagedTable& table) {
   if (table.family != Family::kMeta) return table.family == Family::kIndex;
-  const absl::string_view prefix = DerivedPrefixOf(table.first);
-  return !prefix.empty() && prefix == DerivedPrefixOf(table.last);
+  const absl::string_view prefix = RecoverablePrefixOf(table.first);
+  return !prefix.empty() && !HoldsOnlyFolds(table) &&
+         prefix == RecoverablePrefixOf(table.last);
 }
 
 std::string SuspectKey(PartitionId partition) {

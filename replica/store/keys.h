@@ -12,6 +12,8 @@
 //          'T' its rows may have gone with a table
 //          'I' entries of the indexes that must be rebuilt from its rows
 //          'U' its rows must be searched for unrecorded dots
+//          'J' the folds in its table  'F' 'f' actor:64 counter:64   a fold
+//          'F' 'w' actor:64   the folded events of a writer
 //          'H' the greatest term of a home that was granted
 //          'P' leaf:16 begin   a piece of a large digest leaf (pieces.h)
 //          'E' at_ms:64 index   what expires, in order of time
@@ -131,6 +133,11 @@ absl::StatusOr<ParsedSupersededAtKey> ParseSupersededAtKey(
 std::string EmptyingKey(PartitionId partition);
 std::string RangesKey(PartitionId partition);
 std::string SealsKey(PartitionId partition);
+std::string KnownFoldsKey(PartitionId partition);
+// What FoldKey and FoldedWriterKey begin with.
+std::string FoldsPrefix(PartitionId partition);
+std::string FoldKey(PartitionId partition, crdt::Dot fold);
+std::string FoldedWriterKey(PartitionId partition, crdt::ActorId writer);
 std::string TenureKey(PartitionId partition);
 std::string TermKey(PartitionId partition);
 std::string SuspectKey(PartitionId partition);
@@ -157,9 +164,12 @@ std::string LostIndexKey(PartitionId partition);
 std::string UnrecordedKey(PartitionId partition);
 std::string OrderFloorKey(PartitionId partition);
 
-// The ExpiryPrefix, OrderPrefix or PiecesPrefix of a partition that `meta_key`
-// starts with; empty if none. Such keys can be rebuilt from the rows.
-absl::string_view DerivedPrefixOf(absl::string_view meta_key);
+// The ExpiryPrefix, OrderPrefix, PiecesPrefix or FoldsPrefix of a partition
+// that `meta_key` starts with; empty if none. Such keys can be rebuilt from the
+// rows or fetched from other owners.
+absl::string_view RecoverablePrefixOf(absl::string_view meta_key);
+// Whether all keys in the table's range belong to one fold table.
+bool HoldsOnlyFolds(const DamagedTable& table);
 // Whether all keys in the table's range can be rebuilt from the rows.
 bool IsDerived(const DamagedTable& table);
 

@@ -7,7 +7,7 @@ namespace dovetail::replica {
 namespace {
 
 absl::string_view RunOf(const rocksdb::Slice& key) {
-  return DerivedPrefixOf({key.data(), key.size()});
+  return RecoverablePrefixOf({key.data(), key.size()});
 }
 
 // For one compaction.

@@ -142,6 +142,9 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
     result.memtable_whole_key_filtering = true;
     result.memtable_prefix_bloom_size_ratio = 0.01;
     result.table_properties_collector_factories = {NewTypeCollectors()};
+  } else if (family == Family::kMeta) {
+    // Each new writer is looked up in the fold table, in vain.
+    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   }
   result.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   // Every write has rows and an entry of the log. Their keys begin with the

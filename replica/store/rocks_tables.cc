@@ -218,8 +218,8 @@ TableWatch::Damaged* TableWatch::Note(const rocksdb::Status& status) {
 
 bool TableWatch::CanGo(Family family,
                        const rocksdb::LiveFileMetaData& table) const {
-  return (family != Family::kMeta ||
-          IsDerived({0, family, table.smallestkey, table.largestkey})) &&
+  const DamagedTable keys{0, family, table.smallestkey, table.largestkey};
+  return (family != Family::kMeta || IsDerived(keys) || HoldsOnlyFolds(keys)) &&
          (table.level > 0 ||
           (stand_ins_ != nullptr && stand_ins_->Has(table.file_number)));
 }

@@ -166,7 +166,7 @@ TEST_CASE("Follow: a sum goes on from what was added, not from what is shown") {
     leaf = older;
     return absl::OkStatus();
   };
-  REQUIRE(rows.Update(counter, {}, set_back).ok());
+  REQUIRE(rows.Update(counter, {}, crdt::Scope::All(), set_back).ok());
   shop.till.Do(Count("c", 300));
   shop.link.Run(absl::Seconds(1));
   CHECK(shop.cluster.Show(0, Type::kCounter, "c") == "321");

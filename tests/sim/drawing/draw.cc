@@ -54,9 +54,9 @@ void DrawLies(Plan& plan) {
 }
 
 // In a third there are devices.
-void DrawEdges(Plan& plan) {
+void DrawEdges(Plan& plan, bool fleet) {
   Stream chance(plan.seed, "devices");
-  if (!chance.OneIn(3)) return;
+  if (!chance.OneIn(3) && !fleet) return;
   plan.options.edges = chance.Between(1, 3);
   Stream habits(plan.seed, "habits of devices");
   plan.options.edges_fill_disks = habits.Between(0, 1);
@@ -80,6 +80,26 @@ void DrawAbridging(Plan& plan) {
   // Both are for large contexts.
   if (plan.options.abridged_intervals_min < 5)
     plan.options.seal_intervals_min = 1;
+}
+
+// In most plans a few writers are enough for a fold, and for a wide leaf.
+void DrawFolding(Plan& plan, bool fleet) {
+  Stream chance(plan.seed, "folding");
+  PlanOptions& options = plan.options;
+  if (chance.OneIn(4) && !fleet) return;
+  options.fold_writers_min = chance.Between(1, 3);
+  options.narrow_entries_max = chance.Between(1, 3);
+  if (chance.OneIn(4))
+    options.upgrade_us = chance.LogBetween(100'000, 10'000'000);
+  options.edges_are_old = chance.OneIn(5) ? 1 : 0;
+  options.edges_count = chance.Between(0, 4);
+  if (!fleet) return;
+  // Only what has left the logs is folded.
+  options.fsync_period_us = std::min<int64_t>(options.fsync_period_us, 200'000);
+  options.sync_period_min_us =
+      std::min<int64_t>(options.sync_period_min_us, 500'000);
+  options.checkpoint_deltas = chance.Between(1, 8);
+  options.truncate_entries_per_turn = chance.LogBetween(4, 2048);
 }
 
 void DrawBackgroundIo(Plan& plan) {
@@ -380,8 +400,8 @@ void AddFault(Plan& plan, EventKind kind, uint32_t node, uint32_t peer,
 
 const std::vector<std::string>& ProfileNames() {
   static const std::vector<std::string> names = {
-      "swarm", "quiet",  "network", "process", "disk",   "clock",
-      "loss",  "damage", "expiry",  "moving",  "crowds", "corners"};
+      "swarm",  "quiet",  "network", "process", "disk",    "clock", "loss",
+      "damage", "expiry", "moving",  "crowds",  "corners", "fleet"};
   return names;
 }
 
@@ -409,16 +429,18 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   Stream transfers(seed, "transfers");
   DrawTransfers(transfers, plan.options);
   DrawLies(plan);
-  DrawEdges(plan);
+  const bool fleet = profile == "fleet";
+  DrawEdges(plan, fleet);
+  DrawFolding(plan, fleet);
   DrawAbridging(plan);
   DrawBackgroundIo(plan);
   DrawFeatures(seed, plan.options);
-  const bool calm = chance.OneIn(10);
+  const bool calm = chance.OneIn(10) && !fleet;
   // Where every copy may go, or be damaged, nobody knows what still expires.
   const bool may_expire = profile != "loss" && profile != "damage";
   const bool expires =
       profile == "expiry" || (may_expire && Stream(seed, "expires").OneIn(4));
-  const bool moving = profile == "moving";
+  const bool moving = profile == "moving" || fleet;
   const bool crowds = profile == "crowds";
   const bool corners = profile == "corners";
   const bool all = profile == "expiry" || moving;
@@ -438,7 +460,7 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   if (corners) {
     DrawCorner(plan);
   } else {
-    DrawFaults(plan, sort, moving);
+    DrawFaults(plan, fleet ? profile : sort, moving);
   }
   if (crowds && sort == "network") DrawCrowds(plan);
   if (!crowds && !corners) {

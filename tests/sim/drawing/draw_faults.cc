@@ -64,7 +64,8 @@ bool ReplacesDisk(EventKind kind) {
 
 bool Allows(const std::string& profile, Sort sort) {
   if (profile == "quiet") return false;
-  if (profile == "swarm" || profile == "loss" || profile == "damage") {
+  if (profile == "swarm" || profile == "fleet" || profile == "loss" ||
+      profile == "damage") {
     return true;
   }
   switch (sort) {
@@ -104,7 +105,9 @@ class FaultDrawer {
     bool replaces = false;
     for (const Habit& habit : kHabits) {
       Stream coin(plan_.seed, "kind", static_cast<uint64_t>(habit.kind));
-      if (!Allows(profile, habit.sort) || !coin.Half()) continue;
+      const bool always =
+          profile == "fleet" && habit.kind == EventKind::kRestore;
+      if (!Allows(profile, habit.sort) || !(coin.Half() || always)) continue;
       if (!HasPlacesFor(habit.kind)) continue;
       // Of a campaign of its own.
       const bool damage = habit.kind == EventKind::kDamage;
@@ -115,14 +118,16 @@ class FaultDrawer {
       if (ReplacesDisk(habit.kind)) {
         // Rarer than the rest: there is less to be checked in such plans.
         if (frail_.empty()) continue;
-        if (habit.kind != EventKind::kDamage && !coin.Half()) continue;
+        if (habit.kind != EventKind::kDamage && !coin.Half() && !always)
+          continue;
         replaces = true;
       }
       chosen.push_back(habit);
     }
     // What no log holds any more a disk that lost it gets by ranges, from an
     // owner that has all of it. Half of the plans go by logs alone.
-    const bool logs_alone = Stream(plan_.seed, "logs-alone").Half();
+    const bool logs_alone =
+        Stream(plan_.seed, "logs-alone").Half() && profile != "fleet";
     if (replaces && plan_.options.may_lose == 0 &&
         (logs_alone || !OneOwnerStays())) {
       plan_.options.truncate_entries_per_turn = 0;

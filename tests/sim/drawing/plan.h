@@ -119,6 +119,12 @@ struct PlanOptions {
   int64_t journal_bytes_max = 16 << 20;
   int64_t abridged_intervals_min = 64;
   int64_t seal_intervals_min = 128;
+  int64_t fold_writers_min = 128;
+  int64_t narrow_entries_max = 64;
+  // Node i enables folds and wide counters after i + 1 times this.
+  int64_t upgrade_us = 0;
+  int64_t edges_are_old = 0;  // they follow in version 1, until some restart
+  int64_t edges_count = 0;    // each start adds to counters
   // 1: the cluster has the types of Redis: string, zset, list and hll.
   int64_t redis = 0;
   // 1: nodes exchange hellos as founders, and are admitted to the cluster.

@@ -173,7 +173,7 @@ void Checker::BeforeRequest(uint32_t node, Shard& shard,
   DOVETAIL_CHECK(it != pending_.end());
   Pending& pending = it->second;
   FillIn(node, pending);
-  Begin(node, pending, shard.ContextOf(pending.partition).applied);
+  Begin(node, pending, cluster_->AppliedAt(shard, pending.partition));
 }
 
 void Checker::Begin(uint32_t node, Pending& pending,
@@ -338,8 +338,9 @@ void Checker::OnWriteReply(const Pending& pending,
       // peer without an fsync.
       const bool lost = LossIsLegal(id, pending.submitted_us, pending.fsync);
       if (!lost || !pending.fsync ||
-          cluster_->ShardOf(id, pending.partition)
-              .DurableOf(pending.partition)
+          cluster_
+              ->DurableAt(cluster_->ShardOf(id, pending.partition),
+                          pending.partition)
               .ContainsRun(*pending.minted)) {
         acknowledged.holders.insert(id);
       }
@@ -539,9 +540,8 @@ bool Checker::LossIsLegal(uint32_t node, int64_t since_us, bool fsync) const {
 
 bool Checker::Holds(uint32_t node, PartitionId partition,
                     const crdt::DotRun& events) {
-  return cluster_->ShardOf(node, partition)
-      .ContextOf(partition)
-      .applied.ContainsRun(events);
+  return cluster_->AppliedAt(cluster_->ShardOf(node, partition), partition)
+      .ContainsRun(events);
 }
 
 }  // namespace dovetail::sim

@@ -116,6 +116,11 @@ class Checker final : public Observer {
                   const replica::ReadTicket& ticket) override;
   void OnTaken(uint32_t node, replica::Shard& shard, replica::RequestId id,
                const replica::ReadTicket& ticket) override;
+  void OnReadResumed(const replica::Shard& shard,
+                     replica::PartitionId partition,
+                     const replica::ReadTicket& ticket) override {
+    reads_.OnAnswer(partition, ticket, cluster_->AppliedAt(shard, partition));
+  }
   void OnRan(uint32_t node, replica::Shard& shard,
              const std::vector<Ran>& writes) override;
   void OnTurn(uint32_t node, replica::Shard& shard,

@@ -76,7 +76,8 @@ void Checker::BeforePeerDown(uint32_t node, Shard& shard) {
         &cluster_->ShardOf(node, pending.partition) != &shard) {
       continue;
     }
-    const crdt::EventSet& applied = shard.ContextOf(pending.partition).applied;
+    const crdt::EventSet applied =
+        cluster_->AppliedAt(shard, pending.partition);
     if (pending.node == node && pending.ticket) {
       // Passed on, perhaps to it: then it is done here at once.
       Begin(node, pending, applied);
@@ -95,7 +96,8 @@ void Checker::BeforePlacement(uint32_t node, Shard& shard) {
         &cluster_->ShardOf(node, pending.partition) != &shard) {
       continue;
     }
-    const crdt::EventSet& applied = shard.ContextOf(pending.partition).applied;
+    const crdt::EventSet applied =
+        cluster_->AppliedAt(shard, pending.partition);
     if (pending.spec) {
       pending.tries.push_back(
           {node, cluster_->node(node).process->actor, applied});
@@ -108,7 +110,7 @@ void Checker::BeforePlacement(uint32_t node, Shard& shard) {
 // Whatever its session saw, a write must come after: it must have been there.
 void Checker::CheckSession(const Pending& pending) {
   const crdt::EventSet seen =
-      cluster_->Unsealed(pending.partition, pending.session);
+      cluster_->Expanded(pending.partition, pending.session);
   if (seen.IsSubsetOf(pending.visible)) return;
   OnViolation(absl::StrCat(Story(pending), " was taken by node ", pending.at,
                            ", which lacks ",

@@ -98,10 +98,10 @@ void Checker::LookAtExactness(uint32_t node, const Shard* shard) {
         row ? replica::RangeProgress::Decode(*row)
             : absl::StatusOr<replica::RangeProgress>(replica::RangeProgress());
     if (row && progress.ok()) {
-      its.ahead.UnionWith(progress->ahead);
+      its.ahead.UnionWith(cluster_->Expanded(partition, progress->ahead));
     } else if (!its.ahead.empty() && cluster_->node(node).running()) {
       its.ahead.Subtract(
-          cluster_->ShardOf(node, partition).ContextOf(partition).applied);
+          cluster_->AppliedAt(cluster_->ShardOf(node, partition), partition));
     }
     const bool now = Exact(node, partition) && its.ahead.empty() &&
                      !ShowsWhatWentAstray(node, partition);
@@ -140,12 +140,11 @@ void Checker::CheckHeard(const Pending& pending,
   for (const replica::NodeId id : nodes) {
     const uint32_t node = SeatOf(id);
     if (!cluster_->node(node).running()) continue;
-    const auto owner =
-        newborns_.Unheeded(node, pending.partition,
-                           cluster_->ShardOf(node, pending.partition)
-                               .ContextOf(pending.partition)
-                               .applied,
-                           pending.submitted_us);
+    const auto owner = newborns_.Unheeded(
+        node, pending.partition,
+        cluster_->AppliedAt(cluster_->ShardOf(node, pending.partition),
+                            pending.partition),
+        pending.submitted_us);
     if (!owner) continue;
     OnViolation(absl::StrCat(Story(pending), " is answered by node ", node,
                              ", which began with nothing and lacks what node ",

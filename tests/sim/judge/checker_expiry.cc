@@ -379,9 +379,8 @@ std::string Checker::Overdue() {
     if (!IsJudged(object) || Unfinished(partition)) continue;
     const uint64_t at_ms = OracleOf(partition).ExpiresAt(
         ToOracle(object),
-        ToOracle(cluster_->ShardOf(FirstOwner(partition), partition)
-                     .ContextOf(partition)
-                     .applied));
+        ToOracle(cluster_->AppliedAt(
+            cluster_->ShardOf(FirstOwner(partition), partition), partition)));
     if (at_ms == 0 ||
         at_ms + kRemovedWithinMs +
                 static_cast<uint64_t>(plan_.options.expiry_grace_ms) >

@@ -68,7 +68,7 @@ void Checker::CheckHandedOver(uint32_t node, Shard& shard) {
       continue;
     }
     Held& held = held_[{node, partition}];
-    const crdt::EventSet& now = shard.ContextOf(partition).applied;
+    const crdt::EventSet now = cluster_->AppliedAt(shard, partition);
     if (!held.events.empty() && now.empty()) {
       const std::string why_not = WhyNotForget(node, partition, held);
       if (!why_not.empty()) {
@@ -107,7 +107,7 @@ std::string Checker::WhyNotForget(uint32_t node, PartitionId partition,
       continue;
     }
     const replica::Shard& shard = cluster_->ShardOf(owner, partition);
-    if (!held.events.IsSubsetOf(shard.DurableOf(partition))) {
+    if (!held.events.IsSubsetOf(cluster_->DurableAt(shard, partition))) {
       lacking.push_back(absl::StrCat("node ", owner, " does not hold it"));
     } else if (held.as_owner && cluster_->IsBeingFilled(owner, partition)) {
       lacking.push_back(absl::StrCat("node ", owner, " is being filled"));
@@ -171,10 +171,12 @@ void Checker::OnForgotten(uint32_t node, PartitionId partition) {
 void Checker::AddHolders(Acknowledged& write) {
   for (uint32_t node = 0; node < cluster_->size(); ++node) {
     if (!cluster_->node(node).running()) continue;
-    const bool holds = write.fsync ? cluster_->ShardOf(node, write.partition)
-                                         .DurableOf(write.partition)
-                                         .ContainsRun(write.events)
-                                   : Holds(node, write.partition, write.events);
+    const bool holds =
+        write.fsync ? cluster_
+                          ->DurableAt(cluster_->ShardOf(node, write.partition),
+                                      write.partition)
+                          .ContainsRun(write.events)
+                    : Holds(node, write.partition, write.events);
     if (holds) write.holders.insert(node);
   }
 }

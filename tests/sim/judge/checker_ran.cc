@@ -47,7 +47,7 @@ void Checker::OnRan(uint32_t node, Shard& shard,
   std::map<PartitionId, crdt::EventSet> visible;
   for (const Ran& ran : writes) {
     const auto [its, first] = visible.try_emplace(ran.partition);
-    if (first) its->second = shard.ContextOf(ran.partition).applied;
+    if (first) its->second = cluster_->AppliedAt(shard, ran.partition);
     if (ran.minted.count == 0 || ran.duplicate) continue;
     its->second.Subtract(Of(ran.minted));
     if (ran.minted.actor == actor) told_[ran.partition].InsertRun(ran.minted);
@@ -55,7 +55,7 @@ void Checker::OnRan(uint32_t node, Shard& shard,
   for (const auto& [id, events] : visible) {
     const PartitionId partition = id;  // a lambda of clang 14 captures no part
     const crdt::EventSet untold =
-        shard.ContextOf(partition).applied.Minus(told_[partition]);
+        cluster_->AppliedAt(shard, partition).Minus(told_[partition]);
     untold.ForEachRun([&](const crdt::DotRun& run) {
       if (run.actor != actor) return true;
       OnViolation(absl::StrCat("node ", node, " mints events of partition ",

@@ -328,13 +328,12 @@ bool Checker::LacksEvents(uint32_t node) {
   for (uint32_t p = 0; p < cluster_->partitions(); ++p) {
     const PartitionId partition{static_cast<uint16_t>(p)};
     if (!Owns(node, partition)) continue;
-    const crdt::EventSet& mine =
-        cluster_->ShardOf(node, partition).ContextOf(partition).applied;
+    const crdt::EventSet mine =
+        cluster_->AppliedAt(cluster_->ShardOf(node, partition), partition);
     for (uint32_t peer = 0; peer < cluster_->size(); ++peer) {
       if (peer == node || !cluster_->node(peer).running()) continue;
-      if (!cluster_->ShardOf(peer, partition)
-               .ContextOf(partition)
-               .applied.IsSubsetOf(mine)) {
+      if (!cluster_->AppliedAt(cluster_->ShardOf(peer, partition), partition)
+               .IsSubsetOf(mine)) {
         return true;
       }
     }

@@ -39,17 +39,17 @@ void Checker::BeforeMessage(uint32_t node, Shard& shard,
   const auto* forward = std::get_if<replica::Forward>(&message.body);
   if (std::holds_alternative<replica::Replicate>(message.body) ||
       std::holds_alternative<replica::SyncDeltas>(message.body)) {
-    before_message_ = shard.ContextOf(message.partition).applied;
+    before_message_ = cluster_->AppliedAt(shard, message.partition);
   }
   if (forward != nullptr) {
     BeforeForward(node, message.partition, *forward,
-                  shard.ContextOf(message.partition).applied);
+                  cluster_->AppliedAt(shard, message.partition));
   }
 }
 
 void Checker::AfterMessage(uint32_t node, Shard& shard, uint32_t from,
                            const replica::Message& message) {
-  const crdt::EventSet& applied = shard.ContextOf(message.partition).applied;
+  const crdt::EventSet applied = cluster_->AppliedAt(shard, message.partition);
   if (std::holds_alternative<replica::Summary>(message.body) && !losses_ &&
       plan_.options.reuses_permille == 0 && shard.stats().divergences > 0) {
     return OnViolation(absl::StrCat(
@@ -75,7 +75,7 @@ void Checker::AfterMessage(uint32_t node, Shard& shard, uint32_t from,
     }
   } else if (const auto* answer =
                  std::get_if<replica::ReadAnswer>(&message.body)) {
-    reads_.OnAnswer(message.partition, *answer, applied);
+    reads_.OnAnswer(message.partition, answer->ticket, applied);
   } else if (const auto* one = std::get_if<replica::Replicate>(&message.body)) {
     note(one->delta);
   } else if (const auto* chunk =
@@ -129,7 +129,8 @@ void Checker::OnTurn(uint32_t node, Shard& shard,
     if (const auto* query =
             std::get_if<replica::ReadQuery>(&envelope.message.body)) {
       const PartitionId partition = envelope.message.partition;
-      reads_.OnQuerySent(partition, *query, shard.ContextOf(partition).applied,
+      reads_.OnQuerySent(partition, *query,
+                         cluster_->AppliedAt(shard, partition),
                          scheduler_.now_us());
     }
   }

@@ -64,7 +64,12 @@ std::map<crdt::ObjectId, LeavesByPath> VisibleOn(
                        const crdt::Leaf& leaf) {
     if (keys.Has(object.bucket, object.key) &&
         crdt::IsVisible(crdt::LeafTypeOf(object.type, path.bytes()), leaf)) {
-      visible[object][path] = leaf;
+      // A comparison passes by a counter that is wholly reset, and of a wide
+      // one only the later changes are sent.
+      crdt::Leaf& live = visible[object][path] = leaf;
+      for (const crdt::Dot dot : crdt::ResetEntries(leaf)) {
+        if (crdt::IsClient(dot.actor)) live.Erase(dot);
+      }
     }
   };
   DOVETAIL_CHECK(replica::ForEachLeaf(rows, range, add).ok());
@@ -93,6 +98,11 @@ crdt::Operation EdgeWatch::NextAddition() {
   edit.object = EdgeSum(additions_);
   edit.amount = int64_t{1} << ShiftOfAddition(additions_++);
   return edit;
+}
+
+std::optional<crdt::Operation> EdgeWatch::DrawAddition() {
+  if (additions_ >= kEdgeAdditionsMax) return std::nullopt;
+  return NextAddition();
 }
 
 std::optional<crdt::Operation> EdgeWatch::DrawReaction(
@@ -179,7 +189,7 @@ void EdgeWatch::JudgeByOracle(Device& device, const crdt::ObjectId& object) {
     return;
   }
   const std::optional<std::string> expected =
-      checker_.ViewAfter(object, cursor.shown);
+      checker_.ViewAfter(object, cluster_.Expanded(Home(object), cursor.shown));
   if (!expected) return;
   crdt::ReadSpec spec;
   spec.object = object;
@@ -254,8 +264,8 @@ std::string EdgeWatch::Lacks(Device& device) const {
     const replica::FollowCursor& cursor =
         device.mirror->subscriptions().CursorOf(id);
     if (cursor.compares || !cursor.unseen.empty() ||
-        cursor.shown !=
-            cluster_.ShardOf(OwnerOf(id), id).ContextOf(id).applied) {
+        cluster_.Expanded(id, cursor.shown) !=
+            cluster_.AppliedAt(cluster_.ShardOf(OwnerOf(id), id), id)) {
       return absl::StrCat("is behind in partition ", p, ": ",
                           device.downloader->trouble().ToString());
     }

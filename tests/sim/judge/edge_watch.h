@@ -61,6 +61,7 @@ class EdgeWatch {
       : plan_(plan), cluster_(cluster), checker_(checker) {}
 
   std::optional<crdt::Operation> DrawEdit(Device& device, Stream& chance);
+  std::optional<crdt::Operation> DrawAddition();
   // To one of the sums among `changed`, as a watcher of the device would.
   std::optional<crdt::Operation> DrawReaction(
       const std::set<crdt::ObjectId>& changed);

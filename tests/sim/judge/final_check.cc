@@ -53,6 +53,7 @@ bool Checker::Agree(uint64_t nodes) {
     const crdt::EventSet* first = nullptr;
     for (const NodeId owner : cluster_->placement().Owners(partition)) {
       if (!asked(SeatOf(owner))) continue;
+      // With their folds, without which they would compare no digests.
       const crdt::EventSet& its = cluster_->ShardOf(SeatOf(owner), partition)
                                       .ContextOf(partition)
                                       .applied;
@@ -62,9 +63,9 @@ bool Checker::Agree(uint64_t nodes) {
     // Without an owner there is nobody to whom to hand anything over.
     if (first == nullptr) continue;
     for (uint32_t node = 0; node < cluster_->size(); ++node) {
-      if (asked(node) && !cluster_->ShardOf(node, partition)
-                              .ContextOf(partition)
-                              .applied.IsSubsetOf(*first)) {
+      if (asked(node) &&
+          !cluster_->AppliedAt(cluster_->ShardOf(node, partition), partition)
+               .IsSubsetOf(cluster_->Expanded(partition, *first))) {
         return false;
       }
     }
@@ -264,7 +265,10 @@ void Checker::CheckReplicas() {
                                         "partition ", p,
                                         ", which it handed over"));
       }
-      if (!(shard.ContextOf(partition) == first.ContextOf(partition))) {
+      if (cluster_->AppliedAt(shard, partition) !=
+              cluster_->AppliedAt(first, partition) ||
+          shard.ContextOf(partition).superseded !=
+              first.ContextOf(partition).superseded) {
         return OnViolation(absl::StrCat("partition ", p, ": nodes ", first_node,
                                         " and ", node,
                                         " have different contexts"));
@@ -291,10 +295,8 @@ void Checker::CheckIndexes() {
   for (uint32_t p = 0; p < cluster_->partitions(); ++p) {
     const PartitionId partition{static_cast<uint16_t>(p)};
     if (Unfinished(partition)) continue;
-    const oracle::Events applied =
-        ToOracle(cluster_->ShardOf(FirstOwner(partition), partition)
-                     .ContextOf(partition)
-                     .applied);
+    const oracle::Events applied = ToOracle(cluster_->AppliedAt(
+        cluster_->ShardOf(FirstOwner(partition), partition), partition));
     const oracle::Oracle& oracle = OracleOf(partition);
     for (const oracle::Object& object : oracle.Objects()) {
       if (!IsJudged(FromOracle(object)) ||
@@ -371,9 +373,8 @@ void Checker::CheckExact() {
   if (plan_.options.may_lose != 0 || !IsJudged(object)) return;
   const oracle::View view = OracleOf(partition).Read(
       ToOracle(object), {},
-      ToOracle(cluster_->ShardOf(FirstOwner(partition), partition)
-                   .ContextOf(partition)
-                   .applied));
+      ToOracle(cluster_->AppliedAt(
+          cluster_->ShardOf(FirstOwner(partition), partition), partition)));
   if (view.number < at_least || view.number > exact_attempted_) {
     OnViolation(absl::StrCat("counter \"exact\" is ", view.number,
                              "; acknowledged were ", at_least, " of ",
@@ -401,9 +402,8 @@ void Checker::CheckUnique() {
   const PartitionId partition = PartitionOf(object);
   const oracle::View view = OracleOf(partition).Read(
       ToOracle(object), {},
-      ToOracle(cluster_->ShardOf(FirstOwner(partition), partition)
-                   .ContextOf(partition)
-                   .applied));
+      ToOracle(cluster_->AppliedAt(
+          cluster_->ShardOf(FirstOwner(partition), partition), partition)));
   for (const Acknowledged& write : acknowledged_) {
     const auto& operate = std::get<scenario::Operate>(*actions_[write.event]);
     const crdt::Operation& operation = operate.steps.front().operation;

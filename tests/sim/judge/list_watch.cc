@@ -108,7 +108,7 @@ std::vector<replica::SessionToken> ListWatch::AnySession(SimCluster& cluster,
     session.push_back(
         {cluster.partitions(),
          partition,
-         cluster.ShardOf(node, partition).ContextOf(partition).applied,
+         cluster.AppliedAt(cluster.ShardOf(node, partition), partition),
          {}});
   }
   return session;
@@ -140,7 +140,7 @@ void ListWatch::Learn(SimCluster& cluster, Asked& asked) const {
           filled && (!asked.still ||
                      cluster.ShardOf(node, partition).stats().filling > 0);
       const oracle::Events applied = ToOracle(
-          cluster.ShardOf(node, partition).ContextOf(partition).applied);
+          cluster.AppliedAt(cluster.ShardOf(node, partition), partition));
       for (const oracle::Object& object : objects) {
         Known& known = asked.known[FromOracle(object)];
         const bool has = oracles_[p].HasAllWritesOf(object, applied);
@@ -163,9 +163,8 @@ bool ListWatch::SomeLack(SimCluster& cluster, PartitionId partition,
         return cluster.node(node).running() &&
                !cluster.IsBeingFilled(node, partition) &&
                !oracles_[Index(partition)].HasAllWritesOf(
-                   object, ToOracle(cluster.ShardOf(node, partition)
-                                        .ContextOf(partition)
-                                        .applied));
+                   object, ToOracle(cluster.AppliedAt(
+                               cluster.ShardOf(node, partition), partition)));
       });
 }
 

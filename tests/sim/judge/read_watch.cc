@@ -41,9 +41,9 @@ void ReadWatch::OnQueryAnswered(uint32_t node, replica::PartitionId partition,
 }
 
 void ReadWatch::OnAnswer(replica::PartitionId partition,
-                         const replica::ReadAnswer& answer,
+                         const replica::ReadTicket& ticket,
                          const crdt::EventSet& applied) {
-  KeepNew(reads_[{partition, answer.ticket}].at_answers, applied);
+  KeepNew(reads_[{partition, ticket}].at_answers, applied);
 }
 
 std::vector<const ReadWatch::Read*> ReadWatch::Since(

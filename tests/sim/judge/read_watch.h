@@ -32,7 +32,7 @@ class ReadWatch {
                        const crdt::EventSet& applied);
   // The coordinator, which holds `applied`, got an answer.
   void OnAnswer(replica::PartitionId partition,
-                const replica::ReadAnswer& answer,
+                const replica::ReadTicket& ticket,
                 const crdt::EventSet& applied);
 
   // A request to read, as it came to its coordinator.

@@ -48,7 +48,18 @@ replica::ShardOptions ToShardOptions(const PlanOptions& plan) {
   options.abridged_intervals_min =
       static_cast<size_t>(plan.abridged_intervals_min);
   options.seal_intervals_min = static_cast<size_t>(plan.seal_intervals_min);
+  options.fold_writers_min = static_cast<size_t>(plan.fold_writers_min);
+  options.narrow_entries_max = static_cast<size_t>(plan.narrow_entries_max);
   return options;
+}
+
+replica::FeatureSet FeaturesAt(const PlanOptions& plan, uint32_t node,
+                               int64_t now_us) {
+  replica::FeatureSet features =
+      plan.redis != 0 ? replica::kRedisFeatures : replica::FeatureSet();
+  if (now_us >= plan.upgrade_us * (node + 1))
+    features.Add({replica::Feature::kFolds, replica::Feature::kWideCounters});
+  return features;
 }
 
 }  // namespace dovetail::sim

@@ -2,12 +2,18 @@
 #ifndef DOVETAIL_TESTS_SIM_WORLD_SHARD_OPTIONS_H_
 #define DOVETAIL_TESTS_SIM_WORLD_SHARD_OPTIONS_H_
 
+#include "replica/features.h"
 #include "replica/options.h"
 #include "tests/sim/drawing/plan.h"
 
 namespace dovetail::sim {
 
 replica::ShardOptions ToShardOptions(const PlanOptions& plan);
+
+// What a node takes to be enabled at that time. They hear of an upgrade one by
+// one.
+replica::FeatureSet FeaturesAt(const PlanOptions& plan, uint32_t node,
+                               int64_t now_us);
 
 }  // namespace dovetail::sim
 

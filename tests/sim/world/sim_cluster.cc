@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
 #include "crdt/check.h"
@@ -131,8 +132,7 @@ absl::Status SimCluster::Open(uint32_t id) {
         process.door);
     lane.placement = placement;
     lane.ring = ring;
-    if (plan_.options.redis != 0)
-      lane.shard->HandleFeatures(replica::kRedisFeatures);
+    lane.shard->HandleFeatures(FeaturesAt(plan_.options, id, now_us()));
     DOVETAIL_RETURN_IF_ERROR(lane.shard->Open(NowAt(node)));
     process.lanes.push_back(std::move(lane));
   }
@@ -362,12 +362,16 @@ void SimCluster::Turn(uint32_t id, uint32_t lane_index) {
     Handle(id, shard, std::move(input), now);
   }
   if (now.steady >= shard.next_deadline()) {
+    shard.HandleFeatures(FeaturesAt(plan_.options, id, now_us()));
     shard.HandleTimers(now);
     PassOnTold(id, shard);
   }
   replica::Output output = shard.EndTurn(now);
   replica::Output shown = output;
-  for (Envelope& envelope : shown.messages) whole_.MakeWhole(envelope.message);
+  for (Envelope& envelope : shown.messages) {
+    whole_.MakeWhole(envelope.message);
+    abbreviations_.Expand(envelope.message);
+  }
   observer_.OnTurn(id, shard, shown);
   trace_.Add(scheduler_.now_us(), "turn", id, inputs,
              output.messages.size() + (output.replies.size() << 20), [&] {
@@ -440,6 +444,7 @@ void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
   } else if (auto* peer = std::get_if<PeerInput>(&input)) {
     Message copy = peer->message;
     const bool abridged = whole_.MakeWhole(copy);
+    abbreviations_.Expand(copy);
     const uint64_t unknown = abridged ? shard.stats().bases_unknown : 0;
     observer_.BeforeMessage(id, shard, copy);
     shard.HandleMessage(peer->from, std::move(peer->message), now);
@@ -502,9 +507,11 @@ void SimCluster::PassOnTold(uint32_t id, Shard& shard) {
       observer_.OnTaken(id, shard, request, ticket);
     } else if (absl::string_view(what) == "read: released") {
       writes.push_back({request, partition, {}, false, false, false, true});
-    } else if (absl::string_view(what) == "seal: stands for") {
-      sealed_[{partition, {crdt::ActorId{values[5]}, values[0]}}].InsertRun(
-          {crdt::ActorId{values[2]}, values[3], values[4]});
+    } else if (absl::string_view(what) == "read: resumed") {
+      observer_.OnReadResumed(shard, partition, ticket);
+    } else if (absl::EndsWith(what, ": stands for")) {
+      abbreviations_.Add(partition, {crdt::ActorId{values[5]}, values[0]},
+                         {crdt::ActorId{values[2]}, values[3], values[4]});
     } else {
       const bool more = (values[5] & 2) != 0;
       const bool resumes = (values[5] & 4) != 0;
@@ -517,18 +524,6 @@ void SimCluster::PassOnTold(uint32_t id, Shard& shard) {
     }
   }
   if (!writes.empty()) observer_.OnRan(id, shard, writes);
-}
-
-crdt::EventSet SimCluster::Unsealed(replica::PartitionId partition,
-                                    const crdt::EventSet& seen) const {
-  crdt::EventSet events = seen;
-  for (const auto& [name, meaning] : sealed_) {
-    const crdt::Dot seal = name.second;
-    if (name.first != partition || !seen.Contains(seal)) continue;
-    events.EraseRun({seal.actor, seal.counter, 1});
-    events.UnionWith(meaning);
-  }
-  return events;
 }
 
 void SimCluster::Release(uint32_t id, uint32_t lane_index,

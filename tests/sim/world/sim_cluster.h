@@ -20,6 +20,7 @@
 #include "tests/sim/drawing/plan.h"
 #include "tests/sim/hooks.h"
 #include "tests/sim/trace.h"
+#include "tests/sim/world/abbreviations.h"
 #include "tests/sim/world/network.h"
 #include "tests/sim/world/node.h"
 #include "tests/sim/world/scheduler.h"
@@ -66,6 +67,10 @@ class Observer {
   virtual void OnTaken(uint32_t node, replica::Shard& shard,
                        replica::RequestId id,
                        const replica::ReadTicket& ticket) = 0;
+  // A read that had all its answers looks at the local replica again.
+  virtual void OnReadResumed(const replica::Shard& shard,
+                             replica::PartitionId partition,
+                             const replica::ReadTicket& ticket) = 0;
   // Writes that ran in the call that is over, in their order.
   virtual void OnRan(uint32_t node, replica::Shard& shard,
                      const std::vector<Ran>& writes) = 0;
@@ -185,9 +190,19 @@ class SimCluster {
 
   uint64_t turns() const { return turns_; }
   int64_t now_us() const { return scheduler_.now_us(); }
-  // With the events that its seals stand for in their place.
-  crdt::EventSet Unsealed(replica::PartitionId partition,
-                          const crdt::EventSet& seen) const;
+  // With the events of seals and folds in their place.
+  crdt::EventSet Expanded(replica::PartitionId partition,
+                          const crdt::EventSet& events) const {
+    return abbreviations_.Expanded(partition, events);
+  }
+  crdt::EventSet AppliedAt(const replica::Shard& shard,
+                           replica::PartitionId partition) const {
+    return Expanded(partition, shard.ContextOf(partition).applied);
+  }
+  crdt::EventSet DurableAt(const replica::Shard& shard,
+                           replica::PartitionId partition) const {
+    return Expanded(partition, shard.DurableOf(partition));
+  }
 
  private:
   bool IsOnlyCopyLost(uint32_t node, replica::PartitionId partition);
@@ -282,7 +297,7 @@ class SimCluster {
   Stream chance_;
   uint64_t turns_ = 0;
   WholeMessages whole_;
-  std::map<std::pair<replica::PartitionId, crdt::Dot>, crdt::EventSet> sealed_;
+  Abbreviations abbreviations_;
 };
 
 }  // namespace dovetail::sim

@@ -29,6 +29,10 @@ void SimEdges::Start() {
     device.upload.gateways = cluster_.size();
     device.download.page_bytes_min = size_t{64} << chance_.Below(9);
     device.download.page_bytes_max = 4 * device.download.page_bytes_min;
+    device.options.narrow_entries_max =
+        static_cast<size_t>(plan_.options.narrow_entries_max) + i % 2;
+    if (plan_.options.edges_are_old != 0)
+      device.download.version_max = replica::FollowVersion::k1;
     Expect(device.Start());
     if (!Strikes(plan_.options.edges_roam, 2))
       Toggle(seat, {EdgeWatch::kBucket, ""});
@@ -140,7 +144,11 @@ void SimEdges::Restart(Seat& seat) {
     seat.in_image = seat.memory;
   }
   seat.memory.may_go_back = seat.memory.was_full;
+  if (Strikes(plan_.options.edges_are_old, 4))
+    seat.device.download.version_max = replica::FollowVersion::k2;
   Expect(seat.device.Start());
+  for (int64_t i = 0; i < plan_.options.edges_count; ++i)
+    Write(seat, watch_.DrawAddition());
 }
 
 // --- Their links ---

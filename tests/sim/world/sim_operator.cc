@@ -217,10 +217,10 @@ bool SimCluster::IsOnlyCopyLost(uint32_t id, replica::PartitionId partition) {
   if (stored == meta.end()) return false;
   const auto progress = replica::RangeProgress::Decode(stored->second);
   if (!progress.ok() || progress->lost.empty()) return false;
-  crdt::EventSet events = ShardOf(id, partition).ContextOf(partition).applied;
+  crdt::EventSet events = AppliedAt(ShardOf(id, partition), partition);
   for (uint32_t other = 0; other < size(); ++other) {
     if (other == id || !nodes_[other].running()) continue;
-    events.Subtract(ShardOf(other, partition).ContextOf(partition).applied);
+    events.Subtract(AppliedAt(ShardOf(other, partition), partition));
   }
   const SimDisk::Keys& log = disk.keys(replica::Family::kLog);
   const std::string prefix = replica::LogPrefix(partition);

@@ -1,0 +1,254 @@
+#include "replica/partition/fold_table.h"
+
+#include <cstddef>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/codec.h"
+#include "crdt/dot_codec.h"
+#include "replica/hash.h"
+#include "replica/partition/partition_state.h"
+#include "replica/store/keys.h"
+
+namespace dovetail::replica {
+namespace {
+
+using FoldedRuns = std::vector<FoldTable::FoldedRun>;
+
+constexpr size_t kCachedWritersMax = 8192;
+constexpr int kFoldChecksumBytes = 4;
+
+// No digest covers these rows, so each ends in a checksum.
+std::string WithChecksum(std::string row) {
+  AppendBigEndian(row, HashBytes(row).low, kFoldChecksumBytes);
+  return row;
+}
+
+// Empty if the checksum is wrong.
+absl::string_view WithoutChecksum(absl::string_view row) {
+  if (row.size() < kFoldChecksumBytes) return {};
+  const absl::string_view body = row.substr(0, row.size() - kFoldChecksumBytes);
+  const bool intact = ReadBigEndian(row.substr(body.size())) ==
+                      static_cast<uint32_t>(HashBytes(body).low);
+  return intact ? body : absl::string_view();
+}
+
+std::string EncodeFoldedRuns(const FoldedRuns& runs) {
+  std::string row;
+  crdt::Writer out(&row);
+  out.Byte(crdt::kCodecVersion);
+  crdt::Dot previous;
+  for (const auto& [fold, run] : runs) {
+    const bool same = std::exchange(previous, fold) == fold;
+    out.Varint(same ? 0 : fold.counter - kFoldsAbove);
+    if (!same) crdt::AppendActor(out, fold.actor);
+    out.Varint(run.first);
+    out.Varint(run.count);
+  }
+  return WithChecksum(std::move(row));
+}
+
+std::optional<FoldedRuns> DecodeFoldedRuns(crdt::ActorId writer,
+                                           absl::string_view row) {
+  crdt::Reader in(WithoutChecksum(row));
+  in.ExpectVersion();
+  FoldedRuns runs;
+  crdt::Dot fold;
+  while (in.ok() && in.remaining() > 0) {
+    if (const uint64_t number = in.Varint())
+      fold = FoldOf(crdt::ReadActor(in), number);
+    const crdt::DotRun run{writer, in.Varint(), in.Varint()};
+    if (!IsFold(fold) || run.first == 0 || run.last() < run.first)
+      return std::nullopt;
+    runs.push_back({fold, run});
+  }
+  if (!in.ok()) return std::nullopt;
+  return runs;
+}
+
+}  // namespace
+
+absl::Status FoldTable::Noted(absl::Status status) {
+  state_.Note(status);
+  return status;
+}
+
+absl::Status FoldTable::Corrupt(absl::string_view what) {
+  return Noted(absl::DataLossError(absl::StrCat(
+      "the fold table of partition ", Index(id_), " is corrupt: ", what)));
+}
+
+absl::StatusOr<crdt::EventSet> FoldTable::Open(crdt::Dot fold) {
+  if (!known_.Contains(fold)) {
+    return absl::UnavailableError(absl::StrCat(
+        "fold ", crdt::ToString(fold), " has not reached this node yet"));
+  }
+  const auto row = rows_.Get(FoldKey(id_, fold));
+  if (!row.ok()) return Noted(row.status());
+  auto events =
+      crdt::EventSet::Decode(*row == nullptr ? "" : WithoutChecksum(**row));
+  if (!events.ok())
+    return Corrupt(absl::StrCat("cannot read fold ", crdt::ToString(fold)));
+  reads_ += events->interval_count();
+  return events;
+}
+
+absl::StatusOr<absl::Span<const FoldTable::FoldedRun>> FoldTable::RunsOf(
+    crdt::ActorId writer) {
+  if (const auto it = cache_.find(writer); it != cache_.end())
+    return absl::MakeConstSpan(it->second);
+  ++reads_;
+  const auto row = rows_.Get(FoldedWriterKey(id_, writer));
+  if (!row.ok()) return Noted(row.status());
+  std::optional<FoldedRuns> runs =
+      *row == nullptr ? FoldedRuns() : DecodeFoldedRuns(writer, **row);
+  if (!runs) return Corrupt("cannot read a row of its index");
+  if (cache_.size() >= kCachedWritersMax) cache_.clear();
+  return absl::MakeConstSpan(cache_[writer] = *std::move(runs));
+}
+
+absl::StatusOr<FoldTable::IndexRows> FoldTable::IndexChangesFor(
+    const Fold& fold) {
+  std::map<crdt::ActorId, FoldedRuns> by_writer;
+  fold.events.ForEachRun([&](const crdt::DotRun& run) {
+    by_writer[run.actor].push_back({fold.name, run});
+    return true;
+  });
+  IndexRows changes;
+  for (auto& [writer, runs] : by_writer) {
+    auto indexed = RunsOf(writer);
+    // The repair goes over all folds, and so restores all of such a row.
+    if (repair_pass_ && absl::IsDataLoss(indexed.status()))
+      indexed = absl::Span<const FoldedRun>();
+    DOVETAIL_RETURN_IF_ERROR(indexed.status());
+    FoldedRuns of_fold;
+    FoldedRuns others;
+    for (const FoldedRun& one : *indexed)
+      (one.fold == fold.name ? of_fold : others).push_back(one);
+    if (of_fold == runs) continue;
+    others.insert(others.end(), runs.begin(), runs.end());
+    changes.emplace_back(writer, EncodeFoldedRuns(others));
+  }
+  return changes;
+}
+
+void FoldTable::WriteIndex(IndexRows changes) {
+  for (auto& [writer, row] : changes) {
+    cache_.erase(writer);
+    rows_.PutCold(FoldedWriterKey(id_, writer), std::move(row));
+  }
+}
+
+absl::Status FoldTable::Learn(const Fold& fold) {
+  DOVETAIL_ASSIGN_OR_RETURN(IndexRows changes, IndexChangesFor(fold));
+  WriteIndex(std::move(changes));
+  rows_.PutCold(FoldKey(id_, fold.name), WithChecksum(fold.events.Encode()));
+  if (!known_.Contains(fold.name)) run_count_ += fold.events.interval_count();
+  known_.Insert(fold.name);
+  missing_.EraseRun({fold.name.actor, fold.name.counter, 1});
+  SaveKnown();
+  return absl::OkStatus();
+}
+
+absl::Status FoldTable::ScrubNext() {
+  if (empty() || repair_pass_) return absl::OkStatus();
+  if (unchecked_.empty()) unchecked_ = known_;
+  Fold fold{PopFirst(unchecked_), {}};
+  DOVETAIL_ASSIGN_OR_RETURN(fold.events, Open(fold.name));
+  DOVETAIL_ASSIGN_OR_RETURN(const IndexRows changes, IndexChangesFor(fold));
+  if (changes.empty()) return absl::OkStatus();
+  return Corrupt(absl::StrCat("the index does not match fold ",
+                              crdt::ToString(fold.name)));
+}
+
+absl::StatusOr<bool> FoldTable::RepairSome(uint64_t pass, uint64_t runs) {
+  if (empty()) return true;
+  if (std::exchange(repair_pass_, pass) != pass) {
+    unchecked_ = known_;
+    ClearCache();
+    SaveKnown();
+  }
+  for (const uint64_t end = reads_ + runs;
+       !unchecked_.empty() && reads_ < end;) {
+    const crdt::Dot name = PopFirst(unchecked_);
+    absl::StatusOr<crdt::EventSet> events = Open(name);
+    absl::StatusOr<IndexRows> changes =
+        events.ok() ? IndexChangesFor({name, *std::move(events)})
+                    : events.status();
+    if (changes.ok()) {
+      missing_.EraseRun({name.actor, name.counter, 1});
+      WriteIndex(*std::move(changes));
+    } else if (absl::IsDataLoss(changes.status())) {
+      missing_.Insert(name);
+    } else {
+      unchecked_.Insert(name);
+      return changes.status();
+    }
+  }
+  if (!unchecked_.empty()) return false;
+  unchecked_ = missing_;  // the disk may recover before a peer answers
+  return true;
+}
+
+void FoldTable::EndRepair() {
+  if (std::exchange(repair_pass_, std::nullopt)) SaveKnown();
+}
+
+absl::Status FoldTable::AcceptLoss() {
+  std::map<crdt::Dot, crdt::EventSet> found;
+  const auto collect = [&](absl::string_view key, absl::string_view row) {
+    const crdt::ActorId writer{ReadBigEndian(key.substr(key.size() - 8))};
+    for (const auto& [fold, run] :
+         DecodeFoldedRuns(writer, row).value_or(FoldedRuns())) {
+      if (missing_.Contains(fold)) found[fold].InsertRun(run);
+    }
+    return true;
+  };
+  DOVETAIL_RETURN_IF_ERROR(rows_.Scan(FoldedWriterKey(id_, {}),
+                                      RangeEnd(FoldsPrefix(id_)), collect,
+                                      ReadMode::kBackground));
+  for (crdt::EventSet left = missing_; !left.empty();) {
+    const crdt::Dot name = PopFirst(left);
+    DOVETAIL_RETURN_IF_ERROR(Learn({name, std::move(found[name])}));
+  }
+  return absl::OkStatus();
+}
+
+void FoldTable::SaveKnown() {
+  std::string row;
+  crdt::Writer out(&row);
+  out.Byte(crdt::kCodecVersion);
+  out.Byte(repair_pass_ ? 1 : 0);
+  out.Varint(run_count_);
+  known_.AppendTo(out);
+  rows_.PutCold(KnownFoldsKey(id_), std::move(row));
+}
+
+absl::Status FoldTable::Load() {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string* const row,
+                            rows_.Get(KnownFoldsKey(id_)));
+  if (row == nullptr) return absl::OkStatus();
+  crdt::Reader in(*row);
+  in.ExpectVersion();
+  if (in.Byte() != 0)
+    state_.Quarantine(absl::DataLossError("its fold table is being repaired"));
+  run_count_ = in.Varint();
+  known_ = crdt::EventSet::ReadFrom(in).value_or(crdt::EventSet());
+  return in.Finish().ok() ? absl::OkStatus()
+                          : Corrupt("cannot read its list of folds");
+}
+
+void FoldTable::Forget() {
+  known_ = unchecked_ = missing_ = {};
+  run_count_ = 0;
+  repair_pass_.reset();
+  ClearCache();
+}
+
+void FoldTable::Drop() {
+  if (!empty()) rows_.Delete(KnownFoldsKey(id_));
+  Forget();
+}
+
+}  // namespace dovetail::replica
