@@ -91,6 +91,17 @@ void CheckRun(const DotRun& run) {
 
 }  // namespace
 
+EventSet EventSet::OfRuns(std::vector<DotRun> runs) {
+  std::ranges::sort(runs);
+  EventSet events;
+  auto run = runs.begin();
+  for (; run != runs.end() && !IsClient(run->actor); ++run)
+    events.InsertRun(*run);
+  runs.erase(runs.begin(), run);
+  events.clients_ = SharedRuns(runs);
+  return events;
+}
+
 bool EventSet::Contains(Dot dot) const { return RunOf(dot).has_value(); }
 
 std::optional<DotRun> EventSet::RunOf(Dot dot) const {

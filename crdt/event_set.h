@@ -45,6 +45,8 @@ class EventSet {
   };
 
   EventSet() = default;
+  // Of runs in any order, which may overlap. Much faster than inserting each.
+  static EventSet OfRuns(std::vector<DotRun> runs);
 
   // Cost of each: O(log actors + log intervals), plus O(intervals of the
   // actor) where an interval is inserted or removed in the middle.

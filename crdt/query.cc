@@ -122,6 +122,12 @@ void AddToView(View& root, absl::string_view rest, const Leaf& leaf) {
   }
 }
 
+void PutPlaceholder(Leaf& leaf) {
+  if (TotalOf(leaf) == nullptr) return;
+  if (TotalOf(leaf)->live > 0) leaf.Set(kClientDots.first, Tally{.added = 1});
+  leaf.Erase(kTotalDot);
+}
+
 void Show(const ReadSpec& spec, const Path& place, const PageUnit& unit,
           View& view) {
   if (spec.element) {
@@ -225,6 +231,7 @@ absl::StatusOr<ReadResult> QueryPage(StateView& state, const ReadSpec& spec,
     Show(spec, place, unit, result.view);
     if (result.token) {
       for (auto& [path, leaf] : unit.leaves) {
+        if (spec.token_for_expiry) PutPlaceholder(leaf);
         status = Expand(state, spec.object, path, Entries::kLive,
                         kTokenEntriesMax, leaf);
         if (!status.ok()) return false;

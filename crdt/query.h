@@ -30,6 +30,11 @@ struct ReadSpec {
   // At most so many elements or fields; 0 = all that fit kReplyBytesMax.
   uint64_t limit = 0;
   bool want_token = false;
+  // The token is only for setting or clearing an expiry time. Of a wide leaf it
+  // then has a placeholder, which shows that there is a value.
+  bool token_for_expiry = false;
+
+  bool needs_entries() const { return want_token && !token_for_expiry; }
 };
 absl::Status Validate(const ReadSpec& spec);
 

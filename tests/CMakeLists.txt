@@ -178,7 +178,7 @@ process_test("the table of large objects can be made"
 process_test("the table of many writers can be made"
              ../src/bench/many_writers.py FULL
              --devices 1500 --turns 1 --seconds 1)
-add_dependencies(process_programs dovetail-writers dovetail_slow_disk)
+add_dependencies(process_programs dovetail-fleet dovetail-writers dovetail_slow_disk)
 if(NOT DOVETAIL_HOOKS)
   process_test("the benchmarks of large data run" ../src/bench/disk.py FULL
                --scale 0.005 --seconds 0.2)
@@ -190,7 +190,7 @@ add_test(NAME "other stores are asked, counted and compared as documented"
          COMMAND ${Python3_EXECUTABLE} -B
                  ${CMAKE_CURRENT_SOURCE_DIR}/demo/other_store_test.py
                  $<TARGET_FILE:dovetail-bench>)
-full_tier(dovetail-micro dovetail-repair-table dovetail-ring-table
+full_tier(dovetail-fleet dovetail-micro dovetail-repair-table dovetail-ring-table
           dovetail-swim-table dovetail-writers dovetail-count dovetail-tables
           "the table of repair can be made" "the table of moving can be made"
           "sim: the table of membership can be made"

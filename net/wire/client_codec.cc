@@ -138,6 +138,7 @@ void EncodeRead(const replica::ReadRequest& request, wire::Read::Builder out) {
   }
   out.setLimit(spec.limit);
   out.setWantToken(spec.want_token);
+  out.setTokenForExpiry(spec.token_for_expiry);
   if (!request.only.empty()) {
     auto only = out.initOnly(Size(request.only.size()));
     for (unsigned i = 0; i < only.size(); ++i) {

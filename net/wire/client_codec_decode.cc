@@ -268,6 +268,7 @@ absl::StatusOr<ClientOperation> DecodeRead(wire::Read::Reader in) {
   }
   spec.limit = in.getLimit();
   spec.want_token = in.getWantToken();
+  spec.token_for_expiry = in.getTokenForExpiry();
   const auto only = in.getOnly();
   if (only.size() > kReadNodesMax) {
     return OverLimit("nodes to read from", "read_nodes_max", only.size(),

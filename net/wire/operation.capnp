@@ -177,6 +177,9 @@ struct Read {
   wantToken @6 :Bool;
   # If not empty: exactly these are asked beside the coordinator; all must answer.
   only @7 :List(UInt64);
+  # The token is only for setting or clearing an expiry time, so it need not
+  # list the entries of a counter that many have added to.
+  tokenForExpiry @8 :Bool;
 }
 
 # --- Results ---------------------------------------------------------------

@@ -7,6 +7,16 @@
 
 namespace dovetail::replica {
 
+absl::Status Coverage::FindFolded(const crdt::DotRun& events,
+                                  std::vector<crdt::DotRun>& found) const {
+  DOVETAIL_ASSIGN_OR_RETURN(const auto runs, table_.RunsAround(events));
+  for (const FoldTable::FoldedRun& one : runs) {
+    if (one.run.last() >= events.first && compact_.Contains(one.fold))
+      found.push_back(one.run);
+  }
+  return absl::OkStatus();
+}
+
 bool Coverage::Covers(const crdt::EventSet& wanted) const {
   if (table_.empty()) return wanted.IsSubsetOf(compact_);
   bool all = true;
@@ -17,9 +27,17 @@ bool Coverage::Covers(const crdt::EventSet& wanted) const {
 
 bool Coverage::Covers(const crdt::DotRun& wanted) const {
   if (compact_.ContainsRun(wanted)) return true;
-  if (table_.empty() || !crdt::IsClient(wanted.actor)) return false;
-  const absl::StatusOr<crdt::EventSet> all = AllOf(wanted.actor);
-  return all.ok() && all->ContainsRun(wanted);
+  std::vector<crdt::DotRun> folded;
+  if (table_.empty() || !FindFolded(wanted, folded).ok()) return false;
+  uint64_t next = wanted.first;  // the gaps between them have to be listed
+  for (const crdt::DotRun& run : folded) {
+    if (run.first > next &&
+        !compact_.ContainsRun({wanted.actor, next, run.first - next}))
+      return false;
+    if (run.last() >= wanted.last()) return true;
+    next = std::max(next, run.last() + 1);
+  }
+  return compact_.ContainsRun({wanted.actor, next, wanted.last() - next + 1});
 }
 
 crdt::EventSet Coverage::Missing(const crdt::EventSet& wanted) const {
@@ -37,34 +55,34 @@ absl::Status Coverage::RemoveFolded(crdt::EventSet& events) const {
   // No fold of the replica's own E covers what that lists. So a peer that is
   // far behind costs no lookups.
   if (folds.IsSubsetOf(table_.own())) candidates.Subtract(table_.own());
-  absl::Status status;
-  crdt::ActorId previous{};
-  candidates.ForEachRun([&](const crdt::DotRun& candidate) {
-    if (std::exchange(previous, candidate.actor) == candidate.actor)
-      return true;
-    const auto runs = table_.RunsOf(candidate.actor);
-    status = runs.status();
-    if (!runs.ok()) return false;
-    for (const auto& [fold, run] : *runs) {
-      if (folds.Contains(fold)) events.EraseRun(run);
-    }
-    return true;
-  });
-  return status;
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::EventSet folded,
+                            FoldedAround(candidates));
+  events.Subtract(folded);
+  return absl::OkStatus();
 }
 
-absl::StatusOr<crdt::EventSet> Coverage::FoldedOf(crdt::ActorId writer) const {
-  crdt::EventSet events;
-  if (table_.empty() || !crdt::IsClient(writer)) return events;
-  DOVETAIL_ASSIGN_OR_RETURN(const auto runs, table_.RunsOf(writer));
-  for (const auto& [fold, run] : runs) {
-    if (compact_.Contains(fold)) events.InsertRun(run);
+absl::StatusOr<crdt::EventSet> Coverage::FoldedAround(
+    const crdt::EventSet& events) const {
+  absl::Status status;
+  std::vector<crdt::DotRun> folded;
+  events.ForEachRun([&](const crdt::DotRun& run) {
+    return (status = FindFolded(run, folded)).ok();
+  });
+  DOVETAIL_RETURN_IF_ERROR(status);
+  return crdt::EventSet::OfRuns(std::move(folded));
+}
+
+absl::StatusOr<crdt::EventSet> Coverage::FoldedOf(
+    absl::Span<const crdt::ActorId> writers) const {
+  std::vector<crdt::DotRun> folded;
+  for (const crdt::ActorId writer : writers) {
+    DOVETAIL_RETURN_IF_ERROR(FindFolded({writer, 1, UINT64_MAX}, folded));
   }
-  return events;
+  return crdt::EventSet::OfRuns(std::move(folded));
 }
 
 absl::StatusOr<crdt::EventSet> Coverage::AllOf(crdt::ActorId writer) const {
-  DOVETAIL_ASSIGN_OR_RETURN(crdt::EventSet events, FoldedOf(writer));
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::EventSet events, FoldedOf({writer}));
   events.UnionWith(compact_.OfActor(writer));
   return events;
 }
@@ -73,13 +91,14 @@ absl::StatusOr<bool> Coverage::Intersects(const crdt::DotRun& run) const {
   if (compact_.IntersectsRun(run)) return true;
   if (table_.empty() || DOVETAIL_MUTANT("folds: a duplicate is applied again"))
     return false;
-  DOVETAIL_ASSIGN_OR_RETURN(const crdt::EventSet folded, FoldedOf(run.actor));
-  return folded.IntersectsRun(run);
+  std::vector<crdt::DotRun> folded;
+  DOVETAIL_RETURN_IF_ERROR(FindFolded(run, folded));
+  return !folded.empty();
 }
 
 absl::StatusOr<bool> Coverage::IsFolded(crdt::Dot dot) const {
-  if (table_.empty() || !crdt::IsClient(dot.actor)) return false;
-  DOVETAIL_ASSIGN_OR_RETURN(const auto runs, table_.RunsOf(dot.actor));
+  DOVETAIL_ASSIGN_OR_RETURN(const auto runs,
+                            table_.RunsAround({dot.actor, dot.counter, 1}));
   return std::ranges::any_of(runs, [&](const FoldTable::FoldedRun& one) {
     return one.run.Contains(dot) && compact_.Contains(one.fold);
   });
@@ -99,10 +118,7 @@ absl::StatusOr<crdt::EventSet> Coverage::MissingEvents(
       return true;
     });
   }
-  for (const crdt::DotRun& run : runs) {
-    if (!compact_.ContainsRun(run)) missing.InsertRun(run);
-  }
-  if (!runs.empty()) missing.Subtract(compact_);
+  missing.UnionWith(crdt::EventSet::OfRuns(std::move(runs)).Minus(compact_));
   DOVETAIL_RETURN_IF_ERROR(RemoveFolded(missing));
   return missing;
 }

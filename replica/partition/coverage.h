@@ -49,8 +49,12 @@ class Coverage {
 
   // --- Exact, for a set whose folds are known. Errors: those of the table. ---
 
-  // The events of a writer under the set's folds, and all of its events.
-  absl::StatusOr<crdt::EventSet> FoldedOf(crdt::ActorId writer) const;
+  // The runs under the set's folds that overlap `events`, or are of `writers`.
+  absl::StatusOr<crdt::EventSet> FoldedAround(
+      const crdt::EventSet& events) const;
+  absl::StatusOr<crdt::EventSet> FoldedOf(
+      absl::Span<const crdt::ActorId> writers) const;
+  // Folded or not.
   absl::StatusOr<crdt::EventSet> AllOf(crdt::ActorId writer) const;
   absl::StatusOr<bool> Intersects(const crdt::DotRun& run) const;
   // Whether the dot is under one of the set's folds.
@@ -62,8 +66,10 @@ class Coverage {
   absl::StatusOr<crdt::EventSet> Intersect(const crdt::EventSet& other) const;
 
  private:
-  // Removes from `events` what the set's folds cover; after an error, some of
-  // it.
+  // Appends the runs under the set's folds that overlap `events`.
+  absl::Status FindFolded(const crdt::DotRun& events,
+                          std::vector<crdt::DotRun>& found) const;
+  // Removes from `events` what the set's folds cover.
   absl::Status RemoveFolded(crdt::EventSet& events) const;
 
   const crdt::EventSet& compact_;

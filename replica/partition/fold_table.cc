@@ -1,5 +1,6 @@
 #include "replica/partition/fold_table.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
 
@@ -39,7 +40,7 @@ std::string EncodeFoldedRuns(const FoldedRuns& runs) {
   crdt::Writer out(&row);
   out.Byte(crdt::kCodecVersion);
   crdt::Dot previous;
-  for (const auto& [fold, run] : runs) {
+  for (const auto& [fold, run, reach] : runs) {
     const bool same = std::exchange(previous, fold) == fold;
     out.Varint(same ? 0 : fold.counter - kFoldsAbove);
     if (!same) crdt::AppendActor(out, fold.actor);
@@ -64,6 +65,10 @@ std::optional<FoldedRuns> DecodeFoldedRuns(crdt::ActorId writer,
     runs.push_back({fold, run});
   }
   if (!in.ok()) return std::nullopt;
+  std::ranges::stable_sort(runs, {}, &FoldTable::FoldedRun::run);
+  uint64_t reach = 0;
+  for (FoldTable::FoldedRun& one : runs)
+    one.reach = reach = std::max(reach, one.run.last());
   return runs;
 }
 
@@ -108,6 +113,19 @@ absl::StatusOr<absl::Span<const FoldTable::FoldedRun>> FoldTable::RunsOf(
   return absl::MakeConstSpan(cache_[writer] = *std::move(runs));
 }
 
+absl::StatusOr<absl::Span<const FoldTable::FoldedRun>> FoldTable::RunsAround(
+    const crdt::DotRun& events) {
+  if (empty() || !crdt::IsClient(events.actor))
+    return absl::Span<const FoldedRun>();
+  DOVETAIL_ASSIGN_OR_RETURN(const auto runs, RunsOf(events.actor));
+  const auto* const begin =
+      std::ranges::lower_bound(runs, events.first, {}, &FoldedRun::reach);
+  return absl::MakeConstSpan(
+      begin, std::partition_point(begin, runs.end(), [&](const FoldedRun& one) {
+        return one.run.first <= events.last();
+      }));
+}
+
 absl::StatusOr<FoldTable::IndexRows> FoldTable::IndexChangesFor(
     const Fold& fold) {
   std::map<crdt::ActorId, FoldedRuns> by_writer;
@@ -126,7 +144,8 @@ absl::StatusOr<FoldTable::IndexRows> FoldTable::IndexChangesFor(
     FoldedRuns others;
     for (const FoldedRun& one : *indexed)
       (one.fold == fold.name ? of_fold : others).push_back(one);
-    if (of_fold == runs) continue;
+    if (std::ranges::equal(of_fold, runs, {}, &FoldedRun::run, &FoldedRun::run))
+      continue;
     others.insert(others.end(), runs.begin(), runs.end());
     changes.emplace_back(writer, EncodeFoldedRuns(others));
   }
@@ -199,7 +218,7 @@ absl::Status FoldTable::AcceptLoss() {
   std::map<crdt::Dot, crdt::EventSet> found;
   const auto collect = [&](absl::string_view key, absl::string_view row) {
     const crdt::ActorId writer{ReadBigEndian(key.substr(key.size() - 8))};
-    for (const auto& [fold, run] :
+    for (const auto& [fold, run, reach] :
          DecodeFoldedRuns(writer, row).value_or(FoldedRuns())) {
       if (missing_.Contains(fold)) found[fold].InsertRun(run);
     }

@@ -33,7 +33,7 @@ class FoldTable {
   struct FoldedRun {
     crdt::Dot fold;
     crdt::DotRun run;
-    friend bool operator==(const FoldedRun&, const FoldedRun&) = default;
+    uint64_t reach = 0;  // the last event of this and all earlier runs
   };
 
   // `own` is the replica's E. The references must outlive the table.
@@ -51,8 +51,11 @@ class FoldTable {
 
   // The events of a fold. Errors: Unavailable if it is unknown.
   absl::StatusOr<crdt::EventSet> Open(crdt::Dot fold);
-  // Valid until the next call.
+  // Ordered by their first events. Valid until the next call.
   absl::StatusOr<absl::Span<const FoldedRun>> RunsOf(crdt::ActorId writer);
+  // A short stretch of those, with all that overlap `events`.
+  absl::StatusOr<absl::Span<const FoldedRun>> RunsAround(
+      const crdt::DotRun& events);
   // Stores the fold, or restores its rows. An error changes nothing.
   absl::Status Learn(const Fold& fold);
   void ClearCache() { cache_ = Cache(); }

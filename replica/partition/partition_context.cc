@@ -38,17 +38,11 @@ void PartitionContext::AddEvents(const crdt::EventSet& events) {
 void PartitionContext::RemoveFolded() {
   crdt::EventSet listed = context_.applied.OfClients();
   listed.UnionWith(Early().OfClients());
-  crdt::ActorId writer{};
-  listed.ForEachRun([&](const crdt::DotRun& first) {
-    if (std::exchange(writer, first.actor) == first.actor) return true;
-    const absl::StatusOr<crdt::EventSet> folded = applied().FoldedOf(writer);
-    if (!folded.ok())
-      return false;  // what stays listed is redundant, not wrong
-    folded->ForEachRun([this](const crdt::DotRun& run) {
-      context_.applied.EraseRun(run);
-      EventsHaveCome(run);
-      return true;
-    });
+  const absl::StatusOr<crdt::EventSet> folded = applied().FoldedAround(listed);
+  if (!folded.ok()) return;  // what stays listed is redundant, not wrong
+  context_.applied.Subtract(*folded);
+  Early().Intersect(*folded).ForEachRun([this](const crdt::DotRun& run) {
+    EventsHaveCome(run);
     return true;
   });
   seals_changed_ = !seals_.empty();  // their row has the size of E

@@ -28,11 +28,9 @@ constexpr absl::Duration kFetchAgainAfter = absl::Milliseconds(100);
 constexpr absl::Duration kFoldingRest = absl::Seconds(5);
 
 size_t CountFolds(absl::Span<const FoldTable::FoldedRun> runs) {
-  size_t folds = 0;
-  crdt::Dot previous;
-  for (const auto& one : runs)
-    folds += std::exchange(previous, one.fold) == one.fold ? 0 : 1;
-  return folds;
+  std::set<crdt::Dot> folds;
+  for (const auto& one : runs) folds.insert(one.fold);
+  return folds.size();
 }
 
 void TellFold(PartitionId id, const Fold& fold) {
@@ -103,8 +101,8 @@ absl::StatusOr<crdt::EventSet> Folder::Choose(Partition& partition,
       partition.applied().compact().OfClients().Minus(partition.log().events());
   const size_t runs = foldable.interval_count();
   state.not_due = std::min(state.not_due, runs);
-  crdt::EventSet chosen;
-  if (runs < state.not_due + min) return chosen;
+  if (runs < state.not_due + min) return crdt::EventSet();
+  std::vector<crdt::DotRun> chosen;
 
   const size_t runs_max =
       runs > kLargeContextRuns ? kFoldRunsMax : kFoldRunsPerTurn;
@@ -132,15 +130,15 @@ absl::StatusOr<crdt::EventSet> Folder::Choose(Partition& partition,
       return true;
     due += weight;
     its.ForEachRun([&](const crdt::DotRun& run) {
-      chosen.InsertRun(run);
-      return chosen.interval_count() < runs_max;
+      chosen.push_back(run);
+      return chosen.size() < runs_max;
     });
-    return chosen.interval_count() < runs_max;
+    return chosen.size() < runs_max;
   });
   DOVETAIL_RETURN_IF_ERROR(status);
-  const bool enough = due >= min || chosen.interval_count() >= runs_max;
+  const bool enough = due >= min || chosen.size() >= runs_max;
   state.not_due = enough ? 0 : runs - std::min(runs, due);
-  return enough ? chosen : crdt::EventSet();
+  return enough ? crdt::EventSet::OfRuns(std::move(chosen)) : crdt::EventSet();
 }
 
 void Folder::Make(Partition& partition, State& state) {

@@ -49,13 +49,9 @@ absl::StatusOr<crdt::EventSet> UnfoldedEvents(const Partition& partition) {
 absl::Status TellFolds(const FollowAsk& ask, const FollowAsk::Part& asked,
                        const Partition& partition, FollowAnswer::Part& part) {
   const Coverage applied = partition.applied();
-  crdt::EventSet own;
-  for (const crdt::ActorId writer : ask.writers) {
-    if (DOVETAIL_MUTANT("folds: a device is not told of its own events")) break;
-    DOVETAIL_ASSIGN_OR_RETURN(const crdt::EventSet folded,
-                              applied.FoldedOf(writer));
-    own.UnionWith(folded);
-  }
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::EventSet own, applied.FoldedOf(ask.writers));
+  if (DOVETAIL_MUTANT("folds: a device is not told of its own events"))
+    own = {};
   if (HasFolds(part.events) ||
       !asked.shown.Minus(own).IsSubsetOf(applied.compact())) {
     DOVETAIL_MARK("follow: a cursor is replaced");

@@ -119,7 +119,10 @@ void Forwarder::Send(uint64_t sequence, Job& job, Now now) {
     if (!core_.Supports(job.owner, Feature::kWriteAuthors))
       sent.author = AuthorId::kTrusted;
   } else {
-    forward.body = std::get<ReadRequest>(job.request.body);
+    auto& sent = forward.body.emplace<ReadRequest>(
+        std::get<ReadRequest>(job.request.body));
+    if (!core_.Supports(job.owner, Feature::kWideCounters))
+      sent.spec.token_for_expiry = false;
   }
   core_.Send(job.owner, job.partition, std::move(forward),
              job.request.options.client);

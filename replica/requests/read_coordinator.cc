@@ -446,7 +446,7 @@ void ReadCoordinator::Finish(Jobs::iterator it) {
   if (!Covered(job)) return AskMore(it);
   std::optional<LeafPage> resolved;
   if (!job.different.empty() || job.windows != nullptr ||
-      (job.spec.want_token && crdt::CountHiddenEntries(job.page) > 0)) {
+      (job.spec.needs_entries() && crdt::CountHiddenEntries(job.page) > 0)) {
     resolved = Resolve(it);
     if (!resolved) return;
   }

@@ -288,7 +288,7 @@ std::optional<LeafPage> ReadCoordinator::Resolve(Jobs::iterator it) {
       job.different.empty() ? job.page : ResolveDifferent(it);
   if (!page) return page;
   if (job.windows == nullptr) {
-    if (!job.spec.want_token || crdt::CountHiddenEntries(*page) == 0)
+    if (!job.spec.needs_entries() || crdt::CountHiddenEntries(*page) == 0)
       return page;
     NextWindow(it);
     return std::nullopt;
@@ -325,7 +325,8 @@ void ReadCoordinator::NextWindow(Jobs::iterator it) {
   EraseJob(it, job.patience);
   if (job.windows == nullptr) {
     ++core_.stats.windowed_reads;
-    job.windows = std::make_unique<crdt::WindowedPage>(job.spec.want_token);
+    job.windows =
+        std::make_unique<crdt::WindowedPage>(job.spec.needs_entries());
   } else if (job.session) {
     job.session->passed_over = BasisOf(job);
   }

@@ -40,6 +40,9 @@ add_executable(dovetail-tables tables.cc)
 target_link_libraries(dovetail-tables
   PRIVATE dovetail_replica_rocks dovetail_flags)
 
+add_executable(dovetail-fleet fleet.cc)
+target_link_libraries(dovetail-fleet PRIVATE dovetail_client dovetail_flags)
+
 add_executable(dovetail-writers writers.cc)
 target_link_libraries(dovetail-writers PRIVATE dovetail_client dovetail_flags)
 

@@ -143,11 +143,12 @@ TEST_CASE("Follow: a comparison passes over each removed row once") {
   FollowAsk ask;
   ask.subscriptions = {{"b", ""}};
   ask.parts = {{}};
-  ask.compare = shop.till.mirror->rows()
-                    .PageOf(
-                        SubscribedKeys(ask.subscriptions), std::nullopt,
-                        [](const auto&) { return true; }, 1 << 20)
-                    .value();
+  ask.compare =
+      shop.till.mirror->rows()
+          .PageOf(
+              SubscribedKeys(ask.subscriptions), std::nullopt,
+              [](const auto&) { return true; }, 1 << 20, WideLeaves::kWhole)
+          .value();
   shard.HandleFollow({{}, 1, ask}, shop.cluster.now());
   shard.EndTurn(shop.cluster.now());
   CHECK(graves.passed >= 1000);
@@ -382,7 +383,9 @@ TEST_CASE("Follow: rows that no event explains are mended within a day") {
   shop.Follow("");
   MirrorRows& rows = shop.till.mirror->rows();
   const auto nothing = [](FollowedLeaf&) { return absl::OkStatus(); };
-  REQUIRE(rows.Replace({{"b", "c", Type::kCounter}, true}, nothing).ok());
+  REQUIRE(rows.Replace({{"b", "c", Type::kCounter}, true}, FollowVersion::k2,
+                       nothing)
+              .ok());
   REQUIRE(rows.turn().Commit(CommitMode::kWritten).ok());
   REQUIRE(shop.link.Fetch());
   CHECK(shop.till.Show(Type::kCounter, "c") == "0");

@@ -43,5 +43,7 @@ process_test("released: nodes of two releases agree on features"
              upgrade_test.py FULL --mixed)
 process_test("released: a rolling upgrade and downgrade under load lose nothing"
              rolling_upgrade_test.py FULL)
+process_test("released: a full partition recovers by the upgrade alone"
+             worn_cluster_test.py FULL)
 process_test("released: no command, flag, call or field is gone"
              words_test.py --wire $<TARGET_FILE:wire_words>)

@@ -78,6 +78,13 @@ void Cluster::Meet(uint32_t a, uint32_t b) {
   EndTurn(b);
 }
 
+void Cluster::Enable(FeatureSet features) {
+  features_.Add(features);
+  for (uint32_t node = 0; node < size(); ++node) {
+    if (running(node)) at(node).HandleFeatures(features_);
+  }
+}
+
 absl::Status Cluster::Start(uint32_t node) {
   Node& n = nodes_[node];
   DOVETAIL_CHECK(n.shard == nullptr);
@@ -89,6 +96,7 @@ absl::Status Cluster::Start(uint32_t node) {
   n.shard = std::make_unique<Shard>(
       options_, placement_,
       Shard::Identity{NodeId{node}, actor, 0, 1, n.region}, *n.storage);
+  n.shard->HandleFeatures(features_);
   DOVETAIL_RETURN_IF_ERROR(n.shard->Open(NowAt(node)));
   for (uint32_t peer = 0; peer < size(); ++peer) {
     if (peer == node || !running(peer)) continue;

@@ -119,6 +119,8 @@ class Cluster {
   void Announce(Placement placement) { placement_ = std::move(placement); }
   void Tell(uint32_t node);
   const Placement& placement() const { return placement_; }
+  // For all nodes, also after a restart.
+  void Enable(FeatureSet features);
   void Advance(absl::Duration by);  // fires timers on the way
   void Crash(uint32_t node, size_t losing_batches = 0);
   absl::Status Start(uint32_t node);
@@ -166,6 +168,7 @@ class Cluster {
 
   ShardOptions options_;
   Placement placement_;
+  FeatureSet features_;
   std::vector<Node> nodes_;
   std::deque<InFlight> network_;
   std::map<RequestId, ClientReply> replies_;
