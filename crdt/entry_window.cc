@@ -65,10 +65,9 @@ absl::Status WindowedPage::Add(const ObjectId& object, const LeafPage& window) {
       if (!want_token_) {
         Count(tally, 1, totals_[path]);
       } else if (!tally.fully_reset()) {
-        Leaf& live = live_[path];
-        live.Append(entry.first, tally);
-        if (live.size() > kTokenEntriesMax)
-          return TooWide(object, live.size(), kTokenEntriesMax);
+        live_[path].Append(entry.first, tally);
+        if (++live_count_ > kTokenEntriesMax)
+          return TooWide(object, live_count_, kTokenEntriesMax);
       }
     }
   }

@@ -41,6 +41,7 @@ class WindowedPage {
   LeafPage page_;  // without client entries
   std::map<Path, Total> totals_;
   std::map<Path, Leaf> live_;  // for a token, in place of those
+  uint64_t live_count_ = 0;
 };
 
 }  // namespace dovetail::crdt

@@ -158,7 +158,8 @@ absl::Status DeltaBuilder::CheckTokenDots() const {
   if (!operation_->observed) return absl::OkStatus();
   for (const auto& [path, leaf] : operation_->observed->leaves) {
     for (const Dot dot : leaf.dots) {
-      if (dot.actor == first_.actor && dot.counter >= first_.counter) {
+      if (dot.counter == 0 ||
+          (dot.actor == first_.actor && dot.counter >= first_.counter)) {
         return absl::InvalidArgumentError(
             absl::StrCat("token refers to event ", ToString(dot),
                          ", which has not occurred"));

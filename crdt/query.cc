@@ -128,6 +128,23 @@ void PutPlaceholder(Leaf& leaf) {
   leaf.Erase(kTotalDot);
 }
 
+absl::Status ObserveUnit(StateView& state, const ReadSpec& spec, PageUnit& unit,
+                         ObservedToken& token) {
+  uint64_t entries = 0;
+  for (auto& [path, leaf] : unit.leaves) {
+    if (spec.token_for_expiry) PutPlaceholder(leaf);
+    if (const Total* const total = TotalOf(leaf)) entries += total->live;
+  }
+  if (entries > kTokenEntriesMax)
+    return TooWide(spec.object, entries, kTokenEntriesMax);
+  for (auto& [path, leaf] : unit.leaves) {
+    DOVETAIL_RETURN_IF_ERROR(
+        Expand(state, spec.object, path, Entries::kLive, entries, leaf));
+    token.Observe(path, LeafTypeOf(spec.object.type, path.bytes()), leaf);
+  }
+  return absl::OkStatus();
+}
+
 void Show(const ReadSpec& spec, const Path& place, const PageUnit& unit,
           View& view) {
   if (spec.element) {
@@ -229,17 +246,8 @@ absl::StatusOr<ReadResult> QueryPage(StateView& state, const ReadSpec& spec,
       return false;
     }
     Show(spec, place, unit, result.view);
-    if (result.token) {
-      for (auto& [path, leaf] : unit.leaves) {
-        if (spec.token_for_expiry) PutPlaceholder(leaf);
-        status = Expand(state, spec.object, path, Entries::kLive,
-                        kTokenEntriesMax, leaf);
-        if (!status.ok()) return false;
-        result.token->Observe(path, LeafTypeOf(spec.object.type, path.bytes()),
-                              leaf);
-      }
-    }
-    return true;
+    if (result.token) status = ObserveUnit(state, spec, unit, *result.token);
+    return status.ok();
   }));
   DOVETAIL_RETURN_IF_ERROR(status);
   return result;

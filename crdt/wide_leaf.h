@@ -35,6 +35,10 @@ constexpr DotSpan DotsOf(ActorId actor) {
 // The client dots after `dot`; `first` exceeds `last` if there are none.
 DotSpan ClientDotsAfter(Dot dot);
 
+// In any leaf of an object of this type.
+constexpr bool MayHaveTallies(Type root) {
+  return HasTallies(root) || HasFields(root);
+}
 inline bool IsClientEntry(const Leaf::Entry& entry) {
   return IsClient(entry.first.actor) &&
          std::holds_alternative<Tally>(entry.second);

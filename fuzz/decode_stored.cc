@@ -7,6 +7,7 @@
 #include "crdt/check.h"
 #include "fuzz/choices.h"
 #include "replica/edge/pending.h"
+#include "replica/partition/object_codec.h"
 #include "replica/partition/range_progress.h"
 #include "replica/protocol/range_message.h"
 #include "replica/store/keys.h"
@@ -48,6 +49,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ThereAndBack(bytes, ParseSupersededAtKey, [](const auto& it) {
     return SupersededAtKey({}, it.dot, it.row_key);
   });
+  constexpr auto kString = dovetail::crdt::Type::kString;
+  ThereAndBack(
+      bytes,
+      [](absl::string_view row) {
+        return DecodeLeafRow({"b", "k", kString}, kString, row);
+      },
+      [](const auto& leaf) { return EncodeLeafRow(kString, leaf); });
   const auto log_entry = [](absl::string_view value) {
     return DecodeLogEntry(LogKey({}, {dovetail::crdt::ActorId{1}, 1}), value);
   };

@@ -22,6 +22,20 @@ namespace {
 
 using namespace replica;
 
+// They make "k0" a wide counter.
+void AddFoldedWriters(Cluster& cluster) {
+  cluster.Enable({Feature::kFolds, Feature::kWideCounters});
+  for (uint64_t i = 1; i <= 3; ++i) {
+    crdt::SessionWriter writer(crdt::MakeActorId(crdt::ActorKind::kSession, i));
+    cluster.DeliverAll();
+    DOVETAIL_CHECK(
+        cluster.WriteOnce(0, *writer.Prepare({Count("k0", 1)}, {})).ok());
+  }
+  cluster.ForgetLog(0);
+  cluster.Advance(absl::Seconds(1));
+  cluster.DeliverAll();
+}
+
 void Question(absl::string_view bytes) {
   const auto ask = FollowAsk::Decode(bytes);
   if (!ask.ok()) return;
@@ -32,7 +46,10 @@ void Question(absl::string_view bytes) {
   net::Gate gate(&who, rules, [](const std::string&) {});
   if (!gate.Pass(*ask).ok() || ask->parts.empty()) return;
 
-  Cluster cluster(OwnedByThree(), {});
+  ShardOptions options;
+  options.fold_writers_min = options.narrow_entries_max = 1;
+  Cluster cluster(OwnedByThree(), options);
+  AddFoldedWriters(cluster);
   const RequestId id = cluster.Follow(ask->attempt % 4, 1, *ask);
   for (const char* key : {"j", "k0", "k1", "l"}) {
     DOVETAIL_CHECK(cluster.Write(0, AddTo(key, {"e0", "e1"})).ok());
@@ -64,6 +81,7 @@ void Answer(absl::string_view bytes) {
   if (!FollowAnswer::Decode(bytes).ok()) return;
   uint64_t actors = 0;
   sim::Device device(std::make_unique<sim::MemoryDisk>(), actors);
+  device.options.narrow_entries_max = 1;
   Now now{absl::ZeroDuration(), Cluster::kWallStartMs};
   DOVETAIL_CHECK(device.Start().ok() && device.Connect(1, now.steady).ok());
   DOVETAIL_CHECK(device.mirror->Subscribe({"b", "k"}).ok());

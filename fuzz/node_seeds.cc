@@ -12,6 +12,7 @@
 #include "net/wire/health_codec.h"
 #include "net/wire/peer_codec.h"
 #include "replica/cluster/ring_proposal.h"
+#include "replica/fold.h"
 #include "replica/follow/name_watch.h"
 #include "replica/partition/range_progress.h"
 #include "replica/protocol/range_message.h"
@@ -122,6 +123,15 @@ void WriteCallsWithIds(const Folder& folder) {
   }
 }
 
+void WriteFolds(const Folder& folder) {
+  FoldMessage folds{{}, {{FoldOf(crdt::ActorId{5}, 7), {}}}};
+  folds.wanted.Insert(FoldOf(crdt::ActorId{5}, 6));
+  folds.folds[0].events.Insert(
+      {crdt::MakeActorId(crdt::ActorKind::kSession, 1), 3});
+  const Message message{{}, folds};
+  Write(folder / "folds", net::EncodeMessages({&message}).value());
+}
+
 void WriteHealth(const Folder& root) {
   using namespace net;
   HealthReport report;
@@ -199,7 +209,41 @@ void WriteStored(const Folder& folder) {
   Write(folder / "progress", progress.Encode());
 }
 
+void WriteFollowsOfVersion2(const Folder& folder) {
+  const crdt::ObjectId counter{"b", "k0", crdt::Type::kCounter};
+  const crdt::ActorId writer = crdt::MakeActorId(crdt::ActorKind::kSession, 1);
+  crdt::EventSet events;
+  events.Insert({writer, 1});
+  FollowAsk ask;
+  ask.version = FollowVersion::k2;
+  ask.subscriptions = {{"b", "k"}};
+  ask.parts = {{{}, 0, events, events, events, events}};
+  ask.writers = {writer};
+  Write(folder / "ask_2", '\0' + ask.Encode());
+  ask.compare = {
+      std::nullopt,
+      std::nullopt,
+      {{counter, crdt::EntryPath({}, kBeforeTotal), 7},
+       {counter, crdt::EntryPath({}, crdt::kClientDots.last), 7, true}}};
+  Write(folder / "ask_2_with_total", '\0' + ask.Encode());
+
+  FollowAnswer answer;
+  answer.version = FollowVersion::k2;
+  answer.journal = answer.position = 1;
+  events.Insert(FoldOf(crdt::ActorId{1}, 1));
+  answer.parts.emplace_back().applied = events;
+  crdt::Leaf entries({writer, 1}, crdt::Tally{.added = 1});
+  entries.Append({writer, 2}, crdt::Tally{.added = 2});
+  answer.objects = {
+      {counter, true, crdt::EntryPath({}, kBeforeEntries), {}, {{{}, entries}}},
+      {.object = counter,
+       .leaves = {
+           {{}, entries, {}, crdt::Scope{false, {crdt::DotsOf(writer)}}, 7}}}};
+  Write(folder / "answer_2", '\1' + answer.Encode());
+}
+
 void WriteFollows(const Folder& folder) {
+  WriteFollowsOfVersion2(folder);
   const crdt::Path path = crdt::Path().Element("e0");
   crdt::EventSet events;
   events.InsertRun({kDot.actor, 1, 3});
@@ -270,6 +314,7 @@ void WriteNodeSeeds(const Folder& root) {
   WriteCallsWithIds(root / "client_call");
   WriteReplies(root / "decode_reply");
   WriteHealth(root);
+  WriteFolds(root / "decode_peer_frame");
   WriteConfigs(root / "cluster_config");
   WriteVotes(root / "cluster_config");
   WriteStored(root / "decode_stored");

@@ -161,6 +161,7 @@ add_library(dovetail_replica STATIC
   requests/replica_set.cc
   requests/sealer.cc
   requests/session_wait.cc
+  requests/unfolded_events.cc
   requests/write_coordinator.cc
   shard/abridger.cc
   shard/bent_output.cc

@@ -37,7 +37,7 @@ absl::StatusOr<std::optional<size_t>> BytesOfDelete(const Operation& gone,
                             builder.Add(gone));
   if (outcome.more) return std::nullopt;
   const std::optional<crdt::Delta> delta = builder.Finish();
-  return (delta ? delta->Encode().size() : 0) + object.leaves * kLeafBytes;
+  return delta ? delta->Encode().size() + delta->leaves.size() * kLeafBytes : 0;
 }
 
 void DropWhatIsDeletedLater(std::vector<Operation>& operations) {

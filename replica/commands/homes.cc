@@ -435,8 +435,11 @@ void Homes::OnRefused(NodeId from, PartitionId partition, Home& home,
                       const HomeAnswer& answer) {
   if (answer.kind == Kind::kFilling) {
     crdt::EventSet& has = home.peers[from].has;
-    if (home.at_claim.IsSubsetOf(has)) return;
-    has.UnionWith(home.at_claim);
+    // It cannot adopt folds yet, whose events two other owners have.
+    crdt::EventSet excused = FoldsIn(core_.Get(partition).folds().own());
+    excused.UnionWith(home.at_claim);
+    if (excused.IsSubsetOf(has)) return;
+    has.UnionWith(excused);
     to_call_.insert(partition);
     return;
   }

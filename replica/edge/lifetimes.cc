@@ -8,6 +8,7 @@
 
 #include "crdt/check.h"
 #include "replica/partition/default_ttl.h"
+#include "replica/partition/leaf_parts.h"
 
 namespace dovetail::replica {
 namespace {
@@ -21,13 +22,13 @@ uint64_t OrNever(uint64_t expires_ms) {
 // names a dot of the object's value, which has no effect at the expiry's path.
 absl::Status AppendPersist(ObjectRows& rows, crdt::Operation persist,
                            PendingWrite& write) {
-  return rows.Scan(
-      persist.object, {}, {},
-      [&](const crdt::Path& path, const crdt::Leaf& leaf) {
-        if (path.IsExpiry()) return true;
+  return ForEachLeafPart(
+      rows, persist.object, {}, {}, WideLeaves::kEntries,
+      [&](const LeafPart& part) {
+        if (part.path.IsExpiry() || part.leaf.empty()) return true;
         persist.observed = crdt::ObservedToken{persist.object, {}, {}};
         persist.observed->leaves[crdt::Path::OfExpiry()].dots = {
-            leaf.entries().front().first};
+            part.leaf.entries().front().first};
         write.operations.push_back(persist);
         return false;
       });

@@ -387,27 +387,30 @@ absl::Status Mirror::DropPart(const crdt::ObjectId& object, crdt::Path& after) {
   std::vector<crdt::Path> paths;
   crdt::Path end;
   size_t dots = 0;
+  bool ends_within = false;
   DOVETAIL_RETURN_IF_ERROR(ForEachLeafPart(
       rows_.objects(), object, after, {}, WideLeaves::kEntries,
       [&](const LeafPart& part) {
         if (part.path.IsExpiry()) return true;
-        if (paths.empty() || paths.back() != part.path)
-          paths.push_back(part.path);
+        const bool same = !paths.empty() && paths.back() == part.path;
+        if (dots >= crdt::kDotsPerClearDelta) {
+          ends_within = same;
+          return false;
+        }
+        if (!same) paths.push_back(part.path);
         end = part.end;
         dots += std::max<size_t>(1, crdt::CountClientEntries(part.leaf));
-        return dots < crdt::kDotsPerClearDelta;
+        return true;
       }));
   const auto clear = [](crdt::Leaf& leaf) {
     leaf = crdt::Leaf();
     return absl::OkStatus();
   };
   // Within a wide leaf the base stays: a string's text may have its time.
-  if (const auto inside = crdt::ParseEntryPath(end);
-      inside && inside->dot != crdt::kClientDots.last &&
-      dots >= crdt::kDotsPerClearDelta) {
+  if (ends_within) {
     DOVETAIL_RETURN_IF_ERROR(rows_.Update(
-        object, inside->leaf,
-        {false, ScopeBetween(inside->leaf, after, end).spans}, clear));
+        object, paths.back(),
+        {false, ScopeBetween(paths.back(), after, end).spans}, clear));
     paths.pop_back();
   }
   DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring expiring,

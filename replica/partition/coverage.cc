@@ -7,6 +7,13 @@
 
 namespace dovetail::replica {
 
+namespace {
+
+// For more intervals than this, reading folds is cheaper than lookups.
+constexpr size_t kCoverageLookupsMax = 4096;
+
+}  // namespace
+
 absl::Status Coverage::FindFolded(const crdt::DotRun& events,
                                   std::vector<crdt::DotRun>& found) const {
   DOVETAIL_ASSIGN_OR_RETURN(const auto runs, table_.RunsAround(events));
@@ -20,13 +27,15 @@ absl::Status Coverage::FindFolded(const crdt::DotRun& events,
 bool Coverage::Covers(const crdt::EventSet& wanted) const {
   if (table_.empty()) return wanted.IsSubsetOf(compact_);
   bool all = true;
-  wanted.Minus(compact_).ForEachRun(
-      [&](const crdt::DotRun& run) { return all = Covers(run); });
-  return all;
+  size_t lookups = 0;
+  wanted.Minus(compact_).ForEachRun([&](const crdt::DotRun& run) {
+    all = Covers(run);
+    return all && ++lookups < kCoverageLookupsMax;
+  });
+  return all && (lookups < kCoverageLookupsMax || Missing(wanted).empty());
 }
 
-bool Coverage::Covers(const crdt::DotRun& wanted) const {
-  if (compact_.ContainsRun(wanted)) return true;
+bool Coverage::CoversWithFolds(const crdt::DotRun& wanted) const {
   std::vector<crdt::DotRun> folded;
   if (table_.empty() || !FindFolded(wanted, folded).ok()) return false;
   uint64_t next = wanted.first;  // the gaps between them have to be listed
@@ -42,6 +51,16 @@ bool Coverage::Covers(const crdt::DotRun& wanted) const {
 
 crdt::EventSet Coverage::Missing(const crdt::EventSet& wanted) const {
   crdt::EventSet missing = wanted.Minus(compact_);
+  if (const size_t runs = missing.client_interval_count();
+      runs > kCoverageLookupsMax && !table_.empty()) {
+    // Mostly `wanted` is this set as it was before its latest folds.
+    const crdt::EventSet later =
+        FoldsIn(compact_).Minus(wanted).Intersect(table_.known());
+    missing.Subtract(Coverage({}, table_)
+                         .MissingEvents(later, 4 * runs)
+                         .value_or(crdt::EventSet())
+                         .OfClients());
+  }
   RemoveFolded(missing).IgnoreError();  // the table has reported corruption
   return missing;
 }

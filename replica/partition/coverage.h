@@ -37,9 +37,12 @@ class Coverage {
   // err towards "missing". ---
 
   bool Covers(const crdt::EventSet& wanted) const;
-  bool Covers(const crdt::DotRun& wanted) const;
+  bool Covers(const crdt::DotRun& wanted) const {
+    return compact_.ContainsRun(wanted) || CoversWithFolds(wanted);
+  }
   bool Covers(crdt::Dot dot) const {
-    return Covers(crdt::DotRun{dot.actor, dot.counter, 1});
+    return compact_.Contains(dot) ||
+           CoversWithFolds({dot.actor, dot.counter, 1});
   }
   crdt::EventSet Missing(const crdt::EventSet& wanted) const;
   crdt::EventSet Covered(const crdt::EventSet& wanted) const {
@@ -66,6 +69,7 @@ class Coverage {
   absl::StatusOr<crdt::EventSet> Intersect(const crdt::EventSet& other) const;
 
  private:
+  bool CoversWithFolds(const crdt::DotRun& wanted) const;
   // Appends the runs under the set's folds that overlap `events`.
   absl::Status FindFolded(const crdt::DotRun& events,
                           std::vector<crdt::DotRun>& found) const;

@@ -17,7 +17,8 @@ namespace {
 
 using FoldedRuns = std::vector<FoldTable::FoldedRun>;
 
-constexpr size_t kCachedWritersMax = 8192;
+constexpr size_t kCachedRunsMax = 32'768;
+constexpr size_t kRunsPerIndexRead = 16;  // in time
 constexpr int kFoldChecksumBytes = 4;
 
 // No digest covers these rows, so each ends in a checksum.
@@ -109,7 +110,9 @@ absl::StatusOr<absl::Span<const FoldTable::FoldedRun>> FoldTable::RunsOf(
   std::optional<FoldedRuns> runs =
       *row == nullptr ? FoldedRuns() : DecodeFoldedRuns(writer, **row);
   if (!runs) return Corrupt("cannot read a row of its index");
-  if (cache_.size() >= kCachedWritersMax) cache_.clear();
+  if (cached_runs_ >= kCachedRunsMax) ClearCache();
+  cached_runs_ += 1 + runs->size();
+  reads_ += runs->size() / kRunsPerIndexRead;
   return absl::MakeConstSpan(cache_[writer] = *std::move(runs));
 }
 

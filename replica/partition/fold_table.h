@@ -28,6 +28,10 @@ namespace dovetail::replica {
 
 class PartitionState;
 
+// A writer's row of the index is read whole. With so many folded intervals, a
+// client may leave no more gaps in that writer's numbers.
+inline constexpr size_t kWriterRunsMax = 16'384;
+
 class FoldTable {
  public:
   struct FoldedRun {
@@ -58,7 +62,10 @@ class FoldTable {
       const crdt::DotRun& events);
   // Stores the fold, or restores its rows. An error changes nothing.
   absl::Status Learn(const Fold& fold);
-  void ClearCache() { cache_ = Cache(); }
+  void ClearCache() {
+    cache_ = Cache();
+    cached_runs_ = 0;
+  }
 
   // --- Corruption ---
 
@@ -102,7 +109,8 @@ class FoldTable {
   crdt::EventSet known_;
   uint64_t run_count_ = 0;
   uint64_t reads_ = 0;
-  Cache cache_;               // also of writers that are in no fold
+  Cache cache_;  // also of writers that are in no fold
+  size_t cached_runs_ = 0;
   crdt::EventSet unchecked_;  // by the scrub's or the repair's current pass
   crdt::EventSet missing_;
   std::optional<uint64_t> repair_pass_;

@@ -20,16 +20,17 @@ constexpr size_t kJournalBlockBytes = 2 << 10;
 constexpr size_t kJournalHeadBytesMax = 8 + 4 * crdt::kVarintBytesMax;
 
 void AppendChanged(crdt::Writer& out, const crdt::ObjectId* object,
-                   crdt::Type root, const crdt::Path& path,
-                   const std::vector<crdt::Dot>& dots) {
+                   const crdt::Path& path) {
   out.Bytes(object == nullptr ? absl::string_view() : object->bucket);
   if (object != nullptr) {
     out.Bytes(object->key);
     out.Byte(static_cast<uint8_t>(object->type));
   }
   out.Bytes(path.bytes());
-  if (dots.empty() || !crdt::HasTallies(crdt::LeafTypeOf(root, path.bytes())))
-    return out.Byte(0);
+}
+
+void AppendNamedDots(crdt::Writer& out, const std::vector<crdt::Dot>& dots) {
+  if (dots.empty()) return out.Byte(0);
   std::string encoded;
   crdt::Writer list(&encoded);
   for (const crdt::Dot dot : dots) crdt::AppendDot(list, dot);
@@ -82,14 +83,19 @@ void Journal::Append(PartitionId partition, const crdt::Delta& delta,
     if (nameless) break;
     const bool same = previous != nullptr && *previous == leaf.object;
     previous = &leaf.object;
-    AppendChanged(names, same ? nullptr : previous, leaf.object.type, leaf.path,
-                  crdt::ClientDotsOf(leaf));
+    AppendChanged(names, same ? nullptr : previous, leaf.path);
+    if (crdt::MayHaveTallies(leaf.object.type)) {
+      AppendNamedDots(names, crdt::ClientDotsOf(leaf));
+    } else {
+      names.Byte(0);
+    }
   }
   if (!superseded.empty()) {
     for (const auto& [dot, row_key] : superseded.Of(delta.events)) {
       const absl::StatusOr<ParsedRowKey> row = ParseRowKey(row_key);
-      if (row.ok())
-        AppendChanged(names, &row->object, row->object.type, row->path, {dot});
+      if (!row.ok()) continue;
+      AppendChanged(names, &row->object, row->path);
+      AppendNamedDots(names, {dot});
     }
   }
 

@@ -33,7 +33,7 @@ class Journal {
     absl::string_view key;
     crdt::Type type = crdt::Type::kRegister;
     absl::string_view path;
-    // The dots of clients that the event names, in a leaf with tallies.
+    // The dots of clients that the event names, if the leaf may have tallies.
     std::vector<crdt::Dot> Dots() const;
     absl::string_view encoded_dots;
   };

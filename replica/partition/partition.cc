@@ -191,23 +191,28 @@ absl::Status Partition::ApplyLeaf(const crdt::DotRun& events,
     return crdt::Scope::Of(events, leaf);
   };
   const auto join = [&](crdt::Leaf& mine) {
-    DOVETAIL_ASSIGN_OR_RETURN(FoldedContext::AtLeaf here,
-                              context().At(folds(), row_key, leaf.store, mine));
-    Known known{context(), row_key, std::move(here), {}};
-    if (progress_.active) {
+    crdt::JoinResult joined = crdt::JoinResult::kOk;
+    if (row_key.empty() && folds().empty()) {  // nothing but E says anything
+      joined = crdt::Join(mine, applied().compact(), leaf.store, their_context);
+    } else {
       DOVETAIL_ASSIGN_OR_RETURN(
-          known.repaired, progress_.Covered(folds(), row_key, leaf.store));
+          FoldedContext::AtLeaf here,
+          context().At(folds(), row_key, leaf.store, mine));
+      Known known{context(), row_key, std::move(here), {}};
+      if (progress_.active) {
+        DOVETAIL_ASSIGN_OR_RETURN(
+            known.repaired, progress_.Covered(folds(), row_key, leaf.store));
+      }
+      joined = JoinLeaf(mine, known, leaf, their_context);
     }
-    const crdt::JoinResult joined = JoinLeaf(mine, known, leaf, their_context);
     if (DOVETAIL_SIMULATED) SpoilJoin(leaf, mine);
     if (joined != crdt::JoinResult::kOk) {
       return absl::DataLossError(absl::StrCat(
           "two replicas hold different values for the same dot at ",
           crdt::ToString(leaf.object)));
     }
-    if (const std::vector<crdt::Dot> reset = crdt::ResetEntries(mine);
-        !reset.empty()) {
-      rows_.NoteReset(leaf.object, leaf.path, reset,
+    if (crdt::MayHaveTallies(leaf.object.type)) {
+      rows_.NoteReset(leaf.object, leaf.path, crdt::ResetEntries(mine),
                       wide || rows_.objects().ShouldBeWide(mine));
     }
     return absl::OkStatus();

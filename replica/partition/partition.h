@@ -239,6 +239,8 @@ class Partition {
   absl::StatusOr<MutateOutcome> ApplyMinted(
       absl::Span<const crdt::Operation> operations,
       const std::optional<crdt::Delta>& delta, MutateOutcome outcome);
+  // Returns whether there is one.
+  absl::StatusOr<bool> LoadCheckpoint();
   absl::Status LoadContext();
   absl::Status LoadTenure();
   void WriteTenure();
@@ -254,7 +256,7 @@ class Partition {
     return author == AuthorId::kTrusted ? crdt::Effort::kAny
                                         : crdt::Effort::kLimited;
   }
-  absl::Status CheckContextRoom(AuthorId author) const;
+  absl::Status CheckContextRoom(AuthorId author, crdt::ActorId writer) const;
   absl::Status CheckTokenRoom(absl::Span<const crdt::Operation> operations,
                               const crdt::Delta& delta) const;
   // A duplicate must be the delta that was applied, not another one under the

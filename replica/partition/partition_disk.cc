@@ -63,18 +63,7 @@ absl::Status Partition::Load() {
     ++version_;
     return absl::OkStatus();
   }
-  DOVETAIL_ASSIGN_OR_RETURN(std::optional<std::string> checkpoint,
-                            storage_.Get(Family::kMeta, CheckpointKey(id_)));
-  if (checkpoint) {
-    crdt::Reader in(*checkpoint);
-    in.ExpectVersion();
-    log_.Reset(in.Varint());
-    DOVETAIL_ASSIGN_OR_RETURN(const crdt::EventSet events,
-                              crdt::EventSet::ReadFrom(in));
-    DOVETAIL_RETURN_IF_ERROR(in.Finish());
-    known_.AddEvents(events);
-    DOVETAIL_RETURN_IF_ERROR(LoadSums(storage_, id_, rows_.sums()));
-  }
+  DOVETAIL_ASSIGN_OR_RETURN(const bool checkpoint, LoadCheckpoint());
   DOVETAIL_RETURN_IF_ERROR(folds().Load());
   DOVETAIL_RETURN_IF_ERROR(LoadSuspicion());
   if (state_.suspect()) {
@@ -105,9 +94,25 @@ absl::Status Partition::Load() {
                             : empty() && !state_.suspect());
   rows_.pieces().Open();
   DOVETAIL_RETURN_IF_ERROR(repair_.LoadUnrecorded(storage_));
-  MarkLoad(checkpoint.has_value(), log_.entries(), log_.since_checkpoint() > 0);
+  MarkLoad(checkpoint, log_.entries(), log_.since_checkpoint() > 0);
   ++version_;
   return absl::OkStatus();
+}
+
+absl::StatusOr<bool> Partition::LoadCheckpoint() {
+  DOVETAIL_ASSIGN_OR_RETURN(std::optional<std::string> checkpoint,
+                            storage_.Get(Family::kMeta, CheckpointKey(id_)));
+  if (checkpoint) {
+    crdt::Reader in(*checkpoint);
+    in.ExpectVersion();
+    log_.Reset(in.Varint());
+    DOVETAIL_ASSIGN_OR_RETURN(const crdt::EventSet events,
+                              crdt::EventSet::ReadFrom(in));
+    DOVETAIL_RETURN_IF_ERROR(in.Finish());
+    known_.AddEvents(events);
+    DOVETAIL_RETURN_IF_ERROR(LoadSums(storage_, id_, rows_.sums()));
+  }
+  return checkpoint.has_value();
 }
 
 absl::Status Partition::LoadSuspicion() {

@@ -46,7 +46,7 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
         crdt::kDeltaBytesMax, " (kDeltaBytesMax)"));
   }
   const bool begins = BeginsInterval(applied(), events);
-  if (begins) DOVETAIL_RETURN_IF_ERROR(CheckContextRoom(author));
+  if (begins) DOVETAIL_RETURN_IF_ERROR(CheckContextRoom(author, events.actor));
   if (applied().Covers(events)) {
     DOVETAIL_MARK("once: a retry of what is applied here");
     if (DOVETAIL_MUTANT("once: a retry is applied anew")) {
@@ -120,7 +120,16 @@ absl::Status Partition::CheckLeafRoom(const crdt::Delta& delta) {
 
 // Each session, and each gap in its numbers, stays in E until it is folded, and
 // owners that cannot tell each other their E are never repaired again.
-absl::Status Partition::CheckContextRoom(AuthorId author) const {
+absl::Status Partition::CheckContextRoom(AuthorId author,
+                                         crdt::ActorId writer) const {
+  DOVETAIL_ASSIGN_OR_RETURN(const auto folded,
+                            folds().RunsAround({writer, 1, UINT64_MAX}));
+  if (folded.size() >= kWriterRunsMax && author != AuthorId::kTrusted) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("this session has left ", folded.size(),
+                     " gaps in its sequence numbers; the limit is ",
+                     kWriterRunsMax, " (kWriterRunsMax). Start a new session"));
+  }
   constexpr absl::string_view kIntervals =
       " exactly-once sessions, edge starts and sequence gaps";
   const size_t held = applied().compact().client_interval_count();

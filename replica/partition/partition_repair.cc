@@ -164,7 +164,7 @@ void PartitionRepair::Suspect(uint64_t table) {
 void PartitionRepair::TableIsGone(const DamagedTable& table) {
   if (table.family == Family::kLog) {
     state_.Note(log_.Recount());
-  } else if (table.family == Family::kRows) {
+  } else {
     // A row that is cached would be held to be there, and not be put back.
     store_.ForgetCached();
   }

@@ -19,6 +19,7 @@ namespace {
 constexpr size_t kFoldRunsPerTurn = 1024;
 // Each adoption writes all of E, so a large one is folded in larger steps.
 constexpr size_t kLargeContextRuns = 32 * kFoldRunsPerTurn;
+constexpr int kMissingFoldRoundsMax = 30;
 constexpr size_t kFoldsOfDueWriter = 2;
 constexpr size_t kRunsPerDueWriter = 4;
 // Between two folds of a backlog, for the sake of requests.
@@ -114,6 +115,8 @@ absl::StatusOr<crdt::EventSet> Folder::Choose(Partition& partition,
     const auto folded = partition.folds().RunsOf(writer);
     status = folded.status();
     if (!status.ok()) return false;
+    // Only an administrator gets this far. The rest stays in E.
+    if (folded->size() >= 8 * kWriterRunsMax) return true;
     const crdt::EventSet its = foldable.OfActor(writer);
     const size_t folds = CountFolds(*folded);
     bool ended = false;
@@ -212,7 +215,9 @@ bool Folder::AdoptSome(Partition& partition, crdt::EventSet& folds) {
   if (!adopted) return false;
   core_.touched.push_back(id);
   partition.Checkpoint();  // the log does not record folds
-  sync_.TellAll(id);
+  // Not after each fold of a backlog.
+  if (states_[id].wanted.IsSubsetOf(partition.folds().known()))
+    sync_.TellAll(id);
   return true;
 }
 
@@ -234,7 +239,6 @@ void Folder::OnPeerHas(NodeId from, PartitionId id,
 // --- Fetching ---
 
 bool Folder::Fetch(NodeId from, PartitionId id, const crdt::EventSet& events) {
-  if (events.empty()) return true;
   const Partition& partition = core_.Get(id);
   crdt::EventSet unknown = FoldsIn(events).Minus(partition.folds().known());
   if (unknown.empty()) return true;
@@ -257,14 +261,14 @@ void Folder::Ask(const Partition& partition, State& state) {
 }
 
 void Folder::FetchMissing(Partition& partition) {
-  bool asked = false;
   for (const NodeId owner : core_.OwnersAndBefore(partition.id())) {
     if (!core_.Supports(owner, Feature::kFolds)) continue;
     core_.Send(owner, partition.id(),
                FoldMessage{partition.folds().missing(), {}});
-    asked = true;
   }
-  if (asked || !core_.options.accept_loss) return;
+  int& rounds = states_[partition.id()].rounds_missing;
+  if (!core_.options.accept_loss || ++rounds < kMissingFoldRoundsMax) return;
+  rounds = 0;
   core_.touched.push_back(partition.id());
   ++(partition.folds().AcceptLoss().ok() ? core_.stats.losses_accepted
                                          : core_.stats.corruptions);
@@ -304,6 +308,7 @@ void Folder::OnMessage(NodeId from, PartitionId id,
   }
   if (learnt.empty()) return;
   core_.touched.push_back(id);
+  states_[id].rounds_missing = 0;
   if (!table.missing().empty())
     core_.Send(from, id, FoldMessage{table.missing(), {}});
   if (!MayWrite(partition)) return;

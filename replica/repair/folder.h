@@ -60,6 +60,7 @@ class Folder final : public ShardPart {
 
     NodeId source{};
     crdt::EventSet wanted;
+    int rounds_missing = 0;  // in which no peer has sent a corrupt fold again
     absl::Duration ask_again_at = -absl::InfiniteDuration();
 
     // Known folds that the current pass has yet to try to adopt.

@@ -232,12 +232,11 @@ void Sync::Answer(NodeId from, const Partition& partition,
     DOVETAIL_MARK("sync: an owner of before says what it has");
     return SendSummary(from, id, /*answer=*/false, summary.periodic);
   }
+  if (!summary.answer) return;
   const bool lacks = !partition.applied().Covers(summary.applied);
   const bool wants_seals = core_.Supports(from, Feature::kTokenCheckpoints) &&
                            !partition.seals().IsSubsetOf(summary.seals);
-  if (!summary.answer || (!lacks && summary.pull && !filled && !wants_seals)) {
-    return;
-  }
+  if (!lacks && summary.pull && !filled && !wants_seals) return;
   DOVETAIL_MARK_IF("sync: a stand-in hears that all is here",
                    !lacks && !summary.pull);
   if (!lacks || MayPullFrom(from, id, now)) {

@@ -197,6 +197,7 @@ absl::Status FollowPage::AddHidden(Partition& partition,
   DOVETAIL_ASSIGN_OR_RETURN(
       ObjectRows::Expiring its,
       partition.rows().objects().ExpiryOf(followed.object));
+  const uint64_t rows = its.leaves;
   // Entries that were reset win over nothing.
   for (const FollowedLeaf& one : followed.leaves)
     its.leaves -= named_.at({&followed, one.path.bytes()}).entry_rows;
@@ -209,6 +210,7 @@ absl::Status FollowPage::AddHidden(Partition& partition,
   if (hides && may_be_new && work_ < 16 * kPageWorkMax &&
       bytes_ < 4 * kFollowPageBytesMax &&
       !DOVETAIL_MUTANT("follow: hidden leaves are never sent")) {
+    if (rows > its.leaves) return AddInvisible(partition, followed);
     DOVETAIL_ASSIGN_OR_RETURN(
         Run run, ReadRun(partition, {followed.object, {}}, {}, kWholeBytesMax));
     if (!run.cut_short) {
@@ -222,6 +224,24 @@ absl::Status FollowPage::AddHidden(Partition& partition,
     return absl::OkStatus();
   }
   return AddLeaf(partition, time, followed).status();
+}
+
+absl::Status FollowPage::AddInvisible(Partition& partition,
+                                      FollowedObject& followed) {
+  const size_t end = bytes_ + kWholeBytesMax;
+  const crdt::Type root = followed.object.type;
+  return partition.rows().objects().Scan(
+      followed.object, {}, {},
+      [&](const crdt::Path& path, const crdt::Leaf& leaf) {
+        ++work_;
+        if (crdt::IsVisible(crdt::LeafTypeOf(root, path.bytes()), leaf) ||
+            crdt::TotalOf(leaf) != nullptr ||
+            named_.contains({&followed, path.bytes()}))
+          return true;
+        bytes_ += Weigh(root, path, leaf).bytes;
+        followed.leaves.push_back({path, leaf});
+        return bytes_ < end;
+      });
 }
 
 // --- By comparing ---
@@ -301,11 +321,13 @@ absl::StatusOr<bool> FollowPage::CompareCut(const LeafPlace& from,
 absl::StatusOr<std::optional<crdt::Scope>> FollowPage::RecentWriters(
     const Partition& partition) {
   const crdt::EventSet& fetched = ask_.Find(partition.id())->fetched;
+  const uint64_t reads = partition.folds().reads();
   DOVETAIL_ASSIGN_OR_RETURN(
       const crdt::EventSet recent,
       Coverage(fetched, partition.folds())
           .MissingEvents(partition.applied().compact(), kGuessedRunsMax));
-  work_ += recent.interval_count() / kNamesPerRow;
+  work_ += (recent.interval_count() + partition.folds().reads() - reads) /
+           kNamesPerRow;
   if (HasFolds(recent) ||
       recent.interval_count() + ask_.writers.size() > 2 * kGuessedRunsMax)
     return std::nullopt;
@@ -337,8 +359,11 @@ absl::StatusOr<bool> FollowPage::CompareTotal(Partition& partition,
                             : hash_of(crdt::Outside({true, {}}, held));
   if (hash == cut.sum) return true;
 
-  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<crdt::Scope> recent,
-                            RecentWriters(partition));
+  const auto [known, first] = recent_writers_.try_emplace(partition.id());
+  std::optional<crdt::Scope>& recent = known->second;
+  if (first) {
+    DOVETAIL_ASSIGN_OR_RETURN(recent, RecentWriters(partition));
+  }
   FollowedLeaf guess{path};
   size_t bytes = 0;
   if (recent) {

@@ -58,6 +58,8 @@ class FollowPage {
   absl::Status AddEntries(Partition& partition, FollowedObject& followed);
   // Adds what the follower cannot know of an object that no index named.
   absl::Status AddHidden(Partition& partition, FollowedObject& followed);
+  // The same for one with a wide leaf, which is not sent whole.
+  absl::Status AddInvisible(Partition& partition, FollowedObject& followed);
   absl::StatusOr<Run> ReadRun(Partition& partition, const LeafPlace& from,
                               const crdt::Path& last, size_t bytes_max);
   // Sorts its leaves, and gives them their part of X.
@@ -82,6 +84,7 @@ class FollowPage {
     std::set<crdt::Dot> dots;
   };
   std::map<std::pair<const FollowedObject*, absl::string_view>, Named> named_;
+  std::map<PartitionId, std::optional<crdt::Scope>> recent_writers_;
   size_t bytes_ = 0;
   size_t work_ = 0;
 };

@@ -21,8 +21,6 @@ constexpr absl::Duration kRestPerRow = absl::Microseconds(8);
 constexpr size_t kFollowsPassedMax = 65'536;
 // A follower that has missed more folded intervals compares.
 constexpr size_t kOpenedRunsMax = 16'384;
-// More than a cursor of version 1 can have, even if each is in two folds.
-constexpr size_t kUnfoldedRunsMax = 2 * kFollowBytesMax / 11;
 constexpr size_t kFoldReadsPerRow = 4;
 
 absl::Status TooManyFollows() {
@@ -30,18 +28,6 @@ absl::Status TooManyFollows() {
                             "overloaded: too many edge subscriptions and "
                             "watches on this node; try again shortly"),
                         absl::Seconds(1));
-}
-
-// For a follower of version 1, which knows no folds.
-absl::StatusOr<crdt::EventSet> UnfoldedEvents(const Partition& partition) {
-  if (partition.folds().run_count() > kUnfoldedRunsMax) {
-    return absl::UnavailableError(
-        absl::StrCat("partition ", Index(partition.id()),
-                     " has had too many writers for an edge or client of an "
-                     "earlier release; upgrade it"));
-  }
-  return Coverage({}, partition.folds())
-      .MissingEvents(partition.applied().compact(), SIZE_MAX);
 }
 
 // Completes the answer about a partition with folds. `events` are new to the
@@ -160,6 +146,7 @@ void Follows::OnPeerDown(NodeId peer, Now now) {
 }
 
 void Follows::Round(Now now) {
+  unfolded_.DropUnused(now.steady);
   for (auto it = passed_.begin(); it != passed_.end();) {
     const auto [sequence, passed] = *it++;
     if (passed.deadline > now.steady) continue;
@@ -373,7 +360,7 @@ absl::StatusOr<FollowAnswer::Part> Follows::Judge(const FollowAsk& ask,
   const Partition& partition = core_.Get(id);
   crdt::EventSet applied = partition.applied().compact();
   if (ask.version == FollowVersion::k1) {
-    DOVETAIL_ASSIGN_OR_RETURN(applied, UnfoldedEvents(partition));
+    DOVETAIL_ASSIGN_OR_RETURN(applied, unfolded_.Of(partition, core_.steady));
   }
   crdt::EventSet needed = part.shown.Minus(applied);
   needed.UnionWith(part.required);

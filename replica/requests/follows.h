@@ -26,6 +26,7 @@
 
 #include "replica/protocol/follow_message.h"
 #include "replica/requests/held_follows.h"
+#include "replica/requests/unfolded_events.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
 
@@ -100,6 +101,7 @@ class Follows final : public ShardPart {
   size_t bytes_ = 0;           // of the calls in these three
   size_t unsynced_bytes_ = 0;  // of answers
   std::map<PartitionId, Seen> seen_;
+  UnfoldedEvents unfolded_;
   uint64_t woken_until_ = 0;  // a position of the journal
   uint64_t quarters_ = 0;     // of the journal, likewise
   uint64_t fsyncs_ = 0;

@@ -273,7 +273,8 @@ void Shard::State::OnMessage(NodeId from, Message&& message, Now now,
       [&](const ReadQuery& m) { reads.OnQuery(from, partition, m); },
       [&](ReadAnswer& m) {
         const bool may_write = !m.same || reads.MayEndOnDisk(m.ticket);
-        folder.Fetch(from, partition, m.context.applied);
+        if (!m.context.applied.empty())
+          folder.Fetch(from, partition, m.context.applied);
         reads.OnAnswer(from, partition, std::move(m));
         if (may_write) removals.Proceed(now);
       },

@@ -62,9 +62,13 @@ struct Workload {
   const char* prepared_by;
   size_t keys;
 };
-constexpr Workload kWorkloads[] = {
-    {"read", "write", 512}, {"write", "write", 512}, {"set-add", "set-add", 16},
-    {"get", "set", 512},    {"set", "set", 512},     {"lpush", "lpush", 16}};
+constexpr Workload kWorkloads[] = {{"read", "write", 512},
+                                   {"write", "write", 512},
+                                   {"set-add", "set-add", 16},
+                                   {"get", "set", 512},
+                                   {"set", "set", 512},
+                                   {"lpush", "lpush", 16},
+                                   {"counter-add", "counter-add", 512}};
 
 // kInFlight requests, in one of the two protocols.
 struct Call {
@@ -86,6 +90,9 @@ net::ClientOperation NativeOperation(const std::string& name,
   operation.object = object;
   if (adds) {
     operation.elements = {absl::StrFormat("%020d", number)};
+  } else if (name == "counter-add") {
+    operation.object.type = crdt::Type::kCounter;
+    operation.amount = 1;
   } else {
     operation.verb = crdt::Verb::kWrite;
     operation.value.assign(kValueBytes, 'v');
@@ -261,8 +268,8 @@ int Main(const std::vector<std::string>& arguments) {
         return arguments.size() == 2 && arguments[0] == one.name;
       });
   if (workload == std::end(kWorkloads)) {
-    std::cerr << "usage: dovetail-count read|write|set-add|get|set|lpush "
-                 "EMPTY_DIRECTORY\n";
+    std::cerr << "usage: dovetail-count read|write|set-add|get|set|lpush|"
+                 "counter-add EMPTY_DIRECTORY\n";
     return 2;
   }
   ThreeNodes nodes(arguments[1]);

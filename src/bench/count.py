@@ -17,7 +17,7 @@ import tempfile
 from pathlib import Path
 
 RECORD = Path(__file__).with_name("counts.json")
-WORKLOADS = ("read", "write", "set-add", "get", "set", "lpush")
+WORKLOADS = ("read", "write", "set-add", "get", "set", "lpush", "counter-add")
 RISE_MAX = 0.03
 
 
@@ -55,7 +55,7 @@ def main() -> int:
     machine = os.uname().machine
     risen = []
     for name, figures in counts.items():
-        print(f"{name:8}", end="")
+        print(f"{name:11}", end="")
         for what, figure in figures.items():
             change = figure / recorded.get(machine, counts)[name][what] - 1
             print(f"{figure:10,} {what} ({change:+.1%})", end="")

@@ -103,6 +103,13 @@ class Fleet:
         return {name.removeprefix("dovetail_"): float(value)
                 for name, value in pairs}
 
+    def most(self, metric: str) -> float:
+        return max(self.metrics(node)[metric] for node in self.cluster.nodes)
+
+    def memory_mib(self) -> float:
+        return max(one["memory_bytes"] - sum(one[cache] for cache in CACHES)
+                   for one in map(self.metrics, self.cluster.nodes)) / 2**20
+
     def cpu_seconds(self) -> float:
         """Of all nodes, without flushes and compactions."""
         nanoseconds = 0
@@ -156,10 +163,8 @@ def measure(fleet: Fleet) -> dict[str, float]:
     figures = {"daily sync, bytes": statistics.mean(daily[EDGES:]),
                "CPU of a start, µs": fleet.microseconds("starts", 4 * STARTS_PER_DAY)}
     time.sleep(6)
-    nodes = [fleet.metrics(node) for node in fleet.cluster.nodes]
-    figures["intervals in E, 10 s later"] = max(m["context_intervals"] for m in nodes)
-    figures["memory outside caches, MiB"] = max(
-        m["memory_bytes"] - sum(m[cache] for cache in CACHES) for m in nodes) / 2**20
+    figures["intervals in E, 10 s later"] = fleet.most("context_intervals")
+    figures["memory outside caches, MiB"] = fleet.memory_mib()
 
     fleet.open_edge(f"new{fleet.writers}", "{shop}nothing")
     figures["new edge, other keys, bytes"] = fleet.sync(f"new{fleet.writers}")
@@ -170,9 +175,8 @@ def measure(fleet: Fleet) -> dict[str, float]:
     fleet.restart()
     figures["sync of 200 after a restart, bytes"] = fleet.sync(edges[0])
     fleet.check(f"--edge {edges[0]}")
-    figures["table files, MiB"] = max(
-        fleet.metrics(node)["rocksdb_table_file_bytes"]
-        for node in fleet.cluster.nodes) / 2**20
+    figures["the same memory after the restart, MiB"] = fleet.memory_mib()
+    figures["table files, MiB"] = fleet.most("rocksdb_table_file_bytes") / 2**20
 
     small = f"small{fleet.writers}"
     figures["CPU of a start on small counters, µs"] = fleet.microseconds(

@@ -12,6 +12,7 @@
 #include "crdt/path.h"
 #include "crdt/types/hll.h"
 #include "replica/hash.h"
+#include "replica/retry_after.h"
 #include "src/client/packing.h"
 #include "src/client/steady_clock.h"
 
@@ -61,6 +62,15 @@ bool NeedsSketch(const std::vector<Mutation>& batch, size_t index) {
                       });
 }
 
+// Then only a whole token can tell whether anything is left of its object.
+bool FollowsRemoval(absl::Span<const Mutation> batch, size_t index) {
+  return std::ranges::any_of(batch.first(index), [&](const Mutation& earlier) {
+    return earlier.object == batch[index].object &&
+           earlier.verb != crdt::Verb::kAdd &&
+           earlier.verb != crdt::Verb::kWrite;
+  });
+}
+
 absl::Status CarryRead(const crdt::ReadResult& read, Mutation& operation) {
   const std::vector<std::string>& values = read.view.values;
   const auto seen = crdt::Sketch::Decode(values.empty() ? "" : values.front());
@@ -80,7 +90,7 @@ std::vector<replica::ReadRequest> ReadsFor(const Mutation& operation) {
     read.spec.fields.push_back(operation.child);
   }
   if (IsOfExpiry(operation)) read.spec.limit = 1;
-  read.spec.token_for_expiry = IsOfExpiry(operation);
+
   if (operation.elements.empty() || crdt::AddsToHll(operation)) return {read};
   std::vector<replica::ReadRequest> reads;
   for (const std::string& element : operation.elements) {
@@ -213,6 +223,8 @@ void OnceSubmitter::ReadTokens(LaneId id, Job& job) {
     }
     if (crdt::NeedsToken(operations[i])) job.without_token.push_back(i);
     for (replica::ReadRequest& read : ReadsFor(operations[i])) {
+      read.spec.token_for_expiry =
+          IsOfExpiry(operations[i]) && !FollowsRemoval(operations, i);
       reads.emplace_back(i, std::move(read));
     }
   }
@@ -255,7 +267,10 @@ void OnceSubmitter::OnToken(LaneId id, size_t operation, Result result) {
   // Tokens of one reading only: the next attempt reads all of them again.
   for (const size_t index : std::exchange(job.without_token, {}))
     job.request.operations[index].observed.reset();
-  if (IsFinal(job.read_status)) return Finish(id, job.read_status);
+  const bool over_limit = absl::IsResourceExhausted(job.read_status) &&
+                          !replica::RetryAfterOf(job.read_status);
+  if (IsFinal(job.read_status) || over_limit)
+    return Finish(id, job.read_status);
   TryAgain(id, job.read_status, &OnceSubmitter::Begin);
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "replica/partition/fold_table.h"
 #include "replica/store/keys.h"
 #include "tests/edge/fleet.h"
 
@@ -365,6 +366,42 @@ TEST_CASE("Folds: a corrupt table is repaired, in quarantine") {
   }
 }
 
+TEST_CASE("Folds: cached rows of a dropped SST file are written again") {
+  FoldedShop shop;
+  const Fleet::Prepared addition = shop.Once(AddTo("s", {"x"}));
+  FoldAll(shop);
+  shop.cluster.Scrub(1);
+  const std::string key = FoldedWriterKey({}, addition.id.first.actor);
+  shop.cluster.disk(1).FailTable(7, Family::kMeta, FoldedWriterKey({}, {}),
+                                 RangeEnd(key));
+  shop.cluster
+      .WriteOnce(1, *crdt::SessionWriter(
+                         crdt::MakeActorId(crdt::ActorKind::kSession, 1))
+                         .Prepare({Count("c", 1)}, {}))
+      .IgnoreError();
+  REQUIRE(shop.cluster.at(1).stats().quarantined == 1);
+  shop.Run(absl::Seconds(10));
+  CHECK(shop.cluster.at(1).stats().quarantined == 0);
+  CHECK(shop.cluster.disk(1).keys(Family::kMeta).contains(key));
+}
+
+TEST_CASE("Folds: a client cannot leave gaps without end") {
+  Fleet fleet({}, 1);
+  fleet.cluster.Enable({Feature::kFolds, Feature::kWideCounters});
+  const crdt::ActorId writer = fleet.till.options.draw_writer().actor;
+  const auto add = [&](uint64_t number) {
+    WriteRequest write{{Count("c", 1)},
+                       crdt::OperationId{{writer, number}, {}}};
+    write.author = AuthorId{7};
+    return fleet.Await(fleet.cluster.Submit(0, write, Cluster::W(1)))
+        .body.status();
+  };
+  for (uint64_t i = 1; i <= kWriterRunsMax; ++i) REQUIRE(add(2 * i).ok());
+  fleet.Run(absl::Seconds(10));
+  CHECK(absl::IsResourceExhausted(add(2 * kWriterRunsMax + 2)));
+  CHECK(add(2 * kWriterRunsMax + 1).ok());
+}
+
 TEST_CASE("Folds: an only owner rebuilds a lost one if it accepts losses") {
   ShardOptions options = EagerFolds();
   SUBCASE("it does not") {}
@@ -375,7 +412,7 @@ TEST_CASE("Folds: an only owner rebuilds a lost one if it accepts losses") {
   WriteBatch damage;
   damage.Delete(Family::kMeta, FoldKey({}, FoldOf(fleet.cluster.actor(0), 1)));
   fleet.Corrupt(0, damage);
-  fleet.Run(absl::Seconds(10));
+  fleet.Run(absl::Seconds(40));
   CHECK(fleet.cluster.WriteOnce(0, addition).ok() == options.accept_loss);
   CHECK(fleet.EventsAt(0).client_interval_count() == 0);
 }

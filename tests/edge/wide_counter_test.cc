@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "crdt/limits.h"
 #include "replica/partition/entry_rows.h"
@@ -350,16 +351,20 @@ TEST_CASE("Wide: every type agrees with whole leaves, across the threshold") {
 }
 
 TEST_CASE("Wide: every type expires whole, on nodes and devices") {
+  int writers = 1100;
+  SUBCASE("in two parts") {}
+  SUBCASE("in exactly one") { writers = 1024; }
   for (const crdt::Operation& addition : WideAdditions()) {
     CAPTURE(crdt::ToString(addition.object));
     const Type root = addition.object.type;
     Visits visits(0);
-    visits.Crowd(1100, addition);
+    visits.Crowd(writers - 1, addition);
     crdt::Operation ttl = Op(root, Verb::kExpireIn, "k");
     ttl.amount = 5000;
     visits.Write(ttl);
     visits.Follow();
     visits.link.HangUp();
+    visits.till.Do(addition);
     visits.Run(absl::Seconds(6));
     visits.till.Do(addition, visits.cluster.now().wall_ms);
     visits.Write(addition);
@@ -369,6 +374,64 @@ TEST_CASE("Wide: every type expires whole, on nodes and devices") {
           visits.cluster.Show(0, root, "k"));
     CHECK(visits.cluster.Settle().has_value());
   }
+}
+
+TEST_CASE("Wide: every verb about a whole object works on a device") {
+  for (const crdt::Operation& addition : WideAdditions()) {
+    const Type root = addition.object.type;
+    Visits visits(0, 1);
+    visits.Crowd(70, addition);
+    visits.Follow();
+    for (const Verb verb :
+         {Verb::kPersist, Verb::kExpireIn, Verb::kPersist, Verb::kDelete}) {
+      CAPTURE(crdt::ToString(addition.object));
+      CAPTURE(verb);
+      crdt::Operation operation = Op(root, verb, "k");
+      operation.amount = verb == Verb::kExpireIn ? 1'000'000 : 0;
+      visits.till.Do(operation);
+      visits.link.Run(absl::Seconds(1));
+      const auto read = visits.cluster.Read(0, Fleet::Whole(root, "k")).value();
+      CHECK(visits.till.counts().writes() == 0);
+      CHECK((read.expires_ms != 0) == (verb == Verb::kExpireIn));
+      CHECK(read.view.present == (verb != Verb::kDelete));
+    }
+  }
+}
+
+TEST_CASE("Wide: a token is whole or refused, however its entries are spread") {
+  Visits visits(0, 2);
+  std::vector<crdt::Operation> batch(500, Op(Type::kMap, Verb::kAdd, "k"));
+  for (size_t i = 0; i < batch.size(); ++i) {
+    batch[i].fields = {{"stats", Type::kMap},
+                       {absl::StrCat(i), Type::kCounter}};
+    batch[i].amount = 1;
+  }
+  for (size_t i = 0; i <= crdt::kTokenEntriesMax / batch.size(); ++i) {
+    REQUIRE(visits.cluster.WriteOnce(0, *visits.NewWriter().Prepare(batch, {}))
+                .ok());
+  }
+  visits.Run(absl::Seconds(1));
+  crdt::ReadSpec spec = Fleet::Whole(Type::kMap, "k");
+  CHECK(visits.cluster.Read(0, spec).ok());
+  spec.want_token = true;
+  CHECK(absl::IsResourceExhausted(visits.cluster.Read(0, spec).status()));
+  CHECK(absl::IsResourceExhausted(visits.ReadWith(0, 1, spec).status()));
+}
+
+TEST_CASE("Wide: a hidden leaf beside it does not make it travel whole") {
+  Visits visits(0, 1);
+  crdt::Operation removal = Op(Type::kMap, Verb::kRemove, "k");
+  removal.fields = {{"s", Type::kRemoveSet}};
+  removal.elements = {"x"};
+  visits.Write(removal);
+  visits.Follow();
+  const crdt::Operation addition = WideAdditions().at(2);
+  visits.Crowd(500, addition);
+  visits.Run(absl::Seconds(10));
+  visits.Sync();
+  CHECK(visits.till.Read(Type::kMap, "k").token->leaves.size() == 2);
+  visits.Crowd(1, addition);
+  CHECK(visits.Sync() < 1024);
 }
 
 // Its value has the empty path, after which no cut or page can end.

@@ -238,5 +238,32 @@ TEST_CASE("Peer codec: what is out of range in a listing is refused") {
   });
 }
 
+TEST_CASE("Peer codec: folds travel, and only valid ones are accepted") {
+  const crdt::Dot name = replica::FoldOf(crdt::ActorId{5}, 7);
+  replica::FoldMessage message{{}, {{name, {}}}};
+  message.wanted.Insert(name);
+  message.folds[0].events.Insert(
+      {crdt::MakeActorId(crdt::ActorKind::kSession, 1), 3});
+  const auto back =
+      std::get<replica::FoldMessage>(RoundTrip({{}, message}).body);
+  CHECK((back.wanted == message.wanted && back.folds.at(0).name == name &&
+         back.folds.at(0).events == message.folds[0].events));
+
+  const auto fold = [](crdt::Dot dot, const crdt::EventSet& events) {
+    return [dot, bytes = events.Encode()](auto m) {
+      const auto data = kj::arrayPtr(bytes.data(), bytes.size()).asBytes();
+      m.initFolds().setWanted(data);
+      auto one = m.getFolds().initFolds(1)[0];
+      one.initName().setActor(crdt::ActorBits(dot.actor));
+      one.getName().setFirst(dot.counter);
+      one.getName().setCount(1);
+      one.setEvents(data);
+    };
+  };
+  CheckRefused(
+      {{"invalid fold", fold(name, message.wanted)},
+       {"invalid fold", fold({name.actor, 7}, message.folds[0].events)}});
+}
+
 }  // namespace
 }  // namespace dovetail::net

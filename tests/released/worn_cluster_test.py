@@ -7,6 +7,7 @@ Its counters, tokens, cursors and pending resets keep working, and so do its
 edges. Then a wiped node and a restored backup get the fold table.
 """
 
+import json
 import os
 import shutil
 import sys
@@ -76,8 +77,9 @@ def test(options, directory):
     with fleet.cluster as cluster:
         a, _, c = cluster.nodes
         fleet.load("starts", 500)
-        token = cluster.run(["counter", "read", "fleet", COUNTER, "--token-out"],
-                            a).stdout.split()[-1]
+        token = json.loads(cluster.run(
+            ["counter", "read", "fleet", COUNTER, "--token-out", "--json"],
+            a).stdout)["token"]
         fleet.load("starts", 500)
         for edge, binaries in (("resets", old), ("new", "")):
             fleet.open_edge(edge, binaries=binaries)
@@ -92,7 +94,7 @@ def test(options, directory):
 
         upgrade(fleet, old)
         fleet.load("starts", 100)
-        cluster.run(["counter", "reset", "fleet", COUNTER, "--token", token], a)
+        cluster.run(["counter", "reset", "fleet", COUNTER, f"--token={token}"], a)
         fleet.value -= 500
         fleet.check(f"--node {a.address}", old)
         fleet.value -= 500
@@ -104,7 +106,9 @@ def test(options, directory):
         wait_folded(fleet)
         send_again(fleet)
         expect(cluster, a, "backup create last")
-        shutil.copytree(f"{a.data}/backups/last", f"{directory}/backup")
+        for node in cluster.nodes:
+            shutil.copytree(f"{node.data}/backups/last",
+                            f"{directory}/backup/{node.name}")
 
     os.mkdir(f"{directory}/restored")
     restored = Fleet(Cluster(fleet.binaries, f"{directory}/restored", secured=False))

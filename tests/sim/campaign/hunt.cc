@@ -57,6 +57,8 @@ std::string ProfileOfHunt(const std::string& mutant,
   if (profile != "mixed") return profile;
   const auto its = own.find(mutant);
   if (its != own.end()) return its->second;
+  if (absl::StartsWith(mutant, "folds: ") || absl::StartsWith(mutant, "wide: "))
+    return "fleet";
   const bool expires = absl::StartsWith(mutant, "expiry: ") ||
                        absl::StartsWith(mutant, "reaper: ");
   return expires ? "expiry" : profile;

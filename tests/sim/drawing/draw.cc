@@ -93,11 +93,18 @@ void DrawFolding(Plan& plan, bool fleet) {
     options.upgrade_us = chance.LogBetween(100'000, 10'000'000);
   options.edges_are_old = chance.OneIn(5) ? 1 : 0;
   options.edges_count = chance.Between(0, 4);
+  options.once_sessions = chance.LogBetween(fleet ? 4 : 1, 16);
   if (!fleet) return;
+  // So that writers meet, and the time of a run goes to them.
+  options.partitions = std::min<int64_t>(options.partitions, 2);
+  options.shards = 1;
+  options.probe_permille = chance.Between(5, 40);
+  options.duration_us = chance.LogBetween(10'000'000, 30'000'000);
   // Only what has left the logs is folded.
   options.fsync_period_us = std::min<int64_t>(options.fsync_period_us, 200'000);
-  options.sync_period_min_us =
-      std::min<int64_t>(options.sync_period_min_us, 500'000);
+  options.sync_period_min_us = chance.LogBetween(200'000, 1'000'000);
+  options.sync_period_max_us =
+      options.sync_period_min_us * chance.Between(1, 4);
   options.checkpoint_deltas = chance.Between(1, 8);
   options.truncate_entries_per_turn = chance.LogBetween(4, 2048);
 }
@@ -375,6 +382,19 @@ void DrawFeatures(uint64_t seed, PlanOptions& options) {
   options.removals_read = Stream(seed, "removals").OneIn(2) ? 1 : 0;
 }
 
+void DrawReplication(uint64_t seed, PlanOptions& options) {
+  Stream placement(seed, "placement");
+  DrawPlacement(placement, options);
+  Stream repair(seed, "repair");
+  DrawRepair(repair, options);
+  Stream pieces(seed, "pieces");
+  DrawPieces(pieces, options);
+  Stream ring(seed, "real-ring");
+  DrawRing(ring, options);
+  Stream transfers(seed, "transfers");
+  DrawTransfers(transfers, options);
+}
+
 }  // namespace
 
 void AddOperation(Plan& plan, uint32_t node, int64_t at_us,
@@ -418,20 +438,11 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   DrawClusterOptions(chance, plan.options);
   plan.options.answers_first = Stream(seed, "answers-first").Half() ? 1 : 0;
   DrawWeather(chance, plan.options);
-  Stream placement(seed, "placement");
-  DrawPlacement(placement, plan.options);
-  Stream repair(seed, "repair");
-  DrawRepair(repair, plan.options);
-  Stream pieces(seed, "pieces");
-  DrawPieces(pieces, plan.options);
-  Stream ring(seed, "real-ring");
-  DrawRing(ring, plan.options);
-  Stream transfers(seed, "transfers");
-  DrawTransfers(transfers, plan.options);
+  DrawReplication(seed, plan.options);
   DrawLies(plan);
   const bool fleet = profile == "fleet";
   DrawEdges(plan, fleet);
-  DrawFolding(plan, fleet);
+
   DrawAbridging(plan);
   DrawBackgroundIo(plan);
   DrawFeatures(seed, plan.options);
@@ -455,6 +466,7 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   }
   plan.options.may_lose = sort == "loss" ? 1 : 0;
   if (moving) DrawMoves(plan);
+  DrawFolding(plan, fleet);
   if (corners) DrawCornerOptions(plan);
   DrawOperations(plan, expires);
   if (corners) {

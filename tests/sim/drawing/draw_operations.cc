@@ -73,7 +73,10 @@ class OperationDrawer {
     tight_permille_ = chance_.Half() ? chance_.Between(50, 500) : 0;
     cross_permille_ = chance_.Half() ? chance_.Between(10, 100) : 0;
     Stream once(plan_.seed, "exactly-once");
-    once_permille_ = once.Half() ? once.Between(100, 900) : 0;
+    const bool many_sessions = plan_.options.once_sessions > 4;
+    once_permille_ = once.Half() || many_sessions ? once.Between(100, 900) : 0;
+    // Their additions to `exact` make it wide.
+    if (many_sessions) tight_permille_ = once.Between(100, 500);
     Stream ways(plan_.seed, "ways");
     forward_permille_ = ways.Half() ? ways.Between(100, 1000) : 0;
     session_permille_ = ways.Between(0, 1000);

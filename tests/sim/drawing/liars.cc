@@ -233,6 +233,11 @@ void Liars::Follow(SimCluster& cluster, uint32_t node, Stream& chance) {
   ask.wait = chance.Half() ? absl::ZeroDuration() : absl::Seconds(1);
   ask.names_only = chance.OneIn(4);
   if (!ask.names_only && chance.OneIn(3)) ask.compare.emplace();
+  if (ask.attempt % 2 == 0) {
+    ask.version = replica::FollowVersion::k2;
+    ask.writers = {kReuser};
+    part.required = part.unseen;
+  }
   // Only what a node can decode gets to a shard.
   auto decoded = replica::FollowAsk::Decode(ask.Encode());
   DOVETAIL_CHECK(decoded.ok());

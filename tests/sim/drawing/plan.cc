@@ -181,6 +181,7 @@ constexpr OptionField kOptionFields[] = {
     {"upgrade_us", &O::upgrade_us},
     {"edges_are_old", &O::edges_are_old},
     {"edges_count", &O::edges_count},
+    {"once_sessions", &O::once_sessions},
     {"duration_us", &O::duration_us},
     {"may_lose", &O::may_lose},
     {"core", &O::core},

@@ -125,6 +125,7 @@ struct PlanOptions {
   int64_t upgrade_us = 0;
   int64_t edges_are_old = 0;  // they follow in version 1, until some restart
   int64_t edges_count = 0;    // each start adds to counters
+  int64_t once_sessions = 1;  // that exactly-once writes are spread over
   // 1: the cluster has the types of Redis: string, zset, list and hll.
   int64_t redis = 0;
   // 1: nodes exchange hellos as founders, and are admitted to the cluster.

@@ -16,8 +16,12 @@
 namespace dovetail::sim {
 namespace {
 
-const crdt::ActorId kSession =
-    crdt::MakeActorId(crdt::ActorKind::kSession, 0x5e55);
+// Of the session that sends operation `id`.
+crdt::ActorId SessionOf(uint64_t id, const PlanOptions& options) {
+  const auto sessions =
+      static_cast<uint64_t>(std::max<int64_t>(options.once_sessions, 1));
+  return crdt::MakeActorId(crdt::ActorKind::kSession, 0x5e55 - id % sessions);
+}
 // Of operations that no id can cover; nothing ever happens under it.
 const crdt::ActorId kTooMuch =
     crdt::MakeActorId(crdt::ActorKind::kSession, 0x5e56);
@@ -36,10 +40,11 @@ bool Checker::Identify(uint64_t id, replica::WriteRequest& write,
       pending.must_refuse = true;
       return true;
     }
+    const crdt::ActorId actor = SessionOf(id, plan_.options);
     OnceSession& session =
         once_sessions_
-            .try_emplace(pending.partition,
-                         OnceSession{crdt::SessionWriter(kSession), {}})
+            .try_emplace({pending.partition, actor},
+                         OnceSession{crdt::SessionWriter(actor), {}})
             .first->second;
     auto prepared = session.writer.Prepare(write.operations, {});
     if (!prepared.ok()) {
@@ -51,12 +56,11 @@ bool Checker::Identify(uint64_t id, replica::WriteRequest& write,
     const oracle::Events before = ToOracle(session.events);
     oracle::Oracle& oracle = OracleOf(pending.partition);
     const oracle::Expectation expected =
-        oracle.Expect(pending.batch, crdt::ActorBits(kSession), before);
-    const crdt::DotRun run{kSession, prepared->id.first.counter,
-                           expected.events};
+        oracle.Expect(pending.batch, crdt::ActorBits(actor), before);
+    const crdt::DotRun run{actor, prepared->id.first.counter, expected.events};
     if (run.count > 0) {
-      oracle.Record(pending.batch, crdt::ActorBits(kSession), run.first,
-                    run.count, before);
+      oracle.Record(pending.batch, crdt::ActorBits(actor), run.first, run.count,
+                    before);
     }
     if (run.count > 0) session.events.InsertRun(run);
     sent = once_sent_
