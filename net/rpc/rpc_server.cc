@@ -172,6 +172,9 @@ struct RpcServer::Impl::Connection {
         });
   }
   ~Connection() {
+    // A call outlives its connection, and keeps the service until it returns.
+    owed->closed = true;
+    AnswerFarewell();
     --share->connections;
     if (has_place) server.by_silence_.erase(place);
     const absl::Status& why = stream.closed();
@@ -212,13 +215,17 @@ struct RpcServer::Impl::Connection {
     stream.Close(absl::UnavailableError(why));
   }
 
-  // Says goodbye once nothing is owed, twice in a row: an answer may be on its
-  // way from the call to the stream. Who is told to leave does so by itself.
-  void EndIfQuiet() {
+  void AnswerFarewell() {
     KJ_IF_MAYBE (farewell, owed->farewell) {
       (*farewell)->fulfill();
       owed->farewell = nullptr;
     }
+  }
+
+  // Says goodbye once nothing is owed, twice in a row: an answer may be on its
+  // way from the call to the stream. Who is told to leave does so by itself.
+  void EndIfQuiet() {
+    AnswerFarewell();
     if (owed->leaves) return;
     const bool quiet = !IsOwed();
     if (quiet && was_quiet && !std::exchange(ended, true)) {

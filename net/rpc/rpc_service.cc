@@ -118,7 +118,7 @@ class Service final : public wire::Dovetail::Server {
 
   kj::Promise<void> farewell(FarewellContext) override {
     owed_->leaves = true;
-    if (serving_.drains) return kj::READY_NOW;
+    if (serving_.drains || owed_->closed) return kj::READY_NOW;
     auto paf = kj::newPromiseAndFulfiller<void>();
     owed_->farewell = kj::mv(paf.fulfiller);
     return kj::mv(paf.promise);

@@ -42,6 +42,7 @@ struct Owed {
   bool leaves = false;
   std::shared_ptr<const EdgeInfo> edge_info;  // as last told; null: no edge
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> farewell;
+  bool closed = false;
 };
 
 // What a node that drains says to a call: it had no effect.

@@ -48,3 +48,7 @@ foreach(script atomicity clients failover limits passwords)
   set_property(TEST ${name} APPEND PROPERTY
                ENVIRONMENT DOVETAIL_TEST_NODE_FLAGS=--io-threads=2)
 endforeach()
+if(NOT DOVETAIL_SANITIZE)  # it needs jemalloc's statistics
+  process_test("redis: closed connections of any protocol leave no memory behind"
+               closed_connections_test.py FULL)
+endif()
