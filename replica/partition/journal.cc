@@ -16,7 +16,8 @@
 namespace dovetail::replica {
 namespace {
 
-constexpr size_t kJournalBlockBytes = 2 << 10;
+// With the string's terminator, exactly a size class of the allocator.
+constexpr size_t kJournalBlockBytes = (2 << 10) - 1;
 constexpr size_t kJournalHeadBytesMax = 8 + 4 * crdt::kVarintBytesMax;
 
 void AppendChanged(crdt::Writer& out, const crdt::ObjectId* object,

@@ -36,6 +36,8 @@ OPERATIONS = 20_000
 COUNTER = "{shop}visits"
 # The row cache has no metric, so it is made too small to matter.
 SETTINGS = "row_cache_mb = 1"
+# Nor have the allocator's thread caches, whose contents count as allocated.
+MALLOC_CONF = "tcache_max:512"
 CACHES = ("rocksdb_block_cache_bytes", "rocksdb_memtable_bytes", "journal_bytes")
 
 
@@ -204,6 +206,7 @@ def reset_offline(fleet: Fleet, edge: str) -> None:
 
 
 def test(options: argparse.Namespace, directory: str) -> list[str]:
+    os.environ["MALLOC_CONF"] = MALLOC_CONF
     fleet = Fleet(Cluster(os.path.abspath(options.bin), directory, SETTINGS,
                           secured=False))
     columns = {}

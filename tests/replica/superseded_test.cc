@@ -7,6 +7,7 @@
 #include "crdt/path.h"
 #include "doctest/doctest.h"
 #include "replica/partition/partition_context.h"
+#include "replica/partition/partition_state.h"
 #include "replica/partition/range_progress.h"
 #include "replica/store/keys.h"
 #include "replica/store/row_store.h"
@@ -142,15 +143,17 @@ TEST_CASE("Superseded: what 5aa9710 has written counts at every row") {
 
   RowStore rows(storage, 0);
   SupersededBytes bytes;
-  PartitionContext context(kOnly, rows, bytes);
+  const RangeProgress progress;
+  PartitionState state(kOnly, progress);
+  PartitionContext context(kOnly, rows, bytes, state);
   REQUIRE(context.Load(storage).ok());
-  CHECK(context.get().At("any row").Contains(dot));
+  CHECK(context.get().compact().At("any row").Contains(dot));
   CHECK(context.Early() == dots);
   // It goes with its event, from the disk too.
   context.AddEvents({dot.actor, 1, 3});
   context.Flush();
   REQUIRE(rows.Commit(CommitMode::kWritten).ok());
-  CHECK(context.get().superseded.empty());
+  CHECK(context.get().superseded().empty());
   CHECK_FALSE(storage.Get(Family::kMeta, SupersededKey(kOnly))->has_value());
 }
 
@@ -166,12 +169,19 @@ TEST_CASE("Superseded: two sources know together what neither says alone") {
   second.superseded.Insert(row, write);
   RangeProgress progress;
   progress.active = true;
-  progress.Read(first, {});
-  progress.Read(second, {});
-  CHECK(progress.common.applied.empty());
-  CHECK(progress.common.At(row).Contains(write));
-  CHECK_FALSE(progress.common.At(row).Contains(other));
-  CHECK_FALSE(progress.common.At(row + "y").Contains(write));
+  sim::SimDisk disk;
+  sim::SimStorage storage(disk);
+  RowStore rows(storage, 0);
+  PartitionState state(kOnly, progress);
+  const crdt::EventSet own;
+  FoldTable table(kOnly, own, rows, state);
+  REQUIRE(progress.Read(table, FoldedContext(first), {}).ok());
+  REQUIRE(progress.Read(table, FoldedContext(second), {}).ok());
+  const crdt::Context& common = progress.common.compact();
+  CHECK(common.applied.empty());
+  CHECK(common.At(row).Contains(write));
+  CHECK_FALSE(common.At(row).Contains(other));
+  CHECK_FALSE(common.At(row + "y").Contains(write));
   // It goes on there after a restart.
   const auto read = RangeProgress::Decode(progress.Encode());
   REQUIRE(read.ok());

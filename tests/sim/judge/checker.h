@@ -561,8 +561,7 @@ class Checker final : public Observer {
       filled_;
   // What each node holds of partitions that others own.
   std::map<std::pair<uint32_t, replica::PartitionId>, Held> held_;
-  std::map<std::pair<replica::PartitionId, crdt::ActorId>, OnceSession>
-      once_sessions_;
+  std::map<std::pair<uint32_t, crdt::ActorId>, OnceSession> once_sessions_;
   std::map<uint64_t, OnceSent> once_sent_;
   struct Exactness {
     bool now = true;

@@ -43,7 +43,7 @@ bool Checker::Identify(uint64_t id, replica::WriteRequest& write,
     const crdt::ActorId actor = SessionOf(id, plan_.options);
     OnceSession& session =
         once_sessions_
-            .try_emplace({pending.partition, actor},
+            .try_emplace({Index(pending.partition), actor},
                          OnceSession{crdt::SessionWriter(actor), {}})
             .first->second;
     auto prepared = session.writer.Prepare(write.operations, {});
