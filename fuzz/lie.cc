@@ -133,6 +133,9 @@ class Bender {
   void Bend(crdt::Timestamp& it) { OneOf(it.wall_ms, it.logical); }
   void Bend(crdt::Stamped& it) { OneOf(it.stamp, it.bytes); }
   void Bend(crdt::Text& it) { OneOf(it.written, it.until_ms); }
+  void Bend(crdt::Total& it) {
+    OneOf(it.sum_high, it.sum_low, it.count, it.live, it.hash_low);
+  }
   void Bend(crdt::Expiry& it) { Bend(it.at_ms); }
   void Bend(crdt::Tally& it) {
     OneOf(it.added, it.subtracted, it.reset_added, it.reset_subtracted);
