@@ -34,9 +34,10 @@ EDGES = 10
 MEASURED_DAYS = 5
 OPERATIONS = 20_000
 COUNTER = "{shop}visits"
-# The row cache has no metric, so it is made too small to matter.
-SETTINGS = "row_cache_mb = 1"
-# Nor have the allocator's thread caches, whose contents count as allocated.
+# Small caches, because their metrics leave out a few percent of bookkeeping, and
+# the row cache has none. The data outgrows them.
+SETTINGS = "row_cache_mb = 1\njournal_mb = 4\nmemtables_mb = 48\nblock_cache_mb = 32"
+# The contents of the allocator's thread caches count as allocated.
 MALLOC_CONF = "tcache_max:512"
 CACHES = ("rocksdb_block_cache_bytes", "rocksdb_memtable_bytes", "journal_bytes")
 

@@ -115,7 +115,7 @@ def test(options, directory):
     restored.value = fleet.value
     with restored.cluster as cluster:
         restored.run("dovetail", f"--node {cluster.nodes[0].address} "
-                     f"backup restore {directory}/backup")
+                     "backup restore ../backup")
         wait_folded(restored)
         send_again(restored)
     return []
