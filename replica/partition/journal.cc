@@ -30,8 +30,15 @@ void AppendChanged(crdt::Writer& out, const crdt::ObjectId* object,
   out.Bytes(path.bytes());
 }
 
+bool NamesClients(const crdt::DeltaLeaf& leaf) {
+  for (const auto& [dot, payload] : leaf.store.entries()) {
+    if (crdt::IsClient(dot.actor)) return true;
+  }
+  return std::ranges::any_of(leaf.superseded, crdt::IsClient,
+                             &crdt::Dot::actor);
+}
+
 void AppendNamedDots(crdt::Writer& out, const std::vector<crdt::Dot>& dots) {
-  if (dots.empty()) return out.Byte(0);
   std::string encoded;
   crdt::Writer list(&encoded);
   for (const crdt::Dot dot : dots) crdt::AppendDot(list, dot);
@@ -85,7 +92,7 @@ void Journal::Append(PartitionId partition, const crdt::Delta& delta,
     const bool same = previous != nullptr && *previous == leaf.object;
     previous = &leaf.object;
     AppendChanged(names, same ? nullptr : previous, leaf.path);
-    if (crdt::MayHaveTallies(leaf.object.type)) {
+    if (crdt::MayHaveTallies(leaf.object.type) && NamesClients(leaf)) {
       AppendNamedDots(names, crdt::ClientDotsOf(leaf));
     } else {
       names.Byte(0);
