@@ -86,8 +86,8 @@ struct ShardStats {
   uint64_t homes_taken = 0;       // under a new term
   uint64_t homes_unsure = 0;      // of these, without a majority that has all
   uint64_t folded_intervals = 0;  // in the fold tables of all partitions, now
-  uint64_t windowed_reads =
-      0;  // quorum reads that joined a wide leaf entry by entry
+  // Quorum reads that joined a wide leaf entry by entry.
+  uint64_t windowed_reads = 0;
 };
 
 // A partition that this node owns and does not yet have all of.

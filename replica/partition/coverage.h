@@ -1,7 +1,6 @@
 // Questions to a set of events that may name folds (replica/fold.h):
 //
-//   covers(S, dot)  =  dot is in S, or the table has it under a fold that is in
-//   S
+//   covers(S, dot)  =  dot is in S, or the table has it under a fold in S
 //
 // EventSet::Contains on such a set would bring deleted data back, and
 // IsSubsetOf would wait forever. So these sets are kept in types that have

@@ -179,8 +179,8 @@ struct FollowAnswer {
     Verdict verdict = Verdict::kTold;
     // Applied here beyond `shown`; with kBehind: lacking here.
     crdt::EventSet events = {};
-    crdt::EventSet unseen =
-        {};  // from now on; in version 1 only if it asked the journal
+    // From now on; in version 1 only if it asked the journal.
+    crdt::EventSet unseen = {};
     // With kBehind: if each of these lacks an event, it is lost. Empty while
     // other nodes may have it.
     std::vector<NodeId> owners = {};

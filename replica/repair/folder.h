@@ -1,13 +1,12 @@
 // Makes folds (replica/fold.h), and spreads them among the owners.
 //
 //   making    the first complete owner in reach folds events of clients that
-//   are in
-//             its E and no longer in its log, and sends the fold to the others
+//             are in its E and no longer in its log, and sends the fold to the
+//             others
 //   fetching  an owner that meets an unknown fold asks the node that named it
 //   adopting  a known fold enters E once E covers its events, which then leave
-//   E.
-//             Its maker waits until another owner has it, so that no token or
-//             cursor depends on one disk
+//             E. Its maker waits until another owner has it, so that no token
+//             or cursor depends on one disk
 //
 // Folds need no agreement: they may overlap, and every owner ends up with all.
 //
@@ -54,8 +53,7 @@ class Folder final : public ShardPart {
  private:
   struct State {
     uint64_t made = 0;  // never set back: a fold has one meaning
-    std::optional<crdt::Dot>
-        unconfirmed;     // made here, and at no other owner yet
+    std::optional<crdt::Dot> unconfirmed;  // at no other owner yet
     size_t not_due = 0;  // foldable intervals at the last look
 
     NodeId source{};

@@ -2,8 +2,7 @@
 // in bucket "fleet", for src/bench/fleet.py. WORK is one of
 //
 //   starts   COUNT writers, numbered from FIRST, each add 1. Nine in ten then
-//   end
-//            cleanly, and the tenth crashes
+//            end cleanly, and the tenth crashes
 //   session  the writer FIRST adds 1, COUNT times
 //   adds     COUNT additions without an id
 //   reads    COUNT reads at R = 2

@@ -3,7 +3,7 @@
 
   python3 src/bench/fleet.py --bin build/release/bin [--writers 20000 1000000]
 
-Three nodes get 1,000 synthetic writers a "day". Each adds 1 to the same counter,
+Three nodes get 1,000 synthetic writers a "day". Each adds 1 to one counter,
 and a tenth of them crash. Ten real edges follow the counter and add to it: each
 every fifth day, and every day while they are measured. Prints the costs at each
 of the given numbers of writers. At the end, an edge resets the counter offline.
@@ -26,20 +26,25 @@ import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, os.pardir, os.pardir, "tests", "real"))
-import harness  # noqa: E402
-from cluster import Cluster, Node, free_port  # noqa: E402
+import harness  # type: ignore[import]  # noqa: E402
+from cluster import (  # type: ignore[import]  # noqa: E402
+    Cluster, Node, free_port)
 
 STARTS_PER_DAY = 1_000
 EDGES = 10
 MEASURED_DAYS = 5
 OPERATIONS = 20_000
 COUNTER = "{shop}visits"
-# Small caches, because their metrics leave out a few percent of bookkeeping, and
-# the row cache has none. The data outgrows them.
-SETTINGS = "row_cache_mb = 1\njournal_mb = 4\nmemtables_mb = 48\nblock_cache_mb = 32"
+# Small caches, because their metrics leave out a few percent of bookkeeping,
+# and the row cache has none. The data outgrows them.
+SETTINGS = """row_cache_mb = 1
+journal_mb = 4
+memtables_mb = 48
+block_cache_mb = 32"""
 # The contents of the allocator's thread caches count as allocated.
 MALLOC_CONF = "tcache_max:512"
-CACHES = ("rocksdb_block_cache_bytes", "rocksdb_memtable_bytes", "journal_bytes")
+CACHES = ("rocksdb_block_cache_bytes", "rocksdb_memtable_bytes",
+          "journal_bytes")
 
 
 class CountingRelay(socketserver.BaseRequestHandler):
@@ -102,7 +107,8 @@ class Fleet:
         with urllib.request.urlopen(
                 f"http://127.0.0.1:{self.ports[node]}/metrics") as page:
             lines = page.read().decode().splitlines()
-        pairs = (line.rsplit(" ", 1) for line in lines if line.startswith("dove"))
+        pairs = (line.rsplit(" ", 1) for line in lines
+                 if line.startswith("dove"))
         return {name.removeprefix("dovetail_"): float(value)
                 for name, value in pairs}
 
@@ -120,7 +126,8 @@ class Fleet:
             for thread in glob.glob(f"/proc/{node.process.pid}/task/*"):
                 path = pathlib.Path(thread)
                 if not (path / "comm").read_text().startswith("rocksdb:"):
-                    nanoseconds += int((path / "schedstat").read_text().split()[0])
+                    times = (path / "schedstat").read_text()
+                    nanoseconds += int(times.split()[0])
         return nanoseconds / 1e9
 
     def microseconds(self, work: str, count: int, key: str = COUNTER) -> float:
@@ -129,9 +136,11 @@ class Fleet:
         time.sleep(4)  # logs are truncated, and writers folded
         return (self.cpu_seconds() - before) * 1e6 / count
 
-    def open_edge(self, edge: str, key: str = COUNTER, binaries: str = "") -> None:
+    def open_edge(self, edge: str, key: str = COUNTER,
+                  binaries: str = "") -> None:
         port = self.relay.server_address[1]
-        self.run("dovetail", f"--node 127.0.0.1:{port} edge open {edge}", binaries)
+        self.run("dovetail", f"--node 127.0.0.1:{port} edge open {edge}",
+                 binaries)
         self.run("dovetail", f"edge subscribe {edge} fleet {key}", binaries)
 
     def sync(self, edge: str, binaries: str = "") -> int:
@@ -141,12 +150,14 @@ class Fleet:
         return CountingRelay.passed - before
 
     def visit(self, edge: str, binaries: str = "") -> int:
-        self.run("dovetail", f"--edge {edge} counter add fleet {COUNTER} 1", binaries)
+        self.run("dovetail", f"--edge {edge} counter add fleet {COUNTER} 1",
+                 binaries)
         self.value += 1
         return self.sync(edge, binaries)
 
     def check(self, where: str, binaries: str = "") -> None:
-        read = self.run("dovetail", f"{where} counter read fleet {COUNTER}", binaries)
+        read = self.run("dovetail", f"{where} counter read fleet {COUNTER}",
+                        binaries)
         harness.require(int(read) == self.value,
                         f"{where} reads {read}, not {self.value}")
 
@@ -164,7 +175,8 @@ def measure(fleet: Fleet) -> dict[str, float]:
         daily += [fleet.visit(edge) for edge in edges]
     fleet.check(f"--edge {edges[-1]}")
     figures = {"daily sync, bytes": statistics.mean(daily[EDGES:]),
-               "CPU of a start, µs": fleet.microseconds("starts", 4 * STARTS_PER_DAY)}
+               "CPU of a start, µs": fleet.microseconds("starts",
+                                                        4 * STARTS_PER_DAY)}
     time.sleep(6)
     figures["intervals in E, 10 s later"] = fleet.most("context_intervals")
     figures["memory outside caches, MiB"] = fleet.memory_mib()
@@ -201,7 +213,8 @@ def reset_offline(fleet: Fleet, edge: str) -> None:
     local = time.monotonic()
     passed = fleet.sync(edge)
     print(f"  an offline reset took {local - began:.1f} s, and its sync "
-          f"{time.monotonic() - local:.1f} s and {passed / 1e6:.1f} MB", flush=True)
+          f"{time.monotonic() - local:.1f} s and {passed / 1e6:.1f} MB",
+          flush=True)
     fleet.check(f"--edge {edge}")
     fleet.check(f"--node {fleet.cluster.nodes[1].address}")
 
@@ -215,7 +228,8 @@ def test(options: argparse.Namespace, directory: str) -> list[str]:
         for i in range(EDGES):
             fleet.open_edge(f"edge{i}")
         for writers in options.writers:
-            while fleet.writers < writers - (5 + MEASURED_DAYS) * STARTS_PER_DAY:
+            measured = (5 + MEASURED_DAYS) * STARTS_PER_DAY
+            while fleet.writers < writers - measured:
                 fleet.load("starts", STARTS_PER_DAY)
                 day = fleet.writers // STARTS_PER_DAY
                 for i in range(day % 5, EDGES, 5):
@@ -236,8 +250,8 @@ def test(options: argparse.Namespace, directory: str) -> list[str]:
 def main() -> int:
     parser = harness.parser_of(__doc__)
     parser.add_argument("--writers", type=int, nargs="+",
-                        default=[20_000, 152_000, 1_000_000])
-    return harness.run("fleet", parser, test)
+                        default=[20_000, 1_000_000])
+    return int(harness.run("fleet", parser, test))
 
 
 if __name__ == "__main__":

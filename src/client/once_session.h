@@ -18,8 +18,8 @@
 //    InvalidArgument: it would take several deltas.
 //  - Mutations of one partition run one after the other.
 //
-// What it costs: 16 bytes and more in the context of each partition that it
-// wrote to, on every node, for ever, and an entry of some 32 bytes in each
+// What it costs: a row in the fold table of each partition that it wrote to,
+// on the disk of every owner, for ever, and an entry of some 32 bytes in each
 // counter it added to (one more after each failure), which goes after a reset
 // only if the session was destroyed with nothing in doubt. So make one session
 // for a process, not one for an operation. It has a thread and a connection of

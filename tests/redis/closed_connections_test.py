@@ -25,8 +25,9 @@ def visits(cluster, directory):
     cluster.run(["edge", "open", edge], node)
 
     def on_edge(command, *arguments):
-        subprocess.run([os.path.join(cluster.binaries, "dovetail"), "edge", command,
-                        edge, *arguments], check=True, stdout=subprocess.DEVNULL)
+        program = os.path.join(cluster.binaries, "dovetail")
+        subprocess.run([program, "edge", command, edge, *arguments],
+                       check=True, stdout=subprocess.DEVNULL)
 
     def redis(*commands):
         client = cluster.client(node)
@@ -49,7 +50,8 @@ def visits(cluster, directory):
 
 def test(options, directory):
     os.environ["MALLOC_CONF"] = "tcache:false"  # or freed memory would count
-    cluster = RedisCluster(options.bin, directory, ("a",), shards=1, partitions=1)
+    cluster = RedisCluster(options.bin, directory, ("a",), shards=1,
+                           partitions=1)
     address = f"127.0.0.1:{free_port(cluster.taken)}"
     config = pathlib.Path(cluster.nodes[0].config)
     config.write_text(f'metrics_listen = "{address}"\n{config.read_text()}')
@@ -70,10 +72,11 @@ def test(options, directory):
 
     with cluster:
         cluster.enable()
-        for name, visit in {**visits(cluster, directory), "HTTP": memory}.items():
+        check("HTTP", memory)
+        for name, visit in visits(cluster, directory).items():
             check(name, visit)
     return []
 
 
 if __name__ == "__main__":
-    sys.exit(harness.run("closed connections", harness.parser_of(__doc__), test))
+    sys.exit(harness.run("connections", harness.parser_of(__doc__), test))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A partition that the previous release has filled recovers by the upgrade alone.
+"""A partition filled by the previous release recovers by the upgrade alone.
 
   python3 tests/released/worn_cluster_test.py --bin build/dev/bin
 
@@ -55,7 +55,8 @@ def upgrade(fleet, old):
     restart(cluster, c, old)
     expect(cluster, a, FINISH, "node c runs an earlier release")
     expect(cluster, c, "set read fleet {shop}s --r 2", "{y}")
-    harness.require(fleet.metrics(a)["folded_intervals"] == 0, "folded too soon")
+    harness.require(fleet.metrics(a)["folded_intervals"] == 0,
+                    "folded too soon")
     restart(cluster, c)
     wait_linked(cluster)
     expect(cluster, a, FINISH)
@@ -63,7 +64,7 @@ def upgrade(fleet, old):
 
 
 def send_again(fleet):
-    """The first writers, whose entries are reset or gone: nothing may change."""
+    """The first writers, whose entries are reset or gone: nothing changes."""
     node = fleet.cluster.nodes[2].address
     fleet.run("dovetail-fleet", f"{node} starts {COUNTER} 0 1000")
     fleet.check(f"--node {node}")
@@ -85,7 +86,8 @@ def test(options, directory):
             fleet.open_edge(edge, binaries=binaries)
             fleet.sync(edge, binaries)
             fleet.check(f"--edge {edge}", binaries)
-        fleet.run("dovetail", f"--edge resets counter reset fleet {COUNTER}", old)
+        fleet.run("dovetail", f"--edge resets counter reset fleet {COUNTER}",
+                  old)
         fleet.load("starts", 300)
         fleet.load("starts", 85_000, "{shop}some#")
         fleet.open_edge("stuck", binaries=old)
@@ -94,7 +96,8 @@ def test(options, directory):
 
         upgrade(fleet, old)
         fleet.load("starts", 100)
-        cluster.run(["counter", "reset", "fleet", COUNTER, f"--token={token}"], a)
+        cluster.run(["counter", "reset", "fleet", COUNTER, f"--token={token}"],
+                    a)
         fleet.value -= 500
         fleet.check(f"--node {a.address}", old)
         fleet.value -= 500
@@ -111,7 +114,8 @@ def test(options, directory):
                             f"{directory}/backup/{node.name}")
 
     os.mkdir(f"{directory}/restored")
-    restored = Fleet(Cluster(fleet.binaries, f"{directory}/restored", secured=False))
+    restored = Fleet(Cluster(fleet.binaries, f"{directory}/restored",
+                             secured=False))
     restored.value = fleet.value
     with restored.cluster as cluster:
         restored.run("dovetail", f"--node {cluster.nodes[0].address} "
