@@ -311,7 +311,8 @@ bool TakesMany(const std::string& mutant) {
          mutant.starts_with("edge: ") || mutant.starts_with("follow: ") ||
          mutant.starts_with("journal: ") || mutant.starts_with("home: ") ||
          mutant.starts_with("commands: ") || mutant.starts_with("authors: ") ||
-         mutant.starts_with("reuse: ");
+         mutant.starts_with("reuse: ") || mutant.starts_with("folds: ") ||
+         mutant.starts_with("wide: ");
 }
 
 absl::StatusOr<std::vector<std::string>> ChooseMutants(
