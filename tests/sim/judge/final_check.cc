@@ -295,12 +295,19 @@ void Checker::CheckIndexes() {
   for (uint32_t p = 0; p < cluster_->partitions(); ++p) {
     const PartitionId partition{static_cast<uint16_t>(p)};
     if (Unfinished(partition)) continue;
-    const oracle::Events applied = ToOracle(cluster_->AppliedAt(
-        cluster_->ShardOf(FirstOwner(partition), partition), partition));
+    crdt::EventSet events = cluster_->AppliedAt(
+        cluster_->ShardOf(FirstOwner(partition), partition), partition);
+    const oracle::Events applied = ToOracle(events);
+    // A removal may outlive its event, as a value may (below).
+    for (const auto& [at, its] : exactness_) {
+      if (losses_ && at.second == partition) events.UnionWith(its.ahead);
+    }
+    const oracle::Events shown = ToOracle(events);
     const oracle::Oracle& oracle = OracleOf(partition);
     for (const oracle::Object& object : oracle.Objects()) {
       if (!IsJudged(FromOracle(object)) ||
-          !oracle.Read(object, {}, applied).present) {
+          !oracle.Read(object, {}, applied).present ||
+          !oracle.Read(object, {}, shown).present) {
         continue;
       }
       expected.emplace(replica::IndexKey(FromOracle(object)),
