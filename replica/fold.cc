@@ -4,17 +4,17 @@
 
 namespace dovetail::replica {
 
-crdt::EventSet FoldsIn(const crdt::EventSet& dots) {
-  crdt::EventSet folds;
-  dots.ForEachRun([&folds](const crdt::DotRun& run) {
+crdt::EventSet NodeDotsAbove(const crdt::EventSet& dots, uint64_t counter) {
+  crdt::EventSet above;
+  dots.ForEachRun([&](const crdt::DotRun& run) {
     // The actors of nodes come first.
     if (crdt::KindOf(run.actor) != crdt::ActorKind::kNode) return false;
-    if (run.last() <= kFoldsAbove) return true;
-    const uint64_t first = std::max(run.first, kFoldsAbove + 1);
-    folds.InsertRun({run.actor, first, run.last() - first + 1});
+    if (run.last() <= counter) return true;
+    const uint64_t first = std::max(run.first, counter + 1);
+    above.InsertRun({run.actor, first, run.last() - first + 1});
     return true;
   });
-  return folds;
+  return above;
 }
 
 crdt::Dot PopFirst(crdt::EventSet& dots) {

@@ -32,8 +32,11 @@ constexpr bool IsFold(crdt::Dot dot) {
          crdt::KindOf(dot.actor) == crdt::ActorKind::kNode;
 }
 
-// Cost of both: O(intervals of nodes).
-crdt::EventSet FoldsIn(const crdt::EventSet& dots);
+// Cost of all three: O(intervals of nodes).
+crdt::EventSet NodeDotsAbove(const crdt::EventSet& dots, uint64_t counter);
+inline crdt::EventSet FoldsIn(const crdt::EventSet& dots) {
+  return NodeDotsAbove(dots, kFoldsAbove);
+}
 inline bool HasFolds(const crdt::EventSet& dots) {
   return !FoldsIn(dots).empty();
 }

@@ -1,7 +1,5 @@
 #include "replica/seal.h"
 
-#include <algorithm>
-
 #include "replica/fold.h"
 
 namespace dovetail::replica {
@@ -16,15 +14,7 @@ crdt::Dot SealOf(crdt::ActorId process, uint64_t number) {
 }
 
 crdt::EventSet SealsIn(const crdt::EventSet& dots) {
-  crdt::EventSet seals;
-  dots.ForEachRun([&seals](const crdt::DotRun& run) {
-    // The actors of nodes come first.
-    if (crdt::KindOf(run.actor) != crdt::ActorKind::kNode) return false;
-    if (run.last() <= kSealsAbove) return true;
-    const uint64_t first = std::max(run.first, kSealsAbove + 1);
-    seals.InsertRun({run.actor, first, run.last() - first + 1});
-    return true;
-  });
+  crdt::EventSet seals = NodeDotsAbove(dots, kSealsAbove);
   seals.Subtract(FoldsIn(seals));
   return seals;
 }

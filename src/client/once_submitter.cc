@@ -90,7 +90,6 @@ std::vector<replica::ReadRequest> ReadsFor(const Mutation& operation) {
     read.spec.fields.push_back(operation.child);
   }
   if (IsOfExpiry(operation)) read.spec.limit = 1;
-
   if (operation.elements.empty() || crdt::AddsToHll(operation)) return {read};
   std::vector<replica::ReadRequest> reads;
   for (const std::string& element : operation.elements) {

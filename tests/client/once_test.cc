@@ -9,6 +9,7 @@
 
 #include "capnp/message.h"
 #include "net/wire/client_codec.h"
+#include "replica/retry_after.h"
 #include "src/client/client.h"
 #include "tests/client/client_equality.h"
 #include "tests/client/fake_node.h"
@@ -258,6 +259,21 @@ TEST_CASE("OnceSession: a retried batch keeps the tokens of its caller") {
   node.Refuse(1, absl::UnavailableError("too few replicas"));
   REQUIRE(session->Run(batch).ok());
   CHECK(set.Read()->value == std::vector<std::string>{"unseen"});
+}
+
+TEST_CASE("OnceSession: a token read is retried only if waiting can help") {
+  FakeNode node;
+  auto [client, session] = Open({node.address()});
+  const auto counter = session->bucket("b").counter("c");
+  REQUIRE(counter.Add(1).ok());
+  const absl::Status refusal = absl::ResourceExhaustedError("too many");
+  node.Refuse(1, refusal);
+  CHECK(absl::IsResourceExhausted(counter.Reset().status()));
+  CHECK(session->in_doubt() == 0);
+  CHECK(Counter(*client, "c") == 1);
+  node.Refuse(1, replica::WithRetryAfter(refusal, absl::Milliseconds(1)));
+  CHECK(counter.Reset().ok());
+  CHECK(Counter(*client, "c") == 0);
 }
 
 TEST_CASE("Batch: a TTL applies to each of its objects") {
