@@ -37,7 +37,8 @@ bool Coverage::Covers(const crdt::EventSet& wanted) const {
 
 bool Coverage::CoversWithFolds(const crdt::DotRun& wanted) const {
   std::vector<crdt::DotRun> folded;
-  if (table_.empty() || !FindFolded(wanted, folded).ok()) return false;
+  if (table_.empty() || !table_.OkOrQuarantine(FindFolded(wanted, folded)))
+    return false;
   uint64_t next = wanted.first;  // the gaps between them have to be listed
   for (const crdt::DotRun& run : folded) {
     if (run.first > next &&
@@ -61,7 +62,7 @@ crdt::EventSet Coverage::Missing(const crdt::EventSet& wanted) const {
                          .value_or(crdt::EventSet())
                          .OfClients());
   }
-  RemoveFolded(missing).IgnoreError();  // the table has reported corruption
+  table_.OkOrQuarantine(RemoveFolded(missing));
   return missing;
 }
 

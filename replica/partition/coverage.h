@@ -33,7 +33,7 @@ class Coverage {
   const crdt::EventSet& compact() const { return compact_; }
 
   // --- For waiting and sending. An unknown fold or a failed lookup makes these
-  // err towards "missing". ---
+  // err towards "missing"; the latter also quarantines the partition. ---
 
   bool Covers(const crdt::EventSet& wanted) const;
   bool Covers(const crdt::DotRun& wanted) const {

@@ -73,11 +73,37 @@ std::optional<FoldedRuns> DecodeFoldedRuns(crdt::ActorId writer,
   return runs;
 }
 
+std::map<crdt::ActorId, FoldedRuns> RunsByWriter(const Fold& fold) {
+  std::map<crdt::ActorId, FoldedRuns> by_writer;
+  fold.events.ForEachRun([&](const crdt::DotRun& run) {
+    by_writer[run.actor].push_back({fold.name, run});
+    return true;
+  });
+  return by_writer;
+}
+
+// Whether a writer's index row lists exactly `runs` for their fold.
+bool IsIndexed(const FoldedRuns& runs,
+               absl::Span<const FoldTable::FoldedRun> row) {
+  auto next = runs.begin();
+  for (const FoldTable::FoldedRun& one : row) {
+    if (one.fold != runs.front().fold) continue;
+    if (next == runs.end() || next->run != one.run) return false;
+    ++next;
+  }
+  return next == runs.end();
+}
+
 }  // namespace
 
 absl::Status FoldTable::Noted(absl::Status status) {
   state_.Note(status);
   return status;
+}
+
+bool FoldTable::OkOrQuarantine(const absl::Status& lookup) {
+  if (!lookup.ok()) state_.Quarantine(lookup);
+  return lookup.ok();
 }
 
 absl::Status FoldTable::Corrupt(absl::string_view what) {
@@ -131,26 +157,19 @@ absl::StatusOr<absl::Span<const FoldTable::FoldedRun>> FoldTable::RunsAround(
 
 absl::StatusOr<FoldTable::IndexRows> FoldTable::IndexChangesFor(
     const Fold& fold) {
-  std::map<crdt::ActorId, FoldedRuns> by_writer;
-  fold.events.ForEachRun([&](const crdt::DotRun& run) {
-    by_writer[run.actor].push_back({fold.name, run});
-    return true;
-  });
   IndexRows changes;
-  for (auto& [writer, runs] : by_writer) {
+  for (const auto& [writer, runs] : RunsByWriter(fold)) {
     auto indexed = RunsOf(writer);
     // The repair goes over all folds, and so restores all of such a row.
     if (repair_pass_ && absl::IsDataLoss(indexed.status()))
       indexed = absl::Span<const FoldedRun>();
     DOVETAIL_RETURN_IF_ERROR(indexed.status());
-    FoldedRuns of_fold;
-    FoldedRuns others;
-    for (const FoldedRun& one : *indexed)
-      (one.fold == fold.name ? of_fold : others).push_back(one);
-    if (std::ranges::equal(of_fold, runs, {}, &FoldedRun::run, &FoldedRun::run))
-      continue;
-    others.insert(others.end(), runs.begin(), runs.end());
-    changes.emplace_back(writer, EncodeFoldedRuns(others));
+    if (IsIndexed(runs, *indexed)) continue;
+    FoldedRuns row(indexed->begin(), indexed->end());
+    std::erase_if(row,
+                  [&](const FoldedRun& one) { return one.fold == fold.name; });
+    row.insert(row.end(), runs.begin(), runs.end());
+    changes.emplace_back(writer, EncodeFoldedRuns(row));
   }
   return changes;
 }
@@ -173,15 +192,38 @@ absl::Status FoldTable::Learn(const Fold& fold) {
   return absl::OkStatus();
 }
 
-absl::Status FoldTable::ScrubNext() {
-  if (empty() || repair_pass_) return absl::OkStatus();
+std::optional<crdt::Dot> FoldTable::NextToScrub() {
+  if (empty() || repair_pass_) return std::nullopt;
   if (unchecked_.empty()) unchecked_ = known_;
-  Fold fold{PopFirst(unchecked_), {}};
-  DOVETAIL_ASSIGN_OR_RETURN(fold.events, Open(fold.name));
+  return PopFirst(unchecked_);
+}
+
+absl::Status FoldTable::Scrub(crdt::Dot name) {
+  if (!known_.Contains(name) || repair_pass_) return absl::OkStatus();
+  Fold fold{name, {}};
+  DOVETAIL_ASSIGN_OR_RETURN(fold.events, Open(name));
   DOVETAIL_ASSIGN_OR_RETURN(const IndexRows changes, IndexChangesFor(fold));
   if (changes.empty()) return absl::OkStatus();
-  return Corrupt(absl::StrCat("the index does not match fold ",
-                              crdt::ToString(fold.name)));
+  return Corrupt(
+      absl::StrCat("the index does not match fold ", crdt::ToString(name)));
+}
+
+bool FoldTable::IsIntact(Storage& storage, PartitionId id, crdt::Dot name) {
+  const auto view = storage.View(ReadMode::kBackground);
+  // An empty row fails its checksum.
+  const auto read = [&view](const std::string& key) {
+    return view->Get(Family::kMeta, key).value_or(std::nullopt).value_or("");
+  };
+  auto events =
+      crdt::EventSet::Decode(WithoutChecksum(read(FoldKey(id, name))));
+  return events.ok() &&
+         std::ranges::all_of(
+             RunsByWriter({name, *std::move(events)}), [&](const auto& its) {
+               const auto& [writer, runs] = its;
+               const auto indexed =
+                   DecodeFoldedRuns(writer, read(FoldedWriterKey(id, writer)));
+               return indexed && IsIndexed(runs, *indexed);
+             });
 }
 
 absl::StatusOr<bool> FoldTable::RepairSome(uint64_t pass, uint64_t runs) {

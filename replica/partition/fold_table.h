@@ -69,8 +69,18 @@ class FoldTable {
 
   // --- Corruption ---
 
-  // Checks the next fold against the index; after the last, the first again.
-  absl::Status ScrubNext();
+  // For a caller that cannot return an error, and so may act on a wrong answer:
+  // even a transient one quarantines the partition. Returns `lookup.ok()`.
+  bool OkOrQuarantine(const absl::Status& lookup);
+
+  // The next known fold; after the last, the first again. None during a repair.
+  std::optional<crdt::Dot> NextToScrub();
+  // Checks a fold against the index, unless it is unknown or a repair has
+  // begun.
+  absl::Status Scrub(crdt::Dot name);
+  // The same for committed rows, on any thread. They can change meanwhile, so
+  // Scrub has to confirm a failure.
+  static bool IsIntact(Storage& storage, PartitionId id, crdt::Dot name);
   // For a quarantined partition: rebuilds the index from the folds, about
   // `runs` intervals in each call, and anew for each value of `pass`. Returns
   // whether only missing() is left to wait for. The quarantine outlasts a

@@ -45,6 +45,8 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
         "the operation writes ", encoded.size(), " bytes; the limit is ",
         crdt::kDeltaBytesMax, " (kDeltaBytesMax)"));
   }
+  // Caches the writer's folds, so that a transient error fails only this write.
+  DOVETAIL_RETURN_IF_ERROR(folds().RunsAround(events).status());
   const bool begins = BeginsInterval(applied(), events);
   if (begins) DOVETAIL_RETURN_IF_ERROR(CheckContextRoom(author, events.actor));
   if (applied().Covers(events)) {

@@ -156,10 +156,10 @@ void Folder::Make(Partition& partition, State& state) {
   if (events.ok() && events->empty()) return;
   const Fold fold{FoldOf(core_.identity.actor, state.made + 1),
                   events.value_or(crdt::EventSet())};
-  if (!events.ok() || !partition.folds().Learn(fold).ok()) {
-    ++core_.stats.corruptions;
-    return;
-  }
+  const absl::Status stored =
+      events.ok() ? partition.folds().Learn(fold) : events.status();
+  if (absl::IsDataLoss(stored)) ++core_.stats.corruptions;
+  if (!stored.ok()) return;  // until the next round
   DOVETAIL_MARK("folds: one is made");
   if (DOVETAIL_SIMULATED) TellFold(id, fold);
   ++state.made;
@@ -202,7 +202,10 @@ bool Folder::AdoptSome(Partition& partition, crdt::EventSet& folds) {
     if (states_[id].unconfirmed == name || partition.applied().Covers(name))
       continue;
     absl::StatusOr<crdt::EventSet> events = partition.folds().Open(name);
-    if (!events.ok()) break;  // corruption has quarantined the partition
+    if (!events.ok()) {
+      states_[id].tried_version = 0;  // another pass will try it again
+      break;
+    }
     runs += events->interval_count();
     if (!partition.applied().Covers(*events) &&
         !DOVETAIL_MUTANT("folds: adopted without their events")) {
@@ -282,7 +285,7 @@ void Folder::Answer(NodeId to, const Partition& partition,
   for (size_t runs = 0; !folds.empty() && runs < kFoldRunsPerTurn;) {
     const crdt::Dot name = PopFirst(folds);
     absl::StatusOr<crdt::EventSet> events = table.Open(name);
-    if (!events.ok()) break;  // corruption has quarantined the partition
+    if (!events.ok()) break;  // the peer asks again
     runs += events->interval_count();
     answer.folds.push_back({name, *std::move(events)});
     if (DOVETAIL_BUGGIFY("folds: one in an answer")) break;
@@ -300,10 +303,9 @@ void Folder::OnMessage(NodeId from, PartitionId id,
     const bool is_new =
         MayWrite(partition) && !table.known().Contains(fold.name);
     if (!is_new && !table.missing().Contains(fold.name)) continue;
-    if (!table.Learn(fold).ok()) {
-      ++core_.stats.corruptions;
-      break;
-    }
+    const absl::Status stored = table.Learn(fold);
+    if (absl::IsDataLoss(stored)) ++core_.stats.corruptions;
+    if (!stored.ok()) break;  // it is fetched again
     learnt.Insert(fold.name);
   }
   if (learnt.empty()) return;

@@ -51,6 +51,11 @@ absl::StatusOr<uint64_t> RowsBetween(const Partition& partition,
   return kAll - beyond;
 }
 
+// A pass of random reads takes at most a tenth of a reader's time.
+absl::Duration NextReadAt(absl::Duration began, Now ended) {
+  return began + 10 * (ended.steady - began);
+}
+
 struct IndexSlice {
   std::vector<crdt::ObjectId> without_rows;
   std::string next;  // empty at the end, and after a failure
@@ -134,13 +139,25 @@ bool Scrub::RepairFolds(Partition& partition, uint64_t& rows) {
 
 // One fold in each round, of the next partition that has any.
 void Scrub::LookAtFold() {
+  if (core_.steady < fold_due_) return;
   for (size_t left = core_.partitions.size(); left > 0; --left) {
     const Partition& partition =
         *core_.partitions[next_folds_++ % core_.partitions.size()];
-    if (partition.folds().empty() || !partition.state().May(Use::kHold))
-      continue;
-    if (!partition.folds().ScrubNext().ok()) ++core_.stats.corruptions;
-    return;
+    if (!partition.state().May(Use::kHold)) continue;
+    const std::optional<crdt::Dot> fold = partition.folds().NextToScrub();
+    if (!fold) continue;
+    const PartitionId id = partition.id();
+    fold_due_ = absl::InfiniteDuration();
+    return core_.ReadInBackground(
+        [id, fold](Storage& storage) {
+          return FoldTable::IsIntact(storage, id, *fold);
+        },
+        [this, id, fold, began = core_.steady](bool intact, Now now) {
+          fold_due_ = NextReadAt(began, now);
+          if (!intact && core_.Get(id).state().May(Use::kHold) &&
+              absl::IsDataLoss(core_.Get(id).folds().Scrub(*fold)))
+            ++core_.stats.corruptions;
+        });
   }
 }
 
@@ -342,7 +359,7 @@ void Scrub::LookAtIndex(uint64_t entries) {
         return ReadIndexSlice(storage, from, entries, partitions, by_slot);
       },
       [this, began = core_.steady](const IndexSlice& slice, Now now) {
-        index_due_ = began + 10 * (now.steady - began);
+        index_due_ = NextReadAt(began, now);
         index_at_ = slice.next;
         if (index_at_.empty()) entries_left_ = 0;
         if (slice.failed) ++core_.stats.corruptions;
@@ -398,9 +415,9 @@ void Scrub::All() {
     if (partition->state().emptying()) continue;
     FoldTable& table = partition->folds();
     table.ClearCache();
-    for (uint64_t left = table.known().dot_count();
-         left > 0 && table.ScrubNext().ok();)
-      --left;
+    for (crdt::EventSet left = table.known(); !left.empty();) {
+      if (!table.Scrub(PopFirst(left)).ok()) break;
+    }
     uint64_t all = UINT32_MAX;
     if (!RepairFolds(*partition, all)) continue;
     ScrubPlace place;

@@ -101,6 +101,7 @@ class Scrub final : public ShardPart {
   uint64_t slice_rows_ = 0;
   // When the pass over the index may go on; infinite while it reads.
   absl::Duration index_due_ = -absl::InfiniteDuration();
+  absl::Duration fold_due_ = -absl::InfiniteDuration();  // likewise
   ScrubReader slice_reader_{core_,
                             [this](Now now) { next_slice_ = now.steady; }};
   ScrubReader look_reader_{core_, [this](Now now) { next_look_ = now.steady; }};

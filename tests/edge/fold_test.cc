@@ -366,6 +366,69 @@ TEST_CASE("Folds: a corrupt table is repaired, in quarantine") {
   }
 }
 
+TEST_CASE("Folds: the scrub reads the index on a reader thread") {
+  Fleet fleet(EagerFolds(), 1);
+  const Fleet::Prepared addition = fleet.Once(Count("c", 1));
+  FoldAll(fleet);
+  WriteBatch damage;
+  damage.Delete(Family::kMeta, FoldedWriterKey({}, addition.id.first.actor));
+  sim::SimDisk intact = fleet.cluster.disk(0);
+  sim::SimStorage storage(intact);
+  REQUIRE(FoldTable::IsIntact(storage, {}, FoldOf(fleet.cluster.actor(0), 1)));
+  fleet.Corrupt(0, damage);
+  Shard& shard = fleet.cluster.at(0);
+  shard.SetBackgroundReads(true);
+  Now now = fleet.cluster.now();
+  now.steady += absl::Seconds(5);
+  shard.HandleTimers(now);
+  const Output output = shard.EndTurn(now);
+  CHECK(shard.stats().corruptions == 0);
+  sim::SimDisk corrupt = fleet.cluster.disk(0);
+  sim::SimStorage reader(corrupt);
+  for (const BackgroundRead& read : output.reads)
+    shard.HandleReadDone(read(reader), now);
+  CHECK(shard.stats().corruptions == 1);
+}
+
+TEST_CASE("Folds: a transient read error is not taken for missing events") {
+  Fleet fleet(EagerFolds(), 1);
+  const Fleet::Prepared addition = fleet.Once(AddTo("s", {"x"}));
+  fleet.Follow();
+  fleet.link.HangUp();
+  fleet.Write(RemoveFrom("s", {"x"}));
+  FoldAll(fleet);
+  fleet.Restart(0);
+  fleet.cluster.disk(0).FailRead(Family::kMeta,
+                                 FoldedWriterKey({}, addition.id.first.actor),
+                                 absl::StatusCode::kUnavailable);
+  SUBCASE("a retried write, and the scrub") {
+    CHECK(absl::IsUnavailable(fleet.cluster.WriteOnce(0, addition).status()));
+    fleet.Run(absl::Seconds(5));
+    CHECK(fleet.cluster.at(0).stats().quarantined == 0);
+    CHECK(fleet.cluster.at(0).stats().corruptions == 0);
+  }
+  SUBCASE("the cursor of an edge") {
+    fleet.link.Connect(0);
+    fleet.link.Run(absl::Seconds(5));
+    CHECK(fleet.till.downloader->Counts().anew == 0);
+  }
+  SUBCASE("the token of a session") {
+    ReadRequest read;
+    read.spec = Fleet::Whole(Type::kSet, "s");
+    read.session = SessionToken{1, {}, {}, {}};
+    read.session->events.Insert(addition.id.first);
+    CHECK_FALSE(
+        fleet.Await(fleet.cluster.Submit(0, read, Cluster::R(1))).body.ok());
+    CHECK(fleet.cluster.at(0).stats().quarantined == 1);
+  }
+  fleet.cluster.disk(0).ClearFaults();
+  fleet.Run(absl::Seconds(10));
+  CHECK(fleet.cluster.WriteOnce(0, addition).ok());
+  fleet.Sync();
+  CHECK_FALSE(fleet.till.Read(Type::kSet, "s").view.present);
+  CHECK(fleet.cluster.at(0).stats().quarantined == 0);
+}
+
 TEST_CASE("Folds: cached rows of a dropped SST file are written again") {
   FoldedShop shop;
   const Fleet::Prepared addition = shop.Once(AddTo("s", {"x"}));

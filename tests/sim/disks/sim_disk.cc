@@ -85,10 +85,11 @@ void SimDisk::FailSync(absl::Status error) {
   faults_.sync = std::move(error);
 }
 
-void SimDisk::FailRead(Family family, absl::string_view key) {
-  faults_.reads[{family, std::string(key)}] = absl::DataLossError(
-      absl::StrCat("the disk cannot read key \"", absl::CHexEscape(key),
-                   "\" of family ", Place(family)));
+void SimDisk::FailRead(Family family, absl::string_view key,
+                       absl::StatusCode code) {
+  faults_.reads[{family, std::string(key)}] = absl::Status(
+      code, absl::StrCat("the disk cannot read key \"", absl::CHexEscape(key),
+                         "\" of family ", Place(family)));
 }
 
 void SimDisk::GarbleRead(Family family, absl::string_view key) {

@@ -72,8 +72,9 @@ class SimDisk {
   // The next Sync, or Commit(kSynced), fails; so do all writes after it until
   // a new process starts. The batch of such a commit reappears then.
   void FailSync(absl::Status error);
-  // Get of `key` fails with DataLoss, and a Scan that reaches it.
-  void FailRead(replica::Family family, absl::string_view key);
+  // Get of `key` fails, and a Scan that reaches it.
+  void FailRead(replica::Family family, absl::string_view key,
+                absl::StatusCode code = absl::StatusCode::kDataLoss);
   // Both give bytes that are none of anybody's for it.
   void GarbleRead(replica::Family family, absl::string_view key);
   // All keys in [first, last] are those of a table that cannot be read; the
