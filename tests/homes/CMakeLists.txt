@@ -1,5 +1,5 @@
 add_library(dovetail_home_world STATIC
-  faults.cc judge.cc queues.cc run.cc world.cc)
+  devices.cc faults.cc judge.cc queues.cc run.cc world.cc)
 target_link_libraries(dovetail_home_world
   PUBLIC dovetail_redis_commands dovetail_sim_support
   PRIVATE dovetail_flags)
@@ -24,6 +24,8 @@ add_test(NAME "homes: random faults give no wrong answer"
          COMMAND dovetail-home-sim --seeds=45)
 add_test(NAME "homes: queues lose nothing, and give nothing twice"
          COMMAND dovetail-home-sim --queues --seeds=30)
+add_test(NAME "homes: folds change no answer"
+         COMMAND dovetail-home-sim --devices --seeds=15)
 # One a line, with a seed that catches it.
 file(STRINGS planted.txt planted REGEX "^[^#]")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS planted.txt)

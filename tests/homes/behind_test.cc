@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "tests/homes/devices.h"
 #include "tests/homes/story.h"
 #include "tests/replica/random_operation.h"
 
@@ -80,6 +81,30 @@ TEST_CASE("Behind: a claim that does not catch up is given up in time") {
     story.Kill(1, /*power=*/false);
     CHECK(story.Do(seed % 4 < 2 ? 0 : 2, "get n") == "$1 2");
   });
+}
+
+TEST_CASE("Behind: a new owner confirms reads before it can adopt a fold") {
+  Story story(
+      {.nodes = 4, .owners = {{0, 1, 2}}, .strict = true, .folds = true});
+  const auto keep_reading = [&story] {
+    for (int i = 0; i < 100; ++i) {
+      story.RunFor(absl::Milliseconds(100));
+      REQUIRE(story.Do(0, "get n") == "$1 1");
+    }
+  };
+  story.shard(0).HandleFeatures(replica::kRedisFeatures);
+  for (int i = 0; i < 10; ++i)
+    REQUIRE(story.Ask(0, IncrementByNewWriter(story, "c")).body.ok());
+  REQUIRE(story.Do(0, "incr n") == ":1");
+  keep_reading();
+  story.Starve(3, true);
+  story.ChangeRing({{0, 1, 3}});
+  keep_reading();
+  story.shard(0).HandleFeatures(replica::FeatureSet::All());
+  keep_reading();
+  REQUIRE(story.shard(1).stats().folded_intervals == 10);
+  story.Kill(1, /*power=*/false);
+  keep_reading();
 }
 
 TEST_CASE("Behind: two that lack each other's writes find a home") {

@@ -19,6 +19,7 @@ int main(int argc, char** argv) {
                  "a planted bug that is to be caught");
   app.add_flag("--trace", choices.trace, "print faults and answers");
   app.add_flag("--queues", choices.queues, "lists, sorted sets and WATCH");
+  app.add_flag("--devices", choices.devices, "folds and wide counters");
   CLI11_PARSE(app, argc, argv);
 
   uint64_t wrong = 0;
@@ -34,7 +35,8 @@ int main(int argc, char** argv) {
     std::cout << "seed " << seed << " (" << verdict.kind
               << "): " << verdict.finding << std::endl;
     if (!mutant.empty() &&
-        dovetail::homes::RunSeed(seed, {"", false, choices.queues})
+        dovetail::homes::RunSeed(seed,
+                                 {"", false, choices.queues, choices.devices})
             .finding.empty()) {
       return 0;
     }

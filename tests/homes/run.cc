@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "tests/homes/devices.h"
 #include "tests/homes/faults.h"
 #include "tests/homes/judge.h"
 #include "tests/homes/queues.h"
@@ -25,6 +26,7 @@ World::Setup SetupOf(uint64_t seed, Kind kind, const Choices& choices) {
   World::Setup setup = DrawSetup(seed, kind);
   setup.trace = choices.trace;
   setup.small_trees = choices.queues;
+  setup.folds = choices.devices;
   return setup;
 }
 
@@ -38,6 +40,7 @@ class Run {
         judge_(kind_ != Kind::kCut),
         faults_(world_, kind_, [this] { SendOne(); }) {
     if (choices.queues) queues_.emplace(world_, judge_, kind_ != Kind::kCut);
+    if (choices.devices) devices_.emplace(world_, judge_);
   }
 
   Verdict Play();
@@ -56,6 +59,7 @@ class Run {
   World world_;
   Judge judge_;
   std::optional<Queues> queues_;
+  std::optional<Devices> devices_;
   Faults faults_;
   bool sends_ = true;
   size_t open_ = 0;
@@ -133,6 +137,7 @@ void Run::SendNext() {
 void Run::SendOne() {
   const size_t node = Below(world_.size());
   if (!world_.runs(node)) return;
+  if (devices_ && Below(6) == 0) return devices_->SendOne(node);
   if (queues_) return queues_->SendOne(node);
   replica::CommandBatch batch;
   batch.commands = DrawCommands();
@@ -168,6 +173,7 @@ void Run::LookAtEnd() {
     differences = world_.Differences();
   }
   if (!differences.empty()) return judge_.Fail(differences);
+  if (devices_) devices_->CheckTotals();
   if (!queues_) return;
   queues_->LookAtEnd();
   verdict_.answered += queues_->answered();

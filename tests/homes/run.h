@@ -17,7 +17,8 @@ struct Verdict {
 struct Choices {
   std::string mutant;  // a planted bug, or empty
   bool trace = false;
-  bool queues = false;  // clients are those of queues.h
+  bool queues = false;   // clients are those of queues.h
+  bool devices = false;  // those of devices.h write too
 };
 Verdict RunSeed(uint64_t seed, const Choices& choices);
 

@@ -48,6 +48,11 @@ World::World(Setup setup)
     options_.order_node_entries = 3;
     options_.order_members_per_turn = 4;
   }
+  if (setup_.folds) {
+    options_.fold_writers_min = 1;
+    options_.narrow_entries_max = 2;
+    options_.checkpoint_deltas = 8;  // only what has left the log is folded
+  }
   if (setup_.strict) options_.quorums_default = replica::Quorums::kStrict;
   for (size_t node = 0; node < size(); ++node) Start(node);
 }
@@ -290,7 +295,10 @@ void World::Start(size_t number) {
       options_, placement_, Shard::Identity{NodeId{number}, node.actor},
       *node.storage);
   node.placement = placements_;
-  node.shard->HandleFeatures(replica::kRedisFeatures);
+  replica::FeatureSet features = replica::kRedisFeatures;
+  if (setup_.folds)
+    features.Add({replica::Feature::kFolds, replica::Feature::kWideCounters});
+  node.shard->HandleFeatures(features);
   DOVETAIL_CHECK(node.shard->Open(Clocks()).ok());
   Wake(number, now_);
   NoticeAll(number, 5, 300);

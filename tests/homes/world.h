@@ -38,6 +38,8 @@ class World {
     bool small_trees = false;
     absl::Duration home_back_after = replica::ShardOptions().home_back_after;
     absl::Duration timeout = replica::ShardOptions().request_timeout_default;
+    // A few writers are enough for a fold, and for a wide counter.
+    bool folds = false;
   };
   // nullopt: its node has died first.
   using OnAnswers = std::function<void(std::optional<replica::CommandAnswers>)>;

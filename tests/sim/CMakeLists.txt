@@ -31,6 +31,7 @@ add_library(dovetail_simulator STATIC
   drawing/draw.cc
   drawing/draw_corners.cc
   drawing/draw_crowds.cc
+  drawing/draw_divergence.cc
   drawing/draw_faults.cc
   drawing/draw_operations.cc
   drawing/draw_redis_types.cc

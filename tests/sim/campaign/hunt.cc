@@ -289,6 +289,7 @@ bool TakesMany(const std::string& mutant) {
       "read: what is lost counts as removed",
       "register: losers are pruned",
       "retire: any number of entries in one delta",
+      "seal: taken without its events",
       "session: a read's token is what is here",
       "session: checked against what is superseded too",
       "superseded: counts at every leaf of its object",
@@ -299,6 +300,7 @@ bool TakesMany(const std::string& mutant) {
       "sync: takes the word of an old ring",
       "sync: what no log has is not missed",
       "truncate: on what is not durable",
+      "truncate: only until it is not full",
       "token: may name any number of events to come",
       "truncate: waits for nobody",
   };
@@ -312,7 +314,7 @@ bool TakesMany(const std::string& mutant) {
          mutant.starts_with("journal: ") || mutant.starts_with("home: ") ||
          mutant.starts_with("commands: ") || mutant.starts_with("authors: ") ||
          mutant.starts_with("reuse: ") || mutant.starts_with("folds: ") ||
-         mutant.starts_with("wide: ");
+         mutant.starts_with("wide: ") || mutant.starts_with("autopilot: ");
 }
 
 absl::StatusOr<std::vector<std::string>> ChooseMutants(

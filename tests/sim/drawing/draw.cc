@@ -107,6 +107,7 @@ void DrawFolding(Plan& plan, bool fleet) {
       options.sync_period_min_us * chance.Between(1, 4);
   options.checkpoint_deltas = chance.Between(1, 8);
   options.truncate_entries_per_turn = chance.LogBetween(4, 2048);
+  if (chance.Half()) options.owners = 3;  // so that a quorum leaves one out
 }
 
 void DrawBackgroundIo(Plan& plan) {
@@ -475,6 +476,7 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
     DrawFaults(plan, fleet ? profile : sort, moving);
   }
   if (crowds && sort == "network") DrawCrowds(plan);
+  if (fleet) DrawDivergence(plan);
   if (!crowds && !corners) {
     DrawBucket(plan);
     DrawRights(plan);

@@ -42,6 +42,8 @@ void AddFault(Plan& plan, EventKind kind, uint32_t node, uint32_t peer,
 void DrawOperations(Plan& plan, bool expires);
 // draw_crowds.cc: appends what many do at once.
 void DrawCrowds(Plan& plan);
+// draw_divergence.cc: appends reads of a wide counter whose replicas differ.
+void DrawDivergence(Plan& plan);
 // draw_corners.cc: the cluster for a narrow place, and what leads there.
 void DrawCornerOptions(Plan& plan);
 void DrawCorner(Plan& plan);

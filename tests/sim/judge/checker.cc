@@ -200,24 +200,15 @@ bool Checker::OnSend(uint32_t node, const replica::Envelope& envelope) {
     OnViolation(absl::StrCat("node ", node, " sends: ", wrong));
     return true;
   }
-  for (const Withheld& withheld : withheld_until_released_) {
-    if (!withheld.events || withheld.peer != SeatOf(envelope.to) ||
-        withheld.partition != message.partition) {
-      continue;
-    }
-    const auto is_it = [&](const std::string& delta) {
-      return messages_.EventsOf(delta) == *withheld.events;
-    };
-    if (const auto* one = std::get_if<replica::Replicate>(&message.body)) {
-      if (is_it(one->delta)) return false;
-    } else if (const auto* chunk =
-                   std::get_if<replica::SyncDeltas>(&message.body)) {
-      if (std::any_of(chunk->deltas.begin(), chunk->deltas.end(), is_it)) {
-        return false;
-      }
-    }
-  }
-  return true;
+  if (withheld_deltas_.empty()) return true;
+  const auto passes = [&](const std::string& delta) {
+    return !withheld_deltas_.Contains(SeatOf(envelope.to), message.partition,
+                                      messages_.EventsOf(delta));
+  };
+  if (const auto* one = std::get_if<replica::Replicate>(&message.body))
+    return passes(one->delta);
+  const auto* chunk = std::get_if<replica::SyncDeltas>(&message.body);
+  return chunk == nullptr || std::ranges::all_of(chunk->deltas, passes);
 }
 
 // --- Answers -----------------------------------------------------------------

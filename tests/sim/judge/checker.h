@@ -51,6 +51,7 @@
 #include "tests/sim/judge/read_watch.h"
 #include "tests/sim/judge/session_watch.h"
 #include "tests/sim/judge/storm_watch.h"
+#include "tests/sim/judge/withheld_deltas.h"
 #include "tests/sim/world/sim_cluster.h"
 
 namespace dovetail::sim {
@@ -94,7 +95,7 @@ class Checker final : public Observer {
   // The delta of the first write minted from `from_us` on never reaches `peer`
   // until ReleaseWithheld.
   void Withhold(uint32_t peer, int64_t from_us);
-  void ReleaseWithheld() { withheld_until_released_.clear(); }
+  void ReleaseWithheld() { withheld_deltas_.Release(); }
   // From then on every request to one of these nodes must succeed.
   void RequireAnswers(uint64_t nodes, int64_t from_us) {
     core_ = nodes;
@@ -277,7 +278,7 @@ class Checker final : public Observer {
               const crdt::EventSet& visible);
   void RanFor(uint32_t node, Pending& pending, const Ran& ran,
               const crdt::EventSet& visible);
-  void RanOnce(Pending& pending, const Ran& ran);
+  void RanOnce(uint32_t node, Pending& pending, const Ran& ran);
   // What the next part of it does, which begins at pending.visible.
   void ExpectNext(uint32_t node, Pending& pending);
   void Mints(uint32_t node, Pending& pending, const Ran& ran);
@@ -549,13 +550,7 @@ class Checker final : public Observer {
   std::set<replica::PartitionId> expiring_;    // and where they are
   std::vector<Reaped> reaped_;                 // in this turn
   std::vector<Reaped> reaped_in_vain_;         // as minted_in_vain_
-  struct Withheld {
-    uint32_t peer = 0;
-    int64_t from_us = 0;
-    replica::PartitionId partition{};
-    std::optional<crdt::DotRun> events;
-  };
-  std::vector<Withheld> withheld_until_released_;
+  WithheldDeltas withheld_deltas_;
   // Who is being filled, by what ring.
   std::map<std::pair<uint32_t, replica::PartitionId>, replica::RingStamp>
       filled_;

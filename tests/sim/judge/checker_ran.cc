@@ -120,7 +120,7 @@ void Checker::RanFor(uint32_t node, Pending& pending, const Ran& ran,
   pending.at = node;
   pending.visible = visible;
   pending.unknown = pending.unknown || !IsKnown(node, pending);
-  if (pending.once) return RanOnce(pending, ran);
+  if (pending.once) return RanOnce(node, pending, ran);
   ExpectNext(node, pending);
   if (minted) return Mints(node, pending, ran);
   pending.nothing_left = pending.minted.has_value();
@@ -187,18 +187,11 @@ void Checker::Mints(uint32_t node, Pending& pending, const Ran& ran) {
                 ToOracle(pending.visible));
   }
   in_turn_.push_back({node, pending.partition, run, {}, ExpiresFrom(pending)});
-  for (Withheld& withheld : withheld_until_released_) {
-    if (withheld.events || withheld.from_us > scheduler_.now_us() ||
-        withheld.peer == node) {
-      continue;
-    }
-    withheld.partition = pending.partition;
-    withheld.events = run;
-  }
+  withheld_deltas_.OnWrite(node, pending.partition, run, scheduler_.now_us());
 }
 
 // It mints the very run of its id, wherever it is done, or nothing.
-void Checker::RanOnce(Pending& pending, const Ran& ran) {
+void Checker::RanOnce(uint32_t node, Pending& pending, const Ran& ran) {
   if (!(Of(ran.minted) == Of(*pending.once))) {
     return OnViolation(absl::StrCat(
         Story(pending), " minted something else than the events of its id"));
@@ -207,7 +200,11 @@ void Checker::RanOnce(Pending& pending, const Ran& ran) {
     LookForRoom(pending);
     CheckSession(pending);
   }
-  if (ran.minted.count > 0) pending.minted = pending.once;
+  if (ran.minted.count == 0) return;
+  pending.minted = pending.once;
+  if (!ran.duplicate)
+    withheld_deltas_.OnWrite(node, pending.partition, ran.minted,
+                             scheduler_.now_us());
 }
 
 }  // namespace dovetail::sim

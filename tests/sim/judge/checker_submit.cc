@@ -312,7 +312,7 @@ void Checker::OnQuorumReply(uint32_t node, const replica::ClientReply& reply) {
 }
 
 void Checker::Withhold(uint32_t peer, int64_t from_us) {
-  withheld_until_released_.push_back({peer, from_us, {}, std::nullopt});
+  withheld_deltas_.Add(peer, from_us);
 }
 
 uint32_t Checker::busy_at(uint32_t node) const {
