@@ -429,6 +429,28 @@ TEST_CASE("Folds: a transient read error is not taken for missing events") {
   CHECK(fleet.cluster.at(0).stats().quarantined == 0);
 }
 
+TEST_CASE("Folds: a failed lookup does not make intact rows look corrupt") {
+  ShardOptions options = EagerFolds();
+  options.inline_leaves_max = 1;
+  options.scrub_rows_per_round = 0;
+  options.accept_loss = true;
+  Fleet fleet(options, 1);
+  const Fleet::Prepared addition = fleet.Once(AddTo("s", {"x", "y", "z"}));
+  FoldAll(fleet);
+  WriteBatch damage;
+  damage.Put(Family::kRows,
+             fleet.cluster.disk(0).keys(Family::kRows).rbegin()->first, "?");
+  fleet.Corrupt(0, damage);
+  fleet.cluster.disk(0).FailRead(Family::kMeta,
+                                 FoldedWriterKey({}, addition.id.first.actor),
+                                 absl::StatusCode::kUnavailable);
+  fleet.cluster.Scrub(0);
+  fleet.cluster.disk(0).ClearFaults();
+  fleet.cluster.Scrub(0);
+  fleet.Run(absl::Seconds(40));
+  CHECK(SetAt(fleet, 0) == "{x, y}");
+}
+
 TEST_CASE("Folds: cached rows of a dropped SST file are written again") {
   FoldedShop shop;
   const Fleet::Prepared addition = shop.Once(AddTo("s", {"x"}));
