@@ -11,6 +11,7 @@
 #include "replica/measure/transfer_pace.h"
 #include "tests/sim/disks/disk_faults.h"
 #include "tests/sim/hooks.h"
+#include "tests/sim/world/bit_flip.h"
 #include "tests/sim/world/sim_edges.h"
 
 namespace dovetail::sim {
@@ -499,10 +500,7 @@ class Simulation {
     if (chance_.Half() || row->second.empty()) {
       return node.disk.Damage(row->first, std::nullopt);
     }
-    std::string value = row->second;
-    char& spoilt = value[chance_.Below(value.size())];
-    spoilt = static_cast<char>(spoilt ^ (1 << chance_.Below(8)));
-    node.disk.Damage(row->first, std::move(value));
+    node.disk.Damage(row->first, FlipBit(row->first, row->second, chance_));
   }
 
   void SpoilRow(const PlanEvent& event) {
