@@ -91,6 +91,14 @@ void Checker::BeforePeerDown(uint32_t node, Shard& shard) {
 
 // Reads begin anew, with what is held here by now.
 void Checker::BeforePlacement(uint32_t node, Shard& shard) {
+  const auto& process = *cluster_->node(node).process;
+  const bool member = process.lanes[IndexOf(node, shard)].placement->Find(
+                          replica::NodeId{node}) != nullptr;
+  for (uint32_t p = 0; !member && p < cluster_->partitions(); ++p) {
+    const replica::PartitionId partition{static_cast<uint16_t>(p)};
+    if (&cluster_->ShardOf(node, partition) == &shard)
+      OracleOf(partition).GaveUp(crdt::ActorBits(process.actor));
+  }
   for (auto& [id, pending] : pending_) {
     if (pending.at != node || !pending.handled ||
         &cluster_->ShardOf(node, pending.partition) != &shard) {
