@@ -289,7 +289,6 @@ bool TakesMany(const std::string& mutant) {
       "read: what is lost counts as removed",
       "register: losers are pruned",
       "retire: any number of entries in one delta",
-      "seal: taken without its events",
       "session: a read's token is what is here",
       "session: checked against what is superseded too",
       "superseded: counts at every leaf of its object",
@@ -300,7 +299,6 @@ bool TakesMany(const std::string& mutant) {
       "sync: takes the word of an old ring",
       "sync: what no log has is not missed",
       "truncate: on what is not durable",
-      "truncate: only until it is not full",
       "token: may name any number of events to come",
       "truncate: waits for nobody",
   };
@@ -314,7 +312,7 @@ bool TakesMany(const std::string& mutant) {
          mutant.starts_with("journal: ") || mutant.starts_with("home: ") ||
          mutant.starts_with("commands: ") || mutant.starts_with("authors: ") ||
          mutant.starts_with("reuse: ") || mutant.starts_with("folds: ") ||
-         mutant.starts_with("wide: ") || mutant.starts_with("autopilot: ");
+         mutant.starts_with("wide: ");
 }
 
 absl::StatusOr<std::vector<std::string>> ChooseMutants(
@@ -329,6 +327,7 @@ absl::StatusOr<std::vector<std::string>> ChooseMutants(
       return absl::InvalidArgumentError("random:COUNT");
     }
     std::erase_if(all, TakesMany);
+    std::erase_if(all, HasUnitTest);  // the full tier runs all of those
     Stream chance(seed, "hunt");
     std::vector<std::string> chosen;
     while (chosen.size() < n && !all.empty()) {

@@ -7,6 +7,7 @@
 #include <sstream>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -90,6 +91,11 @@ std::string SeedOfHomesThatCatches(const std::string& mutant) {
 }
 
 }  // namespace
+
+bool HasUnitTest(const std::string& mutant) {
+  return absl::StrContains(ReadAll("tests/replica/planted.txt"),
+                           absl::StrCat("\n", mutant, " | "));
+}
 
 std::string CatcherOf(const std::string& mutant) {
   for (const auto find :

@@ -11,6 +11,8 @@ namespace dovetail::sim {
 // bug alone. Empty: nothing is known to. Looks at the source tree in the
 // current directory, and for planted_tests beside this program.
 std::string CatcherOf(const std::string& mutant);
+// Whether tests/replica/planted.txt names one for it. Runs nothing.
+bool HasUnitTest(const std::string& mutant);
 
 }  // namespace dovetail::sim
 
