@@ -542,14 +542,11 @@ void Shard::HandlePlacement(Placement placement, Now now) {
   const RingStamp ring = state_->core.placement.ring();
   state_->filling.BeforePlacement(placement);
   state_->core.placement = std::move(placement);
-  // Members may retire the counter entries of a former member that they cannot
-  // reach (roll_call.h), and with them whatever it adds to those entries.
-  if (state_->core.placement.Find(state_->core.identity.self) == nullptr) {
-    for (const auto& partition : state_->core.partitions) {
-      EntryNotes& entries = partition->entries();
-      entries.own_from = partition->last_minted().counter + 1;
-      entries.own_from_before.reset();  // even if this turn fails
-    }
+  // Members may retire a former member's counter entries, so it starts anew.
+  for (const auto& partition : state_->core.partitions) {
+    if (state_->core.placement.Find(state_->core.identity.self)) break;
+    partition->entries().own_from = partition->last_minted().counter + 1;
+    partition->entries().own_from_before.reset();  // even if this turn fails
   }
   for (ShardPart* part : state_->parts) part->OnPlacement(now);
   for (const auto& partition : state_->core.partitions) {
