@@ -201,7 +201,13 @@ std::optional<crdt::Dot> FoldTable::NextToScrub() {
 absl::Status FoldTable::Scrub(crdt::Dot name) {
   if (!known_.Contains(name) || repair_pass_) return absl::OkStatus();
   Fold fold{name, {}};
+  rows_.Evict(FoldKey(id_, name));
   DOVETAIL_ASSIGN_OR_RETURN(fold.events, Open(name));
+  ClearCache();
+  fold.events.ForEachRun([this](const crdt::DotRun& run) {
+    rows_.Evict(FoldedWriterKey(id_, run.actor));
+    return true;
+  });
   DOVETAIL_ASSIGN_OR_RETURN(const IndexRows changes, IndexChangesFor(fold));
   if (changes.empty()) return absl::OkStatus();
   return Corrupt(

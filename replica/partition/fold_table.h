@@ -75,8 +75,8 @@ class FoldTable {
 
   // The next known fold; after the last, the first again. None during a repair.
   std::optional<crdt::Dot> NextToScrub();
-  // Checks a fold against the index, unless it is unknown or a repair has
-  // begun.
+  // Checks a fold against the index, bypassing the caches, unless it is unknown
+  // or a repair has begun.
   absl::Status Scrub(crdt::Dot name);
   // The same for committed rows, on any thread. They can change meanwhile, so
   // Scrub has to confirm a failure.

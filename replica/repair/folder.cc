@@ -273,8 +273,9 @@ void Folder::FetchMissing(Partition& partition) {
   if (!core_.options.accept_loss || ++rounds < kMissingFoldRoundsMax) return;
   rounds = 0;
   core_.touched.push_back(partition.id());
-  ++(partition.folds().AcceptLoss().ok() ? core_.stats.losses_accepted
-                                         : core_.stats.corruptions);
+  const absl::Status accepted = partition.folds().AcceptLoss();
+  if (accepted.ok()) ++core_.stats.losses_accepted;
+  if (absl::IsDataLoss(accepted)) ++core_.stats.corruptions;
 }
 
 void Folder::Answer(NodeId to, const Partition& partition,

@@ -148,6 +148,8 @@ class RowStore {
   // Commits the turn as one batch. On failure all of it is forgotten.
   absl::Status Commit(CommitMode mode);
 
+  // Makes the next Get read the storage, unless this turn has written the row.
+  void Evict(absl::string_view key) { cache_.Erase(key); }
   // Rows in the storage may have changed by themselves.
   void ForgetCached() {
     cache_.Clear();

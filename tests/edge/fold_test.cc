@@ -390,6 +390,21 @@ TEST_CASE("Folds: the scrub reads the index on a reader thread") {
   CHECK(shard.stats().corruptions == 1);
 }
 
+TEST_CASE("Folds: a cached row does not hide a corrupt one from the scrub") {
+  for (const bool index : {false, true}) {
+    CAPTURE(index);
+    Fleet fleet(EagerFolds(), 1);
+    const Fleet::Prepared addition = fleet.Once(Count("c", 1));
+    FoldAll(fleet);
+    fleet.cluster.Scrub(0);  // fills the caches
+    fleet.cluster.disk(0).GarbleRead(
+        Family::kMeta, index ? FoldedWriterKey({}, addition.id.first.actor)
+                             : FoldKey({}, FoldOf(fleet.cluster.actor(0), 1)));
+    fleet.Run(absl::Seconds(5));
+    CHECK(fleet.cluster.at(0).stats().corruptions > 0);
+  }
+}
+
 TEST_CASE("Folds: a transient read error is not taken for missing events") {
   Fleet fleet(EagerFolds(), 1);
   const Fleet::Prepared addition = fleet.Once(AddTo("s", {"x"}));
