@@ -277,29 +277,15 @@ bool TakesMany(const std::string& mutant) {
   static const std::set<std::string> names = {
       "clock: not written",
       "config: changes are stamped by the node",
-      "counter: goes on with what it gave up",
       "durable: what came while the fsync ran",
       "list: pages are not cut at the least end",
       "map: what is nested in a field stays",
-      "mend: over when what was missed is back",
       "read: \"the same\" says nothing more",
-      "read: a stand-in says not found",
-      "read: joins under the events alone",
-      "read: passes over one page like the other",
-      "read: what is lost counts as removed",
       "register: losers are pruned",
-      "retire: any number of entries in one delta",
-      "session: a read's token is what is here",
       "session: checked against what is superseded too",
-      "superseded: counts at every leaf of its object",
       "superseded: not written",
-      "sync: each summary is answered",
-      "sync: equal events are taken for equal rows",
-      "sync: every nudge is an exchange",
-      "sync: takes the word of an old ring",
       "sync: what no log has is not missed",
       "truncate: on what is not durable",
-      "token: may name any number of events to come",
       "truncate: waits for nobody",
   };
   // Of those of pages, storms and data that moves tests/replica/planted_main.cc
@@ -307,12 +293,11 @@ bool TakesMany(const std::string& mutant) {
   return names.contains(mutant) || mutant.starts_with("ranges: ") ||
          mutant.starts_with("filling: ") || mutant.starts_with("pieces: ") ||
          mutant.starts_with("moves: ") || mutant.starts_with("expiry: ") ||
-         mutant.starts_with("reaper: ") || mutant.starts_with("roll: ") ||
-         mutant.starts_with("edge: ") || mutant.starts_with("follow: ") ||
-         mutant.starts_with("journal: ") || mutant.starts_with("home: ") ||
-         mutant.starts_with("commands: ") || mutant.starts_with("authors: ") ||
-         mutant.starts_with("reuse: ") || mutant.starts_with("folds: ") ||
-         mutant.starts_with("wide: ");
+         mutant.starts_with("reaper: ") || mutant.starts_with("edge: ") ||
+         mutant.starts_with("follow: ") || mutant.starts_with("journal: ") ||
+         mutant.starts_with("home: ") || mutant.starts_with("commands: ") ||
+         mutant.starts_with("authors: ") || mutant.starts_with("reuse: ") ||
+         mutant.starts_with("folds: ") || mutant.starts_with("wide: ");
 }
 
 absl::StatusOr<std::vector<std::string>> ChooseMutants(
