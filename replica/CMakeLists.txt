@@ -140,6 +140,7 @@ add_library(dovetail_replica STATIC
   repair/sync.cc
   repair/sync_lag.cc
   requests/bucket_defaults.cc
+  requests/decommission_guard.cc
   requests/deferred_acks.cc
   requests/follow_page.cc
   requests/page_join.cc

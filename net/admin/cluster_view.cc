@@ -97,6 +97,22 @@ void WarnOfFewPartitions(const replica::Ring& ring,
                    ", load is uneven and rebuilds are slow (docs/sizing.md)"));
 }
 
+// They cannot hand off their writes, or learn that they have left.
+void WarnOfUnreachableLeavers(const replica::Cluster& cluster,
+                              const replica::Ring& after,
+                              std::vector<std::string>& warnings) {
+  for (const replica::RingMember& member : cluster.ring().spec().members) {
+    if (after.Find(member.id) != nullptr ||
+        member.id == cluster.membership().self().info.id ||
+        cluster.IsReachable(member.id))
+      continue;
+    warnings.push_back(absl::StrCat(
+        member.name,
+        " is unreachable, so this plan gives up the writes that only it has or "
+        "still accepts; make sure that it is stopped"));
+  }
+}
+
 // Of buckets whose numeric levels stop overlapping.
 void WarnOfQuorums(const replica::Cluster& cluster, const replica::Ring& after,
                    std::vector<std::string>& warnings) {
@@ -195,6 +211,7 @@ void ShowCost(const replica::Plan& plan, const replica::Cluster& cluster,
       *after, FindAwaitedOwners(cluster.ring(), *after, plan.gone, is_up),
       plan.target.replicas > 1);
   WarnOfFewPartitions(*after, view.warnings);
+  WarnOfUnreachableLeavers(cluster, *after, view.warnings);
   if (cluster.voting().required())
     WarnOfQuorums(cluster, *after, view.warnings);
   view.bytes_unknown = estimate.unknown;

@@ -74,7 +74,7 @@ class Retirer final : public ShardPart {
   }
   void OnAnswer(NodeId from, PartitionId partition, const RollAnswer& answer,
                 Now now);
-  void OnPeerUp(NodeId /*peer*/, Now /*now*/) override { rolls_.OnLinks(); }
+  void OnPeerUp(NodeId peer, Now /*now*/) override { rolls_.OnPeerUp(peer); }
   void OnRing(Now /*now*/) override { rolls_.OnPlacement(); }
 
  private:

@@ -79,6 +79,14 @@ void RollCaller::OnLinks() {
   }
 }
 
+void RollCaller::OnPeerUp(NodeId peer) {
+  OnLinks();
+  if (DOVETAIL_MUTANT("roll: a process that returns stays terminated")) return;
+  // A former member may have been isolated rather than stopped.
+  for (const auto& partition : core_.partitions)
+    partition->entries().over.erase(core_.peers_up.at(peer));
+}
+
 void RollCaller::Round() {
   if (!members_loaded_) members_loaded_ = LoadMembers().ok();
   const std::optional<Processes> present = Present();
@@ -158,6 +166,8 @@ bool RollCaller::Conclude(Partition& partition, const RollCall& call) {
   RollCall::Outcome outcome = call.Conclude(
       partition.applied().compact(), partition.repair().progress().ahead);
   if (outcome.ahead) return false;
+  std::erase_if(outcome.over,
+                [this](crdt::ActorId process) { return IsAlive(process); });
   DOVETAIL_MARK_IF("roll: processes are over", !outcome.over.empty());
   partition.entries().over.merge(outcome.over);
   strangers_[partition.id()].merge(outcome.strangers);

@@ -1,7 +1,7 @@
 // Calls rolls (roll_call.h), and answers those of others: the shard's part in
 // finding out which processes are over.
 //
-//   OnLinks     remembers whose processes are members'
+//   OnPeerUp    remembers whose processes are members'
 //   Round       once a second: asks again who has not answered
 //   Call        begins one for a partition, if every member is in reach and
 //               knows the question
@@ -30,8 +30,7 @@ class RollCaller {
  public:
   explicit RollCaller(ShardCore& core) : core_(core) {}
 
-  // Somebody else can be reached, or is a member.
-  void OnLinks();
+  void OnPeerUp(NodeId peer);
   void Round();
   // Requires: this node has all of the partition. True: nobody is left of whom
   // it is not known, and EntryNotes::over has those who are.
@@ -50,6 +49,8 @@ class RollCaller {
   bool IsStranger(PartitionId partition, crdt::ActorId process) const;
 
  private:
+  // Somebody else can be reached, or is a member.
+  void OnLinks();
   // All members, if they are in reach and can be asked.
   std::optional<Processes> Present() const;
   absl::Status LoadMembers();

@@ -26,6 +26,8 @@ void WriteCoordinator::Start(RequestId id, const RequestOptions& options,
   }
   if (possible.ok()) possible = core_.RoomOnDisk();
   if (possible.ok()) possible = core_.RoomToStandIn(partition);
+  if (possible.ok() && !request.id)
+    possible = decommission_.Admit(partition, request.operations);
   if (!possible.ok()) {
     DOVETAIL_MARK("write: too few owners reachable");
     return core_.Reply(id, std::move(possible));
@@ -359,6 +361,14 @@ void WriteCoordinator::OnRing(Now now) {
   }
   for (const RequestId id : waiting) {
     Job& job = jobs_.at(id);
+    if (!job.once &&
+        decommission_.MayBeDropped(job.partition, job.operations)) {
+      core_.Reply(id, MarkMaybe(absl::UnavailableError(
+                          "this node has been removed from the cluster; the "
+                          "write may still take effect")));
+      End(jobs_.find(id));
+      continue;
+    }
     absl::StatusOr<ReplicaSet> set =
         ReplicaSet::Resolve(core_, job.partition, job.options.write,
                             core_.options.write_default, job.options, "W");

@@ -35,6 +35,7 @@
 #include "crdt/session.h"
 #include "replica/partition/partition.h"
 #include "replica/requests/alarms.h"
+#include "replica/requests/decommission_guard.h"
 #include "replica/requests/deferred_acks.h"
 #include "replica/requests/quorum.h"
 #include "replica/requests/replica_set.h"
@@ -73,6 +74,7 @@ class WriteCoordinator final : public ShardPart {
 
   // Others may have to have it: what waits is sent again.
   void OnRing(Now now) override;
+  void OnPlacement(Now /*now*/) override { decommission_.OnPlacement(); }
 
   absl::Duration next_deadline() const override {
     return to_continue_.empty() ? alarms_.next() : absl::ZeroDuration();
@@ -140,6 +142,7 @@ class WriteCoordinator final : public ShardPart {
   ShardCore& core_;
   Sealer& sealer_;
   DeferredAcks& acks_;
+  DecommissionGuard decommission_{core_};
   Jobs jobs_;
   std::set<std::pair<DeltaName, RequestId>> by_delta_;
   Alarms<RequestId> alarms_;

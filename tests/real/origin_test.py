@@ -134,6 +134,7 @@ def two_owners_lost(site):
         site.soon("a", f"cluster replace {lost} {new}")
     awaited = "previous owners that are down: b, c"
     site.soon("a", "cluster plan", awaited)
+    site.run("a", "cluster plan", "warning: b is unreachable, so this plan")
     site.commit("a")
     site.soon("a", "cluster transfers", awaited)
     for lost in "bc":

@@ -149,26 +149,6 @@ TEST_CASE("Rolls: a process that lives is left its entries") {
   EndsWith(cluster, "2", 1, 60);
 }
 
-TEST_CASE("Rolls: what a former member adds while it is cut off is not lost") {
-  Cluster cluster(3);
-  Do(cluster, kC, Count("c", 5));
-  cluster.DeliverAll();
-  CutOff(cluster, kC);
-  const std::vector<Placement::Member> members = {{NodeId{kA}, "a", "", ""},
-                                                  {NodeId{kB}, "b", "", ""}};
-  Placement::Row row;
-  row.nodes = {NodeId{kA}, NodeId{kB}};
-  row.owners = 2;
-  cluster.Place({2, members, {row}, 0});
-  Do(cluster, kA, kReset);
-  Live(cluster, 60, Without(kC));
-  REQUIRE(Rows(cluster, kA) == 0);
-  Do(cluster, kC, Count("c", 2));
-  Join(cluster, kC);
-  Live(cluster, 30);
-  CHECK(cluster.Show(kA, Type::kCounter, "c") == "2");
-}
-
 TEST_CASE("Rolls: two that retire at once do no harm") {
   Cluster cluster(3);
   Do(cluster, kA, Count("c", 5));

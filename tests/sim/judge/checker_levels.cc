@@ -184,6 +184,12 @@ bool Checker::Excuses(const Pending& pending,
       !HasWholeOwner(pending.partition)) {
     return true;
   }
+  // A former member refuses increments while it cannot reach an owner.
+  if (absl::IsUnavailable(status) &&
+      absl::StrContains(status.message(), "has left the cluster") &&
+      !HasWholeOwner(pending.partition)) {
+    return true;
+  }
   // A stand-in that is done refuses until it has removed the last row.
   return (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) &&
          absl::StrContains(status.message(), "was handed off to its owners");

@@ -464,9 +464,11 @@ void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
       if (lane.shard.get() != &shard) continue;
       // That nothing moves any more changes no owners.
       if (ring->ring != lane.ring) ring_heard_us_ = scheduler_.now_us();
+      const bool stays_member = lane.placement->Find(NodeId{id}) != nullptr &&
+                                ring->placement->Find(NodeId{id}) != nullptr;
       lane.placement = ring->placement;
       lane.ring = ring->ring;
-      observer_.BeforePlacement(id, shard);
+      observer_.BeforePlacement(id, shard, stays_member);
       shard.HandlePlacement(*ring->placement, now);
     }
   } else if (const auto* asked = std::get_if<HoldingsQuery>(&input)) {

@@ -59,7 +59,8 @@ class Observer {
   virtual void AfterMessage(uint32_t node, replica::Shard& shard, uint32_t from,
                             const replica::Message& message) = 0;
   virtual void BeforePeerDown(uint32_t node, replica::Shard& shard) = 0;
-  virtual void BeforePlacement(uint32_t node, replica::Shard& shard) = 0;
+  virtual void BeforePlacement(uint32_t node, replica::Shard& shard,
+                               bool stays_member) = 0;
   // It is passed on, and known by this ticket.
   virtual void OnPassedOn(uint32_t node, uint32_t to, replica::RequestId id,
                           const replica::ReadTicket& ticket) = 0;
