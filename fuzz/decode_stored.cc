@@ -55,7 +55,24 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       [](absl::string_view row) {
         return DecodeLeafRow({"b", "k", kString}, kString, row);
       },
-      [](const auto& leaf) { return EncodeLeafRow(kString, leaf); });
+      [](const auto& leaf) {
+        std::string row = EncodeLeafRow(kString, leaf);
+        AddCheckByte(CheckByteOf(kString, leaf), row);
+        return row;
+      });
+  for (const auto type : {kString, dovetail::crdt::Type::kMap}) {
+    ThereAndBack(
+        bytes,
+        [type](absl::string_view row) {
+          return DecodeHeader({"b", "k", type}, row);
+        },
+        [type](const ObjectHeader& header) {
+          if (header.exploded) return EncodeExplodedHeader(header);
+          std::string row = EncodeInline(type, header.leaves);
+          AddCheckByte(CheckByteOf(type, header.leaves), row);
+          return row;
+        });
+  }
   const auto log_entry = [](absl::string_view value) {
     return DecodeLogEntry(LogKey({}, {dovetail::crdt::ActorId{1}, 1}), value);
   };

@@ -37,6 +37,7 @@ enum class Feature : uint8_t {
   kHealthReports = 19,    // net::HealthReport
   kFolds = 20,            // fold.h, FoldMessage, version 2 of `follow`
   kWideCounters = 21,     // crdt/wide_leaf.h, ReadQuery::entries_from
+  kCheckBytes = 22,       // object_codec.h
 };
 
 enum class Activation : uint8_t {
@@ -76,6 +77,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kHealthReports, "health-reports", Activation::kPerLink},
     {Feature::kFolds, "folds", Activation::kByDefault},
     {Feature::kWideCounters, "wide-counters", Activation::kByDefault},
+    {Feature::kCheckBytes, "check-bytes", Activation::kByDefault},
 };
 
 class FeatureSet {

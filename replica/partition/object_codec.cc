@@ -1,5 +1,7 @@
 #include "replica/partition/object_codec.h"
 
+#include <variant>
+
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
@@ -59,6 +61,42 @@ crdt::Store ReadInline(crdt::Reader& in, crdt::Type type) {
   return leaves;
 }
 
+struct EntryKinds {
+  // A longer text never has the bytes of a tally. Its logical clock, of 16
+  // bits, would be `subtracted`, which limits `reset_subtracted` to three
+  // bytes; and those would have to hold the value and the expiry time.
+  static constexpr size_t kAmbiguousTextBytesMax = 2;
+
+  void Add(crdt::Type leaf_type, const Leaf& leaf) {
+    if (!crdt::HasTexts(leaf_type)) return;
+    for (const auto& [dot, payload] : leaf.entries()) {
+      const auto* const text = std::get_if<crdt::Text>(&payload);
+      if (text != nullptr) ++texts;
+      ambiguous |= text == nullptr ||
+                   text->written.bytes.size() <= kAmbiguousTextBytesMax;
+    }
+  }
+  std::optional<uint8_t> check_byte() const {
+    return ambiguous ? std::optional(texts) : std::nullopt;
+  }
+
+  uint8_t texts = 0;  // modulo 256
+  bool ambiguous = false;
+};
+
+void ReadRowVersion(crdt::Reader& in, absl::string_view row) {
+  if (HasCheckByte(row)) {
+    in.Byte();
+  } else {
+    in.ExpectVersion();
+  }
+}
+
+void ExpectCheckByte(crdt::Reader& in, std::optional<uint8_t> expected) {
+  if (in.Byte() != expected)
+    in.Fail("the check byte does not match the entries");
+}
+
 bool IsSmallAndInline(const std::string* row) {
   return row != nullptr && row->size() > 1 &&
          row->size() <= kSmallRowBytesMax && (*row)[1] == kInline;
@@ -94,6 +132,20 @@ std::string EncodeInline(crdt::Type type, const crdt::Store& leaves) {
   return bytes;
 }
 
+std::optional<uint8_t> CheckByteOf(crdt::Type type, const crdt::Store& leaves) {
+  if (!crdt::HasTexts(type) && !crdt::HasFields(type)) return std::nullopt;
+  EntryKinds kinds;
+  for (const auto& [path, leaf] : leaves.children())
+    kinds.Add(crdt::LeafTypeOf(type, path.bytes()), leaf);
+  return kinds.check_byte();
+}
+
+std::optional<uint8_t> CheckByteOf(crdt::Type leaf_type, const Leaf& leaf) {
+  EntryKinds kinds;
+  kinds.Add(leaf_type, leaf);
+  return kinds.check_byte();
+}
+
 std::string EncodeExplodedHeader(const ObjectHeader& header) {
   std::string bytes;
   crdt::Writer out(&bytes);
@@ -126,8 +178,9 @@ uint64_t ExpiresMsOf(crdt::Type type, const crdt::Store& leaves) {
 absl::StatusOr<Leaf> DecodeLeafRow(const ObjectId& object, crdt::Type leaf_type,
                                    absl::string_view row) {
   crdt::Reader in(row);
-  in.ExpectVersion();
+  ReadRowVersion(in, row);
   Leaf leaf = crdt::ReadLeafOrHead(in, leaf_type);
+  if (HasCheckByte(row)) ExpectCheckByte(in, CheckByteOf(leaf_type, leaf));
   if (absl::Status status = in.Finish(); !status.ok()) {
     return Damaged("a leaf", object, status);
   }
@@ -137,7 +190,7 @@ absl::StatusOr<Leaf> DecodeLeafRow(const ObjectId& object, crdt::Type leaf_type,
 absl::Status ReadHeader(const ObjectId& object, absl::string_view row,
                         ObjectHeader& header) {
   crdt::Reader in(row);
-  in.ExpectVersion();
+  ReadRowVersion(in, row);
   const uint8_t form = in.Byte();
   if (form == kInline) {
     header.leaves = ReadInline(in, object.type);
@@ -162,6 +215,8 @@ absl::Status ReadHeader(const ObjectId& object, absl::string_view row,
   } else {
     in.Fail("unknown object layout");
   }
+  if (HasCheckByte(row))
+    ExpectCheckByte(in, CheckByteOf(object.type, header.leaves));
   if (absl::Status status = in.Finish(); !status.ok()) {
     return Damaged("the header", object, status);
   }
@@ -199,7 +254,8 @@ std::optional<SmallRow> SmallRow::Find(RowStore& rows,
                                        const ObjectKey& object) {
   const std::string* const row = rows.InMemory(object.HeaderKey());
   if (!IsSmallAndInline(row) || row->size() <= kHeadBytes ||
-      (*row)[0] != crdt::kCodecVersion || ((*row)[2] & 0x80) != 0) {
+      ((*row)[0] != crdt::kCodecVersion && !HasCheckByte(*row)) ||
+      ((*row)[2] & 0x80) != 0) {
     return std::nullopt;
   }
   return SmallRow(*row);
@@ -208,6 +264,7 @@ std::optional<SmallRow> SmallRow::Find(RowStore& rows,
 std::optional<crdt::Store> SmallRow::Leaves(crdt::Type type) const {
   crdt::Reader in(row_.substr(2));
   crdt::Store leaves = ReadInline(in, type);
+  if (HasCheckByte(row_)) ExpectCheckByte(in, CheckByteOf(type, leaves));
   if (!in.Finish().ok()) return std::nullopt;
   return leaves;
 }

@@ -4,6 +4,11 @@
 //           | version 01 | visible | leaves                 exploded
 //           | version 02 | visible | leaves | expires_ms     and it expires
 //   leaf    = version | leaf
+//
+// Digests omit the byte that says whether an entry of a string or score is a
+// text or an increment, and the rest of the two can be identical. A row with
+// such an entry ends in a check byte, its number of texts, which a flag in the
+// version announces. Rows written without Feature::kCheckBytes have none.
 #ifndef DOVETAIL_REPLICA_PARTITION_OBJECT_CODEC_H_
 #define DOVETAIL_REPLICA_PARTITION_OBJECT_CODEC_H_
 
@@ -15,6 +20,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "crdt/codec.h"
 #include "crdt/leaf.h"
 #include "crdt/path.h"
 #include "replica/store/keys.h"
@@ -56,6 +62,22 @@ std::string EncodeExplodedHeader(const ObjectHeader& header);
 std::string EncodeInline(crdt::Type type, const crdt::Store& leaves);
 std::string EncodeLeafRow(crdt::Type leaf_type, const crdt::Leaf& leaf);
 
+// The check byte of either row; nullopt if it needs none.
+std::optional<uint8_t> CheckByteOf(crdt::Type type, const crdt::Store& leaves);
+std::optional<uint8_t> CheckByteOf(crdt::Type leaf_type,
+                                   const crdt::Leaf& leaf);
+
+inline constexpr uint8_t kVersionWithCheckByte = 0x80 | crdt::kCodecVersion;
+
+inline bool HasCheckByte(absl::string_view row) {
+  return !row.empty() && static_cast<uint8_t>(row[0]) == kVersionWithCheckByte;
+}
+inline void AddCheckByte(std::optional<uint8_t> check, std::string& row) {
+  if (!check) return;
+  row[0] = static_cast<char>(kVersionWithCheckByte);
+  row.push_back(static_cast<char>(*check));
+}
+
 // When an object with these leaves expires; 0: never.
 uint64_t ExpiresMsOf(crdt::Type type, const crdt::Store& leaves);
 
@@ -68,7 +90,10 @@ class SmallRow {
  public:
   static std::optional<SmallRow> Find(RowStore& rows, const ObjectKey& object);
   // { path leaf }, not checked.
-  absl::string_view encoded_leaves() const { return row_.substr(kHeadBytes); }
+  absl::string_view encoded_leaves() const {
+    return row_.substr(kHeadBytes,
+                       row_.size() - kHeadBytes - (HasCheckByte(row_) ? 1 : 0));
+  }
   // nullopt: it does not decode.
   std::optional<crdt::Store> Leaves(crdt::Type type) const;
 

@@ -22,14 +22,6 @@ using crdt::Path;
 // A larger row is cached on first use, so that a bulk load evicts no hot rows.
 constexpr size_t kCachedNewRowBytesMax = 2 << 10;
 
-void PutLeafRow(RowStore& rows, absl::string_view key, crdt::Type leaf_type,
-                const Leaf& leaf) {
-  std::string bytes = EncodeLeafRow(leaf_type, leaf);
-  // Or a set that grows would wash all other rows out of the cache.
-  if (leaf_type == crdt::Type::kSet) return rows.PutCold(key, std::move(bytes));
-  rows.Put(key, std::move(bytes));
-}
-
 // Whether the place is a leaf with tallies. A field's path ends in its type.
 bool IsCounterPath(crdt::Type root, const Path& place) {
   const std::string& bytes = place.bytes();
@@ -370,7 +362,7 @@ absl::Status ObjectRows::StoreLeaf(Located& at, const Path& path,
         rows_.Delete(key.LeafKey(path));
       }
     } else {
-      PutLeafRow(rows_, key.LeafKey(path), leaf_type, after);
+      PutLeafRow(key.LeafKey(path), leaf_type, after);
     }
     if (object.type == crdt::Type::kString)
       DOVETAIL_RETURN_IF_ERROR(SetExpiryOfLargeString(at));
@@ -436,6 +428,16 @@ void ObjectRows::PutExpiryEntry(PartitionId partition, uint64_t at_ms,
   rows_.PutOther(Family::kMeta, ExpiryKey(partition, at_ms, object), "");
 }
 
+void ObjectRows::PutLeafRow(absl::string_view key, crdt::Type leaf_type,
+                            const Leaf& leaf) {
+  std::string bytes = EncodeLeafRow(leaf_type, leaf);
+  // Or a set that grows would wash all other rows out of the cache.
+  if (leaf_type == crdt::Type::kSet)
+    return rows_.PutCold(key, std::move(bytes));
+  if (writes_check_bytes_) AddCheckByte(CheckByteOf(leaf_type, leaf), bytes);
+  rows_.Put(key, std::move(bytes));
+}
+
 void ObjectRows::PutHeader(Located& at, std::string row) {
   if (std::exchange(at.stored, true)) {
     rows_.Overwrite(at.header_key, std::move(row));
@@ -457,6 +459,8 @@ absl::Status ObjectRows::WriteHeader(Located& at, uint16_t digest_leaf) {
   }
   if (!header.exploded) {
     std::string bytes = EncodeInline(at.object.type, header.leaves);
+    if (writes_check_bytes_)
+      AddCheckByte(CheckByteOf(at.object.type, header.leaves), bytes);
     const bool small = bytes.size() <= options_.inline_bytes_max;
     // A single leaf gains nothing by a row of its own. When a string expires
     // depends on both of its leaves.
@@ -501,7 +505,7 @@ absl::Status ObjectRows::CheckNoRows(const Located& at, uint16_t digest_leaf) {
 void ObjectRows::Explode(Located& at) {
   DOVETAIL_MARK("rows: an object gets a row per leaf");
   for (const auto& [path, leaf] : at.header.leaves.children()) {
-    PutLeafRow(rows_, at.key.LeafKey(path),
+    PutLeafRow(at.key.LeafKey(path),
                crdt::LeafTypeOf(at.object.type, path.bytes()), leaf);
   }
   if (HasStoredOrder(at.object)) {

@@ -116,6 +116,9 @@ class ObjectRows final : public crdt::StateView {
   KeyWatches& watches() { return watches_; }
   // For rows that are nobody's source: Update leaves its `changes` alone.
   void DoWithoutSums() { has_sums_ = false; }
+  // Whether rows get check bytes (object_codec.h).
+  void WriteCheckBytes(bool enabled) { writes_check_bytes_ = enabled; }
+  bool writes_check_bytes() const { return writes_check_bytes_; }
   // Whether leaves may become wide. Those that are stay readable without it.
   void AllowWideLeaves(bool allowed) { allows_wide_ = allowed; }
   bool allows_wide_leaves() const { return allows_wide_; }
@@ -170,6 +173,8 @@ class ObjectRows final : public crdt::StateView {
   absl::StatusOr<Located*> Locate(const crdt::ObjectId& object);
   // Its first half: the keys.
   void LocateKeys(const crdt::ObjectId& object);
+  void PutLeafRow(absl::string_view key, crdt::Type leaf_type,
+                  const crdt::Leaf& leaf);
   void PutHeader(Located& at, std::string row);
   absl::Status ScanUpTo(
       const crdt::ObjectId& object, const crdt::Path& prefix,
@@ -211,6 +216,7 @@ class ObjectRows final : public crdt::StateView {
   bool keep_located_ = false;
   bool has_sums_ = true;
   bool allows_wide_ = false;
+  bool writes_check_bytes_ = false;
   uint64_t order_floor_ = 1;
   uint64_t expiries_set_ = 0;
   uint64_t earliest_expiry_ = UINT64_MAX;
@@ -253,6 +259,7 @@ struct FoundRow {
   std::vector<std::pair<crdt::Path, crdt::Leaf>> leaves;
   ObjectHeader decoded;
   bool entry = false;  // of a wide leaf
+  bool has_check_byte = false;
 
   bool IsVisible(const crdt::Path& path, const crdt::Leaf& leaf) const {
     return !entry &&

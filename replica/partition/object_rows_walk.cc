@@ -43,6 +43,7 @@ absl::StatusOr<FoundRow> DecodeRow(absl::string_view key,
   FoundRow row;
   row.key = std::string(key);
   row.header = parsed.header;
+  row.has_check_byte = HasCheckByte(value);
   if (parsed.header) {
     DOVETAIL_ASSIGN_OR_RETURN(row.decoded, DecodeHeader(parsed.object, value));
     row.exploded = row.decoded.exploded;

@@ -108,9 +108,10 @@ class PartitionRows {
   absl::StatusOr<std::vector<KeyRange>> FindDamage(ScrubPlace& place,
                                                    uint64_t rows,
                                                    bool with_index = true);
-  // Makes those leaves wide that the last FindDamage found too long. Returns
-  // whether there were any.
-  absl::StatusOr<bool> WidenLongLeaves();
+  // Rewrites the rows of `slice` that predate a feature: adds check bytes, and
+  // makes long leaves wide. Returns whether there were any. Requires: the last
+  // FindDamage has just found `slice` intact.
+  absl::StatusOr<bool> UpgradeRows(const KeyRange& slice);
   // The rows that it would look at, and the place behind them.
   std::pair<KeyRange, ScrubPlace> SliceAt(const ScrubPlace& place,
                                           uint64_t rows) const;
@@ -158,6 +159,7 @@ class PartitionRows {
   absl::Status VerifyPieces();
   // Of each row that is checked against the digest.
   void NoteCounters(const FoundRow& row);
+  absl::Status AddCheckBytes(const KeyRange& slice);
   // The row keys of those of `wide_seen_` whose heads do not match the digest.
   absl::StatusOr<std::vector<std::string>> WrongHeads(const KeyRange& slice);
   // Is told what the indexes are to have for the object with that header.
@@ -223,6 +225,7 @@ class PartitionRows {
   // By NoteCounters, since the last FindDamage began.
   std::set<std::pair<crdt::ObjectId, crdt::Path>> wide_seen_;
   std::set<std::pair<crdt::ObjectId, crdt::Path>> long_seen_;
+  bool lacks_check_bytes_ = false;
 };
 
 }  // namespace dovetail::replica

@@ -13,6 +13,20 @@
 #include "replica/partition/remains.h"
 
 namespace dovetail::replica {
+namespace {
+
+// Requires: the row is that of one leaf.
+crdt::Type LeafTypeOfRow(const FoundRow& row) {
+  return crdt::LeafTypeOf(row.object->type, row.leaves[0].first.bytes());
+}
+
+std::optional<uint8_t> MissingCheckByte(const FoundRow& row) {
+  if (!row.object || row.has_check_byte || row.entry) return std::nullopt;
+  return row.header ? CheckByteOf(row.object->type, row.decoded.leaves)
+                    : CheckByteOf(LeafTypeOfRow(row), row.leaves[0].second);
+}
+
+}  // namespace
 
 // Where the rows do not decode or do not add up, or an object's do not fit its
 // header.
@@ -65,6 +79,8 @@ absl::StatusOr<std::vector<bool>> PartitionRows::CompareRows(LeafSpan leaves,
 }
 
 void PartitionRows::NoteCounters(const FoundRow& row) {
+  if (objects_.writes_check_bytes() && MissingCheckByte(row))
+    lacks_check_bytes_ = true;
   for (const auto& [path, leaf] : row.leaves) {
     NoteReset(*row.object, path, crdt::ResetEntries(leaf), row.entry);
     if (row.entry || crdt::TotalOf(leaf) != nullptr) {
@@ -98,8 +114,24 @@ absl::StatusOr<std::vector<std::string>> PartitionRows::WrongHeads(
   return wrong;
 }
 
-absl::StatusOr<bool> PartitionRows::WidenLongLeaves() {
-  if (long_seen_.empty()) return false;
+absl::Status PartitionRows::AddCheckBytes(const KeyRange& slice) {
+  std::vector<std::pair<std::string, std::string>> upgraded;
+  DOVETAIL_RETURN_IF_ERROR(ForEachRow(rows_, slice, [&](const FoundRow& row) {
+    const std::optional<uint8_t> check = MissingCheckByte(row);
+    if (!check) return;
+    std::string value =
+        row.header ? EncodeInline(row.object->type, row.decoded.leaves)
+                   : EncodeLeafRow(LeafTypeOfRow(row), row.leaves[0].second);
+    AddCheckByte(check, value);
+    upgraded.emplace_back(row.key, std::move(value));
+  }));
+  for (auto& [key, value] : upgraded) rows_.PutCold(key, std::move(value));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> PartitionRows::UpgradeRows(const KeyRange& slice) {
+  if (!lacks_check_bytes_ && long_seen_.empty()) return false;
+  if (lacks_check_bytes_) DOVETAIL_RETURN_IF_ERROR(AddCheckBytes(slice));
   for (const auto& [object, path] : std::exchange(long_seen_, {})) {
     SumChanges none;
     rows_.Mark();
@@ -159,6 +191,7 @@ absl::StatusOr<std::vector<KeyRange>> PartitionRows::FindDamage(
   };
   wide_seen_.clear();
   long_seen_.clear();
+  lacks_check_bytes_ = false;
   const uint32_t first = place.leaf;
   std::vector<KeyRange> damaged;
   auto [slice, next] = SliceAt(place, rows);

@@ -118,9 +118,9 @@ bool Scrub::Look(Partition& partition, ScrubPlace& place, uint64_t rows,
     partition.Note(partition.repair().RecordLiveDots(slice));
   if (damaged->empty() && partition.state().May(Use::kMint) &&
       core_.RoomOnDisk().ok()) {
-    const absl::StatusOr<bool> widened = partition.rows().WidenLongLeaves();
-    partition.Note(widened.status());
-    if (widened.value_or(true)) core_.touched.push_back(partition.id());
+    const absl::StatusOr<bool> upgraded = partition.rows().UpgradeRows(slice);
+    partition.Note(upgraded.status());
+    if (upgraded.value_or(true)) core_.touched.push_back(partition.id());
   }
   core_.stats.scrubbed_leaves += place.leaf - before.leaf;
   return true;
@@ -132,7 +132,7 @@ bool Scrub::RepairFolds(Partition& partition, uint64_t& rows) {
   core_.touched.push_back(partition.id());
   const absl::StatusOr<bool> done =
       table.RepairSome(partition.state().looks(), rows);
-  if (!done.ok()) ++core_.stats.corruptions;
+  if (absl::IsDataLoss(done.status())) ++core_.stats.corruptions;
   if (done.ok() && !*done) rows = 0;
   return done.value_or(false) && table.missing().empty();
 }
@@ -414,7 +414,6 @@ void Scrub::All() {
   for (const auto& partition : core_.partitions) {
     if (partition->state().emptying()) continue;
     FoldTable& table = partition->folds();
-    table.ClearCache();
     for (crdt::EventSet left = table.known(); !left.empty();) {
       if (!table.Scrub(PopFirst(left)).ok()) break;
     }

@@ -542,12 +542,6 @@ void Shard::HandlePlacement(Placement placement, Now now) {
   const RingStamp ring = state_->core.placement.ring();
   state_->filling.BeforePlacement(placement);
   state_->core.placement = std::move(placement);
-  // Members may retire a former member's counter entries, so it starts anew.
-  for (const auto& partition : state_->core.partitions) {
-    if (state_->core.placement.Find(state_->core.identity.self)) break;
-    partition->entries().own_from = partition->last_minted().counter + 1;
-    partition->entries().own_from_before.reset();  // even if this turn fails
-  }
   for (ShardPart* part : state_->parts) part->OnPlacement(now);
   for (const auto& partition : state_->core.partitions) {
     if (state_->core.placement.voted())
@@ -577,9 +571,11 @@ bool Shard::LeaveHomes() { return state_->commands.Leave(); }
 
 void Shard::HandleFeatures(FeatureSet enabled) {
   state_->core.features = enabled;
-  for (const auto& partition : state_->core.partitions)
-    partition->rows().objects().AllowWideLeaves(
-        enabled.Has(Feature::kWideCounters));
+  for (const auto& partition : state_->core.partitions) {
+    ObjectRows& objects = partition->rows().objects();
+    objects.AllowWideLeaves(enabled.Has(Feature::kWideCounters));
+    objects.WriteCheckBytes(enabled.Has(Feature::kCheckBytes));
+  }
 }
 
 void Shard::StartSync(NodeId peer, Now now) {

@@ -40,8 +40,8 @@ struct Visits : Fleet {
   explicit Visits(int writers = 100, uint32_t nodes = 2,
                   const ShardOptions& options = {})
       : Fleet(options, nodes) {
-    cluster.Enable({Feature::kFolds, Feature::kWideCounters, Feature::kStrings,
-                    Feature::kLists});
+    cluster.Enable({Feature::kFolds, Feature::kWideCounters,
+                    Feature::kCheckBytes, Feature::kStrings, Feature::kLists});
     Crowd(writers, Count("c", 1));
   }
   std::string At(uint32_t node) {

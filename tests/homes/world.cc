@@ -297,7 +297,8 @@ void World::Start(size_t number) {
   node.placement = placements_;
   replica::FeatureSet features = replica::kRedisFeatures;
   if (setup_.folds)
-    features.Add({replica::Feature::kFolds, replica::Feature::kWideCounters});
+    features.Add({replica::Feature::kFolds, replica::Feature::kWideCounters,
+                  replica::Feature::kCheckBytes});
   node.shard->HandleFeatures(features);
   DOVETAIL_CHECK(node.shard->Open(Clocks()).ok());
   Wake(number, now_);

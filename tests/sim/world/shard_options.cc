@@ -58,7 +58,8 @@ replica::FeatureSet FeaturesAt(const PlanOptions& plan, uint32_t node,
   replica::FeatureSet features =
       plan.redis != 0 ? replica::kRedisFeatures : replica::FeatureSet();
   if (now_us >= plan.upgrade_us * (node + 1))
-    features.Add({replica::Feature::kFolds, replica::Feature::kWideCounters});
+    features.Add({replica::Feature::kFolds, replica::Feature::kWideCounters,
+                  replica::Feature::kCheckBytes});
   return features;
 }
 

@@ -9,9 +9,9 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "replica/measure/transfer_pace.h"
+#include "replica/partition/object_codec.h"
 #include "tests/sim/disks/disk_faults.h"
 #include "tests/sim/hooks.h"
-#include "tests/sim/world/bit_flip.h"
 #include "tests/sim/world/sim_edges.h"
 
 namespace dovetail::sim {
@@ -500,7 +500,15 @@ class Simulation {
     if (chance_.Half() || row->second.empty()) {
       return node.disk.Damage(row->first, std::nullopt);
     }
-    node.disk.Damage(row->first, FlipBit(row->first, row->second, chance_));
+    std::string value = row->second;
+    char& byte = value[chance_.Below(value.size())];
+    uint64_t bit = chance_.Below(8);
+    // Nothing covers an entry's kind, 0 or 1, in rows from before the upgrade.
+    if (plan_.options.upgrade_us > 0 && !replica::HasCheckByte(value) &&
+        (byte == 0 || byte == 1) && bit == 0)
+      bit = 1;
+    byte = static_cast<char>(byte ^ (1 << bit));
+    node.disk.Damage(row->first, std::move(value));
   }
 
   void SpoilRow(const PlanEvent& event) {
