@@ -106,10 +106,10 @@ void WarnOfUnreachableLeavers(const replica::Cluster& cluster,
         member.id == cluster.membership().self().info.id ||
         cluster.IsReachable(member.id))
       continue;
-    warnings.push_back(absl::StrCat(
-        member.name,
-        " is unreachable, so this plan gives up the writes that only it has or "
-        "still accepts; make sure that it is stopped"));
+    warnings.push_back(
+        absl::StrCat(member.name,
+                     " is unreachable, so this plan can lose writes that only "
+                     "it has; make sure that it serves no clients"));
   }
 }
 
