@@ -95,6 +95,28 @@ TEST_CASE("Edge: what cannot be opened says why, and nothing is made") {
   fails("/e", {}, "does not support");
 }
 
+TEST_CASE("OnceSession: a batch that resets a wide counter leaves no TTL") {
+  net::Cluster cluster(1);
+  const Strings nodes = {ToString(cluster.node(0).client_endpoint())};
+  Beside(cluster, [&] {
+    const auto client = Client::Connect(nodes).value();
+    CHECK(client->Administer(net::FinishUpgrade{}).ok());
+    const auto new_session = [&] {
+      return client->ExactlyOnceSession().value();
+    };
+    for (size_t i = 0; i <= replica::ShardOptions().narrow_entries_max; ++i)
+      CHECK(new_session()->bucket("b").counter("c").Add(1).ok());
+    Batch batch;
+    batch.bucket("b").counter("c").Reset();
+    batch.bucket("b").counter("c").ExpireIn(absl::Hours(1));
+    CHECK(new_session()->Run(batch).ok());
+    const auto counter = client->bucket("b").counter("c");
+    CHECK(counter.Add(1).ok());
+    CHECK(counter.Read()->value == 1);
+    CHECK_FALSE(counter.Read()->expires.has_value());
+  });
+}
+
 TEST_CASE("Edge: many short starts leave few files") {
   const ScratchFolder folder;
   const auto files = [&](const char* extension) {
