@@ -50,6 +50,15 @@ absl::StatusOr<absl::string_view> CheckedBody(absl::string_view layout,
   return body;
 }
 
+// For a file that matches its checksum but does not decode. Without it, the
+// node would start on data that it cannot read.
+absl::Status WrittenByLaterRelease(const std::string& path,
+                                   const absl::Status& why) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      path, " is intact, but this release cannot read it (", why.message(),
+      "); keep the file, and start the release that wrote it"));
+}
+
 absl::StatusOr<replica::Announcements> DecodeAnnouncements(
     absl::string_view bytes, uint64_t incarnation) {
   DOVETAIL_ASSIGN_OR_RETURN(const absl::string_view body,
@@ -111,6 +120,8 @@ absl::StatusOr<std::optional<ClusterState>> LoadClusterState(
   if (!bytes.has_value()) return std::nullopt;
   auto state = DecodeClusterState(*bytes);
   if (!state.ok()) {
+    if (CheckedBody(kLayout, *bytes).ok())
+      return WrittenByLaterRelease(path, state.status());
     return absl::DataLossError(
         absl::StrCat(path, " is corrupt: ", state.status().message(),
                      "; move it aside and restart with --join, or with the "
@@ -161,6 +172,7 @@ absl::StatusOr<replica::VoteState> LoadVoteState(const std::string& data_dir) {
   replica::VoteState state = replica::VoteState::ReadFrom(in);
   const absl::Status read = body.ok() ? in.Finish() : body.status();
   if (read.ok()) return state;
+  if (body.ok()) return WrittenByLaterRelease(path, read);
   return absl::DataLossError(
       absl::StrCat(path, " is corrupt: ", read.message(),
                    "; remove it once all other members are up and show the "

@@ -57,7 +57,7 @@ std::string EncodeClusterState(const ClusterState& state);
 absl::StatusOr<ClusterState> DecodeClusterState(absl::string_view bytes);
 
 // Nullopt if there is none. Errors: DataLoss if it is damaged,
-// FailedPrecondition if it cannot be read.
+// FailedPrecondition if it cannot be read, or a later release wrote it.
 absl::StatusOr<std::optional<ClusterState>> LoadClusterState(
     const std::string& data_dir);
 // Durable when it returns OK. Errors: FailedPrecondition.

@@ -5,11 +5,14 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <iterator>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "crdt/codec.h"
 #include "replica/cluster/ring_plan.h"
+#include "replica/hash.h"
 #include "src/server/cluster_file.h"
 #include "src/server/node_file.h"
 #include "src/server/start.h"
@@ -401,6 +404,34 @@ TEST_CASE("Start: a node that joins must say where it can be reached") {
   CHECK(Load(joins).status().message().find("peer_listen: is required") !=
         std::string::npos);
   CHECK(Load(joins + "peer_listen = '0.0.0.0:2'\n").ok());
+}
+
+// Appends a byte to the body of the file, and updates its checksum.
+void AddUnknownField(const std::string& path) {
+  std::ifstream file(path);
+  std::string bytes(std::istreambuf_iterator<char>(file), {});
+  const size_t body_at = bytes.find('\n') + 1;
+  crdt::Reader in(absl::string_view(bytes).substr(body_at));
+  const std::string body = std::string(in.Bytes(bytes.size())) + '?';
+  bytes.resize(body_at);
+  crdt::Writer out(&bytes);
+  out.Bytes(body);
+  out.Fixed64(replica::HashBytes(body).high);
+  out.Fixed64(replica::HashBytes(body).low);
+  std::ofstream(path) << bytes;
+}
+
+TEST_CASE("Cluster file: one of a later release is not called corrupt") {
+  const Directory root;
+  REQUIRE(SaveClusterState(root.path, FirstState(kGood)).ok());
+  REQUIRE(SaveVoteState(root.path, {}).ok());
+  AddUnknownField(root.path + "/CLUSTER");
+  AddUnknownField(root.path + "/VOTES");
+  for (const absl::Status& status : {LoadClusterState(root.path).status(),
+                                     LoadVoteState(root.path).status()}) {
+    CHECK(absl::IsFailedPrecondition(status));
+    CHECK(status.message().find("keep the file") != std::string::npos);
+  }
 }
 
 TEST_CASE("Cluster file: it comes back as it was, or is said to be damaged") {
