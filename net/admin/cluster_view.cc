@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "crdt/check.h"
@@ -98,14 +99,12 @@ void WarnOfFewPartitions(const replica::Ring& ring,
 }
 
 // They cannot hand off their writes, or learn that they have left.
-void WarnOfUnreachableLeavers(const replica::Cluster& cluster,
+void WarnOfUnreachableLeavers(const replica::Ring& before,
                               const replica::Ring& after,
+                              absl::FunctionRef<bool(NodeId)> is_up,
                               std::vector<std::string>& warnings) {
-  for (const replica::RingMember& member : cluster.ring().spec().members) {
-    if (after.Find(member.id) != nullptr ||
-        member.id == cluster.membership().self().info.id ||
-        cluster.IsReachable(member.id))
-      continue;
+  for (const replica::RingMember& member : before.spec().members) {
+    if (after.Find(member.id) != nullptr || is_up(member.id)) continue;
     warnings.push_back(
         absl::StrCat(member.name,
                      " is unreachable, so this plan can lose writes that only "
@@ -211,7 +210,7 @@ void ShowCost(const replica::Plan& plan, const replica::Cluster& cluster,
       *after, FindAwaitedOwners(cluster.ring(), *after, plan.gone, is_up),
       plan.target.replicas > 1);
   WarnOfFewPartitions(*after, view.warnings);
-  WarnOfUnreachableLeavers(cluster, *after, view.warnings);
+  WarnOfUnreachableLeavers(cluster.ring(), *after, is_up, view.warnings);
   if (cluster.voting().required())
     WarnOfQuorums(cluster, *after, view.warnings);
   view.bytes_unknown = estimate.unknown;

@@ -47,8 +47,7 @@ bool DecommissionGuard::MayBeDropped(
   // No entries are removed while a previous owner still hands the partition
   // off.
   return has_left_ && HasIncrement(operations) &&
-         std::ranges::count(core_.placement.Before(partition),
-                            core_.identity.self) == 0 &&
+         !core_.placement.OwnedBefore(core_.identity.self, partition) &&
          !DOVETAIL_MUTANT("roll: a dropped increment is acknowledged");
 }
 
