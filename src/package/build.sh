@@ -28,7 +28,7 @@ cd "$source"
 cp -r "$package/debian" debian
 cp -r "$package/monitoring" monitoring
 cp -r "$package/../../docs" docs
-for library in librocksdb-dev lua-bitop-dev libjs-dygraphs; do
+grep '^[^#]' "$package/embedded_libraries.txt" | while read -r library _; do
   cp "/usr/share/doc/$library/copyright" "copyright.$library"
 done
 sed -i "s/@MAINTAINER@/$maintainer/" debian/control

@@ -48,6 +48,20 @@ def license_of(library: Path) -> Path | None:
     return path if path.exists() else None
 
 
+def embedded_libraries() -> list[list[str]]:
+    """The rows of the list that the Debian packages also use."""
+    text = (ROOT / "src/package/embedded_libraries.txt").read_text()
+    return [line.split() for line in text.splitlines()
+            if line and not line.startswith("#")]
+
+
+def embedded_licenses() -> list[Path]:
+    """The copyright files of code inside libdovetail, which ldd cannot see."""
+    return [Path("/usr/share/doc", package, "copyright")
+            for package, where, *_ in embedded_libraries()
+            if where == "library"]
+
+
 def metadata(version: str) -> str:
     project = tomllib.loads((HERE / "pyproject.toml").read_text())["project"]
     return (f"Metadata-Version: 2.1\nName: {project['name']}\n"
@@ -75,6 +89,12 @@ def pack(build: Path, output: Path) -> str:
         files[f"dovetail/lib/{name}"] = library.read_bytes()
         if notice := license_of(library):
             files[f"{info}/licenses/{notice.parent.name}"] = notice.read_bytes()
+    for notice in embedded_licenses():
+        if notice.exists():
+            files[f"{info}/licenses/{notice.parent.name}"] = notice.read_bytes()
+        else:  # pip also builds on systems other than Debian
+            print(f"warning: {notice} is missing; add that license notice "
+                  "before you distribute the wheel", file=sys.stderr)
     files[f"{info}/licenses/LICENSE"] = (ROOT / "LICENSE").read_bytes()
     files[f"{info}/METADATA"] = metadata(version).encode()
     files[f"{info}/WHEEL"] = ("Wheel-Version: 1.0\nGenerator: dovetail\n"

@@ -112,6 +112,10 @@ class Python(ClusterCase):
         self.run_program(sys.executable, "-m", "venv", venv)
         self.run_program(python, "-m", "pip", "install", "--no-index",
                          requirement)
+        self.assertLessEqual(
+            {"LICENSE", "libxxhash-dev", "nlohmann-json3-dev"},
+            {path.name for path in venv.glob(
+                "lib/*/site-packages/dovetail-*.dist-info/licenses/*")})
         example, = blocks("README.md", "python")
         loaded = self.run_program(python, "-c", example.replace(
             "127.0.0.1:7101", self.nodes[0])

@@ -6,3 +6,7 @@ add_test(NAME ${name}
                  --build ${PROJECT_BINARY_DIR})
 set_tests_properties(${name} PROPERTIES TIMEOUT 400 SKIP_RETURN_CODE 77
                                         LABELS "process;full")
+
+add_test(NAME "package: every embedded library has a license notice"
+         COMMAND ${Python3_EXECUTABLE} -B
+                 ${CMAKE_CURRENT_SOURCE_DIR}/notices_test.py)

@@ -29,7 +29,7 @@ print(list(dovetail.connect().bucket("shop").set("cart:1")))"""
 NOTIFY = "/run/notify"
 DATA = "/var/lib/dovetail"
 SETTINGS = "/etc/dovetail/dovetail.toml"
-NOTICES = "/usr/share/doc/dovetail-server"
+PACKAGES = ("dovetail", "dovetail-server", "libdovetail1", "libdovetail-dev")
 SECONDS_MAX = 60
 EXPOSURE_MAX = 20  # tenths, of systemd-analyze security: 0 to 100
 OWN_MACHINE = ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child",
@@ -167,6 +167,16 @@ def check_linked_data(machine: Machine) -> None:
     require(sorted(left) == kept, f"purging left {left}, not {kept}")
 
 
+def check_notices(machine: Machine) -> None:
+    with open(os.path.join(ROOT, "src/package/embedded_libraries.txt"),
+              encoding="utf-8") as file:
+        libraries = re.findall(r"^[^#\s]+", file.read(), re.M)
+    for package in PACKAGES:
+        for library in libraries:
+            notice = f"/usr/share/doc/{package}/copyright.{library}"
+            require(machine.has(notice), f"{notice} is missing")
+
+
 def check(packages: str, directory: str) -> None:
     machine = Machine(directory)
     for package in glob.glob(os.path.join(packages, "*.deb")):
@@ -179,7 +189,7 @@ def check(packages: str, directory: str) -> None:
     require(machine.has("/usr/share/man/man1/dovetail.1.gz"), "no manual")
     for name in ("alerts.yml", "dashboard.json"):
         require(machine.has(f"/usr/share/dovetail/monitoring/{name}"), name)
-    require(machine.has(f"{NOTICES}/copyright.librocksdb-dev"), "no notice")
+    check_notices(machine)
     version = machine.run("dpkg-query", "-Wf=${Version}", "dovetail")
     require(re.search(r"\+\d{8}\.\d{6}$", version) is not None, version)
     machine.run("dpkg", "--remove", "dovetail-server")
