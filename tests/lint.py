@@ -35,7 +35,7 @@ FLAKE8 = ("flake8", "--isolated", "--max-line-length=80")
 MYPY = ("mypy", "--strict", "--follow-imports=silent", "--no-error-summary")
 CLANG_TIDY = "clang-tidy"
 # Programs as they were written against a release: never changed.
-KEPT = re.compile(r"tests/released/[0-9a-f]{7}/")
+KEPT = re.compile(r"tests/released/[0-9a-f]{7,}/")
 WITH_TEST_CLUSTER = re.compile(r"tests/replica/|tests/edge/(?!library)|"
                                r"fuzz/(client_call|lying_peer)")
 ENTRIES = ("main", "LLVMFuzzerTestOneInput")

@@ -34,15 +34,17 @@ function(add_to_quick_tier folder)
   endforeach()
 endfunction()
 
-# process_test(NAME SCRIPT [FULL] [TIMED] [SECONDS N] ARGUMENTS...)
+# process_test(NAME SCRIPT [FULL|OLDER] [TIMED] [SECONDS N] ARGUMENTS...)
 #
 # A Python script that runs the real programs, which it gets as --bin. A build
 # with hooks is not what users run, so scripts assert no latency there.
 #   FULL     not in the quick tier
+#   OLDER    it runs a release before the previous one, so it is only in
+#            `./dev test --full --all-releases`
 #   TIMED    it asserts a latency where it may, and then runs alone
 #   SECONDS  its deadline
 function(process_test name script)
-  cmake_parse_arguments(ARG "FULL;TIMED" SECONDS "" ${ARGN})
+  cmake_parse_arguments(ARG "FULL;OLDER;TIMED" SECONDS "" ${ARGN})
   if(NOT ARG_SECONDS)
     set(ARG_SECONDS 480)
   endif()
@@ -60,7 +62,10 @@ function(process_test name script)
   elseif(ARG_TIMED)
     set_property(TEST ${name} PROPERTY RUN_SERIAL ON)
   endif()
-  if(ARG_FULL)
+  if(ARG_OLDER)
+    set_property(TEST ${name} APPEND PROPERTY LABELS older_release)
+  endif()
+  if(ARG_FULL OR ARG_OLDER)
     full_tier(${name})
   endif()
 endfunction()

@@ -79,8 +79,10 @@ process_test("real: the autopilot's commands and settings"
              autopilot_test.py commands package_settings backups dead_drain)
 process_test("real: votes admit new disks, and a lost majority can be overruled"
              autopilot_test.py lost_disks)
-process_test("real: an undecided vote, and votes after the previous release"
+process_test("real: an undecided vote, and votes beside the previous release"
              autopilot_test.py FULL undecided previous)
+process_test("real: votes after an upgrade from 0.1.1"
+             autopilot_test.py OLDER before_votes)
 process_test("real: the autopilot's demo ends with three copies of every write"
              ../demo/grow_demo.py FULL)
 process_test("real: TLS is turned on and off under load and no call fails"

@@ -139,8 +139,27 @@ def dead_drain(site):
 
 
 def previous(site):
-    """A cluster that the last release left with one copy of each key."""
+    """Nodes of two releases vote together, and admit a node of each."""
     old, new = previous_release.binaries(), site.binaries
+    site.binaries = old
+    site.found("a", "b")
+    site.write_keys("a", "v")
+    site.run("a", ON)
+    site.binaries = new
+    site.kill("a")
+    site.start("a")
+    for members, machine, seed, binaries in ((3, "c", "b", new),
+                                             (4, "d", "a", old)):
+        site.binaries = binaries
+        site.start(machine, site.join(seed))
+        site.soon(seed, "cluster status", f"with {members} members")
+        site.settle(seed)
+        site.require_keys(seed, "v", f"--r all {STRICT}")
+
+
+def before_votes(site):
+    """A cluster that 0.1.1 left with one copy of each key."""
+    old, new = previous_release.binaries("0.1.1"), site.binaries
     site.binaries = old
     site.start("a")
     site.grow("a", "b", "c")
@@ -169,4 +188,5 @@ def previous(site):
 
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, commands, lost_disks, undecided,
-                          package_settings, backups, dead_drain, previous))
+                          package_settings, backups, dead_drain, previous,
+                          before_votes))

@@ -15,6 +15,14 @@ released_program(5aa9710/program.cc dovetail_client)
 released_program(666189f/program.cc dovetail::client)
 released_program(666189f/edge_program.cc dovetail::edge)
 released_program(666189f/c_program.c dovetail::edge)
+released_program(de00d163/program.cc dovetail::edge)
+released_program(de00d163/c_program.c dovetail::c)
+# With a sanitizer, its runtime must be linked into the program itself.
+if(DOVETAIL_SANITIZE)
+  target_link_options(c_program_de00d163 PRIVATE -fsanitize=${DOVETAIL_SANITIZE})
+elseif(TARGET dovetail_python)
+  set(with_python --python ${CMAKE_BINARY_DIR}/python)
+endif()
 
 # Every released include path still compiles. tests/outside checks the same
 # against the installed headers.
@@ -36,7 +44,8 @@ add_dependencies(process_programs wire_words)
 process_test("released: data of earlier releases answers as it did"
              data_test.py --cmake ${CMAKE_COMMAND})
 process_test("released: programs and lines of earlier releases work"
-             calls_test.py --programs $<TARGET_FILE_DIR:program_5aa9710>)
+             calls_test.py --programs $<TARGET_FILE_DIR:program_5aa9710>
+             ${with_python})
 process_test("released: features wait for the end of an upgrade"
              upgrade_test.py)
 process_test("released: nodes of two releases agree on features"
@@ -44,6 +53,10 @@ process_test("released: nodes of two releases agree on features"
 process_test("released: a rolling upgrade and downgrade under load lose nothing"
              rolling_upgrade_test.py FULL)
 process_test("released: a full partition recovers by the upgrade alone"
-             worn_cluster_test.py FULL)
+             worn_cluster_test.py OLDER)
+process_test("released: nodes agree on features with 0.1.1"
+             upgrade_test.py OLDER --mixed --release 0.1.1)
+process_test("released: a rolling upgrade from 0.1.1 and back loses nothing"
+             rolling_upgrade_test.py OLDER --release 0.1.1)
 process_test("released: no command, flag, call or field is gone"
              words_test.py --wire $<TARGET_FILE:wire_words>)

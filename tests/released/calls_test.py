@@ -6,7 +6,8 @@
 Of each release a node gets all settings that there were (settings.toml), runs
 lines with every verb and field, answered as they were (operations.jsonl,
 results.jsonl), and serves the programs that use its client and edge libraries
-(*program.c*), compiled with today's headers.
+(*program.c*), compiled with today's headers. With --python, the directory that
+holds today's Python package, it also serves program.py.
 """
 
 import argparse
@@ -25,10 +26,23 @@ from releases import RELEASES, SETUP, report  # noqa: E402
 PROGRAM_SECONDS_MAX = 120
 
 
-def findings(binaries: str, programs: str, release: str) -> Iterator[str]:
+def programs(options: argparse.Namespace, release: str) -> Iterator[list[str]]:
+    written = os.path.join(HERE, release)
+    for source in sorted(glob.glob("*program.*", root_dir=written)):
+        name, extension = os.path.splitext(source)
+        if extension != ".py":
+            yield [os.path.join(options.programs, f"{name}_{release}")]
+        elif options.python:
+            yield ["env", f"PYTHONPATH={options.python}", sys.executable, "-B",
+                   os.path.join(written, source)]
+        else:
+            print(f"  {release}/{source} is left out: it needs --python")
+
+
+def findings(options: argparse.Namespace, release: str) -> Iterator[str]:
     written = os.path.join(HERE, release)
     with tempfile.TemporaryDirectory(prefix="dovetail-calls-") as directory:
-        with LoneNode(binaries, os.path.join(directory, "data"),
+        with LoneNode(options.bin, os.path.join(directory, "data"),
                       os.path.join(directory, "log"),
                       ["--config", os.path.join(written, "settings.toml")]
                       ) as node:
@@ -37,23 +51,23 @@ def findings(binaries: str, programs: str, release: str) -> Iterator[str]:
             yield from node.other_answers(
                 os.path.join(written, "operations.jsonl"),
                 os.path.join(written, "results.jsonl"))
-            for source in sorted(glob.glob("*program.c*", root_dir=written)):
-                program = f"{os.path.splitext(source)[0]}_{release}"
+            for program in programs(options, release):
                 done = subprocess.run(
-                    [os.path.join(programs, program), node.address, directory],
+                    [*program, node.address, directory],
                     stdin=subprocess.DEVNULL, capture_output=True, text=True,
                     check=False, timeout=PROGRAM_SECONDS_MAX)
                 if done.returncode != 0:
-                    yield f"{source}: {done.stderr}{done.stdout}"
+                    yield f"{program[-1]}: {done.stderr}{done.stdout}"
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     parser.add_argument("--bin", required=True)
     parser.add_argument("--programs", required=True)
+    parser.add_argument("--python")
     options = parser.parse_args()
     found = [f"{release}: {finding}" for release in RELEASES
-             for finding in findings(options.bin, options.programs, release)]
+             for finding in findings(options, release)]
     return report(found, f"{len(RELEASES)} releases")
 
 

@@ -11,6 +11,7 @@ that time brings everything to a new cluster.
 """
 
 import argparse
+import difflib
 import json
 import os
 import pathlib
@@ -27,7 +28,8 @@ from node import LoneNode  # noqa: E402
 from releases import RELEASES, SETUP, report  # noqa: E402
 
 COPIES = ("killed", "stopped")
-# Of the bucket that had properties.
+# Of the bucket that had properties, and the releases whose data has it.
+WITH_BUCKET = ("5aa9710", "666189f")
 BUCKET = "orders"
 PROPERTIES = {"w": "all", "durability": "fsync"}
 # What the token was read from.
@@ -35,12 +37,31 @@ SET = ("kept", "cart")
 
 
 def other_answers(node: LoneNode, release: str) -> Iterator[str]:
-    yield from node.other_answers(os.path.join(HERE, release, "read.jsonl"),
-                                  os.path.join(HERE, release, "expected.jsonl"))
+    folder = pathlib.Path(HERE, release)
+    if (folder / "read.jsonl").exists():
+        yield from node.other_answers(f"{folder}/read.jsonl",
+                                      f"{folder}/expected.jsonl")
+    else:
+        yield from other_cli_answers(node, folder)
     yield from other_redis_answers(node, release)
 
 
-def other_properties(node: LoneNode) -> Iterator[str]:
+def other_cli_answers(node: LoneNode, folder: pathlib.Path) -> Iterator[str]:
+    printed = ""
+    for command in (folder / "cli.txt").read_text("utf-8").splitlines():
+        done = node.run(*command.split())
+        printed += done.stdout
+        if done.returncode != 0:
+            yield f"{command}: {done.stderr}"
+    expected = (folder / "cli-expected.txt").read_text("utf-8")
+    for line in difflib.unified_diff(expected.split("\n"), printed.split("\n"),
+                                     "then", "now", n=0, lineterm=""):
+        yield line[:200]
+
+
+def other_properties(node: LoneNode, release: str) -> Iterator[str]:
+    if release not in WITH_BUCKET:
+        return
     described = node.run("--json", "bucket", "describe", BUCKET)
     properties = json.loads(described.stdout or "{}").get("properties")
     if properties != PROPERTIES:
@@ -93,9 +114,32 @@ def lost_client_state(node: LoneNode, _: str, directory: str) -> Iterator[str]:
             yield f"{' '.join(command)}: {done.stdout}{done.stderr}"
 
 
+def lost_edge_writes(node: LoneNode, _: str, directory: str) -> Iterator[str]:
+    """The edge that de00d163/README.md describes."""
+    edge = os.path.join(directory, "edge")
+    for command in (("open", edge, "--node", node.address), ("sync", edge)):
+        done = node.run("edge", *command)
+        if done.returncode != 0:
+            yield f"edge {command[0]}: {done.stdout}{done.stderr}"
+            return
+    for name, where in (("node", ()), ("edge", ("--edge", edge))):
+        done = node.run(*where, "counter", "read", "kept", "wide")
+        if done.stdout != "307\n":
+            yield f"the {name} counts {done.stdout}{done.stderr}"
+        done = node.run(*where, "document", "read", "kept", "doc-edited")
+        document = json.loads(done.stdout or "{}")
+        if (document.get("address", {}).get("city") != "Graz"
+                or document.get("tags") != ["a", "z", {"b": [1, 2]}]):
+            yield f"the {name} has the document {document} {done.stderr}"
+
+
 # By release: the archive that has its backup, and what its clients kept.
-BACKUP_IN = {"5aa9710": "backup", "666189f": "client-side"}
-CLIENT_CHECKS = {"5aa9710": lost_tokens, "666189f": lost_client_state}
+BACKUP_IN = {"5aa9710": "backup", "666189f": "client-side",
+             "de00d163": "client-side"}
+CLIENT_CHECKS = {"5aa9710": lost_tokens, "666189f": lost_client_state,
+                 "de00d163": lost_edge_writes}
+# A write that the data directories hold, and the backup does not.
+AFTER_BACKUP = {"de00d163": ("set", "add", "kept", "late", "x", "y")}
 
 
 def unpack(cmake: str, release: str, name: str, directory: str) -> None:
@@ -110,10 +154,10 @@ def check_copy(binaries: str, release: str, directory: str) -> Iterator[str]:
     data = os.path.join(directory, "data")
     with LoneNode(binaries, data, log) as node:
         yield from other_answers(node, release)
-        yield from other_properties(node)
+        yield from other_properties(node, release)
     with LoneNode(binaries, data, log) as node:
         yield from other_answers(node, release)
-        yield from other_properties(node)
+        yield from other_properties(node, release)
         yield from CLIENT_CHECKS[release](node, release, directory)
 
 
@@ -129,6 +173,8 @@ def check_backup(binaries: str, release: str, directory: str) -> Iterator[str]:
             done = node.run("backup", verb, os.path.join(directory, "backup"))
             if done.returncode != 0:
                 yield f"backup {verb}: {done.stdout}{done.stderr}"
+        if release in AFTER_BACKUP:
+            node.run(*AFTER_BACKUP[release]).check_returncode()
         yield from other_answers(node, release)
 
 

@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
 """Builds the programs of the previous release, once, and prints where they are.
 
-  python3 tests/released/previous_release.py
+  python3 tests/released/previous_release.py [--all]
+
+--all also builds the older releases that tests run.
 """
 
+import argparse
 import fcntl
 import os
 import shutil
@@ -12,18 +15,19 @@ import sys
 import tempfile
 from pathlib import Path
 
-COMMIT = "666189f"
+COMMITS = {"0.1.1": "666189f", "0.2.0": "de00d163"}
+PREVIOUS = "0.2.0"
 PROGRAMS = ("dovetaild", "dovetail")
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache",
              "dovetail")
 
 
-def build(target):
-    archive = subprocess.run(["git", "-C", ROOT, "archive", COMMIT],
+def build(commit, target):
+    archive = subprocess.run(["git", "-C", ROOT, "archive", commit],
                              capture_output=True, check=False)
     if archive.returncode != 0:
-        sys.exit(f"the upgrade tests need commit {COMMIT}; in a shallow clone, "
+        sys.exit(f"the upgrade tests need commit {commit}; in a shallow clone, "
                  "run `git fetch --unshallow`")
     with tempfile.TemporaryDirectory(dir=CACHE) as tree:
         subprocess.run(["tar", "-xC", tree], input=archive.stdout, check=True)
@@ -36,15 +40,28 @@ def build(target):
         shutil.move(f"{tree}/build/release/bin", target)
 
 
-def binaries():
-    target = CACHE / f"release-{COMMIT}"
+def binaries(release=PREVIOUS):
+    commit = COMMITS[release]
+    target = CACHE / f"release-{commit}"
     CACHE.mkdir(parents=True, exist_ok=True)
     with open(f"{target}.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not target.exists():
-            build(target)
+            build(commit, target)
     return str(target)
 
 
+def add_option(parser):
+    parser.add_argument("--release", choices=COMMITS, default=PREVIOUS,
+                        help="the release that the old nodes run")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
+    parser.add_argument("--all", action="store_true")
+    for release in COMMITS if parser.parse_args().all else [PREVIOUS]:
+        print(binaries(release))
+
+
 if __name__ == "__main__":
-    print(binaries())
+    main()

@@ -1,6 +1,6 @@
 """Which releases have to keep working, and how a test of that ends."""
 
-RELEASES = ("5aa9710", "666189f")
+RELEASES = ("5aa9710", "666189f", "de00d163")
 # What users of a release had to run before its operations worked.
 SETUP = {"666189f": ("cluster", "enable-redis")}
 

@@ -125,7 +125,8 @@ def roll(cluster, releases, writers, running):
 
 
 def play(options, directory):
-    old, new = previous_release.binaries(), os.path.abspath(options.bin)
+    old = previous_release.binaries(options.release)
+    new = os.path.abspath(options.bin)
     with (RedisCluster(old, directory, secured=True) as cluster,
           contextlib.chdir(directory),
           concurrent.futures.ThreadPoolExecutor(5) as pool):
@@ -148,4 +149,6 @@ def play(options, directory):
 
 
 if __name__ == "__main__":
-    sys.exit(harness.run("rolling-upgrade", harness.parser_of(__doc__), play))
+    parser = harness.parser_of(__doc__)
+    previous_release.add_option(parser)
+    sys.exit(harness.run("rolling-upgrade", parser, play))

@@ -3,7 +3,8 @@
 
   python3 tests/released/upgrade_test.py --bin build/dev/bin [--mixed]
 
---mixed runs the cases that need the programs of the previous release.
+--mixed runs the cases that need the programs of the previous release, or of
+the one that --release names.
 """
 
 import os
@@ -20,6 +21,8 @@ from data_test import unpack  # noqa: E402
 WRITES = ("string write b k v", "list push-back b k v", "zset add b k m 1",
           "hll add b k v")
 FINISH = "cluster upgrade finish"
+# A default feature that the previous release lacks.
+NEWEST_FEATURE = "quotas"
 
 
 def expect(cluster, node, command, text=""):
@@ -36,6 +39,12 @@ def expect_types(cluster, enabled):
     for node in cluster.nodes:
         for write in WRITES:
             expect(cluster, node, write, "" if enabled else FINISH)
+
+
+def expect_newest_feature(cluster, among):
+    harness.wait_until(lambda: all(
+        NEWEST_FEATURE in cluster.view(node)[among] for node in cluster.nodes),
+        f"{NEWEST_FEATURE} among the {among}")
 
 
 def wait_linked(cluster):
@@ -60,6 +69,7 @@ def new_cluster(options, directory):
     with Cluster(options.bin, directory) as cluster:
         a, b, c = cluster.nodes
         expect_types(cluster, True)
+        expect_newest_feature(cluster, "features")
         harness.require(not cluster.view(a)["redis"], "Redis is opt-in")
         cluster.join("d")
         restart(cluster, b, wipe=True)
@@ -101,7 +111,8 @@ def rolling_upgrade(options, directory):
         expect(cluster, a, FINISH, "node c runs an earlier release")
         restart(cluster, c)
         wait_linked(cluster)
-        expect_types(cluster, False)
+        expect_types(cluster, options.release != "0.1.1")
+        expect_newest_feature(cluster, "pending_features")
         expect(cluster, a, "grant client/web read b")
         expect(cluster, a, "cluster enable-redis")
         for binaries in (options.old, options.bin):
@@ -109,6 +120,7 @@ def rolling_upgrade(options, directory):
                 restart(cluster, node, binaries)
                 expect(cluster, node, "set read b s --r all", "{x}")
         expect(cluster, a, FINISH)
+        expect_newest_feature(cluster, "features")
         restart(cluster, c, options.old, wipe=True)
         harness.wait_until(lambda: "earlier release" in c.log_tail(), "refusal")
 
@@ -140,7 +152,7 @@ def wiped_founder_among_old_nodes(options, directory):
 def test(options, directory):
     cases = [new_cluster, grown_from_released_node]
     if options.mixed:
-        options.old = previous_release.binaries()
+        options.old = previous_release.binaries(options.release)
         cases = [rolling_upgrade, old_node_in_new_cluster,
                  wiped_founder_among_old_nodes]
     for case in cases:
@@ -153,4 +165,5 @@ def test(options, directory):
 if __name__ == "__main__":
     parser = harness.parser_of(__doc__)
     parser.add_argument("--mixed", action="store_true")
+    previous_release.add_option(parser)
     sys.exit(harness.run("upgrade", parser, test, "features are as expected"))

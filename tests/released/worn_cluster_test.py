@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A partition filled by the previous release recovers by the upgrade alone.
+"""A partition filled by release 0.1.1 recovers by the upgrade alone.
 
   python3 tests/released/worn_cluster_test.py --bin build/dev/bin
 
@@ -71,7 +71,7 @@ def send_again(fleet):
 
 
 def test(options, directory):
-    old = previous_release.binaries()
+    old = previous_release.binaries("0.1.1")
     os.mkdir(f"{directory}/worn")
     fleet = Fleet(Cluster(old, f"{directory}/worn", secured=False))
     fleet.binaries = os.path.abspath(options.bin)
