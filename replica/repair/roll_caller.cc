@@ -6,15 +6,8 @@
 #include <vector>
 
 #include "crdt/hooks.h"
-#include "replica/store/keys.h"
 
 namespace dovetail::replica {
-namespace {
-
-// One writes for all.
-constexpr uint32_t kShardOfMembers = 0;
-
-}  // namespace
 
 bool RollCaller::IsAlone() const {
   return core_.placement.members().size() == 1 && core_.peers_up.empty();
@@ -56,31 +49,11 @@ std::optional<Processes> RollCaller::Present() const {
 absl::Status RollCaller::LoadMembers() {
   DOVETAIL_ASSIGN_OR_RETURN(const std::vector<crdt::ActorId> own,
                             RecordedActors(core_.storage));
-  DOVETAIL_RETURN_IF_ERROR(core_.storage.Scan(
-      Family::kMeta, MemberActorPrefix(), RangeEnd(MemberActorPrefix()),
-      [&](absl::string_view key, absl::string_view) {
-        of_members_.insert(ActorOfMemberKey(key));
-        return true;
-      }));
   of_members_.insert(own.begin(), own.end());
   return absl::OkStatus();
 }
 
-// A node that has gone from the ring, or has lost its disk, cannot say any more
-// whose its processes were.
-void RollCaller::OnLinks() {
-  for (const auto& [node, process] : core_.peers_up) {
-    if (core_.placement.Find(node) == nullptr ||
-        !of_members_.insert(process).second ||
-        core_.identity.shard != kShardOfMembers) {
-      continue;
-    }
-    core_.rows.PutOther(Family::kMeta, MemberActorKey(process), "");
-  }
-}
-
 void RollCaller::OnPeerUp(NodeId peer) {
-  OnLinks();
   if (DOVETAIL_MUTANT("roll: a process that returns stays terminated")) return;
   // A former member may have been isolated rather than stopped.
   for (const auto& partition : core_.partitions)
@@ -180,7 +153,6 @@ void RollCaller::OnPlacement() {
   for (const auto& partition : core_.partitions) {
     partition->entries().over.clear();
   }
-  OnLinks();
 }
 
 }  // namespace dovetail::replica

@@ -1,7 +1,7 @@
 // Calls rolls (roll_call.h), and answers those of others: the shard's part in
 // finding out which processes are over.
 //
-//   OnPeerUp    remembers whose processes are members'
+//   OnPeerUp    a process that connects is not over
 //   Round       once a second: asks again who has not answered
 //   Call        begins one for a partition, if every member is in reach and
 //               knows the question
@@ -49,8 +49,6 @@ class RollCaller {
   bool IsStranger(PartitionId partition, crdt::ActorId process) const;
 
  private:
-  // Somebody else can be reached, or is a member.
-  void OnLinks();
   // All members, if they are in reach and can be asked.
   std::optional<Processes> Present() const;
   absl::Status LoadMembers();
@@ -61,7 +59,8 @@ class RollCaller {
   std::map<PartitionId, RollCall> calls_;
   uint64_t last_call_ = 0;
   std::map<PartitionId, std::set<crdt::ActorId>> strangers_;
-  // Processes that are or were members', this node's own among them.
+  // The processes that have run on this disk. Only its own disk proves that a
+  // process has ended: a former member may be cut off and still incrementing.
   std::set<crdt::ActorId> of_members_;
   bool members_loaded_ = false;
 };

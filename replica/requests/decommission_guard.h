@@ -1,10 +1,10 @@
 // Protects the increments of a node that keeps running after it has left the
 // ring.
 //
-// Members consider the process of a former member terminated once none of them
-// is linked to it (roll_call.h). They then remove its reset counter entries,
-// and drop whatever it adds to those. So a former member starts new entries,
-// and adds to none while it cannot reach an owner.
+// Members that run 0.2.0 or earlier consider the process of a former member
+// terminated once none of them is linked to it (roll_call.h). They then remove
+// its reset counter entries, and drop whatever it adds to those. So a former
+// member starts new entries, and adds to none while it cannot reach an owner.
 #ifndef DOVETAIL_REPLICA_REQUESTS_DECOMMISSION_GUARD_H_
 #define DOVETAIL_REPLICA_REQUESTS_DECOMMISSION_GUARD_H_
 

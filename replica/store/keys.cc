@@ -452,19 +452,6 @@ std::string ActorKey(uint32_t ordinal) {
   return key;
 }
 
-std::string MemberActorPrefix() { return "nm"; }
-
-std::string MemberActorKey(crdt::ActorId actor) {
-  std::string key = MemberActorPrefix();
-  AppendBigEndian(key, crdt::ActorBits(actor), 8);
-  return key;
-}
-
-crdt::ActorId ActorOfMemberKey(absl::string_view key) {
-  return crdt::ActorId{
-      ReadBigEndian(key.substr(MemberActorPrefix().size(), 8))};
-}
-
 std::string ClockPrefix() { return "nh"; }
 
 std::string ClockKey(uint32_t shard) {

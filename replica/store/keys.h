@@ -152,11 +152,6 @@ struct ParsedPieceKey {
 absl::StatusOr<ParsedPieceKey> ParsePieceKey(absl::string_view key);
 std::string ActorKey(uint32_t ordinal);
 std::string ActorPrefix();
-// Processes of other members (roll_caller.h).
-std::string MemberActorKey(crdt::ActorId actor);
-std::string MemberActorPrefix();
-// Requires: a key with that prefix.
-crdt::ActorId ActorOfMemberKey(absl::string_view key);
 std::string ClockKey(uint32_t shard);
 std::string ClockPrefix();
 std::string ScrubPositionKey(uint32_t shard);

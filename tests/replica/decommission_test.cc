@@ -32,9 +32,15 @@ Placement RingOfFirst(uint32_t nodes, uint64_t epoch) {
 }
 
 // C has added to "c", and was then isolated and removed, which it does not know
-// yet. The members have reset the counter and retired C's entry.
+// yet. The members have reset the counter and retired C's entry, as they do
+// if one of them runs 0.2.0 and so vouches for the end of C's process.
 struct RemovedNode {
   RemovedNode() {
+    cluster.Crash(kA);
+    REQUIRE(RecordActor(*std::make_unique<sim::SimStorage>(cluster.disk(kA)),
+                        cluster.actor(kC))
+                .ok());
+    REQUIRE(cluster.Start(kA).ok());
     cluster.Enable({Feature::kStrings, Feature::kLists});
     Do(cluster, kC, Count("c", 5));
     cluster.DeliverAll();
@@ -127,6 +133,24 @@ TEST_CASE_FIXTURE(RemovedNode, "Decommission: a pending increment fails") {
   REQUIRE(reply.has_value());
   CHECK(absl::StrContains(reply->body.status().message(), "has been removed"));
   CHECK(MayHaveTakenEffect(reply->body.status()));
+}
+
+TEST_CASE(
+    "Decommission: a node that is removed while cut off loses no increment") {
+  Cluster cluster(3);
+  Do(cluster, kC, Count("c", 5));
+  Live(cluster, 3);
+  CutOff(cluster, kC);
+  cluster.Announce(RingOfFirst(2, 2));
+  cluster.Tell(kA);
+  cluster.Tell(kB);
+  Do(cluster, kA, kReset);
+  Live(cluster, 60, Without(kC));
+  Do(cluster, kC, Count("c", 2));
+  Join(cluster, kC);
+  cluster.Tell(kC);
+  Live(cluster, 30);
+  CHECK(cluster.Show(kA, Type::kCounter, "c") == "2");
 }
 
 }  // namespace
