@@ -8,6 +8,7 @@
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
@@ -21,7 +22,12 @@ uint32_t CoresOfMachine() {
   uint32_t cores = ::sched_getaffinity(0, sizeof allowed, &allowed) == 0
                        ? static_cast<uint32_t>(CPU_COUNT(&allowed))
                        : std::thread::hardware_concurrency();
-  for (const std::string& text : ReadOfCgroups("cpu.max")) {
+  std::vector<std::string> limits = ReadOfCgroups("cpu.max");
+  const auto quotas = ReadOfCgroups("cpu.cfs_quota_us", "cpu");
+  const auto periods = ReadOfCgroups("cpu.cfs_period_us", "cpu");
+  for (size_t i = 0; i < std::min(quotas.size(), periods.size()); ++i)
+    limits.push_back(quotas[i] + " " + periods[i]);
+  for (const std::string& text : limits) {
     cores = std::min(cores, CoresOfQuota(text).value_or(cores));
   }
   return cores;

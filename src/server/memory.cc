@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/numbers.h"
@@ -45,6 +46,9 @@ uint64_t Resident() {
 uint64_t CgroupLimit() {
   uint64_t least = 0;
   std::vector<std::string> limits = ReadOfCgroups("memory.max");
+  // Above this one, the kernel throttles the process without end.
+  for (std::string& text : ReadOfCgroups("memory.high"))
+    limits.push_back(std::move(text));
   if (limits.empty()) limits = ReadOfCgroups("memory.limit_in_bytes", "memory");
   for (const std::string& text : limits) {
     uint64_t bytes = 0;  // "max" is no number
