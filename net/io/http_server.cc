@@ -1,5 +1,6 @@
 #include "net/io/http_server.h"
 
+#include <algorithm>
 #include <array>
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -14,6 +15,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 #include "net/io/channel.h"
 #include "net/io/entrance.h"
@@ -36,6 +38,20 @@ constexpr std::pair<const char*, const char*> kSecurityHeaders[] = {
     {"X-Content-Type-Options", "nosniff"},
     {"Referrer-Policy", "no-referrer"},
     {"Cache-Control", "no-store"}};
+
+// Reduces an absolute target to its path and query. Returns its host, which
+// takes the place of the Host header (RFC 9112, 3.2.2); empty for other
+// targets.
+std::string TakeAuthority(std::string& target) {
+  if (!absl::StartsWithIgnoreCase(target, "http://") &&
+      !absl::StartsWithIgnoreCase(target, "https://"))
+    return "";
+  target.erase(0, target.find('/') + 2);
+  std::string authority = target.substr(0, target.find_first_of("/?"));
+  target.erase(0, authority.size());
+  if (!target.starts_with('/')) target.insert(0, 1, '/');
+  return authority;
+}
 
 }  // namespace
 
@@ -129,9 +145,10 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     has_asked_ = IsAdmitted();
     if (!server_->handler_) return;
     const auto& request = parser_.get();
-    if (request.method() != http::verb::get) {
-      response_.set(http::field::allow, "GET");
-      return Answer({405, "this port accepts only GET\n"});
+    if (request.method() != http::verb::get &&
+        request.method() != http::verb::head) {
+      response_.set(http::field::allow, "GET, HEAD");
+      return Answer({405, "this port accepts only GET and HEAD\n"});
     }
     handler_timer_.expires_after(
         absl::ToChronoNanoseconds(server_->options_.collect_timeout));
@@ -140,12 +157,15 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
           if (error) return;
           self->Answer({503, "the node is too busy to respond\n"});
         });
+    std::string path_and_query(request.target());
+    const std::string authority = TakeAuthority(path_and_query);
     const std::pair<std::string, std::string> target =
-        absl::StrSplit(std::string(request.target()), absl::MaxSplits('?', 1));
+        absl::StrSplit(path_and_query, absl::MaxSplits('?', 1));
     HttpRequest parsed{target.first, target.second, {}, channel_, IsAdmitted()};
     for (const auto& header : request)
       parsed.headers[absl::AsciiStrToLower(std::string(header.name_string()))] =
           std::string(header.value());
+    if (!authority.empty()) parsed.headers["host"] = authority;
     // The handler must not keep the connection.
     server_->handler_(parsed, [weak = weak_from_this()](HttpResponse response) {
       if (const auto self = weak.lock()) self->Answer(std::move(response));
@@ -171,7 +191,11 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     response_.body() = std::move(response.body);
     response_.prepare_payload();
     std::ostringstream text;
-    text << response_;
+    if (parser_.get().method() == http::verb::head) {
+      text << response_.base();
+    } else {
+      text << response_;
+    }
     answer_ = std::move(text).str();
     SetIoDeadline();
     channel_.Write(asio::buffer(answer_),
