@@ -78,12 +78,13 @@ absl::StatusOr<Storage::Values> RocksReader::MultiGet(
   database_.db.MultiGet(options_, database_.handle(family), slices.size(),
                         slices.data(), found.data(), statuses.data());
   for (size_t i = 0; i < slices.size(); ++i) {
-    const size_t at = positions[i];
     if (statuses[i].ok()) {
-      values[at] = found[i].ToString();
+      values[positions[i]] = found[i].ToString();
     } else if (!statuses[i].IsNotFound()) {
-      // One error can fail the whole batch; Get attributes it to its key.
-      DOVETAIL_ASSIGN_OR_RETURN(values[at], Get(family, keys[at]));
+      // After any error, RocksDB before 9.2 can return a blob's reference as
+      // the value of another key (its pull request 12597). Get also attributes
+      // the error to its key.
+      return ForwardingStorage::MultiGet(family, keys);
     }
   }
   return values;
