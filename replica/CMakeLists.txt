@@ -113,6 +113,7 @@ add_library(dovetail_replica STATIC
   partition/range_progress.cc
   partition/range_question.cc
   partition/session_shares.cc
+  partition/token_shares.cc
   partition/stored_order.cc
   protocol/range_message.cc
   repair/filling.cc

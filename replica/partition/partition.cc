@@ -362,12 +362,13 @@ absl::StatusOr<MutateOutcome> Partition::Mutate(
   for (const crdt::Operation& time : times) {
     DOVETAIL_RETURN_IF_ERROR(builder.Add(time).status());
   }
-  return ApplyMinted(operations, builder.Finish(), std::move(outcome));
+  return ApplyMinted(operations, builder.Finish(), std::move(outcome), author);
 }
 
 absl::StatusOr<MutateOutcome> Partition::ApplyMinted(
     absl::Span<const crdt::Operation> operations,
-    const std::optional<crdt::Delta>& delta, MutateOutcome outcome) {
+    const std::optional<crdt::Delta>& delta, MutateOutcome outcome,
+    AuthorId author) {
   if (!delta) return outcome;
   std::string encoded = delta->Encode();
   if (encoded.size() > crdt::kDeltaBytesMax) {
@@ -375,9 +376,9 @@ absl::StatusOr<MutateOutcome> Partition::ApplyMinted(
         "the operation writes ", encoded.size(), " bytes; the limit is ",
         crdt::kDeltaBytesMax, " (kDeltaBytesMax)"));
   }
-  DOVETAIL_RETURN_IF_ERROR(CheckTokenRoom(operations, *delta));
   if (std::ranges::any_of(operations, MayLeaveUnseen)) {
     DOVETAIL_RETURN_IF_ERROR(CheckLeafRoom(*delta));
+    DOVETAIL_RETURN_IF_ERROR(CheckTokenRoom(operations, *delta, author));
   }
   DOVETAIL_CHECK(delta->events.first == next_counter_);
   next_counter_ += delta->events.count;

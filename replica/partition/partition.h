@@ -238,7 +238,8 @@ class Partition {
   // node, and says so in `outcome`.
   absl::StatusOr<MutateOutcome> ApplyMinted(
       absl::Span<const crdt::Operation> operations,
-      const std::optional<crdt::Delta>& delta, MutateOutcome outcome);
+      const std::optional<crdt::Delta>& delta, MutateOutcome outcome,
+      AuthorId author = AuthorId::kTrusted);
   // Returns whether there is one.
   absl::StatusOr<bool> LoadCheckpoint();
   absl::Status LoadContext();
@@ -258,7 +259,7 @@ class Partition {
   }
   absl::Status CheckContextRoom(AuthorId author, crdt::ActorId writer) const;
   absl::Status CheckTokenRoom(absl::Span<const crdt::Operation> operations,
-                              const crdt::Delta& delta) const;
+                              const crdt::Delta& delta, AuthorId author);
   // A duplicate must be the delta that was applied, not another one under the
   // same dots.
   absl::Status CheckDuplicate(const crdt::DotRun& events,

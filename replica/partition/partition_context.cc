@@ -55,6 +55,7 @@ void PartitionContext::AdoptFold(const Fold& fold) {
 }
 
 void PartitionContext::EventsHaveCome(const crdt::DotRun& events) {
+  if (!bytes_.shares.empty()) bytes_.shares.Release(id_, events);
   if (!alive_.empty() && alive_.IntersectsRun(events)) {
     alive_.EraseRun(events);
     alive_changed_ = true;
@@ -150,6 +151,7 @@ void PartitionContext::Flush() {
 void PartitionContext::Forget() {
   ++leaps_;
   context_ = {};
+  bytes_.shares.ReleaseAll(id_);
   folds_.Forget();
   Count();
   alive_ = seals_ = {};

@@ -16,6 +16,7 @@
 #include "crdt/event_set.h"
 #include "replica/ids.h"
 #include "replica/partition/coverage.h"
+#include "replica/partition/token_shares.h"
 #include "replica/store/row_store.h"
 #include "replica/store/storage.h"
 
@@ -24,6 +25,7 @@ namespace dovetail::replica {
 // The memory that X takes in all partitions of a shard, about.
 struct SupersededBytes {
   size_t total = 0;
+  TokenShares shares;
 };
 
 class PartitionContext {
@@ -53,8 +55,9 @@ class PartitionContext {
   // All events that these stand for are in E (replica/seal.h).
   const crdt::EventSet& seals() const { return seals_; }
   // What a pair of X takes beside the name of its leaf.
-  static constexpr size_t kPairBytes = 150;
+  static constexpr size_t kPairBytes = TokenShares::kPairBytes;
   size_t bytes_in_shard() const { return bytes_.total; }
+  TokenShares& token_shares() { return bytes_.shares; }
   // How often E has changed by more than the events of one delta.
   uint64_t leaps() const { return leaps_; }
   bool empty() const {

@@ -56,7 +56,7 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
     }
   } else {
     DOVETAIL_RETURN_IF_ERROR(CheckOnce(*built.delta));
-    DOVETAIL_RETURN_IF_ERROR(CheckTokenRoom(operations, *built.delta));
+    DOVETAIL_RETURN_IF_ERROR(CheckTokenRoom(operations, *built.delta, author));
     // What is here is no business of the client's delta.
     DOVETAIL_ASSIGN_OR_RETURN(const Expired expired,
                               ExpiredIn(operations, clock));
@@ -160,8 +160,8 @@ absl::Status Partition::CheckContextRoom(AuthorId author,
 // names what never does would fill this replica, so there is an end to it; what
 // is here already can be removed all the same.
 absl::Status Partition::CheckTokenRoom(
-    absl::Span<const crdt::Operation> operations,
-    const crdt::Delta& delta) const {
+    absl::Span<const crdt::Operation> operations, const crdt::Delta& delta,
+    AuthorId author) {
   if (std::none_of(operations.begin(), operations.end(),
                    [](const auto& it) { return it.observed.has_value(); }) ||
       DOVETAIL_MUTANT("token: may name any number of events to come")) {
@@ -171,6 +171,7 @@ absl::Status Partition::CheckTokenRoom(
   bool names_fold = false;
   size_t dots = superseded.size();
   size_t bytes = superseded.leaf_bytes();
+  std::vector<TokenShares::Pair> added;
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
     std::string row_key;
     const auto count = [&](crdt::Dot dot) {
@@ -182,6 +183,8 @@ absl::Status Partition::CheckTokenRoom(
       if (superseded.Contains(row_key, dot)) return;
       ++dots;
       bytes += row_key.size();
+      if (bytes <= options_.superseded_bytes_max)
+        added.push_back({dot, row_key});
     };
     for (const auto& [dot, payload] : leaf.store.entries()) count(dot);
     for (const crdt::Dot dot : leaf.superseded) count(dot);
@@ -197,7 +200,17 @@ absl::Status Partition::CheckTokenRoom(
   if (dots <= options_.superseded_dots_max &&
       bytes <= options_.superseded_bytes_max &&
       in_shard <= options_.superseded_shard_bytes_max) {
-    return absl::OkStatus();
+    const TokenShares::Room left{
+        {options_.superseded_dots_max - superseded.size(),
+         options_.superseded_bytes_max - superseded.leaf_bytes()},
+        options_.superseded_shard_bytes_max - known_.bytes_in_shard()};
+    if (known_.token_shares().TryCharge(author, id_, added, left))
+      return absl::OkStatus();
+    return absl::UnavailableError(
+        absl::StrCat("the token references ", more,
+                     " events that have not reached this node yet, which "
+                     "exceeds this identity's share of superseded_dots_max. "
+                     "Try another node, or try again later"));
   }
   DOVETAIL_MARK("token: no room for events that have not come here");
   return absl::UnavailableError(absl::StrCat(

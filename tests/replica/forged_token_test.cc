@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/path.h"
 #include "doctest/doctest.h"
+#include "replica/partition/token_shares.h"
 #include "tests/replica/cluster.h"
 
 namespace dovetail::replica {
@@ -153,6 +154,46 @@ TEST_CASE(
     CHECK_FALSE(reply->body.ok());
     DropAll(cluster);
   }
+}
+
+TEST_CASE("Forged token: one identity leaves room for the tokens of others") {
+  ShardOptions options;
+  uint32_t partitions = 1;
+  SUBCASE("dots of a partition") { options.superseded_dots_max = 100; }
+  SUBCASE("bytes of a partition") { options.superseded_bytes_max = 2'000; }
+  SUBCASE("bytes of a shard") {
+    options.superseded_shard_bytes_max = 20'000;
+    partitions = 64;
+  }
+  Cluster cluster(3, partitions, options);
+  uint64_t next = 0;
+  const auto remove = [&](uint32_t node, AuthorId author) {
+    ++next;
+    WriteRequest write{{DeleteOf(absl::StrCat(next), {{kNobody, next}})}};
+    write.author = author;
+    const RequestId id = cluster.Submit(node, write, Cluster::W(3));
+    cluster.DeliverAll();
+    return cluster.Take(id).value().body.status();
+  };
+  absl::Status last;
+  for (uint32_t i = 0; i < 300; ++i) last = remove(i % 3, AuthorId{7});
+  CHECK(absl::IsUnavailable(last));
+  for (uint32_t node = 0; node < 3; ++node)
+    CHECK(remove(node, AuthorId{9}).ok());
+}
+
+TEST_CASE("Forged token: a share is returned when its events arrive") {
+  TokenShares shares;
+  const auto charge = [&](uint64_t counter) {
+    return shares.TryCharge(AuthorId{7}, {}, {{{kNobody, counter}, "k"}},
+                            {{kTokenShare, 1000}, 10'000});
+  };
+  CHECK(charge(1));
+  CHECK(charge(1));
+  CHECK_FALSE(charge(2));
+  shares.Release({}, {kNobody, 1, 1});
+  CHECK(shares.empty());
+  CHECK(charge(2));
 }
 
 }  // namespace
