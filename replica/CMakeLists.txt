@@ -4,6 +4,7 @@ add_library(dovetail_replica_common STATIC
   bucket_properties.cc
   features.cc
   fold.cc
+  copies.cc
   hash.cc
   maybe.cc
   offline_info.cc
@@ -141,6 +142,7 @@ add_library(dovetail_replica STATIC
   repair/sync.cc
   repair/sync_lag.cc
   requests/bucket_defaults.cc
+  requests/removals.cc
   requests/decommission_guard.cc
   requests/deferred_acks.cc
   requests/follow_page.cc
@@ -170,6 +172,8 @@ add_library(dovetail_replica STATIC
   shard/dry_run.cc
   shard/prefetch_planner.cc
   shard/shard.cc
+  shard/disk_room.cc
+  shard/shard_core.cc
   shard/shard_inspect.cc
   shard/shard_quick.cc
   shard/shard_turn.cc
@@ -177,6 +181,7 @@ add_library(dovetail_replica STATIC
   store/key_ranges.cc
   store/keys.cc
   store/log_entry.cc
+  store/bucket_size.cc
   store/row_store.cc
   store/subscribed_index.cc
 )
@@ -229,6 +234,8 @@ add_library(dovetail_replica_rocks STATIC
   store/rocks_stand_ins.cc
   store/rocks_storage.cc
   store/rocks_tables.cc
+  store/rocks_reclaimer.cc
+  store/rocks_space.cc
   store/rocks_tombstones.cc
   store/rocks_type_filter.cc
 )

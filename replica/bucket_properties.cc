@@ -62,6 +62,8 @@ bool IsSetting(BucketProperty property, uint64_t value) {
       return value <= crdt::kValueBytesMax;
     case BucketProperty::kTtl:
       return value <= kBucketTtlMsMax;
+    case BucketProperty::kQuota:
+      return true;
   }
   return false;
 }
@@ -94,6 +96,9 @@ BucketProperties PropertiesOf(const BucketSettings& settings) {
       case BucketProperty::kTtl:
         properties.ttl_ms = value;
         break;
+      case BucketProperty::kQuota:
+        properties.quota_bytes = value;
+        break;
     }
   }
   return properties;
@@ -115,6 +120,7 @@ BucketSettings SettingsOf(const BucketProperties& properties) {
       static_cast<uint64_t>(absl::ToInt64Milliseconds(properties.timeout)));
   set(BucketProperty::kValueBytesMax, properties.value_bytes_max);
   set(BucketProperty::kTtl, properties.ttl_ms);
+  set(BucketProperty::kQuota, properties.quota_bytes);
   return settings;
 }
 
@@ -155,6 +161,8 @@ absl::Status CheckSettings(const BucketSettings& settings,
         break;
       case BucketProperty::kTtl:
         if (!fits) return refuse("ttl", "at most 1000 years");
+        break;
+      case BucketProperty::kQuota:
         break;
       default:
         return absl::InvalidArgumentError(absl::StrCat(

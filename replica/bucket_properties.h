@@ -42,6 +42,11 @@ struct BucketProperties {
   // How long objects live that a write begins without saying so, in
   // milliseconds; 0: for ever.
   uint64_t ttl_ms = 0;
+  // A soft limit on BucketSize::bytes; 0: none.
+  uint64_t quota_bytes = 0;
+  // Not a setting: a node sets it for its shards while the bucket exceeds its
+  // quota.
+  bool over_quota = false;
   friend bool operator==(const BucketProperties&,
                          const BucketProperties&) = default;
 };
@@ -55,8 +60,9 @@ enum class BucketProperty : uint8_t {
   kTimeout = 5,
   kValueBytesMax = 6,
   kTtl = 7,
+  kQuota = 8,
 };
-inline constexpr uint8_t kBucketPropertyLast = 7;
+inline constexpr uint8_t kBucketPropertyLast = 8;
 
 // Some of the properties, each as one number; 0 is "nothing said".
 //   levels      kind + 256 * count      quorums   the enum

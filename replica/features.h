@@ -38,6 +38,8 @@ enum class Feature : uint8_t {
   kFolds = 20,            // fold.h, FoldMessage, version 2 of `follow`
   kWideCounters = 21,     // crdt/wide_leaf.h, ReadQuery::entries_from
   kCheckBytes = 22,       // object_codec.h
+  kCopyReports = 23,      // net::HealthReport::safety
+  kQuotas = 24,           // BucketProperty::kQuota
 };
 
 enum class Activation : uint8_t {
@@ -78,6 +80,8 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kFolds, "folds", Activation::kByDefault},
     {Feature::kWideCounters, "wide-counters", Activation::kByDefault},
     {Feature::kCheckBytes, "check-bytes", Activation::kByDefault},
+    {Feature::kCopyReports, "copy-reports", Activation::kPerLink},
+    {Feature::kQuotas, "quotas", Activation::kByDefault},
 };
 
 class FeatureSet {

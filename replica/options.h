@@ -16,6 +16,9 @@ struct ShardOptions {
   // meets every acknowledged write.
   uint32_t read_default = 0;
   uint32_t write_default = 0;
+  // Clients get local_quorum instead of those.
+  bool local_reads = false;
+  bool local_writes = false;
 
   // Of requests that do not say; never kDefault. Sloppy: writes go on while
   // owners are unreachable, which is what the store is for.

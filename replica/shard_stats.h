@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "absl/time/time.h"
 #include "replica/ids.h"
@@ -88,6 +89,8 @@ struct ShardStats {
   uint64_t folded_intervals = 0;  // in the fold tables of all partitions, now
   // Quorum reads that joined a wide leaf entry by entry.
   uint64_t windowed_reads = 0;
+  // Progress of incomplete partitions other than by hash-tree repair.
+  uint64_t bootstrap_steps = 0;
 };
 
 // A partition that this node owns and does not yet have all of.
@@ -111,6 +114,39 @@ struct TransferProgress {
   std::optional<absl::Duration> left;
   friend bool operator==(const TransferProgress&,
                          const TransferProgress&) = default;
+};
+
+// The last compaction that an operator requested.
+struct CompactionProgress {
+  bool running = false;
+  std::string step = {};  // while it runs, for people
+  // The rest is set when it ends.
+  uint64_t bytes_before = 0;
+  uint64_t bytes_after = 0;
+  std::string error = {};
+};
+
+// The approximate size of a bucket in some of the partitions.
+struct BucketSize {
+  uint64_t objects = 0;
+  uint64_t bytes = 0;  // of rows with their keys, uncompressed
+  uint64_t partitions = 0;
+
+  void Add(const BucketSize& other) {
+    objects += other.objects;
+    bytes += other.bytes;
+    partitions += other.partitions;
+  }
+  // Of a sum over nodes: the size of one copy of all partitions.
+  BucketSize ScaledTo(uint32_t all) const {
+    if (partitions == 0) return {};
+    const auto scaled = [&](uint64_t n) {
+      return n / partitions * all +
+             (n % partitions * all + partitions / 2) / partitions;
+    };
+    return {scaled(objects), scaled(bytes), all};
+  }
+  friend bool operator==(const BucketSize&, const BucketSize&) = default;
 };
 
 }  // namespace dovetail::replica

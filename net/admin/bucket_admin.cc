@@ -39,7 +39,8 @@ absl::Status CheckEmpty(const absl::StatusOr<replica::ListReply>& page) {
   if (page->objects.empty()) return absl::OkStatus();
   // Which they are is for those who may list them.
   return absl::FailedPreconditionError(
-      "the bucket has objects; delete them first, or use keep_objects to "
+      "the bucket has objects; delete them first (`dovetail bucket clear`), or "
+      "use keep_objects to "
       "delete only the properties");
 }
 
@@ -80,6 +81,11 @@ absl::StatusOr<BucketPage> RunBucketRequest(replica::Cluster& cluster,
   } else {
     change = std::get<BucketChange>(request);
   }
+  if (change.settings.contains(replica::BucketProperty::kQuota) &&
+      !EnabledFeatures(cluster.config()).Has(replica::Feature::kQuotas))
+    return absl::FailedPreconditionError(
+        "quotas are not enabled yet; upgrade all nodes, then run `dovetail "
+        "cluster upgrade finish`");
   DOVETAIL_RETURN_IF_ERROR(cluster.ChangeBucket(change, wall_ms, now));
   return PageOfOne(cluster, change.bucket);
 }

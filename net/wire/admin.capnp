@@ -166,7 +166,7 @@ struct ClusterMember {
   health @19 :HealthReport;  # null: unreachable, or an earlier release
 }
 
-# Meanings of these two in net/health_report.h.
+# Meanings of these three in net/health_report.h.
 struct HealthReport {
   uptimeMs @0 :UInt64;
   stalledMs @1 :UInt64;
@@ -191,10 +191,33 @@ struct HealthReport {
   p99Us @20 :UInt64;
   unreachable @21 :List(UInt64);
   lagging @22 :List(Lag);
+  safety @23 :SafetyReport;  # null before release 0.3.0
 
   struct Lag {
     node @0 :UInt64;
     ms @1 :UInt64;
+  }
+}
+
+struct SafetyReport {
+  copies @0 :Data;
+  newDisk @1 :Bool;
+  transfersStalledMs @2 :UInt64;
+  identityLifetimeMs @3 :UInt64;
+  foreignCa @4 :Bool;
+  failureCode @5 :UInt8;
+  bucketsOverQuota @6 :UInt32;
+  untrusted @7 :List(UInt64);
+  duplicates @8 :List(Duplicate);
+  bucketSizes @9 :List(QuotaUse);
+
+  struct Duplicate {
+    node @0 :UInt64;
+    address @1 :Text;
+  }
+  struct QuotaUse {
+    bucketHash @0 :UInt64;
+    size @1 :BucketSize;
   }
 }
 
@@ -363,6 +386,7 @@ struct BucketSetting {
     timeoutMs @6 :UInt32;
     valueBytesMax @7 :UInt32;  # of one value or element; 0: no own limit
     ttlMs @8 :UInt64;  # of objects that a write begins; 0: for ever
+    quotaBytes @9 :UInt64;  # 0: none
   }
 }
 
@@ -422,4 +446,68 @@ struct Backup {
   path @0 :Text;  # on the machine of the node
   files @1 :UInt64;
   bytes @2 :UInt64;
+  copies @3 :Data;  # replica/copies.h; empty before release 0.3.0
+}
+
+# --- Maintenance: meanings in net/maintenance.h ------------------------------
+
+struct MaintenanceRequest {
+  union {
+    unknown @0 :Void;  # never valid
+    copies :group {
+      eventsFrom @1 :UInt32;
+      wanted @2 :List(PartitionEvents);
+    }
+    takeSnapshot @3 :Text;
+    readSnapshot :group {
+      id @4 :Text;
+      file @5 :Text;
+      offset @6 :UInt64;
+    }
+    releaseSnapshot @7 :Text;
+    noteBackup @8 :UInt64;
+    compact @9 :Bool;  # false: only report the progress
+    bucketSizes :group {
+      buckets @10 :List(Data);
+      ageMsMax @11 :UInt64;
+    }
+  }
+}
+
+struct MaintenanceReply {
+  error @0 :Error;
+  copies :group {
+    process @1 :UInt64;
+    epoch @2 :UInt64;
+    moving @3 :Bool;
+    states @4 :Data;
+    events @5 :List(PartitionEvents);
+    eventsEnd @6 :UInt32;
+  }
+  data @7 :Data;
+  dataHash @8 :UInt64;  # the low half of its XXH3-128
+  compaction :group {
+    running @9 :Bool;
+    step @10 :Text;
+    bytesBefore @11 :UInt64;
+    bytesAfter @12 :UInt64;
+    failure @13 :Text;
+  }
+  bucketSizes @14 :List(MeasuredBucket);
+
+  struct MeasuredBucket {
+    size @0 :BucketSize;  # null: not measured yet
+    fresh @1 :Bool;
+  }
+}
+
+struct PartitionEvents {
+  partition @0 :UInt16;
+  events @1 :Data;  # an event set, as in docs/formats.md
+}
+
+struct BucketSize {
+  objects @0 :UInt64;
+  bytes @1 :UInt64;
+  partitions @2 :UInt64;
 }

@@ -45,6 +45,8 @@ void EncodeSetting(BucketProperty property, uint64_t value,
       return out.setValueBytesMax(small);
     case BucketProperty::kTtl:
       return out.setTtlMs(value);
+    case BucketProperty::kQuota:
+      return out.setQuotaBytes(value);
   }
 }
 
@@ -80,6 +82,8 @@ absl::StatusOr<std::pair<BucketProperty, uint64_t>> DecodeSetting(
       return {{BucketProperty::kValueBytesMax, in.getValueBytesMax()}};
     case wire::BucketSetting::TTL_MS:
       return {{BucketProperty::kTtl, in.getTtlMs()}};
+    case wire::BucketSetting::QUOTA_BYTES:
+      return {{BucketProperty::kQuota, in.getQuotaBytes()}};
   }
   return absl::InvalidArgumentError(
       absl::StrCat("unknown bucket property ",

@@ -77,6 +77,29 @@ std::optional<AutopilotWait> FindSuspension(const ClusterSnapshot& cluster) {
   return FindOutage(cluster);
 }
 
+// Owners on new disks cannot make each other complete, so this wait never ends
+// by itself.
+std::optional<AutopilotWait> FindLostReplicas(const ClusterSnapshot& cluster) {
+  const absl::Status intact = CheckHalfIntact(cluster);
+  if (intact.ok()) return std::nullopt;
+  return AutopilotWait{"lost_replicas", std::string(intact.message())};
+}
+
+// A node that is cut off must not suggest overruling the others.
+std::string DescribeMinority(const ClusterSnapshot& cluster,
+                             const absl::Status& no_quorum) {
+  std::vector<NodeId> unreachable;
+  for (const auto& [id, node] : cluster.nodes) {
+    if (node.in_ring && !node.up_for) unreachable.push_back(id);
+  }
+  if (2 * unreachable.size() < cluster.ring.spec().members.size())
+    return std::string(no_quorum.message());
+  return absl::StrCat(
+      "this node reaches no majority, and may be the one that is cut off; "
+      "unreachable: ",
+      cluster.Names(unreachable));
+}
+
 class Surveyor {
  public:
   explicit Surveyor(const ClusterSnapshot& cluster)
@@ -106,7 +129,7 @@ AutopilotSurvey Surveyor::Run() && {
   };
   survey_.suspended = true;
   if (const absl::Status quorum = CheckVoteQuorum(cluster_); !quorum.ok()) {
-    Wait("minority", quorum.message());
+    Wait("minority", DescribeMinority(cluster_, quorum));
   } else if (!cluster_.config.ring->voted()) {
     // A lone node keeps its first ring, so that it can still join a cluster.
     if (cluster_.nodes.size() > 1) Offer({});
@@ -119,6 +142,7 @@ AutopilotSurvey Surveyor::Run() && {
     if (const absl::Status done = CheckRebalanced(cluster_, {});
         settings_.on && !done.ok())
       Wait("transfers", done.message());
+    if (auto lost = FindLostReplicas(cluster_)) survey_.wait = std::move(lost);
   }
   return std::move(survey_);
 }

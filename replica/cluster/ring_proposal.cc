@@ -1,5 +1,6 @@
 #include "replica/cluster/ring_proposal.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -15,20 +16,28 @@ namespace dovetail::replica {
 namespace {
 
 // Half in each region is also half of all.
-absl::Status CheckHalfDone(const ClusterSnapshot& cluster,
-                           PartitionId partition) {
-  std::map<absl::string_view, std::vector<NodeId>> incomplete;
-  for (const NodeId owner : cluster.ring.Owners(partition)) {
-    const NodeReport& node = cluster.nodes.at(owner);
-    if (!node.done) incomplete[node.member.region].push_back(owner);
-  }
-  for (const auto& [region, owners] : incomplete) {
-    if (2 * owners.size() <= cluster.ring.replicas(region)) continue;
-    return absl::FailedPreconditionError(
-        absl::StrCat("most replicas of partition ", Index(partition),
-                     " are incomplete or lost (", cluster.Names(owners),
-                     "); wait for them, or accept a possible loss with "
-                     "`dovetail cluster commit --force`"));
+absl::Status CheckHalf(const ClusterSnapshot& cluster,
+                       bool (*lacks)(const NodeReport&),
+                       absl::string_view problem, absl::string_view remedy) {
+  if (std::ranges::none_of(cluster.nodes, [&](const auto& entry) {
+        return entry.second.in_ring && lacks(entry.second);
+      }))
+    return absl::OkStatus();
+  for (uint32_t p = 0; p < cluster.ring.partitions(); ++p) {
+    std::map<absl::string_view, std::vector<NodeId>> lacking;
+    for (const NodeId owner :
+         cluster.ring.Owners(static_cast<PartitionId>(p))) {
+      const NodeReport& node = cluster.nodes.at(owner);
+      if (lacks(node)) lacking[node.member.region].push_back(owner);
+    }
+    for (const auto& [region, owners] : lacking) {
+      if (2 * owners.size() <= cluster.ring.replicas(region)) continue;
+      return absl::FailedPreconditionError(
+          absl::StrCat("most replicas of partition ", p, " are ", problem, " (",
+                       cluster.Names(owners), "); ", remedy,
+                       ", or accept a possible loss with `dovetail cluster "
+                       "commit --force`"));
+    }
   }
   return absl::OkStatus();
 }
@@ -67,11 +76,9 @@ absl::Status CheckVoteQuorum(const ClusterSnapshot& cluster) {
 absl::Status CheckRebalanced(const ClusterSnapshot& cluster,
                              const std::set<NodeId>& leaving) {
   std::vector<NodeId> awaited;
-  bool all_done = true;
   bool lost_disk = false;
   for (const auto& [id, node] : cluster.nodes) {
     if (!node.in_ring || node.done || node.member.weight == 0) continue;
-    all_done = false;
     lost_disk |= node.new_disk;
     if (!leaving.contains(id) && !node.new_disk) awaited.push_back(id);
   }
@@ -85,11 +92,15 @@ absl::Status CheckRebalanced(const ClusterSnapshot& cluster,
               "progress, `dovetail cluster commit --force` accepts the loss"
             : ""));
   }
-  for (uint32_t p = 0; !all_done && p < cluster.ring.partitions(); ++p) {
-    DOVETAIL_RETURN_IF_ERROR(
-        CheckHalfDone(cluster, static_cast<PartitionId>(p)));
-  }
-  return absl::OkStatus();
+  return CheckHalf(
+      cluster, [](const NodeReport& node) { return !node.done; },
+      "incomplete or lost", "wait for them");
+}
+
+absl::Status CheckHalfIntact(const ClusterSnapshot& cluster) {
+  return CheckHalf(
+      cluster, [](const NodeReport& node) { return node.new_disk; },
+      "on new disks", "put the old disks back");
 }
 
 absl::StatusOr<ClusterConfig> MakeProposal(const ClusterSnapshot& cluster,

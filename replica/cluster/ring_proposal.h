@@ -30,6 +30,11 @@ absl::Status CheckRebalanced(const ClusterSnapshot& cluster,
 absl::StatusOr<ClusterConfig> MakeProposal(const ClusterSnapshot& cluster,
                                            const Plan& plan, bool forced);
 
+// The part of CheckRebalanced that no transfer can satisfy: half of each
+// partition's owners have the disks that the ring names. Errors:
+// FailedPrecondition.
+absl::Status CheckHalfIntact(const ClusterSnapshot& cluster);
+
 }  // namespace dovetail::replica
 
 #endif  // DOVETAIL_REPLICA_CLUSTER_RING_PROPOSAL_H_

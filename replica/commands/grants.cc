@@ -134,7 +134,9 @@ bool Grants::OnCall(NodeId from, PartitionId partition, HomeCall call,
     return false;
   }
   // A grant that needs the disk would fail the turn, and all reads in it.
-  if (!IsStored(partition, call.term) && !core_.RoomOnDisk().ok()) return false;
+  if (!IsStored(partition, call.term) &&
+      !core_.RoomOnDisk(SpaceUse::kRemoval).ok())
+    return false;
   Grant(partition, call.term);
   if (call.claims) {
     Send(from, partition,

@@ -68,7 +68,8 @@ std::optional<NodeId> Homes::Candidate(PartitionId partition, const Home& home,
   const bool gives_way = leaves_ || core_.steady < home.gives_way_until;
   const auto is_best = [&](NodeId node) {
     return is_whole(node) && !(gives_way && node == self) &&
-           !leaving_peers_.contains(node);
+           !leaving_peers_.contains(node) &&
+           !core_.AnotherHasMoreRoom(node, partition);
   };
   if (home.hint && is_best(*home.hint)) return home.hint;
   const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
@@ -103,6 +104,8 @@ absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
     const bool passes = asker.may_pass && first != self && Reaches(first);
     return passes ? std::optional(first) : std::nullopt;
   }
+  if (asker.may_pass && core_.AnotherHasMoreRoom(self, partition))
+    home.lease_until = -absl::InfiniteDuration();  // as in HandBack
   if (Serves(partition, asker.strict)) {
     // Reads alone must not let the lease run out.
     const absl::Duration half = core_.options.home_lease / 2;
@@ -228,7 +231,7 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
       (quorum_.AreMajorities(partition, counts) || IsCutOff(partition));
   if (!sure && !will_do) return;
   if (home.term != grants_.granted(partition)) {
-    if (!core_.RoomOnDisk().ok()) return;
+    if (!core_.RoomOnDisk(SpaceUse::kRemoval).ok()) return;
     home.hands_back_from = core_.steady + core_.options.home_back_after;
     ++core_.stats.homes_taken;
     core_.stats.homes_unsure += sure ? 0 : 1;
@@ -261,7 +264,7 @@ void Homes::GoOnClaiming(PartitionId partition, Home& home) {
     return;
   }
   if (core_.steady > claim.wanted_until) return StepDown(partition, home);
-  if (!core_.RoomOnDisk().ok() &&
+  if (!core_.RoomOnDisk(SpaceUse::kRemoval).ok() &&
       (for_long || home.term != grants_.granted(partition))) {
     return GiveWay(partition, home);
   }
@@ -450,7 +453,7 @@ void Homes::OnRefused(NodeId from, PartitionId partition, Home& home,
     home.outbid |=
         answer.kind == Kind::kOutbid && !home.claim &&
         core_.steady < home.copies_wanted_at + core_.options.home_lease &&
-        core_.RoomOnDisk().ok();
+        core_.RoomOnDisk(SpaceUse::kRemoval).ok();
   }
   if (answer.kind == Kind::kPromised && answer.granted.number > 0 &&
       answer.granted.node != core_.identity.self && home.claim) {

@@ -23,7 +23,8 @@ bool Homes::OthersHaveRoom(PartitionId partition) const {
   const auto has_room = [&](NodeId node) {
     const auto room = had_room_.find(node);
     return node == core_.identity.self ||
-           (room != had_room_.end() && room->second > since);
+           (room != had_room_.end() && room->second > since &&
+            core_.disk.AdmittedAt(node) == SpaceUse::kNewData);
   };
   return std::ranges::all_of(core_.placement.Owners(partition), has_room);
 }

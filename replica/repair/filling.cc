@@ -146,6 +146,7 @@ void Filling::Round(Now now) {
     if (partition->state().look() != Look::kDone &&
         !DOVETAIL_MUTANT("moves: complete unseen")) {
       partition->repair().AskForLook();
+      ++core_.stats.bootstrap_steps;
       continue;
     }
     if (DOVETAIL_BUGGIFY("filling: complete a round later")) continue;

@@ -73,7 +73,7 @@ void Folder::OnTurnFailed(const FailedTurn& /*why*/) {
 
 bool Folder::MayWrite(const Partition& partition) const {
   return core_.IsOwner(partition.id()) && partition.state().May(Use::kHold) &&
-         core_.RoomOnDisk().ok();
+         core_.RoomOnDisk(SpaceUse::kRepair).ok();
 }
 
 void Folder::Maintain(Partition& partition) {

@@ -77,7 +77,9 @@ LogTruncator::Removable LogTruncator::RemovableOf(const Partition& partition) {
   crdt::EventSet more;
   if (log_bytes_ > 2 * core_.options.log_bytes_max) {
     more = partition.log().DurableEvents();
-  } else if (old || log_bytes_ > core_.options.log_bytes_max) {
+  } else if (old ||
+             core_.disk.AdmittedAt(core_.identity.self) != SpaceUse::kNewData ||
+             log_bytes_ > core_.options.log_bytes_max) {
     more = sync_.StableEvents(partition.id(), KeptFor::kReachable);
   }
   removable.given_up = more.Minus(removable.events);

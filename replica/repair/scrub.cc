@@ -117,7 +117,7 @@ bool Scrub::Look(Partition& partition, ScrubPlace& place, uint64_t rows,
   if (damaged->empty())
     partition.Note(partition.repair().RecordLiveDots(slice));
   if (damaged->empty() && partition.state().May(Use::kMint) &&
-      core_.RoomOnDisk().ok()) {
+      core_.RoomOnDisk(SpaceUse::kNewData).ok()) {
     const absl::StatusOr<bool> upgraded = partition.rows().UpgradeRows(slice);
     partition.Note(upgraded.status());
     if (upgraded.value_or(true)) core_.touched.push_back(partition.id());
@@ -285,7 +285,7 @@ void Scrub::Round(Now now) {
   // A short pass is not worth waking an idle disk for.
   if (++rounds_ % kRoundsPerSave == 0 &&
       rows / options.scrub_rows_per_round >= kRoundsPerSave &&
-      core_.RoomOnDisk().ok()) {
+      core_.RoomOnDisk(SpaceUse::kNewData).ok()) {
     SavePosition();
   }
   const uint64_t needed =

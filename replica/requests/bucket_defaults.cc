@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/text.h"
 #include "replica/hash.h"
+#include "replica/requests/removals.h"
 #include "replica/requests/replica_set.h"
 
 namespace dovetail::replica {
@@ -30,6 +31,13 @@ void Fill(const BucketProperties& bucket, RequestOptions& options) {
 
 absl::Status CheckSize(const BucketProperties& bucket,
                        const crdt::Operation& operation) {
+  if (bucket.over_quota && !IsRemoval(operation)) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("bucket ", crdt::QuoteJson(operation.object.bucket),
+                     " exceeds its quota of ", bucket.quota_bytes,
+                     " bytes; delete objects, or raise it with `dovetail "
+                     "bucket update --quota`"));
+  }
   if (bucket.value_bytes_max == 0) return absl::OkStatus();
   size_t longest = operation.value.size();
   for (const std::string& element : operation.elements) {
@@ -50,8 +58,10 @@ absl::Status CheckSize(const BucketProperties& bucket,
 // the most, so that the request is told so.
 uint32_t Wanted(const ShardCore& core, PartitionId partition,
                 const Level& level) {
-  const auto set = ReplicaSet::Resolve(core, partition, level,
-                                       core.options.write_default, {}, "W");
+  const bool local = level == Level{} && core.options.local_writes;
+  const auto set =
+      ReplicaSet::Resolve(core, partition, local ? Level::LocalQuorum() : level,
+                          core.options.write_default, {}, "W");
   return set.ok() ? set->required() : std::numeric_limits<uint32_t>::max();
 }
 
@@ -111,6 +121,7 @@ RequestOptions DefaultsOf(const ShardCore& core, const std::string& bucket) {
         .durability = {},
         .timeout = core.options.request_timeout_default},
        options);
+  ApplyLocalDefaults(core.options, options);
   return options;
 }
 

@@ -22,6 +22,15 @@ RequestOptions DefaultsOf(const ShardCore& core, const std::string& bucket);
 absl::Status CheckValueSize(const BucketDefaults& buckets,
                             const crdt::Operation& operation);
 
+// For the levels that neither the request nor its bucket sets.
+inline void ApplyLocalDefaults(const ShardOptions& node,
+                               RequestOptions& options) {
+  if (node.local_reads && options.read == Level{})
+    options.read = Level::LocalQuorum();
+  if (node.local_writes && options.write == Level{})
+    options.write = Level::LocalQuorum();
+}
+
 }  // namespace dovetail::replica
 
 #endif  // DOVETAIL_REPLICA_REQUESTS_BUCKET_DEFAULTS_H_

@@ -34,18 +34,19 @@ std::optional<NodeId> Forwarder::PickOwner(PartitionId partition,
   const std::string& here = core_.Region();
   // Region before speed: a local level means the coordinator's region.
   // Before either, who is not being filled: a mutation sees what is there.
+  const bool writes = std::holds_alternative<WriteRequest>(request.body);
   const auto rank = [&](NodeId node) {
+    const bool is_far = core_.placement.RegionOf(node) != here;
     return std::tuple(!core_.IsProbablyWhole(node, partition),
-                      core_.placement.RegionOf(node) != here,
-                      core_.peer_times.IsSlow(node));
+                      is_far && IsLocal(request.options.write),
+                      writes ? core_.disk.AdmittedAt(node) : SpaceUse::kNewData,
+                      is_far, core_.peer_times.IsSlow(node));
   };
   // Quorums of different regions do not overlap.
   const RequestOptions& options = request.options;
   const bool stays_in_region =
       core_.IsFenced(options) &&
-      IsLocal(std::holds_alternative<WriteRequest>(request.body)
-                  ? options.write
-                  : options.read) &&
+      IsLocal(writes ? options.write : options.read) &&
       core_.placement.CountIn(&here, core_.placement.Owners(partition)) > 0;
   std::optional<NodeId> picked;
   for (NodeId owner : core_.placement.Owners(partition)) {
@@ -58,20 +59,31 @@ std::optional<NodeId> Forwarder::PickOwner(PartitionId partition,
   return picked;
 }
 
+bool Forwarder::RelievesFullDisk(NodeId owner,
+                                 const RequestOptions& options) const {
+  return core_.disk.AdmittedAt(owner) <
+             core_.disk.AdmittedAt(core_.identity.self) &&
+         (!IsLocal(options.write) ||
+          core_.placement.RegionOf(owner) == core_.Region());
+}
+
 bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
   DOVETAIL_CHECK((static_cast<uint64_t>(request.id) & kForwardedBit) == 0 ||
                  request.options.forwarded);
   const bool mine = core_.IsOwner(partition);
+  const bool complete =
+      mine && core_.StandingOf(partition) != Standing::kPartial;
+  auto* const write = std::get_if<WriteRequest>(&request.body);
   if (StaysHere(request) || request.options.forwarded ||
-      (mine && core_.StandingOf(partition) != Standing::kPartial)) {
+      (complete && !(core_.disk.is_short() && write != nullptr))) {
     return false;
   }
   const std::optional<NodeId> owner = PickOwner(partition, request);
   if (!owner || (mine && !core_.IsProbablyWhole(*owner, partition))) {
     return false;
   }
-  DOVETAIL_MARK_IF("forward: an owner that is being filled", mine);
-  auto* const write = std::get_if<WriteRequest>(&request.body);
+  if (complete && !RelievesFullDisk(*owner, request.options)) return false;
+  DOVETAIL_MARK_IF("forward: an owner that is being filled", mine && !complete);
   if (write != nullptr && write->offline &&
       !core_.Supports(*owner, Feature::kOfflineWrites)) {
     if (write->offline->IsRequired()) {

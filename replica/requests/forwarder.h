@@ -1,7 +1,7 @@
 // Requests that came to a node which owns nothing of their partition: an owner
 // coordinates in its stead, since it holds what the operation is to observe and
 // is one of the replicas that must answer anyway. An owner that is being filled
-// passes requests on, too.
+// passes requests on, too, and one with a full disk passes writes on.
 //
 //   Start        send the request to the owner that is preferred of those that
 //                can be reached; none: the node stands in (it coordinates)
@@ -75,6 +75,7 @@ class Forwarder final : public ShardPart {
 
   std::optional<NodeId> PickOwner(PartitionId partition,
                                   const ClientRequest& request) const;
+  bool RelievesFullDisk(NodeId owner, const RequestOptions& options) const;
   // To the process that its owner is now.
   void SendNew(uint64_t sequence, Job& job, Now now);
   void Send(uint64_t sequence, Job& job, Now now);

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/hooks.h"
+#include "replica/requests/removals.h"
 #include "replica/requests/replica_set.h"
 #include "replica/retry_after.h"
 
@@ -19,28 +20,9 @@ constexpr uint64_t kRemovalPageLimit = 64;
 
 // `first`: it does not follow a write to the same object, whose TTL it sets.
 bool ActsOnWhatIsHeld(const crdt::Operation& operation, bool first) {
-  if (operation.observed) return false;
-  switch (operation.verb) {
-    case crdt::Verb::kAdd:
-    case crdt::Verb::kWrite:
-    case crdt::Verb::kWriteBlind:
-      return false;
-    case crdt::Verb::kEnable:
-      return operation.target_type() == crdt::Type::kDisableFlag;
-    case crdt::Verb::kDisable:
-      return operation.target_type() == crdt::Type::kEnableFlag;
-    case crdt::Verb::kExpireIn:
-    case crdt::Verb::kExpireAt:
-      return first;
-    case crdt::Verb::kRemove:
-    case crdt::Verb::kClear:
-    case crdt::Verb::kReset:
-    case crdt::Verb::kRemoveField:
-    case crdt::Verb::kDelete:
-    case crdt::Verb::kPersist:
-      break;
-  }
-  return true;
+  const bool sets_ttl = operation.verb == crdt::Verb::kExpireIn ||
+                        operation.verb == crdt::Verb::kExpireAt;
+  return !operation.observed && IsRemoval(operation) && (first || !sets_ttl);
 }
 
 std::vector<const crdt::Operation*> RemovalsIn(const ClientRequest& request) {

@@ -9,6 +9,7 @@
 #include "replica/maybe.h"
 #include "replica/partition/default_ttl.h"
 #include "replica/requests/offline_write.h"
+#include "replica/requests/removals.h"
 
 namespace dovetail::replica {
 
@@ -24,7 +25,8 @@ void WriteCoordinator::Start(RequestId id, const RequestOptions& options,
     possible =
         absl::UnavailableError("as if out of reach; nothing was written");
   }
-  if (possible.ok()) possible = core_.RoomOnDisk();
+  if (possible.ok() && core_.disk.is_short())
+    possible = core_.RoomOnDisk(SpaceUseOf(request.operations));
   if (possible.ok()) possible = core_.RoomToStandIn(partition);
   if (possible.ok() && !request.id)
     possible = decommission_.Admit(partition, request.operations);

@@ -10,11 +10,11 @@
 #include "crdt/limits.h"
 #include "replica/dispatch.h"
 #include "replica/hash.h"
-#include "replica/maybe.h"
 #include "replica/repair/misplaced.h"
 #include "replica/repair/reused_numbers.h"
 #include "replica/requests/bucket_defaults.h"
 #include "replica/requests/redis_opening.h"
+#include "replica/requests/removals.h"
 #include "replica/retry_after.h"
 #include "replica/shard/shard_state.h"
 #include "replica/store/keys.h"
@@ -76,6 +76,7 @@ absl::Status Shard::Open(Now now) {
   state_->sync.Open(now);
   state_->core.SetTime(now);
   state_->core.opened = now.steady;
+  state_->core.disk.Refresh(now.steady);
   state_->filling.Open();
   for (const auto& partition : state_->core.partitions)
     state_->core.Publish(partition->id(), /*committed=*/true);
@@ -93,6 +94,7 @@ void Shard::HandleRequest(ClientRequest request, Now now,
   if (absl::Status fits = ApplyBucketDefaults(s.core, request); !fits.ok()) {
     return s.core.Reply(request.id, std::move(fits));
   }
+  ApplyLocalDefaults(s.core.options, options);
   if (options.timeout <= absl::ZeroDuration()) {
     options.timeout = s.core.options.request_timeout_default;
   }
@@ -310,7 +312,7 @@ void Shard::State::OnMessage(NodeId from, Message&& message, Now now,
 
 void Shard::State::OnRangeAnswer(NodeId from, PartitionId partition,
                                  RangeAnswer& answer, Now now) {
-  if (!core.RoomOnDisk().ok() ||
+  if (!core.RoomOnDisk(SpaceUse::kRepair).ok() ||
       !folder.Fetch(from, partition, answer.context.applied) ||
       !folder.Fetch(from, partition, answer.ahead))
     return;  // as if it were lost
@@ -424,25 +426,6 @@ absl::StatusOr<ApplyOutcome> Shard::State::Apply(PartitionId partition,
   return outcome;
 }
 
-void ShardCore::Reply(RequestId id, absl::Status error) {
-  constexpr absl::Duration kFirst = absl::Seconds(1);
-  if (IsOwnRequest(id)) return own_done.push_back(id);
-  if (steady - opened < kFirst && absl::IsUnavailable(error) &&
-      !MayHaveTakenEffect(error) && !RetryAfterOf(error)) {
-    error = WithRetryAfter(std::move(error), absl::Milliseconds(100));
-  }
-  output.replies.push_back({id, std::move(error)});
-}
-
-void ShardCore::ReceiveStamps(const crdt::Leaf& leaf, Now now) {
-  for (const auto& [dot, payload] : leaf.entries()) {
-    const crdt::Stamped* const stamped = crdt::StampedIn(payload);
-    if (stamped != nullptr && !clock.Receive(stamped->stamp, now.wall_ms)) {
-      ++stats.clock_refusals;
-    }
-  }
-}
-
 void Shard::State::OnReplicate(NodeId from, PartitionId partition,
                                const Replicate& replicate, Now now) {
   absl::StatusOr<crdt::Delta> delta = crdt::Delta::Decode(replicate.delta);
@@ -453,7 +436,8 @@ void Shard::State::OnReplicate(NodeId from, PartitionId partition,
   }
   absl::Status room = DOVETAIL_BUGGIFY("replicate: refused")
                           ? absl::ResourceExhaustedError("as if full")
-                          : core.RoomOnDisk();
+                          : absl::OkStatus();
+  if (core.disk.is_short()) room.Update(core.RoomOnDisk(SpaceUseOf(*delta)));
   if (room.ok()) room = core.RoomToStandIn(partition);
   absl::StatusOr<ApplyOutcome> outcome =
       room.ok() ? Apply(partition, *delta, replicate.delta, now) : room;
@@ -481,7 +465,8 @@ void Shard::State::OnReplicate(NodeId from, PartitionId partition,
 
 void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
                                 const SyncDeltas& chunk, Now now) {
-  if (!core.RoomOnDisk().ok()) return;  // as if it were lost
+  if (!core.RoomOnDisk(SpaceUse::kRemoval).ok()) return;  // as if it were lost
+  const bool only_removals = !core.RoomOnDisk(SpaceUse::kRepair).ok();
   bool progress = false;
   crdt::EventSet unlogged = chunk.unlogged;
   for (const std::string& encoded : chunk.deltas) {
@@ -490,6 +475,7 @@ void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
       ++core.stats.corruptions;
       continue;
     }
+    if (only_removals && SpaceUseOf(*delta) != SpaceUse::kRemoval) continue;
     // Its values may have been deleted since: hash-tree repair finds out.
     if (IsMisplaced(core, from, partition, *delta)) {
       unlogged.InsertRun(delta->events);
@@ -507,6 +493,8 @@ void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
     }
     if (DOVETAIL_BUGGIFY("sync: the rest of a chunk is lost")) break;
   }
+  if (progress && core.StandingOf(partition) != Standing::kComplete)
+    ++core.stats.bootstrap_steps;
   // Without progress asking for more would only repeat this chunk; the next
   // round starts afresh.
   DOVETAIL_MARK_IF("sync: a chunk without progress", chunk.more && !progress);
@@ -556,6 +544,10 @@ void Shard::HandlePlacement(Placement placement, Now now) {
 
 void Shard::HandleBuckets(std::shared_ptr<const BucketDefaults> buckets) {
   state_->core.buckets = std::move(buckets);
+}
+
+void Shard::HandleFullPeers(std::map<NodeId, SpaceUse> peers) {
+  state_->core.disk.SetFullPeers(std::move(peers));
 }
 
 void Shard::SetBackgroundReads(bool enabled) {

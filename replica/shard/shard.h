@@ -22,6 +22,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,6 +35,7 @@
 #include "crdt/event_set.h"
 #include "replica/bucket_properties.h"
 #include "replica/command_request.h"
+#include "replica/copies.h"
 #include "replica/features.h"
 #include "replica/ids.h"
 #include "replica/measure/node_load.h"
@@ -134,6 +136,9 @@ class Shard {
   void HandlePlacement(Placement placement, Now now);
   // The properties of buckets have changed, for requests that come from now on.
   void HandleBuckets(std::shared_ptr<const BucketDefaults> buckets);
+  // The peers that are below their disk reserve, each with the first kind of
+  // write that it admits.
+  void HandleFullPeers(std::map<NodeId, SpaceUse> peers);
   // The features that are enabled in the cluster have changed.
   void HandleFeatures(FeatureSet enabled);
   // The node is about to stop, so it passes commands on to other owners, and
@@ -205,6 +210,11 @@ class Shard {
   NodeLoad Load() const;
   // By partition.
   std::vector<Transfer> Transfers() const;
+  std::vector<PartitionId> Partitions() const;
+  // kNone for the partitions of other shards.
+  CopyStates Copies() const;
+  // Whether all `events` are applied in one of this shard's partitions.
+  bool HasApplied(PartitionId partition, const crdt::EventSet& events) const;
   // By which ring it goes.
   uint64_t PlacementEpoch() const;
   // How far each other owner is behind, by NodeId (sync.h).

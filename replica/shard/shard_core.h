@@ -20,6 +20,7 @@
 #include "replica/measure/peer_times.h"
 #include "replica/partition/journal.h"
 #include "replica/partition/partition.h"
+#include "replica/shard/disk_room.h"
 #include "replica/shard/shard.h"
 
 namespace dovetail::replica {
@@ -36,7 +37,9 @@ struct ShardCore {
                 ? identity_in.unlisted
                 : std::make_shared<UnlistedBoard>(placement_in.partitions())),
         rows(storage_in, options_in.row_cache_bytes),
-        peer_times(options_in, placement) {}
+        peer_times(options_in, placement) {
+    rows.AllowReserve();
+  }
 
   const ShardOptions& options;
   Placement placement;
@@ -241,20 +244,13 @@ struct ShardCore {
   bool background_reads = false;
   std::vector<BackgroundRead> reads;  // they survive a failed turn
 
-  // A write that finds the disk full fails its turn, and the reads in it. After
-  // one of them the next are refused before that, until it is time to try
-  // whether there is room again.
-  static constexpr absl::Duration kFullDiskPause = absl::Milliseconds(100);
-  absl::Status full_disk;
-  absl::Duration full_until = -absl::InfiniteDuration();
-  void OnCommitFailed(const absl::Status& why) {
-    if (!absl::IsResourceExhausted(why)) return;
-    full_disk = why;
-    full_until = steady + kFullDiskPause;
+  DiskRoom disk{identity.self, storage};
+  absl::Status RoomOnDisk(SpaceUse use) const {
+    return disk.Check(use, steady);
   }
-  absl::Status RoomOnDisk() const {
-    return steady < full_until ? full_disk : absl::OkStatus();
-  }
+  // Whether the disk of `node` is full, and a reachable, complete owner has
+  // more room.
+  bool AnotherHasMoreRoom(NodeId node, PartitionId partition) const;
 
   // Requests that the shard makes itself (reaper.h) have ids that no driver
   // gives, nor the forwarder, whose top bits are 10; no reply to them leaves.

@@ -130,6 +130,33 @@ std::vector<Transfer> Shard::Transfers() const {
   return transfers;
 }
 
+std::vector<PartitionId> Shard::Partitions() const {
+  std::vector<PartitionId> ids;
+  for (const auto& partition : state_->core.partitions)
+    ids.push_back(partition->id());
+  return ids;
+}
+
+CopyStates Shard::Copies() const {
+  const ShardCore& core = state_->core;
+  CopyStates copies(core.placement.partitions(), CopyState::kNone);
+  for (const auto& partition : core.partitions) {
+    if (core.StandingOf(partition->id()) == Standing::kPartial ||
+        partition->state().condition() != Condition::kServing ||
+        !partition->repair().progress().lost.empty())
+      continue;
+    copies[Index(partition->id())] = partition->state().newborn()
+                                         ? CopyState::kUnconfirmed
+                                         : CopyState::kComplete;
+  }
+  return copies;
+}
+
+bool Shard::HasApplied(PartitionId partition,
+                       const crdt::EventSet& events) const {
+  return state_->core.Get(partition).applied().Covers(events);
+}
+
 uint64_t Shard::PlacementEpoch() const {
   return state_->core.placement.epoch();
 }
@@ -256,6 +283,7 @@ absl::Status RecordActor(Storage& storage, crdt::ActorId actor,
     }
   }
   WriteBatch batch;
+  batch.set_space_use(SpaceUse::kRemoval);  // a full node must start
   const auto put = [&batch](size_t ordinal, crdt::ActorId id) {
     std::string value;
     crdt::Writer(&value).Fixed64(crdt::ActorBits(id));

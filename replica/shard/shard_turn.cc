@@ -106,6 +106,7 @@ void Shard::State::OnTurnCommitted(bool synced, Now now) {
   if (DOVETAIL_MUTANT("durable: as soon as written")) {
     for (const auto& p : core.partitions) p->log().AllSynced();
   }
+  core.disk.Refresh(now.steady);
   truncator.OnTurnCommitted(now);
   writes.OnTurnCommitted();
 }
@@ -148,7 +149,7 @@ void Shard::State::FailTurn(const absl::Status& why) {
           absl::StrCat("this read may have seen a write in the same batch that "
                        "could not be committed; try again (",
                        why.message(), ")"))};
-  core.OnCommitFailed(failed.of_writes);
+  core.disk.OnCommitFailed(failed.of_writes, core.steady);
   if (DOVETAIL_MUTANT("turn: answers though the commit failed")) {
     core.output = std::move(turn);
   } else {
@@ -233,6 +234,7 @@ void Shard::HandleTimers(Now now) {
 
 void Shard::State::Maintain(Now now) {
   next_maintenance = now.steady + core.options.sync_period_min;
+  core.disk.Refresh(now.steady);
   truncator.BeginRound(now);
   for (ShardPart* part : parts) part->Round(now);
   // Last: what a turn has changed the others leave alone.

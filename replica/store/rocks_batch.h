@@ -15,7 +15,6 @@
 #include <utility>
 
 #include "crdt/codec.h"
-#include "replica/store/keys.h"
 #include "replica/store/rocks_database.h"
 #include "rocksdb/write_batch.h"
 
@@ -41,24 +40,6 @@ inline rocksdb::WriteBatch ToRocksBatch(const WriteBatch& batch,
     if (entry.value) out.Bytes(*entry.value);
   }
   return rocksdb::WriteBatch(std::move(bytes));
-}
-
-// A full node must still record that it owns or drops a partition, or the ring
-// change that relieves it could never end.
-inline bool MayUseReserve(const WriteBatch& batch, uint64_t free_bytes) {
-  constexpr uint64_t kFreeBytesMin = 16 << 20;
-  bool changes_ownership = false;
-  for (const WriteBatch::Entry& entry : batch.entries()) {
-    if (entry.family != Family::kMeta) {
-      if (entry.value) return false;
-    } else if (entry.key.size() > 3) {
-      const auto partition =
-          static_cast<PartitionId>(ReadBigEndian(entry.key.substr(1, 2)));
-      changes_ownership |= entry.key == TenureKey(partition) ||
-                           entry.key == EmptyingKey(partition);
-    }
-  }
-  return changes_ownership && free_bytes >= kFreeBytesMin;
 }
 
 }  // namespace dovetail::replica

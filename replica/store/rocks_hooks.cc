@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "crdt/check.h"
 #include "replica/store/rocks_errors.h"
 
@@ -45,6 +46,8 @@ void CallbackLogger::Logv(const char* format, va_list arguments) {
   if (!log_) return;
   char line[1024];
   std::vsnprintf(line, sizeof line, format, arguments);
+  // Every checkpoint logs these as warnings.
+  if (absl::StrContains(line, "File Deletions ")) return;
   log_(line);
 }
 

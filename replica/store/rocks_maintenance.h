@@ -8,6 +8,7 @@
 #include "replica/store/rocks_blob_gc.h"
 #include "replica/store/rocks_database.h"
 #include "replica/store/rocks_gauges.h"
+#include "replica/store/rocks_reclaimer.h"
 #include "replica/store/rocks_tombstones.h"
 #include "replica/store/rocks_type_filter.h"
 #include "rocksdb/convenience.h"
@@ -15,8 +16,8 @@
 namespace dovetail::replica {
 
 struct RocksMaintenance {
-  explicit RocksMaintenance(RocksDatabase opened)
-      : database(std::move(opened)) {}
+  RocksMaintenance(RocksDatabase opened, DiskSpace& space)
+      : database(std::move(opened)), reclaimer(database, space) {}
 
   void OnFilesChanged() {
     gauges.UpdateWritePressure();
@@ -27,6 +28,7 @@ struct RocksMaintenance {
   void Stop() {
     types.Stop();
     tombstones.Stop();
+    reclaimer.Stop();
     damaged_blobs.Stop();
     blob_collector.Stop();
     rocksdb::CancelAllBackgroundWork(&database.db, /*wait=*/true);
@@ -38,6 +40,7 @@ struct RocksMaintenance {
   DamagedBlobs damaged_blobs{database};
   TombstoneCompactor tombstones{database, gauges};
   TypeFilter types{database};
+  SpaceReclaimer reclaimer;
 };
 
 }  // namespace dovetail::replica

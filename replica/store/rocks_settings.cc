@@ -67,6 +67,8 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options,
   result.max_manifest_file_size = 256 << 20;
   // Spreads the writing out of tables, so that an fsync finds little to do.
   result.bytes_per_sync = 1 << 20;
+  // Each new log would take up to a memtable's size from the disk reserve.
+  result.allow_fallocate = false;
 
   // Durability. Each of these is relied upon; some are the defaults.
   // An error in the background makes the database read-only.

@@ -39,7 +39,7 @@ namespace {
 constexpr std::array<const char*, kFamilyCount> kFamilyNames = {
     "rows", "log", "meta", "index"};
 
-constexpr int64_t kSpaceCheckBytes = 1 << 20;
+constexpr uint64_t kSpaceCheckBytes = 1 << 20;
 
 // RocksDB has no code of its own for its lock file being taken.
 bool IsLockTaken(const rocksdb::Status& status) {
@@ -86,6 +86,7 @@ struct RocksStorage::Impl {
   const std::shared_ptr<rocksdb::Env> env;
   const std::shared_ptr<rocksdb::FileSystem> files;
   const std::shared_ptr<PatientFiles> patient_files;
+  const std::shared_ptr<DiskSpace> space;
   std::shared_ptr<rocksdb::Env> database_env;  // with what RocksDB uses of both
   GapFilter gap_filter;
   std::shared_ptr<StandIns> stand_ins;  // null where all tables open
@@ -98,12 +99,10 @@ struct RocksStorage::Impl {
   std::atomic<bool> is_maintained = false;  // listeners may run before that
   std::unique_ptr<Storage> reader;
   bool lost_synced_writes = false;
-  const uint64_t disk_reserve_bytes;
   const decltype(RocksOptions::log) log;
 
-  // Bytes that may be committed before free space is looked up again.
-  std::atomic<int64_t> bytes_to_space_check = 0;
-  std::atomic<bool> is_full = false;  // as the log was last told
+  // Committed since free space was last looked up.
+  std::atomic<uint64_t> bytes_unchecked = kSpaceCheckBytes;
   std::atomic<bool> has_failed = false;
   std::atomic<uint64_t> first_log = 0;  // that this process writes
 
@@ -121,10 +120,11 @@ RocksStorage::Impl::Impl(const RocksOptions& options, const std::string& at)
       env(options.env ? options.env : OwnersEnv()),
       files(env->GetFileSystem()),
       patient_files(std::make_shared<PatientFiles>(env, options.log)),
-      database_env(EnvWith(env, patient_files)),
+      space(std::make_shared<DiskSpace>(
+          patient_files, at, options.disk_reserve_bytes, options.log)),
+      database_env(EnvWith(env, space)),
       damaged(options.log),
       cache(NewBlockCache(options.block_cache_bytes)),
-      disk_reserve_bytes(options.disk_reserve_bytes),
       log(options.log) {}
 
 RocksStorage::Impl::~Impl() {
@@ -157,7 +157,7 @@ void RocksStorage::Impl::Take(
   db.reset(opened);
   std::copy_n(handles.begin(), kFamilyCount, families.begin());
   default_family = handles[kFamilyCount];
-  maintenance.emplace(RocksDatabase{*db, families, log});
+  maintenance.emplace(RocksDatabase{*db, families, log}, *space);
 }
 
 rocksdb::Status RocksStorage::Impl::OpenDatabase(const RocksOptions& options) {
@@ -201,32 +201,17 @@ rocksdb::Status RocksStorage::Impl::OpenDatabase(const RocksOptions& options) {
 }
 
 absl::Status RocksStorage::Impl::CheckSpace(const WriteBatch& batch) {
-  const auto bytes = static_cast<int64_t>(batch.bytes());
-  if (bytes_to_space_check.fetch_sub(bytes) > bytes) return absl::OkStatus();
-  if (!is_full) maintenance->gauges.UpdateWritePressure();
+  if ((bytes_unchecked += batch.bytes()) < kSpaceCheckBytes &&
+      !space->is_full())
+    return absl::OkStatus();
+  if (!space->is_full()) maintenance->gauges.UpdateWritePressure();
   // Deletes make room.
   const bool puts = std::any_of(
       batch.entries().begin(), batch.entries().end(),
       [](const WriteBatch::Entry& entry) { return entry.value.has_value(); });
   if (!puts) return absl::OkStatus();
-  uint64_t available = 0;
-  DOVETAIL_RETURN_IF_ERROR(ToStatus(
-      files->GetFreeSpace(directory, rocksdb::IOOptions(), &available, nullptr),
-      absl::StrCat("get the free disk space of ", directory)));
-  if (available < disk_reserve_bytes) {
-    bytes_to_space_check = 0;
-    if (MayUseReserve(batch, available)) return absl::OkStatus();
-    const std::string why = absl::StrCat(
-        "the disk holding ", directory, " has ", available,
-        " bytes free, less than the reserve of ", disk_reserve_bytes);
-    if (!is_full.exchange(true) && log) log("writes are refused: " + why);
-    return absl::ResourceExhaustedError(why);
-  }
-  if (is_full.exchange(false) && log) {
-    log(absl::StrCat("the disk holding ", directory,
-                     " has enough free space again"));
-  }
-  bytes_to_space_check = kSpaceCheckBytes;
+  DOVETAIL_RETURN_IF_ERROR(space->MeasureAndCheck(batch.space_use()));
+  maintenance->reclaimer.NoteWritten(bytes_unchecked.exchange(0));
   return absl::OkStatus();
 }
 
@@ -420,6 +405,24 @@ double RocksStorage::WritePressure() const {
   return impl_->maintenance->gauges.write_pressure();
 }
 
+absl::Status RocksStorage::CheckSpace(SpaceUse use) {
+  return impl_->space->Check(use);
+}
+
+void RocksStorage::NoteGrowth(int64_t bytes) {
+  impl_->maintenance->reclaimer.NoteGrowth(bytes);
+}
+
+void RocksStorage::ReclaimSpace() { impl_->maintenance->reclaimer.Tick(); }
+
+void RocksStorage::RequestCompaction() {
+  impl_->maintenance->reclaimer.RequestCompaction();
+}
+
+CompactionProgress RocksStorage::compaction() const {
+  return impl_->maintenance->reclaimer.progress();
+}
+
 absl::Status RocksStorage::Commit(const WriteBatch& batch, CommitMode mode) {
   if (batch.empty()) {
     return mode == CommitMode::kSynced ? Sync() : absl::OkStatus();
@@ -506,19 +509,16 @@ absl::Status RocksStorage::MergeSmallFiles() {
   constexpr uint64_t kFilesMax = 32;
   // The dearer a family is to rewrite, the more tables it may have.
   constexpr uint64_t kBytesPerTable = 1 << 20;
-  uint64_t room = 0;
-  DOVETAIL_RETURN_IF_ERROR(
-      ToStatus(impl_->files->GetFreeSpace(impl_->directory, {}, &room, nullptr),
-               absl::StrCat("get the free disk space of ", impl_->directory)));
-  if (room < impl_->disk_reserve_bytes) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(const uint64_t room, impl_->space->Measure());
+  if (room < impl_->space->reserve_bytes()) return absl::OkStatus();
   for (rocksdb::ColumnFamilyHandle* const family : impl_->families) {
     rocksdb::ColumnFamilyMetaData tables;
     impl_->db->GetColumnFamilyMetaData(family, &tables);
     const bool wasteful =
         tables.file_count > kFilesMax + tables.size / kBytesPerTable ||
         (tables.size > kBytesPerTable &&
-         IsMostlyDeleted(*impl_->db, family, tables));
-    if (!wasteful || room < impl_->disk_reserve_bytes + 2 * tables.size)
+         DeletedShare(*impl_->db, family, tables) > 0.5);
+    if (!wasteful || room < impl_->space->reserve_bytes() + 2 * tables.size)
       continue;
     // The WAL is kept until every family has been flushed.
     DOVETAIL_RETURN_IF_ERROR(ToStatus(

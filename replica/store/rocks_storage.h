@@ -22,8 +22,8 @@
 //    compaction that failed in the background shows at the next Commit; but a
 //    compaction for which there was no room is only tried again.
 //  - So that a full disk does not come to that, puts are refused with
-//    ResourceExhausted while less than a reserve is free; deletes, syncs and
-//    reads go on, and puts work again once there is room.
+//    ResourceExhausted while less is free than their SpaceUse requires;
+//    deletes, syncs and reads go on, and puts work again once there is room.
 //  - A block that fails its checksum, or that the disk does not give back at
 //    all (EIO), is DataLoss for the reads that touch it, and its table is one
 //    of DamagedTables(), also if a compaction came upon it. Two cannot be given
@@ -51,6 +51,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "replica/shard_stats.h"
 #include "replica/store/storage.h"
 #include "rocksdb/rocksdb_namespace.h"
 
@@ -163,6 +164,8 @@ class RocksStorage final : public Storage {
   std::unique_ptr<Storage> View(ReadMode mode) override;
   uint64_t FileBytesReadByThread() const override;
   double WritePressure() const override;
+  absl::Status CheckSpace(SpaceUse use) override;
+  void NoteGrowth(int64_t bytes) override;
   // Returns: ResourceExhausted below the disk reserve, DataLoss if the free
   // space cannot be found (later ones may work);
   // or, for the rest of the process: ResourceExhausted if the disk is full
@@ -183,6 +186,12 @@ class RocksStorage final : public Storage {
   // It also compacts a family that is mostly deleted, to free the space now.
   // Cost: none, but once in dozens of starts it rewrites a family.
   absl::Status MergeSmallFiles();
+
+  // For a database that stays open; see rocks_reclaimer.h. Call ReclaimSpace
+  // once a second. None of these blocks.
+  void ReclaimSpace();
+  void RequestCompaction();
+  CompactionProgress compaction() const;
 
   RocksStats stats() const;
 

@@ -24,14 +24,8 @@ void TombstoneCompactor::Compact(Family family, const rocksdb::Slice& begin,
                                  const rocksdb::Slice& end) {
   rocksdb::ColumnFamilyHandle* const handle = database_.handle(family);
   if (database_.db.GetOptions(handle).disable_auto_compactions) return;
-  rocksdb::CompactRangeOptions options;
-  options.exclusive_manual_compaction = false;
-  options.allow_write_stall = true;  // or Stop() could wait for a backlog
-  // A table can be moved to the last level with its tombstones.
-  options.bottommost_level_compaction =
-      rocksdb::BottommostLevelCompaction::kForceOptimized;
   const rocksdb::Status done = database_.db.CompactRange(
-      options, handle, &begin, end.empty() ? nullptr : &end);
+      BackgroundCompaction(), handle, &begin, end.empty() ? nullptr : &end);
   if (done.ok() || done.IsManualCompactionPaused()) return;
   database_.Log("cannot compact a range of deleted keys: " + done.ToString());
 }
@@ -41,8 +35,18 @@ void TombstoneCompactor::Stop() {
   task_.Stop();
 }
 
-bool IsMostlyDeleted(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                     const rocksdb::ColumnFamilyMetaData& tables) {
+rocksdb::CompactRangeOptions BackgroundCompaction() {
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  options.allow_write_stall = true;  // or Stop() could wait for a backlog
+  // A table can be moved to the last level with its tombstones.
+  options.bottommost_level_compaction =
+      rocksdb::BottommostLevelCompaction::kForceOptimized;
+  return options;
+}
+
+double DeletedShare(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                    const rocksdb::ColumnFamilyMetaData& tables) {
   using Properties = rocksdb::DB::Properties;
   uint64_t entries = 0;
   uint64_t deletions = 0;
@@ -54,7 +58,12 @@ bool IsMostlyDeleted(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
       deletions += file.num_deletions;
     }
   }
-  return 3 * deletions > entries;  // each one hides another entry
+  if (deletions == 0) return 0;
+  // Each one hides another entry.
+  return 2 * deletions >= entries
+             ? 1
+             : static_cast<double>(deletions) /
+                   static_cast<double>(entries - deletions);
 }
 
 }  // namespace dovetail::replica

@@ -40,9 +40,12 @@ class TombstoneCompactor {
   BackgroundTask task_;
 };
 
-// Whether a full compaction would free most of the family.
-bool IsMostlyDeleted(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                     const rocksdb::ColumnFamilyMetaData& tables);
+// For a manual compaction that drops tombstones while requests continue.
+rocksdb::CompactRangeOptions BackgroundCompaction();
+
+// The share of the family's values that tombstones hide, from 0 to 1.
+double DeletedShare(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                    const rocksdb::ColumnFamilyMetaData& tables);
 
 }  // namespace dovetail::replica
 

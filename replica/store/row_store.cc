@@ -40,13 +40,13 @@ const std::string* RowCache::Peek(absl::string_view key) const {
   return it == by_key_.end() ? nullptr : &it->second->value;
 }
 
-void RowCache::Put(absl::string_view key, absl::string_view value) {
+size_t RowCache::Put(absl::string_view key, absl::string_view value) {
   const size_t cost = key.size() + value.size() + kRowOverhead;
   if (cost > bytes_max_ / 8) {  // one giant row must not empty the cache
     DOVETAIL_MARK("cache: a row too large for it");
-    Erase(key);
-    return;
+    return Erase(key);
   }
+  size_t replaced = 0;
   bool is_new = false;
   const auto it = by_key_.lazy_emplace(key, [&](const auto& construct) {
     rows_.push_front({++moves_, std::string(value), {key.begin(), key.end()}});
@@ -58,7 +58,8 @@ void RowCache::Put(absl::string_view key, absl::string_view value) {
     Use(it->second);
     std::string& row = it->second->value;
     bytes_ += value.size();
-    bytes_ -= row.size();
+    replaced = row.size();
+    bytes_ -= replaced;
     row.assign(value.data(), value.size());
   }
   while (
@@ -70,6 +71,7 @@ void RowCache::Put(absl::string_view key, absl::string_view value) {
     by_key_.erase(old.key_view());
     rows_.pop_back();
   }
+  return replaced;
 }
 
 void RowCache::Clear() {
@@ -78,13 +80,15 @@ void RowCache::Clear() {
   bytes_ = 0;
 }
 
-void RowCache::Erase(absl::string_view key) {
+size_t RowCache::Erase(absl::string_view key) {
   auto it = by_key_.find(key);
-  if (it == by_key_.end()) return;
+  if (it == by_key_.end()) return 0;
   const Rows::iterator row = it->second;
-  bytes_ -= row->key.size() + row->value.size() + kRowOverhead;
+  const size_t erased = row->value.size();
+  bytes_ -= row->key.size() + erased + kRowOverhead;
   by_key_.erase(it);
   rows_.erase(row);
+  return erased;
 }
 
 RowStore::RowStore(Storage& storage, size_t cache_bytes)
@@ -326,6 +330,8 @@ void RowStore::MoveTurnTo(WriteBatch& batch) {
 void RowStore::EndTurn(absl::Span<const WriteBatch::Entry> rows,
                        bool committed) {
   ++changes_;
+  // A row is read before it is changed, so the cache mostly has its old size.
+  int64_t growth = 0;
   for (size_t i = 0; i < rows.size(); ++i) {
     const WriteBatch::Entry& row = rows[i];
     if (i + 2 < rows.size()) cache_.Prefetch(rows[i + 2].key);
@@ -334,11 +340,14 @@ void RowStore::EndTurn(absl::Span<const WriteBatch::Entry> rows,
         committed || DOVETAIL_MUTANT("cache: keeps a failed write");
     if (keep && row.value && (!cold_[i] || cache_.Contains(row.key)) &&
         !DOVETAIL_BUGGIFY("cache: keeps no write")) {
-      cache_.Put(row.key, *row.value);
+      growth -= static_cast<int64_t>(cache_.Put(row.key, *row.value));
     } else {
-      cache_.Erase(row.key);
+      growth -= static_cast<int64_t>(cache_.Erase(row.key));
     }
+    if (row.value) growth += std::ssize(*row.value);
   }
+  if (growth != 0 && committed && family_ == Family::kRows)
+    storage_.NoteGrowth(growth);
   keeps_cache_ = false;
 }
 

@@ -42,13 +42,14 @@ class RowCache {
   // The row, which counts as used; nullptr if it is not here. Valid until the
   // next call of Put or Erase.
   const std::string* Find(absl::string_view key);
-  void Put(absl::string_view key, absl::string_view value);
+  // Both this and Erase return the size of the value that was cached, or 0.
+  size_t Put(absl::string_view key, absl::string_view value);
   // As Find, but it does not count as a use.
   const std::string* Peek(absl::string_view key) const;
   bool Contains(absl::string_view key) const { return by_key_.contains(key); }
   // It is about to be asked for.
   void Prefetch(absl::string_view key) const { by_key_.prefetch(key); }
-  void Erase(absl::string_view key);
+  size_t Erase(absl::string_view key);
   void Clear();
   size_t bytes() const { return bytes_; }
   void ForEach(
@@ -145,6 +146,9 @@ class RowStore {
   bool dirty() const {
     return !turn_.empty() || !other_.empty() || !derived_->turn_.empty();
   }
+  // For a user that admits writes by Storage::CheckSpace: its commits may use
+  // the reserve.
+  void AllowReserve() { other_.set_space_use(SpaceUse::kRemoval); }
   // Commits the turn as one batch. On failure all of it is forgotten.
   absl::Status Commit(CommitMode mode);
 

@@ -23,6 +23,7 @@
 #ifndef DOVETAIL_REPLICA_STORE_STORAGE_H_
 #define DOVETAIL_REPLICA_STORE_STORAGE_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -43,6 +44,17 @@ namespace dovetail::replica {
 // keys.h has the layout; docs/formats.md explains it.
 enum class Family : uint8_t { kRows = 0, kLog = 1, kMeta = 2, kIndex = 3 };
 inline constexpr size_t kFamilyCount = 4;
+
+// What a write is for. Each may go further into the disk reserve than the one
+// before it, so that the reserve never blocks what frees space.
+enum class SpaceUse : uint8_t { kNewData, kRepair, kRemoval };
+
+// The free space that a write of that kind requires.
+constexpr uint64_t FreeBytesRequired(SpaceUse use, uint64_t reserve_bytes) {
+  if (use == SpaceUse::kNewData) return reserve_bytes;
+  if (use == SpaceUse::kRepair) return reserve_bytes / 4 * 3;
+  return std::min<uint64_t>(reserve_bytes / 4, 16 << 20);
+}
 
 // Puts and deletes that take effect together, in this order. A value type.
 class WriteBatch {
@@ -82,6 +94,9 @@ class WriteBatch {
   // Keys and values, in bytes.
   size_t bytes() const { return bytes_; }
   const std::vector<Entry>& entries() const { return entries_; }
+  // Clear() keeps it.
+  void set_space_use(SpaceUse use) { space_use_ = use; }
+  SpaceUse space_use() const { return space_use_; }
 
  private:
   static size_t BytesOf(const Entry& entry) {
@@ -90,6 +105,7 @@ class WriteBatch {
 
   std::vector<Entry> entries_;
   size_t bytes_ = 0;
+  SpaceUse space_use_ = SpaceUse::kNewData;
 };
 
 // How far a commit must have got before it returns.
@@ -146,6 +162,12 @@ class Storage {
   virtual uint64_t FileBytesReadByThread() const { return 0; }
   // From 0, flushes and compactions keep up, to 1: commits are about to stall.
   virtual double WritePressure() const { return 0; }
+  // ResourceExhausted if a batch of that kind would be refused. Cheap while
+  // there is room.
+  virtual absl::Status CheckSpace(SpaceUse /*use*/) { return absl::OkStatus(); }
+  // A hint for compaction: the rows have grown by so much, or shrunk if it is
+  // negative.
+  virtual void NoteGrowth(int64_t /*bytes*/) {}
 
   // Applies `batch`. An empty batch with kSynced is a Sync().
   virtual absl::Status Commit(const WriteBatch& batch, CommitMode mode) = 0;
@@ -194,6 +216,10 @@ class ForwardingStorage : public Storage {
     return inner_.FileBytesReadByThread();
   }
   double WritePressure() const override { return inner_.WritePressure(); }
+  absl::Status CheckSpace(SpaceUse use) override {
+    return inner_.CheckSpace(use);
+  }
+  void NoteGrowth(int64_t bytes) override { inner_.NoteGrowth(bytes); }
   absl::Status Commit(const WriteBatch& batch, CommitMode mode) override {
     return inner_.Commit(batch, mode);
   }

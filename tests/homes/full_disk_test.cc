@@ -1,6 +1,7 @@
 // Disks that stay full. A term needs room, and so does catching up.
 #include <doctest/doctest.h>
 
+#include <map>
 #include <string>
 
 #include "absl/strings/match.h"
@@ -84,6 +85,28 @@ TEST_CASE("Full disk: a home that is only read keeps a term that is outbid") {
   REQUIRE(KeepReading(story, 0, "1") <= 1);
   for (const size_t peer : {size_t{0}, size_t{1}}) story.Mend(peer, 2);
   CHECK(KeepReading(story, 0, "1") <= 1);
+}
+
+TEST_CASE("Full disk: a leaseholder below its reserve gives way, or deletes") {
+  for (size_t asked = 0; asked < 3; ++asked) {
+    CAPTURE(asked);
+    Story story;
+    std::map<replica::NodeId, replica::SpaceUse> full;
+    const auto fill = [&](size_t node) {
+      story.disk(node).SetAdmitted(full[replica::NodeId{node}] =
+                                       replica::SpaceUse::kRepair);
+      for (size_t i = 0; i < 3; ++i) story.shard(i).HandleFullPeers(full);
+    };
+    REQUIRE(story.Do(0, "set {b} 1") == "+OK");
+    fill(0);
+    CHECK(KeepReading(story, asked, "1") == 0);
+    CHECK(story.Do(asked, "set {b} 2") == "+OK");
+    fill(1);
+    fill(2);
+    story.RunFor(absl::Seconds(3));
+    CHECK(absl::StartsWith(story.Do(asked, "set {b} 3"), "-"));
+    CHECK(story.Do(asked, "del {b}") == ":1");
+  }
 }
 
 }  // namespace

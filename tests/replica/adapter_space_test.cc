@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "tests/replica/adapter_script.h"
 
 namespace dovetail::replica {
@@ -182,6 +183,71 @@ TEST_CASE("Adapter: a start on a full disk fails cleanly and works later") {
     CheckSurvivor(files->medium().After({}), history.batches, history.batches);
   }
   CHECK(refused > 10);
+}
+
+CompactionProgress CompactAndWait(RocksStorage& storage) {
+  storage.RequestCompaction();
+  for (int polls = 0; storage.compaction().running; ++polls) {
+    REQUIRE(polls < 20'000);
+    storage.ReclaimSpace();
+    absl::SleepFor(absl::Milliseconds(5));
+  }
+  return storage.compaction();
+}
+
+TEST_CASE("Adapter: a compaction leaves the last of the reserve to removals") {
+  for (const size_t blob_bytes_min : {0u, 3000u}) {
+    CAPTURE(blob_bytes_min);
+    const auto files = std::make_shared<FaultFileSystem>();
+    RocksOptions options = OptionsWithReserve(files, 12 << 20);
+    options.blob_bytes_min = blob_bytes_min;
+    options.write_buffer_bytes = 64 << 20;
+    const auto storage = RocksStorage::Open(kAdapterPath, options).value();
+    WriteBatch deletions;
+    for (int i = 0; i < 2000; ++i) {
+      MustCommit(*storage, Filling(i));
+      if (i % 2 == 0) deletions.Delete(Family::kLog, absl::StrCat(i));
+    }
+    REQUIRE(CompactAndWait(*storage).error == "");
+    const uint64_t before = files->medium().bytes();
+    files->SetCapacity(before + (4 << 20));
+    MustCommit(*storage, deletions);
+    CHECK(absl::StrContains(CompactAndWait(*storage).error,
+                            "reserve is used up"));
+    CHECK_FALSE(storage->CheckSpace(SpaceUse::kRepair).ok());
+    MustCommit(*storage, deletions, CommitMode::kSynced);
+    files->SetCapacity(kEndless);
+    CHECK(CompactAndWait(*storage).error == "");
+    CHECK(storage->stats().table_file_bytes < before * 6 / 10);
+    CHECK(Fillings(*storage).size() == 1000);
+  }
+}
+
+TEST_CASE("Adapter: an error in a MultiGet never yields a blob reference") {
+  const std::string large(4000, 'v');
+  const auto files = std::make_shared<FaultFileSystem>();
+  RocksOptions options = OptionsWithReserve(files, 0);
+  options.blob_bytes_min = 3000;
+  // Each start flushes the log into a table of its own.
+  for (const WriteBatch& batch :
+       {OnePut(Family::kLog, "b", "small"), OnePut(Family::kLog, "a", large),
+        WriteBatch()})
+    MustCommit(*RocksStorage::Open(kAdapterPath, options).value(), batch);
+  int failures = 0;
+  for (uint64_t nth = 1; nth <= 6; ++nth) {
+    CAPTURE(nth);
+    const auto storage = RocksStorage::Open(kAdapterPath, options).value();
+    files->Fail({.nth = nth,
+                 .kinds = {sim::FileCall::kRead},
+                 .extension = ".sst",
+                 .error = ENOMEM});
+    const auto values = storage->MultiGet(Family::kLog, {"a", "b"});
+    failures += files->failed() ? 1 : 0;
+    files->Fail({});
+    REQUIRE(values.ok());
+    CHECK((*values == Storage::Values{large, "small"}));
+  }
+  CHECK(failures >= 2);
 }
 
 }  // namespace

@@ -33,7 +33,8 @@ absl::string_view WordFor(const absl::Status& status) {
   if (absl::IsDataLoss(status)) return "ERR DATA_LOSS";
   const bool of_disk =
       absl::IsResourceExhausted(status) &&
-      absl::StartsWith(status.message(), "the write could not be committed");
+      (absl::StartsWith(status.message(), "the write could not be committed") ||
+       absl::StrContains(status.message(), " exceeds its quota of "));
   return of_disk ? "OOM" : "ERR";
 }
 

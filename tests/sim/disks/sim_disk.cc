@@ -299,7 +299,8 @@ absl::Status SimStorage::TakeCommitFault(const WriteBatch& batch) {
   const auto puts = [](const WriteBatch::Entry& it) {
     return it.value.has_value();
   };
-  if (disk_.faults_.full && std::ranges::any_of(batch.entries(), puts)) {
+  if ((disk_.faults_.full || !CheckSpace(batch.space_use()).ok()) &&
+      std::ranges::any_of(batch.entries(), puts)) {
     return absl::ResourceExhaustedError("the disk is full");
   }
   SimDisk::FailedCommit& fault = disk_.faults_.commit;

@@ -69,6 +69,8 @@ class SimDisk {
                   FailedBatch batch = FailedBatch::kGone);
   // While it is full, every batch that puts something is refused.
   void SetFull(bool full) { faults_.full = full; }
+  // Below the reserve, this is the first kind of write that is admitted.
+  void SetAdmitted(replica::SpaceUse use) { faults_.admitted = use; }
   // The next Sync, or Commit(kSynced), fails; so do all writes after it until
   // a new process starts. The batch of such a commit reappears then.
   void FailSync(absl::Status error);
@@ -123,6 +125,7 @@ class SimDisk {
   struct Faults {
     FailedCommit commit;
     bool full = false;
+    replica::SpaceUse admitted = replica::SpaceUse::kNewData;
     absl::Status sync;
     // OK: what is read is garbage.
     std::map<std::pair<replica::Family, std::string>, absl::Status> reads;
@@ -165,6 +168,11 @@ class SimStorage final : public replica::Storage {
       replica::Family family, absl::string_view begin, absl::string_view end,
       absl::FunctionRef<bool(absl::string_view key, absl::string_view value)>
           visit) override;
+  absl::Status CheckSpace(replica::SpaceUse use) override {
+    return use >= disk_.faults_.admitted
+               ? absl::OkStatus()
+               : absl::ResourceExhaustedError("the disk is below its reserve");
+  }
   absl::Status Commit(const replica::WriteBatch& batch,
                       replica::CommitMode mode) override;
   absl::Status Sync() override;

@@ -187,6 +187,10 @@ class FaultDrawer {
       case EventKind::kSlow:
         event.value = stream.LogBetween(1 * kMs, 500 * kMs);
         break;
+      case EventKind::kDiskFull:
+        // Not drawn, so that the other faults of a seed stay the same.
+        event.value = event.for_us % 3;
+        break;
       case EventKind::kSlowDisk:
         event.value = stream.LogBetween(1 * kMs, 200 * kMs);
         break;

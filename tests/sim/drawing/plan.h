@@ -191,7 +191,7 @@ enum class EventKind {
   // Disks.
   kFailCommit,  // node; value=1: the batch turns up after a restart
   kFailSync,    // node
-  kDiskFull,    // node
+  kDiskFull,    // node; value 1: repair may use the reserve, 2: only removals
   kSlowDisk,    // node; value=µs per commit
   kReadError,   // node: one row, or log entry, cannot be read until the next
                 // start

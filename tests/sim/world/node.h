@@ -11,6 +11,7 @@
 #include <deque>
 #include <functional>
 #include <limits>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -37,6 +38,13 @@ class DiskDoor final : public replica::ForwardingStorage {
   using ForwardingStorage::ForwardingStorage;
 
   void set_full(bool full) { full_ = full; }
+  // Below the reserve, this is the first kind of write that is admitted.
+  void set_admitted(replica::SpaceUse use) { admitted_ = use; }
+  absl::Status CheckSpace(replica::SpaceUse use) override {
+    return use >= admitted_
+               ? absl::OkStatus()
+               : absl::ResourceExhaustedError("the disk is below its reserve");
+  }
   // Commits and fsyncs since the last call.
   struct Calls {
     int64_t commits = 0;
@@ -58,6 +66,7 @@ class DiskDoor final : public replica::ForwardingStorage {
 
  private:
   bool full_ = false;
+  replica::SpaceUse admitted_ = replica::SpaceUse::kNewData;
   Calls calls_;
   uint64_t commits_ = 0;
   Rows truncated_;
@@ -152,6 +161,8 @@ struct Node {
   int64_t slow_until_us = 0;
   int64_t slow_step_us = 0;
   int64_t disk_full_until_us = 0;
+  int64_t disk_short_until_us = 0;
+  replica::SpaceUse admitted_while_short = replica::SpaceUse::kNewData;
   int64_t disk_slow_until_us = 0;
   int64_t disk_slow_us = 0;
   bool row_unreadable = false;  // until the next start
@@ -169,6 +180,24 @@ inline void Warm(Node& node, replica::Shard& shard, const Input& input) {
   if (const auto* it = std::get_if<replica::ClientRequest>(&input)) run(*it);
   if (const auto* it = std::get_if<replica::FollowRequest>(&input)) run(*it);
   if (const auto* it = std::get_if<PeerInput>(&input)) run(it->message);
+}
+
+// Sets how full the disk of node `id` is, and tells its shard of the others, as
+// health reports do.
+template <class Nodes>
+void UpdateDiskRoom(Nodes& nodes, uint32_t id, replica::Shard& shard,
+                    int64_t now_us) {
+  std::map<replica::NodeId, replica::SpaceUse> full;
+  for (uint32_t i = 0; i < nodes.size(); ++i) {
+    if (nodes[i].disk_short_until_us > now_us)
+      full[replica::NodeId{i}] = nodes[i].admitted_while_short;
+  }
+  DiskDoor& door = nodes[id].process->door;
+  door.set_full(nodes[id].disk_full_until_us > now_us);
+  door.set_admitted(full.erase(replica::NodeId{id}) > 0
+                        ? nodes[id].admitted_while_short
+                        : replica::SpaceUse::kNewData);
+  shard.HandleFullPeers(std::move(full));
 }
 
 }  // namespace dovetail::sim

@@ -219,7 +219,7 @@ void SimCluster::Heal(uint32_t id) {
   Node& node = nodes_[id];
   node.paused_until_us = 0;
   node.slow_until_us = 0;
-  node.disk_full_until_us = 0;
+  node.disk_full_until_us = node.disk_short_until_us = 0;
   node.disk_slow_until_us = 0;
   if (node.disk.bad()) {
     ReplaceDisk(id, SimDisk(), 0);  // what an operator does with such a disk
@@ -349,7 +349,7 @@ void SimCluster::Turn(uint32_t id, uint32_t lane_index) {
   Shard& shard = *lane.shard;
   ++turns_;
   hooks_.SetNode(id, node.starts);
-  process.door.set_full(node.disk_full_until_us > scheduler_.now_us());
+  UpdateDiskRoom(nodes_, id, shard, scheduler_.now_us());
   shard.SetBackgroundReads(plan_.options.background_read_us > 0);
   const Now now = NowAt(node);
   const size_t inputs =

@@ -474,7 +474,11 @@ class Simulation {
         node.disk_failed_ever = true;
         return node.disk.FailSync(absl::DataLossError("fsync failed"));
       case EventKind::kDiskFull:
-        node.disk_full_until_us = now + event.for_us;
+        (event.value == 0 ? node.disk_full_until_us
+                          : node.disk_short_until_us) = now + event.for_us;
+        node.admitted_while_short = event.value == 1
+                                        ? replica::SpaceUse::kRepair
+                                        : replica::SpaceUse::kRemoval;
         return;
       case EventKind::kSlowDisk:
         node.disk_slow_until_us = now + event.for_us;

@@ -1,0 +1,92 @@
+#include "replica/store/rocks_space.h"
+
+#include <algorithm>
+#include <cstddef>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "replica/store/rocks_errors.h"
+
+namespace dovetail::replica {
+namespace {
+
+class SpaceCheckedFile final : public rocksdb::FSWritableFileOwnerWrapper {
+ public:
+  SpaceCheckedFile(std::unique_ptr<rocksdb::FSWritableFile> file,
+                   DiskSpace& space)
+      : FSWritableFileOwnerWrapper(std::move(file)), space_(space) {}
+
+  using FSWritableFileOwnerWrapper::Append;
+  rocksdb::IOStatus Append(const rocksdb::Slice& data,
+                           const rocksdb::IOOptions& options,
+                           rocksdb::IODebugContext* debug) override {
+    constexpr size_t kCheckEveryBytes = 256 << 10;
+    // Only compactions write at this priority.
+    if (GetIOPriority() == rocksdb::Env::IO_LOW &&
+        (unchecked_ += data.size()) >= kCheckEveryBytes) {
+      unchecked_ = 0;
+      if (!space_.HasRoomToCompact())
+        return rocksdb::IOStatus::NoSpace("the disk reserve is used up");
+    }
+    return target()->Append(data, options, debug);
+  }
+
+ private:
+  DiskSpace& space_;
+  size_t unchecked_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<uint64_t> DiskSpace::Measure() {
+  uint64_t free = 0;
+  DOVETAIL_RETURN_IF_ERROR(
+      ToStatus(GetFreeSpace(directory_, {}, &free, nullptr),
+               absl::StrCat("get the free disk space of ", directory_)));
+  const bool full = free < reserve_bytes_;
+  if (is_full_.exchange(full) != full && log_) {
+    log_(full
+             ? absl::StrCat(
+                   "writes are refused, except for removals: the disk holding ",
+                   directory_, " has less than the reserve of ", reserve_bytes_,
+                   " bytes free")
+             : absl::StrCat("the disk holding ", directory_,
+                            " has enough free space again"));
+  }
+  return free;
+}
+
+absl::Status DiskSpace::MeasureAndCheck(SpaceUse use) {
+  DOVETAIL_ASSIGN_OR_RETURN(const uint64_t free, Measure());
+  const uint64_t required = FreeBytesRequired(use, reserve_bytes_);
+  if (free >= required) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat("the disk holding ", directory_, " has ", free,
+                   " bytes free, less than the reserve of ", reserve_bytes_,
+                   use == SpaceUse::kRemoval
+                       ? absl::StrCat("; even removals need ", required)
+                       : ""));
+}
+
+bool DiskSpace::HasRoomToCompact() {
+  constexpr uint64_t kOneWriteBytes = 1 << 20;
+  const uint64_t required =
+      kOneWriteBytes + memtable_bytes_ +
+      FreeBytesRequired(SpaceUse::kRemoval, reserve_bytes_);
+  // A failure to measure also fails commits, which report it.
+  return Measure().value_or(UINT64_MAX) >= std::min(required, reserve_bytes_);
+}
+
+rocksdb::IOStatus DiskSpace::NewWritableFile(
+    const std::string& name, const rocksdb::FileOptions& options,
+    std::unique_ptr<rocksdb::FSWritableFile>* file,
+    rocksdb::IODebugContext* debug) {
+  rocksdb::IOStatus opened =
+      target()->NewWritableFile(name, options, file, debug);
+  if (opened.ok() && reserve_bytes_ > 0 &&
+      (name.ends_with(".sst") || name.ends_with(".blob")))
+    *file = std::make_unique<SpaceCheckedFile>(std::move(*file), *this);
+  return opened;
+}
+
+}  // namespace dovetail::replica
