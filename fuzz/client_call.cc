@@ -15,6 +15,7 @@
 #include "fuzz/segment.h"
 #include "net/access/gate.h"
 #include "net/tls/session_owner.h"
+#include "net/wire/maintenance_codec.h"
 #include "tests/replica/cluster.h"
 
 namespace dovetail::fuzz {
@@ -145,6 +146,8 @@ void Administer(absl::string_view bytes) {
   DOVETAIL_CHECK(!admin.ok() || !gate.Pass(*admin).ok());
   const auto rights = DecodeSegment(net::DecodeRightsRequest, bytes);
   DOVETAIL_CHECK(!rights.ok() || !gate.Pass(*rights).ok());
+  const auto task = DecodeSegment(net::DecodeMaintenanceRequest, bytes);
+  DOVETAIL_CHECK(!task.ok() || !gate.Pass(*task).ok());
   const auto bucket = DecodeSegment(net::DecodeBucketRequest, bytes);
   if (!bucket.ok() || !gate.Pass(*bucket).ok()) return;
   const auto* change = std::get_if<BucketChange>(&*bucket);

@@ -7,6 +7,7 @@
 #include "fuzz/segment.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/health_codec.h"
+#include "net/wire/maintenance_codec.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace dovetail::net;
@@ -22,6 +23,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   one_of(DecodeResults, DecodeListReply, DecodeHello, DecodeStatus,
          DecodeDigests, DecodeClusterView, DecodeClusterAdminReply,
          DecodeBucketReply, DecodeRightsReply, DecodeBackupReply,
-         DecodeEdgesReply, DecodeInspectReply);
+         DecodeEdgesReply, DecodeInspectReply, DecodeMaintenanceReply);
   return 0;
 }

@@ -10,6 +10,7 @@
 #include "fuzz/seed_file.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/health_codec.h"
+#include "net/wire/maintenance_codec.h"
 #include "net/wire/peer_codec.h"
 #include "replica/cluster/ring_proposal.h"
 #include "replica/fold.h"
@@ -139,6 +140,29 @@ void WriteHealth(const Folder& root) {
   report.lagging = {{NodeId{2}, 3}};
   Write(root / "decode_peer_frame/health",
         EncodeKeepalive({NodeLoad(), report}));
+  report.safety = {"U",
+                   true,
+                   1,
+                   2,
+                   true,
+                   3,
+                   4,
+                   {NodeId{1}},
+                   {{NodeId{2}, "a:1"}},
+                   {{5, {6, 7, 8}}}};
+  Write(root / "decode_peer_frame/safety",
+        EncodeKeepalive({NodeLoad(), report}));
+  Write(root / "decode_reply/maintenance",
+        Segment<wire::MaintenanceReply>(
+            12, EncodeMaintenanceReply,
+            MaintenanceReply{{{}, 1, true, "U", {{{}, "e"}}, 1},
+                             "data",
+                             {},
+                             {{BucketSize{1, 2, 3}, true}}}));
+  Write(root / "client_call/maintenance",
+        Segment<wire::MaintenanceRequest>(
+            2, EncodeMaintenanceRequest,
+            MaintenanceRequest(AskCopies{0, {{{}, "e"}}})));
   Write(root / "decode_reply/edges",
         Segment<wire::EdgesReply>(10, EncodeEdgesReply,
                                   EdgePage{{{"e", "a", 1, 2, 3, "no"}}}));

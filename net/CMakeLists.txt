@@ -27,10 +27,12 @@ add_library(dovetail_client_codec STATIC
   wire/client_codec_decode.cc
   wire/client_codec_inspect.cc
   client_types.cc
+  copy_census.cc
   new_position.cc
   wire/cluster_codec.cc
   wire/frame.cc
   wire/health_codec.cc
+  wire/maintenance_codec.cc
   wire/option_codec.cc
   wire/rights_codec.cc
   wire/stranger.cc
@@ -120,10 +122,12 @@ add_library(dovetail_net STATIC
   access/memory_budget.cc
   admin/backup_runner.cc
   admin/bucket_admin.cc
+  admin/bucket_meter.cc
   admin/cluster_view.cc
   admin/data_watch.cc
   admin/edge_info.cc
   admin/leave_homes.cc
+  admin/maintenance_runner.cc
   admin/redis_admin.cc
   admin/rights_admin.cc
   admin/ring_admin.cc
@@ -140,6 +144,7 @@ add_library(dovetail_net STATIC
   metrics/node_monitor.cc
   metrics/recent_activity.cc
   peer/cluster_driver.cc
+  peer/duplicate_guard.cc
   peer/outgoing_link.cc
   peer/peer_connection.cc
   peer/peer_greeting.cc

@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "crdt/dot.h"
 #include "net/health_report.h"
+#include "net/maintenance.h"
 #include "replica/bucket_properties.h"
 #include "replica/cluster/changes.h"
 #include "replica/ids.h"
@@ -165,6 +166,8 @@ struct BackupMade {
   std::string path;  // on the machine of the node
   uint64_t files = 0;
   uint64_t bytes = 0;
+  std::string copies =
+      {};  // replica::EncodeCopyStates; empty before release 0.3.0
   friend bool operator==(const BackupMade&, const BackupMade&) = default;
 };
 

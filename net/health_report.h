@@ -1,16 +1,18 @@
-// What a node tells operators about itself and its edges. None of it affects
-// replication.
+// What a node tells operators about itself and its edges. Peers use it only
+// to avoid full disks and to enforce quotas.
 #ifndef DOVETAIL_NET_HEALTH_REPORT_H_
 #define DOVETAIL_NET_HEALTH_REPORT_H_
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <vector>
 
 #include "replica/ids.h"
+#include "replica/shard_stats.h"
 
 namespace dovetail::net {
 
@@ -18,6 +20,28 @@ namespace dovetail::net {
 inline constexpr uint64_t kLagReportedMs = 3'000;
 // A shard that has not responded for so long counts as stalled.
 inline constexpr uint64_t kStalledMs = 10'000;
+
+// Transfers without progress for so long count as stalled.
+inline constexpr uint64_t kTransfersStalledMs = 30'000;
+
+// The part of a health report that needs Feature::kCopyReports.
+struct SafetyReport {
+  std::string copies;     // replica::EncodeCopyStates; empty until it is known
+  bool new_disk = false;  // not the one that the voted ring names
+  uint64_t transfers_stalled_ms = 0;
+  uint64_t identity_lifetime_ms = 0;
+  bool foreign_ca = false;   // `dovetail ca` did not issue its certificate
+  uint8_t failure_code = 0;  // the most frequent absl::StatusCode of `failures`
+  uint32_t buckets_over_quota = 0;
+  std::vector<replica::NodeId>
+      untrusted;  // peers with which TLS handshakes fail
+  // Copies of peers' data directories that were refused lately, with their
+  // addresses.
+  std::map<replica::NodeId, std::string> duplicates;
+  // Of buckets with a quota, by the hash of the name. Only peers get these.
+  std::map<uint64_t, replica::BucketSize> bucket_sizes;
+  friend bool operator==(const SafetyReport&, const SafetyReport&) = default;
+};
 
 // Sent to each peer once a second. 0 means none or unknown.
 struct HealthReport {
@@ -45,6 +69,14 @@ struct HealthReport {
   std::vector<replica::NodeId> unreachable;  // ring members
   // Peers that are more than a few seconds behind, or have not said; in ms.
   std::map<replica::NodeId, uint64_t> lagging;
+  std::optional<SafetyReport> safety = std::nullopt;
+
+  bool disk_full() const {
+    return disk_bytes > 0 && disk_free_bytes < disk_reserve_bytes;
+  }
+  bool transfers_stalled() const {
+    return safety && safety->transfers_stalled_ms >= kTransfersStalledMs;
+  }
   friend bool operator==(const HealthReport&, const HealthReport&) = default;
 };
 

@@ -13,6 +13,7 @@
 #include "net/admin/cluster_view.h"
 #include "net/admin/data_watch.h"
 #include "net/admin/edge_info.h"
+#include "net/admin/maintenance_runner.h"
 #include "net/admin/redis_admin.h"
 #include "net/admin/rights_admin.h"
 #include "net/admin/ring_admin.h"
@@ -100,6 +101,8 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
   std::unique_ptr<ClusterDriver> cluster_;
   std::unique_ptr<MetricsServer> metrics_;
   std::shared_ptr<LoadWatch> load_;
+  std::shared_ptr<BucketMeter> buckets_;
+  std::shared_ptr<MaintenanceRunner> maintenance_;
   std::shared_ptr<NodeMonitor> monitor_;
   std::shared_ptr<DataWatch> data_;
   std::shared_ptr<RingAdmin> ring_admin_;
@@ -116,6 +119,7 @@ absl::Status Node::Impl::Start(replica::Storage& storage) {
                             replica::RecordedActors(storage));
   disk_ = crdt::ActorBits(actors.empty() ? config_.actor : actors.front());
   DOVETAIL_RETURN_IF_ERROR(StartHost(storage));
+  buckets_ = std::make_shared<BucketMeter>(loop_, *host_, storage, hooks_.log);
   DOVETAIL_RETURN_IF_ERROR(StartRpc());
   DOVETAIL_RETURN_IF_ERROR(StartCluster());
   DOVETAIL_RETURN_IF_ERROR(StartMetrics());
@@ -123,9 +127,14 @@ absl::Status Node::Impl::Start(replica::Storage& storage) {
   data_ = std::make_shared<DataWatch>(loop_, *host_, *cluster_);
   data_->Start(config_.hand_over ? hooks_.handed_over : nullptr);
   StartLoad();
-  monitor_ = std::make_shared<NodeMonitor>(NodeMonitor::Parts{
-      loop_, config_, hooks_, *host_, *rpc_, *commands_, *cluster_, *load_});
+  monitor_ = std::make_shared<NodeMonitor>(
+      NodeMonitor::Parts{loop_, config_, hooks_, *host_, *rpc_, *commands_,
+                         *cluster_, *load_, *buckets_});
   monitor_->Start();
+  maintenance_ = std::make_shared<MaintenanceRunner>(MaintenanceRunner::Parts{
+      loop_, *host_, *cluster_, *buckets_, config_.actor, hooks_.maintain,
+      hooks_.housekeeping});
+  maintenance_->Start();
   return absl::OkStatus();
 }
 
@@ -208,6 +217,9 @@ absl::Status Node::Impl::StartRpc() {
   backend.inspect = [this](Allowed<AskInspect> ask, auto done) {
     Inspect(ask->token, std::move(done));
   };
+  backend.maintain = [this](Allowed<MaintenanceRequest> request, auto done) {
+    maintenance_->Run(*std::move(request), std::move(done));
+  };
   backend.rules = rights_.rules();
   backend.memory_used = hooks_.memory_used;
   backend.log = hooks_.log;
@@ -262,7 +274,7 @@ ClusterDriver::Events Node::Impl::ClusterEvents() {
   };
   events.on_buckets = [this](auto buckets) {
     edge_info_.SetBuckets(*buckets);
-    host_->SetBuckets(std::move(buckets));
+    buckets_->SetBuckets(std::move(buckets));
   };
   events.on_rights = [this](const std::vector<replica::RightsRule>& rules) {
     rights_.OnRules(rules);
@@ -284,6 +296,7 @@ ClusterDriver::Events Node::Impl::ClusterEvents() {
   };
   events.on_down = [this](NodeId peer) { host_->PeerDown(peer); };
   events.log = hooks_.log;
+  events.on_duplicate = hooks_.duplicate;
   events.save_announcements = hooks_.save_announcements;
   events.save = hooks_.save ? hooks_.save : [](const auto&, const auto&) {
     return absl::OkStatus();
@@ -302,7 +315,8 @@ absl::Status Node::Impl::StartMetrics() {
       loop_, *config_.metrics_listen, config_.metrics,
       [this](auto done) { monitor_->CollectMetrics(std::move(done)); },
       config_.trust,
-      {[this] { return monitor_->CheckReady(); }, hooks_.console});
+      {[this] { return monitor_->CheckReady(); }, hooks_.console,
+       [this] { return monitor_->CheckCaughtUp(); }});
   if (!opened.ok()) {
     return absl::Status(
         opened.status().code(),
@@ -504,6 +518,7 @@ absl::Status Node::Impl::Stop() {
   shard_answers_.Stop();
   if (backups_ != nullptr) backups_->Abandon();
   monitor_.reset();
+  maintenance_.reset();
   load_.reset();
   data_.reset();
   ring_admin_.reset();
@@ -511,6 +526,7 @@ absl::Status Node::Impl::Stop() {
   rpc_.reset();
   commands_.reset();
   cluster_.reset();
+  buckets_.reset();
   return host_ == nullptr ? absl::OkStatus() : host_->Stop();
 }
 

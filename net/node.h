@@ -107,6 +107,13 @@ class Node {
     std::function<uint64_t()> last_backup_ms = nullptr;
     // Serves the other paths of `metrics_listen`.
     HttpServer::Handler console = nullptr;
+    // Both run on one thread of their own (admin/maintenance_runner.h).
+    std::function<absl::StatusOr<MaintenanceReply>(const MaintenanceRequest&)>
+        maintain = nullptr;
+    std::function<void()> housekeeping = nullptr;
+    // On the loop's thread: a peer has seen this node's original running beside
+    // it.
+    std::function<void(absl::string_view why)> duplicate = nullptr;
   };
 
   // Opens the shards, then starts to listen and to dial. Runs while `loop`

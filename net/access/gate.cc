@@ -259,6 +259,22 @@ absl::StatusOr<Allowed<MakeBackup>> Gate::Pass(MakeBackup backup) {
   return Allowed(std::move(backup));
 }
 
+absl::StatusOr<Allowed<MaintenanceRequest>> Gate::Pass(
+    MaintenanceRequest request) {
+  const auto* const compact = std::get_if<Compact>(&request);
+  // One audit line for a backup or compaction is enough.
+  const bool begins = compact != nullptr
+                          ? compact->start
+                          : std::holds_alternative<TakeSnapshot>(request);
+  if (std::holds_alternative<AskBucketSizes>(request)) {
+    DOVETAIL_RETURN_IF_ERROR(Check(Right::kInspect, "*", ""));
+  } else if (begins || !free_) {
+    DOVETAIL_RETURN_IF_ERROR(CheckAdmin(
+        compact != nullptr ? "compact the database" : "fetch a backup"));
+  }
+  return Allowed(std::move(request));
+}
+
 absl::StatusOr<Allowed<AskStatus>> Gate::Pass(AskStatus ask) {
   DOVETAIL_RETURN_IF_ERROR(Check(Right::kInspect, "*", ""));
   return Allowed(ask);

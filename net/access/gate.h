@@ -108,6 +108,7 @@ class Gate {
   absl::StatusOr<Allowed<ClusterAdmin>> Pass(ClusterAdmin admin);
   absl::StatusOr<Allowed<RightsRequest>> Pass(RightsRequest request);
   absl::StatusOr<Allowed<MakeBackup>> Pass(MakeBackup backup);
+  absl::StatusOr<Allowed<MaintenanceRequest>> Pass(MaintenanceRequest request);
   absl::StatusOr<Allowed<AskStatus>> Pass(AskStatus ask);
   absl::StatusOr<Allowed<AskDigests>> Pass(AskDigests ask);
   Allowed<AskCluster> Pass(AskCluster ask);

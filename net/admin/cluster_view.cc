@@ -14,6 +14,7 @@
 #include "crdt/text.h"
 #include "net/io/repeated_log.h"
 #include "replica/cluster/plan_estimate.h"
+#include "replica/requests/replica_set.h"
 
 namespace dovetail::net {
 namespace {
@@ -112,21 +113,49 @@ void WarnOfUnreachableLeavers(const replica::Ring& before,
   }
 }
 
-// Of buckets whose numeric levels stop overlapping.
+// Whether every read meets every write. With two local levels: in one region.
+bool LevelsOverlap(const replica::BucketProperties& levels,
+                   const replica::Ring& ring) {
+  using Kind = replica::Level::Kind;
+  return std::ranges::all_of(ring.regions(), [&](const std::string& region) {
+    const auto count = [&](const replica::Level& level) {
+      if (level.kind == Kind::kCount) return level.count;
+      if (level.kind == Kind::kLocalOne) return 1u;
+      if (level.kind == Kind::kAll) return ring.replicas();
+      return (IsLocal(level) ? ring.replicas(region) : ring.replicas()) / 2 + 1;
+    };
+    const bool local = IsLocal(levels.read) && IsLocal(levels.write);
+    return count(levels.read) + count(levels.write) >
+           (local ? ring.replicas(region) : ring.replicas());
+  });
+}
+
+// A member keeps its place in the ring whatever its settings say later.
+void WarnOfMovedMembers(const replica::Cluster& cluster,
+                        std::vector<std::string>& warnings) {
+  for (const auto& [id, known] : cluster.membership().members()) {
+    const replica::RingMember* const placed = cluster.ring().Find(id);
+    if (placed == nullptr) continue;
+    const auto compare = [&](const char* label, const std::string& is,
+                             const std::string& was) {
+      if (is.empty() || is == was) return;
+      warnings.push_back(
+          absl::StrCat(placed->name, " runs in ", label, " ", crdt::Word(is),
+                       ", but the ring places it in ", label, " ",
+                       crdt::Word(was), ", so replicas may share a ", label,
+                       "; move it back, or let it leave and join again"));
+    };
+    compare("zone", known.info.zone, placed->zone);
+    compare("region", known.info.region, placed->region);
+  }
+}
+
+// Of buckets whose levels stop overlapping.
 void WarnOfQuorums(const replica::Cluster& cluster, const replica::Ring& after,
                    std::vector<std::string>& warnings) {
-  using Kind = replica::Level::Kind;
   for (const auto& [bucket, info] : cluster.config().buckets.All()) {
     const replica::BucketProperties levels = PropertiesOf(info.settings);
-    const auto overlap = [&](uint32_t replicas) {
-      const auto count = [&](const replica::Level& level) {
-        return level.kind == Kind::kCount ? level.count
-               : level.kind == Kind::kAll ? replicas
-                                          : replicas / 2 + 1;
-      };
-      return count(levels.read) + count(levels.write) > replicas;
-    };
-    if (!overlap(cluster.ring().replicas()) || overlap(after.replicas()))
+    if (!LevelsOverlap(levels, cluster.ring()) || LevelsOverlap(levels, after))
       continue;
     warnings.push_back(absl::StrCat(
         "in bucket ", crdt::Word(bucket), ", R + W no longer exceeds ",
@@ -182,7 +211,9 @@ void Show(const replica::Plan& plan, PlanView& view) {
     return distinct.size();
   };
   view.below_n = partitions(plan.below_n);
-  view.zones_shared = partitions(plan.zones_shared);
+  const bool has_zones = std::ranges::any_of(
+      plan.target.members, [](const auto& it) { return !it.zone.empty(); });
+  view.zones_shared = has_zones ? partitions(plan.zones_shared) : 0;
 }
 
 // Adds what `plan`, which is not committed yet, will cost.
@@ -391,6 +422,7 @@ void AddDetails(const replica::Cluster& cluster, ClusterView& view) {
   const replica::FeatureSet pending =
       replica::kDefaultFeatures.Without(enabled);
   view.warnings = WarningsOf(cluster);
+  WarnOfMovedMembers(cluster, view.warnings);
   view.features = enabled.Names();
   view.pending_features = pending.Names();
   view.upgrade_blocked_by =

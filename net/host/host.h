@@ -42,6 +42,7 @@
 #include "net/wire/cut_frames.h"
 #include "replica/bucket_properties.h"
 #include "replica/cluster/member.h"
+#include "replica/copies.h"
 #include "replica/ids.h"
 #include "replica/measure/peer_times.h"
 #include "replica/measure/request_stats.h"
@@ -116,6 +117,8 @@ struct ShardMeasures {
   replica::RequestCounts requests;
   size_t requests_in_flight = 0;
   std::vector<replica::SyncLag> sync_lags;
+  replica::CopyStates copies;
+  uint64_t epoch = 0;  // of the ring that `copies` refers to
   std::vector<replica::PeerTime> peer_times;
   uint64_t prefetches = 0;
   uint64_t writes_delayed = 0;

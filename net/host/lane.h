@@ -123,6 +123,8 @@ class Host::Lane {
     measures.requests = requests_.counts();
     measures.requests_in_flight = requests_.in_flight();
     measures.sync_lags = shard_.SyncLags();
+    measures.copies = shard_.Copies();
+    measures.epoch = shard_.PlacementEpoch();
     measures.peer_times = shard_.PeerAnswerTimes();
     measures.prefetches = disk_.prefetches();
     measures.writes_delayed = disk_.writes_delayed();

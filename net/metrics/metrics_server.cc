@@ -25,11 +25,14 @@ absl::StatusOr<std::unique_ptr<MetricsServer>> MetricsServer::Open(
 void MetricsServer::Handle(const HttpRequest& request,
                            HttpServer::Respond respond) {
   if (request.path == "/live") return respond({200, "live\n"});
-  if (request.path == "/ready" && others_.ready) {
-    const absl::Status ready = others_.ready();
-    if (ready.ok()) return respond({200, "ready\n"});
-    return respond({503, absl::StrCat("not ready: ", ready.message(), "\n")});
-  }
+  const auto probe = [&](const char* state, const absl::Status& status) {
+    if (status.ok()) return respond({200, absl::StrCat(state, "\n")});
+    respond({503, absl::StrCat("not ", state, ": ", status.message(), "\n")});
+  };
+  if (request.path == "/ready" && others_.ready)
+    return probe("ready", others_.ready());
+  if (request.path == "/caught-up" && others_.caught_up)
+    return probe("caught up", others_.caught_up());
   if (!request.admitted)
     return respond({403,
                     "this page needs HTTPS with a client certificate; for the "

@@ -1,5 +1,6 @@
-// The paths of `metrics_listen`: /metrics for Prometheus, /live and /ready for
-// probes, and the console. Only the probes are open to every client.
+// The paths of `metrics_listen`: /metrics for Prometheus, /live, /ready and
+// /caught-up for probes, and the console. Only the probes are open to every
+// client.
 #ifndef DOVETAIL_NET_METRICS_METRICS_SERVER_H_
 #define DOVETAIL_NET_METRICS_METRICS_SERVER_H_
 
@@ -15,10 +16,11 @@ namespace dovetail::net {
 
 using MetricsServerOptions = HttpServerOptions;
 
-// Either may be empty; its paths are then not found.
+// Each may be empty; its paths are then not found.
 struct OtherPaths {
   std::function<absl::Status()> ready;
   HttpServer::Handler console;
+  std::function<absl::Status()> caught_up = nullptr;
 };
 
 class MetricsServer {

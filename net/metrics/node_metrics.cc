@@ -331,6 +331,29 @@ void AddRedis(const RequestCounts& counts, Families& families) {
   }
 }
 
+void AddSafety(const NodeMetrics& metrics, Families& families) {
+  const SafetyReport safety = metrics.health.safety.value_or(SafetyReport());
+  families.Gauge("dovetail_replicas_wanted",
+                 "The configured replication factor; 1 on a single node.",
+                 uint64_t{metrics.copies.wanted});
+  families.Gauge("dovetail_complete_replicas_min",
+                 "The fewest complete, reachable replicas of any partition.",
+                 uint64_t{metrics.copies.fewest});
+  families.Gauge("dovetail_partitions_under_replicated",
+                 "Partitions with too few complete, reachable replicas.",
+                 uint64_t{metrics.copies.under_replicated});
+  families.Gauge("dovetail_transfers_stalled_seconds",
+                 "Time since the transfers to this node made progress.",
+                 safety.transfers_stalled_ms / 1000);
+  families.Gauge("dovetail_buckets_over_quota",
+                 "Buckets that accept only removals.",
+                 uint64_t{safety.buckets_over_quota});
+  if (!metrics.identity_left) return;
+  families.Gauge("dovetail_identity_lifetime_seconds",
+                 "The validity period of this node's certificate.",
+                 safety.identity_lifetime_ms / 1000);
+}
+
 void AddDisk(const HealthReport& health, Families& families) {
   families.Gauge("dovetail_disk_bytes", "Size of the data's file system.",
                  health.disk_bytes);
@@ -542,6 +565,7 @@ std::string ToPrometheusText(const NodeMetrics& metrics) {
   AddProcess(metrics, families);
   AddRequests(metrics, families);
   AddRedis(metrics.redis, families);
+  AddSafety(metrics, families);
   AddDisk(metrics.health, families);
   AddShards(metrics, families);
   AddPeers(metrics, families);

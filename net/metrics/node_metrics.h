@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "net/access/client_rates.h"
 #include "net/access/memory_budget.h"
+#include "net/copy_census.h"
 #include "net/host/host.h"
 #include "net/metrics/process_counter.h"
 #include "net/peer/peer_link.h"
@@ -53,6 +54,7 @@ struct NodeMetrics {
   uint32_t local_health = 0;
   size_t rumors_queued = 0;
   uint64_t ring_epoch = 0;
+  CopyCensus copies;
   std::string autopilot_waiting;  // the reason, if any
 
   // Of the storage engine: name and value, each a gauge.

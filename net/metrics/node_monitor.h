@@ -3,13 +3,17 @@
 #ifndef DOVETAIL_NET_METRICS_NODE_MONITOR_H_
 #define DOVETAIL_NET_METRICS_NODE_MONITOR_H_
 
+#include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "net/admin/bucket_meter.h"
+#include "net/copy_census.h"
 #include "net/metrics/load_watch.h"
 #include "net/metrics/node_metrics.h"
 #include "net/metrics/recent_activity.h"
@@ -29,14 +33,21 @@ class NodeMonitor : public std::enable_shared_from_this<NodeMonitor> {
     CommandPort& commands;
     ClusterDriver& cluster;
     const LoadWatch& load;
+    BucketMeter& buckets;
   };
-  explicit NodeMonitor(const Parts& node) : node_(node) {}
+  explicit NodeMonitor(const Parts& node) : node_(node) {
+    report_.safety.emplace();
+  }
 
   void Start() { Sample(); }
   void CollectMetrics(std::function<void(std::string)> done);
   void AddHealth(ClusterView& view) const;
   // Whether clients should be sent to this node.
   absl::Status CheckReady() const;
+  // Whether it is ready, and has had all its data at some time since its start.
+  // A rolling update can then go on, and a ring change does not fail this
+  // again.
+  absl::Status CheckCaughtUp() const;
   bool stalled() const { return report_.stalled_ms >= kStalledMs; }
 
  private:
@@ -46,6 +57,11 @@ class NodeMonitor : public std::enable_shared_from_this<NodeMonitor> {
   void OnMeasured(const std::vector<ShardMeasures>& shards);
   NodeMetrics MetricsOf(std::vector<ShardMeasures> shards) const;
   bool Reaches(replica::NodeId id) const;
+  void SamplePeers();
+  void ReportCopies(const replica::CopyStates& copies);
+  absl::Status CheckHasAllData(const replica::CopyStates& copies) const;
+  // The members with their health, and the autopilot's status.
+  ClusterView HealthView() const;
 
   const Parts node_;
   const absl::Duration started_ = SteadyNow();
@@ -53,6 +69,10 @@ class NodeMonitor : public std::enable_shared_from_this<NodeMonitor> {
   std::optional<absl::Duration> measuring_since_;
   RecentActivity activity_;
   HealthReport report_;
+  std::deque<replica::CopyStates> recent_copies_;
+  std::map<replica::NodeId, replica::SpaceUse> full_peers_;
+  absl::Duration unready_at_ = started_;
+  absl::Status caught_up_ = absl::UnavailableError("it has just started");
 };
 
 }  // namespace dovetail::net

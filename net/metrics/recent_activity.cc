@@ -1,5 +1,6 @@
 #include "net/metrics/recent_activity.h"
 
+#include <algorithm>
 #include <numeric>
 #include <utility>
 
@@ -39,7 +40,7 @@ void RecentActivity::OnRequests(const replica::RequestCounts& counts,
           durations.count;
       for (const auto outcome :
            {kUnavailable, kDeadlineExceeded, kResourceExhausted, kDataLoss})
-        sum.failures += counts.count(kind, level, outcome);
+        sum.failures[outcome] += counts.count(kind, level, outcome);
       for (size_t i = 0; i < sum.buckets.size(); ++i)
         sum.buckets[i] += durations.buckets[i];
     }
@@ -52,7 +53,15 @@ void RecentActivity::OnRequests(const replica::RequestCounts& counts,
       static_cast<uint64_t>(absl::ToInt64Milliseconds(now - first.at));
   report.reads = sum.reads - first.reads;
   report.writes = sum.writes - first.writes;
-  report.failures = sum.failures - first.failures;
+  report.failures = 0;
+  uint64_t most = 0;
+  for (const auto& [code, total] : sum.failures) {
+    const uint64_t count = total - first.failures.at(code);
+    report.failures += count;
+    if (count > most && report.safety)
+      report.safety->failure_code = static_cast<uint8_t>(code);
+    most = std::max(most, count);
+  }
   report.p50_us = QuantileUs(sum.buckets, 0.5);
   report.p99_us = QuantileUs(sum.buckets, 0.99);
 }
@@ -73,6 +82,19 @@ void RecentActivity::OnTransfers(
       done > 0 ? static_cast<uint64_t>(absl::ToInt64Milliseconds(
                      (now - work_started_) * (work / done)))
                : 0;
+}
+
+absl::Duration RecentActivity::StalledFor(
+    const std::vector<replica::TransferProgress>& transfers, uint64_t steps,
+    absl::Duration now) {
+  Progress progress{transfers.size(), steps};
+  for (const auto& one : transfers) {
+    progress.bytes += one.transfer.bytes;
+    progress.ranges_done += one.transfer.ranges_done;
+  }
+  if (std::exchange(progress_, progress) != progress || transfers.empty())
+    progress_at_ = now;
+  return now - progress_at_;
 }
 
 }  // namespace dovetail::net

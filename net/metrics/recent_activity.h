@@ -6,8 +6,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "net/health_report.h"
 #include "replica/measure/request_stats.h"
@@ -22,13 +24,18 @@ class RecentActivity {
                   HealthReport& report);
   void OnTransfers(const std::vector<replica::TransferProgress>& transfers,
                    absl::Duration now, HealthReport& report);
+  // For how long the transfers have made no progress. Pass none while they are
+  // paused. `steps`: ShardStats::bootstrap_steps.
+  absl::Duration StalledFor(
+      const std::vector<replica::TransferProgress>& transfers, uint64_t steps,
+      absl::Duration now);
 
  private:
   struct Totals {
     absl::Duration at;
     uint64_t reads = 0;
     uint64_t writes = 0;
-    uint64_t failures = 0;
+    std::map<absl::StatusCode, uint64_t> failures = {};
     decltype(replica::RequestCounts::Durations::buckets) buckets = {};
   };
   std::deque<Totals> totals_;
@@ -36,6 +43,16 @@ class RecentActivity {
   double work_at_start_ = 0;
   absl::Duration work_started_;
   size_t transfers_ = 0;
+
+  struct Progress {
+    size_t transfers = 0;
+    uint64_t steps = 0;
+    uint64_t bytes = 0;
+    double ranges_done = 0;
+    friend bool operator==(const Progress&, const Progress&) = default;
+  };
+  Progress progress_;
+  absl::Duration progress_at_;
 };
 
 }  // namespace dovetail::net

@@ -174,6 +174,7 @@ absl::Status ClusterDriver::Impl::StartLinks(Config& config) {
     Drain().IgnoreError();  // logged
   };
   events.log = events_.log;
+  events.on_duplicate = events_.on_duplicate;
   DOVETAIL_ASSIGN_OR_RETURN(
       links_, PeerLinks::Open(loop_, std::move(links), std::move(events)));
   return absl::OkStatus();

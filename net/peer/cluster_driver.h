@@ -61,6 +61,8 @@ class ClusterDriver {
         save_announcements;
     // May be left out.
     std::function<void(const replica::ClusterEvent::Adopt&)> on_adopt;
+    // As in PeerLinks::Events.
+    std::function<void(absl::string_view)> on_duplicate = nullptr;
   };
 
   // `loop` must outlive it. on_ring is called within, once. Errors: of

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "net/io/repeated_log.h"
 #include "net/peer/peer_greeting.h"
@@ -157,6 +158,7 @@ void OutgoingLink::Replace(const PeerHello& hello) {
   }
   backoff_ = shared_.config.options.backoff_min;
   last_failure_.clear();
+  untrusted_ = false;
   events_.on_greeted(hello);
 }
 
@@ -178,6 +180,10 @@ void OutgoingLink::OnClosed(const PeerConnection* which,
 }
 
 void OutgoingLink::RetryLater(const absl::Status& why) {
+  // The peer's objection arrives as a TLS alert.
+  untrusted_ = absl::IsPermissionDenied(why) ||
+               absl::StrContains(why.message(), "certificate") ||
+               absl::StrContains(why.message(), "unknown ca");
   if (last_failure_ != why.message()) {
     last_failure_ = std::string(why.message());
     events_.on_failed(last_failure_);

@@ -85,6 +85,7 @@ class OutgoingLink : public std::enable_shared_from_this<OutgoingLink> {
   uint64_t bytes_sent() const;
   // When the certificate of the peer does; never, if it is plain or not there.
   absl::Time identity_ends() const;
+  bool untrusted() const { return untrusted_; }
 
  private:
   using Connection = std::shared_ptr<PeerConnection>;
@@ -120,6 +121,7 @@ class OutgoingLink : public std::enable_shared_from_this<OutgoingLink> {
   // Counts retries, so that a retry that was overtaken does nothing.
   uint64_t retry_ = 0;
   std::string last_failure_;
+  bool untrusted_ = false;
   bool gap_ = false;  // frames were dropped
   // Of connections that are gone.
   uint64_t bytes_queued_ = 0;

@@ -7,12 +7,14 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "net/io/channel.h"
 #include "net/io/entrance.h"
 #include "net/io/repeated_log.h"
 #include "net/io/socket.h"
+#include "net/peer/duplicate_guard.h"
 #include "net/peer/outgoing_link.h"
 #include "net/peer/peer_connection.h"
 #include "net/peer/peer_greeting.h"
@@ -68,6 +70,7 @@ class PeerLinks::Impl : public std::enable_shared_from_this<PeerLinks::Impl> {
   }
   void ResignAsFounder() { config_.self.founder = false; }
   void Publish(const Publication& publication);
+  auto duplicates() const { return duplicates_.Recent(shared_.ticks); }
 
   std::function<void(const Publication&)> hear_publication;
   std::function<void(NodeId, PeerQuery)> hear_query;
@@ -118,8 +121,6 @@ class PeerLinks::Impl : public std::enable_shared_from_this<PeerLinks::Impl> {
   void Admit(Peer& peer, std::shared_ptr<PeerConnection> connection,
              bool replaces);
 
-  // Whether another process of its name is connected.
-  absl::Status CheckUnique(const PeerHello& hello) const;
   void TakeUp(const PeerHello& hello);
   void UpdateUp(Peer& peer, absl::string_view reason);
 
@@ -130,6 +131,7 @@ class PeerLinks::Impl : public std::enable_shared_from_this<PeerLinks::Impl> {
   RepeatedLog peers_log_;  // by peer
   LinkShared shared_;
   std::map<NodeId, Peer> peers_;
+  DuplicateGuard duplicates_;
   std::optional<replica::NodeLoad> load_;
   std::map<std::string, std::string> refused_;  // by name: why
   std::map<PeerConnection*, Newcomer> newcomers_;
@@ -199,6 +201,9 @@ std::shared_ptr<OutgoingLink> PeerLinks::Impl::MakeOutgoing(NodeId id) {
             const Peer& peer = self.Get(id);
             self.Log(peer, absl::StrCat("not connected to ", self.Name(peer),
                                         ": ", why, "; trying again"));
+            if (self.events_.on_duplicate &&
+                absl::StrContains(why, kSeenBesideOriginal))
+              self.events_.on_duplicate(why);
           })});
 }
 
@@ -216,10 +221,16 @@ void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
 void PeerLinks::Impl::Tick() {
   ++shared_.ticks;
   const std::string keepalive = EncodeKeepalive({load_});
-  const std::string with_health = EncodeKeepalive({load_, health});
+  PeerKeepalive reporting{load_, health};
+  const std::string with_safety = EncodeKeepalive(reporting);
+  if (health) reporting.health->safety.reset();
+  const std::string with_health = EncodeKeepalive(reporting);
   for (auto& [id, peer] : peers_) {
-    const bool reports = peer.knows.Has(replica::Feature::kHealthReports);
-    peer.outgoing->Tick(reports ? with_health : keepalive);
+    using enum replica::Feature;
+    peer.outgoing->Tick(peer.knows.Has(kCopyReports)     ? with_safety
+                        : peer.knows.Has(kHealthReports) ? with_health
+                                                         : keepalive);
+    if (IsAdmitted(peer)) duplicates_.Observe(peer);
     TickIncoming(peer);
   }
   for (auto it = newcomers_.begin(); it != newcomers_.end();) {
@@ -298,8 +309,8 @@ absl::Status PeerLinks::Impl::OnNewcomerFrame(Arrival& arrival,
   PeerConnection* const connection = arrival.connection;
   absl::Status fits = CheckGreeting(*hello, config_.self, config_.required);
   if (fits.ok()) fits = CheckIdentity(*hello, connection->channel().peer());
-  if (fits.ok()) fits = CheckUnique(*hello);
   const Peer* const known = Find(hello->node);
+  if (fits.ok()) fits = duplicates_.Check(*hello, known, shared_.ticks);
   if (known != nullptr && known->incoming_incarnation == hello->incarnation) {
     fits.Update(known->refusal);
   }
@@ -334,21 +345,6 @@ void PeerLinks::Impl::LogRefusal(const PeerHello& who, absl::string_view why) {
                                      Shown(who.name), ": ", why));
 }
 
-// A process that has gone is found out in `silence_max` at the latest; until
-// then one that took its place elsewhere is refused, too, and tries again.
-absl::Status PeerLinks::Impl::CheckUnique(const PeerHello& hello) const {
-  const Peer* peer = Find(hello.node);
-  if (peer == nullptr || !peer->incoming ||
-      peer->incoming_incarnation == hello.incarnation ||
-      peer->peer_address == hello.peer_address) {
-    return absl::OkStatus();
-  }
-  return absl::FailedPreconditionError(absl::StrCat(
-      "two nodes have the name ", Shown(hello.name), ", at ",
-      Shown(peer->peer_address), " and at ", Shown(hello.peer_address),
-      "; names must be unique in a cluster"));
-}
-
 // Who introduces itself correctly is a peer, where it says it is.
 void PeerLinks::Impl::TakeUp(const PeerHello& hello) {
   refused_.erase(hello.name);
@@ -360,6 +356,7 @@ void PeerLinks::Impl::TakeUp(const PeerHello& hello) {
                              : Endpoint());
   Peer& peer = Get(hello.node);
   peer.incoming_incarnation = hello.incarnation;
+  peer.disk = hello.nonce;
   peer.peer_address = hello.peer_address;
   peer.refusal = absl::OkStatus();
   if (events_.on_hello) events_.on_hello(hello);
@@ -537,6 +534,9 @@ std::optional<HealthReport> PeerLinks::health(NodeId peer) const {
   const Peer* known = impl_->Find(peer);
   return known == nullptr ? std::nullopt : known->health;
 }
+std::map<NodeId, std::string> PeerLinks::duplicates() const {
+  return impl_->duplicates();
+}
 bool PeerLinks::up(NodeId peer) const { return stats(peer).up; }
 PeerLinkStats PeerLinks::stats(NodeId peer) const {
   const Peer* known = impl_->Find(peer);
@@ -544,6 +544,7 @@ PeerLinkStats PeerLinks::stats(NodeId peer) const {
   PeerLinkStats stats = known->stats;
   stats.bytes_queued = known->outgoing->bytes_queued();
   stats.bytes_sent = known->outgoing->bytes_sent();
+  stats.untrusted = known->outgoing->untrusted();
   return stats;
 }
 crdt::ActorId PeerLinks::incarnation(NodeId peer) const {

@@ -38,6 +38,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -80,6 +81,7 @@ struct PeerLinkStats {
   uint64_t times_up = 0;
   uint64_t bytes_queued = 0;  // of frames that were taken
   uint64_t bytes_sent = 0;    // what they became: fewer if compressed
+  bool untrusted = false;     // the last dial failed because of a certificate
 };
 
 class PeerLinks {
@@ -109,6 +111,8 @@ class PeerLinks {
     std::function<void(const PeerHello&)> on_hello = nullptr;
     // Publications and queries go only to and from such peers. May be empty.
     std::function<bool(replica::NodeId)> is_admitted = nullptr;
+    // A peer has refused this node as a copy (duplicate_guard.h). May be empty.
+    std::function<void(absl::string_view why)> on_duplicate = nullptr;
   };
 
   // Listens on `config.listen`; dials whom AddPeer names. `loop` must outlive
@@ -152,6 +156,9 @@ class PeerLinks {
   // from now on.
   void SetLoad(replica::NodeLoad load);
   void SetHealth(HealthReport health);
+
+  // As DuplicateGuard::Recent.
+  std::map<replica::NodeId, std::string> duplicates() const;
 
   // Of a node that is no peer: nothing.
   bool up(replica::NodeId peer) const;

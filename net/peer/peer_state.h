@@ -32,6 +32,7 @@ struct Peer {
   // What they dialled, after their hello, and what that said.
   std::shared_ptr<PeerConnection> incoming;
   crdt::ActorId incoming_incarnation{};
+  uint64_t disk = 0;
   std::string peer_address;
   uint64_t heard_at = 0;        // in ticks
   uint64_t objected_since = 0;  // in ticks; 0: it may go on

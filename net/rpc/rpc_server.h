@@ -128,6 +128,10 @@ class RpcServer {
         Allowed<AskInspect>,
         std::function<void(const absl::StatusOr<replica::ObjectCopy>&)> done)>
         inspect;
+    std::function<void(
+        Allowed<MaintenanceRequest>,
+        std::function<void(const absl::StatusOr<MaintenanceReply>&)> done)>
+        maintain;
     // What the gates go by.
     std::shared_ptr<const Rulebook> rules = std::make_shared<Rulebook>();
     // What the process has allocated, in bytes. May be left out: no budget.

@@ -14,6 +14,7 @@
 #include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
 #include "net/wire/health_codec.h"
+#include "net/wire/maintenance_codec.h"
 #include "net/wire/wire_data.h"
 
 namespace dovetail::net {
@@ -329,6 +330,23 @@ class Service final : public wire::Dovetail::Server {
              })
           .then([context](Copy&& copy) mutable {
             EncodeInspectReply(copy, context.getResults());
+          });
+    });
+  }
+
+  kj::Promise<void> maintain(MaintainContext context) override {
+    return Aside([this, context]() mutable -> kj::Promise<void> {
+      auto request = Passed(DecodeMaintenanceRequest(context.getParams()));
+      if (!request.ok()) {
+        EncodeMaintenanceReply(request.status(), context.getResults());
+        return kj::READY_NOW;
+      }
+      using Reply = absl::StatusOr<MaintenanceReply>;
+      return Promised<Reply>([&](auto done) {
+               serving_.backend.maintain(*std::move(request), std::move(done));
+             })
+          .then([context](Reply&& reply) mutable {
+            EncodeMaintenanceReply(reply, context.getResults());
           });
     });
   }

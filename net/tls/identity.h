@@ -13,6 +13,7 @@
 #ifndef DOVETAIL_NET_TLS_IDENTITY_H_
 #define DOVETAIL_NET_TLS_IDENTITY_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -58,7 +59,14 @@ absl::Time EndOf(const X509* certificate);
 // For people: "2027-03-01 12:00 UTC".
 std::string ToMinute(absl::Time time);
 // From when on people are told that a certificate will end.
-inline constexpr absl::Duration kWarnBeforeEnd = absl::Hours(24 * 30);
+// Automatic renewal usually leaves a third of the lifetime. A lifetime of 0 is
+// unknown.
+inline absl::Duration WarnBeforeEnd(absl::Duration lifetime) {
+  constexpr absl::Duration kMax = absl::Hours(24 * 30);
+  return lifetime == absl::ZeroDuration() ? kMax : std::min(kMax, lifetime / 4);
+}
+// How the common names of the authorities of `dovetail ca` begin.
+inline constexpr char kBuiltInAuthority[] = "dovetail authority";
 
 struct Identity {
   IdentityName name;

@@ -110,6 +110,19 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Make(
       std::move(identity.name), identity.ends, std::move(context)));
 }
 
+absl::Duration TlsContext::lifetime() const {
+  const X509* const certificate = SSL_CTX_get0_certificate(get());
+  return EndOf(certificate) - BeginOf(certificate);
+}
+
+bool TlsContext::IsFromBuiltInCa() const {
+  char issuer[sizeof kBuiltInAuthority] = {};  // a longer name is truncated
+  X509_NAME_get_text_by_NID(
+      X509_get_issuer_name(SSL_CTX_get0_certificate(get())), NID_commonName,
+      issuer, sizeof issuer);
+  return absl::string_view(issuer) == kBuiltInAuthority;
+}
+
 bool TlsContext::Trusts(X509* certificate, STACK_OF(X509) * chain) const {
   const OpenSslPtr<X509_STORE_CTX> check(X509_STORE_CTX_new());
   const bool trusted =

@@ -26,6 +26,9 @@ class TlsContext {
 
   const IdentityName& name() const { return name_; }
   absl::Time ends() const { return ends_; }
+  // Of its own certificate.
+  absl::Duration lifetime() const;
+  bool IsFromBuiltInCa() const;
   SSL_CTX* get() const { return context_.get(); }
   // Whether an authority of this identity stands behind `certificate`, by way
   // of those of `chain`.

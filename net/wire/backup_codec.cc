@@ -3,6 +3,7 @@
 
 #include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
+#include "net/wire/wire_data.h"
 
 namespace dovetail::net {
 
@@ -13,6 +14,7 @@ void EncodeBackupReply(const absl::StatusOr<BackupMade>& reply,
   made.setPath(capnp::Text::Reader(reply->path.c_str(), reply->path.size()));
   made.setFiles(reply->files);
   made.setBytes(reply->bytes);
+  made.setCopies(AsData(reply->copies));
 }
 
 absl::StatusOr<BackupMade> DecodeBackupReply(wire::BackupReply::Reader in) {
@@ -23,7 +25,7 @@ absl::StatusOr<BackupMade> DecodeBackupReply(wire::BackupReply::Reader in) {
     }
     const auto made = in.getMade();
     return BackupMade{AsString(made.getPath()), made.getFiles(),
-                      made.getBytes()};
+                      made.getBytes(), AsString(made.getCopies())};
   });
 }
 

@@ -71,6 +71,9 @@ interface Dovetail {
   # This node's copy of the object of an observed token, and which of the token's
   # dots it has seen.
   inspect @13 (token :Data) -> Admin.InspectReply;
+
+  # Backups over this port, compaction, and the sizes of buckets.
+  maintain @14 Admin.MaintenanceRequest -> Admin.MaintenanceReply;
 }
 
 struct HelloRequest {

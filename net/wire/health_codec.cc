@@ -13,9 +13,61 @@
 #include "net/wire/client_codec.h"
 #include "net/wire/frame.h"
 #include "net/wire/guarded.h"
+#include "net/wire/maintenance_codec.h"
 #include "net/wire/wire_data.h"
+#include "replica/cluster/bucket_table.h"
 
 namespace dovetail::net {
+namespace {
+
+void EncodeSafety(const SafetyReport& report, wire::SafetyReport::Builder out) {
+  out.setCopies(AsData(report.copies));
+  out.setNewDisk(report.new_disk);
+  out.setTransfersStalledMs(report.transfers_stalled_ms);
+  out.setIdentityLifetimeMs(report.identity_lifetime_ms);
+  out.setForeignCa(report.foreign_ca);
+  out.setFailureCode(report.failure_code);
+  out.setBucketsOverQuota(report.buckets_over_quota);
+  auto untrusted = out.initUntrusted(Size(report.untrusted.size()));
+  for (unsigned i = 0; i < untrusted.size(); ++i)
+    untrusted.set(i, replica::Index(report.untrusted[i]));
+  auto duplicate = report.duplicates.begin();
+  for (auto to : out.initDuplicates(Size(report.duplicates.size()))) {
+    to.setNode(replica::Index(duplicate->first));
+    to.setAddress(AsText(duplicate++->second));
+  }
+  auto bucket = report.bucket_sizes.begin();
+  for (auto to : out.initBucketSizes(Size(report.bucket_sizes.size()))) {
+    to.setBucketHash(bucket->first);
+    EncodeBucketSize(bucket++->second, to.initSize());
+  }
+}
+
+absl::StatusOr<SafetyReport> DecodeSafety(wire::SafetyReport::Reader in) {
+  if (std::max(in.getUntrusted().size(), in.getDuplicates().size()) >
+          replica::kMembersMax ||
+      in.getBucketSizes().size() > replica::kBucketRecordsMax ||
+      in.getCopies().size() > replica::kPartitionsMax)
+    return absl::InvalidArgumentError("a health report is too large");
+  SafetyReport report;
+  report.copies = AsString(in.getCopies());
+  report.new_disk = in.getNewDisk();
+  report.transfers_stalled_ms = in.getTransfersStalledMs();
+  report.identity_lifetime_ms = in.getIdentityLifetimeMs();
+  report.foreign_ca = in.getForeignCa();
+  report.failure_code = in.getFailureCode();
+  report.buckets_over_quota = in.getBucketsOverQuota();
+  for (const uint64_t id : in.getUntrusted())
+    report.untrusted.push_back(replica::NodeId{id});
+  for (const auto one : in.getDuplicates())
+    report.duplicates[replica::NodeId{one.getNode()}] =
+        AsString(one.getAddress());
+  for (const auto one : in.getBucketSizes())
+    report.bucket_sizes[one.getBucketHash()] = DecodeBucketSize(one.getSize());
+  return report;
+}
+
+}  // namespace
 
 void EncodeHealth(const HealthReport& report, wire::HealthReport::Builder out) {
   out.setUptimeMs(report.uptime_ms);
@@ -47,6 +99,7 @@ void EncodeHealth(const HealthReport& report, wire::HealthReport::Builder out) {
     lag.setNode(replica::Index(next->first));
     lag.setMs(next++->second);
   }
+  if (report.safety) EncodeSafety(*report.safety, out.initSafety());
 }
 
 absl::StatusOr<HealthReport> DecodeHealth(wire::HealthReport::Reader in) {
@@ -79,6 +132,9 @@ absl::StatusOr<HealthReport> DecodeHealth(wire::HealthReport::Reader in) {
     report.unreachable.push_back(replica::NodeId{id});
   for (const auto lag : in.getLagging())
     report.lagging[replica::NodeId{lag.getNode()}] = lag.getMs();
+  if (in.hasSafety()) {
+    DOVETAIL_ASSIGN_OR_RETURN(report.safety, DecodeSafety(in.getSafety()));
+  }
   return report;
 }
 

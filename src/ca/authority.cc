@@ -48,7 +48,7 @@ uint32_t DrawBits() {
 
 // Two authorities of one cluster must not look like one.
 std::string DrawName() {
-  return absl::StrFormat("dovetail authority %08x", DrawBits());
+  return absl::StrFormat("%s %08x", net::kBuiltInAuthority, DrawBits());
 }
 
 struct Extension {

@@ -543,6 +543,15 @@ absl::StatusOr<BackupMade> Client::MakeBackup(const std::string& name) {
       /*ends_with_node=*/true);
 }
 
+absl::StatusOr<net::MaintenanceReply> Client::Maintain(
+    const net::MaintenanceRequest& request) {
+  return impl_->Await<net::MaintenanceReply>(
+      [request](Session& session, auto then) {
+        session.Maintain(request, std::move(then));
+      },
+      /*ends_with_node=*/true);
+}
+
 std::string Client::node() const { return impl_->node(); }
 
 void Client::Submit(Operation operation, const CallOptions& options,

@@ -187,6 +187,10 @@ class Client {
   // InvalidArgument (the name), FailedPrecondition (there is one by that name,
   // or one is being made), ResourceExhausted (its disk is full).
   absl::StatusOr<BackupMade> MakeBackup(const std::string& name);
+  // Works on that node's storage; see net/maintenance.h. Needs release 0.3.0
+  // there.
+  absl::StatusOr<net::MaintenanceReply> Maintain(
+      const net::MaintenanceRequest& request);
   // "127.0.0.1:7101": the node that listings and inspection go to, or last did.
   std::string node() const;
 

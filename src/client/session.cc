@@ -10,6 +10,7 @@
 #include "net/io/message_stream.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/health_codec.h"
+#include "net/wire/maintenance_codec.h"
 #include "net/wire/wire_data.h"
 
 namespace dovetail::internal {
@@ -311,6 +312,14 @@ void Session::Inspect(const crdt::ObservedToken& token,
   call.setToken(net::AsData(token.Encode()));
   state_->Await<replica::ObjectCopy>(call.send(), std::move(done),
                                      net::DecodeInspectReply);
+}
+
+void Session::Maintain(const net::MaintenanceRequest& request,
+                       Done<net::MaintenanceReply> done) {
+  auto call = state_->node.maintainRequest();
+  net::EncodeMaintenanceRequest(request, call);
+  state_->Await<net::MaintenanceReply>(call.send(), std::move(done),
+                                       net::DecodeMaintenanceReply);
 }
 
 size_t Session::unfinished_bytes() const {

@@ -86,6 +86,8 @@ class Session {
   void Edges(const std::string& filter, Done<net::EdgePage> done);
   void Inspect(const crdt::ObservedToken& token,
                Done<replica::ObjectCopy> done);
+  void Maintain(const net::MaintenanceRequest& request,
+                Done<net::MaintenanceReply> done);
 
   // Of an answer that is on its way in: it grows while a slow link works.
   size_t unfinished_bytes() const;

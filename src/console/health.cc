@@ -15,6 +15,7 @@
 #include "crdt/text.h"
 #include "net/tls/identity.h"
 #include "src/console/phrases.h"
+#include "src/console/recovery_findings.h"
 
 namespace dovetail::console {
 namespace {
@@ -41,10 +42,36 @@ struct Problem {
   const char* command = "";
 };
 
+constexpr char kRemoveNode[] =
+    "dovetail cluster remove NODE && dovetail cluster commit";
 constexpr Problem kUnreachable{
     kDegraded, "unreachable", "Unreachable",
     "Start the node or repair its network. Only if it is gone for good:",
-    "dovetail cluster remove NODE"};
+    kRemoveNode};
+constexpr Problem kUnreachableFromMinority{
+    kDegraded, "unreachable", "Unreachable",
+    "Start those nodes or repair the network. They may still be serving "
+    "clients."};
+constexpr Problem kUntrusted{
+    kDegraded, "untrusted_certificate", "TLS handshakes fail",
+    "Open connections still work, but new ones do not. Restart nothing until "
+    "all certificates are valid and from a CA that all nodes trust; the logs "
+    "have details."};
+constexpr Problem kDuplicate{
+    kDegraded, "duplicate", "A copy of a node's data directory was refused",
+    "Stop the copy, or start it with --new-cluster NAME."};
+constexpr Problem kBadAddress{
+    kDegraded, "advertise", "Client address does not work",
+    "Clients and backups cannot connect to it. Correct its `advertise` setting "
+    "or the firewall."};
+constexpr Problem kForeignNetwork{
+    kHealthy, "advertise", "No client address works from this machine",
+    "Backups and routing need them. If this machine should reach them, correct "
+    "the `advertise` settings."};
+constexpr Problem kNotMember{
+    kHealthy, "not_member", "Running, but not a member",
+    "It owns nothing. Stop it once it has handed off its data, or add it:",
+    "dovetail cluster join NODE && dovetail cluster commit"};
 constexpr Problem kBrokenLinks{
     kDegraded, "partial_partition", "Partial network partition",
     "Check the firewall and the advertised peer addresses:",
@@ -53,16 +80,18 @@ constexpr Problem kStalled{kCritical, "stalled", "Not serving requests",
                            "Check its disk and log. Before restarting it:",
                            "dovetail cluster health --can-stop NODE"};
 constexpr char kFreeSpace[] =
-    "Move old backups away, enlarge the disk, or start another node and run:";
+    "Delete data (`dovetail bucket usage` shows where it is), move old backups "
+    "away, enlarge the disk or add a node. To reclaim the space of deleted "
+    "data at once:";
 constexpr Problem kDiskFull{kCritical, "disk_full",
                             "Disk full, writes are rejected", kFreeSpace,
-                            "dovetail cluster join"};
+                            "dovetail cluster compact NODE"};
 constexpr Problem kDiskLow{kDegraded, "disk_nearly_full", "Disk nearly full",
-                           kFreeSpace, "dovetail cluster join"};
+                           kFreeSpace, "dovetail cluster compact NODE"};
 constexpr Problem kSlowDisk{
     kDegraded, "slow_disk", "Slow disk",
     "Check the device and what else uses it. To move its data to a new node:",
-    "dovetail cluster replace NODE NEW"};
+    "dovetail cluster replace NODE NEW && dovetail cluster commit"};
 constexpr Problem kSlowNode{
     kHealthy, "slow_node", "Slow to answer reads",
     "Reads avoid it. If this persists, check its CPU and network."};
@@ -70,12 +99,14 @@ constexpr char kRenew[] =
     "Renew it, and copy the new file to the node, which reloads it:";
 constexpr Problem kExpiring{kDegraded, "certificate", "Certificate expiring",
                             kRenew, "dovetail ca renew"};
-constexpr Problem kExpiringNow{kCritical, "certificate", "Certificate expiring",
-                               kRenew, "dovetail ca renew"};
+constexpr Problem kForeignExpiring{kDegraded, "certificate",
+                                   "Certificate expiring",
+                                   "Renew it with the CA that issued it. The "
+                                   "node reloads the file by itself."};
 constexpr Problem kCorrupt{
     kDegraded, "corruption", "Corrupt data",
     "The node repairs it from other replicas. If the disk is failing:",
-    "dovetail cluster replace NODE NEW"};
+    "dovetail cluster replace NODE NEW && dovetail cluster commit"};
 constexpr Problem kMemory{
     kDegraded, "memory", "Low on memory",
     "Clients are throttled. Add memory, or reduce the node's caches."};
@@ -85,7 +116,7 @@ constexpr Problem kClock{
     "timedatectl"};
 constexpr Problem kFailing{
     kDegraded, "failing_requests", "Requests are failing",
-    "The outcome label of the request metrics shows why."};
+    "See the other findings, and the errors that clients get."};
 constexpr Problem kLagging{
     kDegraded, "lag", "Replica is behind",
     "It catches up by itself. If the lag grows, check its load and network:",
@@ -99,7 +130,7 @@ constexpr Problem kNoReport{
 constexpr Problem kOut{kHealthy, "out", "Taken out as dead",
                        "Reset counters are not garbage-collected meanwhile. If "
                        "it is gone for good:",
-                       "dovetail cluster remove NODE"};
+                       kRemoveNode};
 
 // Partitions in which the owners that are not `absent` are no majority of some
 // region. With `owner`, only its partitions and its region count.
@@ -138,6 +169,21 @@ std::map<NodeId, uint64_t> LagsIn(const ClusterView& view) {
   return lags;
 }
 
+bool HasUntrustedPeers(const ClusterMember& member) {
+  return member.health && member.health->safety &&
+         !member.health->safety->untrusted.empty();
+}
+
+std::string FailuresText(const HealthReport& report) {
+  std::string text = absl::StrCat(report.failures, " of the last ",
+                                  report.reads + report.writes);
+  if (report.safety && report.safety->failure_code != 0)
+    absl::StrAppend(&text, ", mostly with ",
+                    absl::StatusCodeToString(static_cast<absl::StatusCode>(
+                        report.safety->failure_code)));
+  return text;
+}
+
 class Assessment {
  public:
   Assessment(const Survey& cluster, absl::Time now)
@@ -154,7 +200,7 @@ class Assessment {
     CheckQuorums();
     for (const ClusterMember& member : view_.members) {
       if (down_.contains(member.id))
-        Note(kUnreachable, member.name,
+        Note(cut_off_ ? kUnreachableFromMinority : kUnreachable, member.name,
              member.condition == net::Condition::kDead
                  ? "for " + DurationText(member.since)
                  : "");
@@ -162,36 +208,44 @@ class Assessment {
     for (const ClusterMember& member : view_.members) {
       if (!member.reachable) continue;
       CheckCertificate(member);
+      if (!member.in_ring) Note(kNotMember, member.name, "");
       if (!member.health) {
         Note(kNoReport, member.name, "");
         continue;
       }
       CheckDisk(member.name, *member.health);
       CheckService(member, *member.health);
+      if (member.health->safety) CheckPeers(member, *member.health->safety);
     }
+    CheckAddresses();
     CheckSettings();
+    for (Finding& it : AssessRecovery(cluster_))
+      findings_.push_back(std::move(it));
     for (const auto& [problem, group] : groups_)
       findings_[group.finding].summary =
           absl::StrCat(problem->title, ": ", ShortList(group.details));
     std::ranges::stable_sort(findings_, std::greater(), &Finding::severity);
     const Severity worst =
         findings_.empty() ? kHealthy : findings_.front().severity;
-    return {worst, std::move(findings_)};
+    const net::CopyCensus& copies = cluster_.copies;
+    return {worst, std::move(findings_), copies.wanted, copies.fewest,
+            copies.under_replicated};
   }
 
  private:
   void Note(const Problem& problem, const std::string& node,
-            absl::string_view detail) {
+            absl::string_view detail, Severity at_least = kHealthy) {
     const auto [group, added] =
         groups_.try_emplace(&problem, Group{findings_.size(), {}});
     if (added) {
-      // The command is meant to be pasted into a shell.
-      const std::string name = crdt::Word(node) == node ? node : "NODE";
       findings_.push_back(
           {problem.severity, problem.kind, "", problem.advice,
-           absl::StrReplaceAll(problem.command, {{"NODE", name}})});
+           absl::StrReplaceAll(problem.command,
+                               {{"NODE", NameInCommand(node)}})});
     }
-    findings_[group->second.finding].nodes.push_back(node);
+    Finding& finding = findings_[group->second.finding];
+    finding.severity = std::max(finding.severity, at_least);
+    finding.nodes.push_back(node);
     group->second.details.push_back(
         detail.empty() ? crdt::Word(node)
                        : absl::StrCat(crdt::Word(node), " (", detail, ")"));
@@ -201,17 +255,16 @@ class Assessment {
     const replica::Ring& ring = *cluster_.ring;
     const uint32_t lost = CountWithoutMajority(ring, down_);
     if (lost == 0) return;
-    const bool minority = 2 * down_.size() >= ring.spec().members.size();
     findings_.push_back(
         {kCritical, "no_quorum",
          absl::StrCat("No quorum: ", lost, " of ", ring.partitions(),
                       " partitions lack a majority of their replicas"),
-         minority ? absl::StrCat(
+         cut_off_ ? absl::StrCat(
                         crdt::Word(view_.node_name),
                         " may be the node that is cut off. Ask another one:")
                   : "Strict requests fail there, and others may miss writes. "
                     "Bring the unreachable nodes back.",
-         minority ? "dovetail --node HOST:PORT cluster health" : ""});
+         cut_off_ ? "dovetail --node HOST:PORT cluster health" : ""});
   }
 
   void CheckCertificate(const ClusterMember& member) {
@@ -221,9 +274,51 @@ class Assessment {
         (ends_ms == 0 ? member.identity_ends
                       : absl::UnixEpoch() + absl::Milliseconds(ends_ms)) -
         now_;
-    if (left > net::kWarnBeforeEnd) return;
-    Note(left < kCertificateUrgent ? kExpiringNow : kExpiring, member.name,
-         left > absl::ZeroDuration() ? "in " + DurationText(left) : "expired");
+    const absl::Duration lifetime = CertificateLifetime(member);
+    if (left > net::WarnBeforeEnd(lifetime)) return;
+    const bool known = lifetime > absl::ZeroDuration();
+    const bool urgent =
+        left < kCertificateUrgent && (!known || left < lifetime / 10);
+    Note(known && member.health->safety->foreign_ca ? kForeignExpiring
+                                                    : kExpiring,
+         member.name,
+         left > absl::ZeroDuration() ? "in " + DurationText(left) : "expired",
+         urgent ? kCritical : kDegraded);
+  }
+
+  void CheckPeers(const ClusterMember& member,
+                  const net::SafetyReport& report) {
+    std::vector<std::string> untrusted;
+    for (const NodeId id : report.untrusted) {
+      if (const ClusterMember* peer = cluster_.Find(id))
+        untrusted.push_back(crdt::Word(peer->name));
+    }
+    if (!untrusted.empty())
+      Note(kUntrusted, member.name, "with " + ShortList(untrusted));
+    for (const auto& [id, address] : report.duplicates) {
+      const ClusterMember* const original = cluster_.Find(id);
+      if (original != nullptr && copied_.insert(id).second)
+        Note(kDuplicate, original->name,
+             "the copy is at " + crdt::Word(address));
+    }
+    if (member.id == view_.node && report.buckets_over_quota > 0)
+      findings_.push_back(
+          {kHealthy, "over_quota",
+           "Over quota: " + Counted(report.buckets_over_quota, "bucket"),
+           "Only removals are accepted there. To see the sizes:",
+           "dovetail bucket usage"});
+  }
+
+  void CheckAddresses() {
+    const bool all = cluster_.bad_addresses.size() + down_.size() >=
+                     cluster_.ring->spec().members.size();
+    for (const ClusterMember& member : view_.members) {
+      // A certificate explains it better.
+      if (cluster_.bad_addresses.contains(member.id) &&
+          !HasUntrustedPeers(member))
+        Note(all ? kForeignNetwork : kBadAddress, member.name,
+             cluster_.bad_addresses.at(member.id).message());
+    }
   }
 
   void CheckDisk(const std::string& node, const HealthReport& report) {
@@ -262,16 +357,17 @@ class Assessment {
     if (report.expiry_held_back > 0) Note(kClock, node, "");
     if (const uint64_t requests = report.reads + report.writes;
         report.failures > std::max<uint64_t>(requests / 100, 2))
-      Note(kFailing, node,
-           absl::StrCat(report.failures, " of the last ", requests));
+      Note(kFailing, node, FailuresText(report),
+           2 * report.failures > requests ? kCritical : kDegraded);
     if (report.transfers > 0) {
-      Note(kBootstrapping, node, Counted(report.transfers, "partition"));
+      if (!report.transfers_stalled())
+        Note(kBootstrapping, node, Counted(report.transfers, "partition"));
     } else if (lags_[member.id] > kLagMsMax) {
       Note(kLagging, node,
            "by " + DurationText(absl::Milliseconds(lags_[member.id])));
     }
     if (member.slow_for.size() > 1) Note(kSlowNode, node, "");
-    CheckLinks(node, report);
+    if (!HasUntrustedPeers(member)) CheckLinks(node, report);
   }
 
   // Nodes that have just started are still connecting.
@@ -281,7 +377,7 @@ class Assessment {
     for (const NodeId id : report.unreachable) {
       const ClusterMember* const peer =
           down_.contains(id) ? nullptr : cluster_.Find(id);
-      if (peer != nullptr && peer->health &&
+      if (peer != nullptr && peer->health && !HasUntrustedPeers(*peer) &&
           std::min(report.uptime_ms, peer->health->uptime_ms) > kConnectingMs)
         peers.push_back(crdt::Word(peer->name));
     }
@@ -297,13 +393,7 @@ class Assessment {
       findings_.push_back({kDegraded, "paused", "Transfers are paused",
                            "Lost replicas are not rebuilt until you run:",
                            "dovetail cluster resume"});
-    const std::set<std::string> passing = {"",          "steady", "down",
-                                           "transfers", "hold",   "paused"};
-    if (!passing.contains(view_.autopilot.reason))
-      findings_.push_back({kDegraded, "autopilot", "The autopilot is blocked",
-                           view_.autopilot.waiting,
-                           "dovetail cluster autopilot"});
-    if (const auto& voted = cluster_.config.ring->voted()) {
+    if (const auto& voted = cluster_.config.ring->voted(); voted && !cut_off_) {
       for (const replica::RingMember& member : voted->out)
         Note(kOut, member.name, "");
     }
@@ -317,8 +407,10 @@ class Assessment {
   const Survey& cluster_;
   const ClusterView& view_;
   const absl::Time now_;
+  const bool cut_off_ = MayBeCutOff(cluster_);
   std::map<NodeId, uint64_t> lags_;
   std::set<NodeId> down_;
+  std::set<NodeId> copied_;
   std::vector<Finding> findings_;
   std::map<const Problem*, Group> groups_;
 };
@@ -342,9 +434,13 @@ const char* WhyUnreliable(const Survey& cluster, const ClusterMember& member,
       return "cannot reach a node that is up";
   }
   if (report.quarantined > 0) return "has corrupt partitions";
-  if (report.disk_bytes > 0 &&
-      report.disk_free_bytes < report.disk_reserve_bytes)
-    return "has a full disk";
+  if (report.disk_full()) return "has a full disk";
+  if (!cluster.copies.IsComplete(member.id, *cluster.ring))
+    return "has incomplete replicas";
+  if (report.safety &&
+      std::ranges::any_of(report.safety->untrusted,
+                          [&](NodeId id) { return id != stopped; }))
+    return "fails TLS handshakes with other members";
   return report.stalled_ms >= net::kStalledMs ? "is not serving requests"
                                               : nullptr;
 }
@@ -370,7 +466,12 @@ nlohmann::ordered_json ToJson(const Health& health) {
                         {"advice", it.advice},
                         {"command", it.command}});
   }
-  return {{"verdict", NameOf(health.verdict)}, {"findings", findings}};
+  return {{"verdict", NameOf(health.verdict)},
+          {"findings", findings},
+          {"copies",
+           {{"wanted", health.copies_wanted},
+            {"fewest", health.fewest_copies},
+            {"under_replicated", health.under_replicated}}}};
 }
 
 absl::StatusOr<std::vector<std::string>> ObjectionsToStopping(
@@ -407,6 +508,10 @@ absl::StatusOr<std::vector<std::string>> ObjectionsToStopping(
         Counted(lost, "partition"),
         " would lack a majority of up-to-date replicas: ", ShortList(reasons)));
   }
+  if (HasUntrustedPeers(*stopped))
+    objections.push_back(
+        "its TLS handshakes with other members fail, so it could not "
+        "reconnect");
   if (moving && stopped->reachable && stopped->load && stopped->load->held > 0)
     objections.push_back(
         "data is moving, and this node may be a source; see `dovetail cluster "

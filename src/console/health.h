@@ -32,6 +32,10 @@ struct Finding {
 struct Health {
   Severity verdict = Severity::kHealthy;
   std::vector<Finding> findings;  // the most severe first
+  // As in net::CopyCensus.
+  uint32_t copies_wanted = 0;
+  uint32_t fewest_copies = 0;
+  uint32_t under_replicated = 0;
 };
 
 Health AssessHealth(const Survey& cluster, absl::Time now);

@@ -1,8 +1,10 @@
 #include "src/console/members.h"
 
 #include <algorithm>
+#include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/udp.hpp>
+#include <future>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -52,7 +54,10 @@ absl::StatusOr<Survey> SurveyOf(ClusterView view,
     return absl::FailedPreconditionError("the node has no ring");
   if (earlier == nullptr || earlier->spec() != config.ring->ring())
     earlier = replica::ComputeShared(config.ring->ring());
-  return Survey{std::move(view), std::move(config), std::move(earlier)};
+  config.origin = view.origin;
+  net::CopyCensus copies = CountCopies(view.members, config, *earlier);
+  return Survey{std::move(view), std::move(config), std::move(earlier),
+                std::move(copies)};
 }
 
 absl::StatusOr<ClusterView> FetchWholeView(Client& client) {
@@ -81,6 +86,49 @@ absl::StatusOr<std::unique_ptr<Client>> ConnectToMember(
   return absl::UnavailableError(absl::StrCat(
       "its address ", member.client_address, " leads to another node, ",
       status.name, "; correct its `advertise` setting"));
+}
+
+absl::StatusOr<net::MaintenanceReply> MemberClient::Maintain(
+    const net::MaintenanceRequest& request) const {
+  DOVETAIL_RETURN_IF_ERROR(client.status());
+  auto reply = (*client)->Maintain(request);
+  if (absl::IsInvalidArgument(reply.status()) &&
+      !(member.health && member.health->safety))
+    return absl::FailedPreconditionError("it runs a release before 0.3.0");
+  return reply;
+}
+
+std::vector<MemberClient> ConnectToAll(const ClusterView& view,
+                                       const ClientOptions& options) {
+  std::vector<MemberClient> all;
+  for (const net::ClusterMember& member : view.members) {
+    if (member.in_ring || member.reachable)
+      all.push_back({member, absl::UnavailableError("it is unreachable")});
+  }
+  InParallel(all.size(), [&](size_t i) {
+    if (all[i].member.reachable)
+      all[i].client = ConnectToMember(all[i].member, options);
+  });
+  return all;
+}
+
+void InParallel(size_t count, absl::FunctionRef<void(size_t)> run,
+                size_t threads) {
+  std::atomic<size_t> next = 0;
+  std::vector<std::future<void>> workers;
+  while (workers.size() < std::min(count, threads)) {
+    workers.push_back(
+        std::async(std::launch::async | std::launch::deferred, [&] {
+          for (size_t i = next++; i < count; i = next++) run(i);
+        }));
+  }
+  for (auto& worker : workers) worker.get();
+}
+
+absl::Duration CertificateLifetime(const net::ClusterMember& member) {
+  return absl::Milliseconds(member.health && member.health->safety
+                                ? member.health->safety->identity_lifetime_ms
+                                : 0);
 }
 
 }  // namespace dovetail::console

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <future>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -26,7 +25,6 @@ using Json = nlohmann::ordered_json;
 
 constexpr size_t kRowBytesShown = 300;
 constexpr size_t kValueBytesShown = 16 << 10;
-constexpr size_t kMembersAskedAtOnce = 16;
 // After this, no further member is asked.
 constexpr absl::Duration kAskMembersFor = absl::Seconds(2);
 
@@ -100,6 +98,7 @@ Json NodeRow(const net::ClusterMember& member) {
       {"p50_us", &Report::p50_us},
       {"p99_us", &Report::p99_us}};
   for (const auto& [name, field] : kShown) row[name] = *member.health.*field;
+  row["transfers_stalled"] = member.health->transfers_stalled();
   return row;
 }
 
@@ -157,26 +156,64 @@ QueryRunner::Answer QueryRunner::Run(Client& client, const OverviewQuery&) {
   return answer;
 }
 
+absl::StatusOr<bool> QueryRunner::AddSizes(const ClusterView& view,
+                                           const net::AskBucketSizes& ask,
+                                           Json& rows) const {
+  DOVETAIL_ASSIGN_OR_RETURN(const auto config,
+                            replica::DecodeClusterConfig(view.config));
+  if (!config.ring)
+    return absl::FailedPreconditionError("the node has no ring");
+  std::mutex mutex;
+  std::vector<replica::BucketSize> sums(rows.size());
+  bool measuring = false;
+  // The sizes are extrapolated from the members that answer.
+  AskMembers(view, [&](const auto&, Client& member) -> absl::Status {
+    DOVETAIL_ASSIGN_OR_RETURN(const auto reply, member.Maintain(ask));
+    const std::lock_guard lock(mutex);
+    for (size_t i = 0; i < std::min(sums.size(), reply.bucket_sizes.size());
+         ++i) {
+      sums[i].Add(reply.bucket_sizes[i].size.value_or(replica::BucketSize()));
+      measuring |= !reply.bucket_sizes[i].fresh;
+    }
+    return absl::OkStatus();
+  });
+  for (size_t i = 0; i < sums.size(); ++i) {
+    if (sums[i].partitions == 0) continue;
+    const replica::BucketSize size =
+        sums[i].ScaledTo(config.ring->ring().partitions);
+    rows[i]["objects"] = size.objects;
+    rows[i]["bytes"] = size.bytes;
+  }
+  return measuring;
+}
+
 // A node knows only the buckets of its own partitions.
 QueryRunner::Answer QueryRunner::Run(Client& client, const ListBuckets& query) {
   DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, FetchWholeView(client));
   std::mutex mutex;
-  std::set<std::string> names;
+  std::map<std::string, uint64_t> names;  // with their quotas
   bool more = false;
   const auto silent =
       AskMembers(view, [&](const auto&, Client& member) -> absl::Status {
         DOVETAIL_ASSIGN_OR_RETURN(const BucketPage page, member.Buckets(query));
         const std::lock_guard lock(mutex);
-        for (const BucketView& it : page.buckets) names.insert(it.bucket);
+        for (const BucketView& it : page.buckets)
+          names[it.bucket] = PropertiesOf(it.settings).quota_bytes;
         more |= page.more || names.size() > kRowsPerPage;
         while (names.size() > kRowsPerPage) names.erase(std::prev(names.end()));
         return absl::OkStatus();
       });
   Json rows = Json::array();
-  for (const std::string& name : names)
+  net::AskBucketSizes ask;
+  for (const auto& [name, quota] : names) {
     rows.push_back(
         {{"id", absl::BytesToHexString(name)}, {"name", TextOf(name)}});
+    if (quota > 0) rows.back()["quota_bytes"] = quota;
+    ask.buckets.push_back(name);
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(const bool measuring, AddSizes(view, ask, rows));
   return Json{{"rows", rows},
+              {"measuring", measuring},
               {"next", more && !rows.empty() ? rows.back()["id"] : Json()},
               {"silent", ShortList(silent)}};
 }
@@ -267,7 +304,6 @@ std::vector<std::string> QueryRunner::AskMembers(
     const {
   const absl::Duration deadline = net::SteadyNow() + kAskMembersFor;
   std::vector<std::string> silent(view.members.size());
-  std::atomic<size_t> next = 0;
   const auto answers = [&](const net::ClusterMember& member) {
     if (member.id == view.node && nodes_.size() == 1)
       return ask(member, *client_).ok();
@@ -275,16 +311,9 @@ std::vector<std::string> QueryRunner::AskMembers(
     const auto client = ConnectToMember(member, options_);
     return client.ok() && ask(member, **client).ok();
   };
-  std::vector<std::future<void>> workers;
-  while (workers.size() < std::min(silent.size(), kMembersAskedAtOnce)) {
-    workers.push_back(
-        std::async(std::launch::async | std::launch::deferred, [&] {
-          for (size_t i = next++; i < silent.size(); i = next++) {
-            if (!answers(view.members[i])) silent[i] = view.members[i].name;
-          }
-        }));
-  }
-  for (auto& worker : workers) worker.get();
+  InParallel(silent.size(), [&](size_t i) {
+    if (!answers(view.members[i])) silent[i] = view.members[i].name;
+  });
   std::erase(silent, "");
   return silent;
 }

@@ -35,6 +35,10 @@ class QueryRunner {
   Answer Run(Client& client, const replica::ReadRequest& query);
   Answer Run(Client& client, const EdgesQuery& query);
 
+  // Returns whether some are still being measured.
+  absl::StatusOr<bool> AddSizes(const ClusterView& view,
+                                const net::AskBucketSizes& ask,
+                                nlohmann::ordered_json& rows) const;
   // Calls `ask` for the reachable members, several at a time. Returns the names
   // of the members that have not answered.
   std::vector<std::string> AskMembers(

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "absl/strings/str_cat.h"
+#include "src/console/phrases.h"
 
 namespace dovetail::server {
 
@@ -70,15 +71,18 @@ void IdentityWatch::ReloadIdentity() {
 void IdentityWatch::WarnOfEnd() {
   const absl::Time now = absl::Now();
   const absl::Duration left = trust_->context()->ends() - now;
-  if (left > net::kWarnBeforeEnd || now - warned_ < absl::Hours(24)) return;
+  if (left > net::WarnBeforeEnd(trust_->context()->lifetime()) ||
+      now - warned_ < absl::Hours(24))
+    return;
   warned_ = now;
   log_(absl::StrCat(
       "this node's certificate ",
       left > absl::ZeroDuration()
-          ? absl::StrCat("expires in ", absl::ToInt64Hours(left) / 24, " days")
+          ? absl::StrCat("expires in ", console::DurationText(left))
           : std::string("has expired: peers and clients will reject it"),
-      "; issue a new identity file with `dovetail ca renew` and copy it to ",
-      trust_->file()));
+      "; issue a new identity file with ",
+      trust_->context()->IsFromBuiltInCa() ? "`dovetail ca renew`" : "your CA",
+      " and copy it to ", trust_->file()));
 }
 
 }  // namespace dovetail::server

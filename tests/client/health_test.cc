@@ -67,9 +67,10 @@ TEST_CASE("Health: from a broken link to a lost quorum") {
   view.members[1].health->lagging[view.members[2].id] = 61'000;
   CHECK(Kinds(view) == "degraded partial_partition, degraded lag");
   Disconnect(view.members[2]);
-  CHECK(Kinds(view) == "degraded unreachable");
+  CHECK(Kinds(view) == "degraded unreachable, degraded under_replicated");
   Disconnect(view.members[1]);
-  CHECK(Kinds(view) == "critical no_quorum, degraded unreachable");
+  CHECK(Kinds(view) ==
+        "critical no_quorum, critical under_replicated, degraded unreachable");
   CHECK(Assess(view).verdict == Severity::kCritical);
 }
 
@@ -88,7 +89,8 @@ TEST_CASE("Health: a problem of 300 nodes is one short finding") {
   REQUIRE(findings.size() == 1);
   CHECK(findings[0].nodes.size() == 300);
   CHECK(findings[0].summary.size() < 300);
-  CHECK(findings[0].command == "dovetail cluster replace NODE NEW");
+  CHECK(findings[0].command ==
+        "dovetail cluster replace NODE NEW && dovetail cluster commit");
 }
 
 TEST_CASE("Can stop: not while another replica is unreliable") {
@@ -125,6 +127,38 @@ TEST_CASE("Can stop: only replicas of the same partitions matter") {
   Disconnect(view.members[0]);
   CHECK(Objections(view, "n2") == "");  // the other region
   CHECK(Objections(view, "n3") != "");
+}
+
+TEST_CASE("Health: the verdict follows the complete copies") {
+  using enum replica::CopyState;
+  const std::pair<replica::CopyStates, const char*> cases[] = {
+      {{kComplete, kComplete, kComplete}, ""},
+      {{kComplete, kComplete, kUnconfirmed}, ""},
+      {{kComplete, kComplete, kNone}, "degraded under_replicated"},
+      {{kComplete, kNone, kNone}, "critical under_replicated"},
+      {{kNone, kUnconfirmed, kUnconfirmed}, "critical under_replicated"},
+      {{kComplete, kComplete}, "degraded under_replicated"}};
+  for (const auto& [states, kinds] : cases) {
+    ClusterView view = SimulatedView(static_cast<uint32_t>(states.size()));
+    for (size_t i = 0; i < states.size(); ++i) {
+      replica::CopyStates all(16, kComplete);
+      all[5] = states[i];
+      view.members[i].health->safety.emplace().copies = EncodeCopyStates(all);
+    }
+    CHECK(Kinds(view) == kinds);
+    CHECK(Objections(view, "n1").empty() == Kinds(view).empty());
+  }
+}
+
+TEST_CASE("Health: certificate thresholds shrink with the lifetime") {
+  const std::pair<uint64_t, const char*> cases[] = {
+      {3, ""}, {5, "degraded certificate"}, {11, "critical certificate"}};
+  for (const auto& [share, kinds] : cases) {
+    ClusterView view = SimulatedView(3);
+    view.members[1].health->safety.emplace().identity_lifetime_ms = kDayMs;
+    view.members[1].health->identity_ends_ms = kDayMs / share;
+    CHECK(Kinds(view) == kinds);
+  }
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <capnp/message.h>
 #include <doctest/doctest.h>
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -16,9 +17,11 @@ namespace {
 
 TEST_CASE("Health report: every field survives the wire") {
   const replica::NodeId peer{7};
-  const HealthReport report{1,  2,  3,  4,  5,  6,      7,           8,
-                            9,  10, 11, 12, 13, 14,     15,          16,
-                            17, 18, 19, 20, 21, {peer}, {{peer, 22}}};
+  const SafetyReport safety{
+      "U", true, 1, 2, true, 3, 4, {peer}, {{peer, "a:1"}}, {{5, {6, 7, 8}}}};
+  const HealthReport report{
+      1,  2,  3,  4,  5,  6,  7,  8,  9,  10,     11,           12,
+      13, 14, 15, 16, 17, 18, 19, 20, 21, {peer}, {{peer, 22}}, safety};
   capnp::MallocMessageBuilder message;
   auto root = message.initRoot<wire::HealthReport>();
   EncodeHealth(report, root);
@@ -77,6 +80,28 @@ TEST_CASE("Edge registry: it is bounded and lists refusals first") {
   CHECK(page.edges[0].address == "there");
   CHECK(page.edges[0].refusals == 1);
   CHECK(page.edges[1].name == absl::StrCat("till", kEdgesRememberedMax - 1));
+}
+
+TEST_CASE("Health report: transfers stall unless something advances") {
+  RecentActivity activity;
+  std::vector<replica::TransferProgress> transfers(2);
+  uint64_t steps = 0;
+  absl::Duration now;
+  const auto stalled = [&] {
+    return activity.StalledFor(transfers, steps, now += absl::Seconds(1)) >
+           absl::ZeroDuration();
+  };
+  CHECK_FALSE(stalled());
+  const std::function<void()> advances[] = {
+      [&] { ++steps; }, [&] { ++transfers[0].transfer.bytes; },
+      [&] { transfers[0].transfer.ranges_done = 0.1; },
+      [&] { transfers.pop_back(); }};
+  for (const auto& advance : advances) {
+    ++transfers[0].transfer.events_lacking;
+    CHECK(stalled());
+    advance();
+    CHECK_FALSE(stalled());
+  }
 }
 
 }  // namespace

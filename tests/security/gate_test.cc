@@ -163,6 +163,18 @@ TEST_CASE("Gate: each call is allowed exactly as the rules say") {
   CHECK(cases > 2000);
 }
 
+TEST_CASE("Gate: maintenance is for admins") {
+  const MaintenanceRequest requests[] = {
+      AskCopies(),  TakeSnapshot(), ReadSnapshot(),  ReleaseSnapshot(),
+      NoteBackup(), Compact(),      AskBucketSizes()};
+  for (const Role role : {Role::kClient, Role::kEdge, Role::kAdmin}) {
+    const IdentityName who{"shop", role, "ann"};
+    Gate gate(&who, std::make_shared<Rulebook>(), [](const std::string&) {});
+    for (const MaintenanceRequest& request : requests)
+      CHECK(gate.Pass(request).ok() == (role == Role::kAdmin));
+  }
+}
+
 TEST_CASE("Gate: a subscription takes both rights, for all of its keys") {
   const IdentityName who{"shop", Role::kEdge, "till"};
   auto book = std::make_shared<Rulebook>();

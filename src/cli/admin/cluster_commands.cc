@@ -17,6 +17,7 @@
 #include "src/cli/admin/regions.h"
 #include "src/cli/format/json_tree.h"
 #include "src/cli/format/words.h"
+#include "src/console/members.h"
 
 namespace dovetail::cli {
 namespace {
@@ -121,7 +122,9 @@ std::string LoadText(const ClusterMember& member, const ClusterView& view) {
 
 // ", identity ends on 2027-01-07"
 std::string IdentityText(const ClusterMember& member) {
-  if (member.identity_ends - absl::Now() > net::kWarnBeforeEnd) return "";
+  if (member.identity_ends - absl::Now() >
+      net::WarnBeforeEnd(console::CertificateLifetime(member)))
+    return "";
   return absl::FormatTime(", identity ends on %Y-%m-%d", member.identity_ends,
                           absl::UTCTimeZone());
 }

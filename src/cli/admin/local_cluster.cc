@@ -28,6 +28,7 @@
 #include "src/cli/admin/daemon.h"
 #include "src/cli/format/json_tree.h"
 #include "src/client/client.h"
+#include "src/console/members.h"
 
 namespace dovetail::cli {
 namespace {
@@ -243,6 +244,25 @@ absl::Status WaitUntilAnswers(const LocalCluster& cluster, uint32_t i,
   }
 }
 
+// Health reports lag by a second or two, so a new cluster would look
+// under-replicated. If it really is, `cluster health` says so.
+void AwaitHealthReports(const LocalCluster& cluster) {
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+  const auto client =
+      Client::Connect({ClientAddress(cluster, 0)},
+                      {.identity = IdentityFile(cluster, kAdminName)});
+  while (client.ok() && cluster.nodes > 1 &&
+         std::chrono::steady_clock::now() < end) {
+    const auto survey = console::FetchSurvey(**client);
+    const auto is_complete = [&](const net::ClusterMember& it) {
+      return it.health && survey->copies.IsComplete(it.id, *survey->ring);
+    };
+    if (!survey.ok() || std::ranges::all_of(survey->view.members, is_complete))
+      return;
+    std::this_thread::sleep_for(kLook);
+  }
+}
+
 // A node of another cluster, such as the service of this machine, would answer
 // in the place of one that cannot listen.
 absl::Status CheckAddresses(const LocalCluster& cluster) {
@@ -306,6 +326,7 @@ absl::Status Launch(const LocalCluster& cluster,
           WaitUntilAnswers(cluster, i, pids[i], members_up));
     }
   }
+  AwaitHealthReports(cluster);
   return absl::OkStatus();
 }
 

@@ -1,0 +1,178 @@
+#include "src/console/recovery_findings.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/strings/str_cat.h"
+#include "crdt/text.h"
+#include "replica/placement.h"
+#include "src/console/phrases.h"
+
+namespace dovetail::console {
+namespace {
+
+std::vector<std::string> MembersWhere(
+    const Survey& cluster,
+    absl::FunctionRef<bool(const net::ClusterMember&)> test) {
+  std::vector<std::string> names;
+  for (const net::ClusterMember& member : cluster.view.members) {
+    if (member.in_ring && test(member)) names.push_back(member.name);
+  }
+  return names;
+}
+
+std::string NamesText(std::vector<std::string> names) {
+  for (std::string& name : names) name = crdt::Word(name);
+  return ShortList(names);
+}
+
+std::vector<std::string> OnNewDisks(const Survey& cluster) {
+  return MembersWhere(cluster, [](const auto& it) {
+    return it.health && it.health->safety && it.health->safety->new_disk;
+  });
+}
+
+std::vector<std::string> AbsentPreviousOwners(const Survey& cluster) {
+  std::vector<std::string> names;
+  const auto& before = cluster.config.ring->before();
+  if (!before) return names;
+  for (const replica::RingMember& owner : before->ring.members) {
+    const net::ClusterMember* const known = cluster.Find(owner.id);
+    if ((known == nullptr || !known->reachable) &&
+        std::ranges::count(before->gone, owner.id) == 0)
+      names.push_back(owner.name);
+  }
+  return names;
+}
+
+std::optional<Finding> FindUnderReplication(const Survey& cluster) {
+  const net::CopyCensus& copies = cluster.copies;
+  const replica::Ring& ring = *cluster.ring;
+  // A single node has the warning about its one copy instead.
+  if (copies.under_replicated == 0 || ring.spec().members.size() == 1)
+    return std::nullopt;
+  Finding finding{
+      copies.fewest < replica::HalfOf(copies.wanted) ? Severity::kCritical
+                                                     : Severity::kDegraded,
+      "under_replicated",
+      absl::StrCat("Under-replicated: ", copies.under_replicated, " of ",
+                   ring.partitions(), " partitions have fewer than ",
+                   Counted(copies.wanted, "complete, reachable replica"),
+                   "; the fewest is ", copies.fewest),
+      "",
+      "",
+      MembersWhere(cluster, [&](const auto& it) {
+        return !copies.IsComplete(it.id, ring);
+      })};
+  if (finding.nodes.empty()) {
+    finding.advice =
+        "There are too few members. Start another node with --join";
+    const bool by_itself = cluster.view.autopilot.state == "on";
+    finding.advice += by_itself ? "." : ", then run:";
+    if (!by_itself)
+      finding.command = "dovetail cluster join && dovetail cluster commit";
+  } else {
+    finding.advice = absl::StrCat(
+        "Incomplete or unreachable: ", NamesText(finding.nodes),
+        ". Do not restart or replace other nodes until this has passed.");
+  }
+  return finding;
+}
+
+std::optional<Finding> FindStalledTransfers(const Survey& cluster) {
+  const auto is_stalled = [](const net::ClusterMember& it) {
+    return it.health && it.health->transfers_stalled();
+  };
+  const std::vector<std::string> stalled = MembersWhere(cluster, is_stalled);
+  if (stalled.empty()) return std::nullopt;
+  Finding finding{Severity::kCritical,
+                  "transfers_stalled",
+                  "Transfers make no progress: to " + NamesText(stalled),
+                  "Resolve the other findings, and check the logs of these "
+                  "nodes. To see what they wait for:",
+                  "dovetail cluster transfers",
+                  stalled};
+  // Never advise giving up data while something else explains the wait.
+  const auto is_hindered = [&](const net::ClusterMember& it) {
+    return it.health && ((is_stalled(it) && it.health->disk_full()) ||
+                         it.health->stalled_ms >= net::kStalledMs);
+  };
+  if (MayBeCutOff(cluster) || !MembersWhere(cluster, is_hindered).empty() ||
+      cluster.view.autopilot.reason == "minority")
+    return finding;
+  const std::string commit = cluster.config.ring->voted()
+                                 ? "dovetail cluster commit --force"
+                                 : "dovetail cluster commit";
+  if (const auto absent = AbsentPreviousOwners(cluster); !absent.empty()) {
+    finding.advice = absl::StrCat(
+        "They wait for previous owners that are down: ", NamesText(absent),
+        ". Start those. Only if their disks are lost, give up the writes that "
+        "no other node has:");
+    finding.command.clear();
+    for (const std::string& name : absent)
+      absl::StrAppend(&finding.command, "dovetail cluster remove ",
+                      NameInCommand(name), " && ");
+    finding.command += commit;
+  } else if (const auto wiped = OnNewDisks(cluster); !wiped.empty()) {
+    finding.advice = absl::StrCat(
+        "They wait for the data on the old disk of ", NamesText(wiped),
+        ". If that is lost, continue with the remaining replicas, which may "
+        "lack recent writes:");
+    finding.command = commit;
+  }
+  return finding;
+}
+
+std::optional<Finding> FindBlockedAutopilot(const Survey& cluster) {
+  const replica::AutopilotStatus& autopilot = cluster.view.autopilot;
+  const std::vector<std::string> wiped = OnNewDisks(cluster);
+  const bool cannot_vote =
+      autopilot.reason == "minority" && !MayBeCutOff(cluster) &&
+      2 * wiped.size() >= cluster.ring->spec().members.size();
+  if (cannot_vote || autopilot.reason == "lost_replicas") {
+    return Finding{Severity::kCritical,
+                   "lost_replicas",
+                   "Too many replicas are on new disks: " + NamesText(wiped),
+                   "Strict requests fail, and the ring cannot change. Put the "
+                   "old disks back, or continue with the remaining replicas, "
+                   "which may lack recent writes:",
+                   cannot_vote ? "dovetail cluster commit --without-vote"
+                               : "dovetail cluster commit --force",
+                   wiped};
+  }
+  // These pass by themselves, or have findings of their own.
+  const std::set<std::string> passing = {
+      "", "steady", "down", "transfers", "hold", "paused", "stalled"};
+  if (passing.contains(autopilot.reason)) return std::nullopt;
+  return Finding{Severity::kDegraded, "autopilot", "The autopilot is blocked",
+                 autopilot.waiting, "dovetail cluster autopilot"};
+}
+
+}  // namespace
+
+std::vector<Finding> AssessRecovery(const Survey& cluster) {
+  std::vector<Finding> findings;
+  for (const auto find :
+       {FindStalledTransfers, FindBlockedAutopilot, FindUnderReplication}) {
+    if (std::optional<Finding> found = find(cluster))
+      findings.push_back(*std::move(found));
+  }
+  return findings;
+}
+
+bool MayBeCutOff(const Survey& cluster) {
+  const size_t down = MembersWhere(cluster, [](const auto& it) {
+                        return !it.reachable;
+                      }).size();
+  return 2 * down >= cluster.ring->spec().members.size();
+}
+
+std::string NameInCommand(const std::string& node) {
+  return crdt::Word(node) == node ? node : "NODE";
+}
+
+}  // namespace dovetail::console
