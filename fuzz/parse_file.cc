@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/x509.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -43,8 +44,16 @@ void Certificate(absl::string_view der) {
 
 // This and the next with the right checksum, which no mutation would find.
 void Manifest(absl::string_view text) {
-  const auto manifest = backup::Decode(absl::StrCat(
-      text, "check ", backup::HexOf(replica::HashBytes(text)), "\n"));
+  const auto checked = [](absl::string_view body) {
+    return absl::StrCat(body, "check ", backup::HexOf(replica::HashBytes(body)),
+                        "\n");
+  };
+  const size_t node = std::min(text.find("dovetail backup"), text.size());
+  const auto cluster = backup::DecodeClusterManifest(
+      checked(absl::StrCat(text.substr(0, node), checked(text.substr(node)))));
+  DOVETAIL_CHECK(!cluster ||
+                 backup::DecodeClusterManifest(Encode(*cluster)) == cluster);
+  const auto manifest = backup::Decode(checked(text));
   DOVETAIL_CHECK(!manifest || backup::Decode(backup::Encode(*manifest)));
 }
 

@@ -14,6 +14,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "replica/cluster/placement_of.h"
 #include "replica/placement.h"
 #include "replica/shard/shard.h"
 #include "replica/store/keys.h"
@@ -25,11 +26,6 @@ namespace dovetail::backup {
 namespace {
 
 namespace fs = std::filesystem;
-
-// Its blocks have checksums, and it is never written again.
-bool IsTable(absl::string_view name) {
-  return absl::EndsWith(name, ".sst") || absl::EndsWith(name, ".blob");
-}
 
 // Of a small file, as a manifest has it.
 absl::StatusOr<std::string> HashOf(const std::string& path) {
@@ -65,7 +61,8 @@ absl::StatusOr<std::vector<File>> FilesOf(const std::string& database) {
 absl::Status Copy(const std::string& from, const std::string& to) {
   std::error_code error;
   if (IsTable(from)) {
-    fs::create_hard_link(from, to, error);
+    const fs::path file = fs::canonical(from, error);  // not a link to it
+    if (!error) fs::create_hard_link(file, to, error);
     // Who put the backup there may not have synced it.
     if (!error) return files::SyncFile(to);
   }
@@ -199,24 +196,87 @@ absl::Status FindPlacement(replica::Storage& storage, const std::string& bucket,
   return absl::OkStatus();
 }
 
-}  // namespace
-
-absl::StatusOr<Settings> ReadSettings(const std::string& directory) {
-  DOVETAIL_ASSIGN_OR_RETURN(const Manifest manifest, ReadManifest(directory));
-  const std::string database = absl::StrCat(directory, "/", kDatabase);
-  Settings settings;
+// Also checks the files against the manifest.
+absl::StatusOr<replica::ClusterConfig> ReadConfig(const std::string& directory,
+                                                  const Manifest& manifest) {
+  replica::ClusterConfig config;
   for (const File& file : manifest.files) {
     DOVETAIL_RETURN_IF_ERROR(CheckFile(directory, file));
     if (file.name != kSettingsFile) continue;
-    DOVETAIL_ASSIGN_OR_RETURN(
-        const std::string bytes,
-        files::ReadFile(absl::StrCat(database, "/", file.name)));
-    DOVETAIL_ASSIGN_OR_RETURN(settings.config,
-                              replica::DecodeClusterConfig(bytes));
+    DOVETAIL_ASSIGN_OR_RETURN(const std::string bytes,
+                              files::ReadFile(absl::StrCat(
+                                  directory, "/", kDatabase, "/", file.name)));
+    DOVETAIL_ASSIGN_OR_RETURN(config, replica::DecodeClusterConfig(bytes));
   }
+  return config;
+}
+
+}  // namespace
+
+bool IsTable(absl::string_view name) {
+  return absl::EndsWith(name, ".sst") || absl::EndsWith(name, ".blob");
+}
+
+absl::StatusOr<std::unique_ptr<replica::Storage>> OpenDatabase(
+    const std::string& directory) {
+  replica::RocksOptions options;
+  options.block_cache_bytes = 16 << 20;
+  options.open_files_max = 32;
+  return replica::RocksStorage::OpenForReading(
+      absl::StrCat(directory, "/", kDatabase), options);
+}
+
+absl::StatusOr<Copies> ReadCopies(const std::string& directory) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Manifest manifest, ReadManifest(directory));
+  DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig config,
+                            ReadConfig(directory, manifest));
+  DOVETAIL_ASSIGN_OR_RETURN(const auto storage, OpenDatabase(directory));
+  const Origin& origin = manifest.origin;
+  return CopiesIn(*storage, config,
+                  replica::NodeIdOf(origin.cluster, origin.node),
+                  origin.partitions);
+}
+
+absl::StatusOr<Copies> CopiesIn(replica::Storage& storage,
+                                const replica::ClusterConfig& config,
+                                replica::NodeId node, uint32_t partitions) {
+  constexpr uint32_t kPartitionsAtOnce = 64;  // bounds the memory for digests
+  replica::Placement placement(1, partitions);
+  replica::Shard::Identity identity;
+  if (config.ring) {
+    DOVETAIL_ASSIGN_OR_RETURN(placement, replica::PlacementOf(*config.ring));
+    identity.self = node;
+  }
+  Copies copies{{}, std::vector<crdt::EventSet>(placement.partitions())};
+  const replica::ShardOptions options;
+  identity.shards = std::max(1u, placement.partitions() / kPartitionsAtOnce);
+  for (; identity.shard < identity.shards; ++identity.shard) {
+    replica::Shard shard(options, placement, identity, storage);
+    DOVETAIL_RETURN_IF_ERROR(shard.Open({}));
+    AddShardCopies(shard.Copies(), copies.states);
+    for (const replica::PartitionId partition : shard.Partitions()) {
+      const crdt::EventSet& events = copies.events[Index(partition)] =
+          shard.ContextOf(partition).applied;
+      // A ring that came during the backup may have taken the partition away.
+      DOVETAIL_ASSIGN_OR_RETURN(
+          const auto tenure,
+          storage.Get(replica::Family::kMeta, replica::TenureKey(partition)));
+      if (config.ring && !tenure && events.empty())
+        copies.states[Index(partition)] = replica::CopyState::kNone;
+    }
+  }
+  // Without peers, nothing says how far such a copy had caught up.
+  std::ranges::replace(copies.states, replica::CopyState::kUnconfirmed,
+                       replica::CopyState::kNone);
+  return copies;
+}
+
+absl::StatusOr<Settings> ReadSettings(const std::string& directory) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Manifest manifest, ReadManifest(directory));
+  Settings settings;
+  DOVETAIL_ASSIGN_OR_RETURN(settings.config, ReadConfig(directory, manifest));
   if (settings.config.redis) return settings;
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const auto storage, replica::RocksStorage::OpenForReading(database, {}));
+  DOVETAIL_ASSIGN_OR_RETURN(const auto storage, OpenDatabase(directory));
   for (int i = 0; i < replica::kRedisDatabases; ++i) {
     DOVETAIL_RETURN_IF_ERROR(FindPlacement(*storage, replica::RedisBucket(i),
                                            manifest.origin.partitions,

@@ -21,13 +21,16 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "crdt/event_set.h"
 #include "replica/cluster/cluster_config.h"
+#include "replica/copies.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::backup {
@@ -35,6 +38,9 @@ namespace dovetail::backup {
 inline constexpr char kBackupFile[] = "BACKUP";
 inline constexpr char kDatabase[] = "db";
 inline constexpr char kSettingsFile[] = "SETTINGS";
+// With a shared backup_dir, the backups of further nodes are in this directory
+// of the first.
+inline constexpr char kOtherNodes[] = "nodes";
 inline constexpr size_t kNameBytesMax = 64;
 
 // Whose data it is, and when it was copied.
@@ -52,6 +58,9 @@ struct File {
   std::string hash;  // "-": none
   friend bool operator==(const File&, const File&) = default;
 };
+
+// An SST or blob file: it has checksums of its own, and is never written again.
+bool IsTable(absl::string_view name);
 
 struct Manifest {
   Origin origin;
@@ -90,6 +99,23 @@ struct Settings {
 };
 // Errors: as Verify.
 absl::StatusOr<Settings> ReadSettings(const std::string& directory);
+
+// Read-only, with little memory and few file descriptors.
+absl::StatusOr<std::unique_ptr<replica::Storage>> OpenDatabase(
+    const std::string& directory);
+
+// What a backup has of each partition, as its node would find at a start. One
+// that predates format 6 has no ring to tell, and counts as complete.
+struct Copies {
+  replica::CopyStates states;
+  std::vector<crdt::EventSet> events;
+};
+// Errors: as Verify. Cost: reads metadata and the delta log, but no rows.
+absl::StatusOr<Copies> ReadCopies(const std::string& directory);
+// The same for the database of a node that is not running.
+absl::StatusOr<Copies> CopiesIn(replica::Storage& storage,
+                                const replica::ClusterConfig& config,
+                                replica::NodeId node, uint32_t partitions);
 
 // Errors: FailedPrecondition (no backup, or one that was not completed),
 // DataLoss.

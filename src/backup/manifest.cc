@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "crdt/check.h"
 #include "src/backup/backup.h"
@@ -17,7 +18,20 @@ namespace dovetail::backup {
 namespace {
 
 constexpr absl::string_view kLayout = "dovetail backup, layout 1";
+constexpr absl::string_view kClusterLayout =
+    "dovetail cluster backup, layout 1";
 constexpr absl::string_view kCheck = "check ";
+
+std::string WithCheck(absl::string_view body) {
+  return absl::StrCat(body, kCheck, HexOf(replica::HashBytes(body)), "\n");
+}
+
+// Empty if the last line does not match.
+absl::string_view WithoutCheck(absl::string_view text) {
+  const absl::string_view body =
+      text.substr(0, text.rfind(absl::StrCat("\n", kCheck)) + 1);
+  return text == WithCheck(body) ? body : "";
+}
 
 // "KEY VALUE", or nothing.
 bool Take(const std::vector<std::string>& lines, size_t& at,
@@ -81,18 +95,11 @@ std::string Encode(const Manifest& manifest) {
     absl::StrAppend(&text, "file ", file.name, " ", file.bytes, " ", file.hash,
                     "\n");
   }
-  absl::StrAppend(&text, kCheck, HexOf(replica::HashBytes(text)), "\n");
-  return text;
+  return WithCheck(text);
 }
 
 std::optional<Manifest> Decode(absl::string_view text) {
-  const size_t check = text.rfind(absl::StrCat("\n", kCheck));
-  if (check == absl::string_view::npos) return std::nullopt;
-  const absl::string_view body = text.substr(0, check + 1);
-  if (text.substr(check + 1) !=
-      absl::StrCat(kCheck, HexOf(replica::HashBytes(body)), "\n")) {
-    return std::nullopt;
-  }
+  const absl::string_view body = WithoutCheck(text);
   const std::vector<std::string> lines =
       absl::StrSplit(body, '\n', absl::SkipEmpty());
   Manifest manifest;
@@ -113,6 +120,62 @@ std::optional<Manifest> Decode(absl::string_view text) {
     manifest.files.push_back(std::move(file));
   }
   if (at != lines.size()) return std::nullopt;
+  return manifest;
+}
+
+bool HasFileIds(const Manifest& manifest) {
+  return std::ranges::all_of(
+      manifest.files, [](const File& file) { return IsFileId(file.hash); });
+}
+
+bool IsFileId(absl::string_view text) {
+  return text.size() == 32 &&
+         text.find_first_not_of("0123456789abcdef") == text.npos;
+}
+
+uint64_t ClusterManifest::bytes() const {
+  uint64_t sum = 0;
+  for (const Manifest& node : nodes) sum += node.bytes();
+  return sum;
+}
+
+std::string Encode(const ClusterManifest& manifest) {
+  std::string text =
+      absl::StrCat(kClusterLayout, "\nsequence ", manifest.sequence,
+                   "\ntime_ms ", manifest.time_ms, "\nsources ",
+                   absl::StrJoin(manifest.sources, " "), "\n");
+  for (const Manifest& node : manifest.nodes) text += Encode(node);
+  return WithCheck(text);
+}
+
+std::optional<ClusterManifest> DecodeClusterManifest(absl::string_view text) {
+  const std::vector<absl::string_view> parts =
+      absl::StrSplit(WithoutCheck(text), kLayout);
+  const std::vector<std::string> lines =
+      absl::StrSplit(parts.front(), '\n', absl::SkipEmpty());
+  ClusterManifest manifest;
+  size_t at = 1;
+  std::string sequence, time_ms, sources;
+  if (lines.size() != 4 || lines[0] != kClusterLayout ||
+      !Take(lines, at, "sequence", sequence) ||
+      !absl::SimpleAtoi(sequence, &manifest.sequence) ||
+      !Take(lines, at, "time_ms", time_ms) ||
+      !absl::SimpleAtoi(time_ms, &manifest.time_ms) ||
+      !Take(lines, at, "sources", sources)) {
+    return std::nullopt;
+  }
+  for (const absl::string_view word : absl::StrSplit(sources, ' ')) {
+    size_t& source = manifest.sources.emplace_back();
+    if (!absl::SimpleAtoi(word, &source) || source >= parts.size() - 1)
+      return std::nullopt;
+  }
+  for (size_t i = 1; i < parts.size(); ++i) {
+    std::optional<Manifest> node = Decode(absl::StrCat(kLayout, parts[i]));
+    if (!node || !HasFileIds(*node) ||
+        node->origin.partitions != manifest.sources.size())
+      return std::nullopt;
+    manifest.nodes.push_back(*std::move(node));
+  }
   return manifest;
 }
 

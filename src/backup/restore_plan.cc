@@ -3,14 +3,16 @@
 #include <algorithm>
 #include <cstddef>
 #include <filesystem>
+#include <map>
 #include <set>
 #include <system_error>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "replica/cluster/ring.h"
-#include "replica/hash.h"
+#include "replica/fold.h"
 #include "src/files/files.h"
 
 namespace dovetail::backup {
@@ -24,7 +26,8 @@ absl::Status Collect(const std::filesystem::path& path, int depth,
   // A database without NODE beside it is a backup, complete or not.
   if (has(kBackupFile) || (has("db/CURRENT") && !has("NODE"))) {
     found.insert(path.string());
-    return absl::OkStatus();
+    return depth < kDepthMax ? Collect(path / kOtherNodes, depth + 1, found)
+                             : absl::OkStatus();
   }
   if (depth == kDepthMax || path.filename() == "lost+found" ||
       !is_directory(path, error)) {
@@ -81,16 +84,21 @@ bool AreOfOneCluster(const Source& a, const Source& b) {
 absl::StatusOr<Source> ReadSource(const std::string& directory) {
   DOVETAIL_ASSIGN_OR_RETURN(const Manifest manifest, ReadManifest(directory));
   DOVETAIL_ASSIGN_OR_RETURN(Settings settings, ReadSettings(directory));
-  return Source{directory, manifest.origin, std::move(settings)};
+  return Source{directory, manifest.origin, std::move(settings), directory};
+}
+
+absl::StatusOr<std::set<std::string>> FindBackups(const std::string& path) {
+  std::set<std::string> found;
+  DOVETAIL_RETURN_IF_ERROR(Collect(path, 0, found));
+  if (found.empty()) found.insert(path);
+  return found;
 }
 
 absl::StatusOr<std::vector<Source>> FindSources(
     const std::vector<std::string>& paths) {
   std::vector<Source> sources;
   for (const std::string& path : paths) {
-    std::set<std::string> found;
-    DOVETAIL_RETURN_IF_ERROR(Collect(path, 0, found));
-    if (found.empty()) found.insert(path);  // for the error of ReadSource
+    DOVETAIL_ASSIGN_OR_RETURN(const auto found, FindBackups(path));
     const size_t first = sources.size();
     for (const std::string& directory : found) {
       DOVETAIL_ASSIGN_OR_RETURN(sources.emplace_back(), ReadSource(directory));
@@ -118,28 +126,46 @@ absl::Status CheckRestorable(const std::vector<Source>& sources,
         source, cluster, config.ring->ring().partitions, redis);
     if (why.empty()) continue;
     return absl::FailedPreconditionError(
-        absl::StrCat("cannot restore ", source.directory, ": ", why));
+        absl::StrCat("cannot restore ", source.label, ": ", why));
   }
   return absl::OkStatus();
 }
 
-uint32_t CountUncovered(const std::vector<Source>& sources) {
-  std::set<uint32_t> covered;
-  uint32_t partitions = 0;
+absl::StatusOr<Coverage> CoverageOf(const std::vector<Source>& sources) {
+  const uint32_t partitions = sources.front().origin.partitions;
+  std::vector<Copies> all;
+  std::map<replica::NodeId, replica::CopyStates> states;  // by index
   for (const Source& source : sources) {
-    if (!source.settings.config.ring) return 0;
-    const auto ring =
-        replica::Ring::Compute(source.settings.config.ring->ring());
-    DOVETAIL_CHECK(ring.ok());  // checked when it was decoded
-    partitions = std::max(partitions, ring->partitions());
-    const replica::NodeId node =
-        replica::NodeIdOf(source.origin.cluster, source.origin.node);
-    for (uint32_t p = 0; p < ring->partitions(); ++p) {
-      if (ring->Owns(node, static_cast<replica::PartitionId>(p)))
-        covered.insert(p);
-    }
+    DOVETAIL_ASSIGN_OR_RETURN(all.emplace_back(), ReadCopies(source.directory));
+    if (all.back().states.size() != partitions)
+      return absl::FailedPreconditionError(
+          absl::StrCat(source.label, " and ", sources.front().label,
+                       " have different numbers of partitions"));
+    states[replica::NodeId{all.size() - 1}] = all.back().states;
   }
-  return partitions - static_cast<uint32_t>(covered.size());
+  const auto copies = FindCompleteCopies(partitions, states);
+  Coverage coverage{PartitionsWithoutCopy(copies), {}, {}};
+  for (uint32_t p = 0; p < partitions; ++p) {
+    const auto partition = static_cast<replica::PartitionId>(p);
+    const auto rank = [&](size_t i) {
+      // Folds shrink a set, so they count first.
+      return std::tuple(copies[p].IsCompleteAt(replica::NodeId{i}),
+                        sources[i].caught_up.contains(partition),
+                        replica::FoldsIn(all[i].events[p]).dot_count(),
+                        all[i].events[p].dot_count());
+    };
+    size_t best = 0;
+    for (size_t i = 1; i < all.size(); ++i)
+      best = rank(i) > rank(best) ? i : best;
+    coverage.best.push_back(best);
+    const auto has_more = [&](const Copies& other) {
+      return !other.events[p].IsSubsetOf(all[best].events[p]);
+    };
+    if (!sources[best].caught_up.contains(partition) &&
+        std::ranges::any_of(all, has_more))
+      coverage.divergent.push_back(partition);
+  }
+  return coverage;
 }
 
 }  // namespace dovetail::backup

@@ -9,12 +9,18 @@ add_library(dovetail_cli STATIC
   help.cc
   input.cc
   inspection_commands.cc
+  presence.cc
   progress.cc
   session_file.cc
   shared_options.cc
   usage.cc
   admin/autopilot_commands.cc
+  admin/backup_catalog.cc
   admin/backup_commands.cc
+  admin/backup_create.cc
+  admin/backup_fetch.cc
+  admin/backup_restore.cc
+  admin/backup_sources.cc
   admin/bucket_commands.cc
   admin/ca_commands.cc
   admin/cluster_commands.cc
@@ -27,6 +33,7 @@ add_library(dovetail_cli STATIC
   admin/local_cluster.cc
   admin/regions.cc
   admin/rights_commands.cc
+  admin/space_commands.cc
   admin/transfer_commands.cc
   bulk/exec.cc
   bulk/exec_command.cc
@@ -34,7 +41,9 @@ add_library(dovetail_cli STATIC
   bulk/export_command.cc
   bulk/export_lines.cc
   bulk/output_file.cc
+  bulk/range_commands.cc
   bulk/read_ahead.cc
+  bulk/undelete.cc
   format/json.cc
   format/json_line.cc
   format/operation.cc
@@ -47,7 +56,7 @@ set_source_files_properties(
   admin/backup_commands.cc admin/bucket_commands.cc admin/ca_commands.cc
   admin/cluster_line.cc admin/rights_commands.cc bulk/export_command.cc
   command_line.cc edge_commands.cc format/value_forms.cc shared_options.cc
-  document_commands.cc inspection_commands.cc usage.cc
+  document_commands.cc inspection_commands.cc usage.cc bulk/range_commands.cc
   PROPERTIES UNITY_GROUP arguments)
 batch_by_folder(dovetail_cli)
 target_link_libraries(dovetail_cli

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "crdt/check.h"
+#include "src/backup/backup_reader.h"
 #include "src/cli/format/json_tree.h"
 #include "src/cli/session_file.h"
 #include "src/edge/edge.h"
@@ -46,6 +47,11 @@ absl::Status Caller::SaveSession() {
 
 void Caller::Submit(Operation operation, const CallOptions& options,
                     absl::AnyInvocable<void(Result)> done) {
+  if (backup_ != nullptr) {
+    auto read = backup_->Read(std::get<replica::ReadRequest>(operation).spec);
+    return read.ok() ? done(replica::ReadReply{{}, *std::move(read)})
+                     : done(read.status());
+  }
   if (edge_ != nullptr) {
     Result result = edge_->Execute(std::move(operation), options);
     if (result.ok()) {
@@ -65,6 +71,16 @@ absl::StatusOr<Listing> Caller::List(const std::string& bucket,
                                      const std::optional<ObjectId>& after,
                                      uint32_t limit,
                                      const CallOptions& options) {
+  if (backup_ != nullptr) {
+    if (!after) backup_->Seek(replica::IndexRange(bucket, prefix));
+    Listing page{{}, true};
+    while (page.more && page.objects.size() < limit) {
+      DOVETAIL_ASSIGN_OR_RETURN(auto object, backup_->Next());
+      page.more = object.has_value();
+      if (object) page.objects.push_back(*std::move(object));
+    }
+    return page;
+  }
   if (edge_ != nullptr) {
     least_held_ = std::max(least_held_, edge_->Holds(bucket, prefix));
     return edge_->List(bucket, prefix, after, limit);

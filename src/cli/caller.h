@@ -1,6 +1,6 @@
 // Through what commands run their operations: a client; a session of it that
-// lives in a file, so that one command sees what the one before saw; or an
-// edge.
+// lives in a file, so that one command sees what the one before saw; an
+// edge; or a backup.
 #ifndef DOVETAIL_SRC_CLI_CALLER_H_
 #define DOVETAIL_SRC_CLI_CALLER_H_
 
@@ -19,15 +19,20 @@
 
 namespace dovetail {
 class Edge;
+namespace backup {
+class BackupReader;
 }
+}  // namespace dovetail
 
 namespace dovetail::cli {
 
 class Caller final : public internal::Submitter {
  public:
-  // `client` or `edge` must outlive it.
+  // The argument must outlive it.
   explicit Caller(Client& client) : client_(&client) {}
   explicit Caller(Edge& edge) : edge_(&edge) {}
+  // Only reads, and lists one range from its start.
+  explicit Caller(backup::BackupReader& backup) : backup_(&backup) {}
 
   // Goes on with the session that `file` holds; none, or an empty file: with
   // a new one. Errors: InvalidArgument (no session of this cluster, or it
@@ -72,6 +77,7 @@ class Caller final : public internal::Submitter {
 
   Client* const client_ = nullptr;
   Edge* const edge_ = nullptr;
+  backup::BackupReader* const backup_ = nullptr;
   Held least_held_ = Held::kWhole;
   std::unique_ptr<CausalSession> session_;
   std::string file_;

@@ -17,6 +17,7 @@
 #include "src/cli/admin/rights_commands.h"
 #include "src/cli/bulk/exec_command.h"
 #include "src/cli/bulk/export_command.h"
+#include "src/cli/bulk/range_commands.h"
 #include "src/cli/caller.h"
 #include "src/cli/cluster_job.h"
 #include "src/cli/commands.h"
@@ -302,8 +303,9 @@ void CommandLine::AddBuckets() {
   AddBucketCommands(
       app_, words_.bucket, [this] { return words_.shared.Said(app_); }, choose);
   AddRightsCommands(app_, choose);
-  AddBackupCommands(app_, words_.shared.nodes, choose,
-                    [this](LocalJob run) { local_ = std::move(run); });
+  const auto choose_local = [this](LocalJob run) { local_ = std::move(run); };
+  AddBackupCommands(app_, words_.shared.nodes, choose, choose_local);
+  AddRangeCommands(app_, words_.shared, streams_, choose, choose_local);
 }
 
 void CommandLine::AddExec() {

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/strings/string_view.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 
 namespace dovetail::cli {
@@ -31,6 +32,18 @@ class Progress {
   std::ostream* out_;
   const absl::Time start_;
   absl::Time shown_ = absl::InfinitePast();
+};
+
+// For long work that often runs from cron: a whole line every few seconds, and
+// less often as it goes on.
+class ProgressLog {
+ public:
+  // Whether to write a line now.
+  bool IsDue();
+
+ private:
+  const absl::Time start_ = absl::Now();
+  absl::Time shown_ = start_;
 };
 
 }  // namespace dovetail::cli

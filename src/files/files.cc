@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -66,12 +67,26 @@ absl::Status MakeDirectory(const std::string& directory) {
 }
 
 absl::Status WriteFile(const std::string& path, absl::string_view content) {
+  return WriteFileInParts(path, [&]() -> absl::StatusOr<absl::string_view> {
+    return std::exchange(content, {});
+  });
+}
+
+absl::Status WriteFileInParts(
+    const std::string& path,
+    absl::FunctionRef<absl::StatusOr<absl::string_view>()> next) {
   const std::string aside = path + ".new";
   const int fd = ::open(aside.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC,
                         S_IRUSR | S_IWUSR);
   if (fd < 0) return FailedTo("create", aside, errno);
   const absl::Cleanup close = [fd] { ::close(fd); };
-  while (!content.empty()) {
+  for (absl::string_view content;;) {
+    if (content.empty()) {
+      const absl::StatusOr<absl::string_view> part = next();
+      if (!part.ok()) return part.status();
+      if (part->empty()) break;
+      content = *part;
+    }
     const ssize_t written = ::write(fd, content.data(), content.size());
     if (written < 0 && errno == EINTR) continue;
     if (written < 0) return FailedTo("write", aside, errno);
@@ -118,6 +133,41 @@ absl::StatusOr<std::optional<std::string>> ReadFileIfAny(
   }
   DOVETAIL_ASSIGN_OR_RETURN(std::string content, ReadFile(path));
   return std::optional<std::string>(std::move(content));
+}
+
+absl::StatusOr<std::string> ReadPart(const std::string& path, uint64_t offset,
+                                     size_t bytes) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return FailedTo("open", path, errno);
+  const absl::Cleanup close = [fd] { ::close(fd); };
+  std::string part(bytes, '\0');
+  for (size_t done = 0; done < part.size();) {
+    const ssize_t got = ::pread(fd, &part[done], part.size() - done,
+                                static_cast<off_t>(offset + done));
+    if (got < 0 && errno == EINTR) continue;
+    if (got < 0) return FailedTo("read", path, errno);
+    if (got == 0) part.resize(done);
+    done += static_cast<size_t>(got);
+  }
+  return part;
+}
+
+absl::StatusOr<std::vector<std::string>> ListDirectory(
+    const std::string& directory) {
+  std::vector<std::string> names;
+  std::error_code error;
+  for (fs::directory_iterator it(directory, error), end; !error && it != end;
+       it.increment(error))
+    names.push_back(it->path().filename().string());
+  if (error) return FailedTo("list", directory, error.value());
+  std::ranges::sort(names);
+  return names;
+}
+
+absl::Status RemoveAll(const std::string& path) {
+  std::error_code error;
+  fs::remove_all(path, error);
+  return error ? FailedTo("remove", path, error.value()) : absl::OkStatus();
 }
 
 }  // namespace dovetail::files

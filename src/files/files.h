@@ -7,9 +7,12 @@
 #define DOVETAIL_SRC_FILES_FILES_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -27,6 +30,10 @@ absl::Status MakeDirectory(const std::string& directory);
 // A file at `path`, in place of one that may be there: written aside, so that a
 // crash leaves what was there or all of `content`.
 absl::Status WriteFile(const std::string& path, absl::string_view content);
+// The same for content that `next` returns in parts, until one is empty.
+absl::Status WriteFileInParts(
+    const std::string& path,
+    absl::FunctionRef<absl::StatusOr<absl::string_view>()> next);
 
 // What it contains, or which names, is durable.
 absl::Status SyncFile(const std::string& path);
@@ -40,6 +47,16 @@ absl::StatusOr<std::string> ReadFile(const std::string& path,
 // Nullopt if there is none.
 absl::StatusOr<std::optional<std::string>> ReadFileIfAny(
     const std::string& path);
+
+// Returns fewer bytes only at the end of the file.
+absl::StatusOr<std::string> ReadPart(const std::string& path, uint64_t offset,
+                                     size_t bytes);
+
+// The names in it, sorted.
+absl::StatusOr<std::vector<std::string>> ListDirectory(
+    const std::string& directory);
+// A file or a directory tree, if it exists. Not durable by itself.
+absl::Status RemoveAll(const std::string& path);
 
 }  // namespace dovetail::files
 

@@ -5,21 +5,11 @@
 #include <filesystem>
 #include <system_error>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "net/io/steady_now.h"
 #include "src/backup/restore_plan.h"
-#include "src/files/files.h"
 
 namespace dovetail::server {
-namespace {
-
-std::string LastBackupFile(const Config& config) {
-  return absl::StrCat(config.data_dir, "/", kDatabaseDirectory, "/LAST_BACKUP");
-}
-
-}  // namespace
 
 absl::Status FillInRestore(Config& config, const Known& known) {
   if (config.restore.empty()) return absl::OkStatus();
@@ -100,42 +90,6 @@ absl::Status CopyBackup(const Config& config) {
   }
   spdlog::info("copying the backup {} to {}", config.restore, database);
   return backup::CopyDatabase(config.restore, database);
-}
-
-absl::StatusOr<net::BackupMade> MakeBackup(const Config& config,
-                                           replica::Storage& storage,
-                                           const std::string& name) {
-  DOVETAIL_RETURN_IF_ERROR(backup::CheckName(name));
-  const std::string directory = std::filesystem::absolute(absl::StrCat(
-      config.backup_dir.empty() ? absl::StrCat(config.data_dir, "/backups")
-                                : config.backup_dir,
-      "/", name));
-  // From the file, because this is not the thread that changes it.
-  DOVETAIL_ASSIGN_OR_RETURN(const auto state,
-                            LoadClusterState(config.data_dir));
-  if (!state) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "backup: ", config.data_dir, " has no file ", kClusterFile));
-  }
-  DOVETAIL_ASSIGN_OR_RETURN(const backup::Manifest made,
-                            backup::Create(storage, directory,
-                                           {config.cluster, config.node,
-                                            config.partitions, net::WallMs()},
-                                           &state->config));
-  spdlog::info("backup {}: {} files, {} bytes", directory, made.files.size(),
-               made.bytes());
-  const absl::Status noted = files::WriteFile(
-      LastBackupFile(config), absl::StrCat(made.origin.time_ms, "\n"));
-  if (!noted.ok())
-    spdlog::warn("the metrics will not show this backup: {}",
-                 std::string(noted.message()));
-  return net::BackupMade{directory, made.files.size(), made.bytes()};
-}
-
-uint64_t ReadLastBackup(const Config& config) {
-  const auto text = files::ReadFile(LastBackupFile(config));
-  uint64_t time_ms = 0;
-  return text.ok() && absl::SimpleAtoi(*text, &time_ms) ? time_ms : 0;
 }
 
 }  // namespace dovetail::server

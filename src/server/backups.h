@@ -1,4 +1,4 @@
-// The part of dovetaild in making and restoring backups.
+// The part of dovetaild in restoring backups.
 #ifndef DOVETAIL_SRC_SERVER_BACKUPS_H_
 #define DOVETAIL_SRC_SERVER_BACKUPS_H_
 
@@ -6,18 +6,11 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "net/client_types.h"
-#include "replica/store/storage.h"
 #include "src/server/config.h"
 #include "src/server/start.h"
 
 namespace dovetail::server {
-
-absl::StatusOr<net::BackupMade> MakeBackup(const Config& config,
-                                           replica::Storage& storage,
-                                           const std::string& name);
 
 // The steps of `--restore`, in this order. Without it they do nothing.
 
@@ -32,10 +25,6 @@ absl::Status CopyBackup(const Config& config);
 // Once the owners have the data, admits the edges of the backup's cluster. Any
 // earlier, they would drop what the cluster does not have yet.
 absl::Status FinishRestore(const Config& config);
-
-// When the last complete backup began, in ms since 1970; 0: there is none. It
-// is kept beside the database, because backups are usually moved away.
-uint64_t ReadLastBackup(const Config& config);
 
 }  // namespace dovetail::server
 

@@ -44,6 +44,12 @@ absl::StatusOr<std::optional<CommandLine>> ParseCommandLine(int argc,
   app.add_flag("--more-backups", line.more_backups,
                "with --restore: other backups follow, so do not admit the\n"
                "edges of their cluster yet");
+  app.add_option("--new-cluster", line.new_cluster,
+                 "start a copy of a node's data directory as the only node of\n"
+                 "a new cluster with this name; it cannot be undone");
+  app.add_flag("--take-over", line.take_over,
+               "start a copy that was seen beside its original, in place of\n"
+               "that original");
   app.footer(
       "The first start of a node names its cluster: with --member a new one, "
       "with --join an existing one.\nThe data directory remembers the cluster "
@@ -88,6 +94,8 @@ absl::StatusOr<Config> ReadSettings(const CommandLine& line) {
   config.insecure |= line.insecure;
   config.accept_loss |= line.accept_loss;
   config.more_backups = line.more_backups;
+  config.take_over = line.take_over;
+  config.new_cluster = line.new_cluster;
   return config;
 }
 

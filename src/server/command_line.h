@@ -19,6 +19,8 @@ struct CommandLine {
   bool insecure = false;
   bool accept_loss = false;
   bool more_backups = false;
+  bool take_over = false;
+  std::string new_cluster;
 };
 
 // nullopt after --help or --version. Errors: InvalidArgument.

@@ -70,7 +70,8 @@ struct Config {
   uint32_t replicas = 0;
   uint32_t replicas_goal = 0;
   uint32_t shards = 2;
-  uint32_t r = 0;  // 0: a majority
+  static constexpr uint32_t kLocalQuorum = UINT32_MAX;
+  uint32_t r = 0;  // a count, kLocalQuorum, or 0 for a majority
   uint32_t w = 0;
   // Check() replaces 0 in these six by what suits the machine (memory.h).
   uint32_t memtables_mb = 0;
@@ -93,6 +94,9 @@ struct Config {
   // A backup of some node: bring what is in it to the owners, then end.
   std::string restore;
   bool more_backups = false;  // are restored after this one
+  // For a copied data directory (copied_volume.h).
+  bool take_over = false;
+  std::string new_cluster;
 
   bool insecure = false;
   bool autopilot = false;

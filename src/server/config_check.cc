@@ -92,7 +92,7 @@ absl::Status CheckMembers(Config& config) {
   config.replicas = std::min(config.replicas, members);
   for (const auto& [key, level] :
        {std::pair("r", config.r), std::pair("w", config.w)}) {
-    if (level > config.replicas) {
+    if (level > config.replicas && level != Config::kLocalQuorum) {
       return Wrong(
           key,
           absl::StrCat(level, " is too many for ", config.replicas, " replicas",

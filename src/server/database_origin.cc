@@ -14,7 +14,6 @@ namespace dovetail::server {
 
 absl::Status BindOrigin(replica::Storage& storage,
                         replica::ClusterConfig& config) {
-  constexpr char kOriginKey[] = "no";
   DOVETAIL_ASSIGN_OR_RETURN(const auto bytes,
                             storage.Get(replica::Family::kMeta, kOriginKey));
   DOVETAIL_ASSIGN_OR_RETURN(const auto stored,

@@ -14,6 +14,8 @@
 
 namespace dovetail::server {
 
+inline constexpr char kOriginKey[] = "no";  // in the meta family
+
 // Stores the origin of `config` in the database, or if there is none, reads it
 // from there. Errors: FailedPrecondition if the database has another one; of
 // the storage.

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <csignal>
@@ -38,6 +37,7 @@
 #include "src/server/backups.h"
 #include "src/server/command_line.h"
 #include "src/server/config.h"
+#include "src/server/copied_volume.h"
 #include "src/server/cores.h"
 #include "src/server/database.h"
 #include "src/server/database_origin.h"
@@ -54,6 +54,7 @@
 #include "src/server/seed_finder.h"
 #include "src/server/settings.h"
 #include "src/server/start.h"
+#include "src/server/storage_service.h"
 
 namespace dovetail::server {
 namespace {
@@ -93,6 +94,7 @@ absl::StatusOr<Config> LoadConfig(Config config, Known& known,
     DOVETAIL_RETURN_IF_ERROR(BecomeIdentity(config, trust->context()->name()));
   }
   if (!config.data_dir.empty()) {
+    DOVETAIL_RETURN_IF_ERROR(PrepareCopiedVolume(config));
     DOVETAIL_ASSIGN_OR_RETURN(known, ReadKnown(config.data_dir));
     DOVETAIL_RETURN_IF_ERROR(FillInRestore(config, known));
     DOVETAIL_RETURN_IF_ERROR(FillIn(config, known));
@@ -226,14 +228,14 @@ net::Node::Hooks HooksOf(const Config& config, ClusterState& state,
                      std::string(why.message()));
     ::_exit(kExitFailed);
   };
-  const auto last_backup =
-      std::make_shared<std::atomic<uint64_t>>(ReadLastBackup(config));
-  hooks.last_backup_ms = [last_backup] { return last_backup->load(); };
-  hooks.backup = [&, last_backup](const std::string& name) {
-    auto made = MakeBackup(config, storage, name);
-    *last_backup = ReadLastBackup(config);
-    return made;
+  hooks.duplicate = [&config](absl::string_view why) {
+    ::_exit(Fail(kExitConfig, MarkAsDuplicate(config, why)));
   };
+  const auto service = std::make_shared<StorageService>(config, storage);
+  hooks.last_backup_ms = [service] { return service->last_backup_ms(); };
+  hooks.backup = std::bind_front(&StorageService::Backup, service);
+  hooks.maintain = std::bind_front(&StorageService::Maintain, service);
+  hooks.housekeeping = [service] { service->Housekeeping(); };
   hooks.memory_used = MemoryInUse;
   hooks.disk_space = [&config] {
     std::error_code error;

@@ -61,6 +61,12 @@ absl::StatusOr<std::optional<NodeIdentity>> ReadNodeFile(
   return identity;
 }
 
+absl::Status WriteNodeFile(const std::string& data_dir,
+                           const NodeIdentity& identity) {
+  return files::WriteFile(absl::StrCat(data_dir, "/", kNodeFile),
+                          Content(identity));
+}
+
 absl::Status ClaimDataDirectory(const std::string& data_dir,
                                 const NodeIdentity& identity) {
   std::error_code error;
@@ -80,8 +86,7 @@ absl::Status ClaimDataDirectory(const std::string& data_dir,
           absl::StrCat("data_dir: ", data_dir, " has a database but no file ",
                        kNodeFile, " to identify its node"));
     }
-    return files::WriteFile(absl::StrCat(data_dir, "/", kNodeFile),
-                            Content(identity));
+    return WriteNodeFile(data_dir, identity);
   }
   if (*found == identity) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(

@@ -36,6 +36,9 @@ struct NodeIdentity {
 absl::StatusOr<std::optional<NodeIdentity>> ReadNodeFile(
     const std::string& data_dir);
 
+absl::Status WriteNodeFile(const std::string& data_dir,
+                           const NodeIdentity& identity);
+
 // Makes `data_dir` and its NODE file if they are new, else checks that they are
 // of this identity. Errors: FailedPrecondition, with both sides.
 absl::Status ClaimDataDirectory(const std::string& data_dir,

@@ -65,15 +65,15 @@ absl::Status SetLogLevel(std::string& out, const std::string& text) {
 
 // A number of replicas, or a majority of N.
 absl::Status SetLevel(uint32_t& out, const std::string& text) {
-  if (text == "quorum") {
-    out = 0;
+  if (text == "quorum" || text == "local_quorum") {
+    out = text == "quorum" ? 0 : Config::kLocalQuorum;
     return absl::OkStatus();
   }
   if (!SetNumber(out, text, 1, kMembersMax).ok()) {
     return absl::InvalidArgumentError(
         absl::StrCat("\"", text,
-                     "\" is neither \"quorum\" nor a number of "
-                     "replicas"));
+                     "\" is neither \"quorum\" nor a number of replicas, nor "
+                     "\"local_quorum\""));
   }
   return absl::OkStatus();
 }
@@ -347,10 +347,16 @@ std::vector<Setting> RequestRows() {
   return {
       Parsed("r", &Config::r, SetLevel, "quorum",
              "read quorum of requests that set none",
-             [](const Config& c, Node& n) { n.shard.read_default = c.r; }),
+             [](const Config& c, Node& n) {
+               n.shard.local_reads = c.r == Config::kLocalQuorum;
+               n.shard.read_default = n.shard.local_reads ? 0 : c.r;
+             }),
       Parsed("w", &Config::w, SetLevel, "quorum",
              "write quorum of requests that set none",
-             [](const Config& c, Node& n) { n.shard.write_default = c.w; }),
+             [](const Config& c, Node& n) {
+               n.shard.local_writes = c.w == Config::kLocalQuorum;
+               n.shard.write_default = n.shard.local_writes ? 0 : c.w;
+             }),
       Number("fsync_period_ms", &Config::fsync_period, "1000", {1, 60'000},
              "interval between fsyncs: a power failure may lose this much\n"
              "of the writes that did not request an fsync",

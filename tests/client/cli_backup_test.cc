@@ -7,7 +7,7 @@
 #include <string>
 
 #include "absl/strings/match.h"
-#include "src/cli/admin/backup_commands.h"
+#include "src/cli/admin/backup_restore.h"
 
 namespace dovetail::cli {
 namespace {

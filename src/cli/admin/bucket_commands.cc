@@ -2,10 +2,12 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -13,6 +15,7 @@
 #include "crdt/text.h"
 #include "replica/cluster/cluster_config.h"
 #include "src/cli/admin/regions.h"
+#include "src/cli/admin/space_commands.h"
 #include "src/cli/format/json_tree.h"
 #include "src/cli/format/words.h"
 #include "src/cli/help.h"
@@ -50,6 +53,7 @@ std::vector<Row> RowsOf(const BucketSettings& settings) {
       {"ttl", is.ttl_ms == 0 ? "default"
                              : absl::FormatDuration(absl::Milliseconds(
                                    static_cast<int64_t>(is.ttl_ms)))},
+      {"quota", is.quota_bytes == 0 ? "default" : absl::StrCat(is.quota_bytes)},
   };
 }
 
@@ -177,6 +181,7 @@ struct Flags {
   bool strict = false;
   std::string value_bytes_max;
   std::string ttl;
+  std::optional<std::string> quota;
   bool in_use = false;
   bool keep_objects = false;
 };
@@ -195,6 +200,7 @@ absl::StatusOr<ClientJob> ChangeJob(BucketChange::Kind kind,
     words.value_bytes_max = flags.value_bytes_max;
   }
   if (!flags.ttl.empty()) words.ttl = flags.ttl;
+  words.quota = flags.quota;
   DOVETAIL_ASSIGN_OR_RETURN(BucketSettings settings, ParseSettings(words));
   if (kind == BucketChange::Kind::kUpdate && settings.empty()) {
     return absl::InvalidArgumentError(
@@ -204,6 +210,44 @@ absl::StatusOr<ClientJob> ChangeJob(BucketChange::Kind kind,
              Client& client, const Output& output) {
     return RunBucketChange(client, change, output);
   };
+}
+
+// 0 for "default".
+absl::StatusOr<uint64_t> ParseQuota(const std::string& word) {
+  if (word == "default") return 0;
+  const std::map<std::string, double> units = {
+      {"", 1},         {"b", 1},       {"kb", 1e3},     {"mb", 1e6},
+      {"gb", 1e9},     {"tb", 1e12},   {"kib", 0x1p10}, {"mib", 0x1p20},
+      {"gib", 0x1p30}, {"tib", 0x1p40}};
+  const std::string digits =
+      word.substr(0, word.find_first_not_of("0123456789. "));
+  const auto unit =
+      units.find(absl::AsciiStrToLower(word.substr(digits.size())));
+  double count = 0;
+  const double bytes = unit != units.end() && absl::SimpleAtod(digits, &count)
+                           ? count * unit->second
+                           : 0;
+  if (bytes >= 1 && bytes < 0x1p63) return static_cast<uint64_t>(bytes);
+  return absl::InvalidArgumentError(
+      absl::StrCat("not a quota: ", crdt::QuoteJson(word),
+                   "; use a size such as 500MB or 1.5GiB, or default"));
+}
+
+void AddPropertyOptions(CLI::App* command, Flags* flags) {
+  CLI::Option* sloppy =
+      command->add_flag("--sloppy", flags->sloppy, "same as --quorums sloppy");
+  command->add_flag("--strict", flags->strict, "same as --quorums strict")
+      ->excludes(sloppy);
+  command->add_option("--value-bytes-max", flags->value_bytes_max,
+                      "maximum value or element size in bytes, or default");
+  command->add_option(
+      "--ttl", flags->ttl,
+      "TTL for new objects written without --ttl: 90s, 24h, 30d,\n"
+      "or default (no expiration)");
+  command->add_option(
+      "--quota", flags->quota,
+      "soft limit on the size that `bucket usage` shows: 500MB,\n"
+      "2GiB, or default (none)");
 }
 
 }  // namespace
@@ -259,6 +303,10 @@ absl::StatusOr<BucketSettings> ParseSettings(const BucketWords& words) {
       value = static_cast<uint64_t>(ttl);
     }
   }
+  if (words.quota) {
+    DOVETAIL_ASSIGN_OR_RETURN(settings[BucketProperty::kQuota],
+                              ParseQuota(*words.quota));
+  }
   return settings;
 }
 
@@ -267,7 +315,7 @@ void AddBucketCommands(
     std::function<void(std::function<absl::StatusOr<ClientJob>()>)> choose) {
   const auto flags = std::make_shared<Flags>();
   CLI::App* group = app.add_subcommand(
-      "bucket", "manage bucket properties (per-bucket request defaults)");
+      "bucket", "manage buckets: request defaults, quotas and sizes");
   group->fallthrough();
   group->require_subcommand(1, 1);
   const auto add = [&](const char* name, const char* help) {
@@ -279,16 +327,7 @@ void AddBucketCommands(
                           BucketChange::Kind kind) {
     CLI::App* command = add(name, help);
     command->add_option("BUCKET", bucket)->required();
-    CLI::Option* sloppy = command->add_flag("--sloppy", flags->sloppy,
-                                            "same as --quorums sloppy");
-    command->add_flag("--strict", flags->strict, "same as --quorums strict")
-        ->excludes(sloppy);
-    command->add_option("--value-bytes-max", flags->value_bytes_max,
-                        "maximum value or element size in bytes, or default");
-    command->add_option(
-        "--ttl", flags->ttl,
-        "TTL for new objects written without --ttl: 90s, 24h, 30d,\n"
-        "or default (no expiration)");
+    AddPropertyOptions(command, flags.get());
     command->footer(kBucketFooter);
     command->callback([choose, kind, &bucket, said, flags] {
       choose([kind, &bucket, said, flags] {
@@ -319,6 +358,12 @@ void AddBucketCommands(
   run(remove, [&bucket, flags](Client& client, const Output& output) {
     return RunBucketChange(
         client, net::DeleteBucket{bucket, flags->keep_objects}, output);
+  });
+  CLI::App* usage =
+      add("usage", "show the approximate objects and bytes of buckets");
+  usage->add_option("BUCKET", bucket, "default: all");
+  run(usage, [&bucket](Client& client, const Output& output) {
+    return RunBucketUsage(client, bucket, output);
   });
   CLI::App* list = add("list", "list the buckets that have properties");
   list->add_flag("--in-use", flags->in_use,

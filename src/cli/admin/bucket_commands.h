@@ -26,6 +26,7 @@ struct BucketWords {
   std::optional<std::string> value_bytes_max;
   std::optional<std::string> ttl;
   bool here = false;  // which is none
+  std::optional<std::string> quota = std::nullopt;
 };
 // Errors: InvalidArgument, which quotes the word.
 absl::StatusOr<BucketSettings> ParseSettings(const BucketWords& words);

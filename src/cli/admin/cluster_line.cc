@@ -7,6 +7,7 @@
 #include "src/cli/admin/autopilot_commands.h"
 #include "src/cli/admin/cluster_commands.h"
 #include "src/cli/admin/health_command.h"
+#include "src/cli/admin/space_commands.h"
 #include "src/cli/admin/transfer_commands.h"
 #include "src/cli/format/words.h"
 #include "src/cli/help.h"
@@ -72,6 +73,11 @@ void ClusterLine::AddTo(CLI::App& app, std::string& bucket, std::string& key) {
   AddChanges();
   AddAutopilot();
   AddFeatures();
+  Add("compact", "reclaim the disk space of removed data now",
+      [&names = names_](Caller& caller, const Output& output) {
+        return RunClusterCompact(caller.client(), names, output);
+      })
+      ->add_option("NODE", names_, "default: all nodes");
   AddLocal();
 }
 

@@ -27,18 +27,20 @@ using WithoutExpiry = ObjectLines::WithoutExpiry;
 // so that a file that was cut off ends within a line, which exec refuses.
 class LineWriter {
  public:
-  LineWriter(std::ostream& out, ExportSummary& summary)
-      : out_(out), summary_(summary) {}
+  LineWriter(std::ostream& out, const ExportOptions& options,
+             ExportSummary& summary)
+      : out_(out), options_(options), summary_(summary) {}
 
-  void Write(const std::string& line) {
+  void Write(const ObjectId& id, const std::string& line) {
     DOVETAIL_CHECK(line.back() == '}');
     if (!status_.ok()) return;
+    ++summary_.lines;
+    summary_.bytes += line.size() + 1;
+    if (options_.sink) return status_.Update(options_.sink(id, line));
     errno = 0;
     out_ << end_;
     out_.write(line.data(), static_cast<std::streamsize>(line.size()) - 1);
     end_ = "}\n";
-    ++summary_.lines;
-    summary_.bytes += line.size() + 1;
     Check();
   }
   absl::Status Finish() {
@@ -60,16 +62,11 @@ class LineWriter {
   }
 
   std::ostream& out_;
+  const ExportOptions& options_;
   ExportSummary& summary_;
   const char* end_ = "";
   absl::Status status_;
 };
-
-// What a move of Redis has left. It is no data, and no client could load it.
-bool IsLabelOfParcel(const ObjectId& id) {
-  return id.type == Type::kRegister && replica::IsRedisBucket(id.bucket) &&
-         replica::IsParcel(id.key);
-}
 
 // Lists the objects ahead of the export, to know how many there are. Counts
 // what one replica knows, which is enough for a bar.
@@ -135,7 +132,7 @@ class Exporter {
       : caller_(caller),
         options_(options),
         summary_(summary),
-        lines_(out, summary),
+        lines_(out, options, summary),
         progress_(options.progress),
         count_(caller, options) {}
 
@@ -151,13 +148,10 @@ class Exporter {
  private:
   // New objects of some buckets expire unless a write says something else.
   absl::StatusOr<WithoutExpiry> AskWithoutExpiry() {
-    if (!caller_.has_client()) return WithoutExpiry::kNothing;
-    const auto page =
-        caller_.client().Buckets(net::DescribeBucket{options_.bucket});
-    if (!page.ok()) return page.status();
-    const bool has_ttl =
-        !page->buckets.empty() &&
-        replica::PropertiesOf(page->buckets.front().settings).ttl_ms > 0;
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const bool has_ttl,
+        caller_.has_client() ? HasDefaultTtl(caller_.client(), options_.bucket)
+                             : options_.has_default_ttl);
     return has_ttl ? WithoutExpiry::kPersist : WithoutExpiry::kNothing;
   }
 
@@ -176,8 +170,8 @@ class Exporter {
 
   absl::Status WriteObject(const ObjectId& id, Result answer) {
     const uint64_t lines_before = summary_.lines;
-    ObjectLines lines(id, without_expiry_, [this](const std::string& line) {
-      lines_.Write(line);
+    ObjectLines lines(id, without_expiry_, [&](const std::string& line) {
+      lines_.Write(id, line);
       if (progress_.IsDue()) Show();
     });
     crdt::ReadSpec whole;
@@ -251,6 +245,18 @@ class Exporter {
 };
 
 }  // namespace
+
+bool IsLabelOfParcel(const ObjectId& id) {
+  return id.type == Type::kRegister && replica::IsRedisBucket(id.bucket) &&
+         replica::IsParcel(id.key);
+}
+
+absl::StatusOr<bool> HasDefaultTtl(Client& client, const std::string& bucket) {
+  DOVETAIL_ASSIGN_OR_RETURN(const BucketPage page,
+                            client.Buckets(net::DescribeBucket{bucket}));
+  return !page.buckets.empty() &&
+         replica::PropertiesOf(page.buckets.front().settings).ttl_ms > 0;
+}
 
 absl::Status Export(Caller& caller, const ExportOptions& options,
                     std::ostream& out, ExportSummary& summary) {

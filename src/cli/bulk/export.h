@@ -12,6 +12,7 @@
 #define DOVETAIL_SRC_CLI_BULK_EXPORT_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <ostream>
 #include <string>
@@ -28,6 +29,11 @@ struct ExportOptions {
   std::optional<Type> type;  // without: all
   CallOptions call;
   std::ostream* progress = nullptr;  // null: shown nowhere
+  // Without a client to ask: whether the bucket gives new objects a TTL.
+  bool has_default_ttl = false;
+  // Takes the lines instead of the stream. An error ends the export.
+  std::function<absl::Status(const ObjectId&, const std::string& line)> sink =
+      nullptr;
 };
 
 struct ExportSummary {
@@ -35,6 +41,10 @@ struct ExportSummary {
   uint64_t lines = 0;
   uint64_t bytes = 0;
 };
+
+absl::StatusOr<bool> HasDefaultTtl(Client& client, const std::string& bucket);
+// What a move of Redis has left. It is no data, and no client can write it.
+bool IsLabelOfParcel(const ObjectId& id);
 
 // Writes all objects to `out`, and to `summary` how far it came. What it wrote
 // ends within a line unless it returns OK: then `out` has taken all, and was

@@ -8,6 +8,7 @@
 #include "absl/time/time.h"
 #include "crdt/check.h"
 #include "crdt/limits.h"
+#include "src/cli/patiently.h"
 
 namespace dovetail::cli {
 namespace {
@@ -18,20 +19,6 @@ constexpr size_t kBytesAhead = 32 << 20;
 constexpr uint32_t kListedAtOnce = 1000;
 // Elements or fields of an object that are read before its turn comes.
 constexpr uint64_t kFirstPage = 500;
-
-// `answer`, or what `ask` answers later if that may help.
-template <class Answer, class Ask>
-Answer Patiently(Answer answer, const Ask& ask) {
-  constexpr absl::Duration kPauseMax = absl::Seconds(4);
-  for (absl::Duration pause = absl::Milliseconds(200);
-       pause < kPauseMax && (absl::IsUnavailable(answer.status()) ||
-                             absl::IsDeadlineExceeded(answer.status()));
-       pause *= 2) {
-    absl::SleepFor(pause);
-    answer = ask();
-  }
-  return answer;
-}
 
 replica::ReadRequest FirstRead(const ObjectId& id) {
   replica::ReadRequest request;

@@ -1,0 +1,27 @@
+// Retries for long commands, which should outlast the restart of a node.
+#ifndef DOVETAIL_SRC_CLI_PATIENTLY_H_
+#define DOVETAIL_SRC_CLI_PATIENTLY_H_
+
+#include "absl/status/status.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
+
+namespace dovetail::cli {
+
+// `answer`, or what `ask` answers later if that may help.
+template <class Answer, class Ask>
+Answer Patiently(Answer answer, const Ask& ask) {
+  constexpr absl::Duration kPauseMax = absl::Seconds(4);
+  for (absl::Duration pause = absl::Milliseconds(200);
+       pause < kPauseMax && (absl::IsUnavailable(answer.status()) ||
+                             absl::IsDeadlineExceeded(answer.status()));
+       pause *= 2) {
+    absl::SleepFor(pause);
+    answer = ask();
+  }
+  return answer;
+}
+
+}  // namespace dovetail::cli
+
+#endif  // DOVETAIL_SRC_CLI_PATIENTLY_H_
