@@ -9,6 +9,7 @@
 #include "crdt/check.h"
 #include "replica/store/rocks_errors.h"
 #include "replica/store/rocks_tombstones.h"
+#include "rocksdb/table_properties.h"
 
 namespace dovetail::replica {
 namespace {
@@ -22,6 +23,12 @@ constexpr uint64_t kGarbagePerWrittenByte = 4;
 // room.
 constexpr Family kReclaimOrder[] = {Family::kLog, Family::kRows, Family::kIndex,
                                     Family::kMeta};
+
+absl::Status PinnedByBackups() {
+  return absl::FailedPreconditionError(
+      "backups on the same disk link to its files, so rewriting them would "
+      "take more space; move the backups away");
+}
 
 rocksdb::ColumnFamilyMetaData FilesOfFamily(const RocksDatabase& database,
                                             Family family) {
@@ -65,7 +72,9 @@ void SpaceReclaimer::Tick() {
   task_.TryStart([this, tick] {
     if (progress().running) return CompactEverything();
     const absl::Status done = ReclaimIfWorthwhile(tick);
-    if (done.ok() || absl::IsCancelled(done)) return;
+    if (done.ok() || absl::IsCancelled(done) ||
+        std::exchange(last_logged_, done) == done)
+      return;
     database_.Log(absl::StrCat("cannot reclaim the space of removed data yet: ",
                                done.message()));
   });
@@ -90,8 +99,7 @@ CompactionProgress SpaceReclaimer::progress() const {
 }
 
 absl::Status SpaceReclaimer::ReclaimIfWorthwhile(uint64_t tick) {
-  DOVETAIL_ASSIGN_OR_RETURN(const uint64_t free, space_.Measure());
-  const uint64_t spare = free - std::min(free, space_.reserve_bytes());
+  DOVETAIL_ASSIGN_OR_RETURN(const uint64_t spare, SpareBytes());
   const uint64_t written = written_.exchange(0);
   const uint64_t least =
       std::max(std::clamp<uint64_t>(spare / 4, 1 << 20, 16 << 20),
@@ -110,12 +118,15 @@ absl::Status SpaceReclaimer::ReclaimIfWorthwhile(uint64_t tick) {
         threshold + (tick < backoff.until_tick ? backoff.garbage : 0))
       continue;
     status.Update(FlushAll());
-    status.Update(Reclaim(family));
+    const absl::Status done = Reclaim(family, 2 * found.bytes / threshold);
+    status.Update(done);
     backoff.garbage = EstimateOf(family).garbage;
     backoff.ticks =
         backoff.garbage < threshold
             ? 0
-            : std::clamp(2 * backoff.ticks, kTicksPerCheck, kBackoffTicksMax);
+            : std::clamp(2 * backoff.ticks, kTicksPerCheck,
+                         done == PinnedByBackups() ? kTicksPerCheck
+                                                   : kBackoffTicksMax);
     backoff.until_tick = ticks_ + backoff.ticks;
   }
   return status;
@@ -124,7 +135,8 @@ absl::Status SpaceReclaimer::ReclaimIfWorthwhile(uint64_t tick) {
 void SpaceReclaimer::CompactEverything() {
   const uint64_t before = BytesOnDisk();
   absl::Status status = FlushAll();
-  for (const Family family : kReclaimOrder) status.Update(Reclaim(family));
+  for (const Family family : kReclaimOrder)
+    status.Update(Reclaim(family, /*bytes_per_garbage=*/100));
   const uint64_t after = BytesOnDisk();
   const std::lock_guard lock(mutex_);
   progress_ = {.bytes_before = before,
@@ -132,15 +144,19 @@ void SpaceReclaimer::CompactEverything() {
                .error = std::string(status.message())};
 }
 
-SpaceReclaimer::Estimate SpaceReclaimer::EstimateOf(Family family) const {
+SpaceReclaimer::Estimate SpaceReclaimer::EstimateOf(Family family) {
   using Properties = rocksdb::DB::Properties;
   const rocksdb::ColumnFamilyMetaData files = FilesOfFamily(database_, family);
+  bool loaded = false;
+  const auto count = [&](const auto& file) {
+    return CountOf(family, file, loaded);
+  };
   const uint64_t bytes =
       files.size + files.blob_file_size +
       database_.Property(family, Properties::kCurSizeAllMemTables);
   auto garbage = static_cast<int64_t>(
       static_cast<double>(bytes) *
-      DeletedShare(database_.db, database_.handle(family), files));
+      DeletedShare(database_.db, database_.handle(family), files, count));
   if (family == Family::kRows) garbage = std::max(garbage, shrinkage_.load());
   return {
       bytes,
@@ -149,7 +165,48 @@ SpaceReclaimer::Estimate SpaceReclaimer::EstimateOf(Family family) const {
                               family, Properties::kLiveBlobFileGarbageSize))};
 }
 
-uint64_t SpaceReclaimer::BytesOnDisk() const {
+// After a start, RocksDB has the counts of only 20 files.
+EntryCount SpaceReclaimer::CountOf(Family family,
+                                   const rocksdb::SstFileMetaData& file,
+                                   bool& loaded) {
+  if (file.num_entries > 0) return {file.num_entries, file.num_deletions};
+  auto& counts = entry_counts_[static_cast<size_t>(family)];
+  if (!counts.contains(file.relative_filename) &&
+      !std::exchange(loaded, true)) {
+    rocksdb::TablePropertiesCollection all;
+    // An unreadable file counts as empty, and the scrub reports it.
+    database_.db.GetPropertiesOfAllTables(database_.handle(family), &all)
+        .PermitUncheckedError();
+    counts.clear();
+    for (const auto& [path, table] : all)
+      counts[path.substr(path.rfind('/') + 1)] = {table->num_entries,
+                                                  table->num_deletions};
+  }
+  return counts[file.relative_filename];
+}
+
+absl::StatusOr<uint64_t> SpaceReclaimer::SpareBytes() {
+  DOVETAIL_ASSIGN_OR_RETURN(const uint64_t free, space_.Measure());
+  return free - std::min(free, space_.reserve_bytes());
+}
+
+// Rewriting a file that a backup links to adds its live data, and frees
+// nothing.
+absl::Status SpaceReclaimer::CheckNotPinned(Family family) {
+  uint64_t pinned = 0;
+  for (const rocksdb::LevelMetaData& level :
+       FilesOfFamily(database_, family).levels) {
+    for (const rocksdb::SstFileMetaData& file : level.files)
+      pinned += space_.IsPinned(file.relative_filename) ? file.size : 0;
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(const uint64_t spare, SpareBytes());
+  return pinned <= EstimateOf(family).garbage +
+                       std::max<uint64_t>(spare / 4, 1 << 20)
+             ? absl::OkStatus()
+             : PinnedByBackups();
+}
+
+uint64_t SpaceReclaimer::BytesOnDisk() {
   uint64_t bytes = 0;
   // Memtables stand for their write-ahead logs.
   for (const Family family : kReclaimOrder) bytes += EstimateOf(family).bytes;
@@ -176,11 +233,18 @@ absl::Status SpaceReclaimer::Flush(Family family) {
 absl::Status SpaceReclaimer::FlushAll() {
   unflushed_ = 0;
   absl::Status status;
-  for (const Family family : kReclaimOrder) status.Update(Flush(family));
+  for (const Family family : kReclaimOrder) {
+    // While compactions find no room, more small files would stall writes.
+    constexpr uint64_t kLevel0FilesMax = 8;
+    if (database_.TablesAtLevel(family, 0) < kLevel0FilesMax)
+      status.Update(Flush(family));
+  }
   return status;
 }
 
-absl::Status SpaceReclaimer::Reclaim(Family family) {
+absl::Status SpaceReclaimer::Reclaim(Family family,
+                                     uint64_t bytes_per_garbage) {
+  DOVETAIL_RETURN_IF_ERROR(CheckNotPinned(family));
   DOVETAIL_RETURN_IF_ERROR(Flush(family));
   NoteMemtables();
   const int64_t shrinkage =
@@ -188,22 +252,25 @@ absl::Status SpaceReclaimer::Reclaim(Family family) {
   // This frees blob files without live values, and counts the garbage in
   // others.
   absl::Status status = CompactInSteps(family, /*last_blob_file=*/0);
-  if (status.ok()) return CollectBlobs(family);
+  if (status.ok()) return CollectBlobs(family, bytes_per_garbage);
   shrinkage_ += shrinkage;
   return status;
 }
 
-absl::Status SpaceReclaimer::CollectBlobs(Family family) {
+absl::Status SpaceReclaimer::CollectBlobs(Family family,
+                                          uint64_t bytes_per_garbage) {
   // The longest run of old files that is worth rewriting.
-  const uint64_t bytes_per_garbage =
-      space_.is_full() || progress().running ? 100 : 10;
+  DOVETAIL_ASSIGN_OR_RETURN(const uint64_t spare, SpareBytes());
+  uint64_t pinned = 0;
   uint64_t goal = 0;
   uint64_t bytes = 0;
   uint64_t garbage = 0;
   for (const auto& file : FilesOfFamily(database_, family).blob_files) {
     bytes += file.total_blob_bytes;
     garbage += file.garbage_blob_bytes;
-    if (file.garbage_blob_bytes > 0 && garbage * bytes_per_garbage >= bytes)
+    if (space_.IsPinned(file.blob_file_name)) pinned += file.total_blob_bytes;
+    if (file.garbage_blob_bytes > 0 && garbage * bytes_per_garbage >= bytes &&
+        pinned <= garbage + spare / 4)
       goal = file.blob_file_number;
   }
   for (uint64_t done = 0; done < goal;) {

@@ -5,21 +5,25 @@
 // tombstones and from how much the rows have shrunk, and compacts the family
 // once that is a fifth of it. As the disk fills, the threshold falls to 1%.
 //
-// A compaction goes one file of the last level at a time, and then rewrites as
-// many blob files at a time as fit the free space. Thread-safe.
+// A compaction covers the keys of one file of the last level at a time, and
+// then rewrites as many blob files at a time as fit the free space.
+// Thread-safe.
 #ifndef DOVETAIL_REPLICA_STORE_ROCKS_RECLAIMER_H_
 #define DOVETAIL_REPLICA_STORE_ROCKS_RECLAIMER_H_
 
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <mutex>
+#include <string>
 
 #include "absl/status/status.h"
 #include "replica/shard_stats.h"
 #include "replica/store/rocks_database.h"
 #include "replica/store/rocks_space.h"
 #include "replica/store/rocks_task.h"
+#include "replica/store/rocks_tombstones.h"
 
 namespace dovetail::replica {
 
@@ -57,14 +61,22 @@ class SpaceReclaimer {
 
   absl::Status ReclaimIfWorthwhile(uint64_t tick);
   void CompactEverything();
-  Estimate EstimateOf(Family family) const;
-  uint64_t BytesOnDisk() const;
+  Estimate EstimateOf(Family family);
+  // Reads the properties of all files if it must, unless they were just
+  // `loaded`.
+  EntryCount CountOf(Family family, const rocksdb::SstFileMetaData& file,
+                     bool& loaded);
+  // Free bytes beyond the reserve.
+  absl::StatusOr<uint64_t> SpareBytes();
+  absl::Status CheckNotPinned(Family family);
+  uint64_t BytesOnDisk();
 
   void NoteMemtables();
   absl::Status Flush(Family family);
   absl::Status FlushAll();
-  absl::Status Reclaim(Family family);
-  absl::Status CollectBlobs(Family family);
+  // Blob files are rewritten if one byte in `bytes_per_garbage` is garbage.
+  absl::Status Reclaim(Family family, uint64_t bytes_per_garbage);
+  absl::Status CollectBlobs(Family family, uint64_t bytes_per_garbage);
   // Also rewrites the live values of blob files up to number `last_blob_file`.
   absl::Status CompactInSteps(Family family, uint64_t last_blob_file);
 
@@ -78,6 +90,8 @@ class SpaceReclaimer {
   // Used only by the task.
   uint64_t unflushed_ = 0;
   std::array<Backoff, kFamilyCount> backoffs_;
+  std::array<std::map<std::string, EntryCount>, kFamilyCount> entry_counts_;
+  absl::Status last_logged_;
 
   mutable std::mutex mutex_;
   CompactionProgress progress_;

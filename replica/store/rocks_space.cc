@@ -10,6 +10,24 @@
 namespace dovetail::replica {
 namespace {
 
+// A file's I/O priority does not tell: during a write stall, flushes have the
+// same.
+thread_local bool thread_compacts = false;
+
+class CompactionMarker final : public rocksdb::EventListener {
+ public:
+  void OnSubcompactionBegin(const rocksdb::SubcompactionJobInfo&) override {
+    thread_compacts = true;
+  }
+  void OnSubcompactionCompleted(const rocksdb::SubcompactionJobInfo&) override {
+    thread_compacts = false;
+  }
+  // RocksDB can skip the call above when it shuts down.
+  void OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
+    thread_compacts = false;
+  }
+};
+
 class SpaceCheckedFile final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   SpaceCheckedFile(std::unique_ptr<rocksdb::FSWritableFile> file,
@@ -21,9 +39,7 @@ class SpaceCheckedFile final : public rocksdb::FSWritableFileOwnerWrapper {
                            const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* debug) override {
     constexpr size_t kCheckEveryBytes = 256 << 10;
-    // Only compactions write at this priority.
-    if (GetIOPriority() == rocksdb::Env::IO_LOW &&
-        (unchecked_ += data.size()) >= kCheckEveryBytes) {
+    if ((unchecked_ += data.size()) >= kCheckEveryBytes) {
       unchecked_ = 0;
       if (!space_.HasRoomToCompact())
         return rocksdb::IOStatus::NoSpace("the disk reserve is used up");
@@ -37,6 +53,17 @@ class SpaceCheckedFile final : public rocksdb::FSWritableFileOwnerWrapper {
 };
 
 }  // namespace
+
+std::shared_ptr<rocksdb::EventListener> DiskSpace::NewListener() {
+  return std::make_shared<CompactionMarker>();
+}
+
+bool DiskSpace::IsPinned(const std::string& file) {
+  uint64_t links = 0;
+  return NumFileLinks(absl::StrCat(directory_, "/", file), {}, &links, nullptr)
+             .ok() &&
+         links > 1;
+}
 
 absl::StatusOr<uint64_t> DiskSpace::Measure() {
   uint64_t free = 0;
@@ -83,7 +110,7 @@ rocksdb::IOStatus DiskSpace::NewWritableFile(
     rocksdb::IODebugContext* debug) {
   rocksdb::IOStatus opened =
       target()->NewWritableFile(name, options, file, debug);
-  if (opened.ok() && reserve_bytes_ > 0 &&
+  if (opened.ok() && thread_compacts && reserve_bytes_ > 0 &&
       (name.ends_with(".sst") || name.ends_with(".blob")))
     *file = std::make_unique<SpaceCheckedFile>(std::move(*file), *this);
   return opened;

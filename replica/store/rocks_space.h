@@ -18,6 +18,7 @@
 #include "absl/strings/string_view.h"
 #include "replica/store/storage.h"
 #include "rocksdb/file_system.h"
+#include "rocksdb/listener.h"
 
 namespace dovetail::replica {
 
@@ -32,6 +33,11 @@ class DiskSpace final : public rocksdb::FileSystemWrapper {
         reserve_bytes_(reserve_bytes),
         log_(std::move(log)) {}
 
+  // The database needs it too, to mark the files of compactions.
+  static std::shared_ptr<rocksdb::EventListener> NewListener();
+
+  // Whether a backup has a hard link to that file of the database.
+  bool IsPinned(const std::string& file);
   // Asks the file system for the free bytes.
   absl::StatusOr<uint64_t> Measure();
   // Errors: ResourceExhausted. It measures only if the disk was full last time.

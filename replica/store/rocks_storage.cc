@@ -163,6 +163,7 @@ void RocksStorage::Impl::Take(
 rocksdb::Status RocksStorage::Impl::OpenDatabase(const RocksOptions& options) {
   rocksdb::DBOptions database_options =
       DatabaseOptions(options, *database_env, gap_filter);
+  database_options.listeners.push_back(DiskSpace::NewListener());
   database_options.listeners.push_back(std::make_shared<Listener>(
       [this](rocksdb::DB& from) {
         RecordFiles(from);

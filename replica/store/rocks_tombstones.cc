@@ -45,8 +45,10 @@ rocksdb::CompactRangeOptions BackgroundCompaction() {
   return options;
 }
 
-double DeletedShare(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                    const rocksdb::ColumnFamilyMetaData& tables) {
+double DeletedShare(
+    rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+    const rocksdb::ColumnFamilyMetaData& tables,
+    const std::function<EntryCount(const rocksdb::SstFileMetaData&)>& count) {
   using Properties = rocksdb::DB::Properties;
   uint64_t entries = 0;
   uint64_t deletions = 0;
@@ -54,8 +56,11 @@ double DeletedShare(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
   db.GetIntProperty(family, Properties::kNumDeletesActiveMemTable, &deletions);
   for (const rocksdb::LevelMetaData& level : tables.levels) {
     for (const rocksdb::SstFileMetaData& file : level.files) {
-      entries += file.num_entries;
-      deletions += file.num_deletions;
+      const EntryCount its =
+          count ? count(file)
+                : EntryCount{file.num_entries, file.num_deletions};
+      entries += its.entries;
+      deletions += its.deletions;
     }
   }
   if (deletions == 0) return 0;

@@ -9,6 +9,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "replica/store/rocks_database.h"
@@ -43,9 +44,17 @@ class TombstoneCompactor {
 // For a manual compaction that drops tombstones while requests continue.
 rocksdb::CompactRangeOptions BackgroundCompaction();
 
+struct EntryCount {
+  uint64_t entries = 0;
+  uint64_t deletions = 0;  // among them
+};
 // The share of the family's values that tombstones hide, from 0 to 1.
-double DeletedShare(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                    const rocksdb::ColumnFamilyMetaData& tables);
+// `count` may be empty, to use what `tables` says.
+double DeletedShare(
+    rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+    const rocksdb::ColumnFamilyMetaData& tables,
+    const std::function<EntryCount(const rocksdb::SstFileMetaData&)>& count =
+        nullptr);
 
 }  // namespace dovetail::replica
 

@@ -72,6 +72,17 @@ absl::StatusOr<backup::Manifest> StorageService::Checkpoint(
     const std::string& directory) {
   DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig cluster,
                             StoredConfig());
+  // A checkpoint flushes, and a flush that finds no room would end the process.
+  std::error_code unknown;
+  const uint64_t free =
+      std::filesystem::space(
+          absl::StrCat(config_.data_dir, "/", kDatabaseDirectory), unknown)
+          .available;
+  if (const uint64_t needed = storage_.stats().memtable_bytes + (1 << 20);
+      free < needed)
+    return absl::ResourceExhaustedError(absl::StrCat(
+        "a backup needs up to ", needed,
+        " bytes on the data's disk to flush, but ", free, " are free"));
   return backup::Create(
       storage_, directory,
       {config_.cluster, config_.node, config_.partitions, net::WallMs()},
@@ -111,6 +122,10 @@ absl::StatusOr<net::MaintenanceReply> StorageService::Maintain(
     const net::MaintenanceRequest& request) {
   net::MaintenanceReply reply;
   if (const auto* take = std::get_if<net::TakeSnapshot>(&request)) {
+    // Its flush would wait for the backlog, and hold up housekeeping and
+    // shutdown.
+    if (storage_.WritePressure() > 0.8)
+      return absl::UnavailableError("its compactions are too far behind");
     DOVETAIL_RETURN_IF_ERROR(snapshots_.Take(take->id, net::SteadyNow()));
   } else if (const auto* read = std::get_if<net::ReadSnapshot>(&request)) {
     DOVETAIL_ASSIGN_OR_RETURN(reply.data,
