@@ -13,6 +13,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "crdt/check.h"
 #include "replica/cluster/placement_of.h"
 #include "replica/placement.h"
@@ -93,6 +94,15 @@ absl::Status CheckFile(const std::string& backup, const File& file) {
       absl::StrCat(path, " has changed since the backup: checksum mismatch"));
 }
 
+// A shard's advice is meant for a running node.
+absl::Status BlameBackup(const absl::Status& error) {
+  return {error.code(),
+          absl::StrReplaceAll(
+              error.message(),
+              {{"replace this node's data, as after a disk failure",
+                "the backup is corrupt, so use another or make a new one"}})};
+}
+
 // Every block in `range`, with its checksum.
 absl::Status ReadAll(replica::Storage& storage, replica::Family family,
                      const replica::KeyRange& range) {
@@ -161,7 +171,7 @@ absl::StatusOr<Contents> Examine(const std::string& database,
   }
   Contents contents{manifest};
   for (const absl::StatusOr<Contents>& part : found) {
-    DOVETAIL_RETURN_IF_ERROR(part.status());
+    DOVETAIL_RETURN_IF_ERROR(BlameBackup(part.status()));
     contents.partitions_used += part->partitions_used;
     contents.events += part->events;
     contents.values += part->values;
@@ -232,9 +242,11 @@ absl::StatusOr<Copies> ReadCopies(const std::string& directory) {
                             ReadConfig(directory, manifest));
   DOVETAIL_ASSIGN_OR_RETURN(const auto storage, OpenDatabase(directory));
   const Origin& origin = manifest.origin;
-  return CopiesIn(*storage, config,
-                  replica::NodeIdOf(origin.cluster, origin.node),
-                  origin.partitions);
+  auto copies =
+      CopiesIn(*storage, config, replica::NodeIdOf(origin.cluster, origin.node),
+               origin.partitions);
+  DOVETAIL_RETURN_IF_ERROR(BlameBackup(copies.status()));
+  return copies;
 }
 
 absl::StatusOr<Copies> CopiesIn(replica::Storage& storage,
@@ -265,9 +277,6 @@ absl::StatusOr<Copies> CopiesIn(replica::Storage& storage,
         copies.states[Index(partition)] = replica::CopyState::kNone;
     }
   }
-  // Without peers, nothing says how far such a copy had caught up.
-  std::ranges::replace(copies.states, replica::CopyState::kUnconfirmed,
-                       replica::CopyState::kNone);
   return copies;
 }
 

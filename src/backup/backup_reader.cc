@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "crdt/check.h"
 #include "crdt/expiry.h"
@@ -39,6 +40,18 @@ absl::StatusOr<std::unique_ptr<BackupReader>> BackupReader::Open(
                                 OpenDatabase(sources[source].directory));
       node = std::make_unique<Node>(std::move(storage));
     }
+    const auto partition =
+        static_cast<replica::PartitionId>(reader->by_partition_.size());
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const auto rebuilding,
+        node->storage->Get(replica::Family::kMeta,
+                           replica::LostIndexKey(partition)));
+    if (rebuilding)
+      return absl::FailedPreconditionError(
+          absl::StrCat(sources[source].label,
+                       " was taken while its node rebuilt an index, so its "
+                       "keys cannot be listed; use another backup, or restore "
+                       "this one into a new cluster"));
     reader->by_slot_ |= sources[source].settings.config.redis;
     reader->by_partition_.push_back(node.get());
   }

@@ -36,7 +36,8 @@ absl::StatusOr<std::string> SelectBackup(const Repository& repository,
       return refuse(
           " has an unreadable backup, which may be the newest, so choose one "
           "with --name");
-    if (entry.cluster != entries.back().cluster)
+    if (entry.cluster != entries.back().cluster ||
+        entry.origin != entries.back().origin)
       return refuse(
           " has backups of several clusters, so choose one with --name");
   }

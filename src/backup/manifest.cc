@@ -140,10 +140,10 @@ uint64_t ClusterManifest::bytes() const {
 }
 
 std::string Encode(const ClusterManifest& manifest) {
-  std::string text =
-      absl::StrCat(kClusterLayout, "\nsequence ", manifest.sequence,
-                   "\ntime_ms ", manifest.time_ms, "\nsources ",
-                   absl::StrJoin(manifest.sources, " "), "\n");
+  std::string text = absl::StrCat(
+      kClusterLayout, "\nsequence ", manifest.sequence, "\ntime_ms ",
+      manifest.time_ms, "\nsources ", absl::StrJoin(manifest.sources, " "),
+      "\norigin ", manifest.origin, "\n");
   for (const Manifest& node : manifest.nodes) text += Encode(node);
   return WithCheck(text);
 }
@@ -156,12 +156,14 @@ std::optional<ClusterManifest> DecodeClusterManifest(absl::string_view text) {
   ClusterManifest manifest;
   size_t at = 1;
   std::string sequence, time_ms, sources;
-  if (lines.size() != 4 || lines[0] != kClusterLayout ||
+  if (lines.size() != 5 || lines[0] != kClusterLayout ||
       !Take(lines, at, "sequence", sequence) ||
       !absl::SimpleAtoi(sequence, &manifest.sequence) ||
       !Take(lines, at, "time_ms", time_ms) ||
       !absl::SimpleAtoi(time_ms, &manifest.time_ms) ||
-      !Take(lines, at, "sources", sources)) {
+      !Take(lines, at, "sources", sources) ||
+      !Take(lines, at, "origin", manifest.origin) ||
+      !CheckName(manifest.origin).ok()) {
     return std::nullopt;
   }
   for (const absl::string_view word : absl::StrSplit(sources, ' ')) {

@@ -21,6 +21,7 @@ std::optional<Manifest> Decode(absl::string_view text);
 //
 //   "dovetail cluster backup, layout 1\n"
 //   "sequence " N "\ntime_ms " T "\nsources" (" " INDEX)+ "\n"
+//   "origin " ID "\n"
 //   the file BACKUP of each node, with a file's ID as its HASH
 //   "check " HASH "\n"
 struct ClusterManifest {
@@ -29,6 +30,8 @@ struct ClusterManifest {
   // By partition: which of `nodes` had caught up with a majority.
   std::vector<size_t> sources;
   std::vector<Manifest> nodes;
+  // Tells apart clusters of the same name, as in replica::OriginName.
+  std::string origin = "none";
 
   uint64_t bytes() const;
   friend bool operator==(const ClusterManifest&,

@@ -157,7 +157,8 @@ absl::StatusOr<std::vector<Repository::Entry>> Repository::List() const {
              manifest->sequence,
              manifest->time_ms,
              manifest->bytes(),
-             manifest->nodes.front().origin.cluster};
+             manifest->nodes.front().origin.cluster,
+             manifest->origin};
     for (const Manifest& node : manifest->nodes)
       entry.nodes.push_back(node.origin.node);
   }
@@ -188,6 +189,15 @@ bool Repository::Has(const File& file) const {
   if (IsTable(file.name)) return !distrusted_.contains(file.hash);
   const auto content = files::ReadFile(PathOf(file), SIZE_MAX);
   return content.ok() && HexOf(replica::HashBytes(*content)) == file.hash;
+}
+
+bool Repository::LooksIntact(const std::string& name) const {
+  const absl::StatusOr<ClusterManifest> manifest = Read(name);
+  return manifest.ok() &&
+         std::ranges::all_of(manifest->nodes, [&](const Manifest& node) {
+           return std::ranges::all_of(
+               node.files, [&](const File& file) { return Has(file); });
+         });
 }
 
 absl::Status Repository::Distrust(const ClusterManifest& manifest) {

@@ -37,6 +37,7 @@ class Repository {
     uint64_t time_ms = 0;
     uint64_t bytes = 0;
     std::string cluster = {};
+    std::string origin = {};
     std::vector<std::string> nodes = {};
   };
 
@@ -61,6 +62,8 @@ class Repository {
   std::string PathOf(const File& file) const;
   // Whether a new backup can share it.
   bool Has(const File& file) const;
+  // Whether that holds for all files of a backup. It reads no tables.
+  bool LooksIntact(const std::string& name) const;
   // A backup has failed verification, so later ones must copy its files again.
   absl::Status Distrust(const ClusterManifest& manifest);
   // Finishes a backup. Requires: it has all the files, and the name is free.

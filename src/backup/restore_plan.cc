@@ -13,6 +13,7 @@
 #include "crdt/check.h"
 #include "replica/cluster/ring.h"
 #include "replica/fold.h"
+#include "src/backup/fork_id.h"
 #include "src/files/files.h"
 
 namespace dovetail::backup {
@@ -41,6 +42,13 @@ absl::Status Collect(const std::filesystem::path& path, int depth,
                : absl::OkStatus();
 }
 
+bool IsFromFork(const Source& source, const net::ClusterView& cluster) {
+  const auto& origin = source.settings.config.origin;
+  if (!origin || !cluster.origin) return false;
+  return std::ranges::find_first_of(origin->ids, cluster.origin->ids,
+                                    IsForkOf) != origin->ids.end();
+}
+
 // Empty if it can be restored. `redis`: that is or will be enabled.
 std::string WhyNotRestorable(const Source& source,
                              const net::ClusterView& cluster,
@@ -53,6 +61,13 @@ std::string WhyNotRestorable(const Source& source,
                         source.origin.partitions,
                         ". To change the number, copy the data from there with "
                         "`dovetail export` and `dovetail exec`");
+  }
+  if (IsFromFork(source, cluster)) {
+    return absl::StrCat(
+        "cluster ", source.origin.cluster,
+        " began as a copy of this one, so its deletes and overwrites would "
+        "apply here; to copy data from it, use `dovetail backup undelete` or "
+        "`dovetail backup export`");
   }
   if (redis && !source.settings.bucket_placed_by_hash.empty()) {
     return absl::StrCat("its bucket ", source.settings.bucket_placed_by_hash,

@@ -18,6 +18,7 @@
 #include "replica/store/keys.h"
 #include "replica/store/rocks_storage.h"
 #include "src/backup/backup.h"
+#include "src/backup/fork_id.h"
 #include "src/files/files.h"
 #include "src/server/database_origin.h"
 #include "src/server/start.h"
@@ -102,7 +103,8 @@ absl::StatusOr<ClusterState> AloneIn(const std::string& cluster,
   config.additions = old.additions;
   config.features = old.features.Without({replica::Feature::kVotes});
   std::random_device random;
-  config.origin = {{uint64_t{random()} << 32 | random() | 1},
+  const uint64_t original = old.origin ? *old.origin->ids.begin() : random();
+  config.origin = {{backup::ForkId(original, uint64_t{random()} << 32)},
                    config.ring->digest(),
                    kReplicasDefault};
   state.peers.clear();

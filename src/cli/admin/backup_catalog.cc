@@ -189,14 +189,16 @@ Exit RunBackupList(const CatalogOptions& options, const Output& output) {
     } else if (output.json) {
       output.out << Dump({{"backup", it.name},
                           {"cluster", it.cluster},
+                          {"origin", it.origin},
                           {"time_ms", it.time_ms},
                           {"bytes", it.bytes},
                           {"nodes", it.nodes}})
                  << "\n";
     } else {
       output.out << it.name << "  " << BackupTime(it.time_ms) << "  cluster "
-                 << it.cluster << ", " << console::BytesText(it.bytes)
-                 << " from " << console::ShortList(it.nodes) << "\n";
+                 << it.cluster << " (origin " << it.origin << "), "
+                 << console::BytesText(it.bytes) << " from "
+                 << console::ShortList(it.nodes) << "\n";
     }
   }
   return good ? Exit::kOk : Exit::kFailed;
@@ -210,11 +212,19 @@ Exit RunBackupPrune(const CatalogOptions& options, const Output& output) {
   if (!entries.ok())
     return Fail(output, OperationKind::kRead, entries.status());
   std::set<std::string> removed(options.names.begin(), options.names.end());
-  std::map<std::string, size_t> kept;  // by cluster
+  std::map<std::pair<std::string, std::string>, size_t> kept_by_cluster;
   for (auto it = entries->rbegin(); it != entries->rend(); ++it) {
-    if (it->status.ok() && !removed.contains(it->name) &&
-        ++kept[it->cluster] > options.keep)
+    if (!it->status.ok() || removed.contains(it->name)) continue;
+    size_t& kept = kept_by_cluster[{it->cluster, it->origin}];
+    if (kept == options.keep) {
       removed.insert(it->name);
+    } else if ((*repository)->LooksIntact(it->name)) {
+      ++kept;
+    } else {
+      output.error << "dovetail: warning: " << it->name
+                   << " may be corrupt, so it does not count toward --keep; "
+                      "see `dovetail backup verify`\n";
+    }
   }
   const absl::StatusOr<uint64_t> freed = (*repository)->Prune(removed);
   if (!freed.ok())

@@ -78,8 +78,10 @@ class SnapshotFetcher {
     patient.timeout = kSnapshotTimeout;
     DOVETAIL_ASSIGN_OR_RETURN(const auto client,
                               console::ConnectToMember(node.member, patient));
-    DOVETAIL_RETURN_IF_ERROR(
-        client->Maintain(net::TakeSnapshot{repository_.id()}).status());
+    const auto take = [&] {
+      return client->Maintain(net::TakeSnapshot{repository_.id()});
+    };
+    DOVETAIL_RETURN_IF_ERROR(Patiently(take(), take).status());
     DOVETAIL_RETURN_IF_ERROR(sources.CheckSameProcess(node));
     DOVETAIL_ASSIGN_OR_RETURN(backup::Manifest manifest, ReadListing(node));
     for (const backup::File& file : ClaimMissing(manifest))
@@ -89,15 +91,23 @@ class SnapshotFetcher {
 
   absl::StatusOr<std::string> ReadChunk(const MemberClient& node,
                                         const std::string& file,
-                                        uint64_t offset) const {
+                                        uint64_t offset) {
     const auto read = [&] {
       return node.Maintain(net::ReadSnapshot{repository_.id(), file, offset});
     };
-    DOVETAIL_ASSIGN_OR_RETURN(auto reply, Patiently(read(), read));
+    const auto retry = [&] {
+      {
+        const std::lock_guard lock(mutex_);
+        progress_ << node.member.name << " does not answer; retrying"
+                  << std::endl;
+      }
+      return read();
+    };
+    DOVETAIL_ASSIGN_OR_RETURN(auto reply, Patiently(read(), retry));
     return std::move(reply.data);
   }
 
-  absl::StatusOr<backup::Manifest> ReadListing(const MemberClient& node) const {
+  absl::StatusOr<backup::Manifest> ReadListing(const MemberClient& node) {
     std::string text;
     for (bool more = true; more && text.size() < files::kSmallFileBytesMax;) {
       DOVETAIL_ASSIGN_OR_RETURN(
@@ -224,6 +234,8 @@ absl::StatusOr<backup::ClusterManifest> FetchBackup(Client& client,
                      options.repository, "; use another name"));
   backup::ClusterManifest manifest{
       entries.empty() ? 1 : entries.back().sequence + 1, net::WallMs(), {}, {}};
+  if (cluster.view.origin)
+    manifest.origin = replica::OriginName(cluster.view.origin->ids);
 
   ClientOptions connection;
   connection.name = "dovetail backup";

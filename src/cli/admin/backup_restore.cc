@@ -40,8 +40,8 @@ absl::StatusOr<std::unique_ptr<Client>> ConnectAsRestorer(
 // As the temporary node will see it. If the cluster does not answer yet, that
 // node waits for it and checks each backup.
 absl::Status CheckCluster(const std::vector<backup::Source>& sources,
-                          const std::string& nodes,
-                          const RestoreOptions& words) {
+                          const std::string& nodes, const RestoreOptions& words,
+                          const Output& output) {
   const auto client = ConnectAsRestorer(nodes, words);
   if (absl::StrContains(client.status().message(), internal::kMayRequireTls)) {
     return absl::FailedPreconditionError(
@@ -53,7 +53,16 @@ absl::Status CheckCluster(const std::vector<backup::Source>& sources,
   DOVETAIL_RETURN_IF_ERROR(client.status());
   DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, (*client)->Cluster());
   DOVETAIL_RETURN_IF_ERROR(CheckMembersReach(view, words.peer_listen));
-  return backup::CheckRestorable(sources, view);
+  DOVETAIL_RETURN_IF_ERROR(backup::CheckRestorable(sources, view));
+  for (const net::ClusterMember& member : view.members) {
+    const bool full = member.health && member.health->disk_full();
+    if (member.partitions > 0 && (full || !member.reachable))
+      output.error << "dovetail: note: the restore will wait for "
+                   << member.name
+                   << (full ? ", whose disk is full" : ", which is unreachable")
+                   << std::endl;
+  }
+  return absl::OkStatus();
 }
 
 // Nothing is restored unless all can be.
@@ -62,7 +71,7 @@ absl::Status OpenAndCheck(const std::string& nodes, const RestoreOptions& words,
   for (const std::string& path : words.directories)
     DOVETAIL_RETURN_IF_ERROR(set.Add(path, words.name));
   const std::vector<backup::Source>& sources = set.sources();
-  DOVETAIL_RETURN_IF_ERROR(CheckCluster(sources, nodes, words));
+  DOVETAIL_RETURN_IF_ERROR(CheckCluster(sources, nodes, words, output));
   for (size_t i = 0; i < sources.size(); ++i) {
     output.error << "verifying " << sources[i].label << " (" << i + 1 << " of "
                  << sources.size() << ")\n";
@@ -153,7 +162,8 @@ absl::Status Restore(const backup::Source& source, bool more,
   if (status != 0) {
     return absl::AbortedError(absl::StrCat(
         "the restore of ", source.label, " exited with status ", status,
-        "; rerun the command to resume from the copy in ", data_dir));
+        "; rerun the command to resume from the copy in ", data_dir,
+        " (if that disk is full, choose another with --data-dir)"));
   }
   std::error_code error;
   fs::remove_all(data_dir, error);

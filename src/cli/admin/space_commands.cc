@@ -125,11 +125,31 @@ void PrintUsage(const std::string& bucket, const replica::BucketSize& size,
   output.out << "\n";
 }
 
+// Unless no other node would be left.
+void ExcludeLagging(const ClusterView& view, std::vector<MemberClient>& nodes) {
+  const auto is_current = [&](const MemberClient& node) {
+    return node.client.ok() &&
+           std::ranges::none_of(view.members, [&](const auto& peer) {
+             return peer.health &&
+                    peer.health->lagging.contains(node.member.id);
+           });
+  };
+  if (std::ranges::none_of(nodes, [&](const MemberClient& it) {
+        return it.member.partitions > 0 && is_current(it);
+      }))
+    return;
+  for (MemberClient& node : nodes) {
+    if (node.client.ok() && !is_current(node))
+      node.client = absl::UnavailableError("it is behind other replicas");
+  }
+}
+
 absl::Status ShowUsage(Client& client, const std::string& only,
                        const Output& output) {
   DOVETAIL_ASSIGN_OR_RETURN(const console::Survey cluster,
                             console::FetchSurvey(client));
   std::vector<MemberClient> nodes = console::ConnectToAll(cluster.view, {});
+  ExcludeLagging(cluster.view, nodes);
   for (const auto& [member, connected] : nodes) {
     if (!connected.ok())
       output.error << "dovetail: note: estimated without " << member.name

@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <csignal>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -211,6 +212,8 @@ Exit RunBackupExport(const RangeWords& words, const Streams& streams,
                      const Output& output) {
   ExportOptions options = words.Range();
   if (streams.show_progress) options.progress = &streams.error;
+  // So that a closed pipe leaves no temporary directory behind.
+  std::signal(SIGPIPE, SIG_IGN);
   const absl::Status done = ExportFromBackup(words, options, output);
   // Never on standard output, where it would stand among the lines.
   return done.ok()
