@@ -296,7 +296,10 @@ ClusterDriver::Events Node::Impl::ClusterEvents() {
   };
   events.on_down = [this](NodeId peer) { host_->PeerDown(peer); };
   events.log = hooks_.log;
-  events.on_duplicate = hooks_.duplicate;
+  events.on_duplicate = [this](absl::string_view why) {
+    // A peer that has just restarted may have met the copy first.
+    if (hooks_.duplicate && !monitor_->IsEstablished()) hooks_.duplicate(why);
+  };
   events.save_announcements = hooks_.save_announcements;
   events.save = hooks_.save ? hooks_.save : [](const auto&, const auto&) {
     return absl::OkStatus();

@@ -32,19 +32,11 @@ CopyStates DecodeCopyStates(absl::string_view bytes, uint32_t partitions) {
 std::vector<PartitionCopies> FindCompleteCopies(
     uint32_t partitions, const std::map<NodeId, CopyStates>& nodes) {
   std::vector<PartitionCopies> copies(partitions);
-  std::vector<bool> confirmed(partitions);
   for (const auto& [node, states] : nodes) {
     for (size_t p = 0; p < std::min(copies.size(), states.size()); ++p) {
-      if (states[p] == CopyState::kComplete) confirmed[p] = true;
-      if (states[p] == CopyState::kUnknown) {
-        ++copies[p].unknown;
-      } else if (states[p] != CopyState::kNone) {
-        copies[p].complete.push_back(node);
-      }
+      if (states[p] == CopyState::kComplete) copies[p].complete.push_back(node);
+      if (states[p] == CopyState::kUnknown) ++copies[p].unknown;
     }
-  }
-  for (size_t p = 0; p < partitions; ++p) {
-    if (!confirmed[p]) copies[p].complete.clear();
   }
   return copies;
 }

@@ -38,8 +38,13 @@ void BucketMeter::Tick(ClusterDriver& cluster,
                        SafetyReport& report) {
   const absl::Duration now = SteadyNow();
   std::vector<bool> held(copies.size());
+  const replica::Ring& ring = cluster.cluster().ring();
+  const replica::NodeId self = cluster.cluster().membership().self().info.id;
+  // A previous owner gets no new writes, but may have the only replica.
   for (size_t p = 0; p < copies.size(); ++p)
-    held[p] = copies[p] != replica::CopyState::kNone;
+    held[p] = copies[p] != replica::CopyState::kNone &&
+              (ring.replicas() == 1 ||
+               ring.Owns(self, static_cast<replica::PartitionId>(p)));
   if (partitions_ != held || commits_ != commits) ++version_;
   partitions_ = std::move(held);
   by_slot_ = cluster.cluster().config().redis;

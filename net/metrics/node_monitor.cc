@@ -159,6 +159,9 @@ absl::Status NodeMonitor::CheckHasAllData(
   if (ring.spec().members.size() == 1 && ring.Find(self) != nullptr &&
       cluster.settled())
     return absl::OkStatus();
+  // A replacement under a new name has none of the data yet.
+  if (ring.Find(self) == nullptr && node_.config.voting.weight > 0)
+    return absl::UnavailableError("it has not joined the ring yet");
   if (report_.safety->new_disk)
     return absl::UnavailableError(
         "the members have not admitted its new disk yet");
@@ -177,7 +180,8 @@ absl::Status NodeMonitor::CheckHasAllData(
   const std::vector<ClusterMember> members = HealthView().members;
   if (!CountCopies(members, cluster.config(), ring).IsComplete(self, ring))
     return absl::UnavailableError(
-        "it started empty, and reaches no complete replica");
+        "it started empty, and an unreachable owner may have writes that it "
+        "lacks");
   const bool behind =
       std::ranges::any_of(members, [&](const ClusterMember& it) {
         return it.health && it.health->lagging.contains(self);
@@ -189,6 +193,14 @@ absl::Status NodeMonitor::CheckHasAllData(
 absl::Status NodeMonitor::CheckCaughtUp() const {
   DOVETAIL_RETURN_IF_ERROR(CheckReady());
   return caught_up_;
+}
+
+bool NodeMonitor::IsEstablished() const {
+  // Longer than peers take to recognize a copy.
+  constexpr absl::Duration kEstablishedAfter = absl::Seconds(15);
+  return SteadyNow() - unready_at_ > kEstablishedAfter &&
+         report_.unreachable.size() + 1 <
+             node_.cluster.cluster().ring().spec().members.size();
 }
 
 ClusterView NodeMonitor::HealthView() const {

@@ -48,6 +48,8 @@ class NodeMonitor : public std::enable_shared_from_this<NodeMonitor> {
   // A rolling update can then go on, and a ring change does not fail this
   // again.
   absl::Status CheckCaughtUp() const;
+  // Whether it has been working with other members for a while.
+  bool IsEstablished() const;
   bool stalled() const { return report_.stalled_ms >= kStalledMs; }
 
  private:

@@ -13,6 +13,13 @@ absl::Status DuplicateGuard::Check(const PeerHello& hello, const Peer* peer,
   constexpr size_t kSuspectsPerNodeMax = 8;
   if (peer == nullptr) return absl::OkStatus();
   std::vector<Suspect>& suspects = suspects_[peer->id];
+  // A copy of this release exits when it is told, so one that stays is the
+  // original.
+  constexpr uint64_t kRefusalsToExit = 10;
+  std::erase_if(suspects, [&](const Suspect& it) {
+    return it.process == hello.incarnation && it.refusals > kRefusalsToExit &&
+           hello.features.Has(replica::Feature::kCopyReports);
+  });
   const auto known =
       std::ranges::find(suspects, hello.incarnation, &Suspect::process);
   const std::string clash = absl::StrCat(
@@ -20,6 +27,7 @@ absl::Status DuplicateGuard::Check(const PeerHello& hello, const Peer* peer,
       Shown(peer->peer_address), " and at ", Shown(hello.peer_address));
   if (known != suspects.end() && known->is_copy) {
     known->refused_at = now;
+    ++known->refusals;
     return absl::FailedPreconditionError(
         absl::StrCat(kSeenBesideOriginal, ": ", clash));
   }

@@ -2,7 +2,7 @@
 //
 // Usually the node has moved, and its old connection times out soon. But if the
 // first process keeps talking and both have the same disk ID, the second runs
-// on a copy of its volume. That one is refused for good and told so, because
+// on a copy of its volume. That one stays refused and is told so, because
 // whatever is done to a test copy must not reach the cluster when the original
 // restarts.
 #ifndef DOVETAIL_NET_PEER_DUPLICATE_GUARD_H_
@@ -44,6 +44,7 @@ class DuplicateGuard {
     uint64_t since = 0;
     bool is_copy = false;
     std::optional<uint64_t> refused_at = std::nullopt;  // as a copy
+    uint64_t refusals = 0;
   };
 
   std::map<replica::NodeId, std::vector<Suspect>> suspects_;

@@ -72,6 +72,10 @@ class OutgoingLink : public std::enable_shared_from_this<OutgoingLink> {
   // that it has shown, never if none. If it is another one than here, this
   // connection is replaced.
   void DialNow(absl::Time identity_ends);
+  // Replaces a connection that still leads to the peer's previous process.
+  void Redial() {
+    if (greeted()) Dial();
+  }
   // Once in each keepalive period.
   void Tick(const std::string& keepalive);
   // False: it is dropped.

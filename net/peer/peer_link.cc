@@ -251,6 +251,7 @@ void PeerLinks::Impl::TickIncoming(Peer& peer) {
     std::exchange(peer.replaced, nullptr)->Close();
   }
   if (peer.incoming == nullptr) return;
+  if (peer.incoming_incarnation != peer.incarnation) peer.outgoing->Redial();
   std::string why;
   if (shared_.ticks - peer.heard_at > shared_.silence_ticks) {
     why = "heartbeat timed out";

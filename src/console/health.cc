@@ -40,6 +40,7 @@ struct Problem {
   const char* title;
   const char* advice;
   const char* command = "";
+  bool takes_all_nodes = false;  // the others are appended to the command
 };
 
 constexpr char kRemoveNode[] =
@@ -52,6 +53,11 @@ constexpr Problem kUnreachableFromMinority{
     kDegraded, "unreachable", "Unreachable",
     "Start those nodes or repair the network. They may still be serving "
     "clients."};
+constexpr Problem kUnreachableAndNeeded{
+    kDegraded, "unreachable", "Unreachable",
+    "It may have the only copy of recent writes. Start the node or repair its "
+    "network. Only if its disk is lost, give up those writes:",
+    kRemoveNode};
 constexpr Problem kUntrusted{
     kDegraded, "untrusted_certificate", "TLS handshakes fail",
     "Open connections still work, but new ones do not. Restart nothing until "
@@ -83,11 +89,18 @@ constexpr char kFreeSpace[] =
     "Delete data (`dovetail bucket usage` shows where it is), move old backups "
     "away, enlarge the disk or add a node. To reclaim the space of deleted "
     "data at once:";
-constexpr Problem kDiskFull{kCritical, "disk_full",
-                            "Disk full, writes are rejected", kFreeSpace,
-                            "dovetail cluster compact NODE"};
-constexpr Problem kDiskLow{kDegraded, "disk_nearly_full", "Disk nearly full",
-                           kFreeSpace, "dovetail cluster compact NODE"};
+constexpr Problem kDiskFull{kCritical,
+                            "disk_full",
+                            "Disk full, writes are rejected",
+                            kFreeSpace,
+                            "dovetail cluster compact NODE",
+                            true};
+constexpr Problem kDiskLow{kDegraded,
+                           "disk_nearly_full",
+                           "Disk nearly full",
+                           kFreeSpace,
+                           "dovetail cluster compact NODE",
+                           true};
 constexpr Problem kSlowDisk{
     kDegraded, "slow_disk", "Slow disk",
     "Check the device and what else uses it. To move its data to a new node:",
@@ -124,6 +137,10 @@ constexpr Problem kLagging{
 constexpr Problem kBootstrapping{
     kHealthy, "transfers", "Receiving data",
     "To follow the progress:", "dovetail cluster transfers"};
+constexpr Problem kUncounted{
+    kDegraded, "under_replicated", "Incomplete replicas",
+    "The node runs an earlier release, which does not say which. Do not "
+    "restart other nodes until this has passed."};
 constexpr Problem kNoReport{
     kHealthy, "no_report", "No health report",
     "It has just connected, or a node runs an earlier release."};
@@ -200,7 +217,7 @@ class Assessment {
     CheckQuorums();
     for (const ClusterMember& member : view_.members) {
       if (down_.contains(member.id))
-        Note(cut_off_ ? kUnreachableFromMinority : kUnreachable, member.name,
+        Note(UnreachableProblem(), member.name,
              member.condition == net::Condition::kDead
                  ? "for " + DurationText(member.since)
                  : "");
@@ -245,10 +262,19 @@ class Assessment {
     }
     Finding& finding = findings_[group->second.finding];
     finding.severity = std::max(finding.severity, at_least);
+    if (!added && problem.takes_all_nodes)
+      absl::StrAppend(&finding.command, " ", NameInCommand(node));
     finding.nodes.push_back(node);
     group->second.details.push_back(
         detail.empty() ? crdt::Word(node)
                        : absl::StrCat(crdt::Word(node), " (", detail, ")"));
+  }
+
+  const Problem& UnreachableProblem() const {
+    if (cut_off_) return kUnreachableFromMinority;
+    return 2 * cluster_.copies.fewest < cluster_.copies.wanted
+               ? kUnreachableAndNeeded
+               : kUnreachable;
   }
 
   void CheckQuorums() {
@@ -366,6 +392,8 @@ class Assessment {
       Note(kLagging, node,
            "by " + DurationText(absl::Milliseconds(lags_[member.id])));
     }
+    if (!report.safety && member.load && member.load->filling > 0)
+      Note(kUncounted, node, Counted(member.load->filling, "partition"));
     if (member.slow_for.size() > 1) Note(kSlowNode, node, "");
     if (!HasUntrustedPeers(member)) CheckLinks(node, report);
   }
@@ -424,6 +452,7 @@ const char* WhyUnreliable(const Survey& cluster, const ClusterMember& member,
     return "has not reported lately";
   if (member.load->filling > 0 || member.load->epoch != cluster.ring->epoch())
     return "is still receiving data";
+  if (member.health && member.health->disk_full()) return "has a full disk";
   if (lags.contains(member.id)) return "is catching up";
   if (!member.health) return nullptr;  // an earlier release
   const HealthReport& report = *member.health;
@@ -434,7 +463,6 @@ const char* WhyUnreliable(const Survey& cluster, const ClusterMember& member,
       return "cannot reach a node that is up";
   }
   if (report.quarantined > 0) return "has corrupt partitions";
-  if (report.disk_full()) return "has a full disk";
   if (!cluster.copies.IsComplete(member.id, *cluster.ring))
     return "has incomplete replicas";
   if (report.safety &&

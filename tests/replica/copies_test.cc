@@ -42,6 +42,19 @@ TEST_CASE("Copies: wiped owners count only once they have the data") {
   CHECK(cluster.Show(kC, crdt::Type::kCounter, "c") == "1");
 }
 
+TEST_CASE("Copies: a wiped owner is incomplete while another is down") {
+  Cluster cluster(3);
+  Live(cluster, 10);
+  cluster.Crash(kA);
+  Do(cluster, kB, Count("c", 1));
+  Live(cluster, 10);
+  for (const uint32_t node : {kB, kC}) cluster.Crash(node);
+  cluster.disk(kC).Wipe();
+  for (const uint32_t node : {kA, kC}) REQUIRE(cluster.Start(node).ok());
+  Live(cluster, 30);
+  CHECK(CompleteCopiesIn(cluster) == 1);
+}
+
 TEST_CASE("Copies: partitions are named in runs") {
   using P = PartitionId;
   CHECK(PartitionsText({P{3}}) == "partition 3");

@@ -370,11 +370,11 @@ TEST_CASE("Failed turn: on a full disk the next writes take no read along") {
   REQUIRE(turn.messages.size() == 1);
   CHECK(std::holds_alternative<Refuse>(turn.messages[0].message.body));
   // Somebody has to find out whether there is room.
-  cluster.Advance(ShardCore::kFullDiskPause);
+  cluster.Advance(absl::Milliseconds(100));
   CHECK(
       absl::IsResourceExhausted(cluster.Write(0, AddTo("k", {"y"})).status()));
   CHECK(cluster.at(0).stats().commits_failed == 2);
-  cluster.Advance(ShardCore::kFullDiskPause);
+  cluster.Advance(absl::Milliseconds(100));
   CHECK(cluster.Write(0, AddTo("k", {"y"})).ok());
 }
 

@@ -197,7 +197,7 @@ TEST_CASE("Filling: whose disk was lost is filled, though its disk is full") {
   REQUIRE(world.cluster.Start(1).ok());
   REQUIRE(world.cluster.at(1).stats().commits_failed == 1);
   CHECK(world.Incomplete(1) == 1);
-  world.cluster.Advance(ShardCore::kFullDiskPause);
+  world.cluster.Advance(absl::Milliseconds(100));
   world.cluster.network().clear();
   world.Write(2, "since", 9);
   CHECK(world.Holds(1));

@@ -246,7 +246,7 @@ TEST_CASE("Pieces: random writes, crashes and failed turns keep them right") {
         cluster.disk(node).FailCommit(
             1, absl::ResourceExhaustedError("as if full"));
         cluster.Write(node, AddTo("k", Elements(first, end))).IgnoreError();
-        cluster.Advance(ShardCore::kFullDiskPause);
+        cluster.Advance(absl::Milliseconds(100));
       } else if (what == 16) {
         cluster.Advance(absl::Seconds(1));
       } else {

@@ -249,7 +249,7 @@ TEST_CASE("Shard: a failed commit fails its writes and leaves no trace") {
   CHECK(cluster.network().empty());
   CHECK(cluster.Show(0, Type::kSet, "k") == "{x}");
   CHECK(cluster.at(0).VerifyDigests().ok());
-  cluster.Advance(ShardCore::kFullDiskPause);
+  cluster.Advance(absl::Milliseconds(100));
   // The dot of the failed write is burnt: the next one is another.
   REQUIRE(cluster.Write(0, AddTo("k", {"z"})).ok());
   CHECK(cluster.at(0).ContextOf(PartitionId{0}).applied.interval_count() == 2);
@@ -269,7 +269,7 @@ TEST_CASE("Shard: a disk too full for a synced turn fails its writes alone") {
   CHECK(cluster.Show(0, Type::kSet, "k") == "{x}");
   // What the turn was to make durable, beside its own write, is.
   CHECK(cluster.disk(0).unsynced_batches() == 0);
-  cluster.Advance(ShardCore::kFullDiskPause);
+  cluster.Advance(absl::Milliseconds(100));
   REQUIRE(cluster.Write(0, AddTo("k", {"z"}), fsync).ok());
   REQUIRE(cluster.Settle().has_value());
   CHECK(cluster.Show(1, Type::kSet, "k") == "{x, z}");
