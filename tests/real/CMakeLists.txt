@@ -43,6 +43,33 @@ process_test("real: nodes join an empty cluster and a full one, and one that mov
              join_test.py)
 process_test("real: a backup brings back what was lost and nothing that was removed"
              backup_test.py)
+process_test("real: a backup during a transfer has every key, or says what is missing"
+             backup_coverage_test.py all_replaced)
+process_test("real: a backup has every key during a drain, and with a lagging source"
+             backup_coverage_test.py FULL autopilot_drain lagging_source)
+process_test("real: backups during random ring changes fail clearly or restore every key"
+             backup_coverage_test.py FULL generated)
+process_test("real: backups are fetched, listed, verified, pruned and restored"
+             repository_test.py shared_directory directory_of_backups commands
+             admin_only)
+process_test("real: a backup is incremental, and can be killed at any point"
+             repository_test.py FULL resumed incremental killed)
+process_test("real: undelete brings back every type and keeps newer values"
+             undelete_test.py every_type redis_keys)
+process_test("real: undelete resumes, and restore counts what it skips"
+             undelete_test.py FULL large_object restore_counts)
+process_test("real: a full node accepts removals and forwards other writes"
+             reserve_test.py every_removal one_full)
+process_test("real: full nodes start, and recover after deletes or a join"
+             reserve_test.py FULL start_and_expire three_full relieved_by_join)
+process_test("real: disk space returns on request"
+             space_test.py compact)
+process_test("real: disk space returns by itself, whatever removed the data"
+             space_test.py FULL SECONDS 900 every_removal small_and_large)
+process_test("real: a bucket can be measured, limited and emptied"
+             quota_test.py)
+process_test("real: the increments of removed nodes count when they return"
+             former_member_test.py FULL)
 process_test("real: a row that is larger than a frame is repaired"
              large_row_test.py FULL)
 process_test("real: an export comes back as it was"

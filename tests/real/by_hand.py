@@ -7,17 +7,26 @@ import os
 import pathlib
 import re
 import shlex
+import signal
 import subprocess
+import time
 
 import harness
 from cluster import free_port
 
 
+def json_lines(text):
+    return [json.loads(line) for line in text.splitlines()
+            if line.startswith("{")]
+
+
 class Site:
     """A machine is a name, with three ports, a data directory and a log."""
 
-    def __init__(self, binaries):
+    def __init__(self, binaries, options=None):
         self.binaries = binaries
+        self.options = options
+        self.flags = ""  # for every node
         taken = set()
         self.ports = collections.defaultdict(lambda: free_port(taken))
         self.processes = {}
@@ -46,7 +55,8 @@ class Site:
                  f"--data-dir {machine} --backup-dir backups/{machine} "
                  f"--request-timeout-ms 30000 --listen {self.address(machine)} "
                  f"--peer-listen {self.address(machine, 'peer')} "
-                 f"--redis-listen {self.address(machine, 'redis')} {flags}")
+                 f"--redis-listen {self.address(machine, 'redis')} "
+                 f"{self.flags} {flags}")
         with open(f"{machine}.log", "wb") as log:
             self.processes[machine] = subprocess.Popen(
                 [os.path.join(self.binaries, "dovetaild"), *words.split()],
@@ -81,11 +91,14 @@ class Site:
             self.processes[machine].kill()
             self.processes[machine].wait()
 
-    def attempt(self, machine, command, lines=""):
+    def words(self, machine, command):
         node = ["--node", self.address(machine)] if machine else []
+        return [os.path.join(self.binaries, "dovetail"), *node,
+                *shlex.split(command)]
+
+    def attempt(self, machine, command, lines=""):
         return subprocess.run(
-            [os.path.join(self.binaries, "dovetail"), *node,
-             *shlex.split(command)], input=lines, stdout=subprocess.PIPE,
+            self.words(machine, command), input=lines, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT, text=True, check=False, timeout=120)
 
     def run(self, machine, command, says="", status=0, lines=""):
@@ -94,6 +107,27 @@ class Site:
             done.returncode == status and re.search(says, done.stdout),
             f"{command}: status {done.returncode}, {done.stdout[-300:]}")
         return done.stdout
+
+    def ask(self, machine, command, status=0):
+        """The JSON lines that a command prints."""
+        return json_lines(self.run(machine, f"{command} --json", "", status))
+
+    def interrupt(self, machine, command, condition):
+        """Kills a command once `condition` holds. The command is suspended
+        during each check, so that it cannot outrun a slow one."""
+        def step():
+            process.send_signal(signal.SIGCONT)
+            time.sleep(0.005)
+            process.send_signal(signal.SIGSTOP)
+            harness.require(process.poll() is None, f"{command} ended early")
+            return condition()
+
+        with subprocess.Popen(self.words(machine, command),
+                              stdout=subprocess.DEVNULL) as process:
+            try:
+                harness.wait_until(step, f"progress of {command}")
+            finally:
+                process.kill()
 
     def soon(self, machine, command, says=""):
         tries = []
@@ -124,15 +158,16 @@ class Site:
         harness.require(found == 64, f"{machine} has {found} of 64 keys")
 
 
-def main(doc, *cases):
-    """Runs each case that is named, or all, on a site of its own."""
+def main(doc, *cases, **numbers):
+    """Runs each case that is named, or all, on a site of its own. `numbers`
+    are further options with their defaults, for `site.options`."""
     by_name = {case.__name__: case for case in cases}
 
     def play(options, directory):
         binaries = os.path.abspath(options.bin)
         for name in options.cases or by_name:
             os.mkdir(os.path.join(directory, name))
-            site = Site(binaries)
+            site, began = Site(binaries, options), time.monotonic()
             try:
                 with contextlib.chdir(os.path.join(directory, name)):
                     by_name[name](site)
@@ -140,8 +175,11 @@ def main(doc, *cases):
                 yield f"{name}: {error}"
             finally:
                 site.kill(*site.processes)
+            print(f"{name}: {time.monotonic() - began:.0f} s", flush=True)
 
     os.environ.pop("DOVETAIL_IDENTITY", None)
     parser = harness.parser_of(doc)
     parser.add_argument("cases", nargs="*", help=", ".join(by_name))
+    for name, default in numbers.items():
+        parser.add_argument(f"--{name}", type=int, default=default)
     return harness.run("by-hand", parser, play)

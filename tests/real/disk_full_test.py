@@ -44,9 +44,9 @@ def enter_namespace():
     os.execvp("unshare", [*unshare, sys.executable, *sys.argv])
 
 
-def mount_small_disk(folder: str) -> None:
+def mount_small_disk(folder: str, size_mb: int = DISK_MB) -> None:
     os.makedirs(folder, exist_ok=True)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MB}m", "tmpfs",
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size_mb}m", "tmpfs",
                     folder], check=True)
 
 
@@ -91,9 +91,9 @@ def codes(recorder, since=0):
 
 
 def check_refusal(cluster, node, durability):
-    """What a person sees who writes to the full node."""
+    """What a person sees whose write the full node may not forward."""
     done = cluster.run(["gset", "--durability", durability, "--w", "1", "add",
-                        "people", "k", f"refused-{durability}"], node,
+                        "people", "k", f"refused-{durability}", "--here"], node,
                        check=False)
     harness.require(
         done.returncode == CLI_FAILED and "reserve" in done.stderr
@@ -152,12 +152,14 @@ def test(options, directory):
                               [small_adds(random.Random(1), "a")], recorder,
                               log, rate=50),
                  clients.Load(cluster, full, "local", [large_adds("c")],
-                              recorder, log, rate=200)]
+                              recorder, log, rate=200, flags=["--here"])]
         fill(full, (RESERVE_MB + 4) << 20)
         for load in loads:
             load.start()
         wait_for("writes are refused", lambda: "RESOURCE_EXHAUSTED" in
                  codes(recorder), loads)
+        # Now more is missing than the node can reclaim by itself.
+        fill(full, 1 << 20)
         for durability in ("wal", "fsync"):
             check_refusal(cluster, full, durability)
         # Longer than fsync_period, so that what came before is synced.

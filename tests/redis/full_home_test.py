@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A home on a full disk is read, refuses writes, and gives way when stopped.
+"""A leaseholder on a full disk gives way to an owner with room.
 
   python3 tests/redis/full_home_test.py --bin build/dev/bin
 
@@ -39,18 +39,17 @@ def play(options: "harness.argparse.Namespace", directory: str
         client = cluster.client(full)
         values = {}
 
-        def one_is_refused() -> bool:
-            refused = False
+        def all_are_written() -> bool:
+            written = 0
             for key in KEYS:
                 value = f"{time.monotonic_ns()}{disks.PADDING}"
                 said = client.call("set", key, value)
                 if said == b"+OK\r\n":
                     values[key] = value
-                elif said.startswith(b"-OOM"):
-                    refused = True
-                else:
+                    written += 1
+                elif not said.startswith(b"-OOM"):
                     values.pop(key, None)  # it may have taken effect
-            return refused
+            return written == len(KEYS)
 
         def wrong_reads(when: str) -> Iterator[str]:
             for key, value in values.items():
@@ -58,10 +57,16 @@ def play(options: "harness.argparse.Namespace", directory: str
                 if said != f"${len(value)}\r\n{value}\r\n".encode():
                     yield f"GET {key} {when}: {said[:200]!r}"
 
-        harness.require(not one_is_refused(), "OOM with room on the disk")
-        disks.fill(full, (disks.RESERVE_MB - 1) << 20)
-        disks.wait_for("a write gets OOM", one_is_refused, [])
-        harness.require(2 * len(values) > len(KEYS), "most writes stay open")
+        def is_full() -> bool:
+            disks.fill(full, disks.RESERVE_MB // 2 << 20)
+            all_are_written()
+            return "writes are refused" in full.log_tail(1000)
+
+        disks.wait_for("all keys are written", all_are_written, [])
+        disks.wait_for("the disk is full", is_full, [])
+        yield from wrong_reads("while the leases move")
+        disks.wait_for("all keys are written again",
+                       lambda: is_full() and all_are_written(), [])
         yield from wrong_reads("on a full disk")
         client.close()
         client = cluster.client(cluster.nodes[1])

@@ -1,0 +1,117 @@
+#!/usr/bin/env python3
+"""One command undoes a mass delete, and leaves newer values alone.
+
+  python3 tests/real/undelete_test.py --bin build/dev/bin
+"""
+
+import sys
+
+import bulk
+import by_hand
+import harness
+from bulk import on
+
+TYPES = sorted({one["type"] for one in bulk.every_type()})
+
+
+def undelete(site, arguments, restored, present):
+    said, = site.ask("a", f"backup undelete {arguments}")
+    harness.require((said["restored"], said["present"]) == (restored, present),
+                    f"undelete {arguments}: {said}")
+
+
+def restore_counts(site):
+    site.found(*"abc")
+    site.found("x")
+    bulk.execute(site, "a", bulk.writes(bulk.keys(300), 10))
+    site.run("a", "backup create x")
+    bulk.execute(site, "a", bulk.deletes(bulk.keys(200)))
+    for machine, counts in (("a", (0, 100, 200)), ("x", (300, 0, 0))):
+        said = site.ask(machine, "backup restore backups")[-1]
+        harness.require(said.get("objects") == dict(
+            zip(("restored", "present", "skipped"), counts)), said)
+    site.run("a", "backup restore backups/a", "undelete")
+
+
+def every_type(site):
+    site.found(*"abcd")
+    for prefix in ("plain:", "ttl:", "newer:"):
+        bulk.execute(site, "a", bulk.every_type(prefix))
+    bulk.execute(site, "a", [on(f"ttl:{kind}", kind, "expire", ttl_ms=10**8)
+                             for kind in TYPES if kind != "gset"])
+    site.run("a", "bucket create b --ttl 1h")  # not for undeleted objects
+    site.run("a", f"register write other k v {bulk.ALL}")
+    original = bulk.contents(site, "a")
+    site.run("a", f"register write b brief v --ttl 3s {bulk.ALL}")
+    site.run("a", "backup create x")
+    site.run("a", "backup create x --to repo")
+    harness.wait_until(lambda: bulk.contents(site, "a") == original, "expiry")
+
+    site.run("a", "bucket clear other --yes")
+    for command in ("counter add b newer:counter 5", "set remove b newer:set x",
+                    "register write b newer:register w", "set add b added x",
+                    "map remove b newer:map s:set"):
+        site.run("a", f"{command} {bulk.ALL}")
+    wanted, count = bulk.contents(site, "a"), len(TYPES)
+    for source in ("backups", "repo"):
+        deleted = {prefix: site.ask(
+            "a", f"bucket clear b --prefix {prefix} --yes")[0]["deleted"]
+            for prefix in ("plain:", "ttl:")}
+        harness.require(min(deleted.values()) >= count - 1, deleted)
+        undelete(site, f"{source} b --prefix ttl:", deleted["ttl:"],
+                 count - deleted["ttl:"])
+        undelete(site, f"{source} b", deleted["plain:"],
+                 3 * count - deleted["plain:"])
+        undelete(site, f"{source} b", 0, 3 * count)
+        bulk.require_same(bulk.contents(site, "a"), wanted, source)
+    site.run("a", "keys other", "^$")
+
+    site.kill(*"abcd")
+    site.found("x")
+    site.run("x", "bucket create b --ttl 1h")
+    site.run("x", "exec", lines="\n".join(
+        bulk.contents(site, "", "backup export repo b")))
+    bulk.require_same(bulk.contents(site, "x"), original, "backup export")
+
+
+def large_object(site):
+    site.found("a")
+    bulk.execute(site, "a", (
+        on("large", "set", "add", elements=bulk.keys(1000, f"{i:060}"))
+        for i in range(60)))
+    site.run("a", "expire b large set 1d")
+    wanted = bulk.contents(site, "a")
+    site.run("a", "backup create x --to repo")
+    site.run("a", "bucket clear b --yes")
+    site.interrupt("a", "backup undelete repo b",
+                   lambda: "large" in site.run("a", "keys b"))
+    harness.require(len(bulk.contents(site, "a")) < len(wanted),
+                    "the object was complete before the interruption")
+    undelete(site, "repo b", 1, 0)
+    bulk.require_same(bulk.contents(site, "a"), wanted, "after the rerun")
+    # A finished object is not resumed.
+    last = f"{59:060}999"
+    site.run("a", f"set remove b large {last}")
+    undelete(site, "repo b", 0, 1)
+    site.run("a", f"set contains b large {last}", "false")
+
+
+def redis_keys(site):
+    site.flags = "--redis-flush true"
+    site.found(*"abc")
+    client = bulk.redis(site, "a")
+    for command in ("set s 1 ex 9999", "hset h f v", "rpush l x y", "set t v"):
+        client.expect((b"+", b":"), *command.split())
+    site.run("a", "backup create x --to repo")
+    client.expect(b"+OK", "flushdb")
+    client.expect(b":1", "sadd", "t", "newer")
+    site.run("a", f"backup undelete repo redis:0 {bulk.ALL}")
+    for command, answer in (("incr s", b":2"), ("ttl s", b":9"),
+                            ("hlen h", b":1"), ("lpop l", b"$1\r\nx"),
+                            ("type t", b"+set"), ("scard t", b":1")):
+        client.expect(answer, *command.split())
+
+
+if __name__ == "__main__":
+    sys.exit(by_hand.main(__doc__, restore_counts, every_type, large_object,
+                          redis_keys))
