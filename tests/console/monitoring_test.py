@@ -2,7 +2,10 @@
 
 import json
 import re
+import subprocess
+import tempfile
 import time
+import unittest
 from urllib.parse import urlencode
 
 from console_case import (ROOT, ConsoleCase, console_of, get, harness, logged,
@@ -11,6 +14,46 @@ from cluster import free_port
 
 FILES = ROOT / "src/package/monitoring"
 VARIABLES = {"$job": "dovetail", "$instance": ".*", "$__rate_interval": "1m"}
+HOUR, DAY = 3600, 86400
+COPIES = ("replicas_wanted", "complete_replicas_min",
+          "partitions_under_replicated")
+IDENTITY = ("identity_seconds_left", "identity_lifetime_seconds")
+# Metrics, their constant values, and the alerts that then fire.
+THRESHOLDS = [
+    (COPIES, (3, 3, 0), ""), (COPIES, (1, 1, 0), ""),
+    (COPIES, (3, 2, 5), "UnderReplicated"),
+    (COPIES, (2, 1, 5), "UnderReplicated"),
+    (COPIES, (3, 1, 5), "UnderReplicated MostReplicasMissing"),
+    (IDENTITY, (7 * HOUR, DAY), ""), (IDENTITY, (31 * DAY, 365 * DAY), ""),
+    (IDENTITY, (5 * HOUR, DAY), "CertificateExpiring"),
+    (IDENTITY, (29 * DAY, 365 * DAY), "CertificateExpiring"),
+    (["identity_seconds_left"], [29 * DAY], "CertificateExpiring"),
+    (["transfers_stalled_seconds"], [29], ""),
+    (["transfers_stalled_seconds"], [30], "TransfersStalled"),
+    (["buckets_over_quota"], [1], "BucketOverQuota"),
+    (['autopilot_waiting{reason="transfers"}'], [1], ""),
+    (['autopilot_waiting{reason="stalled"}'], [1], "AutopilotBlocked"),
+    (['autopilot_waiting{reason="lost_replicas"}'], [1], "AutopilotBlocked")]
+
+
+class Thresholds(unittest.TestCase):
+    def test_alerts_fire_at_their_thresholds(self):
+        tests = [{
+            "name": f"{names} = {values}", "interval": "1m",
+            "input_series": [{"series": f"dovetail_{name}",
+                              "values": f"{value}+0x20"}
+                             for name, value in zip(names, values)],
+            "promql_expr_test": [{
+                "expr": 'sum by (alertname) (ALERTS{alertstate="firing"})',
+                "eval_time": "20m",
+                "exp_samples": [{"labels": f'{{alertname="Dovetail{it}"}}',
+                                 "value": 1} for it in alerts.split()]}],
+        } for names, values, alerts in THRESHOLDS]
+        with tempfile.NamedTemporaryFile("w") as file:
+            json.dump({"rule_files": [str(FILES / "alerts.yml")],
+                       "tests": tests}, file)
+            file.flush()
+            subprocess.run(["promtool", "test", "rules", file.name], check=True)
 
 
 class Monitoring(ConsoleCase):
@@ -92,7 +135,8 @@ class Monitoring(ConsoleCase):
             self.cli("counter", "add", "b", "k", 1, check=False)
             self.redis("SET", "k", "v")
             return self.alerts() >= {"NodeDown", "PeerUnreachable",
-                                     "RequestsFailing", "RedisRequestsFailing"}
+                                     "RequestsFailing", "RedisRequestsFailing",
+                                     "UnderReplicated", "MostReplicasMissing"}
 
         for node in self.cluster.nodes[1:]:
             self.cluster.kill(node)

@@ -17,6 +17,29 @@ groups:
     annotations:
       summary: "Some nodes cannot reach node {{ $labels.peer }}"
       description: Run `dovetail cluster health`.
+  - alert: DovetailUnderReplicated
+    expr: max by (job) (dovetail_partitions_under_replicated) > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $value }} partitions have too few complete copies"
+      description: Run `dovetail cluster health`.
+  - alert: DovetailMostReplicasMissing
+    expr: |
+      min by (job) (dovetail_complete_replicas_min / dovetail_replicas_wanted)
+      < 0.5
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "Under half of a partition's copies are complete and reachable"
+      description: Do not stop any node. Run `dovetail cluster health`.
+  - alert: DovetailTransfersStalled
+    expr: dovetail_transfers_stalled_seconds >= 30
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: "The transfers to {{ $labels.instance }} make no progress"
+      description: Run `dovetail cluster health`, which names the remedy.
   - alert: DovetailRequestsFailing
     expr: |
       sum by (job) (rate(dovetail_requests_total{
@@ -45,14 +68,26 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "The disk of {{ $labels.instance }} is nearly full"
-      description: Move old backups away, enlarge the disk or add a node.
+      description: >-
+        Delete data and run `dovetail cluster compact`, move old backups away,
+        enlarge the disk or add a node.
   - alert: DovetailDiskFull
     expr: dovetail_disk_free_bytes < dovetail_disk_reserve_bytes
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: "{{ $labels.instance }} rejects writes because its disk is full"
-      description: Free some space; writes resume by themselves.
+      summary: "The disk of {{ $labels.instance }} is full"
+      description: >-
+        The node accepts only removals. Delete data and run
+        `dovetail cluster compact`, or free other space. Writes then resume.
+  - alert: DovetailBucketOverQuota
+    expr: max by (job) (dovetail_buckets_over_quota) > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "A bucket is over its quota and accepts only removals"
+      description: >-
+        Find it with `dovetail bucket usage`. Delete objects or raise the quota.
   - alert: DovetailSlowDisk
     expr: |
       dovetail_disk_latency_seconds{operation="fsync"} >= 0.2
@@ -95,12 +130,18 @@ groups:
     annotations:
       summary: "{{ $labels.instance }} throttles clients for lack of memory"
       description: Add memory, or reduce the node's caches.
+  # With `unless`, the rule also covers nodes before 0.3.0, which export no
+  # lifetime.
   - alert: DovetailCertificateExpiring
-    expr: dovetail_identity_seconds_left < 30 * 86400
+    expr: |
+      dovetail_identity_seconds_left < 30 * 86400 unless
+      dovetail_identity_seconds_left >= dovetail_identity_lifetime_seconds / 4
     labels: {severity: warning}
     annotations:
-      summary: "The certificate of {{ $labels.instance }} expires within 30 days"
-      description: Run `dovetail ca renew` and copy the new file to the node.
+      summary: "The certificate of {{ $labels.instance }} expires soon"
+      description: >-
+        Renew it and copy the new file to the node. With the built-in CA, run
+        `dovetail ca renew`.
   - alert: DovetailBackupOverdue
     expr: time() - dovetail_last_backup_timestamp_seconds > 86400
     for: 24h
