@@ -90,7 +90,7 @@ class Page(ConsoleCase):
         self.page.wait_for(MARKUP)
         self.page.find_element("link text", MARKUP).click()
         for i, key in enumerate(sorted(HOSTILE)):
-            self.page.wait_for(HOSTILE[key], "#contents td:not(:only-child)")
+            self.page.wait_for(HOSTILE[key], "#contents td:nth-last-child(2)")
             self.page.find_elements("css selector", "#contents a")[i].click()
             self.page.wait_for(HOSTILE[key], ".values")
             self.assertEqual(self.page.each("main img, main script"), [])
@@ -146,6 +146,35 @@ class Page(ConsoleCase):
         self.page.tab_to("Filter nodes")
         self.page.press("n250")
         self.assertEqual(self.page.each("#nodes b"), ["n250"])
+
+    def test_bucket_sizes(self):
+        for key in "abc":
+            self.db.bucket("sized", w="all").register(key).write("x" * 102_400)
+        self.cli("bucket", "create", "sized", "--quota", "100KiB")
+        self.open("data")
+        self.page.wait_for("sized\t3\t300 KiB\t100 KiB exceeded")
+        self.page.wait_for("Figures are approximate")  # no longer measuring
+        self.page.check_layouts("buckets")
+
+    def test_stalled_transfers_and_quoted_commands(self):
+        self.open()
+        self.page.wait_for("3 of 3 copies complete", "#totals")
+        self.page.execute_script("""
+            const text = arguments[0];
+            const cluster = await (await fetch("api/overview")).json();
+            cluster.autopilot.waiting = text;
+            cluster.health.findings = [{kind: "x", nodes: [],
+              severity: "critical", summary: text, advice: text}];
+            cluster.nodes.forEach((node, i) => Object.assign(node, {
+              transfers: 1, transfers_left_ms: 9e3, transfers_stalled: i > 1}));
+            window.fetch = async () => Response.json(cluster);
+            """, f"{MARKUP} `{MARKUP}` or `odd")
+        self.page.wait_for("or `odd", "#autopilot")
+        self.assertEqual(self.page.each("[data-view] code"), [MARKUP] * 3)
+        self.assertEqual(self.page.each("main img, main script"), [])
+        self.assertEqual(self.page.each("#transfers td:last-child"),
+                         ["stalled", "about 9 s", "about 9 s"])
+        self.page.check_layouts("stalled")
 
     def test_stale_data_is_marked(self):
         node = self.cluster.nodes[2]

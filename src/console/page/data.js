@@ -3,8 +3,9 @@
 
 import {fromHex, query, queryString, toHex} from "./api.js";
 import {byId, element, link, note, show, table, userText} from "./dom.js";
-import {counted} from "./format.js";
+import {bytes, counted, number} from "./format.js";
 
+const REFRESH_MS = 2000;
 const SET_TYPES = ["set", "rwset", "gset"];
 const href = (place) => `#data?${queryString(place)}`;
 const typeOf = (path) => path.split(".").at(-1);
@@ -34,9 +35,17 @@ function showForm({bucket, prefix = "", path}) {
   };
 }
 
-const buckets = ({rows, silent}) => [
-  rows.length === 0 ? note("There are no buckets.") : table(["Bucket"],
-    rows.map(({id, name}) => [link(href({bucket: id}), userText(name))])),
+const bucketRow = ({id, name, objects, bytes: size, quota_bytes: quota}) => [
+  link(href({bucket: id}), userText(name)), number(objects), bytes(size),
+  [bytes(quota), size > quota && element("span.toned.degraded", " exceeded")],
+];
+
+const buckets = ({rows, measuring, silent}) => [
+  rows.length === 0 ? note("There are no buckets.") : [
+    table(["Bucket", "Objects", "Size", "Quota"], rows.map(bucketRow)),
+    note(measuring ? "Measuring…" :
+      "Figures are approximate. A size is that of one uncompressed copy."),
+  ],
   silent && note(`The list may be incomplete: no response from ${silent}.`),
 ];
 
@@ -102,8 +111,12 @@ export const data = {
     show(byId("pages"));
   },
   load: (place) => query(pageOf(place), place),
-  // A listing queries the whole cluster, so only values refresh by themselves.
-  refreshMs: ({path}, backoff) => path ? Math.max(2000, backoff) : null,
+  // A listing queries the whole cluster, so it is repeated only until its
+  // figures are measured.
+  refreshMs({path}, backoff, {measuring}) {
+    if (path) return Math.max(REFRESH_MS, backoff);
+    return measuring ? REFRESH_MS : null;
+  },
   render(answer, place) {
     show(byId("contents"), PAGES[pageOf(place)](answer, place));
     show(byId("pages"),

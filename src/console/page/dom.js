@@ -17,6 +17,10 @@ export function element(name, ...children) {
 
 export const note = (...children) => element("p.muted", children);
 
+// A message of the server, which quotes commands in backticks.
+export const message = (text) => text.split(/`([^`]+)`/)
+  .map((part, i) => i % 2 ? element("code", part) : part);
+
 export const link = (href, ...children) =>
   Object.assign(element("a", children), {href});
 

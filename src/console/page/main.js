@@ -2,7 +2,7 @@
 
 import {redeemLink} from "./api.js";
 import {data} from "./data.js";
-import {byId, show} from "./dom.js";
+import {byId, message, show} from "./dom.js";
 import {edges} from "./edges.js";
 import {overview} from "./overview.js";
 
@@ -21,7 +21,8 @@ function showError(error) {
   const stale = Boolean(error && current.updated);
   current.section.classList.toggle("stale", stale);
   if (error) document.title = "Dovetail";
-  show(byId("error"), error && `Cannot load this page: ${error.message}.`,
+  show(byId("error"),
+    error && message(`Cannot load this page: ${error.message}.`),
     stale && ` Last updated at ${current.updated.toLocaleTimeString()}.`);
 }
 
@@ -38,7 +39,8 @@ async function refresh() {
     view.render(answer, place);
     current.updated = new Date();
     showError(null);
-    const pause = view.refreshMs(place, Math.min(backoff, PAUSE_MS_MAX));
+    const pause =
+      view.refreshMs(place, Math.min(backoff, PAUSE_MS_MAX), answer);
     if (pause) timer = setTimeout(refresh, pause);
   } catch (error) {
     if (mine !== generation) return;

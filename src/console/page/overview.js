@@ -2,7 +2,7 @@
 
 import {query} from "./api.js";
 import {Chart} from "./chart.js";
-import {byId, element, note, show, table} from "./dom.js";
+import {byId, element, message, note, show, table} from "./dom.js";
 import {bytes, counted, duration, number} from "./format.js";
 import {perSecond, showNodes} from "./nodes.js";
 
@@ -18,20 +18,27 @@ const latency = new Chart(byId("charts"), "Latency, worst node",
 const sum = (nodes, value) =>
   nodes.reduce((total, node) => total + (value(node) || 0), 0);
 
-function showHealth({health, nodes, partitions, replicas}) {
+function completeCopies({wanted, fewest, under_replicated}) {
+  const text = `${fewest} of ${wanted} copies complete`;
+  return under_replicated === 0 ? text :
+    `${under_replicated} under-replicated, at worst ${text}`;
+}
+
+function showHealth({health, nodes, partitions}) {
   const members = nodes.filter((node) => node.in_ring);
   byId("health").className = `card ${health.verdict}`;
   show(byId("verdict"), health.verdict);
   show(byId("totals"), [
     `${sum(members, (node) => node.reachable)} of ` +
       `${counted(members.length, "node")} up`,
-    `${counted(partitions, "partition")} × ${counted(replicas, "replica")}`,
+    counted(partitions, "partition"),
+    completeCopies(health.copies),
     `${bytes(sum(nodes, (node) => node.data_bytes))} stored`,
   ].join(" · "));
   show(byId("findings"), health.findings.map(
     ({severity, summary, advice, command}) => element(`li.${severity}`,
-      element("span.toned", severity), element("h3", summary),
-      note(advice, " ", command && element("code", command)))));
+      element("span.toned", severity), element("h3", message(summary)),
+      note(message(advice), " ", command && element("code", command)))));
 }
 
 function showTraffic({nodes}) {
@@ -43,11 +50,15 @@ function showTraffic({nodes}) {
   latency.add([worst("p50_us"), worst("p99_us")]);
 }
 
+function timeLeft({transfers_stalled, transfers_left_ms: ms}) {
+  if (transfers_stalled) return element("span.toned.critical", "stalled");
+  return ms ? `about ${duration(ms)}` : "unknown";
+}
+
 function showTransfers({nodes, paused}) {
   const receivers = nodes.filter((node) => node.transfers > 0)
-    .sort((a, b) => b.transfers_left_ms - a.transfers_left_ms);
-  const timeLeft = ({transfers_left_ms: ms}) =>
-    ms ? `about ${duration(ms)}` : "unknown";
+    .sort((a, b) => b.transfers_stalled - a.transfers_stalled ||
+      b.transfers_left_ms - a.transfers_left_ms);
   const rows = receivers.slice(0, TRANSFERS_SHOWN).map((node) => [
     node.name, node.transfers, `${bytes(node.transfer_rate)}/s`,
     paused ? "paused" : timeLeft(node)]);
@@ -60,8 +71,8 @@ function showTransfers({nodes, paused}) {
 
 function showAutopilot({autopilot: {state, next, waiting}}) {
   show(byId("autopilot"), note("State: ", state || "unknown"),
-    next && element("p", "Next: ", next),
-    waiting && element("p", "Waiting: ", waiting));
+    next && element("p", "Next: ", message(next)),
+    waiting && element("p", "Waiting: ", message(waiting)));
 }
 
 let latest;
