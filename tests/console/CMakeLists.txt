@@ -15,3 +15,16 @@ process_test("console: four faults are all named" health_test.py FULL)
 process_test("console: the page in Chromium" page_test.py FULL)
 process_test("console: alerts and dashboard on Prometheus" monitoring_test.py FULL)
 process_test("containers: all addresses change" containers_test.py)
+process_test("containers: cgroup limits size the node" cgroups_test.py)
+process_test("containers: rolling updates can rely on /caught-up"
+             copies_test.py FULL Probe)
+process_test("containers: a copied volume is refused" duplicate_test.py Quick)
+process_test("containers: a copied volume takes over only on request"
+             duplicate_test.py FULL Full)
+process_test("health: complete copies are counted" copies_test.py Quick)
+process_test("health: a wait for an operator names its remedy"
+             copies_test.py FULL SECONDS 900 Stuck)
+process_test("health: addresses, plans and defaults" findings_test.py Quick)
+process_test("health: certificates, zones, lost members and quotas"
+             findings_test.py FULL Full Certificates)
+process_test("health: the remedies for disks work" disks_test.py FULL)

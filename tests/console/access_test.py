@@ -1,6 +1,7 @@
 """The console shows nobody more than the client port does."""
 
 import json
+import socket
 
 from console_case import (ConsoleCase, console_link, console_of, dovetail, get,
                           harness, main)
@@ -49,6 +50,22 @@ class Unsecured(AccessCase):
         policy = get(self.console, "/").headers["Content-Security-Policy"]
         self.assertIn("default-src 'none'", policy)
         self.assertNotIn("unsafe", policy)
+
+    def test_head_and_absolute_targets(self):
+        def ask(method, target):
+            with socket.create_connection(self.console.split(":")) as stream:
+                stream.sendall(f"{method} {target} HTTP/1.1\r\n"
+                               f"Host: {self.console}\r\n\r\n".encode())
+                return stream.makefile("rb").read().split(b"\r\n\r\n", 1)
+
+        harness.wait_until(lambda: get(self.console, "/ready").status == 200,
+                           "readiness")
+        for path in ("/live", "/ready", "/", "/nothing"):
+            for target in (path, f"http://{self.console}{path}"):
+                with self.subTest(target):
+                    head, body = ask("GET", path)
+                    self.assertEqual(ask("GET", target), [head, body])
+                    self.assertEqual(ask("HEAD", target), [head, b""])
 
     def test_bad_requests(self):
         self.assertEqual(get(self.console, "/", method="POST").status, 405)

@@ -7,16 +7,16 @@ import os
 import shutil
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 from browser import SCREENS, Browser
 from console_case import (ConsoleCase, console_link, dovetail, harness, main)
 from cluster import Place
 from namespaces import add_host, ip
+from reissue import DAY, reissue
 import tracing
 
 FAULTS = {"slow_disk": ["b"], "disk_nearly_full": ["c"], "unreachable": ["d"],
-          "certificate": ["e"]}
+          "certificate": ["e"], "under_replicated": ["d"]}
 
 
 class FourFaults(ConsoleCase):
@@ -51,18 +51,6 @@ class FourFaults(ConsoleCase):
         self.addCleanup(ThreadPoolExecutor(1).submit(load).result)
         self.addCleanup(stop.set)
 
-    def shorten_certificate(self, node):
-        authority = f"{self.cluster.authority}/ca.key"
-        self.run_program("openssl", "x509", "-in", node.identity, "-key",
-                         node.identity, "-x509toreq", "-out", "request",
-                         "-copy_extensions", "copyall")
-        parts = [("pkey", "-in", node.identity),
-                 ("x509", "-req", "-in", "request", "-CA", authority,
-                  "-days", "9", "-copy_extensions", "copyall"),
-                 ("x509", "-in", authority)]
-        Path(node.identity).write_text(
-            "".join(self.run_program("openssl", *part) for part in parts))
-
     def wait_for(self, expected):
         def found():
             return {kind: it["nodes"] for kind, it in self.findings().items()
@@ -89,7 +77,8 @@ class FourFaults(ConsoleCase):
             os.posix_fallocate(file.fileno(), 0,
                                shutil.disk_usage(c.data).free - (20 << 20))
         ip("link", "set", "to-d", "down")
-        self.shorten_certificate(e)
+        reissue(e.identity, f"{self.cluster.authority}/ca.key", age=356 * DAY,
+                left=9 * DAY)
         self.wait_for(FAULTS)
         done = self.health()
         self.assertEqual(done.returncode, 6)
@@ -99,7 +88,8 @@ class FourFaults(ConsoleCase):
             page.wait_for(text, "#findings")
         for width, height in SCREENS.values():
             page.resize(width, height)
-            self.assertLess(page.boxes("#findings li")[3]["bottom"], height)
+            self.assertLess(page.boxes("#findings li")[4]["bottom"], height)
+        page.wait_for("at worst 2 of 3 copies complete", "#totals")
         page.wait_for("Waiting", "#autopilot")
         page.check_layouts("faults")
 
