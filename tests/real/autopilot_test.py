@@ -81,7 +81,7 @@ def lost_disks(site):
     harness.require("VOTES is corrupt" in site.log("c"), site.log("c"))
     for machine in "bc":
         site.run("a", f"cluster remove {machine}")
-    site.soon("a", "cluster autopilot", "only 1 can take part")
+    site.soon("a", "cluster autopilot", "reaches no majority.*: b, c")
     site.run("a", "cluster commit --force", "needs 2 of 3", 1)
     site.run("a", "cluster commit --without-vote", "committed")
     site.settle("a")

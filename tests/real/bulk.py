@@ -44,11 +44,11 @@ def text_of(operations):
 
 
 def execute(site, machine, operations, flags=ALL):
-    """Runs `exec` for each 20 MB of operations."""
+    """Runs `exec` for each 5 MB of operations."""
     operations = iter(operations)
     while True:
         lines = ""
-        while len(lines) < 20 * MB and (
+        while len(lines) < 5 * MB and (
                 more := text_of(itertools.islice(operations, 100))):
             lines += more
         if not lines:

@@ -6,6 +6,7 @@
       --mb 500
 """
 
+import itertools
 import sys
 import time
 
@@ -18,9 +19,15 @@ SECONDS_MAX = 300
 SMALL, LARGE = 500, 200_000  # only large values go to blob files
 
 
+def batches(operations):
+    """Groups operations by their keys' tags, which makes small ones faster."""
+    return ({"batch": list(group)} for _, group in itertools.groupby(
+        operations, lambda one: one["key"].split("}")[0]))
+
+
 # Each way to remove data returns the share that it removed.
 def delete(site, machine, names):
-    bulk.execute(site, machine, bulk.deletes(names))
+    bulk.execute(site, machine, batches(bulk.deletes(names)))
     return 1
 
 
@@ -59,13 +66,14 @@ def restart(site, machine, names):
 
 def load(site, machine, size, redis=False):
     site.found(machine)
-    names = bulk.keys(site.options.mb * MB // size)
+    names = [f"{{{i * size // 50_000}}}{i}"
+             for i in range(site.options.mb * MB // size)]
     if redis:
         client = bulk.redis(site, machine)
         for key in names:
             client.expect_soon(b"+OK", "set", key, bulk.noise(size))
     else:
-        bulk.execute(site, machine, bulk.writes(names, size))
+        bulk.execute(site, machine, batches(bulk.writes(names, size)))
     return names
 
 
