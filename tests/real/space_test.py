@@ -142,4 +142,4 @@ def compact(site):
 
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, every_removal, small_and_large, compact,
-                          mb=30))
+                          mb=60))
