@@ -54,6 +54,8 @@ process_test("real: backups are fetched, listed, verified, pruned and restored"
              admin_only)
 process_test("real: a backup is incremental, and can be killed at any point"
              repository_test.py FULL resumed incremental killed)
+process_test("real: accidents with backups and copied volumes lose nothing"
+             backup_accidents_test.py FULL)
 process_test("real: undelete brings back every type and keeps newer values"
              undelete_test.py every_type redis_keys)
 process_test("real: undelete resumes, and restore counts what it skips"

@@ -1,5 +1,6 @@
 // What is left of counters that have expired, though every node was started
-// anew five times meanwhile and one gave its place to another: nothing.
+// anew five times meanwhile and one gave its place to another: only the
+// entries of that former member.
 //
 //   DOVETAIL_SPACE_OPERATIONS=1000000 build/dev/bin/replica_space_tests
 //       -tc="Space: of counters*"
@@ -53,7 +54,8 @@ struct Story {
   uint32_t first = 0;
   uint32_t last = 2;
   int counted = 0;
-  int seconds = 0;  // that it took until nothing was left
+  uint64_t counted_by_former_member = 0;
+  int seconds = 0;  // until the rest was gone
 
   Story() { TellBuckets(); }
 
@@ -82,6 +84,7 @@ struct Story {
           cluster
               .Write(node, Count(absl::StrCat("counter-", counted), 1), options)
               .ok());
+      if (node == 0) ++counted_by_former_member;
       cluster.DeliverAll();
     }
   }
@@ -121,7 +124,7 @@ struct Story {
   }
 };
 
-TEST_CASE("Space: of counters nothing is left over restarts and a new ring") {
+TEST_CASE("Space: of counters only a former member's entries are left") {
   Story story;
   const int operations = Operations();
   uint64_t most = 0;
@@ -131,13 +134,14 @@ TEST_CASE("Space: of counters nothing is left over restarts and a new ring") {
     most = std::max(most, story.Keys(Family::kRows));
     story.RestartAll();
   }
-  REQUIRE(most > 0);
-  for (; story.Keys(Family::kRows) > 0 && story.seconds < 20'000;
+  const uint64_t kept = 3 * story.counted_by_former_member;
+  REQUIRE(most > kept);
+  for (; story.Keys(Family::kRows) > kept && story.seconds < 20'000;
        ++story.seconds) {
     story.Pass(1);
   }
   story.Pass(30);  // for the logs
-  CHECK(story.Keys(Family::kRows) == 0);
+  CHECK(story.Keys(Family::kRows) == kept);
   CHECK(story.Keys(Family::kIndex) == 0);
   CHECK(story.Keys(Family::kLog) == 0);
   size_t intervals = 0;
@@ -154,7 +158,8 @@ TEST_CASE("Space: of counters nothing is left over restarts and a new ring") {
   // One for each start of a node.
   CHECK(intervals <= 4 + 3 * kLives);
   MESSAGE(operations << " counters, at most " << most
-                     << " rows of three nodes at a time; none " << story.seconds
+                     << " rows of three nodes at a time; " << kept << " at "
+                     << story.seconds
                      << " s after the last restart; a context has " << intervals
                      << " intervals");
 }
