@@ -384,8 +384,9 @@ class ObservedRemoveSet(Elements):
         yield from self.check_origin(read.result, read.end, where)
         for element, adds in self.makers.items():
             if element in read.result:
-                yield from self.check_back(element, read.end, where,
-                                           lambda r: r.known_to(read))
+                if not self.may_show_replaced_add(element, read):
+                    yield from self.check_back(element, read.end, where,
+                                               lambda r: r.known_to(read))
             elif any(self.may_go[add] > read.end and add.known_to(read)
                      for add in adds):
                 yield self.find("missed", f"{where} lacks {element!r}, which "
@@ -401,6 +402,12 @@ class ObservedRemoveSet(Elements):
                      for add in adds):
                 yield self.find("lost", f"{where} lacks {element!r}, which "
                                         f"nobody removed")
+
+    def may_show_replaced_add(self, element, read):
+        """A remove does not name an add that a later add had replaced, and a
+        replica that is catching up can receive the earlier add first."""
+        adds = self.candidates(element, read.end)
+        return len(adds) > 1 and not all(add.known_to(read) for add in adds)
 
     def check_back(self, element, t, where, known):
         adds = self.candidates(element, t)

@@ -247,6 +247,11 @@ LEGAL = [
     ("a local read elsewhere still shows what was removed", "orset", [],
      [do("add", "x", (1, 2)), do("remove", "x", (5, 6), saw=(["x"], (3, 4))),
       local("read", ["x"], (7, 8), "c")]),
+    ("a replica has the remove and the first add, but not yet the second",
+     "orset", [],
+     [do("add", "x", (1, 2)), do("add", "x", (3, 4), node="b"),
+      do("remove", "x", (7, 8), node="c", saw=(["x"], (5, 6))),
+      local("read", ["x"], (9, 10), "c")]),
     ("a remove of what was never there", "orset", [],
      [do("remove", "x", (1, 2)), do("delete", None, (3, 4))]),
     # --- counters ---
