@@ -133,7 +133,7 @@ TEST_CASE("Health: the verdict follows the complete copies") {
   using enum replica::CopyState;
   const std::pair<replica::CopyStates, const char*> cases[] = {
       {{kComplete, kComplete, kComplete}, ""},
-      {{kComplete, kComplete, kUnconfirmed}, ""},
+      {{kComplete, kComplete, kUnconfirmed}, "degraded under_replicated"},
       {{kComplete, kComplete, kNone}, "degraded under_replicated"},
       {{kComplete, kNone, kNone}, "critical under_replicated"},
       {{kNone, kUnconfirmed, kUnconfirmed}, "critical under_replicated"},

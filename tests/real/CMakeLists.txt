@@ -50,8 +50,9 @@ process_test("real: a backup has every key during a drain, and with a lagging so
 process_test("real: backups during random ring changes fail clearly or restore every key"
              backup_coverage_test.py FULL generated)
 process_test("real: backups are fetched, listed, verified, pruned and restored"
-             repository_test.py shared_directory directory_of_backups commands
-             admin_only)
+             repository_test.py commands admin_only)
+process_test("real: the backups of several nodes can share a directory"
+             repository_test.py FULL shared_directory directory_of_backups)
 process_test("real: a backup is incremental, and can be killed at any point"
              repository_test.py FULL resumed incremental killed)
 process_test("real: accidents with backups and copied volumes lose nothing"

@@ -22,7 +22,7 @@ process_test("redis: dear commands and requests keep nobody else waiting"
              stall_test.py FULL)
 process_test("redis: no number is given twice while nodes die, pause and stop"
              failover_test.py)
-process_test("redis: a home on a full disk is read, and gives way when it is stopped"
+process_test("redis: a leaseholder on a full disk gives way"
              full_home_test.py)
 process_test("redis: large lists and sorted sets, blocked clients and subscribers"
              ordered_test.py TIMED)

@@ -316,7 +316,9 @@ absl::Status WriteBy(Cluster& cluster, AuthorId author,
 
 // No other request runs meanwhile: these took seconds.
 TEST_CASE("Crowded leaf: a batch cannot go through it again and again") {
-  Cluster cluster(2);
+  ShardOptions options;
+  options.superseded_dots_max *= 10;  // an identity gets only a share
+  Cluster cluster(2, 1, options);
   std::vector<crdt::Operation> batch(crdt::kOperationsPerBatchMax,
                                      Count("c", 1));
   SUBCASE("times to live") {

@@ -264,19 +264,19 @@ TEST_CASE("Type filter: only types that were never stored are skipped") {
           .value() == Storage::Values{"row", std::nullopt, "row", "row"});
 }
 
-TEST_CASE("Full disk: only a change of ownership may use the reserve") {
+TEST_CASE("Full disk: only a removal may use most of the reserve") {
   BlobDatabase it;
   it.options.disk_reserve_bytes = UINT64_MAX;
   it.Reopen();
-  for (const std::string& key : {TenureKey({}), EmptyingKey({}), TermKey({})}) {
+  for (const SpaceUse use :
+       {SpaceUse::kNewData, SpaceUse::kRepair, SpaceUse::kRemoval}) {
     WriteBatch batch;
-    batch.Put(Family::kMeta, key, "x");
+    batch.set_space_use(use);
+    batch.Put(Family::kMeta, TenureKey({}), "x");
     batch.Delete(Family::kRows, "old");
-    CHECK(it.storage->Commit(batch, CommitMode::kSynced).ok() ==
-          (key != TermKey({})));
-    batch.Put(Family::kRows, "new", "x");
-    CHECK(absl::IsResourceExhausted(
-        it.storage->Commit(batch, CommitMode::kSynced)));
+    CHECK(it.storage->Commit(batch, CommitMode::kSynced).code() ==
+          (use == SpaceUse::kRemoval ? absl::StatusCode::kOk
+                                     : absl::StatusCode::kResourceExhausted));
   }
 }
 
