@@ -384,7 +384,9 @@ class ObservedRemoveSet(Elements):
         yield from self.check_origin(read.result, read.end, where)
         for element, adds in self.makers.items():
             if element in read.result:
-                if not self.may_show_replaced_add(element, read):
+                # A remove does not name an add that another had replaced.
+                made = self.candidates(element, read.end)
+                if len(made) < 2 or all(add.known_to(read) for add in made):
                     yield from self.check_back(element, read.end, where,
                                                lambda r: r.known_to(read))
             elif any(self.may_go[add] > read.end and add.known_to(read)
@@ -402,12 +404,6 @@ class ObservedRemoveSet(Elements):
                      for add in adds):
                 yield self.find("lost", f"{where} lacks {element!r}, which "
                                         f"nobody removed")
-
-    def may_show_replaced_add(self, element, read):
-        """A remove does not name an add that a later add had replaced, and a
-        replica that is catching up can receive the earlier add first."""
-        adds = self.candidates(element, read.end)
-        return len(adds) > 1 and not all(add.known_to(read) for add in adds)
 
     def check_back(self, element, t, where, known):
         adds = self.candidates(element, t)
