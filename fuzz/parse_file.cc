@@ -66,7 +66,7 @@ void ClusterFile(absl::string_view body) {
   server::DecodeClusterState(bytes).IgnoreError();
 }
 
-void Announcements(absl::string_view body) {
+void FuzzAnnouncements(absl::string_view body) {
   crdt::Reader in(body);
   const auto read = replica::Announcements::ReadFrom(in);
   if (!in.Finish().ok()) return;
@@ -92,7 +92,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (kind == '4') net::ParseIdentity(file).IgnoreError();
   if (kind == '5') Manifest(file);
   if (kind == '6') ClusterFile(file);
-  if (kind == '7') Announcements(file);
+  if (kind == '7') FuzzAnnouncements(file);
   ERR_clear_error();
   return 0;
 }

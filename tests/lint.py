@@ -36,8 +36,10 @@ MYPY = ("mypy", "--strict", "--follow-imports=silent", "--no-error-summary")
 CLANG_TIDY = "clang-tidy"
 # Programs as they were written against a release: never changed.
 KEPT = re.compile(r"tests/released/[0-9a-f]{7,}/")
-WITH_TEST_CLUSTER = re.compile(r"tests/replica/|tests/edge/(?!library)|"
-                               r"fuzz/(client_call|lying_peer)")
+WITH_TEST_CLUSTER = re.compile(
+    r"tests/replica/(?!node_cluster|stamp_author|transfer_test)|"
+    r"tests/edge/(?!library)|"
+    r"fuzz/(client_call|command_message|follow_call|lying_peer|redis_client)")
 ENTRIES = ("main", "LLVMFuzzerTestOneInput")
 UNNAMED = "\nnamespace {\n"
 ALL_UNNAMED = re.compile(r"\n}  // namespace\n}  // namespace [\w:]+\s*\Z")

@@ -57,18 +57,18 @@ constexpr size_t kInFlight = 16;
 constexpr size_t kOperations = 1024;
 constexpr size_t kValueBytes = 100;
 
-struct Workload {
+struct CountedWorkload {
   const char* name;
   const char* prepared_by;
   size_t keys;
 };
-constexpr Workload kWorkloads[] = {{"read", "write", 512},
-                                   {"write", "write", 512},
-                                   {"set-add", "set-add", 16},
-                                   {"get", "set", 512},
-                                   {"set", "set", 512},
-                                   {"lpush", "lpush", 16},
-                                   {"counter-add", "counter-add", 512}};
+constexpr CountedWorkload kWorkloads[] = {{"read", "write", 512},
+                                          {"write", "write", 512},
+                                          {"set-add", "set-add", 16},
+                                          {"get", "set", 512},
+                                          {"set", "set", 512},
+                                          {"lpush", "lpush", 16},
+                                          {"counter-add", "counter-add", 512}};
 
 // kInFlight requests, in one of the two protocols.
 struct Call {
@@ -264,7 +264,7 @@ class ThreeNodes {
 
 int Main(const std::vector<std::string>& arguments) {
   const auto* const workload =
-      std::ranges::find_if(kWorkloads, [&](const Workload& one) {
+      std::ranges::find_if(kWorkloads, [&](const CountedWorkload& one) {
         return arguments.size() == 2 && arguments[0] == one.name;
       });
   if (workload == std::end(kWorkloads)) {

@@ -142,8 +142,8 @@ Exit RunBackupOnNodes(Client& client, const std::string& name,
   }
   // Previous owners first: they drop a partition only once its owners are
   // complete.
-  std::ranges::stable_partition(
-      all, [](const Made& it) { return !it.member.in_ring; });
+  std::stable_partition(all.begin(), all.end(),
+                        [](const Made& it) { return !it.member.in_ring; });
   bool failed = false;
   for (Made& made : all) {
     made.backup = MakeAt(made.member, name, output.error);
