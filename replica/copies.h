@@ -47,8 +47,8 @@ struct PartitionCopies {
   }
 };
 // The complete copies of each partition among `nodes`. An unconfirmed copy
-// counts only beside a confirmed one: two wiped nodes agree with each other on
-// nothing.
+// does not count: the owner that it cannot reach may have the only copy of a
+// write.
 std::vector<PartitionCopies> FindCompleteCopies(
     uint32_t partitions, const std::map<NodeId, CopyStates>& nodes);
 std::vector<PartitionId> PartitionsWithoutCopy(
