@@ -242,8 +242,10 @@ std::map<PartitionId, crdt::EventSet> Checker::FrailEvents(
 // was said what it holds. The log of who stood in for others goes as a whole
 // (checker_handover.cc).
 void Checker::CheckTruncated(uint32_t node) {
-  const DiskDoor::Rows rows =
-      cluster_->node(node).process->door.TakeTruncated();
+  DiskDoor& door = cluster_->node(node).process->door;
+  const DiskDoor::Rows rows = door.TakeTruncated();
+  // Below the reserve, a node leaves unreachable owners to hash-tree repair.
+  if (!door.CheckSpace(replica::SpaceUse::kNewData).ok()) return;
   // Beyond the budget of its logs a node gives up who lacks something.
   const PlanOptions defaults;
   const bool gives_up = plan_.options.log_bytes_max < defaults.log_bytes_max ||
