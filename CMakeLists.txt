@@ -39,12 +39,33 @@ if(DOVETAIL_SANITIZE)
     -fno-sanitize-recover=all)  # or UBSan prints a line, and the test passes
   # An index past the end but within the capacity is nothing to ASan.
   target_compile_definitions(dovetail_flags INTERFACE _GLIBCXX_ASSERTIONS)
+  if(DOVETAIL_SANITIZE MATCHES thread)
+    target_compile_definitions(dovetail_flags INTERFACE DOVETAIL_TSAN)
+  elseif(DOVETAIL_SANITIZE MATCHES address)
+    target_compile_definitions(dovetail_flags INTERFACE DOVETAIL_ASAN)
+  endif()
   target_link_options(dovetail_flags INTERFACE -fsanitize=${DOVETAIL_SANITIZE})
 endif()
 # GCC 12 mistakes the storage of absl::InlinedVector, StatusOr and std::variant
 # for uninitialised, at -O2 and under sanitizers; ASan and UBSan look for real.
 target_compile_options(dovetail_flags INTERFACE
   $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  # GCC's -Wconversion does not include it.
+  target_compile_options(dovetail_flags INTERFACE -Wno-sign-conversion)
+  include(CheckCXXSourceCompiles)
+  check_cxx_source_compiles("#include <version>
+    static_assert(_GLIBCXX_RELEASE < 14 && __clang_major__ >= 18); int main() {}"
+    DOVETAIL_GCC_IS_OLDER)
+  if(DOVETAIL_GCC_IS_OLDER AND PROJECT_IS_TOP_LEVEL)
+    # Clang 18 and GCC 14 began to mangle constraints into symbols. Follow the
+    # system's GCC, which built its libraries and builds most users' programs.
+    # Its std::stable_sort calls a deprecated function.
+    add_compile_options(
+      "$<$<COMPILE_LANGUAGE:CXX>:-fclang-abi-compat=17;-Wno-deprecated-declarations>")
+  endif()
+endif()
 
 if(CMAKE_UNITY_BUILD)
   # A class in a file may have a member whose type only that file knows. GCC
@@ -76,6 +97,10 @@ find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
 find_package(CapnProto REQUIRED)
 find_package(OpenSSL REQUIRED)
+if(CapnProto_VERSION VERSION_LESS 0.10 AND CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  target_compile_options(CapnProto::kj INTERFACE
+    $<$<COMPILE_LANGUAGE:CXX>:-include${PROJECT_SOURCE_DIR}/net/wire/kj_compat.h>)
+endif()
 
 # A program that takes this project into its own build compiles only what it
 # links: the client library, or on demand a target of the nodes.

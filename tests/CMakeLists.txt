@@ -31,6 +31,8 @@ add_library(dovetail_test_flags INTERFACE)
 target_link_libraries(dovetail_test_flags INTERFACE dovetail_flags)
 if(DOVETAIL_SANITIZE)
   target_compile_options(dovetail_test_flags INTERFACE -O0)
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL Clang)  # whose -Og is -O1
+  target_compile_options(dovetail_test_flags INTERFACE -O0 -g0)
 else()
   target_compile_options(dovetail_test_flags INTERFACE -Og -g0)
 endif()

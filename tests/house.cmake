@@ -7,8 +7,8 @@ add_test(NAME "tidy: each rule finds a planted fault"
 add_test(NAME "demo: its checks find planted faults"
          COMMAND ${Python3_EXECUTABLE} -B
                  ${PROJECT_SOURCE_DIR}/tests/demo/demo_test.py)
-# Fuzz targets need clang 14, which comes with the linter. It instantiates members
-# of handles whose constraints do not hold, and g++ does not.
+# Users may have Debian 12's default, clang 14. It instantiates members of handles
+# whose constraints do not hold, and newer compilers do not.
 find_program(CLANG_PROGRAM clang++-14)
 if(CLANG_PROGRAM)
   add_test(NAME "lint: clang 14 compiles the handles"

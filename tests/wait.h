@@ -14,7 +14,7 @@
 namespace dovetail {
 
 // Only meant to catch hangs, so far above what a loaded machine needs.
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#if defined(DOVETAIL_ASAN) || defined(DOVETAIL_TSAN)
 inline constexpr std::chrono::seconds kWaitLimit{360};
 #else
 inline constexpr std::chrono::seconds kWaitLimit{60};

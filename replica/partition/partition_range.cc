@@ -282,7 +282,7 @@ absl::Status PartitionRepair::UniteRange(const KeyRange& range,
     const RangeRow& row = source.row;
     absl::Status status = rows_.objects().UpdateExcerpt(
         row.object, row.path, source.scope,
-        [&, &key = key](crdt::Leaf& mine) {
+        [&, &row_key = key](crdt::Leaf& mine) {
           const size_t held = mine.size();
           if (crdt::Join(mine, Nothing{}, row.leaf, Nothing{}) !=
               crdt::JoinResult::kOk) {
@@ -292,7 +292,7 @@ absl::Status PartitionRepair::UniteRange(const KeyRange& range,
           }
           restored += mine.size() - held;
           for (const auto& [dot, payload] : mine.entries()) {
-            live.emplace_back(key, dot);
+            live.emplace_back(row_key, dot);
           }
           return absl::OkStatus();
         },

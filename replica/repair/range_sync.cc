@@ -347,8 +347,8 @@ void RangeSync::AskInTime(PartitionId id, Session& session, absl::Duration next,
                           Now now) {
   if (session.kind != Kind::kCatchUp) return Ask(id, session, now);
   // Less is not worth a timer.
-  constexpr absl::Duration kShort = absl::Milliseconds(1);
-  if (!paused_ && next <= now.steady + kShort) return Ask(id, session, now);
+  constexpr absl::Duration kWaitMin = absl::Milliseconds(1);
+  if (!paused_ && next <= now.steady + kWaitMin) return Ask(id, session, now);
   DOVETAIL_MARK("ranges: the next question waits");
   session.waits_until = next;
   session.deadline = pace_.AskAgainAt(now.steady);

@@ -12,6 +12,7 @@ rocksdb=$(python3 -B src/package/tuned_rocksdb.py)
 # compile generate|use
 compile() {
   cmake --preset release -B $work -DDOVETAIL_PROFILE="$1" \
+    -DCMAKE_CXX_COMPILER=g++ \
     -DDOVETAIL_ROCKSDB_LIBRARY="$rocksdb" >/dev/null
   cmake --build $work -j "$(nproc)" --target dovetaild
 }

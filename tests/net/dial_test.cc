@@ -154,7 +154,7 @@ class NoDescriptors {
 
 // UBSan opens a pipe to learn whether a vtable can be read. Without a
 // descriptor it reports sound objects.
-#ifdef __SANITIZE_ADDRESS__
+#ifdef DOVETAIL_ASAN
 constexpr bool kSanitizerNeedsDescriptors = true;
 #else
 constexpr bool kSanitizerNeedsDescriptors = false;

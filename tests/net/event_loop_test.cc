@@ -78,7 +78,7 @@ TEST_CASE("EventLoop: KJ work without an end does not starve posted tasks") {
 }
 
 // The thread sanitizer does not see the locks inside of KJ's library.
-#ifndef __SANITIZE_THREAD__
+#ifndef DOVETAIL_TSAN
 TEST_CASE("EventLoop: another thread's KJ executor wakes it") {
   EventLoop loop;
   const kj::Executor& executor = kj::getCurrentThreadExecutor();

@@ -78,7 +78,7 @@ target_link_libraries(dovetail_simulator
          dovetail_peer_codec dovetail_scenario_parser absl::str_format
   PRIVATE dovetail_flags)
 add_executable(dovetail-sim campaign/main.cc)
-target_link_libraries(dovetail-sim PRIVATE dovetail_simulator dovetail_test_flags)
+target_link_libraries(dovetail-sim PRIVATE dovetail_simulator dovetail_flags)
 # A fifth less CPU. Sanitizers bring an allocator of their own.
 if(NOT DOVETAIL_SANITIZE)
   find_library(JEMALLOC_LIBRARY jemalloc REQUIRED)

@@ -16,7 +16,7 @@ namespace dovetail::sim {
 // Of computing; it is there for runs that never end. On a slow core a seed of
 // the dev build takes 0.2 s, but one in 10,000 has 600,000 events and takes 37
 // (0x8bc53501109 of "swarm").
-#ifdef __SANITIZE_ADDRESS__
+#ifdef DOVETAIL_ASAN
 inline constexpr double kSeedSecondsMax = 600;
 #else
 inline constexpr double kSeedSecondsMax = 120;
