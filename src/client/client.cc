@@ -129,11 +129,10 @@ class Client::Impl final : public internal::Caller, public internal::Lister {
   void NextNode() override { router_->home().NextNode(); }
   // A client of the same nodes on one connection, which is what the two above
   // are about.
-  std::unique_ptr<Impl> ForSession() const {
+  std::unique_ptr<Impl> ForSession(std::string secret = "") const {
     ClientOptions options = options_;
     options.route = false;
     std::random_device random;
-    std::string secret;
     while (secret.size() < net::kSessionSecretBytes) {
       secret.push_back(static_cast<char>(random()));
     }
@@ -433,6 +432,19 @@ absl::StatusOr<std::unique_ptr<OnceSession>> Client::ExactlyOnceSession() {
   const crdt::ActorId session = caller->session();
   return std::make_unique<OnceSession>(std::move(caller), session,
                                        hello.partitions);
+}
+
+absl::StatusOr<Client::Numbered> Client::ForOperationIds(
+    const std::string& secret) {
+  impl_->CheckMayBlock();
+  if (secret.size() != net::kSessionSecretBytes)
+    return absl::InvalidArgumentError(absl::StrCat(
+        "a session secret has ", net::kSessionSecretBytes, " bytes"));
+  std::unique_ptr<Impl> impl = impl_->ForSession(secret);
+  DOVETAIL_RETURN_IF_ERROR(impl->Start());
+  const crdt::ActorId session = impl->session();
+  return Numbered{std::unique_ptr<Client>(new Client(std::move(impl))),
+                  session};
 }
 
 absl::StatusOr<std::unique_ptr<Watcher>> Client::Watch(

@@ -206,6 +206,15 @@ class Client {
   std::vector<Result> Execute(std::vector<Operation> operations,
                               const CallOptions& options = {});
 
+  // Another connection, whose writes may carry operation IDs of `session`
+  // (crdt/session.h). The same identity and the same 16 random bytes give the
+  // same session. Errors: as of Connect().
+  struct Numbered {
+    std::unique_ptr<Client> client;
+    crdt::ActorId session{};
+  };
+  absl::StatusOr<Numbered> ForOperationIds(const std::string& secret);
+
  private:
   class Impl;
   explicit Client(std::unique_ptr<Impl> impl);

@@ -61,6 +61,9 @@ process_test("real: undelete brings back every type and keeps newer values"
              undelete_test.py every_type redis_keys)
 process_test("real: undelete resumes, and restore counts what it skips"
              undelete_test.py FULL large_object restore_counts)
+process_test("real: undelete replaces no concurrent or later write"
+             undelete_test.py FULL changed_before_resuming concurrent_writers
+             emptied_objects)
 process_test("real: a full node accepts removals and forwards other writes"
              reserve_test.py every_removal one_full)
 process_test("real: full nodes start, and recover after deletes or a join"

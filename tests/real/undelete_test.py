@@ -5,6 +5,7 @@
 """
 
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import bulk
 import by_hand
@@ -96,6 +97,74 @@ def large_object(site):
     site.run("a", f"set contains b large {last}", "false")
 
 
+def changed_before_resuming(site):
+    def field(name, kind, verb, **rest):
+        return on("large", "map", verb, path=[f"{name}:{kind}"], **rest)
+
+    site.found("a")
+    bulk.execute(site, "a", (
+        {"batch": [field(f"m{i}.{j}", "register", "write", value="v")
+                   for j in range(500)]} for i in range(40)))
+    for name in "az":
+        bulk.execute(site, "a", [field(name, "register", "write", value="old"),
+                                 field(name, "counter", "add", amount=10),
+                                 field(name, "set", "add", elements=["old"])])
+    for name in ("other", "x"):
+        site.run("a", f"backup create {name} --to repo")
+    site.run("a", "bucket clear b --yes")
+    site.interrupt("a", "backup undelete repo b",
+                   lambda: "large" in site.run("a", "keys b"))
+    for name in "az":  # the first is restored by now, the second is not
+        bulk.execute(site, "a", [
+            field(name, "register", "write", value="new"),
+            field(name, "counter", "add", amount=1),
+            field(name, "set", "remove", elements=["old"])])
+    site.run("a", "backup undelete repo b --name other", "another backup", 1)
+    undelete(site, "repo b", 1, 0)
+    reads = bulk.text_of(field(name, kind, "read") for name in "az"
+                         for kind in ("register", "counter", "set"))
+    found = [line["value"] for line in
+             by_hand.json_lines(site.run("a", "exec", lines=reads))]
+    harness.require(found == ["new", 11, [], "new", 11, ["old"]], found)
+
+
+def concurrent_writers(site):
+    site.found("a")
+    names = sorted(bulk.keys(1500))
+    bulk.execute(site, "a", bulk.writes(names, 10))
+    site.run("a", "backup create x --to repo")
+    site.run("a", "bucket clear b --yes")
+    with ThreadPoolExecutor() as pool:
+        done = pool.submit(site.run, "a", "backup undelete repo b")
+        harness.wait_until(lambda: site.run("a", "keys b"), "the first key")
+        bulk.execute(site, "a", (on(key, "register", "write", value="new")
+                                 for key in reversed(names)))
+        done.result()
+    kept = sum('"new"' in line for line in bulk.contents(site, "a"))
+    harness.require(kept == len(names), f"{kept} newer values are left")
+
+
+def emptied_objects(site):
+    """They are absent, but still have removals, resets or an expiry time."""
+    site.found("a")
+    parts = [bulk.keys(1000, f"{i:060}") for i in range(40)]
+    bulk.execute(site, "a", (on("rw", "rwset", "add", elements=part)
+                             for part in parts))
+    bulk.execute(site, "a", (
+        {"batch": [on("counters", "map", "add", path=[f"{name}:counter"],
+                      amount=1) for name in part]} for part in parts))
+    site.run("a", "set add b s x")
+    wanted = bulk.contents(site, "a")
+    site.run("a", "backup create x --to repo")
+    bulk.execute(site, "a", (on("rw", "rwset", "remove", elements=part)
+                             for part in parts))
+    for command in ("expire b s set 1h", "set remove b s x",
+                    "delete b counters map --timeout 60s"):
+        site.run("a", command)
+    undelete(site, "repo b", 3, 0)
+    bulk.require_same(bulk.contents(site, "a"), wanted, "emptied objects")
+
+
 def redis_keys(site):
     site.flags = "--redis-flush true"
     site.found(*"abc")
@@ -105,7 +174,8 @@ def redis_keys(site):
     site.run("a", "backup create x --to repo")
     client.expect(b"+OK", "flushdb")
     client.expect(b":1", "sadd", "t", "newer")
-    site.run("a", f"backup undelete repo redis:0 {bulk.ALL}")
+    site.run("a", "backup undelete repo redis:0", "--writers-stopped", 1)
+    site.run("a", f"backup undelete repo redis:0 --writers-stopped {bulk.ALL}")
     for command, answer in (("incr s", b":2"), ("ttl s", b":9"),
                             ("hlen h", b":1"), ("lpop l", b"$1\r\nx"),
                             ("type t", b"+set"), ("scard t", b":1")):
@@ -114,4 +184,5 @@ def redis_keys(site):
 
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, restore_counts, every_type, large_object,
-                          redis_keys))
+                          changed_before_resuming, concurrent_writers,
+                          emptied_objects, redis_keys))

@@ -36,6 +36,7 @@ struct RangeWords {
   std::string directory;
   std::string name;
   bool partial = false;
+  bool writers_stopped = false;
 
   void AddRangeTo(CLI::App* command) {
     command->add_option("BUCKET", bucket)->required();
@@ -150,9 +151,16 @@ Exit RunBucketClear(const RangeWords& words, const CallOptions& call,
 }
 
 absl::Status ExportFromBackup(const RangeWords& words, ExportOptions options,
-                              const Output& output) {
+                              const Output& output,
+                              Undeleter* undeleter = nullptr) {
   backup::BackupSet set;
   DOVETAIL_RETURN_IF_ERROR(set.Add(words.directory, words.name));
+  if (undeleter != nullptr) {
+    DOVETAIL_RETURN_IF_ERROR(
+        undeleter->Start(set.sources().front().origin.time_ms, options.bucket,
+                         words.writers_stopped));
+    options.sink = std::bind_front(&Undeleter::Add, undeleter);
+  }
   DOVETAIL_ASSIGN_OR_RETURN(const backup::Coverage coverage,
                             CoverageOf(set.sources()));
   if (!coverage.missing.empty() && !words.partial)
@@ -187,12 +195,11 @@ Exit RunUndelete(const RangeWords& words, const CallOptions& call,
                  Client& client, const Output& output) {
   ExportOptions options = words.Range();
   Undeleter undeleter(client, call, options.prefix, output.error);
-  options.sink = std::bind_front(&Undeleter::Add, &undeleter);
   const absl::Status done = [&]() -> absl::Status {
     DOVETAIL_ASSIGN_OR_RETURN(options.has_default_ttl,
                               HasDefaultTtl(client, options.bucket));
-    DOVETAIL_RETURN_IF_ERROR(undeleter.Start());
-    DOVETAIL_RETURN_IF_ERROR(ExportFromBackup(words, options, output));
+    DOVETAIL_RETURN_IF_ERROR(
+        ExportFromBackup(words, options, output, &undeleter));
     return undeleter.Finish();
   }();
   if (undeleter.restored() > 0) output.NoteEffect();
@@ -251,6 +258,10 @@ void AddRangeCommands(
       add("backup", "undelete",
           "bring back the objects of a bucket that the cluster lacks");
   words->AddBackupTo(undelete);
+  undelete->add_flag(
+      "--writers-stopped", words->writers_stopped,
+      "confirm that no client writes these keys; required for a\n"
+      "Redis database");
   undelete->callback([choose, words, &shared] {
     choose([words, &shared]() -> absl::StatusOr<ClientJob> {
       DOVETAIL_ASSIGN_OR_RETURN(const CallOptions call, shared.Call());

@@ -1,10 +1,19 @@
 #include "src/cli/bulk/undelete.h"
 
 #include <optional>
+#include <random>
+#include <sstream>
 #include <utility>
 
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "crdt/check.h"
-#include "net/io/steady_now.h"
+#include "crdt/session.h"
+#include "net/tls/session_owner.h"
+#include "replica/cluster/cluster_config.h"
+#include "replica/hash.h"
 #include "replica/store/keys.h"
 #include "src/backup/manifest.h"
 #include "src/cli/format/json.h"
@@ -16,22 +25,66 @@ namespace {
 constexpr char kMarkerBucket[] = "dovetail:undelete";
 constexpr size_t kQueuedWritesMax = 128;
 constexpr size_t kQueuedBytesMax = 2 << 20;
+constexpr crdt::Timestamp kEarliestStamp{1, 0};
 
-std::string MarkerKey(const ObjectId& object) {
-  return backup::HexOf(replica::HashBytes(replica::IndexKey(object)));
+ObjectId MarkerOf(const ObjectId& object) {
+  return {kMarkerBucket,
+          backup::HexOf(replica::HashBytes(replica::IndexKey(object))),
+          Type::kRegister};
+}
+
+replica::WriteRequest DeleteRequest(
+    const ObjectId& object, std::optional<crdt::ObservedToken> observed = {}) {
+  crdt::Operation removal;
+  removal.object = object;
+  removal.verb = crdt::Verb::kDelete;
+  removal.observed = std::move(observed);
+  return {{std::move(removal)}};
+}
+
+replica::ReadRequest FirstPageRequest(const ObjectId& object,
+                                      bool want_token = true) {
+  replica::ReadRequest read;
+  read.spec.object = object;
+  read.spec.want_token = want_token;
+  return read;
+}
+
+absl::StatusOr<replica::WriteRequest> ParseExportedWrite(
+    const std::string& line) {
+  DOVETAIL_ASSIGN_OR_RETURN(Operation operation, ParseOperation(line));
+  return std::get<replica::WriteRequest>(std::move(operation));
 }
 
 }  // namespace
 
-absl::Status Undeleter::Start() {
+absl::Status Undeleter::Start(uint64_t backup_ms, const std::string& bucket,
+                              bool writers_stopped) {
+  backup_ms_ = backup_ms;
+  DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client_.Cluster());
+  DOVETAIL_ASSIGN_OR_RETURN(const auto config,
+                            replica::DecodeClusterConfig(view.config));
+  if (!config.ring) return absl::UnavailableError("the node has no ring");
+  partitions_ = config.ring->ring().partitions;
+  has_ids_ = !view.redis || !replica::IsRedisBucket(bucket);
+  if (!has_ids_ && !writers_stopped)
+    return absl::FailedPreconditionError(
+        "in a Redis database, this could overwrite a key that a client writes "
+        "at the same moment; stop the writers of these keys, and pass "
+        "--writers-stopped");
+  std::random_device random;
+  while (secret_.size() < net::kSessionSecretBytes)
+    secret_.push_back(static_cast<char>(random()));
+  DOVETAIL_ASSIGN_OR_RETURN(own_, client_.ForOperationIds(secret_));
+
   std::optional<ObjectId> after;
   for (bool more = true; more;) {
     DOVETAIL_ASSIGN_OR_RETURN(
         const Listing page,
-        client_.List(kMarkerBucket, "", after, 1000, WithStrictQuorum(call_)));
-    for (const ObjectId& marker : page.objects)
-      interrupted_.insert((after = marker)->key);
+        client_.List(kMarkerBucket, "", after, 1000, call_));
+    markers_.insert(page.objects.begin(), page.objects.end());
     more = page.more && !page.objects.empty();
+    if (more) after = page.objects.back();
   }
   return absl::OkStatus();
 }
@@ -39,64 +92,212 @@ absl::Status Undeleter::Start() {
 absl::Status Undeleter::Add(const ObjectId& object, const std::string& line) {
   if (object != object_) {
     DOVETAIL_RETURN_IF_ERROR(EndObject());
-    DOVETAIL_RETURN_IF_ERROR(BeginObject(object));
-  } else if (!skips_ && !std::exchange(marked_, true)) {
-    DOVETAIL_RETURN_IF_ERROR(ChangeMarker(crdt::Verb::kWrite));
+    DOVETAIL_RETURN_IF_ERROR(BeginObject(object, line));
+  } else if (!skips_ && large_ == nullptr) {
+    DOVETAIL_RETURN_IF_ERROR(BeginLargeObject());
   }
-  // Only here, so that an object's first line is never sent before its marker.
-  if (queued_.size() >= kQueuedWritesMax || queued_bytes_ >= kQueuedBytesMax ||
-      net::SteadyNow() >= flush_by_)
-    DOVETAIL_RETURN_IF_ERROR(Flush());
   if (log_.IsDue())
     progress_ << restored_ << " objects restored, " << present_ << " present"
               << std::endl;
   if (skips_) return absl::OkStatus();
-  DOVETAIL_ASSIGN_OR_RETURN(queued_.emplace_back(), ParseOperation(line));
+  DOVETAIL_ASSIGN_OR_RETURN(Write write, ParseExportedWrite(line));
+  if (large_ != nullptr) return WritePart(std::move(write));
+  queued_.push_back(std::move(write));
   queued_bytes_ += line.size();
   return absl::OkStatus();
 }
 
 absl::Status Undeleter::Finish() {
   DOVETAIL_RETURN_IF_ERROR(EndObject());
-  return Flush();
+  DOVETAIL_RETURN_IF_ERROR(Flush());
+  std::vector<Operation> ends;
+  for (const auto& [partition, sequence] : sequences_) {
+    if (sequence.end.IsDue())
+      ends.emplace_back(Write{{sequence.end.operation()},
+                              crdt::OperationId{sequence.end.id(), {}}});
+  }
+  return ExecuteAll(ends);
 }
 
-absl::Status Undeleter::BeginObject(const ObjectId& object) {
+absl::Status Undeleter::BeginObject(const ObjectId& object,
+                                    const std::string& line) {
   object_ = object;
-  marked_ = !interrupted_.empty() && interrupted_.contains(MarkerKey(object));
+  first_line_hash_ = replica::HashBytes(line).low;
   DOVETAIL_ASSIGN_OR_RETURN(const bool exists, cluster_.IsPresent(object));
-  skips_ = exists && !marked_;
-  ++(skips_ ? present_ : restored_);
+  const bool marked = !markers_.empty() && markers_.contains(MarkerOf(object));
+  skips_ = exists && !marked;
+  if (skips_) ++present_;
+  if (!marked) return absl::OkStatus();
+  return exists ? ResumeLargeObject()
+                : ExecuteAll({DeleteRequest(MarkerOf(object))});
+}
+
+absl::Status Undeleter::BeginLargeObject() {
+  Write first = std::move(queued_.back());
+  queued_.pop_back();
+  DOVETAIL_RETURN_IF_ERROR(Flush());
+  DOVETAIL_ASSIGN_OR_RETURN(auto absent, KeepAbsent({std::move(first)}));
+  skips_ = absent.empty();
+  if (skips_) return absl::OkStatus();
+  large_ = &SequenceOf(object_);
+  crdt::Operation marker;
+  marker.object = MarkerOf(object_);
+  marker.verb = crdt::Verb::kWrite;
+  marker.value = absl::StrCat(
+      backup_ms_, " ", first_line_hash_, " ", absl::BytesToHexString(secret_),
+      " ", crdt::ActorBits(own_.session), " ", large_->next.counter, " ",
+      uncleaned_.count(object_));
+  DOVETAIL_RETURN_IF_ERROR(ExecuteAll({Write{{marker}}}));
+  return WritePart(std::move(absent.front()));
+}
+
+absl::Status Undeleter::ResumeLargeObject() {
+  const ObjectId marker = MarkerOf(object_);
+  const Result read = Execute({FirstPageRequest(marker)}).front();
+  DOVETAIL_RETURN_IF_ERROR(read.status());
+  std::istringstream fields(absl::StrJoin(
+      std::get<replica::ReadReply>(*read).result.view.values, ""));
+  uint64_t backup_ms = 0, line_hash = 0, session = 0, counter = 0;
+  std::string secret;
+  bool uncleaned = false;
+  if (fields >> backup_ms >> line_hash >> secret >> session >> counter >>
+      uncleaned) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        interrupted_, client_.ForOperationIds(absl::HexStringToBytes(secret)));
+  }
+  if (!fields || interrupted_.session != crdt::ActorId{session} ||
+      backup_ms != backup_ms_ || line_hash != first_line_hash_) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        crdt::ToString(object_),
+        " may be incomplete, because an undelete from another backup, or by "
+        "another identity, was interrupted. Finish that one, or delete the "
+        "object. To keep it as it is, run `dovetail delete ",
+        kMarkerBucket, " ", marker.key, " register`"));
+  }
+  resumed_ = {{crdt::ActorId{session}, counter}};
+  if (uncleaned) uncleaned_.insert(object_);
+  large_ = &resumed_;
+  ++restored_;
   return absl::OkStatus();
 }
 
+absl::Status Undeleter::WritePart(Write write) {
+  std::vector<Operation> writes;
+  DOVETAIL_RETURN_IF_ERROR(Prepare(std::move(write), *large_, writes));
+  return ExecuteAll(writes);
+}
+
 absl::Status Undeleter::EndObject() {
-  if (!std::exchange(marked_, false)) return absl::OkStatus();
-  DOVETAIL_RETURN_IF_ERROR(Flush());
-  return ChangeMarker(crdt::Verb::kDelete);
+  if (std::exchange(large_, nullptr) != nullptr)
+    return ExecuteAll({DeleteRequest(MarkerOf(object_))});
+  return queued_.size() >= kQueuedWritesMax || queued_bytes_ >= kQueuedBytesMax
+             ? Flush()
+             : absl::OkStatus();
 }
 
-absl::Status Undeleter::ChangeMarker(crdt::Verb verb) {
-  crdt::Operation change;
-  change.object = {kMarkerBucket, MarkerKey(object_), Type::kRegister};
-  change.verb = verb;
-  if (verb == crdt::Verb::kWrite) change.value = crdt::ToString(object_);
-  const auto write = [&] {
-    return client_
-        .Execute({replica::WriteRequest{{change}}}, WithStrictQuorum(call_))
-        .front();
-  };
-  return Patiently(write(), write).status();
-}
-
-// A failed write is not retried: at another coordinator, a counter could be
-// added twice.
 absl::Status Undeleter::Flush() {
   queued_bytes_ = 0;
-  for (const Result& result :
-       client_.Execute(std::exchange(queued_, {}), WithStrictQuorum(call_)))
+  DOVETAIL_ASSIGN_OR_RETURN(auto absent,
+                            KeepAbsent(std::exchange(queued_, {})));
+  std::vector<Operation> writes;
+  for (Write& write : absent) {
+    Sequence& sequence = SequenceOf(write.operations.front().object);
+    DOVETAIL_RETURN_IF_ERROR(Prepare(std::move(write), sequence, writes));
+  }
+  return ExecuteAll(writes);
+}
+
+// An absent object can still have an expiry time, or the removals of an rwset.
+// Those would hide the restored value, so they are deleted, exactly as they
+// were read. If they are too many for a token, the elements are also added by
+// ordinary writes, which supersede the removals.
+absl::StatusOr<std::vector<Undeleter::Write>> Undeleter::KeepAbsent(
+    std::vector<Write> writes) {
+  std::vector<Operation> reads, deletes;
+  reads.reserve(writes.size());
+  for (const Write& write : writes)
+    reads.emplace_back(FirstPageRequest(write.operations.front().object));
+  std::vector<Result> found = Execute(reads);
+  std::vector<Write> absent;
+  for (size_t i = 0; i < writes.size(); ++i) {
+    const ObjectId& object = writes[i].operations.front().object;
+    const bool no_token =
+        absl::IsResourceExhausted(found[i].status()) ||
+        absl::StrContains(found[i].status().message(), "token_bytes_max");
+    if (no_token)
+      found[i] =
+          Execute({FirstPageRequest(object, /*want_token=*/false)}).front();
+    if (!found[i].ok())
+      return absl::Status(found[i].status().code(),
+                          absl::StrCat("cannot read ", crdt::ToString(object),
+                                       ": ", found[i].status().message()));
+    const crdt::ReadResult& page =
+        std::get<replica::ReadReply>(*found[i]).result;
+    ++(page.view.present ? present_ : restored_);
+    if (page.view.present) continue;
+    if (page.token && !page.token->leaves.empty())
+      deletes.emplace_back(DeleteRequest(object, page.token));
+    if (no_token) uncleaned_.insert(object);
+    if (no_token && page.expires_ms != 0) {
+      Write persist = DeleteRequest(object);
+      persist.operations.front().verb = crdt::Verb::kPersist;
+      deletes.emplace_back(std::move(persist));
+    }
+    absent.push_back(std::move(writes[i]));
+  }
+  DOVETAIL_RETURN_IF_ERROR(ExecuteAll(deletes));
+  return absent;
+}
+
+absl::Status Undeleter::Prepare(Write write, Sequence& sequence,
+                                std::vector<Operation>& out) {
+  if (!has_ids_) {
+    out.emplace_back(std::move(write));
+    return absl::OkStatus();
+  }
+  if (uncleaned_.contains(write.operations.front().object)) {
+    Write adds = write;
+    std::erase_if(adds.operations, [](const crdt::Operation& it) {
+      return it.target_type() != Type::kRemoveSet;
+    });
+    if (!adds.operations.empty()) out.emplace_back(std::move(adds));
+  }
+  write.id = {sequence.next, kEarliestStamp};
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const crdt::SessionDelta built,
+      crdt::BuildSessionDelta(write.operations, *write.id,
+                              [](crdt::Timestamp) { return kEarliestStamp; }));
+  if (built.delta) {
+    sequence.next.counter += built.delta->events.count;
+    sequence.end.Note(*built.delta);
+  }
+  out.emplace_back(std::move(write));
+  return absl::OkStatus();
+}
+
+Undeleter::Sequence& Undeleter::SequenceOf(const ObjectId& object) {
+  const auto partition =
+      replica::PartitionOf(object.bucket, object.key, partitions_);
+  return sequences_.try_emplace(partition, Sequence{{own_.session, 1}})
+      .first->second;
+}
+
+std::vector<Result> Undeleter::Execute(
+    const std::vector<Operation>& operations) {
+  Client& client = *(large_ == &resumed_ ? interrupted_ : own_).client;
+  std::vector<Result> results = client.Execute(operations, call_);
+  for (size_t i = 0; has_ids_ && i < results.size(); ++i) {
+    results[i] = Patiently(std::move(results[i]), [&] {
+      return client.Execute({operations[i]}, call_).front();
+    });
+    if (!results[i].ok()) break;
+  }
+  return results;
+}
+
+absl::Status Undeleter::ExecuteAll(const std::vector<Operation>& operations) {
+  for (const Result& result : Execute(operations))
     DOVETAIL_RETURN_IF_ERROR(result.status());
-  flush_by_ = net::SteadyNow() + absl::Seconds(1);
   return absl::OkStatus();
 }
 

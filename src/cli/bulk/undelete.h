@@ -1,20 +1,27 @@
 // Writes exported objects that the cluster lacks, and leaves the others alone.
 //
+// The writes belong to an exactly-once session, observe nothing and have the
+// earliest timestamp. So they never replace what another client writes between
+// the check and the write, and they can be retried.
+//
 // A large object takes several writes, and after an interruption it would look
-// present. So while it is written it has a marker in the bucket
-// `dovetail:undelete`, and the next run completes it.
+// present. So it has a marker in the bucket `dovetail:undelete` with its first
+// operation ID. The next run repeats the writes under the same IDs, and only
+// the missing ones take effect.
 #ifndef DOVETAIL_SRC_CLI_BULK_UNDELETE_H_
 #define DOVETAIL_SRC_CLI_BULK_UNDELETE_H_
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <ostream>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/time/time.h"
+#include "absl/status/statusor.h"
+#include "crdt/last_word.h"
 #include "src/cli/presence.h"
 #include "src/cli/progress.h"
 
@@ -26,12 +33,13 @@ class Undeleter {
   Undeleter(Client& client, const CallOptions& call, const std::string& prefix,
             std::ostream& progress)
       : client_(client),
-        call_(call),
+        call_(WithStrictQuorum(call)),
         cluster_(client, call, prefix),
         progress_(progress) {}
 
-  // Finds the objects that an interrupted run has left incomplete.
-  absl::Status Start();
+  // `backup_ms`: when the backup was taken, which identifies it.
+  absl::Status Start(uint64_t backup_ms, const std::string& bucket,
+                     bool writers_stopped);
   // Takes the lines of an export, in its order.
   absl::Status Add(const ObjectId& object, const std::string& line);
   absl::Status Finish();
@@ -40,25 +48,54 @@ class Undeleter {
   uint64_t present() const { return present_; }
 
  private:
-  absl::Status BeginObject(const ObjectId& object);
+  using Write = replica::WriteRequest;
+  // A session's operation IDs in one partition.
+  struct Sequence {
+    crdt::Dot next;
+    crdt::LastWord end = {};
+  };
+
+  absl::Status BeginObject(const ObjectId& object, const std::string& line);
+  absl::Status BeginLargeObject();
+  absl::Status ResumeLargeObject();
+  absl::Status WritePart(Write write);
   absl::Status EndObject();
-  absl::Status ChangeMarker(crdt::Verb verb);
   absl::Status Flush();
+
+  // Drops the writes to objects that exist by now.
+  absl::StatusOr<std::vector<Write>> KeepAbsent(std::vector<Write> writes);
+  // Appends `write` to `out`, with its ID.
+  absl::Status Prepare(Write write, Sequence& sequence,
+                       std::vector<Operation>& out);
+  Sequence& SequenceOf(const ObjectId& object);
+  // Both retry, so the operations must be idempotent.
+  std::vector<Result> Execute(const std::vector<Operation>& operations);
+  absl::Status ExecuteAll(const std::vector<Operation>& operations);
 
   Client& client_;
   const CallOptions call_;
   PresenceCheck cluster_;
   std::ostream& progress_;
   ProgressLog log_;
-  std::set<std::string> interrupted_;  // keys of markers
+  uint64_t backup_ms_ = 0;
+  std::set<ObjectId> markers_;  // of interrupted runs
+
+  std::string secret_;
+  Client::Numbered own_;
+  Client::Numbered interrupted_;  // the session of resumed_
+  uint32_t partitions_ = 0;
+  bool has_ids_ = true;  // a Redis database has no sessions
+  std::map<replica::PartitionId, Sequence> sequences_;
+  Sequence resumed_;
 
   ObjectId object_;
+  uint64_t first_line_hash_ = 0;
   bool skips_ = false;
-  bool marked_ = false;
+  Sequence* large_ = nullptr;  // set while object_ has a marker
 
-  std::vector<Operation> queued_;
+  std::set<ObjectId> uncleaned_;  // see KeepAbsent
+  std::vector<Write> queued_;     // one for each object
   size_t queued_bytes_ = 0;
-  absl::Duration flush_by_;
   uint64_t restored_ = 0;
   uint64_t present_ = 0;
 };
