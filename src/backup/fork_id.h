@@ -6,20 +6,19 @@
 
 #include <cstdint>
 
-#include "absl/strings/str_cat.h"
-#include "replica/hash.h"
-
 namespace dovetail::backup {
 
-// The upper half is that of `random`. Never 0.
-inline uint64_t ForkId(uint64_t original, uint64_t random) {
-  const uint64_t upper = random >> 32;
-  return upper << 32 |
-         replica::HashBytes(absl::StrCat(original, " ", upper)).low >> 32 | 1;
+// The upper half is random. The lower half counts up with each generation.
+// Never 0.
+inline uint64_t ForkId(uint64_t original, uint32_t random) {
+  return uint64_t{random | 1} << 32 | static_cast<uint32_t>(original + 1);
 }
 
+// Also true of a copy of a copy, and of two copies of one cluster.
 inline bool IsForkOf(uint64_t id, uint64_t original) {
-  return id == ForkId(original, id);
+  constexpr uint32_t kGenerationsMax = 16;
+  return id != original &&
+         static_cast<uint32_t>(id - original) <= kGenerationsMax;
 }
 
 }  // namespace dovetail::backup

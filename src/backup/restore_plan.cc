@@ -44,7 +44,9 @@ absl::Status Collect(const std::filesystem::path& path, int depth,
 
 bool IsFromFork(const Source& source, const net::ClusterView& cluster) {
   const auto& origin = source.settings.config.origin;
-  if (!origin || !cluster.origin) return false;
+  if (!origin || !cluster.origin ||
+      replica::Overlap(origin->ids, cluster.origin->ids))
+    return false;
   return std::ranges::find_first_of(origin->ids, cluster.origin->ids,
                                     IsForkOf) != origin->ids.end();
 }
@@ -65,7 +67,8 @@ std::string WhyNotRestorable(const Source& source,
   if (IsFromFork(source, cluster)) {
     return absl::StrCat(
         "cluster ", source.origin.cluster,
-        " began as a copy of this one, so its deletes and overwrites would "
+        " began as a copy of this one or of its original, so its deletes and "
+        "overwrites would "
         "apply here; to copy data from it, use `dovetail backup undelete` or "
         "`dovetail backup export`");
   }
@@ -94,6 +97,18 @@ bool AreOfOneCluster(const Source& a, const Source& b) {
   const auto& second = b.settings.config.origin;
   return a.origin.cluster == b.origin.cluster &&
          (!first || !second || replica::Overlap(first->ids, second->ids));
+}
+
+bool IsFailback(const Source& source, const net::ClusterView& cluster) {
+  const auto& origin = source.settings.config.origin;
+  if (!origin || !cluster.origin ||
+      replica::Overlap(origin->ids, cluster.origin->ids))
+    return false;
+  const auto is_ours = [](uint64_t id, uint64_t own) {
+    return id == own || IsForkOf(id, own);
+  };
+  return std::ranges::find_first_of(origin->restored, cluster.origin->ids,
+                                    is_ours) != origin->restored.end();
 }
 
 absl::StatusOr<Source> ReadSource(const std::string& directory) {

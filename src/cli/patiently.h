@@ -5,6 +5,7 @@
 #include "absl/status/status.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "net/io/steady_now.h"
 
 namespace dovetail::cli {
 
@@ -12,9 +13,12 @@ namespace dovetail::cli {
 template <class Answer, class Ask>
 Answer Patiently(Answer answer, const Ask& ask) {
   constexpr absl::Duration kPauseMax = absl::Seconds(4);
+  // Or a dead node would cost a full timeout for every retry.
+  const absl::Duration last_retry = net::SteadyNow() + absl::Seconds(15);
   for (absl::Duration pause = absl::Milliseconds(200);
-       pause < kPauseMax && (absl::IsUnavailable(answer.status()) ||
-                             absl::IsDeadlineExceeded(answer.status()));
+       pause < kPauseMax && net::SteadyNow() < last_retry &&
+       (absl::IsUnavailable(answer.status()) ||
+        absl::IsDeadlineExceeded(answer.status()));
        pause *= 2) {
     absl::SleepFor(pause);
     answer = ask();

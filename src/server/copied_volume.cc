@@ -104,7 +104,7 @@ absl::StatusOr<ClusterState> AloneIn(const std::string& cluster,
   config.features = old.features.Without({replica::Feature::kVotes});
   std::random_device random;
   const uint64_t original = old.origin ? *old.origin->ids.begin() : random();
-  config.origin = {{backup::ForkId(original, uint64_t{random()} << 32)},
+  config.origin = {{backup::ForkId(original, random())},
                    config.ring->digest(),
                    kReplicasDefault};
   state.peers.clear();

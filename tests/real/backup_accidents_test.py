@@ -53,7 +53,25 @@ def restore_from_copy(site):
     for flags, place in (("--to repo", "repo"), ("", "backups/a2")):
         site.run("a2", f"backup create x {flags}")
         site.run("a", f"backup restore {place}", "began as a copy", 1)
+    site.kill("a2")
+    shutil.copytree("a2", "a3")
+    site.start("a3", "--new-cluster staging2")
+    site.soon("a3", "backup create x --to second")
+    site.run("a", "backup restore second", "began as a copy", 1)
     site.require_keys("a", "v")
+
+    site.found("x")
+    site.run("a", "backup create x --to original")
+    site.run("a3", "backup restore original")
+    site.run("x", "backup restore original")
+    site.run("x", "bucket clear b --yes")
+    site.run("x", "backup create x --to standby")
+    site.run("a", "backup restore standby", "Pass --failback", 1)
+    site.require_keys("a", "v")
+    site.run("a", "backup restore standby --failback")
+    site.run("a", "keys b", "^$")
+    site.run("x", "backup create x")
+    site.run("a", "backup restore backups/x", "warning: .* Pass --failback")
 
 
 def frozen_original(site):

@@ -119,6 +119,10 @@ void AddRestore(CLI::App& group, const std::string& nodes,
                    "HOST:PORT where the members can reach the temporary node;\n"
                    "port 0 picks a free port")
       ->capture_default_str();
+  restore->add_flag(
+      "--failback", words->failback,
+      "the backup's cluster was restored from this one; apply its\n"
+      "deletes and overwrites here");
   restore->add_flag("--insecure", words->insecure,
                     "allow plaintext on non-loopback addresses");
   restore->add_option(

@@ -35,7 +35,6 @@ absl::StatusOr<BackupMade> MakeAt(const net::ClusterMember& member,
                                   std::ostream& progress) {
   ClientOptions options;
   options.name = "dovetail backup";
-  options.route = false;
   ClientOptions patient = options;
   patient.timeout = kCreateTimeout;
   DOVETAIL_ASSIGN_OR_RETURN(const auto probe,

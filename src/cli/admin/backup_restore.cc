@@ -1,5 +1,6 @@
 #include "src/cli/admin/backup_restore.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
@@ -37,8 +38,25 @@ absl::StatusOr<std::unique_ptr<Client>> ConnectAsRestorer(
                          options);
 }
 
+// Release 0.2.0 fails back from node backups without a flag, so those only
+// warn.
+absl::Status CheckFailback(const std::vector<backup::Source>& sources,
+                           const ClusterView& view, const Output& output) {
+  for (const backup::Source& source : sources) {
+    if (!backup::IsFailback(source, view)) continue;
+    const std::string risk = absl::StrCat(
+        source.label,
+        " is from a cluster that was restored from this one, so its deletes "
+        "and overwrites apply here. Pass --failback if you intend that; to add "
+        "objects only, use `dovetail backup undelete`");
+    if (!source.repository.empty()) return absl::FailedPreconditionError(risk);
+    output.error << "dovetail: warning: " << risk << std::endl;
+  }
+  return absl::OkStatus();
+}
+
 // As the temporary node will see it. If the cluster does not answer yet, that
-// node waits for it and checks each backup.
+// node waits for it and checks each backup, except for a failback.
 absl::Status CheckCluster(const std::vector<backup::Source>& sources,
                           const std::string& nodes, const RestoreOptions& words,
                           const Output& output) {
@@ -49,11 +67,21 @@ absl::Status CheckCluster(const std::vector<backup::Source>& sources,
         "node needs an identity for TLS: run `dovetail ca issue node restorer` "
         "and pass --node-identity");
   }
-  if (absl::IsUnavailable(client.status())) return absl::OkStatus();
+  const bool may_fail_back =
+      !words.failback &&
+      std::ranges::any_of(sources, [](const backup::Source& source) {
+        const auto& origin = source.settings.config.origin;
+        return !source.repository.empty() && origin &&
+               !origin->restored.empty();
+      });
+  if (absl::IsUnavailable(client.status()) && !may_fail_back)
+    return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(client.status());
   DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, (*client)->Cluster());
   DOVETAIL_RETURN_IF_ERROR(CheckMembersReach(view, words.peer_listen));
   DOVETAIL_RETURN_IF_ERROR(backup::CheckRestorable(sources, view));
+  if (!words.failback)
+    DOVETAIL_RETURN_IF_ERROR(CheckFailback(sources, view, output));
   for (const net::ClusterMember& member : view.members) {
     const bool full = member.health && member.health->disk_full();
     if (member.partitions > 0 && (full || !member.reachable))

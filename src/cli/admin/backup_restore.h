@@ -20,6 +20,7 @@ struct RestoreOptions {
   std::string peer_listen = "127.0.0.1:0";
   bool insecure = false;
   std::string node_identity;
+  bool failback = false;
 };
 
 // `nodes`: client addresses, separated by commas.
