@@ -114,6 +114,7 @@ dovetail_test(crdt_tests
   SOURCES ${crdt_tests}
   LIBRARIES dovetail_crdt)
 
+add_subdirectory(bench)
 add_subdirectory(net)
 add_subdirectory(client)
 add_subdirectory(server)
@@ -174,26 +175,11 @@ target_link_libraries(dovetail-swim-table
   PRIVATE dovetail_swim_world absl::str_format dovetail_flags)
 add_test(NAME "sim: the table of membership can be made"
   COMMAND dovetail-swim-table --nodes 5 --kills 2 --minutes 1)
-# In the quick tier, because it covers `cluster replace`.
-process_test("the table of large objects can be made"
-             ../src/bench/large_objects.py --elements 5000)
-process_test("the table of many writers can be made"
-             ../src/bench/many_writers.py FULL
-             --devices 1500 --turns 1 --seconds 1)
-add_dependencies(process_programs dovetail-fleet dovetail-writers dovetail_slow_disk)
-if(NOT DOVETAIL_HOOKS)
-  process_test("the benchmarks of large data run" ../src/bench/disk.py FULL
-               --scale 0.005 --seconds 0.2)
-  process_test("a request costs no more instructions than recorded"
-               ../src/bench/count.py FULL)
-  add_dependencies(process_programs dovetail-count dovetail-tables)
-endif()
 add_test(NAME "other stores are asked, counted and compared as documented"
          COMMAND ${Python3_EXECUTABLE} -B
                  ${CMAKE_CURRENT_SOURCE_DIR}/demo/other_store_test.py
                  $<TARGET_FILE:dovetail-bench>)
-full_tier(dovetail-fleet dovetail-micro dovetail-repair-table dovetail-ring-table
-          dovetail-swim-table dovetail-writers dovetail-count dovetail-tables
+full_tier(dovetail-repair-table dovetail-swim-table
           "the table of repair can be made" "the table of moving can be made"
           "sim: the table of membership can be made"
           "other stores are asked, counted and compared as documented")

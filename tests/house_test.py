@@ -64,6 +64,18 @@ class TidyTest(unittest.TestCase):
             self.assertEqual([], self.of_code("replica/partition/a.cc",
                                               f'#include "{target}"\n'))
 
+    def test_an_import_from_tests_is_found_in_src(self):
+        def of_script(path, code):
+            return self.findings({path: code, "tests/redis/wire.py": "",
+                                  "dev": "a.py wire.py"})
+
+        for code in ("import os, wire", "from wire import Cluster",
+                     "def f():\n    import tests.redis.wire",
+                     'sys.path.insert(\n    0, join(ROOT, "tests", "redis"))'):
+            self.assert_found(of_script("src/b/a.py", code), "src/ must not")
+            self.assertEqual([], of_script("tests/a.py", code))
+        self.assertEqual([], of_script("src/a.py", "import os  # not tests/"))
+
     def test_a_missing_heading_and_an_unmeasured_figure_are_found(self):
         self.assertEqual([
             "README.md: no heading #slow in docs/benchmarks.md",

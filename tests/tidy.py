@@ -65,7 +65,7 @@ THIRD_PARTY = {
 ROCKSDB_FILES = re.compile(
     r"(replica/store/(rocks_\w+|data_directory)|"
     r"tests/sim/disks/fault_(file_system|file_handles|disk)|"
-    r"src/bench/edge_table|"
+    r"tests/bench/edge_table|"
     r"tests/replica/(table_ingest|rocks_(memtable|large_data)_test))\.(h|cc)$")
 # The pairs that are the disk itself (dovetail_replica_rocks): they may use
 # the operating system's files and lock.
@@ -212,6 +212,30 @@ def check_foreign_include(path, line, folder, target):
         allowed = True
     if not allowed:
         yield path, line, f"must not include <{target}> here"
+
+
+def check_imports(tree):
+    """Python under src/ neither imports from tests/ nor adds it to its path."""
+    modules = {"src": set(), "tests": {"tests"}}
+    for path in tree.matching(".py"):
+        if folder_of(path) in modules:
+            module = path.removesuffix(".py").removesuffix("/__init__")
+            modules[folder_of(path)].add(os.path.basename(module))
+    banned = modules["tests"] - modules["src"] - sys.stdlib_module_names
+    for path in fnmatch.filter(tree.files, "src/*.py"):
+        for node in ast.walk(ast.parse(tree.text(path))):
+            names = []
+            if isinstance(node, ast.Import):
+                names = [alias.name for alias in node.names]
+            elif isinstance(node, ast.ImportFrom) and node.level == 0:
+                names = [node.module]
+            elif isinstance(node, ast.stmt) and re.match(
+                    r"sys\.path\b.*\btests\b", ast.unparse(node)):
+                yield path, node.lineno, "src/ must not add tests/ to sys.path"
+            for name in names:
+                if name.split(".")[0] in banned:
+                    yield (path, node.lineno,
+                           f"src/ must not import {name} from tests/")
 
 
 def check_banned(tree):
@@ -447,8 +471,9 @@ def check_places(tree):
                 yield path, line_of(text, at), f"a path of one machine: {needle}"
 
 
-RULES = (check_includes, check_banned, check_lengths, check_guards, check_dead,
-         check_links, check_anchors, check_figures, check_places)
+RULES = (check_includes, check_imports, check_banned, check_lengths,
+         check_guards, check_dead, check_links, check_anchors, check_figures,
+         check_places)
 
 
 def findings(root):

@@ -1,8 +1,10 @@
 #!/bin/bash
 # Builds build/tuned/bin/dovetaild: with RocksDB built for speed, and compiled
 # by a profile of three nodes under load. Run by `./dev build release --tuned`,
-# in the repository, when build/release is up to date.
+# in the repository, when build/release is up to date. Its argument is the Python
+# script that runs the load, given a directory of programs.
 set -euo pipefail
+load=${1:?usage: tuned_node.sh LOAD_SCRIPT}
 release=build/release/bin
 tuned=build/tuned/bin
 # Apart from the result, so that a node that counts is never taken for it.
@@ -19,7 +21,7 @@ compile() {
 
 is_current() {
   local input
-  for input in $release/dovetaild "$rocksdb" src/package/tuned*; do
+  for input in $release/dovetaild "$rocksdb" "$load" src/package/tuned*; do
     [[ $tuned/dovetaild -nt $input ]] || return 1
   done
 }
@@ -33,7 +35,7 @@ compile generate
 echo "tuned, 2 of 3: profiling three nodes under load on loopback"
 find $work -name '*.gcda' -delete
 cp $release/dovetail $release/dovetail-bench $work/bin
-python3 -B src/package/tuned_load.py $work/bin
+python3 -B "$load" $work/bin
 if [[ -z $(find $work -name '*.gcda') ]]; then
   echo "tuned_node.sh: no profile data was written; GCC is required" >&2
   exit 1

@@ -120,7 +120,7 @@ class OtherStores(unittest.TestCase):
 
     def script(self, name: str, *words: str) -> str:
         done = subprocess.run(
-            [sys.executable, "-B", os.path.join(ROOT, "src/bench", name),
+            [sys.executable, "-B", os.path.join(ROOT, "tests/bench", name),
              "--bin", os.path.dirname(BENCH), "--turns", "1", *words],
             capture_output=True, text=True, check=False, timeout=120)
         self.assertEqual(done.returncode, 0, done.stderr)

@@ -13,7 +13,7 @@ import shutil
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, os.pardir, os.pardir, "src", "bench"))
+sys.path.insert(0, os.path.join(HERE, os.pardir, "bench"))
 import previous_release  # noqa: E402
 from fleet import COUNTER, Cluster, Fleet, harness  # noqa: E402
 from large_objects import wait_long  # noqa: E402

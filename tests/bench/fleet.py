@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Does a fleet of devices wear a cluster out?
 
-  python3 src/bench/fleet.py --bin build/release/bin [--writers 20000 1000000]
+  python3 tests/bench/fleet.py --bin build/release/bin [--writers 20000 1000000]
 
 Three nodes get 1,000 synthetic writers a "day". Each adds 1 to one counter,
 and a tenth of them crash. Ten real edges follow the counter and add to it: each
@@ -25,7 +25,7 @@ import time
 import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, os.pardir, os.pardir, "tests", "real"))
+sys.path.insert(0, os.path.join(HERE, os.pardir, "real"))
 import harness  # type: ignore[import]  # noqa: E402
 from cluster import (  # type: ignore[import]  # noqa: E402
     Cluster, Node, free_port)

@@ -1,7 +1,7 @@
 // dovetail-writers NODE FIRST DEVICES ACTORS RATE: what so many devices upload,
 // 20 new sets each, numbered from FIRST on. With fewer ACTORS than devices the
 // rows are the same, and contexts stay small. RATE: writes a second; 0: no
-// limit. For src/bench/many_writers.py.
+// limit. For tests/bench/many_writers.py.
 #include <cstdint>
 #include <map>
 #include <string>

@@ -1,5 +1,5 @@
 // dovetail-fleet NODE WORK KEY FIRST COUNT: synthetic load on the counter KEY
-// in bucket "fleet", for src/bench/fleet.py. WORK is one of
+// in bucket "fleet", for tests/bench/fleet.py. WORK is one of
 //
 //   starts   COUNT writers, numbered from FIRST, each add 1. Nine in ten then
 //            end cleanly, and the tenth crashes

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What do types, sizes, shards and loading cost?
 
-  python3 src/bench/costs.py --bin build/release/bin [TABLE...]
+  python3 tests/bench/costs.py --bin build/release/bin [TABLE...]
 
 The rows of a table take turns, since machines change their speed. A ratio is
 the median of a row's CPU over that of the first row in the same turn. Nodes

@@ -7,7 +7,7 @@ import sys
 import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, os.pardir, os.pardir, "tests", "redis"))
+sys.path.insert(0, os.path.join(HERE, os.pardir, "redis"))
 from wire import RedisCluster  # noqa: E402
 
 ENCRYPTED = ("--workload a", "--workload b --route", "--workload e",

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What do many writers cost the nodes, and their other clients?
 
-  python3 src/bench/many_writers.py --bin build/release/bin [--devices 100000]
+  python3 tests/bench/many_writers.py --bin build/release/bin [--devices 100000]
 
 Two clusters of three nodes get the same rows, 20 for each device: one under ten
 actors, one under an actor for each device. Then they take turns: a cluster is
@@ -18,7 +18,7 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, os.pardir, os.pardir, "tests", "real"))
+sys.path.insert(0, os.path.join(HERE, os.pardir, "real"))
 import harness  # noqa: E402
 from cluster import Cluster  # noqa: E402
 from large_objects import cpu_seconds, wait_long  # noqa: E402

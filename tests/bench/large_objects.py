@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """How long does it take to do something with one large set?
 
-  python3 src/bench/large_objects.py --bin build/release/bin \\
+  python3 tests/bench/large_objects.py --bin build/release/bin \\
       [--elements 1000 --elements 100000 --elements 1000000] [--set LINE]
 
 Three nodes hold one set of so many elements. It is read in pages, listed among
@@ -22,7 +22,7 @@ import time
 from typing import Any, Callable
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, os.pardir, os.pardir, "tests", "real"))
+sys.path.insert(0, os.path.join(HERE, os.pardir, "real"))
 import harness  # noqa: E402
 import verify  # noqa: E402
 from cluster import Cluster  # noqa: E402

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """How fast is Dovetail beside another store, or beside another build?
 
-  python3 src/bench/beside.py --bin build/release/bin --beside redis|etcd|DIR
+  python3 tests/bench/beside.py --bin build/release/bin --beside redis|etcd|DIR
 
 Starts three nodes of each on loopback, without encryption. They take turns
 under the same load, since machines change their speed. Prints the medians of
@@ -29,8 +29,8 @@ from dataclasses import dataclass
 from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, os.pardir, os.pardir, "tests", "demo"))
-sys.path.insert(0, os.path.join(HERE, os.pardir, os.pardir, "tests", "redis"))
+sys.path.insert(0, os.path.join(HERE, os.pardir, "demo"))
+sys.path.insert(0, os.path.join(HERE, os.pardir, "redis"))
 from cluster import Cluster, ClusterError, free_port  # noqa: E402
 from wire import RedisCluster  # noqa: E402
 
