@@ -11,3 +11,4 @@ add_executable(dovetail-bench main.cc other_store.cc)
 target_link_libraries(dovetail-bench
   PRIVATE dovetail_bench_lib dovetail_cli CLI11::CLI11
           nlohmann_json::nlohmann_json dovetail_flags)
+install(TARGETS dovetail-bench RUNTIME)

@@ -1,8 +1,8 @@
 #!/bin/bash
 # Makes Debian packages of what is built: src/package/build.sh BUILD OUTPUT [NODE]
 #
-# BUILD is the folder of a build that has dovetail, dovetaild and the Python
-# package; the packages go to OUTPUT, whose content is deleted first. What
+# BUILD is the folder of a build that has dovetail, dovetaild, dovetail-bench and
+# the Python package; the packages go to OUTPUT, which is emptied first. What
 # Debian's tools want to find as debian/ is made there, too. The maintainer is
 # $DEBFULLNAME <$DEBEMAIL>. NODE is a dovetaild to pack in place of the build's.
 set -euo pipefail
@@ -41,6 +41,8 @@ dovetail ($version) unstable; urgency=medium
 CHANGELOG
 python3 -B "$package/manual.py" "$build/bin/dovetail" 1 "$version" \
   >manual/dovetail.1
+python3 -B "$package/manual.py" "$build/bin/dovetail-bench" 1 "$version" \
+  >manual/dovetail-bench.1
 python3 -B "$package/manual.py" "$build/bin/dovetaild" 8 "$version" \
   >manual/dovetaild.8
 python3 -B "$package/completion.py" "$build/bin/dovetail" >completion/dovetail

@@ -11,7 +11,8 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from help_tree import Command, Entry, read  # noqa: E402
 
-SEE_ALSO = {"dovetail": "dovetaild (8)", "dovetaild": "dovetail (1)"}
+SEE_ALSO = {"dovetail": "dovetaild (8)", "dovetaild": "dovetail (1)",
+            "dovetail-bench": "dovetail (1)"}
 
 
 def roff(text: str) -> str:

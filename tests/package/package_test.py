@@ -124,6 +124,7 @@ def check_service(machine: Machine) -> None:
             require(said == "ok, 1 acknowledgement\n{bread, milk}\n", said)
             said = machine.run("/usr/bin/python3", "-c", PYTHON_READ)
             require(said == "['bread', 'milk']\n", said)
+            machine.run("dovetail-bench", "--records=100", "--operations=100")
             said = machine.run("sh", "-c", "dovetail cluster start-local || :")
             require("7101 is in use by node" in said, said)
             node.terminate()
@@ -186,7 +187,9 @@ def check(packages: str, directory: str) -> None:
     check_service(machine)
     check_first_screen(machine)
     check_completion(machine)
-    require(machine.has("/usr/share/man/man1/dovetail.1.gz"), "no manual")
+    for name in ("dovetail", "dovetail-bench"):
+        require(machine.has(f"/usr/share/man/man1/{name}.1.gz"),
+                f"no manual for {name}")
     for name in ("alerts.yml", "dashboard.json"):
         require(machine.has(f"/usr/share/dovetail/monitoring/{name}"), name)
     check_notices(machine)
