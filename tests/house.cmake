@@ -4,6 +4,9 @@ add_test(NAME "tidy: the source tree"
 add_test(NAME "tidy: each rule finds a planted fault"
          COMMAND ${Python3_EXECUTABLE} -B
                  ${PROJECT_SOURCE_DIR}/tests/house_test.py)
+add_test(NAME "dev: a build shows the time left"
+         COMMAND ${Python3_EXECUTABLE} -B
+                 ${PROJECT_SOURCE_DIR}/tests/build_progress_test.py)
 add_test(NAME "demo: its checks find planted faults"
          COMMAND ${Python3_EXECUTABLE} -B
                  ${PROJECT_SOURCE_DIR}/tests/demo/demo_test.py)
