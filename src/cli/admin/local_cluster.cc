@@ -176,6 +176,10 @@ std::vector<std::string> ArgumentsOf(const LocalCluster& cluster, uint32_t i,
     arguments.push_back("--replicas");
     arguments.push_back(absl::StrCat(cluster.replicas));
   }
+  if (cluster.autopilot) {
+    arguments.push_back("--autopilot");
+    arguments.push_back("true");
+  }
   return arguments;
 }
 
