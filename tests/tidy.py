@@ -363,7 +363,7 @@ def check_dead(tree):
                      if m.group(2) != path}
     scripts = "\n".join(
         [tree.text(f) for f in tree.files
-         if f.endswith((".py", ".sh")) or f in ("dev", ".ci/run")]
+         if f.endswith((".py", ".sh", ".cmake")) or f in ("dev", ".ci/run")]
         + list(cmake.values()))
     docs = "\n".join(tree.text(f) for f in tree.matching(".md"))
     for path in tree.files:
