@@ -27,6 +27,7 @@ endif()
 add_library(dovetail_flags INTERFACE)
 target_compile_options(dovetail_flags INTERFACE
   -Wall -Wextra -Wconversion -Wshadow -Wnon-virtual-dtor
+  -Werror=switch  # tables are switches, in which a missing row must not compile
   $<$<BOOL:${DOVETAIL_WERROR}>:-Werror>)
 target_include_directories(dovetail_flags INTERFACE
   ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})

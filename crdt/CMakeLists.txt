@@ -14,6 +14,7 @@ add_library(dovetail_crdt STATIC
   last_word.cc
   leaf.cc
   mutate.cc
+  mutators.cc
   operation.cc
   packed_runs.cc
   page.cc

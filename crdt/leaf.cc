@@ -147,30 +147,23 @@ bool JoinPayload(Payload& mine, const Payload& theirs) {
 }
 
 bool PayloadMatches(Type leaf_type, const Payload& payload) {
-  switch (leaf_type) {
-    case Type::kSet:
-    case Type::kGrowSet:
-    case Type::kEnableFlag:
-    case Type::kDisableFlag:
+  switch (PayloadKindOf(leaf_type)) {
+    case PayloadKind::kUnit:
       return std::holds_alternative<Unit>(payload);
-    case Type::kRemoveSet:
+    case PayloadKind::kPolarity:
       return std::holds_alternative<Polarity>(payload);
-    case Type::kMultiValue:
-    case Type::kHll:
+    case PayloadKind::kValue:
       return std::holds_alternative<Value>(payload);
-    case Type::kRegister:
+    case PayloadKind::kStamped:
       return std::holds_alternative<Stamped>(payload);
-    case Type::kCounter:
+    case PayloadKind::kTally:
       return std::holds_alternative<Tally>(payload);
-    case Type::kString:
-    case Type::kScore:
+    case PayloadKind::kTextOrTally:
       return std::holds_alternative<Text>(payload) ||
              std::holds_alternative<Tally>(payload);
-    case Type::kExpiry:
+    case PayloadKind::kExpiry:
       return std::holds_alternative<Expiry>(payload);
-    case Type::kMap:
-    case Type::kSortedSet:
-    case Type::kList:
+    case PayloadKind::kNone:
       return false;
   }
   return false;
@@ -178,34 +171,27 @@ bool PayloadMatches(Type leaf_type, const Payload& payload) {
 
 bool IsVisible(Type leaf_type, const Leaf& leaf) {
   const auto& entries = leaf.entries();
-  switch (leaf_type) {
-    case Type::kRemoveSet:
+  switch (PayloadKindOf(leaf_type)) {
+    case PayloadKind::kPolarity:
       return !entries.empty() &&
              std::all_of(entries.begin(), entries.end(), [](const auto& entry) {
                return std::get<Polarity>(entry.second) == Polarity::kAdded;
              });
-    case Type::kCounter:
-    case Type::kString:
-    case Type::kScore:
+    case PayloadKind::kTally:
+    case PayloadKind::kTextOrTally:
       return std::any_of(entries.begin(), entries.end(), [](const auto& entry) {
         if (const auto* const tally = std::get_if<Tally>(&entry.second))
           return !tally->fully_reset();
         const auto* const total = std::get_if<Total>(&entry.second);
         return total == nullptr || total->live > 0;
       });
-    case Type::kRegister:
-    case Type::kMultiValue:
-    case Type::kHll:
-    case Type::kSet:
-    case Type::kGrowSet:
-    case Type::kEnableFlag:
-    case Type::kDisableFlag:
+    case PayloadKind::kStamped:
+    case PayloadKind::kValue:
+    case PayloadKind::kUnit:
       return !entries.empty();
-    case Type::kExpiry:
+    case PayloadKind::kExpiry:
       return false;
-    case Type::kMap:
-    case Type::kSortedSet:
-    case Type::kList:
+    case PayloadKind::kNone:
       break;
   }
   DOVETAIL_CHECK(!HasFields(leaf_type));
@@ -267,29 +253,22 @@ void AppendPayload(Writer& out, const Payload& payload) {
 }
 
 Payload ReadPayload(Reader& in, Type leaf_type) {
-  switch (leaf_type) {
-    case Type::kSet:
-    case Type::kGrowSet:
-    case Type::kEnableFlag:
-    case Type::kDisableFlag:
+  switch (PayloadKindOf(leaf_type)) {
+    case PayloadKind::kUnit:
       return Unit{};
-    case Type::kRemoveSet:
+    case PayloadKind::kPolarity:
       return ReadPolarity(in);
-    case Type::kMultiValue:
-    case Type::kHll:
+    case PayloadKind::kValue:
       return Value{std::string(in.Bytes(kValueBytesMax))};
-    case Type::kRegister:
+    case PayloadKind::kStamped:
       return ReadStamped(in);
-    case Type::kCounter:
+    case PayloadKind::kTally:
       return ReadTally(in);
-    case Type::kString:
-    case Type::kScore:
+    case PayloadKind::kTextOrTally:
       return ReadEntryOfString(in);
-    case Type::kExpiry:
+    case PayloadKind::kExpiry:
       return ReadExpiry(in);
-    case Type::kMap:
-    case Type::kSortedSet:
-    case Type::kList:
+    case PayloadKind::kNone:
       break;
   }
   in.Fail("a map has no payloads of its own");

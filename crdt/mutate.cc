@@ -10,13 +10,9 @@
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
+#include "crdt/mutators.h"
 #include "crdt/types/counter.h"
-#include "crdt/types/flag.h"
-#include "crdt/types/hll.h"
 #include "crdt/types/map.h"
-#include "crdt/types/register.h"
-#include "crdt/types/set.h"
-#include "crdt/types/string_value.h"
 #include "crdt/wide_leaf.h"
 
 namespace dovetail::crdt {
@@ -79,7 +75,10 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Add(const Operation& operation,
   ++operations_;
   emitted_ = false;
   const Dot first_of_operation = next_;
-  DOVETAIL_ASSIGN_OR_RETURN(MutationOutcome outcome, Dispatch(resume_after));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      MutationOutcome outcome,
+      MutatorOf(operation.target_type(), operation.verb)(
+          *this, Path::OfFields(operation.fields), resume_after));
   if (emitted_ && next_ == first_of_operation) Mint();
   outcome.not_observed = !emitted_;
   more_ = more_ || outcome.more;
@@ -94,62 +93,6 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Add(const Operation& operation,
                      kDeltaBytesMax, " (kDeltaBytesMax)"));
   }
   return outcome;
-}
-
-// The one switch over verbs and types.
-absl::StatusOr<MutationOutcome> DeltaBuilder::Dispatch(
-    const Path& resume_after) {
-  const Type type = operation_->target_type();
-  const Path place = Path::OfFields(operation_->fields);
-  absl::Status status;
-  switch (operation_->verb) {
-    case Verb::kAdd:
-      status = type == Type::kString ? AddToString(*this, place)
-               : type == Type::kHll  ? AddToHll(*this)
-               : HasTallies(type)    ? AddToCounter(*this, place)
-               : type == Type::kRemoveSet
-                   ? RecordElements(*this, place, Polarity::kAdded)
-                   : AddElements(*this, place);
-      break;
-    case Verb::kRemove:
-      status = type == Type::kRemoveSet
-                   ? RecordElements(*this, place, Polarity::kRemoved)
-                   : RemoveElements(*this, place);
-      break;
-    case Verb::kWrite:
-      status = type == Type::kRegister ? WriteRegister(*this, place)
-               : type == Type::kHll    ? AddToHll(*this)
-               : HasTexts(type)        ? WriteString(*this, place)
-                                       : WriteMultiValue(*this, place);
-      break;
-    case Verb::kWriteBlind:
-      status = WriteMultiValueBlind(*this, place);
-      break;
-    case Verb::kEnable:
-      status = type == Type::kEnableFlag ? PlantFlag(*this, place)
-                                         : LiftFlag(*this, place);
-      break;
-    case Verb::kDisable:
-      status = type == Type::kEnableFlag ? LiftFlag(*this, place)
-                                         : PlantFlag(*this, place);
-      break;
-    case Verb::kRemoveField:
-      return RemoveAll(*this, place.ChildField(operation_->child),
-                       resume_after);
-    case Verb::kClear:
-    case Verb::kReset:
-    case Verb::kDelete:
-      return RemoveAll(*this, place, resume_after);
-    case Verb::kExpireIn:
-    case Verb::kExpireAt:
-      status = SetExpiry(*this);
-      break;
-    case Verb::kPersist:
-      status = RemoveExpiry(*this);
-      break;
-  }
-  DOVETAIL_RETURN_IF_ERROR(status);
-  return MutationOutcome();
 }
 
 // Nobody can have read what this replica has not minted yet; superseding it

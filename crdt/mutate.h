@@ -133,7 +133,6 @@ class DeltaBuilder {
     std::vector<Dot> superseded;  // sorted; events of this builder too
   };
 
-  absl::StatusOr<MutationOutcome> Dispatch(const Path& resume_after);
   absl::Status CheckTokenDots() const;
   // Visits the leaves that are there, as the operations before left them.
   absl::Status ScanAll(const Path& prefix, const Path& after,

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/limits.h"
+#include "crdt/mutators.h"
 #include "crdt/types/score.h"
 #include "crdt/types/sketch.h"
 
@@ -24,37 +25,6 @@ absl::Status CheckNesting(size_t depth) {
   return absl::ResourceExhaustedError(
       absl::StrCat("path is ", depth, " fields deep; the limit is ",
                    kNestingMax, " (kNestingMax)"));
-}
-
-bool Fits(Verb verb, Type type) {
-  switch (verb) {
-    case Verb::kAdd:
-      return HasElements(type) || HasTallies(type) || type == Type::kHll;
-    case Verb::kRemove:
-      return type == Type::kSet || type == Type::kRemoveSet;
-    case Verb::kClear:
-      return type == Type::kSet || type == Type::kRemoveSet ||
-             type == Type::kRegister || type == Type::kMultiValue ||
-             HasFields(type) || HasTexts(type);
-    case Verb::kWrite:
-      return type == Type::kRegister || type == Type::kMultiValue ||
-             HasTexts(type) || type == Type::kHll;
-    case Verb::kWriteBlind:
-      return type == Type::kMultiValue;
-    case Verb::kEnable:
-    case Verb::kDisable:
-      return type == Type::kEnableFlag || type == Type::kDisableFlag;
-    case Verb::kReset:
-      return type == Type::kCounter;
-    case Verb::kRemoveField:
-      return HasFields(type);
-    case Verb::kDelete:
-    case Verb::kExpireIn:
-    case Verb::kExpireAt:
-    case Verb::kPersist:
-      return true;
-  }
-  return false;
 }
 
 absl::Status CheckElements(const std::vector<std::string>& elements) {
@@ -92,17 +62,17 @@ absl::Status CheckTime(const Operation& operation) {
 }
 
 absl::Status CheckArguments(const Operation& operation) {
-  switch (operation.verb) {
-    case Verb::kAdd:
+  using Argument = VerbTraits::Argument;
+  switch (TraitsOf(operation.verb).argument) {
+    case Argument::kElementsOrAmount:
       if (HasTallies(operation.target_type())) {
         if (operation.amount != 0) return absl::OkStatus();
         return absl::InvalidArgumentError("amount is 0");
       }
       return CheckElements(operation.elements);
-    case Verb::kRemove:
+    case Argument::kElements:
       return CheckElements(operation.elements);
-    case Verb::kWrite:
-    case Verb::kWriteBlind:
+    case Argument::kValue:
       if (HasTexts(operation.target_type()) && operation.amount != 0) {
         DOVETAIL_RETURN_IF_ERROR(CheckTime(operation));
       }
@@ -116,21 +86,16 @@ absl::Status CheckArguments(const Operation& operation) {
       }
       return CheckSize("value", operation.value.size(), kValueBytesMax,
                        "kValueBytesMax");
-    case Verb::kRemoveField:
+    case Argument::kField:
       DOVETAIL_RETURN_IF_ERROR(
           CheckField(operation.target_type(), operation.child));
       return CheckNesting(operation.fields.size() + 1);
-    case Verb::kExpireIn:
-    case Verb::kExpireAt:
+    case Argument::kTime:
       return CheckTime(operation);
-    case Verb::kDelete:
-    case Verb::kPersist:
-      return CheckWholeObject(operation);
-    case Verb::kClear:
-    case Verb::kEnable:
-    case Verb::kDisable:
-    case Verb::kReset:
-      return absl::OkStatus();
+    case Argument::kNone:
+      return operation.verb == Verb::kDelete || SetsExpiry(operation.verb)
+                 ? CheckWholeObject(operation)
+                 : absl::OkStatus();
   }
   return absl::InvalidArgumentError("unknown verb");
 }
@@ -167,35 +132,8 @@ absl::Status CheckToken(const Operation& operation) {
 }  // namespace
 
 absl::string_view VerbName(Verb verb) {
-  switch (verb) {
-    case Verb::kAdd:
-      return "add";
-    case Verb::kRemove:
-      return "remove";
-    case Verb::kClear:
-      return "clear";
-    case Verb::kWrite:
-      return "write";
-    case Verb::kWriteBlind:
-      return "write-blind";
-    case Verb::kEnable:
-      return "enable";
-    case Verb::kDisable:
-      return "disable";
-    case Verb::kReset:
-      return "reset";
-    case Verb::kRemoveField:
-      return "remove-field";
-    case Verb::kDelete:
-      return "delete";
-    case Verb::kExpireIn:
-      return "expire";
-    case Verb::kExpireAt:
-      return "expire-at";
-    case Verb::kPersist:
-      return "persist";
-  }
-  return "unknown";
+  const char* const name = TraitsOf(verb).name;
+  return name == nullptr ? "unknown" : name;
 }
 
 absl::Status ValidateTarget(const ObjectId& object,
@@ -247,7 +185,7 @@ bool NamesString(const Operation& operation) {
 
 absl::Status Validate(const Operation& operation) {
   DOVETAIL_RETURN_IF_ERROR(ValidateTarget(operation.object, operation.fields));
-  if (!Fits(operation.verb, operation.target_type())) {
+  if (MutatorOf(operation.target_type(), operation.verb) == nullptr) {
     return absl::InvalidArgumentError(
         absl::StrCat("a ", TypeName(operation.target_type()),
                      " does not support ", VerbName(operation.verb)));

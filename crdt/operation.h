@@ -36,6 +36,75 @@ enum class Verb : uint8_t {
   kPersist,   // never: what was observed of when it expires is removed
 };
 
+struct VerbTraits {
+  enum class Argument : uint8_t {
+    kNone,
+    kElementsOrAmount,
+    kElements,
+    kValue,
+    kField,
+    kTime
+  };
+  // All but kAdds act on what was observed.
+  enum class Effect : uint8_t {
+    kAdds,
+    kReplaces,
+    kRemovesPart,
+    kRemovesAll,
+    kSetsExpiry
+  };
+
+  const char* name = nullptr;  // null: there is no such verb
+  Argument argument = Argument::kNone;
+  Effect effect = Effect::kRemovesAll;
+};
+
+// The table of verbs; a switch, as that of types is.
+constexpr VerbTraits TraitsOf(Verb verb) {
+  using A = VerbTraits::Argument;
+  using E = VerbTraits::Effect;
+  switch (verb) {
+    case Verb::kAdd:
+      return {"add", A::kElementsOrAmount, E::kAdds};
+    case Verb::kRemove:
+      return {"remove", A::kElements, E::kRemovesPart};
+    case Verb::kClear:
+      return {"clear", A::kNone, E::kRemovesAll};
+    case Verb::kWrite:
+      return {"write", A::kValue, E::kReplaces};
+    case Verb::kWriteBlind:
+      return {"write-blind", A::kValue, E::kAdds};
+    case Verb::kEnable:
+      return {"enable", A::kNone, E::kReplaces};
+    case Verb::kDisable:
+      return {"disable", A::kNone, E::kReplaces};
+    case Verb::kReset:
+      return {"reset", A::kNone, E::kRemovesAll};
+    case Verb::kRemoveField:
+      return {"remove-field", A::kField, E::kRemovesPart};
+    case Verb::kDelete:
+      return {"delete", A::kNone, E::kRemovesAll};
+    case Verb::kExpireIn:
+      return {"expire", A::kTime, E::kSetsExpiry};
+    case Verb::kExpireAt:
+      return {"expire-at", A::kTime, E::kSetsExpiry};
+    case Verb::kPersist:
+      return {"persist", A::kNone, E::kSetsExpiry};
+  }
+  return {};
+}
+
+// Verbs are numbered from 0 without gaps.
+inline constexpr uint8_t kVerbCount = [] {
+  uint8_t count = 0;
+  while (TraitsOf(Verb{count}).name != nullptr) ++count;
+  return count;
+}();
+
+constexpr bool SetsExpiry(Verb verb) {
+  return TraitsOf(verb).effect == VerbTraits::Effect::kSetsExpiry;
+}
+
 absl::string_view VerbName(Verb verb);
 
 struct Operation {

@@ -25,7 +25,7 @@ size_t ShownBytes(Type leaf_type, const Leaf& leaf) {
     return digits + (winner == nullptr ? 0 : winner->bytes.size());
   }
   size_t bytes = 0;
-  if (leaf_type == Type::kMultiValue || leaf_type == Type::kHll) {
+  if (PayloadKindOf(leaf_type) == PayloadKind::kValue) {
     for (const auto& [dot, payload] : leaf.entries()) {
       bytes += std::get<Value>(payload).bytes.size();
     }

@@ -39,7 +39,7 @@ absl::StatusOr<Field> ConsumeField(Type above, absl::string_view& in) {
 
 bool CanHold(Type above, Type type) {
   if (IsOrdered(above)) return type == FieldTypeIn(above);
-  return !IsOrdered(type) && type != Type::kScore && type != Type::kHll;
+  return TraitsOf(type).use == TypeUse::kAny;
 }
 
 // The parts of an hll are named as elements are.

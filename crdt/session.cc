@@ -111,26 +111,9 @@ absl::StatusOr<SessionDelta> BuildSessionDelta(
 
 bool NeedsToken(const Operation& operation) {
   if (operation.observed || AddsToHll(operation)) return false;
-  switch (operation.verb) {
-    case Verb::kAdd:
-      // Else the add would stay beside a removal, which wins.
-      return operation.target_type() == Type::kRemoveSet;
-    case Verb::kWriteBlind:
-      return false;
-    case Verb::kExpireIn:
-    case Verb::kExpireAt:
-    case Verb::kPersist:
-    case Verb::kRemove:
-    case Verb::kClear:
-    case Verb::kWrite:
-    case Verb::kEnable:
-    case Verb::kDisable:
-    case Verb::kReset:
-    case Verb::kRemoveField:
-    case Verb::kDelete:
-      return true;
-  }
-  return true;
+  // An add to an rwset would stay beside a removal, which wins.
+  return TraitsOf(operation.verb).effect != VerbTraits::Effect::kAdds ||
+         operation.target_type() == Type::kRemoveSet;
 }
 
 absl::StatusOr<SessionWriter::Prepared> SessionWriter::Prepare(

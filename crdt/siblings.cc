@@ -52,10 +52,10 @@ absl::Status CheckSiblings(Type leaf_type, const Leaf& held,
 }
 
 bool AddsSibling(Type leaf_type, const DeltaLeaf& change) {
-  const bool has_values = leaf_type == Type::kRegister ||
-                          leaf_type == Type::kMultiValue ||
-                          leaf_type == Type::kExpiry ||
-                          leaf_type == Type::kHll || HasTexts(leaf_type);
+  const PayloadKind kind = PayloadKindOf(leaf_type);
+  const bool has_values =
+      kind == PayloadKind::kStamped || kind == PayloadKind::kValue ||
+      kind == PayloadKind::kExpiry || kind == PayloadKind::kTextOrTally;
   return has_values && std::ranges::any_of(change.store.entries(), IsValue);
 }
 

@@ -29,23 +29,19 @@ void AppendItem(std::string* out, const std::pair<Field, View>& item) {
 }  // namespace
 
 std::string ToString(const View& view) {
-  switch (view.type) {
-    case Type::kRegister:
-    case Type::kString:
+  switch (ViewKindOf(view.type)) {
+    case ViewKind::kValue:
       return view.values.empty() ? "absent" : QuoteJson(view.values.front());
-    case Type::kMultiValue:
+    case ViewKind::kSiblings:
       return Braced(view.values, QuoteJson);
-    case Type::kSet:
-    case Type::kRemoveSet:
-    case Type::kGrowSet:
+    case ViewKind::kElements:
       return Braced(view.values, Word);
-    case Type::kEnableFlag:
-    case Type::kDisableFlag:
+    case ViewKind::kFlag:
       return view.flag ? "true" : "false";
-    case Type::kCounter:
-    case Type::kHll:
+    case ViewKind::kCounter:
+    case ViewKind::kSketch:
       return absl::StrCat(view.number);
-    case Type::kMap:
+    case ViewKind::kFields:
       return absl::StrCat(
           "{",
           absl::StrJoin(view.fields, ", ",
@@ -56,15 +52,15 @@ std::string ToString(const View& view) {
                                           ToString(child));
                         }),
           "}");
-    case Type::kScore:
+    case ViewKind::kScore:
       return view.values.empty() ? "absent" : view.values.front();
-    case Type::kSortedSet:
+    case ViewKind::kMembers:
       return absl::StrCat("{", absl::StrJoin(view.fields, ", ", AppendMember),
                           "}");
-    case Type::kList:
+    case ViewKind::kItems:
       return absl::StrCat("[", absl::StrJoin(view.fields, ", ", AppendItem),
                           "]");
-    case Type::kExpiry:
+    case ViewKind::kNone:
       break;
   }
   return "unknown";

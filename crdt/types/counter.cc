@@ -83,10 +83,6 @@ size_t DotsToRemove(Type leaf_type, const ObservedLeaf& observed) {
       }));
 }
 
-size_t EntriesToReset(const ObservedLeaf& observed) {
-  return DotsToRemove(Type::kCounter, observed);
-}
-
 Removal RemovalOf(const DeltaBuilder& builder, Type leaf_type,
                   const ObservedLeaf& observed) {
   if (!HasTallies(leaf_type)) return {Leaf(), observed.dots};

@@ -40,8 +40,6 @@ absl::Status AddToCounter(DeltaBuilder& builder, const Path& path);
 // How many dots a removal of what was observed at a leaf of any type acts on:
 // all but the entries that are wholly reset.
 size_t DotsToRemove(Type leaf_type, const ObservedLeaf& observed);
-// The same of a counter.
-size_t EntriesToReset(const ObservedLeaf& observed);
 
 // What removes all that was observed at a leaf of any type: entries are taken
 // back, and retired where they may be; all else is superseded.

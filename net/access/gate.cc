@@ -27,24 +27,10 @@ bool NeedsNoRules(const IdentityName* who) {
 // What removes or hides a whole object needs more than what changes it.
 Right NeededFor(const crdt::Operation& operation) {
   if (!operation.fields.empty()) return Right::kWrite;
-  switch (operation.verb) {
-    case crdt::Verb::kClear:
-    case crdt::Verb::kReset:
-    case crdt::Verb::kDelete:
-    case crdt::Verb::kExpireIn:
-    case crdt::Verb::kExpireAt:
-    case crdt::Verb::kPersist:
-      return Right::kDelete;
-    case crdt::Verb::kAdd:
-    case crdt::Verb::kRemove:
-    case crdt::Verb::kWrite:
-    case crdt::Verb::kWriteBlind:
-    case crdt::Verb::kEnable:
-    case crdt::Verb::kDisable:
-    case crdt::Verb::kRemoveField:
-      return Right::kWrite;
-  }
-  return Right::kDelete;  // one of a later version: the larger of the two
+  const bool removes = crdt::SetsExpiry(operation.verb) ||
+                       crdt::TraitsOf(operation.verb).effect ==
+                           crdt::VerbTraits::Effect::kRemovesAll;
+  return removes ? Right::kDelete : Right::kWrite;
 }
 
 }  // namespace

@@ -18,11 +18,6 @@ bool CanBegin(const crdt::Operation& operation) {
   }
 }
 
-bool SaysWhenItExpires(crdt::Verb verb) {
-  return verb == crdt::Verb::kExpireIn || verb == crdt::Verb::kExpireAt ||
-         verb == crdt::Verb::kPersist;
-}
-
 bool ReplacesTime(const crdt::Operation& operation) {
   return operation.verb == crdt::Verb::kWrite &&
          operation.object.type == crdt::Type::kString;
@@ -42,7 +37,7 @@ std::vector<size_t> DefaultTtlCandidates(
     const crdt::Operation& one = operations[i];
     // A persist counts even if it finds no expiry to remove.
     if (one.verb == crdt::Verb::kPersist ||
-        (SaysWhenItExpires(one.verb) && !not_observed[i]) ||
+        (crdt::SetsExpiry(one.verb) && !not_observed[i]) ||
         (ReplacesTime(one) && one.amount != 0)) {
       said.insert(one.object);
     }

@@ -12,7 +12,6 @@ namespace dovetail::replica {
 
 // Whether it may leave something where nothing was.
 bool CanBegin(const crdt::Operation& operation);
-bool SaysWhenItExpires(crdt::Verb verb);
 // Such a write removes the time that was there, and may bring one.
 bool ReplacesTime(const crdt::Operation& operation);
 // A delete, clear or reset of the whole object, which removes its expiry too.

@@ -121,7 +121,6 @@ class ObjectRows final : public crdt::StateView {
   bool writes_check_bytes() const { return writes_check_bytes_; }
   // Whether leaves may become wide. Those that are stay readable without it.
   void AllowWideLeaves(bool allowed) { allows_wide_ = allowed; }
-  bool allows_wide_leaves() const { return allows_wide_; }
   // Whether the next Update makes this leaf wide, even if it changes nothing.
   bool ShouldBeWide(const crdt::Leaf& leaf) const {
     return leaf.size() > options_.narrow_entries_max && allows_wide_ &&

@@ -30,13 +30,35 @@ absl::Status NotEnabled(crdt::Type type) {
 
 absl::Status NoStringsYet() { return NotEnabled(crdt::Type::kString); }
 
-absl::Status CheckKnown(const ShardCore& core, crdt::Type of_object) {
-  const bool hll = of_object == crdt::Type::kHll;
-  if (of_object <= crdt::Type::kString ||
-      core.features.Has(hll ? Feature::kHll : Feature::kLists)) {
-    return absl::OkStatus();
+// Whether all nodes can store the type.
+bool IsEnabled(const ShardCore& core, crdt::Type type) {
+  using crdt::Type;
+  switch (type) {
+    case Type::kRegister:
+    case Type::kMultiValue:
+    case Type::kSet:
+    case Type::kRemoveSet:
+    case Type::kGrowSet:
+    case Type::kEnableFlag:
+    case Type::kDisableFlag:
+    case Type::kCounter:
+    case Type::kMap:
+    case Type::kExpiry:
+      break;
+    case Type::kString:
+      return HasStrings(core);
+    case Type::kSortedSet:
+    case Type::kList:
+    case Type::kScore:
+      return core.features.Has(Feature::kLists);
+    case Type::kHll:
+      return core.features.Has(Feature::kHll);
   }
-  return NotEnabled(of_object);
+  return true;
+}
+
+absl::Status CheckKnown(const ShardCore& core, crdt::Type of_object) {
+  return IsEnabled(core, of_object) ? absl::OkStatus() : NotEnabled(of_object);
 }
 
 // Nodes put a parcel where its label says, with nobody's rights.
@@ -89,8 +111,6 @@ absl::Status Check(const ShardCore& core, const ReadRequest& read) {
 
 absl::Status Check(const ShardCore& core, const ListRequest& list) {
   if (!list.after) return absl::OkStatus();
-  if (list.after->type == crdt::Type::kString && !HasStrings(core))
-    return NoStringsYet();
   return CheckKnown(core, list.after->type);
 }
 

@@ -19,26 +19,13 @@ bool OnlyRemoves(const crdt::DeltaLeaf& leaf) {
 }  // namespace
 
 bool IsRemoval(const crdt::Operation& operation) {
-  switch (operation.verb) {
-    case crdt::Verb::kAdd:
-    case crdt::Verb::kWrite:
-    case crdt::Verb::kWriteBlind:
-      return false;
-    case crdt::Verb::kEnable:
-      return operation.target_type() == crdt::Type::kDisableFlag;
-    case crdt::Verb::kDisable:
-      return operation.target_type() == crdt::Type::kEnableFlag;
-    case crdt::Verb::kExpireIn:
-    case crdt::Verb::kExpireAt:
-    case crdt::Verb::kRemove:
-    case crdt::Verb::kClear:
-    case crdt::Verb::kReset:
-    case crdt::Verb::kRemoveField:
-    case crdt::Verb::kDelete:
-    case crdt::Verb::kPersist:
-      break;
-  }
-  return true;
+  using Effect = crdt::VerbTraits::Effect;
+  if (operation.verb == crdt::Verb::kEnable)
+    return operation.target_type() == crdt::Type::kDisableFlag;
+  if (operation.verb == crdt::Verb::kDisable)
+    return operation.target_type() == crdt::Type::kEnableFlag;
+  const Effect effect = crdt::TraitsOf(operation.verb).effect;
+  return effect != Effect::kAdds && effect != Effect::kReplaces;
 }
 
 SpaceUse SpaceUseOf(absl::Span<const crdt::Operation> operations) {

@@ -1,5 +1,10 @@
 #include "src/cli/help.h"
 
+#include <optional>
+#include <utility>
+
+#include "crdt/type.h"
+
 namespace dovetail::cli {
 
 const char kFooter[] = R"(
@@ -90,7 +95,9 @@ The replication factor (N) is set by the ring and is the same for all buckets;
   dovetail bucket create orders --w all --durability fsync
   dovetail bucket update orders --w default --timeout 1s)";
 
-std::vector<TypeRow> TypeRows() {
+namespace {
+
+std::optional<TypeRow> HelpOf(crdt::Type type) {
   const VerbRow add{"add", "ELEMENT", "add elements"};
   const VerbRow remove{"remove", "ELEMENT", "remove observed elements"};
   const VerbRow read{"read", "",
@@ -101,64 +108,102 @@ std::vector<TypeRow> TypeRows() {
   const VerbRow enable{"enable", "", "set the flag to true"};
   const VerbRow disable{"disable", "", "set the flag to false"};
   const VerbRow read_value{"read", "", "read the value"};
-  return {
-      {"set",
-       "OR-set (observed-remove): a concurrent add wins over a remove",
-       {add, remove, read, contains, clear}},
-      {"rwset",
-       "remove-wins set: a concurrent remove wins over an add",
-       {add, remove, read, contains, clear}},
-      {"gset",
-       "G-set (grow-only): elements cannot be removed",
-       {add, read, contains}},
-      {"counter",
-       "resettable PN-counter: supports increments and decrements",
-       {{"add", "AMOUNT", "increment by AMOUNT; a negative amount decrements"},
-        {"reset", "",
-         "reset the counter: undo all observed increments and decrements"},
-        read_value}},
-      {"register",
-       "LWW register: the last write wins",
-       {{"write", "VALUE", "write a value"}, read_value, clear}},
-      {"string",
-       "Redis-style string; integer values can be incremented",
-       {{"write", "VALUE", "write a value and clear any TTL"},
-        {"add", "AMOUNT", "increment by AMOUNT; a negative amount decrements"},
-        read_value,
-        clear}},
-      {"zset",
-       "Redis-style sorted set: members with scores",
-       {{"add", "MEMBER_SCORE", "add a member, or set its score"},
-        {"increment", "MEMBER_AMOUNT", "increment the score of a member"},
-        {"remove", "MEMBER", "remove an observed member"},
-        {"read", "",
-         "read members in name order, or a page with --after and --limit"},
-        clear}},
-      {"list",
-       "Redis-style list: an ordered sequence of values",
-       {{"push-back", "VALUE", "append a value"},
-        {"push-front", "VALUE", "prepend a value"},
-        {"write", "POSITION_VALUE", "replace the value at a position"},
-        {"remove", "POSITION", "remove the value at a position"},
-        {"read", "", "read the values; --json shows their positions"},
-        clear}},
-      {"hll",
-       "HyperLogLog: approximate count of distinct elements",
-       {add, {"read", "", "read the estimated number of distinct elements"}}},
-      {"mv",
-       "multi-value register: keeps all concurrent writes",
-       {{"write", "VALUE", "write a value, replacing all observed values"},
-        {"write-blind", "VALUE",
-         "write a value, keeping existing values as siblings"},
-        read_value,
-        clear}},
-      {"ewflag",
-       "enable-wins flag: a boolean, initially false",
-       {enable, disable, read_value}},
-      {"dwflag",
-       "disable-wins flag: a boolean, initially true",
-       {enable, disable, read_value}},
-  };
+  const char* const name = crdt::TraitsOf(type).name;
+  switch (type) {
+    case crdt::Type::kSet:
+      return TypeRow{
+          name,
+          "OR-set (observed-remove): a concurrent add wins over a remove",
+          {add, remove, read, contains, clear}};
+    case crdt::Type::kRemoveSet:
+      return TypeRow{name,
+                     "remove-wins set: a concurrent remove wins over an add",
+                     {add, remove, read, contains, clear}};
+    case crdt::Type::kGrowSet:
+      return TypeRow{name,
+                     "G-set (grow-only): elements cannot be removed",
+                     {add, read, contains}};
+    case crdt::Type::kCounter:
+      return TypeRow{
+          name,
+          "resettable PN-counter: supports increments and decrements",
+          {{"add", "AMOUNT",
+            "increment by AMOUNT; a negative amount decrements"},
+           {"reset", "",
+            "reset the counter: undo all observed increments and decrements"},
+           read_value}};
+    case crdt::Type::kRegister:
+      return TypeRow{name,
+                     "LWW register: the last write wins",
+                     {{"write", "VALUE", "write a value"}, read_value, clear}};
+    case crdt::Type::kString:
+      return TypeRow{name,
+                     "Redis-style string; integer values can be incremented",
+                     {{"write", "VALUE", "write a value and clear any TTL"},
+                      {"add", "AMOUNT",
+                       "increment by AMOUNT; a negative amount decrements"},
+                      read_value,
+                      clear}};
+    case crdt::Type::kSortedSet:
+      return TypeRow{
+          name,
+          "Redis-style sorted set: members with scores",
+          {{"add", "MEMBER_SCORE", "add a member, or set its score"},
+           {"increment", "MEMBER_AMOUNT", "increment the score of a member"},
+           {"remove", "MEMBER", "remove an observed member"},
+           {"read", "",
+            "read members in name order, or a page with --after and --limit"},
+           clear}};
+    case crdt::Type::kList:
+      return TypeRow{
+          name,
+          "Redis-style list: an ordered sequence of values",
+          {{"push-back", "VALUE", "append a value"},
+           {"push-front", "VALUE", "prepend a value"},
+           {"write", "POSITION_VALUE", "replace the value at a position"},
+           {"remove", "POSITION", "remove the value at a position"},
+           {"read", "", "read the values; --json shows their positions"},
+           clear}};
+    case crdt::Type::kHll:
+      return TypeRow{
+          name,
+          "HyperLogLog: approximate count of distinct elements",
+          {add,
+           {"read", "", "read the estimated number of distinct elements"}}};
+    case crdt::Type::kMultiValue:
+      return TypeRow{
+          name,
+          "multi-value register: keeps all concurrent writes",
+          {{"write", "VALUE", "write a value, replacing all observed values"},
+           {"write-blind", "VALUE",
+            "write a value, keeping existing values as siblings"},
+           read_value,
+           clear}};
+    case crdt::Type::kEnableFlag:
+      return TypeRow{name,
+                     "enable-wins flag: a boolean, initially false",
+                     {enable, disable, read_value}};
+    case crdt::Type::kDisableFlag:
+      return TypeRow{name,
+                     "disable-wins flag: a boolean, initially true",
+                     {enable, disable, read_value}};
+    case crdt::Type::kMap:  // its command takes paths
+    case crdt::Type::kScore:
+    case crdt::Type::kExpiry:
+      break;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::vector<TypeRow> TypeRows() {
+  std::vector<TypeRow> rows;
+  for (const crdt::Type type : crdt::kAllTypes) {
+    if (std::optional<TypeRow> row = HelpOf(type))
+      rows.push_back(*std::move(row));
+  }
+  return rows;
 }
 
 }  // namespace dovetail::cli

@@ -46,10 +46,10 @@ Json RowOf(const Field& name) {
 // Numbers are text, because JavaScript would round them.
 Json ValuesOf(const View& view, size_t bytes_max) {
   Json values = Json::array();
-  if (view.type == Type::kCounter || view.type == Type::kHll) {
+  const crdt::ViewKind kind = crdt::ViewKindOf(view.type);
+  if (kind == crdt::ViewKind::kCounter || kind == crdt::ViewKind::kSketch) {
     values.push_back(TextOf(absl::StrCat(view.number)));
-  } else if (view.type == Type::kEnableFlag ||
-             view.type == Type::kDisableFlag) {
+  } else if (kind == crdt::ViewKind::kFlag) {
     values.push_back(TextOf(view.flag ? "true" : "false"));
   } else {
     for (const std::string& value : view.values)

@@ -88,7 +88,7 @@ absl::Status TakeTooLate(replica::KnownCluster& cluster) {
 // Whether it acts only on what the edge holds.
 bool ActsOnHeld(const Mutation& one) {
   return !one.observed &&
-         (!replica::CanBegin(one) || replica::SaysWhenItExpires(one.verb) ||
+         (!replica::CanBegin(one) || crdt::SetsExpiry(one.verb) ||
           one.verb == (one.target_type() == Type::kEnableFlag
                            ? crdt::Verb::kDisable
                            : crdt::Verb::kEnable));

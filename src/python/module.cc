@@ -6,9 +6,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <new>
+#include <string>
 #include <tuple>
 #include <type_traits>
 
+#include "crdt/type.h"
 #include "dovetail.h"
 #include "src/python/arguments.h"
 #include "src/python/results.h"
@@ -169,7 +171,17 @@ PyModuleDef definition = {PyModuleDef_HEAD_INIT,
 }  // namespace
 
 PyMODINIT_FUNC PyInit__native() {
-  return CreateResultTypes() ? PyModule_Create(&definition) : nullptr;
+  PyObject* const module =
+      CreateResultTypes() ? PyModule_Create(&definition) : nullptr;
+  std::string names;
+  for (uint8_t byte = 1; crdt::Type{byte} <= std::end(crdt::kAllTypes)[-1];
+       ++byte)
+    names.append(crdt::TraitsOf(crdt::Type{byte}).name).append(" ");
+  if (module == nullptr ||
+      PyModule_AddStringConstant(module, "TYPE_NAMES", names.c_str()) == 0)
+    return module;
+  Py_DECREF(module);
+  return nullptr;
 }
 
 }  // namespace dovetail::python

@@ -76,30 +76,26 @@ void ObjectLines::Add(const std::vector<Field>& place,
 
 void ObjectLines::AddView(const Place& place, const View& view) {
   if (!view.present) return;
-  switch (view.type) {
-    case Type::kRegister:
-    case Type::kString:
-    case Type::kMultiValue:
+  switch (crdt::ViewKindOf(view.type)) {
+    case crdt::ViewKind::kValue:
+    case crdt::ViewKind::kSiblings:
       return AddValues(place, view.values);
-    case Type::kSet:
-    case Type::kRemoveSet:
-    case Type::kGrowSet:
+    case crdt::ViewKind::kElements:
       return AddElements(place, view.values);
-    case Type::kEnableFlag:
-    case Type::kDisableFlag:
+    case crdt::ViewKind::kFlag:
       // One that is there has left the state that absent ones are in.
       return Append(
           {absl::StrCat(Head(place, view.flag ? "enable" : "disable"), "}"), 1,
            0, 0});
-    case Type::kCounter:
+    case crdt::ViewKind::kCounter:
       return AddCounter(place, view.number);
-    case Type::kMap:
+    case crdt::ViewKind::kFields:
       for (const auto& [field, child] : view.fields) {
         AddView({field.type, Join(place.path, field)}, child);
       }
       return;
-    case Type::kSortedSet:
-    case Type::kList:
+    case crdt::ViewKind::kMembers:
+    case crdt::ViewKind::kItems:
       for (const auto& [field, child] : view.fields) {
         Append({absl::StrCat(
                     Head(place, view.type == Type::kList ? "write" : "add"),
@@ -108,12 +104,12 @@ void ObjectLines::AddView(const Place& place, const View& view) {
                 1, 0, 0});
       }
       return;
-    case Type::kHll:
+    case crdt::ViewKind::kSketch:
       return Append({absl::StrCat(Head(place, "merge"),
                                   ",\"value\":", Bytes(view.values.at(0)), "}"),
                      1, 0, 0});
-    case Type::kScore:
-    case Type::kExpiry:
+    case crdt::ViewKind::kScore:
+    case crdt::ViewKind::kNone:
       return;  // of no object
   }
 }

@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
 #include "crdt/session.h"
+#include "net/io/steady_now.h"
 #include "net/tls/session_owner.h"
 #include "replica/cluster/cluster_config.h"
 #include "replica/hash.h"
@@ -25,6 +25,8 @@ namespace {
 constexpr char kMarkerBucket[] = "dovetail:undelete";
 constexpr size_t kQueuedWritesMax = 128;
 constexpr size_t kQueuedBytesMax = 2 << 20;
+// A part that arrived after its object had expired would stay forever.
+constexpr uint64_t kExpiryMarginMs = 5'000;
 constexpr crdt::Timestamp kEarliestStamp{1, 0};
 
 ObjectId MarkerOf(const ObjectId& object) {
@@ -42,11 +44,10 @@ replica::WriteRequest DeleteRequest(
   return {{std::move(removal)}};
 }
 
-replica::ReadRequest FirstPageRequest(const ObjectId& object,
-                                      bool want_token = true) {
+replica::ReadRequest FirstPageRequest(const ObjectId& object) {
   replica::ReadRequest read;
   read.spec.object = object;
-  read.spec.want_token = want_token;
+  read.spec.want_token = true;
   return read;
 }
 
@@ -90,7 +91,8 @@ absl::Status Undeleter::Start(uint64_t backup_ms, const std::string& bucket,
 }
 
 absl::Status Undeleter::Add(const ObjectId& object, const std::string& line) {
-  if (object != object_) {
+  const bool is_first = object != object_;
+  if (is_first) {
     DOVETAIL_RETURN_IF_ERROR(EndObject());
     DOVETAIL_RETURN_IF_ERROR(BeginObject(object, line));
   } else if (!skips_ && large_ == nullptr) {
@@ -101,6 +103,14 @@ absl::Status Undeleter::Add(const ObjectId& object, const std::string& line) {
               << std::endl;
   if (skips_) return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(Write write, ParseExportedWrite(line));
+  // Each line repeats the expiry time, which these writes would not replace.
+  if (const auto& last = write.operations.back();
+      !is_first && last.verb == crdt::Verb::kExpireAt) {
+    skips_ =
+        static_cast<uint64_t>(last.amount) < net::WallMs() + kExpiryMarginMs;
+    if (skips_) return absl::OkStatus();
+    write.operations.pop_back();
+  }
   if (large_ != nullptr) return WritePart(std::move(write));
   queued_.push_back(std::move(write));
   queued_bytes_ += line.size();
@@ -209,24 +219,19 @@ absl::Status Undeleter::Flush() {
 
 // An absent object can still have an expiry time, or the removals of an rwset.
 // Those would hide the restored value, so they are deleted, exactly as they
-// were read. If they are too many for a token, the elements are also added by
-// ordinary writes, which supersede the removals.
+// were read. A token may not hold them all, so the elements are also added by
+// ordinary writes, which supersede the rest.
 absl::StatusOr<std::vector<Undeleter::Write>> Undeleter::KeepAbsent(
     std::vector<Write> writes) {
   std::vector<Operation> reads, deletes;
   reads.reserve(writes.size());
   for (const Write& write : writes)
     reads.emplace_back(FirstPageRequest(write.operations.front().object));
-  std::vector<Result> found = Execute(reads);
+  uncleaned_.clear();
+  const std::vector<Result> found = Execute(reads);
   std::vector<Write> absent;
   for (size_t i = 0; i < writes.size(); ++i) {
     const ObjectId& object = writes[i].operations.front().object;
-    const bool no_token =
-        absl::IsResourceExhausted(found[i].status()) ||
-        absl::StrContains(found[i].status().message(), "token_bytes_max");
-    if (no_token)
-      found[i] =
-          Execute({FirstPageRequest(object, /*want_token=*/false)}).front();
     if (!found[i].ok())
       return absl::Status(found[i].status().code(),
                           absl::StrCat("cannot read ", crdt::ToString(object),
@@ -235,13 +240,9 @@ absl::StatusOr<std::vector<Undeleter::Write>> Undeleter::KeepAbsent(
         std::get<replica::ReadReply>(*found[i]).result;
     ++(page.view.present ? present_ : restored_);
     if (page.view.present) continue;
-    if (page.token && !page.token->leaves.empty())
+    if (page.token && !page.token->leaves.empty()) {
       deletes.emplace_back(DeleteRequest(object, page.token));
-    if (no_token) uncleaned_.insert(object);
-    if (no_token && page.expires_ms != 0) {
-      Write persist = DeleteRequest(object);
-      persist.operations.front().verb = crdt::Verb::kPersist;
-      deletes.emplace_back(std::move(persist));
+      uncleaned_.insert(object);
     }
     absent.push_back(std::move(writes[i]));
   }

@@ -34,28 +34,24 @@ std::string FieldOut(const Field& field) {
 }
 
 Json ViewOut(const View& view) {
-  switch (view.type) {
-    case Type::kRegister:
-    case Type::kString:
-    case Type::kScore:
+  switch (crdt::ViewKindOf(view.type)) {
+    case crdt::ViewKind::kValue:
+    case crdt::ViewKind::kScore:
       return view.values.empty() ? Json(nullptr) : BytesOut(view.values[0]);
-    case Type::kMultiValue:
-    case Type::kSet:
-    case Type::kRemoveSet:
-    case Type::kGrowSet: {
+    case crdt::ViewKind::kSiblings:
+    case crdt::ViewKind::kElements: {
       Json out = Json::array();
       for (const std::string& value : view.values) {
         out.push_back(BytesOut(value));
       }
       return out;
     }
-    case Type::kEnableFlag:
-    case Type::kDisableFlag:
+    case crdt::ViewKind::kFlag:
       return view.flag;
-    case Type::kCounter:
-    case Type::kHll:
+    case crdt::ViewKind::kCounter:
+    case crdt::ViewKind::kSketch:
       return view.number;
-    case Type::kMap: {
+    case crdt::ViewKind::kFields: {
       Json out = Json::object();
       // Names are distinct. Looking each up among those before it takes minutes
       // for a map of a million fields.
@@ -65,15 +61,15 @@ Json ViewOut(const View& view) {
       }
       return out;
     }
-    case Type::kSortedSet:
-    case Type::kList: {
+    case crdt::ViewKind::kMembers:
+    case crdt::ViewKind::kItems: {
       Json out = Json::array();
       for (const auto& [field, child] : view.fields) {
         out.push_back(Json::array({BytesOut(field.name), ViewOut(child)}));
       }
       return out;
     }
-    case Type::kExpiry:
+    case crdt::ViewKind::kNone:
       break;  // of no object
   }
   return nullptr;

@@ -15,15 +15,16 @@ namespace {
 
 using crdt::Verb;
 
-constexpr Verb kAllVerbs[] = {
-    Verb::kAdd,         Verb::kRemove, Verb::kClear,    Verb::kWrite,
-    Verb::kWriteBlind,  Verb::kEnable, Verb::kDisable,  Verb::kReset,
-    Verb::kRemoveField, Verb::kDelete, Verb::kExpireIn, Verb::kExpireAt,
-    Verb::kPersist};
+std::string VerbNames() {
+  std::string names;
+  for (uint8_t i = 0; i < crdt::kVerbCount; ++i)
+    absl::StrAppend(&names, crdt::VerbName(Verb{i}), ", ");
+  return names;
+}
 
 std::optional<Verb> VerbFromName(absl::string_view name) {
-  for (Verb verb : kAllVerbs) {
-    if (crdt::VerbName(verb) == name) return verb;
+  for (uint8_t i = 0; i < crdt::kVerbCount; ++i) {
+    if (crdt::VerbName(Verb{i}) == name) return Verb{i};
   }
   return std::nullopt;
 }
@@ -133,10 +134,8 @@ absl::StatusOr<Operation> MakeOperation(const Target& target,
                        ", which cannot be a field of a map"));
     }
     return absl::InvalidArgumentError(absl::StrCat(
-        "no such verb: ", crdt::QuoteJson(verb_name),
-        "; verbs are read, add, remove, clear, write, write-blind, enable, "
-        "disable, reset, remove-field, delete, expire, expire-at, persist, "
-        "increment, push-back, push-front, merge"));
+        "no such verb: ", crdt::QuoteJson(verb_name), "; verbs are read, ",
+        VerbNames(), "increment, push-back, push-front, merge"));
   }
   DOVETAIL_RETURN_IF_ERROR(CheckGiven(*verb, target.type(), arguments));
   Mutation mutation;

@@ -10,11 +10,9 @@
 
 namespace dovetail::c_interface {
 
-static_assert(DOVETAIL_PERSIST - DOVETAIL_ADD ==
-              static_cast<int>(crdt::Verb::kPersist));
-static_assert(DOVETAIL_MAP == static_cast<int>(Type::kMap));
-static_assert(DOVETAIL_SCORE == static_cast<int>(Type::kScore));
-static_assert(DOVETAIL_HLL == static_cast<int>(Type::kHll));
+// The last of each: a new type or verb needs a constant.
+static_assert(DOVETAIL_PERSIST - DOVETAIL_ADD + 1 == crdt::kVerbCount);
+static_assert(DOVETAIL_HLL == static_cast<int>(std::end(crdt::kAllTypes)[-1]));
 
 dovetail_value LentView::Lend(const View& view) {
   std::vector<dovetail_bytes> values;
@@ -71,7 +69,8 @@ absl::Status Copy(dovetail_bytes bytes, std::string& to) {
 }
 
 absl::Status Copy(int type, Type& to) {
-  if (type < DOVETAIL_REGISTER || type > DOVETAIL_HLL) {
+  if (type < DOVETAIL_REGISTER || type > UINT8_MAX ||
+      !crdt::TypeFromByte(static_cast<uint8_t>(type))) {
     return absl::InvalidArgumentError(
         absl::StrCat(type, " is not a valid type"));
   }

@@ -2,6 +2,8 @@
 
 from typing import Any, Callable
 
+TYPE_NAMES: str  # separated by spaces, from type 1 on
+
 class Call: ...
 class Queue: ...
 

@@ -6,6 +6,7 @@ import math
 from datetime import timedelta
 from typing import Literal, Mapping, NamedTuple, Union
 
+from . import _native
 from .errors import InvalidArgument
 
 Data = Union[str, bytes, bytearray, memoryview]
@@ -15,9 +16,7 @@ Level = Union[int, Literal["one", "quorum", "all", "local_one", "local_quorum",
 Quorums = Literal["sloppy", "strict"]
 Durability = Literal["wal", "fsync"]
 
-TYPE_NAMES = dict(enumerate(
-    "register mv set rwset gset ewflag dwflag counter map string zset list "
-    "score hll".split(), start=1))
+TYPE_NAMES = dict(enumerate(_native.TYPE_NAMES.split(), start=1))
 TYPES = {name: number for number, name in TYPE_NAMES.items()}
 _LEVELS = {"one": 1, "quorum": -1, "all": -2, "local_one": -3,
            "local_quorum": -4, "each_quorum": -5}
