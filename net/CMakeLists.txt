@@ -124,7 +124,6 @@ add_library(dovetail_net STATIC
   admin/bucket_admin.cc
   admin/bucket_meter.cc
   admin/cluster_view.cc
-  admin/data_watch.cc
   admin/edge_info.cc
   admin/leave_homes.cc
   admin/maintenance_runner.cc

@@ -11,7 +11,6 @@
 #include "net/admin/backup_runner.h"
 #include "net/admin/bucket_admin.h"
 #include "net/admin/cluster_view.h"
-#include "net/admin/data_watch.h"
 #include "net/admin/edge_info.h"
 #include "net/admin/maintenance_runner.h"
 #include "net/admin/redis_admin.h"
@@ -104,12 +103,10 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
   std::shared_ptr<BucketMeter> buckets_;
   std::shared_ptr<MaintenanceRunner> maintenance_;
   std::shared_ptr<NodeMonitor> monitor_;
-  std::shared_ptr<DataWatch> data_;
   std::shared_ptr<RingAdmin> ring_admin_;
   replica::DiskId disk_ = 0;
   EdgeInfoCache edge_info_{config_.cluster};
-  replica::RingStamp placed_;  // the ring that the shards know,
-  bool placed_moves_ = false;  // and whether they know the one before
+  replica::RingStamp placed_;  // the ring that the shards know
   RingWaits ring_waits_{loop_};
   std::unique_ptr<BackupRunner> backups_;
 };
@@ -124,8 +121,6 @@ absl::Status Node::Impl::Start(replica::Storage& storage) {
   DOVETAIL_RETURN_IF_ERROR(StartCluster());
   DOVETAIL_RETURN_IF_ERROR(StartMetrics());
   ring_admin_ = std::make_shared<RingAdmin>(loop_, *cluster_);
-  data_ = std::make_shared<DataWatch>(loop_, *host_, *cluster_);
-  data_->Start(config_.hand_over ? hooks_.handed_over : nullptr);
   StartLoad();
   monitor_ = std::make_shared<NodeMonitor>(
       NodeMonitor::Parts{loop_, config_, hooks_, *host_, *rpc_, *commands_,
@@ -143,7 +138,6 @@ absl::Status Node::Impl::StartHost(replica::Storage& storage) {
   DOVETAIL_ASSIGN_OR_RETURN(const replica::Placement placement,
                             replica::PlacementOf(committed));
   placed_ = committed.stamp();
-  placed_moves_ = placement.moves();
   const Host::Config config{.options = config_.host,
                             .shard = config_.shard,
                             .placement = placement,
@@ -259,42 +253,26 @@ absl::Status Node::Impl::StartCluster() {
 
 ClusterDriver::Events Node::Impl::ClusterEvents() {
   ClusterDriver::Events events;
-  events.on_ring = [this](const replica::ClusterEvent::NewRing& event) {
-    const bool moves = event.before != nullptr;
-    // What the shards began with.
-    const replica::RingStamp& stamp = event.lineage.ring;
-    if (stamp == placed_ && moves == placed_moves_) return;
-    placed_ = stamp;
-    placed_moves_ = moves;
-    host_->SetPlacement(
-        replica::PlacementOf(*event.ring, event.lineage, event.before.get(),
-                             event.gone, event.voted),
-        stamp);
-    ring_waits_.OnRing(stamp);
+  events.post = [this](const replica::ShardControl::Any& input) {
+    using replica::ShardControl;
+    if (const auto* it = std::get_if<ShardControl::NewBuckets>(&input)) {
+      edge_info_.SetBuckets(*it->buckets);
+      return buckets_->SetBuckets(it->buckets);  // which marks those over quota
+    }
+    host_->Post(input);
+    if (const auto* it = std::get_if<ShardControl::NewPlacement>(&input))
+      ring_waits_.OnRing(placed_ = it->ring);
   };
-  events.on_buckets = [this](auto buckets) {
-    edge_info_.SetBuckets(*buckets);
-    buckets_->SetBuckets(std::move(buckets));
+  events.collect_stats = [this](auto done) {
+    Gather<replica::ShardStats>(&replica::Shard::stats, std::move(done));
   };
   events.on_rights = [this](const std::vector<replica::RightsRule>& rules) {
     rights_.OnRules(rules);
     edge_info_.OnPermissionsChanged();
   };
-  events.on_pause = [this](bool paused) {
-    for (uint32_t i = 0; i < host_->shards(); ++i) {
-      host_->Query(
-          i, [paused](replica::Shard& shard) { shard.PauseTransfers(paused); });
-    }
-  };
-  events.on_features = [this](auto enabled) { host_->SetFeatures(enabled); };
   events.on_messages = [this](NodeId from, auto messages) {
     host_->Deliver(from, std::move(messages));
   };
-  events.on_up = [this](NodeId peer) {
-    const PeerLinks& links = cluster_->links();
-    host_->PeerUp(peer, links.incarnation(peer), links.knows(peer));
-  };
-  events.on_down = [this](NodeId peer) { host_->PeerDown(peer); };
   events.log = hooks_.log;
   events.on_duplicate = [this](absl::string_view why) {
     // A peer that has just restarted may have met the copy first.
@@ -304,11 +282,8 @@ ClusterDriver::Events Node::Impl::ClusterEvents() {
   events.save = hooks_.save ? hooks_.save : [](const auto&, const auto&) {
     return absl::OkStatus();
   };
-  events.on_adopt = [this](const replica::ClusterEvent::Adopt& adopt) {
-    data_->Look([this, adopt](bool empty) {
-      if (empty && hooks_.adopt) hooks_.adopt(adopt);
-    });
-  };
+  events.on_adopt = hooks_.adopt;
+  if (config_.hand_over) events.handed_over = hooks_.handed_over;
   return events;
 }
 
@@ -435,7 +410,7 @@ void Node::Impl::Admin(
   }
   // What the others said of their data may be a moment old; what this node
   // says, not.
-  data_->Look([this, admin = std::move(admin), done](bool /*empty*/) {
+  cluster_->RefreshHoldings([this, admin = std::move(admin), done] {
     ring_admin_->Run(admin, done);
   });
 }
@@ -523,7 +498,6 @@ absl::Status Node::Impl::Stop() {
   monitor_.reset();
   maintenance_.reset();
   load_.reset();
-  data_.reset();
   ring_admin_.reset();
   metrics_.reset();
   rpc_.reset();

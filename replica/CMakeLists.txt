@@ -54,6 +54,7 @@ add_library(dovetail_replica STATIC
   cluster/cluster_holdings.cc
   cluster/cluster_snapshot.cc
   cluster/cluster_stage.cc
+  cluster/control_plane.cc
   cluster/enabled_features.cc
   cluster/gossip_codec.cc
   cluster/member_table.cc
@@ -168,7 +169,6 @@ add_library(dovetail_replica STATIC
   requests/unfolded_events.cc
   requests/write_coordinator.cc
   shard/abridger.cc
-  shard/bent_output.cc
   shard/dry_run.cc
   shard/prefetch_planner.cc
   shard/shard.cc

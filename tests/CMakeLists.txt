@@ -37,12 +37,25 @@ else()
   target_compile_options(dovetail_test_flags INTERFACE -Og -g0)
 endif()
 
+# link_optimized_first(NAME LIBRARIES...): of an inline function, the linker keeps
+# the first copy. That of a test is not optimized, and would slow the product down.
+function(link_optimized_first name)
+  if(NOT "${ARGN}" MATCHES "dovetail_(simulator|test_cluster|sim_support|swim_world)")
+    return()
+  endif()
+  set(archives dovetail_replica dovetail_replica_common dovetail_crdt)
+  list(TRANSFORM archives REPLACE ".+" "$<TARGET_FILE:\\0>")
+  target_link_options(${name} PRIVATE
+    LINKER:--whole-archive ${archives} LINKER:--no-whole-archive)
+endfunction()
+
 # dovetail_test(NAME SOURCES... LIBRARIES...)
 function(dovetail_test name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LIBRARIES" ${ARGN})
   add_test_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE ${ARG_LIBRARIES} dovetail_test_flags
                                         dovetail_doctest)
+  link_optimized_first(${name} ${ARG_LIBRARIES})
   if(DOVETAIL_SANITIZE MATCHES address OR
      (DOVETAIL_SANITIZE AND name MATCHES "^(net|client|edge|security)_tests$"))
     add_dependencies(sanitized ${name})
@@ -214,8 +227,9 @@ add_executable(planted_tests replica/planted_main.cc sim/marks.cc
   $<TARGET_OBJECTS:replica_tests> $<TARGET_OBJECTS:membership_tests>
   $<TARGET_OBJECTS:mirror_tests> $<TARGET_OBJECTS:autopilot_tests>)
 target_link_libraries(planted_tests PRIVATE dovetail_replica_edge
-  dovetail_autopilot_world
+  dovetail_simulator
   dovetail_test_cluster dovetail_swim_world dovetail_test_flags dovetail_doctest)
+link_optimized_first(planted_tests dovetail_simulator)
 # One a line, with the case that catches it.
 file(STRINGS replica/planted.txt planted REGEX "^[^#]")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS

@@ -150,7 +150,7 @@ void BucketMeter::TellShards() {
   auto marked = std::make_shared<replica::BucketDefaults>(*buckets_);
   for (const std::string& bucket : over_quota_)
     marked->at(bucket).over_quota = true;
-  host_.SetBuckets(std::move(marked));
+  host_.Post(replica::ShardControl::NewBuckets{std::move(marked)});
 }
 
 }  // namespace dovetail::net

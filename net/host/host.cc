@@ -169,31 +169,10 @@ void Host::Deliver(NodeId from, std::vector<Message> messages) {
   }
 }
 
-void Host::PeerUp(NodeId peer, crdt::ActorId incarnation,
-                  replica::FeatureSet knows) {
-  for (const auto& lane : lanes_) {
-    lane->Push(PeerChange{peer, true, incarnation, knows});
-  }
-}
-void Host::PeerDown(NodeId peer) {
-  for (const auto& lane : lanes_) lane->Push(PeerChange{peer});
-}
-
-void Host::SetPlacement(replica::Placement placement,
-                        const replica::RingStamp& ring) {
-  DOVETAIL_CHECK(placement.partitions() == config_.placement.partitions());
-  const auto shared =
-      std::make_shared<const replica::Placement>(std::move(placement));
-  for (const auto& lane : lanes_) lane->Push(NewPlacement{shared, ring});
-}
-
-void Host::SetBuckets(std::shared_ptr<const replica::BucketDefaults> buckets) {
-  for (const auto& lane : lanes_) lane->Push(NewBuckets{buckets});
-}
-
-void Host::SetFeatures(replica::FeatureSet enabled) {
-  for (const auto& lane : lanes_) lane->Push(NewFeatures{enabled});
-  features_ = enabled;
+void Host::Post(const replica::ShardControl::Any& input) {
+  for (const auto& lane : lanes_) lane->Push(AsInput(input));
+  if (const auto* features = std::get_if<NewFeatures>(&input))
+    features_ = features->enabled;
 }
 
 void Host::Query(uint32_t shard, std::function<void(Shard&)> query) {

@@ -52,6 +52,7 @@
 #include "replica/protocol/message.h"
 #include "replica/request.h"
 #include "replica/ring_stamp.h"
+#include "replica/shard/control_input.h"
 #include "replica/shard/shard.h"
 #include "replica/store/storage.h"
 
@@ -169,17 +170,8 @@ class Host {
   // refused.
   absl::Status Follow(replica::FollowRequest request);
   void Deliver(replica::NodeId from, std::vector<replica::Message> messages);
-  // Never dropped.
-  void PeerUp(replica::NodeId peer, crdt::ActorId incarnation,
-              replica::FeatureSet knows = {});
-  void PeerDown(replica::NodeId peer);
-  // The ring has changed. Never dropped. Requires: as many partitions.
-  void SetPlacement(replica::Placement placement,
-                    const replica::RingStamp& ring);
-  // The properties of buckets have changed. Never dropped.
-  void SetBuckets(std::shared_ptr<const replica::BucketDefaults> buckets);
-  // The enabled features have changed. Never dropped.
-  void SetFeatures(replica::FeatureSet enabled);
+  // To every shard. Never dropped.
+  void Post(const replica::ShardControl::Any& input);
   bool redis() const { return features().Has(replica::Feature::kRedis); }
   replica::FeatureSet features() const { return features_; }
   // Runs `query` on the shard's thread between two turns, after all that peers

@@ -141,8 +141,6 @@ class Host::Lane {
   }
 
  private:
-  using Kind = LaneQueue<Boxed>::Kind;
-
   // Waits for inputs, the next deadline or the stop, and takes the inputs of a
   // turn. False: stopping, and nothing is queued any more.
   bool Take() {
@@ -167,14 +165,8 @@ class Host::Lane {
   }
   // These three with the lock.
   bool TryPushMessage(Boxed& queued) {
-    const auto& [input, bytes, at, source] = *queued;  // it stays in its box
-    const auto kind = IsSync(input)     ? Kind::kSync
-                      : IsAnswer(input) ? Kind::kAnswers
-                                        : Kind::kRequests;
-    const bool taken =
-        IsOfClient(input)
-            ? queue_.TryPushOf(source, queued, bytes, CostOf(input))
-            : queue_.TryPush(kind, queued, bytes, CostOf(input));
+    const Input& input = queued->input;  // it stays in its box
+    const bool taken = TryQueueMessage(queue_, queued);
     if (taken) deltas_.OnQueued(input);
     return taken;
   }

@@ -195,6 +195,21 @@ uint64_t CostOf(const Input& input) {
   return 1;
 }
 
+Input AsInput(const replica::ShardControl::Any& control) {
+  return std::visit([](const auto& it) { return Input(it); }, control);
+}
+
+bool TryQueueMessage(LaneQueue<Boxed>& queue, Boxed& queued) {
+  using Kind = LaneQueue<Boxed>::Kind;
+  const auto& [input, bytes, at, source] = *queued;  // it stays in its box
+  if (IsOfClient(input))
+    return queue.TryPushOf(source, queued, bytes, CostOf(input));
+  const auto kind = IsSync(input)     ? Kind::kSync
+                    : IsAnswer(input) ? Kind::kAnswers
+                                      : Kind::kRequests;
+  return queue.TryPush(kind, queued, bytes, CostOf(input));
+}
+
 void TellShard(Input&& input, replica::Shard& shard, replica::Now now) {
   if (const auto* change = std::get_if<PeerChange>(&input)) {
     if (change->up) {
@@ -206,6 +221,9 @@ void TellShard(Input&& input, replica::Shard& shard, replica::Now now) {
     shard.HandleBuckets(std::move(buckets->buckets));
   } else if (const auto* features = std::get_if<NewFeatures>(&input)) {
     shard.HandleFeatures(features->enabled);
+  } else if (const auto* pause =
+                 std::get_if<replica::ShardControl::PauseTransfers>(&input)) {
+    shard.PauseTransfers(pause->paused);
   } else if (const auto* read = std::get_if<ReadDone>(&input)) {
     shard.HandleReadDone(read->completion, now);
   } else {

@@ -1,5 +1,5 @@
 // What a shard's thread is handed: requests, messages, and what this node has
-// to tell it. Private to host.cc and its tests.
+// to tell it. Private to host.cc, its tests and the simulator.
 #ifndef DOVETAIL_NET_HOST_LANE_INPUT_H_
 #define DOVETAIL_NET_HOST_LANE_INPUT_H_
 
@@ -13,12 +13,14 @@
 
 #include "absl/time/time.h"
 #include "net/host/host.h"
+#include "net/host/lane_queue.h"
 #include "replica/bucket_properties.h"
 #include "replica/ids.h"
 #include "replica/placement.h"
 #include "replica/protocol/message.h"
 #include "replica/request.h"
 #include "replica/ring_stamp.h"
+#include "replica/shard/control_input.h"
 #include "replica/shard/shard.h"
 
 namespace dovetail::net {
@@ -27,22 +29,10 @@ struct PeerInput {
   replica::NodeId from{};
   replica::Message message;
 };
-struct PeerChange {
-  replica::NodeId peer{};
-  bool up = false;
-  crdt::ActorId incarnation{};
-  replica::FeatureSet knows = {};
-};
-struct NewPlacement {
-  std::shared_ptr<const replica::Placement> placement;
-  replica::RingStamp ring;
-};
-struct NewBuckets {
-  std::shared_ptr<const replica::BucketDefaults> buckets;
-};
-struct NewFeatures {
-  replica::FeatureSet enabled;
-};
+using PeerChange = replica::ShardControl::PeerChange;
+using NewPlacement = replica::ShardControl::NewPlacement;
+using NewBuckets = replica::ShardControl::NewBuckets;
+using NewFeatures = replica::ShardControl::NewFeatures;
 struct Fsynced {};
 // For the DiskScheduler.
 struct Prefetched {
@@ -56,7 +46,9 @@ using ShardTask = std::function<void(replica::Shard&)>;
 using Input =
     std::variant<replica::ClientRequest, PeerInput, PeerChange, NewPlacement,
                  NewBuckets, Fsynced, ShardTask, replica::FollowRequest,
-                 replica::CommandRequest, NewFeatures, Prefetched, ReadDone>;
+                 replica::CommandRequest, NewFeatures, Prefetched, ReadDone,
+                 replica::ShardControl::PauseTransfers>;
+Input AsInput(const replica::ShardControl::Any& control);
 struct Queued {
   Input input;
   size_t bytes = 0;
@@ -104,6 +96,8 @@ uint64_t SourceOfPassed(replica::NodeId from, replica::ClientTag client);
 // Says whose it is, for the nodes that get a part of it. Requires: IsOfClient.
 void TagClient(Queued& queued);
 
+// Puts a message of a peer into its line. False: there is no room.
+bool TryQueueMessage(LaneQueue<Boxed>& queue, Boxed& queued);
 // For what this node tells its shards, and of which the lane keeps nothing.
 void TellShard(Input&& input, replica::Shard& shard, replica::Now now);
 

@@ -1,6 +1,6 @@
-// replica/cluster/cluster.h in the world: its messages on peer links, its time
-// from the clock, its timers on the event loop, its configuration on disk. All
-// on the loop's thread: the node strand.
+// replica/cluster/control_plane.h in the world: its messages on peer links, its
+// time from the clock, its timers on the event loop, its configuration on disk.
+// All on the loop's thread: the node strand.
 #ifndef DOVETAIL_NET_PEER_CLUSTER_DRIVER_H_
 #define DOVETAIL_NET_PEER_CLUSTER_DRIVER_H_
 
@@ -18,7 +18,7 @@
 #include "net/io/endpoint.h"
 #include "net/io/event_loop.h"
 #include "net/peer/peer_link.h"
-#include "replica/cluster/cluster.h"
+#include "replica/cluster/control_plane.h"
 #include "replica/cluster/membership_options.h"
 
 namespace dovetail::net {
@@ -40,15 +40,12 @@ class ClusterDriver {
   };
   // All on the loop's thread.
   struct Events {
-    std::function<void(const replica::ClusterEvent::NewRing&)> on_ring;
-    std::function<void(std::shared_ptr<const replica::BucketDefaults>)>
-        on_buckets;
+    // As NodeIo::Post and CollectStats.
+    std::function<void(replica::ShardControl::Any)> post;
+    std::function<void(std::function<void(std::vector<replica::ShardStats>)>)>
+        collect_stats;
     // May be left out.
     std::function<void(const std::vector<replica::RightsRule>&)> on_rights;
-    std::function<void(bool paused)> on_pause;
-    std::function<void(replica::FeatureSet)> on_features;  // may be left out
-    std::function<void(replica::NodeId)> on_up;
-    std::function<void(replica::NodeId)> on_down;
     std::function<void(replica::NodeId, std::vector<replica::Message>)>
         on_messages;
     std::function<void(absl::string_view)> log;
@@ -63,9 +60,11 @@ class ClusterDriver {
     std::function<void(const replica::ClusterEvent::Adopt&)> on_adopt;
     // As in PeerLinks::Events.
     std::function<void(absl::string_view)> on_duplicate = nullptr;
+    // As in ControlPlane::Setup.
+    std::function<void()> handed_over = nullptr;
   };
 
-  // `loop` must outlive it. on_ring is called within, once. Errors: of
+  // `loop` must outlive it. Errors: of
   // PeerLinks::Open.
   static absl::StatusOr<std::unique_ptr<ClusterDriver>> Open(EventLoop& loop,
                                                              Config config,
@@ -80,6 +79,8 @@ class ClusterDriver {
   absl::Status Do(
       absl::FunctionRef<absl::Status(replica::Cluster&, absl::Duration now)>
           input);
+  // As in ControlPlane.
+  void RefreshHoldings(std::function<void()> done);
   // A frame of the shards. Dropped unless the peer is admitted.
   void Send(replica::NodeId to, std::string frame);
   // What this node carries: for the others and for who asks it.

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/expiry.h"
+#include "crdt/hooks.h"
 #include "crdt/siblings.h"
 #include "crdt/types/hll.h"
 #include "crdt/types/register.h"
@@ -167,7 +168,7 @@ void OfflineWrite::FindTargets(const std::vector<bool>& not_observed) {
     target.replaces_time |= ReplacesTime(one);
     target.replaces_value |= ReplacesValue(one);
     target.changes_expiry |=
-        SaysWhenItExpires(one.verb) || ReplacesTime(one) || RemovesObject(one);
+        crdt::SetsExpiry(one.verb) || ReplacesTime(one) || RemovesObject(one);
   }
   for (const size_t i : DefaultTtlCandidates(operations_, ignored)) {
     targets_[operations_[i].object].may_get_default = true;
@@ -181,7 +182,7 @@ absl::StatusOr<std::optional<MutateOutcome>> OfflineWrite::RemoveExpired() {
       MutateOutcome removed,
       partition_.Mutate(operations_, {}, SameTimestamp, clock));
   if (removed.more) return removed;
-  if (removed.minted) corrections_.push_back(std::move(removed.minted->delta));
+  if (removed.minted) AddCorrection(*std::move(removed.minted));
   for (auto& [object, target] : targets_) {
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
                               partition_.rows().objects().ExpiryOf(object));
@@ -312,10 +313,16 @@ absl::Status OfflineWrite::Correct(
     DOVETAIL_ASSIGN_OR_RETURN(
         outcome, partition_.Mutate(operations, outcome.resume_after,
                                    SameTimestamp, {.times_ahead = true}));
-    if (outcome.minted)
-      corrections_.push_back(std::move(outcome.minted->delta));
+    if (outcome.minted) AddCorrection(*std::move(outcome.minted));
   } while (outcome.more);
   return absl::OkStatus();
+}
+
+void OfflineWrite::AddCorrection(MutateOutcome::Minted minted) {
+  DOVETAIL_TELL("write: ran", ShardCore::kOwnRequests, Index(partition_.id()),
+                crdt::ActorBits(minted.events.actor), minted.events.first,
+                minted.events.count, 0);
+  corrections_.push_back(std::move(minted.delta));
 }
 
 bool OfflineWrite::HasPassed(uint64_t at_ms) const {

@@ -82,6 +82,7 @@ class OfflineWrite {
                               const crdt::Path& path) const;
   absl::Status Remove(crdt::ObservedToken token);
   absl::Status Correct(absl::Span<const crdt::Operation> operations);
+  void AddCorrection(MutateOutcome::Minted minted);
   bool HasPassed(uint64_t at_ms) const;
 
   const ShardCore& core_;

@@ -7,7 +7,6 @@
 #include "crdt/codec.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
-#include "replica/shard/bent_output.h"
 #include "replica/shard/shard_state.h"
 #include "replica/store/keys.h"
 
@@ -78,7 +77,6 @@ Output Shard::EndTurn(Now now) {
   // They are dear to move, and the next turn with any is mostly like this one.
   if (out.replies.empty()) core.output.replies.swap(out.replies);
   core.output.replies.reserve(out.replies.size());
-  if (DOVETAIL_SIMULATED) BendMessages(out.messages, core.output.messages);
   s.abridger.Abridge(out.messages);
   return out;
 }

@@ -110,7 +110,7 @@ TEST_CASE("Autopilot: no actor is retired while a node is out") {
     operation.object = {"b", "c", crdt::Type::kCounter};
     operation.verb = verb;
     operation.amount = amount;
-    story.Submit(
+    story.Begin(
         0, replica::ClientRequest{{}, {}, replica::WriteRequest{{operation}}},
         [](const auto& reply) {
           CHECK(reply.body.status() == absl::OkStatus());
@@ -146,8 +146,7 @@ TEST_CASE("Autopilot: a start or a stall or a hold restarts the clocks") {
     for (const size_t node : Nodes{0, 1, 2}) story.Start(node);
   }
   SUBCASE("stall") {
-    for (const size_t node : Nodes{0, 1, 2})
-      story.machine(node).paused_until = story.now() + kSteady;
+    for (const size_t node : Nodes{0, 1, 2}) story.Pause(node, kSteady);
   }
   SUBCASE("hold") {
     REQUIRE(story.Set({.hold = 2 * kDeadAfter + kSteady}).ok());

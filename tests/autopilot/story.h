@@ -13,8 +13,8 @@
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/time/time.h"
-#include "tests/autopilot/clients.h"
-#include "tests/autopilot/world.h"
+#include "tests/autopilot/fixture.h"
+#include "tests/sim/workloads/strict_reads.h"
 
 namespace dovetail::autopilot {
 
@@ -22,13 +22,13 @@ using Nodes = std::set<size_t>;
 
 class Story : public World {
  public:
-  explicit Story(Setup setup, bool votes = true) : World(std::move(setup)) {
+  explicit Story(const Setup& setup, bool votes = true) : World(setup) {
     RunFor(absl::Seconds(3));
     if (!votes) return;
     REQUIRE(EnableVotes(0) == absl::OkStatus());
     Settle(2);
   }
-  ~Story() { CHECK(violation() == ""); }
+  ~Story() override { CHECK(violation() == ""); }
 
   absl::Status EnableVotes(size_t at) {
     return Do(at, [](auto& its, auto now) { return its.voting().Enable(now); });
@@ -84,7 +84,7 @@ class Story : public World {
   }
   // Shards exchange messages only within a group; gossip and votes go on.
   void SplitData(const Nodes& group) {
-    drops = [group](size_t from, size_t to, const replica::Message&) {
+    sim().drops = [group](size_t from, size_t to, const replica::Message&) {
       return group.contains(from) != group.contains(to);
     };
   }

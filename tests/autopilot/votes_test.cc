@@ -38,7 +38,7 @@ void WriteTo(Story& story, const Nodes& nodes, Clients::Request request = {}) {
 TEST_CASE("Votes: a chosen ring survives a restart or a wiped voter") {
   for (const bool wiped : {false, true}) {
     Story story({});
-    story.drops_gossip = [](size_t from, size_t to, const auto& message) {
+    story.sim().drops_gossip = [](size_t from, size_t to, const auto& message) {
       return from == A &&
              (to == C || message.kind == ClusterEnvelope::Kind::kConfig);
     };
@@ -47,7 +47,7 @@ TEST_CASE("Votes: a chosen ring survives a restart or a wiped voter") {
     story.Kill(A);
     wiped ? story.Wipe(B) : story.Kill(B);
     // Otherwise it would finish the vote by itself.
-    story.drops_gossip = [](size_t from, size_t, const auto& message) {
+    story.sim().drops_gossip = [](size_t from, size_t, const auto& message) {
       return from == B && IsVote(message, VoteMessage::Kind::kPrepare);
     };
     // C proposes before it can know of the new disk.
@@ -74,7 +74,7 @@ TEST_CASE("Votes: concurrent commits yield one ring") {
 
 TEST_CASE("Votes: members finish the vote of a proposer that died") {
   Story story({});
-  story.drops_gossip = [](size_t, size_t to, const auto& message) {
+  story.sim().drops_gossip = [](size_t, size_t to, const auto& message) {
     return to == A && IsVote(message, VoteMessage::Kind::kAccepted);
   };
   story.MoveTo(A, {B, C});
@@ -105,7 +105,7 @@ TEST_CASE("Votes: enabling them needs every member up and upgraded") {
 TEST_CASE(
     "Votes: a member that accepted the first ring does not commit alone") {
   Story story({}, /*votes=*/false);
-  story.drops_gossip = [](size_t, size_t to, const auto& message) {
+  story.sim().drops_gossip = [](size_t, size_t to, const auto& message) {
     return to == C && message.kind == ClusterEnvelope::Kind::kConfig;
   };
   REQUIRE(story.EnableVotes(A).ok());
@@ -156,7 +156,7 @@ TEST_CASE("Strict: a write waits while reads by the old ring can succeed") {
     story.SplitData({B});
     story.RunFor(absl::Seconds(10));
     CHECK(story.clients.Write({A}) == absl::OkStatus());
-    story.drops = nullptr;
+    story.sim().drops = nullptr;
     if (kind != Clients::Kind::kRedisMember)
       CHECK_FALSE(story.clients.Read({B, kind}).ok());
   }
@@ -290,7 +290,7 @@ TEST_CASE("Strict: two of three owners are not enough after N falls from 5") {
     story.RunFor(absl::Seconds(5));
     CHECK_FALSE(story.clients.Read({A}).ok());
     story.machine(B).stores_rings = true;
-    story.drops = nullptr;
+    story.sim().drops = nullptr;
     story.Settle(3);
     story.SplitData({A, B});
     CHECK(story.clients.Read({A}).ok());
@@ -300,11 +300,11 @@ TEST_CASE("Strict: two of three owners are not enough after N falls from 5") {
 TEST_CASE("Strict: answers by the previous ring do not count") {
   Story story({.founders = Machines(5), .replicas = 5});
   WriteTo(story, {C, D, E});
-  story.machine(A).stores_rings = story.machine(B).stores_rings = false;
   story.Add();
   story.RunFor(absl::Seconds(1));
   REQUIRE(story.StageJoin(5).ok());
   story.RunFor(absl::Seconds(1));
+  story.machine(A).stores_rings = story.machine(B).stores_rings = false;
   story.MoveTo(C, {A, B});
   // Both are complete, but as two of five.
   CHECK_FALSE(story.clients.Read({5, Clients::Kind::kListedKey}).ok());
@@ -314,7 +314,7 @@ TEST_CASE("Strict: answers by the previous ring do not count") {
   read.spec.object = {"k", "set", crdt::Type::kSet};
   request.body = read;
   absl::Status outcome;
-  story.Submit(5, request, [&](const replica::ClientReply& reply) {
+  story.Begin(5, request, [&](const replica::ClientReply& reply) {
     outcome = reply.body.status();
   });
   story.RunFor(absl::Seconds(10));
@@ -334,7 +334,7 @@ TEST_CASE("Strict: an owner that slept through a ring completes nobody") {
   story.RunFor(absl::Seconds(20));
   CHECK_FALSE(story.IsComplete(D));
   CHECK_FALSE(story.clients.Read({D}).ok());
-  story.drops = nullptr;
+  story.sim().drops = nullptr;
   story.Start(B);
   story.Settle(4);
   CHECK(story.clients.Read({D}).ok());
@@ -352,7 +352,7 @@ TEST_CASE("Strict: a new owner needs half of the owners in its own region") {
   CHECK_FALSE(story.IsComplete(6));
   CHECK_FALSE(
       story.clients.Read({.node = C, .level = Level::LocalQuorum()}).ok());
-  story.drops = nullptr;
+  story.sim().drops = nullptr;
   story.Start(B);
   story.Settle(3);
   CHECK(story.clients.Read({.node = C, .level = Level::LocalQuorum()}).ok());
@@ -364,7 +364,7 @@ TEST_CASE(
   WriteTo(story, {A, B});
   story.MoveTo(C, {C, D, E});
   for (const size_t node : {A, B}) story.Wipe(node);
-  story.drops = nullptr;
+  story.sim().drops = nullptr;
   for (const size_t node : {A, B}) story.Start(node);
   story.RunFor(absl::Seconds(30));
   CHECK_FALSE(story.IsComplete(D));

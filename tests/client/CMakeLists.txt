@@ -4,4 +4,3 @@ dovetail_test(client_tests
   SOURCES fake_node.cc memory_replica.cc ${client_tests}
   LIBRARIES dovetail_bench_lib dovetail_cli dovetail_net dovetail_sim_support
             dovetail_c_objects)
-target_compile_options(client_tests PRIVATE -Wno-maybe-uninitialized)

@@ -11,6 +11,7 @@
 #include "crdt/types/position.h"
 #include "replica/splitmix.h"
 #include "tests/edge/link.h"
+#include "tests/edge/offline_batch.h"
 #include "tests/edge/till.h"
 #include "tests/replica/cluster.h"
 
@@ -66,53 +67,6 @@ std::string ValueAndExpiry(const crdt::ReadResult& read) {
   // Nodes agree on the time to within a few milliseconds.
   return absl::StrCat(crdt::ToString(read.view), " until ",
                       (read.expires_ms + 50) / 100 * 100);
-}
-
-crdt::Operation ExpiringIn(Type type, uint64_t ms) {
-  crdt::Operation expire = Op(type, Verb::kExpireIn, "k");
-  expire.amount = static_cast<int64_t>(ms);
-  return expire;
-}
-
-// Any valid operation on the value of an object of `type`.
-crdt::Operation DrawValueChange(Type type, SplitMix& random) {
-  while (true) {
-    const auto verb = static_cast<Verb>(
-        random.Below(static_cast<uint64_t>(Verb::kDelete) + 1));
-    if (verb == Verb::kDelete && random.Below(3) != 0) continue;
-    crdt::Operation one = Op(type, verb, "k");
-    const uint64_t number = 1 + random.Below(3);
-    crdt::Field field{absl::StrCat(number), Type::kCounter};
-    if (type == Type::kSortedSet) field.type = Type::kScore;
-    if (type == Type::kList)
-      field = {*crdt::PositionAt(crdt::End::kBack, "", number, 0),
-               Type::kRegister};
-    if (verb == Verb::kRemoveField) {
-      one.child = field;
-    } else if (verb != Verb::kDelete &&
-               (type == Type::kMap || field.type != Type::kCounter)) {
-      one.fields = {field};
-    }
-    if (verb == Verb::kWrite || verb == Verb::kWriteBlind) {
-      one.value = absl::StrCat(number);
-    } else if (verb == Verb::kAdd && crdt::HasTallies(one.target_type())) {
-      one.amount = static_cast<int64_t>(number);
-    } else if (verb == Verb::kAdd || verb == Verb::kRemove) {
-      one.elements = {absl::StrCat(number)};
-    }
-    if (crdt::Validate(one).ok()) return one;
-  }
-}
-
-// Writes are made on whole seconds, and nothing expires during a sync.
-std::vector<crdt::Operation> DrawOfflineBatch(Type type, SplitMix& random) {
-  const crdt::Operation expire =
-      ExpiringIn(type, 1'800 + 1'000 * random.Below(9));
-  const uint64_t kind = random.Below(8);
-  if (kind == 0) return {Op(type, Verb::kPersist, "k")};
-  if (kind == 1) return {expire};
-  if (kind < 4) return {DrawValueChange(type, random), expire};
-  return {DrawValueChange(type, random)};
 }
 
 // Returns whether it ended with an extension that was reported as too late.

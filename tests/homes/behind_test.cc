@@ -5,9 +5,9 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "tests/homes/devices.h"
 #include "tests/homes/story.h"
 #include "tests/replica/random_operation.h"
+#include "tests/sim/workloads/devices.h"
 
 namespace dovetail::homes {
 namespace {

@@ -8,11 +8,14 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/redis/commands/parcels.h"
-#include "tests/homes/doors.h"
 #include "tests/homes/story.h"
+#include "tests/sim/workloads/doors.h"
 
 namespace dovetail::homes {
 namespace {
+
+using sim::Connection;
+using sim::Sweeps;
 
 // The tags {b} and {a} are of the partitions 0 and 3, whose home is node 0.
 class Doors : public Story {
@@ -241,14 +244,13 @@ TEST_CASE("Doors: WAIT counts the owners that have the writes") {
   CHECK(client->Do("wait 2 0") == ":2");
   client->Do("mset {a} 1 {b} 1");
   CHECK(client->Do("wait 2 0") == ":2");
-  doors.Pause(2);
+  doors.Pause(2, absl::Seconds(6));
   doors.RunFor(absl::Milliseconds(50));
   client->Do("set {b} 2");
   CHECK(client->Do("wait 1 0") == ":1");
   const absl::Duration began = doors.now();
   CHECK(client->Do("wait 2 300") == ":1");
   CHECK(doors.now() - began >= absl::Milliseconds(300));
-  doors.After(absl::Seconds(5), [&] { doors.Resume(2); });
   CHECK(client->Do("wait 2 0") == ":2");
   CHECK(doors.now() - began >= absl::Seconds(5));
   CHECK(client->Do("wait 3 10") == ":2");

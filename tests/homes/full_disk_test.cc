@@ -49,7 +49,7 @@ TEST_CASE("Full disk: who cannot become the home leaves it to another") {
       for (size_t node = 0; node < 3; ++node) {
         CHECK(KeepReading(story, node, "3") <= 1);
       }
-      story.EndMishaps();
+      for (size_t node = 0; node < 3; ++node) story.disk(node).ClearFaults();
       story.RunFor(absl::Seconds(90));
       CHECK(story.Differences() == "");
     }

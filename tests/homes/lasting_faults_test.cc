@@ -26,7 +26,7 @@ void Restart(World& world, size_t node) {
 
 constexpr auto kLastingFaults = std::to_array<LastingFault>({
     {"dies", [](World& w, size_t v) { w.Kill(v, /*power=*/true); }, false},
-    {"hangs", [](World& w, size_t v) { w.Pause(v); }, false},
+    {"hangs", [](World& w, size_t v) { w.Freeze(v); }, false},
     {"restarts", Restart},
     {"all restart",
      [](World& w, size_t) {

@@ -9,8 +9,8 @@
 #include "replica/hash.h"
 #include "replica/store/keys.h"
 #include "src/redis/commands/receipts.h"
-#include "tests/homes/queues.h"
 #include "tests/homes/story.h"
+#include "tests/sim/workloads/queues.h"
 
 namespace dovetail::homes {
 namespace {

@@ -13,7 +13,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "src/redis/resp/resp.h"
-#include "tests/homes/world.h"
+#include "tests/homes/fixture.h"
 
 namespace dovetail::homes {
 

@@ -3,7 +3,6 @@ file(GLOB net_tests CONFIGURE_DEPENDS *_test.cc)
 dovetail_test(net_tests
   SOURCES ${net_tests}
   LIBRARIES dovetail_net dovetail_sim_support PkgConfig::LIBZSTD)
-target_compile_options(net_tests PRIVATE -Wno-maybe-uninitialized)  # kj::Maybe
 # Each metric is explained there.
 target_compile_definitions(net_tests PRIVATE
   DOVETAIL_REFERENCE_MD="${PROJECT_SOURCE_DIR}/docs/reference.md")

@@ -154,7 +154,8 @@ TEST_CASE("Host: the deadline of a read that a caller began is kept" *
   add.options.write = replica::Level::Count(1);
   CHECK(host->Submit({add}).empty());
   REQUIRE(f.outlet.Wait(RequestId{1}).body.ok());
-  host->PeerUp(NodeId{1}, crdt::ActorId{8});
+  host->Post(
+      replica::ShardControl::PeerChange{NodeId{1}, true, crdt::ActorId{8}});
   // The peer is silent. A shard that slept on would wake once a second.
   const absl::Duration began = SteadyNow();
   for (uint64_t id = 2; id < 62; ++id) {
@@ -307,8 +308,10 @@ TEST_CASE("Host: who waits for peers waits in a line of its own") {
   auto host =
       f.Start({.shards = 1, .operations_in_flight_max = 8}, /*members=*/3);
   // They never answer.
-  host->PeerUp(NodeId{1}, crdt::ActorId{8});
-  host->PeerUp(NodeId{2}, crdt::ActorId{9});
+  host->Post(
+      replica::ShardControl::PeerChange{NodeId{1}, true, crdt::ActorId{8}});
+  host->Post(
+      replica::ShardControl::PeerChange{NodeId{2}, true, crdt::ActorId{9}});
   const auto here = [](uint64_t id) {
     ClientRequest request = Read(id, "k");
     request.options.here = true;
@@ -386,8 +389,10 @@ TEST_CASE("Host: a queue full of bytes refuses, too") {
 TEST_CASE("Host: what a turn sends to one peer is one frame") {
   Fixture f;
   auto host = f.Start({.shards = 1}, 3);
-  host->PeerUp(NodeId{1}, crdt::ActorId{8});
-  host->PeerUp(NodeId{2}, crdt::ActorId{9});
+  host->Post(
+      replica::ShardControl::PeerChange{NodeId{1}, true, crdt::ActorId{8}});
+  host->Post(
+      replica::ShardControl::PeerChange{NodeId{2}, true, crdt::ActorId{9}});
   const auto frames = f.outlet.WaitForFrames(2);
   std::set<uint64_t> to;
   for (const auto& frame : frames) {

@@ -467,7 +467,7 @@ absl::Status World::Start(NodeId node) {
         replica::Shard::Identity{node, n.actors.back(), 0, 1}, *n.storage);
     status = n.shard->Open(NowOf(n));
     n.shard->HandleBuckets(buckets_);
-    n.shard->HandleFeatures(replica::kRedisFeatures);
+    n.shard->HandleFeatures(options_.features);
   }
   if (!status.ok()) {
     n.shard.reset();

@@ -35,12 +35,9 @@ std::unique_ptr<ClusterDriver> Open(EventLoop& loop, uint32_t i, bool knows,
   config.config.ring = *replica::FirstRing(spec, NodeId{});
   config.incarnation = 1;
   config.links.backoff_min = absl::Milliseconds(1);
-  events.on_ring = [](const auto&) {};
-  events.on_buckets = [](const auto&) {};
-  events.on_pause = [](bool) {};
+  events.post = [](const auto&) {};
+  events.collect_stats = [](const auto&) {};
   events.on_messages = [](NodeId, auto) {};
-  events.on_up = [](NodeId) {};
-  events.on_down = [](NodeId) {};
   events.log = [](absl::string_view) {};
   events.save = [](const auto&, const auto&) { return absl::OkStatus(); };
   auto driver = ClusterDriver::Open(loop, std::move(config), std::move(events));

@@ -33,8 +33,10 @@ add_library(dovetail_simulator STATIC
   drawing/draw_crowds.cc
   drawing/draw_divergence.cc
   drawing/draw_faults.cc
+  drawing/draw_leases.cc
   drawing/draw_operations.cc
   drawing/draw_redis_types.cc
+  drawing/draw_votes.cc
   drawing/liars.cc
   drawing/plan.cc
   drawing/scenario_draft.cc
@@ -49,6 +51,7 @@ add_library(dovetail_simulator STATIC
   judge/checker_submit.cc
   judge/checker_turn.cc
   judge/convert.cc
+  judge/copy_watch.cc
   judge/edge_watch.cc
   judge/expiry_watch.cc
   judge/final_check.cc
@@ -60,22 +63,38 @@ add_library(dovetail_simulator STATIC
   judge/session_watch.cc
   judge/storm_watch.cc
   marks.cc
+  workloads/commands.cc
+  workloads/connections.cc
+  workloads/devices.cc
+  workloads/doors.cc
+  workloads/foreign_node.cc
+  workloads/offline_writes.cc
+  workloads/queues.cc
+  workloads/redis_judge.cc
+  workloads/strict_reads.cc
+  workloads/workload.cc
+  world/bent_output.cc
+  world/driver.cc
+  world/fault_injector.cc
+  world/history.cc
+  world/input_queue.cc
   world/network.cc
   world/node.cc
   world/shard_options.cc
   world/sim_cluster.cc
+  world/sim_control.cc
   world/sim_edges.cc
   world/sim_links.cc
   world/sim_operator.cc
   world/sim_ring.cc
-  world/sim_strand.cc
   world/simulation.cc
   world/transfer_phase.cc
+  world/voting_operator.cc
 )
 batch_by_folder(dovetail_simulator)
 target_link_libraries(dovetail_simulator
   PUBLIC dovetail_oracle dovetail_sim_support dovetail_replica_edge
-         dovetail_peer_codec dovetail_scenario_parser absl::str_format
+         dovetail_redis dovetail_scenario_parser absl::str_format
   PRIVATE dovetail_flags)
 add_executable(dovetail-sim campaign/main.cc)
 target_link_libraries(dovetail-sim PRIVATE dovetail_simulator dovetail_flags)

@@ -122,10 +122,10 @@ TEST_CASE("Seeds: the same seed leaves the same trace, another another") {
 
 TEST_CASE("Seeds: a mix has all profiles, the swarm most often") {
   std::map<std::string, int> counts;
-  for (uint64_t seed = 0; seed < 1700; ++seed) {
+  for (uint64_t seed = 0; seed < 2000; ++seed) {
     ++counts[ProfileOf(seed, "mixed")];
   }
-  CHECK(counts.size() == 8);
+  CHECK(counts.size() == 10);
   CHECK(counts["swarm"] > 650);
   CHECK(counts["swarm"] < 950);
   CHECK(counts["quiet"] > 50);

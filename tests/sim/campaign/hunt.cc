@@ -59,6 +59,10 @@ std::string ProfileOfHunt(const std::string& mutant,
   if (its != own.end()) return its->second;
   if (absl::StartsWith(mutant, "folds: ") || absl::StartsWith(mutant, "wide: "))
     return "fleet";
+  if (absl::StartsWith(mutant, "home: ") ||
+      absl::StartsWith(mutant, "commands: "))
+    return "leases";
+  if (absl::StartsWith(mutant, "votes: ")) return "autopilot";
   const bool expires = absl::StartsWith(mutant, "expiry: ") ||
                        absl::StartsWith(mutant, "reaper: ");
   return expires ? "expiry" : profile;

@@ -77,19 +77,6 @@ std::string TestThatCatches(const std::string& mutant) {
   return "";
 }
 
-std::string SeedOfHomesThatCatches(const std::string& mutant) {
-  const fs::path program =
-      fs::read_symlink("/proc/self/exe").replace_filename("dovetail-home-sim");
-  const std::string line = absl::StrCat("\n", mutant, " | ");
-  if (ReadAll("tests/homes/planted.txt").find(line) == std::string::npos) {
-    return "";
-  }
-  const std::string command =
-      absl::StrCat(Quoted(program.string()), " --seeds=500 --hunt ",
-                   Quoted(mutant), " >/dev/null 2>&1");
-  return std::system(command.c_str()) == 0 ? "dovetail-home-sim" : "";
-}
-
 }  // namespace
 
 bool HasUnitTest(const std::string& mutant) {
@@ -98,8 +85,7 @@ bool HasUnitTest(const std::string& mutant) {
 }
 
 std::string CatcherOf(const std::string& mutant) {
-  for (const auto find :
-       {PlanThatCatches, TestThatCatches, SeedOfHomesThatCatches}) {
+  for (const auto find : {PlanThatCatches, TestThatCatches}) {
     std::string catcher = find(mutant);
     if (!catcher.empty()) return catcher;
   }

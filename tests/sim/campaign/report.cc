@@ -107,6 +107,7 @@ void Report::Add(const SeedResult& result) {
       transfers_[kind][phase] += outcome.transfers[kind][phase];
     }
   }
+  AddTo(with_voted_change_, outcome.with_voted_change);
   AddTo(marks_, outcome.marks);
   AddTo(buggified_, outcome.buggified);
   if (!result.failure.empty()) {
@@ -236,6 +237,9 @@ std::string Report::ToText(double wall_seconds) const {
   absl::StrAppendFormat(&text, "buggify: %u of %u sites fired; not: %s\n",
                         buggified_.size() - idle.size(), buggified_.size(),
                         ListOf(idle));
+  absl::StrAppend(
+      &text, "seeds with a voted ring change: ",
+      absl::StrJoin(with_voted_change_, ", ", absl::PairFormatter(" ")), "\n");
   return text + Verdict();
 }
 
@@ -281,6 +285,7 @@ std::string Report::ToJson(double wall_seconds) const {
       {"trace_events", events_},
       {"converged_seconds_max", static_cast<double>(converged_us_max_) / 1e6},
       {"marks", marks_},
+      {"with_voted_change", with_voted_change_},
       {"buggified", buggified_},
       {"failures", nlohmann::json::array()}};
   for (int kind = 1; kind < kEventKinds; ++kind) {

@@ -73,6 +73,7 @@ class Report {
   decltype(Outcome::transfers) transfers_{};
   Counts marks_;
   Counts buggified_;
+  Counts with_voted_change_;
   std::vector<Failure> failures_;
 };
 

@@ -28,8 +28,9 @@ using Json = nlohmann::json;
 // How often each profile comes up in a mixed campaign.
 const std::vector<std::pair<std::string, uint64_t>>& Weights() {
   static const std::vector<std::pair<std::string, uint64_t>> weights = {
-      {"swarm", 8}, {"network", 2}, {"process", 2}, {"disk", 2},
-      {"clock", 1}, {"quiet", 1},   {"loss", 1},    {"corners", 1}};
+      {"swarm", 8},     {"network", 2}, {"process", 2}, {"disk", 2},
+      {"clock", 1},     {"quiet", 1},   {"loss", 1},    {"corners", 1},
+      {"autopilot", 1}, {"leases", 1}};
   return weights;
 }
 
@@ -70,6 +71,7 @@ Json ToJson(const Outcome& outcome) {
                {"faults", outcome.faults},
                {"transfers", outcome.transfers},
                {"marks", outcome.marks},
+               {"with_voted_change", outcome.with_voted_change},
                {"buggified", outcome.buggified},
                {"mutant_passes", outcome.mutant_passes}};
   for (const ClientField& field : kClientFields) {
@@ -93,6 +95,7 @@ Outcome OutcomeFrom(const Json& json) {
   outcome.transfers = json.at("transfers").get<decltype(outcome.transfers)>();
   outcome.marks = json.at("marks").get<decltype(outcome.marks)>();
   outcome.buggified = json.at("buggified").get<decltype(outcome.buggified)>();
+  json.at("with_voted_change").get_to(outcome.with_voted_change);
   outcome.mutant_passes = json.at("mutant_passes").get<uint64_t>();
   for (const ClientField& field : kClientFields) {
     outcome.clients.*field.member =

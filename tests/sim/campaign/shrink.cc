@@ -195,6 +195,11 @@ class Shrinker {
     for (const char* name : {"nodes", "may_lose", "duration_us"}) {
       if (std::strcmp(field.name, name) == 0) return false;
     }
+    // Votes need these.
+    for (const auto member : {&PlanOptions::ring, &PlanOptions::founders,
+                              &PlanOptions::tcp_links}) {
+      if (field.member == member && plan_.options.votes != 0) return false;
+    }
     // A disk that was taken is healed from logs, which must be there then.
     return field.member != &PlanOptions::truncate_entries_per_turn ||
            !HasTakenDisks(plan_);

@@ -331,7 +331,8 @@ std::vector<int64_t> DrawMajority(const Plan& plan, Stream& chance) {
 // it asks the rest of it, one request after the other.
 void DrawCore(Plan& plan) {
   Stream chance(plan.seed, "core");
-  if (plan.options.nodes < 3 || !chance.OneIn(3)) return;
+  if (plan.options.nodes < 3 || !chance.OneIn(3) || plan.options.votes != 0)
+    return;
   // Its owners must not move away from it.
   for (const PlanEvent& event : plan.events) {
     if (event.kind == EventKind::kCommit) return;
@@ -396,45 +397,42 @@ void DrawReplication(uint64_t seed, PlanOptions& options) {
   DrawTransfers(transfers, options);
 }
 
-}  // namespace
-
-void AddOperation(Plan& plan, uint32_t node, int64_t at_us,
-                  const std::string& sentence, int64_t way, int64_t for_us) {
-  PlanEvent event;
-  event.at_us = at_us;
-  event.for_us = for_us;
-  event.value = way;
-  event.text = absl::StrCat("n", node, " ", sentence);
-  plan.events.push_back(std::move(event));
-}
-
-void AddFault(Plan& plan, EventKind kind, uint32_t node, uint32_t peer,
-              int64_t at_us, int64_t for_us) {
-  PlanEvent event;
-  event.kind = kind;
-  event.at_us = at_us;
-  event.node = node;
-  event.peer = peer;
-  event.for_us = for_us;
-  plan.events.push_back(std::move(event));
-}
-
-const std::vector<std::string>& ProfileNames() {
-  static const std::vector<std::string> names = {
-      "swarm",  "quiet",  "network", "process", "disk",    "clock", "loss",
-      "damage", "expiry", "moving",  "crowds",  "corners", "fleet"};
-  return names;
-}
-
-absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
-  const auto& names = ProfileNames();
-  if (std::find(names.begin(), names.end(), profile) == names.end()) {
-    return absl::InvalidArgumentError(absl::StrCat("no profile \"", profile,
-                                                   "\"; there are ",
-                                                   absl::StrJoin(names, ", ")));
+// The server's queues and connections, and the distance between regions.
+void DrawTransport(Plan& plan, bool stalls) {
+  Stream chance(plan.seed, "transport");
+  PlanOptions& options = plan.options;
+  if (chance.Half()) options.real_queues = 1;
+  if (options.regions > 1 && chance.Half()) {
+    options.region_round_trip_us = chance.Between(1 * kMs, 300 * kMs);
+    options.gossip_period_us =
+        std::max(options.gossip_period_us, 3 * options.region_round_trip_us);
   }
-  Plan plan;
-  plan.seed = seed;
+  for (uint64_t n = chance.Below(4);
+       stalls && options.real_queues != 0 && n > 0; --n) {
+    const uint32_t node = chance.Below32(static_cast<uint32_t>(options.nodes));
+    const int64_t at = chance.Between(0, options.duration_us);
+    const int64_t lasts = chance.LogBetween(100 * kMs, 20 * kS);
+    AddFault(plan, EventKind::kWriteStall, node, 0, at, lasts,
+             chance.Between(100, 1000));
+  }
+}
+
+void DrawAutopilot(Plan& plan) {
+  DrawAutopilotOptions(plan);
+  DrawEdges(plan, /*fleet=*/false);
+  DrawFolding(plan, /*fleet=*/false);
+  DrawVotingOptions(plan, /*always=*/true);
+  DrawOperations(plan, /*expires=*/false);
+  DrawAutopilotFaults(plan);
+  DrawTransport(plan, /*stalls=*/true);
+  DrawWorkloads(plan);
+  std::erase_if(plan.events, [&](const PlanEvent& event) {
+    return event.at_us > plan.options.duration_us;
+  });
+}
+
+void DrawSwarm(Plan& plan, const std::string& profile) {
+  const uint64_t seed = plan.seed;
   Stream chance(seed, "options");
   DrawClusterOptions(chance, plan.options);
   plan.options.answers_first = Stream(seed, "answers-first").Half() ? 1 : 0;
@@ -469,6 +467,8 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   if (moving) DrawMoves(plan);
   DrawFolding(plan, fleet);
   if (corners) DrawCornerOptions(plan);
+  if (!corners && !crowds && may_expire)
+    DrawVotingOptions(plan, /*always=*/false);
   DrawOperations(plan, expires);
   if (corners) {
     DrawCorner(plan);
@@ -480,12 +480,65 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   if (!crowds && !corners) {
     DrawBucket(plan);
     DrawRights(plan);
+    if (sort != "quiet") DrawVotingEvents(plan);
+    DrawTransport(plan, sort == "swarm" || sort == "disk");
+    if (may_expire) DrawWorkloads(plan);
   }
   // What would come after everything has healed.
   std::erase_if(plan.events, [&](const PlanEvent& event) {
     return event.at_us > plan.options.duration_us;
   });
   if (sort != "quiet" && sort != "loss") DrawCore(plan);
+}
+
+}  // namespace
+
+void AddOperation(Plan& plan, uint32_t node, int64_t at_us,
+                  const std::string& sentence, int64_t way, int64_t for_us) {
+  PlanEvent event;
+  event.at_us = at_us;
+  event.for_us = for_us;
+  event.value = way;
+  event.text = absl::StrCat("n", node, " ", sentence);
+  plan.events.push_back(std::move(event));
+}
+
+void AddFault(Plan& plan, EventKind kind, uint32_t node, uint32_t peer,
+              int64_t at_us, int64_t for_us, int64_t value) {
+  PlanEvent event;
+  event.kind = kind;
+  event.value = value;
+  event.at_us = at_us;
+  event.node = node;
+  event.peer = peer;
+  event.for_us = for_us;
+  plan.events.push_back(std::move(event));
+}
+
+const std::vector<std::string>& ProfileNames() {
+  static const std::vector<std::string> names = {
+      "swarm",  "quiet",   "network", "process",   "disk",
+      "clock",  "loss",    "damage",  "expiry",    "moving",
+      "crowds", "corners", "fleet",   "autopilot", "leases"};
+  return names;
+}
+
+absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
+  const auto& names = ProfileNames();
+  if (std::find(names.begin(), names.end(), profile) == names.end()) {
+    return absl::InvalidArgumentError(absl::StrCat("no profile \"", profile,
+                                                   "\"; there are ",
+                                                   absl::StrJoin(names, ", ")));
+  }
+  Plan plan;
+  plan.seed = seed;
+  if (profile == "leases") {
+    DrawLeases(plan);
+  } else if (profile == "autopilot") {
+    DrawAutopilot(plan);
+  } else {
+    DrawSwarm(plan, profile);
+  }
   std::stable_sort(
       plan.events.begin(), plan.events.end(),
       [](const PlanEvent& a, const PlanEvent& b) { return a.at_us < b.at_us; });

@@ -28,6 +28,8 @@ inline constexpr int64_t kS = 1'000'000;
 //          of one are damaged, only that one and another may leave
 // crowds   faults of the network, and many clients at once
 // corners  no faults but those that lead into a narrow place
+// autopilot  nodes join, drain, die and are wiped, under strict reads
+// leases   Redis commands, while their leaseholders fail
 absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile);
 const std::vector<std::string>& ProfileNames();
 
@@ -35,7 +37,7 @@ const std::vector<std::string>& ProfileNames();
 void AddOperation(Plan& plan, uint32_t node, int64_t at_us,
                   const std::string& sentence, int64_t way, int64_t for_us);
 void AddFault(Plan& plan, EventKind kind, uint32_t node, uint32_t peer,
-              int64_t at_us, int64_t for_us);
+              int64_t at_us, int64_t for_us, int64_t value = 0);
 
 // draw_operations.cc: appends the operations and reads of clients.
 // `expires`: some of them on objects that expire.
@@ -50,6 +52,15 @@ void DrawCorner(Plan& plan);
 // draw_faults.cc: appends faults of the kinds that `profile` allows.
 // `moving`: and many changes of members.
 void DrawFaults(Plan& plan, const std::string& profile, bool moving);
+// draw_votes.cc. In half of the plans with a ring, the cluster votes.
+void DrawVotingOptions(Plan& plan, bool always);
+// Appends what operators do in such a cluster, and adapts the other events.
+void DrawVotingEvents(Plan& plan);
+void DrawAutopilotOptions(Plan& plan);
+void DrawAutopilotFaults(Plan& plan);
+// draw_leases.cc: the profile `leases`; and the workloads of any other plan.
+void DrawLeases(Plan& plan);
+void DrawWorkloads(Plan& plan);
 
 }  // namespace dovetail::sim
 

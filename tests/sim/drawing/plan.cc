@@ -13,15 +13,17 @@ namespace dovetail::sim {
 namespace {
 
 constexpr std::array<const char*, kEventKinds> kNames = {
-    "operation",   "crash",       "restart-all", "wipe",      "restore",
-    "lie",         "clone",       "backup",      "pause",     "slow",
-    "clock-jump",  "cut-one-way", "cut-pair",    "isolate",   "split",
-    "flap",        "clog",        "blink",       "replay",    "withhold",
-    "fail-commit", "fail-sync",   "disk-full",   "slow-disk", "read-error",
-    "corrupt-row", "checkpoint",  "sync-now",    "commit",    "cut-zone",
-    "cut-region",  "heal-links",  "stage",       "damage",    "bucket",
-    "rights"};
-static_assert(static_cast<int>(EventKind::kRights) + 1 == kEventKinds);
+    "operation",    "crash",       "restart-all", "wipe",        "restore",
+    "lie",          "clone",       "backup",      "pause",       "slow",
+    "clock-jump",   "cut-one-way", "cut-pair",    "isolate",     "split",
+    "flap",         "clog",        "blink",       "replay",      "withhold",
+    "fail-commit",  "fail-sync",   "disk-full",   "slow-disk",   "read-error",
+    "corrupt-row",  "checkpoint",  "sync-now",    "commit",      "cut-zone",
+    "cut-region",   "heal-links",  "stage",       "damage",      "bucket",
+    "rights",       "drain",       "abort",       "pause-moves", "fail-saves",
+    "write-stall",  "freeze",      "starve",      "fade",        "foreign",
+    "miss-configs", "burst",       "check-leases"};
+static_assert(static_cast<int>(EventKind::kExpectLeases) + 1 == kEventKinds);
 
 std::optional<TransferPhase> PhaseNamed(absl::string_view name) {
   for (int phase = 0; phase < kTransferPhases; ++phase) {
@@ -182,6 +184,25 @@ constexpr OptionField kOptionFields[] = {
     {"edges_are_old", &O::edges_are_old},
     {"edges_count", &O::edges_count},
     {"once_sessions", &O::once_sessions},
+    {"votes", &O::votes},
+    {"autopilot", &O::autopilot},
+    {"steady_us", &O::steady_us},
+    {"dead_after_us", &O::dead_after_us},
+    {"reported_partition_bytes", &O::reported_partition_bytes},
+    {"reported_transfer_rate", &O::reported_transfer_rate},
+    {"tcp_links", &O::tcp_links},
+    {"connect_us", &O::connect_us},
+    {"region_round_trip_us", &O::region_round_trip_us},
+    {"real_queues", &O::real_queues},
+    {"strict_reads", &O::strict_reads},
+    {"redis_commands", &O::redis_commands},
+    {"redis_queues", &O::redis_queues},
+    {"redis_connections", &O::redis_connections},
+    {"offline_writes", &O::offline_writes},
+    {"short_writers", &O::short_writers},
+    {"workload_pause_us", &O::workload_pause_us},
+    {"home_back_after_us", &O::home_back_after_us},
+    {"single_faults", &O::single_faults},
     {"duration_us", &O::duration_us},
     {"may_lose", &O::may_lose},
     {"core", &O::core},

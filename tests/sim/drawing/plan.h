@@ -132,6 +132,34 @@ struct PlanOptions {
   int64_t founders = 0;
   // 1: removals have the default R, and wait for other replicas. 0: R = 1.
   int64_t removals_read = 0;
+  // 1: nodes have disk IDs and store their votes, and the cluster votes on
+  // rings.
+  int64_t votes = 0;
+  int64_t autopilot = 0;  // 1: as the package configures it; needs `votes`
+  int64_t steady_us = 2'000'000;
+  int64_t dead_after_us = 5'000'000;
+  // What nodes report to the autopilot, which moves much data in steps.
+  int64_t reported_partition_bytes = 0;
+  int64_t reported_transfer_rate = 0;
+  // 1: frames arrive in order, and only over the connection that they were sent
+  // on. Both ends see it open and close at once.
+  int64_t tcp_links = 0;
+  int64_t connect_us = 1'000;
+  int64_t region_round_trip_us = 0;
+  int64_t real_queues = 0;  // 1: the server's LaneQueue and DiskScheduler
+  // Workloads beside the operations (workloads/), and the mean pause of each
+  // between two requests.
+  int64_t strict_reads = 0;  // needs `votes`; 2: also through Redis
+  int64_t redis_commands = 0;
+  int64_t redis_queues = 0;
+  int64_t redis_connections = 0;
+  int64_t short_writers = 0;
+  int64_t offline_writes = 0;
+  int64_t workload_pause_us = 150'000;
+  int64_t home_back_after_us = 0;  // 0: the default
+  // 1: the cluster recovers between faults, so Redis commands are serialized
+  // even with sloppy quorums.
+  int64_t single_faults = 0;
   // Plan time; after it everything heals.
   int64_t duration_us = 20'000'000;
   // 1: faults may take every copy of a write; then the loss must be loud.
@@ -142,6 +170,18 @@ struct PlanOptions {
   int64_t core = 0;
   friend bool operator==(const PlanOptions&, const PlanOptions&) = default;
 };
+
+// Nodes in one data centre, with the server's connections and queues.
+inline PlanOptions LanOptions() {
+  PlanOptions options;
+  options.tcp_links = options.real_queues = options.deferred_acks =
+      options.founders = options.redis = 1;
+  options.delay_mean_us = 700;
+  options.detect_us = 700'000;
+  options.connect_us = 50'000;
+  options.gossip_period_us = 250'000;
+  return options;
+}
 
 inline bool HasLies(const PlanOptions& options) {
   return options.lies_permille > 0 || options.device_lies_permille > 0 ||
@@ -169,7 +209,7 @@ enum class EventKind {
   // Processes. Each ends the process and starts it again after `for`.
   kCrash,       // node; value=permille of the un-synced batches that are lost
   kRestartAll,  // value as kCrash
-  kWipe,        // node: with an empty disk
+  kWipe,        // node: with an empty disk; value=1: only its database
   kRestore,     // node: with the disk of its newest backup
   kLie,         // node: the disk takes back all since its newest backup
   kClone,       // node, peer: the node starts on a copy of the peer's disk
@@ -213,14 +253,29 @@ enum class EventKind {
   kBucket,  // an operator at node: what requests leave unsaid from now on;
             // value=BucketSays below
   kRights,  // an operator at node: who may do what; value=RightsSay below
+  kDrain,   // an operator at node drains peer
+  kAbort,   // an operator at node discards what is staged
+  kPauseTransfers,  // an operator at node; value=0: resumes them
+  kFailSaves,       // node: cannot store rings; value=1: nor votes
+  kWriteStall,  // node; value=permille of write pressure; needs `real_queues`
+  kFreeze,  // node: pauses between a commit and its outputs; its links time out
+  kStarve,  // node: no writes reach it, as if behind a long backlog
+  kFade,    // node: most of what its shards send is lost
+  kForeign,  // node: crashes, and a ForeignNode of kind `value` uses its name
+  kMissConfigs,   // node: the configurations that peers send it are lost
+  kBurst,         // each workload sends `value` more requests within `for`
+  kExpectLeases,  // no command has lacked a leaseholder in the last 500 ms
 };
-inline constexpr int kEventKinds = 36;
+inline constexpr int kEventKinds = 48;
 inline constexpr int64_t kStageJoin = 1;
 inline constexpr int64_t kStageLeave = 2;
 inline constexpr int64_t kStageReplace = 3;  // by a node that is no member
 inline constexpr int64_t kStageWeight = 4;
 inline constexpr int64_t kStageRemove = 5;  // its disk counts as lost
 inline constexpr int64_t kStages = 5;
+// With votes: the weight is the new N, of all regions or of that of `peer`.
+inline constexpr int64_t kStageReplicas = 6;
+inline constexpr int64_t kStageRegionReplicas = 7;
 const char* EventName(EventKind kind);
 
 inline constexpr int64_t kInPhaseWithinUs = 20'000'000;

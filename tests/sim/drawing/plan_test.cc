@@ -93,7 +93,8 @@ TEST_CASE("Draw: a profile has the faults that its name promises") {
   // The ring may change in any.
   CHECK(kinds_of("clock", [&](EventKind kind) {
     return kind == EventKind::kClockJump || kind == EventKind::kCommit ||
-           kind == EventKind::kStage || is_said(kind);
+           kind == EventKind::kStage || kind == EventKind::kDrain ||
+           kind == EventKind::kPauseTransfers || is_said(kind);
   }));
   CHECK_FALSE(kinds_of(
       "swarm", [](EventKind kind) { return kind == EventKind::kClockJump; }));

@@ -9,6 +9,7 @@
 #include "replica/hash.h"
 #include "tests/sim/disks/disk_faults.h"
 #include "tests/sim/judge/convert.h"
+#include "tests/sim/world/driver.h"
 #include "tests/sim/world/seat.h"
 
 namespace dovetail::sim {
@@ -24,7 +25,7 @@ namespace {
 bool IsExtra(RequestId id) {
   return ListWatch::IsListing(id) || SessionWatch::IsSessions(id) ||
          QuorumWatch::IsQuorums(id) || Liars::IsLiars(id) ||
-         EdgeWatch::IsEdges(id);
+         EdgeWatch::IsEdges(id) || Driver::HasSent(id);
 }
 
 bool FailsWrites(EventKind kind) {
@@ -115,6 +116,7 @@ Checker::Checker(const Plan& plan, Scheduler& scheduler, Trace& trace)
       ends_seen_(ends_.size()),
       clocks_(ends_.size()) {
   strict_ = plan.options.strict != 0;
+  moves_ = plan.options.votes != 0;
   scenario::Parser parser;
   std::string cast = "nodes";
   for (int64_t i = 0; i < plan.options.nodes; ++i) {
@@ -307,6 +309,8 @@ void Checker::OnWriteReply(const Pending& pending,
     return OnViolation(absl::StrCat(Story(pending), wrong));
   }
   if (!pending.minted || pending.nothing_left) return;
+  stats_.removes += std::ranges::count(pending.batch, oracle::Verb::kRemove,
+                                       &oracle::Mutation::verb);
   CheckReceipt(pending, reply.receipt);
   Acknowledged acknowledged{pending.event,
                             pending.partition,

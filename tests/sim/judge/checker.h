@@ -65,6 +65,7 @@ struct ClientStats {
   uint64_t failed = 0;   // an error came back
   uint64_t unknown = 0;  // no answer: the node died
   uint64_t reads = 0;
+  uint64_t removes = 0;  // acknowledged, and with an effect
   uint64_t probes = 0;
   uint64_t checks = 0;  // views compared with the oracle's
 };
@@ -521,6 +522,7 @@ class Checker final : public Observer {
   std::map<std::pair<uint32_t, uint32_t>,
            std::map<replica::RequestId, replica::ReadTicket>>
       taken_;
+  std::set<std::pair<crdt::ActorId, uint64_t>> workload_tickets_;
   // What nodes have said that they minted.
   std::map<replica::PartitionId, crdt::EventSet> told_;
   // Their turns failed; what they wrote may turn up after a restart.

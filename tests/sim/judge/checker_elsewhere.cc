@@ -15,6 +15,7 @@
 #include "net/wire/peer_codec.h"
 #include "tests/sim/judge/checker.h"
 #include "tests/sim/judge/convert.h"
+#include "tests/sim/world/driver.h"
 #include "tests/sim/world/seat.h"
 
 namespace dovetail::sim {
@@ -32,6 +33,8 @@ Checker::PendingMap::iterator Checker::ByTicket(
 
 void Checker::OnPassedOn(uint32_t, uint32_t to, replica::RequestId id,
                          const replica::ReadTicket& ticket) {
+  if (Driver::HasSent(id))
+    workload_tickets_.emplace(ticket.incarnation, ticket.sequence);
   const auto it = pending_.find(id);
   if (it == pending_.end()) {
     return;  // a read of a session; session_watch.h judges it

@@ -215,7 +215,7 @@ bool Checker::IsKnown(uint32_t node, const Pending& pending) const {
 }
 
 bool Checker::IsJudged(const crdt::ObjectId& object) const {
-  return !Liars::IsTheirs(object) && object.bucket != EdgeWatch::kBucket &&
+  return !Liars::IsTheirs(object) && object.bucket == "b" &&
          !unjudged_.contains(ToOracle(object));
 }
 

@@ -15,10 +15,12 @@
 #include "crdt/check.h"
 #include "crdt/delta.h"
 #include "crdt/path.h"
+#include "replica/hash.h"
 #include "replica/store/keys.h"
 #include "replica/store/log_entry.h"
 #include "tests/sim/judge/checker.h"
 #include "tests/sim/judge/convert.h"
+#include "tests/sim/workloads/offline_writes.h"
 
 namespace dovetail::sim {
 
@@ -233,6 +235,13 @@ bool Checker::Attribute(const Reaped& reaped, bool in_time) {
   const auto delta = crdt::Delta::Decode(entry->delta);
   DOVETAIL_CHECK(delta.ok() && !delta->leaves.empty());
   const crdt::ObjectId& object = delta->leaves.front().object;
+  if (replica::IsRedisBucket(object.bucket) ||
+      object.bucket == kOfflineBucket) {
+    OracleOf(reaped.partition)
+        .Skip(crdt::ActorBits(reaped.minted.actor), reaped.minted.first,
+              reaped.minted.count);
+    return true;
+  }
   // Not by what the node had applied: its rows may be ahead of that.
   if (RetiresOnly(*delta) &&
       !TakesText(delta->leaves.front(), OracleOf(reaped.partition))) {

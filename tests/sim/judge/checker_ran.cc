@@ -10,6 +10,7 @@
 #include "replica/shard/shard_core.h"
 #include "tests/sim/judge/checker.h"
 #include "tests/sim/judge/convert.h"
+#include "tests/sim/world/driver.h"
 
 namespace dovetail::sim {
 
@@ -79,16 +80,21 @@ void Checker::RanOne(uint32_t node, uint32_t lane, const Ran& ran,
     }
     return;
   }
-  if (Liars::IsLiars(ran.id) || EdgeWatch::IsEdges(ran.id)) {
-    if (ran.minted.count == 0) return;
-    return OracleOf(ran.partition)
-        .Skip(crdt::ActorBits(ran.minted.actor), ran.minted.first,
-              ran.minted.count);
-  }
+  bool of_workload =
+      Driver::HasSent(ran.id) || replica::ShardCore::IsWriteOfCommand(ran.id);
   auto its = pending_.find(ran.id);
   const auto& taken = taken_[{node, lane}];
   if (const auto ticket = taken.find(ran.id); ticket != taken.end()) {
     its = ByTicket(ran.partition, ticket->second);
+    of_workload = its == pending_.end() &&
+                  workload_tickets_.contains(
+                      {ticket->second.incarnation, ticket->second.sequence});
+  }
+  if (of_workload || Liars::IsLiars(ran.id) || EdgeWatch::IsEdges(ran.id)) {
+    if (ran.minted.count == 0) return;
+    return OracleOf(ran.partition)
+        .Skip(crdt::ActorBits(ran.minted.actor), ran.minted.first,
+              ran.minted.count);
   }
   if (ran.read) {
     if (its != pending_.end()) {

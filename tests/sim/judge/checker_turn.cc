@@ -244,8 +244,7 @@ std::map<PartitionId, crdt::EventSet> Checker::FrailEvents(
 void Checker::CheckTruncated(uint32_t node) {
   DiskDoor& door = cluster_->node(node).process->door;
   const DiskDoor::Rows rows = door.TakeTruncated();
-  // Below the reserve, a node leaves unreachable owners to hash-tree repair.
-  if (!door.CheckSpace(replica::SpaceUse::kNewData).ok()) return;
+  const bool is_short = !door.CheckSpace(replica::SpaceUse::kNewData).ok();
   // Beyond the budget of its logs a node gives up who lacks something.
   const PlanOptions defaults;
   const bool gives_up = plan_.options.log_bytes_max < defaults.log_bytes_max ||
@@ -256,6 +255,13 @@ void Checker::CheckTruncated(uint32_t node) {
     for (const auto& [key, value] : rows) {
       const PartitionId partition = PartitionOfLogKey(key);
       const auto& known = cluster_->PlacementAt(node, partition);
+      // Below the reserve, a node leaves unreachable owners to hash-tree
+      // repair.
+      const Lane& lane =
+          cluster_->node(node).process->lanes[ShardOf(partition)];
+      if (is_short && owner != node &&
+          !lane.reachable.contains(replica::NodeId{owner}))
+        continue;
       // Who has heard of a newer ring may have handed it over.
       if (!known.Owns(replica::NodeId{node}, partition) ||
           !known.Owns(replica::NodeId{owner}, partition) ||

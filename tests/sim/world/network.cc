@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "tests/sim/world/sim_ring.h"
+
 namespace dovetail::sim {
 
 Network::Network(Scheduler& scheduler, const Plan& plan, Deliver deliver)
@@ -12,7 +14,13 @@ Network::Network(Scheduler& scheduler, const Plan& plan, Deliver deliver)
       deliver_(std::move(deliver)) {
   for (uint32_t from = 0; from < nodes_; ++from) {
     for (uint32_t to = 0; to < nodes_; ++to) {
-      links_.push_back({Stream(plan.seed, "link", from, to), 0, 0, {}});
+      const bool far = RegionOf(plan, from) != RegionOf(plan, to);
+      links_.push_back({Stream(plan.seed, "link", from, to),
+                        0,
+                        0,
+                        far ? options_.region_round_trip_us / 2 : 0,
+                        0,
+                        {}});
     }
   }
 }
@@ -23,17 +31,24 @@ void Network::Send(uint32_t from, uint32_t to, std::string bytes,
   ++stats_.sent;
   stats_.bytes += bytes.size();
   auto frame = std::make_shared<const SentFrame>(std::move(bytes), start);
-  link.recent.push_back(frame);
+  if (options_.tcp_links == 0) link.recent.push_back(frame);
   if (link.recent.size() > kRecentMax) link.recent.pop_front();
   // Drawn whether it is needed or not: what one frame meets does not depend on
   // what became of the frame before.
-  int64_t delay =
-      options_.delay_min_us + link.chance.Exponential(options_.delay_mean_us);
+  int64_t delay = options_.delay_min_us + link.distance_us +
+                  link.chance.Exponential(options_.delay_mean_us);
   const bool lost = link.chance.Permille(options_.loss_permille);
   const bool doubled = link.chance.Permille(options_.duplicate_permille);
   const bool late = link.chance.Permille(options_.late_permille);
-  const int64_t late_by = link.chance.LogBetween(10'000, 30'000'000);
-  const int64_t again_after = link.chance.LogBetween(100, 10'000'000);
+  const bool tcp = options_.tcp_links != 0;
+  const int64_t late_by =
+      link.chance.LogBetween(10'000, tcp ? 700'000 : 30'000'000);
+  const int64_t again_after =
+      link.chance.LogBetween(100, tcp ? 700'000 : 10'000'000);
+  if (tcp) {
+    delay = std::max(delay, link.last_arrival_us + 1 - scheduler_.now_us());
+    link.last_arrival_us = scheduler_.now_us() + delay;
+  }
   if (healed_) return Schedule(from, to, std::move(frame), delay);
   if (lost) {
     ++stats_.lost;

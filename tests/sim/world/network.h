@@ -22,7 +22,8 @@ namespace dovetail::sim {
 
 struct SentFrame {
   std::string bytes;
-  uint64_t start = 0;  // of the sender: its first, second, …
+  uint64_t start = 0;  // of the sender: its first, second, …; with `tcp_links`,
+                       // the number of the connection
 };
 using Frame = std::shared_ptr<const SentFrame>;
 
@@ -51,6 +52,7 @@ class Network {
   void Clog(uint32_t from, uint32_t to, int64_t until_us);
   // Brings again up to three frames of those lately sent.
   void Replay(uint32_t from, uint32_t to);
+  void Mend(uint32_t from, uint32_t to) { At(from, to).cut_until_us = 0; }
   // Ends them.
   void HealLinks();
   // Ends all of it, the random loss too.
@@ -64,6 +66,8 @@ class Network {
     Stream chance;
     int64_t cut_until_us = 0;
     int64_t clogged_until_us = 0;
+    int64_t distance_us = 0;  // one way
+    int64_t last_arrival_us = 0;
     std::deque<Frame> recent;  // at most kRecentMax
   };
   static constexpr size_t kRecentMax = 32;

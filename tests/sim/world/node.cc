@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tests/sim/drawing/plan.h"
+#include "tests/sim/world/sim_control.h"
 
 namespace dovetail::sim {
 
@@ -24,6 +25,9 @@ absl::Status DiskDoor::Commit(const replica::WriteBatch& batch,
   truncated_.insert(truncated_.end(), leaving.begin(), leaving.end());
   return absl::OkStatus();
 }
+
+Process::Process(SimDisk& disk) : storage(disk), door(storage) {}
+Process::~Process() = default;
 
 uint64_t NodeClock::WallMs(int64_t now_us) const {
   const int64_t drift_us = now_us / 1'000'000 * drift_ppm;

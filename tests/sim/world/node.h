@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -26,6 +27,7 @@
 #include "replica/shard/shard.h"
 #include "replica/store/storage.h"
 #include "tests/sim/disks/sim_disk.h"
+#include "tests/sim/world/input_queue.h"
 
 namespace dovetail::sim {
 
@@ -42,7 +44,7 @@ class DiskDoor final : public replica::ForwardingStorage {
   void set_admitted(replica::SpaceUse use) { admitted_ = use; }
   absl::Status CheckSpace(replica::SpaceUse use) override {
     return use >= admitted_
-               ? absl::OkStatus()
+               ? ForwardingStorage::CheckSpace(use)
                : absl::ResourceExhaustedError("the disk is below its reserve");
   }
   // Commits and fsyncs since the last call.
@@ -72,33 +74,8 @@ class DiskDoor final : public replica::ForwardingStorage {
   Rows truncated_;
 };
 
-struct PeerChange {
-  replica::NodeId peer{};
-  crdt::ActorId incarnation{};  // that can be reached; 0: none
-};
-struct PeerInput {
-  replica::NodeId from{};
-  replica::Message message;
-};
-// The fsync that a shard asked for is done.
-struct FsyncDone {};
-struct RingChange {
-  std::shared_ptr<const replica::Placement> placement;
-  replica::RingStamp ring;  // that it was made of
-};
-// What its shards say of their data, one after the other.
-struct HoldingsAsked {
-  replica::Holdings holdings;  // by the ring that they knew when it was asked
-  size_t shards_left = 0;
-  std::function<void(const replica::Holdings&)> done;
-};
-using HoldingsQuery = std::shared_ptr<HoldingsAsked>;
-// What buckets say has changed.
-using BucketsChange = std::shared_ptr<const replica::BucketDefaults>;
-using Input =
-    std::variant<replica::ClientRequest, PeerInput, PeerChange, FsyncDone,
-                 replica::ReadCompletion, RingChange, HoldingsQuery,
-                 BucketsChange, replica::FollowRequest>;
+using net::Input;
+using net::PeerInput;
 
 // One shard of a running process.
 struct Lane {
@@ -107,33 +84,24 @@ struct Lane {
   std::shared_ptr<const replica::Placement> placement;
   replica::RingStamp ring;           // that it was made of; epoch 0: none
   replica::BucketProperties bucket;  // of the plan, as far as it has heard
-  std::deque<Input> inbox;
-  std::deque<Input> answers;    // taken before `inbox`, if the plan says so
+  replica::FeatureSet features;      // that the cluster has enabled
+  std::set<replica::NodeId> reachable;
+  std::unique_ptr<InputQueue> inputs;
+  std::vector<replica::Envelope>
+      delayed;                  // by BendMessages, until the next turn
   int64_t wake_at_us = kNever;  // of the newest wake that is scheduled
   int64_t busy_until_us = 0;    // outputs of the last turn leave then
 };
 
-// What runs beside the shards: membership and the cluster's configuration
-// (sim_strand.cc).
-using StrandInput = std::function<void(replica::Cluster&, absl::Duration now)>;
-struct Strand {
-  replica::Cluster cluster;
-  uint64_t incarnation = 0;  // of gossip
-  std::deque<StrandInput> inbox = {};
-  int64_t wake_at_us = kNever;
-  bool unsaved = false;  // the configuration is not what is on disk
-  int64_t save_at_us = 0;
-  std::vector<replica::RightsRule> rules = {};  // as it told them last
-};
+class SimControl;
 
 struct Process {
-  explicit Process(SimDisk& disk) : storage(disk), door(storage) {}
+  explicit Process(SimDisk& disk);
+  ~Process();
   SimStorage storage;
   DiskDoor door;
   std::vector<Lane> lanes;
-  std::unique_ptr<Strand> strand;  // nullptr: the plan has no ring
-  replica::RingStamp placed;  // the ring that the shards were told of last,
-  bool placed_moves = false;  // and whether of the one before it
+  std::unique_ptr<SimControl> control;  // nullptr: the plan has no ring
   crdt::ActorId actor{};
   int64_t started_us = 0;
 };
@@ -144,7 +112,21 @@ struct NodeClock {
   uint64_t WallMs(int64_t now_us) const;
 };
 
+// What a test may change about a node at any time.
+struct Machine {
+  std::string zone = {};
+  std::string region = {};
+  uint32_t weight = replica::kWeightDefault;  // read at a start
+  bool stores_rings = true;
+  bool stores_votes = true;
+  bool reports_done = true;  // false: as if another partition were still moving
+  replica::FeatureSet features = replica::FeatureSet::All();
+  uint64_t disk_bytes = 1'000'000;
+};
+
 struct Node {
+  Machine machine;
+  replica::DiskState disk_state = replica::DiskState::kIntact;
   SimDisk disk;
   std::optional<SimDisk> backup;
   std::unique_ptr<Process> process;  // nullptr: not running
@@ -154,10 +136,19 @@ struct Node {
   std::vector<crdt::ActorId> believes;
   // Of the process that it was linked to last, by peer.
   std::vector<uint64_t> linked_to_start;
+  std::map<uint32_t, uint64_t>
+      connections;  // by peer: how often it has changed
 
   // --- Faults ---
   int64_t start_at_us = kNever;  // a start that is due
   int64_t paused_until_us = 0;
+  int64_t freezes_for_us = 0;  // from the end of its next turn
+  int64_t frozen_until_us = 0;
+  int64_t starved_until_us = 0;
+  int64_t fades_until_us = 0;
+  int64_t misses_configs_until_us = 0;
+  int64_t stalled_until_us = 0;
+  double write_pressure = 0;  // until then
   int64_t slow_until_us = 0;
   int64_t slow_step_us = 0;
   int64_t disk_full_until_us = 0;

@@ -1,5 +1,7 @@
 #include "tests/sim/world/shard_options.h"
 
+#include "src/redis/commands/command_table.h"
+
 namespace dovetail::sim {
 
 replica::ShardOptions ToShardOptions(const PlanOptions& plan) {
@@ -50,6 +52,13 @@ replica::ShardOptions ToShardOptions(const PlanOptions& plan) {
   options.seal_intervals_min = static_cast<size_t>(plan.seal_intervals_min);
   options.fold_writers_min = static_cast<size_t>(plan.fold_writers_min);
   options.narrow_entries_max = static_cast<size_t>(plan.narrow_entries_max);
+  options.commands = &redis::Commands();
+  if (plan.home_back_after_us > 0)
+    options.home_back_after = absl::Microseconds(plan.home_back_after_us);
+  if (plan.redis_queues != 0) {  // deep trees from a few members
+    options.order_node_entries = 3;
+    options.order_members_per_turn = 4;
+  }
   return options;
 }
 

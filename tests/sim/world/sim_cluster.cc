@@ -12,6 +12,7 @@
 #include "net/wire/peer_codec.h"
 #include "replica/hash.h"
 #include "replica/measure/request_window.h"
+#include "tests/sim/world/bent_output.h"
 #include "tests/sim/world/seat.h"
 #include "tests/sim/world/shard_options.h"
 #include "tests/sim/world/sim_ring.h"
@@ -25,26 +26,33 @@ using replica::Now;
 using replica::Shard;
 
 SimCluster::SimCluster(const Plan& plan, Scheduler& scheduler, Trace& trace,
-                       hooks::Run& hooks, Observer& observer)
+                       hooks::Run* hooks, Observer& observer,
+                       const Overrides& overrides)
     : plan_(plan),
       scheduler_(scheduler),
       trace_(trace),
       hooks_(hooks),
       observer_(observer),
-      shard_options_(ToShardOptions(plan.options)),
-      placement_(FirstPlacement(plan)),
+      first_ring_(overrides.first_ring),
+      shard_options_(
+          overrides.shard_options.value_or(ToShardOptions(plan.options))),
+      placement_(overrides.placement),
       network_(scheduler, plan,
                [this](uint32_t from, uint32_t to, const Frame& frame) {
                  OnFrame(from, to, frame);
                }),
       nodes_(static_cast<size_t>(plan.options.nodes)),
       chance_(plan.seed, "cluster") {
+  if (!first_ring_ && plan.options.ring != 0) first_ring_ = FirstRingOf(plan);
+  if (first_ring_) placement_ = PlacementFor(NewRingOf(*first_ring_));
+  if (placement_ == nullptr) placement_ = FirstPlacement(plan);
   for (uint32_t id = 0; id < size(); ++id) {
     Stream clock(plan.seed, "clock", id);
     const int64_t offset = plan.options.offset_ms;
     const int64_t drift = plan.options.drift_ppm;
     nodes_[id].clock = {clock.Between(-offset, offset),
                         clock.Between(-drift, drift)};
+    nodes_[id].machine = {ZoneOf(plan, id), RegionOf(plan, id)};
     nodes_[id].believes.assign(size(), crdt::ActorId{});
     nodes_[id].linked_to_start.assign(size(), 0);
   }
@@ -92,15 +100,18 @@ void SimCluster::Start(uint32_t id) {
   }
   node.believes.assign(size(), crdt::ActorId{});
   node.linked_to_start.assign(size(), 0);
-  ReconsiderAll(id, 1'000);
+  ReconsiderAll(id, plan_.options.connect_us);
 }
 
 absl::Status SimCluster::Open(uint32_t id) {
   Node& node = nodes_[id];
+  std::optional<NodeFiles> files;
+  if (first_ring_) files = StartFiles(id);
   node.process = std::make_unique<Process>(node.disk);
   Process& process = *node.process;
   process.started_us = scheduler_.now_us();
-  hooks_.SetNode(id, ++node.starts);
+  ++node.starts;
+  EnterNode(id);
   process.actor =
       crdt::MakeActorId(crdt::ActorKind::kNode,
                         Stream(plan_.seed, "actor", id, node.starts).Next());
@@ -109,15 +120,16 @@ absl::Status SimCluster::Open(uint32_t id) {
     if (recorded.ok() && !recorded->empty()) process.actor = recorded->back();
   }
   DOVETAIL_RETURN_IF_ERROR(
-      replica::RecordActor(process.storage, process.actor));
+      replica::RecordActor(process.storage, process.actor, node.disk_state));
+  node.disk_state = replica::DiskState::kIntact;
+  DOVETAIL_ASSIGN_OR_RETURN(const auto actors,
+                            replica::RecordedActors(process.storage));
+  const replica::DiskId disk = crdt::ActorBits(actors.front());
   std::shared_ptr<const replica::Placement> placement = placement_;
   replica::RingStamp ring;
-  std::optional<replica::ClusterConfig> config;
-  if (plan_.options.ring != 0) {
-    config = StartConfig(id);
-    process.placed = ring = {config->ring->epoch(), config->ring->digest()};
-    process.placed_moves = config->ring->before().has_value();
-    placement = PlacementFor(NewRingOf(*config->ring));
+  if (files) {
+    ring = files->config.ring->stamp();
+    placement = PlacementFor(NewRingOf(*files->config.ring));
     if (ring != newest_ring_) late_start_us_ = scheduler_.now_us();
   }
   const auto shards = static_cast<uint32_t>(plan_.options.shards);
@@ -128,16 +140,35 @@ absl::Status SimCluster::Open(uint32_t id) {
     lane.shard = std::make_unique<Shard>(
         shard_options_, *placement,
         Shard::Identity{NodeId{id}, process.actor, i, shards,
-                        RegionOf(plan_, id), unlisted},
+                        node.machine.region, unlisted, nullptr, disk},
         process.door);
     lane.placement = placement;
     lane.ring = ring;
-    lane.shard->HandleFeatures(FeaturesAt(plan_.options, id, now_us()));
+    lane.inputs = std::make_unique<InputQueue>(
+        plan_.options, *lane.shard, shard_options_.commands,
+        [this, id, i, &process](const replica::Prefetch& read,
+                                net::Prefetched done) {
+          read(process.door);
+          AfterDisk(id, i,
+                    chance_.Exponential(plan_.options.background_read_us),
+                    done);
+        });
+    UpdateFeatures(id, lane);
     DOVETAIL_RETURN_IF_ERROR(lane.shard->Open(NowAt(node)));
     process.lanes.push_back(std::move(lane));
   }
-  if (config) StartStrand(id, *std::move(config));
+  if (!files) return absl::OkStatus();
+  process.control =
+      std::make_unique<SimControl>(*this, id, *std::move(files), disk);
+  process.control->Start();
   return absl::OkStatus();
+}
+
+// Without votes the plan alone decides, so that it can imitate an upgrade.
+void SimCluster::UpdateFeatures(uint32_t id, Lane& lane) {
+  replica::FeatureSet features = FeaturesAt(plan_.options, id, now_us());
+  if (plan_.options.votes != 0) features.Add(lane.features);
+  lane.shard->HandleFeatures(features);
 }
 
 void SimCluster::Kill(uint32_t id, Death death, int64_t down_us) {
@@ -145,13 +176,19 @@ void SimCluster::Kill(uint32_t id, Death death, int64_t down_us) {
   trace_.Add(scheduler_.now_us(), "stop", id, static_cast<uint64_t>(death),
              static_cast<uint64_t>(down_us),
              [&] { return absl::StrCat("node ", id); });
+  if (death == Death::kPower) history_.OnPowerLoss(id);
+  if (death == Death::kDisk) history_.OnDiskLoss();
   if (node.running()) {
-    const Strand* const strand = node.process->strand.get();
-    if (strand != nullptr && strand->unsaved) ForgetTakenAt(id);
+    if (first_ring_ && control(id).plane().unsaved()) ForgetTakenAt(id);
     node.process.reset();
+    node.freezes_for_us = node.frozen_until_us = 0;
     observer_.OnStopped(id, death);
+    TellListeners(&Listener::on_stopped, id);
+    // The kernel closes the sockets of a process.
+    const bool closed = plan_.options.tcp_links != 0 && death != Death::kPower;
     for (uint32_t peer = 0; peer < size(); ++peer) {
-      if (peer != id) ReconsiderLater(peer, id, plan_.options.detect_us);
+      if (peer != id)
+        ReconsiderLater(peer, id, closed ? 2'000 : plan_.options.detect_us);
     }
   } else if (death == Death::kDisk) {
     observer_.OnStopped(id, death);
@@ -217,7 +254,9 @@ void SimCluster::HealCore(uint64_t nodes) {
 
 void SimCluster::Heal(uint32_t id) {
   Node& node = nodes_[id];
-  node.paused_until_us = 0;
+  node.paused_until_us = node.freezes_for_us = node.frozen_until_us = 0;
+  node.starved_until_us = node.fades_until_us = node.stalled_until_us = 0;
+  node.machine.stores_rings = node.machine.stores_votes = true;
   node.slow_until_us = 0;
   node.disk_full_until_us = node.disk_short_until_us = 0;
   node.disk_slow_until_us = 0;
@@ -228,33 +267,24 @@ void SimCluster::Heal(uint32_t id) {
   }
   node.disk.ClearFaults();
   if (!node.running()) Start(id);
-  if (node.running() && node.process->strand != nullptr) {
-    WakeStrand(id, scheduler_.now_us());
-  }
+  if (node.running() && first_ring_) control(id).Wake(now_us());
   for (uint32_t lane = 0; node.running() && lane < node.process->lanes.size();
        ++lane) {
     Wake(id, lane, scheduler_.now_us());
   }
-  ReconsiderAll(id, 1'000);
+  ReconsiderAll(id, plan_.options.connect_us);
 }
 
 // --- Inputs ------------------------------------------------------------------
 
 bool SimCluster::Submit(uint32_t id, replica::ClientRequest request) {
-  Node& node = nodes_[id];
-  if (!node.running()) return false;
-  const crdt::ObjectId* object = nullptr;
-  if (const auto* write = std::get_if<replica::WriteRequest>(&request.body)) {
-    object = &write->operations.front().object;
-  } else if (const auto* read =
-                 std::get_if<replica::ReadRequest>(&request.body)) {
-    object = &read->spec.object;
-  }
+  if (!nodes_[id].running()) return false;
+  const crdt::ObjectId* const object = net::ObjectOf(request);
   const uint32_t lane =
-      object == nullptr ? 0
-                        : Index(replica::PartitionOf(
-                              object->bucket, object->key, partitions())) %
-                              static_cast<uint32_t>(node.process->lanes.size());
+      object == nullptr
+          ? 0
+          : LaneOf(id, replica::PartitionOf(object->bucket, object->key,
+                                            partitions(), has_redis_types()));
   Push(id, lane, std::move(request));
   return true;
 }
@@ -264,44 +294,23 @@ void SimCluster::Follow(uint32_t id, replica::FollowRequest request) {
   Push(id, lane, std::move(request));
 }
 
+void SimCluster::SubmitCommands(uint32_t id, replica::CommandRequest request) {
+  const uint32_t lane = LaneOf(id, request.partition);
+  Push(id, lane, std::move(request));
+}
+
+void SimCluster::PushToAll(uint32_t id, const Input& input) {
+  for (uint32_t lane = 0; lane < nodes_[id].process->lanes.size(); ++lane)
+    Push(id, lane, input);
+}
+
 void SimCluster::Control(uint32_t id, absl::FunctionRef<void(Shard&)> action) {
   Node& node = nodes_[id];
   if (!node.running()) return;
-  hooks_.SetNode(id, node.starts);
+  EnterNode(id);
   for (uint32_t lane = 0; lane < node.process->lanes.size(); ++lane) {
     action(*node.process->lanes[lane].shard);
     Wake(id, lane, scheduler_.now_us());
-  }
-}
-
-void SimCluster::OnFrame(uint32_t from, uint32_t to, const Frame& frame) {
-  Node& node = nodes_[to];
-  trace_.Add(scheduler_.now_us(), "frame", from, to, HashOf(frame->bytes), [&] {
-    return absl::StrCat("node ", from, " to node ", to, ", ",
-                        frame->bytes.size(), " bytes",
-                        node.running() ? "" : ", nobody there");
-  });
-  if (!node.running()) return;
-  // A connection to a process is closed before the next one's is up.
-  if (frame->start < node.linked_to_start[from]) return;
-  net::FrameParser parser(net::kPeerFrameBytesMax);
-  absl::string_view rest = frame->bytes;
-  auto words = parser.Next(rest);
-  DOVETAIL_CHECK(words.ok() && words->has_value() && rest.empty());
-  auto decoded = net::DecodePeerFrame(**words, partitions());
-  if (!decoded.ok()) {
-    return observer_.OnViolation(
-        absl::StrCat("a frame of node ", from,
-                     " does not decode: ", decoded.status().ToString()));
-  }
-  if (auto* gossip = std::get_if<net::PeerGossip>(&*decoded)) {
-    return OnGossip(from, to, std::move(*gossip));
-  }
-  auto& messages = std::get<net::PeerMessages>(*decoded);
-  if (node.process->strand != nullptr) OnPlacedBy(from, to, messages.ring);
-  for (Message& message : messages.messages) {
-    Push(to, LaneOf(to, message.partition),
-         PeerInput{NodeId{from}, std::move(message)});
   }
 }
 
@@ -311,11 +320,8 @@ uint32_t SimCluster::LaneOf(uint32_t id, replica::PartitionId partition) const {
 }
 
 void SimCluster::Push(uint32_t id, uint32_t lane, Input input) {
-  const auto* peer = std::get_if<PeerInput>(&input);
-  const bool first = plan_.options.answers_first != 0 && peer != nullptr &&
-                     replica::IsAnswer(peer->message);
-  Lane& its = nodes_[id].process->lanes[lane];
-  (first ? its.answers : its.inbox).push_back(std::move(input));
+  nodes_[id].process->lanes[lane].inputs->Push(std::move(input),
+                                               absl::Microseconds(now_us()));
   Wake(id, lane, scheduler_.now_us());
 }
 
@@ -326,17 +332,11 @@ void SimCluster::Wake(uint32_t id, uint32_t lane_index, int64_t at_us) {
       {at_us, lane.busy_until_us, node.paused_until_us, scheduler_.now_us()});
   if (at_us >= lane.wake_at_us) return;
   lane.wake_at_us = at_us;
-  scheduler_.At(at_us, [this, id, lane_index, at_us, starts = node.starts] {
-    Node& then = nodes_[id];
-    if (!then.running() || then.starts != starts) return;
-    Lane& its = then.process->lanes[lane_index];
-    if (its.wake_at_us != at_us) return;  // woken earlier meanwhile
-    its.wake_at_us = kNever;
-    if (then.paused_until_us > scheduler_.now_us()) {
-      Wake(id, lane_index, then.paused_until_us);
-    } else {
-      Turn(id, lane_index);
-    }
+  WhileRunning(id, at_us, [this, id, lane_index, at_us, &node, &lane] {
+    if (lane.wake_at_us != at_us) return;  // woken earlier meanwhile
+    lane.wake_at_us = kNever;
+    node.paused_until_us > at_us ? Wake(id, lane_index, at_us)
+                                 : Turn(id, lane_index);
   });
 }
 
@@ -348,31 +348,62 @@ void SimCluster::Turn(uint32_t id, uint32_t lane_index) {
   Lane& lane = process.lanes[lane_index];
   Shard& shard = *lane.shard;
   ++turns_;
-  hooks_.SetNode(id, node.starts);
+  EnterNode(id);
   UpdateDiskRoom(nodes_, id, shard, scheduler_.now_us());
   shard.SetBackgroundReads(plan_.options.background_read_us > 0);
   const Now now = NowAt(node);
-  const size_t inputs =
-      std::min(lane.answers.size() + lane.inbox.size(),
-               static_cast<size_t>(plan_.options.turn_inputs_max));
-  for (size_t i = 0; i < inputs; ++i) {
-    std::deque<Input>& from = lane.answers.empty() ? lane.inbox : lane.answers;
-    Input input = std::move(from.front());
-    from.pop_front();
-    Handle(id, shard, std::move(input), now);
+  const std::vector<net::Boxed> inputs = lane.inputs->Take(
+      {now.steady, plan_.options.background_read_us > 0,
+       node.stalled_until_us > now_us() ? node.write_pressure : 0});
+  for (const net::Boxed& queued : inputs) {
+    if (!std::holds_alternative<net::ShardTask>(queued->input))
+      Handle(id, lane, std::move(*queued), now);
   }
   if (now.steady >= shard.next_deadline()) {
-    shard.HandleFeatures(FeaturesAt(plan_.options, id, now_us()));
+    UpdateFeatures(id, lane);
     shard.HandleTimers(now);
     PassOnTold(id, shard);
   }
   replica::Output output = shard.EndTurn(now);
+  PassOnTold(id, shard);
   replica::Output shown = output;
   for (Envelope& envelope : shown.messages) {
     whole_.MakeWhole(envelope.message);
     abbreviations_.Expand(envelope.message);
   }
   observer_.OnTurn(id, shard, shown);
+  TraceTurn(id, lane_index, inputs.size(), output);
+  if (output.fatal.ok()) output.fatal = BeginDiskWork(id, lane_index, output);
+  if (!output.fatal.ok()) {
+    if (!node.disk_failed_ever) {
+      observer_.OnViolation(
+          absl::StrCat("node ", id, " gave up: ", output.fatal.ToString()));
+    }
+    return Kill(id, Death::kProcess, 1'000'000);
+  }
+  lane.busy_until_us = scheduler_.now_us() + TurnTime(node);
+  if (const int64_t frozen = std::exchange(node.freezes_for_us, 0);
+      frozen > 0) {
+    Pause(id, frozen);
+    lane.busy_until_us = node.frozen_until_us = node.paused_until_us;
+    ReconsiderAll(id, plan_.options.detect_us);
+    WhileRunning(id, node.frozen_until_us,
+                 [this, id] { ReconsiderAll(id, plan_.options.connect_us); });
+  }
+  lane.inputs->OnTurnEnded(absl::Microseconds(lane.busy_until_us));
+  for (const net::Boxed& queued : inputs) {
+    if (const auto* query = std::get_if<net::ShardTask>(&queued->input))
+      (*query)(shard);
+  }
+  Release(id, lane_index, std::move(output));
+  const absl::Duration next =
+      std::min(shard.next_deadline(), lane.inputs->next_deadline());
+  if (next < absl::InfiniteDuration())
+    Wake(id, lane_index, absl::ToInt64Microseconds(next) + 1);
+}
+
+void SimCluster::TraceTurn(uint32_t id, uint32_t lane_index, size_t inputs,
+                           const replica::Output& output) {
   trace_.Add(scheduler_.now_us(), "turn", id, inputs,
              output.messages.size() + (output.replies.size() << 20), [&] {
                return absl::StrCat("node ", id, " lane ", lane_index, ": ",
@@ -384,41 +415,25 @@ void SimCluster::Turn(uint32_t id, uint32_t lane_index) {
     trace_.Add(scheduler_.now_us(), "says", id, lane_index, HashOf(line),
                [&] { return absl::StrCat("node ", id, ": ", line); });
   }
-  if (output.fatal.ok()) output.fatal = BeginDiskWork(id, lane_index, output);
-  if (!output.fatal.ok()) {
-    if (!node.disk_failed_ever) {
-      observer_.OnViolation(
-          absl::StrCat("node ", id, " gave up: ", output.fatal.ToString()));
-    }
-    return Kill(id, Death::kProcess, 1'000'000);
-  }
-  lane.busy_until_us = scheduler_.now_us() + TurnTime(node);
-  Release(id, lane_index, std::move(output));
-  if (!lane.answers.empty() || !lane.inbox.empty()) {
-    Wake(id, lane_index, lane.busy_until_us);
-  } else if (shard.next_deadline() < absl::InfiniteDuration()) {
-    Wake(id, lane_index,
-         std::max(absl::ToInt64Microseconds(shard.next_deadline()) + 1,
-                  lane.busy_until_us));
-  }
+}
+
+void SimCluster::AfterDisk(uint32_t id, uint32_t lane, int64_t us, Input done) {
+  if (nodes_[id].disk_slow_until_us > now_us()) us = nodes_[id].disk_slow_us;
+  WhileRunning(id, now_us() + 1 + us, [this, id, lane, done = std::move(done)] {
+    Push(id, lane, done);
+  });
 }
 
 // It covers what is committed by now; the shard hears of it later.
 absl::Status SimCluster::BeginDiskWork(uint32_t id, uint32_t lane,
                                        const replica::Output& output) {
   Node& node = nodes_[id];
-  const auto finish = [&](int64_t us, const Input& done) {
-    if (node.disk_slow_until_us > scheduler_.now_us()) us = node.disk_slow_us;
-    scheduler_.After(1 + us, [this, id, lane, done, starts = node.starts] {
-      if (nodes_[id].running() && nodes_[id].starts == starts)
-        Push(id, lane, done);
-    });
-  };
   for (const replica::BackgroundRead& read : output.reads)
-    finish(plan_.options.background_read_us, read(node.process->door));
+    AfterDisk(id, lane, plan_.options.background_read_us,
+              net::ReadDone{read(node.process->door)});
   if (!output.fsync_due) return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(node.process->door.Sync());
-  finish(plan_.options.fsync_us, FsyncDone{});
+  AfterDisk(id, lane, plan_.options.fsync_us, net::Fsynced{});
   return absl::OkStatus();
 }
 
@@ -434,8 +449,11 @@ int64_t SimCluster::TurnTime(Node& node) {
              (slow_disk ? node.disk_slow_us : plan_.options.fsync_us);
 }
 
-void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
-  if (plan_.options.background_read_us > 0) Warm(nodes_[id], shard, input);
+void SimCluster::Handle(uint32_t id, Lane& lane, net::Queued queued, Now now) {
+  Shard& shard = *lane.shard;
+  Input& input = queued.input;
+  if (plan_.options.background_read_us > 0 && plan_.options.real_queues == 0)
+    Warm(nodes_[id], shard, input);
   if (auto* request = std::get_if<replica::ClientRequest>(&input)) {
     request->options.client = replica::ClientTag{
         static_cast<uint16_t>(1 + static_cast<uint64_t>(request->id) % 3)};
@@ -453,52 +471,47 @@ void SimCluster::Handle(uint32_t id, Shard& shard, Input input, Now now) {
     observer_.AfterMessage(id, shard, SeatOf(peer->from), copy);
   } else if (auto* follow = std::get_if<replica::FollowRequest>(&input)) {
     shard.HandleFollow(std::move(*follow), now);
-  } else if (std::holds_alternative<FsyncDone>(input)) {
-    shard.HandleFsynced();
-  } else if (const auto* read = std::get_if<replica::ReadCompletion>(&input)) {
-    shard.HandleReadDone(*read, now);
-  } else if (const auto* buckets = std::get_if<BucketsChange>(&input)) {
-    LearnBuckets(id, shard, *buckets);
-  } else if (const auto* ring = std::get_if<RingChange>(&input)) {
-    for (Lane& lane : nodes_[id].process->lanes) {
-      if (lane.shard.get() != &shard) continue;
-      // That nothing moves any more changes no owners.
-      if (ring->ring != lane.ring) ring_heard_us_ = scheduler_.now_us();
-      const bool stays_member = lane.placement->Find(NodeId{id}) != nullptr &&
-                                ring->placement->Find(NodeId{id}) != nullptr;
-      lane.placement = ring->placement;
-      lane.ring = ring->ring;
-      observer_.BeforePlacement(id, shard, stays_member);
-      shard.HandlePlacement(*ring->placement, now);
-    }
-  } else if (const auto* asked = std::get_if<HoldingsQuery>(&input)) {
-    const replica::ShardStats stats = shard.stats();
-    replica::Holdings& holdings = (*asked)->holdings;
-    holdings.data = holdings.data || stats.held > 0;
-    holdings.incomplete += static_cast<uint32_t>(stats.incomplete);
-    if (--(*asked)->shards_left == 0) (*asked)->done(holdings);
+  } else if (auto* commands = std::get_if<replica::CommandRequest>(&input)) {
+    if (plan_.options.real_queues != 0) net::TagClient(queued);
+    shard.HandleCommands(std::move(*commands), now, now.steady - queued.at);
   } else {
-    const auto& change = std::get<PeerChange>(input);
-    if (change.incarnation != crdt::ActorId{}) {
-      // Some processes stand for an earlier release.
-      replica::FeatureSet knows = replica::FeatureSet::All();
-      if (crdt::ActorBits(change.incarnation) % 7 == 0) {
-        using replica::Feature;
-        knows = knows.Without({Feature::kContextDeltas, Feature::kRowSlices,
-                               Feature::kWriteAuthors, Feature::kClientTags});
-      }
-      shard.HandlePeerUp(change.peer, now, change.incarnation, knows);
-    } else {
-      observer_.BeforePeerDown(id, shard);
-      shard.HandlePeerDown(change.peer, now);
-    }
+    HandleControl(id, lane, std::move(input), now);
   }
   PassOnTold(id, shard);
 }
 
+void SimCluster::HandleControl(uint32_t id, Lane& lane, Input input, Now now) {
+  Shard& shard = *lane.shard;
+  if (const auto* ring = std::get_if<net::NewPlacement>(&input)) {
+    // That nothing moves any more changes no owners.
+    if (ring->ring != lane.ring) ring_heard_us_ = now_us();
+    const bool stays_member = lane.placement->Find(NodeId{id}) != nullptr &&
+                              ring->placement->Find(NodeId{id}) != nullptr;
+    lane.placement = ring->placement;
+    lane.ring = ring->ring;
+    observer_.BeforePlacement(id, shard, stays_member);
+    return shard.HandlePlacement(*ring->placement, now);
+  }
+  if (const auto* features = std::get_if<net::NewFeatures>(&input)) {
+    lane.features = features->enabled;
+    return UpdateFeatures(id, lane);
+  }
+  if (const auto* all = std::get_if<net::NewBuckets>(&input)) {
+    const auto its = all->buckets->find("b");
+    lane.bucket =
+        its == all->buckets->end() ? replica::BucketProperties() : its->second;
+  } else if (const auto* link = std::get_if<net::PeerChange>(&input)) {
+    lane.reachable.erase(link->peer);
+    if (link->up) lane.reachable.insert(link->peer);
+    if (!link->up) observer_.BeforePeerDown(id, shard);
+  }
+  net::TellShard(std::move(input), shard, now);
+}
+
 void SimCluster::PassOnTold(uint32_t id, Shard& shard) {
+  if (hooks_ == nullptr) return;
   std::vector<Ran> writes;
-  for (const auto& [what, values] : hooks_.TakeTold()) {
+  for (const auto& [what, values] : hooks_->TakeTold()) {
     const replica::RequestId request{values[0]};
     const replica::PartitionId partition{static_cast<uint16_t>(values[1])};
     const replica::ReadTicket ticket{crdt::ActorId{values[2]}, values[3]};
@@ -512,6 +525,7 @@ void SimCluster::PassOnTold(uint32_t id, Shard& shard) {
     } else if (absl::string_view(what) == "read: resumed") {
       observer_.OnReadResumed(shard, partition, ticket);
     } else if (absl::EndsWith(what, ": stands for")) {
+      if (absl::StartsWith(what, "fold")) ++folded_runs_;
       abbreviations_.Add(partition, {crdt::ActorId{values[5]}, values[0]},
                          {crdt::ActorId{values[2]}, values[3], values[4]});
     } else {
@@ -530,68 +544,43 @@ void SimCluster::PassOnTold(uint32_t id, Shard& shard) {
 
 void SimCluster::Release(uint32_t id, uint32_t lane_index,
                          replica::Output output) {
-  if (output.messages.empty() && output.replies.empty() &&
-      output.follows.empty()) {
+  Lane& lane = nodes_[id].process->lanes[lane_index];
+  std::vector<Envelope> sent = std::exchange(lane.delayed, {});
+  std::ranges::move(output.messages, std::back_inserter(sent));
+  output.messages.clear();
+  BendMessages(sent, lane.delayed);
+  if (sent.empty() && output.replies.empty() && output.follows.empty() &&
+      output.commands.empty())
     return;
-  }
-  const Node& node = nodes_[id];
   // What one shard of a node says to another takes no wire.
   std::vector<Message> own;
-  std::erase_if(output.messages, [&](Envelope& envelope) {
+  std::erase_if(sent, [&](Envelope& envelope) {
     if (Index(envelope.to) != id) return false;
     own.push_back(std::move(envelope.message));
     return true;
   });
-  auto frames =
-      Encode(id, output.messages, node.process->lanes[lane_index].ring);
-  scheduler_.At(node.process->lanes[lane_index].busy_until_us,
-                [this, id, starts = node.starts, frames = std::move(frames),
-                 own = std::move(own), replies = std::move(output.replies),
-                 follows = std::move(output.follows)]() mutable {
-                  // The process that committed the turn died before it could
-                  // speak.
-                  if (!nodes_[id].running() || nodes_[id].starts != starts)
-                    return;
-                  for (Message& message : own) {
-                    const uint32_t lane = LaneOf(id, message.partition);
-                    Push(id, lane, PeerInput{NodeId{id}, std::move(message)});
-                  }
-                  for (auto& [to, bytes] : frames) {
-                    network_.Send(id, to, std::move(bytes), starts);
-                  }
-                  for (const replica::ClientReply& reply : replies) {
-                    observer_.OnReply(id, reply);
-                    if (on_reply_) on_reply_(reply);
-                  }
-                  for (const replica::FollowReply& reply : follows)
-                    on_follow_(reply);
-                });
-}
-
-std::vector<std::pair<uint32_t, std::string>> SimCluster::Encode(
-    uint32_t id, const std::vector<Envelope>& messages,
-    const replica::RingStamp& ring) {
-  std::vector<std::vector<const Message*>> by_peer(size());
-  for (const Envelope& envelope : messages) {
-    Envelope shown = envelope;
-    whole_.MakeWhole(shown.message);
-    if (observer_.OnSend(id, shown)) {
-      by_peer[SeatOf(envelope.to)].push_back(&envelope.message);
-    }
-  }
-  std::vector<std::pair<uint32_t, std::string>> frames;
-  for (uint32_t to = 0; to < size(); ++to) {
-    if (by_peer[to].empty()) continue;
-    auto bytes = net::EncodeMessages(by_peer[to], ring);
-    if (!bytes.ok()) {
-      observer_.OnViolation(
-          absl::StrCat("messages of node ", id,
-                       " do not encode: ", bytes.status().ToString()));
-      continue;
-    }
-    frames.emplace_back(to, *std::move(bytes));
-  }
-  return frames;
+  // The process that committed the turn may die before it can speak.
+  WhileRunning(id, lane.busy_until_us,
+               [this, id, frames = Encode(id, sent, lane.ring),
+                own = std::move(own), output = std::move(output)]() mutable {
+                 for (Message& message : own) {
+                   const uint32_t its = LaneOf(id, message.partition);
+                   Push(id, its, PeerInput{NodeId{id}, std::move(message)});
+                 }
+                 for (auto& [to, bytes] : frames) {
+                   if (plan_.options.votes == 0 ||
+                       control(id).cluster().IsAdmitted(NodeId{to}))
+                     SendFrame(id, to, std::move(bytes));
+                 }
+                 for (const replica::ClientReply& reply : output.replies) {
+                   observer_.OnReply(id, reply);
+                   TellListeners(&Listener::on_reply, reply);
+                 }
+                 for (const auto& reply : output.follows)
+                   TellListeners(&Listener::on_follow, reply);
+                 for (const auto& reply : output.commands)
+                   TellListeners(&Listener::on_commands, reply);
+               });
 }
 
 }  // namespace dovetail::sim

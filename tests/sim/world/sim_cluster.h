@@ -21,9 +21,11 @@
 #include "tests/sim/hooks.h"
 #include "tests/sim/trace.h"
 #include "tests/sim/world/abbreviations.h"
+#include "tests/sim/world/history.h"
 #include "tests/sim/world/network.h"
 #include "tests/sim/world/node.h"
 #include "tests/sim/world/scheduler.h"
+#include "tests/sim/world/sim_control.h"
 #include "tests/sim/world/whole_messages.h"
 
 namespace dovetail::sim {
@@ -52,47 +54,76 @@ struct Ran {
 class Observer {
  public:
   virtual ~Observer() = default;
-  virtual void BeforeRequest(uint32_t node, replica::Shard& shard,
-                             const replica::ClientRequest& request) = 0;
-  virtual void BeforeMessage(uint32_t node, replica::Shard& shard,
-                             const replica::Message& message) = 0;
-  virtual void AfterMessage(uint32_t node, replica::Shard& shard, uint32_t from,
-                            const replica::Message& message) = 0;
-  virtual void BeforePeerDown(uint32_t node, replica::Shard& shard) = 0;
-  virtual void BeforePlacement(uint32_t node, replica::Shard& shard,
-                               bool stays_member) = 0;
+  virtual void BeforeRequest(uint32_t /*node*/, replica::Shard& /*shard*/,
+                             const replica::ClientRequest& /*request*/) {}
+  virtual void BeforeMessage(uint32_t /*node*/, replica::Shard& /*shard*/,
+                             const replica::Message& /*message*/) {}
+  virtual void AfterMessage(uint32_t /*node*/, replica::Shard& /*shard*/,
+                            uint32_t /*from*/,
+                            const replica::Message& /*message*/) {}
+  virtual void BeforePeerDown(uint32_t /*node*/, replica::Shard& /*shard*/) {}
+  virtual void BeforePlacement(uint32_t /*node*/, replica::Shard& /*shard*/,
+                               bool /*stays_member*/) {}
   // It is passed on, and known by this ticket.
-  virtual void OnPassedOn(uint32_t node, uint32_t to, replica::RequestId id,
-                          const replica::ReadTicket& ticket) = 0;
+  virtual void OnPassedOn(uint32_t /*node*/, uint32_t /*to*/,
+                          replica::RequestId /*id*/,
+                          const replica::ReadTicket& /*ticket*/) {}
   // A request of another node is known here by this number from now on.
-  virtual void OnTaken(uint32_t node, replica::Shard& shard,
-                       replica::RequestId id,
-                       const replica::ReadTicket& ticket) = 0;
+  virtual void OnTaken(uint32_t /*node*/, replica::Shard& /*shard*/,
+                       replica::RequestId /*id*/,
+                       const replica::ReadTicket& /*ticket*/) {}
   // A read that had all its answers looks at the local replica again.
-  virtual void OnReadResumed(const replica::Shard& shard,
-                             replica::PartitionId partition,
-                             const replica::ReadTicket& ticket) = 0;
+  virtual void OnReadResumed(const replica::Shard& /*shard*/,
+                             replica::PartitionId /*partition*/,
+                             const replica::ReadTicket& /*ticket*/) {}
   // Writes that ran in the call that is over, in their order.
-  virtual void OnRan(uint32_t node, replica::Shard& shard,
-                     const std::vector<Ran>& writes) = 0;
+  virtual void OnRan(uint32_t /*node*/, replica::Shard& /*shard*/,
+                     const std::vector<Ran>& /*writes*/) {}
   // Before its outputs leave.
-  virtual void OnTurn(uint32_t node, replica::Shard& shard,
-                      const replica::Output& output) = 0;
+  virtual void OnTurn(uint32_t /*node*/, replica::Shard& /*shard*/,
+                      const replica::Output& /*output*/) {}
   // The message is about to be encoded and sent; false: it never arrives.
-  virtual bool OnSend(uint32_t node, const replica::Envelope& envelope) = 0;
+  virtual bool OnSend(uint32_t /*node*/,
+                      const replica::Envelope& /*envelope*/) {
+    return true;
+  }
   // The reply reaches the client.
-  virtual void OnReply(uint32_t node, const replica::ClientReply& reply) = 0;
-  virtual void OnStopped(uint32_t node, Death death) = 0;
-  virtual void OnStarted(uint32_t node) = 0;
+  virtual void OnReply(uint32_t /*node*/,
+                       const replica::ClientReply& /*reply*/) {}
+  virtual void OnStopped(uint32_t /*node*/, Death /*death*/) {}
+  virtual void OnStarted(uint32_t /*node*/) {}
   // What no fault explains.
   virtual void OnViolation(std::string what) = 0;
 };
 
 class SimCluster {
  public:
-  // All references must outlive the cluster.
+  // What a scripted test sets instead of the plan.
+  struct Overrides {
+    std::optional<replica::ShardOptions> shard_options = {};
+    std::optional<replica::CommittedRing> first_ring = {};
+    std::shared_ptr<const replica::Placement> placement = {};  // without a ring
+  };
+  // Each may be left out.
+  struct Listener {
+    std::function<void(const replica::ClientReply&)> on_reply = {};
+    std::function<void(const replica::FollowReply&)> on_follow = {};
+    std::function<void(const replica::CommandReply&)> on_commands = {};
+    std::function<void(uint32_t node)> on_stopped = {};
+  };
+
+  // All references must outlive the cluster. `hooks` may be null.
   SimCluster(const Plan& plan, Scheduler& scheduler, Trace& trace,
-             hooks::Run& hooks, Observer& observer);
+             hooks::Run* hooks, Observer& observer, const Overrides& overrides);
+
+  const PlanOptions& options() const { return plan_.options; }
+  const replica::ShardOptions& shard_options() const { return shard_options_; }
+  History& history() { return history_; }
+  // Requires: the node runs, and the plan has a ring.
+  SimControl& control(uint32_t node) const {
+    return *nodes_[node].process->control;
+  }
+  uint64_t folded_runs() const { return folded_runs_; }
 
   uint32_t size() const { return static_cast<uint32_t>(nodes_.size()); }
   uint32_t partitions() const { return placement_->partitions(); }
@@ -148,12 +179,14 @@ class SimCluster {
   void StartAll();
   // A client's request arrives. False: nobody listens.
   bool Submit(uint32_t node, replica::ClientRequest request);
-  // Likewise of a device. Requires: the node runs, and TellEdges.
+  // Likewise of an edge, and of a Redis client. Require: the node runs.
   void Follow(uint32_t node, replica::FollowRequest request);
-  void TellEdges(std::function<void(const replica::ClientReply&)> on_reply,
-                 std::function<void(const replica::FollowReply&)> on_follow) {
-    on_reply_ = std::move(on_reply);
-    on_follow_ = std::move(on_follow);
+  void SubmitCommands(uint32_t node, replica::CommandRequest request);
+  void Listen(Listener listener) { listeners_.push_back(std::move(listener)); }
+  void PushToAll(uint32_t node, const Input& input);
+  // Without a ring: for the processes that start from now on.
+  void SetPlacement(std::shared_ptr<const replica::Placement> placement) {
+    placement_ = std::move(placement);
   }
   // Runs something on a lane between turns, as an administrator could.
   void Control(uint32_t node, absl::FunctionRef<void(replica::Shard&)> action);
@@ -180,6 +213,7 @@ class SimCluster {
   void ChangeRights(uint32_t node, const RightsSay& say);
   void CutBetween(uint32_t from, uint32_t to, int64_t for_us);
   void HealLinks();
+  void Mend(uint32_t from, uint32_t to);
   // Ends every fault, starts who is down.
   void HealAll();
   // Where damage took what no other node and no log has, an operator gives it
@@ -205,7 +239,39 @@ class SimCluster {
     return Expanded(partition, shard.DurableOf(partition));
   }
 
+  // If set, they choose messages that are lost.
+  std::function<bool(size_t from, size_t to, const replica::Message&)> drops;
+  std::function<bool(size_t from, size_t to, const replica::ClusterEnvelope&)>
+      drops_gossip;
+
  private:
+  friend class SimControl;
+
+  // Runs `action` then, unless the node's process has ended.
+  template <class Action>
+  void WhileRunning(uint32_t id, int64_t at_us, Action action) {
+    scheduler_.At(at_us, [this, id, starts = nodes_[id].starts,
+                          action = std::move(action)]() mutable {
+      if (nodes_[id].running() && nodes_[id].starts == starts) action();
+    });
+  }
+  void EnterNode(uint32_t id) {
+    if (hooks_ != nullptr) hooks_->SetNode(id, nodes_[id].starts);
+  }
+  template <class Callback, class Event>
+  void TellListeners(Callback Listener::*callback, const Event& event) {
+    for (const Listener& listener : listeners_) {
+      if (listener.*callback) (listener.*callback)(event);
+    }
+  }
+  void UpdateFeatures(uint32_t node, Lane& lane);
+  // `done` is an input once the disk has taken its time.
+  void AfterDisk(uint32_t node, uint32_t lane, int64_t us, Input done);
+  void TraceTurn(uint32_t node, uint32_t lane, size_t inputs,
+                 const replica::Output& output);
+  void SendFrame(uint32_t from, uint32_t to, std::string bytes);
+  void OnMessages(uint32_t from, uint32_t to, net::PeerMessages messages);
+  bool IsLost(uint32_t from, const replica::Envelope& envelope);
   bool IsOnlyCopyLost(uint32_t node, replica::PartitionId partition);
   void Heal(uint32_t node);
   void Kill(uint32_t node, Death death, int64_t down_us);
@@ -216,17 +282,16 @@ class SimCluster {
   void Push(uint32_t node, uint32_t lane, Input input);
   void Wake(uint32_t node, uint32_t lane, int64_t at_us);
   void Turn(uint32_t node, uint32_t lane);
-  void Handle(uint32_t node, replica::Shard& shard, Input input,
-              replica::Now now);
+  void Handle(uint32_t node, Lane& lane, net::Queued queued, replica::Now now);
+  void HandleControl(uint32_t node, Lane& lane, Input input, replica::Now now);
   // Who may do again what was taken from him after anybody gave it; empty:
   // nobody.
   std::string RightsBack(const replica::ClusterConfig& config) const;
-  void LearnRights(uint32_t node,
-                   const std::vector<replica::RightsRule>& rules);
+  void CheckRulesKept(uint32_t node,
+                      const std::vector<replica::RightsRule>& before,
+                      const std::vector<replica::RightsRule>& rules);
   // What was said at `node` may be lost.
   void ForgetTakenAt(uint32_t node);
-  void LearnBuckets(uint32_t node, replica::Shard& shard,
-                    const BucketsChange& buckets);
   // To the observer, what the node has told in a call of `shard`.
   void PassOnTold(uint32_t node, replica::Shard& shard);
   void Release(uint32_t node, uint32_t lane, replica::Output output);
@@ -245,23 +310,13 @@ class SimCluster {
   void Believe(uint32_t node, uint32_t peer, crdt::ActorId process);
   void ReconsiderAll(uint32_t node, int64_t after_us);
 
-  // --- The node strand (sim_strand.cc); all require that the node runs ---
-  absl::Duration Steady() const;
-  std::optional<replica::ClusterConfig> StartConfig(uint32_t node) const;
-  void StartStrand(uint32_t node, replica::ClusterConfig config);
-  void OnStrand(uint32_t node, StrandInput input);
   void OnGossip(uint32_t from, uint32_t to, net::PeerGossip gossip);
-  void OnPlacedBy(uint32_t from, uint32_t to, const replica::RingStamp& ring);
-  void WakeStrand(uint32_t node, int64_t at_us);
-  void RunStrand(uint32_t node);
-  void DrainStrand(uint32_t node);
-  void OnClusterEvent(uint32_t node, const replica::ClusterEvent::Any& event);
-  // The shards of `node` are told.
-  void Reach(uint32_t node, uint32_t peer, bool up);
-  void SaveCluster(uint32_t node);
-  // Asks its shards what they hold, tells the strand, and calls `done`.
-  void LookForData(uint32_t node, StrandInput done);
-  void WatchForData(uint32_t node);
+  net::PeerChange LinkOf(uint32_t node, uint32_t peer) const;
+
+  std::optional<NodeFiles> StartFiles(uint32_t node) const;
+  std::shared_ptr<const replica::Ring> RingOf(const replica::RingSpec& spec);
+  replica::ClusterEvent::NewRing NewRingOf(const replica::CommittedRing& ring);
+  void OnRing(uint32_t node, const replica::ClusterEvent::NewRing& event);
   std::shared_ptr<const replica::Placement> PlacementFor(
       const replica::ClusterEvent::NewRing& ring);
   void FindNewestRing();
@@ -276,10 +331,14 @@ class SimCluster {
   const Plan& plan_;
   Scheduler& scheduler_;
   Trace& trace_;
-  hooks::Run& hooks_;
+  hooks::Run* const hooks_;
   Observer& observer_;
-  std::function<void(const replica::ClientReply&)> on_reply_;
-  std::function<void(const replica::FollowReply&)> on_follow_;
+  std::vector<Listener> listeners_;
+  History history_;
+  uint64_t folded_runs_ = 0;
+  std::optional<replica::CommittedRing> first_ring_;
+  std::map<uint64_t, std::shared_ptr<const replica::Ring>>
+      computed_;  // by epoch
   replica::ShardOptions shard_options_;
   std::shared_ptr<const replica::Placement> placement_;
   std::map<std::pair<uint64_t, replica::Hash128>, replica::RingStamp> parents_;

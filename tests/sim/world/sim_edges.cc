@@ -20,8 +20,8 @@ SimEdges::SimEdges(const Plan& plan, Scheduler& scheduler, Trace& trace,
 
 void SimEdges::Start() {
   if (plan_.options.edges == 0) return;
-  cluster_.TellEdges([this](const auto& reply) { OnReply(reply); },
-                     [this](const auto& reply) { OnFollowed(reply); });
+  cluster_.Listen({[this](const auto& reply) { OnReply(reply); },
+                   [this](const auto& reply) { OnFollowed(reply); }});
   for (uint32_t i = 0; i < plan_.options.edges; ++i) {
     Seat& seat = seats_.emplace_back(i, actors_);
     Device& device = seat.device;

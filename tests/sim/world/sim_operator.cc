@@ -78,8 +78,18 @@ std::optional<replica::StagedChange> ChangeOf(const Plan& plan,
 
 void SimCluster::Stage(uint32_t id, uint32_t subject, int64_t change) {
   if (!nodes_[id].running() || plan_.options.ring == 0) return;
-  OnStrand(
-      id, [this, id, subject, change](Cluster& cluster, absl::Duration now) {
+  control(id).QueueCommand(
+      [this, id, subject, change](Cluster& cluster, absl::Duration now) {
+        if (change % 8 >= kStageReplicas) {
+          const std::string region =
+              change % 8 == kStageReplicas ? "" : RegionOf(plan_, subject);
+          // It may be refused, for example if a bucket needs more.
+          return cluster
+              .StageNamed({replica::ChangeKind::kReplicas, region, "",
+                           static_cast<uint32_t>(change / 8)},
+                          now)
+              .IgnoreError();
+        }
         auto staged = ChangeOf(plan_, cluster.ring(), subject, change);
         if (!staged) return;
         const absl::Status status = cluster.Stage(*std::move(staged), now);
@@ -94,7 +104,7 @@ void SimCluster::Stage(uint32_t id, uint32_t subject, int64_t change) {
 // not.
 void SimCluster::Commit(uint32_t id, bool force) {
   if (!nodes_[id].running() || plan_.options.ring == 0) return;
-  LookForData(id, [this, id, force](Cluster& cluster, absl::Duration now) {
+  const auto commit = [this, id, force](Cluster& cluster, absl::Duration now) {
     const uint64_t epoch = cluster.config().epoch();
     // Not everybody is waited for who cannot be reached.
     const bool settled = cluster.settled();
@@ -102,8 +112,9 @@ void SimCluster::Commit(uint32_t id, bool force) {
     const bool refused = absl::IsFailedPrecondition(status);
     if (force && refused) status = cluster.Commit(0, now, true);
     const auto& ring = cluster.config().ring;
-    if (status.ok() && ring->epoch() > epoch &&
+    if (status.ok() && ring->epoch() > epoch && !ring->voted() &&
         (refused || !settled || !ring->before()->gone.empty())) {
+      history_.OnUnsafeRing();
       loose_us_ = scheduler_.now_us();
       loose_epoch_ = std::max(loose_epoch_, ring->epoch());
     }
@@ -112,6 +123,12 @@ void SimCluster::Commit(uint32_t id, bool force) {
                  return absl::StrCat("node ", id, force ? ", forced: " : ": ",
                                      status.ToString());
                });
+    return status;
+  };
+  control(id).Queue([commit](replica::ControlPlane& plane, replica::Now) {
+    plane.RefreshHoldings([commit, &plane](bool, replica::Now now) {
+      plane.Do(commit, now).IgnoreError();  // traced
+    });
   });
 }
 
@@ -125,8 +142,8 @@ void SimCluster::SetBucket(uint32_t id, const BucketSays& says) {
       {Property::kWrite, replica::LevelNumber(LevelOf(says.write))},
       {Property::kDurability, static_cast<uint64_t>(says.durability)},
       {Property::kQuorums, static_cast<uint64_t>(says.quorums)}};
-  OnStrand(id, [this, id, change = std::move(change)](
-                   Cluster& cluster, absl::Duration now) mutable {
+  control(id).QueueCommand([this, id, change = std::move(change)](
+                               Cluster& cluster, absl::Duration now) mutable {
     change.kind = cluster.config().buckets.Has(kBucket)
                       ? replica::BucketChange::Kind::kUpdate
                       : replica::BucketChange::Kind::kCreate;
@@ -140,7 +157,8 @@ void SimCluster::SetBucket(uint32_t id, const BucketSays& says) {
 
 void SimCluster::ChangeRights(uint32_t id, const RightsSay& say) {
   if (!nodes_[id].running() || plan_.options.ring == 0) return;
-  OnStrand(id, [this, id, say](Cluster& cluster, absl::Duration now) {
+  control(id).QueueCommand([this, id, say](Cluster& cluster,
+                                           absl::Duration now) {
     const replica::RightsChange change{
         PlaceOf(say.program), static_cast<replica::RightsMask>(say.rights),
         say.give};
@@ -160,10 +178,10 @@ void SimCluster::ChangeRights(uint32_t id, const RightsSay& say) {
   });
 }
 
-void SimCluster::LearnRights(uint32_t id,
-                             const std::vector<replica::RightsRule>& rules) {
-  for (const replica::RightsRule& had :
-       std::exchange(nodes_[id].process->strand->rules, rules)) {
+void SimCluster::CheckRulesKept(uint32_t id,
+                                const std::vector<replica::RightsRule>& before,
+                                const std::vector<replica::RightsRule>& rules) {
+  for (const replica::RightsRule& had : before) {
     if (std::none_of(rules.begin(), rules.end(), [&](const auto& rule) {
           return rule.place == had.place;
         })) {
@@ -189,19 +207,8 @@ std::string SimCluster::RightsBack(const ClusterConfig& config) const {
   return "";
 }
 
-void SimCluster::LearnBuckets(uint32_t id, replica::Shard& shard,
-                              const BucketsChange& buckets) {
-  const auto its = buckets->find(kBucket);
-  for (Lane& lane : nodes_[id].process->lanes) {
-    if (lane.shard.get() != &shard) continue;
-    lane.bucket =
-        its == buckets->end() ? replica::BucketProperties() : its->second;
-  }
-  shard.HandleBuckets(buckets);
-}
-
 bool SimCluster::WaitsToJoin(uint32_t id) {
-  if (plan_.options.ring == 0 || StartConfig(id)) return false;
+  if (plan_.options.ring == 0 || StartFiles(id)) return false;
   const int64_t at = scheduler_.now_us() + kJoinRetryUs;
   nodes_[id].start_at_us = at;
   scheduler_.At(at, [this, id, at] {

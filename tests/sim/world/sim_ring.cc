@@ -13,7 +13,11 @@
 
 namespace dovetail::sim {
 
+using replica::Cluster;
+using replica::ClusterConfig;
+using replica::ClusterEvent;
 using replica::NodeId;
+using replica::RingStamp;
 
 namespace {
 
@@ -84,21 +88,6 @@ replica::CommittedRing FirstRingOf(const Plan& plan) {
   auto ring = replica::FirstRing(std::move(spec), NodeId{});
   DOVETAIL_CHECK(ring.ok());
   return *std::move(ring);
-}
-
-replica::ClusterEvent::NewRing NewRingOf(const replica::CommittedRing& ring) {
-  const auto computed = [](const replica::RingSpec& spec) {
-    auto made = replica::Ring::Compute(spec);
-    DOVETAIL_CHECK(made.ok());
-    return std::make_shared<const replica::Ring>(*std::move(made));
-  };
-  replica::ClusterEvent::NewRing event{
-      computed(ring.ring()), ring.lineage(), nullptr, {}};
-  if (ring.before()) {
-    event.before = computed(ring.before()->ring);
-    event.gone = ring.before()->gone;
-  }
-  return event;
 }
 
 std::shared_ptr<const replica::Placement> FirstPlacement(const Plan& plan) {
@@ -173,6 +162,146 @@ bool SimCluster::Follows(const replica::RingStamp& later,
     its = parent->second;
   }
   return true;
+}
+
+std::shared_ptr<const replica::Placement> SimCluster::PlacementFor(
+    const ClusterEvent::NewRing& ring) {
+  auto& placement =
+      placements_[{ring.lineage.ring.epoch, ring.lineage.ring.digest,
+                   ring.before != nullptr}];
+  if (placement == nullptr) {
+    placement = std::make_shared<replica::Placement>(replica::PlacementOf(
+        *ring.ring, ring.lineage, ring.before.get(), ring.gone, ring.voted));
+    const RingStamp& its = ring.lineage.ring;
+    parents_.try_emplace({its.epoch, its.digest}, ring.lineage.parent);
+  }
+  return placement;
+}
+
+// The greatest that somebody runs by, or will after its next start.
+void SimCluster::FindNewestRing() {
+  std::optional<replica::CommittedRing> newest;
+  const auto look = [&](const ClusterConfig& config) {
+    if (!config.ring) return;
+    if (!newest || replica::Precedes(*newest, *config.ring)) {
+      newest = config.ring;
+    }
+  };
+  for (const Node& node : nodes_) {
+    if (node.running() && node.process->control != nullptr) {
+      look(node.process->control->cluster().config());
+    } else if (!node.disk.file().empty()) {
+      look(NodeFiles::ReadFrom(node.disk)->config);
+    }
+  }
+  if (!newest || newest_ring_ == newest->stamp()) return;
+  newest_ring_ = newest->stamp();
+  ring_changed_ |= newest_ring_.epoch > 1;
+  placement_ = PlacementFor(NewRingOf(*newest));
+}
+
+std::string SimCluster::RingUnsettled() const {
+  for (uint32_t id = 0; id < size(); ++id) {
+    const Process& process = *nodes_[id].process;
+    const bool moves =
+        std::any_of(process.lanes.begin(), process.lanes.end(),
+                    [](const Lane& lane) { return lane.placement->moves(); });
+    if (moves || (process.control && !process.control->cluster().settled())) {
+      return absl::StrCat("node ", id,
+                          " has not heard that all owners are complete");
+    }
+  }
+  return "";
+}
+
+std::string SimCluster::GossipDiffers() const {
+  if (plan_.options.ring == 0) return "";
+  const auto of = [&](uint32_t id) -> const Cluster& {
+    return nodes_[id].process->control->cluster();
+  };
+  for (uint32_t id = 0; id < size(); ++id) {
+    if (!nodes_[id].running()) return absl::StrCat("node ", id, " is down");
+  }
+  for (uint32_t id = 0; id < size(); ++id) {
+    if (!(of(id).config() == of(0).config())) {
+      return absl::StrCat("nodes 0 and ", id, " have different configurations");
+    }
+    for (uint32_t peer = 0; peer < size(); ++peer) {
+      if (peer == id || of(id).IsReachable(NodeId{peer})) continue;
+      const auto& members = of(id).membership().members();
+      const auto held = members.find(NodeId{peer});
+      if (held == members.end()) {
+        return absl::StrCat("node ", id, " does not know node ", peer);
+      }
+      return absl::StrCat("node ", id, " holds node ", peer, " in state ",
+                          static_cast<int>(held->second.state),
+                          ", incarnation ", held->second.incarnation,
+                          "; its own is ",
+                          of(peer).membership().self().incarnation);
+    }
+  }
+  if (!rule_gone_.empty()) return rule_gone_;
+  return RightsBack(of(0).config());
+}
+
+// What a new process knows: its files, or the list of initial members, or the
+// configuration of a node that it joins. Nullopt: none can be asked.
+std::optional<NodeFiles> SimCluster::StartFiles(uint32_t id) const {
+  if (auto stored = NodeFiles::ReadFrom(nodes_[id].disk)) return stored;
+  NodeFiles files;
+  if (FindMember(first_ring_->ring(), NodeId{id}) != nullptr &&
+      (plan_.options.votes == 0 || nodes_[id].starts == 0)) {
+    files.config.ring = first_ring_;
+    files.announcements.Record(NodeId{id}, {.founder = true});
+    return files;
+  }
+  for (uint32_t peer = 0; peer < size(); ++peer) {
+    if (peer == id || !nodes_[peer].running() || network_.IsCut(id, peer) ||
+        network_.IsCut(peer, id))
+      continue;
+    files.config = control(peer).cluster().config();
+    return files;
+  }
+  return std::nullopt;
+}
+
+std::shared_ptr<const replica::Ring> SimCluster::RingOf(
+    const replica::RingSpec& spec) {
+  auto& shared = computed_[spec.epoch];
+  if (shared == nullptr || shared->spec() != spec) shared = ComputeShared(spec);
+  return shared;
+}
+
+ClusterEvent::NewRing SimCluster::NewRingOf(
+    const replica::CommittedRing& ring) {
+  if (!ring.before()) return {RingOf(ring.ring()), ring.lineage(), nullptr, {}};
+  return {RingOf(ring.ring()), ring.lineage(), RingOf(ring.before()->ring),
+          ring.before()->gone, ring.voted()};
+}
+
+void SimCluster::OnRing(uint32_t id, const ClusterEvent::NewRing& event) {
+  const RingStamp& stamp = event.lineage.ring;
+  trace_.Add(now_us(), "ring", id, stamp.epoch, stamp.digest.high, [&] {
+    std::string text =
+        absl::StrCat("node ", id, " uses epoch ", stamp.epoch,
+                     event.before ? "" : ", settled", "; owners:");
+    for (uint32_t p = 0; p < partitions(); ++p) {
+      text += " ";
+      for (const NodeId owner :
+           event.ring->Owners(static_cast<replica::PartitionId>(p)))
+        absl::StrAppend(&text, "n", Index(owner));
+    }
+    return text;
+  });
+  const replica::CommittedRing& ring = *control(id).cluster().config().ring;
+  const uint64_t unsafe = history_.unsafe_rings();
+  if (!history_.OnRing(ring, event))
+    observer_.OnViolation(absl::StrCat("two rings of epoch ", ring.epoch()));
+  if (ring.voted() && history_.unsafe_rings() > unsafe) {
+    loose_us_ = now_us();
+    loose_epoch_ = std::max(loose_epoch_, ring.epoch());
+  }
+  FindNewestRing();
 }
 
 }  // namespace dovetail::sim

@@ -23,8 +23,6 @@ replica::RingMember MemberOf(const Plan& plan, uint32_t node);
 // Requires: options.ring.
 replica::CommittedRing FirstRingOf(const Plan& plan);
 std::shared_ptr<const replica::Placement> FirstPlacement(const Plan& plan);
-// As nodes hear of it, with the one before it.
-replica::ClusterEvent::NewRing NewRingOf(const replica::CommittedRing& ring);
 
 }  // namespace dovetail::sim
 

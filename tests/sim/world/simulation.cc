@@ -9,10 +9,12 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "replica/measure/transfer_pace.h"
-#include "replica/partition/object_codec.h"
 #include "tests/sim/disks/disk_faults.h"
 #include "tests/sim/hooks.h"
+#include "tests/sim/judge/copy_watch.h"
+#include "tests/sim/world/fault_injector.h"
 #include "tests/sim/world/sim_edges.h"
+#include "tests/sim/world/voting_operator.h"
 
 namespace dovetail::sim {
 namespace {
@@ -24,6 +26,7 @@ constexpr int64_t kConvergeExtraUs = 120'000'000;
 // After the last request to a core: longer than its deadline.
 constexpr int64_t kCoreAnswersUs = 12'000'000;
 constexpr int64_t kFinalProbesUs = 60'000'000;
+constexpr int64_t kLeasesSettleUs = 10'000'000;
 
 class Simulation {
  public:
@@ -34,9 +37,8 @@ class Simulation {
         trace_(settings.trace_from),
         hooks_(plan.seed, plan.options.buggify != 0, settings.mutant),
         checker_(plan, scheduler_, trace_),
-        cluster_(plan, scheduler_, trace_, hooks_, checker_),
+        cluster_(plan, scheduler_, trace_, &hooks_, checker_, {}),
         edges_(plan, scheduler_, trace_, hooks_, cluster_, checker_),
-        chance_(plan.seed, "faults-at-run-time"),
         probes_(plan.seed, "probes"),
         listings_(plan.seed, "listings"),
         sessions_(plan.seed, "sessions"),
@@ -50,10 +52,15 @@ class Simulation {
   Outcome Run() {
     cluster_.StartAll();
     edges_.Start();
+    operator_.Start();
+    workloads_.Start();
+    copies_.Start();
     for (size_t i = 0; i < plan_.events.size(); ++i) {
       scheduler_.At(plan_.events[i].at_us, [this, i] { Arrive(i); });
     }
     RunUntil(plan_.options.duration_us);
+    faults_.Stop();
+    CountCombinations();
     if (Going() && plan_.options.core != 0) RunCore();
     if (Going()) Heal();
     return Report();
@@ -93,6 +100,16 @@ class Simulation {
     }
   }
 
+  void CountCombinations() {
+    const bool voted = cluster_.history().voted_changes() > 0;
+    outcome_.with_voted_change = {
+        {"any", voted},
+        {"removes", voted && checker_.stats().removes > 0},
+        {"folds", voted && cluster_.folded_runs() > 0},
+        {"edges", voted && plan_.options.edges > 0},
+        {"Redis commands", voted && driver_.commands_answered() > 0}};
+  }
+
   void ProbeSomething() {
     const uint32_t node = probes_.Below32(cluster_.size());
     checker_.ProbeAny(node, probes_);
@@ -127,7 +144,8 @@ class Simulation {
     // to gossip, to one node in 30 periods.
     const int64_t gossip_us =
         plan_.options.ring != 0 ? 120 * plan_.options.gossip_period_us : 0;
-    return kConvergeExtraUs + gossip_us +
+    // The autopilot may need several rings, one after the other.
+    return kConvergeExtraUs * (1 + 3 * plan_.options.votes) + gossip_us +
            kRoundsMax * plan_.options.sync_period_max_us;
   }
 
@@ -140,10 +158,12 @@ class Simulation {
     const int64_t deadline =
         healed_us + ConvergeTimeUs() + TruncationTimeUs() + EmptyingTimeUs();
     bool converged = false;
+    std::string autopilot;
     const auto wait_until = [&](int64_t end_us) {
       while (Going() && !converged && scheduler_.now_us() < end_us) {
         RunUntil(scheduler_.now_us() + 1'000'000);
-        converged = checker_.Converged();
+        autopilot = operator_.Attend();
+        converged = autopilot.empty() && checker_.Converged();
       }
     };
     wait_until(deadline + TransferTimeUs());
@@ -153,13 +173,22 @@ class Simulation {
     outcome_.converged_after_us = scheduler_.now_us() - healed_us;
     if (converged && Going() && !cluster_.losses_accepted()) {
       SettleEdges();
+      if (Going() && !workloads_.empty()) {
+        RunUntil(scheduler_.now_us() + kLeasesSettleUs);
+        workloads_.Finish();
+      }
       checker_.ProbeAll();
       RunUntil(scheduler_.now_us() + kFinalProbesUs);
       // What has expired meanwhile may be on its way out.
       converged = checker_.Converged();
       wait_until(scheduler_.now_us() + ConvergeTimeUs());
     }
+    if (Going() && !autopilot.empty())
+      checker_.OnViolation("the autopilot does not finish: " + autopilot);
     if (Going()) checker_.FinalCheck(converged);
+    if (Going() && converged && plan_.options.may_lose == 0 &&
+        !cluster_.history().undetected_loss())
+      copies_.Finish();
   }
 
   // What they send, or what expires meanwhile, moves the nodes again.
@@ -256,6 +285,10 @@ class Simulation {
     const PlanEvent& event = plan_.events[index];
     if (!event.is_fault()) return checker_.Run(index);
     if (core_alone_) return;
+    // Plans without votes lose disks while the cluster is founded.
+    if (plan_.options.votes != 0 && LosesRows(event.kind) &&
+        !driver_.ring().voted())
+      return;
     // A plan that was edited may name nodes that are not there.
     if (event.node >= cluster_.size() || event.peer >= cluster_.size()) return;
     if (event.in) {
@@ -299,251 +332,7 @@ class Simulation {
     for (size_t i = 0; i < outcome_.transfers[kind].size(); ++i) {
       outcome_.transfers[kind][i] += (transfers >> i) & 1;
     }
-    switch (event.kind) {
-      case EventKind::kOperation:
-        return;  // done by Arrive
-      case EventKind::kCrash:
-      case EventKind::kRestartAll:
-      case EventKind::kWipe:
-      case EventKind::kRestore:
-      case EventKind::kLie:
-      case EventKind::kClone:
-      case EventKind::kBackup:
-      case EventKind::kPause:
-      case EventKind::kSlow:
-      case EventKind::kClockJump:
-        return StrikeProcess(event);
-      case EventKind::kCutOneWay:
-      case EventKind::kCutPair:
-      case EventKind::kIsolate:
-      case EventKind::kSplit:
-      case EventKind::kFlap:
-      case EventKind::kClog:
-      case EventKind::kBlink:
-      case EventKind::kReplay:
-      case EventKind::kWithhold:
-        return StrikeNetwork(event);
-      case EventKind::kCutZone:
-        return CutOff(cluster_.ZoneMates(event.node), event);
-      case EventKind::kCutRegion:
-        return CutOff(cluster_.RegionMates(event.node), event);
-      case EventKind::kHealLinks:
-        return cluster_.HealLinks();
-      case EventKind::kStage:
-        return cluster_.Stage(event.node, event.peer, event.value);
-      case EventKind::kCommit:
-        return cluster_.Commit(event.node, event.value != 0);
-      case EventKind::kBucket:
-        return cluster_.SetBucket(event.node, BucketSaysOf(event.value));
-      case EventKind::kRights:
-        return cluster_.ChangeRights(event.node, RightsSayOf(event.value));
-      case EventKind::kFailCommit:
-      case EventKind::kFailSync:
-      case EventKind::kDiskFull:
-      case EventKind::kSlowDisk:
-      case EventKind::kReadError:
-      case EventKind::kCorruptRow:
-      case EventKind::kDamage:
-        return StrikeDisk(event);
-      case EventKind::kCheckpoint:
-        return cluster_.Control(
-            event.node, [](replica::Shard& shard) { shard.CheckpointAll(); });
-      case EventKind::kSyncNow:
-        return cluster_.Control(event.node, [&](replica::Shard& shard) {
-          shard.StartSync(replica::NodeId{event.peer},
-                          {absl::Microseconds(scheduler_.now_us()), 0});
-        });
-    }
-  }
-
-  void StrikeProcess(const PlanEvent& event) {
-    Node& node = cluster_.node(event.node);
-    switch (event.kind) {
-      case EventKind::kCrash:
-        return cluster_.Crash(event.node, event.value, event.for_us);
-      case EventKind::kRestartAll:
-        for (uint32_t id = 0; id < cluster_.size(); ++id) {
-          cluster_.Crash(
-              id, event.value,
-              chance_.Between(1, std::max<int64_t>(event.for_us, 1)));
-        }
-        return;
-      case EventKind::kWipe:
-        return cluster_.ReplaceDisk(event.node, SimDisk(), event.for_us);
-      case EventKind::kRestore:
-      case EventKind::kLie:
-        // Without a backup so far, to the very beginning.
-        return cluster_.ReplaceDisk(
-            event.node, node.backup ? *node.backup : SimDisk(), event.for_us);
-      case EventKind::kClone:
-        return cluster_.ReplaceDisk(
-            event.node, SimDisk(cluster_.node(event.peer).disk), event.for_us);
-      case EventKind::kBackup:
-        node.backup = SimDisk(node.disk);
-        return;
-      case EventKind::kPause:
-        return cluster_.Pause(event.node, event.for_us);
-      case EventKind::kSlow:
-        node.slow_until_us = scheduler_.now_us() + event.for_us;
-        node.slow_step_us = event.value;
-        return;
-      default:
-        node.clock.offset_ms += event.value;
-        return;
-    }
-  }
-
-  void StrikeNetwork(const PlanEvent& event) {
-    const uint32_t node = event.node;
-    const uint32_t peer = event.peer;
-    const int64_t until = scheduler_.now_us() + event.for_us;
-    switch (event.kind) {
-      case EventKind::kCutOneWay:
-        return cluster_.CutBetween(node, peer, event.for_us);
-      case EventKind::kCutPair:
-        cluster_.CutBetween(node, peer, event.for_us);
-        return cluster_.CutBetween(peer, node, event.for_us);
-      case EventKind::kIsolate:
-        return Split(uint64_t{1} << node, event.for_us);
-      case EventKind::kSplit:
-        return Split(static_cast<uint64_t>(event.value), event.for_us);
-      case EventKind::kFlap:
-        return Flap(node, peer, std::max<int64_t>(event.value, 1'000), until);
-      case EventKind::kClog:
-        return cluster_.network().Clog(node, peer, until);
-      case EventKind::kBlink:
-        return cluster_.Blink(node, peer);
-      case EventKind::kReplay:
-        return cluster_.network().Replay(node, peer);
-      default:
-        return checker_.Withhold(peer, event.value);
-    }
-  }
-
-  void Split(uint64_t side, int64_t for_us) {
-    for (uint32_t a = 0; a < cluster_.size(); ++a) {
-      for (uint32_t b = 0; b < cluster_.size(); ++b) {
-        const bool crosses = ((side >> a) & 1) != ((side >> b) & 1);
-        if (a != b && crosses) cluster_.CutBetween(a, b, for_us);
-      }
-    }
-  }
-
-  // A zone or region, from all others.
-  void CutOff(uint64_t place, const PlanEvent& event) {
-    for (uint32_t in = 0; in < cluster_.size(); ++in) {
-      for (uint32_t out = 0; out < cluster_.size(); ++out) {
-        if (((place >> in) & 1) == 0 || ((place >> out) & 1) != 0) continue;
-        if (event.value != 2) cluster_.CutBetween(in, out, event.for_us);
-        if (event.value != 1) cluster_.CutBetween(out, in, event.for_us);
-      }
-    }
-  }
-
-  void Flap(uint32_t node, uint32_t peer, int64_t period_us, int64_t until_us) {
-    if (Calm() || scheduler_.now_us() >= until_us) return;
-    cluster_.CutBetween(node, peer, period_us / 2);
-    cluster_.CutBetween(peer, node, period_us / 2);
-    scheduler_.After(period_us, [this, node, peer, period_us, until_us] {
-      Flap(node, peer, period_us, until_us);
-    });
-  }
-
-  void StrikeDisk(const PlanEvent& event) {
-    Node& node = cluster_.node(event.node);
-    const int64_t now = scheduler_.now_us();
-    switch (event.kind) {
-      case EventKind::kFailCommit: {
-        node.disk_failed_ever = true;
-        const bool reappears = event.value != 0;
-        node.disk.FailCommit(
-            1,
-            reappears ? absl::DataLossError("the disk failed a write")
-                      : absl::ResourceExhaustedError("the disk is full"),
-            reappears ? FailedBatch::kReappears : FailedBatch::kGone);
-        // After such a failure no write is trusted; somebody restarts it.
-        if (reappears) {
-          scheduler_.After(event.for_us, [this, id = event.node] {
-            if (!Calm()) cluster_.Crash(id, 0, 100'000);
-          });
-          node.needs_restart = true;
-        }
-        return;
-      }
-      case EventKind::kFailSync:
-        node.disk_failed_ever = true;
-        return node.disk.FailSync(absl::DataLossError("fsync failed"));
-      case EventKind::kDiskFull:
-        (event.value == 0 ? node.disk_full_until_us
-                          : node.disk_short_until_us) = now + event.for_us;
-        node.admitted_while_short = event.value == 1
-                                        ? replica::SpaceUse::kRepair
-                                        : replica::SpaceUse::kRemoval;
-        return;
-      case EventKind::kSlowDisk:
-        node.disk_slow_until_us = now + event.for_us;
-        node.disk_slow_us = event.value;
-        return;
-      case EventKind::kDamage:
-        cluster_.CrashWithDisk(event.node, event.for_us);
-        for (uint64_t rows = 1 + chance_.Below(3); rows > 0; --rows) {
-          DamageRow(node);
-        }
-        return;
-      default:
-        return SpoilRow(event);
-    }
-  }
-
-  void DamageRow(Node& node) {
-    const SimDisk::Keys& rows = node.disk.keys(replica::Family::kRows);
-    if (rows.empty()) return;
-    const auto row = std::next(
-        rows.begin(), static_cast<std::ptrdiff_t>(chance_.Below(rows.size())));
-    node.disk_failed_ever = true;
-    if (chance_.Half() || row->second.empty()) {
-      return node.disk.Damage(row->first, std::nullopt);
-    }
-    std::string value = row->second;
-    char& byte = value[chance_.Below(value.size())];
-    uint64_t bit = chance_.Below(8);
-    // Nothing covers an entry's kind, 0 or 1, in rows from before the upgrade.
-    if (plan_.options.upgrade_us > 0 && !replica::HasCheckByte(value) &&
-        (byte == 0 || byte == 1) && bit == 0)
-      bit = 1;
-    byte = static_cast<char>(byte ^ (1 << bit));
-    node.disk.Damage(row->first, std::move(value));
-  }
-
-  void SpoilRow(const PlanEvent& event) {
-    Node& node = cluster_.node(event.node);
-    // Mostly a row of some object, else an entry of the log or of the index.
-    replica::Family family =
-        chance_.OneIn(3) ? replica::Family::kLog : replica::Family::kRows;
-    // The index can only be unreadable: what it says stands in its keys.
-    if (event.kind == EventKind::kReadError && chance_.OneIn(4)) {
-      family = replica::Family::kIndex;
-    }
-    const SimDisk::Keys& rows = node.disk.keys(family);
-    if (rows.empty()) return;
-    auto row = rows.begin();
-    std::advance(row, static_cast<std::ptrdiff_t>(chance_.Below(rows.size())));
-    if (event.kind == EventKind::kCorruptRow && chance_.Half()) {
-      node.disk.GarbleRead(family, row->first);
-    } else {
-      node.disk.FailRead(family, row->first);
-    }
-    node.disk_failed_ever = true;
-    if (event.kind == EventKind::kCorruptRow) {
-      node.disk.MarkBad();
-    } else {
-      node.row_unreadable = true;
-      scheduler_.After(event.for_us, [this, id = event.node] {
-        if (!Calm() && cluster_.node(id).row_unreadable) {
-          cluster_.Crash(id, 0, 100'000);
-        }
-      });
-    }
+    faults_.Inject(event);
   }
 
   const Plan& plan_;
@@ -554,7 +343,11 @@ class Simulation {
   Checker checker_;
   SimCluster cluster_;
   SimEdges edges_;
-  Stream chance_;
+  Driver driver_{plan_.seed, cluster_, scheduler_, trace_, checker_};
+  Workloads workloads_{driver_};
+  FaultInjector faults_{plan_, scheduler_, driver_, checker_, workloads_};
+  VotingOperator operator_{driver_};
+  CopyWatch copies_{driver_};
   Stream probes_;
   Stream listings_;
   Stream sessions_;

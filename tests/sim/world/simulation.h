@@ -51,6 +51,9 @@ struct Outcome {
   std::map<std::string, uint64_t> marks;
   std::map<std::string, uint64_t> buggified;
   uint64_t mutant_passes = 0;
+  // 1 for what happened in the same run as a voted ring change, before the
+  // faults ended.
+  std::map<std::string, uint64_t> with_voted_change;
 };
 
 Outcome RunPlan(const Plan& plan, const RunSettings& settings = {});

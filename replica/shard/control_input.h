@@ -1,0 +1,42 @@
+// What a node's control plane tells each of its shards.
+#ifndef DOVETAIL_REPLICA_SHARD_CONTROL_INPUT_H_
+#define DOVETAIL_REPLICA_SHARD_CONTROL_INPUT_H_
+
+#include <memory>
+#include <variant>
+
+#include "crdt/dot.h"
+#include "replica/bucket_properties.h"
+#include "replica/features.h"
+#include "replica/placement.h"
+#include "replica/ring_stamp.h"
+
+namespace dovetail::replica {
+
+struct ShardControl {
+  struct PeerChange {
+    NodeId peer{};
+    bool up = false;
+    crdt::ActorId incarnation{};
+    FeatureSet knows = {};
+  };
+  struct NewPlacement {
+    std::shared_ptr<const Placement> placement;
+    RingStamp ring;
+  };
+  struct NewBuckets {
+    std::shared_ptr<const BucketDefaults> buckets;
+  };
+  struct NewFeatures {
+    FeatureSet enabled;
+  };
+  struct PauseTransfers {
+    bool paused = false;
+  };
+  using Any = std::variant<PeerChange, NewPlacement, NewBuckets, NewFeatures,
+                           PauseTransfers>;
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_SHARD_CONTROL_INPUT_H_

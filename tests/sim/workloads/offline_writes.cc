@@ -1,0 +1,143 @@
+#include "tests/sim/workloads/offline_writes.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "crdt/check.h"
+#include "tests/edge/device.h"
+#include "tests/edge/offline_batch.h"
+
+namespace dovetail::sim {
+namespace {
+
+class OfflineWorkload final : public Workload {
+ public:
+  explicit OfflineWorkload(Driver& world) : world_(world) {
+    DOVETAIL_CHECK(edge_.Start().ok());
+  }
+
+  void SendOne(size_t node) override {
+    if (writes_left_ > 0) {
+      if (world_.random().Below(5) == 0) WriteOffline();
+    } else if (edge_.counts().writes() > 0) {
+      Upload(node);
+    } else {
+      const crdt::Type type =
+          crdt::kAllTypes[world_.random().Below(std::size(crdt::kAllTypes))];
+      object_ = {kOfflineBucket, absl::StrCat("o", next_key_++), type};
+      writes_left_ = 1 + world_.random().Below(8);
+    }
+  }
+
+  void Finish() override {
+    const auto is_uploaded = [this] {
+      Upload(world_.random().Below(world_.size()));
+      return edge_.counts().writes() == 0;
+    };
+    if (!world_.RunUntil(is_uploaded, absl::Minutes(2)))
+      return world_.Violate("an offline write is never accepted");
+    world_.RunFor(kAllExpired);
+    if (!KeepsWrites(world_)) return;
+    for (const auto& [object, expected] : expected_) {
+      replica::ReadRequest read;
+      read.spec.object = object;
+      replica::RequestOptions options;
+      options.read = replica::Level::All();
+      const auto reply = world_.Ask(0, {{}, options, read}).body;
+      const std::string found =
+          reply.ok() ? ValueOf(std::get<replica::ReadReply>(*reply).result)
+                     : reply.status().ToString();
+      if (found != expected)
+        world_.Violate(absl::StrCat(crdt::ToString(object), " ends as ", found,
+                                    ", but its edge showed ", expected));
+    }
+  }
+
+ private:
+  static constexpr absl::Duration kAllExpired = absl::Seconds(30);
+
+  static std::string ValueOf(const crdt::ReadResult& read) {
+    return read.view.present ? absl::StrCat(crdt::ToString(read.view),
+                                            " until ", read.expires_ms)
+                             : "absent";
+  }
+
+  void WriteOffline() {
+    --writes_left_;
+    const uint64_t now_ms = kEpochMs + absl::ToInt64Milliseconds(world_.now());
+    std::vector<crdt::Operation> batch =
+        DrawOfflineBatch(object_.type, world_.random());
+    for (crdt::Operation& one : batch) {
+      one.object = object_;
+      world_.Trace(absl::StrCat("offline: ", crdt::ToString(object_), " ",
+                                crdt::VerbName(one.verb), " ", one.amount));
+    }
+    DOVETAIL_CHECK(edge_.Write(std::move(batch), now_ms).ok());
+    crdt::ReadSpec spec;
+    spec.object = object_;
+    expected_[object_] = ValueOf(
+        edge_.mirror
+            ->Read(spec, now_ms + absl::ToInt64Milliseconds(kAllExpired))
+            .value());
+  }
+
+  // Connects to `node` if it needs another gateway.
+  void Upload(size_t node) {
+    if (connection_ == 0 || world_.process(gateway_) != process_ ||
+        edge_.uploader->WantsOtherGateway(world_.now())) {
+      process_ = world_.process(gateway_ = node);
+      ++connection_;
+      DOVETAIL_CHECK(edge_.Connect(world_.partitions(), world_.now()).ok());
+    }
+    const auto calls = edge_.uploader->Next(world_.now());
+    for (const replica::UploadCall& call : calls.value()) Send(call);
+  }
+
+  void Send(const replica::UploadCall& call) {
+    const auto results =
+        std::make_shared<std::vector<absl::Status>>(call.writes.size());
+    const auto missing = std::make_shared<size_t>(results->size());
+    for (size_t i = 0; i < results->size(); ++i) {
+      world_.Begin(
+          gateway_, {{}, call.options, call.writes[i]},
+          [this, results, missing, i, id = call.id, sent_on = connection_,
+           object = object_](const replica::ClientReply& reply) {
+            (*results)[i] = reply.body.status();
+            world_.Trace(absl::StrCat("offline: ", crdt::ToString(object),
+                                      " at n", gateway_, ", write ", i, ": ",
+                                      reply.body.status().ToString()));
+            if (reply.body.ok() &&
+                !std::get<replica::WriteReply>(*reply.body).too_late.empty())
+              expected_.erase(object);
+            if (--*missing == 0 && sent_on == connection_)
+              edge_.uploader->OnAnswer(id, *results, world_.now());
+          });
+    }
+  }
+
+  Driver& world_;
+  uint64_t actors_ = uint64_t{1} << 32;  // beyond those of other edges
+  Device edge_{std::make_unique<MemoryDisk>(), actors_};
+  crdt::ObjectId object_;
+  uint64_t next_key_ = 0;
+  size_t writes_left_ = 0;
+  std::map<crdt::ObjectId, std::string> expected_;
+  size_t gateway_ = 0;
+  crdt::ActorId process_{};
+  uint64_t connection_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<Workload> NewOfflineWorkload(Driver& world) {
+  return std::make_unique<OfflineWorkload>(world);
+}
+
+}  // namespace dovetail::sim

@@ -1,0 +1,53 @@
+// Clients that run beside the operations of a plan. Each workload has its own
+// keys and its own checker; the oracle skips its writes.
+#ifndef DOVETAIL_TESTS_SIM_WORKLOADS_WORKLOAD_H_
+#define DOVETAIL_TESTS_SIM_WORKLOADS_WORKLOAD_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "tests/sim/world/driver.h"
+
+namespace dovetail::sim {
+
+class Workload {
+ public:
+  virtual ~Workload() = default;
+  // Sends a random request, and checks its reply. Requires: the node runs.
+  virtual void SendOne(size_t node) = 0;
+  // The final check, once the faults have ended and the replicas have
+  // converged. It may run the cluster.
+  virtual void Finish() = 0;
+};
+
+// Whether no fault so far could take a write that a quorum acknowledged without
+// an fsync.
+bool KeepsWrites(const Driver& world);
+// Whether Redis commands must so far behave as on one server (docs/redis.md).
+bool IsSerialized(const Driver& world);
+
+// Those that the plan's options name.
+class Workloads {
+ public:
+  explicit Workloads(Driver& world);
+
+  // Each sends requests until the end of the plan.
+  void Start();
+  // Each sends `count` more within that time.
+  void Burst(int64_t count, absl::Duration within);
+  void Finish();
+  bool empty() const { return all_.empty(); }
+
+ private:
+  void SendAll();
+
+  Driver& world_;
+  std::vector<std::unique_ptr<Workload>> all_;
+};
+
+}  // namespace dovetail::sim
+
+#endif  // DOVETAIL_TESTS_SIM_WORKLOADS_WORKLOAD_H_

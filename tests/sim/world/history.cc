@@ -1,0 +1,44 @@
+#include "tests/sim/world/history.h"
+
+#include <algorithm>
+#include <string>
+
+namespace dovetail::sim {
+
+bool History::OnRing(const replica::CommittedRing& ring,
+                     const replica::ClusterEvent::NewRing& event) {
+  if (event.before == nullptr) settled_epochs_.insert(event.lineage.ring.epoch);
+  for (const std::string& region : event.ring->regions())
+    fewest_replicas_ = std::min(fewest_replicas_, event.ring->replicas(region));
+  const auto [first, is_new] = rings_.try_emplace(ring.epoch(), ring);
+  if (!is_new) {
+    if (first->second == ring) return true;
+    ++unsafe_rings_;
+    return !ring.voted() || !first->second.voted() || undetected_loss_ ||
+           without_vote_;
+  }
+  if (!ring.before()) return true;
+  members_removed_ += ring.before()->gone.size();
+  if (!ring.voted()) return true;
+  replica::RingSpec before = ring.before()->ring;
+  before.epoch = ring.epoch();
+  if (before != ring.ring()) ++voted_changes_;
+  const auto parent = rings_.find(ring.epoch() - 1);
+  if (ring.voted()->forced &&
+      (parent == rings_.end() || parent->second.voted()))
+    ++unsafe_rings_;
+  return true;
+}
+
+bool History::MayNeedOperator() const {
+  bool tolerates_one = fewest_replicas_ >= 3;
+  // A member that leaves before the owners are complete counts as a loss too.
+  for (const auto& [epoch, next] : rings_) {
+    if (!next.before() || settled_epochs_.contains(epoch - 1)) continue;
+    for (const auto& member : next.before()->ring.members)
+      tolerates_one &= FindMember(next.ring(), member.id) != nullptr;
+  }
+  return disks_lost_ + members_removed_ > (tolerates_one ? 1 : 0);
+}
+
+}  // namespace dovetail::sim

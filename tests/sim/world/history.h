@@ -1,0 +1,56 @@
+// The rings and the losses of a run so far. They decide which guarantees a
+// checker may expect.
+#ifndef DOVETAIL_TESTS_SIM_WORLD_HISTORY_H_
+#define DOVETAIL_TESTS_SIM_WORLD_HISTORY_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+
+#include "replica/cluster/cluster.h"
+
+namespace dovetail::sim {
+
+class History {
+ public:
+  // A node uses `ring`. Returns false if another voted ring has the same epoch.
+  bool OnRing(const replica::CommittedRing& ring,
+              const replica::ClusterEvent::NewRing& event);
+  void OnPowerLoss(uint32_t node) { power_lost_.insert(node); }
+  void OnDiskLoss() { ++disks_lost_; }
+  // Its disk ID has stayed, so the others cannot tell.
+  void OnUndetectedLoss() { undetected_loss_ = true; }
+  // A ring was committed by force, or without waiting for all owners.
+  void OnUnsafeRing() { ++unsafe_rings_; }
+  void OnCommitWithoutVote() { without_vote_ = true; }
+
+  // The first of the newest epoch. Requires: there is one.
+  const replica::CommittedRing& ring() const { return rings_.rbegin()->second; }
+  // Voted rings that changed the members, their weights or N.
+  uint64_t voted_changes() const { return voted_changes_; }
+  uint64_t unsafe_rings() const { return unsafe_rings_; }
+  size_t disks_lost() const { return disks_lost_; }
+  size_t nodes_that_lost_power() const { return power_lost_.size(); }
+  bool undetected_loss() const { return undetected_loss_; }
+  // Whether the manual lets the cluster wait for a forced commit.
+  bool MayNeedOperator() const;
+  // In any region of any ring.
+  uint32_t fewest_replicas() const { return fewest_replicas_; }
+
+ private:
+  std::map<uint64_t, replica::CommittedRing> rings_;  // by epoch
+  std::set<uint64_t> settled_epochs_;
+  std::set<uint32_t> power_lost_;
+  size_t disks_lost_ = 0;
+  size_t members_removed_ = 0;
+  uint64_t voted_changes_ = 0;
+  uint64_t unsafe_rings_ = 0;
+  uint32_t fewest_replicas_ = replica::kReplicasMax;
+  bool undetected_loss_ = false;
+  bool without_vote_ = false;
+};
+
+}  // namespace dovetail::sim
+
+#endif  // DOVETAIL_TESTS_SIM_WORLD_HISTORY_H_

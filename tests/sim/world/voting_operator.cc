@@ -1,0 +1,86 @@
+#include "tests/sim/world/voting_operator.h"
+
+#include <cstddef>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+
+namespace dovetail::sim {
+
+void VotingOperator::Start() {
+  const PlanOptions& options = world_.sim().options();
+  if (options.votes == 0) return;
+  const size_t at = world_.random().Below(world_.size());
+  if (world_.runs(at)) {
+    const replica::ClusterConfig& config = world_.cluster(at).config();
+    const absl::Duration steady = absl::Milliseconds(options.steady_us / 1000);
+    const bool is_set = options.autopilot == 0 ||
+                        config.autopilot.settings().steady() == steady;
+    if (is_set && world_.IsVotedEverywhere()) return;
+    world_
+        .Do(at,
+            [&](replica::Cluster& cluster, absl::Duration now) {
+              if (!is_set)
+                return cluster.voting().Set(
+                    {true, steady, absl::Microseconds(options.dead_after_us)},
+                    now);
+              return cluster.voting().proposing()
+                         ? absl::OkStatus()
+                         : cluster.voting().Enable(now);
+            })
+        .IgnoreError();  // tried again
+  }
+  world_.After(absl::Milliseconds(500), [this] { Start(); });
+}
+
+// It is idle if every node is a member or excluded, and only unsafe drains
+// remain.
+std::string VotingOperator::Activity() const {
+  for (size_t id = 0; id < world_.size(); ++id) {
+    if (!world_.runs(id)) return absl::StrCat("node ", id, " is down");
+    const replica::AutopilotStatus& status =
+        world_.cluster(id).voting().status();
+    if (!status.next.empty()) return status.next;
+    if (!status.reason.empty() && status.reason != "redundancy" &&
+        status.reason != "region")
+      return status.waiting;
+  }
+  return world_.IsVotedEverywhere() ? "" : "the ring is not settled";
+}
+
+bool VotingOperator::MayForce() const {
+  return world_.sim().history().MayNeedOperator() &&
+         world_.now() > ring_seen_at_ + absl::Seconds(30);
+}
+
+std::string VotingOperator::Attend() {
+  if (world_.sim().options().votes == 0) return "";
+  if (std::exchange(last_ring_, world_.sim().newest_ring()) !=
+      world_.sim().newest_ring())
+    busy_at_ = ring_seen_at_ = world_.now();
+  if (!world_.runs(0)) return Activity();
+  const bool forces = !Activity().empty() && MayForce();
+  const absl::Status done =
+      world_.Do(0, [&](replica::Cluster& cluster, absl::Duration now) {
+        if (cluster.config().transfers.paused)
+          cluster.PauseTransfers(
+              false, world_.node(0).clock.WallMs(world_.sim().now_us()), now);
+        if (!cluster.config().staged.empty()) cluster.Abort(now);
+        if (!forces || cluster.Commit(0, now, replica::CommitRule::kForce).ok())
+          return absl::OkStatus();
+        world_.sim().history().OnCommitWithoutVote();
+        return cluster.Commit(0, now, replica::CommitRule::kWithoutVote);
+      });
+  if (forces) {
+    world_.Trace("the operator forces a commit: " + done.ToString());
+    ring_seen_at_ = world_.now();
+  }
+  std::string activity = Activity();
+  if (!activity.empty()) busy_at_ = world_.now();
+  return activity.empty() && world_.now() < busy_at_ + absl::Seconds(5)
+             ? "the last change is recent"
+             : activity;
+}
+
+}  // namespace dovetail::sim
