@@ -106,8 +106,7 @@ dovetail_test(replica_tests
 
 dovetail_test(ring_tests
   SOURCES replica/cluster_config_test.cc
-          replica/node_cluster_features_test.cc
-          replica/node_cluster_test.cc replica/ring_before_test.cc
+          replica/ring_before_test.cc
           replica/ring_test.cc replica/stamp_author_test.cc
           replica/transfer_test.cc
   LIBRARIES dovetail_replica)
@@ -149,6 +148,9 @@ if(DOVETAIL_HOOKS)
   add_subdirectory(sim)
   add_subdirectory(homes)
   add_subdirectory(autopilot)
+  dovetail_test(cluster_tests
+    SOURCES replica/node_cluster_features_test.cc replica/node_cluster_test.cc
+    LIBRARIES dovetail_simulator)
 endif()
 dovetail_test(replica_storage_tests
   SOURCES
@@ -225,7 +227,8 @@ endif()
 # Planted bugs and unit tests that catch them.
 add_executable(planted_tests replica/planted_main.cc sim/marks.cc
   $<TARGET_OBJECTS:replica_tests> $<TARGET_OBJECTS:membership_tests>
-  $<TARGET_OBJECTS:mirror_tests> $<TARGET_OBJECTS:autopilot_tests>)
+  $<TARGET_OBJECTS:mirror_tests> $<TARGET_OBJECTS:autopilot_tests>
+  $<TARGET_OBJECTS:home_tests>)
 target_link_libraries(planted_tests PRIVATE dovetail_replica_edge
   dovetail_simulator
   dovetail_test_cluster dovetail_swim_world dovetail_test_flags dovetail_doctest)

@@ -357,7 +357,7 @@ def check_guards(tree):
 def check_dead(tree):
     cmake = {os.path.dirname(f): tree.text(f) for f in tree.files
              if os.path.basename(f) == "CMakeLists.txt"}
-    included = set()
+    included = set(re.findall(r"-include\$\{\w+\}/([\w/.]+)", cmake.get("", "")))
     for path in tree.matching(".h", ".cc"):
         included |= {m.group(2) for m in INCLUDE.finditer(tree.text(path))
                      if m.group(2) != path}

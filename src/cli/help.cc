@@ -1,8 +1,5 @@
 #include "src/cli/help.h"
 
-#include <optional>
-#include <utility>
-
 #include "crdt/type.h"
 
 namespace dovetail::cli {
@@ -97,7 +94,41 @@ The replication factor (N) is set by the ring and is the same for all buckets;
 
 namespace {
 
-std::optional<TypeRow> HelpOf(crdt::Type type) {
+const char* SummaryOf(crdt::Type type) {
+  switch (type) {
+    case crdt::Type::kSet:
+      return "OR-set (observed-remove): a concurrent add wins over a remove";
+    case crdt::Type::kRemoveSet:
+      return "remove-wins set: a concurrent remove wins over an add";
+    case crdt::Type::kGrowSet:
+      return "G-set (grow-only): elements cannot be removed";
+    case crdt::Type::kCounter:
+      return "resettable PN-counter: supports increments and decrements";
+    case crdt::Type::kRegister:
+      return "LWW register: the last write wins";
+    case crdt::Type::kString:
+      return "Redis-style string; integer values can be incremented";
+    case crdt::Type::kSortedSet:
+      return "Redis-style sorted set: members with scores";
+    case crdt::Type::kList:
+      return "Redis-style list: an ordered sequence of values";
+    case crdt::Type::kHll:
+      return "HyperLogLog: approximate count of distinct elements";
+    case crdt::Type::kMultiValue:
+      return "multi-value register: keeps all concurrent writes";
+    case crdt::Type::kEnableFlag:
+      return "enable-wins flag: a boolean, initially false";
+    case crdt::Type::kDisableFlag:
+      return "disable-wins flag: a boolean, initially true";
+    case crdt::Type::kMap:  // its command takes paths
+    case crdt::Type::kScore:
+    case crdt::Type::kExpiry:
+      break;
+  }
+  return nullptr;
+}
+
+std::vector<VerbRow> VerbsOf(crdt::Type type) {
   const VerbRow add{"add", "ELEMENT", "add elements"};
   const VerbRow remove{"remove", "ELEMENT", "remove observed elements"};
   const VerbRow read{"read", "",
@@ -108,91 +139,63 @@ std::optional<TypeRow> HelpOf(crdt::Type type) {
   const VerbRow enable{"enable", "", "set the flag to true"};
   const VerbRow disable{"disable", "", "set the flag to false"};
   const VerbRow read_value{"read", "", "read the value"};
-  const char* const name = crdt::TraitsOf(type).name;
   switch (type) {
     case crdt::Type::kSet:
-      return TypeRow{
-          name,
-          "OR-set (observed-remove): a concurrent add wins over a remove",
-          {add, remove, read, contains, clear}};
+      return {add, remove, read, contains, clear};
     case crdt::Type::kRemoveSet:
-      return TypeRow{name,
-                     "remove-wins set: a concurrent remove wins over an add",
-                     {add, remove, read, contains, clear}};
+      return {add, remove, read, contains, clear};
     case crdt::Type::kGrowSet:
-      return TypeRow{name,
-                     "G-set (grow-only): elements cannot be removed",
-                     {add, read, contains}};
+      return {add, read, contains};
     case crdt::Type::kCounter:
-      return TypeRow{
-          name,
-          "resettable PN-counter: supports increments and decrements",
-          {{"add", "AMOUNT",
-            "increment by AMOUNT; a negative amount decrements"},
-           {"reset", "",
-            "reset the counter: undo all observed increments and decrements"},
-           read_value}};
+      return {
+          {"add", "AMOUNT",
+           "increment by AMOUNT; a negative amount decrements"},
+          {"reset", "",
+           "reset the counter: undo all observed increments and decrements"},
+          read_value};
     case crdt::Type::kRegister:
-      return TypeRow{name,
-                     "LWW register: the last write wins",
-                     {{"write", "VALUE", "write a value"}, read_value, clear}};
+      return {{"write", "VALUE", "write a value"}, read_value, clear};
     case crdt::Type::kString:
-      return TypeRow{name,
-                     "Redis-style string; integer values can be incremented",
-                     {{"write", "VALUE", "write a value and clear any TTL"},
-                      {"add", "AMOUNT",
-                       "increment by AMOUNT; a negative amount decrements"},
-                      read_value,
-                      clear}};
+      return {{"write", "VALUE", "write a value and clear any TTL"},
+              {"add", "AMOUNT",
+               "increment by AMOUNT; a negative amount decrements"},
+              read_value,
+              clear};
     case crdt::Type::kSortedSet:
-      return TypeRow{
-          name,
-          "Redis-style sorted set: members with scores",
-          {{"add", "MEMBER_SCORE", "add a member, or set its score"},
-           {"increment", "MEMBER_AMOUNT", "increment the score of a member"},
-           {"remove", "MEMBER", "remove an observed member"},
-           {"read", "",
-            "read members in name order, or a page with --after and --limit"},
-           clear}};
+      return {
+          {"add", "MEMBER_SCORE", "add a member, or set its score"},
+          {"increment", "MEMBER_AMOUNT", "increment the score of a member"},
+          {"remove", "MEMBER", "remove an observed member"},
+          {"read", "",
+           "read members in name order, or a page with --after and --limit"},
+          clear};
     case crdt::Type::kList:
-      return TypeRow{
-          name,
-          "Redis-style list: an ordered sequence of values",
-          {{"push-back", "VALUE", "append a value"},
-           {"push-front", "VALUE", "prepend a value"},
-           {"write", "POSITION_VALUE", "replace the value at a position"},
-           {"remove", "POSITION", "remove the value at a position"},
-           {"read", "", "read the values; --json shows their positions"},
-           clear}};
+      return {{"push-back", "VALUE", "append a value"},
+              {"push-front", "VALUE", "prepend a value"},
+              {"write", "POSITION_VALUE", "replace the value at a position"},
+              {"remove", "POSITION", "remove the value at a position"},
+              {"read", "", "read the values; --json shows their positions"},
+              clear};
     case crdt::Type::kHll:
-      return TypeRow{
-          name,
-          "HyperLogLog: approximate count of distinct elements",
-          {add,
-           {"read", "", "read the estimated number of distinct elements"}}};
+      return {add,
+              {"read", "", "read the estimated number of distinct elements"}};
     case crdt::Type::kMultiValue:
-      return TypeRow{
-          name,
-          "multi-value register: keeps all concurrent writes",
-          {{"write", "VALUE", "write a value, replacing all observed values"},
-           {"write-blind", "VALUE",
-            "write a value, keeping existing values as siblings"},
-           read_value,
-           clear}};
+      return {
+          {"write", "VALUE", "write a value, replacing all observed values"},
+          {"write-blind", "VALUE",
+           "write a value, keeping existing values as siblings"},
+          read_value,
+          clear};
     case crdt::Type::kEnableFlag:
-      return TypeRow{name,
-                     "enable-wins flag: a boolean, initially false",
-                     {enable, disable, read_value}};
+      return {enable, disable, read_value};
     case crdt::Type::kDisableFlag:
-      return TypeRow{name,
-                     "disable-wins flag: a boolean, initially true",
-                     {enable, disable, read_value}};
-    case crdt::Type::kMap:  // its command takes paths
+      return {enable, disable, read_value};
+    case crdt::Type::kMap:
     case crdt::Type::kScore:
     case crdt::Type::kExpiry:
       break;
   }
-  return std::nullopt;
+  return {};
 }
 
 }  // namespace
@@ -200,8 +203,8 @@ std::optional<TypeRow> HelpOf(crdt::Type type) {
 std::vector<TypeRow> TypeRows() {
   std::vector<TypeRow> rows;
   for (const crdt::Type type : crdt::kAllTypes) {
-    if (std::optional<TypeRow> row = HelpOf(type))
-      rows.push_back(*std::move(row));
+    if (const char* const summary = SummaryOf(type))
+      rows.push_back({crdt::TraitsOf(type).name, summary, VerbsOf(type)});
   }
   return rows;
 }

@@ -64,9 +64,4 @@ void World::LoseWritesSince(size_t id, sim::SimDisk image) {
   node(id).disk_state = replica::DiskState::kLostSyncedWrites;
 }
 
-void World::SetCut(size_t a, size_t b, bool cut) {
-  cut ? Break(a, b) : Mend(a, b);
-  cut ? Break(b, a) : Mend(b, a);
-}
-
 }  // namespace dovetail::autopilot

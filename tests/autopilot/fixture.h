@@ -43,7 +43,6 @@ class World : public sim::ScriptedCluster {
   void Wipe(size_t id);
   // Kills it and reverts its database. The next start accepts the loss.
   void LoseWritesSince(size_t id, sim::SimDisk image);
-  void SetCut(size_t a, size_t b, bool cut);
 
  private:
   size_t added_ = 0;

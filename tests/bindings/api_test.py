@@ -5,7 +5,25 @@ import datetime
 import functools
 import signal
 
-from fixture import ClusterCase, blocks, dovetail, harness, main, unique
+from fixture import BIN, ClusterCase, blocks, dovetail, harness, main, unique
+
+# A type, its empty value, some calls, and the value after them.
+TYPE_CASES = [
+    ("register", None, [("write", "a"), ("write", "")], ""),
+    ("register", None, [("write", "a"), ("clear",)], None),
+    ("string", None, [("write", "5"), ("add", 2)], "7"),
+    ("mv", [], [("write", "b"), ("write_blind", "a")], ["a", "b"]),
+    ("set", set(), [("add", "a", "b"), ("remove", "a")], {"b"}),
+    ("rwset", set(), [("add", "a", "b"), ("remove", "a")], {"b"}),
+    ("gset", set(), [("add", "é", "")], {"é", ""}),
+    ("ewflag", False, [("enable",)], True),
+    ("dwflag", True, [("disable",)], False),
+    ("counter", 0, [("add", 5), ("reset",), ("add", -2)], -2),
+    ("hll", 0, [("add", "a", "b"), ("add", "a")], 2),
+    ("list", [], [("push_back", "b"), ("push_front", "a")], ["a", "b"]),
+    ("zset", {}, [("add", "a", 1e-7), ("add", "b", 1), ("remove", "b"),
+                  ("increment", "c", 0.3)], {"a": 1e-7, "c": 0.3}),
+]
 
 
 def on_each_database(test):
@@ -24,22 +42,7 @@ class Api(ClusterCase):
     @on_each_database
     def test_types(self, db, bucket):
         nested = bucket.map("outer").map("inner")
-        for kind, empty, calls, expected in [
-            ("register", None, [("write", "a"), ("write", "")], ""),
-            ("register", None, [("write", "a"), ("clear",)], None),
-            ("string", None, [("write", "5"), ("add", 2)], "7"),
-            ("mv", [], [("write", "b"), ("write_blind", "a")], ["a", "b"]),
-            ("set", set(), [("add", "a", "b"), ("remove", "a")], {"b"}),
-            ("rwset", set(), [("add", "a", "b"), ("remove", "a")], {"b"}),
-            ("gset", set(), [("add", "é", "")], {"é", ""}),
-            ("ewflag", False, [("enable",)], True),
-            ("dwflag", True, [("disable",)], False),
-            ("counter", 0, [("add", 5), ("reset",), ("add", -2)], -2),
-            ("hll", 0, [("add", "a", "b"), ("add", "a")], 2),
-            ("list", [], [("push_back", "b"), ("push_front", "a")], ["a", "b"]),
-            ("zset", {}, [("add", "a", 1e-7), ("add", "b", 1), ("remove", "b"),
-                          ("increment", "c", 0.3)], {"a": 1e-7, "c": 0.3}),
-        ]:
+        for kind, empty, calls, expected in TYPE_CASES:
             for parent in [bucket, nested][:1 + hasattr(nested, kind)]:
                 handle = getattr(parent, kind)(name := unique())
                 self.assertEqual(handle.read(), empty, handle)
@@ -52,6 +55,30 @@ class Api(ClusterCase):
                 else:
                     handle.delete()
                 self.assertFalse(handle.observe().present)
+
+    def test_every_row_of_the_type_table_reaches_cli_export_and_edge(self):
+        self.assertEqual({case[0] for case in TYPE_CASES} | {"map", "score"},
+                         set(dovetail._native.TYPE_NAMES.split()))
+        bucket = self.db.bucket(name := unique(), w="all")
+        bucket.map("m").counter("n").add(3)
+        cases = [("map", "m", {"n": 3})]
+        for kind, _, calls, expected in TYPE_CASES:
+            handle = getattr(bucket, kind)(key := unique())
+            for verb, *arguments in calls:
+                getattr(handle, verb)(*arguments)
+            cases.append((kind, key, expected))
+        shown = [self.cli(kind, "read", name, key).stdout
+                 for kind, key, _ in cases]
+
+        exported = self.cli("export", name).stdout
+        copy = unique()
+        self.run_program(
+            BIN / "dovetail", "--node", self.nodes[0], "exec", "--w", "all",
+            input=exported.replace(f'"bucket":"{name}"', f'"bucket":"{copy}"'))
+        mirror = self.edge(copy).bucket(copy)
+        for (kind, key, expected), text in zip(cases, shown):
+            self.assertEqual(getattr(mirror, kind)(key).read(), expected, kind)
+            self.assertEqual(self.cli(kind, "read", copy, key).stdout, text)
 
     @on_each_database
     def test_lookups(self, db, bucket):

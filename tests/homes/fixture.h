@@ -1,5 +1,4 @@
-// A scripted cluster whose owners the test chooses. It has no ring and no
-// gossip.
+// A scripted cluster whose owners the test chooses. It has no gossip.
 #ifndef DOVETAIL_TESTS_HOMES_FIXTURE_H_
 #define DOVETAIL_TESTS_HOMES_FIXTURE_H_
 

@@ -1,18 +1,14 @@
-// Admission, and when features are enabled: nodes of two releases on a
-// simulated network that interleaves links, with restarts, upgrades and wiped
-// disks.
-#include <algorithm>
-#include <map>
-#include <memory>
+// Admission, and when features are enabled: simulated nodes of two releases,
+// with restarts, upgrades and wiped disks.
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "doctest/doctest.h"
 #include "replica/cluster/cluster.h"
+#include "tests/sim/world/scripted_cluster.h"
 
 namespace dovetail::replica {
 namespace {
@@ -43,18 +39,43 @@ bool OldReleaseReads(const ClusterConfig& config) {
 }
 
 // Nodes are numbered from 1.
-class Nodes {
+class Nodes : public sim::ScriptedCluster {
  public:
-  explicit Nodes(uint64_t seed = 1) : random(seed) {}
+  explicit Nodes(uint64_t seed = 1)
+      : ScriptedCluster(PlanOf(seed), {.first_ring = FirstConfig(1, 1).ring}) {
+    sim().drops_gossip = [this](size_t from, size_t to,
+                                const ClusterEnvelope& sent) {
+      if (sent.kind == ClusterEnvelope::Kind::kConfig &&
+          machine(to).features == kOld && IsLinked(from, to))
+        REQUIRE(OldReleaseReads(*DecodeClusterConfig(sent.bytes)));
+      return false;
+    };
+    sim().on_refusal = [this](size_t from, size_t to, const absl::Status& why) {
+      REQUIRE(absl::IsFailedPrecondition(why));
+      refusal = std::string(why.message());
+      // The other side sees this one's configuration before the link closes.
+      After(absl::Milliseconds(20),
+            [this, from, to, link = Connection(from, to)] {
+              if (Connection(from, to) == link) SetCut(from, to, true);
+            });
+    };
+    sim().on_cluster_event = [this](size_t i, const ClusterEvent::Any& event) {
+      if (const auto* const adopt = std::get_if<ClusterEvent::Adopt>(&event))
+        After({}, [this, i, to = *adopt] {
+          StartWith(i, {kNew, to.founder}, {0, *to.config});
+        });
+    };
+  }
 
-  Cluster& operator[](size_t i) { return *nodes_.at(i); }
+  Cluster& operator[](size_t i) { return Touch(i); }
   FeatureSet Enabled(size_t i) { return EnabledFeatures((*this)[i].config()); }
   Announcement Hello(size_t i) {
     return *(*this)[i].announcements().Of(NodeId{i});
   }
 
   void StartEmpty(size_t i, FeatureSet release, ClusterConfig config) {
-    Start(i, {release, release == kNew}, std::move(config), {});
+    Wipe(i);
+    StartWith(i, {release, release == kNew}, {0, std::move(config)});
   }
   void StartAll(size_t count, FeatureSet release) {
     for (size_t i = 1; i <= count; ++i)
@@ -63,126 +84,75 @@ class Nodes {
   void Join(size_t i, FeatureSet release, size_t through) {
     ClusterConfig config;
     config.ring = (*this)[through].config().ring;
-    Start(i, {release, false}, config, {});
+    Wipe(i);
+    StartWith(i, {release, false}, {0, config});
   }
   void Restart(size_t i, FeatureSet release) {
-    const auto stored =
-        DecodeClusterConfig(EncodeClusterConfig((*this)[i].config()));
-    REQUIRE(stored.ok());
-    Start(i, {release, release == kNew && Hello(i).founder}, *stored,
-          (*this)[i].announcements());
+    const bool founder = Hello(i).founder;
+    StartWith(i, {release, release == kNew && founder},
+              sim::NodeFiles::ReadFrom(disk(i)).value());
   }
   absl::Status CommitJoin(size_t at, size_t joiner) {
-    REQUIRE((*this)[at].Stage(replica::Join(MemberNumber(joiner)), now).ok());
-    return (*this)[at].Commit(0, now, /*force=*/true);
+    REQUIRE((*this)[at].Stage(replica::Join(MemberNumber(joiner)), now()).ok());
+    return (*this)[at].Commit(0, now(), /*force=*/true);
   }
 
-  void Link(size_t i, size_t j) {
-    if (i == j || !links_.insert(std::minmax(i, j)).second) return;
-    now += kConfigRetry;
-    for (const auto& [from, to] : {std::pair(i, j), std::pair(j, i)}) {
-      if (Hello(to).features == kNew)
-        (*this)[to].HandleHello(NodeId{from}, Hello(from), starts_[from], now);
-      (*this)[to].HandleLinkUp(NodeId{from}, now);
-    }
-  }
-  void Unlink(size_t i, size_t j) {
-    if (links_.erase(std::minmax(i, j)) == 0) return;
-    (*this)[i].HandleLinkDown(NodeId{j}, now);
-    (*this)[j].HandleLinkDown(NodeId{i}, now);
-    Collect();
-  }
-  void Isolate(size_t i) {
-    for (const auto& [j, node] : nodes_) Unlink(i, j);
+  void Link(size_t i, size_t j, bool up = true) {
+    if (i == j) return;
+    SetCut(i, j, !up);
+    RunFor(absl::Microseconds(3));
   }
   void Heal() {
     for (int round = 0; round < 3; ++round) {  // an adoption is a restart
-      for (const auto& [i, one] : nodes_) {
-        for (const auto& [j, other] : nodes_) Link(i, j);
+      for (size_t i = 1; i < size(); ++i) {
+        for (size_t j = 1; j < i; ++j) {
+          if (runs(i) && runs(j) && !IsLinked(i, j)) Link(i, j);
+        }
       }
       Settle();
     }
   }
   void Settle() {
-    for (int step = 0; DeliverOne(); ++step) REQUIRE(step < 10'000);
-  }
-  bool DeliverOne() {
-    Collect();
-    if (flying_.empty()) return false;
-    const auto link_of = [](const auto& one) {
-      return std::pair(one.first, one.second.to);
-    };
-    const auto oldest = std::ranges::find(
-        flying_, link_of(flying_[random.Below(flying_.size())]), link_of);
-    const auto [from, envelope] = *oldest;
-    flying_.erase(oldest);
-    const size_t to = Index(envelope.to);
-    if (Hello(to).features == kOld) {
-      REQUIRE(OldReleaseReads(*DecodeClusterConfig(envelope.bytes)));
-    }
-    const absl::Status taken =
-        (*this)[to].HandleConfig(NodeId{from}, envelope.bytes, now);
-    if (taken.ok()) return true;
-    REQUIRE(absl::IsFailedPrecondition(taken));
-    refusal = std::string(taken.message());
-    // The other side sees this one's configuration before the refusal.
-    if (Hello(from).features == kNew) {
-      (*this)[from]
-          .HandleConfig(NodeId{to}, EncodeClusterConfig((*this)[to].config()),
-                        now)
-          .IgnoreError();
-    }
-    Unlink(from, to);
-    AdoptIfAsked(from);
-    AdoptIfAsked(to);
-    return true;
+    RunFor(3 * kConfigRetry);
+    REQUIRE(violation() == "");
   }
 
-  SplitMix random;
-  absl::Duration now;
   std::string refusal;  // the last
-  std::set<size_t> with_data;
 
  private:
-  void AdoptIfAsked(size_t i) {
-    for (const ClusterEvent::Any& event : (*this)[i].TakeEvents()) {
-      const auto* const adopt = std::get_if<ClusterEvent::Adopt>(&event);
-      if (adopt == nullptr || with_data.contains(i)) continue;
-      return Start(i, {kNew, adopt->founder}, *adopt->config, {});
-    }
-  }
-  void Start(size_t i, Announcement hello, ClusterConfig config,
-             Announcements stored) {
-    Isolate(i);
-    MemberInfo self;
-    self.id = NodeId{i};
-    self.name = MemberNumber(i).name;
-    self.peer_address = absl::StrCat("127.0.0.1:", 7000 + i);
-    ++starts_[i];
-    const auto before = stored.Of(self.id);
-    hello.nonce = before ? before->nonce : random.Next();
-    stored.Record(self.id, hello);
-    nodes_[i] =
-        std::make_unique<Cluster>(MembershipOptions(), self, 1, random.Next(),
-                                  std::move(config), now, std::move(stored));
-  }
-  // Only configurations travel, and only on links that are up.
-  void Collect() {
-    for (const auto& [from, node] : nodes_) {
-      for (auto& envelope : node->TakeMessages())
-        flying_.emplace_back(from, std::move(envelope));
-    }
-    std::erase_if(flying_, [&](const auto& one) {
-      const size_t to = Index(one.second.to);
-      return one.second.kind != ClusterEnvelope::Kind::kConfig ||
-             !links_.contains(std::minmax(one.first, to));
-    });
+  static sim::Plan PlanOf(uint64_t seed) {
+    sim::PlanOptions options = sim::LanOptions();
+    options.nodes = 10;
+    options.ring = options.votes = options.connect_us = options.detect_us = 1;
+    options.shards = 0;
+    options.gossip_period_us = 1'000'000;
+    return {seed, options, {}};
   }
 
-  std::map<size_t, std::unique_ptr<Cluster>> nodes_;
-  std::map<size_t, uint64_t> starts_;
-  std::set<std::pair<size_t, size_t>> links_;
-  std::vector<std::pair<size_t, ClusterEnvelope>> flying_;
+  bool IsLinked(size_t i, size_t j) {
+    return !sim().network().IsCut(static_cast<uint32_t>(i),
+                                  static_cast<uint32_t>(j));
+  }
+  uint64_t Connection(size_t from, size_t to) {
+    return node(to).connections[static_cast<uint32_t>(from)];
+  }
+  void Wipe(size_t i) {
+    Kill(i);
+    disk(i).Wipe();
+    machine(i).has_data = false;
+  }
+  // It has no links at first.
+  void StartWith(size_t i, Announcement hello, sim::NodeFiles files) {
+    Kill(i);
+    for (size_t j = 1; j < size(); ++j) {
+      if (runs(j)) SetCut(i, j, true);
+    }
+    machine(i).features = hello.features;
+    machine(i).reads_announcements = hello.features == kNew;
+    files.announcements.Record(NodeId{i}, hello);
+    files.WriteTo(disk(i));
+    Start(i);
+  }
 };
 
 TEST_CASE("Features: each has one row, in the order of the bits") {
@@ -234,7 +204,7 @@ TEST_CASE("Features: finishing an upgrade goes by the latest announcements") {
   nodes.Link(1, 2);
   nodes.Settle();
   const auto finish = [&] {
-    return nodes[1].Enable(kDefaultFeatures, nodes.now).ToString();
+    return nodes[1].Enable(kDefaultFeatures, nodes.now()).ToString();
   };
   CHECK(absl::StrContains(finish(), "node n2 runs an earlier release"));
   CHECK(absl::StrContains(finish(), "node n3 cannot be reached"));
@@ -244,7 +214,7 @@ TEST_CASE("Features: finishing an upgrade goes by the latest announcements") {
   nodes.Restart(3, kOld);
   nodes.Heal();
   CHECK(absl::StrContains(finish(), "node n3 runs an earlier release"));
-  REQUIRE(nodes[1].Enable(kRedisFeatures, nodes.now).ok());
+  REQUIRE(nodes[1].Enable(kRedisFeatures, nodes.now()).ok());
   CHECK(OldReleaseReads(nodes[1].config()));
 
   nodes.Restart(3, kNew);
@@ -261,14 +231,14 @@ TEST_CASE("Features: a restart remembers previous and staged members") {
   for (const size_t i : {1, 2}) nodes.Restart(i, kNew);
   nodes.Join(3, kOld, 1);
   nodes.Heal();
-  REQUIRE(nodes[1].Stage(Leave(NodeId{2}), nodes.now).ok());
-  REQUIRE(nodes[1].Commit(0, nodes.now, /*force=*/true).ok());
-  REQUIRE(nodes[1].Stage(Join(MemberNumber(3)), nodes.now).ok());
+  REQUIRE(nodes[1].Stage(Leave(NodeId{2}), nodes.now()).ok());
+  REQUIRE(nodes[1].Commit(0, nodes.now(), /*force=*/true).ok());
+  REQUIRE(nodes[1].Stage(Join(MemberNumber(3)), nodes.now()).ok());
   nodes.Restart(1, kNew);
-  REQUIRE(nodes[1].Enable(kDefaultFeatures, nodes.now).ok());
-  CHECK(
-      absl::StrContains(nodes[1].Commit(0, nodes.now, /*force=*/true).message(),
-                        "node n3 runs an earlier release"));
+  REQUIRE(nodes[1].Enable(kDefaultFeatures, nodes.now()).ok());
+  CHECK(absl::StrContains(
+      nodes[1].Commit(0, nodes.now(), /*force=*/true).message(),
+      "node n3 runs an earlier release"));
 }
 
 TEST_CASE("Features: wiping one member after the other enables nothing") {
@@ -295,20 +265,20 @@ TEST_CASE("Features: a wiped member without its member list enables nothing") {
 
 // Node 4 keeps its disk. Anything else may happen.
 void DrawFault(Nodes& nodes, size_t founders, FeatureSet release) {
-  const size_t i = 1 + nodes.random.Below(4);
-  const size_t j = 1 + nodes.random.Below(4);
-  const size_t kind = nodes.random.Below(12);
+  const size_t i = 1 + nodes.random().Below(4);
+  const size_t j = 1 + nodes.random().Below(4);
+  const size_t kind = nodes.random().Below(12);
   if (kind == 0 && i != 4) {
     i <= founders ? nodes.StartEmpty(i, release, FirstConfig(1, founders))
                   : nodes.Join(i, release, 4);
   } else if (kind == 1) {
     nodes.Restart(i, OldReleaseReads(nodes[i].config()) ? release : kNew);
   } else if (kind == 2) {
-    nodes.Unlink(i, j);
+    nodes.Link(i, j, false);
   } else if (kind < 7) {
     nodes.Link(i, j);
   } else {
-    nodes.DeliverOne();
+    nodes.RunFor(absl::Microseconds(300));
   }
 }
 
@@ -327,7 +297,7 @@ TEST_CASE("Features: no history of faults changes those of a cluster") {
     }
     nodes.Heal();
     for (int step = 0; step < 100; ++step) {
-      DrawFault(nodes, founders, nodes.random.Below(4) == 0 ? first : kNew);
+      DrawFault(nodes, founders, nodes.random().Below(4) == 0 ? first : kNew);
       REQUIRE(nodes.Enabled(4) == expected);
     }
     nodes.Heal();
@@ -342,13 +312,12 @@ TEST_CASE("Features: no history of faults changes those of a cluster") {
 // Node 1 or 2 gets an empty disk with any member list, and may then take writes
 // and commit a ring of its own before it meets the others.
 void DrawMistake(Nodes& nodes) {
-  const size_t i = 1 + nodes.random.Below(2);
-  const size_t first = 1 + nodes.random.Below(i);
-  const size_t last = i + nodes.random.Below(5);
+  const size_t i = 1 + nodes.random().Below(2);
+  const size_t first = 1 + nodes.random().Below(i);
+  const size_t last = i + nodes.random().Below(5);
   nodes.StartEmpty(i, kNew, FirstConfig(first, last));
-  nodes.with_data.erase(i);
-  if (nodes.random.Below(2) == 0) return;
-  nodes.with_data.insert(i);
+  if (nodes.random().Below(2) == 0) return;
+  nodes.machine(i).has_data = true;
   if (first != last) return;
   nodes.Join(7, kNew, i);
   REQUIRE(nodes.CommitJoin(i, 7).ok());
@@ -373,7 +342,7 @@ TEST_CASE("Origin: no history of mistakes changes the ring of a cluster") {
       const bool joined = nodes[4].IsReachable(NodeId{i});
       REQUIRE(joined == (nodes[i].config() == nodes[4].config()));
       // Only data, or a second cluster that it has founded, keeps a node out.
-      REQUIRE((joined || nodes.with_data.contains(i) ||
+      REQUIRE((joined || nodes.machine(i).has_data ||
                !IsUnconfigured(nodes[i].applicant())));
       outcomes.insert(joined);
     }

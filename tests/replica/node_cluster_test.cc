@@ -1,8 +1,6 @@
-// Several Clusters on a simulated network: links, a delay, and time that is a
-// number. Nothing sleeps, nothing is drawn but from seeds.
+// Membership and configuration, on simulated nodes without shards.
 #include <algorithm>
 #include <map>
-#include <memory>
 #include <set>
 #include <string>
 #include <utility>
@@ -12,25 +10,13 @@
 #include "replica/cluster/cluster.h"
 #include "replica/cluster/placement_of.h"
 #include "replica/hash.h"
+#include "tests/sim/world/scripted_cluster.h"
 
 namespace dovetail::replica {
 namespace {
 
-constexpr absl::Duration kDelay = absl::Milliseconds(1);
-
-std::string NameOf(size_t i) {
-  return std::string(1, static_cast<char>('a' + i));
-}
-NodeId IdOf(size_t i) { return NodeIdOf("test", NameOf(i)); }
-
-MemberInfo InfoOf(size_t i) {
-  MemberInfo info;
-  info.id = IdOf(i);
-  info.name = NameOf(i);
-  info.peer_address = "127.0.0.1:" + std::to_string(7000 + i);
-  info.client_address = "127.0.0.1:" + std::to_string(7100 + i);
-  return info;
-}
+std::string NameOf(size_t i) { return "n" + std::to_string(i); }
+NodeId IdOf(size_t i) { return NodeId{i}; }
 
 ClusterConfig FirstConfig(size_t members) {
   RingSpec spec;
@@ -46,146 +32,95 @@ ClusterConfig FirstConfig(size_t members) {
   return config;
 }
 
-class World {
+class World : public sim::ScriptedCluster {
  public:
   // The first `members` are in the first ring; nobody has data.
-  World(size_t nodes, size_t members) {
-    for (size_t i = 0; i < nodes; ++i) Start(i, FirstConfig(members), 1);
+  World(size_t nodes, size_t members)
+      : ScriptedCluster(PlanOf(nodes),
+                        {.first_ring = FirstConfig(members).ring}),
+        seen_(nodes) {
+    sim().on_cluster_event = [this](size_t i, const auto& event) {
+      Record(seen_[i], event);
+    };
+    sim().drops_gossip = [this](size_t, size_t, const ClusterEnvelope& sent) {
+      if (sent.kind == ClusterEnvelope::Kind::kConfig) ++configs_sent;
+      return false;
+    };
     for (size_t i = 0; i < nodes; ++i) {
-      for (size_t j = i + 1; j < nodes; ++j) Link(i, j, true);
+      machine(i).reports_holdings = false;
+      Start(i);
+      Touch(i).SetHoldsData(false, now());
     }
   }
 
-  void Start(size_t i, ClusterConfig config, uint64_t incarnation,
-             MemberInfo info = {}) {
-    nodes_.resize(std::max(nodes_.size(), i + 1));
-    if (info.name.empty()) info = InfoOf(i);
-    nodes_[i].cluster =
-        std::make_unique<Cluster>(MembershipOptions(), info, incarnation,
-                                  100 + i, std::move(config), now);
-    nodes_[i].cluster->SetHoldsData(false, now);
-    Drain(i);
-  }
   void Link(size_t i, size_t j, bool up) {
-    if (up == links_.contains({i, j})) return;
-    for (const auto& [a, b] : {std::pair(i, j), std::pair(j, i)}) {
-      if (up) {
-        links_.insert({a, b});
-        at(a).HandleLinkUp(IdOf(b), now);
-      } else {
-        links_.erase({a, b});
-        at(a).HandleLinkDown(IdOf(b), now);
-      }
-      Drain(a);
-    }
+    SetCut(i, j, !up);
+    Run(absl::Milliseconds(1));
   }
   // Links between `i` and all others.
   void LinkAll(size_t i, bool up) {
-    for (size_t j = 0; j < nodes_.size(); ++j) {
+    for (size_t j = 0; j < size(); ++j) {
       if (j != i) Link(i, j, up);
     }
   }
   void Run(absl::Duration time) {
-    for (const absl::Duration end = now + time; now < end; now += kDelay) {
-      Step();
-    }
+    RunFor(time);
+    REQUIRE(violation() == "");
   }
 
-  Cluster& at(size_t i) { return *nodes_[i].cluster; }
-  // For inputs of the test: what comes of them goes its way.
-  Cluster& Touch(size_t i) {
-    touched_.insert(i);
-    return at(i);
-  }
-  const std::vector<std::string>& log(size_t i) { return nodes_[i].log; }
+  Cluster& at(size_t i) { return Touch(i); }
+  const std::vector<std::string>& log(size_t i) { return seen_[i].log; }
   bool Logged(size_t i, const std::string& text) {
     for (const std::string& line : log(i)) {
       if (line.find(text) != std::string::npos) return true;
     }
     return false;
   }
-  size_t Rings(size_t i) { return nodes_[i].rings; }
-  std::set<size_t> Reachable(size_t i) { return nodes_[i].reachable; }
+  size_t Rings(size_t i) { return seen_[i].rings; }
+  std::set<size_t> Reachable(size_t i) { return seen_[i].reachable; }
   std::string Address(size_t i, size_t peer) {
-    return nodes_[i].addresses[IdOf(peer)];
+    return seen_[i].addresses[IdOf(peer)];
   }
-  bool Saved(size_t i) const { return nodes_[i].saved; }
+  bool Saved(size_t i) {
+    return sim::NodeFiles::ReadFrom(disk(i))->config == cluster(i).config();
+  }
+
   size_t configs_sent = 0;
-  absl::Duration now = absl::Seconds(100);
 
  private:
-  struct Node {
-    std::unique_ptr<Cluster> cluster;
+  struct Seen {
     std::vector<std::string> log;
     std::set<size_t> reachable;
     std::map<NodeId, std::string> addresses;
     size_t rings = 0;
-    bool saved = false;
-  };
-  struct Flying {
-    absl::Duration at;
-    size_t from, to;
-    ClusterEnvelope envelope;
   };
 
-  size_t IndexOf(NodeId id) {
-    for (size_t i = 0; i < nodes_.size(); ++i) {
-      if (IdOf(i) == id) return i;
-    }
-    REQUIRE(false);
-    return 0;
+  static sim::Plan PlanOf(size_t nodes) {
+    sim::PlanOptions options = sim::LanOptions();
+    options.nodes = static_cast<int64_t>(nodes);
+    options.ring = options.connect_us = options.detect_us = 1;
+    options.shards = options.founders = 0;
+    options.gossip_period_us = 1'000'000;
+    return {1, options, {}};
   }
 
-  void Step() {
-    for (size_t i : std::exchange(touched_, {})) Drain(i);
-    std::vector<Flying> due;
-    for (Flying& flying : std::exchange(flying_, {})) {
-      (flying.at <= now ? due : flying_).push_back(std::move(flying));
+  static void Record(Seen& node, const ClusterEvent::Any& event) {
+    if (std::get_if<ClusterEvent::NewRing>(&event)) ++node.rings;
+    if (const auto* up = std::get_if<ClusterEvent::Reachable>(&event)) {
+      node.reachable.insert(Index(up->node));
     }
-    for (const Flying& flying : due) Deliver(flying);
-    for (size_t i = 0; i < nodes_.size(); ++i) {
-      if (at(i).next_deadline() <= now) at(i).HandleTimers(now);
-      Drain(i);
+    if (const auto* down = std::get_if<ClusterEvent::Unreachable>(&event)) {
+      node.reachable.erase(Index(down->node));
     }
-  }
-  void Deliver(const Flying& flying) {
-    if (!links_.contains({flying.from, flying.to})) return;
-    Cluster& to = at(flying.to);
-    const NodeId from = IdOf(flying.from);
-    if (flying.envelope.kind == ClusterEnvelope::Kind::kConfig) ++configs_sent;
-    REQUIRE(
-        to.HandleMessage(from, flying.envelope.kind, flying.envelope.bytes, now)
-            .ok());
-    Drain(flying.to);
-  }
-  void Drain(size_t i) {
-    Node& node = nodes_[i];
-    for (const auto& event : node.cluster->TakeEvents()) {
-      if (std::get_if<ClusterEvent::NewRing>(&event)) ++node.rings;
-      if (const auto* up = std::get_if<ClusterEvent::Reachable>(&event)) {
-        node.reachable.insert(IndexOf(up->node));
-      }
-      if (const auto* down = std::get_if<ClusterEvent::Unreachable>(&event)) {
-        node.reachable.erase(IndexOf(down->node));
-      }
-      if (const auto* peer = std::get_if<ClusterEvent::KnownPeer>(&event)) {
-        node.addresses[peer->node] = peer->peer_address;
-      }
-      if (const auto* line = std::get_if<ClusterEvent::LogLine>(&event)) {
-        node.log.push_back(line->text);
-      }
+    if (const auto* peer = std::get_if<ClusterEvent::KnownPeer>(&event)) {
+      node.addresses[peer->node] = peer->peer_address;
     }
-    node.saved |= node.cluster->TakeUnsaved();
-    for (ClusterEnvelope& envelope : node.cluster->TakeMessages()) {
-      const size_t to = IndexOf(envelope.to);
-      flying_.push_back({now + kDelay, i, to, std::move(envelope)});
+    if (const auto* line = std::get_if<ClusterEvent::LogLine>(&event)) {
+      node.log.push_back(line->text);
     }
   }
 
-  std::vector<Node> nodes_;
-  std::set<std::pair<size_t, size_t>> links_;
-  std::vector<Flying> flying_;
-  std::set<size_t> touched_;
+  std::vector<Seen> seen_;
 };
 
 bool AllAt(World& world, size_t nodes, uint64_t epoch) {
@@ -204,16 +139,16 @@ TEST_CASE("Cluster: a joiner is known to all, but owns nothing until commit") {
     CHECK(world.at(i).ring().Find(IdOf(3)) == nullptr);
     CHECK(world.Reachable(i).size() == 3);
   }
-  const auto staged = world.Touch(1).StageJoins({}, world.now);
+  const auto staged = world.Touch(1).StageJoins({}, world.now());
   REQUIRE(staged.ok());
-  CHECK(*staged == std::vector<std::string>{"d"});
+  CHECK(*staged == std::vector<std::string>{"n3"});
   world.Run(absl::Milliseconds(10));
   // Everybody sees what is staged, and anybody may commit it.
   const auto plan = world.at(2).MakePlan();
   REQUIRE(plan.ok());
   CHECK(plan->nodes.size() == 4);
   CHECK(world.at(2).ring().Find(IdOf(3)) == nullptr);
-  REQUIRE(world.Touch(2).Commit(1, world.now).ok());
+  REQUIRE(world.Touch(2).Commit(1, world.now()).ok());
   world.Run(absl::Milliseconds(10));
   CHECK(AllAt(world, 4, 2));
   for (size_t i = 0; i < 4; ++i) {
@@ -231,10 +166,10 @@ TEST_CASE("Cluster: of two commits at once one wins, and the loser is told") {
   for (size_t i : {0, 1}) {
     for (size_t j : {2, 3, 4}) world.Link(i, j, false);
   }
-  REQUIRE(world.Touch(0).StageJoins({"d"}, world.now).ok());
-  REQUIRE(world.Touch(0).Commit(0, world.now).ok());
-  REQUIRE(world.Touch(4).StageJoins({"e"}, world.now).ok());
-  REQUIRE(world.Touch(4).Commit(0, world.now).ok());
+  REQUIRE(world.Touch(0).StageJoins({"n3"}, world.now()).ok());
+  REQUIRE(world.Touch(0).Commit(0, world.now()).ok());
+  REQUIRE(world.Touch(4).StageJoins({"n4"}, world.now()).ok());
+  REQUIRE(world.Touch(4).Commit(0, world.now()).ok());
   world.Run(absl::Seconds(1));
   CHECK(world.at(1).config().ring == world.at(0).config().ring);
   CHECK(world.at(2).config().ring == world.at(4).config().ring);
@@ -260,7 +195,7 @@ TEST_CASE(
   const auto change = [&](size_t node, BucketChange::Kind kind,
                           BucketSettings settings) {
     return world.Touch(node).ChangeBucket({kind, "shop", std::move(settings)},
-                                          1'000 + node, world.now);
+                                          1'000 + node, world.now());
   };
   using Kind = BucketChange::Kind;
   const uint64_t all = LevelNumber(Level::All());
@@ -300,16 +235,16 @@ TEST_CASE("Cluster: a node that was away catches up, at the first frame too") {
   world.Run(absl::Seconds(2));
   world.LinkAll(2, false);
   CHECK(world.Reachable(2).empty());
-  REQUIRE(world.Touch(0).StageJoins({}, world.now).ok());
-  REQUIRE(world.Touch(0).Commit(0, world.now).ok());
+  REQUIRE(world.Touch(0).StageJoins({}, world.now()).ok());
+  REQUIRE(world.Touch(0).Commit(0, world.now()).ok());
   world.Run(absl::Seconds(60));
   CHECK(world.at(2).config().epoch() == 1);
-  CHECK(world.Logged(0, "reports c as dead"));
+  CHECK(world.Logged(0, "reports n2 as dead"));
   world.LinkAll(2, true);
   world.Run(absl::Seconds(10));
   CHECK(AllAt(world, 4, 2));
   CHECK(world.Reachable(0) == std::set<size_t>{1, 2, 3});
-  world.at(0).HandlePeerRing(IdOf(2), world.at(2).ring_stamp(), world.now);
+  world.at(0).HandlePeerRing(IdOf(2), world.at(2).ring_stamp(), world.now());
   CHECK(world.at(0).EpochOf(IdOf(2)) == 2);
 }
 
@@ -317,19 +252,19 @@ TEST_CASE("Cluster: who hears of a newer ring asks, of an older one, tells") {
   World world(2, 2);
   world.Run(absl::Seconds(1));
   Cluster& a = world.at(0);
-  a.HandlePeerRing(IdOf(1), {5, {1, 2}}, world.now);
-  a.HandlePeerRing(IdOf(1), {5, {1, 2}}, world.now);  // said once
+  a.HandlePeerRing(IdOf(1), {5, {1, 2}}, world.now());
+  a.HandlePeerRing(IdOf(1), {5, {1, 2}}, world.now());  // said once
   auto asked = a.TakeMessages();
   REQUIRE(asked.size() == 1);
   CHECK(asked[0].kind == ClusterEnvelope::Kind::kConfigRequest);
-  a.HandlePeerRing(IdOf(1), {5, {1, 2}}, world.now + kConfigRetry);
+  a.HandlePeerRing(IdOf(1), {5, {1, 2}}, world.now() + kConfigRetry);
   CHECK(a.TakeMessages().size() == 1);
-  a.HandlePeerRing(IdOf(1), {1, {1, 2}}, world.now + kConfigRetry);
+  a.HandlePeerRing(IdOf(1), {1, {1, 2}}, world.now() + kConfigRetry);
   auto told = a.TakeMessages();
   REQUIRE(told.size() == 1);
   CHECK(told[0].kind == ClusterEnvelope::Kind::kConfig);
-  a.HandlePeerRing(IdOf(1), a.ring_stamp(), world.now + 3 * kConfigRetry);
-  a.HandlePeerRing(IdOf(1), {}, world.now + 3 * kConfigRetry);
+  a.HandlePeerRing(IdOf(1), a.ring_stamp(), world.now() + 3 * kConfigRetry);
+  a.HandlePeerRing(IdOf(1), {}, world.now() + 3 * kConfigRetry);
   CHECK(a.TakeMessages().empty());
 }
 
@@ -337,15 +272,15 @@ TEST_CASE("Cluster: who hears of a newer ring from a client asks others") {
   World world(3, 3);
   world.Run(absl::Seconds(1));
   Cluster& a = world.at(0);
-  a.HandleClientRing(a.ring_stamp(), world.now);
-  a.HandleClientRing({1, {0, 1}}, world.now);  // older, whatever its digest
+  a.HandleClientRing(a.ring_stamp(), world.now());
+  a.HandleClientRing({1, {0, 1}}, world.now());  // older, whatever its digest
   CHECK(a.TakeMessages().empty());
-  a.HandleClientRing({5, {1, 2}}, world.now);
+  a.HandleClientRing({5, {1, 2}}, world.now());
   const auto asked = a.TakeMessages();
   REQUIRE(asked.size() == 2);
   CHECK(asked[0].kind == ClusterEnvelope::Kind::kConfigRequest);
   // However many clients say so, once a second.
-  a.HandleClientRing({5, {1, 2}}, world.now);
+  a.HandleClientRing({5, {1, 2}}, world.now());
   CHECK(a.TakeMessages().empty());
 }
 
@@ -362,9 +297,9 @@ TEST_CASE("Cluster: a member at another address is the same member") {
   world.Run(absl::Seconds(2));
   CHECK(world.Address(0, 2) == "127.0.0.1:7002");
   world.LinkAll(2, false);
-  MemberInfo moved = InfoOf(2);
-  moved.peer_address = "127.0.0.1:9999";
-  world.Start(2, FirstConfig(3), 2, moved);
+  world.Kill(2);
+  world.machine(2).first_port = 9997;
+  world.Start(2);
   world.Link(1, 2, true);  // one peer is enough for all to know
   world.Run(absl::Seconds(10));
   CHECK(world.Address(0, 2) == "127.0.0.1:9999");
@@ -382,29 +317,30 @@ TEST_CASE("Cluster: two nodes of one name are told of, once") {
     GossipMessage message{Ping{1, IdOf(2)}, {}};
     Rumor rumor;
     rumor.id = IdOf(2);
-    rumor.incarnation = incarnation;
-    rumor.info = InfoOf(2);
+    rumor.incarnation =
+        world.at(2).membership().self().incarnation + incarnation;
+    rumor.info = world.at(2).membership().self().info;
     rumor.info->peer_address = "127.0.0.1:9999";
     message.rumors.push_back(rumor);
     REQUIRE(world.Touch(2)
-                .HandleGossip(IdOf(0), EncodeGossip(message), world.now)
+                .HandleGossip(IdOf(0), EncodeGossip(message), world.now())
                 .ok());
     world.Run(absl::Milliseconds(20));
   }
   size_t lines = 0;
   for (const std::string& line : world.log(2)) {
-    lines += line.find("two nodes have the name c") != std::string::npos;
+    lines += line.find("two nodes have the name n2") != std::string::npos;
   }
   CHECK(lines == 1);
 }
 
 TEST_CASE("Cluster: while data is on its way no other ring is committed") {
   World world(4, 3);
-  world.Touch(1).SetHoldsData(true, world.now);
+  world.Touch(1).SetHoldsData(true, world.now());
   world.Run(absl::Seconds(3));
   CHECK(world.at(0).settled());  // a first ring moves nothing
-  REQUIRE(world.Touch(0).StageJoins({}, world.now).ok());
-  REQUIRE(world.Touch(0).Commit(0, world.now).ok());
+  REQUIRE(world.Touch(0).StageJoins({}, world.now()).ok());
+  REQUIRE(world.Touch(0).Commit(0, world.now()).ok());
   world.Run(absl::Seconds(2));
   REQUIRE(world.at(3).config().epoch() == 2);
   REQUIRE(world.at(3).config().ring->before().has_value());
@@ -413,31 +349,31 @@ TEST_CASE("Cluster: while data is on its way no other ring is committed") {
 
   const auto says = [&](size_t i, uint32_t incomplete) {
     world.Touch(i).SetHoldings(
-        {true, world.at(i).ring_stamp(), incomplete, false}, world.now);
+        {true, world.at(i).ring_stamp(), incomplete, false}, world.now());
     world.Run(absl::Seconds(3));
   };
   const auto refusal = [&] {
-    const absl::Status refused = world.Touch(0).Commit(0, world.now);
+    const absl::Status refused = world.Touch(0).Commit(0, world.now());
     CHECK(refused.code() == absl::StatusCode::kFailedPrecondition);
     return std::string(refused.message());
   };
   for (size_t i = 0; i < 3; ++i) says(i, 0);
-  REQUIRE(world.Touch(0).Stage(Leave(IdOf(1)), world.now).ok());
-  CHECK(refusal().find("d did not yet report") != std::string::npos);
+  REQUIRE(world.Touch(0).Stage(Leave(IdOf(1)), world.now()).ok());
+  CHECK(refusal().find("n3 did not yet report") != std::string::npos);
   says(3, 5);
-  CHECK(refusal().find("5 partitions at d") != std::string::npos);
+  CHECK(refusal().find("5 partitions at n3") != std::string::npos);
   says(3, 1);
-  CHECK(refusal().find("1 partition at d") != std::string::npos);
+  CHECK(refusal().find("1 partition at n3") != std::string::npos);
   CHECK(world.at(0).config().epoch() == 2);
   says(3, 0);
   for (size_t i = 0; i < 4; ++i) CHECK(world.at(i).settled());
-  CHECK(world.Touch(0).Commit(0, world.now).ok());
+  CHECK(world.Touch(0).Commit(0, world.now()).ok());
   CHECK_FALSE(world.at(0).settled());
   CHECK(world.at(0).config().ring->before()->ring.members.size() == 4);
   // An operator who knows better.
-  REQUIRE(world.Touch(0).Stage(Leave(IdOf(2)), world.now).ok());
-  CHECK_FALSE(world.Touch(0).Commit(0, world.now).ok());
-  CHECK(world.Touch(0).Commit(0, world.now, /*force=*/true).ok());
+  REQUIRE(world.Touch(0).Stage(Leave(IdOf(2)), world.now()).ok());
+  CHECK_FALSE(world.Touch(0).Commit(0, world.now()).ok());
+  CHECK(world.Touch(0).Commit(0, world.now(), /*force=*/true).ok());
 }
 
 TEST_CASE("Cluster: what a node says of its data is understood, or ignored") {
@@ -465,14 +401,14 @@ TEST_CASE("Cluster: what is no configuration of this cluster changes nothing") {
   world.Run(absl::Seconds(1));
   Cluster& a = world.at(0);
   const ClusterConfig before = a.config();
-  CHECK_FALSE(a.HandleConfig(IdOf(1), "junk", world.now).ok());
-  CHECK_FALSE(a.HandleGossip(IdOf(1), "junk", world.now).ok());
+  CHECK_FALSE(a.HandleConfig(IdOf(1), "junk", world.now()).ok());
+  CHECK_FALSE(a.HandleGossip(IdOf(1), "junk", world.now()).ok());
   RingSpec other = before.ring->ring();
   other.partitions = 32;
   ClusterConfig theirs;
   theirs.ring = *FirstRing(other, NodeId{9});
   CHECK_FALSE(
-      a.HandleConfig(IdOf(1), EncodeClusterConfig(theirs), world.now).ok());
+      a.HandleConfig(IdOf(1), EncodeClusterConfig(theirs), world.now()).ok());
   CHECK(a.config() == before);
 }
 
@@ -480,20 +416,20 @@ TEST_CASE("Cluster: joins of members and of strangers are refused by name") {
   World world(3, 2);
   world.Run(absl::Seconds(2));
   CHECK(world.at(0)
-            .StageJoins({"z"}, world.now)
+            .StageJoins({"z"}, world.now())
             .status()
             .message()
             .find("unknown node \"z\"") != std::string::npos);
   CHECK(world.at(0)
-            .StageJoins({"b"}, world.now)
+            .StageJoins({"n1"}, world.now())
             .status()
             .message()
             .find("is already a member") != std::string::npos);
-  REQUIRE(world.Touch(0).StageJoins({"c"}, world.now).ok());
-  CHECK(world.Touch(0).Commit(7, world.now).code() ==
+  REQUIRE(world.Touch(0).StageJoins({"n2"}, world.now()).ok());
+  CHECK(world.Touch(0).Commit(7, world.now()).code() ==
         absl::StatusCode::kFailedPrecondition);
-  world.Touch(0).Abort(world.now);
-  CHECK_FALSE(world.Touch(0).Commit(0, world.now).ok());
+  world.Touch(0).Abort(world.now());
+  CHECK_FALSE(world.Touch(0).Commit(0, world.now()).ok());
 }
 
 TEST_CASE("Placement: as the ring has it, with so many stand-ins") {
@@ -514,7 +450,7 @@ TEST_CASE("Placement: as the ring has it, with so many stand-ins") {
   CHECK(placement.epoch() == 4);
   CHECK(placement.partitions() == 16);
   CHECK(placement.members().size() == 24);
-  CHECK(placement.NameOf(IdOf(1)) == "b");
+  CHECK(placement.NameOf(IdOf(1)) == "n1");
   CHECK(placement.Find(IdOf(1))->zone == "z1");
   CHECK(placement.RegionOf(IdOf(1)) == "r");
   for (uint16_t p = 0; p < 16; ++p) {
@@ -538,7 +474,7 @@ TEST_CASE("Placement: who owned what before, but for those who are gone") {
   const Placement lost = PlacementOf(after, lineage, &before, {IdOf(0)});
   CHECK(kept.moves());
   CHECK(kept.parent().epoch == 4);
-  CHECK(kept.NameOf(IdOf(0)) == "a");  // though it is no member
+  CHECK(kept.NameOf(IdOf(0)) == "n0");  // though it is no member
   uint32_t left = 0;
   for (uint16_t p = 0; p < 16; ++p) {
     const PartitionId partition{p};
@@ -570,7 +506,7 @@ TEST_CASE("Cluster: what a node said last of its load is kept, with its age") {
   load.epoch = 7;
   load.data_bytes = 10;
   load.slow = {IdOf(0)};
-  const absl::Duration heard = world.now;
+  const absl::Duration heard = world.now();
   world.Touch(0).HandleLoad(IdOf(1), load, heard);
   REQUIRE(world.at(0).loads().Of(IdOf(1)) != nullptr);
   CHECK(world.at(0).loads().Of(IdOf(1))->load == load);
@@ -583,7 +519,7 @@ TEST_CASE("Cluster: what a node said last of its load is kept, with its age") {
   CHECK(world.at(0).loads().SlowFor(IdOf(0), heard + absl::Minutes(1)).empty());
   CHECK(world.at(0).loads().Of(IdOf(1)) != nullptr);
   // Its own is of the ring it goes by.
-  CHECK(world.Touch(0).SetOwnLoad({}, world.now).epoch == 1);
+  CHECK(world.Touch(0).SetOwnLoad({}, world.now()).epoch == 1);
 }
 
 }  // namespace

@@ -132,6 +132,10 @@ foreach(part RANGE 1 12)
     full_tier("sim: ${name}")
   endif()
 endforeach()
+foreach(profile autopilot leases)
+  sim_test("30 seeds of the profile ${profile} pass" dovetail-sim
+    --seeds=30 --skip=1300 --profile=${profile} --brief)
+endforeach()
 sim_test("a seed is the same run every time and in every process" dovetail-sim
   --seeds=50 --skip=1200 --profile=mixed --brief --recheck-permille=1000)
 sim_test("four planted bugs are caught" dovetail-sim --hunt=random:4)

@@ -67,15 +67,19 @@ absl::Status CheckCluster(const std::vector<backup::Source>& sources,
         "node needs an identity for TLS: run `dovetail ca issue node restorer` "
         "and pass --node-identity");
   }
-  const bool may_fail_back =
-      !words.failback &&
-      std::ranges::any_of(sources, [](const backup::Source& source) {
-        const auto& origin = source.settings.config.origin;
-        return !source.repository.empty() && origin &&
-               !origin->restored.empty();
-      });
-  if (absl::IsUnavailable(client.status()) && !may_fail_back)
+  if (absl::IsUnavailable(client.status())) {
+    for (const backup::Source& source : sources) {
+      const auto& origin = source.settings.config.origin;
+      if (words.failback || !origin || origin->restored.empty()) continue;
+      if (!source.repository.empty()) return client.status();
+      output.error << "dovetail: warning: " << source.label
+                   << " is from a restored cluster. If the target, which does "
+                      "not answer yet, is its original, the backup's deletes "
+                      "and overwrites will apply there"
+                   << std::endl;
+    }
     return absl::OkStatus();
+  }
   DOVETAIL_RETURN_IF_ERROR(client.status());
   DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, (*client)->Cluster());
   DOVETAIL_RETURN_IF_ERROR(CheckMembersReach(view, words.peer_listen));

@@ -62,7 +62,9 @@ std::string ProfileOfHunt(const std::string& mutant,
   if (absl::StartsWith(mutant, "home: ") ||
       absl::StartsWith(mutant, "commands: "))
     return "leases";
-  if (absl::StartsWith(mutant, "votes: ")) return "autopilot";
+  if (absl::StartsWith(mutant, "votes: ") ||
+      absl::StartsWith(mutant, "autopilot: "))
+    return "autopilot";
   const bool expires = absl::StartsWith(mutant, "expiry: ") ||
                        absl::StartsWith(mutant, "reaper: ");
   return expires ? "expiry" : profile;

@@ -3,8 +3,7 @@
 //   INCR     no number twice; one that is asked for after another was given is
 //            greater, and a GET shows no less
 //   SCARD    the same, in a transaction that adds a member. An INCR makes up
-//   for
-//            one that was lost before it, and this does not
+//            for one that was lost before it, and this does not
 //   SET NX   one winner, whom every later GET shows
 //   SPOP     no member twice, and none that was not added
 //

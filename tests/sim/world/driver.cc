@@ -41,6 +41,19 @@ bool Driver::RunUntil(const std::function<bool()>& done, absl::Duration limit) {
   return true;
 }
 
+replica::Cluster& Driver::Touch(size_t id) {
+  SimControl& control = *node(id).process->control;
+  control.Wake(sim_.now_us());
+  replica::Cluster* touched = nullptr;
+  control
+      .Do([&touched](replica::Cluster& it, absl::Duration) {
+        touched = &it;
+        return absl::OkStatus();
+      })
+      .IgnoreError();  // the save is retried
+  return *touched;
+}
+
 bool Driver::IsSettled() const {
   for (size_t id = 0; id < size(); ++id) {
     if (!runs(id)) continue;

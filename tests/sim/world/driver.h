@@ -77,6 +77,9 @@ class Driver {
     return node(id).process->control->Do(command);
   }
 
+  // For a test's direct calls. Their effects go out when the simulation next
+  // runs.
+  replica::Cluster& Touch(size_t id);
   // Redis commands in database 0, whose keys are in one partition.
   void Send(size_t id, replica::CommandBatch batch, OnAnswers done);
   // For these two, `done` is not called if the node dies.

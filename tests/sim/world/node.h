@@ -122,6 +122,11 @@ struct Machine {
   bool reports_done = true;  // false: as if another partition were still moving
   replica::FeatureSet features = replica::FeatureSet::All();
   uint64_t disk_bytes = 1'000'000;
+  uint32_t first_port = 7000;
+  bool reads_announcements = true;  // release 0.1.1 does not
+  // For nodes without shards:
+  bool has_data = true;
+  bool reports_holdings = true;  // false: the test does so
 };
 
 struct Node {

@@ -69,6 +69,11 @@ class ScriptedCluster : public ScriptedParts, public Driver {
     nodes_.CutBetween(Seat(from), Seat(to), kForeverUs);
   }
   void Mend(size_t from, size_t to) { nodes_.Mend(Seat(from), Seat(to)); }
+  // Both directions.
+  void SetCut(size_t a, size_t b, bool cut) {
+    cut ? Break(a, b) : Mend(a, b);
+    cut ? Break(b, a) : Mend(b, a);
+  }
 
  private:
   static constexpr int64_t kForeverUs = kNever / 8;

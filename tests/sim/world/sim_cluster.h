@@ -243,6 +243,10 @@ class SimCluster {
   std::function<bool(size_t from, size_t to, const replica::Message&)> drops;
   std::function<bool(size_t from, size_t to, const replica::ClusterEnvelope&)>
       drops_gossip;
+  std::function<void(size_t node, const replica::ClusterEvent::Any&)>
+      on_cluster_event;
+  // Unless this is set, it is a violation if a node refuses a peer's gossip.
+  std::function<void(size_t from, size_t to, const absl::Status&)> on_refusal;
 
  private:
   friend class SimControl;

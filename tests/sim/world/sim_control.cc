@@ -83,7 +83,7 @@ ControlPlane::Setup SimControl::MakeSetup(replica::DiskId disk) {
   setup.membership = MembershipOf(options);
   setup.self = {replica::NodeId{id_},
                 absl::StrCat("n", id_),
-                absl::StrCat("127.0.0.1:", 7000 + id_),
+                absl::StrCat("127.0.0.1:", machine.first_port + id_),
                 absl::StrCat("127.0.0.1:", 8000 + id_),
                 machine.zone,
                 machine.region,
@@ -194,13 +194,13 @@ void SimControl::Post(replica::ShardControl::Any input) {
 }
 
 void SimControl::CollectStats(OnStats done) {
-  // Without shards, a node has data and is complete three seconds after each
-  // ring.
+  if (!node_.machine.reports_holdings) return;
+  // Without shards, a node is complete three seconds after each ring.
   const size_t shards = node_.process->lanes.size();
   const auto all = std::make_shared<std::vector<replica::ShardStats>>(1);
   const bool moves = shards == 0 && !cluster().settled() &&
                      world_.now_us() < ring_at_us_ + 3'000'000;
-  all->front().held = shards == 0 ? 1 : 0;
+  all->front().held = shards == 0 && node_.machine.has_data ? 1 : 0;
   all->front().incomplete = moves || !node_.machine.reports_done ? 1 : 0;
   const Task finish = [all, done = std::move(done)](
                           ControlPlane&, replica::Now now) { done(*all, now); };
@@ -223,6 +223,7 @@ absl::Status SimControl::Save(const replica::Announcements& announcements) {
 }
 
 void SimControl::Notify(const ClusterEvent::Any& event) {
+  if (world_.on_cluster_event) world_.on_cluster_event(id_, event);
   const auto say = [this](const std::string& text) {
     world_.trace_.Add(world_.now_us(), "says", id_, HashOf(text), 0,
                       [&] { return absl::StrCat("node ", id_, ": ", text); });

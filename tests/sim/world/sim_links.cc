@@ -81,7 +81,7 @@ void SimCluster::Believe(uint32_t id, uint32_t peer, crdt::ActorId process) {
              [&] { return absl::StrCat("node ", id, " of node ", peer); });
   if (!first_ring_) return PushToAll(id, LinkOf(id, peer));
   std::optional<replica::Announcement> hello;
-  if (up && plan_.options.founders != 0)
+  if (up && plan_.options.founders != 0 && node.machine.reads_announcements)
     hello = control(peer).cluster().announcements().Of(NodeId{peer});
   control(id).Queue([peer, up, hello, process](replica::ControlPlane& plane,
                                                replica::Now now) {
@@ -227,6 +227,7 @@ void SimCluster::OnGossip(uint32_t from, uint32_t to, net::PeerGossip gossip) {
       return plane.HandleMessage(NodeId{from}, gossip.kind, gossip.bytes, now);
     };
     absl::Status handled = handle();
+    if (!handled.ok() && on_refusal) return on_refusal(from, to, handled);
     if (absl::IsFailedPrecondition(handled))
       handled = handle();  // as after a reconnect
     if (handled.ok()) return;
