@@ -145,6 +145,8 @@ struct Holdings {
 std::string EncodeHoldings(const Holdings& holdings);
 // Absent: it has said nothing yet, or what nobody understands.
 std::optional<Holdings> HoldingsOf(const MemberInfo& info);
+// Whether the node has said that it holds data.
+bool HoldsData(const MemberInfo& info);
 
 class Cluster {
  public:

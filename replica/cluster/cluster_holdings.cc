@@ -65,6 +65,11 @@ std::optional<Holdings> HoldingsOf(const MemberInfo& info) {
   return holdings;
 }
 
+bool HoldsData(const MemberInfo& info) {
+  const std::optional<Holdings> holdings = HoldingsOf(info);
+  return holdings && holdings->data;
+}
+
 void Cluster::SetHoldings(Holdings holdings, absl::Duration now) {
   if (!voting_.IsDiskAdmitted()) holdings.ring = EpochOnly(holdings.ring);
   holdings.settled = settled_ && holdings.ring == ring_stamp();

@@ -128,20 +128,77 @@ def changed_before_resuming(site):
     harness.require(found == ["new", 11, [], "new", 11, ["old"]], found)
 
 
+def changed_between_parts(site):
+    site.found("a")
+    parts = [bulk.keys(1000, f"{i:060}") for i in range(30)]
+    bulk.execute(site, "a", (on("rw", "rwset", "add", elements=part)
+                             for part in parts))
+    site.run("a", "backup create x --to repo")
+    site.run("a", "bucket clear b --yes")
+    site.run("a", "rwset remove b rw other")
+    has = "rwset contains b rw"
+    site.interrupt("a", "backup undelete repo b",
+                   lambda: "true" in site.run("a", f"{has} {parts[12][0]}"))
+    site.run("a", f"rwset remove b rw {parts[0][0]}")
+    undelete(site, "repo b", 1, 0)
+    site.run("a", f"{has} {parts[0][0]}", "false")
+    site.run("a", f"{has} {parts[-1][-1]}", "true")
+
+
+def expires_between_parts(site):
+    site.found("a")
+    bulk.execute(site, "a", (
+        on("s", "set", "add", elements=bulk.keys(1000, f"{i:060}"))
+        for i in range(30)))
+    site.run("a", "backup create x --to repo")
+    site.run("a", "bucket clear b --yes")
+    site.interrupt("a", "backup undelete repo b",
+                   lambda: site.run("a", "keys b"))
+    site.run("a", "expire b s set 4900ms")
+    said = site.run("a", "backup undelete repo b")
+    if "is not restored" not in said:  # it had expired, and was restored anew
+        harness.require("expire-at" not in site.run("a", "export b"), said)
+
+
+def rerun_needs_all_replicas(site):
+    site.found(*"abc")
+    bulk.execute(site, "a", (on(key, "counter", "add", amount=1)
+                             for key in bulk.keys(1500)))
+    wanted = bulk.contents(site, "a")
+    site.run("a", "backup create x --to repo")
+    site.run("a", "bucket clear b --yes")
+    site.interrupt("a", "backup undelete repo b",
+                   lambda: site.run("a", "keys b"))
+    site.kill("c")
+    done = site.attempt("a", "backup undelete repo b")
+    harness.require(done.returncode != 0 and "all replicas" in done.stdout,
+                    done.stdout)
+    site.start("c")
+    site.soon("a", "backup undelete repo b")
+    bulk.require_same(bulk.contents(site, "a"), wanted, "after the rerun")
+    site.run("a", "keys dovetail:undelete", "^$")
+
+
 def concurrent_writers(site):
     site.found("a")
     names = sorted(bulk.keys(1500))
     bulk.execute(site, "a", bulk.writes(names, 10))
+    bulk.execute(site, "a", (
+        {"batch": [on(key, "string", "write", value="old"),
+                   on(key, "string", "expire", ttl_ms=10**8)]}
+        for key in names))
     site.run("a", "backup create x --to repo")
     site.run("a", "bucket clear b --yes")
     with ThreadPoolExecutor() as pool:
         done = pool.submit(site.run, "a", "backup undelete repo b")
         harness.wait_until(lambda: site.run("a", "keys b"), "the first key")
-        bulk.execute(site, "a", (on(key, "register", "write", value="new")
-                                 for key in reversed(names)))
+        bulk.execute(site, "a", (on(key, kind, "write", value="new")
+                                 for key in reversed(names)
+                                 for kind in ("register", "string")))
         done.result()
-    kept = sum('"new"' in line for line in bulk.contents(site, "a"))
-    harness.require(kept == len(names), f"{kept} newer values are left")
+    kept = sum('"new"' in line and "expire-at" not in line
+               for line in bulk.contents(site, "a"))
+    harness.require(kept == 2 * len(names), f"{kept} newer values are left")
 
 
 def emptied_objects(site):
@@ -185,4 +242,6 @@ def redis_keys(site):
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, restore_counts, every_type, large_object,
                           changed_before_resuming, concurrent_writers,
-                          emptied_objects, redis_keys))
+                          changed_between_parts, expires_between_parts,
+                          rerun_needs_all_replicas, emptied_objects,
+                          redis_keys))

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
+#include "crdt/expiry.h"
 #include "crdt/session.h"
 #include "net/io/steady_now.h"
 #include "net/tls/session_owner.h"
@@ -42,6 +43,14 @@ replica::WriteRequest DeleteRequest(
   removal.verb = crdt::Verb::kDelete;
   removal.observed = std::move(observed);
   return {{std::move(removal)}};
+}
+
+replica::WriteRequest MarkRequest(const ObjectId& marker, std::string value) {
+  crdt::Operation write;
+  write.object = marker;
+  write.verb = crdt::Verb::kWrite;
+  write.value = std::move(value);
+  return {{std::move(write)}};
 }
 
 replica::ReadRequest FirstPageRequest(const ObjectId& object) {
@@ -87,6 +96,13 @@ absl::Status Undeleter::Start(uint64_t backup_ms, const std::string& bucket,
     more = page.more && !page.objects.empty();
     if (more) after = page.objects.back();
   }
+  run_marker_ = {kMarkerBucket, absl::StrCat("run:", bucket), Type::kRegister};
+  if (!markers_.contains(run_marker_))
+    return ExecuteAll({MarkRequest(run_marker_, "")});
+  progress_ << "the last undelete in this bucket did not finish, so this one "
+               "needs all replicas to be reachable"
+            << std::endl;
+  call_.read = Level::All();
   return absl::OkStatus();
 }
 
@@ -98,19 +114,15 @@ absl::Status Undeleter::Add(const ObjectId& object, const std::string& line) {
   } else if (!skips_ && large_ == nullptr) {
     DOVETAIL_RETURN_IF_ERROR(BeginLargeObject());
   }
+  if (!is_first && !skips_) DOVETAIL_RETURN_IF_ERROR(SkipIfGone());
   if (log_.IsDue())
     progress_ << restored_ << " objects restored, " << present_ << " present"
               << std::endl;
   if (skips_) return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(Write write, ParseExportedWrite(line));
   // Each line repeats the expiry time, which these writes would not replace.
-  if (const auto& last = write.operations.back();
-      !is_first && last.verb == crdt::Verb::kExpireAt) {
-    skips_ =
-        static_cast<uint64_t>(last.amount) < net::WallMs() + kExpiryMarginMs;
-    if (skips_) return absl::OkStatus();
+  if (!is_first && write.operations.back().verb == crdt::Verb::kExpireAt)
     write.operations.pop_back();
-  }
   if (large_ != nullptr) return WritePart(std::move(write));
   queued_.push_back(std::move(write));
   queued_bytes_ += line.size();
@@ -126,6 +138,7 @@ absl::Status Undeleter::Finish() {
       ends.emplace_back(Write{{sequence.end.operation()},
                               crdt::OperationId{sequence.end.id(), {}}});
   }
+  ends.emplace_back(DeleteRequest(run_marker_));
   return ExecuteAll(ends);
 }
 
@@ -133,13 +146,39 @@ absl::Status Undeleter::BeginObject(const ObjectId& object,
                                     const std::string& line) {
   object_ = object;
   first_line_hash_ = replica::HashBytes(line).low;
-  DOVETAIL_ASSIGN_OR_RETURN(const bool exists, cluster_.IsPresent(object));
-  const bool marked = !markers_.empty() && markers_.contains(MarkerOf(object));
-  skips_ = exists && !marked;
-  if (skips_) ++present_;
-  if (!marked) return absl::OkStatus();
-  return exists ? ResumeLargeObject()
-                : ExecuteAll({DeleteRequest(MarkerOf(object))});
+  DOVETAIL_ASSIGN_OR_RETURN(skips_, cluster_.IsPresent(object));
+  if (markers_.empty() || !markers_.contains(MarkerOf(object))) {
+    if (skips_) ++present_;
+    return absl::OkStatus();
+  }
+  skips_ = false;
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::ReadResult live, ReadObject());
+  return live.view.present ? ResumeLargeObject()
+                           : ExecuteAll({DeleteRequest(MarkerOf(object))});
+}
+
+absl::StatusOr<crdt::ReadResult> Undeleter::ReadObject() {
+  replica::ReadRequest read;
+  read.spec.object = object_;
+  read.spec.limit = 1;
+  Result found = std::move(Execute({read}).front());
+  DOVETAIL_RETURN_IF_ERROR(found.status());
+  return std::get<replica::ReadReply>(*std::move(found)).result;
+}
+
+// The remaining parts alone would be an incomplete object that never expires.
+// The marker stays.
+absl::Status Undeleter::SkipIfGone() {
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::ReadResult live, ReadObject());
+  skips_ = !live.view.present ||
+           crdt::HasExpired(live.expires_ms, net::WallMs() + kExpiryMarginMs);
+  if (!skips_) return absl::OkStatus();
+  large_ = nullptr;
+  --restored_;
+  progress_ << "dovetail: warning: " << crdt::ToString(object_)
+            << " is not restored: it was deleted again, or is about to expire"
+            << std::endl;
+  return absl::OkStatus();
 }
 
 absl::Status Undeleter::BeginLargeObject() {
@@ -150,14 +189,11 @@ absl::Status Undeleter::BeginLargeObject() {
   skips_ = absent.empty();
   if (skips_) return absl::OkStatus();
   large_ = &SequenceOf(object_);
-  crdt::Operation marker;
-  marker.object = MarkerOf(object_);
-  marker.verb = crdt::Verb::kWrite;
-  marker.value = absl::StrCat(
+  marker_head_ = absl::StrCat(
       backup_ms_, " ", first_line_hash_, " ", absl::BytesToHexString(secret_),
-      " ", crdt::ActorBits(own_.session), " ", large_->next.counter, " ",
-      uncleaned_.count(object_));
-  DOVETAIL_RETURN_IF_ERROR(ExecuteAll({Write{{marker}}}));
+      " ", crdt::ActorBits(own_.session), " ", large_->next.counter);
+  adds_from_ = uncleaned_.contains(object_) ? large_->next.counter : 0;
+  DOVETAIL_RETURN_IF_ERROR(WriteMarker());
   return WritePart(std::move(absent.front()));
 }
 
@@ -169,9 +205,8 @@ absl::Status Undeleter::ResumeLargeObject() {
       std::get<replica::ReadReply>(*read).result.view.values, ""));
   uint64_t backup_ms = 0, line_hash = 0, session = 0, counter = 0;
   std::string secret;
-  bool uncleaned = false;
   if (fields >> backup_ms >> line_hash >> secret >> session >> counter >>
-      uncleaned) {
+      adds_from_) {
     DOVETAIL_ASSIGN_OR_RETURN(
         interrupted_, client_.ForOperationIds(absl::HexStringToBytes(secret)));
   }
@@ -185,16 +220,28 @@ absl::Status Undeleter::ResumeLargeObject() {
         kMarkerBucket, " ", marker.key, " register`"));
   }
   resumed_ = {{crdt::ActorId{session}, counter}};
-  if (uncleaned) uncleaned_.insert(object_);
+  marker_head_ = fields.str().substr(0, fields.str().rfind(' '));
   large_ = &resumed_;
   ++restored_;
   return absl::OkStatus();
 }
 
 absl::Status Undeleter::WritePart(Write write) {
+  // Repeated adds would undo the removes since the interruption.
+  const bool adds = adds_from_ > 0 && large_->next.counter >= adds_from_;
+  uncleaned_.clear();
+  if (adds) uncleaned_.insert(object_);
   std::vector<Operation> writes;
   DOVETAIL_RETURN_IF_ERROR(Prepare(std::move(write), *large_, writes));
-  return ExecuteAll(writes);
+  DOVETAIL_RETURN_IF_ERROR(ExecuteAll(writes));
+  if (!adds) return absl::OkStatus();
+  adds_from_ = large_->next.counter;
+  return WriteMarker();
+}
+
+absl::Status Undeleter::WriteMarker() {
+  return ExecuteAll({MarkRequest(MarkerOf(object_),
+                                 absl::StrCat(marker_head_, " ", adds_from_))});
 }
 
 absl::Status Undeleter::EndObject() {
@@ -209,12 +256,44 @@ absl::Status Undeleter::Flush() {
   queued_bytes_ = 0;
   DOVETAIL_ASSIGN_OR_RETURN(auto absent,
                             KeepAbsent(std::exchange(queued_, {})));
-  std::vector<Operation> writes;
+  std::vector<Operation> writes, strings;
   for (Write& write : absent) {
-    Sequence& sequence = SequenceOf(write.operations.front().object);
+    const crdt::Operation& last = write.operations.back();
+    if (has_ids_ && last.object.type == Type::kString &&
+        crdt::SetsExpiry(last.verb))
+      strings.emplace_back(FirstPageRequest(last.object));
+    Sequence& sequence = SequenceOf(last.object);
     DOVETAIL_RETURN_IF_ERROR(Prepare(std::move(write), sequence, writes));
   }
-  return ExecuteAll(writes);
+  DOVETAIL_RETURN_IF_ERROR(ExecuteAll(writes));
+  return WithdrawExpiries(strings);
+}
+
+// Writing a string replaces its expiry time. So where a concurrent value has
+// won, the restored time must not apply.
+absl::Status Undeleter::WithdrawExpiries(const std::vector<Operation>& reads) {
+  const auto is_foreign = [this](crdt::Dot dot) {
+    return dot.actor != own_.session;
+  };
+  std::vector<Operation> deletes;
+  for (const Result& found : Execute(reads)) {
+    DOVETAIL_RETURN_IF_ERROR(found.status());
+    const auto& token = std::get<replica::ReadReply>(*found).result.token;
+    if (!token) continue;
+    crdt::ObservedToken own{token->object, {}, {}};
+    bool overwritten = false;
+    for (auto [path, leaf] : token->leaves) {
+      const bool had_foreign = std::erase_if(leaf.dots, is_foreign) > 0;
+      if (!path.IsExpiry()) {
+        overwritten = had_foreign;
+      } else if (!leaf.dots.empty()) {
+        own.leaves = {{path, leaf}};
+      }
+    }
+    if (overwritten && !own.leaves.empty())
+      deletes.emplace_back(DeleteRequest(token->object, std::move(own)));
+  }
+  return ExecuteAll(deletes);
 }
 
 // An absent object can still have an expiry time, or the removals of an rwset.

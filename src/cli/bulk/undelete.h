@@ -8,6 +8,10 @@
 // present. So it has a marker in the bucket `dovetail:undelete` with its first
 // operation ID. The next run repeats the writes under the same IDs, and only
 // the missing ones take effect.
+//
+// An interrupted run can also leave a write on a single owner. A second marker
+// makes the next run read from all owners, so that it does not add a counter
+// twice.
 #ifndef DOVETAIL_SRC_CLI_BULK_UNDELETE_H_
 #define DOVETAIL_SRC_CLI_BULK_UNDELETE_H_
 
@@ -58,10 +62,14 @@ class Undeleter {
   absl::Status BeginObject(const ObjectId& object, const std::string& line);
   absl::Status BeginLargeObject();
   absl::Status ResumeLargeObject();
+  absl::Status SkipIfGone();
   absl::Status WritePart(Write write);
+  absl::Status WriteMarker();
   absl::Status EndObject();
   absl::Status Flush();
+  absl::Status WithdrawExpiries(const std::vector<Operation>& reads);
 
+  absl::StatusOr<crdt::ReadResult> ReadObject();
   // Drops the writes to objects that exist by now.
   absl::StatusOr<std::vector<Write>> KeepAbsent(std::vector<Write> writes);
   // Appends `write` to `out`, with its ID.
@@ -73,12 +81,13 @@ class Undeleter {
   absl::Status ExecuteAll(const std::vector<Operation>& operations);
 
   Client& client_;
-  const CallOptions call_;
+  CallOptions call_;
   PresenceCheck cluster_;
   std::ostream& progress_;
   ProgressLog log_;
   uint64_t backup_ms_ = 0;
   std::set<ObjectId> markers_;  // of interrupted runs
+  ObjectId run_marker_;
 
   std::string secret_;
   Client::Numbered own_;
@@ -92,6 +101,10 @@ class Undeleter {
   uint64_t first_line_hash_ = 0;
   bool skips_ = false;
   Sequence* large_ = nullptr;  // set while object_ has a marker
+  std::string marker_head_;    // the fields that do not change
+  // The first operation ID that still needs KeepAbsent's ordinary adds; 0: none
+  // does.
+  uint64_t adds_from_ = 0;
 
   std::set<ObjectId> uncleaned_;  // see KeepAbsent
   std::vector<Write> queued_;     // one for each object
