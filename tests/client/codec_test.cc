@@ -4,6 +4,7 @@
 #include <capnp/serialize.h>
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -316,7 +317,8 @@ TEST_CASE("Client codec: damaged bytes never crash it") {
   const kj::Array<capnp::word> words = capnp::messageToFlatArray(message);
   size_t refused = 0;
   for (size_t at = 0; at < words.asBytes().size(); ++at) {
-    kj::Array<capnp::word> damaged = kj::heapArray(words.asPtr());
+    auto damaged = kj::heapArray<capnp::word>(words.size());
+    std::ranges::copy(words.asBytes(), damaged.asBytes().begin());
     damaged.asBytes()[at] ^= kj::byte{0xa5};
     try {
       capnp::FlatArrayMessageReader reader(damaged);

@@ -283,12 +283,13 @@ absl::Status Undeleter::WithdrawExpiries(const std::vector<Operation>& reads) {
     crdt::ObservedToken own{token->object, {}, {}};
     bool overwritten = false;
     for (auto [path, leaf] : token->leaves) {
-      const bool had_foreign = std::erase_if(leaf.dots, is_foreign) > 0;
-      if (!path.IsExpiry()) {
-        overwritten = had_foreign;
-      } else if (!leaf.dots.empty()) {
-        own.leaves = {{path, leaf}};
+      if (path.IsExpiry()) {
+        std::erase_if(leaf.dots, is_foreign);
+        if (!leaf.dots.empty()) own.leaves[path] = leaf;
       }
+      for (size_t i = 0; i < leaf.tallies.size(); ++i)
+        overwritten |= is_foreign(leaf.dots[i]) &&
+                       crdt::StandsForText(Type::kString, leaf.tallies[i]);
     }
     if (overwritten && !own.leaves.empty())
       deletes.emplace_back(DeleteRequest(token->object, std::move(own)));
