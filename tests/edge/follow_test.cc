@@ -76,6 +76,16 @@ TEST_CASE("Follow: a read tells absent from not held and from not read yet") {
   CHECK(absl::IsResourceExhausted(shop.till.mirror->Subscribe({"d", ""})));
 }
 
+TEST_CASE("Follow: an edge is sent nothing that a power failure can undo") {
+  Shop shop;
+  shop.Follow("cart/");
+  shop.Write(Count("cart/1", 1));
+  REQUIRE(shop.link.Fetch());
+  REQUIRE(shop.till.Show(Type::kCounter, "cart/1") == "1");
+  const Shard& node = shop.cluster.at(0);
+  CHECK(node.ContextOf({}).applied.Minus(node.DurableOf({})).empty());
+}
+
 TEST_CASE("Follow: a held call is answered by a change of its keys alone") {
   Shop shop(1, 16);
   shop.Follow("cart/");

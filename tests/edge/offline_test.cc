@@ -1,6 +1,7 @@
 // Writes made offline have the effect that they would have had online.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -8,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "crdt/types/position.h"
 #include "replica/splitmix.h"
 #include "tests/edge/link.h"
@@ -120,6 +122,51 @@ TEST_CASE("Offline: any history gives what it gives through a client") {
   }
   CHECK(too_late > 0);
   CHECK(too_late < seed / 5);
+}
+
+TEST_CASE(
+    "Offline: expired writes that arrive late do not affect a new object") {
+  std::vector<size_t> order = {0, 1, 2, 3};
+  do {
+    CAPTURE(absl::StrJoin(order, " "));
+    Offline it;
+    REQUIRE(it.till
+                .Write({AddTo("k", {"old"}), ExpiringIn(Type::kSet, 1'800)},
+                       it.now_ms())
+                .ok());
+    it.Do(AddTo("k", {"old too"}));
+    it.Wait(3);
+    it.Do(AddTo("k", {"new"}));
+    it.Do(AddTo("k", {"new too"}));
+    const absl::Duration now = it.cluster.now().steady;
+    REQUIRE(it.till.Connect(it.cluster.placement().partitions(), now).ok());
+    const UploadCall call = it.till.uploader->Next(now).value().at(0);
+    for (const size_t i : order) {
+      it.cluster.Submit(0, call.writes.at(i), call.options);
+      it.cluster.DeliverAll();
+    }
+    CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) ==
+          ValueAndExpiry(it.till.Read(Type::kSet, "k", it.now_ms())));
+  } while (std::ranges::next_permutation(order).found);
+}
+
+TEST_CASE("Offline: a write that overtakes its object's TTL still expires") {
+  for (const uint64_t delay : {0, 3}) {
+    Offline it;
+    REQUIRE(it.till
+                .Write({AddTo("k", {"a"}), ExpiringIn(Type::kSet, 1'800)},
+                       it.now_ms())
+                .ok());
+    it.Do(AddTo("k", {"b"}));
+    const absl::Duration now = it.cluster.now().steady;
+    REQUIRE(it.till.Connect(it.cluster.placement().partitions(), now).ok());
+    const UploadCall call = it.till.uploader->Next(now).value().at(0);
+    it.cluster.Submit(0, call.writes.at(1), call.options);
+    it.Wait(delay);
+    it.cluster.Submit(0, call.writes.at(0), call.options);
+    it.Wait(3);
+    CHECK_FALSE(it.Read(Type::kSet, "k").view.present);
+  }
 }
 
 TEST_CASE(

@@ -38,6 +38,9 @@ class OfflineWorkload final : public Workload {
 
   void Finish() override {
     const auto is_uploaded = [this] {
+      // As `sync` does: a full disk's refusal is otherwise retried much later.
+      if (connection_ != 0 && !edge_.uploader->HasWork(world_.now()))
+        edge_.uploader->TryAll();
       Upload(world_.random().Below(world_.size()));
       return edge_.counts().writes() == 0;
     };
@@ -50,7 +53,10 @@ class OfflineWorkload final : public Workload {
       read.spec.object = object;
       replica::RequestOptions options;
       options.read = replica::Level::All();
-      const auto reply = world_.Ask(0, {{}, options, read}).body;
+      auto reply = world_.Ask(0, {{}, options, read}).body;
+      // The objects are small, but the simulator shortens some pages.
+      while (reply.ok() && std::get<replica::ReadReply>(*reply).result.more)
+        reply = world_.Ask(0, {{}, options, read}).body;
       const std::string found =
           reply.ok() ? ValueOf(std::get<replica::ReadReply>(*reply).result)
                      : reply.status().ToString();
@@ -82,10 +88,12 @@ class OfflineWorkload final : public Workload {
     DOVETAIL_CHECK(edge_.Write(std::move(batch), now_ms).ok());
     crdt::ReadSpec spec;
     spec.object = object_;
-    expected_[object_] = ValueOf(
-        edge_.mirror
-            ->Read(spec, now_ms + absl::ToInt64Milliseconds(kAllExpired))
-            .value());
+    const uint64_t later_ms = now_ms + absl::ToInt64Milliseconds(kAllExpired);
+    crdt::ReadResult shown;
+    do {
+      shown = edge_.mirror->Read(spec, later_ms).value();
+    } while (shown.more);
+    expected_[object_] = ValueOf(shown);
   }
 
   // Connects to `node` if it needs another gateway.

@@ -57,8 +57,11 @@ void StrictClients::Send(const Request& request, const std::string& value,
       request.node, std::move(sent), [done](const replica::ClientReply& reply) {
         if (!reply.body.ok()) return done(reply.body.status());
         std::vector<std::string> values;
-        if (const auto* read = std::get_if<replica::ReadReply>(&*reply.body))
+        if (const auto* read = std::get_if<replica::ReadReply>(&*reply.body)) {
+          if (read->result.more)
+            return done(absl::OutOfRangeError("a partial page"));
           values = read->result.view.values;
+        }
         if (const auto* list = std::get_if<replica::ListReply>(&*reply.body)) {
           if (list->more) return done(absl::OutOfRangeError("a partial page"));
           for (const crdt::ObjectId& object : list->objects)
