@@ -70,7 +70,8 @@ target_link_libraries(dovetail_transport
 if(DOVETAIL_SANITIZE MATCHES thread)
   # Asio's fences are unknown to the sanitizer; what they order is also ordered
   # by its locks.
-  target_compile_options(dovetail_transport PUBLIC -Wno-tsan)
+  target_compile_options(dovetail_transport
+    PUBLIC $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
 endif()
 if(DOVETAIL_CLIENT_ONLY)
   return()
