@@ -61,7 +61,7 @@ class Api(ClusterCase):
                          set(dovetail._native.TYPE_NAMES.split()))
         bucket = self.db.bucket(name := unique(), w="all")
         bucket.map("m").counter("n").add(3)
-        cases = [("map", "m", {"n": 3})]
+        cases = [("map", "m", {("n", "counter"): 3})]
         for kind, _, calls, expected in TYPE_CASES:
             handle = getattr(bucket, kind)(key := unique())
             for verb, *arguments in calls:
