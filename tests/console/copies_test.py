@@ -139,8 +139,13 @@ class Stuck(Copies):
         self.fill()
         self.wipe(*nodes[3:])
         finding = self.blockage()
-        self.hold(lambda: self.attempt(
-            "cluster health --can-stop a").returncode == 6, 10)
+
+        def refuses():
+            done = self.attempt("cluster health --can-stop a")
+            self.assertEqual(done.returncode, 6, done.stdout + done.stderr)
+            return True
+
+        self.hold(refuses, 10)
         self.recover(finding)
 
     def test_two_of_three_disks_are_lost(self):

@@ -21,9 +21,14 @@ class Disks(Scenario):
         self.boot()
         self.fill(250_000)
         self.cli("cluster compact")  # leaves nothing to reclaim
-        with open(f"{a.data}/ballast", "wb") as file:
-            os.posix_fallocate(file.fileno(), 0,
-                               shutil.disk_usage(a.data).free - (free_mb << 20))
+
+        def is_filled():  # obsolete files may still be deleted meanwhile
+            spare = shutil.disk_usage(a.data).free - (free_mb << 20)
+            with open(f"{a.data}/ballast", "ab") as file:
+                os.posix_fallocate(file.fileno(), file.tell(), max(spare, 1))
+            return kind in self.kinds()
+
+        self.wait(is_filled, kind)
         finding = self.finding(kind, severity)
         self.assertRegex(finding["advice"], "(?i)delete")
         self.cli("bucket clear b --yes")

@@ -109,6 +109,7 @@ class Full(Scenario):
 
     def test_a_dead_member_is_removed(self):
         *_, d = self.start("abcd")
+        self.insist("cluster health --can-stop d")
         self.cluster.kill(d)
         self.finding("under_replicated", "degraded")
         self.follow(self.finding("unreachable", "degraded", nodes=["d"]))
