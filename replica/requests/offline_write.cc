@@ -20,8 +20,6 @@
 namespace dovetail::replica {
 namespace {
 
-constexpr size_t kLeavesMax = 1000;  // that one check reads
-
 // Corrections write no timestamped value.
 crdt::Timestamp SameTimestamp(crdt::Timestamp observed) { return observed; }
 
@@ -57,6 +55,7 @@ crdt::Leaf LosersOf(crdt::Type type, const crdt::Leaf& leaf) {
 absl::StatusOr<bool> HasOlderValue(ObjectRows& rows,
                                    const crdt::ObjectId& object,
                                    const crdt::OperationId& id) {
+  constexpr size_t kLeavesMax = 1000;
   const auto is_older = [&id](const crdt::Leaf::Entry& entry) {
     const auto& [dot, payload] = entry;
     if (dot == crdt::kTotalDot) return false;
@@ -87,28 +86,6 @@ absl::StatusOr<bool> HasOlderValue(ObjectRows& rows,
     found = std::ranges::any_of(own.entries(), is_older);
   }
   return found;
-}
-
-// Whether `object` has no values but those of the write `id` and of later
-// writes of its session.
-absl::StatusOr<bool> HasOnlyValuesSince(ObjectRows& rows,
-                                        const crdt::ObjectId& object,
-                                        const crdt::OperationId& id) {
-  const auto is_since = [&id](const crdt::Leaf::Entry& entry) {
-    return entry.first.actor == id.first.actor &&
-           (entry.first == id.first ||
-            IsEarlierEvent(id.first.counter, entry.first.counter));
-  };
-  bool all = true;
-  size_t leaves = 0;
-  DOVETAIL_RETURN_IF_ERROR(rows.Scan(
-      object, {}, {}, [&](const crdt::Path& path, const crdt::Leaf& leaf) {
-        all =
-            ++leaves < kLeavesMax &&
-            (path.IsExpiry() || std::ranges::all_of(leaf.entries(), is_since));
-        return all;
-      }));
-  return all;
 }
 
 }  // namespace
@@ -261,11 +238,6 @@ absl::Status OfflineWrite::CorrectExpiry(const crdt::ObjectId& object,
     DOVETAIL_ASSIGN_OR_RETURN(const bool visible, rows.IsListed(object));
     if (is_over || !visible) return Remove(Written(object, {}));
   }
-  if (target.existed && HasPassed(lifetime.final_ms)) {
-    DOVETAIL_ASSIGN_OR_RETURN(const bool recreated,
-                              IsRecreated(object, lifetime));
-    if (recreated) return Remove(Written(object, {}));
-  }
   if (target.changes_expiry) {
     const crdt::Path path = crdt::Path::OfExpiry();
     DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf settings,
@@ -276,41 +248,12 @@ absl::Status OfflineWrite::CorrectExpiry(const crdt::ObjectId& object,
     }
   }
   DOVETAIL_RETURN_IF_ERROR(CorrectDefault(object, target));
-  // The write that set the expiry time may still be on its way.
-  const bool is_early = !target.existed && lifetime.before_ms > clock_.now_ms &&
-                        lifetime.final_ms != Lifetime::kNever &&
-                        LacksEarlierWrites();
-  if (lifetime.final_ms <= lifetime.after_ms && !is_early)
-    return absl::OkStatus();
+  if (lifetime.final_ms <= lifetime.after_ms) return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
                             rows.ExpiryOf(object));
-  if (here.expires_ms == 0 ? !is_early || !here.exists()
-                           : here.expires_ms >= lifetime.final_ms)
+  if (here.expires_ms == 0 || here.expires_ms >= lifetime.final_ms)
     return absl::OkStatus();
   return Correct(crdt::SetProvisionalExpiry(object, lifetime.final_ms));
-}
-
-// Whether the device created the object anew after this write had expired, and
-// those later writes have arrived first.
-absl::StatusOr<bool> OfflineWrite::IsRecreated(const crdt::ObjectId& object,
-                                               const Lifetime& lifetime) {
-  ObjectRows& rows = partition_.rows().objects();
-  DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf settings,
-                            rows.Get(object, crdt::Path::OfExpiry()));
-  const auto is_own = [this](crdt::Dot dot) {
-    return delta_.events.Contains(dot);
-  };
-  if (!HasPassed(lifetime.before_ms) &&
-      std::ranges::none_of(settings.Dots(), is_own))
-    return false;
-  return HasOnlyValuesSince(rows, object, id_);
-}
-
-bool OfflineWrite::LacksEarlierWrites() const {
-  const uint64_t own = id_.first.counter;
-  const uint64_t first = (own >> kGuessedRangeBits << kGuessedRangeBits) + 1;
-  return first < own && !partition_.applied().Covers(
-                            crdt::DotRun{id_.first.actor, first, own - first});
 }
 
 absl::Status OfflineWrite::CorrectDefault(const crdt::ObjectId& object,

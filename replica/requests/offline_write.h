@@ -83,9 +83,6 @@ class OfflineWrite {
   absl::Status Remove(crdt::ObservedToken token);
   absl::Status Correct(absl::Span<const crdt::Operation> operations);
   void AddCorrection(MutateOutcome::Minted minted);
-  absl::StatusOr<bool> IsRecreated(const crdt::ObjectId& object,
-                                   const Lifetime& lifetime);
-  bool LacksEarlierWrites() const;
   bool HasPassed(uint64_t at_ms) const;
 
   const ShardCore& core_;

@@ -60,6 +60,19 @@ TEST_CASE("Doors: a move whose client goes is finished, or back in its place") {
   }
 }
 
+TEST_CASE("Doors: a move is rolled back although the clocks were set back") {
+  for (const char* move : {"rename {b}q {a}q", "lmove {b}q {a}q left left"}) {
+    Doors doors;
+    const auto client = doors.Connect();
+    client->Do("rpush {b}q x y");
+    doors.Abandon(move, 1);
+    for (uint32_t node = 0; node < doors.size(); ++node)
+      doors.sim().node(node).clock.offset_ms -= 3'600'000;
+    doors.WaitForSweep();
+    CHECK(client->Do("lrange {b}q 0 -1") == "*2 $1 x $1 y");
+  }
+}
+
 TEST_CASE("Doors: what comes back leaves alone what was written meanwhile") {
   const struct {
     const char* before;

@@ -69,10 +69,8 @@ class Story : public World {
   // Node 0 from the others.
   void SetCut(bool cut) {
     RunFor(absl::Milliseconds(100));
-    for (const size_t peer : {size_t{1}, size_t{2}}) {
-      cut ? Break(0, peer) : Mend(0, peer);
-      cut ? Break(peer, 0) : Mend(peer, 0);
-    }
+    for (const size_t peer : {size_t{1}, size_t{2}})
+      World::SetCut(0, peer, cut);
     RunFor(absl::Seconds(4));
   }
   uint64_t Deltas() { return shard(1).stats().deltas_applied; }

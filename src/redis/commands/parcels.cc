@@ -182,17 +182,26 @@ Answer EndParcel(Call& call) {
   return Count(1);
 }
 
+// A time beyond any that Pack() could have set means that the clock went back,
+// perhaps by years.
+bool IsDue(const Label& label, const Objects& contents, uint64_t now_ms) {
+  uint64_t latest_ms = now_ms + absl::ToInt64Milliseconds(2 * kParcelDueAfter);
+  for (const Object& object : contents) latest_ms += object.size;
+  return label.due_ms <= now_ms || label.due_ms > latest_ms;
+}
+
 Answer SourceIfDue(Call& call) {
   DOVETAIL_ASSIGN_OR_RETURN(const auto label, ReadLabel(call, call[1]));
-  return label && label->due_ms <= call.now_ms() ? ArrayOf({label->source})
-                                                 : ArrayHeader(0);
+  DOVETAIL_ASSIGN_OR_RETURN(const Objects left, call.FindAll(call[1]));
+  return label && IsDue(*label, left, call.now_ms()) ? ArrayOf({label->source})
+                                                     : ArrayHeader(0);
 }
 
 Answer PutBackIfDue(Call& call) {
   DOVETAIL_ASSIGN_OR_RETURN(auto label, ReadOwnLabel(call));
   DOVETAIL_ASSIGN_OR_RETURN(const Objects left, call.FindAll(call[2]));
-  if (!label || label->due_ms > call.now_ms() || label->source != call[1] ||
-      left.empty()) {
+  if (!label || !IsDue(*label, left, call.now_ms()) ||
+      label->source != call[1] || left.empty()) {
     return Count(0);
   }
   label->was_put_back = true;
