@@ -26,7 +26,7 @@ Network::Network(Scheduler& scheduler, const Plan& plan, Deliver deliver)
 }
 
 void Network::Send(uint32_t from, uint32_t to, std::string bytes,
-                   uint64_t start) {
+                   uint64_t start, bool reliable) {
   Link& link = At(from, to);
   ++stats_.sent;
   stats_.bytes += bytes.size();
@@ -49,7 +49,7 @@ void Network::Send(uint32_t from, uint32_t to, std::string bytes,
     delay = std::max(delay, link.last_arrival_us + 1 - scheduler_.now_us());
     link.last_arrival_us = scheduler_.now_us() + delay;
   }
-  if (healed_) return Schedule(from, to, std::move(frame), delay);
+  if (healed_ || reliable) return Schedule(from, to, std::move(frame), delay);
   if (lost) {
     ++stats_.lost;
     return;

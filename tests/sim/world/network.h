@@ -45,7 +45,9 @@ class Network {
   // The references must outlive the network.
   Network(Scheduler& scheduler, const Plan& plan, Deliver deliver);
 
-  void Send(uint32_t from, uint32_t to, std::string frame, uint64_t start = 0);
+  // `reliable`: it is not lost, repeated or delayed at random.
+  void Send(uint32_t from, uint32_t to, std::string frame, uint64_t start = 0,
+            bool reliable = false);
 
   // --- Faults; each lasts until the given time ---
   void Cut(uint32_t from, uint32_t to, int64_t until_us);

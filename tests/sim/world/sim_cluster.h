@@ -273,7 +273,8 @@ class SimCluster {
   void AfterDisk(uint32_t node, uint32_t lane, int64_t us, Input done);
   void TraceTurn(uint32_t node, uint32_t lane, size_t inputs,
                  const replica::Output& output);
-  void SendFrame(uint32_t from, uint32_t to, std::string bytes);
+  void SendFrame(uint32_t from, uint32_t to, std::string bytes,
+                 bool reliable = false);
   void OnMessages(uint32_t from, uint32_t to, net::PeerMessages messages);
   bool IsLost(uint32_t from, const replica::Envelope& envelope);
   bool IsOnlyCopyLost(uint32_t node, replica::PartitionId partition);

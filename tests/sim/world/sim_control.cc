@@ -180,9 +180,11 @@ void SimControl::ReportLoad() {
 void SimControl::Send(replica::ClusterEnvelope envelope) {
   const uint32_t to = SeatOf(envelope.to);
   if (world_.drops_gossip && world_.drops_gossip(id_, to, envelope)) return;
+  // Lost gossip can cut a node off, which would be a second fault.
   world_.SendFrame(
       id_, to,
-      net::EncodeGossip({envelope.kind, std::move(envelope.bytes)}).value());
+      net::EncodeGossip({envelope.kind, std::move(envelope.bytes)}).value(),
+      world_.options().single_faults != 0);
 }
 
 net::PeerChange SimControl::LinkTo(replica::NodeId peer) {

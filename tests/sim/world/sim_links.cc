@@ -150,11 +150,13 @@ bool SimCluster::IsLost(uint32_t from, const Envelope& envelope) {
          (drops && drops(from, to, envelope.message));
 }
 
-void SimCluster::SendFrame(uint32_t from, uint32_t to, std::string bytes) {
+void SimCluster::SendFrame(uint32_t from, uint32_t to, std::string bytes,
+                           bool reliable) {
   if (plan_.options.tcp_links == 0) {
-    network_.Send(from, to, std::move(bytes), nodes_[from].starts);
+    network_.Send(from, to, std::move(bytes), nodes_[from].starts, reliable);
   } else if (nodes_[to].believes[from] == nodes_[from].process->actor) {
-    network_.Send(from, to, std::move(bytes), nodes_[to].connections[from]);
+    network_.Send(from, to, std::move(bytes), nodes_[to].connections[from],
+                  reliable);
   }
 }
 
