@@ -73,7 +73,8 @@ void WriteCalls(const Folder& folder) {
       {add, expire},
       crdt::OperationId{{crdt::MakeActorId(crdt::ActorKind::kSession, 1), 1},
                         {1, 0}}};
-  offline.offline = {{{1, true, 5, 9, Lifetime::kNever}}, true};
+  offline.offline = {
+      {{1, true, 5, 9, Lifetime::kNever}}, true, {offline.id->first}};
   execute("offline", offline);
   execute("read", ReadRequest{{kSet, {}, {}, "e0", {}, 1, true}, {}, session});
   Write(folder / "list",

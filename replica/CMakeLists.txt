@@ -197,6 +197,7 @@ add_library(dovetail_replica_edge STATIC
   edge/own_entries.cc
   edge/pending.cc
   edge/pending_codec.cc
+  edge/upload_order.cc
   edge/uploader.cc
   edge/downloader.cc
   edge/downloader_intake.cc

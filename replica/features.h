@@ -40,6 +40,7 @@ enum class Feature : uint8_t {
   kCheckBytes = 22,       // object_codec.h
   kCopyReports = 23,      // net::HealthReport::safety
   kQuotas = 24,           // BucketProperty::kQuota
+  kUploadOrder = 25,      // OfflineInfo::predecessors in a Forward
 };
 
 enum class Activation : uint8_t {
@@ -82,6 +83,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kCheckBytes, "check-bytes", Activation::kByDefault},
     {Feature::kCopyReports, "copy-reports", Activation::kPerLink},
     {Feature::kQuotas, "quotas", Activation::kByDefault},
+    {Feature::kUploadOrder, "upload-order", Activation::kPerLink},
 };
 
 class FeatureSet {

@@ -4,6 +4,7 @@
 #ifndef DOVETAIL_REPLICA_OFFLINE_INFO_H_
 #define DOVETAIL_REPLICA_OFFLINE_INFO_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -12,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
+#include "crdt/dot.h"
 #include "crdt/limits.h"
 #include "crdt/operation.h"
 
@@ -40,6 +42,10 @@ struct OfflineInfo {
   // It was refused for a limit before. If later writes have replaced all its
   // values since, their size no longer matters; only the coordinator can tell.
   bool was_refused = false;
+  // The first events of earlier writes that the coordinator must have applied
+  // (edge/upload_order.h). Not in Encode(), which earlier releases decode.
+  std::vector<crdt::Dot> predecessors = {};
+  static constexpr size_t kPredecessorsPerOperationMax = 3;
 
   // Whether a coordinator that ignored this would bypass a check.
   bool IsRequired() const;

@@ -147,6 +147,18 @@ void EncodeRead(const replica::ReadRequest& request, wire::Read::Builder out) {
   }
 }
 
+void EncodeOffline(const replica::OfflineInfo& info,
+                   wire::Operation::Builder out) {
+  out.setOffline(AsData(info.Encode()));
+  if (info.predecessors.empty()) return;
+  auto list =
+      out.initPredecessors(static_cast<unsigned>(info.predecessors.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    list[i].setSession(crdt::ActorBits(info.predecessors[i].actor));
+    list[i].setSequence(info.predecessors[i].counter);
+  }
+}
+
 void EncodeOperation(const ClientOperation& operation,
                      wire::Operation::Builder out) {
   std::visit(
@@ -165,7 +177,7 @@ void EncodeOperation(const ClientOperation& operation,
     id.setWallMs(write.id->stamp.wall_ms);
     id.setLogical(write.id->stamp.logical);
   }
-  if (write.offline) out.setOffline(AsData(write.offline->Encode()));
+  if (write.offline) EncodeOffline(*write.offline, out);
   const auto& mutations = write.operations;
   if (mutations.size() == 1) {
     return EncodeMutation(mutations.front(), out.initMutation());

@@ -326,15 +326,31 @@ absl::StatusOr<ClientOperation> DecodeBody(wire::Operation::Reader in) {
       absl::StrCat("unknown operation ", static_cast<uint16_t>(in.which())));
 }
 
+absl::StatusOr<replica::OfflineInfo> DecodeOffline(
+    wire::Operation::Reader in, absl::Span<const crdt::Operation> operations) {
+  using replica::OfflineInfo;
+  DOVETAIL_ASSIGN_OR_RETURN(
+      OfflineInfo info,
+      OfflineInfo::Decode(AsString(in.getOffline()), operations));
+  if (in.getPredecessors().size() >
+      OfflineInfo::kPredecessorsPerOperationMax * operations.size())
+    return absl::InvalidArgumentError(
+        "an offline write has too many predecessors "
+        "(kPredecessorsPerOperationMax)");
+  for (const auto one : in.getPredecessors())
+    info.predecessors.push_back(
+        {crdt::ActorId{one.getSession()}, one.getSequence()});
+  return info;
+}
+
 absl::StatusOr<ClientOperation> DecodeOperation(wire::Operation::Reader in) {
   DOVETAIL_ASSIGN_OR_RETURN(ClientOperation out, DecodeBody(in));
   DOVETAIL_RETURN_IF_ERROR(std::visit(
       [&](auto& request) { return DecodeSession(in, request.session); }, out));
   auto* const write = std::get_if<replica::WriteRequest>(&out);
   if (write != nullptr && write->id && in.hasOffline()) {
-    DOVETAIL_ASSIGN_OR_RETURN(
-        write->offline, replica::OfflineInfo::Decode(AsString(in.getOffline()),
-                                                     write->operations));
+    DOVETAIL_ASSIGN_OR_RETURN(write->offline,
+                              DecodeOffline(in, write->operations));
   }
   return out;
 }

@@ -116,6 +116,16 @@ struct Operation {
   # Of a write with an id that an edge made earlier; else null. Bytes:
   # docs/formats.md, "offline write".
   offline @5 :Data;
+  # With `offline`: the write fails with failedPrecondition, and has no effect,
+  # unless the coordinator has applied these writes. At most three for each
+  # mutation. A node before 0.3.0 ignores it.
+  predecessors @6 :List(Predecessor);
+}
+
+# As in the OperationId of an earlier write.
+struct Predecessor {
+  session @0 :UInt64;
+  sequence @1 :UInt64;
 }
 
 # Drawn and numbered by the client (crdt/session.h): all events of a session in

@@ -4,17 +4,19 @@
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
-namespace {
 
-uint64_t ChainHash(const crdt::ObjectId& object) {
+uint64_t ExpiryChains::HashOf(const crdt::ObjectId& object) {
   return HashBytes(IndexKey(object)).low;
 }
 
-}  // namespace
+bool ExpiryChains::Contains(uint64_t hash) const {
+  const auto chain = chains_.lower_bound({hash, 0});
+  return chain != chains_.end() && chain->first.first == hash;
+}
 
 void ExpiryChains::Add(uint64_t place, const crdt::ObjectId& object,
                        const Lifetime& lifetime) {
-  const uint64_t hash = ChainHash(object);
+  const uint64_t hash = HashOf(object);
   Chain chain{place, lifetime.after_ms};
   if (auto last = chains_.lower_bound({hash, place}); last != chains_.begin()) {
     --last;
@@ -28,12 +30,12 @@ void ExpiryChains::Add(uint64_t place, const crdt::ObjectId& object,
 }
 
 void ExpiryChains::Remove(uint64_t place, const crdt::ObjectId& object) {
-  chains_.erase({ChainHash(object), place});
+  chains_.erase({HashOf(object), place});
 }
 
 std::optional<uint64_t> ExpiryChains::FinalMs(
     uint64_t place, const crdt::ObjectId& object) const {
-  const uint64_t hash = ChainHash(object);
+  const uint64_t hash = HashOf(object);
   const auto chain = chains_.lower_bound({hash, place});
   if (chain == chains_.end() || chain->first.first != hash ||
       chain->second.first_place > place) {

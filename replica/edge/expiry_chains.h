@@ -17,12 +17,15 @@ namespace dovetail::replica {
 
 class ExpiryChains {
  public:
+  static uint64_t HashOf(const crdt::ObjectId& object);
+
   // Requires: `place`, in the pending log, does not decrease.
   void Add(uint64_t place, const crdt::ObjectId& object,
            const Lifetime& lifetime);
   void Remove(uint64_t place, const crdt::ObjectId& object);
   std::optional<uint64_t> FinalMs(uint64_t place,
                                   const crdt::ObjectId& object) const;
+  bool Contains(uint64_t hash) const;
   bool empty() const { return chains_.empty(); }
 
  private:

@@ -130,6 +130,7 @@ class PendingLog {
   OfflineInfo OfflineInfoOf(const LoggedWrite& logged) const;
   // Call it after CommitWithout(). Cost: may read all that is pending.
   absl::Status RebuildChains();
+  const ExpiryChains& chains() const { return chains_; }
 
   // --- Saved writes ---
   void set_saves(bool saves) { saves_ = saves; }

@@ -103,6 +103,7 @@ void Uploader::BeginPass(absl::Duration now) {
   if (pass_.unfinished) pause_ = std::min(2 * pause_, options_.pause_max);
   const uint64_t number = pass_.number + 1;
   pass_ = Pass();
+  order_.BeginPass();
   pass_.number = number;
   pass_.end = log_.end();
   pass_at_ = absl::InfiniteDuration();
@@ -143,10 +144,12 @@ absl::StatusOr<std::vector<UploadCall>> Uploader::Next(absl::Duration now) {
     call.id = id;
     call.secret = flight.writes.front().write.secret;
     call.options = OptionsOfUpload(flight.to_majority);
-    for (const LoggedWrite& logged : flight.writes) {
+    for (const Upload& logged : flight.writes) {
       call.writes.push_back({logged.write.operations, logged.write.id});
-      if (logged.write.state != State::kLastWord)
+      if (logged.write.state != State::kLastWord) {
         call.writes.back().offline = log_.OfflineInfoOf(logged);
+        call.writes.back().offline->predecessors = logged.predecessors;
+      }
       call.bytes += BytesInCall(logged.write, logged.bytes);
     }
   }
@@ -155,7 +158,7 @@ absl::StatusOr<std::vector<UploadCall>> Uploader::Next(absl::Duration now) {
 
 // Looks at as much as one call takes, however little of it is to be sent.
 absl::Status Uploader::Read(absl::Duration now) {
-  std::vector<LoggedWrite> to_majority, to_one;
+  std::vector<Upload> to_majority, to_one;
   std::optional<crdt::ActorId> actor;
   size_t operations = 0;
   size_t bytes = 0;
@@ -171,18 +174,21 @@ absl::Status Uploader::Read(absl::Duration now) {
     }
     actor = write.id.first.actor;
     if (write.state == State::kLastWord) {
-      to_one.push_back(std::move(logged));
+      to_one.push_back({std::move(logged)});
       return true;
     }
     const bool refused = write.state == State::kRefused;
-    if (refused || pass_.refusals.Blocks(write)) {
+    const bool parked = refused || pass_.refusals.Blocks(write) ||
+                        order_.MustWait(write, pass_.refusals.IsRemedy(write));
+    std::vector<crdt::Dot> predecessors = order_.Add(write, parked, now);
+    if (parked) {
       Park(write, now);
       if (!refused || logged.place < refused_from_) return true;
     }
     if (!pass_.without_majority.contains(PartitionOfWrite(write))) {
-      to_majority.push_back(std::move(logged));
+      to_majority.push_back({std::move(logged), std::move(predecessors)});
     } else if (write.state != State::kTaken) {
-      to_one.push_back(std::move(logged));
+      to_one.push_back({std::move(logged), std::move(predecessors)});
     }
     return true;
   }));
@@ -192,7 +198,7 @@ absl::Status Uploader::Read(absl::Duration now) {
   return absl::OkStatus();
 }
 
-void Uploader::Launch(bool to_majority, std::vector<LoggedWrite> writes) {
+void Uploader::Launch(bool to_majority, std::vector<Upload> writes) {
   if (writes.empty()) return;
   flights_[next_call_++] = {to_majority, false, std::move(writes)};
 }
@@ -210,6 +216,8 @@ PartitionId Uploader::PartitionOfWrite(const PendingWrite& write) const {
 // --- Answers ---
 
 void Uploader::OnDiscarded(uint64_t place) {
+  // For the writes that have waited for it.
+  if (!pass_.halted) pass_at_ = -absl::InfiniteDuration();
   for (auto& [id, flight] : flights_) {
     if (flight.writes.front().place <= place &&
         place <= flight.writes.back().place) {
@@ -226,9 +234,10 @@ void Uploader::OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
   DOVETAIL_CHECK(flight.writes.size() == results.size());
   call_bytes_ = std::min(2 * call_bytes_, options_.call_bytes_max);
   refused_from_ = std::max(refused_from_, flight.writes.back().place + 1);
-  std::vector<LoggedWrite> safe, to_one;
+  std::vector<LoggedWrite> safe;
+  std::vector<Upload> to_one;
   for (size_t i = 0; i < results.size(); ++i) {
-    LoggedWrite& logged = flight.writes[i];
+    Upload& logged = flight.writes[i];
     if (flight.discarded.contains(logged.place)) continue;
     if (results[i].ok()) NoteArrived(logged.write, now);
     if (logged.write.state == State::kLastWord &&
@@ -245,6 +254,7 @@ void Uploader::OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
         pass_.sent_remedy = true;
         ComeAgain(now);
       }
+      order_.OnSafe(logged.write, now);
       safe.push_back(std::move(logged));
     } else {
       NoteTrouble(log_.SetState(logged, State::kTaken, {}), now);
@@ -272,7 +282,14 @@ std::vector<SessionToken> Uploader::Arrived() const {
   return tokens;
 }
 
-bool Uploader::OnFailed(LoggedWrite& logged, const absl::Status& why,
+bool Uploader::HavePredecessorsArrived(const Upload& upload) const {
+  const auto events = arrived_.find(PartitionOfWrite(upload.write));
+  return std::ranges::all_of(upload.predecessors, [&](crdt::Dot dot) {
+    return events != arrived_.end() && events->second.Contains(dot);
+  });
+}
+
+bool Uploader::OnFailed(Upload& logged, const absl::Status& why,
                         absl::Duration now) {
   if (IsRefusedWrite(why)) {
     NoteTrouble(log_.SetState(logged, State::kRefused, why), now);
@@ -287,6 +304,10 @@ bool Uploader::OnFailed(LoggedWrite& logged, const absl::Status& why,
   }
   if (logged.write.state == State::kRefused) {
     NoteTrouble(log_.SetState(logged, State::kWaiting, {}), now);
+  }
+  if (absl::IsFailedPrecondition(why) && !HavePredecessorsArrived(logged)) {
+    ComeAgain(now + pause_);  // the predecessor's error tells the cause
+    return false;
   }
   NoteTrouble(why, now);
   const std::optional<absl::Duration> wait = RetryAfterOf(why);

@@ -9,6 +9,7 @@
 //                 do the later writes of its partition
 //   refused       writes that depend on it (refusals.h) stay behind unless they
 //                 are on their way already; everything else goes on
+//   out of order  the next pass sends it again (upload_order.h)
 //   overloaded    the pass ends, and the next begins when the node says
 //
 // Refused writes are tried again at each start, on request, and now and then.
@@ -29,6 +30,7 @@
 #include "absl/types/span.h"
 #include "replica/edge/pending.h"
 #include "replica/edge/refusals.h"
+#include "replica/edge/upload_order.h"
 #include "replica/request.h"
 #include "replica/session_token.h"
 
@@ -97,10 +99,13 @@ class Uploader {
   std::vector<SessionToken> Arrived() const;
 
  private:
+  struct Upload : LoggedWrite {
+    std::vector<crdt::Dot> predecessors = {};
+  };
   struct Flight {
     bool to_majority = true;
     bool sent = false;
-    std::vector<LoggedWrite> writes;
+    std::vector<Upload> writes;
     absl::btree_set<uint64_t> discarded = {};  // places
   };
   struct Pass {
@@ -120,12 +125,12 @@ class Uploader {
   bool MayRead(absl::Duration now) const;
   void BeginPass(absl::Duration now);
   absl::Status Read(absl::Duration now);
-  void Launch(bool to_majority, std::vector<LoggedWrite> writes);
+  void Launch(bool to_majority, std::vector<Upload> writes);
   void Park(const PendingWrite& write, absl::Duration now);
   PartitionId PartitionOfWrite(const PendingWrite& write) const;
   // Returns whether a single node might take the write.
-  bool OnFailed(LoggedWrite& logged, const absl::Status& why,
-                absl::Duration now);
+  bool OnFailed(Upload& logged, const absl::Status& why, absl::Duration now);
+  bool HavePredecessorsArrived(const Upload& upload) const;
   void ComeAgain(absl::Duration at);
   void NoteTrouble(const absl::Status& status, absl::Duration now);
   void Settle();
@@ -135,6 +140,7 @@ class Uploader {
   const UploadOptions options_;
   uint32_t partitions_ = 1;
   Pass pass_;
+  UploadOrder order_{log_};
   // The last pass that left each write safe, refused, or behind a refused one.
   uint64_t settled_ = 0;
   uint64_t wanted_ = 0;  // the pass that TryAll has promised

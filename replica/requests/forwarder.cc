@@ -96,6 +96,9 @@ bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
     }
     write->offline.reset();
   }
+  if (write != nullptr && write->offline &&
+      !core_.Supports(*owner, Feature::kUploadOrder))
+    write->offline->predecessors.clear();
   Job job;
   job.partition = partition;
   job.owner = *owner;

@@ -107,6 +107,7 @@ absl::StatusOr<MutateOutcome> OfflineWrite::Run(
   delta_ = *std::move(built.delta);
   DOVETAIL_RETURN_IF_ERROR(partition_.state().Allows(Use::kMint));
   DOVETAIL_RETURN_IF_ERROR(CheckSizes());
+  DOVETAIL_RETURN_IF_ERROR(CheckOrder());
   DOVETAIL_ASSIGN_OR_RETURN(std::optional<MutateOutcome> part, RemoveExpired());
   if (part) return *std::move(part);
   absl::StatusOr<MutateOutcome> outcome = apply();
@@ -153,6 +154,17 @@ absl::Status OfflineWrite::CheckSizes() const {
     DOVETAIL_RETURN_IF_ERROR(CheckValueSize(*core_.buckets, one));
   }
   return absl::OkStatus();
+}
+
+absl::Status OfflineWrite::CheckOrder() const {
+  if (std::ranges::all_of(info_.predecessors, [this](crdt::Dot dot) {
+        return partition_.applied().Covers(dot);
+      }))
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      core_.placement.NameOf(core_.identity.self),
+      " has not yet received an earlier write of this edge to ",
+      crdt::ToString(operations_.front().object), "; nothing was written"));
 }
 
 void OfflineWrite::FindTargets(const std::vector<bool>& not_observed) {

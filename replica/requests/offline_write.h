@@ -69,6 +69,7 @@ class OfflineWrite {
   // For a retry, whose first reply may have been lost. Reports in doubt.
   absl::Status FindTooLateAgain();
   absl::Status CheckSizes() const;
+  absl::Status CheckOrder() const;
   void FindTargets(const std::vector<bool>& not_observed);
   // Returns an outcome if a large object takes more turns.
   absl::StatusOr<std::optional<MutateOutcome>> RemoveExpired();

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <memory>
 #include <string>
 #include <utility>
@@ -51,6 +52,28 @@ struct Offline {
     link.Connect(node);
     link.Run(absl::Milliseconds(500));
     link.HangUp();
+  }
+  // What a new connection would send, without delivering it.
+  std::vector<UploadCall> BeginUpload() {
+    const absl::Duration now = cluster.now().steady;
+    REQUIRE(till.Connect(cluster.placement().partitions(), now).ok());
+    std::vector<UploadCall> calls;
+    while (till.uploader->NextTurn(now) <= now) {
+      const auto more = till.uploader->Next(now).value();
+      calls.insert(calls.end(), more.begin(), more.end());
+    }
+    return calls;
+  }
+  // Two writes to a set that then expires, and two that recreate it.
+  void WriteTwoLives(bool restarts = false) {
+    REQUIRE(till.Write({AddTo("k", {"old"}), ExpiringIn(Type::kSet, 1'800)},
+                       now_ms())
+                .ok());
+    Do(AddTo("k", {"old too"}));
+    Wait(3);
+    if (restarts) till.Restart();
+    Do(AddTo("k", {"new"}));
+    Do(AddTo("k", {"newer"}));
   }
   crdt::ReadResult Read(Type type, const char* key, uint32_t node = 0) {
     crdt::ReadSpec spec;
@@ -128,26 +151,77 @@ TEST_CASE(
     "Offline: expired writes that arrive late do not affect a new object") {
   std::vector<size_t> order = {0, 1, 2, 3};
   do {
-    CAPTURE(absl::StrJoin(order, " "));
-    Offline it;
-    REQUIRE(it.till
-                .Write({AddTo("k", {"old"}), ExpiringIn(Type::kSet, 1'800)},
-                       it.now_ms())
-                .ok());
-    it.Do(AddTo("k", {"old too"}));
-    it.Wait(3);
-    it.Do(AddTo("k", {"new"}));
-    it.Do(AddTo("k", {"new too"}));
-    const absl::Duration now = it.cluster.now().steady;
-    REQUIRE(it.till.Connect(it.cluster.placement().partitions(), now).ok());
-    const UploadCall call = it.till.uploader->Next(now).value().at(0);
-    for (const size_t i : order) {
-      it.cluster.Submit(0, call.writes.at(i), call.options);
-      it.cluster.DeliverAll();
+    for (const bool restarts : {false, true}) {
+      CAPTURE(absl::StrJoin(order, " "));
+      CAPTURE(restarts);
+      Offline it;
+      it.WriteTwoLives(restarts);
+      std::vector<WriteRequest> writes;
+      for (const UploadCall& call : it.BeginUpload())
+        std::ranges::copy_if(
+            call.writes, std::back_inserter(writes),
+            [](const auto& write) { return write.offline.has_value(); });
+      REQUIRE(writes.size() == order.size());
+      for (const size_t i : order) {
+        it.cluster.Submit(i % 3, writes[i], {});
+        it.cluster.DeliverAll();
+      }
+      it.Sync();
+      CHECK(it.till.counts().writes() == 0);
+      CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{new, newer} until 0");
     }
-    CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) ==
-          ValueAndExpiry(it.till.Read(Type::kSet, "k", it.now_ms())));
   } while (std::ranges::next_permutation(order).found);
+}
+
+TEST_CASE(
+    "Offline: a new object waits for a refused write to the expired one") {
+  Offline it;
+  it.WriteTwoLives();
+  it.Do(AddTo("other", {"x"}));
+  std::vector<absl::Status> results(5, absl::FailedPreconditionError("order"));
+  results[0] = absl::PermissionDeniedError("not now");
+  it.till.uploader->OnAnswer(it.BeginUpload().at(0).id, results,
+                             it.cluster.now().steady);
+  it.Sync();
+  CHECK(it.Read(Type::kSet, "other").view.present);
+  CHECK(it.till.counts().writes() == 4);
+  it.till.uploader->TryAll();
+  it.Sync();
+  CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{new, newer} until 0");
+}
+
+TEST_CASE("Offline: an extension does not wait for a refused write") {
+  Offline it;
+  REQUIRE(it.till
+              .Write({AddTo("k", {"a"}), ExpiringIn(Type::kSet, 2'800)},
+                     it.now_ms())
+              .ok());
+  REQUIRE(it.till.mirror->Subscribe({"b", "k"}).ok());
+  it.Sync();
+  it.Do(AddTo("k", {"b"}));
+  it.till.uploader->OnAnswer(it.BeginUpload().at(0).id,
+                             {absl::ResourceExhaustedError("quota")},
+                             it.cluster.now().steady);
+  it.Do(OnKeyK(Type::kSet, Verb::kPersist));
+  it.Sync();
+  it.Wait(5);
+  CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{a} until 0");
+}
+
+TEST_CASE(
+    "Offline: a node that lacks a safe write delays the next, for a time") {
+  Offline it;
+  it.WriteTwoLives();
+  // As if the cluster had then been restored from a backup.
+  std::vector<absl::Status> results(4, absl::UnavailableError("lost"));
+  results[0] = results[1] = absl::OkStatus();
+  it.till.uploader->OnAnswer(it.BeginUpload().at(0).id, results,
+                             it.cluster.now().steady);
+  it.Sync();
+  CHECK_FALSE(it.Read(Type::kSet, "k").view.present);
+  it.Wait(1 + absl::ToInt64Seconds(UploadOrder::kLagMax));
+  it.Sync();
+  CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{new, newer} until 0");
 }
 
 TEST_CASE("Offline: a write that overtakes its object's TTL still expires") {
@@ -158,12 +232,11 @@ TEST_CASE("Offline: a write that overtakes its object's TTL still expires") {
                        it.now_ms())
                 .ok());
     it.Do(AddTo("k", {"b"}));
-    const absl::Duration now = it.cluster.now().steady;
-    REQUIRE(it.till.Connect(it.cluster.placement().partitions(), now).ok());
-    const UploadCall call = it.till.uploader->Next(now).value().at(0);
+    const UploadCall call = it.BeginUpload().at(0);
     it.cluster.Submit(0, call.writes.at(1), call.options);
     it.Wait(delay);
     it.cluster.Submit(0, call.writes.at(0), call.options);
+    it.Sync();
     it.Wait(3);
     CHECK_FALSE(it.Read(Type::kSet, "k").view.present);
   }
