@@ -49,6 +49,13 @@ replica::CopyStates CopiesOf(const ClusterMember& member,
   return states;
 }
 
+bool IsReportPending(const ClusterMember& member,
+                     const replica::ClusterConfig& config) {
+  // Both features came with health reports.
+  return !member.health && (config.features.Has(replica::Feature::kVotes) ||
+                            config.features.Has(replica::Feature::kFolds));
+}
+
 bool CopyCensus::IsComplete(replica::NodeId node,
                             const replica::Ring& ring) const {
   for (size_t p = 0; p < partitions.size(); ++p) {
@@ -64,7 +71,11 @@ CopyCensus CountCopies(const std::vector<ClusterMember>& members,
                        const replica::Ring& ring) {
   std::map<replica::NodeId, replica::CopyStates> reachable;
   for (const ClusterMember& member : members) {
-    if (member.reachable) reachable[member.id] = CopiesOf(member, ring);
+    if (!member.reachable) continue;
+    replica::CopyStates& states = reachable[member.id] = CopiesOf(member, ring);
+    if (IsReportPending(member, config))
+      std::ranges::replace(states, replica::CopyState::kComplete,
+                           replica::CopyState::kUnknown);
   }
   CopyCensus census{ConfiguredReplicas(config, ring),
                     FindCompleteCopies(ring.partitions(), reachable)};

@@ -17,6 +17,11 @@ namespace dovetail::net {
 replica::CopyStates CopiesOf(const ClusterMember& member,
                              const replica::Ring& ring);
 
+// Whether `member` sends health reports, but none has arrived since it
+// connected.
+bool IsReportPending(const ClusterMember& member,
+                     const replica::ClusterConfig& config);
+
 struct CopyCensus {
   // The configured replication factor, even with fewer members; 1 for a single
   // node.

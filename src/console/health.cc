@@ -454,6 +454,8 @@ const char* WhyUnreliable(const Survey& cluster, const ClusterMember& member,
     return "is still receiving data";
   if (member.health && member.health->disk_full()) return "has a full disk";
   if (lags.contains(member.id)) return "is catching up";
+  if (net::IsReportPending(member, cluster.config))
+    return "has not reported its health yet";
   if (!member.health) return nullptr;  // an earlier release
   const HealthReport& report = *member.health;
   if (report.uptime_ms < 2 * net::kLagReportedMs) return "has just started";

@@ -81,6 +81,22 @@ TEST_CASE("Health: a node of an earlier release is only a notice") {
   CHECK(Assess(view).verdict == Severity::kHealthy);
 }
 
+TEST_CASE("Health: a node whose first report is pending is not relied on") {
+  using replica::Feature;
+  for (const Feature feature :
+       {Feature::kLists, Feature::kVotes, Feature::kFolds}) {
+    ClusterView view = SimulatedView(3);
+    view.members[1].health.reset();
+    Survey cluster = SurveyOf(view).value();
+    cluster.config.features = {feature};
+    const bool may_be_old = feature == Feature::kLists;
+    CHECK(ObjectionsToStopping(cluster, view.members[0].name).value().empty() ==
+          may_be_old);
+    CHECK(net::CountCopies(view.members, cluster.config, *cluster.ring)
+              .IsComplete(view.members[1].id, *cluster.ring) == may_be_old);
+  }
+}
+
 TEST_CASE("Health: a problem of 300 nodes is one short finding") {
   ClusterView view = SimulatedView(300);
   for (auto& member : view.members) member.health->quarantined = 1;
