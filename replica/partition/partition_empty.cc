@@ -98,6 +98,9 @@ absl::StatusOr<size_t> Partition::EmptySome(size_t max) {
   }
   store_.DeleteOther(Family::kMeta, EmptyingKey(id_));
   state_.SetEmptying(false);
+  // If this node is an owner by now, it must not serve the empty partition.
+  state_.SetNewborn(true);
+  state_.SetUnheard(true);
   return removed;
 }
 
