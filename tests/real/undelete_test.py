@@ -201,6 +201,23 @@ def concurrent_writers(site):
     harness.require(kept == 2 * len(names), f"{kept} newer values are left")
 
 
+def concurrent_write_before_rerun(site):
+    site.found("a")
+    bulk.execute(site, "a", bulk.writes(bulk.keys(1500), 10))
+    for key in ("a", "b"):
+        site.run("a", f"string write b {key} old --ttl 1d")
+    site.run("a", "backup create x --to repo")
+    site.run("a", "bucket clear b --yes")
+    site.interrupt("a", "backup undelete repo b",
+                   lambda: "old" in site.run("a", "string read b a"))
+    site.run("a", "edge open e --cluster prod --name till")
+    site.run("", "--edge e string write b a new")
+    site.run("", "edge sync e")
+    site.run("a", "backup undelete repo b")
+    site.run("a", "ttl b a string", "never")
+    harness.require("never" not in site.run("a", "ttl b b string"), "b's TTL")
+
+
 def emptied_objects(site):
     """They are absent, but still have removals, resets or an expiry time."""
     site.found("a")
@@ -244,4 +261,4 @@ if __name__ == "__main__":
                           changed_before_resuming, concurrent_writers,
                           changed_between_parts, expires_between_parts,
                           rerun_needs_all_replicas, emptied_objects,
-                          redis_keys))
+                          concurrent_write_before_rerun, redis_keys))

@@ -97,13 +97,29 @@ absl::Status Undeleter::Start(uint64_t backup_ms, const std::string& bucket,
     if (more) after = page.objects.back();
   }
   run_marker_ = {kMarkerBucket, absl::StrCat("run:", bucket), Type::kRegister};
-  if (!markers_.contains(run_marker_))
-    return ExecuteAll({MarkRequest(run_marker_, "")});
-  progress_ << "the last undelete in this bucket did not finish, so this one "
-               "needs all replicas to be reachable"
-            << std::endl;
-  call_.read = Level::All();
-  return absl::OkStatus();
+  return BeginRun();
+}
+
+// The marker lists the sessions of all runs since the last one that finished.
+absl::Status Undeleter::BeginRun() {
+  sessions_ = {crdt::ActorBits(own_.session)};
+  if (markers_.contains(run_marker_)) {
+    progress_ << "the last undelete in this bucket did not finish, so this one "
+                 "needs all replicas to be reachable"
+              << std::endl;
+    call_.read = Level::All();
+    DOVETAIL_ASSIGN_OR_RETURN(const std::string text, ReadMarker(run_marker_));
+    std::istringstream earlier(text);
+    for (uint64_t session = 0; earlier >> session;) sessions_.insert(session);
+  }
+  return ExecuteAll({MarkRequest(run_marker_, absl::StrJoin(sessions_, " "))});
+}
+
+absl::StatusOr<std::string> Undeleter::ReadMarker(const ObjectId& marker) {
+  const Result read = Execute({FirstPageRequest(marker)}).front();
+  DOVETAIL_RETURN_IF_ERROR(read.status());
+  return absl::StrJoin(std::get<replica::ReadReply>(*read).result.view.values,
+                       "");
 }
 
 absl::Status Undeleter::Add(const ObjectId& object, const std::string& line) {
@@ -149,6 +165,9 @@ absl::Status Undeleter::BeginObject(const ObjectId& object,
   DOVETAIL_ASSIGN_OR_RETURN(skips_, cluster_.IsPresent(object));
   if (markers_.empty() || !markers_.contains(MarkerOf(object))) {
     if (skips_) ++present_;
+    if (skips_ && has_ids_ && sessions_.size() > 1 &&
+        object.type == Type::kString)
+      string_reads_.emplace_back(FirstPageRequest(object));
     return absl::OkStatus();
   }
   skips_ = false;
@@ -199,10 +218,8 @@ absl::Status Undeleter::BeginLargeObject() {
 
 absl::Status Undeleter::ResumeLargeObject() {
   const ObjectId marker = MarkerOf(object_);
-  const Result read = Execute({FirstPageRequest(marker)}).front();
-  DOVETAIL_RETURN_IF_ERROR(read.status());
-  std::istringstream fields(absl::StrJoin(
-      std::get<replica::ReadReply>(*read).result.view.values, ""));
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string text, ReadMarker(marker));
+  std::istringstream fields(text);
   uint64_t backup_ms = 0, line_hash = 0, session = 0, counter = 0;
   std::string secret;
   if (fields >> backup_ms >> line_hash >> secret >> session >> counter >>
@@ -229,10 +246,8 @@ absl::Status Undeleter::ResumeLargeObject() {
 absl::Status Undeleter::WritePart(Write write) {
   // Repeated adds would undo the removes since the interruption.
   const bool adds = adds_from_ > 0 && large_->next.counter >= adds_from_;
-  uncleaned_.clear();
-  if (adds) uncleaned_.insert(object_);
   std::vector<Operation> writes;
-  DOVETAIL_RETURN_IF_ERROR(Prepare(std::move(write), *large_, writes));
+  DOVETAIL_RETURN_IF_ERROR(Prepare(std::move(write), adds, *large_, writes));
   DOVETAIL_RETURN_IF_ERROR(ExecuteAll(writes));
   if (!adds) return absl::OkStatus();
   adds_from_ = large_->next.counter;
@@ -247,7 +262,8 @@ absl::Status Undeleter::WriteMarker() {
 absl::Status Undeleter::EndObject() {
   if (std::exchange(large_, nullptr) != nullptr)
     return ExecuteAll({DeleteRequest(MarkerOf(object_))});
-  return queued_.size() >= kQueuedWritesMax || queued_bytes_ >= kQueuedBytesMax
+  return queued_.size() + string_reads_.size() >= kQueuedWritesMax ||
+                 queued_bytes_ >= kQueuedBytesMax
              ? Flush()
              : absl::OkStatus();
 }
@@ -256,24 +272,25 @@ absl::Status Undeleter::Flush() {
   queued_bytes_ = 0;
   DOVETAIL_ASSIGN_OR_RETURN(auto absent,
                             KeepAbsent(std::exchange(queued_, {})));
-  std::vector<Operation> writes, strings;
+  std::vector<Operation> writes;
   for (Write& write : absent) {
     const crdt::Operation& last = write.operations.back();
     if (has_ids_ && last.object.type == Type::kString &&
         crdt::SetsExpiry(last.verb))
-      strings.emplace_back(FirstPageRequest(last.object));
+      string_reads_.emplace_back(FirstPageRequest(last.object));
     Sequence& sequence = SequenceOf(last.object);
-    DOVETAIL_RETURN_IF_ERROR(Prepare(std::move(write), sequence, writes));
+    const bool adds = uncleaned_.contains(last.object);
+    DOVETAIL_RETURN_IF_ERROR(Prepare(std::move(write), adds, sequence, writes));
   }
   DOVETAIL_RETURN_IF_ERROR(ExecuteAll(writes));
-  return WithdrawExpiries(strings);
+  return WithdrawExpiries(std::exchange(string_reads_, {}));
 }
 
 // Writing a string replaces its expiry time. So where a concurrent value has
 // won, the restored time must not apply.
 absl::Status Undeleter::WithdrawExpiries(const std::vector<Operation>& reads) {
   const auto is_foreign = [this](crdt::Dot dot) {
-    return dot.actor != own_.session;
+    return !sessions_.contains(crdt::ActorBits(dot.actor));
   };
   std::vector<Operation> deletes;
   for (const Result& found : Execute(reads)) {
@@ -330,13 +347,13 @@ absl::StatusOr<std::vector<Undeleter::Write>> Undeleter::KeepAbsent(
   return absent;
 }
 
-absl::Status Undeleter::Prepare(Write write, Sequence& sequence,
+absl::Status Undeleter::Prepare(Write write, bool with_adds, Sequence& sequence,
                                 std::vector<Operation>& out) {
   if (!has_ids_) {
     out.emplace_back(std::move(write));
     return absl::OkStatus();
   }
-  if (uncleaned_.contains(write.operations.front().object)) {
+  if (with_adds) {
     Write adds = write;
     std::erase_if(adds.operations, [](const crdt::Operation& it) {
       return it.target_type() != Type::kRemoveSet;

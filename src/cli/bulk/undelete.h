@@ -59,6 +59,7 @@ class Undeleter {
     crdt::LastWord end = {};
   };
 
+  absl::Status BeginRun();
   absl::Status BeginObject(const ObjectId& object, const std::string& line);
   absl::Status BeginLargeObject();
   absl::Status ResumeLargeObject();
@@ -70,10 +71,11 @@ class Undeleter {
   absl::Status WithdrawExpiries(const std::vector<Operation>& reads);
 
   absl::StatusOr<crdt::ReadResult> ReadObject();
+  absl::StatusOr<std::string> ReadMarker(const ObjectId& marker);
   // Drops the writes to objects that exist by now.
   absl::StatusOr<std::vector<Write>> KeepAbsent(std::vector<Write> writes);
-  // Appends `write` to `out`, with its ID.
-  absl::Status Prepare(Write write, Sequence& sequence,
+  // Appends `write` to `out`, with its ID. `with_adds`: see KeepAbsent.
+  absl::Status Prepare(Write write, bool with_adds, Sequence& sequence,
                        std::vector<Operation>& out);
   Sequence& SequenceOf(const ObjectId& object);
   // Both retry, so the operations must be idempotent.
@@ -88,6 +90,7 @@ class Undeleter {
   uint64_t backup_ms_ = 0;
   std::set<ObjectId> markers_;  // of interrupted runs
   ObjectId run_marker_;
+  std::set<uint64_t> sessions_;  // of this run and of interrupted ones
 
   std::string secret_;
   Client::Numbered own_;
@@ -106,8 +109,9 @@ class Undeleter {
   // does.
   uint64_t adds_from_ = 0;
 
-  std::set<ObjectId> uncleaned_;  // see KeepAbsent
-  std::vector<Write> queued_;     // one for each object
+  std::set<ObjectId> uncleaned_;         // see KeepAbsent
+  std::vector<Write> queued_;            // one for each object
+  std::vector<Operation> string_reads_;  // for WithdrawExpiries
   size_t queued_bytes_ = 0;
   uint64_t restored_ = 0;
   uint64_t present_ = 0;
