@@ -10,6 +10,7 @@
 #include <tuple>
 #include <type_traits>
 
+#include "crdt/operation.h"
 #include "crdt/type.h"
 #include "dovetail.h"
 #include "src/python/arguments.h"
@@ -177,8 +178,14 @@ PyMODINIT_FUNC PyInit__native() {
   for (uint8_t byte = 1; crdt::Type{byte} <= std::end(crdt::kAllTypes)[-1];
        ++byte)
     names.append(crdt::TraitsOf(crdt::Type{byte}).name).append(" ");
+  std::string verbs;
+  for (uint8_t byte = 0; byte < crdt::kVerbCount; ++byte)
+    verbs.append(crdt::TraitsOf(crdt::Verb{byte}).name).append(" ");
+  static_assert(DOVETAIL_PUSH_BACK == DOVETAIL_ADD + crdt::kVerbCount);
+  verbs.append("push-back push-front");
   if (module == nullptr ||
-      PyModule_AddStringConstant(module, "TYPE_NAMES", names.c_str()) == 0)
+      (PyModule_AddStringConstant(module, "TYPE_NAMES", names.c_str()) == 0 &&
+       PyModule_AddStringConstant(module, "VERB_NAMES", verbs.c_str()) == 0))
     return module;
   Py_DECREF(module);
   return nullptr;

@@ -3,6 +3,7 @@
 from typing import Any, Callable
 
 TYPE_NAMES: str  # separated by spaces, from type 1 on
+VERB_NAMES: str  # likewise
 
 class Call: ...
 class Queue: ...

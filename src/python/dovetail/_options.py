@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from datetime import timedelta
+from types import SimpleNamespace
 from typing import Literal, Mapping, NamedTuple, Union
 
 from . import _native
@@ -20,12 +21,9 @@ TYPE_NAMES = dict(enumerate(_native.TYPE_NAMES.split(), start=1))
 TYPES = {name: number for number, name in TYPE_NAMES.items()}
 _LEVELS = {"one": 1, "quorum": -1, "all": -2, "local_one": -3,
            "local_quorum": -4, "each_quorum": -5}
-
-
-class Verb:
-    (ADD, REMOVE, CLEAR, WRITE, WRITE_BLIND, ENABLE, DISABLE, RESET,
-     REMOVE_FIELD, DELETE, EXPIRE_IN, EXPIRE_AT, PERSIST, PUSH_BACK,
-     PUSH_FRONT) = range(1, 16)
+Verb = SimpleNamespace(**{
+    name.upper().replace("-", "_"): number
+    for number, name in enumerate(_native.VERB_NAMES.split(), start=1)})
 
 
 def milliseconds(name: str, duration: Duration | None) -> int:

@@ -78,7 +78,7 @@ class Object(Location[M]):
         if isinstance(when, datetime):
             return self._mutate(Verb.EXPIRE_AT, token,
                                 amount=round(when.timestamp() * 1000))
-        return self._mutate(Verb.EXPIRE_IN, token,
+        return self._mutate(Verb.EXPIRE, token,
                             amount=milliseconds("the TTL", when))
 
     @operation
@@ -104,7 +104,7 @@ class Object(Location[M]):
             place or self._place, verb, elements, value, amount, field,
             token or b""),)
         if ttl is not None:
-            mutations += (((*self._place[:3], ()), Verb.EXPIRE_IN, (), b"",
+            mutations += (((*self._place[:3], ()), Verb.EXPIRE, (), b"",
                            milliseconds("ttl", ttl), _NO_FIELD, b""),)
         return self._target._write(mutations, self._options)
 
