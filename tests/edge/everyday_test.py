@@ -18,6 +18,7 @@ import threading
 import time
 
 from devices_test import harness
+import bulk
 import by_hand
 
 
@@ -79,6 +80,27 @@ def expiry(site):
     site.run("a", "keys carts", "^[^\n]*kept[^\n]*$")
     site.run("a", "keys b", "^[^\n]*doc[^\n]*$")
     site.run("a", "ttl carts kept set", "never")
+
+
+def recreated_objects(site):
+    """Removing a large expired object takes several turns, so that the next
+    writes can overtake one. Some partitions need a forward."""
+    site.found(*"abcd")
+    site.run("a", "edge open e --cluster prod --name till")
+    site.run("", "edge sync e")
+    names = bulk.keys(6)
+    for key in names:
+        bulk.execute(site, "a", (
+            bulk.on(key, "set", "add", elements=bulk.keys(1000, f"{i}."))
+            for i in range(3)))
+        offline(site, f"set add b {key} old --ttl 1s", f"set add b {key} new1")
+    time.sleep(1.5)
+    site.run("", "--edge e exec", lines=bulk.text_of(
+        bulk.on(key, "set", "add", elements=[f"new{i % 3}"])
+        for i in range(100) for key in names))
+    site.run("", "edge sync e")
+    for key in names:
+        site.run("a", f"set read b {key} --r all", "^{new0, new1, new2}")
 
 
 def too_late(site):
@@ -212,4 +234,4 @@ def smaller_mistakes(site):
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, expiry, too_late, another_cluster,
                           isolated_node, slow_link, refusals, disk_space,
-                          another_user, smaller_mistakes))
+                          another_user, smaller_mistakes, recreated_objects))
