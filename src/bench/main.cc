@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <cmath>
 #include <functional>
 #include <iostream>
 #include <memory>
@@ -9,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
@@ -36,7 +38,7 @@ start on time however slow the cluster is, and the latency of each counts from t
 time at which it was due.
 Exit codes:
   0  done
-  1  operations failed
+  1  operations failed, or the report could not be written
   2  invalid command line; nothing was sent
   3  no node could be reached
 Example:
@@ -104,6 +106,8 @@ Json ReportJson(const std::string& phase, const Report& report,
               {"durability", words.durability},
               {"operations", report.operations},
               {"errors", errors},
+              {"first_error", report.first_error},
+              {"not_found", report.not_found},
               {"seconds", seconds},
               {"operations_per_second",
                static_cast<double>(report.operations) / seconds},
@@ -132,7 +136,9 @@ void PrintLatency(absl::string_view name, const Histogram& latency) {
 void PrintReport(const std::string& phase, const Report& report,
                  const RunOptions& options, const Words& words) {
   if (words.json) {
-    std::cout << ReportJson(phase, report, options, words).dump() << std::endl;
+    std::cout << ReportJson(phase, report, options, words)
+                     .dump(-1, ' ', false, Json::error_handler_t::replace)
+              << std::endl;
     return;
   }
   const double seconds = absl::ToDoubleSeconds(report.elapsed);
@@ -156,6 +162,10 @@ void PrintReport(const std::string& phase, const Report& report,
   for (const auto& [code, count] : report.errors) {
     std::cout << "  " << count << " failed with " << code << "\n";
   }
+  if (!report.first_error.empty())
+    std::cout << "  first error: " << report.first_error << "\n";
+  if (report.not_found > 0)
+    std::cout << "  " << report.not_found << " reads found no record\n";
   std::cout << std::flush;
 }
 
@@ -166,9 +176,14 @@ absl::Status Finish(const Words& words, RunOptions& options) {
   }
   for (absl::string_view pid :
        absl::StrSplit(words.pids, ',', absl::SkipWhitespace())) {
-    DOVETAIL_ASSIGN_OR_RETURN(const int64_t number, cli::ParseAmount(pid));
-    options.server_pids.push_back(static_cast<int>(number));
+    if (!absl::SimpleAtoi(pid, &options.server_pids.emplace_back()))
+      return absl::InvalidArgumentError(
+          absl::StrCat("--server-pids: ", pid, " is not a process id"));
   }
+  if (!std::isfinite(options.rate) || !std::isfinite(words.seconds))
+    return absl::InvalidArgumentError("--rate and --seconds must be finite");
+  if (words.seconds > 0 && words.seconds < 0.001)
+    return absl::InvalidArgumentError("--seconds must be at least 0.001");
   DOVETAIL_ASSIGN_OR_RETURN(options.call.read, cli::ParseLevel(words.r));
   DOVETAIL_ASSIGN_OR_RETURN(options.call.write, cli::ParseLevel(words.w));
   DOVETAIL_ASSIGN_OR_RETURN(options.call.durability,
@@ -191,10 +206,11 @@ void AddLoadOptions(CLI::App& app, Words& words, RunOptions& options) {
       ->capture_default_str()
       ->check(CLI::Range(uint64_t{1}, uint64_t{1} << 32));
   app.add_option("--operations", options.operations,
-                 "stop after this many operations");
+                 "stop after this many operations; 0: no limit")
+      ->check(CLI::Range(int64_t{0}, INT64_MAX));
   app.add_option("--seconds", words.seconds,
-                 "stop after this many seconds (default: 10, or no limit with\n"
-                 "--operations)")
+                 "stop after this many seconds (default or 0: 10, or no limit\n"
+                 "with --operations)")
       ->check(CLI::NonNegativeNumber);
   app.add_option("--connections", options.connections,
                  "number of connections, spread over the nodes")
@@ -223,7 +239,8 @@ void AddLoadOptions(CLI::App& app, Words& words, RunOptions& options) {
   app.add_flag("--skip-load", words.skip_load,
                "use the records of an earlier run instead of loading them");
   app.add_flag("--skip-run", words.skip_run,
-               "load the records, and do not run the workload");
+               "load the records, and do not run the workload")
+      ->excludes("--skip-load");
 }
 
 void AddOptions(CLI::App& app, Words& words, RunOptions& options) {
@@ -262,6 +279,15 @@ void AddOptions(CLI::App& app, Words& words, RunOptions& options) {
   app.add_flag("--json", words.json, "print one JSON object for each phase");
 }
 
+// Clients fail over silently, which would hide what was measured.
+void WarnOfUnreachable(const std::vector<std::string>& nodes) {
+  for (const std::string& node : nodes) {
+    if (const auto client = Client::Connect({node}); !client.ok())
+      std::cerr << "dovetail-bench: warning: running without " << node << ": "
+                << client.status().message() << "\n";
+  }
+}
+
 // The two phases, at whatever store.
 struct Phases {
   std::function<absl::StatusOr<Report>()> load;
@@ -279,6 +305,7 @@ absl::StatusOr<Phases> PhasesOf(const Words& words, const Workload& workload,
   }
   DOVETAIL_ASSIGN_OR_RETURN(const std::shared_ptr<Runner> runner,
                             Runner::Open(options));
+  if (options.nodes.size() > 1) WarnOfUnreachable(options.nodes);
   return Phases{[=] { return runner->Load(workload, records); },
                 [=] { return runner->Run(workload, records); }};
 }
@@ -313,6 +340,11 @@ int Main(int argc, char** argv) {
     if (!report.ok()) return fail(report.status());
     PrintReport(loads ? "load" : "run", *report, options, words);
     failed = failed || !report->errors.empty();
+    if (!std::cout) {
+      std::cerr << "dovetail-bench: cannot write to standard output\n";
+      return 1;
+    }
+    if (failed && report->operations == 0) break;
   }
   return failed ? 1 : 0;
 }

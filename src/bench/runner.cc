@@ -122,8 +122,8 @@ class Runner::Connection {
           start + absl::Seconds(static_cast<double>(i) / rate);
       const absl::Duration now = SteadyNow();
       if (due > now) {
-        if (due > shared_.end) break;
-        absl::SleepFor(std::max(due - now, kPace));
+        if (now >= shared_.end || shared_.left <= 0) break;
+        absl::SleepFor(std::max(std::min(due, shared_.end) - now, kPace));
         continue;
       }
       // Behind the clock with everything in flight: what is due waits, and its
@@ -146,6 +146,8 @@ class Runner::Connection {
       report.operations += latencies_[i].count();
     }
     for (const auto& [code, count] : errors_) report.errors[code] += count;
+    if (report.first_error.empty()) report.first_error = first_error_;
+    report.not_found += not_found_;
   }
 
  private:
@@ -178,14 +180,17 @@ class Runner::Connection {
   void Start(const Step& step, absl::Duration since) {
     if (step.kind == Kind::kScan) return StartScan(step, since);
     Operation operation = Make(step);
-    client_.Submit(std::move(operation), options_.call,
-                   [this, step, since](Result result) {
-                     if (step.kind == Kind::kReadModifyWrite && result.ok() &&
-                         std::holds_alternative<replica::ReadReply>(*result)) {
-                       return FinishModify(step, since);
-                     }
-                     Finish(step.kind, since, result.status());
-                   });
+    client_.Submit(
+        std::move(operation), options_.call,
+        [this, step, since](Result result) {
+          const auto* const read =
+              result.ok() ? std::get_if<replica::ReadReply>(&*result) : nullptr;
+          if (read != nullptr && !read->result.view.present) ++not_found_;
+          if (step.kind == Kind::kReadModifyWrite && read != nullptr) {
+            return FinishModify(step, since);
+          }
+          Finish(step.kind, since, result.status());
+        });
   }
   void StartScan(const Step& step, absl::Duration since) {
     replica::ListRequest request;
@@ -213,6 +218,7 @@ class Runner::Connection {
       if (status.ok()) {
         latencies_[static_cast<size_t>(kind)].Record(SteadyNow() - since);
       } else {
+        if (errors_.empty()) first_error_ = std::string(status.message());
         ++errors_[absl::StatusCodeToString(status.code())];
       }
     }
@@ -266,6 +272,8 @@ class Runner::Connection {
   Chooser chooser_;
   std::array<Histogram, kKinds> latencies_;
   std::map<std::string, uint64_t> errors_;
+  std::string first_error_;
+  std::atomic<uint64_t> not_found_{0};
 };
 
 Runner::Runner(const RunOptions& options) : options_(options) {}

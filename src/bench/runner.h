@@ -54,6 +54,8 @@ struct Report {
   absl::Duration elapsed;
   uint64_t operations = 0;                 // that succeeded
   std::map<std::string, uint64_t> errors;  // by code
+  std::string first_error;
+  uint64_t not_found = 0;  // reads that succeeded without a record
   Histogram all;
   std::array<Histogram, kKinds> by_kind;
   // CPU time over the run, all threads.
