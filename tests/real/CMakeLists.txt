@@ -123,9 +123,12 @@ process_test("real: the autopilot's demo ends with three copies of every write"
              ../demo/grow_demo.py FULL)
 process_test("real: TLS is turned on and off under load and no call fails"
              secure_test.py --import $<TARGET_FILE:import_load>)
-process_test("real: start-local turns the autopilot on when asked"
+process_test("real: start-local and dovetail-bench explain mistakes"
              start_local_test.py)
 if(DOVETAIL_SANITIZE MATCHES thread)
+  add_library(tsan_strings OBJECT tsan_strings.cc)
+  target_link_libraries(tsan_strings PRIVATE dovetail_flags)
+  target_link_libraries(dovetaild PRIVATE tsan_strings)
   add_dependencies(sanitized dovetaild dovetail)
   process_test("real: nodes under load have no race"
                race_test.py)
