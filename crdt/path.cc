@@ -175,7 +175,7 @@ absl::Status CheckField(Type above, const Field& field) {
   if (above == Type::kList && !IsPosition(field.name)) {
     return absl::InvalidArgumentError(
         "a list position must consist of groups of 32 lowercase hexadecimal "
-        "digits");
+        "digits, as reads return it; it is not an index");
   }
   return absl::OkStatus();
 }

@@ -18,9 +18,11 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "crdt/check.h"
 #include "net/io/event_loop.h"
 #include "net/io/socket.h"
@@ -51,6 +53,21 @@ std::string ClientAddress(const LocalCluster& cluster, uint32_t i) {
 }
 std::string PeerAddress(const LocalCluster& cluster, uint32_t i) {
   return absl::StrCat("127.0.0.1:", cluster.base_port + kPeerPortOffset + i);
+}
+
+bool HasData(const LocalCluster& cluster, uint32_t i) {
+  std::error_code error;
+  return fs::exists(fs::path(cluster.directory) / NameOf(i), error);
+}
+
+std::string QuoteForShell(const std::string& word) {
+  const bool is_plain = std::ranges::all_of(word, [](unsigned char c) {
+    return absl::ascii_isalnum(c) || c == '/' || c == '.' || c == '-' ||
+           c == '_';
+  });
+  return is_plain ? word
+                  : absl::StrCat(
+                        "'", absl::StrReplaceAll(word, {{"'", "'\\''"}}), "'");
 }
 
 // A port that is taken or out of range is replaced by any free one.
@@ -110,9 +127,10 @@ bool IsLocalNode(pid_t pid, const std::string& name) {
                      identity.end()) != words.end();
 }
 
-// By name; of nodes that run.
-std::map<std::string, pid_t> Running(const std::string& directory) {
-  std::map<std::string, pid_t> running;
+using Pids = std::map<std::string, pid_t>;  // by node name
+
+Pids Running(const std::string& directory) {
+  Pids running;
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(directory, error)) {
     if (entry.path().extension() != ".pid") continue;
@@ -133,6 +151,11 @@ std::string AuthorityOf(const LocalCluster& cluster) {
 }
 std::string IdentityFile(const LocalCluster& cluster, const std::string& who) {
   return absl::StrCat(AuthorityOf(cluster), "/", who, ".pem");
+}
+
+auto ConnectAsAdmin(const LocalCluster& cluster, uint32_t i) {
+  return Client::Connect({ClientAddress(cluster, i)},
+                         {.identity = IdentityFile(cluster, kAdminName)});
 }
 
 // An identity for each node, and one for whoever administers them.
@@ -227,9 +250,7 @@ absl::Status WaitUntilAnswers(const LocalCluster& cluster, uint32_t i,
       absl::StrCat(cluster.directory, "/", NameOf(i), ".log");
   const auto end = std::chrono::steady_clock::now() + kStartMax;
   while (true) {
-    const auto client =
-        Client::Connect({ClientAddress(cluster, i)},
-                        {.identity = IdentityFile(cluster, kAdminName)});
+    const auto client = ConnectAsAdmin(cluster, i);
     if (client.ok()) {
       const auto status = (*client)->Status();
       // A new cluster enables its features when the first members have met.
@@ -252,9 +273,7 @@ absl::Status WaitUntilAnswers(const LocalCluster& cluster, uint32_t i,
 // under-replicated. If it really is, `cluster health` says so.
 void AwaitHealthReports(const LocalCluster& cluster) {
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(5);
-  const auto client =
-      Client::Connect({ClientAddress(cluster, 0)},
-                      {.identity = IdentityFile(cluster, kAdminName)});
+  const auto client = ConnectAsAdmin(cluster, 0);
   while (client.ok() && cluster.nodes > 1 &&
          std::chrono::steady_clock::now() < end) {
     const auto survey = console::FetchSurvey(**client);
@@ -283,7 +302,19 @@ absl::Status CheckAddresses(const LocalCluster& cluster) {
   return absl::OkStatus();
 }
 
-absl::Status CheckLocal(const LocalCluster& cluster) {
+// Whether some nodes have exited, and the others run at the expected ports.
+bool IsPartlyRunning(const LocalCluster& cluster, const Pids& running) {
+  uint32_t exited = 0;
+  for (uint32_t i = 0; i < cluster.nodes; ++i) {
+    const bool runs = running.contains(NameOf(i));
+    if (runs ? !ConnectAsAdmin(cluster, i).ok() : !HasData(cluster, i))
+      return false;
+    exited += runs ? 0 : 1;
+  }
+  return exited > 0 && exited + running.size() == cluster.nodes;
+}
+
+absl::Status CheckLocal(const LocalCluster& cluster, const Pids& running) {
   if (cluster.base_port < 1 ||
       cluster.base_port + kPeerPortOffset + cluster.nodes > 65'535) {
     return absl::InvalidArgumentError(
@@ -291,8 +322,8 @@ absl::Status CheckLocal(const LocalCluster& cluster) {
                      ": out of range; peer ports start ", kPeerPortOffset,
                      " above it, and all ports must be between 1 and 65535"));
   }
-  const auto running = Running(cluster.directory);
   if (running.empty()) return CheckAddresses(cluster);
+  if (IsPartlyRunning(cluster, running)) return absl::OkStatus();
   std::vector<std::string> names;
   for (const auto& [name, pid] : running) names.push_back(name);
   return absl::FailedPreconditionError(
@@ -300,55 +331,100 @@ absl::Status CheckLocal(const LocalCluster& cluster) {
                    absl::StrJoin(names, ", "),
                    "): stop it with `dovetail "
                    "cluster stop-local --dir ",
-                   cluster.directory, "`"));
+                   QuoteForShell(cluster.directory), "`"));
+}
+
+// Adds to `pids`, and waits for each alone, so that the error names the node
+// that failed.
+absl::Status LaunchNodes(const LocalCluster& cluster,
+                         const std::vector<uint32_t>& nodes,
+                         const std::vector<std::string>& consoles, Pids& pids) {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string daemon, FindDaemon());
+  for (const uint32_t i : nodes) {
+    const std::string base = absl::StrCat(cluster.directory, "/", NameOf(i));
+    std::vector<std::string> arguments = ArgumentsOf(cluster, i, daemon);
+    arguments.insert(arguments.end(), {"--metrics-listen", consoles[i],
+                                       "--console-data", "true"});
+    DOVETAIL_ASSIGN_OR_RETURN(const pid_t pid, Spawn(arguments, base + ".log"));
+    pids[NameOf(i)] = pid;
+    std::ofstream(base + ".pid") << pid << "\n";
+  }
+  for (const uint32_t i : nodes)
+    DOVETAIL_RETURN_IF_ERROR(
+        WaitUntilAnswers(cluster, i, pids.at(NameOf(i)), 0));
+  return absl::OkStatus();
 }
 
 absl::Status Launch(const LocalCluster& cluster,
-                    const std::vector<std::string>& consoles) {
-  DOVETAIL_ASSIGN_OR_RETURN(const std::string daemon, FindDaemon());
+                    const std::vector<std::string>& consoles, Pids pids) {
+  DOVETAIL_RETURN_IF_ERROR(FindDaemon().status());
   std::error_code error;
   fs::create_directories(cluster.directory, error);
   if (error) {
     return absl::FailedPreconditionError(absl::StrCat(
         "cannot create ", cluster.directory, ": ", error.message()));
   }
-  DOVETAIL_RETURN_IF_ERROR(IssueIdentities(cluster));
-  std::vector<pid_t> pids;
+  if (pids.empty()) DOVETAIL_RETURN_IF_ERROR(IssueIdentities(cluster));
+  std::vector<uint32_t> existing, added;
   for (uint32_t i = 0; i < cluster.nodes; ++i) {
-    const std::string base = absl::StrCat(cluster.directory, "/", NameOf(i));
-    std::vector<std::string> arguments = ArgumentsOf(cluster, i, daemon);
-    arguments.insert(arguments.end(), {"--metrics-listen", consoles[i],
-                                       "--console-data", "true"});
-    DOVETAIL_ASSIGN_OR_RETURN(const pid_t pid, Spawn(arguments, base + ".log"));
-    pids.push_back(pid);
-    std::ofstream(base + ".pid") << pid << "\n";
+    if (!pids.contains(NameOf(i)))
+      (HasData(cluster, i) ? existing : added).push_back(i);
   }
-  // Each alone first, so that the error names the node that failed.
-  for (const uint32_t members_up : {0U, cluster.nodes}) {
-    for (uint32_t i = 0; i < cluster.nodes; ++i) {
-      DOVETAIL_RETURN_IF_ERROR(
-          WaitUntilAnswers(cluster, i, pids[i], members_up));
-    }
+  // If these reject the options, new nodes must not create a second cluster.
+  if (const absl::Status restarted =
+          LaunchNodes(cluster, existing, consoles, pids);
+      !restarted.ok()) {
+    return {
+        restarted.code(),
+        absl::StrCat(
+            restarted.message(),
+            ". To create a cluster with other options, choose a new --dir")};
   }
+  DOVETAIL_RETURN_IF_ERROR(LaunchNodes(cluster, added, consoles, pids));
+  for (uint32_t i = 0; i < cluster.nodes; ++i)
+    DOVETAIL_RETURN_IF_ERROR(
+        WaitUntilAnswers(cluster, i, pids.at(NameOf(i)), cluster.nodes));
   AwaitHealthReports(cluster);
   return absl::OkStatus();
+}
+
+// An existing cluster may differ from what the options describe.
+void WarnOfDifferences(const LocalCluster& cluster, std::ostream& error) {
+  const auto client = ConnectAsAdmin(cluster, 0);
+  const auto view = client.ok() ? (*client)->Cluster() : client.status();
+  if (!view.ok()) {
+    error << "dovetail: warning: " << view.status().message() << "\n";
+    return;
+  }
+  const auto members =
+      std::ranges::count(view->members, true, &net::ClusterMember::in_ring);
+  if (members > cluster.nodes)
+    error << "dovetail: warning: the cluster has " << members
+          << " members, but this command starts only " << cluster.nodes << "\n";
+  if (cluster.autopilot && view->autopilot.state == "off")
+    error << "dovetail: warning: --autopilot applies to new clusters; run "
+             "`dovetail cluster autopilot on`\n";
 }
 
 }  // namespace
 
 Exit StartLocal(const LocalCluster& cluster, const Output& output) {
-  absl::Status started = CheckLocal(cluster);
+  const Pids running = Running(cluster.directory);
+  const bool existed = HasData(cluster, 0);
+  absl::Status started = CheckLocal(cluster, running);
   const auto consoles = ConsoleAddresses(cluster);
   started.Update(consoles.status());
   if (started.ok()) {
-    started = Launch(cluster, *consoles);
-    if (!started.ok()) {
+    started = Launch(cluster, *consoles, running);
+    if (!started.ok() && running.empty() &&
+        !Running(cluster.directory).empty()) {
       const Output quiet{output.error, output.error, false};
       StopLocal(cluster.directory, quiet);
     }
   }
   if (!started.ok()) return Fail(output, OperationKind::kRead, started);
   output.NoteEffect();
+  if (existed) WarnOfDifferences(cluster, output.error);
   std::vector<std::string> addresses;
   for (uint32_t i = 0; i < cluster.nodes; ++i) {
     addresses.push_back(ClientAddress(cluster, i));
@@ -356,7 +432,10 @@ Exit StartLocal(const LocalCluster& cluster, const Output& output) {
   const std::string nodes = absl::StrJoin(addresses, ",");
   const std::string identity =
       fs::absolute(IdentityFile(cluster, kAdminName)).string();
-  const std::string console = absl::StrCat("http://", consoles->front(), "/");
+  uint32_t first_started = 0;
+  while (running.contains(NameOf(first_started))) ++first_started;
+  const std::string console =
+      absl::StrCat("http://", consoles->at(first_started), "/");
   if (output.json) {
     output.out << Json{{"directory", cluster.directory},
                        {"nodes", addresses},
@@ -366,14 +445,16 @@ Exit StartLocal(const LocalCluster& cluster, const Output& output) {
                << "\n";
     return Exit::kOk;
   }
-  output.out << cluster.nodes << " nodes are running; data and logs are in "
-             << cluster.directory << "\n"
+  output.out << cluster.nodes
+             << (cluster.nodes == 1 ? " node is" : " nodes are")
+             << " running; data and logs are in " << cluster.directory << "\n"
              << "  export DOVETAIL_NODES=" << nodes << "\n"
-             << "  export DOVETAIL_IDENTITY=" << identity << "\n"
+             << "  export DOVETAIL_IDENTITY=" << QuoteForShell(identity) << "\n"
              << "  dovetail cluster status\n"
              << "  dovetail set add shop cart:1 milk\n"
-             << "  dovetail cluster stop-local --dir " << cluster.directory
-             << "\nthe console is at " << console << "\n";
+             << "  dovetail cluster stop-local --dir "
+             << QuoteForShell(cluster.directory) << "\nthe console is at "
+             << console << "\n";
   return Exit::kOk;
 }
 

@@ -137,6 +137,7 @@ absl::StatusOr<Operation> MakeOperation(const Target& target,
         "no such verb: ", crdt::QuoteJson(verb_name), "; verbs are read, ",
         VerbNames(), "increment, push-back, push-front, merge"));
   }
+  DOVETAIL_RETURN_IF_ERROR(crdt::ValidateTarget(target.object, target.fields));
   DOVETAIL_RETURN_IF_ERROR(CheckGiven(*verb, target.type(), arguments));
   Mutation mutation;
   mutation.object = target.object;
