@@ -18,15 +18,17 @@ absl::btree_map<uint64_t, Lifetime> LifetimesByHash(const PendingWrite& write) {
   return all;
 }
 
-bool Shortens(const Lifetime& lifetime) {
-  return lifetime.after_ms <
-         (lifetime.before_ms == 0 ? Lifetime::kNever : lifetime.before_ms);
+bool AddsExpiry(const Lifetime& lifetime) {
+  return lifetime.after_ms != Lifetime::kNever &&
+         (lifetime.before_ms == 0 || lifetime.before_ms == Lifetime::kNever);
 }
 
 }  // namespace
 
-bool UploadOrder::Object::IsRecreatedBy(const PendingWrite& write) const {
-  return last_parked && crdt::HasExpired(expires_ms, write.id.stamp.wall_ms);
+bool UploadOrder::Object::IsRecreatedBy(const PendingWrite& write,
+                                        const Lifetime& lifetime) const {
+  return last_parked && lifetime.before_ms == 0 &&
+         crdt::HasExpired(expires_ms, write.id.stamp.wall_ms);
 }
 
 bool UploadOrder::MustWait(const PendingWrite& write, bool is_remedy) const {
@@ -34,13 +36,14 @@ bool UploadOrder::MustWait(const PendingWrite& write, bool is_remedy) const {
     const auto found = objects_.find(entry.first);
     if (found == objects_.end() || !found->second.last_parked) return false;
     const Object& object = found->second;
-    return object.is_recreated || object.IsRecreatedBy(write) ||
-           (!is_remedy && (object.is_shortened || Shortens(entry.second)));
+    return object.is_recreated || object.IsRecreatedBy(write, entry.second) ||
+           (!is_remedy && (object.got_expiry || AddsExpiry(entry.second)));
   });
 }
 
-std::vector<crdt::Dot> UploadOrder::Add(const PendingWrite& write,
-                                        bool is_parked, absl::Duration now) {
+std::vector<crdt::Dot> UploadOrder::Add(const PendingWrite& write, Role role,
+                                        absl::Duration now) {
+  const bool is_parked = role != Role::kSent;
   std::set<crdt::Dot> predecessors;
   for (const auto& [hash, lifetime] : LifetimesByHash(write)) {
     Object& object = objects_[hash];
@@ -50,11 +53,11 @@ std::vector<crdt::Dot> UploadOrder::Add(const PendingWrite& write,
     if (is_recent || lifetime != Lifetime() || log_.chains().Contains(hash) ||
         object.expires_ms != Lifetime::kNever) {
       if (object.last_sent) predecessors.insert(*object.last_sent);
-      if (object.last_parked && is_parked)
+      if (object.last_parked && role == Role::kWaiting)
         predecessors.insert(*object.last_parked);
     }
-    object.is_shortened |= is_parked && Shortens(lifetime);
-    object.is_recreated |= object.IsRecreatedBy(write);
+    object.got_expiry |= is_parked && AddsExpiry(lifetime);
+    object.is_recreated |= object.IsRecreatedBy(write, lifetime);
     object.expires_ms = lifetime.after_ms;
     (is_parked ? object.last_parked : object.last_sent) = write.id.first;
   }

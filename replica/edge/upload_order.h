@@ -30,14 +30,19 @@ class UploadOrder {
   void BeginPass() { objects_.clear(); }
 
   // Whether `write` must not overtake a parked write: it recreates an object
-  // that has expired, or one of the two shortens the object's life. Extensions
-  // never wait for an object that the cluster has, or it would expire.
+  // that has expired, or one of the two gives the object its first expiry time.
+  // Other changes of that time never wait, or the object could expire
+  // meanwhile.
   bool MustWait(const PendingWrite& write, bool is_remedy) const;
 
+  enum class Role : uint8_t {
+    kSent,
+    kParked,   // refused, or blocked (refusals.h)
+    kWaiting,  // parked, and MustWait()
+  };
   // Takes the writes of a pass in the order of the log, and returns their
-  // OfflineInfo::predecessors. `is_parked`: it is refused, or waits for a
-  // refused write.
-  std::vector<crdt::Dot> Add(const PendingWrite& write, bool is_parked,
+  // OfflineInfo::predecessors.
+  std::vector<crdt::Dot> Add(const PendingWrite& write, Role role,
                              absl::Duration now);
   // Call it before `write` leaves the log.
   void OnSafe(const PendingWrite& write, absl::Duration now);
@@ -48,10 +53,11 @@ class UploadOrder {
     std::optional<crdt::Dot> last_parked;
     uint64_t expires_ms = Lifetime::kNever;  // after the last write
     // By a parked write.
-    bool is_shortened = false;
+    bool got_expiry = false;
     bool is_recreated = false;
 
-    bool IsRecreatedBy(const PendingWrite& write) const;
+    bool IsRecreatedBy(const PendingWrite& write,
+                       const Lifetime& lifetime) const;
   };
   struct Safe {
     crdt::Dot dot;

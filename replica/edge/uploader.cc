@@ -178,10 +178,13 @@ absl::Status Uploader::Read(absl::Duration now) {
       return true;
     }
     const bool refused = write.state == State::kRefused;
-    const bool parked = refused || pass_.refusals.Blocks(write) ||
-                        order_.MustWait(write, pass_.refusals.IsRemedy(write));
-    std::vector<crdt::Dot> predecessors = order_.Add(write, parked, now);
-    if (parked) {
+    using Role = UploadOrder::Role;
+    Role role =
+        refused || pass_.refusals.Blocks(write) ? Role::kParked : Role::kSent;
+    if (order_.MustWait(write, pass_.refusals.IsRemedy(write)))
+      role = Role::kWaiting;
+    std::vector<crdt::Dot> predecessors = order_.Add(write, role, now);
+    if (role != Role::kSent) {
       Park(write, now);
       if (!refused || logged.place < refused_from_) return true;
     }
@@ -292,6 +295,8 @@ bool Uploader::HavePredecessorsArrived(const Upload& upload) const {
 bool Uploader::OnFailed(Upload& logged, const absl::Status& why,
                         absl::Duration now) {
   if (IsRefusedWrite(why)) {
+    // Progress: the next pass gets beyond it.
+    if (logged.write.state != State::kRefused) pause_ = options_.pause_min;
     NoteTrouble(log_.SetState(logged, State::kRefused, why), now);
     Park(logged.write, now);
     // The full disk of one node has the same code as the limit of a bucket.

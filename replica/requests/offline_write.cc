@@ -20,6 +20,8 @@
 namespace dovetail::replica {
 namespace {
 
+constexpr size_t kLeavesMax = 1000;  // that one check reads
+
 // Corrections write no timestamped value.
 crdt::Timestamp SameTimestamp(crdt::Timestamp observed) { return observed; }
 
@@ -55,7 +57,6 @@ crdt::Leaf LosersOf(crdt::Type type, const crdt::Leaf& leaf) {
 absl::StatusOr<bool> HasOlderValue(ObjectRows& rows,
                                    const crdt::ObjectId& object,
                                    const crdt::OperationId& id) {
-  constexpr size_t kLeavesMax = 1000;
   const auto is_older = [&id](const crdt::Leaf::Entry& entry) {
     const auto& [dot, payload] = entry;
     if (dot == crdt::kTotalDot) return false;
@@ -85,6 +86,23 @@ absl::StatusOr<bool> HasOlderValue(ObjectRows& rows,
                         {false, {crdt::DotsOf(id.first.actor)}}));
     found = std::ranges::any_of(own.entries(), is_older);
   }
+  return found;
+}
+
+// Whether `object` has a value that the session wrote after the event `last`.
+absl::StatusOr<bool> HasLaterValue(ObjectRows& rows,
+                                   const crdt::ObjectId& object,
+                                   crdt::Dot last) {
+  const auto is_later = [last](crdt::Dot dot) {
+    return dot.actor == last.actor && IsEarlierEvent(last.counter, dot.counter);
+  };
+  bool found = false;
+  size_t leaves = 0;
+  DOVETAIL_RETURN_IF_ERROR(rows.Scan(
+      object, {}, {}, [&](const crdt::Path& path, const crdt::Leaf& leaf) {
+        found = !path.IsExpiry() && std::ranges::any_of(leaf.Dots(), is_later);
+        return !found && ++leaves < kLeavesMax;
+      }));
   return found;
 }
 
@@ -250,6 +268,10 @@ absl::Status OfflineWrite::CorrectExpiry(const crdt::ObjectId& object,
     DOVETAIL_ASSIGN_OR_RETURN(const bool visible, rows.IsListed(object));
     if (is_over || !visible) return Remove(Written(object, {}));
   }
+  if (target.existed && target.changes_expiry && HasPassed(lifetime.final_ms)) {
+    DOVETAIL_ASSIGN_OR_RETURN(const bool harms, ExpiresLaterValues(object));
+    if (harms) return Remove(Written(object, {}));
+  }
   if (target.changes_expiry) {
     const crdt::Path path = crdt::Path::OfExpiry();
     DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf settings,
@@ -266,6 +288,15 @@ absl::Status OfflineWrite::CorrectExpiry(const crdt::ObjectId& object,
   if (here.expires_ms == 0 || here.expires_ms >= lifetime.final_ms)
     return absl::OkStatus();
   return Correct(crdt::SetProvisionalExpiry(object, lifetime.final_ms));
+}
+
+absl::StatusOr<bool> OfflineWrite::ExpiresLaterValues(
+    const crdt::ObjectId& object) {
+  ObjectRows& rows = partition_.rows().objects();
+  DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
+                            rows.ExpiryOf(object));
+  if (!HasPassed(here.expires_ms)) return false;
+  return HasLaterValue(rows, object, {id_.first.actor, delta_.events.last()});
 }
 
 absl::Status OfflineWrite::CorrectDefault(const crdt::ObjectId& object,

@@ -76,6 +76,9 @@ class OfflineWrite {
   absl::Status RemoveLosers();
   absl::Status CorrectExpiry(const crdt::ObjectId& object,
                              const Target& target);
+  // Whether the applied write deletes what the device wrote after it. Writes
+  // are out of order if they are resent after a restore, or the edge is old.
+  absl::StatusOr<bool> ExpiresLaterValues(const crdt::ObjectId& object);
   absl::Status CorrectDefault(const crdt::ObjectId& object,
                               const Target& target);
   // What the write has stored in `object` at or below `path`.

@@ -190,6 +190,37 @@ TEST_CASE(
   CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{new, newer} until 0");
 }
 
+TEST_CASE("Offline: a TTL that is resent after a restore spares later writes") {
+  Offline it;
+  it.WriteTwoLives();
+  UploadCall call = it.BeginUpload().at(0);
+  for (const size_t i : {2, 3, 0}) {
+    call.writes.at(i).offline->predecessors.clear();
+    it.cluster.Submit(0, call.writes[i], call.options);
+    it.cluster.DeliverAll();
+  }
+  CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{new, newer} until 0");
+}
+
+TEST_CASE(
+    "Offline: an overwrite clears several refused values that have a TTL") {
+  for (const Type type : {Type::kRegister, Type::kString}) {
+    Offline it(0, 10);
+    for (const size_t bytes : {20, 30, 1}) {
+      crdt::Operation write = OnKeyK(type, Verb::kWrite);
+      write.value.assign(bytes, 'v');
+      REQUIRE(
+          it.till.Write({write, ExpiringIn(type, 99'000)}, it.now_ms()).ok());
+    }
+    for (int sync = 0; sync < 4; ++sync) {
+      it.till.uploader->TryAll();
+      it.Sync();
+    }
+    CHECK(it.till.counts().writes() == 0);
+    CHECK(it.cluster.Show(0, type, "k") == "\"v\"");
+  }
+}
+
 TEST_CASE("Offline: an extension does not wait for a refused write") {
   Offline it;
   REQUIRE(it.till
@@ -202,6 +233,10 @@ TEST_CASE("Offline: an extension does not wait for a refused write") {
   it.till.uploader->OnAnswer(it.BeginUpload().at(0).id,
                              {absl::ResourceExhaustedError("quota")},
                              it.cluster.now().steady);
+  it.Do(ExpiringIn(Type::kSet, 1'500));
+  it.Do(ExpiringIn(Type::kSet, 7'000));
+  it.Sync();
+  it.Wait(4);
   it.Do(OnKeyK(Type::kSet, Verb::kPersist));
   it.Sync();
   it.Wait(5);
