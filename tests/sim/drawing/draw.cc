@@ -538,6 +538,12 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
     DrawAutopilot(plan);
   } else {
     DrawSwarm(plan, profile);
+    // A peer's clock seems behind by the delay. The default allows for 2 s.
+    PlanOptions& options = plan.options;
+    while (options.expiry_agreement_ms * kMs < options.region_round_trip_us) {
+      options.expiry_agreement_ms *= 2;
+      options.expiry_grace_ms *= 2;
+    }
   }
   std::stable_sort(
       plan.events.begin(), plan.events.end(),
