@@ -10,7 +10,7 @@ dovetail_test(edge_tests
 
 process_test("real: everyday steps and mistakes with an edge lose nothing"
              everyday_test.py expiry too_late another_cluster isolated_node
-             refusals disk_space another_user smaller_mistakes)
+             refusals disk_space another_user smaller_mistakes recreated_objects)
 process_test("real: a sync over a slow link ends" everyday_test.py FULL slow_link)
 
 if(NOT DOVETAIL_SANITIZE)  # it looks at memory, too

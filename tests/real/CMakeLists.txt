@@ -65,7 +65,8 @@ process_test("real: undelete replaces no concurrent or later write"
              undelete_test.py FULL changed_before_resuming concurrent_writers
              emptied_objects)
 process_test("real: a rerun of undelete respects what happened in between"
-             undelete_test.py FULL changed_between_parts expires_between_parts
+             undelete_test.py FULL changed_between_parts
+             concurrent_write_before_rerun expires_between_parts
              rerun_needs_all_replicas)
 process_test("real: a full node accepts removals and forwards other writes"
              reserve_test.py every_removal one_full)
