@@ -94,7 +94,8 @@ class Simulation {
           device_lies_.Permille(plan_.options.device_lies_permille)) {
         checker_.LieAsDevice(device_lies_);
       }
-      if (reuses_.Permille(plan_.options.reuses_permille)) {
+      if (reuses_.Permille(plan_.options.reuses_permille) && reuses_left_ > 0) {
+        --reuses_left_;
         checker_.ReuseNumbers(reuses_);
       }
     }
@@ -354,6 +355,8 @@ class Simulation {
   Stream quorums_;
   Stream lies_;
   Stream device_lies_;
+  // Each causes turns, which draw more: unbounded in a large cluster.
+  int reuses_left_ = 500;
   Stream reuses_;
   std::vector<PlanEvent> waiting_;  // until transfers are so far
   bool healed_ = false;
