@@ -94,7 +94,9 @@ def recreated_objects(site):
             bulk.on(key, "set", "add", elements=bulk.keys(1000, f"{i}."))
             for i in range(3)))
         offline(site, f"set add b {key} old --ttl 1s", f"set add b {key} new1")
-    time.sleep(1.5)
+    harness.wait_until(
+        lambda: "old" not in site.run("", f"--edge e set read b {names[-1]}"),
+        "the last set to expire on the edge")
     site.run("", "--edge e exec", lines=bulk.text_of(
         bulk.on(key, "set", "add", elements=[f"new{i % 3}"])
         for i in range(100) for key in names))

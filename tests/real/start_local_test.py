@@ -28,18 +28,25 @@ says() {  # STATUS TEXT COMMAND...
   [[ $status == "$1" ]] && grep -qe "$2" said && return
   echo "$*"; cat said; exit 1
 }
+soon() {  # COMMAND...
+  local deadline=$((SECONDS + 30))
+  until "$@"; do
+    ((SECONDS < deadline)) || { echo "timed out: $*"; exit 1; }
+    sleep 0.2
+  done
+}
 start="dovetail cluster start-local"
 $start 2
 says 1 "already running" $start 2
 kill -9 "$(cat dovetail-local/n2.pid)"
-until $start 2; do sleep 0.2; done
+soon $start 2
 dovetail set add shop cart:1 milk --w all
 dovetail cluster stop-local
 says 1 "new --dir" $start 3 --zones 2
 test ! -e dovetail-local/n3
 rm -r dovetail-local
 $start 2 --autopilot
-until grep -q "epoch 2" dovetail-local/n1.log; do sleep 0.2; done
+soon grep -q "epoch 2" dovetail-local/n1.log
 dovetail cluster stop-local
 says 0 "has 2 members" $start 1
 dovetail cluster stop-local
