@@ -151,8 +151,7 @@ void EncodeOffline(const replica::OfflineInfo& info,
                    wire::Operation::Builder out) {
   out.setOffline(AsData(info.Encode()));
   if (info.predecessors.empty()) return;
-  auto list =
-      out.initPredecessors(static_cast<unsigned>(info.predecessors.size()));
+  auto list = out.initPredecessors(Size(info.predecessors.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     list[i].setSession(crdt::ActorBits(info.predecessors[i].actor));
     list[i].setSequence(info.predecessors[i].counter);

@@ -336,10 +336,9 @@ absl::Status CheckLocal(const LocalCluster& cluster, const Pids& running) {
 
 // Adds to `pids`, and waits for each alone, so that the error names the node
 // that failed.
-absl::Status LaunchNodes(const LocalCluster& cluster,
+absl::Status LaunchNodes(const LocalCluster& cluster, const std::string& daemon,
                          const std::vector<uint32_t>& nodes,
                          const std::vector<std::string>& consoles, Pids& pids) {
-  DOVETAIL_ASSIGN_OR_RETURN(const std::string daemon, FindDaemon());
   for (const uint32_t i : nodes) {
     const std::string base = absl::StrCat(cluster.directory, "/", NameOf(i));
     std::vector<std::string> arguments = ArgumentsOf(cluster, i, daemon);
@@ -357,7 +356,7 @@ absl::Status LaunchNodes(const LocalCluster& cluster,
 
 absl::Status Launch(const LocalCluster& cluster,
                     const std::vector<std::string>& consoles, Pids pids) {
-  DOVETAIL_RETURN_IF_ERROR(FindDaemon().status());
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string daemon, FindDaemon());
   std::error_code error;
   fs::create_directories(cluster.directory, error);
   if (error) {
@@ -372,7 +371,7 @@ absl::Status Launch(const LocalCluster& cluster,
   }
   // If these reject the options, new nodes must not create a second cluster.
   if (const absl::Status restarted =
-          LaunchNodes(cluster, existing, consoles, pids);
+          LaunchNodes(cluster, daemon, existing, consoles, pids);
       !restarted.ok()) {
     return {
         restarted.code(),
@@ -380,7 +379,7 @@ absl::Status Launch(const LocalCluster& cluster,
             restarted.message(),
             ". To create a cluster with other options, choose a new --dir")};
   }
-  DOVETAIL_RETURN_IF_ERROR(LaunchNodes(cluster, added, consoles, pids));
+  DOVETAIL_RETURN_IF_ERROR(LaunchNodes(cluster, daemon, added, consoles, pids));
   for (uint32_t i = 0; i < cluster.nodes; ++i)
     DOVETAIL_RETURN_IF_ERROR(
         WaitUntilAnswers(cluster, i, pids.at(NameOf(i)), cluster.nodes));
