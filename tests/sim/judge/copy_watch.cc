@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -40,6 +41,10 @@ void CopyWatch::Start() {
     if (world_.IsSettled()) unsafe_rings_ = sim.history().unsafe_rings();
     return;
   }
+  // If every copy may be gone, an event that is delivered again counts as new.
+  const size_t lost = sim.history().disks_lost();
+  if (lost - std::exchange(disks_lost_, lost) >= sim.placement().replicas({}))
+    std::ranges::fill(stable_, crdt::EventSet());
   const net::CopyCensus census = CountAt(id);
   for (uint32_t p = 0; p < world_.partitions(); ++p)
     Check(static_cast<replica::PartitionId>(p), census.partitions[p]);
