@@ -20,7 +20,9 @@ include(src/batches.cmake)
 
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE_PROGRAM})
+  # Without these settings it does not cache the users of precompiled headers.
+  set(CMAKE_CXX_COMPILER_LAUNCHER
+      env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE_PROGRAM})
 endif()
 
 # Every target of ours is compiled with these; libraries from Debian are not.
@@ -129,12 +131,15 @@ add_subdirectory(net ${on_demand})
 add_subdirectory(src ${on_demand})
 
 # These also go into libdovetail.so, which lets nothing override their symbols.
+function(compile_for_shared_library target)
+  set_property(TARGET ${target} PROPERTY POSITION_INDEPENDENT_CODE ON)
+  target_compile_options(${target} PRIVATE
+    -fno-semantic-interposition -fvisibility-inlines-hidden)
+endfunction()
 foreach(part crdt replica_common replica replica_edge replica_rocks client_schema
              client_codec transport client files edge c_objects)
   if(TARGET dovetail_${part})
-    set_property(TARGET dovetail_${part} PROPERTY POSITION_INDEPENDENT_CODE ON)
-    target_compile_options(dovetail_${part} PRIVATE
-      -fno-semantic-interposition -fvisibility-inlines-hidden)
+    compile_for_shared_library(dovetail_${part})
   endif()
 endforeach()
 
@@ -146,4 +151,8 @@ if(PROJECT_IS_TOP_LEVEL AND NOT DOVETAIL_CLIENT_ONLY)
   add_subdirectory(fuzz)
   include(tests/house.cmake)
   add_to_quick_tier(${PROJECT_SOURCE_DIR})
+  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_UNITY_BUILD AND
+     NOT DOVETAIL_SANITIZE)
+    include(src/precompiled.cmake)
+  endif()
 endif()
