@@ -63,7 +63,7 @@ process_test("real: undelete resumes, and restore counts what it skips"
              undelete_test.py FULL large_object restore_counts)
 process_test("real: undelete replaces no concurrent or later write"
              undelete_test.py FULL changed_before_resuming concurrent_writers
-             emptied_objects)
+             emptied_objects two_at_once)
 process_test("real: a rerun of undelete respects what happened in between"
              undelete_test.py FULL changed_between_parts
              concurrent_write_before_rerun expires_between_parts

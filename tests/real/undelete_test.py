@@ -97,6 +97,22 @@ def large_object(site):
     site.run("a", f"set contains b large {last}", "false")
 
 
+def two_at_once(site):
+    site.found("a")
+    bulk.execute(site, "a", (on(key, "counter", "add", amount=5)
+                             for key in bulk.keys(3000)))
+    wanted = bulk.contents(site, "a")
+    site.run("a", "backup create x --to repo")
+    site.run("a", "bucket clear b --yes")
+    with ThreadPoolExecutor() as pool:
+        runs = list(pool.map(site.attempt, "aa",
+                             ["backup undelete repo b"] * 2))
+    for run in runs:
+        harness.require(
+            run.returncode == 0 or "another undelete" in run.stdout, run)
+    bulk.require_same(bulk.contents(site, "a"), wanted, "after both")
+
+
 def changed_before_resuming(site):
     def field(name, kind, verb, **rest):
         return on("large", "map", verb, path=[f"{name}:{kind}"], **rest)
@@ -261,4 +277,5 @@ if __name__ == "__main__":
                           changed_before_resuming, concurrent_writers,
                           changed_between_parts, expires_between_parts,
                           rerun_needs_all_replicas, emptied_objects,
-                          concurrent_write_before_rerun, redis_keys))
+                          concurrent_write_before_rerun, redis_keys,
+                          two_at_once))

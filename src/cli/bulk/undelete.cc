@@ -8,6 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "crdt/check.h"
 #include "crdt/expiry.h"
 #include "crdt/session.h"
@@ -29,6 +30,8 @@ constexpr size_t kQueuedBytesMax = 2 << 20;
 // A part that arrived after its object had expired would stay forever.
 constexpr uint64_t kExpiryMarginMs = 5'000;
 constexpr crdt::Timestamp kEarliestStamp{1, 0};
+// For the writes in flight of a run that is still active.
+constexpr absl::Duration kTakeoverPause = absl::Seconds(2);
 
 ObjectId MarkerOf(const ObjectId& object) {
   return {kMarkerBucket,
@@ -103,7 +106,9 @@ absl::Status Undeleter::Start(uint64_t backup_ms, const std::string& bucket,
 // The marker lists the sessions of all runs since the last one that finished.
 absl::Status Undeleter::BeginRun() {
   sessions_ = {crdt::ActorBits(own_.session)};
-  if (markers_.contains(run_marker_)) {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string last_run,
+                            ReadMarker(run_marker_));
+  if (!last_run.empty()) {
     progress_ << "the last undelete in this bucket did not finish, so this one "
                  "needs all replicas to be reachable"
               << std::endl;
@@ -112,7 +117,19 @@ absl::Status Undeleter::BeginRun() {
     std::istringstream earlier(text);
     for (uint64_t session = 0; earlier >> session;) sessions_.insert(session);
   }
-  return ExecuteAll({MarkRequest(run_marker_, absl::StrJoin(sessions_, " "))});
+  DOVETAIL_RETURN_IF_ERROR(
+      ExecuteAll({MarkRequest(run_marker_, absl::StrJoin(sessions_, " "))}));
+  if (sessions_.size() > 1) absl::SleepFor(kTakeoverPause);
+  return absl::OkStatus();
+}
+
+// Two runs would both add the value of a counter, so the earlier one stops.
+absl::Status Undeleter::CheckIsLatestRun() {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string text, ReadMarker(run_marker_));
+  if (text == absl::StrJoin(sessions_, " ")) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "another undelete has started in this bucket; run this one again once it "
+      "has finished");
 }
 
 absl::StatusOr<std::string> Undeleter::ReadMarker(const ObjectId& marker) {
@@ -344,6 +361,7 @@ absl::StatusOr<std::vector<Undeleter::Write>> Undeleter::KeepAbsent(
     absent.push_back(std::move(writes[i]));
   }
   DOVETAIL_RETURN_IF_ERROR(ExecuteAll(deletes));
+  DOVETAIL_RETURN_IF_ERROR(CheckIsLatestRun());
   return absent;
 }
 

@@ -60,6 +60,7 @@ class Undeleter {
   };
 
   absl::Status BeginRun();
+  absl::Status CheckIsLatestRun();
   absl::Status BeginObject(const ObjectId& object, const std::string& line);
   absl::Status BeginLargeObject();
   absl::Status ResumeLargeObject();
