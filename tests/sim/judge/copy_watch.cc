@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -41,13 +40,10 @@ void CopyWatch::Start() {
     if (world_.IsSettled()) unsafe_rings_ = sim.history().unsafe_rings();
     return;
   }
-  // If every copy may be gone, an event that is delivered again counts as new.
-  const size_t lost = sim.history().disks_lost();
-  if (lost - std::exchange(disks_lost_, lost) >= sim.placement().replicas({}))
-    std::ranges::fill(stable_, crdt::EventSet());
   const net::CopyCensus census = CountAt(id);
   for (uint32_t p = 0; p < world_.partitions(); ++p)
     Check(static_cast<replica::PartitionId>(p), census.partitions[p]);
+  checked_us_ = sim.now_us();
 }
 
 void CopyWatch::Check(replica::PartitionId partition,
@@ -66,6 +62,12 @@ void CopyWatch::Check(replica::PartitionId partition,
     if (owns) at_all = at_all ? at_all->Intersect(durable) : durable;
   }
   crdt::EventSet& stable = stable_[Index(partition)];
+  // If every copy is gone, an event that is delivered again counts as new.
+  if (std::ranges::all_of(
+          sim.placement().Owners(partition), [&](replica::NodeId node) {
+            return sim.history().LostDiskSince(SeatOf(node), checked_us_);
+          }))
+    stable = {};
   const crdt::EventSet required = stable.Intersect(at_any);
   for (const replica::NodeId node : copies.complete) {
     // A previous owner gets no new writes.

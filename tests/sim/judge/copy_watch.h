@@ -33,7 +33,7 @@ class CopyWatch {
   Driver& world_;
   // By partition: the events that all owners once had on stable storage.
   std::vector<crdt::EventSet> stable_;
-  size_t disks_lost_ = 0;  // at the last check
+  int64_t checked_us_ = 0;
   uint64_t unsafe_rings_ = 0;
 };
 

@@ -18,7 +18,10 @@ class History {
   bool OnRing(const replica::CommittedRing& ring,
               const replica::ClusterEvent::NewRing& event);
   void OnPowerLoss(uint32_t node) { power_lost_.insert(node); }
-  void OnDiskLoss() { ++disks_lost_; }
+  void OnDiskLoss(uint32_t node, int64_t now_us) {
+    ++disks_lost_;
+    disk_lost_us_[node] = now_us;
+  }
   // Its disk ID has stayed, so the others cannot tell.
   void OnUndetectedLoss() { undetected_loss_ = true; }
   // A ring was committed by force, or without waiting for all owners.
@@ -31,6 +34,10 @@ class History {
   uint64_t voted_changes() const { return voted_changes_; }
   uint64_t unsafe_rings() const { return unsafe_rings_; }
   size_t disks_lost() const { return disks_lost_; }
+  bool LostDiskSince(uint32_t node, int64_t us) const {
+    const auto lost = disk_lost_us_.find(node);
+    return lost != disk_lost_us_.end() && lost->second >= us;
+  }
   size_t nodes_that_lost_power() const { return power_lost_.size(); }
   bool undetected_loss() const { return undetected_loss_; }
   // Whether the manual lets the cluster wait for a forced commit.
@@ -43,6 +50,7 @@ class History {
   std::set<uint64_t> settled_epochs_;
   std::set<uint32_t> power_lost_;
   size_t disks_lost_ = 0;
+  std::map<uint32_t, int64_t> disk_lost_us_;  // the last time, by node
   size_t members_removed_ = 0;
   uint64_t voted_changes_ = 0;
   uint64_t unsafe_rings_ = 0;

@@ -30,7 +30,8 @@ void Network::Send(uint32_t from, uint32_t to, std::string bytes,
   Link& link = At(from, to);
   ++stats_.sent;
   stats_.bytes += bytes.size();
-  auto frame = std::make_shared<const SentFrame>(std::move(bytes), start);
+  auto frame = std::make_shared<const SentFrame>(std::move(bytes), start,
+                                                 scheduler_.now_us());
   if (options_.tcp_links == 0) link.recent.push_back(frame);
   if (link.recent.size() > kRecentMax) link.recent.pop_front();
   // Drawn whether it is needed or not: what one frame meets does not depend on

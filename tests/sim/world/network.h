@@ -24,6 +24,7 @@ struct SentFrame {
   std::string bytes;
   uint64_t start = 0;  // of the sender: its first, second, …; with `tcp_links`,
                        // the number of the connection
+  int64_t sent_us = 0;
 };
 using Frame = std::shared_ptr<const SentFrame>;
 

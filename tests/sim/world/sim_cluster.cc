@@ -177,7 +177,7 @@ void SimCluster::Kill(uint32_t id, Death death, int64_t down_us) {
              static_cast<uint64_t>(down_us),
              [&] { return absl::StrCat("node ", id); });
   if (death == Death::kPower) history_.OnPowerLoss(id);
-  if (death == Death::kDisk) history_.OnDiskLoss();
+  if (death == Death::kDisk) history_.OnDiskLoss(id, now_us());
   if (node.running()) {
     if (first_ring_ && control(id).plane().unsaved()) ForgetTakenAt(id);
     node.process.reset();

@@ -168,6 +168,9 @@ void SimCluster::OnFrame(uint32_t from, uint32_t to, const Frame& frame) {
                         node.running() ? "" : ", nobody there");
   });
   if (!node.running()) return;
+  // No real frame outlives its connection. These survive a restart, but a node
+  // with a new disk relies on hearing nothing older than the loss.
+  if (history_.LostDiskSince(to, frame->sent_us + 1)) return;
   // A connection to a process is closed before the next one's is up.
   if (plan_.options.tcp_links != 0 ? frame->start != node.connections[from] ||
                                          node.believes[from] == kNobody
