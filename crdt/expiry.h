@@ -47,6 +47,7 @@ void MakeAbsolute(Operation& operation, uint64_t now_ms);
 // A provisional setting is one that no user has asked for, such as a bucket's
 // default. It is followed, under the next dot, by a setting of this time, which
 // never wins and so changes nothing for releases that do not know the mark.
+// One at kExpiresMsMax reads as no expiry.
 inline constexpr uint64_t kProvisionalMarkMs = 1;
 // The two operations that add one, beside the settings that are there.
 std::array<Operation, 2> SetProvisionalExpiry(const ObjectId& object,

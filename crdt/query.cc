@@ -221,6 +221,8 @@ absl::StatusOr<ReadResult> QueryPage(StateView& state, const ReadSpec& spec,
   DOVETAIL_ASSIGN_OR_RETURN(const Leaf expiry,
                             state.Get(spec.object, Path::OfExpiry()));
   result.expires_ms = ExpiresMs(expiry);
+  if (result.expires_ms == kExpiresMsMax && !ProvisionalDots(expiry).empty())
+    result.expires_ms = 0;
   if (spec.object.type == Type::kString) {
     DOVETAIL_ASSIGN_OR_RETURN(const Leaf value, state.Get(spec.object, Path()));
     result.expires_ms = ExpiresMsOfString(expiry, value);

@@ -34,6 +34,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ThereAndBack(bytes, DecodeRangeParts, EncodeRangeParts);
   ThereAndBack(bytes, RangeProgress::Decode, &RangeProgress::Encode);
   ThereAndBack(bytes, PendingWrite::Decode, &PendingWrite::Encode);
+  ThereAndBack(bytes, ExpiringValues::Decode, &ExpiringValues::Encode);
   ThereAndBack(bytes, ParseIndexKey, IndexKey);
   ThereAndBack(bytes, ParseRowKey, [](const ParsedRowKey& it) {
     const ObjectKey key = MakeObjectKey(it.object);

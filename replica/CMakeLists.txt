@@ -203,6 +203,7 @@ add_library(dovetail_replica_edge STATIC
   edge/downloader_intake.cc
   edge/mirror_rows.cc
   edge/overlay.cc
+  edge/resend.cc
   edge/saved_review.cc
   edge/subscriptions.cc
   edge/discard.cc

@@ -40,7 +40,7 @@ enum class Feature : uint8_t {
   kCheckBytes = 22,       // object_codec.h
   kCopyReports = 23,      // net::HealthReport::safety
   kQuotas = 24,           // BucketProperty::kQuota
-  kUploadOrder = 25,      // OfflineInfo::predecessors in a Forward
+  kUploadOrder = 25,      // OfflineInfo::predecessors, resent in a Forward
 };
 
 enum class Activation : uint8_t {

@@ -3,11 +3,44 @@
 #include <algorithm>
 #include <cstddef>
 #include <set>
+#include <utility>
 
 #include "crdt/check.h"
 #include "crdt/codec.h"
 
 namespace dovetail::replica {
+
+std::string ExpiringValues::Encode() const {
+  std::string bytes;
+  for (const auto& [object, token] : tokens) {
+    const size_t before = bytes.size();
+    crdt::Writer(&bytes).Bytes(token.Encode());
+    if (bytes.size() >= kBytesMax) bytes.resize(before);
+  }
+  crdt::Writer(&bytes).Bytes("");
+  return bytes;
+}
+
+absl::StatusOr<ExpiringValues> ExpiringValues::Decode(absl::string_view bytes) {
+  if (bytes.size() > kBytesMax)
+    return absl::InvalidArgumentError(
+        "an offline write names too many expiring values "
+        "(ExpiringValues::kBytesMax)");
+  crdt::Reader in(bytes);
+  ExpiringValues values;
+  for (auto next = in.Bytes(kBytesMax); in.ok() && !next.empty();
+       next = in.Bytes(kBytesMax)) {
+    DOVETAIL_ASSIGN_OR_RETURN(crdt::ObservedToken token,
+                              crdt::ObservedToken::Decode(next));
+    crdt::ObjectId object = token.object;
+    if (token.scope != crdt::Path() ||
+        values.tokens.lower_bound(object) != values.tokens.end())
+      in.Fail("invalid expiring values in an offline write");
+    values.tokens.emplace(std::move(object), std::move(token));
+  }
+  DOVETAIL_RETURN_IF_ERROR(in.Finish());
+  return values;
+}
 
 bool OfflineInfo::IsRequired() const {
   return was_refused || std::ranges::any_of(lifetimes, &Lifetime::is_default);

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "crdt/dot.h"
 #include "crdt/limits.h"
 #include "crdt/operation.h"
+#include "crdt/token.h"
 
 namespace dovetail::replica {
 
@@ -37,6 +39,19 @@ struct Lifetime {
   friend bool operator==(const Lifetime&, const Lifetime&) = default;
 };
 
+// The values that a write's expiry times apply to, as far as the device knows
+// them (edge/resend.h).
+struct ExpiringValues {
+  static constexpr size_t kBytesMax = 256 << 10;  // encoded
+
+  std::map<crdt::ObjectId, crdt::ObservedToken> tokens = {};
+
+  // Grammar: docs/formats.md, "offline write". Omits tokens beyond kBytesMax.
+  std::string Encode() const;
+  // Errors: InvalidArgument.
+  static absl::StatusOr<ExpiringValues> Decode(absl::string_view bytes);
+};
+
 struct OfflineInfo {
   std::vector<Lifetime> lifetimes = {};  // at most one for each object
   // It was refused for a limit before. If later writes have replaced all its
@@ -46,6 +61,9 @@ struct OfflineInfo {
   // (edge/upload_order.h). Not in Encode(), which earlier releases decode.
   std::vector<crdt::Dot> predecessors = {};
   static constexpr size_t kPredecessorsPerOperationMax = 3;
+  // Set if the cluster has lost the write, and may have later ones. Not in
+  // Encode() either.
+  std::optional<ExpiringValues> resent = {};
 
   // Whether a coordinator that ignored this would bypass a check.
   bool IsRequired() const;

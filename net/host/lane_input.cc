@@ -62,6 +62,10 @@ size_t BytesOf(const std::optional<replica::SessionToken>& session) {
 size_t BytesOf(const replica::WriteRequest& write) {
   size_t bytes = BytesOf(write.session);
   for (const auto& operation : write.operations) bytes += BytesOf(operation);
+  if (write.offline && write.offline->resent) {
+    for (const auto& [object, token] : write.offline->resent->tokens)
+      bytes += BytesOf(token);
+  }
   return bytes;
 }
 

@@ -150,6 +150,7 @@ void EncodeRead(const replica::ReadRequest& request, wire::Read::Builder out) {
 void EncodeOffline(const replica::OfflineInfo& info,
                    wire::Operation::Builder out) {
   out.setOffline(AsData(info.Encode()));
+  if (info.resent) out.setResent(AsData(info.resent->Encode()));
   if (info.predecessors.empty()) return;
   auto list = out.initPredecessors(Size(info.predecessors.size()));
   for (unsigned i = 0; i < list.size(); ++i) {

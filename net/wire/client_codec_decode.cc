@@ -340,6 +340,10 @@ absl::StatusOr<replica::OfflineInfo> DecodeOffline(
   for (const auto one : in.getPredecessors())
     info.predecessors.push_back(
         {crdt::ActorId{one.getSession()}, one.getSequence()});
+  if (in.hasResent()) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        info.resent, replica::ExpiringValues::Decode(AsString(in.getResent())));
+  }
   return info;
 }
 

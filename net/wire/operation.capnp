@@ -120,6 +120,9 @@ struct Operation {
   # unless the coordinator has applied these writes. At most three for each
   # mutation. A node before 0.3.0 ignores it.
   predecessors @6 :List(Predecessor);
+  # With `offline`, if the cluster has lost the write; else null. Bytes:
+  # docs/formats.md, "expiring values". A node before 0.3.0 ignores it.
+  resent @7 :Data;
 }
 
 # As in the OperationId of an earlier write.

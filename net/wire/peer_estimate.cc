@@ -120,6 +120,8 @@ struct BlobBytes {
       }
       if (operation.observed) bytes += 128 * operation.observed->leaves.size();
     }
+    if (write->offline && write->offline->resent)
+      bytes += write->offline->resent->Encode().size();
     return bytes;
   }
   size_t operator()(const replica::Forwarded& m) {

@@ -15,6 +15,7 @@
 #include "replica/edge/list_push.h"
 #include "replica/edge/observe.h"
 #include "replica/edge/overlay.h"
+#include "replica/edge/resend.h"
 #include "replica/edge_events.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
@@ -257,6 +258,9 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   if (built.delta) {
     DOVETAIL_RETURN_IF_ERROR(Apply(*built.delta, own));
     DOVETAIL_RETURN_IF_ERROR(FinishLifetimes(rows_.objects(), made));
+    if (pending_.saves()) {
+      DOVETAIL_RETURN_IF_ERROR(RecordExpiringValues(rows_.objects(), made));
+    }
     absl::Status committed = pending_.CommitWith(
         made, rows_.turn(),
         synced ? CommitMode::kSynced : CommitMode::kWritten);

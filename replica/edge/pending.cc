@@ -121,7 +121,7 @@ absl::Status PendingLog::Open() {
         }
         Count(static_cast<PendingWrite::State>(value[1]), value.size(), 1);
         end_ = PlaceOf(key) + 1;
-        if (value[0] != PendingWrite::kVersionWithLifetimes) return true;
+        if (value[0] < PendingWrite::kVersionWithLifetimes) return true;
         // Damage is reported when the write is sent; local work can continue.
         if (const auto write = PendingWrite::Decode(value); write.ok()) {
           AddToChains(PlaceOf(key), *write);
@@ -251,6 +251,7 @@ OfflineInfo PendingLog::OfflineInfoOf(const LoggedWrite& logged) const {
         chains_.FinalMs(logged.place, write.operations[one.operation].object)
             .value_or(one.after_ms);
   }
+  if (write.is_resent) info.resent = write.expiring;
   return info;
 }
 

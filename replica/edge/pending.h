@@ -48,9 +48,14 @@ struct PendingWrite {
   crdt::OperationId id;
   std::vector<crdt::Operation> operations;
   std::vector<Lifetime> lifetimes = {};  // without `final_ms`
+  // Only with lifetimes (resend.h).
+  ExpiringValues expiring = {};
+  bool is_resent = false;
 
   // The first byte of one that has lifetimes.
   static constexpr uint8_t kVersionWithLifetimes = 2;
+  // Of one that also has expiring values, or is resent.
+  static constexpr uint8_t kVersionWithExpiring = 3;
   std::string Encode() const;
   // Errors: InvalidArgument.
   static absl::StatusOr<PendingWrite> Decode(absl::string_view bytes);
@@ -134,6 +139,7 @@ class PendingLog {
 
   // --- Saved writes ---
   void set_saves(bool saves) { saves_ = saves; }
+  bool saves() const { return saves_; }
   absl::Status ScanSaved(uint64_t from,
                          absl::FunctionRef<bool(LoggedWrite&&)> visit);
   absl::Status ChangeSaved(const SavedChange& change);

@@ -79,7 +79,10 @@ std::string PendingWrite::Encode() const {
   std::string bytes;
   bytes.reserve(256);
   crdt::Writer out(&bytes);
-  out.Byte(lifetimes.empty() ? crdt::kCodecVersion : kVersionWithLifetimes);
+  const bool has_expiring = is_resent || !expiring.tokens.empty();
+  out.Byte(has_expiring        ? kVersionWithExpiring
+           : lifetimes.empty() ? crdt::kCodecVersion
+                               : kVersionWithLifetimes);
   out.Byte(static_cast<uint8_t>(state));
   if (state == State::kRefused) {
     out.Byte(static_cast<uint8_t>(refusal.code()));
@@ -92,14 +95,19 @@ std::string PendingWrite::Encode() const {
   out.Varint(operations.size());
   for (const crdt::Operation& one : operations) AppendOperation(out, one);
   if (!lifetimes.empty()) out.Bytes(OfflineInfo{lifetimes}.Encode());
+  if (has_expiring) {
+    out.Byte(is_resent ? 1 : 0);
+    out.Bytes(expiring.Encode());
+  }
   return bytes;
 }
 
 absl::StatusOr<PendingWrite> PendingWrite::Decode(absl::string_view bytes) {
   PendingWrite write;
   crdt::Reader in(bytes);
+  const bool has_expiring = !bytes.empty() && bytes[0] == kVersionWithExpiring;
   const bool has_lifetimes =
-      !bytes.empty() && bytes[0] == kVersionWithLifetimes;
+      has_expiring || (!bytes.empty() && bytes[0] == kVersionWithLifetimes);
   if (has_lifetimes) {
     in.Byte();
   } else {
@@ -131,6 +139,14 @@ absl::StatusOr<PendingWrite> PendingWrite::Decode(absl::string_view bytes) {
     if (info.lifetimes.empty() || info.was_refused)
       in.Fail("invalid lifetimes");
     write.lifetimes = std::move(info.lifetimes);
+  }
+  if (has_expiring && in.ok()) {
+    const uint8_t resent = in.Byte();
+    DOVETAIL_ASSIGN_OR_RETURN(write.expiring,
+                              ExpiringValues::Decode(ReadText(in)));
+    write.is_resent = resent == 1;
+    if (resent > 1 || (resent == 0 && write.expiring.tokens.empty()))
+      in.Fail("invalid expiring values");
   }
   DOVETAIL_RETURN_IF_ERROR(in.Finish());
   DOVETAIL_RETURN_IF_ERROR(crdt::Validate(write.id));

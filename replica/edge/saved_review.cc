@@ -4,6 +4,7 @@
 
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "replica/edge/resend.h"
 #include "replica/hash.h"
 
 namespace dovetail::replica {
@@ -107,7 +108,8 @@ absl::Status SavedReview::Step(Judge judge) {
   return absl::OkStatus();
 }
 
-absl::Status SavedReview::Commit(const SavedChange& change) {
+absl::Status SavedReview::Commit(SavedChange& change) {
+  DOVETAIL_RETURN_IF_ERROR(MarkResent(change.resend));
   DOVETAIL_RETURN_IF_ERROR(mirror_.pending().ChangeSaved(change));
   resent_ += change.resend.size();
   for (const auto* gone : {&change.resend, &change.forget}) {

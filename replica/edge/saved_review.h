@@ -50,7 +50,7 @@ class SavedReview {
   PartitionId PartitionOfDelta(const crdt::Delta& delta) const;
   bool IsShown(const crdt::Delta& delta) const;
   bool IsOverfull() const;
-  absl::Status Commit(const SavedChange& change);
+  absl::Status Commit(SavedChange& change);
 
   Mirror& mirror_;
   Overlay& overlay_;

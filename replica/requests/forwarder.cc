@@ -97,8 +97,10 @@ bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
     write->offline.reset();
   }
   if (write != nullptr && write->offline &&
-      !core_.Supports(*owner, Feature::kUploadOrder))
+      !core_.Supports(*owner, Feature::kUploadOrder)) {
     write->offline->predecessors.clear();
+    write->offline->resent.reset();
+  }
   Job job;
   job.partition = partition;
   job.owner = *owner;

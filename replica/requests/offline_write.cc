@@ -106,11 +106,30 @@ absl::StatusOr<bool> HasLaterValue(ObjectRows& rows,
   return found;
 }
 
+// After a restore, nobody sends the lost events of nodes again.
+crdt::ObservedToken WithoutLostDots(const crdt::ObservedToken& token,
+                                    const Coverage& applied) {
+  crdt::ObservedToken kept{token.object, {}, {}};
+  for (const auto& [path, leaf] : token.leaves) {
+    for (size_t i = 0; i < leaf.dots.size(); ++i) {
+      const crdt::Dot dot = leaf.dots[i];
+      if (crdt::KindOf(dot.actor) == crdt::ActorKind::kNode &&
+          !applied.Covers(dot))
+        continue;
+      crdt::ObservedLeaf& into = kept.leaves[path];
+      into.dots.push_back(dot);
+      if (!leaf.tallies.empty()) into.tallies.push_back(leaf.tallies[i]);
+    }
+  }
+  return kept;
+}
+
 }  // namespace
 
 absl::StatusOr<MutateOutcome> OfflineWrite::Run(
     absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp,
     AuthorId author) {
+  author_ = author;
   const auto apply = [&] {
     return partition_.MutateOnce(operations_, id_, stamp, {}, author);
   };
@@ -217,8 +236,9 @@ absl::StatusOr<std::optional<MutateOutcome>> OfflineWrite::RemoveExpired() {
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
                               partition_.rows().objects().ExpiryOf(object));
     target.existed = here.exists();
-    if (!target.existed && !clock_.sure && target.lifetime &&
-        HasPassed(target.lifetime->before_ms)) {
+    if (clock_.sure || !target.lifetime) continue;
+    if ((!target.existed && HasPassed(target.lifetime->before_ms)) ||
+        (info_.resent && HasPassed(target.lifetime->final_ms))) {
       return absl::UnavailableError(
           absl::StrCat(crdt::ToString(object),
                        " has expired according to this node's clock, which too "
@@ -268,26 +288,54 @@ absl::Status OfflineWrite::CorrectExpiry(const crdt::ObjectId& object,
     DOVETAIL_ASSIGN_OR_RETURN(const bool visible, rows.IsListed(object));
     if (is_over || !visible) return Remove(Written(object, {}));
   }
-  if (target.existed && target.changes_expiry && HasPassed(lifetime.final_ms)) {
-    DOVETAIL_ASSIGN_OR_RETURN(const bool harms, ExpiresLaterValues(object));
-    if (harms) return Remove(Written(object, {}));
-  }
+  bool overrules = false;
   if (target.changes_expiry) {
-    const crdt::Path path = crdt::Path::OfExpiry();
-    DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf settings,
-                              rows.Get(object, path));
-    if (auto dots = crdt::ProvisionalDots(settings); !dots.empty()) {
-      DOVETAIL_RETURN_IF_ERROR(
-          Remove({object, {}, {{path, {std::move(dots), {}}}}}));
-    }
+    DOVETAIL_ASSIGN_OR_RETURN(const uint64_t removed_ms,
+                              RemoveProvisional(object));
+    // Without a lifetime, kNever is the guard of an earlier persist.
+    overrules =
+        removed_ms != 0 && (removed_ms != Lifetime::kNever || !target.lifetime);
   }
   DOVETAIL_RETURN_IF_ERROR(CorrectDefault(object, target));
-  if (lifetime.final_ms <= lifetime.after_ms) return absl::OkStatus();
+  // Other owners may have later values even if this one has none.
+  if ((target.existed || info_.resent) &&
+      (target.changes_expiry || lifetime.is_default) &&
+      HasPassed(lifetime.final_ms)) {
+    DOVETAIL_ASSIGN_OR_RETURN(const bool harms, ExpiresLaterValues(object));
+    if (harms) return RemoveKnownValues(object);
+  }
+  const bool is_extended = lifetime.final_ms > lifetime.after_ms;
+  if (!is_extended && !overrules) return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
                             rows.ExpiryOf(object));
-  if (here.expires_ms == 0 || here.expires_ms >= lifetime.final_ms)
-    return absl::OkStatus();
+  // Across a network partition, another node may have coordinated the earlier
+  // write too. Its provisional time must not delete what the edge persisted.
+  const bool guards = overrules && here.visible > 0 && here.expires_ms == 0 &&
+                      lifetime.final_ms == Lifetime::kNever;
+  const bool extends = is_extended && here.expires_ms != 0 &&
+                       here.expires_ms < lifetime.final_ms;
+  if (!guards && !extends) return absl::OkStatus();
   return Correct(crdt::SetProvisionalExpiry(object, lifetime.final_ms));
+}
+
+absl::StatusOr<uint64_t> OfflineWrite::RemoveProvisional(
+    const crdt::ObjectId& object) {
+  const crdt::Path path = crdt::Path::OfExpiry();
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf settings,
+                            partition_.rows().objects().Get(object, path));
+  std::vector<crdt::Dot> dots = crdt::ProvisionalDots(settings);
+  if (dots.empty()) return 0;
+  DOVETAIL_RETURN_IF_ERROR(
+      Remove({object, {}, {{path, {std::move(dots), {}}}}}));
+  return crdt::ExpiresMs(settings);
+}
+
+absl::Status OfflineWrite::RemoveKnownValues(const crdt::ObjectId& object) {
+  DOVETAIL_RETURN_IF_ERROR(Remove(Written(object, {})));
+  if (!info_.resent) return absl::OkStatus();
+  const auto token = info_.resent->tokens.find(object);
+  if (token == info_.resent->tokens.end()) return absl::OkStatus();
+  return Remove(WithoutLostDots(token->second, partition_.applied()), author_);
 }
 
 absl::StatusOr<bool> OfflineWrite::ExpiresLaterValues(
@@ -296,6 +344,7 @@ absl::StatusOr<bool> OfflineWrite::ExpiresLaterValues(
   DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
                             rows.ExpiryOf(object));
   if (!HasPassed(here.expires_ms)) return false;
+  if (info_.resent) return true;
   return HasLaterValue(rows, object, {id_.first.actor, delta_.events.last()});
 }
 
@@ -341,21 +390,22 @@ crdt::ObservedToken OfflineWrite::Written(const crdt::ObjectId& object,
   return token;
 }
 
-absl::Status OfflineWrite::Remove(crdt::ObservedToken token) {
+absl::Status OfflineWrite::Remove(crdt::ObservedToken token, AuthorId author) {
   crdt::Operation removal;
   removal.object = token.object;
   removal.verb = crdt::Verb::kDelete;
   removal.observed = std::move(token);
-  return Correct({&removal, 1});
+  return Correct({&removal, 1}, author);
 }
 
-absl::Status OfflineWrite::Correct(
-    absl::Span<const crdt::Operation> operations) {
+absl::Status OfflineWrite::Correct(absl::Span<const crdt::Operation> operations,
+                                   AuthorId author) {
   MutateOutcome outcome;
   do {
     DOVETAIL_ASSIGN_OR_RETURN(
-        outcome, partition_.Mutate(operations, outcome.resume_after,
-                                   SameTimestamp, {.times_ahead = true}));
+        outcome,
+        partition_.Mutate(operations, outcome.resume_after, SameTimestamp,
+                          {.times_ahead = true}, author));
     if (outcome.minted) AddCorrection(*std::move(outcome.minted));
   } while (outcome.more);
   return absl::OkStatus();

@@ -6,6 +6,8 @@
 //   - An object that a later pending write keeps alive gets a provisional
 //     expiry (crdt/expiry.h), which that write removes.
 //   - What the write adds to an object that has expired since is removed again.
+//   - A resent expiry time that has passed removes only the values that the
+//     edge names (edge/resend.h).
 //   - A default TTL that the edge assumed wrongly is removed; one that it did
 //     not know is added provisionally.
 //   - If too many concurrent values are in the way, the losers are removed.
@@ -76,16 +78,22 @@ class OfflineWrite {
   absl::Status RemoveLosers();
   absl::Status CorrectExpiry(const crdt::ObjectId& object,
                              const Target& target);
-  // Whether the applied write deletes what the device wrote after it. Writes
-  // are out of order if they are resent after a restore, or the edge is old.
+  // Whether the applied write may delete what was written after it. Writes are
+  // out of order if they are resent, or come from an edge before 0.3.0.
   absl::StatusOr<bool> ExpiresLaterValues(const crdt::ObjectId& object);
+  // In place of the whole object, removes what is known to have expired.
+  absl::Status RemoveKnownValues(const crdt::ObjectId& object);
+  // Returns the expiry time that held before, or 0 if none was provisional.
+  absl::StatusOr<uint64_t> RemoveProvisional(const crdt::ObjectId& object);
   absl::Status CorrectDefault(const crdt::ObjectId& object,
                               const Target& target);
   // What the write has stored in `object` at or below `path`.
   crdt::ObservedToken Written(const crdt::ObjectId& object,
                               const crdt::Path& path) const;
-  absl::Status Remove(crdt::ObservedToken token);
-  absl::Status Correct(absl::Span<const crdt::Operation> operations);
+  absl::Status Remove(crdt::ObservedToken token,
+                      AuthorId author = AuthorId::kTrusted);
+  absl::Status Correct(absl::Span<const crdt::Operation> operations,
+                       AuthorId author = AuthorId::kTrusted);
   void AddCorrection(MutateOutcome::Minted minted);
   bool HasPassed(uint64_t at_ms) const;
 
@@ -95,6 +103,7 @@ class OfflineWrite {
   const absl::Span<const crdt::Operation> operations_;
   const crdt::OperationId& id_;
   const OfflineInfo& info_;
+  AuthorId author_ = AuthorId::kTrusted;
   crdt::Delta delta_;
   std::map<crdt::ObjectId, Target> targets_;
   std::vector<std::string> corrections_;

@@ -53,6 +53,29 @@ struct Offline {
     link.Run(absl::Milliseconds(500));
     link.HangUp();
   }
+  void BackUp() {
+    backup = {cluster.disk(0), cluster.disk(1), cluster.disk(2)};
+  }
+  void Restore() {
+    cluster.network().clear();
+    for (uint32_t i = 0; i < cluster.size(); ++i) {
+      cluster.Crash(i, 0);
+      cluster.disk(i) = backup[i];
+    }
+    for (uint32_t i = 0; i < cluster.size(); ++i) {
+      REQUIRE(cluster.Start(i).ok());
+      cluster.at(i).HandleFeatures(kDefaultFeatures);
+    }
+    Wait(5);
+  }
+  void SyncUntilResent() {
+    link.Connect(0);
+    link.Run(absl::Seconds(1));
+    REQUIRE(link.Fetch(absl::Seconds(200)));
+    link.Run(absl::Seconds(2));
+    REQUIRE(till.downloader->Counts().resent > 0);
+    REQUIRE(till.counts().writes() == 0);
+  }
   // What a new connection would send, without delivering it.
   std::vector<UploadCall> BeginUpload() {
     const absl::Duration now = cluster.now().steady;
@@ -82,6 +105,7 @@ struct Offline {
   }
 
   Cluster cluster{3};
+  std::vector<sim::SimDisk> backup;
   uint64_t actors = 0;
   Till till{actors};
   TillLink link{cluster, till};
@@ -190,7 +214,110 @@ TEST_CASE(
   CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{new, newer} until 0");
 }
 
-TEST_CASE("Offline: a TTL that is resent after a restore spares later writes") {
+crdt::Operation WriteNumber(Type type, int64_t number) {
+  if (type == Type::kCounter) return Count("k", number);
+  crdt::Operation write = OnKeyK(type, Verb::kWrite);
+  if (crdt::HasElements(type) || type == Type::kHll) {
+    write.verb = Verb::kAdd;
+    write.elements = {absl::StrCat(number)};
+    return write;
+  }
+  write.value = absl::StrCat(number);
+  if (type == Type::kMap) write.fields = {{write.value, Type::kRegister}};
+  return write;
+}
+
+enum class RecreatedBy : uint8_t { kNobody, kEdge, kClient };
+
+void CheckResentExpiry(Type type, bool is_in_backup, RecreatedBy writer) {
+  INFO(crdt::TypeName(type), ", in backup ", is_in_backup, ", writer ", writer);
+  Offline it;
+  REQUIRE(it.till.mirror->Subscribe({"b", "k"}).ok());
+  it.BackUp();
+  it.Do(WriteNumber(type, 1));
+  it.Sync();
+  if (is_in_backup) it.BackUp();
+  it.till.Restart();
+  it.Do(WriteNumber(type, 2));
+  it.Do(ExpiringIn(type, 1'800));
+  if (type != Type::kString) it.Do(WriteNumber(type, 4));  // keeps the TTL
+  it.Sync();
+  it.Restore();
+  it.till.Restart();
+  crdt::Operation write = WriteNumber(type, 8);
+  if (writer == RecreatedBy::kEdge) it.Do(write);
+  if (writer == RecreatedBy::kClient) REQUIRE(it.cluster.Write(0, write).ok());
+  write.object.key = "expected";
+  if (writer != RecreatedBy::kNobody) REQUIRE(it.cluster.Write(0, write).ok());
+  it.SyncUntilResent();
+  CHECK(ValueAndExpiry(it.Read(type, "k")) ==
+        ValueAndExpiry(it.Read(type, "expected")));
+}
+
+TEST_CASE(
+    "Offline: a TTL that is resent after a restore removes only the old "
+    "values") {
+  for (const Type type :
+       {Type::kSet, Type::kRemoveSet, Type::kCounter, Type::kMap,
+        Type::kRegister, Type::kMultiValue, Type::kString, Type::kHll}) {
+    for (const RecreatedBy writer :
+         {RecreatedBy::kNobody, RecreatedBy::kEdge, RecreatedBy::kClient}) {
+      for (const bool is_in_backup : {false, true})
+        CheckResentExpiry(type, is_in_backup, writer);
+    }
+  }
+}
+
+TEST_CASE("Offline: a resent TTL spares values that its coordinator lacks") {
+  Offline it;
+  it.WriteTwoLives();
+  WriteRequest write = it.BeginUpload().at(0).writes.at(0);
+  write.offline->resent = ExpiringValues();
+  it.cluster.Begin(0, {AddTo("k", {"theirs"})});
+  it.cluster.Submit(2, write, {});
+  it.Wait(2);
+  CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{theirs} until 0");
+}
+
+TEST_CASE("Offline: a resent TTL spares the new values of a large object") {
+  Offline it;
+  REQUIRE(it.till.mirror->Subscribe({"b", "k"}).ok());
+  for (int part = 0; part < 3; ++part) {
+    crdt::Operation add = AddTo("k", {});
+    for (int i = 0; i < 400; ++i)
+      add.elements.push_back(absl::StrCat(part, "/", i));
+    it.Do(add);
+  }
+  it.Sync();
+  it.BackUp();
+  it.Do(ExpiringIn(Type::kSet, 1'800));
+  it.Sync();
+  it.Restore();
+  it.Do(AddTo("k", {"new"}));
+  it.SyncUntilResent();
+  CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")).ends_with("new} until 0"));
+}
+
+TEST_CASE(
+    "Offline: a persist holds if two nodes coordinate the write before it") {
+  for (const uint64_t default_ms : {0, 20'000}) {
+    CAPTURE(default_ms);
+    Offline it(default_ms);
+    std::vector<crdt::Operation> batch = {AddTo("k", {"a"})};
+    if (default_ms == 0) batch.push_back(ExpiringIn(Type::kSet, 1'800));
+    REQUIRE(it.till.Write(batch, it.now_ms()).ok());
+    for (int i = 0; i < 2; ++i) it.Do(OnKeyK(Type::kSet, Verb::kPersist));
+    for (const uint32_t node : {0, 1}) it.cluster.Part(2, node);
+    it.cluster.Submit(2, it.BeginUpload().at(0).writes.at(0), Cluster::W(1));
+    it.Sync();
+    for (const uint32_t node : {0, 1}) it.cluster.Meet(2, node);
+    it.Wait(30);
+    CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{a} until 0");
+  }
+}
+
+TEST_CASE(
+    "Offline: a TTL that an earlier release sends late spares later writes") {
   Offline it;
   it.WriteTwoLives();
   UploadCall call = it.BeginUpload().at(0);
