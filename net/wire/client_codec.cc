@@ -12,6 +12,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/string_view.h"
 #include "net/wire/error_codes.h"
+#include "net/wire/offline_codec.h"
 #include "net/wire/wire_data.h"
 
 namespace dovetail::net {
@@ -144,18 +145,6 @@ void EncodeRead(const replica::ReadRequest& request, wire::Read::Builder out) {
     for (unsigned i = 0; i < only.size(); ++i) {
       only.set(i, replica::Index(request.only[i]));
     }
-  }
-}
-
-void EncodeOffline(const replica::OfflineInfo& info,
-                   wire::Operation::Builder out) {
-  out.setOffline(AsData(info.Encode()));
-  if (info.resent) out.setResent(AsData(info.resent->Encode()));
-  if (info.predecessors.empty()) return;
-  auto list = out.initPredecessors(Size(info.predecessors.size()));
-  for (unsigned i = 0; i < list.size(); ++i) {
-    list[i].setSession(crdt::ActorBits(info.predecessors[i].actor));
-    list[i].setSequence(info.predecessors[i].counter);
   }
 }
 

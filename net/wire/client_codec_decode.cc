@@ -16,6 +16,7 @@
 #include "net/wire/client_codec.h"
 #include "net/wire/error_codes.h"
 #include "net/wire/guarded.h"
+#include "net/wire/offline_codec.h"
 
 namespace dovetail::net {
 namespace {
@@ -324,27 +325,6 @@ absl::StatusOr<ClientOperation> DecodeBody(wire::Operation::Reader in) {
   }
   return absl::InvalidArgumentError(
       absl::StrCat("unknown operation ", static_cast<uint16_t>(in.which())));
-}
-
-absl::StatusOr<replica::OfflineInfo> DecodeOffline(
-    wire::Operation::Reader in, absl::Span<const crdt::Operation> operations) {
-  using replica::OfflineInfo;
-  DOVETAIL_ASSIGN_OR_RETURN(
-      OfflineInfo info,
-      OfflineInfo::Decode(AsString(in.getOffline()), operations));
-  if (in.getPredecessors().size() >
-      OfflineInfo::kPredecessorsPerOperationMax * operations.size())
-    return absl::InvalidArgumentError(
-        "an offline write has too many predecessors "
-        "(kPredecessorsPerOperationMax)");
-  for (const auto one : in.getPredecessors())
-    info.predecessors.push_back(
-        {crdt::ActorId{one.getSession()}, one.getSequence()});
-  if (in.hasResent()) {
-    DOVETAIL_ASSIGN_OR_RETURN(
-        info.resent, replica::ExpiringValues::Decode(AsString(in.getResent())));
-  }
-  return info;
 }
 
 absl::StatusOr<ClientOperation> DecodeOperation(wire::Operation::Reader in) {
