@@ -76,6 +76,12 @@ void WriteCalls(const Folder& folder) {
   offline.offline = {
       {{1, true, 5, 9, Lifetime::kNever}}, true, {offline.id->first}};
   execute("offline", offline);
+  crdt::ObservedToken expiring{kSet, {}, {}};
+  expiring.leaves[crdt::Path().Element("e0")].dots = {offline.id->first};
+  offline.offline->lifetimes = {{1, false, Lifetime::kNever, 9, 9}};
+  offline.offline->predecessors.clear();
+  offline.offline->resent.emplace().tokens[kSet] = expiring;
+  execute("resent", offline);
   execute("read", ReadRequest{{kSet, {}, {}, "e0", {}, 1, true}, {}, session});
   Write(folder / "list",
         Segment<wire::ListRequest>(1, EncodeList,

@@ -144,6 +144,23 @@ TEST_CASE("Client codec: a mutation carries its observed token") {
   CHECK(Same(sent, *received));
 }
 
+TEST_CASE("Client codec: a resent write stays marked, with or without values") {
+  WriteRequest sent{
+      {Op(Type::kSet, Verb::kPersist)},
+      crdt::OperationId{{crdt::MakeActorId(crdt::ActorKind::kEdge, 1), 1},
+                        {1, 0}}};
+  sent.offline = replica::OfflineInfo();
+  const auto received = [&sent] {
+    return std::get<WriteRequest>(Travel(sent).value()).offline->resent;
+  };
+  CHECK_FALSE(received().has_value());
+  sent.offline->resent = replica::ExpiringValues();
+  CHECK(received().value().tokens.empty());
+  const ObjectId& object = sent.operations[0].object;
+  sent.offline->resent->tokens[object] = SomeToken(object);
+  CHECK(received().value().tokens == sent.offline->resent->tokens);
+}
+
 TEST_CASE("Client codec: reads survive the wire, also with empty bounds") {
   ReadRequest read;
   read.spec.object = {"b", "k", Type::kSet};
