@@ -125,11 +125,12 @@ void WriteCoordinator::SendCorrection(const Job& job,
 }
 
 bool WriteCoordinator::Mint(RequestId id, Job& job, Now now) {
-  ran_in_turn_.push_back({id});
+  const Ran ran{id, job.reply.deltas > 0};  // earlier parts have taken effect
+  ran_in_turn_.push_back(ran);
   absl::StatusOr<MutateOutcome> outcome = Mutate(job, now);
   if (!outcome.ok()) {
     if (absl::IsDataLoss(outcome.status())) ++core_.stats.corruptions;
-    core_.Reply(id, outcome.status());
+    core_.Reply(id, ran.Failed(outcome.status()));
     return false;
   }
   if (job.reply.not_observed.empty()) {

@@ -9,6 +9,7 @@
 #include "crdt/delta.h"
 #include "doctest/doctest.h"
 #include "replica/hash.h"
+#include "replica/maybe.h"
 #include "replica/shard/shard.h"
 #include "replica/shard/shard_core.h"
 #include "replica/store/keys.h"
@@ -252,6 +253,22 @@ TEST_CASE("Failed turn: a clear with two parts in it gets one reply") {
   turn.End();
   CHECK(turn.replies() == 1);
   CHECK(absl::IsResourceExhausted(turn.StatusOf(clear)));
+}
+
+TEST_CASE(
+    "Failed turn: a clear that fails after its first part has had an effect") {
+  Cluster cluster(1);
+  for (int part = 0; part < 3; ++part) {
+    crdt::Operation add = AddTo("k", {});
+    for (int i = 0; i < 500; ++i)
+      add.elements.push_back(std::to_string(500 * part + i));
+    REQUIRE(cluster.Write(0, add).ok());
+  }
+  const RequestId clear = cluster.Begin(0, {Op(Type::kSet, Verb::kClear, "k")});
+  FailedTurn turn(cluster);
+  cluster.at(0).HandleTimers(cluster.now());
+  turn.End();
+  CHECK(MayHaveTakenEffect(turn.StatusOf(clear)));
 }
 
 TEST_CASE("Failed turn: what it did not touch is not read again") {
