@@ -5,6 +5,7 @@ add_library(dovetail_client STATIC
   causal_session.cc
   client.cc
   dispatcher.cc
+  failover.cc
   handles.cc
   once_session.cc
   once_submitter.cc
@@ -15,6 +16,7 @@ add_library(dovetail_client STATIC
   slow_nodes.cc
   watch.cc
   whole_read.cc
+  write_order.cc
   saved_session.cc
   sealed_view.cc
 )

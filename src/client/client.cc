@@ -364,7 +364,7 @@ void Client::Impl::SubmitList(
     if (!Post(refuse)) refuse();
     return;
   }
-  Submit(MakeLookup<replica::ListReply>(
+  auto lookup = MakeLookup<replica::ListReply>(
       [request = std::move(request), options](
           Session& session,
           std::function<void(absl::StatusOr<replica::ListReply>)> then) {
@@ -375,7 +375,9 @@ void Client::Impl::SubmitList(
         if (!reply.ok()) return done(reply.status());
         done(Listing{std::move(reply->objects), reply->more});
       },
-      Deadline(options.timeout)));
+      Deadline(options.timeout));
+  lookup.listing = options;
+  Submit(std::move(lookup));
 }
 
 // --- Client ----------------------------------------------------------------

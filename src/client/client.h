@@ -21,6 +21,8 @@
 //  - Until it knows, and for listings and inspection, it talks to the first
 //    node of the list that answers. When that cannot be reached it goes to the
 //    next, and to other members at last.
+//  - It leaves a node that has lost its peers. What was Unavailable and had no
+//    effect is retried once elsewhere, if possible (docs/operating.md).
 //  - An operation that an overloaded node refused, and so had no effect, is
 //    sent again after a while (ClientOptions::overload_retries).
 //  - Operations that were not sent yet when a connection breaks, and reads, go

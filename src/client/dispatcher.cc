@@ -29,10 +29,14 @@ constexpr size_t kGatheredMax = 64;
 // How precisely deadlines are kept.
 constexpr absl::Duration kTick = absl::Milliseconds(20);
 
+bool IsUnavailableWithoutEffect(const absl::Status& status) {
+  return absl::IsUnavailable(status) && !net::MayHaveTakenEffect(status);
+}
+
 // What a node says to calls while it stops: they had no effect, and there is no
 // other sign of it (docs/formats.md, "Compatibility").
 bool IsStopping(const absl::Status& status) {
-  return absl::IsUnavailable(status) && !net::MayHaveTakenEffect(status) &&
+  return IsUnavailableWithoutEffect(status) &&
          absl::StartsWith(status.message(), "the node is stopping");
 }
 
@@ -48,6 +52,21 @@ absl::Status CheckVersions(const net::Hello& hello) {
       "supports protocol versions ", hello.oldest_protocol_version, " to ",
       hello.protocol_version, ", but this client supports ", oldest, " to ",
       net::wire::PROTOCOL_VERSION));
+}
+
+Lookup ViewLookup(
+    absl::Duration timeout,
+    const std::function<void(const absl::StatusOr<net::ClusterView>&)>& done) {
+  Lookup lookup;
+  lookup.deadline = SteadyNow() + timeout;
+  lookup.ask = [done](Session& session, Lookup::Answered answered) {
+    session.Cluster([done, answered = std::move(answered)](
+                        const absl::StatusOr<net::ClusterView>& view) {
+      if (!answered(view.status())) done(view);
+    });
+  };
+  lookup.fail = done;
+  return lookup;
 }
 
 Dispatcher::Dispatcher(net::EventLoop& loop, std::vector<net::Endpoint> nodes,
@@ -119,6 +138,7 @@ void Dispatcher::OnHello(absl::StatusOr<net::Hello> hello) {
   greeted_ = true;
   failing_ = false;
   hello_ = *std::move(hello);
+  link_->id = hello_.node;
   node_ring_ = {hello_.epoch, {}};
   failed_in_row_ = 0;
   pause_ = kPauseMin;
@@ -182,6 +202,17 @@ void Dispatcher::NextNode() {
   if (nodes_.size() < 2 || !greeted_) return;
   link_->session->Drop(
       absl::UnavailableError("the client switched to the next node"));
+}
+
+void Dispatcher::MoveTo(const net::Endpoint& node) {
+  if (!greeted_) return;  // it is changing nodes already
+  node_ = std::ranges::find(nodes_, node) - nodes_.begin();
+  if (node_ == nodes_.size()) nodes_.push_back(node);
+  failures_.resize(nodes_.size());
+  greeted_ = false;
+  Link& old = *leaving_.emplace_back(std::move(link_));
+  Dial();
+  EndIfIdle(old);
 }
 
 void Dispatcher::NextFrom(absl::Status why) {
@@ -348,6 +379,12 @@ void Dispatcher::SendLookup() {
 bool Dispatcher::OnLookupAnswer(Link& link, uint64_t id,
                                 const absl::Status& status) {
   auto asked = link.asked.extract(id);
+  if (asked.mapped().listing && events_.lookup_unavailable &&
+      IsUnavailableWithoutEffect(status) && !IsStopping(status)) {
+    events_.lookup_unavailable(std::move(asked.mapped()), link.id, status);
+    EndIfIdle(link);
+    return true;
+  }
   if (!IsStopping(status) || ++asked.mapped().refused >= kSendsMax) {
     EndIfIdle(link);
     return false;
@@ -381,6 +418,9 @@ void Dispatcher::OnAnswer(Link& link, uint64_t id,
       queue_.push_back(std::move(operations[i]));
     } else if (IsToRest(operations[i], result, rest)) {
       refused.push_back(std::move(operations[i]));
+    } else if (events_.unavailable &&
+               IsUnavailableWithoutEffect(result.status())) {
+      events_.unavailable(std::move(operations[i]), link.id, result.status());
     } else {
       operations[i].done(std::move(result));
     }

@@ -25,6 +25,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
@@ -39,6 +40,7 @@
 #include "src/client/packing.h"
 #include "src/client/session.h"
 #include "src/client/steady_clock.h"
+#include "src/client/write_order.h"
 
 namespace dovetail::internal {
 
@@ -55,6 +57,10 @@ struct Pending {
   // Connections that were lost with it, and nodes that were stopping.
   uint32_t sent = 0;
   uint32_t refused = 0;  // times, for overload
+  // Of a write that may fail over.
+  std::unique_ptr<WriteOrder::Ticket> order = nullptr;
+  // The node at which it was unavailable, once it has failed over.
+  std::optional<replica::NodeId> failed_at = std::nullopt;
 };
 
 // A listing, an inspection or a call of an admin. If its node is lost it is
@@ -71,7 +77,13 @@ struct Lookup {
   // It is work for the node that it was sent to, and may take minutes. If that
   // one is lost, nobody is to wait so long for its return.
   bool ends_with_node = false;
+  // Of a listing that may still fail over.
+  std::optional<CallOptions> listing = std::nullopt;
 };
+
+Lookup ViewLookup(
+    absl::Duration timeout,
+    const std::function<void(const absl::StatusOr<net::ClusterView>&)>& done);
 
 // What has not been sent, or may be sent again.
 struct Waiting {
@@ -97,6 +109,11 @@ struct ConnectionEvents {
   std::function<replica::RingStamp()> ring;
   // The node goes by a newer one than that.
   std::function<void(const replica::RingStamp&)> newer_ring;
+  // Take over what failed at that node as Unavailable, without effect.
+  std::function<void(Pending, replica::NodeId, const absl::Status&)>
+      unavailable;
+  std::function<void(Lookup, replica::NodeId, const absl::Status&)>
+      lookup_unavailable;
 };
 
 class Dispatcher {
@@ -135,6 +152,8 @@ class Dispatcher {
   // Gives up the connection for one to the next node, if there is another. What
   // is on its way goes as if the connection had broken.
   void NextNode();
+  // Connects to `node`. The old connection stays until it has no calls left.
+  void MoveTo(const net::Endpoint& node);
   // Fails everything that is unanswered. Nothing else may be called after it.
   void Shutdown();
 
@@ -150,6 +169,7 @@ class Dispatcher {
     bool IsOverdue(absl::Duration now) const;
 
     std::string node;  // HOST:PORT
+    replica::NodeId id{};
     std::unique_ptr<Session> session;
     std::map<uint64_t, Call> calls;
     std::map<uint64_t, Lookup> asked;

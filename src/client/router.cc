@@ -23,12 +23,18 @@ constexpr absl::Duration kNewerRingPause = absl::Milliseconds(100);
 constexpr size_t kFallbacksMax = 16;
 
 // A level that means the region of the node that is asked.
-bool IsLocal(const Pending& pending) {
-  const replica::Level& level = IsMutation(pending.operation)
-                                    ? pending.options.write
-                                    : pending.options.read;
+bool IsLocalLevel(const replica::Level& level) {
   return level.kind == replica::Level::Kind::kLocalOne ||
          level.kind == replica::Level::Kind::kLocalQuorum;
+}
+
+bool IsLocal(const Pending& pending) {
+  return IsLocalLevel(IsMutation(pending.operation) ? pending.options.write
+                                                    : pending.options.read);
+}
+
+bool LeadsTo(const Dispatcher& connection, NodeId node) {
+  return connection.ready() && connection.hello().node == node;
 }
 
 // The object that places the operation; null if it must run where it is sent.
@@ -69,6 +75,11 @@ Router::Router(net::EventLoop& loop, const std::vector<net::Endpoint>& nodes,
     events.lost = [this](Waiting waiting) { OnLost(std::move(waiting)); };
     Measure(events, [this] { return home_->hello().node; });
     TellRing(events);
+  }
+  if (options_.route || nodes.size() > 1) {
+    EnableFailover(nodes);
+    // Exactly-once sessions retry by themselves.
+    if (who_.session_secret.empty()) RetryUnavailable(events);
     loop_.After(options_.view_refresh, [this] { OnTick(); });
   }
   home_ = std::make_unique<Dispatcher>(
@@ -78,8 +89,19 @@ Router::Router(net::EventLoop& loop, const std::vector<net::Endpoint>& nodes,
 // --- Which connection ------------------------------------------------------
 
 void Router::Add(Pending pending) {
+  if (failover_) failover_->NoteRequest(pending.options.here, IsLocal(pending));
+  if (failover_ && pending.order == nullptr && IsMutation(pending.operation))
+    pending.order =
+        order_.Add(std::get<replica::WriteRequest>(pending.operation));
   Dispatcher& target = Target(pending);
   target.Add(std::move(pending));
+}
+
+void Router::Add(Lookup lookup) {
+  if (failover_ && lookup.listing)
+    failover_->NoteRequest(lookup.listing->here,
+                           IsLocalLevel(lookup.listing->read));
+  home_->Add(std::move(lookup));
 }
 
 void Router::Pump() {
@@ -104,7 +126,7 @@ Dispatcher& Router::Target(const Pending& pending) {
   for (const Routes::Owner& owner : routes_->Owners(partition)) {
     if (local && owner.nearness == Nearness::kElsewhere) break;
     Node& node = nodes_.at(owner.node);
-    if (!node.usable) continue;
+    if (!node.usable || owner.node == pending.failed_at) continue;
     if (Dispatcher* ready = Ready(owner.node, node)) {
       if (slow == nullptr && !slow_.IsSlow(owner.node)) return *ready;
       if (slow != nullptr && slow_.IsBetter(owner, *slow)) return *ready;
@@ -172,13 +194,10 @@ void Router::OnNewerRing(const replica::RingStamp& ring) {
 }
 
 Dispatcher* Router::Ready(NodeId id, const Node& node) {
-  const auto is_it = [id](const Dispatcher& connection) {
-    return connection.ready() && connection.hello().node == id;
-  };
-  if (node.connection != nullptr && is_it(*node.connection)) {
+  if (node.connection != nullptr && LeadsTo(*node.connection, id)) {
     return node.connection.get();
   }
-  return is_it(*home_) ? home_.get() : nullptr;
+  return LeadsTo(*home_, id) ? home_.get() : nullptr;
 }
 
 std::unique_ptr<Dispatcher> Router::Open(NodeId id,
@@ -190,6 +209,7 @@ std::unique_ptr<Dispatcher> Router::Open(NodeId id,
   };
   events.lost = [this](Waiting waiting) { OnLost(std::move(waiting)); };
   Measure(events, [id] { return id; });
+  RetryUnavailable(events);
   TellRing(events);
   return std::make_unique<Dispatcher>(
       loop_, std::vector<net::Endpoint>{address}, options_, std::move(events),
@@ -210,6 +230,67 @@ void Router::OnLost(Waiting waiting) {
   Pump();
 }
 
+// --- Failover --------------------------------------------------------------
+
+void Router::EnableFailover(const std::vector<net::Endpoint>& nodes) {
+  Failover::Events events;
+  events.refresh = [this] { Refresh(); };
+  events.move_to = [this](const net::Endpoint& node,
+                          const net::ClusterView& view) {
+    if (!LeadsTo(*home_, view.node)) home_->MoveTo(node);
+    ask_again_ = view_is_stale_ = asking_;
+    if (options_.route) Learn(view);
+  };
+  failover_.emplace(loop_, nodes, options_, who_, std::move(events));
+}
+
+void Router::RetryUnavailable(ConnectionEvents& events) {
+  events.unavailable = std::bind_front(&Router::OnUnavailable, this);
+  events.lookup_unavailable =
+      std::bind_front(&Router::OnLookupUnavailable, this);
+}
+
+void Router::OnUnavailable(Pending pending, NodeId node,
+                           const absl::Status& why) {
+  if (pending.failed_at || PlacedBy(pending) == nullptr)
+    return pending.done(why);
+  pending.failed_at = node;
+  // Half of its time is left for the retry.
+  const absl::Duration timeout = pending.options.timeout;
+  const absl::Duration until =
+      pending.deadline -
+      (timeout > absl::ZeroDuration() ? timeout : options_.timeout) / 2;
+  failover_->Await(
+      until, [this, why, pending = std::move(pending)](bool in_time) mutable {
+        if (!in_time || !Retry(pending)) pending.done(why);
+      });
+}
+
+bool Router::Retry(Pending& pending) {
+  if (pending.order != nullptr && !pending.order->IsLatest()) return false;
+  Dispatcher& target = Target(pending);
+  if (LeadsTo(target, *pending.failed_at)) return false;
+  pending.options.timeout /= 2;
+  target.Add(std::move(pending));
+  target.Pump();
+  return true;
+}
+
+void Router::OnLookupUnavailable(Lookup lookup, NodeId node,
+                                 const absl::Status& why) {
+  const absl::Duration until = (SteadyNow() + lookup.deadline) / 2;
+  failover_->Await(until, [this, node, why,
+                           lookup = std::move(lookup)](bool in_time) mutable {
+    if (!in_time || LeadsTo(*home_, node)) return lookup.fail(why);
+    // The node takes the whole timeout again.
+    lookup.deadline =
+        std::max(lookup.deadline, SteadyNow() + lookup.listing->timeout);
+    lookup.listing.reset();
+    home_->Add(std::move(lookup));
+    home_->Pump();
+  });
+}
+
 // --- Which ring ------------------------------------------------------------
 
 void Router::Refresh() {
@@ -217,17 +298,9 @@ void Router::Refresh() {
     ask_again_ = true;
     return;
   }
-  Lookup lookup;
-  lookup.deadline = SteadyNow() + options_.timeout;
-  lookup.ask = [this](Session& session, Lookup::Answered answered) {
-    session.Cluster([this, answered = std::move(answered)](
-                        const absl::StatusOr<net::ClusterView>& view) {
-      if (!answered(view.status())) OnView(view);
-    });
-  };
-  lookup.fail = [this](const absl::Status& why) { OnView(why); };
   Dispatcher& asked = BestInformed();
-  asked.Add(std::move(lookup));
+  asked.Add(
+      ViewLookup(options_.timeout, std::bind_front(&Router::OnView, this)));
   asked.Pump();
 }
 
@@ -247,7 +320,10 @@ Dispatcher& Router::BestInformed() {
 // Without an answer everything stays as it is, and the next tick asks again.
 void Router::OnView(const absl::StatusOr<net::ClusterView>& view) {
   asking_ = false;
-  if (view.ok()) Learn(*view);
+  if (!std::exchange(view_is_stale_, false)) {
+    if (view.ok() && options_.route) Learn(*view);
+    failover_->OnView(view);
+  }
   if (std::exchange(ask_again_, false)) Refresh();
 }
 
@@ -364,6 +440,7 @@ void Router::OnTick() {
 
 void Router::Shutdown() {
   ask_again_ = false;
+  if (failover_) failover_->Shutdown();
   for (auto& [id, node] : nodes_) {
     if (node.connection != nullptr) node.connection->Shutdown();
   }

@@ -26,6 +26,8 @@
 //  - What waited on a connection that broke, or was refused by a node that is
 //    stopping, is placed again. What was sent to the former is the dispatcher's
 //    business: reads come back, mutations have failed.
+//  - What is unavailable at one node, without effect, is tried once more at
+//    another owner, or at home if that is or becomes another node (failover.h).
 //
 // A newer ring replaces the routes; connections to nodes that left end when
 // their last answer is there. Rings are ordered (cluster_config.h), so that a
@@ -51,8 +53,10 @@
 #include "replica/cluster/cluster_config.h"
 #include "src/client/client.h"
 #include "src/client/dispatcher.h"
+#include "src/client/failover.h"
 #include "src/client/routes.h"
 #include "src/client/slow_nodes.h"
+#include "src/client/write_order.h"
 
 namespace dovetail::internal {
 
@@ -66,7 +70,7 @@ class Router {
          Introduction who = {});
 
   void Add(Pending pending);
-  void Add(Lookup lookup) { home_->Add(std::move(lookup)); }
+  void Add(Lookup lookup);
   // Sends what may be sent; call it after some Add().
   void Pump();
   // Fails everything that is unanswered. Nothing else may be called after it.
@@ -100,6 +104,15 @@ class Router {
   void OnNewerRing(const replica::RingStamp& ring);
   void OnLost(Waiting waiting);
 
+  void EnableFailover(const std::vector<net::Endpoint>& nodes);
+  void RetryUnavailable(ConnectionEvents& events);
+  void OnUnavailable(Pending pending, replica::NodeId node,
+                     const absl::Status& why);
+  void OnLookupUnavailable(Lookup lookup, replica::NodeId node,
+                           const absl::Status& why);
+  // Returns false, and leaves `pending` to the caller, if it cannot be retried.
+  bool Retry(Pending& pending);
+
   void Refresh();
   // Whom to ask for the view.
   Dispatcher& BestInformed();
@@ -118,6 +131,8 @@ class Router {
   const ClientOptions options_;
   const Introduction who_;
   std::unique_ptr<Dispatcher> home_;
+  std::optional<Failover> failover_;  // absent if there is nowhere to go
+  WriteOrder order_;
 
   std::optional<replica::CommittedRing> ring_;
   std::string config_;  // what ring_ was decoded of
@@ -129,8 +144,9 @@ class Router {
   uint64_t connections_ = 0;  // that were ever measured
 
   absl::Duration newer_asked_ = -absl::InfiniteDuration();
-  bool asking_ = false;     // for the view
-  bool ask_again_ = false;  // something changed meanwhile
+  bool asking_ = false;         // for the view
+  bool ask_again_ = false;      // something changed meanwhile
+  bool view_is_stale_ = false;  // it was asked of a node that has been left
 };
 
 }  // namespace dovetail::internal

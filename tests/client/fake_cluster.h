@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -73,6 +74,12 @@ class FakeCluster {
     conditions_[NodeId{id}] = condition;
   }
 
+  // These nodes and the others take each other for dead.
+  void CutOff(const std::vector<uint64_t>& ids) {
+    for (const uint64_t id : ids) cut_off_.insert(NodeId{id});
+    Publish();
+  }
+
   void Kill(uint64_t id) { nodes_.erase(NodeId{id}); }
   // At its old address, empty.
   void Restart(uint64_t id) {
@@ -133,6 +140,10 @@ class FakeCluster {
       row.condition = net::Condition::kAlive;
       const auto condition = conditions_.find(member.id);
       if (condition != conditions_.end()) row.condition = condition->second;
+      row.in_ring = true;
+      row.weight = member.weight;
+      row.reachable = cut_off_.contains(id) == cut_off_.contains(member.id);
+      if (!row.reachable) row.condition = net::Condition::kDead;
       view.members.push_back(row);
     }
     nodes_.at(id)->SetView(view);
@@ -144,6 +155,7 @@ class FakeCluster {
   std::map<NodeId, std::unique_ptr<FakeNode>> nodes_;
   std::map<NodeId, std::string> addresses_;
   std::map<NodeId, net::Condition> conditions_;
+  std::set<NodeId> cut_off_;
 };
 
 inline std::unique_ptr<Client> Open(const std::vector<std::string>& nodes,

@@ -1,0 +1,35 @@
+#include "src/client/write_order.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace dovetail::internal {
+
+WriteOrder::Ticket::Ticket(std::shared_ptr<Latest> latest,
+                           const replica::WriteRequest& write, uint64_t number)
+    : latest_(std::move(latest)), number_(number) {
+  const std::hash<std::string> hash;
+  for (const crdt::Operation& one : write.operations) {
+    objects_.push_back(31 * hash(one.object.bucket) + hash(one.object.key));
+    (*latest_)[objects_.back()] = number_;
+  }
+}
+
+WriteOrder::Ticket::~Ticket() {
+  for (const size_t object : objects_) {
+    if (IsLatestOf(object)) latest_->erase(object);
+  }
+}
+
+bool WriteOrder::Ticket::IsLatest() const {
+  return std::ranges::all_of(
+      objects_, [this](size_t object) { return IsLatestOf(object); });
+}
+
+bool WriteOrder::Ticket::IsLatestOf(size_t object) const {
+  const auto found = latest_->find(object);
+  return found != latest_->end() && found->second == number_;
+}
+
+}  // namespace dovetail::internal

@@ -1,0 +1,94 @@
+"""Every kind of caller keeps working when the first node it lists fails."""
+
+import signal
+import subprocess
+import time
+
+from fixture import BIN, ClusterCase, dovetail, harness, main, unique
+from cluster import Place
+from namespaces import add_host, enter_network, ip
+
+HOSTS = {name: f"10.78.1.{i + 1}" for i, name in enumerate("abc")}
+KEYS = [f"k{i}" for i in range(40)]
+
+
+class Failover(ClusterCase):
+    @classmethod
+    def make_cluster(cls):
+        return super().make_cluster(places=[
+            Place("", "", host, add_host(name, host))
+            for name, host in HOSTS.items()])
+
+    def drop_packets(self, source, target):
+        route = ("blackhole", HOSTS[target])
+        ip("-n", source, "route", "add", *route)
+        self.addCleanup(ip, "-n", source, "route", "del", *route)
+
+    def command(self, nodes, *words):
+        return subprocess.run(
+            [BIN / "dovetail", "--node", ",".join(nodes), *words],
+            capture_output=True, text=True, timeout=60)
+
+    def await_peers(self, nodes, reachable):
+        def has_noticed(node):
+            done = self.command([node], "set", "read", "b", "k", "--r",
+                                "2" if node == self.nodes[0] else "all",
+                                "--timeout", "1s")
+            if reachable:
+                return done.returncode == 0
+            return "replicas reachable" in done.stderr
+
+        harness.wait_until(lambda: all(map(has_noticed, nodes)),
+                           "failure detection", 90)
+
+    def check_callers(self, cause_fault, first_responds=True):
+        self.await_peers(self.nodes, True)
+        name = unique()
+        db = self.enterContext(dovetail.connect(self.nodes))
+        callers = [db, self.enterContext(db.session()),
+                   self.enterContext(db.exactly_once())]
+        edge = self.edge()
+        watch = self.enterContext(db.bucket(name).watch(""))
+        for caller in callers:
+            for key in KEYS:
+                caller.bucket(name, w="all").counter(key).add()
+        edge.sync()
+
+        cause_fault()
+        self.await_peers(self.nodes[0 if first_responds else 1:], False)
+        if not first_responds:  # a request to it has an unknown outcome
+            harness.wait_until(lambda: self.reads_all(db.bucket(name)),
+                               "the client to give up the node", 60)
+        for caller in (*callers, edge):
+            for key in KEYS:
+                caller.bucket(name).counter(key).add()
+        edge.sync(60)
+        self.assertEqual({db.bucket(name).counter(key).read() for key in KEYS},
+                         {7})
+        done = self.command(self.nodes, "set", "add", name, "last", "x")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("last", self.command(self.nodes, "keys", name).stdout)
+        deadline = time.monotonic() + 90
+        while "last" not in str(getattr(watch.poll(1), "objects", "")):
+            self.assertLess(time.monotonic(), deadline, "the watch is silent")
+
+    def reads_all(self, bucket):
+        try:
+            return all(bucket.counter(key).read() == 3 for key in KEYS)
+        except dovetail.Unavailable:
+            return False
+
+    def test_packets_to_its_peers_are_lost(self):
+        self.check_callers(lambda: [self.drop_packets("a", to) for to in "bc"])
+
+    def test_packets_from_its_peers_are_lost(self):
+        self.check_callers(lambda: [self.drop_packets(at, "a") for at in "bc"])
+
+    def test_frozen(self):
+        process = self.cluster.nodes[0].process
+        self.addCleanup(process.send_signal, signal.SIGCONT)
+        self.check_callers(lambda: process.send_signal(signal.SIGSTOP), False)
+
+
+enter_network()
+main()

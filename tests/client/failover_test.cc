@@ -1,0 +1,132 @@
+// Which node a client uses when its own has lost its peers.
+#include <doctest/doctest.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tests/client/fake_cluster.h"
+
+namespace dovetail {
+namespace {
+
+constexpr char kNoQuorum[] = "W=2: 1 of 3 replicas reachable";
+
+void Isolate(FakeCluster& cluster, const std::vector<uint64_t>& ids) {
+  cluster.CutOff(ids);
+  for (const uint64_t id : ids)
+    cluster.node(id).Refuse(1'000'000, absl::UnavailableError(kNoQuorum));
+}
+
+// One member for each letter, which names its region.
+replica::CommittedRing RingInRegions(const std::string& regions) {
+  std::vector<replica::RingMember> members;
+  for (const char region : regions)
+    members.push_back(Member(members.size() + 1, "", {region}));
+  return RingOf(members, 3);
+}
+
+ClientOptions Patient(bool route) {
+  return {.connect_timeout = absl::Seconds(20),
+          .timeout = absl::Seconds(60),
+          .route = route};
+}
+
+TEST_CASE("Failover: a client moves to the nearest node with a majority") {
+  struct Case {
+    std::string regions;
+    std::vector<uint64_t> isolated;
+    std::vector<uint64_t> listed;
+    char ends_in;  // a region; 0: the client stays
+  };
+  const Case cases[] = {
+      {"aaa", {1}, {1, 2, 3}, 'a'},    {"aaaaa", {1, 2}, {1, 2, 3}, 'a'},
+      {"aaabbb", {1}, {1, 4, 2}, 'a'}, {"abb", {1}, {1, 2}, 'b'},
+      {"aabbb", {1, 2}, {1, 3}, 0},    {"aaaa", {1, 2}, {1, 3}, 0},
+  };
+  for (const Case& one : cases) {
+    for (const bool route : {false, true}) {
+      INFO(one.regions, ", route ", route);
+      FakeCluster cluster(RingInRegions(one.regions));
+      std::vector<std::string> nodes;
+      nodes.reserve(one.listed.size());
+      for (const uint64_t id : one.listed) nodes.push_back(cluster.address(id));
+      Isolate(cluster, one.isolated);
+      const auto db = Open(nodes, Patient(route));
+      const Result first = Start(*db, AddOne("k")).get();
+      CHECK(first.status().message() == (one.ends_in == 0 ? kNoQuorum : ""));
+      size_t applied = 0;
+      for (size_t i = one.isolated.size(); i < one.regions.size(); ++i) {
+        applied += cluster.Asked(i + 1, "k");
+        if (one.regions[i] != one.ends_in)
+          CHECK(cluster.Asked(i + 1, "k") == 0);
+      }
+      CHECK(applied == (one.ends_in == 0 ? 0 : 1));
+    }
+  }
+}
+
+TEST_CASE(
+    "Failover: only a client that routes goes to nodes it has not listed") {
+  for (const bool route : {false, true}) {
+    FakeCluster cluster(RingInRegions("aaa"));
+    const auto db = Open({cluster.address(1)}, Patient(route));
+    Isolate(cluster, {1});
+    CHECK(Start(*db, AddOne("k")).get().ok() == route);
+  }
+}
+
+TEST_CASE("Failover: `here` and local levels keep a client where it is") {
+  for (const bool here : {false, true}) {
+    FakeCluster cluster(RingInRegions(here ? "aaa" : "abb"));
+    const auto db =
+        Open({cluster.address(1), cluster.address(2)}, Patient(false));
+    CallOptions options;
+    options.here = here;
+    if (!here) options.write = Level::LocalQuorum();
+    REQUIRE(Start(*db, AddOne("k"), options).get().ok());
+    Isolate(cluster, {1});
+    CHECK(Start(*db, AddOne("k")).get().status().message() == kNoQuorum);
+  }
+}
+
+TEST_CASE("Failover: an idle client leaves an isolated node") {
+  FakeCluster cluster(RingInRegions("aaa"));
+  const auto db =
+      Open({cluster.address(1), cluster.address(2)},
+           {.route = false, .view_refresh = absl::Milliseconds(20)});
+  cluster.CutOff({1});
+  Await([&] { return db->node() == cluster.address(2); });
+}
+
+TEST_CASE("Failover: only a failure without effect goes to another owner") {
+  FakeCluster cluster(RingInRegions("aaa"));
+  const auto db = Open({cluster.address(1)}, Patient(true));
+  const std::string key = cluster.KeyOf(2);
+  AwaitRoute(*db, cluster, 2, key);
+  const absl::Status unavailable = absl::UnavailableError(kNoQuorum);
+  for (const absl::Status& why : {unavailable, net::MarkMaybe(unavailable),
+                                  absl::PermissionDeniedError("no")}) {
+    cluster.node(2).Refuse(1, why);
+    CHECK(Start(*db, AddOne(key)).get().ok() == (why == unavailable));
+  }
+}
+
+TEST_CASE("Failover: a retry does not overtake a later write to its key") {
+  FakeCluster cluster(RingInRegions("aaa"));
+  const auto db =
+      Open({cluster.address(1), cluster.address(2)}, Patient(false));
+  cluster.CutOff({1});
+  cluster.node(1).Refuse(2, absl::UnavailableError(kNoQuorum));
+  cluster.node(1).Hold();
+  auto earlier = Start(*db, AddOne("k"));
+  auto other = Start(*db, AddOne("other"));
+  auto later = Start(*db, AddOne("k"));
+  cluster.node(1).Release();
+  CHECK(earlier.get().status().message() == kNoQuorum);
+  CHECK(other.get().ok());
+  CHECK(later.get().ok());
+}
+
+}  // namespace
+}  // namespace dovetail
