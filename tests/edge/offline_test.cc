@@ -293,6 +293,7 @@ TEST_CASE("Offline: a resent TTL spares the new values of a large object") {
   it.Do(ExpiringIn(Type::kSet, 1'800));
   it.Sync();
   it.Restore();
+  it.Wait(absl::ToInt64Seconds(UploadOrder::kLagMax));
   it.Do(AddTo("k", {"new"}));
   it.SyncUntilResent();
   CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")).ends_with("new} until 0"));
