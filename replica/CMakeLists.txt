@@ -244,7 +244,8 @@ add_library(dovetail_replica_rocks STATIC
 # With its assertions Abseil's tree makes up to four comparisons of each one
 # (checked_compare in its btree.h).
 set_source_files_properties(store/rocks_memtable.cc PROPERTIES
-  COMPILE_DEFINITIONS NDEBUG SKIP_UNITY_BUILD_INCLUSION ON)
+  COMPILE_DEFINITIONS NDEBUG SKIP_UNITY_BUILD_INCLUSION ON
+  SKIP_PRECOMPILE_HEADERS ON)
 # Debian's librocksdb.a cannot be linked into a shared library.
 set(into_shared "$<STREQUAL:$<TARGET_PROPERTY:TYPE>,SHARED_LIBRARY>")
 set(rocksdb "$<IF:${into_shared},RocksDB::rocksdb-shared,RocksDB::rocksdb>")
