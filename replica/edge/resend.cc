@@ -35,8 +35,10 @@ void AddObserved(const crdt::ObservedLeaf& later, crdt::ObservedLeaf& into) {
 }
 
 void AddWritten(const crdt::Delta& delta, crdt::ObservedToken& token) {
-  for (const crdt::DeltaLeaf& leaf : std::ranges::equal_range(
-           delta.leaves, token.object, {}, &crdt::DeltaLeaf::object)) {
+  auto next = std::ranges::lower_bound(delta.leaves, token.object, {},
+                                       &crdt::DeltaLeaf::object);
+  while (next != delta.leaves.end() && next->object == token.object) {
+    const crdt::DeltaLeaf& leaf = *next++;
     if (leaf.store.empty()) continue;
     const crdt::Type type =
         crdt::LeafTypeOf(leaf.object.type, leaf.path.bytes());
