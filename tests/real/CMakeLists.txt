@@ -122,6 +122,16 @@ process_test("real: votes after an upgrade from 0.1.1"
              autopilot_test.py OLDER before_votes)
 process_test("real: the autopilot's demo ends with three copies of every write"
              ../demo/grow_demo.py FULL)
+process_test("real: the regions demo fails no request and keeps data near"
+             ../demo/regions_demo.py FULL TIMED)
+process_test("real: quorums and Redis leases work between distant regions"
+             distance_test.py FULL quorum_waits redis_leases)
+process_test("real: the autopilot rebuilds a region's only replica"
+             distance_test.py FULL owner_killed owner_wiped)
+process_test("real: nodes with identical settings create exactly one cluster"
+             bootstrap_test.py FULL)
+process_test("real: the Compose file and the StatefulSet create, grow and heal a cluster"
+             deploy_test.py FULL)
 process_test("real: TLS is turned on and off under load and no call fails"
              secure_test.py --import $<TARGET_FILE:import_load>)
 process_test("real: start-local and dovetail-bench explain mistakes"
