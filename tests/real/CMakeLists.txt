@@ -129,7 +129,12 @@ process_test("real: quorums and Redis leases work between distant regions"
 process_test("real: the autopilot rebuilds a region's only replica"
              distance_test.py FULL owner_killed owner_wiped)
 process_test("real: nodes with identical settings create exactly one cluster"
-             bootstrap_test.py FULL)
+             bootstrap_test.py exactly_expected bad_settings)
+process_test("real: extra, late and wiped nodes create no second cluster"
+             bootstrap_test.py FULL more_than_expected single_seed late_node
+             wiped_node wiped_seeds zones)
+process_test("real: too few or conflicting nodes create no cluster"
+             bootstrap_test.py FULL too_few mismatched_settings duplicate_names)
 process_test("real: the Compose file and the StatefulSet create, grow and heal a cluster"
              deploy_test.py FULL)
 process_test("real: TLS is turned on and off under load and no call fails"
