@@ -117,7 +117,8 @@ void PeerConnection::PostFlush() {
 }
 
 void PeerConnection::Flush() {
-  if (!open_) return;
+  // A flush that `on_drained` has posted may find the next write in progress.
+  if (!open_ || !writing_.empty()) return;
   if (pending_.empty() && first_.empty()) {
     if (closing_) Close();
     return;
