@@ -117,7 +117,7 @@ absl::Duration Membership::next_deadline() const {
     next = std::min(next, relay.nacked ? relay.end_at : relay.nack_at);
   }
   for (const auto& [id, suspicion] : suspicions_) {
-    next = std::min(next, suspicion.next_deadline(options_.probe_timeout));
+    next = std::min(next, suspicion.next_deadline(options_.probe_period));
   }
   return next;
 }
@@ -156,13 +156,16 @@ void Membership::OnRumor(NodeId from, Rumor rumor, Source source,
     ++counters_.claims_refused;
     return;
   }
-  if (source != Source::kGossip && rumor.state == MemberState::kDead &&
+  if (from != self().info.id && rumor.state == MemberState::kDead &&
       IsLive(rumor.id)) {
     // The news of a whole side of a partition that healed: who is dead to them
     // and not to us gets the time to refute, or all would call all dead.
     DOVETAIL_MARK("membership: dead to a peer, not to us");
     rumor.state = MemberState::kSuspect;
     rumor.accusers = {from};
+    OnRumor(from, rumor, source, now);
+    if (source == Source::kGossip) VerifyDeath(rumor, now);
+    return;
   }
   const Merged merged = table_.Merge(rumor, now);
   switch (merged.result) {
@@ -188,6 +191,18 @@ void Membership::OnRumor(NodeId from, Rumor rumor, Source source,
       queue_.Add(RumorOf(*table_.Find(rumor.id), WithInfo::kIfAlive));
       return;
   }
+}
+
+// Recent news is usually true, so the suspect gets only one probe period.
+void Membership::VerifyDeath(const Rumor& rumor, absl::Duration now) {
+  const auto suspicion = suspicions_.find(rumor.id);
+  if (suspicion == suspicions_.end() ||
+      table_.Find(rumor.id)->incarnation != rumor.incarnation)
+    return;
+  suspicion->second.EndBy(now);
+  if (suspicion->second.was_asked()) return;
+  suspicion->second.Ask(now, options_.probe_period);
+  Send(rumor.id, Ping{next_seq_++, rumor.id});
 }
 
 bool Membership::IsYetToCome(uint64_t incarnation, absl::Duration now) const {
@@ -312,8 +327,8 @@ void Membership::Announce(Member self, absl::Duration now) {
 void Membership::ExpireSuspicions(absl::Duration now) {
   std::vector<Rumor> expired;
   for (auto& [id, suspicion] : suspicions_) {
-    if (suspicion.IsToBeAsked(now, options_.probe_timeout)) {
-      suspicion.Ask(now, options_.probe_timeout);
+    if (suspicion.IsToBeAsked(now, options_.probe_period)) {
+      suspicion.Ask(now, options_.probe_period);
       Send(id, Ping{next_seq_++, id});  // for the rumour on it
     }
     if (!suspicion.IsOver(now)) continue;

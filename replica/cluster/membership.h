@@ -174,6 +174,7 @@ class Membership {
   bool IsCredible(NodeId from, const Rumor& rumor, absl::Duration now);
   void OnClaim(const Rumor& rumor, const Merged& merged, absl::Duration now);
   void OnSameClaim(const Rumor& rumor);
+  void VerifyDeath(const Rumor& rumor, absl::Duration now);
   void StartSuspicion(const Rumor& rumor, absl::Duration now);
   void ExpireSuspicions(absl::Duration now);
   void Announce(Member self, absl::Duration now);

@@ -62,11 +62,14 @@ class Suspicion {
   // For time in which this node could not have heard a refutation.
   void Extend(absl::Duration by) {
     started_ += by;
+    limit_ += by;
     if (answers_by_) *answers_by_ += by;
   }
+  void EndBy(absl::Duration limit) { limit_ = std::min(limit_, limit); }
 
   absl::Duration deadline() const {
-    return started_ + SuspicionTimeout(law_, accusers_.size() - 1);
+    return std::min(limit_,
+                    started_ + SuspicionTimeout(law_, accusers_.size() - 1));
   }
   // Before that the suspected one is asked once more, and has `notice` to
   // answer: those who believe the accusation may talk to it too rarely.
@@ -76,6 +79,7 @@ class Suspicion {
   void Ask(absl::Duration now, absl::Duration notice) {
     answers_by_ = now + notice;
   }
+  bool was_asked() const { return answers_by_.has_value(); }
   bool IsOver(absl::Duration now) const {
     return answers_by_ && std::max(deadline(), *answers_by_) <= now;
   }
@@ -90,6 +94,7 @@ class Suspicion {
  private:
   SuspicionLaw law_;
   absl::Duration started_;
+  absl::Duration limit_ = absl::InfiniteDuration();
   std::optional<absl::Duration> answers_by_;
   std::vector<NodeId> accusers_;
 };

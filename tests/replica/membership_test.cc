@@ -156,7 +156,7 @@ TEST_CASE("Membership: who still believes an overruled claim is told again") {
 }
 
 // A stored claim must not outlive the process it was about.
-TEST_CASE("Membership: a restart beats the old suspicion in three periods") {
+TEST_CASE("Membership: a restart beats the old suspicion in four periods") {
   for (const MemberState held : {MemberState::kSuspect, MemberState::kDead}) {
     for (uint64_t seed = 1; seed <= 20; ++seed) {
       CAPTURE(seed);
@@ -170,7 +170,7 @@ TEST_CASE("Membership: a restart beats the old suspicion in three periods") {
         return world.AllHold(3, MemberState::kAlive) &&
                world.at(3).members().size() == 5;
       };
-      CHECK(world.RunUntil(back, 3 * kPeriod));
+      CHECK(world.RunUntil(back, 4 * kPeriod));
       world.RunFor(absl::Minutes(1));
       CHECK(back());
       CHECK(world.at(3).self().incarnation == 1000);  // nothing to refute
@@ -298,6 +298,28 @@ TEST_CASE("Membership: the halves of a healed partition find each other") {
     world.RunFor(absl::Minutes(2));
     CHECK(world.AllAlive());
     CHECK(Count(seen, Kind::kDead) == 0);  // nobody dies of old news
+  }
+}
+
+// The other side of a network partition still spreads it after the heal.
+TEST_CASE("Membership: a report that a live node is dead is checked first") {
+  for (const bool is_true : {false, true}) {
+    SwimWorld world({1});
+    REQUIRE(world.StartAll(5));
+    std::vector<Seen> seen;
+    Watch(world, seen);
+    Rumor rumor;
+    rumor.id = world.id(1);
+    rumor.incarnation = world.at(1).self().incarnation;
+    rumor.state = MemberState::kDead;
+    if (is_true) world.Kill(1);
+    world.at(0).HandleMessage(world.id(4), {Ping{1, world.id(0)}, {rumor}},
+                              world.now());
+    world.Drain(0);
+    world.RunFor(1.1 * kPeriod);
+    CHECK(
+        world.Holds(0, 1, is_true ? MemberState::kDead : MemberState::kAlive));
+    CHECK((Count(seen, Kind::kDead) > 0) == is_true);
   }
 }
 
