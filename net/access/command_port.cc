@@ -1,5 +1,6 @@
 #include "net/access/command_port.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -67,19 +68,32 @@ void CommandPort::StartListing(replica::ListRequest request,
 }
 
 void CommandPort::FindDatabaseInUse(
-    std::function<void(absl::StatusOr<std::string>)> done, int from) {
-  if (from == replica::kRedisDatabases) return done(std::string());
+    std::function<void(absl::StatusOr<std::string>)> done) {
+  struct Search {
+    std::function<void(absl::StatusOr<std::string>)> done;
+    int open = replica::kRedisDatabases;
+    int first_in_use = replica::kRedisDatabases;
+    absl::Status status = absl::OkStatus();
+  };
+  const auto search = std::make_shared<Search>(Search{std::move(done)});
   replica::RequestOptions options;
   options.read = replica::Level::All();
-  StartListing({replica::RedisBucket(from), "", std::nullopt, 1}, options, 0,
-               [this, from, done = std::move(done)](
-                   const absl::StatusOr<replica::ListReply>& page) {
-                 if (!page.ok()) return done(page.status());
-                 if (!page->objects.empty() || page->more) {
-                   return done(replica::RedisBucket(from));
-                 }
-                 FindDatabaseInUse(done, from + 1);
-               });
+  // All at once: each takes a round trip to the farthest region.
+  for (int database = 0; database < replica::kRedisDatabases; ++database) {
+    const auto on_page =
+        [search, database](const absl::StatusOr<replica::ListReply>& page) {
+          search->status.Update(page.status());
+          if (page.ok() && (!page->objects.empty() || page->more))
+            search->first_in_use = std::min(search->first_in_use, database);
+          if (--search->open > 0) return;
+          if (search->first_in_use < replica::kRedisDatabases)
+            return search->done(replica::RedisBucket(search->first_in_use));
+          if (!search->status.ok()) return search->done(search->status);
+          search->done(std::string());
+        };
+    StartListing({replica::RedisBucket(database), "", std::nullopt, 1}, options,
+                 0, on_page);
+  }
 }
 
 void CommandPort::Refuse(HostOutput refusals) {

@@ -48,8 +48,7 @@ class CommandPort {
   void List(Allowed<ListCall> call, uint64_t source, OnListing done);
   // The first of the databases of Redis in which any owner has an object; empty
   // if there is none. Errors: of a listing that all owners answer.
-  void FindDatabaseInUse(std::function<void(absl::StatusOr<std::string>)> done,
-                         int from = 0);
+  void FindDatabaseInUse(std::function<void(absl::StatusOr<std::string>)> done);
 
   // Takes out what is for this port.
   void OnOutput(HostOutput& output);

@@ -19,6 +19,7 @@
 #include "net/wire/frame.h"
 #include "src/client/answers.h"
 #include "src/client/dispatcher.h"
+#include "src/client/make_lookup.h"
 #include "src/client/router.h"
 #include "src/client/watch_runner.h"
 
@@ -26,46 +27,17 @@ namespace dovetail {
 namespace {
 
 using internal::Lookup;
+using internal::MakeLookup;
 using internal::Pending;
 using internal::Router;
 using internal::Session;
 using internal::SteadyNow;
+using internal::Unshared;
 
 // What RPC puts around an operation in its frame, with room to spare.
 constexpr size_t kFrameOverhead = 4 << 10;
 // Nodes heed Operation.id since 2.
 static_assert(net::wire::OLDEST_PROTOCOL_VERSION >= 2);
-
-// Statuses share what they hold by counting references. One failure may be
-// that of many operations, so each caller gets a copy of its own: whatever it
-// does with it then stays on its thread.
-absl::Status Unshared(const absl::Status& status) {
-  absl::Status out(status.code(), status.message());
-  status.ForEachPayload([&out](absl::string_view type, const absl::Cord& data) {
-    out.SetPayload(type, data);
-  });
-  return out;
-}
-
-// A lookup whose answer comes in one piece: `ask` sends it, `done` gets it.
-template <class T>
-Lookup MakeLookup(
-    std::function<void(Session&, std::function<void(absl::StatusOr<T>)>)> ask,
-    absl::AnyInvocable<void(absl::StatusOr<T>)> done, absl::Duration deadline) {
-  auto shared = std::make_shared<absl::AnyInvocable<void(absl::StatusOr<T>)>>(
-      std::move(done));
-  Lookup lookup;
-  lookup.deadline = deadline;
-  lookup.ask = [shared, ask = std::move(ask)](Session& session,
-                                              Lookup::Answered answered) {
-    ask(session,
-        [shared, answered = std::move(answered)](absl::StatusOr<T> answer) {
-          if (!answered(answer.status())) (*shared)(std::move(answer));
-        });
-  };
-  lookup.fail = [shared](absl::Status why) { (*shared)(Unshared(why)); };
-  return lookup;
-}
 
 // Collects the pages of one node's digests.
 void AskDigests(Session& session, NodeDigests so_far,
@@ -168,6 +140,30 @@ class Client::Impl final : public internal::Caller, public internal::Lister {
     lookup.ends_with_node = ends_with_node;
     Submit(std::move(lookup));
     return future.get();
+  }
+
+  // The same for an admin call. If it `changes` something and a node has left
+  // it unanswered, it may have taken effect, whatever became of the retry.
+  template <class T, class Request>
+  absl::StatusOr<T> AwaitAdmin(void (Session::*call)(const Request&,
+                                                     Session::Done<T>),
+                               const Request& request, bool changes,
+                               absl::Duration extra_time = {}) {
+    const auto unanswered = std::make_shared<int>(0);
+    const auto ask = [call, request, unanswered](Session& session,
+                                                 const Session::Done<T>& then) {
+      ++*unanswered;
+      (session.*call)(request, [unanswered, then](absl::StatusOr<T> answer) {
+        --*unanswered;
+        then(std::move(answer));
+      });
+    };
+    auto answer = Await<T>(ask, /*ends_with_node=*/false, extra_time);
+    if (answer.ok() || !changes || *unanswered == 0) return answer;
+    return net::MarkMaybe(
+        {answer.status().code(),
+         absl::StrCat(answer.status().message(),
+                      "; an unanswered attempt may have taken effect")});
   }
 
   absl::StatusOr<net::Hello> Hello() {
@@ -523,29 +519,22 @@ absl::StatusOr<PlanView> Client::Administer(const ClusterAdmin& admin) {
   const bool may_vote = std::holds_alternative<net::CommitPlan>(admin) ||
                         std::holds_alternative<net::EnableVotes>(admin) ||
                         std::holds_alternative<replica::SetAutopilot>(admin);
-  return impl_->Await<PlanView>(
-      [admin](Session& session,
-              std::function<void(absl::StatusOr<PlanView>)> then) {
-        session.Admin(admin, std::move(then));
-      },
-      /*ends_with_node=*/false,
+  return impl_->AwaitAdmin(
+      &Session::Admin, admin, !std::holds_alternative<net::ShowPlan>(admin),
       may_vote ? replica::kVoteTimeout : absl::ZeroDuration());
 }
 
 absl::StatusOr<BucketPage> Client::Buckets(const BucketRequest& request) {
-  return impl_->Await<BucketPage>(
-      [request](Session& session,
-                std::function<void(absl::StatusOr<BucketPage>)> then) {
-        session.Buckets(request, std::move(then));
-      });
+  return impl_->AwaitAdmin(
+      &Session::Buckets, request,
+      std::holds_alternative<replica::BucketChange>(request) ||
+          std::holds_alternative<net::DeleteBucket>(request));
 }
 
 absl::StatusOr<RightsRules> Client::Rights(const RightsRequest& request) {
-  return impl_->Await<RightsRules>(
-      [request](Session& session,
-                std::function<void(absl::StatusOr<RightsRules>)> then) {
-        session.Rights(request, std::move(then));
-      });
+  return impl_->AwaitAdmin(
+      &Session::Rights, request,
+      std::holds_alternative<replica::RightsChange>(request));
 }
 
 absl::StatusOr<BackupMade> Client::MakeBackup(const std::string& name) {

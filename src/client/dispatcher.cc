@@ -11,6 +11,7 @@
 #include "net/io/channel.h"
 #include "net/wire/dovetail.capnp.h"
 #include "net/wire/frame.h"
+#include "src/client/make_lookup.h"
 
 namespace dovetail::internal {
 namespace {
@@ -57,16 +58,8 @@ absl::Status CheckVersions(const net::Hello& hello) {
 Lookup ViewLookup(
     absl::Duration timeout,
     const std::function<void(const absl::StatusOr<net::ClusterView>&)>& done) {
-  Lookup lookup;
-  lookup.deadline = SteadyNow() + timeout;
-  lookup.ask = [done](Session& session, Lookup::Answered answered) {
-    session.Cluster([done, answered = std::move(answered)](
-                        const absl::StatusOr<net::ClusterView>& view) {
-      if (!answered(view.status())) done(view);
-    });
-  };
-  lookup.fail = done;
-  return lookup;
+  return MakeLookup<net::ClusterView>(&Session::Cluster, done,
+                                      SteadyNow() + timeout);
 }
 
 Dispatcher::Dispatcher(net::EventLoop& loop, std::vector<net::Endpoint> nodes,

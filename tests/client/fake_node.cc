@@ -215,7 +215,18 @@ class FakeNode::State::Service final : public wire::Dovetail::Server {
     return kj::READY_NOW;
   }
 
+  bool IsSilent() {
+    std::lock_guard<std::mutex> lock(state_.knobs.mutex);
+    return state_.knobs.behaviour == Behaviour::kSilent;
+  }
+
+  kj::Promise<void> rights(RightsContext context) override {
+    if (IsSilent()) return kj::NEVER_DONE;
+    return wire::Dovetail::Server::rights(context);
+  }
+
   kj::Promise<void> clusterAdmin(ClusterAdminContext context) override {
+    if (IsSilent()) return kj::NEVER_DONE;
     // It may set what is behind the mutex.
     const auto run = [this] {
       std::lock_guard<std::mutex> lock(state_.knobs.mutex);
@@ -235,6 +246,7 @@ class FakeNode::State::Service final : public wire::Dovetail::Server {
   }
 
   kj::Promise<void> buckets(BucketsContext context) override {
+    if (IsSilent()) return kj::NEVER_DONE;
     net::EncodeBucketReply(IsStopping()
                                ? absl::StatusOr<net::BucketPage>(Stopping())
                                : net::BucketPage(),
