@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <future>
 #include <map>
 #include <memory>
 #include <set>
@@ -57,10 +58,20 @@ class Holders {
 
   // Of the owners, and of the other nodes that know something of the object.
   std::vector<NamedCopy> Inspect(const Token& token) {
+    const auto inspect = [&token](Client* client) {
+      return client->Inspect(token);
+    };
+    std::vector<std::future<decltype(inspect(nullptr))>> answers;
+    for (Holder& holder : holders_) {
+      if (holder.client.ok())
+        answers.push_back(
+            std::async(std::launch::async, inspect, holder.client->get()));
+    }
     std::vector<NamedCopy> copies;
+    auto answer = answers.begin();
     for (Holder& holder : holders_) {
       if (!holder.client.ok()) continue;
-      auto copy = (*holder.client)->Inspect(token);
+      auto copy = (answer++)->get();
       if (copy.ok() && copy->seen.object != token.object)
         copy = absl::InvalidArgumentError("it returned another object");
       if (!copy.ok()) {
