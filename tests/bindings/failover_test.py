@@ -1,29 +1,20 @@
 """Every kind of caller keeps working when the first node it lists fails."""
 
+import shutil
 import signal
 import subprocess
 import time
 
 from fixture import BIN, ClusterCase, dovetail, harness, main, unique
 from cluster import Place
+from disk_full_test import fill, mount_small_disk
 from namespaces import add_host, enter_network, ip
 
 HOSTS = {name: f"10.78.1.{i + 1}" for i, name in enumerate("abc")}
 KEYS = [f"k{i}" for i in range(40)]
 
 
-class Failover(ClusterCase):
-    @classmethod
-    def make_cluster(cls):
-        return super().make_cluster(places=[
-            Place("", "", host, add_host(name, host))
-            for name, host in HOSTS.items()])
-
-    def drop_packets(self, source, target):
-        route = ("blackhole", HOSTS[target])
-        ip("-n", source, "route", "add", *route)
-        self.addCleanup(ip, "-n", source, "route", "del", *route)
-
+class FailoverCase(ClusterCase):
     def command(self, nodes, *words):
         return subprocess.run(
             [BIN / "dovetail", "--node", ",".join(nodes), *words],
@@ -41,7 +32,7 @@ class Failover(ClusterCase):
         harness.wait_until(lambda: all(map(has_noticed, nodes)),
                            "failure detection", 90)
 
-    def check_callers(self, cause_fault, first_responds=True):
+    def check_callers(self, cause_fault, first_responds=True, cuts=True):
         self.await_peers(self.nodes, True)
         name = unique()
         db = self.enterContext(dovetail.connect(self.nodes))
@@ -55,7 +46,8 @@ class Failover(ClusterCase):
         edge.sync()
 
         cause_fault()
-        self.await_peers(self.nodes[0 if first_responds else 1:], False)
+        if cuts:
+            self.await_peers(self.nodes[0 if first_responds else 1:], False)
         if not first_responds:  # a request to it has an unknown outcome
             harness.wait_until(lambda: self.reads_all(db.bucket(name)),
                                "the client to give up the node", 60)
@@ -78,6 +70,19 @@ class Failover(ClusterCase):
         except dovetail.Unavailable:
             return False
 
+
+class Unreachable(FailoverCase):
+    @classmethod
+    def make_cluster(cls):
+        return super().make_cluster(places=[
+            Place("", "", host, add_host(name, host))
+            for name, host in HOSTS.items()])
+
+    def drop_packets(self, source, target):
+        route = ("blackhole", HOSTS[target])
+        ip("-n", source, "route", "add", *route)
+        self.addCleanup(ip, "-n", source, "route", "del", *route)
+
     def test_packets_to_its_peers_are_lost(self):
         self.check_callers(lambda: [self.drop_packets("a", to) for to in "bc"])
 
@@ -88,6 +93,60 @@ class Failover(ClusterCase):
         process = self.cluster.nodes[0].process
         self.addCleanup(process.send_signal, signal.SIGCONT)
         self.check_callers(lambda: process.send_signal(signal.SIGSTOP), False)
+
+
+class Full(FailoverCase):
+    settings = "disk_reserve_mb = 16"
+
+    @classmethod
+    def make_cluster(cls):
+        cluster = super().make_cluster()
+        data = cluster.nodes[0].data
+        mount_small_disk(data)
+        cls.addClassCleanup(subprocess.run, ["umount", data], check=True)
+        return cluster
+
+    def fill_disk(self):
+        fill(self.cluster.nodes[0], 4 << 20)
+        harness.wait_until(
+            lambda: "reserve" in self.cli("set", "add", "b", "k", "x", "--here",
+                                          check=False).stderr,
+            "the node to notice")
+
+    def test_full(self):
+        self.check_callers(self.fill_disk, cuts=False)
+
+
+class Bootstrapping(FailoverCase):
+    def replace_disk(self):
+        node = self.cluster.nodes[0]
+        self.cli("cluster", "pause")
+        self.cluster.kill(node)
+        shutil.rmtree(node.data)
+        self.cluster.launch(node)
+        self.cluster.wait_ready(node)
+
+    def test_bootstrapping(self):
+        self.check_callers(self.replace_disk, cuts=False)
+
+
+class Removed(FailoverCase):
+    @classmethod
+    def make_cluster(cls):
+        return super().make_cluster(names="abcd")
+
+    def remove_and_resume(self):
+        first, second = self.cluster.nodes[:2]
+        first.process.send_signal(signal.SIGSTOP)
+        harness.wait_until(
+            lambda: self.cluster.run(["cluster", "remove", first.name], second,
+                                     check=False).returncode == 0,
+            "failure detection", 90)
+        self.cluster.run(["cluster", "commit"], second)
+        first.process.send_signal(signal.SIGCONT)
+
+    def test_removed(self):
+        self.check_callers(self.remove_and_resume, False, cuts=False)
 
 
 enter_network()
