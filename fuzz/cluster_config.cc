@@ -8,6 +8,7 @@
 #include "crdt/check.h"
 #include "fuzz/first_config.h"
 #include "replica/cluster/placement_of.h"
+#include "replica/cluster/rendezvous.h"
 
 namespace {
 
@@ -54,6 +55,8 @@ void CheckVote(absl::string_view bytes) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const absl::string_view bytes(reinterpret_cast<const char*>(data), size);
   CheckVote(bytes);
+  if (const auto message = RendezvousMessage::Decode(bytes); message.ok())
+    DOVETAIL_CHECK(message->Encode() == bytes);
   const auto config = DecodeClusterConfig(bytes);
   if (!config.ok()) return 0;
   const auto again = DecodeClusterConfig(EncodeClusterConfig(*config));

@@ -171,7 +171,11 @@ class Bender {
   void Bend(RingStamp& it) { OneOf(it.epoch, it.digest); }
   void Bend(Standing& it) { it = static_cast<Standing>(choices_.Below(3)); }
   void Bend(ReadTicket& it) { Bend(it.sequence); }
-  void Bend(Replicate& it) { BendDelta(it.delta); }
+  void Bend(replica::NodeId& it) { it = replica::NodeId{choices_.Below(5)}; }
+  void Bend(Replicate& it) {
+    if (choices_.Below(4) != 3) return BendDelta(it.delta);
+    OneOf(it.relay_to, it.coordinator);
+  }
   void Bend(Ack& it) { OneOf(it.events, it.synced, it.ring); }
   void Bend(Refuse& it) { OneOf(it.events, it.reason); }
   void Bend(Abridgement& it) { OneOf(it.base, it.becomes, it.gone); }
@@ -187,7 +191,8 @@ class Bender {
       return;
     }
     OneOf(it.applied, it.durable, it.answer, it.pull, it.periodic, it.ring,
-          it.state, it.standing, it.wall_ms, it.abridged, it.seals);
+          it.state, it.standing, it.wall_ms, it.abridged, it.seals,
+          it.declines);
   }
   void Bend(SyncDeltas& it) {
     if (it.deltas.empty() || choices_.Flip()) {
@@ -200,7 +205,7 @@ class Bender {
   void Bend(AskRows& it) { OneOf(it.range.begin, it.range.end, it.prints); }
   void Bend(RowSlice& it) { OneOf(it.row, it.number, it.last); }
   void Bend(RangeQuery& it) {
-    OneOf(it.asks, it.salt, it.context_print, it.slice);
+    OneOf(it.asks, it.salt, it.context_print, it.slice, it.chunks);
   }
   void Bend(RangeRow& it) { OneOf(it.object, it.leaf); }
   void Bend(RangePart& it) { OneOf(it.differ, it.rows, it.rest, it.equal); }

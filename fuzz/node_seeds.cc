@@ -12,6 +12,7 @@
 #include "net/wire/health_codec.h"
 #include "net/wire/maintenance_codec.h"
 #include "net/wire/peer_codec.h"
+#include "replica/cluster/rendezvous.h"
 #include "replica/cluster/ring_proposal.h"
 #include "replica/fold.h"
 #include "replica/follow/name_watch.h"
@@ -317,6 +318,14 @@ void WriteVotes(const Folder& folder) {
       next.staged.Stage(NodeId{2}, replica::SetReplicas("", 2)).ok());
   const std::string value = EncodeClusterConfig(next);
   Write(folder / "voted", value);
+  replica::VotedRing with_gap = *next.ring->voted();
+  with_gap.gaps = {{NodeId{4}, "4", "", 9, false, {replica::PartitionId{1}}}};
+  next.ring = next.ring->WithVotes(with_gap);
+  Write(folder / "regional_gap", EncodeClusterConfig(next));
+  Write(folder / "rendezvous",
+        replica::RendezvousMessage{
+            {NodeId{1}, "a", "a:1", "a:2", "z", "r"}, 7, "n=3", {"b:2", "c:2"}}
+            .Encode());
   using Kind = replica::VoteMessage::Kind;
   const replica::Ballot ballot{1, NodeId{2}};
   Write(folder / "prepare",

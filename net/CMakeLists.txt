@@ -27,6 +27,7 @@ add_library(dovetail_client_codec STATIC
   wire/client_codec_decode.cc
   wire/client_codec_inspect.cc
   client_types.cc
+  view_config.cc
   copy_census.cc
   new_position.cc
   wire/cluster_codec.cc
@@ -153,6 +154,7 @@ add_library(dovetail_net STATIC
   rpc/client_calls.cc
   rpc/edge_registry.cc
   rpc/follow_calls.cc
+  rpc/rendezvous_server.cc
   rpc/ring_waits.cc
   rpc/rpc_screen.cc
   rpc/rpc_server.cc

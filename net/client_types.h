@@ -48,6 +48,7 @@ struct EdgeInfo {
   bool provisional = false;  // as in ClusterView
   bool isolated = false;     // the node cannot reach a majority of the members
   replica::DefaultTtls default_ttls;
+  bool has_regions = false;  // more than one
   friend bool operator==(const EdgeInfo&, const EdgeInfo&) = default;
 };
 
@@ -158,6 +159,9 @@ struct ClusterView {
   // With votes: `config` with the ring's disk IDs and the autopilot's settings.
   std::string voting_config = {};
   replica::AutopilotStatus autopilot = {};
+  // replica::AppendGaps, if the ring has any. Released clients could not decode
+  // them in `voting_config`.
+  std::string regional_gaps = {};
   friend bool operator==(const ClusterView&, const ClusterView&) = default;
 };
 

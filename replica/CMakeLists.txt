@@ -9,6 +9,7 @@ add_library(dovetail_replica_common STATIC
   maybe.cc
   offline_info.cc
   origin.cc
+  regional_gap.cc
   request.cc
   retry_after.cc
   rights.cc
@@ -56,6 +57,8 @@ add_library(dovetail_replica STATIC
   cluster/cluster_stage.cc
   cluster/control_plane.cc
   cluster/enabled_features.cc
+  cluster/gap_survey.cc
+  cluster/rendezvous.cc
   cluster/gossip_codec.cc
   cluster/member_table.cc
   cluster/membership.cc
@@ -67,6 +70,7 @@ add_library(dovetail_replica STATIC
   cluster/ring_plan.cc
   cluster/ring_proposal.cc
   cluster/ring_vote.cc
+  cluster/round_trip_meter.cc
   cluster/vote_message.cc
   cluster/voting.cc
   commands/arrears.cc
@@ -78,6 +82,7 @@ add_library(dovetail_replica STATIC
   commands/homes.cc
   commands/homes_hand_back.cc
   commands/lease_quorum.cc
+  commands/lease_times.cc
   commands/working_state.cc
   measure/peer_clocks.cc
   measure/request_stats.cc
@@ -139,6 +144,8 @@ add_library(dovetail_replica STATIC
   repair/row_slices.cc
   repair/scrub.cc
   repair/scrub_reader.cc
+  repair/source_choice.cc
+  repair/remote_summaries.cc
   repair/summary_budget.cc
   repair/sync.cc
   repair/sync_lag.cc
@@ -162,6 +169,7 @@ add_library(dovetail_replica STATIC
   requests/read_pages.cc
   requests/read_session.cc
   requests/redis_opening.cc
+  requests/relay.cc
   requests/removal_wait.cc
   requests/replica_set.cc
   requests/sealer.cc

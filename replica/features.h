@@ -41,6 +41,8 @@ enum class Feature : uint8_t {
   kCopyReports = 23,      // net::HealthReport::safety
   kQuotas = 24,           // BucketProperty::kQuota
   kUploadOrder = 25,      // OfflineInfo::predecessors, resent in a Forward
+  kWideArea = 26,         // relayed writes and the like: message.h, HomeCall
+  kRegionalGaps = 27,     // VotedRing::gaps, Holdings::stranded
 };
 
 enum class Activation : uint8_t {
@@ -84,6 +86,8 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kCopyReports, "copy-reports", Activation::kPerLink},
     {Feature::kQuotas, "quotas", Activation::kByDefault},
     {Feature::kUploadOrder, "upload-order", Activation::kPerLink},
+    {Feature::kWideArea, "wide-area", Activation::kPerLink},
+    {Feature::kRegionalGaps, "regional-gaps", Activation::kByDefault},
 };
 
 class FeatureSet {

@@ -1,4 +1,5 @@
-// Every limit and timeout of a node: meaning, unit, default and why.
+// Every limit and timeout of a node: meaning, unit, default and why. Hedges,
+// leases and transfer windows suit a LAN, and grow with a peer's round trip.
 #ifndef DOVETAIL_REPLICA_OPTIONS_H_
 #define DOVETAIL_REPLICA_OPTIONS_H_
 

@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "absl/types/span.h"
 #include "crdt/check.h"
 #include "replica/ids.h"
+#include "replica/regional_gap.h"
 #include "replica/ring_stamp.h"
 
 namespace dovetail::replica {
@@ -119,6 +121,24 @@ class Placement {
   // Whether the autopilot took out nodes that may return with their data.
   bool has_nodes_out() const { return has_nodes_out_; }
   void set_has_nodes_out(bool any) { has_nodes_out_ = any; }
+  // The names of those, and of other former members that may return with
+  // writes that no owner has.
+  const std::set<std::string>& awaited() const { return awaited_; }
+  const std::vector<RegionalGap>& gaps() const { return gaps_; }
+  void SetAbsent(std::set<std::string> awaited, std::vector<RegionalGap> gaps) {
+    has_nodes_out_ = !awaited.empty();
+    awaited_ = std::move(awaited);
+    gaps_ = std::move(gaps);
+  }
+  // Null if there is none.
+  const RegionalGap* FindGap(PartitionId partition,
+                             const std::string& region) const {
+    for (const RegionalGap& gap : gaps_) {
+      if (gap.region == region && gap.partitions.contains(partition))
+        return &gap;
+    }
+    return nullptr;
+  }
   bool voted() const { return commit_ != Commit::kWithoutVotes; }
   // Whether what a node says by the ring `by` counts for requests by this one.
   // That of the ring before does, while its owners are asked, too. By any other
@@ -198,6 +218,8 @@ class Placement {
   Commit commit_ = Commit::kWithoutVotes;
   bool moves_ = false;
   bool has_nodes_out_ = false;
+  std::set<std::string> awaited_;
+  std::vector<RegionalGap> gaps_;
   bool one_region_ = true;
   std::map<NodeId, Member> members_;
   std::vector<Row> rows_;

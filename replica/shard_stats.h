@@ -91,6 +91,7 @@ struct ShardStats {
   uint64_t windowed_reads = 0;
   // Progress of incomplete partitions other than by hash-tree repair.
   uint64_t bootstrap_steps = 0;
+  uint64_t stranded = 0;  // of `incomplete` (repair/filling.h)
 };
 
 // A partition that this node owns and does not yet have all of.

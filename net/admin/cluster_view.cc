@@ -13,6 +13,7 @@
 #include "crdt/check.h"
 #include "crdt/text.h"
 #include "net/io/repeated_log.h"
+#include "net/view_config.h"
 #include "replica/cluster/plan_estimate.h"
 #include "replica/requests/replica_set.h"
 
@@ -428,11 +429,7 @@ void AddDetails(const replica::Cluster& cluster, ClusterView& view) {
   view.upgrade_blocked_by =
       std::string(cluster.CheckSupported(pending).message());
   if (!enabled.Has(replica::Feature::kVotes)) return;
-  replica::ClusterConfig voting{
-      cluster.config().ring, cluster.config().staged, {}, {}, {}};
-  voting.features = {replica::Feature::kVotes};
-  voting.autopilot = cluster.config().autopilot;
-  view.voting_config = replica::EncodeClusterConfig(voting);
+  SetVotingConfig(cluster.config(), view);
   view.autopilot = cluster.voting().status();
   const std::set<NodeId> excluded = cluster.voting().Excluded();
   for (ClusterMember& member : view.members)

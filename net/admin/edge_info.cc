@@ -25,12 +25,14 @@ std::shared_ptr<const EdgeInfo> EdgeInfoCache::Get(
                     .empty();
   }
   const bool isolated = reachable_minus_others <= 0;
+  const bool has_regions = cluster.ring().regions().size() > 1;
   if (std::exchange(has_ttls_, has_ttls) != has_ttls || info_ == nullptr ||
-      info_->isolated != isolated || info_->origin != cluster.config().origin ||
+      info_->has_regions != has_regions || info_->isolated != isolated ||
+      info_->origin != cluster.config().origin ||
       info_->provisional != cluster.provisional()) {
-    info_ = std::make_shared<const EdgeInfo>(
-        EdgeInfo{name_, cluster.config().origin, cluster.provisional(),
-                 isolated, has_ttls ? ttls_ : replica::DefaultTtls()});
+    info_ = std::make_shared<const EdgeInfo>(EdgeInfo{
+        name_, cluster.config().origin, cluster.provisional(), isolated,
+        has_ttls ? ttls_ : replica::DefaultTtls(), has_regions});
   }
   return info_;
 }

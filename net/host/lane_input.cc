@@ -228,6 +228,9 @@ void TellShard(Input&& input, replica::Shard& shard, replica::Now now) {
   } else if (const auto* pause =
                  std::get_if<replica::ShardControl::PauseTransfers>(&input)) {
     shard.PauseTransfers(pause->paused);
+  } else if (const auto* trip =
+                 std::get_if<replica::ShardControl::RoundTrip>(&input)) {
+    shard.HandleRoundTrip(trip->peer, trip->time);
   } else if (const auto* read = std::get_if<ReadDone>(&input)) {
     shard.HandleReadDone(read->completion, now);
   } else {

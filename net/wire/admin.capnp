@@ -122,6 +122,7 @@ struct ClusterView {
   # With votes: `config` with the ring's disk IDs and the autopilot's settings.
   votingConfig @19 :Data;
   autopilot @20 :AutopilotStatus;  # null: off
+  regionalGaps @21 :Data;  # of the ring in `votingConfig`; empty: none
 }
 
 # Meanings in replica/cluster/autopilot_config.h.

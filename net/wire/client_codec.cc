@@ -425,6 +425,7 @@ void EncodeHello(const Hello& hello, wire::HelloReply::Builder out) {
   edge.setOrigin(AsData(replica::EncodeOrigin(hello.edge->origin)));
   edge.setProvisional(hello.edge->provisional);
   edge.setIsolated(hello.edge->isolated);
+  edge.setHasRegions(hello.edge->has_regions);
   auto ttls = edge.initDefaultTtls(Size(hello.edge->default_ttls.size()));
   for (unsigned i = 0; const auto& [bucket, ms] : hello.edge->default_ttls) {
     ttls[i].setBucket(AsData(bucket));

@@ -57,6 +57,7 @@ absl::StatusOr<Hello> DecodeHello(wire::HelloReply::Reader in) {
         edge.origin, replica::DecodeOrigin(AsString(given.getOrigin())));
     edge.provisional = given.getProvisional();
     edge.isolated = given.getIsolated();
+    edge.has_regions = given.getHasRegions();
     for (const auto ttl : given.getDefaultTtls()) {
       edge.default_ttls[AsString(ttl.getBucket())] = ttl.getMs();
     }

@@ -257,6 +257,8 @@ void EncodeClusterView(const ClusterView& view,
   out.setOrigin(AsData(replica::EncodeOrigin(view.origin)));
   out.setProvisional(view.provisional);
   out.setVotingConfig(AsData(view.voting_config));
+  if (!view.regional_gaps.empty())
+    out.setRegionalGaps(AsData(view.regional_gaps));
   auto autopilot = out.initAutopilot();
   autopilot.setState(AsText(view.autopilot.state));
   autopilot.setNext(AsText(view.autopilot.next));
@@ -295,6 +297,7 @@ absl::StatusOr<ClusterView> DecodeClusterView(wire::ClusterView::Reader in) {
                               replica::DecodeOrigin(AsString(in.getOrigin())));
     view.provisional = in.getProvisional();
     view.voting_config = AsString(in.getVotingConfig());
+    view.regional_gaps = AsString(in.getRegionalGaps());
     if (const auto status = in.getAutopilot(); in.hasAutopilot()) {
       view.autopilot = {AsString(status.getState()), AsString(status.getNext()),
                         AsString(status.getReason()),

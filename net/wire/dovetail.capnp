@@ -76,6 +76,12 @@ interface Dovetail {
   maintain @14 Admin.MaintenanceRequest -> Admin.MaintenanceReply;
 }
 
+# What the client port serves while its node waits to create a cluster, and only
+# to nodes. Bytes: docs/formats.md, "Rendezvous".
+interface Rendezvous {
+  exchange @0 (message :Data) -> (message :Data);
+}
+
 struct HelloRequest {
   protocolVersion @0 :UInt32;  # the newest that the client speaks
   client @1 :Text;             # name and version, for the node's log
@@ -110,6 +116,7 @@ struct EdgeInfo {
   isolated @3 :Bool;  # the node cannot reach a majority of the members
   # Of the buckets in which the client has any permission.
   defaultTtls @4 :List(DefaultTtl);
+  hasRegions @5 :Bool;  # the ring has more than one
 
   struct DefaultTtl {
     bucket @0 :Data;

@@ -119,6 +119,10 @@ struct PeerMessage {
     replicate :group {
       delta @1 :Data;  # docs/formats.md, "delta"
       sync @2 :Bool;
+      # The next three only with the feature `wide-area`.
+      relayTo @128 :List(UInt64);  # nodes
+      relayed @129 :Bool;
+      coordinator @130 :UInt64;  # with `relayed`
     }
     ack :group {
       events @3 :DotRun;
@@ -146,6 +150,7 @@ struct PeerMessage {
       wallMs @71 :UInt64;  # the sender's clock; 0: not said
       abridged @107 :Abridged;  # with it, `durable` is what is not
       seals @112 :Data;  # an event set; absent: none
+      declines @131 :Bool;  # only with the feature `wide-area`
     }
     syncDeltas :group {
       deltas @11 :List(Data);
@@ -245,6 +250,7 @@ struct PeerMessage {
       asks @58 :Data;  # docs/formats.md, "Hash-tree repair"
       unused @64 :Bool;  # whether the rows had to be vouched for: all are
       slice @115 :RowSlice;
+      chunks @132 :UInt8 = 1;  # only with the feature `wide-area`
     }
     rangeAnswer :group {
       ticket @59 :ReadTicket;

@@ -208,6 +208,14 @@ struct BodyEncoder {
     auto body = out.initReplicate();
     body.setDelta(AsData(m.delta));
     body.setSync(m.sync);
+    if (m.coordinator) {
+      body.setRelayed(true);
+      body.setCoordinator(Index(*m.coordinator));
+    }
+    if (m.relay_to.empty()) return;
+    auto nodes = body.initRelayTo(static_cast<unsigned>(m.relay_to.size()));
+    for (unsigned i = 0; i < nodes.size(); ++i)
+      nodes.set(i, Index(m.relay_to[i]));
   }
   void operator()(const replica::Ack& m) {
     auto body = out.initAck();
@@ -226,6 +234,7 @@ struct BodyEncoder {
     body.setDurable(AsData(m.durable.Encode()));
     body.setAnswer(m.answer);
     body.setPeriodic(m.periodic);
+    body.setDeclines(m.declines);
     body.setPull(m.pull);
     EncodeRing(m.ring, body);
     body.setStateHigh(m.state.high);
@@ -358,6 +367,7 @@ struct BodyEncoder {
     Encode(m.ticket, body.initTicket());
     body.setSalt(m.salt);
     body.setContextPrint(m.context_print);
+    body.setChunks(m.chunks);
     body.setAsks(AsData(replica::EncodeRangeAsks(m.asks)));
     EncodeSlice(m.slice, body);
   }

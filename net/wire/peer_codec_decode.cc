@@ -53,11 +53,6 @@ using replica::Message;
 // As deep as a client's request or a view may be, and what stands around it.
 constexpr int kPeerNestingMax = 64;
 
-absl::StatusOr<std::string> DecodeDelta(capnp::Data::Reader in) {
-  if (in.size() == 0) return Malformed("an empty delta");
-  return DecodeBytes(in, "a delta", crdt::kDeltaBytesMax);
-}
-
 absl::StatusOr<crdt::Field> DecodeField(peer_wire::Field::Reader in) {
   crdt::Field field;
   DOVETAIL_ASSIGN_OR_RETURN(field.type, DecodeType(in.getType()));
@@ -165,6 +160,7 @@ absl::StatusOr<replica::Summary> DecodeSummary(
   }
   summary.answer = in.getAnswer();
   summary.periodic = in.getPeriodic();
+  summary.declines = in.getDeclines();
   summary.pull = in.getPull();
   summary.ring = DecodeRing(in);
   summary.state = {in.getStateHigh(), in.getStateLow()};
@@ -181,7 +177,8 @@ absl::StatusOr<replica::SyncDeltas> DecodeSyncDeltas(
     peer_wire::PeerMessage::SyncDeltas::Reader in) {
   replica::SyncDeltas sync;
   for (const auto delta : in.getDeltas()) {
-    DOVETAIL_ASSIGN_OR_RETURN(std::string bytes, DecodeDelta(delta));
+    DOVETAIL_ASSIGN_OR_RETURN(std::string bytes,
+                              peer_parts::DecodeDelta(delta));
     sync.deltas.push_back(std::move(bytes));
   }
   sync.more = in.getMore();
@@ -237,6 +234,7 @@ absl::StatusOr<replica::RangeQuery> DecodeRangeQuery(
   DOVETAIL_ASSIGN_OR_RETURN(query.ticket, DecodeTicket(in.getTicket()));
   query.salt = in.getSalt();
   query.context_print = in.getContextPrint();
+  query.chunks = in.getChunks();
   DOVETAIL_ASSIGN_OR_RETURN(query.asks,
                             replica::DecodeRangeAsks(AsView(in.getAsks())));
   query.slice = DecodeSlice(in);
@@ -433,13 +431,8 @@ absl::StatusOr<replica::Forwarded> DecodeForwarded(
 absl::StatusOr<decltype(Message::body)> DecodeBody(
     peer_wire::PeerMessage::Reader in) {
   switch (in.which()) {
-    case peer_wire::PeerMessage::REPLICATE: {
-      replica::Replicate replicate;
-      DOVETAIL_ASSIGN_OR_RETURN(replicate.delta,
-                                DecodeDelta(in.getReplicate().getDelta()));
-      replicate.sync = in.getReplicate().getSync();
-      return replicate;
-    }
+    case peer_wire::PeerMessage::REPLICATE:
+      return peer_parts::DecodeReplicate(in.getReplicate());
     case peer_wire::PeerMessage::ACK: {
       replica::Ack ack;
       DOVETAIL_ASSIGN_OR_RETURN(ack.events, DecodeRun(in.getAck().getEvents()));

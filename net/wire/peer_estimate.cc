@@ -38,7 +38,9 @@ struct BlobBytes {
   }
   size_t operator()(const replica::BaseUnknown&) { return 0; }
   size_t operator()(const replica::CommandMessage& m) { return m.bytes.size(); }
-  size_t operator()(const replica::Replicate& m) { return m.delta.size(); }
+  size_t operator()(const replica::Replicate& m) {
+    return m.delta.size() + sizeof(replica::NodeId) * m.relay_to.size();
+  }
   size_t operator()(const replica::Ack&) { return 0; }
   size_t operator()(const replica::Refuse& m) {
     return m.reason.message().size();

@@ -7,6 +7,7 @@
 #include "crdt/codec.h"
 #include "crdt/limits.h"
 #include "net/wire/peer_codec.h"
+#include "replica/cluster/ring.h"
 #include "replica/protocol/follow_message.h"
 #include "replica/seal.h"
 
@@ -174,6 +175,27 @@ absl::StatusOr<crdt::DotRun> DecodeRun(peer_wire::DotRun::Reader in) {
     return Malformed("event range is empty or overflows");
   }
   return run;
+}
+
+absl::StatusOr<std::string> DecodeDelta(capnp::Data::Reader in) {
+  if (in.size() == 0) return Malformed("an empty delta");
+  return DecodeBytes(in, "a delta", crdt::kDeltaBytesMax);
+}
+
+absl::StatusOr<replica::Replicate> DecodeReplicate(
+    peer_wire::PeerMessage::Replicate::Reader in) {
+  replica::Replicate replicate;
+  DOVETAIL_ASSIGN_OR_RETURN(replicate.delta, DecodeDelta(in.getDelta()));
+  replicate.sync = in.getSync();
+  if (in.getRelayed())
+    replicate.coordinator = replica::NodeId{in.getCoordinator()};
+  if (!in.hasRelayTo()) return replicate;
+  const auto nodes = in.getRelayTo();
+  if (nodes.size() > replica::kReplicasMax)
+    return absl::InvalidArgumentError("a write is relayed to too many nodes");
+  for (const uint64_t node : nodes)
+    replicate.relay_to.push_back(replica::NodeId{node});
+  return replicate;
 }
 
 absl::StatusOr<replica::Refuse> DecodeRefuse(

@@ -57,6 +57,9 @@ absl::StatusOr<crdt::EventSet> DecodeApplied(
 }
 absl::StatusOr<replica::BaseUnknown> DecodeBaseUnknown(
     peer_wire::PeerMessage::BaseUnknown::Reader in);
+absl::StatusOr<std::string> DecodeDelta(capnp::Data::Reader in);
+absl::StatusOr<replica::Replicate> DecodeReplicate(
+    peer_wire::PeerMessage::Replicate::Reader in);
 absl::StatusOr<replica::Refuse> DecodeRefuse(
     peer_wire::PeerMessage::Refuse::Reader in);
 absl::StatusOr<replica::FoldMessage> DecodeFolds(

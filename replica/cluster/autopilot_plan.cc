@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/hooks.h"
+#include "crdt/text.h"
 #include "replica/cluster/plan_estimate.h"
 #include "replica/cluster/ring_balance.h"
 
@@ -64,9 +65,12 @@ std::optional<AutopilotWait> CheckRedundancy(const ClusterSnapshot& cluster,
     const auto [owners_after, zones_after] =
         Redundancy(plan.target, region, wanted);
     if (owners_after < owners) {
-      return AutopilotWait{"redundancy",
-                           absl::StrCat("would leave ", owners_after, " of ",
-                                        owners, " replicas; add a node")};
+      return AutopilotWait{
+          "redundancy",
+          absl::StrCat("would leave ", owners_after, " of ", owners,
+                       " replicas",
+                       region.empty() ? "" : " in region " + crdt::Word(region),
+                       "; add a node")};
     }
     if (zones_after < zones) {
       return AutopilotWait{

@@ -14,6 +14,8 @@
 #include "absl/time/time.h"
 #include "crdt/hooks.h"
 #include "crdt/text.h"
+#include "replica/cluster/gap_survey.h"
+#include "replica/cluster/ring_plan.h"
 #include "replica/cluster/ring_proposal.h"
 
 namespace dovetail::replica {
@@ -100,6 +102,28 @@ std::string DescribeMinority(const ClusterSnapshot& cluster,
       cluster.Names(unreachable));
 }
 
+// Nodes whose regional gaps can be closed.
+std::vector<NodeId> FindHandedOff(const ClusterSnapshot& cluster) {
+  std::vector<NodeId> nodes;
+  for (const RegionalGap& gap : cluster.config.ring->voted()->gaps) {
+    if (IsHandedOff(cluster, gap)) nodes.push_back(gap.node);
+  }
+  return nodes;
+}
+
+// Whether a member is stranded, and no former member may be about to return.
+bool IsStrandedForGood(const ClusterSnapshot& cluster) {
+  bool any = false;
+  for (const auto& [id, node] : cluster.nodes) {
+    any |= node.stranded;
+    if (!node.in_ring && !node.up_for &&
+        node.down_for < cluster.config.autopilot.settings().dead_after() &&
+        FormerMember(*cluster.config.ring, id) != nullptr)
+      return false;
+  }
+  return any;
+}
+
 class Surveyor {
  public:
   explicit Surveyor(const ClusterSnapshot& cluster)
@@ -137,7 +161,9 @@ AutopilotSurvey Surveyor::Run() && {
     if (settings_.on) survey_.wait = FindSuspension(cluster_);
     survey_.suspended = !settings_.on || survey_.wait;
     if (!survey_.suspended) FindChanges();
-    if (any_node([](const NodeReport& node) { return node.new_disk; }))
+    if (any_node([](const NodeReport& node) { return node.new_disk; }) ||
+        !FindHandedOff(cluster_).empty() ||
+        (!survey_.suspended && IsStrandedForGood(cluster_)))
       Offer({});
     if (const absl::Status done = CheckRebalanced(cluster_, {});
         settings_.on && !done.ok())
@@ -204,6 +230,9 @@ std::vector<NodeId> Surveyor::FindNewNodes() {
       Wait("steady", absl::StrCat(cluster_.Names({id}), " can join in ",
                                   InWholeSeconds(needed - *node.up_for)));
       more_soon |= !was_out;
+    } else if (MustHandOffFirst(cluster_, id)) {
+      Wait("transfers", absl::StrCat(cluster_.Names({id}),
+                                     " is still handing off its old data"));
     } else {
       ready.push_back(id);
       overdue |= *node.up_for >= needed + settings_.steady();
@@ -259,6 +288,8 @@ std::string AutopilotStep::Describe(const ClusterSnapshot& cluster) const {
   add("adding ", joins);
   add("draining ", drains);
   add("admitting the new disk of ", wiped);
+  add("recording the handoff of ", FindHandedOff(cluster));
+  if (parts.empty()) return "rebuilding without a dead previous owner";
   return absl::StrJoin(parts, " and ");
 }
 

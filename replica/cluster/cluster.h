@@ -140,6 +140,8 @@ struct Holdings {
   uint32_t incomplete = 0;
   // It has heard that by this ring nobody is incomplete any more.
   bool settled = false;
+  // Some are incomplete, and all of those are stranded (repair/filling.h).
+  bool stranded = false;
   friend bool operator==(const Holdings&, const Holdings&) = default;
 };
 std::string EncodeHoldings(const Holdings& holdings);

@@ -35,19 +35,24 @@ FeatureSet ReadFeatures(crdt::Reader& in) {
 void AppendVoting(crdt::Writer& out, const ClusterConfig& config) {
   config.autopilot.AppendTo(out);
   const bool voted = config.ring && config.ring->voted();
-  out.Varint(!voted ? 0 : config.ring_settled ? 2 : 1);
-  if (voted) config.ring->voted()->AppendTo(out);
+  if (!voted) return out.Varint(0);
+  const std::vector<RegionalGap>& gaps = config.ring->voted()->gaps;
+  out.Varint((config.ring_settled ? 2 : 1) + (gaps.empty() ? 0 : 2));
+  config.ring->voted()->AppendTo(out);
+  if (!gaps.empty()) AppendGaps(out, gaps);
 }
 
 void ReadVoting(crdt::Reader& in, ClusterConfig& config) {
   config.autopilot = AutopilotConfig::ReadFrom(in);
-  const uint32_t state = ReadUint32(in, 2);
+  const uint32_t state = ReadUint32(in, 4);
   if (state == 0) return;
-  config.ring_settled = state == 2;
+  config.ring_settled = state % 2 == 0;
   if (!config.ring || !config.ring->before())
     return in.Fail("a voted ring must follow another ring");
   const Hash128 digest = config.ring->digest();
-  config.ring = config.ring->WithVotes(VotedRing::ReadFrom(in));
+  VotedRing voted = VotedRing::ReadFrom(in);
+  if (state > 2) voted.gaps = ReadGaps(in);
+  config.ring = config.ring->WithVotes(std::move(voted));
   if (config.ring->digest() != digest)
     in.Fail("the disk IDs are those of another ring");
 }

@@ -25,6 +25,7 @@ namespace {
 constexpr absl::string_view kData = "holds";
 constexpr absl::string_view kNoData = "empty";
 constexpr absl::string_view kSettled = "settled";
+constexpr absl::string_view kStranded = "stranded";
 
 std::string Partitions(uint64_t count) {
   return absl::StrCat(count, count == 1 ? " partition" : " partitions");
@@ -33,14 +34,15 @@ std::string Partitions(uint64_t count) {
 }  // namespace
 
 // "holds", or "empty", and of which ring how many partitions are incomplete:
-// " EPOCH DIGEST COUNT", and " settled". Earlier versions say the first word
-// alone.
+// " EPOCH DIGEST COUNT", and " settled" or " stranded". Earlier versions say
+// the first word alone.
 std::string EncodeHoldings(const Holdings& holdings) {
   std::string bytes =
       absl::StrFormat("%s %d %016x%016x %d", holdings.data ? kData : kNoData,
                       holdings.ring.epoch, holdings.ring.digest.high,
                       holdings.ring.digest.low, holdings.incomplete);
   if (holdings.settled) absl::StrAppend(&bytes, " ", kSettled);
+  if (holdings.stranded) absl::StrAppend(&bytes, " ", kStranded);
   return bytes;
 }
 
@@ -53,7 +55,8 @@ std::optional<Holdings> HoldingsOf(const MemberInfo& info) {
   if (words.size() == 1) return holdings;
   constexpr size_t kHalf = 16;
   holdings.settled = words.size() == 5 && words[4] == kSettled;
-  if ((words.size() != 4 && !holdings.settled) ||
+  holdings.stranded = words.size() == 5 && words[4] == kStranded;
+  if ((words.size() != 4 && !holdings.settled && !holdings.stranded) ||
       words[2].size() != 2 * kHalf ||
       !absl::SimpleAtoi(words[1], &holdings.ring.epoch) ||
       !absl::SimpleHexAtoi(words[2].substr(0, kHalf),
@@ -73,6 +76,7 @@ bool HoldsData(const MemberInfo& info) {
 void Cluster::SetHoldings(Holdings holdings, absl::Duration now) {
   if (!voting_.IsDiskAdmitted()) holdings.ring = EpochOnly(holdings.ring);
   holdings.settled = settled_ && holdings.ring == ring_stamp();
+  holdings.stranded &= !settled_ && told_features_.Has(Feature::kRegionalGaps);
   MemberInfo info = membership_.self().info;
   std::string payload = EncodeHoldings(holdings);
   if (info.payload == payload) return;

@@ -26,6 +26,9 @@ struct NodeReport {
   bool done = false;      // all its partitions are complete in this ring
   std::optional<absl::Duration> up_for;    // reachable
   std::optional<absl::Duration> down_for;  // dead in gossip
+  // As it has reported under this ring.
+  bool stranded = false;  // Holdings::stranded
+  bool holds_nothing = false;
 };
 
 struct ClusterSnapshot {

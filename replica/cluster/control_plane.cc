@@ -63,6 +63,10 @@ absl::Status ControlPlane::HandleMessage(NodeId from,
                                          ClusterEnvelope::Kind kind,
                                          absl::string_view bytes, Now now) {
   cluster_.voting().SetWallClock(now.wall_ms);
+  if (kind == ClusterEnvelope::Kind::kGossip) {
+    if (const auto time = round_trips_.OnGossip(from, bytes, now.steady))
+      io_.Post(ShardControl::RoundTrip{from, *time});
+  }
   absl::Status handled = cluster_.HandleMessage(from, kind, bytes, now.steady);
   Drain(now).IgnoreError();
   return handled;
@@ -97,11 +101,14 @@ void ControlPlane::RefreshHoldings(std::function<void(bool, Now)> done) {
     Holdings holdings;
     holdings.ring = ring;
     bool emptying = false;
+    uint64_t stranded = 0;
     for (const ShardStats& shard : shards) {
       holdings.data |= shard.held > 0;
       holdings.incomplete += static_cast<uint32_t>(shard.incomplete);
       emptying |= shard.emptying > 0;
+      stranded += shard.stranded;
     }
+    holdings.stranded = stranded > 0 && stranded == holdings.incomplete;
     if (ring == cluster_.ring_stamp())
       cluster_.SetHoldings(holdings, now.steady);
     Drain(now).IgnoreError();
@@ -120,7 +127,8 @@ void ControlPlane::PollHoldings() {
 }
 
 absl::Status ControlPlane::Drain(Now now) {
-  for (const ClusterEvent::Any& event : cluster_.TakeEvents()) Dispatch(event);
+  for (const ClusterEvent::Any& event : cluster_.TakeEvents())
+    Dispatch(event, now.steady);
   if (cluster_.TakeUnsaved()) {
     io_.UpdateHello(cluster_.applicant());
     unsaved_ = true;
@@ -129,12 +137,17 @@ absl::Status ControlPlane::Drain(Now now) {
   absl::Status saved = SaveIfDue(now.steady);
   for (ClusterEnvelope& envelope : cluster_.TakeMessages())
     io_.Send(std::move(envelope));
-  io_.WakeAt(std::min({cluster_.next_deadline(), poll_at_,
-                       unsaved_ ? save_at_ : absl::InfiniteDuration()}));
+  for (const Ping& ping : round_trips_.TakePings(now.steady))
+    io_.Send({ping.target, ClusterEnvelope::Kind::kGossip,
+              EncodeGossip({ping, {}})});
+  io_.WakeAt(
+      std::min({cluster_.next_deadline(), round_trips_.next_deadline(),
+                poll_at_, unsaved_ ? save_at_ : absl::InfiniteDuration()}));
   return saved;
 }
 
-void ControlPlane::Dispatch(const ClusterEvent::Any& event) {
+void ControlPlane::Dispatch(const ClusterEvent::Any& event,
+                            absl::Duration now) {
   using Event = ClusterEvent;
   DispatchOn(
       event,
@@ -153,8 +166,12 @@ void ControlPlane::Dispatch(const ClusterEvent::Any& event) {
       [&](const Event::PauseTransfers& it) {
         io_.Post(ShardControl::PauseTransfers{it.paused});
       },
-      [&](const Event::Reachable& it) { io_.Post(io_.LinkTo(it.node)); },
+      [&](const Event::Reachable& it) {
+        round_trips_.OnReachable(it.node, now);
+        io_.Post(io_.LinkTo(it.node));
+      },
       [&](const Event::Unreachable& it) {
+        round_trips_.OnUnreachable(it.node);
         io_.Post(ShardControl::PeerChange{it.node});
       },
       [&](const Event::Adopt&) {

@@ -18,6 +18,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "replica/cluster/cluster.h"
+#include "replica/cluster/round_trip_meter.h"
 #include "replica/shard/control_input.h"
 #include "replica/shard/shard.h"
 
@@ -116,7 +117,7 @@ class ControlPlane {
 
  private:
   absl::Status Drain(Now now);
-  void Dispatch(const ClusterEvent::Any& event);
+  void Dispatch(const ClusterEvent::Any& event, absl::Duration now);
   void PollHoldings();
   absl::Status SaveIfDue(absl::Duration now);
   absl::Status SaveConfig(const ClusterConfig& config);
@@ -134,6 +135,7 @@ class ControlPlane {
   std::optional<std::pair<ClusterConfig, std::vector<MemberRecord>>> saved_;
   Announcements saved_announcements_;
 
+  RoundTripMeter round_trips_;
   Cluster cluster_;
 };
 

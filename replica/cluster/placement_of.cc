@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -54,7 +56,13 @@ Placement PlacementOf(const Ring& ring, const RingLineage& lineage,
                       before != nullptr ? Placement::Transfers::kUnderWay
                                         : Placement::Transfers::kDone,
                       commit);
-  placement.set_has_nodes_out(voted && !voted->out.empty());
+  if (!voted) return placement;
+  std::set<std::string> awaited;
+  for (const RingMember& member : voted->out) awaited.insert(member.name);
+  for (const RegionalGap& gap : voted->gaps) {
+    if (!gap.disk_lost) awaited.insert(gap.name);
+  }
+  placement.SetAbsent(std::move(awaited), voted->gaps);
   return placement;
 }
 

@@ -331,6 +331,10 @@ absl::StatusOr<Plan> PlanChanges(const ClusterConfig& config,
   for (const RingMember& member : config.ring->ring().members) {
     old.emplace(member.id, member);
   }
+  std::set<NodeId> removed;
+  for (const auto& [subject, change] : changes) {
+    if (change.kind == ChangeKind::kRemove) removed.insert(subject);
+  }
   DOVETAIL_ASSIGN_OR_RETURN(VotedRing voted,
                             UpdateOutNodes(*config.ring, dead, changes, old));
   // Joins come last: the name or place of one who leaves may be taken.
@@ -349,6 +353,7 @@ absl::StatusOr<Plan> PlanChanges(const ClusterConfig& config,
   DOVETAIL_RETURN_IF_ERROR(ApplyReplicas(config, changes, target));
   DOVETAIL_ASSIGN_OR_RETURN(Plan plan,
                             PlanFor(*config.ring, std::move(target)));
+  plan.removed = std::move(removed);
   plan.out = std::move(voted.out);
   plan.full_weights = std::move(voted.full_weights);
   for (const auto& [subject, change] : changes) {

@@ -52,6 +52,8 @@ struct Plan {
   // As in VotedRing.
   std::vector<RingMember> out = {};
   std::map<NodeId, uint32_t> full_weights = {};
+
+  std::set<NodeId> removed = {};  // `gone`, and former members
 };
 
 // The first ring of a cluster: epoch 1.

@@ -11,12 +11,27 @@
 #include "absl/strings/string_view.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "replica/cluster/gap_survey.h"
 
 namespace dovetail::replica {
 namespace {
 
-// Half in each region is also half of all.
-absl::Status CheckHalf(const ClusterSnapshot& cluster,
+// Whether these owners of a partition are more than half of all, or of a region
+// that cannot do without them.
+bool AreTooMany(const ClusterSnapshot& cluster, const GapSurvey& gaps,
+                const std::vector<NodeId>& lacking) {
+  const auto region_of = [&](NodeId id) -> const std::string& {
+    return cluster.nodes.at(id).member.region;
+  };
+  return 2 * lacking.size() > cluster.ring.replicas() ||
+         std::ranges::any_of(lacking, [&](NodeId id) {
+           return !gaps.Excuses(id) &&
+                  2 * std::ranges::count(lacking, region_of(id), region_of) >
+                      cluster.ring.replicas(region_of(id));
+         });
+}
+
+absl::Status CheckHalf(const ClusterSnapshot& cluster, const GapSurvey& gaps,
                        bool (*lacks)(const NodeReport&),
                        absl::string_view problem, absl::string_view remedy) {
   if (std::ranges::none_of(cluster.nodes, [&](const auto& entry) {
@@ -24,14 +39,12 @@ absl::Status CheckHalf(const ClusterSnapshot& cluster,
       }))
     return absl::OkStatus();
   for (uint32_t p = 0; p < cluster.ring.partitions(); ++p) {
-    std::map<absl::string_view, std::vector<NodeId>> lacking;
+    std::vector<NodeId> owners;
     for (const NodeId owner :
          cluster.ring.Owners(static_cast<PartitionId>(p))) {
-      const NodeReport& node = cluster.nodes.at(owner);
-      if (lacks(node)) lacking[node.member.region].push_back(owner);
+      if (lacks(cluster.nodes.at(owner))) owners.push_back(owner);
     }
-    for (const auto& [region, owners] : lacking) {
-      if (2 * owners.size() <= cluster.ring.replicas(region)) continue;
+    if (AreTooMany(cluster, gaps, owners)) {
       return absl::FailedPreconditionError(
           absl::StrCat("most replicas of partition ", p, " are ", problem, " (",
                        cluster.Names(owners), "); ", remedy,
@@ -73,14 +86,25 @@ absl::Status CheckVoteQuorum(const ClusterSnapshot& cluster) {
           : ""));
 }
 
+std::set<NodeId> LeavingIn(const ClusterSnapshot& cluster, const Plan& plan) {
+  std::set<NodeId> leaving;
+  for (const RingMember& member : cluster.ring.spec().members) {
+    if (FindMember(plan.target, member.id) == nullptr)
+      leaving.insert(member.id);
+  }
+  return leaving;
+}
+
 absl::Status CheckRebalanced(const ClusterSnapshot& cluster,
                              const std::set<NodeId>& leaving) {
+  const GapSurvey gaps(cluster, leaving);
   std::vector<NodeId> awaited;
   bool lost_disk = false;
   for (const auto& [id, node] : cluster.nodes) {
     if (!node.in_ring || node.done || node.member.weight == 0) continue;
     lost_disk |= node.new_disk;
-    if (!leaving.contains(id) && !node.new_disk) awaited.push_back(id);
+    if (!leaving.contains(id) && !node.new_disk && !gaps.Excuses(id))
+      awaited.push_back(id);
   }
   if (!awaited.empty() &&
       !DOVETAIL_MUTANT("votes: incomplete members are not awaited")) {
@@ -93,14 +117,15 @@ absl::Status CheckRebalanced(const ClusterSnapshot& cluster,
             : ""));
   }
   return CheckHalf(
-      cluster, [](const NodeReport& node) { return !node.done; },
+      cluster, gaps, [](const NodeReport& node) { return !node.done; },
       "incomplete or lost", "wait for them");
 }
 
 absl::Status CheckHalfIntact(const ClusterSnapshot& cluster) {
   return CheckHalf(
-      cluster, [](const NodeReport& node) { return node.new_disk; },
-      "on new disks", "put the old disks back");
+      cluster, GapSurvey(cluster, {}),
+      [](const NodeReport& node) { return node.new_disk; }, "on new disks",
+      "put the old disks back");
 }
 
 absl::StatusOr<ClusterConfig> MakeProposal(const ClusterSnapshot& cluster,
@@ -136,6 +161,9 @@ absl::StatusOr<ClusterConfig> MakeProposal(const ClusterSnapshot& cluster,
         cluster.nodes.at(member.id).new_disk)
       voted.new_disks.insert(member.id);
   }
+  const GapSurvey gaps(cluster, LeavingIn(cluster, plan));
+  DOVETAIL_ASSIGN_OR_RETURN(voted.gaps, gaps.GapsAfter(plan, forced));
+  voted.forced |= gaps.RemovesAwaited(plan);
   next.ring = next.ring->WithVotes(std::move(voted));
   if (plan.included.empty()) return next;
 

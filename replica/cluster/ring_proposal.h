@@ -19,9 +19,13 @@ size_t VoteQuorum(const CommittedRing& ring);
 // Errors: FailedPrecondition if fewer voters than that are reachable.
 absl::Status CheckVoteQuorum(const ClusterSnapshot& cluster);
 
+// The members that are not in its ring.
+std::set<NodeId> LeavingIn(const ClusterSnapshot& cluster, const Plan& plan);
+
 // The next ring remembers only this one, so this one must have all the data:
-// every member that stays must be done, and half of each partition's owners in
-// each region. Errors: FailedPrecondition.
+// every member that stays must be done, and half of each partition's owners,
+// also in each region that gets no gap (gap_survey.h).
+// Errors: FailedPrecondition.
 absl::Status CheckRebalanced(const ClusterSnapshot& cluster,
                              const std::set<NodeId>& leaving);
 

@@ -11,6 +11,7 @@
 #include "crdt/codec.h"
 #include "replica/cluster/ring.h"
 #include "replica/ids.h"
+#include "replica/regional_gap.h"
 
 namespace dovetail::replica {
 
@@ -36,6 +37,8 @@ struct VotedRing {
   // The weight that members asked for, while they join or drain in steps or
   // have a higher one for balance (ring_balance.h).
   std::map<NodeId, uint32_t> full_weights;
+  // Not in AppendTo() or the ring's digest, which released clients verify.
+  std::vector<RegionalGap> gaps = {};
 
   DiskId DiskOf(NodeId node) const;
   const RingMember* FindOut(NodeId node) const;

@@ -71,6 +71,8 @@ ClusterSnapshot Voting::Snapshot(absl::Duration now) const {
     const std::optional<Holdings> said = HoldingsOf(known.info);
     if (said && said->ring.epoch == ring.epoch)
       node.done = said->ring == ring && said->incomplete == 0;
+    node.stranded = said && said->ring == ring && said->stranded;
+    node.holds_nothing = said && said->ring == ring && !said->data;
   }
   const std::optional<VotedRing>& voted = cluster_.config().ring->voted();
   for (auto& [id, node] : snapshot.nodes) {
@@ -120,12 +122,8 @@ absl::Status Voting::Commit(const Plan& plan, CommitRule rule,
     return quorum;
   }
   if (rule == CommitRule::kSafe) {
-    std::set<NodeId> leaving;
-    for (const RingMember& member : cluster_.ring().spec().members)
-      leaving.insert(member.id);
-    for (const RingMember& member : plan.target.members)
-      leaving.erase(member.id);
-    const absl::Status done = CheckRebalanced(snapshot, leaving);
+    const absl::Status done =
+        CheckRebalanced(snapshot, LeavingIn(snapshot, plan));
     if (const AwaitedOwners awaited = cluster_.Awaited();
         !done.ok() && !awaited.names.empty()) {
       return absl::FailedPreconditionError(awaited.Describe() +

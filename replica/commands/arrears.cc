@@ -13,7 +13,9 @@ void Arrears::Note(NodeId peer, PartitionId partition,
       Coverage(has, core_.Get(partition).folds()).Covers(lack.events))
     return;
   lack.events = applied.Missing(has);
-  lack.due = is_first ? core_.steady : core_.steady + core_.options.home_lease;
+  lack.due = is_first ? core_.steady
+                      : core_.steady + core_.options.home_lease +
+                            core_.AllowanceFor(partition);
 }
 
 void Arrears::Forget(NodeId peer) {

@@ -17,6 +17,7 @@ using crdt::Writer;
 
 // The first byte: the place in CommandWord.
 enum Tag : uint8_t { kCall, kAnswer, kPassed, kDone };
+enum CallFlag : uint8_t { kClaims = 1, kExtended = 2 };
 
 // Far from the end of 64 bits: there is always a greater term, and times add
 // up.
@@ -80,15 +81,23 @@ void Append(Writer& out, const HomeCall& call) {
   out.Fixed64(crdt::ActorBits(call.receiver));
   out.Varint(call.round);
   AppendTime(out, call.sent);
-  out.Byte(call.claims ? 1 : 0);
+  const bool is_extended = call.extension >= absl::Microseconds(1);
+  out.Byte((call.claims ? kClaims : 0) | (is_extended ? kExtended : 0));
   call.needs.AppendTo(out);
+  if (is_extended) AppendTime(out, call.extension);
 }
 
 // Braces are evaluated from left to right.
 HomeCall ReadCall(Reader& in) {
-  return {ReadTerm(in),   ReadRingStamp(in), crdt::ActorId{in.Fixed64()},
-          ReadNumber(in), ReadTime(in),      ReadFlag(in),
-          ReadEvents(in)};
+  HomeCall call{ReadTerm(in), ReadRingStamp(in), crdt::ActorId{in.Fixed64()},
+                ReadNumber(in), ReadTime(in)};
+  const uint8_t flags = ReadByteUpTo(in, kClaims | kExtended);
+  call.claims = (flags & kClaims) != 0;
+  call.needs = ReadEvents(in);
+  if ((flags & kExtended) == 0) return call;
+  call.extension = ReadTime(in);
+  if (call.extension == absl::ZeroDuration()) in.Fail("empty lease extension");
+  return call;
 }
 
 void Append(Writer& out, const HomeAnswer& answer) {

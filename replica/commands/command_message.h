@@ -45,6 +45,9 @@ struct HomeCall {
   bool claims = false;
   // Else: to be answered once these events are applied there.
   crdt::EventSet needs = {};
+  // Of the promise, beyond home_lease; in an answer, as granted. Only with
+  // Feature::kWideArea.
+  absl::Duration extension = absl::ZeroDuration();
   friend bool operator==(const HomeCall&, const HomeCall&) = default;
 };
 

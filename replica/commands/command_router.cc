@@ -78,7 +78,8 @@ void CommandRouter::Start(CommandRequest request, absl::Duration waited) {
   Job job = NewJob(request.partition, std::move(request.batch));
   job.id = request.id;
   job.options.client = request.client;
-  const absl::Duration time_left = job.options.timeout - waited;
+  const absl::Duration time_left =
+      job.options.timeout + homes_.times().ExtraWait(job.partition) - waited;
   Begin(std::move(job), time_left);
 }
 
@@ -102,8 +103,7 @@ void CommandRouter::Route(uint64_t sequence, Job& job) {
       job.partition,
       {job.options.quorums == Quorums::kStrict, job.from, may_pass});
   // Just after its start a node reaches nobody, though all is well.
-  const bool young =
-      core_.steady < core_.opened + core_.options.home_alone_after;
+  const bool young = !homes_.times().HadTimeToConnect();
   if (!home.ok() && !young) return Fail(sequence, job, home.status());
   if (!home.ok() || !*home) {
     job.state = Job::State::kWaits;
@@ -121,23 +121,26 @@ void CommandRouter::Route(uint64_t sequence, Job& job) {
   job.to = **home;
   job.receiver = core_.peers_up.at(job.to);
   job.number = ++numbers_[{job.partition, job.receiver}];
-  job.patience.deadline += kWayBack;
+  job.patience.deadline += kWayBack + core_.AllowanceFor(job.to);
   if (!core_.Supports(job.to, Feature::kHll)) job.batch.own_writes.clear();
   ++core_.stats.commands_passed;
   Pass(sequence, job);
 }
 
 void CommandRouter::Pass(uint64_t sequence, Job& job) {
-  CommandWord word =
-      PassedCommands{{core_.identity.actor, sequence},
-                     job.number,
-                     job.receiver,
-                     static_cast<uint8_t>(job.hops + 1),
-                     job.patience.deadline - kWayBack - core_.steady,
-                     std::move(job.batch)};
+  const absl::Duration allowance = core_.AllowanceFor(job.to);
+  CommandWord word = PassedCommands{
+      {core_.identity.actor, sequence},
+      job.number,
+      job.receiver,
+      static_cast<uint8_t>(job.hops + 1),
+      job.patience.deadline - kWayBack - allowance - core_.steady,
+      std::move(job.batch)};
   core_.Send(job.to, job.partition, Encode(word), job.options.client);
   job.batch = std::move(std::get<PassedCommands>(word).batch);
-  alarms_.Set(sequence, job.patience, core_.steady + kPassAgainAfter);
+  alarms_.Set(sequence, job.patience,
+              core_.steady + kPassAgainAfter + allowance +
+                  core_.AllowanceFor(job.partition));
 }
 
 void CommandRouter::OnMessage(NodeId from, PartitionId partition,
@@ -196,7 +199,8 @@ void CommandRouter::OnDone(NodeId from, CommandsDone done) {
   }
   if (done.goes_on) {
     alarms_.Clear(sequence, job.patience);
-    job.patience.deadline = core_.steady + job.options.timeout + kWayBack;
+    job.patience.deadline = core_.steady + job.options.timeout + kWayBack +
+                            homes_.times().ExtraWait(job.partition);
     return alarms_.Set(sequence, job.patience, job.patience.next);
   }
   homes_.HeardOf(job.partition, done.home);

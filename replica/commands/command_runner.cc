@@ -49,7 +49,7 @@ void CommandRunner::Start(uint64_t id, PartitionId partition,
                  ", the new leaseholder of partition ", Index(partition),
                  ", is missing an earlier write from this connection; nothing "
                  "was done")),
-             kOwnWritesComeWithin));
+             kOwnWritesComeWithin + core_.AllowanceFor(partition)));
   }
   Run(id, job);
 }

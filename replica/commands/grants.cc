@@ -44,8 +44,7 @@ bool Grants::IsStored(PartitionId partition, const Term& term) const {
 }
 
 absl::Duration Grants::PromisedUntil(PartitionId partition) const {
-  const absl::Duration of_last_process =
-      core_.opened + core_.options.home_lease;
+  const absl::Duration of_last_process = times_.InheritedUntil();
   const auto promise = promises_.find(partition);
   return promise == promises_.end()
              ? of_last_process
@@ -71,9 +70,12 @@ bool Grants::IsBound(PartitionId partition) const {
          promise->second.term.node != core_.identity.self;
 }
 
-void Grants::Grant(PartitionId partition, const Term& term) {
+void Grants::Grant(PartitionId partition, const Term& term,
+                   absl::Duration extension) {
   Promise& promise = promises_[partition];
-  promise.until = core_.steady + core_.options.home_lease;
+  if (DOVETAIL_MUTANT("home: an extension is not kept")) extension = {};
+  promise.until = std::max(promise.until,
+                           core_.steady + core_.options.home_lease + extension);
   if (IsStored(partition, term)) return;
   promise.term = term;
   promise.stored = true;
@@ -137,7 +139,8 @@ bool Grants::OnCall(NodeId from, PartitionId partition, HomeCall call,
   if (!IsStored(partition, call.term) &&
       !core_.RoomOnDisk(SpaceUse::kRemoval).ok())
     return false;
-  Grant(partition, call.term);
+  call.extension = std::min(call.extension, times_.ExtensionMax());
+  Grant(partition, call.term, call.extension);
   if (call.claims) {
     Send(from, partition,
          {.call = std::move(call),
@@ -156,12 +159,13 @@ void Grants::Confirm(PartitionId partition, HomeCall call) {
       DOVETAIL_MUTANT("home: confirmed by who lacks events")) {
     return Send(home, partition, {std::move(call)});
   }
-  pull_(home, partition);
+  std::vector<HomeCall>& unmet = promises_[partition].unmet;
+  // A call from another region overtakes its relayed deltas.
+  if (!unmet.empty() || !core_.IsRemote(home)) pull_(home, partition);
   if (core_.placement.moves() &&
       core_.StandingOf(partition) == Standing::kPartial) {
     Send(home, partition, {call, Kind::kFilling});
   }
-  std::vector<HomeCall>& unmet = promises_[partition].unmet;
   if (unmet.size() == 2) unmet.pop_back();
   unmet.push_back(std::move(call));
 }

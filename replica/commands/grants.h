@@ -2,8 +2,9 @@
 //
 //  - It grants a term unless it has granted a greater one, and has it on stable
 //    storage before it says so.
-//  - After each grant it grants no other node anything for home_lease. A new
-//    process does not know when its last one did, and waits as long.
+//  - After each grant it grants no other node anything for the length of a
+//    lease (lease_times.h). A new process does not know when its last one did,
+//    and waits as long.
 //  - It confirms a call once it has all events that the call names.
 //  - A start may have lost the end of the log. It says so in each grant until
 //    it has all that each of the other owners had when it first heard from
@@ -21,6 +22,7 @@
 #include "absl/status/status.h"
 #include "crdt/event_set.h"
 #include "replica/commands/command_message.h"
+#include "replica/commands/lease_times.h"
 #include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {
@@ -42,7 +44,8 @@ class Grants {
   // Whether this process has promised another node, and that still holds.
   bool IsBound(PartitionId partition) const;
   // Requires: Judge says so.
-  void Grant(PartitionId partition, const Term& term);
+  void Grant(PartitionId partition, const Term& term, absl::Duration extension);
+  absl::Duration PromisedUntil(PartitionId partition) const;
   // Whether this node may lack what it has once acknowledged.
   bool Doubts(PartitionId partition);
 
@@ -73,12 +76,12 @@ class Grants {
   };
 
   bool IsStored(PartitionId partition, const Term& term) const;
-  absl::Duration PromisedUntil(PartitionId partition) const;
   void Confirm(PartitionId partition, HomeCall call);
   void Send(NodeId to, PartitionId partition, HomeAnswer answer);
 
   ShardCore& core_;
   const PullFrom pull_;
+  const LeaseTimes times_{core_};
   std::map<PartitionId, Promise> promises_;
   std::map<PartitionId, Doubt> doubts_;
   // What a turn has applied is not on disk yet, and may never be.

@@ -12,11 +12,6 @@ namespace {
 
 using Kind = HomeAnswer::Kind;
 
-// A call is sent again after so long, and then less and less often.
-constexpr absl::Duration kCallAgainMin = absl::Milliseconds(25);
-constexpr absl::Duration kCallAgainMax = absl::Milliseconds(100);
-// Of the owners' promise, which they count by clocks of their own.
-constexpr double kLeasePart = 0.9;
 // Time for the promises to run out, and for another owner's claim.
 constexpr int kLeasesToGiveWay = 10;
 
@@ -34,8 +29,7 @@ bool Homes::Reaches(NodeId node) const {
 }
 
 bool Homes::IsCutOff(PartitionId partition) const {
-  const absl::Duration since = std::max(last_loss_, core_.opened);
-  return core_.steady >= since + core_.options.home_alone_after &&
+  return times_.HadTimeToReconnect(partition) &&
          !quorum_.AreMajorities(partition,
                                 [&](NodeId node) { return Reaches(node); });
 }
@@ -108,7 +102,7 @@ absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
     home.lease_until = -absl::InfiniteDuration();  // as in HandBack
   if (Serves(partition, asker.strict)) {
     // Reads alone must not let the lease run out.
-    const absl::Duration half = core_.options.home_lease / 2;
+    const absl::Duration half = times_.Length(partition) / 2;
     if (home.sure && core_.steady > home.called_at + half) {
       to_call_.insert(partition);
     }
@@ -143,7 +137,8 @@ absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
     }
     BeginClaim(partition, home);
   }
-  home.claim->wanted_until = core_.steady + 2 * kCallAgainMax;
+  home.claim->wanted_until =
+      times_.CallAgainAt(partition, 2 * LeaseTimes::kCallAgainMax);
   home.claim->sloppy = home.claim->sloppy || !asker.strict;
   TryToServe(partition, home);
   return Serves(partition, asker.strict) ? candidate : std::nullopt;
@@ -186,7 +181,7 @@ void Homes::BeginClaim(PartitionId partition, Home& home) {
     home.term = {home.greatest, core_.identity.self, core_.identity.actor};
   }
   home.claim = Claim{home.round + 1, core_.steady, core_.steady, false, {}};
-  home.patience.pause = kCallAgainMin;
+  home.patience.pause = LeaseTimes::kCallAgainMin;
   to_call_.insert(partition);
 }
 
@@ -198,13 +193,15 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
   const Coverage applied = core_.Get(partition).applied();
   // Who has granted it, and has nothing that is lacking here; and its doubt.
   std::map<NodeId, bool> caught_up = {{self, grants_.Doubts(partition)}};
-  absl::Duration sent = core_.steady;
+  const absl::Duration extension = times_.Extension(partition);
+  absl::Duration until = times_.EndOf(core_.steady, extension);
   for (const auto& [node, peer] : home.peers) {
     if (!peer.grant) continue;
     if (applied.Covers(peer.grant->applied) ||
         DOVETAIL_MUTANT("home: serves before it has caught up")) {
       caught_up[node] = peer.grant->doubts;
-      sent = std::min(sent, peer.grant->call.sent);
+      const HomeCall& call = peer.grant->call;
+      until = std::min(until, times_.EndOf(call.sent, call.extension));
     }
   }
   const auto counts = [&](NodeId node) { return caught_up.contains(node); };
@@ -224,7 +221,7 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
   // Just after a start, an owner that is out of reach may be well, and the only
   // one that has what was lost here.
   const bool links_are_made =
-      core_.steady >= core_.opened + core_.options.home_alone_after ||
+      times_.HadTimeToConnect() ||
       DOVETAIL_MUTANT("home: serves before its links are made");
   const bool will_do =
       home.claim->sloppy && all_in_reach && links_are_made &&
@@ -236,7 +233,7 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
     ++core_.stats.homes_taken;
     core_.stats.homes_unsure += sure ? 0 : 1;
   }
-  grants_.Grant(partition, home.term);
+  grants_.Grant(partition, home.term, extension);
   for (auto& [node, peer] : home.peers) {
     if (peer.grant) peer.has.UnionWith(peer.grant->applied);
     peer.grant.reset();
@@ -248,14 +245,14 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
   home.at_claim = applied.compact();
   home.lease_until = DOVETAIL_MUTANT("home: a lease never ends")
                          ? absl::InfiniteDuration()
-                         : sent + core_.options.home_lease * kLeasePart;
+                         : until;
   changed_.insert(partition);
 }
 
 void Homes::GoOnClaiming(PartitionId partition, Home& home) {
   const Claim claim = *home.claim;
   const bool for_long =
-      core_.steady > claim.began + 2 * core_.options.home_lease;
+      core_.steady > claim.began + 2 * times_.Length(partition);
   if (claim.promised && (Reaches(claim.promised->second) || for_long)) {
     // If that home cannot be reached from here, it can from who hears it.
     StepDown(partition, home);
@@ -283,7 +280,7 @@ void Homes::GoOnClaiming(PartitionId partition, Home& home) {
   for (auto& [node, peer] : home.peers) {
     if (!peer.grant) continue;
     // A grant as old as that would give a lease that is over.
-    if (core_.steady > peer.grant->call.sent + core_.options.home_lease / 2) {
+    if (core_.steady > peer.grant->call.sent + times_.Length(partition) / 2) {
       peer.grant.reset();
     }
   }
@@ -307,7 +304,7 @@ void Homes::StepDown(PartitionId partition, Home& home) {
 void Homes::GiveWay(PartitionId partition, Home& home) {
   StepDown(partition, home);
   home.gives_way_until =
-      core_.steady + kLeasesToGiveWay * core_.options.home_lease;
+      core_.steady + kLeasesToGiveWay * times_.Length(partition);
 }
 
 absl::Duration Homes::next_deadline() const {
@@ -319,7 +316,7 @@ Homes::Mark Homes::MarkTurn(PartitionId partition) {
   Home& home = At(partition);
   home.marked = home.round + 1;
   home.marked_at = home.copies_wanted_at = core_.steady;
-  home.patience.pause = kCallAgainMin;
+  home.patience.pause = LeaseTimes::kCallAgainMin;
   to_call_.insert(partition);
   return {home.term, home.marked};
 }
@@ -422,16 +419,17 @@ void Homes::OnConfirmed(PartitionId partition, Home& home, Peer& peer,
   if (call.round <= peer.round) return;
   peer.round = call.round;
   peer.round_sent = call.sent;
+  const absl::Duration until = std::min(times_.EndOf(call.sent, call.extension),
+                                        grants_.PromisedUntil(partition));
+  peer.allows_until = std::max(peer.allows_until, until);
   changed_.insert(partition);
   if (!home.sure || home.outbid || core_.steady >= home.lease_until) return;
   const bool by_most = quorum_.IsMajority(partition, [&](NodeId node) {
     const auto other = home.peers.find(node);
     return node == core_.identity.self ||
-           (other != home.peers.end() && other->second.round_sent >= call.sent);
+           (other != home.peers.end() && other->second.allows_until >= until);
   });
-  if (!by_most) return;
-  home.lease_until = std::max(
-      home.lease_until, call.sent + core_.options.home_lease * kLeasePart);
+  if (by_most) home.lease_until = std::max(home.lease_until, until);
 }
 
 void Homes::OnRefused(NodeId from, PartitionId partition, Home& home,
@@ -452,7 +450,7 @@ void Homes::OnRefused(NodeId from, PartitionId partition, Home& home,
         std::max({home.greatest, answer.granted.number, home.term.number + 1});
     home.outbid |=
         answer.kind == Kind::kOutbid && !home.claim &&
-        core_.steady < home.copies_wanted_at + core_.options.home_lease &&
+        core_.steady < home.copies_wanted_at + times_.Length(partition) &&
         core_.RoomOnDisk(SpaceUse::kRemoval).ok();
   }
   if (answer.kind == Kind::kPromised && answer.granted.number > 0 &&
@@ -477,19 +475,21 @@ void Homes::SendCalls() {
     Home& home = homes_.at(partition);
     if (home.term.number == 0) continue;
     alarms_.Set(partition, home.patience,
-                core_.steady + std::max(kCallAgainMin, home.patience.pause));
+                times_.CallAgainAt(partition, home.patience.pause));
     // Two that have promised each other would renew that with each claim, and
     // neither could ever grant itself.
     if (grants_.IsBound(partition) &&
         !DOVETAIL_MUTANT("home: claims while it has promised another")) {
       continue;
     }
-    // It is one of the owners that confirm, and promises as they do.
-    const bool has_served = home.term == grants_.granted(partition);
-    if (has_served && !home.claim) grants_.Grant(partition, home.term);
     home.called_at = core_.steady;
     HomeCall call{
         home.term, core_.placement.ring(), {}, ++home.round, core_.steady};
+    call.extension = times_.Extension(partition);
+    // It is one of the owners that confirm, and promises as they do.
+    const bool has_served = home.term == grants_.granted(partition);
+    if (has_served && !home.claim)
+      grants_.Grant(partition, home.term, call.extension);
     const Coverage applied = core_.Get(partition).applied();
     for (const NodeId node : core_.OwnersAndBefore(partition)) {
       if (!Reaches(node)) continue;
@@ -516,7 +516,8 @@ void Homes::SendCalls() {
 void Homes::OnTimers(Now now) {
   while (const std::optional<PartitionId> partition = alarms_.Take(now)) {
     Home& home = homes_.at(*partition);
-    home.patience.pause = std::min(2 * home.patience.pause, kCallAgainMax);
+    home.patience.pause =
+        std::min(2 * home.patience.pause, LeaseTimes::kCallAgainMax);
     changed_.insert(*partition);
     if (home.claim) {
       GoOnClaiming(*partition, home);
@@ -561,8 +562,8 @@ void Homes::OnPeerUp(NodeId peer, Now /*now*/) {
   }
 }
 
-void Homes::OnPeerDown(NodeId peer, Now now) {
-  last_loss_ = now.steady;
+void Homes::OnPeerDown(NodeId peer, Now /*now*/) {
+  times_.OnPeerDown();
   OnPeerChanged(peer);
 }
 

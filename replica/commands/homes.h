@@ -13,7 +13,7 @@
 //   confirm   After each turn that wrote it calls them again. A write is
 //             answered once a majority has confirmed that the term stands and
 //             that it has all the home had: the next home will have it, too.
-//   lease     Each confirmation lets it serve for a little less than home_lease
+//   lease     Each confirmation lets it serve for a little less than promised,
 //             from the call on, reads too. After that it claims again, which
 //             costs no fsync if nobody else has.
 //   outbid    An owner may have granted a greater term that came to nothing, as
@@ -51,6 +51,7 @@
 #include "replica/commands/command_message.h"
 #include "replica/commands/grants.h"
 #include "replica/commands/lease_quorum.h"
+#include "replica/commands/lease_times.h"
 #include "replica/requests/alarms.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
@@ -63,6 +64,7 @@ class Homes final : public ShardPart {
       : core_(core), pull_(pull), grants_(core, pull), arrears_(core) {}
 
   absl::Status Open() { return grants_.Open(); }
+  const LeaseTimes& times() const { return times_; }
 
   // Who wants to know where commands are to go.
   struct Asker {
@@ -130,6 +132,7 @@ class Homes final : public ShardPart {
     crdt::EventSet has;
     uint64_t round = 0;  // the last that it has confirmed
     absl::Duration round_sent = -absl::InfiniteDuration();
+    absl::Duration allows_until = -absl::InfiniteDuration();  // the lease
     // Its grant of the claim under way.
     std::optional<HomeAnswer> grant;
   };
@@ -192,6 +195,7 @@ class Homes final : public ShardPart {
   ShardCore& core_;
   const PullFrom pull_;
   const LeaseQuorum quorum_{core_.placement};
+  LeaseTimes times_{core_};
   Grants grants_;
   Arrears arrears_;
   std::map<PartitionId, Home> homes_;
@@ -200,7 +204,6 @@ class Homes final : public ShardPart {
   bool leaves_ = false;
   std::set<NodeId> leaving_peers_;
   Alarms<PartitionId> alarms_;
-  absl::Duration last_loss_ = -absl::InfiniteDuration();  // of a peer
   // Counted from the last change of a peer, so about the same in all shards.
   absl::Duration next_hand_back_ = absl::InfiniteDuration();
   // When each has last confirmed new events.

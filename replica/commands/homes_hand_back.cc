@@ -19,7 +19,7 @@ constexpr int kHandBackAgainAfter = 20;
 
 bool Homes::OthersHaveRoom(PartitionId partition) const {
   const absl::Duration since =
-      core_.steady - kLeasesToBelieveRoom * core_.options.home_lease;
+      core_.steady - kLeasesToBelieveRoom * times_.Length(partition);
   const auto has_room = [&](NodeId node) {
     const auto room = had_room_.find(node);
     return node == core_.identity.self ||
@@ -31,7 +31,7 @@ bool Homes::OthersHaveRoom(PartitionId partition) const {
 
 bool Homes::MayHandBack(PartitionId partition, const Home& home) const {
   const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
-  const absl::Duration lease = core_.options.home_lease;
+  const absl::Duration lease = times_.Length(partition);
   const auto keeps_up = [&](NodeId node) {
     if (node == core_.identity.self) return true;
     const auto peer = home.peers.find(node);
@@ -70,7 +70,7 @@ void Homes::BeginOrDropHandBack(PartitionId partition, Home& home) {
     return;
   }
   home.hint = core_.placement.Owners(partition).front();
-  home.hands_back_until = core_.steady + 2 * core_.options.home_lease;
+  home.hands_back_until = core_.steady + 2 * times_.Length(partition);
   home.hands_back_from =
       core_.steady + kHandBackAgainAfter * core_.options.home_back_after;
 }

@@ -105,9 +105,10 @@ void PendingLog::Count(PendingWrite::State state, size_t bytes, int sign) {
     return;
   }
   counts_.bytes += one * bytes;
-  (state == State::kWaiting ? counts_.waiting
-   : state == State::kTaken ? counts_.taken
-                            : counts_.refused) += one;
+  (state == State::kWaiting   ? counts_.waiting
+   : state == State::kRefused ? counts_.refused
+                              : counts_.taken) += one;
+  if (state == State::kRegional) counts_.regional += one;
 }
 
 absl::Status PendingLog::Open() {

@@ -41,6 +41,7 @@ struct PendingWrite {
     // No write of the user's (crdt/last_word.h): one node is enough for it, and
     // if that refuses it, it is dropped.
     kLastWord = 3,
+    kRegional = 4,  // a majority of one region has it on disk
   };
   State state = State::kWaiting;
   absl::Status refusal;
@@ -77,6 +78,7 @@ struct PendingCounts {
   uint64_t refused = 0;
   uint64_t bytes = 0;  // of these three
   uint64_t last_words = 0;
+  uint64_t regional = 0;  // of `taken`
   uint64_t writes() const { return waiting + taken + refused; }
   friend bool operator==(const PendingCounts&, const PendingCounts&) = default;
 };

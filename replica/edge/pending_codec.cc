@@ -114,7 +114,7 @@ absl::StatusOr<PendingWrite> PendingWrite::Decode(absl::string_view bytes) {
     in.ExpectVersion();
   }
   write.state = static_cast<State>(in.Byte());
-  if (write.state > State::kLastWord) in.Fail("unknown state");
+  if (write.state > State::kRegional) in.Fail("unknown state");
   if (write.state == State::kRefused) {
     const auto code = static_cast<absl::StatusCode>(in.Byte());
     write.refusal = absl::Status(code, in.Bytes(kRefusalBytesMax));

@@ -15,17 +15,20 @@ namespace {
 
 using State = PendingWrite::State;
 
-RequestOptions OptionsOfUpload(bool to_majority) {
+}  // namespace
+
+RequestOptions Uploader::OptionsFor(Goal goal) {
+  const bool to_majority = goal != Goal::kOne;
   RequestOptions options;
-  options.write = to_majority ? Level::Quorum() : Level::One();
+  options.write = goal == Goal::kMajority ? Level::Quorum()
+                  : goal == Goal::kRegion ? Level::LocalQuorum()
+                                          : Level::One();
   options.quorums = to_majority ? Quorums::kStrict : Quorums::kDefault;
   options.durability = to_majority ? Durability::kFsync : Durability::kWal;
   // A bucket's own may be meant for single writes without an fsync.
   options.timeout = absl::Seconds(5);
   return options;
 }
-
-}  // namespace
 
 Uploader::Uploader(PendingLog& log, const UploadOptions& options)
     : log_(log), options_(options), pause_(options.pause_min) {}
@@ -143,7 +146,7 @@ absl::StatusOr<std::vector<UploadCall>> Uploader::Next(absl::Duration now) {
     UploadCall& call = calls.emplace_back();
     call.id = id;
     call.secret = flight.writes.front().write.secret;
-    call.options = OptionsOfUpload(flight.to_majority);
+    call.options = OptionsFor(flight.goal);
     for (const Upload& logged : flight.writes) {
       call.writes.push_back({logged.write.operations, logged.write.id});
       if (logged.write.state != State::kLastWord) {
@@ -158,7 +161,7 @@ absl::StatusOr<std::vector<UploadCall>> Uploader::Next(absl::Duration now) {
 
 // Looks at as much as one call takes, however little of it is to be sent.
 absl::Status Uploader::Read(absl::Duration now) {
-  std::vector<Upload> to_majority, to_one;
+  ByGoal uploads;
   std::optional<crdt::ActorId> actor;
   size_t operations = 0;
   size_t bytes = 0;
@@ -174,7 +177,7 @@ absl::Status Uploader::Read(absl::Duration now) {
     }
     actor = write.id.first.actor;
     if (write.state == State::kLastWord) {
-      to_one.push_back({std::move(logged)});
+      uploads[Goal::kOne].push_back({std::move(logged)});
       return true;
     }
     const bool refused = write.state == State::kRefused;
@@ -188,22 +191,28 @@ absl::Status Uploader::Read(absl::Duration now) {
       Park(write, now);
       if (!refused || logged.place < refused_from_) return true;
     }
-    if (!pass_.without_majority.contains(PartitionOfWrite(write))) {
-      to_majority.push_back({std::move(logged), std::move(predecessors)});
-    } else if (write.state != State::kTaken) {
-      to_one.push_back({std::move(logged), std::move(predecessors)});
-    }
+    Add({std::move(logged), std::move(predecessors)}, uploads);
     return true;
   }));
   pass_.cursor = until;
-  Launch(true, std::move(to_majority));
-  Launch(false, std::move(to_one));
+  Launch(std::move(uploads));
   return absl::OkStatus();
 }
 
-void Uploader::Launch(bool to_majority, std::vector<Upload> writes) {
-  if (writes.empty()) return;
-  flights_[next_call_++] = {to_majority, false, std::move(writes)};
+void Uploader::Add(Upload upload, ByGoal& uploads) const {
+  const auto lowered = pass_.lowered.find(PartitionOfWrite(upload.write));
+  const Goal goal =
+      lowered == pass_.lowered.end() ? Goal::kMajority : lowered->second;
+  const State state = upload.write.state;
+  if ((state == State::kRegional && goal >= Goal::kRegion) ||
+      (state == State::kTaken && goal == Goal::kOne))
+    return;
+  uploads[goal].push_back(std::move(upload));
+}
+
+void Uploader::Launch(ByGoal uploads) {
+  for (auto& [goal, writes] : uploads)
+    flights_[next_call_++] = {goal, false, std::move(writes)};
 }
 
 void Uploader::Park(const PendingWrite& write, absl::Duration now) {
@@ -238,7 +247,7 @@ void Uploader::OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
   call_bytes_ = std::min(2 * call_bytes_, options_.call_bytes_max);
   refused_from_ = std::max(refused_from_, flight.writes.back().place + 1);
   std::vector<LoggedWrite> safe;
-  std::vector<Upload> to_one;
+  ByGoal retries;
   for (size_t i = 0; i < results.size(); ++i) {
     Upload& logged = flight.writes[i];
     if (flight.discarded.contains(logged.place)) continue;
@@ -247,10 +256,9 @@ void Uploader::OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
         (results[i].ok() || IsRefusedWrite(results[i]))) {
       safe.push_back(std::move(logged));
     } else if (!results[i].ok()) {
-      if (OnFailed(logged, results[i], now) && flight.to_majority) {
-        to_one.push_back(std::move(logged));
-      }
-    } else if (flight.to_majority) {
+      if (OnFailed(flight.goal, logged, results[i], now))
+        Add(std::move(logged), retries);
+    } else if (flight.goal == Goal::kMajority) {
       // For those that have stayed behind it.
       if (logged.write.state == State::kRefused) ComeAgain(now + pause_);
       if (pass_.refusals.IsRemedy(logged.write)) {
@@ -260,13 +268,15 @@ void Uploader::OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
       order_.OnSafe(logged.write, now);
       safe.push_back(std::move(logged));
     } else {
-      NoteTrouble(log_.SetState(logged, State::kTaken, {}), now);
+      const State state =
+          flight.goal == Goal::kRegion ? State::kRegional : State::kTaken;
+      NoteTrouble(log_.SetState(logged, state, {}), now);
     }
   }
   const absl::Status removed = log_.Remove(safe);
   if (removed.ok()) writes_made_safe_ += safe.size();
   NoteTrouble(removed, now);
-  Launch(false, std::move(to_one));
+  Launch(std::move(retries));
   Settle();
 }
 
@@ -292,9 +302,10 @@ bool Uploader::HavePredecessorsArrived(const Upload& upload) const {
   });
 }
 
-bool Uploader::OnFailed(Upload& logged, const absl::Status& why,
+bool Uploader::OnFailed(Goal goal, Upload& logged, const absl::Status& why,
                         absl::Duration now) {
-  if (IsRefusedWrite(why)) {
+  // The node's region may have no replicas, which is no fault of the write.
+  if (IsRefusedWrite(why) && goal != Goal::kRegion) {
     // Progress: the next pass gets beyond it.
     if (logged.write.state != State::kRefused) pause_ = options_.pause_min;
     NoteTrouble(log_.SetState(logged, State::kRefused, why), now);
@@ -323,8 +334,11 @@ bool Uploader::OnFailed(Upload& logged, const absl::Status& why,
     return false;
   }
   pass_.blames_gateway = true;
-  pass_.without_majority.insert(PartitionOfWrite(logged.write));
-  return logged.write.state != State::kTaken;
+  Goal& lowered = pass_.lowered[PartitionOfWrite(logged.write)];
+  lowered =
+      std::max(lowered, goal == Goal::kMajority && has_regions_ ? Goal::kRegion
+                                                                : Goal::kOne);
+  return goal != Goal::kOne;
 }
 
 }  // namespace dovetail::replica

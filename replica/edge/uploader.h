@@ -5,8 +5,9 @@
 // of its owners has it on disk; whatever else happens, a later pass sends it
 // again, which is harmless (crdt/session.h). Within a pass:
 //
-//   no majority   it goes out again with W = 1, so that others see it, and so
-//                 do the later writes of its partition
+//   no majority   it goes out again for a majority of the node's region, or
+//                 else with W = 1, so that others see it; and so do the later
+//                 writes of its partition
 //   refused       writes that depend on it (refusals.h) stay behind unless they
 //                 are on their way already; everything else goes on
 //   out of order  the next pass sends it again (upload_order.h)
@@ -65,6 +66,8 @@ class Uploader {
 
   // There is a new connection. Calls of before get no answer any more.
   void OnConnected(uint32_t partitions, absl::Duration now);
+  // Whether the cluster has several regions.
+  void set_has_regions(bool any) { has_regions_ = any; }
   // What to send now. It may be nothing although there is more to look at.
   // Errors: of the storage.
   absl::StatusOr<std::vector<UploadCall>> Next(absl::Duration now);
@@ -99,11 +102,13 @@ class Uploader {
   std::vector<SessionToken> Arrived() const;
 
  private:
+  // Who must have a write, from the most to the least.
+  enum class Goal : uint8_t { kMajority, kRegion, kOne };
   struct Upload : LoggedWrite {
     std::vector<crdt::Dot> predecessors = {};
   };
   struct Flight {
-    bool to_majority = true;
+    Goal goal = Goal::kMajority;
     bool sent = false;
     std::vector<Upload> writes;
     absl::btree_set<uint64_t> discarded = {};  // places
@@ -116,7 +121,7 @@ class Uploader {
     bool unfinished = false;  // has left something for the next one
     bool blames_gateway = false;
     bool met_limit = false;
-    absl::btree_set<PartitionId> without_majority;
+    std::map<PartitionId, Goal> lowered;  // after a failure
     bool sent_remedy = false;
     Refusals refusals;
   };
@@ -125,11 +130,16 @@ class Uploader {
   bool MayRead(absl::Duration now) const;
   void BeginPass(absl::Duration now);
   absl::Status Read(absl::Duration now);
-  void Launch(bool to_majority, std::vector<Upload> writes);
+  using ByGoal = std::map<Goal, std::vector<Upload>>;
+  static RequestOptions OptionsFor(Goal goal);
+  // Under the goal of its partition, unless it has reached that already.
+  void Add(Upload upload, ByGoal& uploads) const;
+  void Launch(ByGoal uploads);
   void Park(const PendingWrite& write, absl::Duration now);
   PartitionId PartitionOfWrite(const PendingWrite& write) const;
-  // Returns whether a single node might take the write.
-  bool OnFailed(Upload& logged, const absl::Status& why, absl::Duration now);
+  // Returns whether fewer nodes might take the write.
+  bool OnFailed(Goal goal, Upload& logged, const absl::Status& why,
+                absl::Duration now);
   bool HavePredecessorsArrived(const Upload& upload) const;
   void ComeAgain(absl::Duration at);
   void NoteTrouble(const absl::Status& status, absl::Duration now);
@@ -139,6 +149,7 @@ class Uploader {
   PendingLog& log_;
   const UploadOptions options_;
   uint32_t partitions_ = 1;
+  bool has_regions_ = false;
   Pass pass_;
   UploadOrder order_{log_};
   // The last pass that left each write safe, refused, or behind a refused one.

@@ -255,7 +255,8 @@ FollowAsk Follower::AskAbout(PartitionId lead, absl::Duration now) {
          cursor.from != leads.from || event_bytes > kFollowEventBytesMax)) {
       continue;
     }
-    if (partition != lead && (IsOversized(partition) || IsOversized(lead)))
+    if (partition != lead && (track.asks_alone || leader.asks_alone ||
+                              IsOversized(partition) || IsOversized(lead)))
       continue;
     const FollowAsk::Part& part =
         ask.parts.emplace_back(PartOf(partition, ask.version));
@@ -409,6 +410,7 @@ void Follower::MoveTrack(uint64_t call, const FollowAnswer::Part& part,
     return;
   }
   failures_ = track.attempt = 0;
+  track.asks_alone = false;
   track.lacking.clear();
   track.trouble = absl::OkStatus();
   if (flight.ask.compare && !flight.ask.compare->from) track.compare_at = call;
@@ -452,6 +454,7 @@ std::optional<crdt::EventSet> Follower::OnBehind(const Flight& flight,
       " are missing previously seen writes; waiting for a replica that has "
       "them"));
   track.lacking[flight.answer->node] = part;
+  track.asks_alone = part.owners.empty();
   crdt::EventSet lost = part.owners.empty() ? crdt::EventSet() : part.events;
   crdt::EventSet shown = CursorOf(part.partition).shown;
   lost = lost.Intersect(shown);  // the rest is a session's

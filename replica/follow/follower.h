@@ -150,6 +150,9 @@ class Follower {
     uint64_t compare_at = 0;  // the call that began its comparison
     std::map<NodeId, FollowAnswer::Part> lacking;  // by owners that were behind
     absl::Status trouble;
+    // A node that is no owner may have what the owners lack. Asked about this
+    // partition alone, they say which.
+    bool asks_alone = false;
     struct Seals {
       crdt::EventSet wanted;
       crdt::EventSet asked;   // in `call`

@@ -70,9 +70,11 @@ void PeerTimes::Asked(NodeId peer, uint64_t question, absl::Duration now) {
   const auto it = peers_.try_emplace(peer).first;
   auto& open = it->second.open;
   while (!open.empty() && now - open.begin()->second >= kGivenUpAfter) {
+    const absl::Duration limit = kGivenUpAfter + 2 * Allowance(peer);
+    if (now - open.begin()->second < limit) break;
     DOVETAIL_MARK("peer times: a question stays unanswered");
     open.erase(open.begin());
-    Count(it, kGivenUpAfter, now);
+    Count(it, limit, now);
   }
   if (open.size() < kOpenMax) open.emplace(question, now);
 }
@@ -103,7 +105,7 @@ std::optional<absl::Duration> PeerTimes::LimitFor(NodeId peer) const {
   std::vector<absl::Duration> all;
   for (const auto& [other, known] : peers_) {
     if (other == peer || known.times.answers() < AnswersWanted()) continue;
-    all.push_back(known.times.p95());
+    all.push_back(known.times.p95() - Allowance(other));
     if (placement_.RegionOf(other) == region) near.push_back(all.back());
   }
   std::vector<absl::Duration>& others = near.empty() ? all : near;
@@ -111,7 +113,8 @@ std::optional<absl::Duration> PeerTimes::LimitFor(NodeId peer) const {
   const auto median =
       others.begin() + static_cast<std::ptrdiff_t>((others.size() - 1) / 2);
   std::nth_element(others.begin(), median, others.end());
-  return std::max(options_.slow_floor, options_.slow_factor * *median);
+  return std::max(options_.slow_floor, options_.slow_factor * *median) +
+         2 * Allowance(peer);
 }
 
 void PeerTimes::Count(Peers::iterator it, absl::Duration took,
@@ -135,7 +138,9 @@ void PeerTimes::Count(Peers::iterator it, absl::Duration took,
   }
   // Half of what makes it slow, so that it does not come and go.
   const absl::Duration limit =
-      LimitFor(it->first).value_or(options_.slow_floor) / 2;
+      LimitFor(it->first).value_or(options_.slow_floor +
+                                   2 * Allowance(it->first)) /
+      2;
   peer.quick_in_a_row = took < limit ? peer.quick_in_a_row + 1 : 0;
   if (peer.quick_in_a_row < options_.slow_quick_answers) return;
   DOVETAIL_MARK("peer times: who was slow is quick again");
@@ -145,13 +150,14 @@ void PeerTimes::Count(Peers::iterator it, absl::Duration took,
 }
 
 absl::Duration PeerTimes::HedgeAfter(NodeId peer) const {
-  return std::min(options_.read_hedge_after, AskAgainAfter(peer));
+  return std::min(options_.read_hedge_after + Allowance(peer),
+                  AskAgainAfter(peer));
 }
 
 absl::Duration PeerTimes::AskAgainAfter(NodeId peer) const {
   const auto it = peers_.find(peer);
   if (it == peers_.end() || it->second.times.answers() < AnswersWanted()) {
-    return options_.read_hedge_after;
+    return options_.read_hedge_after + Allowance(peer);
   }
   return std::max(it->second.times.p95(), options_.read_hedge_min);
 }

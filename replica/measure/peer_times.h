@@ -80,6 +80,22 @@ class PeerTimes {
   // It has come or gone: another process, perhaps another machine.
   void Forget(NodeId peer);
 
+  // The network's share of an answer time; it outlasts Forget().
+  void SetRoundTrip(NodeId peer, absl::Duration time) {
+    round_trips_[peer] = time;
+  }
+  std::optional<absl::Duration> RoundTrip(NodeId peer) const {
+    const auto found = round_trips_.find(peer);
+    if (found == round_trips_.end()) return std::nullopt;
+    return found->second;
+  }
+  // What a timer that suits a LAN adds for an exchange over that distance.
+  static absl::Duration AllowanceFor(absl::Duration round_trip) {
+    return round_trip == absl::ZeroDuration() ? round_trip
+                                              : round_trip + round_trip / 2;
+  }
+
+  // In the next two, read_hedge_after grows by the peer's allowance.
   // When to ask somebody else too: the peer's 95th percentile, between
   // read_hedge_min and read_hedge_after; the latter while too little is known.
   absl::Duration HedgeAfter(NodeId peer) const;
@@ -114,10 +130,14 @@ class PeerTimes {
   // What counts as slow for it, if there are others to compare it with.
   std::optional<absl::Duration> LimitFor(NodeId peer) const;
   uint64_t AnswersWanted() const;
+  absl::Duration Allowance(NodeId peer) const {
+    return AllowanceFor(RoundTrip(peer).value_or(absl::ZeroDuration()));
+  }
 
   const ShardOptions& options_;
   const Placement& placement_;
   Peers peers_;
+  std::map<NodeId, absl::Duration> round_trips_;
   size_t slow_ = 0;  // of `peers_`
 };
 

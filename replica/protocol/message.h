@@ -39,6 +39,10 @@ namespace dovetail::replica {
 struct Replicate {
   std::string delta;  // crdt::Delta::Encode()
   bool sync = false;  // answer only when it is on stable storage
+  // Only with Feature::kWideArea (requests/relay.h). To a relay: whom to pass
+  // it on to. From a relay: whom to answer.
+  std::vector<NodeId> relay_to = {};
+  std::optional<NodeId> coordinator = std::nullopt;
 };
 
 // Owner → coordinator, after the commit: "these events are applied here" (also
@@ -103,6 +107,9 @@ struct Summary {
   std::optional<Abridgement> abridged = std::nullopt;
   // That the sender has (seal.h), if the receiver knows seals.
   crdt::EventSet seals = {};
+  // Only with Feature::kWideArea: the sender has another source for what it
+  // lacks, and is not to be streamed anything (repair/source_choice.h).
+  bool declines = false;
 };
 
 // Replica → owner, in answer to a Summary: deltas from the log that the
@@ -271,6 +278,10 @@ struct RangeQuery {
   uint64_t context_print = 0;  // of the context that the asker has of it
   std::vector<RangeAsk> asks;
   std::optional<RowSlice> slice = std::nullopt;  // in the place of `asks`
+  // Only with Feature::kWideArea: the answer may be so many times the usual
+  // size (repair/transfer_window.h).
+  uint8_t chunks = 1;
+  static constexpr uint8_t kChunksMax = 8;
 };
 
 // Owner → asker: the answers to the first of its questions, as many as fit in a

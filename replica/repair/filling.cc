@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "crdt/hooks.h"
+#include "replica/lease_extension.h"
 
 namespace dovetail::replica {
 namespace {
@@ -108,6 +109,7 @@ void Filling::OnPlacement(Now /*now*/) {
 // be known by holding nothing. The next turn that changes the partition writes
 // that down beside it; alone it would make turns fail that write nothing.
 void Filling::OnTurnFailed(const FailedTurn& /*why*/) {
+  stranded_.clear();
   for (const PartitionId id : core_.touched) {
     Partition& partition = core_.Get(id);
     if (!core_.placement.moves() && !partition.state().newborn()) continue;
@@ -149,6 +151,7 @@ void Filling::Round(Now now) {
       ++core_.stats.bootstrap_steps;
       continue;
     }
+    if (!HaveOldLeasesEnded(id)) continue;
     if (DOVETAIL_BUGGIFY("filling: complete a round later")) continue;
     DOVETAIL_MARK("filling: complete");
     ++core_.stats.filled;
@@ -158,32 +161,72 @@ void Filling::Round(Now now) {
   }
 }
 
-bool Filling::HasHeardHalf(const Partition& partition) const {
+bool Filling::HaveOldLeasesEnded(PartitionId partition) {
+  const absl::Duration since =
+      has_all_since_.try_emplace(partition, core_.steady).first->second;
+  return !core_.features.Has(Feature::kRedis) ||
+         core_.steady >= since + LeaseExtensionMax(core_.placement);
+}
+
+std::optional<Standing> Filling::CoveredStanding(const Partition& partition,
+                                                 NodeId node) const {
+  const PartitionId id = partition.id();
+  if (node == core_.identity.self) return core_.ExactStandingOf(id);
+  const auto said = core_.exact_standings.find({id, node});
+  if (said == core_.exact_standings.end() ||
+      !Covers(partition, sync_.WordOfAny(node, id)))
+    return std::nullopt;
+  return said->second;
+}
+
+bool Filling::HasHeardRestOfRegion(const Partition& partition) const {
   const PartitionId id = partition.id();
   const Placement& placement = core_.placement;
-  std::vector<NodeId> whole;
-  if (core_.StandingOf(id) != Standing::kPartial && core_.IsDiskAdmitted())
-    whole.push_back(core_.identity.self);
-  for (const NodeId node : core_.OwnersAndBefore(id)) {
-    const auto said = core_.exact_standings.find({id, node});
-    if (said != core_.exact_standings.end() &&
-        said->second != Standing::kPartial &&
-        Covers(partition, sync_.WordOfAny(node, id))) {
-      whole.push_back(node);
-    }
+  if (placement.FindGap(id, core_.Region()) == nullptr) return false;
+  uint32_t present = 0;
+  uint32_t heard = 0;
+  for (const NodeId node : placement.Before(id)) {
+    const auto is_its_gap = [&](const RegionalGap& gap) {
+      return gap.node == node && gap.disk == placement.Find(node)->disk &&
+             gap.partitions.contains(id);
+    };
+    if (core_.IsRemote(node) ||
+        std::ranges::any_of(placement.gaps(), is_its_gap))
+      continue;
+    ++present;
+    // One that is not whole was stranded, and has all that it could get.
+    heard += CoveredStanding(partition, node) ? 1 : 0;
   }
+  return heard >=
+         std::min(HalfOf(placement.replicas_before(id, &core_.Region())),
+                  present);
+}
+
+bool Filling::HasHeardHalf(const Partition& partition) {
+  const PartitionId id = partition.id();
+  const Placement& placement = core_.placement;
+  std::vector<NodeId> whole = core_.OwnersAndBefore(id);
+  whole.push_back(core_.identity.self);
+  std::erase_if(whole, [&](NodeId node) {
+    return CoveredStanding(partition, node).value_or(Standing::kPartial) ==
+           Standing::kPartial;
+  });
   // Fewer than half are left only if an operator has accepted that.
   const auto has_half = [&](const std::string* region) {
     return placement.CountIn(region, whole) >=
            std::min(HalfOf(placement.replicas_before(id, region)),
                     placement.CountIn(region, placement.Before(id)));
   };
-  return !whole.empty() && has_half(nullptr) &&
-         (has_half(&core_.Region()) ||
-          DOVETAIL_MUTANT("votes: any region completes an owner"));
+  if (whole.empty() || !has_half(nullptr)) return false;
+  if (has_half(&core_.Region()) || HasHeardRestOfRegion(partition) ||
+      DOVETAIL_MUTANT("votes: any region completes an owner"))
+    return true;
+  // The next ring may rely on what has arrived so far.
+  if (stranded_.insert(id).second) core_.turn_synced = true;
+  return false;
 }
 
-bool Filling::HasAll(const Partition& partition) const {
+bool Filling::HasAll(const Partition& partition) {
   const PartitionId id = partition.id();
   const Placement& placement = core_.placement;
   const absl::Span<const NodeId> before = placement.Before(id);

@@ -24,7 +24,8 @@
 //
 // Under a voted ring, 1 asks for half of the previous owners, overall and in
 // this node's region, and the last rule applies only after `remove` or
-// `--force`.
+// `--force`. A node that lacks only the half in its region is *stranded*, until
+// those owners return or a ring records a gap for them (regional_gap.h).
 //
 // That it is complete is written down in the turn that finds it so (Tenure),
 // fsynced before anybody hears of it: those of before drop what they hold on
@@ -45,6 +46,8 @@
 #ifndef DOVETAIL_REPLICA_REPAIR_FILLING_H_
 #define DOVETAIL_REPLICA_REPAIR_FILLING_H_
 
+#include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -66,7 +69,10 @@ class Filling final : public ShardPart {
   // The shard has been opened; peers count as out of reach only some time later
   // (newborn_patience).
   void Open();
-  void OnPeerUp(NodeId /*peer*/, Now /*now*/) override { OnPeers(); }
+  void OnPeerUp(NodeId peer, Now /*now*/) override {
+    if (!core_.IsRemote(peer)) stranded_.clear();
+    OnPeers();
+  }
   void OnPeerDown(NodeId /*peer*/, Now /*now*/) override { OnPeers(); }
   // A peer has said what it has of the partition, or some of it has come.
   void OnWord(PartitionId partition);
@@ -75,12 +81,28 @@ class Filling final : public ShardPart {
   // Looks whether anything has become complete. Cost: O(partitions), and of
   // those being filled, of their events.
   void Round(Now now) override;
+  void OnRing(Now /*now*/) override {
+    stranded_.clear();
+    has_all_since_.clear();
+  }
+
+  bool IsStranded(PartitionId partition) const {
+    return stranded_.contains(partition);
+  }
 
  private:
   void OnPeers();
   void WriteDown(Partition& partition, bool complete);
-  bool HasHeardHalf(const Partition& partition) const;
-  bool HasAll(const Partition& partition) const;
+  // The standing of `node` under this voted ring, if this node has its data.
+  std::optional<Standing> CoveredStanding(const Partition& partition,
+                                          NodeId node) const;
+  // Of the previous owners in this region that no gap is recorded for.
+  bool HasHeardRestOfRegion(const Partition& partition) const;
+  bool HasHeardHalf(const Partition& partition);
+  bool HasAll(const Partition& partition);
+  // Once the ring settles, claims no longer ask the previous owners, so what
+  // those promised must have run out. Requires: HasAll.
+  bool HaveOldLeasesEnded(PartitionId partition);
   void LookAtNewborn(Partition& partition);
   // Of a newborn one; writes down what it is.
   bool WaitsForAWord(Partition& partition);
@@ -94,6 +116,8 @@ class Filling final : public ShardPart {
   absl::Duration opened_at_ = -absl::InfiniteDuration();
   // Of newborn partitions. Since Open.
   std::set<std::pair<PartitionId, NodeId>> caught_up_;
+  std::set<PartitionId> stranded_;
+  std::map<PartitionId, absl::Duration> has_all_since_;
 };
 
 }  // namespace dovetail::replica

@@ -259,7 +259,8 @@ void Folder::Ask(const Partition& partition, State& state) {
   if (state.wanted.empty() || core_.steady < state.ask_again_at ||
       !core_.Supports(state.source, Feature::kFolds))
     return;
-  state.ask_again_at = core_.steady + kFetchAgainAfter;
+  state.ask_again_at =
+      core_.steady + kFetchAgainAfter + core_.AllowanceFor(state.source);
   core_.Send(state.source, partition.id(), FoldMessage{state.wanted, {}});
 }
 

@@ -62,7 +62,8 @@ void RangeSource::OnTimers(Now now) {
   while (!waiting_.empty() && MayAnswer(now)) {
     const Waiting next = std::move(waiting_.front());
     waiting_.pop_front();
-    if (now.steady - next.asked_at > kPatiences * RangeSync::kPatience) {
+    if (now.steady - next.asked_at >
+        kPatiences * RangeSync::kPatience + 4 * core_.AllowanceFor(next.from)) {
       DOVETAIL_MARK("ranges: who asked has given up");
       continue;
     }
@@ -177,19 +178,20 @@ void RangeSource::Answer(NodeId from, PartitionId id, const RangeQuery& query,
   answer.ticket = query.ticket;
   answer.status = MayTell(from, partition, query);
   size_t bytes = 0;
-  uint64_t rows_left = kRowsPerAnswer;
+  const size_t chunks =
+      std::clamp<size_t>(query.chunks, 1, RangeQuery::kChunksMax);
+  const size_t bytes_max = chunks * core_.options.range_chunk_bytes;
+  uint64_t rows_left = chunks * kRowsPerAnswer;
   uint64_t sum_rows = DOVETAIL_BUGGIFY("ranges: few rows are read for sums")
                           ? 3
                           : kSumRowsPerAnswer;
   for (const RangeAsk& ask : query.asks) {
     if (!answer.status.ok()) break;
-    if (bytes > core_.options.range_chunk_bytes || rows_left == 0 ||
-        sum_rows == 0) {
+    if (bytes > bytes_max || rows_left == 0 || sum_rows == 0) {
       break;
     }
-    absl::StatusOr<RangePart> part =
-        PartOf(partition, ask, query.salt,
-               core_.options.range_chunk_bytes - bytes, rows_left, sum_rows);
+    absl::StatusOr<RangePart> part = PartOf(
+        partition, ask, query.salt, bytes_max - bytes, rows_left, sum_rows);
     if (!part.ok()) {
       if (absl::IsDataLoss(part.status())) ++core_.stats.corruptions;
       answer.status = part.status();

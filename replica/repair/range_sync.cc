@@ -29,11 +29,11 @@ constexpr size_t kQueryBytesMax = 1 << 20;
 
 // --- The replica that lacks something ----------------------------------------
 
-void RangeSync::Start(NodeId source, PartitionId id, Now now,
+void RangeSync::Start(absl::Span<const NodeId> sources, PartitionId id, Now now,
                       const std::optional<std::string>& until) {
   Partition& partition = core_.Get(id);
   if (Running(id) || !partition.state().May(Use::kHold) ||
-      source == core_.identity.self) {
+      sources.front() == core_.identity.self) {
     return;
   }
   core_.touched.push_back(id);
@@ -43,7 +43,8 @@ void RangeSync::Start(NodeId source, PartitionId id, Now now,
     ++core_.stats.range_syncs;
     partition.repair().BeginRanges();
   }
-  Open(source, id, now, until, Kind::kCatchUp);
+  sources_.Prefer(id, sources);
+  Open(sources_.Pick(id, sources), id, now, until, Kind::kCatchUp);
 }
 
 void RangeSync::Unite(NodeId peer, PartitionId id, Now now) {
@@ -66,6 +67,7 @@ bool RangeSync::WaitsInVain(const Partition& partition) {
 
 void RangeSync::Round(Now now) {
   ++rounds_;
+  if (sessions_.empty()) window_.OnIdle();
   std::erase_if(let_go_, [&](const auto& it) {
     return rounds_ - it.second.round > kLetGoRoundsMax;
   });
@@ -117,7 +119,8 @@ void RangeSync::Round(Now now) {
       partition->repair().AcceptLoss();
     }
     if (sources.empty()) continue;
-    const NodeId source = sources[rounds_ % sources.size()];
+    if (mends) sources_.Prefer(id, sources);
+    const NodeId source = sources_.Pick(id, sources);
     DOVETAIL_MARK_IF("mend: begins", mends);
     core_.touched.push_back(id);
     Open(source, id, now, std::nullopt, mends ? Kind::kMend : Kind::kCatchUp);
@@ -154,13 +157,15 @@ bool RangeSync::AcceptsLoss(PartitionId id,
   });
 }
 
+size_t RangeSync::CountTransfers() const {
+  return static_cast<size_t>(std::ranges::count_if(
+      sessions_,
+      [](const auto& it) { return it.second.kind == Kind::kCatchUp; }));
+}
+
 bool RangeSync::HasRoom() const {
   if (paused_) return false;
-  const auto transfers = std::count_if(
-      sessions_.begin(), sessions_.end(),
-      [](const auto& it) { return it.second.kind == Kind::kCatchUp; });
-  const bool room =
-      static_cast<size_t>(transfers) < core_.options.transfers_at_once;
+  const bool room = CountTransfers() < window_.size();
   DOVETAIL_MARK_IF("ranges: one more has to wait", !room);
   return room;
 }
@@ -213,12 +218,11 @@ void RangeSync::Plan(Session& session, const Partition& partition) {
 }
 
 void RangeSync::Ask(PartitionId id, Session& session, Now now) {
-  session.deadline = now.steady + kPatience;
   if (session.gathered.next()) {
     RangeQuery query;
     query.ticket = {core_.identity.actor, session.sequence};
     query.slice = session.gathered.next();
-    return core_.Send(session.source, id, std::move(query));
+    return Send(id, session, std::move(query), now);
   }
   if (session.todo.empty()) return Finish(id);
   session.sequence = next_sequence_++;
@@ -253,7 +257,6 @@ ReadAhead RangeSync::RowsToAskAbout(PartitionId id,
 
 void RangeSync::SendQuery(PartitionId id, Session& session, Now now) {
   Partition& partition = core_.Get(id);
-  session.deadline = now.steady + kPatience;
   session.salt =
       SplitMix(crdt::ActorBits(core_.identity.actor) + session.sequence).Next();
   RangeQuery query;
@@ -291,6 +294,20 @@ void RangeSync::SendQuery(PartitionId id, Session& session, Now now) {
     session.asked.push_back(*std::move(question));
     if (DOVETAIL_BUGGIFY("ranges: one question at a time")) break;
   }
+  Send(id, session, std::move(query), now);
+}
+
+void RangeSync::Send(PartitionId id, Session& session, RangeQuery query,
+                     Now now) {
+  if (session.kind == Kind::kCatchUp &&
+      core_.RoundTripTo(session.source) > absl::ZeroDuration() &&
+      core_.Supports(session.source, Feature::kWideArea))
+    query.chunks = window_.ChunksFor(CountTransfers());
+  session.chunks = query.chunks;
+  session.asked_at = now.steady;
+  // TCP's slow start may take several round trips for one answer.
+  session.deadline =
+      now.steady + kPatience + 4 * core_.AllowanceFor(session.source);
   core_.Send(session.source, id, std::move(query));
 }
 
@@ -324,6 +341,12 @@ void RangeSync::OnAnswer(NodeId from, PartitionId id, RangeAnswer answer,
   const absl::Duration next =
       session.kind == Kind::kCatchUp ? Pace(id, answer, now) : now.steady;
   session.failures = 0;
+  const absl::Duration round_trip = core_.RoundTripTo(from);
+  if (session.kind == Kind::kCatchUp) {
+    window_.OnAnswer(from, session.chunks, round_trip,
+                     std::max(next, now.steady) - session.asked_at);
+    sources_.OnProgress();
+  }
   if (answer.slice && !session.gathered.Take(answer).ok()) {
     ++core_.stats.corruptions;
     return End(id);
@@ -339,6 +362,12 @@ void RangeSync::OnAnswer(NodeId from, PartitionId id, RangeAnswer answer,
   }
   for (const RangePart& part : answer.parts) {
     for (const RangeRow& row : part.rows) core_.ReceiveStamps(row.leaf, now);
+  }
+  if (session.kind == Kind::kCatchUp && round_trip > absl::ZeroDuration() &&
+      !session.todo.empty() && CountTransfers() > 2 * window_.size()) {
+    // The window has shrunk. A later round resumes this partition.
+    sources_.OnServed(id);
+    return End(id);
   }
   AskInTime(id, session, next, now);
 }
@@ -368,6 +397,7 @@ void RangeSync::Finish(PartitionId id) {
   Partition& partition = core_.Get(id);
   const Session session = std::move(sessions_.at(id));
   End(id);
+  sources_.OnServed(id);
   if (session.kind == Kind::kMend) {
     DOVETAIL_MARK("mend: done");
     lacking_.erase(id);
@@ -434,6 +464,7 @@ void RangeSync::OnTimers(Now now) {
       Ask(id, session, now);
       continue;
     }
+    window_.OnTimeout();
     if (++session.failures >= kFailuresMax ||
         session.loads != core_.Get(id).loads()) {
       DOVETAIL_MARK("ranges: a source is given up");

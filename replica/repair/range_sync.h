@@ -45,6 +45,8 @@
 #include "absl/time/time.h"
 #include "replica/measure/transfer_pace.h"
 #include "replica/repair/row_slices.h"
+#include "replica/repair/source_choice.h"
+#include "replica/repair/transfer_window.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
 
@@ -56,18 +58,19 @@ class RangeSync final : public ShardPart {
   static constexpr absl::Duration kPatience = absl::Seconds(2);
 
   // `said_by_owners`: the events that other owners have said that they have.
-  RangeSync(ShardCore& core,
+  RangeSync(ShardCore& core, SourceChoice& sources,
             std::function<crdt::EventSet(PartitionId)> said_by_owners)
       : core_(core),
+        sources_(sources),
         said_by_owners_(std::move(said_by_owners)),
         pace_(core.options, core.identity.shards, core.identity.shard,
               core.identity.moving) {}
 
-  // Begins with `source`, or goes on with it where an earlier sync of the
+  // Begins with the best of `sources`, or goes on where an earlier sync of the
   // partition has come to. With `until` only up to that row key: the rest waits
   // for the next Start. Nothing, while one is under way, or the partition is
   // quarantined or being given up.
-  void Start(NodeId source, PartitionId partition, Now now,
+  void Start(absl::Span<const NodeId> sources, PartitionId partition, Now now,
              const std::optional<std::string>& until = std::nullopt);
   // `peer` has applied the same events, and holds something else: damage that
   // was copied, or what is left of events that were lost for ever. Both keep
@@ -77,7 +80,7 @@ class RangeSync final : public ShardPart {
     return sessions_.contains(partition);
   }
   // Whether one more may begin: not while paused, nor while as many are under
-  // way as may be at once (ShardOptions::transfers_at_once).
+  // way as may be at once (transfer_window.h).
   bool HasRoom() const;
   void Pause(bool paused) { paused_ = paused; }
   // How far the partition has come; only what ranges know of.
@@ -122,6 +125,8 @@ class RangeSync final : public ShardPart {
     std::vector<RangeQuestion> asked;
     uint64_t sequence = 0;
     uint64_t salt = 0;
+    absl::Duration asked_at;
+    uint8_t chunks = 1;
     GatheredRow gathered;  // of the answer to that
     // Of the last answer.
     FoldedContext context;
@@ -138,6 +143,8 @@ class RangeSync final : public ShardPart {
 
   void Open(NodeId source, PartitionId partition, Now now,
             const std::optional<std::string>& until, Kind kind);
+  size_t CountTransfers() const;
+  void Send(PartitionId partition, Session& session, RangeQuery query, Now now);
   void Plan(Session& session, const Partition& partition);
   void Ask(PartitionId partition, Session& session, Now now);
   // The local rows that the next query describes.
@@ -174,6 +181,7 @@ class RangeSync final : public ShardPart {
   void Finish(PartitionId partition);
 
   ShardCore& core_;
+  SourceChoice& sources_;
   const std::function<crdt::EventSet(PartitionId)> said_by_owners_;
   std::map<PartitionId, Session> sessions_;
   uint64_t next_sequence_ = 1;
@@ -197,6 +205,7 @@ class RangeSync final : public ShardPart {
   std::map<PartitionId, LetGo> let_go_;
   bool paused_ = false;
   TransferPace pace_;
+  TransferWindow window_{core_.options.transfers_at_once};
   std::map<PartitionId, uint64_t> bytes_;
 };
 

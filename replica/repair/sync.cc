@@ -9,8 +9,6 @@
 namespace dovetail::replica {
 namespace {
 
-// A source that has said nothing for so long may be replaced by another.
-constexpr absl::Duration kPullPatience = absl::Seconds(2);
 // Between two nudges of a peer, at the least. What a nudge asks for is mostly
 // there within it, and a peer that is far behind sends the same chunk for each.
 constexpr absl::Duration kNudgePauseMin = absl::Milliseconds(10);
@@ -66,7 +64,8 @@ void Sync::OnPlacement(Now now) {
   for (auto& [name, peer] : peers_) peer.heard = false;
   core_.standings.clear();
   core_.exact_standings.clear();
-  pulls_.clear();
+  sources_.OnPlacement();
+  remote_.OnPlacement();
   for (const auto& [peer, incarnation] : core_.peers_up) OnPeerUp(peer, now);
 }
 
@@ -79,14 +78,10 @@ void Sync::OnPeerUp(NodeId peer, Now now) {
     PeerState& state = peers_[{partition->id(), peer}];
     state.period = core_.options.sync_period_min;
     state.next_send = now.steady + state.period;
+    // Or all owners of a region that returns would stream the same backlog.
+    SendSummary(peer, partition->id(), /*answer=*/true, /*periodic=*/false,
+                Fetch::kNever);
   }
-  Start(peer);
-}
-
-void Sync::OnPeerDown(NodeId peer, Now /*now*/) {
-  const size_t ended = std::erase_if(
-      pulls_, [&](const auto& pull) { return pull.second.from == peer; });
-  DOVETAIL_MARK_IF("sync: the source goes down meanwhile", ended > 0);
 }
 
 void Sync::Start(NodeId peer) {
@@ -97,16 +92,16 @@ void Sync::Start(NodeId peer) {
 }
 
 void Sync::Nudge(NodeId peer, PartitionId partition) {
-  if (!Concerns(peer, core_.Get(partition)) || !TakeNudge(peer, partition)) {
-    return;
-  }
-  SendSummary(peer, partition, /*answer=*/true, /*periodic=*/false);
+  if (Concerns(peer, core_.Get(partition))) PullFrom(peer, partition);
 }
 
 void Sync::PullFrom(NodeId peer, PartitionId partition) {
-  if (!core_.IsOwner(partition)) return Nudge(peer, partition);
+  if (!core_.IsOwner(partition) && !Concerns(peer, core_.Get(partition)))
+    return;
   if (!TakeNudge(peer, partition)) return;
-  SendSummary(peer, partition, /*answer=*/true, /*periodic=*/false);
+  const bool is_whole = core_.IsProbablyWhole(core_.identity.self, partition);
+  SendSummary(peer, partition, /*answer=*/true, /*periodic=*/false,
+              is_whole ? Fetch::kAlways : Fetch::kIfBestSource);
 }
 
 bool Sync::TakeNudge(NodeId peer, PartitionId partition) {
@@ -121,15 +116,15 @@ bool Sync::TakeNudge(NodeId peer, PartitionId partition) {
   if (now >= state.next_nudge + state.nudge_pause) {
     state.nudge_pause = kNudgePauseMin;
   }
-  state.next_nudge = now + state.nudge_pause;
+  state.next_nudge = now + state.nudge_pause + core_.RoundTripTo(peer);
   state.nudge_pause =
       std::min(2 * state.nudge_pause,
                std::max(kNudgePauseMin, core_.options.sync_period_min));
   return true;
 }
 
-void Sync::SendSummary(NodeId peer, PartitionId id, bool answer,
-                       bool periodic) {
+void Sync::SendSummary(NodeId peer, PartitionId id, bool answer, bool periodic,
+                       Fetch fetch) {
   const Partition& partition = core_.Get(id);
   DOVETAIL_MARK_IF("sync: nothing is said of what is damaged",
                    partition.state().quarantined());
@@ -157,6 +152,10 @@ void Sync::SendSummary(NodeId peer, PartitionId id, bool answer,
                  summary);
   if (core_.Supports(peer, Feature::kTokenCheckpoints))
     summary.seals = partition.seals();
+  summary.declines = fetch != Fetch::kAlways && core_.IsRemote(peer) &&
+                     core_.Supports(peer, Feature::kWideArea) &&
+                     (fetch == Fetch::kNever || HasNearerSource(peer, id) ||
+                      sources_.IsStreamingFromAnother(peer, id));
   core_.Send(peer, id, std::move(summary));
 }
 
@@ -193,6 +192,7 @@ void Sync::OnSummary(NodeId from, PartitionId id, const Summary& summary,
       core_.exact_standings[{id, from}] = summary.standing;
   }
   state.lag.OnTheirs();
+  remote_.OnSummary(from, partition, theirs);
 
   // Unite() leaves it alone if nothing can be said of the rows here.
   if (summary.pull && core_.IsOwner(id) && summary.state != Hash128{} &&
@@ -215,15 +215,15 @@ void Sync::OnSummary(NodeId from, PartitionId id, const Summary& summary,
   DOVETAIL_MARK_IF(
       "sync: each lacks something of the other",
       !missing.empty() && !partition.applied().Covers(summary.applied));
-  if (!missing.empty() && summary.pull &&
+  if (!missing.empty() && summary.pull && !summary.declines &&
       !DOVETAIL_BUGGIFY("sync: a summary is answered without deltas")) {
     Stream(from, id, std::move(missing));
   }
-  Answer(from, partition, summary, now);
+  Answer(from, partition, summary);
 }
 
 void Sync::Answer(NodeId from, const Partition& partition,
-                  const Summary& summary, Now now) {
+                  const Summary& summary) {
   const PartitionId id = partition.id();
   // It has to know what there is, even if that is nothing.
   const bool filled = summary.pull && summary.standing != Standing::kComplete;
@@ -239,25 +239,19 @@ void Sync::Answer(NodeId from, const Partition& partition,
   if (!lacks && summary.pull && !filled && !wants_seals) return;
   DOVETAIL_MARK_IF("sync: a stand-in hears that all is here",
                    !lacks && !summary.pull);
-  if (!lacks || MayPullFrom(from, id, now)) {
+  if (!lacks || MayPullFrom(from, id)) {
     SendSummary(from, id, /*answer=*/false, summary.periodic);
   }
 }
 
-bool Sync::MayPullFrom(NodeId peer, PartitionId partition, Now now) {
-  if (DOVETAIL_BUGGIFY("sync: a pull waits for the next round")) return false;
-  auto [pull, inserted] = pulls_.try_emplace(partition, Pull{peer, now.steady});
-  DOVETAIL_MARK_IF("sync: a source is given up for another",
-                   pull->second.from != peer &&
-                       pull->second.since + kPullPatience < now.steady);
-  if (inserted || pull->second.from == peer ||
-      pull->second.since + kPullPatience < now.steady ||
-      DOVETAIL_BUGGIFY("sync: two sources at once")) {
-    pull->second = {peer, now.steady};
-    return true;
-  }
-  DOVETAIL_MARK("sync: a second source has to wait");
-  return false;
+bool Sync::HasNearerSource(NodeId peer, PartitionId id) {
+  return sources_.HasNearer(peer, id, [&](NodeId near) {
+    const auto state = peers_.find({id, near});
+    return state == peers_.end() || !state->second.heard
+               ? core_.StandingOf(id) == Standing::kPartial
+               : !core_.Get(id).applied().Covers(
+                     state->second.applied.compact());
+  });
 }
 
 void Sync::NoteStreamed(PeerState& peer, const crdt::EventSet& events) {
@@ -299,6 +293,7 @@ void Sync::Stream(NodeId peer, PartitionId id, crdt::EventSet missing) {
   if (chunk.deltas.empty() && chunk.unlogged.empty()) return;
   found.UnionWith(chunk.unlogged);
   NoteStreamed(state, found);
+  state.stream_again_at += core_.RoundTripTo(peer);
   if (DOVETAIL_BUGGIFY("sync: more, though that was all")) chunk.more = true;
   core_.stats.sync_deltas_sent += chunk.deltas.size();
   pace().Moved(rows, bytes, core_.steady);
@@ -332,20 +327,16 @@ void Sync::StreamWaiting(Now now) {
 void Sync::OnChunkApplied(NodeId from, PartitionId partition, bool progress,
                           bool more, Now now) {
   if (progress) {  // to ask it again is worth while
+    remote_.OnRepaired(partition);
     PeerState& state = peers_[{partition, from}];
     state.nudge_pause = kNudgePauseMin;
     state.next_nudge = std::min(state.next_nudge, now.steady + kNudgePauseMin);
   }
-  auto pull = pulls_.find(partition);
-  const bool is_source = pull == pulls_.end() || pull->second.from == from;
-  if (!more) {
-    if (pull != pulls_.end() && is_source) pulls_.erase(pull);
-    return;
-  }
   // The next chunk comes in answer to what is applied now: flow control.
-  if (MayPullFrom(from, partition, now)) {
+  if (more && MayPullFrom(from, partition)) {
     SendSummary(from, partition, /*answer=*/false, /*periodic=*/false);
   }
+  sources_.OnChunk(from, partition, more);
 }
 
 void Sync::OnUnlogged(NodeId from, PartitionId id,
@@ -356,13 +347,18 @@ void Sync::OnUnlogged(NodeId from, PartitionId id,
     return;
   const crdt::EventSet lacking = partition.applied().Missing(unlogged);
   // The fold table comes first (folder.h).
-  if (lacking.empty() ||
+  if (lacking.empty() || HasNearerSource(from, id) ||
       !FoldsIn(lacking).IsSubsetOf(partition.folds().known()))
     return;
   crdt::EventSet out_of_reach = lacking;
+  std::vector<NodeId> sources = {from};
   for (NodeId owner : core_.OwnersAndBefore(id)) {
-    if (owner == from || !core_.IsUp(owner)) continue;
+    if (owner == from || !core_.IsUp(owner) || HasNearerSource(owner, id))
+      continue;
     const PeerState& peer = peers_[{id, owner}];
+    if (peer.heard && core_.IsProbablyWhole(owner, id) &&
+        peer.applied.In(partition.folds()).Covers(lacking))
+      sources.push_back(owner);
     // What it has folded it does not stream.
     const crdt::EventSet there = peer.applied.compact().Intersect(lacking);
     if (there.empty() && peer.heard) continue;
@@ -379,7 +375,7 @@ void Sync::OnUnlogged(NodeId from, PartitionId id,
   if (DOVETAIL_MUTANT("sync: what no log has is not missed")) return;
   DOVETAIL_MARK_IF("sync: who is being filled is no source",
                    !MayBeSource(from, id));
-  if (MayBeSource(from, id)) start_ranges_(from, id, now);
+  if (MayBeSource(from, id)) start_ranges_(sources, id, now);
 }
 
 void Sync::LookForRanges(NodeId from, PartitionId id, Now now) {
@@ -467,6 +463,7 @@ void Sync::RoundWith(NodeId peer, Partition& partition, Now now) {
       !DOVETAIL_BUGGIFY("sync: a summary though nothing changed")) {
     return;
   }
+  if (!remote_.TakeTurn(peer, partition.id())) return;
   if (changed) {
     state.period = core_.options.sync_period_min;
   } else {

@@ -49,6 +49,8 @@
 #include "replica/measure/sync_lag.h"
 #include "replica/measure/transfer_pace.h"
 #include "replica/repair/log_reader.h"
+#include "replica/repair/remote_summaries.h"
+#include "replica/repair/source_choice.h"
 #include "replica/repair/summary_budget.h"
 #include "replica/ring_stamp.h"
 #include "replica/shard/shard_core.h"
@@ -59,11 +61,15 @@ namespace dovetail::replica {
 class Sync final : public ShardPart {
  public:
   // `start_ranges` is told of a partition that no log can bring up to date, and
-  // who has what it lacks.
-  using StartRanges = std::function<void(NodeId, PartitionId, Now)>;
-  // `unite` of one with the same events and other rows.
-  Sync(ShardCore& core, StartRanges start_ranges, StartRanges unite)
+  // who has what it lacks; the first of them has said that its log does not.
+  using StartRanges =
+      std::function<void(const std::vector<NodeId>&, PartitionId, Now)>;
+  // `unite` of a peer with the same events and other rows.
+  using Unite = std::function<void(NodeId, PartitionId, Now)>;
+  Sync(ShardCore& core, SourceChoice& sources, StartRanges start_ranges,
+       Unite unite)
       : core_(core),
+        sources_(sources),
         start_ranges_(std::move(start_ranges)),
         unite_(std::move(unite)),
         to_new_owners_(Unlimited(core.options, 1)),
@@ -73,7 +79,10 @@ class Sync final : public ShardPart {
         pace_missed_(missed_, core.identity.shards) {}
 
   void OnPeerUp(NodeId peer, Now now) override;
-  void OnPeerDown(NodeId peer, Now now) override;
+  void OnPeerDown(NodeId peer, Now /*now*/) override {
+    sources_.OnPeerDown(peer);
+    remote_.OnPeerDown(peer);
+  }
   // Exchanges everything with `peer` now, if that is an owner and there is
   // something to exchange.
   void Start(NodeId peer);
@@ -179,15 +188,11 @@ class Sync final : public ShardPart {
     bool waits = false;  // to be streamed to (waiting_)
     LagMark lag;         // once heard
   };
-  // A catch-up under way: one source at a time, so that two peers do not both
-  // stream the same backlog.
-  struct Pull {
-    NodeId from{};
-    absl::Duration since;
-  };
+  // Whether a summary asks a peer in another region for deltas.
+  enum class Fetch : uint8_t { kIfBestSource, kAlways, kNever };
 
   void SendSummary(NodeId peer, PartitionId partition, bool answer,
-                   bool periodic);
+                   bool periodic, Fetch fetch = Fetch::kIfBestSource);
   // Without what is on its way already; or later, if it is not the time for it.
   void Stream(NodeId peer, PartitionId partition, crdt::EventSet missing);
   // After a wait, with what is still missing of those events.
@@ -211,13 +216,16 @@ class Sync final : public ShardPart {
   void NoteStreamed(PeerState& peer, const crdt::EventSet& events);
   void RoundWith(NodeId peer, Partition& partition, Now now);
   void LookAtLag(NodeId peer, const Partition& partition, Now now);
-  void Answer(NodeId from, const Partition& partition, const Summary& summary,
-              Now now);
+  void Answer(NodeId from, const Partition& partition, const Summary& summary);
   // Whether it is time for another nudge, which is then taken to be sent.
   bool TakeNudge(NodeId peer, PartitionId partition);
   // What a peer that has lost it from its log may be asked for by ranges.
   bool MayBeSource(NodeId node, PartitionId partition) const;
-  bool MayPullFrom(NodeId peer, PartitionId partition, Now now);
+  bool HasNearerSource(NodeId peer, PartitionId partition);
+  bool MayPullFrom(NodeId peer, PartitionId partition) {
+    return !HasNearerSource(peer, partition) &&
+           sources_.MayPullFrom(peer, partition);
+  }
   // What an owner has said under this node's ring or a newer one; nullptr if
   // nothing. Who says that it has something, and is no owner by its own ring,
   // is about to hand it over, perhaps to this node; and what an owner had under
@@ -227,10 +235,10 @@ class Sync final : public ShardPart {
   bool Concerns(NodeId peer, const Partition& partition) const;
 
   ShardCore& core_;
+  SourceChoice& sources_;
   const StartRanges start_ranges_;
-  const StartRanges unite_;
+  const Unite unite_;
   std::map<std::pair<PartitionId, NodeId>, PeerState> peers_;
-  std::map<PartitionId, Pull> pulls_;
   const ShardOptions to_new_owners_;
   const ShardOptions missed_;
   TransferPace pace_to_new_owners_;
@@ -241,6 +249,7 @@ class Sync final : public ShardPart {
   size_t slices_ = 0;                                     // of this round
   size_t slices_done_ = 0;
   SummaryBudget budget_;
+  RemoteSummaries remote_{core_};
   LogReader log_reader_{core_, std::bind_front(&Sync::ResumeStream, this)};
 };
 

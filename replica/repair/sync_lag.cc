@@ -64,6 +64,7 @@ std::vector<SyncLag> Sync::Lags() const {
         continue;
       ++lag.partitions_behind;
       lag.events += theirs.Missing(mine).dot_count();
+      if (remote_.KeepsUp(peer, partition->id())) continue;
       lag.has_all_until =
           std::min(lag.has_all_until, it->second.lag.has_all_until());
     }

@@ -59,9 +59,11 @@ absl::Status CheckSize(const BucketProperties& bucket,
 uint32_t Wanted(const ShardCore& core, PartitionId partition,
                 const Level& level) {
   const bool local = level == Level{} && core.options.local_writes;
+  RequestOptions sloppy;  // a regional gap does not change the count
+  sloppy.quorums = Quorums::kSloppy;
   const auto set =
       ReplicaSet::Resolve(core, partition, local ? Level::LocalQuorum() : level,
-                          core.options.write_default, {}, "W");
+                          core.options.write_default, sloppy, "W");
   return set.ok() ? set->required() : std::numeric_limits<uint32_t>::max();
 }
 

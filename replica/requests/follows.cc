@@ -1,8 +1,10 @@
 #include "replica/requests/follows.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "replica/requests/follow_page.h"
@@ -28,6 +30,14 @@ absl::Status TooManyFollows() {
                             "overloaded: too many edge subscriptions and "
                             "watches on this node; try again shortly"),
                         absl::Seconds(1));
+}
+
+absl::Status WaitingForAbsent(const Placement& placement, PartitionId id) {
+  return absl::UnavailableError(
+      absl::StrCat("partition ", Index(id),
+                   " is missing previously seen writes; waiting for nodes that "
+                   "were taken out to return or be removed: ",
+                   absl::StrJoin(placement.awaited(), ", ")));
 }
 
 // Completes the answer about a partition with folds. `events` are new to the
@@ -104,6 +114,8 @@ absl::StatusOr<NodeId> Follows::PickOwner(const FollowAsk& ask) {
         absl::StrCat("no reachable owner of partition ", Index(ask.lead),
                      " can serve the request: ", why.message()));
   }
+  std::ranges::stable_sort(owners, {},
+                           std::bind_front(&ShardCore::DistanceTo, &core_));
   const bool known = ask.journal != 0 && std::find(owners.begin(), owners.end(),
                                                    ask.node) != owners.end();
   return known ? ask.node : owners[ask.attempt % owners.size()];
@@ -368,8 +380,13 @@ absl::StatusOr<FollowAnswer::Part> Follows::Judge(const FollowAsk& ask,
       partition.applied().Missing(needed).Minus(partition.seals());
   // A failed lookup must not pass for lost events.
   DOVETAIL_RETURN_IF_ERROR(partition.state().Allows(Use::kHold));
-  if (!lacking.empty() && !DOVETAIL_MUTANT("follow: any owner answers"))
-    return Behind(ask, id, std::move(lacking));
+  if (!lacking.empty() && !DOVETAIL_MUTANT("follow: any owner answers")) {
+    judged = Behind(ask, id, std::move(lacking));
+    // A verdict cannot name nodes, but an error would hold up other partitions.
+    if (ask.parts.size() == 1 && !core_.placement.awaited().empty())
+      return WaitingForAbsent(core_.placement, id);
+    return judged;
+  }
   judged.unseen = judged.events = applied.Minus(part.shown);
   if (HasFolds(judged.events) && (!ask.compare || ask.compare->from)) {
     DOVETAIL_ASSIGN_OR_RETURN(
@@ -393,7 +410,7 @@ FollowAnswer::Part Follows::Behind(const FollowAsk& ask, PartitionId id,
                             std::move(lacking)};
   if (ask.version == FollowVersion::k2 && HasFolds(judged.events))
     judged.applied = core_.Get(id).applied().compact();
-  if (!core_.placement.moves()) {
+  if (!core_.placement.moves() && core_.placement.awaited().empty()) {
     const absl::Span<const NodeId> owners = core_.placement.Owners(id);
     judged.owners.assign(owners.begin(), owners.end());
   }

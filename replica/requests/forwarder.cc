@@ -40,7 +40,8 @@ std::optional<NodeId> Forwarder::PickOwner(PartitionId partition,
     return std::tuple(!core_.IsProbablyWhole(node, partition),
                       is_far && IsLocal(request.options.write),
                       writes ? core_.disk.AdmittedAt(node) : SpaceUse::kNewData,
-                      is_far, core_.peer_times.IsSlow(node));
+                      is_far, core_.peer_times.IsSlow(node),
+                      core_.DistanceTo(node));
   };
   // Quorums of different regions do not overlap.
   const RequestOptions& options = request.options;
@@ -85,8 +86,10 @@ bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
   if (complete && !RelievesFullDisk(*owner, request.options)) return false;
   DOVETAIL_MARK_IF("forward: an owner that is being filled", mine && !complete);
   if (write != nullptr && write->offline &&
-      !core_.Supports(*owner, Feature::kOfflineWrites)) {
-    if (write->offline->IsRequired()) {
+      !core_.Supports(*owner, Feature::kUploadOrder)) {
+    const bool is_understood = core_.Supports(*owner, Feature::kOfflineWrites);
+    if (write->offline->resent ||
+        (!is_understood && write->offline->IsRequired())) {
       core_.Reply(request.id,
                   absl::UnavailableError(absl::StrCat(
                       core_.placement.NameOf(*owner),
@@ -94,24 +97,29 @@ bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
                       "edge write; nothing was written")));
       return true;
     }
-    write->offline.reset();
-  }
-  if (write != nullptr && write->offline &&
-      !core_.Supports(*owner, Feature::kUploadOrder)) {
     write->offline->predecessors.clear();
-    write->offline->resent.reset();
+    if (!is_understood) write->offline.reset();
   }
   Job job;
   job.partition = partition;
   job.owner = *owner;
   job.patience.deadline = now.steady + request.options.timeout;
-  job.patience.pause = kForwardAgainAfter;
   job.write = write != nullptr;
   job.request = std::move(request);
+  job.patience.pause = ResendAfter(job);
   const uint64_t sequence = next_sequence_++;
   Job& placed = jobs_.emplace(sequence, std::move(job)).first->second;
   SendNew(sequence, placed, now);
   return true;
+}
+
+absl::Duration Forwarder::ResendAfter(const Job& job) const {
+  const RequestOptions& options = job.request.options;
+  const absl::Duration to_owner =
+      kForwardAgainAfter + core_.AllowanceFor(job.owner);
+  return IsLocal(job.write ? options.write : options.read)
+             ? to_owner
+             : to_owner + core_.AllowanceFor(job.partition);
 }
 
 void Forwarder::SendNew(uint64_t sequence, Job& job, Now now) {
@@ -253,7 +261,7 @@ void Forwarder::OnPeerDown(NodeId peer, Now now) {
                                      : PickOwner(job.partition, job.request);
     if (other) {
       job.owner = *other;
-      job.patience.pause = kForwardAgainAfter;
+      job.patience.pause = ResendAfter(job);
       SendNew(current->first, job, now);
       continue;
     }

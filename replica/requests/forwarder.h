@@ -76,6 +76,7 @@ class Forwarder final : public ShardPart {
   std::optional<NodeId> PickOwner(PartitionId partition,
                                   const ClientRequest& request) const;
   bool RelievesFullDisk(NodeId owner, const RequestOptions& options) const;
+  absl::Duration ResendAfter(const Job& job) const;
   // To the process that its owner is now.
   void SendNew(uint64_t sequence, Job& job, Now now);
   void Send(uint64_t sequence, Job& job, Now now);

@@ -132,7 +132,7 @@ void ListCoordinator::OnOwnPage(Job job, absl::StatusOr<Page> page, Now now) {
   job.deciding = false;
   job.candidates.clear();
   job.undecided = job.unconfirmed = 0;
-  job.patience.pause = core_.options.read_hedge_after;
+  job.patience.pause = core_.options.read_hedge_after + job.quorum.Allowance();
   const uint64_t sequence = next_sequence_++;
   auto it = jobs_.emplace(sequence, std::move(job)).first;
   if (DOVETAIL_BUGGIFY("list: hedged at once")) {
@@ -499,7 +499,8 @@ void ListCoordinator::Hedge(uint64_t sequence, Job& job, Now now) {
   absl::Duration& pause = job.patience.pause;
   pause *= 2;
   if (job.covering) {
-    pause = std::min(pause, core_.options.session_ask_again_max);
+    pause = std::min(
+        pause, core_.options.session_ask_again_max + job.quorum.Allowance());
   }
 }
 

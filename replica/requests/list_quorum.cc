@@ -18,6 +18,13 @@ absl::StatusOr<ListQuorum> ListQuorum::Resolve(const ShardCore& core,
 }
 
 absl::Status ListQuorum::ResolveLevel() {
+  const Level::Kind level = options_.read.kind;
+  for (const RegionalGap& gap : core_->placement.gaps()) {
+    if (fenced() &&
+        (level == Level::Kind::kEachQuorum ||
+         (level == Level::Kind::kLocalQuorum && gap.region == core_->Region())))
+      return GapError(gap);
+  }
   const uint32_t fallback = core_->options.read_default;
   DOVETAIL_ASSIGN_OR_RETURN(
       required_, RequiredOwners(core_->placement, options_.read, fallback,
@@ -130,6 +137,15 @@ Cover ListQuorum::Grow(std::vector<NodeId> nodes,
   absl::Status lacking = grow(required_, CoverOf::kOwners, usable);
   lacking.Update(before);
   return {std::move(nodes), std::move(lacking)};
+}
+
+absl::Duration ListQuorum::Allowance() const {
+  absl::Duration longest;
+  for (const auto& [node, member] : core_->placement.members()) {
+    if (core_->IsUp(node) && !(IsLocal(options_.read) && core_->IsRemote(node)))
+      longest = std::max(longest, core_->AllowanceFor(node));
+  }
+  return longest;
 }
 
 void ListQuorum::SetLevel(PartitionId partition, PresenceQuery& query) const {

@@ -45,6 +45,8 @@ class ListQuorum {
     return unlisted_.contains({node, partition});
   }
   bool fenced() const { return core_->IsFenced(options_); }
+  // ShardCore::AllowanceFor the farthest node that it may ask.
+  absl::Duration Allowance() const;
 
  private:
   struct PageState {

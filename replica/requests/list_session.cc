@@ -55,7 +55,8 @@ void ListCoordinator::FindCover(Job job, Now now) {
   job.covering = true;
   job.deciding = false;
   job.undecided = job.unconfirmed = 0;
-  job.patience.pause = core_.options.session_ask_again_min;
+  job.patience.pause =
+      core_.options.session_ask_again_min + job.quorum.Allowance();
   const uint64_t sequence = next_sequence_++;
   auto it = jobs_.emplace(sequence, std::move(job)).first;
   Job& placed = it->second;

@@ -232,9 +232,14 @@ void ReadCoordinator::Launch(Job&& job) {
     case Verdict::kMet:
       return Finish(jobs_.find(sequence));
     case Verdict::kImpossible:
-      return Fail(jobs_.find(sequence), absl::UnavailableError(absl::StrCat(
-                                            "R=", placed.tally.required(),
-                                            ": there are too few replicas")));
+      return Fail(
+          jobs_.find(sequence),
+          absl::UnavailableError(absl::StrCat(
+              "R=", placed.tally.required(),
+              placed.before
+                  ? ": too few replicas are complete while the partition moves "
+                    "to new owners; see `dovetail cluster transfers`"
+                  : ": there are too few replicas")));
   }
 }
 

@@ -104,7 +104,8 @@ void ReadCoordinator::ScheduleAskingAgain(Now now) {
     if (it == jobs_.end()) continue;
     Session& session = *it->second.session;
     if (AnySilent(it->second)) {  // they may be far away: longer every time
-      session.again_at = now.steady + session.patience;
+      session.again_at = now.steady + session.patience +
+                         core_.AllowanceFor(it->second.partition);
       session.patience *= 2;
     } else {
       DOVETAIL_MARK("session: nobody who was asked covers it");

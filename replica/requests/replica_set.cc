@@ -89,6 +89,15 @@ absl::StatusOr<ReplicaSet> ReplicaSet::Resolve(
     }
     DOVETAIL_ASSIGN_OR_RETURN(
         demand.required, ResolveCount(level, fallback, demand.owners, name));
+    if (demand.everywhere || level.kind == Level::Kind::kLocalOne ||
+        !set.fenced())
+      continue;
+    // Writes fail too: the absent owner may be alive, and serve reads that
+    // would miss them.
+    const RegionalGap* const gap =
+        core.placement.FindGap(partition, demand.region);
+    if (gap != nullptr && !DOVETAIL_MUTANT("votes: regional gaps are ignored"))
+      return GapError(*gap);
   }
   const bool by_number =
       level.kind == Level::Kind::kCount || level.kind == Level::Kind::kDefault;
@@ -174,7 +183,6 @@ size_t ReplicaSet::DemandOfBefore(NodeId node) const {
 void ReplicaSet::ListNodes() {
   const ShardCore& core = *core_;
   const Placement& placement = core.placement;
-  const std::string& here = core.Region();
   std::set<std::string> missing_in;
   other_owners_.reserve(placement.Owners(partition_).size());
   for (NodeId owner : placement.Owners(partition_)) {
@@ -193,7 +201,7 @@ void ReplicaSet::ListNodes() {
   if (missing_owners_ > 0 || times.any_slow() || !placement.one_region()) {
     const auto rank = [&](NodeId node) {
       return std::tuple(!core.IsUp(node), times.IsSlow(node),
-                        placement.RegionOf(node) != here);
+                        core.DistanceTo(node));
     };
     std::stable_sort(other_owners_.begin(), other_owners_.end(),
                      [&](NodeId a, NodeId b) { return rank(a) < rank(b); });

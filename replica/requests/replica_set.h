@@ -60,7 +60,7 @@ class ReplicaSet {
  public:
   // `name` is "R" or "W"; `fallback` the default of the options, 0 for a
   // majority of the owners. Errors: InvalidArgument, the level asks for more
-  // replicas than there are.
+  // replicas than there are; Unavailable (regional_gap.h).
   static absl::StatusOr<ReplicaSet> Resolve(
       const ShardCore& core, PartitionId partition, const Level& level,
       uint32_t fallback, const RequestOptions& options, absl::string_view name);
@@ -91,7 +91,7 @@ class ReplicaSet {
   bool AwaitsFence(const std::vector<NodeId>& acknowledged) const;
 
   // The owners but for this node, those that can be reached first, who is slow
-  // last of these (peer_times.h), of this node's region first among equals,
+  // last of these (peer_times.h), the nearest region first among equals,
   // else in order of preference.
   const std::vector<NodeId>& other_owners() const { return other_owners_; }
   // Reachable nodes that may stand in, in the order in which they are asked:

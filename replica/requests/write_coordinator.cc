@@ -1,6 +1,7 @@
 #include "replica/requests/write_coordinator.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -90,10 +91,11 @@ absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(Job& job, Now now) {
     OfflineWrite write(core_, partition, clock, job.operations, *job.once,
                        *job.offline);
     absl::StatusOr<MutateOutcome> outcome = write.Run(stamp, job.author);
-    // Sent first, so that owners have them when they acknowledge the write.
-    for (const std::string& delta : write.corrections())
-      SendCorrection(job, delta);
-    if (MayHaveTakenEffect(outcome.status()))
+    job.corrections = write.corrections();
+    core_.stats.operations_minted += job.corrections.size();
+    core_.stats.deltas_applied += job.corrections.size();
+    if (!outcome.ok() || !outcome->minted) SendCorrections(job);
+    if (!job.corrections.empty() || MayHaveTakenEffect(outcome.status()))
       core_.touched.push_back(job.partition);
     job.reply.too_late = write.too_late();
     return outcome;
@@ -114,13 +116,10 @@ absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(Job& job, Now now) {
       clock, job.author);
 }
 
-void WriteCoordinator::SendCorrection(const Job& job,
-                                      const std::string& delta) {
-  core_.touched.push_back(job.partition);
-  ++core_.stats.operations_minted;
-  ++core_.stats.deltas_applied;
-  for (const NodeId owner : job.set.other_owners()) {
-    core_.Send(owner, job.partition, Replicate{delta, false});
+void WriteCoordinator::SendCorrections(const Job& job) {
+  for (const std::string& delta : job.corrections) {
+    for (const NodeId owner : job.set.other_owners())
+      core_.Send(owner, job.partition, Replicate{delta, false});
   }
 }
 
@@ -199,6 +198,18 @@ void WriteCoordinator::Spread(RequestId id, Job& job, std::string delta,
     ran_in_turn_.push_back({id, true});
     core_.Send(self, job.partition, Replicate{delta, sync});
   }
+  job.delta = std::move(delta);
+  job.patience.pause = HedgeAfter(job);
+  job.relays = {};
+  if (!core_.placement.one_region()) {
+    // If the relay fails, there must be time left to do without it.
+    const bool has_time =
+        now.steady + 2 * job.patience.pause < job.patience.deadline;
+    job.relays =
+        Relays(core_, job.partition, job.set.other_owners(), [&](NodeId owner) {
+          return has_time || job.set.DemandOf(owner) == Tally::kNoDemand;
+        });
+  }
   uint32_t sent = 0;
   for (NodeId owner : job.set.other_owners()) {
     job.tally.Ask(owner, job.set.DemandOf(owner));
@@ -208,12 +219,11 @@ void WriteCoordinator::Spread(RequestId id, Job& job, std::string delta,
         DOVETAIL_BUGGIFY("write: to no more owners than W needs")) {
       continue;
     }
-    core_.Send(owner, job.partition, Replicate{delta, sync});
+    if (!job.relays.IsTarget(owner)) SendDelta(job, owner);
     sent += core_.IsUp(owner) ? 1 : 0;
   }
   job.stand_ins_asked = 0;
   job.awaits_fence = false;
-  job.delta = std::move(delta);
   // This node is one of them already if it owns nothing of the partition.
   const uint32_t stands_in = core_.IsOwner(job.partition) ? 0 : 1;
   for (uint32_t i = stands_in; i < job.set.missing_owners(); ++i) {
@@ -222,7 +232,6 @@ void WriteCoordinator::Spread(RequestId id, Job& job, std::string delta,
   }
   if (!AwaitOwnFsync(job) && job.tally.verdict() != Verdict::kPending) return;
   job.stood_in = false;
-  job.patience.pause = core_.options.write_hedge_after;
   alarms_.Set(id, job.patience, now.steady + job.patience.pause);
 }
 
@@ -242,8 +251,48 @@ void WriteCoordinator::AskStandIn(Job& job) {
 }
 
 void WriteCoordinator::SendDelta(const Job& job, NodeId node) {
+  for (const std::string& delta : job.corrections)
+    core_.Send(node, job.partition,
+               Replicate{delta, false, job.relays.TargetsOf(node)});
   core_.Send(node, job.partition,
-             Replicate{job.delta, job.durability == Durability::kFsync});
+             Replicate{job.delta, job.durability == Durability::kFsync,
+                       job.relays.TargetsOf(node)});
+}
+
+void WriteCoordinator::BypassRelay(Job& job, NodeId relay) {
+  for (const NodeId target : job.relays.Bypass(relay)) {
+    if (!job.tally.Answered(target)) SendDelta(job, target);
+  }
+}
+
+bool WriteCoordinator::BypassRelays(Job& job) {
+  const Relays relays = std::exchange(job.relays, {});
+  bool any = false;
+  for (const NodeId silent : job.tally.Silent()) {
+    if (!relays.IsTarget(silent)) continue;
+    DOVETAIL_MARK("write: a late relay is bypassed");
+    SendDelta(job, silent);
+    any = true;
+  }
+  return any;
+}
+
+absl::Duration WriteCoordinator::HedgeAfter(const Job& job) const {
+  absl::Duration round_trip;
+  for (const NodeId owner : job.set.other_owners()) {
+    const absl::Duration its = core_.RoundTripTo(owner);
+    if (its > round_trip && core_.IsUp(owner) &&
+        job.set.DemandOf(owner) != Tally::kNoDemand)
+      round_trip = its;
+  }
+  if (round_trip == absl::ZeroDuration())
+    return core_.options.write_hedge_after;
+  // After an idle time, TCP doubles its window from this size each round trip.
+  constexpr size_t kInitialWindowBytes = 12 << 10;
+  const auto doublings = static_cast<int64_t>(
+      std::bit_width(job.delta.size() / kInitialWindowBytes));
+  return core_.options.write_hedge_after + PeerTimes::AllowanceFor(round_trip) +
+         doublings * round_trip;
 }
 
 void WriteCoordinator::AskStandInFor(NodeId absent, Job& job) {
@@ -258,6 +307,13 @@ void WriteCoordinator::GoOn(RequestId id, Job& job, Now now) {
       OnVerdict(jobs_.find(id), Verdict::kMet, absl::OkStatus());
     return;
   }
+  const bool is_link_busy =
+      now.steady + 3 * job.patience.pause < job.patience.deadline &&
+      remote_acks_.AllAckedSince(job.tally.Silent(),
+                                 now.steady - job.patience.pause) &&
+      ++job.waits <= AckFlow::kWaitsMax;
+  if (is_link_busy || BypassRelays(job))
+    return alarms_.Set(id, job.patience, now.steady + job.patience.pause);
   for (NodeId silent : job.tally.Silent()) {
     if (job.stood_in) {
       // Who has it already acknowledges it once more, and counts once.
@@ -302,6 +358,7 @@ void WriteCoordinator::OnAck(NodeId from, PartitionId partition,
       !(!ahead && DOVETAIL_MUTANT("moves: an ack by a void ring counts"))) {
     return;
   }
+  if (core_.IsRemote(from)) remote_acks_.OnAck(from, core_.steady);
   const std::vector<RequestId> waiting = Waiting(partition, ack.events);
   // Met long ago, or from before a restart.
   DOVETAIL_MARK_IF("write: nobody waits for this ack", waiting.empty());
@@ -332,12 +389,14 @@ void WriteCoordinator::OnRefuse(NodeId from, PartitionId partition,
       continue;
     }
     tally.AddFailure(from);
+    BypassRelay(job->second, from);
     AskStandInFor(from, job->second);
     OnVerdict(job, tally.verdict(), refuse.reason);
   }
 }
 
 void WriteCoordinator::OnPeerDown(NodeId peer, Now /*now*/) {
+  remote_acks_.OnPeerDown(peer);
   std::vector<RequestId> concerned;
   for (const auto& [id, job] : jobs_) {
     // One whose next part is due has what it needs: it would go on twice.
@@ -350,6 +409,7 @@ void WriteCoordinator::OnPeerDown(NodeId peer, Now /*now*/) {
     auto job = jobs_.find(id);
     DOVETAIL_MARK("write: an owner that was asked goes down");
     job->second.tally.AddFailure(peer);
+    BypassRelay(job->second, peer);
     AskStandInFor(peer, job->second);
     OnVerdict(job, job->second.tally.verdict(),
               absl::UnavailableError(absl::StrCat(core_.placement.NameOf(peer),

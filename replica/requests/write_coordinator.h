@@ -1,7 +1,7 @@
 // Writes in flight, in path order:
 //
-//   Start     mutate the local replica; the delta goes to every other owner,
-//             and to a stand-in for each that cannot be reached
+//   Start     mutate the local replica; the delta goes to every other owner
+//             (relay.h), and to a stand-in for each that cannot be reached
 //   OnAck     count; at W, reply (or queue the next part of a long clear)
 //   OnRefuse  count against, and ask a stand-in; when W cannot be met any more,
 //             say so. A peer that goes down counts like one that refused
@@ -34,10 +34,12 @@
 #include "crdt/path.h"
 #include "crdt/session.h"
 #include "replica/partition/partition.h"
+#include "replica/requests/ack_flow.h"
 #include "replica/requests/alarms.h"
 #include "replica/requests/decommission_guard.h"
 #include "replica/requests/deferred_acks.h"
 #include "replica/requests/quorum.h"
+#include "replica/requests/relay.h"
 #include "replica/requests/replica_set.h"
 #include "replica/requests/sealer.h"
 #include "replica/shard/shard_core.h"
@@ -101,6 +103,10 @@ class WriteCoordinator final : public ShardPart {
     crdt::Path expired_after;  // MutateOutcome
     crdt::Dot waiting_for;     // first event of the delta under way
     std::string delta;         // that one
+    // Sent ahead of it, so that whoever acknowledges it has them.
+    std::vector<std::string> corrections;
+    int waits = 0;  // for a busy link
+    Relays relays;
     size_t stand_ins_asked = 0;
     bool stood_in = false;  // for those that were slow
     bool awaits_fence = false;
@@ -112,8 +118,8 @@ class WriteCoordinator final : public ShardPart {
 
   // Runs the job's operations, the next part of them if they take several.
   absl::StatusOr<MutateOutcome> Mutate(Job& job, Now now);
-  // Sends a delta that no request waits for; anti-entropy covers its loss.
-  void SendCorrection(const Job& job, const std::string& delta);
+  // For a write that has no delta of its own; anti-entropy covers their loss.
+  void SendCorrections(const Job& job);
   // Mutates and sends; false if the job ended (it has been replied to).
   bool Mint(RequestId id, Job& job, Now now);
   void AddToSession(Job& job,
@@ -128,6 +134,12 @@ class WriteCoordinator final : public ShardPart {
   // Unless nobody waits for `absent`.
   void AskStandInFor(NodeId absent, Job& job);
   void SendDelta(const Job& job, NodeId node);
+  // Sends it directly to the silent targets of that relay, if it is one.
+  void BypassRelay(Job& job, NodeId relay);
+  // The same for all relays. Returns whether the write waits for any target.
+  bool BypassRelays(Job& job);
+  // When the farthest owner that counts is late.
+  absl::Duration HedgeAfter(const Job& job) const;
   // Some are silent: asks stand-ins for them; after that, them again.
   void GoOn(RequestId id, Job& job, Now now);
   void OnVerdict(Jobs::iterator job, Verdict verdict,
@@ -143,6 +155,7 @@ class WriteCoordinator final : public ShardPart {
   Sealer& sealer_;
   DeferredAcks& acks_;
   DecommissionGuard decommission_{core_};
+  AckFlow remote_acks_;
   Jobs jobs_;
   std::set<std::pair<DeltaName, RequestId>> by_delta_;
   Alarms<RequestId> alarms_;

@@ -5,6 +5,7 @@
 #include <memory>
 #include <variant>
 
+#include "absl/time/time.h"
 #include "crdt/dot.h"
 #include "replica/bucket_properties.h"
 #include "replica/features.h"
@@ -33,8 +34,12 @@ struct ShardControl {
   struct PauseTransfers {
     bool paused = false;
   };
+  struct RoundTrip {
+    NodeId peer{};
+    absl::Duration time;
+  };
   using Any = std::variant<PeerChange, NewPlacement, NewBuckets, NewFeatures,
-                           PauseTransfers>;
+                           PauseTransfers, RoundTrip>;
 };
 
 }  // namespace dovetail::replica

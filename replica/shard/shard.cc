@@ -14,6 +14,7 @@
 #include "replica/repair/reused_numbers.h"
 #include "replica/requests/bucket_defaults.h"
 #include "replica/requests/redis_opening.h"
+#include "replica/requests/relay.h"
 #include "replica/requests/removals.h"
 #include "replica/retry_after.h"
 #include "replica/shard/shard_state.h"
@@ -434,6 +435,8 @@ void Shard::State::OnReplicate(NodeId from, PartitionId partition,
     ++core.stats.corruptions;
     return;
   }
+  if (replicate.coordinator && core.IsUp(*replicate.coordinator))
+    from = *replicate.coordinator;
   absl::Status room = DOVETAIL_BUGGIFY("replicate: refused")
                           ? absl::ResourceExhaustedError("as if full")
                           : absl::OkStatus();
@@ -449,6 +452,7 @@ void Shard::State::OnReplicate(NodeId from, PartitionId partition,
     }
     return core.Send(from, partition, Refuse{delta->events, outcome.status()});
   }
+  RelayDelta(core, from, partition, replicate);
   const bool deferred = replicate.sync &&
                         !DOVETAIL_MUTANT("ack: synced without an fsync") &&
                         acks.Defer(from, partition, delta->events);
@@ -524,6 +528,10 @@ void Shard::HandlePeerDown(NodeId peer, Now now) {
   for (ShardPart* part : state_->parts) part->OnPeerDown(peer, now);
 }
 
+void Shard::HandleRoundTrip(NodeId peer, absl::Duration time) {
+  state_->core.peer_times.SetRoundTrip(peer, time);
+}
+
 void Shard::HandlePlacement(Placement placement, Now now) {
   DOVETAIL_CHECK(placement.partitions() == state_->core.placement.partitions());
   state_->core.SetTime(now);
@@ -580,7 +588,7 @@ void Shard::StartRanges(NodeId source, Now now,
   for (const auto& partition : state_->core.partitions) {
     if (state_->core.IsOwner(partition->id()) &&
         state_->core.placement.Owns(source, partition->id())) {
-      state_->ranges.Start(source, partition->id(), now, until);
+      state_->ranges.Start({source}, partition->id(), now, until);
     }
   }
 }

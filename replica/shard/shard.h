@@ -129,6 +129,8 @@ class Shard {
   void HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation = {},
                     FeatureSet knows = {});
   void HandlePeerDown(NodeId peer, Now now);
+  // As measured by cluster/round_trip_meter.h.
+  void HandleRoundTrip(NodeId peer, absl::Duration time);
   void HandleTimers(Now now);
   // The ring has changed. Requests in flight are asked anew of those who own it
   // now.

@@ -28,6 +28,22 @@ void ShardCore::ReceiveStamps(const crdt::Leaf& leaf, Now now) {
   }
 }
 
+absl::Duration ShardCore::RoundTripTo(NodeId node) const {
+  constexpr absl::Duration kUnmeasured = absl::Milliseconds(300);
+  if (const auto measured = peer_times.RoundTrip(node)) return *measured;
+  return IsRemote(node) ? kUnmeasured : absl::ZeroDuration();
+}
+
+absl::Duration ShardCore::RoundTripToOwners(PartitionId partition) const {
+  absl::Duration longest;
+  for (const auto owners :
+       {placement.Owners(partition), placement.Before(partition)}) {
+    for (const NodeId owner : owners)
+      longest = std::max(longest, RoundTripTo(owner));
+  }
+  return longest;
+}
+
 bool ShardCore::AnotherHasMoreRoom(NodeId node, PartitionId partition) const {
   const SpaceUse admitted = disk.AdmittedAt(node);
   return admitted != SpaceUse::kNewData &&

@@ -104,6 +104,26 @@ struct ShardCore {
                                             : identity.region;
   }
 
+  bool IsRemote(NodeId node) const {
+    return !placement.one_region() && node != identity.self &&
+           placement.RegionOf(node) != Region();
+  }
+  // Zero on a LAN. Another region counts as far until it has been measured.
+  absl::Duration RoundTripTo(NodeId node) const;
+  // The longest one to an owner of the partition, present or previous.
+  absl::Duration RoundTripToOwners(PartitionId partition) const;
+  // What a timer that suits a LAN adds for an exchange with them.
+  absl::Duration AllowanceFor(NodeId node) const {
+    return PeerTimes::AllowanceFor(RoundTripTo(node));
+  }
+  absl::Duration AllowanceFor(PartitionId partition) const {
+    return PeerTimes::AllowanceFor(RoundTripToOwners(partition));
+  }
+  // Sorts this region first, and then the others by their round trips.
+  std::pair<bool, absl::Duration> DistanceTo(NodeId node) const {
+    if (!IsRemote(node)) return {};
+    return {true, RoundTripTo(node)};
+  }
   // What is known of their clocks; by these objects expire.
   PeerClocks peer_clocks;
   ExpiryClock ExpiryClockOf(PartitionId partition) const {

@@ -72,6 +72,8 @@ ShardStats Shard::stats() const {
         (partition->tenure() && partition->tenure()->ring == placement.ring() &&
          !partition->tenure_unwritten());
     stats.incomplete += owner && !(complete && recorded) ? 1 : 0;
+    stats.stranded +=
+        owner && !complete && state_->filling.IsStranded(id) ? 1 : 0;
     stats.folded_intervals += partition->folds().run_count();
     stats.ids_reused += partition->ids_reused();
     stats.restored += partition->repair().restored();

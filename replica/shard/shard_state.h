@@ -71,19 +71,20 @@ struct Shard::State {
                  [this](ClientRequest request, PartitionId partition, Now now) {
                    Coordinate(std::move(request), partition, now);
                  }),
-        ranges(core,
+        ranges(core, sources,
                [this](PartitionId partition) {
                  return sync.SaidByOwners(partition);
                }),
         range_source(core, sync),
         diary(core, ranges),
         sync(
-            core,
-            [this](NodeId source, PartitionId partition, Now now) {
+            core, sources,
+            [this](const std::vector<NodeId>& candidates, PartitionId partition,
+                   Now now) {
               if (ranges.HasRoom()) {
-                ranges.Start(source, partition, now);
+                ranges.Start(candidates, partition, now);
               } else {
-                wait_for_room.insert({partition, source});
+                wait_for_room.insert({partition, candidates.front()});
               }
             },
             [this](NodeId peer, PartitionId partition, Now now) {
@@ -179,6 +180,7 @@ struct Shard::State {
   RemovalWait removals;
   ListCoordinator lists;
   Forwarder forwards;
+  SourceChoice sources{core};
   RangeSync ranges;
   RangeSource range_source;
   RepairDiary diary;

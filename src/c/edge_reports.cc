@@ -96,6 +96,7 @@ View ReportOf(const EdgeStatus& status) {
       .Add("trouble", status.trouble.message())
       .Add("pending", status.pending())
       .Add("pending_bytes", status.pending_bytes)
+      .Add("regional", status.regional)
       .Add("refused", status.refused)
       .Add("partitions", status.partitions)
       .Add("partitions_behind", status.partitions_behind)

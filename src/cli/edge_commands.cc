@@ -119,6 +119,7 @@ Exit ShowEdge(Edge& edge, const Output& output) {
                         {"pending", status.pending()},
                         {"waiting", status.waiting},
                         {"taken", status.taken},
+                        {"regional", status.regional},
                         {"refused", status.refused},
                         {"pending_bytes", status.pending_bytes},
                         {"clock_ahead_ms",
@@ -138,6 +139,8 @@ Exit ShowEdge(Edge& edge, const Output& output) {
     output.out << " (" << BytesText(status.pending_bytes)
                << "): " << status.waiting << " waiting, " << status.taken
                << " taken by a node, " << status.refused << " refused";
+    if (status.regional > 0)
+      output.out << "; " << status.regional << " on a regional majority";
   }
   output.out << "\n";
   if (status.clock_ahead != absl::ZeroDuration()) {

@@ -287,7 +287,8 @@ absl::Duration OnceSubmitter::AttemptTimeout(const Job& job) const {
   const absl::Duration left = job.deadline - SteadyNow();
   const absl::Duration whole =
       caller_->Deadline(job.options.timeout) - SteadyNow();
-  return std::max(std::min(left, std::max(whole / kAttempts, kAttemptMin)),
+  return std::max(std::min(left, (1 + job.timeouts) *
+                                     std::max(whole / kAttempts, kAttemptMin)),
                   absl::Milliseconds(1));
 }
 
@@ -305,6 +306,7 @@ void OnceSubmitter::OnResult(LaneId id, Result result) {
   if (result.ok()) return Finish(id, std::move(result));
   Job& job = *lanes_.at(id).jobs.front();
   job.in_doubt |= !HadNoEffect(result.status());
+  if (absl::IsDeadlineExceeded(result.status())) ++job.timeouts;
   if (IsFinal(result.status())) return Finish(id, std::move(result));
   TryAgain(id, result.status(), &OnceSubmitter::Send);
 }

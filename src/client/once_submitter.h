@@ -49,6 +49,7 @@ class OnceSubmitter final : public Submitter {
     std::optional<Prepared> prepared;
     // Some attempt may have taken effect.
     bool in_doubt = false;
+    int timeouts = 0;  // each lengthens the next attempt: the owners may be far
     absl::Duration pause;
     uint64_t connection = 0;  // when it was last submitted
     // Reads of tokens that are unanswered, and how they went.

@@ -7,8 +7,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "net/io/message_stream.h"
 #include "net/wire/client_codec.h"
+#include "net/wire/guarded.h"
 #include "net/wire/health_codec.h"
 #include "net/wire/maintenance_codec.h"
 #include "net/wire/wire_data.h"
@@ -31,6 +33,9 @@ absl::Status FromException(const kj::Exception& error) {
     case kj::Exception::Type::OVERLOADED:
       return net::MarkMaybe(absl::ResourceExhaustedError(what));
     case kj::Exception::Type::FAILED:
+      return net::MarkMaybe(absl::UnavailableError(
+          absl::StrCat("the node failed the call: ",
+                       absl::StripPrefix(what, "remote exception: "))));
     case kj::Exception::Type::DISCONNECTED:
       break;
   }
@@ -215,6 +220,16 @@ void Session::List(const replica::ListRequest& request,
                                      state->OnAnswerBy(net::NewerRingOf(reply));
                                      return net::DecodeListReply(reply);
                                    });
+}
+
+void Session::Rendezvous(const std::string& message, Done<std::string> done) {
+  auto request = state_->node.castAs<wire::Rendezvous>().exchangeRequest();
+  request.setMessage(net::AsData(message));
+  state_->Await<std::string>(
+      request.send(), std::move(done),
+      [](wire::Rendezvous::ExchangeResults::Reader reply) {
+        return net::AsString(reply.getMessage());
+      });
 }
 
 void Session::Follow(const std::string& ask, Done<std::string> done) {

@@ -77,6 +77,9 @@ class Session {
   // Bytes of replica/protocol/follow_message.h.
   void Follow(const std::string& ask, Done<std::string> done);
   void Status(Done<net::NodeStatus> done);
+  // Bytes of replica/cluster/rendezvous.h. InvalidArgument from a node that is
+  // in a cluster.
+  void Rendezvous(const std::string& message, Done<std::string> done);
   void Digest(uint32_t first, Done<net::NodeDigests> done);
   void Cluster(Done<net::ClusterView> done);
   void Admin(const net::ClusterAdmin& admin, Done<net::PlanView> done);

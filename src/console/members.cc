@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "net/io/endpoint.h"
+#include "net/view_config.h"
 
 namespace dovetail::console {
 namespace {
@@ -46,10 +47,7 @@ const net::ClusterMember* Survey::Find(replica::NodeId id) const {
 
 absl::StatusOr<Survey> SurveyOf(ClusterView view,
                                 std::shared_ptr<const replica::Ring> earlier) {
-  DOVETAIL_ASSIGN_OR_RETURN(
-      replica::ClusterConfig config,
-      replica::DecodeClusterConfig(
-          view.voting_config.empty() ? view.config : view.voting_config));
+  DOVETAIL_ASSIGN_OR_RETURN(replica::ClusterConfig config, net::ConfigIn(view));
   if (!config.ring)
     return absl::FailedPreconditionError("the node has no ring");
   if (earlier == nullptr || earlier->spec() != config.ring->ring())

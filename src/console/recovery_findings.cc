@@ -71,6 +71,13 @@ std::optional<Finding> FindUnderReplication(const Survey& cluster) {
   if (finding.nodes.empty()) {
     finding.advice =
         "There are too few members. Start another node with --join";
+    for (const char* joint = " in region ";
+         const std::string& region : ring.regions()) {
+      if (!region.empty() &&
+          ring.replicas(region) < ring.replicas_wanted(region))
+        absl::StrAppend(&finding.advice, std::exchange(joint, " and in "),
+                        crdt::Word(region));
+    }
     const bool by_itself = cluster.view.autopilot.state == "on";
     finding.advice += by_itself ? "." : ", then run:";
     if (!by_itself)
@@ -152,6 +159,33 @@ std::optional<Finding> FindBlockedAutopilot(const Survey& cluster) {
                  autopilot.waiting, "dovetail cluster autopilot"};
 }
 
+Finding DescribeGap(const Survey& cluster, const replica::RegionalGap& gap) {
+  const net::ClusterMember* const node = cluster.Find(gap.node);
+  const bool is_back = !gap.disk_lost && node != nullptr && node->reachable;
+  Finding finding{
+      Severity::kDegraded,
+      "regional_gap",
+      absl::StrCat(
+          "Strict local_quorum and each_quorum requests fail for region ",
+          crdt::Word(gap.region), ": ",
+          Counted(gap.partitions.size(), "partition"),
+          " may lack writes that only ",
+          gap.disk_lost ? "the lost disk of " : "", crdt::Word(gap.name),
+          " has"),
+      gap.disk_lost ? "To give up those writes:"
+      : is_back
+          ? "It is back, and hands them off once all owners are up. Only if "
+            "its disk is lost, give them up:"
+          : "Start the node. Only if its disk is lost, give up those writes:",
+      "dovetail cluster commit --force",
+      {gap.name}};
+  if (cluster.config.ring->voted()->FindOut(gap.node) != nullptr)
+    finding.command =
+        absl::StrCat("dovetail cluster remove ", NameInCommand(gap.name),
+                     " && dovetail cluster commit");
+  return finding;
+}
+
 }  // namespace
 
 std::vector<Finding> AssessRecovery(const Survey& cluster) {
@@ -160,6 +194,10 @@ std::vector<Finding> AssessRecovery(const Survey& cluster) {
        {FindStalledTransfers, FindBlockedAutopilot, FindUnderReplication}) {
     if (std::optional<Finding> found = find(cluster))
       findings.push_back(*std::move(found));
+  }
+  if (const auto& voted = cluster.config.ring->voted()) {
+    for (const replica::RegionalGap& gap : voted->gaps)
+      findings.push_back(DescribeGap(cluster, gap));
   }
   return findings;
 }

@@ -12,6 +12,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
 #include "net/tls/session_owner.h"
@@ -63,9 +64,12 @@ absl::Status FirstRefusal(const std::vector<EdgeSubscription>& subscriptions) {
 // `left`: what was not done in time.
 absl::Status TimedOut(absl::string_view left, absl::Duration timeout,
                       const EdgeStatus& status) {
+  // That is true of the last attempt only: an earlier one may have been taken.
+  const absl::string_view why =
+      absl::StripSuffix(status.trouble.message(), "; nothing was written");
   const std::string words =
       absl::StrCat(left, " after ", absl::FormatDuration(timeout),
-                   status.trouble.ok() ? "" : ": ", status.trouble.message());
+                   status.trouble.ok() ? "" : ": ", why);
   return status.connected_to.empty() && !status.trouble.ok()
              ? absl::UnavailableError(words)
              : absl::DeadlineExceededError(words);
@@ -430,6 +434,8 @@ absl::Status Edge::Impl::Sync(Edge& edge, absl::Duration timeout,
   std::string left = absl::StrCat(
       status.pending(), status.pending() == 1 ? " write is" : " writes are",
       " pending");
+  if (status.regional > 0)
+    absl::StrAppend(&left, " (", status.regional, " on a regional majority)");
   if (synced.up && !synced.up->ok()) {
     const auto lock = state.Lock();
     if (const auto late = TakeTooLate(state.mirror->cluster()); !late.ok()) {
@@ -549,7 +555,8 @@ EdgeStatus Edge::Status() {
               ? absl::InfinitePast()
               : absl::UnixEpoch() + absl::Milliseconds(cluster.last_sync_ms),
       .node_isolated = state.node_isolated,
-      .extended_too_late = {cluster.too_late.begin(), cluster.too_late.end()}};
+      .extended_too_late = {cluster.too_late.begin(), cluster.too_late.end()},
+      .regional = counts.regional};
 }
 
 absl::StatusOr<std::vector<RefusedWrite>> Edge::Refused(size_t limit) {

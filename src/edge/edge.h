@@ -109,6 +109,8 @@ struct EdgeStatus {
   // The cluster expired these before the edge's `persist` or later expiry
   // arrived. At most 100, kept until SyncNow() has reported them.
   std::vector<ObjectId> extended_too_late = {};
+  // Those of `taken` that a majority of one region's owners has on disk.
+  uint64_t regional = 0;
 
   uint64_t pending() const { return waiting + taken + refused; }
 };

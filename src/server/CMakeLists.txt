@@ -1,6 +1,7 @@
 add_library(dovetail_server STATIC
   adoption.cc
   advertise.cc
+  bootstrap.cc
   cgroup.cc
   cluster_file.cc
   config.cc
@@ -16,6 +17,7 @@ add_library(dovetail_server STATIC
   ports.cc
   process.cc
   removal_watch.cc
+  seed_calls.cc
   seed_finder.cc
   settings.cc
   start.cc

@@ -52,7 +52,8 @@ absl::StatusOr<std::optional<CommandLine>> ParseCommandLine(int argc,
                "that original");
   app.footer(
       "The first start of a node names its cluster: with --member a new one, "
-      "with --join an existing one.\nThe data directory remembers the cluster "
+      "with --join an existing one,\nwith --join and --bootstrap-expect "
+      "either.\nThe data directory remembers the cluster "
       "and the two listening addresses.\n"
       "Each setting is also an environment variable, as in DOVETAILD_DATA_DIR; "
       "flags override it.\nExit "

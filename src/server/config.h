@@ -46,6 +46,8 @@ struct Config {
   std::vector<MemberConfig> members;
   // Or, of a cluster that is there: HOST:PORT for clients of some nodes.
   std::vector<std::string> join;
+  // If not 0, so many nodes create the cluster unless they find one there.
+  uint32_t bootstrap_expect = 0;
   std::string zone;  // of this node
   std::string region;
   std::string listen;                // HOST:PORT

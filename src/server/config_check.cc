@@ -122,6 +122,23 @@ absl::Status CheckEndpoint(absl::string_view key, const std::string& text,
   return absl::OkStatus();
 }
 
+absl::Status CheckBootstrap(const Config& config) {
+  constexpr char kKey[] = "bootstrap_expect";
+  if (config.bootstrap_expect == 0) return absl::OkStatus();
+  if (!config.members.empty())
+    return Wrong(kKey, "replaces `members`; set only one of them");
+  if (config.join.empty())
+    return Wrong(
+        kKey, "requires `join`: the seeds at which new nodes find each other");
+  for (const std::string& address : {config.listen, config.peer_listen}) {
+    const auto endpoint = net::ParseEndpoint(address);
+    if (endpoint.ok() && endpoint->port == 0)
+      return Wrong(kKey,
+                   "requires nonzero ports in `listen` and `peer_listen`");
+  }
+  return CheckName("cluster", config.cluster);
+}
+
 absl::Status CheckRedis(Config& config) {
   constexpr char kOfCluster[] = "redis_cluster_listen";
   const bool of_cluster = !config.redis_cluster_listen.empty();
@@ -158,6 +175,7 @@ absl::Status Check(Config& config) {
     DOVETAIL_RETURN_IF_ERROR(CheckName("cluster", config.cluster));
   }
   DOVETAIL_RETURN_IF_ERROR(CheckName("node", config.node));
+  DOVETAIL_RETURN_IF_ERROR(CheckBootstrap(config));
   DOVETAIL_RETURN_IF_ERROR(CheckMembers(config));
   if (config.partitions == 0 && !joins) config.partitions = kPartitionsDefault;
   if (config.partitions != 0 && !std::has_single_bit(config.partitions)) {

@@ -155,6 +155,7 @@ absl::Status StartAsNewCluster(Config& config, const Known& known,
                                          config.new_cluster));
   config.cluster = config.new_cluster;
   config.join.clear();
+  config.bootstrap_expect = 0;
   if (known.identity->cluster == config.new_cluster)
     return converted == config.new_cluster
                ? absl::OkStatus()

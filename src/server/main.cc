@@ -497,8 +497,14 @@ int Main(int argc, char** argv) {
   };
   const absl::Status prepared = PrepareRestore(*config, starting);
   if (!prepared.ok()) return Fail(kExitConfig, prepared.message());
-  auto state = StartState(*config, known, net::WallMs(), starting);
-  if (!state.ok()) return Fail(kExitConfig, state.status().message());
+  auto state = StartState(*config, known, net::WallMs(), starting, trust);
+  if (absl::IsCancelled(state.status())) {
+    spdlog::info("stopped");
+    return kExitOk;
+  }
+  if (!state.ok())
+    return Fail(absl::IsUnavailable(state.status()) ? kExitFailed : kExitConfig,
+                state.status().message());
   const auto announced = StartAnnouncements(*config, known);
   if (!announced.ok()) return Fail(kExitConfig, announced.status().message());
   if (!config->shards_given) config->shards = ShardsDefault(CoresOfMachine());

@@ -5,13 +5,12 @@
 #include <algorithm>
 #include <bit>
 #include <cstddef>
-#include <random>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "net/io/name_lookup.h"
+#include "replica/cluster/rendezvous.h"
 
 namespace dovetail::server {
 namespace {
@@ -20,6 +19,7 @@ constexpr absl::Duration kSeedRound = absl::Seconds(2);
 // A dead member can be missing for days, so the rounds become rare.
 constexpr uint64_t kSeedRoundsSkippedMax = 32;
 constexpr size_t kAddressesPerSeedMax = 4;
+constexpr int kAnnouncers = 2;  // the first of the reachable members
 
 }  // namespace
 
@@ -29,7 +29,15 @@ void SeedFinder::Round() {
   loop_.After(kSeedRound, [weak] {
     if (const auto self = weak.lock()) self->Round();
   });
-  sessions_.clear();
+  if (earlier_calls_ != nullptr && !earlier_calls_->trouble().ok())
+    spdlog::debug("join: {}", earlier_calls_->trouble().ToString());
+  earlier_calls_ =
+      std::exchange(calls_, std::make_shared<SeedCalls>(loop_, trust_));
+  AskForAddresses();
+  if (config_.bootstrap_expect > 0) AnnounceCluster();
+}
+
+void SeedFinder::AskForAddresses() {
   const replica::Cluster& cluster = node_.cluster().cluster();
   const auto& members = cluster.ring().spec().members;
   const auto missing = std::ranges::count_if(members, [&](const auto& it) {
@@ -40,42 +48,45 @@ void SeedFinder::Round() {
   if (missing == 0 || !(alone || std::has_single_bit(rounds_missing_) ||
                         rounds_missing_ % kSeedRoundsSkippedMax == 0))
     return;
-  for (const std::string& text : config_.join) {
-    const auto seed = net::ParseEndpoint(text);
-    if (!seed.ok()) continue;
-    net::LookUp(
-        loop_, seed->host,
-        [weak, port = seed->port](absl::StatusOr<net::Addresses> found) {
-          const auto self = weak.lock();
-          if (self == nullptr) return;
-          if (!found.ok())
-            return spdlog::debug("join: {}", found.status().ToString());
-          std::ranges::shuffle(*found,
-                               std::minstd_rand(std::random_device()()));
-          found->resize(std::min(found->size(), kAddressesPerSeedMax));
-          for (const auto& address : *found)
-            self->Ask({address.to_string(), port});
-        });
-  }
+  const auto ask = [this](internal::Session& session,
+                          const SeedCalls::Done& done) {
+    session.Cluster([this, done](const auto& view) {
+      if (view.ok()) OnView(*view);
+      done(view.status());
+    });
+  };
+  for (const std::string& seed : config_.join)
+    calls_->Start(seed, kAddressesPerSeedMax, ask);
 }
 
-void SeedFinder::Ask(const net::Endpoint& seed) {
-  const auto failed = [](const absl::Status& why) {
-    spdlog::debug("join: {}", why.ToString());
+void SeedFinder::AnnounceCluster() {
+  const replica::Cluster& cluster = node_.cluster().cluster();
+  const replica::MemberInfo& self = cluster.membership().self().info;
+  const auto& voted = cluster.config().ring->voted();
+  size_t absent = voted ? voted->out.size() : 0;
+  int ahead = 0;
+  for (const replica::RingMember& member : cluster.ring().spec().members) {
+    if (member.id == self.id) continue;
+    if (!cluster.IsReachable(member.id)) {
+      ++absent;
+    } else if (member.id < self.id) {
+      ++ahead;
+    }
+  }
+  // The first ones may have other settings, so all announce once it matters.
+  if (ahead >= kAnnouncers && 2 * absent < config_.bootstrap_expect) return;
+  const replica::RendezvousMessage running{
+      {self.id, self.name, self.peer_address, self.client_address, self.zone,
+       self.region}};
+  const auto announce = [message = running.Encode()](
+                            internal::Session& session,
+                            const SeedCalls::Done& done) {
+    // A seed that is in the cluster refuses the call, as expected.
+    session.Rendezvous(message,
+                       [done](const auto&) { done(absl::OkStatus()); });
   };
-  net::DialChannel(
-      loop_, seed, trust_ ? trust_->context() : nullptr,
-      {{net::Role::kNode}, {}, trust_ ? trust_->denied() : nullptr}, kSeedRound,
-      [this, weak = weak_from_this(),
-       failed](absl::StatusOr<net::Channel> channel) {
-        if (weak.expired()) return;
-        if (!channel.ok()) return failed(channel.status());
-        sessions_.push_back(std::make_unique<internal::Session>(
-            loop_, *std::move(channel), failed));
-        sessions_.back()->Cluster([this, failed](const auto& view) {
-          view.ok() ? OnView(*view) : failed(view.status());
-        });
-      });
+  for (const std::string& seed : config_.join)
+    calls_->Start(seed, kAddressesPerSeedMax, announce);
 }
 
 // Admission checks each peer again when it connects.

@@ -1,17 +1,19 @@
 // Finds members that have moved. While a ring member is unreachable, it asks
 // the nodes of `join` where their peers are. A name is looked up each time, and
 // a few of its addresses are asked.
+//
+// With `bootstrap_expect`, it also keeps telling the seeds that the cluster
+// exists: if they all lost their disks, they would otherwise create another.
 #ifndef DOVETAIL_SRC_SERVER_SEED_FINDER_H_
 #define DOVETAIL_SRC_SERVER_SEED_FINDER_H_
 
 #include <cstdint>
 #include <memory>
 #include <utility>
-#include <vector>
 
 #include "net/node.h"
-#include "src/client/session.h"
 #include "src/server/config.h"
+#include "src/server/seed_calls.h"
 
 namespace dovetail::server {
 
@@ -26,14 +28,17 @@ class SeedFinder : public std::enable_shared_from_this<SeedFinder> {
 
  private:
   void Round();
-  void Ask(const net::Endpoint& seed);
+  void AskForAddresses();
+  void AnnounceCluster();
   void OnView(const net::ClusterView& view);
 
   net::EventLoop& loop_;
   net::Node& node_;
   const Config& config_;
   const std::shared_ptr<net::Trust> trust_;
-  std::vector<std::unique_ptr<internal::Session>> sessions_;  // of this round
+  // A distant seed may take longer than a round.
+  std::shared_ptr<SeedCalls> calls_;
+  std::shared_ptr<SeedCalls> earlier_calls_;
   uint64_t rounds_missing_ = 0;
 };
 

@@ -200,6 +200,10 @@ std::vector<Setting> ClusterRows() {
              "HOST:PORT[,...]; without the autopilot, this node owns no\n"
              "data until `dovetail cluster join` and `commit`. At later\n"
              "starts they help to find members that have moved"),
+      Number("bootstrap_expect", &Config::bootstrap_expect, "",
+             {1, kMembersMax},
+             "if `join` leads to no cluster, create one once so many\n"
+             "nodes with these settings have found each other there"),
       Parsed(
           "autopilot", &Config::autopilot, SetFlag, "false",
           "turn the autopilot on if this node founds a new cluster",

@@ -11,9 +11,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
+#include "net/view_config.h"
 #include "replica/cluster/ring_plan.h"
 #include "replica/hash.h"
 #include "src/client/client.h"
+#include "src/server/bootstrap.h"
 
 namespace dovetail::server {
 namespace {
@@ -154,10 +156,7 @@ absl::StatusOr<ClusterState> JoinedState(Config& config,
   }
   config.cluster = view.cluster;
   ClusterState state;
-  DOVETAIL_ASSIGN_OR_RETURN(
-      state.config, replica::DecodeClusterConfig(view.voting_config.empty()
-                                                     ? view.config
-                                                     : view.voting_config));
+  DOVETAIL_ASSIGN_OR_RETURN(state.config, net::ConfigIn(view));
   if (!state.config.ring.has_value()) {
     return absl::FailedPreconditionError(
         "join: the node that answered has no ring");
@@ -182,9 +181,17 @@ absl::StatusOr<ClusterState> JoinedState(Config& config,
   return state;
 }
 
+absl::StatusOr<ClusterState> FoundedState(const Config& config) {
+  ClusterState state;
+  DOVETAIL_ASSIGN_OR_RETURN(state.config.ring, RingOf(config));
+  state.peers = PeersOf(config);
+  return state;
+}
+
 absl::StatusOr<ClusterState> StartState(
     Config& config, const Known& known, uint64_t wall_ms,
-    const std::function<void(absl::string_view)>& log) {
+    const std::function<void(absl::string_view)>& log,
+    const std::shared_ptr<net::Trust>& trust) {
   ClusterState state;
   if (known.state.has_value()) {
     state = *known.state;
@@ -207,13 +214,15 @@ absl::StatusOr<ClusterState> StartState(
       }
       Overlay(PeersOf(config), state.peers);
     }
+  } else if (config.bootstrap_expect > 0 && config.weight > 0 &&
+             config.restore.empty()) {
+    DOVETAIL_ASSIGN_OR_RETURN(state, Bootstrap(config, trust, log));
   } else if (!config.join.empty()) {
     DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view,
                               WaitForSeeds(config, log));
     DOVETAIL_ASSIGN_OR_RETURN(state, JoinedState(config, view));
   } else {
-    DOVETAIL_ASSIGN_OR_RETURN(state.config.ring, RingOf(config));
-    state.peers = PeersOf(config);
+    DOVETAIL_ASSIGN_OR_RETURN(state, FoundedState(config));
   }
   const bool listed = !config.members.empty() || !config.advertise.host.empty();
   const replica::MemberRecord before = state.self;
@@ -245,7 +254,8 @@ absl::StatusOr<replica::Announcements> StartAnnouncements(const Config& config,
 
 replica::Announcements FirstAnnouncements(const Config& config, bool founder) {
   // A node that joins has no say in the replication factor.
-  const uint32_t goal = !config.join.empty()        ? 0
+  const bool joins = !config.join.empty() && config.bootstrap_expect == 0;
+  const uint32_t goal = joins                       ? 0
                         : config.replicas_goal == 0 ? kReplicasDefault
                                                     : config.replicas_goal;
   replica::Announcements announcements;

@@ -12,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "net/io/channel.h"
 #include "src/client/client.h"
 #include "src/server/cluster_file.h"
 #include "src/server/config.h"
@@ -35,10 +36,11 @@ absl::Status FillIn(Config& config, const Known& known);
 // knows, else made of the members of a checked `config`, else asked of a node
 // of config.join, again and again until one answers. `wall_ms`: since the Unix
 // epoch. Errors: FailedPrecondition if the two contradict each other,
-// InvalidArgument.
+// InvalidArgument; of bootstrap.h.
 absl::StatusOr<ClusterState> StartState(
     Config& config, const Known& known, uint64_t wall_ms,
-    const std::function<void(absl::string_view)>& log);
+    const std::function<void(absl::string_view)>& log,
+    const std::shared_ptr<net::Trust>& trust = nullptr);
 
 // What is known of features at the start: what the directory has stored, or
 // that this node is a founder. Call it before the database is created.
@@ -58,6 +60,8 @@ absl::StatusOr<ClusterView> WaitForSeeds(
 // `view`.
 absl::StatusOr<ClusterState> JoinedState(Config& config,
                                          const ClusterView& view);
+// The same for one of `config.members`.
+absl::StatusOr<ClusterState> FoundedState(const Config& config);
 
 }  // namespace dovetail::server
 

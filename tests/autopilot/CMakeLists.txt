@@ -1,3 +1,4 @@
 dovetail_test(autopilot_tests
-  SOURCES autopilot_test.cc fixture.cc votes_test.cc
+  SOURCES autopilot_test.cc distance_test.cc fixture.cc regional_gap_test.cc
+          votes_test.cc
   LIBRARIES dovetail_simulator)

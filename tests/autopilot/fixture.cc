@@ -41,15 +41,29 @@ sim::SimCluster::Overrides OverridesOf(const World::Setup& setup) {
 }  // namespace
 
 World::World(const Setup& setup)
-    : ScriptedCluster(PlanOf(setup), OverridesOf(setup)) {
+    : ScriptedCluster(PlanOf(setup), OverridesOf(setup)),
+      round_trip_(setup.round_trip) {
   for (const Machine& founder : setup.founders) Add(founder);
 }
 
 size_t World::Add(Machine added) {
   DOVETAIL_CHECK(added_ < size());
   machine(added_) = std::move(added);
+  if (round_trip_ > absl::ZeroDuration()) SetRoundTrip(round_trip_);
   Start(added_);
   return added_++;
+}
+
+void World::SetRoundTrip(absl::Duration between_regions) {
+  round_trip_ = between_regions;
+  for (uint32_t a = 0; a < size(); ++a) {
+    for (uint32_t b = 0; b < a; ++b)
+      sim().network().SetRoundTrip(
+          a, b,
+          machine(a).region == machine(b).region
+              ? 0
+              : absl::ToInt64Microseconds(round_trip_));
+  }
 }
 
 void World::Wipe(size_t id) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "tests/sim/workloads/strict_reads.h"
 #include "tests/sim/world/scripted_cluster.h"
 
@@ -33,18 +34,21 @@ class World : public sim::ScriptedCluster {
     uint64_t transfer_rate = 0;    // likewise
     bool autopilot = false;        // the founders' setting
     double gossip_scale = 0.25;    // of its default periods
+    absl::Duration round_trip = absl::ZeroDuration();  // between regions
   };
 
   explicit World(const Setup& setup);
 
   // Starts a new node as with --join, and returns its number.
   size_t Add(Machine added = {});
+  void SetRoundTrip(absl::Duration between_regions);
   // Kills it, and erases its disk.
   void Wipe(size_t id);
   // Kills it and reverts its database. The next start accepts the loss.
   void LoseWritesSince(size_t id, sim::SimDisk image);
 
  private:
+  absl::Duration round_trip_;
   size_t added_ = 0;
 };
 

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -114,6 +115,13 @@ class Story : public World {
 inline std::vector<Machine> Machines(size_t count, size_t owners = SIZE_MAX) {
   std::vector<Machine> machines(count);
   for (size_t i = owners; i < count; ++i) machines[i].weight = 0;
+  return machines;
+}
+
+// One for each letter, which names its region.
+inline std::vector<Machine> InRegions(const std::string& letters) {
+  std::vector<Machine> machines;
+  for (const char letter : letters) machines.push_back({.region = {letter}});
   return machines;
 }
 

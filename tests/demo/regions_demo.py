@@ -289,7 +289,7 @@ def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
 
 def main() -> int:
     parser = harness.parser_of(__doc__)
-    parser.add_argument("--partitions", type=int, default=64)
+    parser.add_argument("--partitions", type=int, default=256)
     parser.add_argument("--rate", type=int, default=200,
                         help="writes per second, over all nodes")
     return harness.run("regions-demo", parser, play,

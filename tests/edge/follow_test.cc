@@ -55,6 +55,34 @@ struct Shop {
   TillLink link{cluster, till};
 };
 
+TEST_CASE("Follow: it waits for a node that is out and has what it has shown") {
+  for (const uint32_t partitions : {1u, 4u}) {
+    Shop shop(3, partitions);
+    Cluster& cluster = shop.cluster;
+    shop.Write(AddTo("k", {"old"}));
+    cluster.DeliverAll();
+    for (const uint32_t peer : {0u, 1u}) cluster.Part(2, peer);
+    shop.Write(AddTo("k", {"new"}), 2);
+    cluster.network().clear();
+    shop.link.Connect(2);
+    shop.Follow("");
+    cluster.Crash(2);
+
+    Placement without(2, partitions);
+    without.SetAbsent({"third"}, {});
+    cluster.Place(without);
+    shop.link.Connect(0);
+    CHECK_FALSE(shop.link.Fetch(absl::Seconds(200)));
+    CHECK(shop.LeavesOf("k") == 2);
+    const std::string trouble = shop.till.downloader->trouble().ToString();
+    CHECK_MESSAGE(trouble.ends_with("be removed: third"), trouble);
+
+    cluster.Place(Placement(2, partitions));  // it is removed
+    CHECK(shop.link.Fetch(absl::Seconds(200)));
+    CHECK(shop.LeavesOf("k") == 1);
+  }
+}
+
 TEST_CASE("Follow: a read tells absent from not held and from not read yet") {
   Shop shop(1, 4);
   const Subscriptions& book = shop.till.mirror->subscriptions();

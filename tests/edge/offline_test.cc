@@ -214,6 +214,23 @@ TEST_CASE(
   CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{new, newer} until 0");
 }
 
+TEST_CASE(
+    "Offline: a resent write is not forwarded to an owner that ignores it") {
+  Offline it;
+  it.Do(Count("k", 1));
+  WriteRequest write = it.BeginUpload().at(0).writes.at(0);
+  write.offline = OfflineInfo{.resent = ExpiringValues()};
+  Cluster cluster(OwnedByThree(), {});
+  for (const uint32_t owner : {0u, 1u, 2u})
+    cluster.at(3).HandlePeerUp(
+        NodeId{owner}, cluster.now(), cluster.actor(owner),
+        FeatureSet::All().Without({Feature::kUploadOrder}));
+  const RequestId id = cluster.Submit(3, write, Cluster::W(1));
+  cluster.DeliverAll();
+  CHECK(absl::IsUnavailable(cluster.Take(id).value().body.status()));
+  CHECK(cluster.at(0).ContextOf({}).applied.empty());
+}
+
 crdt::Operation WriteNumber(Type type, int64_t number) {
   if (type == Type::kCounter) return Count("k", number);
   crdt::Operation write = OnKeyK(type, Verb::kWrite);

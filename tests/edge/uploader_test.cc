@@ -15,7 +15,8 @@ struct Line {
     till.Restart();
     REQUIRE(till.Connect(1, now).ok());
   }
-  // The keys that are sent until it has to wait; with a 1 where W is 1.
+  // The keys that are sent until it has to wait; with a 1 where W is 1, and an
+  // L where it is local_quorum.
   std::string Sent() {
     std::string keys;
     while (till.uploader->NextTurn(now) <= now) {
@@ -26,7 +27,9 @@ struct Line {
         for (const WriteRequest& write : call.writes) {
           const std::string key =
               write.operations[0].object.key +
-              (call.options.write == Level::One() ? "1" : "");
+              (call.options.write == Level::One()           ? "1"
+               : call.options.write == Level::LocalQuorum() ? "L"
+                                                            : "");
           keys += key;
           results.push_back(answers[key]);
         }
@@ -102,6 +105,31 @@ TEST_CASE("Uploader: without a majority one node gets a write, and once") {
   CHECK(line.Sent() == std::string(1001, 'a'));
   CHECK(line.Outcome(all) == "OK");
   CHECK(line.till.uploader->trouble().ok());
+}
+
+TEST_CASE(
+    "Uploader: a write that its region has is reported and stays pending") {
+  Line line;
+  line.till.uploader->set_has_regions(true);
+  line.answers["a"] = line.answers["aL"] =
+      absl::UnavailableError("too few owners");
+  line.Add("a");
+  const Uploader::Try all = line.till.uploader->TryAll();
+  CHECK(line.Sent() == "aaLa1");
+  CHECK(line.till.counts().regional == 0);
+  line.answers.erase("aL");
+  line.Wait();
+  CHECK(line.Sent() == "aaL");
+  line.Wait();
+  CHECK(line.Sent() == "a");
+  CHECK(line.Outcome(all) == "open");
+  line.till.Restart();
+  CHECK(line.till.counts().regional == 1);
+  CHECK(line.till.counts().writes() == 1);
+  line.answers.clear();
+  REQUIRE(line.till.Connect(1, line.now).ok());
+  CHECK(line.Sent() == "a");
+  CHECK(line.till.counts() == PendingCounts());
 }
 
 TEST_CASE("Uploader: a refusal parks its objects, and nothing else") {

@@ -23,7 +23,9 @@ std::vector<CommandWord> Examples() {
   const CommandAnswers answers = {
       std::string("+OK\r\n"), MarkMaybe(absl::UnavailableError("lost")),
       WithRetryAfter(absl::ResourceExhaustedError("full"), absl::Seconds(1))};
-  return {call,
+  HomeCall extended = call;
+  extended.extension = absl::Seconds(2);
+  return {extended,
           HomeAnswer{call, HomeAnswer::Kind::kFilling, term, events, true},
           PassedCommands{{crdt::ActorId{1}, 2},
                          3,

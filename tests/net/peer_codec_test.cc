@@ -79,6 +79,13 @@ TEST_CASE("Peer codec: every message of writes and sync comes back") {
     const auto m = RoundTrip({p, replica::Replicate{"delta\0bytes", true}});
     CHECK(std::get<replica::Replicate>(m.body).sync);
   }
+  SUBCASE("relayed") {
+    const replica::Replicate sent{
+        "d", false, {replica::NodeId{7}}, replica::NodeId{0}};
+    const auto got = std::get<replica::Replicate>(RoundTrip({p, sent}).body);
+    CHECK((got.relay_to == sent.relay_to));
+    CHECK((got.coordinator == sent.coordinator));
+  }
   SUBCASE("ack") {
     const auto m =
         RoundTrip({p, replica::Ack{{ActorId{3}, 4, 5}, true, kRing}});
@@ -411,6 +418,11 @@ TEST_CASE("Peer codec: what is out of range in a write is refused") {
          m.initReplicate().setDelta(Bytes("x"));
        }},
       {"an empty delta", [](auto m) { m.initReplicate(); }},
+      {"too many nodes",
+       [](auto m) {
+         m.initReplicate().setDelta(Bytes("x"));
+         m.getReplicate().initRelayTo(1000);
+       }},
       {"a delta of",
        [](auto m) { m.initReplicate().initDelta(crdt::kDeltaBytesMax + 1); }},
       {"event range", [](auto m) { m.initAck().initEvents().setFirst(1); }},

@@ -62,7 +62,7 @@ def redis_leases(binaries: str, directory: str) -> None:
     for node, port in zip(cluster.nodes, ports):
         node.environment["DOVETAILD_REDIS_LISTEN"] = f"127.0.0.1:{port}"
     with cluster, concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
-        cluster.ask("cluster enable-redis --timeout 30s", cluster.nodes[0])
+        cluster.ask("cluster enable-redis", cluster.nodes[0])
         harness.wait_until(
             lambda: all(cluster.view(node)["redis"] for node in cluster.nodes),
             "every node to enable Redis")
@@ -174,7 +174,8 @@ def owner_wiped(binaries: str, directory: str) -> None:
         outage.restart()
         outage.require_rebuild()
         outage.require_gap()
-        cluster.ask("cluster commit --force", outage.a1)
+        said = cluster.run(["cluster", "commit", "--force"], outage.a1).stderr
+        harness.require("gap of a2 is closed" in said, f"it said {said!r}")
         outage.require_recovery()
 
 

@@ -67,6 +67,30 @@ TEST_CASE("Grants: they outlast a loss of power") {
   CHECK((owner.Ask(owner.CallOf(2, 4)) == Kind::kOutbid));
 }
 
+TEST_CASE("Grants: an extension is capped by the ring and outlasts a restart") {
+  Owner owner;
+  const auto granted_of_an_hour = [&owner] {
+    HomeCall call = owner.CallOf(1, 5);
+    call.extension = absl::Hours(1);
+    REQUIRE((owner.Ask(call) == Kind::kGranted));
+    return owner.last.call.extension;
+  };
+  CHECK(granted_of_an_hour() == absl::ZeroDuration());
+  owner.cluster.Place(Placement(1,
+                                {{NodeId{0}, "0", "", "a"},
+                                 {NodeId{1}, "1", "", "b"},
+                                 {NodeId{2}, "2", "", "c"}},
+                                {{{NodeId{0}, NodeId{1}, NodeId{2}}, 3}}));
+  const absl::Duration extension = granted_of_an_hour();
+  CHECK(extension == absl::Milliseconds(2500));
+  owner.cluster.Crash(0);
+  REQUIRE(owner.cluster.Start(0).ok());
+  owner.cluster.Advance(extension);
+  CHECK((owner.Ask(owner.CallOf(2, 6)) == Kind::kPromised));
+  owner.cluster.Advance(absl::Seconds(1));
+  CHECK((owner.Ask(owner.CallOf(2, 6)) == Kind::kGranted));
+}
+
 TEST_CASE("Grants: none is told that is not on disk") {
   Owner owner;
   owner.cluster.disk(0).FailCommit(1, absl::ResourceExhaustedError("full"));

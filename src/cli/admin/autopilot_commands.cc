@@ -14,6 +14,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "crdt/check.h"
+#include "net/view_config.h"
 #include "replica/cluster/cluster_config.h"
 #include "replica/maybe.h"
 #include "src/cli/format/json_tree.h"
@@ -29,10 +30,8 @@ absl::Status PrintAutopilot(Client& client, const Output& output) {
   if (view.voting_config.empty()) {
     DOVETAIL_RETURN_IF_ERROR(client.Status().status());
   }
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const replica::ClusterConfig config,
-      replica::DecodeClusterConfig(
-          view.voting_config.empty() ? view.config : view.voting_config));
+  DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig config,
+                            net::ConfigIn(view));
   std::vector<std::string> draining;
   std::vector<std::string> excluded;
   std::vector<std::string> out;

@@ -8,7 +8,9 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
+#include "crdt/text.h"
 #include "net/tls/identity.h"
+#include "net/view_config.h"
 #include "replica/cluster/cluster_config.h"
 #include "replica/cluster/placement_of.h"
 #include "replica/cluster/ring.h"
@@ -45,6 +47,28 @@ absl::StatusOr<Seen> See(Client& client) {
   DOVETAIL_ASSIGN_OR_RETURN(replica::Ring ring,
                             replica::Ring::Compute(config.ring->ring()));
   return Seen{std::move(view), std::move(config), std::move(ring)};
+}
+
+using Gaps = std::vector<replica::RegionalGap>;
+
+absl::StatusOr<Gaps> OpenGaps(Client& client) {
+  DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client.Cluster());
+  if (view.regional_gaps.empty()) return Gaps();
+  DOVETAIL_ASSIGN_OR_RETURN(const auto config, net::ConfigIn(view));
+  return config.ring && config.ring->voted() ? config.ring->voted()->gaps
+                                             : Gaps();
+}
+
+void ReportClosedGaps(Client& client, const Gaps& before, std::ostream& out) {
+  const absl::StatusOr<Gaps> open = OpenGaps(client);
+  for (const replica::RegionalGap& gap : before) {
+    if (open.ok() &&
+        std::ranges::count(*open, gap.node, &replica::RegionalGap::node) > 0)
+      continue;
+    out << "dovetail: the regional gap of " << crdt::Word(gap.name)
+        << (open.ok() ? " is" : " may be")
+        << " closed; any writes that it had not handed off are given up\n";
+  }
 }
 
 std::string NameIn(const replica::Ring& ring, NodeId id) {
@@ -470,10 +494,13 @@ Exit RunClusterWhere(Client& client, const std::string& bucket,
 
 Exit RunClusterAdmin(Client& client, const ClusterAdmin& admin,
                      const Output& output) {
+  const bool committed = std::holds_alternative<net::CommitPlan>(admin);
+  const auto gaps = committed ? OpenGaps(client) : Gaps();
   const auto plan = client.Administer(admin);
   if (!plan.ok()) return Fail(output, OperationKind::kMutation, plan.status());
   if (!std::holds_alternative<net::ShowPlan>(admin)) output.NoteEffect();
-  const bool committed = std::holds_alternative<net::CommitPlan>(admin);
+  if (gaps.ok() && !gaps->empty())
+    ReportClosedGaps(client, *gaps, output.error);
   if (output.json) {
     output.out << PlanJson(*plan, committed) << "\n";
   } else if (std::holds_alternative<net::PauseTransfers>(admin)) {

@@ -42,6 +42,7 @@ class EdgeStatus:
     last_sync: datetime | None
     disk_lost_writes: bool
     subscriptions: list[Subscription]
+    regional: int = 0  #: Of `pending`, on disk at a majority of one region.
 
 
 @dataclass(frozen=True)

@@ -158,6 +158,12 @@ void DrawLeases(Plan& plan) {
     options.narrow_entries_max = 2;
     options.checkpoint_deltas = 8;  // only what has left the log is folded
   }
+  if (options.single_faults == 0 && chance.OneIn(4)) {
+    options.regions = 3;
+    options.owners = 1;
+    options.region_round_trip_us = chance.Between(20 * kMs, 500 * kMs);
+    options.gossip_period_us = 2 * kS;
+  }
   LeaseFaults(plan).Run();
 }
 
@@ -178,10 +184,8 @@ void DrawWorkloads(Plan& plan) {
       !has(
           [](const PlanEvent& it) { return it.kind == EventKind::kClockJump; }))
     options.offline_writes = 1;
-  // Leases need short round trips (docs/limits.md).
-  if (options.redis == 0 ||
-      options.region_round_trip_us + 4 * options.delay_mean_us > 50 * kMs)
-    return;
+  // Within a region, leases need short round trips (docs/limits.md).
+  if (options.redis == 0 || 4 * options.delay_mean_us > 50 * kMs) return;
   if (chance.OneIn(options.votes != 0 ? 2 : 4))
     DrawRedisWorkloads(chance, options);
   const bool loses_power = has([](const PlanEvent& it) {

@@ -162,6 +162,11 @@ void DrawAutopilotOptions(Plan& plan) {
   if (chance.Half())
     options.loss_permille = options.duplicate_permille = options.late_permille =
         chance.Between(0, 50);
+  if (options.regions > 1 && chance.OneIn(3)) {  // prone to regional gaps
+    options.regions = 3;
+    options.owners = 1;
+    ++options.nodes;
+  }
 }
 
 void DrawAutopilotFaults(Plan& plan) { AutopilotDrawer(plan).Run(); }

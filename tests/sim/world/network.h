@@ -50,6 +50,11 @@ class Network {
   void Send(uint32_t from, uint32_t to, std::string frame, uint64_t start = 0,
             bool reliable = false);
 
+  // Instead of the one that the plan's regions give.
+  void SetRoundTrip(uint32_t a, uint32_t b, int64_t us) {
+    At(a, b).distance_us = At(b, a).distance_us = us / 2;
+  }
+
   // --- Faults; each lasts until the given time ---
   void Cut(uint32_t from, uint32_t to, int64_t until_us);
   void Clog(uint32_t from, uint32_t to, int64_t until_us);

@@ -168,6 +168,7 @@ absl::Status SimCluster::Open(uint32_t id) {
 void SimCluster::UpdateFeatures(uint32_t id, Lane& lane) {
   replica::FeatureSet features = FeaturesAt(plan_.options, id, now_us());
   if (plan_.options.votes != 0) features.Add(lane.features);
+  features.Add({replica::Feature::kRegionalGaps});  // for leases at a distance
   lane.shard->HandleFeatures(features);
 }
 

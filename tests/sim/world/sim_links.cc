@@ -98,6 +98,10 @@ net::PeerChange SimCluster::LinkOf(uint32_t id, uint32_t peer) const {
   if (hooks_ != nullptr && crdt::ActorBits(process) % 7 == 0)
     knows = knows.Without({Feature::kContextDeltas, Feature::kRowSlices,
                            Feature::kWriteAuthors, Feature::kClientTags});
+  // With those, leases need short round trips.
+  if (!knows.Has(Feature::kRowSlices) &&
+      plan_.options.region_round_trip_us < 50'000)
+    knows = knows.Without({Feature::kWideArea});
   return {NodeId{peer}, process != kNobody, process, knows};
 }
 

@@ -46,7 +46,8 @@ std::string VotingOperator::Activity() const {
         status.reason != "region")
       return status.waiting;
   }
-  return world_.IsVotedEverywhere() ? "" : "the ring is not settled";
+  if (!world_.IsVotedEverywhere()) return "the ring is not settled";
+  return world_.ring().voted()->gaps.empty() ? "" : "a regional gap is open";
 }
 
 bool VotingOperator::MayForce() const {

@@ -1,0 +1,154 @@
+// A region loses most of its replicas, while a majority of all copies survives.
+#include <doctest/doctest.h>
+
+#include <cstddef>
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "tests/autopilot/story.h"
+
+namespace dovetail::autopilot {
+namespace {
+
+// One replica in each of three regions. The owner in region a has the only copy
+// of a local_quorum write.
+struct OnlyCopy : Story {
+  OnlyCopy() : Story({.founders = InRegions("aabbc"), .replicas = 1}) {
+    REQUIRE(Set({true, absl::Seconds(5), absl::Seconds(10)}).ok());
+    RunFor(absl::Seconds(10));
+    REQUIRE(clients.Write({heir}).ok());
+    SplitData({owner});
+    for (const Clients::Kind kind : kKinds)
+      REQUIRE(clients.Write({owner, kind, replica::Level::LocalQuorum()}).ok());
+  }
+  void KillOwner() {
+    Kill(owner);
+    sim().drops = nullptr;
+  }
+  void ExpectGap(bool is_open) {
+    RunFor(3 * options().sync_period_max);
+    REQUIRE_MESSAGE(IsSettled(), status().waiting);
+    CHECK(ring().voted()->gaps.empty() == !is_open);
+    for (const Clients::Kind kind : kKinds) {
+      CHECK(clients.Read({heir, kind}) == absl::OkStatus());
+      CHECK(clients.Read({4, kind, replica::Level::LocalQuorum()}) ==
+            absl::OkStatus());
+      CHECK(clients.Read({heir, kind, replica::Level::LocalQuorum(), "k",
+                          replica::Quorums::kSloppy}) == absl::OkStatus());
+      for (const auto level :
+           {replica::Level::LocalQuorum(), replica::Level::EachQuorum()}) {
+        if (kind == Clients::Kind::kListedKey &&
+            level == replica::Level::EachQuorum())
+          continue;  // listings lack it
+        const absl::Status read = clients.Read({heir, kind, level});
+        CHECK_MESSAGE(
+            (is_open ? Mentions(read, NameOf(owner).c_str()) : read.ok()),
+            read.ToString());
+      }
+    }
+  }
+  size_t OwnerOf(size_t one, size_t other) {
+    return sim().placement().Owns(IdOf(one), {}) ? one : other;
+  }
+
+  static constexpr Clients::Kind kKinds[] = {Clients::Kind::kSetElement,
+                                             Clients::Kind::kListedKey};
+  const size_t owner = OwnerOf(0, 1);
+  const size_t heir = 1 - owner;
+};
+
+TEST_CASE("Gaps: a region is rebuilt and its strict reads wait for the owner") {
+  OnlyCopy story;
+  SUBCASE("it dies in a settled ring") {}
+  SUBCASE("it dies while its data moves") {
+    story.MoveTo(story.heir, {story.heir, 2, 3, 4});
+    story.RunFor(absl::Seconds(3));
+  }
+  story.KillOwner();
+  story.ExpectGap(true);
+  story.SplitData({story.owner});
+  story.Start(story.owner);
+  story.ExpectGap(true);
+  story.sim().drops = nullptr;
+  story.ExpectGap(false);
+  CHECK(story.Members().contains(story.owner));
+}
+
+TEST_CASE("Gaps: one does not hold up the next rebuild") {
+  OnlyCopy story;
+  story.KillOwner();
+  story.ExpectGap(true);
+  story.Kill(story.OwnerOf(2, 3));
+  story.ExpectGap(true);
+  CHECK(story.Members().size() == 3);
+  CHECK(story.ring().voted()->gaps.size() == 2);
+}
+
+TEST_CASE("Gaps: removing the owner gives up its writes") {
+  OnlyCopy story;
+  SUBCASE("it is out") {
+    story.KillOwner();
+    story.ExpectGap(true);
+  }
+  SUBCASE("it has died while leaving") {
+    REQUIRE(story.Set({false}).ok());
+    REQUIRE(story
+                .Stage(story.heir, {replica::ChangeKind::kLeave,
+                                    NameOf(story.owner), "", 0})
+                .ok());
+    REQUIRE(story.Commit(story.heir) == absl::OkStatus());
+    story.KillOwner();
+    story.RunFor(absl::Seconds(20));
+  }
+  REQUIRE(story
+              .Stage(story.heir,
+                     {replica::ChangeKind::kRemove, NameOf(story.owner), "", 0})
+              .ok());
+  REQUIRE(story.Commit(story.heir) == absl::OkStatus());
+  story.clients.ForgetWrites();
+  story.ExpectGap(false);
+}
+
+TEST_CASE("Gaps: replacing the owner does not give up its writes") {
+  OnlyCopy story;
+  story.KillOwner();
+  story.ExpectGap(true);
+  REQUIRE(story.Set({false}).ok());
+  const size_t added = story.Add({.region = "a"});
+  story.RunFor(absl::Seconds(5));
+  REQUIRE(story.Stage(story.heir, {replica::ChangeKind::kReplace,
+                                   NameOf(story.owner), NameOf(added), 0}) ==
+          absl::OkStatus());
+  REQUIRE(story.Commit(story.heir) == absl::OkStatus());
+  story.ExpectGap(true);
+}
+
+TEST_CASE(
+    "Gaps: a lost disk is refilled and only an operator accepts the loss") {
+  OnlyCopy story;
+  story.KillOwner();
+  SUBCASE("it returns at once") {}
+  SUBCASE("it returns when it is out") { story.ExpectGap(true); }
+  story.Wipe(story.owner);
+  story.Start(story.owner);
+  story.ExpectGap(true);
+  CHECK(story.Members().contains(story.owner));
+  REQUIRE(story.Commit(story.heir, replica::CommitRule::kForce) ==
+          absl::OkStatus());
+  story.clients.ForgetWrites();
+  story.ExpectGap(false);
+}
+
+TEST_CASE("Gaps: a region that keeps a majority has none") {
+  Story story({.founders = InRegions("aaaabbb"), .partitions = 4});
+  REQUIRE(story.Set({true, absl::Seconds(5), absl::Seconds(10)}).ok());
+  story.Kill(3);
+  story.Settle(3);
+  CHECK(story.ring().voted()->gaps.empty());
+  CHECK(story.sim().placement().awaited() == std::set<std::string>{"n3"});
+}
+
+}  // namespace
+}  // namespace dovetail::autopilot
