@@ -215,6 +215,10 @@ absl::Status Follows::LookAt(PartitionId id) {
               !partition.repair().exact() || partition.state().unlisted())) {
     answers = absl::UnavailableError(
         "the partition is still catching up on this node");
+  } else if (answers.ok() &&
+             core_.AnotherHasMoreRoom(core_.identity.self, id)) {
+    answers = absl::UnavailableError(
+        "this node misses writes because its disk is full");
   }
   Seen& seen = seen_[id];
   const bool leapt =

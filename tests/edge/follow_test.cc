@@ -83,6 +83,26 @@ TEST_CASE("Follow: it waits for a node that is out and has what it has shown") {
   }
 }
 
+TEST_CASE("Follow: it leaves a full owner, unless the others are full too") {
+  constexpr SpaceUse kFull = SpaceUse::kRemoval;
+  Shop shop(3);
+  shop.link.Run(absl::Seconds(3));
+  shop.Follow("");
+  shop.cluster.disk(0).SetAdmitted(kFull);
+  shop.link.Run(absl::Seconds(2));
+  shop.Write(AddTo("k", {"x"}), 1);
+  shop.link.Run(absl::Seconds(3));
+  CHECK(shop.LeavesOf("k") == 1);
+
+  for (uint32_t node = 0; node < 3; ++node) {
+    shop.cluster.disk(node).SetAdmitted(kFull);
+    shop.cluster.at(node).HandleFullPeers(
+        {{NodeId{(node + 1) % 3}, kFull}, {NodeId{(node + 2) % 3}, kFull}});
+  }
+  shop.link.Run(absl::Seconds(2));
+  CHECK(shop.link.Fetch());
+}
+
 TEST_CASE("Follow: a read tells absent from not held and from not read yet") {
   Shop shop(1, 4);
   const Subscriptions& book = shop.till.mirror->subscriptions();
