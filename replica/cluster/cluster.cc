@@ -394,6 +394,7 @@ absl::Status Cluster::Admit(NodeId from, const ClusterConfig& theirs,
   absl::Status same = CheckSameCluster(applicant(), peer);
   talk.admitted = same.ok();
   if (same.ok()) return same;
+  if (talk.hello) talk.hello->founder = founder;  // also for queued messages
   UpdateLink(from, now);
   if (ShouldAdopt(applicant(), peer)) {
     events_.push_back(ClusterEvent::Adopt{
