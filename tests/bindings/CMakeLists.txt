@@ -10,10 +10,13 @@ process_test("python: the same calls on a client and an edge" api_test.py)
 process_test("python: JSON documents" document_test.py)
 process_test("python: interrupts and forks and bad input" robustness_test.py)
 process_test("real: clients leave a node that cannot reach its peers"
-             failover_test.py Failover.test_packets_to_its_peers_are_lost)
+             failover_test.py Unreachable.test_packets_to_its_peers_are_lost)
 process_test("real: clients leave a node that receives nothing or is frozen"
              failover_test.py FULL
-             Failover.test_packets_from_its_peers_are_lost Failover.test_frozen)
+             Unreachable.test_packets_from_its_peers_are_lost
+             Unreachable.test_frozen)
+process_test("real: clients get past a full, bootstrapping or removed node"
+             failover_test.py FULL Full Bootstrapping Removed)
 process_test("python: the examples of the semantics" semantics_test.py Merging)
 process_test("python: the examples of expiry" semantics_test.py FULL Expiry)
 process_test("python: the benchmark runs" bench.py FULL --seconds 0.05
