@@ -156,24 +156,21 @@ class Stuck(Copies):
             self.finding("lost_replicas", "critical", "--without-vote"))
 
     def test_the_only_replica_of_a_region_dies(self):
-        a1, a2, _, _ = self.start(**REGIONS)
+        _, a2, _, _ = self.start(**REGIONS)
         self.fill()
         self.cli("cluster autopilot on --dead-after 5s")
         self.cluster.kill(a2)
-        finding = self.finding("transfers_stalled", "critical")
-        self.wait_for_reason("stalled")
-        self.assertGreaterEqual(
-            self.metric(a1, "transfers_stalled_seconds"), 30)
-        self.assertEqual([it["name"] for it in self.overview()["nodes"]
-                          if it.get("transfers_stalled")], ["a1"])
+        finding = self.finding("regional_gap", "degraded", "remove a2")
+        self.wait_for_copies(3)
         self.recover(finding)
 
     def test_the_only_replica_of_a_region_loses_its_disk(self):
         nodes = self.start(**REGIONS)
         self.fill()
         self.wipe(nodes[1])
-        self.wait_for_reason("lost_replicas")
-        self.recover(self.finding("lost_replicas", "critical", "--force"))
+        finding = self.finding("regional_gap", "degraded", "--force")
+        self.wait_for_copies(3)
+        self.recover(finding)
 
     def test_previous_owners_are_down_with_votes(self):
         self.lose_previous_owners("autopilot = true")
@@ -188,7 +185,13 @@ class Stuck(Copies):
             self.cluster.kill(node)
             self.cli(f"cluster leave {node.name}")
         self.cli("cluster commit")
-        self.recover(self.finding("transfers_stalled", "critical", "remove"))
+        finding = self.finding("transfers_stalled", "critical", "remove")
+        stalled = {it["name"] for it in self.overview()["nodes"]
+                   if it.get("transfers_stalled")}
+        self.assertGreaterEqual(
+            min(self.metric(node, "transfers_stalled_seconds")
+                for node in nodes if node.name in stalled), 30)
+        self.recover(finding)
 
 
 main()
