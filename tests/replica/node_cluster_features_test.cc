@@ -301,9 +301,13 @@ TEST_CASE("Features: no history of faults changes those of a cluster") {
       REQUIRE(nodes.Enabled(4) == expected);
     }
     nodes.Heal();
+    REQUIRE(nodes.Enabled(4) == expected);
     for (size_t i = 1; i <= 3; ++i) {
       // Founders that were all wiped together have created another cluster.
-      if (nodes.Enabled(i) != expected)
+      if (nodes.Enabled(i) == expected) continue;
+      REQUIRE_FALSE(nodes[i].IsReachable(NodeId{4}));
+      // The earlier release accepts any peer.
+      if (nodes.machine(4).features == kNew)
         REQUIRE_FALSE(nodes[4].IsReachable(NodeId{i}));
     }
   }
