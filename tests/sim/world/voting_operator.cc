@@ -1,5 +1,6 @@
 #include "tests/sim/world/voting_operator.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 
@@ -51,7 +52,11 @@ std::string VotingOperator::Activity() const {
 }
 
 bool VotingOperator::MayForce() const {
-  return world_.sim().history().MayNeedOperator() &&
+  const auto& voted = world_.ring().voted();
+  const bool has_lasting_gap =
+      voted &&
+      std::ranges::any_of(voted->gaps, &replica::RegionalGap::disk_lost);
+  return (has_lasting_gap || world_.sim().history().MayNeedOperator()) &&
          world_.now() > ring_seen_at_ + absl::Seconds(30);
 }
 
