@@ -6,8 +6,24 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "crdt/check.h"
 
 namespace dovetail::sim {
+namespace {
+
+// A forced commit alone leaves their regional gaps open.
+absl::Status RemoveLostOutNodes(replica::Cluster& cluster, absl::Duration now) {
+  const auto voted =
+      cluster.config().ring->voted().value_or(replica::VotedRing());
+  for (const replica::RegionalGap& gap : voted.gaps) {
+    if (!gap.disk_lost || voted.FindOut(gap.node) == nullptr) continue;
+    DOVETAIL_RETURN_IF_ERROR(cluster.StageNamed(
+        {replica::ChangeKind::kRemove, gap.name, "", 0}, now));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 void VotingOperator::Start() {
   const PlanOptions& options = world_.sim().options();
@@ -73,6 +89,7 @@ std::string VotingOperator::Attend() {
           cluster.PauseTransfers(
               false, world_.node(0).clock.WallMs(world_.sim().now_us()), now);
         if (!cluster.config().staged.empty()) cluster.Abort(now);
+        if (forces) DOVETAIL_RETURN_IF_ERROR(RemoveLostOutNodes(cluster, now));
         if (!forces || cluster.Commit(0, now, replica::CommitRule::kForce).ok())
           return absl::OkStatus();
         world_.sim().history().OnCommitWithoutVote();
