@@ -2,7 +2,9 @@
 
 It is also pip's build backend (PEP 517), and needs no package index. The wheel
 bundles libdovetail and its dependencies, except the C and C++ runtimes and
-OpenSSL, which get their security updates from the system.
+OpenSSL, which get their security updates from the system. Bundled libraries get
+private sonames (with patchelf): the loader gives the first library of a name to
+the whole process, which would break packages that need another version.
 """
 
 import base64
@@ -36,6 +38,27 @@ def bundled_libraries(build: Path) -> dict[str, Path]:
     return {name: Path(path).resolve()
             for name, path in re.findall(r"(\S+) => (/.+) \(", listed)
             if not SYSTEM_LIBRARY.match(name)}
+
+
+def private_name(soname: str, library: Path) -> str:
+    """libzstd.so.1 becomes libzstd-0123abcd.so.1."""
+    digest = hashlib.sha256(library.read_bytes()).hexdigest()[:8]
+    return soname.replace(".so", f"-{digest}.so", 1)
+
+
+def bundle_privately(package: Path, libraries: dict[str, Path]) -> None:
+    if shutil.which("patchelf") is None:
+        sys.exit("building the wheel needs patchelf; run `./dev deps`")
+    names = {soname: private_name(soname, library)
+             for soname, library in libraries.items()}
+    (package / "lib").mkdir()
+    for soname, name in names.items():
+        shutil.copyfile(libraries[soname], package / "lib" / name)
+        output_of("patchelf", "--set-soname", name, package / "lib" / name)
+    renames = [word for pair in names.items()
+               for word in ("--replace-needed", *pair)]
+    for user in [package / "_native.abi3.so", *(package / "lib").iterdir()]:
+        output_of("patchelf", *renames, user)
 
 
 def license_of(library: Path) -> Path | None:
@@ -83,10 +106,11 @@ def pack(build: Path, output: Path) -> str:
     with tempfile.TemporaryDirectory() as staged:
         output_of("cmake", "--install", build, "--component", "python",
                   "--strip", "--prefix", staged)
-        files = {f"dovetail/{path.name}": path.read_bytes()
-                 for path in sorted(Path(staged, "dovetail").iterdir())}
-    for name, library in bundled_libraries(build).items():
-        files[f"dovetail/lib/{name}"] = library.read_bytes()
+        libraries = bundled_libraries(build)
+        bundle_privately(Path(staged, "dovetail"), libraries)
+        files = {str(path.relative_to(staged)): path.read_bytes()
+                 for path in sorted(Path(staged).rglob("*")) if path.is_file()}
+    for library in libraries.values():
         if notice := license_of(library):
             files[f"{info}/licenses/{notice.parent.name}"] = notice.read_bytes()
     for notice in embedded_licenses():
