@@ -29,6 +29,20 @@ add_library(dovetail_crdt STATIC
   type.cc
   view_text.cc
   wide_leaf.cc
+  json/codec.cc
+  json/collect.cc
+  json/diff.cc
+  json/edit.cc
+  json/editor.cc
+  json/entry.cc
+  json/flatten.cc
+  json/mutators.cc
+  json/parser.cc
+  json/patch.cc
+  json/read.cc
+  json/tree.cc
+  json/value.cc
+  json/writer.cc
   types/counter.cc
   types/flag.cc
   types/hll.cc

@@ -36,6 +36,14 @@ struct DeltaLeaf {
   friend bool operator==(const DeltaLeaf&, const DeltaLeaf&) = default;
 };
 
+// Whether it has the entries of a `json` object, and not its expiry.
+inline bool IsDocument(const ObjectId& object, const Path& path) {
+  return object.type == Type::kJson && path.bytes().empty();
+}
+inline bool IsDocument(const DeltaLeaf& leaf) {
+  return IsDocument(leaf.object, leaf.path);
+}
+
 struct Delta {
   DotRun events;
   // Sorted by (object, path), each once.

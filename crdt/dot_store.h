@@ -82,6 +82,18 @@ class DotFun {
     if (it != entries_.end() && it->first == dot) entries_.erase(it);
   }
 
+  // Erases the entries whose flags are set; there is one for each entry.
+  template <class Flags>
+  void EraseMarked(const Flags& marked) {
+    size_t kept = 0;
+    for (size_t i = 0; i < entries_.size(); ++i) {
+      if (!marked[i] && kept++ != i)
+        entries_[kept - 1] = std::move(entries_[i]);
+    }
+    entries_.erase(entries_.begin() + kept, entries_.end());
+  }
+  void Reserve(size_t entries) { entries_.reserve(entries); }
+
   // Appends; requires `dot` greater than every dot here.
   template <class P = V>
   void Append(Dot dot, P&& payload) {
@@ -170,6 +182,7 @@ JoinResult Join(DotFun<V>& mine, const MyContext& my_context,
     }
   }
   DotFun<V> out;
+  if (mine.size() + theirs.size() > 4) out.Reserve(mine.size() + theirs.size());
   auto a = mine.entries().begin();
   auto b = theirs.entries().begin();
   const auto a_end = mine.entries().end();

@@ -7,6 +7,8 @@
 #include "crdt/codec.h"
 #include "crdt/dot_codec.h"
 #include "crdt/hooks.h"
+#include "crdt/json/codec.h"
+#include "crdt/json/collect.h"
 #include "crdt/limits.h"
 
 namespace dovetail::crdt {
@@ -163,6 +165,8 @@ bool PayloadMatches(Type leaf_type, const Payload& payload) {
              std::holds_alternative<Tally>(payload);
     case PayloadKind::kExpiry:
       return std::holds_alternative<Expiry>(payload);
+    case PayloadKind::kJson:
+      return std::holds_alternative<JsonEntry>(payload);
     case PayloadKind::kNone:
       return false;
   }
@@ -189,6 +193,8 @@ bool IsVisible(Type leaf_type, const Leaf& leaf) {
     case PayloadKind::kValue:
     case PayloadKind::kUnit:
       return !entries.empty();
+    case PayloadKind::kJson:
+      return HasRoot(leaf);
     case PayloadKind::kExpiry:
       return false;
     case PayloadKind::kNone:
@@ -208,6 +214,8 @@ size_t PayloadBytesMax(const Payload& payload) {
   if (const auto* text = std::get_if<Text>(&payload)) {
     return 4 * kVarintBytesMax + text->written.bytes.size();
   }
+  if (const auto* json = std::get_if<JsonEntry>(&payload))
+    return JsonEntryBytesMax(*json);
   if (std::holds_alternative<Tally>(payload)) return 4 * kVarintBytesMax;
   if (std::holds_alternative<Total>(payload)) return 7 * kVarintBytesMax;
   return std::holds_alternative<Expiry>(payload) ? kVarintBytesMax : 1;
@@ -244,6 +252,7 @@ void AppendPayload(Writer& out, const Payload& payload) {
     }
     void operator()(const Total& total) const { AppendTotal(out, total); }
     void operator()(Expiry expiry) const { out.Varint(expiry.at_ms); }
+    void operator()(const JsonEntry& json) const { AppendJsonEntry(out, json); }
     void operator()(const Text& text) const {
       (*this)(text.written);
       out.Varint(text.until_ms);
@@ -268,14 +277,16 @@ Payload ReadPayload(Reader& in, Type leaf_type) {
       return ReadEntryOfString(in);
     case PayloadKind::kExpiry:
       return ReadExpiry(in);
+    case PayloadKind::kJson:
     case PayloadKind::kNone:
       break;
   }
-  in.Fail("a map has no payloads of its own");
+  in.Fail("the type has no payloads that stand alone");
   return Unit{};
 }
 
 void AppendEntries(Writer& out, Type leaf_type, const Leaf& leaf) {
+  if (leaf_type == Type::kJson) return AppendJsonEntries(out, leaf);
   out.Varint(leaf.size());
   for (const auto& [dot, payload] : leaf.entries()) {
     DOVETAIL_CHECK(PayloadMatches(leaf_type, payload));
@@ -289,6 +300,7 @@ void AppendEntries(Writer& out, Type leaf_type, const Leaf& leaf) {
 }
 
 Leaf ReadEntries(Reader& in, Type leaf_type) {
+  if (leaf_type == Type::kJson) return ReadJsonEntries(in);
   Leaf leaf;
   const size_t count = in.Count(kDotBytesMin);
   for (size_t i = 0; i < count; ++i) {

@@ -11,6 +11,7 @@
 //   counter                  Tally     joins pointwise, the others do not join
 //   string score             Text or Tally
 //   expiry                   Expiry    when the object expires
+//   json                     JsonEntry one value of the document
 #ifndef DOVETAIL_CRDT_LEAF_H_
 #define DOVETAIL_CRDT_LEAF_H_
 
@@ -22,6 +23,7 @@
 #include "absl/status/statusor.h"
 #include "crdt/dot_store.h"
 #include "crdt/hlc.h"
+#include "crdt/json/entry.h"
 #include "crdt/path.h"
 #include "crdt/type.h"
 
@@ -82,8 +84,8 @@ struct Total {
 // The dot that it stands under, which precedes all others.
 inline constexpr Dot kTotalDot{};
 
-using Payload =
-    std::variant<Unit, Polarity, Value, Stamped, Tally, Expiry, Text, Total>;
+using Payload = std::variant<Unit, Polarity, Value, Stamped, Tally, Expiry,
+                             Text, Total, JsonEntry>;
 
 // Of a register's write or a string's text; else null.
 const Stamped* StampedIn(const Payload& payload);
@@ -101,6 +103,11 @@ using Store = DotMap<Path, Leaf>;
 inline const Total* TotalOf(const Leaf& leaf) {
   return leaf.empty() ? nullptr
                       : std::get_if<Total>(&leaf.entries().front().second);
+}
+
+// Requires: it is an entry of a document.
+inline const JsonEntry& JsonOf(const Leaf::Entry& entry) {
+  return std::get<JsonEntry>(entry.second);
 }
 
 // Whether `payload` holds the alternative of `leaf_type`'s leaves.

@@ -55,6 +55,18 @@ inline constexpr size_t kLeafBytesMax = 12 << 20;
 inline constexpr uint64_t kExpiresMsMax = 253'402'300'799'999;
 // One writer's additions (and, apart, subtractions) in one counter entry.
 inline constexpr uint64_t kTallyMax = uint64_t{1} << 62;
+// A `json` document. Its size is that of its names and values, and
+// kJsonBytesPerEntry more for each entry. A member has one entry, an element of
+// an array two. Merges can exceed both limits.
+inline constexpr size_t kJsonBytesMax = 1 << 20;
+inline constexpr size_t kJsonBytesPerEntry = 8;
+inline constexpr size_t kJsonEntriesMax = 32'768;
+inline constexpr size_t kJsonDepthMax = 100;
+inline constexpr size_t kJsonStepsMax = 1'000;
+// A patch, and what it resolves to. Both say more than the document holds.
+inline constexpr size_t kJsonEditBytesMax = 2 << 20;
+// The token of a document has its entries.
+inline constexpr size_t kJsonTokenBytesMax = 2 << 20;
 
 static_assert(kElementBytesMax <= kValueBytesMax);
 static_assert(kValueBytesMax < kReplyBytesMax);

@@ -75,6 +75,7 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Add(const Operation& operation,
   ++operations_;
   emitted_ = false;
   const Dot first_of_operation = next_;
+  if (operation.verb == Verb::kEdit) edits_.push_back(next_);
   DOVETAIL_ASSIGN_OR_RETURN(
       MutationOutcome outcome,
       MutatorOf(operation.target_type(), operation.verb)(
@@ -185,6 +186,20 @@ const Leaf* DeltaBuilder::Written(const Path& path) const {
   if (pending_.empty()) return nullptr;
   const auto it = pending_.find({operation_->object, path});
   return it == pending_.end() ? nullptr : &it->second.store;
+}
+
+bool DeltaBuilder::HasSuperseded(const Path& path, Dot dot) const {
+  if (pending_.empty()) return false;
+  const auto it = pending_.find({operation_->object, path});
+  return it != pending_.end() &&
+         std::ranges::binary_search(it->second.superseded, dot);
+}
+
+Leaf DeltaBuilder::WithPending(const ObjectId& object, const Path& path,
+                               Leaf leaf) const {
+  const auto it = pending_.find({object, path});
+  if (it == pending_.end()) return leaf;
+  return Working(std::move(leaf), it->second);
 }
 
 absl::StatusOr<ObservedLeaf> DeltaBuilder::Observe(const Path& path) {
@@ -361,10 +376,10 @@ absl::StatusOr<bool> DeltaBuilder::ObservesAnything() {
   return false;
 }
 
-Dot DeltaBuilder::Mint() {
-  DOVETAIL_CHECK(next_.counter < std::numeric_limits<uint64_t>::max());
+Dot DeltaBuilder::Mint(uint64_t count) {
+  DOVETAIL_CHECK(next_.counter <= std::numeric_limits<uint64_t>::max() - count);
   const Dot dot = next_;
-  ++next_.counter;
+  next_.counter += count;
   return dot;
 }
 

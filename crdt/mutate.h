@@ -88,6 +88,10 @@ class DeltaBuilder {
   // The delta; nullopt if nothing was minted. Its events start at the dot the
   // constructor was given.
   std::optional<Delta> Finish();
+  // For each kEdit so far, the dot of its first entry.
+  const std::vector<Dot>& edits() const { return edits_; }
+  // What the operations so far make of `leaf`, which is no head.
+  Leaf WithPending(const ObjectId& object, const Path& path, Leaf leaf) const;
 
   // --- For the types' mutators ---
 
@@ -95,6 +99,8 @@ class DeltaBuilder {
   absl::StatusOr<Leaf> Read(const Path& path);
   // The entries that they have written there; null if they did not touch it.
   const Leaf* Written(const Path& path) const;
+  // Whether they have superseded `dot` there.
+  bool HasSuperseded(const Path& path, Dot dot) const;
   // What the operation observes at `path`: its token's dots if it has a token,
   // else what is there.
   absl::StatusOr<ObservedLeaf> Observe(const Path& path);
@@ -115,8 +121,10 @@ class DeltaBuilder {
   // need nothing to be there.
   void SetTimesAhead() { times_ahead_ = true; }
   bool sets_times_ahead() const { return times_ahead_; }
-  // The next event dot, also used as payload dot by at most one leaf.
-  Dot Mint();
+  // The next `count` event dots, each also used as payload dot by at most one
+  // leaf. Returns the first.
+  Dot Mint(uint64_t count = 1);
+  Dot next_event() const { return next_; }
   Timestamp Stamp(Timestamp observed);
   // Of entries of counters; as EntryWriters says.
   bool Owns(Dot entry) const { return writers_.Owns(entry, next_); }
@@ -167,6 +175,7 @@ class DeltaBuilder {
   size_t passed_ = 0;     // dots, by all operations but the first
   std::map<LeafKey, Pending> pending_;
   std::optional<Path> observed_until_;
+  std::vector<Dot> edits_;
 };
 
 }  // namespace dovetail::crdt

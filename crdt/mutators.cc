@@ -7,6 +7,7 @@
 
 #include "crdt/check.h"
 #include "crdt/expiry.h"
+#include "crdt/json/mutators.h"
 #include "crdt/types/counter.h"
 #include "crdt/types/flag.h"
 #include "crdt/types/hll.h"
@@ -98,6 +99,11 @@ constexpr Mutators MutatorsOf(Type type) {
                     {kClear, RemoveAll}});
     case Type::kHll:
       return Verbs({{kAdd, AtObject<AddToHll>}, {kWrite, AtObject<AddToHll>}});
+    case Type::kJson:
+      return Verbs({{kWrite, AtObject<WriteJson>},
+                    {kPatch, AtObject<PatchJson>},
+                    {kEdit, AtObject<EditJson>},
+                    {kDelete, AtObject<DeleteJson>}});
     case Type::kExpiry:
       break;
   }

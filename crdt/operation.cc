@@ -61,6 +61,21 @@ absl::Status CheckTime(const Operation& operation) {
   return CheckWholeObject(operation);
 }
 
+// The text is parsed only when the delta is built.
+absl::Status CheckJson(const Operation& write) {
+  size_t bytes = write.value.size();
+  DOVETAIL_RETURN_IF_ERROR(
+      CheckSize("document", bytes, kValueBytesMax, "kValueBytesMax"));
+  for (const std::string& pointer : write.elements) bytes += pointer.size();
+  if (write.elements.size() > kJsonEntriesMax) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat(write.elements.size(), " atomic values; the limit is ",
+                     kJsonEntriesMax, " (kJsonEntriesMax)"));
+  }
+  return CheckSize("document with the pointers of its atomic values", bytes,
+                   kJsonEditBytesMax, "kJsonEditBytesMax");
+}
+
 absl::Status CheckArguments(const Operation& operation) {
   using Argument = VerbTraits::Argument;
   switch (TraitsOf(operation.verb).argument) {
@@ -79,6 +94,7 @@ absl::Status CheckArguments(const Operation& operation) {
       if (operation.target_type() == Type::kScore) {
         return CheckWrittenScore(operation.value);
       }
+      if (operation.target_type() == Type::kJson) return CheckJson(operation);
       if (operation.target_type() == Type::kHll &&
           !Sketch::Decode(operation.value)) {
         return absl::InvalidArgumentError(
@@ -86,6 +102,9 @@ absl::Status CheckArguments(const Operation& operation) {
       }
       return CheckSize("value", operation.value.size(), kValueBytesMax,
                        "kValueBytesMax");
+    case Argument::kSteps:
+      return CheckSize("patch", operation.value.size(), kJsonEditBytesMax,
+                       "kJsonEditBytesMax");
     case Argument::kField:
       DOVETAIL_RETURN_IF_ERROR(
           CheckField(operation.target_type(), operation.child));

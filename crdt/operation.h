@@ -22,7 +22,8 @@ enum class Verb : uint8_t {
   kClear,   // all but gset, flags, counter and hll: all observed
   // Register, mv, string, score: `value`; supersedes what was observed. A
   // string that is an object expires at the time `amount`, as of kExpireAt, or
-  // never. An hll unites the sketch in `value` with its own.
+  // never. An hll unites the sketch in `value` with its own. Of a json
+  // document, `elements` are the pointers of its atomic values.
   kWrite,
   kWriteBlind,   // mv: `value`; supersedes nothing
   kEnable,       // ewflag, dwflag
@@ -34,6 +35,8 @@ enum class Verb : uint8_t {
   kExpireIn,  // `amount` milliseconds from now
   kExpireAt,  // at the wall clock time `amount`, milliseconds since 1970
   kPersist,   // never: what was observed of when it expires is removed
+  kPatch,     // json: the steps in `value` (json/patch.h), and `positions`
+  kEdit,      // json: the resolved patch in `value` (json/edit.h)
 };
 
 struct VerbTraits {
@@ -43,7 +46,8 @@ struct VerbTraits {
     kElements,
     kValue,
     kField,
-    kTime
+    kTime,
+    kSteps
   };
   // All but kAdds act on what was observed.
   enum class Effect : uint8_t {
@@ -90,6 +94,10 @@ constexpr VerbTraits TraitsOf(Verb verb) {
       return {"expire-at", A::kTime, E::kSetsExpiry};
     case Verb::kPersist:
       return {"persist", A::kNone, E::kSetsExpiry};
+    case Verb::kPatch:
+      return {"patch", A::kSteps, E::kReplaces};
+    case Verb::kEdit:
+      return {"edit", A::kSteps, E::kReplaces};
   }
   return {};
 }
@@ -103,6 +111,9 @@ inline constexpr uint8_t kVerbCount = [] {
 
 constexpr bool SetsExpiry(Verb verb) {
   return TraitsOf(verb).effect == VerbTraits::Effect::kSetsExpiry;
+}
+constexpr bool IsPatchOrEdit(Verb verb) {
+  return verb == Verb::kPatch || verb == Verb::kEdit;
 }
 
 absl::string_view VerbName(Verb verb);
@@ -123,6 +134,8 @@ struct Operation {
   // Of a list push, whose position was chosen by the local clock alone. An edge
   // chooses a better one. Never sent or stored.
   std::optional<End> push = std::nullopt;
+  // For the elements that a patch inserts or moves.
+  PositionSeed positions = {};
 
   // The type the verb acts on: of the last field, or of the object.
   Type target_type() const {

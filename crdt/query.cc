@@ -1,5 +1,6 @@
 #include "crdt/query.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/cord.h"
@@ -7,6 +8,8 @@
 #include "crdt/check.h"
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
+#include "crdt/json/collect.h"
+#include "crdt/json/read.h"
 #include "crdt/limits.h"
 #include "crdt/operation.h"
 #include "crdt/page.h"
@@ -70,6 +73,7 @@ void ShowLeaf(View& view, const Leaf& leaf) {
     case Type::kSortedSet:
     case Type::kList:
     case Type::kHll:
+    case Type::kJson:
     case Type::kExpiry:
       return;
   }
@@ -142,6 +146,32 @@ absl::Status ObserveUnit(StateView& state, const ReadSpec& spec, PageUnit& unit,
         Expand(state, spec.object, path, Entries::kLive, entries, leaf));
     token.Observe(path, LeafTypeOf(spec.object.type, path.bytes()), leaf);
   }
+  return absl::OkStatus();
+}
+
+absl::Status ShowDocument(const ReadSpec& spec, const Leaf& leaf,
+                          ReadResult& result) {
+  // Text and token share a reply of 3 MiB.
+  constexpr size_t kTextAndTokenBytesMax = kDeltaBytesMax - (64 << 10);
+  constexpr size_t kRootsBytesMax = 512 << 10;
+  result.view.present = HasRoot(leaf);
+  if (result.token) result.token->Observe(Path(), Type::kJson, leaf);
+  if (!result.view.present || (result.token && spec.token_for_expiry))
+    return absl::OkStatus();
+  absl::StatusOr<std::optional<JsonText>> read = ReadDocument(leaf);
+  if (!read.ok()) {
+    return absl::Status(
+        read.status().code(),
+        absl::StrCat(ToString(spec.object), ": ", read.status().message()));
+  }
+  const std::string& text =
+      result.view.values.emplace_back(std::move((*read)->text));
+  if (!result.token) return absl::OkStatus();
+  ObservedLeaf& observed = result.token->leaves.at(Path());
+  const size_t room = std::min(kJsonTokenBytesMax - kTokenBytesMax / 64,
+                               kTextAndTokenBytesMax - text.size());
+  observed.entries = FitDocument(
+      leaf, room - std::min(kRootsBytesMax, 64 * observed.dots.size()));
   return absl::OkStatus();
 }
 
@@ -245,6 +275,10 @@ absl::StatusOr<ReadResult> QueryPage(StateView& state, const ReadSpec& spec,
     }
     if (unit.oversize) {
       status = Oversize(spec, unit);
+      return false;
+    }
+    if (spec.object.type == Type::kJson) {
+      status = ShowDocument(spec, unit.leaves.front().second, result);
       return false;
     }
     Show(spec, place, unit, result.view);

@@ -31,7 +31,8 @@ struct ReadSpec {
   uint64_t limit = 0;
   bool want_token = false;
   // The token is only for setting or clearing an expiry time. Of a wide leaf it
-  // then has a placeholder, which shows that there is a value.
+  // then has a placeholder, which shows that there is a value. Of a document it
+  // has the roots, so it also serves a write or a delete, and there is no text.
   bool token_for_expiry = false;
 
   bool needs_entries() const { return want_token && !token_for_expiry; }
@@ -46,7 +47,7 @@ struct View {
   bool flag = false;   // ewflag, dwflag; `contains`
   int64_t number = 0;  // counter, hll; saturated at the ends of int64
   // register, string, score: at most one; mv: all concurrent values in byte
-  // order; sets: the elements in byte order; hll: its sketch.
+  // order; sets: the elements in byte order; hll: its sketch; json: its text.
   std::vector<std::string> values;
   std::vector<std::pair<Field, View>> fields;  // map, zset, list; in order
   friend bool operator==(const View&, const View&) = default;

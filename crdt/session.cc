@@ -7,6 +7,7 @@
 #include "crdt/check.h"
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
+#include "crdt/json/mutators.h"
 #include "crdt/limits.h"
 #include "crdt/mutate.h"
 #include "crdt/token.h"
@@ -22,7 +23,8 @@ bool IsCounterAdd(const Operation& operation) {
   return operation.verb == Verb::kAdd && HasTallies(operation.target_type());
 }
 
-// Shows of all state what the operations carry of the session's own counters.
+// Shows of all state what the operations carry of the session's own counters,
+// or the documents that were read for them.
 class CarriedView final : public StateView {
  public:
   CarriedView(absl::Span<const Operation> operations, ActorId session) {
@@ -41,6 +43,11 @@ class CarriedView final : public StateView {
         }
       }
     }
+  }
+
+  explicit CarriedView(std::map<ObjectId, Leaf>&& documents) {
+    for (auto& [object, leaf] : documents)
+      own_[{object, Path()}] = std::move(leaf);
   }
 
   absl::StatusOr<Leaf> Get(const ObjectId& object, const Path& path) override {
@@ -98,6 +105,7 @@ absl::StatusOr<SessionDelta> BuildSessionDeltaOver(
     }
     out.not_observed.push_back(outcome.not_observed);
   }
+  out.edits = builder.edits();
   out.delta = builder.Finish();
   return out;
 }
@@ -109,15 +117,50 @@ absl::StatusOr<SessionDelta> BuildSessionDelta(
   return BuildSessionDeltaOver(carried, operations, id, stamp, effort);
 }
 
+absl::Status ResolvePatches(std::vector<Operation>& operations,
+                            const OperationId& id, StateView& documents,
+                            const OwnIncrements& increments) {
+  for (Operation& operation : operations) {
+    if (operation.observed && operation.verb != Verb::kPatch)
+      DropEntries(*operation.observed);
+  }
+  if (std::ranges::count(operations, Verb::kPatch, &Operation::verb) == 0)
+    return absl::OkStatus();
+  CarriedView carried(operations, id.first.actor);
+  const auto stamp = [&id](Timestamp) { return id.stamp; };
+  const auto continues = [&](Dot dot) {
+    return dot.actor == id.first.actor &&
+           (dot >= id.first || increments.Contains(dot) ||
+            DOVETAIL_MUTANT("json: a session continues any sum of its own"));
+  };
+  DeltaBuilder builder(carried, id.first, stamp);
+  for (Operation& operation : operations) {
+    if (operation.verb == Verb::kPatch) {
+      DOVETAIL_RETURN_IF_ERROR(Validate(operation));
+      DOVETAIL_ASSIGN_OR_RETURN(Leaf leaf,
+                                documents.Get(operation.object, Path()));
+      DOVETAIL_RETURN_IF_ERROR(ResolveOperation(
+          operation,
+          builder.WithPending(operation.object, Path(), std::move(leaf)),
+          continues));
+    }
+    DOVETAIL_RETURN_IF_ERROR(builder.Add(operation).status());
+  }
+  return absl::OkStatus();
+}
+
 bool NeedsToken(const Operation& operation) {
-  if (operation.observed || AddsToHll(operation)) return false;
+  if (operation.observed || AddsToHll(operation) ||
+      operation.verb == Verb::kEdit)
+    return false;
   // An add to an rwset would stay beside a removal, which wins.
   return TraitsOf(operation.verb).effect != VerbTraits::Effect::kAdds ||
          operation.target_type() == Type::kRemoveSet;
 }
 
 absl::StatusOr<SessionWriter::Prepared> SessionWriter::Prepare(
-    std::vector<Operation> operations, Timestamp stamp) {
+    std::vector<Operation> operations, Timestamp stamp,
+    std::map<ObjectId, Leaf> documents) {
   Prepared prepared;
   prepared.id = {{session_, next_}, stamp};
   prepared.operations = std::move(operations);
@@ -125,6 +168,9 @@ absl::StatusOr<SessionWriter::Prepared> SessionWriter::Prepare(
     MakeAbsolute(operation, stamp.wall_ms);
     CarryOwn(operation);
   }
+  CarriedView read(std::move(documents));
+  DOVETAIL_RETURN_IF_ERROR(
+      ResolvePatches(prepared.operations, prepared.id, read, increments_));
   DOVETAIL_ASSIGN_OR_RETURN(
       const SessionDelta built,
       BuildSessionDelta(prepared.operations, prepared.id,
@@ -132,6 +178,7 @@ absl::StatusOr<SessionWriter::Prepared> SessionWriter::Prepare(
   if (!built.delta) return prepared;
   next_ += built.delta->events.count;
   Remember(*built.delta, prepared.written);
+  increments_.Note(*built.delta);
   last_word_.Note(*built.delta);
   return prepared;
 }
@@ -168,6 +215,7 @@ void SessionWriter::Remember(const Delta& delta,
                              std::vector<LeafKey>& written) {
   if (own_.size() > kLeavesMax) own_.clear();
   for (const DeltaLeaf& leaf : delta.leaves) {
+    if (IsDocument(leaf)) continue;
     LeafKey key(leaf.object, leaf.path);
     Leaf& own = own_[key];
     for (const Dot dot : leaf.superseded) own.Erase(dot);

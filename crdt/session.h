@@ -16,9 +16,9 @@
 // nothing and mints nothing.
 //
 // How many events a delta takes: one for each element, value and flag written
-// and for each counter entry begun; one for an operation that only removes or
-// extends. A client must not use a sequence number for two operations.
-// Source: edges of the delta-CRDT papers (Almeida, Shoker, Baquero,
+// and for each counter or document entry begun; one for an operation that only
+// removes or extends. A client must not use a sequence number for two
+// operations. Source: edges of the delta-CRDT papers (Almeida, Shoker, Baquero,
 // arXiv:1603.01529, section 6), with the client in the place of the disk.
 #ifndef DOVETAIL_CRDT_SESSION_H_
 #define DOVETAIL_CRDT_SESSION_H_
@@ -37,6 +37,7 @@
 #include "crdt/delta.h"
 #include "crdt/dot.h"
 #include "crdt/hlc.h"
+#include "crdt/json/writer.h"
 #include "crdt/last_word.h"
 #include "crdt/leaf.h"
 #include "crdt/mutate.h"
@@ -59,6 +60,7 @@ absl::Status Validate(const OperationId& id);
 struct SessionDelta {
   std::optional<Delta> delta;      // nullopt: it changes nothing
   std::vector<bool> not_observed;  // per operation
+  std::vector<Dot> edits = {};     // as DeltaBuilder::edits
 };
 
 // The delta of `operations` under `id`: a function of the two alone. `stamp`
@@ -74,6 +76,14 @@ absl::StatusOr<SessionDelta> BuildSessionDeltaOver(
     StateView& state, absl::Span<const Operation> operations,
     const OperationId& id, absl::FunctionRef<Timestamp(Timestamp)> stamp,
     Effort effort = Effort::kAny);
+
+// Turns each kPatch into a kEdit: against its token, or else against its object
+// in `documents` as the operations before it leave that. All other operations
+// must be final, since their events decide the dots that a later patch names.
+// Errors: as of BuildSessionDelta and ResolveOperation.
+absl::Status ResolvePatches(std::vector<Operation>& operations,
+                            const OperationId& id, StateView& documents,
+                            const OwnIncrements& increments);
 
 // Whether `operation` has to carry the token of a read to act as it does
 // without a session: what it is to remove or to replace must be in there.
@@ -95,10 +105,11 @@ class SessionWriter {
   };
 
   // Gives `operations` the next id and, where they have no token of their own,
-  // what this session wrote there before. Errors: as of BuildSessionDelta;
-  // nothing has changed then.
+  // what this session wrote there before. `documents` are as of ResolvePatches,
+  // and by default absent. Errors: as of that; nothing has changed then.
   absl::StatusOr<Prepared> Prepare(std::vector<Operation> operations,
-                                   Timestamp stamp);
+                                   Timestamp stamp,
+                                   std::map<ObjectId, Leaf> documents = {});
   // `prepared` was refused everywhere and had no effect. Its numbers stay
   // unused, and what it wrote to is begun anew: were the refusal wrong, a
   // later addition would drown in the entry.
@@ -119,6 +130,7 @@ class SessionWriter {
   uint64_t next_ = 1;
   // Counters and set elements: the live dots of this session.
   std::map<LeafKey, Leaf> own_;
+  OwnIncrements increments_;
   LastWord last_word_;
 };
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/dot_codec.h"
 #include "crdt/hooks.h"
+#include "crdt/json/collect.h"
 #include "crdt/limits.h"
 #include "crdt/types/sketch.h"
 
@@ -60,6 +61,7 @@ bool AddsSibling(Type leaf_type, const DeltaLeaf& change) {
 }
 
 absl::Status CheckLeafRoom(const Leaf& held, const DeltaLeaf& change) {
+  if (IsDocument(change)) return CheckDocumentRoom(held, change);
   const size_t bytes_before = EntriesBytesMax(held);
   size_t bytes = bytes_before;
   size_t dots = held.size();

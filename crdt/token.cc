@@ -3,14 +3,16 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
+#include "crdt/delta.h"
 #include "crdt/dot_codec.h"
 #include "crdt/hooks.h"
+#include "crdt/json/collect.h"
 #include "crdt/limits.h"
 
 // token = version, bucket:bytes, key:bytes, type:8, scope:bytes,
 //         leaves:varint, leaf...
 // leaf  = path after the scope:bytes, dots, for a counter or string a tally
-//         per dot
+//         per dot, for a document its entries
 namespace dovetail::crdt {
 namespace {
 
@@ -18,6 +20,7 @@ ObservedLeaf ReadObserved(Reader& in, Type leaf_type) {
   ObservedLeaf observed;
   observed.dots = ReadDots(in);
   if (in.ok() && observed.dots.empty()) in.Fail("a leaf has no dots");
+  if (leaf_type == Type::kJson) observed.entries = ReadEntries(in, leaf_type);
   if (!HasTallies(leaf_type)) return observed;
   for (size_t i = 0; i < observed.dots.size() && in.ok(); ++i) {
     observed.tallies.push_back(
@@ -73,13 +76,15 @@ void ReadScope(Reader& in, ObservedToken& token) {
 void ObservedToken::Observe(const Path& path, Type leaf_type,
                             const Leaf& leaf) {
   if (leaf.empty()) return;
-  leaves.insert_or_assign(path, ObserveLeaf(leaf_type, leaf));
+  ObservedLeaf observed = ObserveLeaf(leaf_type, leaf);
+  if (!observed.dots.empty())
+    leaves.insert_or_assign(path, std::move(observed));
 }
 
 ObservedLeaf ObserveLeaf(Type leaf_type, const Leaf& leaf) {
   DOVETAIL_CHECK(TotalOf(leaf) == nullptr);
   ObservedLeaf observed;
-  observed.dots = leaf.Dots();
+  observed.dots = leaf_type == Type::kJson ? RootsOf(leaf) : leaf.Dots();
   if (!HasTallies(leaf_type) && observed.dots.size() > 1 &&
       DOVETAIL_MUTANT("observe: one dot of several")) {
     observed.dots.resize(1);
@@ -107,20 +112,24 @@ std::string ObservedToken::Encode() const {
     out.Bytes(absl::string_view(path.bytes()).substr(scope.bytes().size()));
     AppendDots(out, observed.dots);
     for (const Tally& tally : observed.tallies) AppendPayload(out, tally);
+    if (IsDocument(object, path))
+      AppendEntries(out, Type::kJson, observed.entries);
   }
   return bytes;
 }
 
 absl::StatusOr<ObservedToken> ObservedToken::Decode(absl::string_view bytes) {
-  if (bytes.size() > kTokenBytesMax) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "observed token is ", bytes.size(), " bytes; the limit is ",
-        kTokenBytesMax, " (kTokenBytesMax)"));
-  }
   Reader in(bytes);
   ObservedToken token;
   in.ExpectVersion();
   ReadScope(in, token);
+  if (const size_t most = TokenBytesMax(token.object.type);
+      bytes.size() > most) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "observed token is ", bytes.size(), " bytes; the limit is ", most,
+        most == kTokenBytesMax ? " (kTokenBytesMax)"
+                               : " (kJsonTokenBytesMax)"));
+  }
   const size_t leaves = in.Count(2 + kDotBytesMin);
   for (size_t i = 0; i < leaves && in.ok(); ++i) ReadTokenLeaf(in, token);
   DOVETAIL_RETURN_IF_ERROR(in.Finish());

@@ -22,16 +22,19 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "crdt/leaf.h"
+#include "crdt/limits.h"
 #include "crdt/path.h"
 #include "crdt/type.h"
 
 namespace dovetail::crdt {
 
 // What was seen at one leaf: its dots, sorted; for a counter or string also
-// the tallies, in the same order (empty for all other types).
+// the tallies, in the same order (empty for all other types). Of a document the
+// dots are those of its roots, which is all that a write or a delete needs.
 struct ObservedLeaf {
   std::vector<Dot> dots;
   std::vector<Tally> tallies;
+  Leaf entries = {};  // of a document, from a read: for patches and conflicts
   friend bool operator==(const ObservedLeaf&, const ObservedLeaf&) = default;
 };
 
@@ -41,6 +44,10 @@ inline bool StandsForText(Type leaf_type, const Tally& tally) {
 }
 
 ObservedLeaf ObserveLeaf(Type leaf_type, const Leaf& leaf);
+
+constexpr size_t TokenBytesMax(Type of_object) {
+  return of_object == Type::kJson ? kJsonTokenBytesMax : kTokenBytesMax;
+}
 
 struct ObservedToken {
   ObjectId object;
@@ -52,7 +59,7 @@ struct ObservedToken {
 
   std::string Encode() const;
   // Errors: InvalidArgument (malformed, not canonical, a path that is no leaf
-  // of the object or lies outside the scope, over kTokenBytesMax).
+  // of the object or lies outside the scope, over TokenBytesMax).
   static absl::StatusOr<ObservedToken> Decode(absl::string_view bytes);
   friend bool operator==(const ObservedToken&, const ObservedToken&) = default;
 };

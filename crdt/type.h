@@ -30,6 +30,7 @@ enum class Type : uint8_t {
   kList = 12,       // values at positions (position.h)
   kScore = 13,      // of the fields of a sorted set, and of nothing else
   kHll = 14,        // counts different elements (hll.h); never a field
+  kJson = 15,       // a document (json/README.md); never a field
   // Of one leaf of any object, never of an object or a field: when it expires
   // (expiry.h). No name, and no byte that TypeFromByte knows.
   kExpiry = 255,
@@ -44,7 +45,8 @@ enum class PayloadKind : uint8_t {
   kStamped,
   kTally,
   kTextOrTally,
-  kExpiry
+  kExpiry,
+  kJson
 };
 
 // What a read returns, in which members of View (query.h). Output formats
@@ -61,6 +63,7 @@ enum class ViewKind : uint8_t {
   kFields,    // `fields`
   kMembers,   // `fields`: scores by name
   kItems,     // `fields`: values by position
+  kDocument,  // at most one of `values`: JSON text
 };
 
 // What can have a type.
@@ -112,6 +115,8 @@ constexpr TypeTraits TraitsOf(Type type) {
       return {"score", P::kTextOrTally, V::kScore, TypeUse::kMember};
     case Type::kHll:
       return {"hll", P::kValue, V::kSketch, TypeUse::kObject};
+    case Type::kJson:
+      return {"json", P::kJson, V::kDocument, TypeUse::kObject};
     case Type::kExpiry:
       return {"expiry", P::kExpiry, V::kNone, TypeUse::kNone};
   }

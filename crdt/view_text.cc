@@ -53,6 +53,7 @@ std::string ToString(const View& view) {
                         }),
           "}");
     case ViewKind::kScore:
+    case ViewKind::kDocument:
       return view.values.empty() ? "absent" : view.values.front();
     case ViewKind::kMembers:
       return absl::StrCat("{", absl::StrJoin(view.fields, ", ", AppendMember),

@@ -137,6 +137,12 @@ class Bender {
     OneOf(it.sum_high, it.sum_low, it.count, it.live, it.hash_low);
   }
   void Bend(crdt::Expiry& it) { Bend(it.at_ms); }
+  void Bend(crdt::JsonEntry& it) {
+    crdt::JsonContent content = it.content();
+    const crdt::Dot parent = AnyDot();
+    content.parents = {&parent, choices_.Below(2)};
+    it = crdt::JsonArena(0).Make(content, it.stamp());
+  }
   void Bend(crdt::Tally& it) {
     OneOf(it.added, it.subtracted, it.reset_added, it.reset_subtracted);
   }

@@ -15,6 +15,13 @@ std::string NewPosition(crdt::End end);
 crdt::Operation NewPush(const crdt::ObjectId& list, crdt::End end,
                         absl::string_view value);
 
+// For the inserts and moves of `patch`, or for one insert. The writer is drawn
+// once in each process, so that its consecutive inserts form a run. From any
+// thread.
+crdt::PositionSeed NewPositionSeed(absl::string_view patch = "");
+// Gives it one if it is a patch without.
+void SeedPositions(crdt::Operation& operation);
+
 }  // namespace dovetail::net
 
 #endif  // DOVETAIL_NET_NEW_POSITION_H_

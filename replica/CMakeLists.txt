@@ -106,6 +106,7 @@ add_library(dovetail_replica STATIC
   partition/partition_disk.cc
   partition/partition_empty.cc
   partition/default_ttl.cc
+  partition/documents.cc
   partition/partition_expiry.cc
   partition/partition_log.cc
   partition/partition_once.cc
@@ -221,6 +222,7 @@ add_library(dovetail_replica_edge STATIC
   edge/known_cluster.cc
   edge/lifetimes.cc
   edge/list_push.cc
+  edge/lost_edits.cc
   edge/refusals.cc
 )
 target_link_libraries(dovetail_replica_edge

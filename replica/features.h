@@ -43,6 +43,7 @@ enum class Feature : uint8_t {
   kUploadOrder = 25,      // OfflineInfo::predecessors, resent in a Forward
   kWideArea = 26,         // relayed writes and the like: message.h, HomeCall
   kRegionalGaps = 27,     // VotedRing::gaps, Holdings::stranded
+  kJson = 28,             // json; ListRequest::json, FollowQuery::json
 };
 
 enum class Activation : uint8_t {
@@ -88,6 +89,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kUploadOrder, "upload-order", Activation::kPerLink},
     {Feature::kWideArea, "wide-area", Activation::kPerLink},
     {Feature::kRegionalGaps, "regional-gaps", Activation::kByDefault},
+    {Feature::kJson, "json", Activation::kByDefault},
 };
 
 class FeatureSet {

@@ -54,8 +54,8 @@ struct ExpiringValues {
 
 struct OfflineInfo {
   std::vector<Lifetime> lifetimes = {};  // at most one for each object
-  // It was refused for a limit before. If later writes have replaced all its
-  // values since, their size no longer matters; only the coordinator can tell.
+  // It was refused for a limit before. The size of values that later writes
+  // have replaced since no longer matters; only the coordinator can tell.
   bool was_refused = false;
   // The first events of earlier writes that the coordinator must have applied
   // (edge/upload_order.h). Not in Encode(), which earlier releases decode.

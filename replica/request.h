@@ -117,6 +117,8 @@ struct ListRequest {
   // What the client has seen, a token for each partition: the page shows all of
   // it. It adds nothing to the session.
   std::vector<SessionToken> session = {};
+  // False: the client predates that type, and could not decode the page.
+  bool json = true;
 };
 
 struct ClientRequest {
@@ -156,6 +158,12 @@ struct WriteReply {
   // Of an offline write, as in Lifetime::operation: the device had kept these
   // objects alive, but they expired here first.
   std::vector<uint32_t> too_late = {};
+  // The dot of the first entry of the first kEdit, so that its draft can be
+  // edited further.
+  std::optional<crdt::Dot> first_edit = std::nullopt;
+  // Of a write with an id: the entries of documents that came after the removal
+  // of their parents, as offsets from its first event.
+  std::vector<uint32_t> lost_entries = {};
 };
 
 struct ReadReply {
@@ -167,6 +175,7 @@ struct ReadReply {
 struct ListReply {
   std::vector<crdt::ObjectId> objects;
   bool more = false;
+  bool hid_json = false;  // for the log of the node; not sent to the client
 };
 
 // Errors (docs/semantics.md, "Errors"): InvalidArgument, Unavailable (the

@@ -210,15 +210,21 @@ add_library(dovetail_crdt_model STATIC
 target_link_libraries(dovetail_crdt_model
   PUBLIC dovetail_crdt PRIVATE dovetail_flags)
 
+find_package(nlohmann_json REQUIRED)
+add_library(dovetail_json_model STATIC crdt/json_model.cc crdt/json_world.cc)
+target_link_libraries(dovetail_json_model
+  PUBLIC dovetail_crdt nlohmann_json::nlohmann_json PRIVATE dovetail_flags)
+
 dovetail_test(crdt_law_tests
   SOURCES
     crdt/codec_laws_test.cc
     crdt/exhaustive_test.cc
+    crdt/json_laws_test.cc
     crdt/law.cc
     crdt/laws_test.cc
     crdt/property.cc
     crdt/read_laws_test.cc
-  LIBRARIES dovetail_crdt_model rapidcheck)
+  LIBRARIES dovetail_crdt_model dovetail_json_model rapidcheck)
 
 if(NOT DOVETAIL_HOOKS)
   return()

@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "absl/strings/str_cat.h"
+#include "crdt/hooks.h"
 #include "crdt/limits.h"
 
 namespace dovetail::crdt {
@@ -38,6 +39,19 @@ std::optional<uint64_t> RankBetween(absl::string_view low_part,
   if (low_part.empty() == high_part.empty()) return low + half;
   return low_part.empty() ? high - std::min(half, kRankStep)
                           : low + std::min(half, kRankStep);
+}
+
+uint64_t TagOf(absl::string_view position) {
+  return RankOf(position.substr(position.size() - kRankDigits));
+}
+
+std::string WithTag(absl::string_view position, uint64_t tag) {
+  return absl::StrCat(position.substr(0, position.size() - kRankDigits),
+                      absl::Hex(tag, absl::kZeroPad16));
+}
+
+constexpr uint64_t MiddleTagOf(uint32_t writer) {
+  return uint64_t{writer} << 32 | uint64_t{1} << 31;
 }
 
 }  // namespace
@@ -91,6 +105,43 @@ absl::StatusOr<std::string> PositionBetween(absl::string_view before,
   return absl::ResourceExhaustedError(absl::StrCat(
       "cannot insert at this point in the list: the position would exceed ",
       kFieldBytesMax, " bytes (kFieldBytesMax)"));
+}
+
+uint32_t PositionChooser::CountOfRun(absl::string_view neighbour,
+                                     Purpose purpose) const {
+  constexpr size_t kLongPositionDigits = 8 * kPartDigits;
+  if (neighbour.empty() || TagOf(neighbour) >> 32 != seed_.writer ||
+      DOVETAIL_MUTANT("positions: runs interleave"))
+    return 0;
+  const uint64_t tag = TagOf(neighbour);
+  const uint64_t middle = MiddleTagOf(seed_.writer);
+  const auto count =
+      static_cast<uint32_t>((tag > middle ? tag - middle : middle - tag) / 2);
+  const bool is_restricted =
+      purpose == Purpose::kMove || neighbour.size() >= kLongPositionDigits;
+  return is_restricted && count <= seed_.count ? 0 : count;
+}
+
+absl::StatusOr<std::string> PositionChooser::Between(absl::string_view before,
+                                                     absl::string_view after,
+                                                     Purpose purpose) {
+  count_ = count_ % PositionSeed::kCountMax + 1;
+  const uint64_t middle = MiddleTagOf(seed_.writer);
+  const uint64_t offset = 2 * uint64_t{count_};
+  const uint32_t left = CountOfRun(before, purpose);
+  const uint32_t right = CountOfRun(after, purpose);
+  std::string low(before);
+  if (left > 0 || right > 0) {
+    std::string beside = left > right ? WithTag(before, middle + offset)
+                                      : WithTag(after, middle - offset);
+    if (before < beside && (after.empty() || beside < after)) return beside;
+    // No position has an odd tag, so this is within the run of `after`.
+    if (right > left) low = std::max(low, WithTag(after, TagOf(after) - 1));
+  }
+  const uint64_t tag = middle + offset;
+  if (after.empty()) return PositionAt(End::kBack, low, seed_.now_us, tag);
+  if (low.empty()) return PositionAt(End::kFront, after, seed_.now_us, tag);
+  return PositionBetween(low, after, tag);
 }
 
 }  // namespace dovetail::crdt

@@ -48,6 +48,44 @@ absl::StatusOr<std::string> PositionBetween(absl::string_view before,
                                             absl::string_view after,
                                             uint64_t tag);
 
+// Makes the choice of positions repeatable. A process draws `writer` once, and
+// never uses a count twice.
+struct PositionSeed {
+  static constexpr uint32_t kCountMax = (1u << 30) - 1;
+
+  uint32_t writer = 0;  // 0: there is no seed
+  uint32_t count = 0;   // of the positions that it may have chosen before
+  uint64_t now_us = 0;
+  friend bool operator==(const PositionSeed&, const PositionSeed&) = default;
+};
+
+// Chooses positions so that the runs of inserts of concurrent writers do not
+// interleave, in whichever direction they grow.
+//
+// A tag is the writer, and 2^31 plus or minus twice its count. An insert beside
+// one of the writer's own keeps that one's rank, so nobody else's can come
+// between the two. Moves, and inserts beside a long position, do that only
+// beside what this chooser has made: otherwise positions would keep growing.
+class PositionChooser {
+ public:
+  enum class Purpose : uint8_t { kInsert, kMove };
+
+  explicit PositionChooser(PositionSeed seed)
+      : seed_(seed), count_(seed.count) {}
+
+  // An empty neighbour is an end of the list. Errors: as of PositionBetween.
+  absl::StatusOr<std::string> Between(absl::string_view before,
+                                      absl::string_view after,
+                                      Purpose purpose = Purpose::kInsert);
+
+ private:
+  // The count at which this writer chose it; 0 if no run continues from it.
+  uint32_t CountOfRun(absl::string_view neighbour, Purpose purpose) const;
+
+  const PositionSeed seed_;
+  uint32_t count_;
+};
+
 }  // namespace dovetail::crdt
 
 #endif  // DOVETAIL_CRDT_TYPES_POSITION_H_

@@ -99,6 +99,11 @@ absl::Status Gate::Check(const ClientOperation& operation) {
     const Right right =
         defaults.contains(&one) ? Right::kWrite : NeededFor(one);
     DOVETAIL_RETURN_IF_ERROR(Check(right, one.object.bucket, one.object.key));
+    // Its errors tell what the document has.
+    if (one.verb == crdt::Verb::kPatch) {
+      DOVETAIL_RETURN_IF_ERROR(
+          Check(Right::kRead, one.object.bucket, one.object.key));
+    }
   }
   return absl::OkStatus();
 }

@@ -41,7 +41,8 @@ size_t BytesOf(const crdt::ObservedToken& token) {
   for (const auto& [path, leaf] : token.leaves) {
     bytes += kLeafBytes + path.bytes().size() +
              leaf.dots.size() * sizeof(leaf.dots.front()) +
-             leaf.tallies.size() * sizeof(leaf.tallies.front());
+             leaf.tallies.size() * sizeof(leaf.tallies.front()) +
+             crdt::EntriesBytesMax(leaf.entries);
   }
   return bytes;
 }

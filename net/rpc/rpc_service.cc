@@ -9,6 +9,7 @@
 #include "absl/strings/strip.h"
 #include "net/admin/bucket_admin.h"
 #include "net/io/promised.h"
+#include "net/io/repeated_log.h"
 #include "net/io/steady_now.h"
 #include "net/new_position.h"
 #include "net/wire/client_codec.h"
@@ -41,6 +42,7 @@ void ChoosePositions(ExecuteCall& call) {
         one.ok() ? std::get_if<replica::WriteRequest>(&*one) : nullptr;
     if (write == nullptr) continue;
     for (crdt::Operation& mutation : write->operations) {
+      if (!write->id) SeedPositions(mutation);
       if (!mutation.push) continue;
       if (write->id) {
         one = absl::InvalidArgumentError(
@@ -417,6 +419,14 @@ class Service final : public wire::Dovetail::Server {
         .ignoreResult();
   }
 
+  void LogHiddenJson(absl::string_view bucket) {
+    serving_.log.Say(
+        "json", absl::StrCat("omitted the json keys of bucket ", Shown(bucket),
+                             " from a listing for ", Shown(owed_->client),
+                             " at ", owed_->address,
+                             ", which does not know that type; upgrade it"));
+  }
+
   kj::Promise<void> List(ListContext context, const replica::RingStamp& theirs,
                          size_t bytes) {
     const absl::Status rate = AdmitByRate(bytes);
@@ -433,14 +443,16 @@ class Service final : public wire::Dovetail::Server {
     replica::ListRequest& request = decoded->request;
     if (request.limit == 0) request.limit = options.list_objects_default;
     request.limit = std::min(request.limit, options.list_objects_max);
+    std::string bucket = request.json ? "" : request.bucket;
     auto allowed = gate_.Pass(*std::move(decoded));
     if (!allowed.ok()) {
       EncodeListReply(allowed.status(), context.getResults());
       return kj::READY_NOW;
     }
     return serving_.calls.List(*std::move(allowed), *source_)
-        .then([this, context, theirs,
-               timeout](absl::StatusOr<replica::ListReply>&& page) mutable {
+        .then([this, context, theirs, timeout, bucket = std::move(bucket)](
+                  absl::StatusOr<replica::ListReply>&& page) mutable {
+          if (page.ok() && page->hid_json) LogHiddenJson(bucket);
           EncodeListReply(page, context.getResults());
           TellNewerRing(theirs, context.getResults());
           return Paced(context.getResults(), timeout);
@@ -481,7 +493,9 @@ class Service final : public wire::Dovetail::Server {
     if (limited_) Charge({.operations = 1});
     return Guarded([&] {
       const auto bytes = params.getAsk().asChars();
-      return replica::FollowAsk::Decode({bytes.begin(), bytes.size()});
+      auto ask = replica::FollowAsk::Decode({bytes.begin(), bytes.size()});
+      if (ask.ok()) ask->json = params.getJson();
+      return ask;
     });
   }
 

@@ -12,6 +12,7 @@
 #include "net/access/client_share.h"
 #include "net/access/gate.h"
 #include "net/access/memory_budget.h"
+#include "net/io/repeated_log.h"
 #include "net/rpc/client_calls.h"
 #include "net/rpc/edge_registry.h"
 #include "net/rpc/follow_calls.h"
@@ -31,6 +32,7 @@ struct Serving {
   bool drains = false;  // new calls are refused
   FollowCalls follows{backend.follow};
   EdgeRegistry edges = {};
+  RepeatedLog log{loop, backend.log};
 };
 
 // What a connection owes, and whether its client ends it by itself.

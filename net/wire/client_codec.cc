@@ -11,7 +11,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/string_view.h"
+#include "crdt/json/mutators.h"
 #include "net/wire/error_codes.h"
+#include "net/wire/json_codec.h"
 #include "net/wire/offline_codec.h"
 #include "net/wire/wire_data.h"
 
@@ -89,7 +91,12 @@ void EncodeAction(const crdt::Operation& operation,
     case Verb::kClear:
       return out.setClear();
     case Verb::kWrite:
+      if (elements > 0 && operation.object.type == crdt::Type::kJson)
+        return EncodeJsonAction(operation, out);
       return out.setWrite(AsData(operation.value));
+    case Verb::kPatch:
+    case Verb::kEdit:
+      return EncodeJsonAction(operation, out);
     case Verb::kWriteBlind:
       return out.setWriteBlind(AsData(operation.value));
     case Verb::kEnable:
@@ -119,9 +126,13 @@ void EncodeMutation(const crdt::Operation& operation,
                  out.initFields(Size(operation.fields.size())));
   }
   EncodeAction(operation, out.getAction());
-  if (operation.observed.has_value()) {
-    out.setToken(AsData(operation.observed->Encode()));
-  }
+  if (!operation.observed) return;
+  if (operation.object.type != crdt::Type::kJson ||
+      operation.verb == Verb::kPatch)
+    return out.setToken(AsData(operation.observed->Encode()));
+  crdt::ObservedToken roots = *operation.observed;
+  crdt::DropEntries(roots);
+  out.setToken(AsData(roots.Encode()));
 }
 
 void EncodeRead(const replica::ReadRequest& request, wire::Read::Builder out) {
@@ -231,6 +242,7 @@ void EncodeWriteReply(const replica::WriteReply& reply,
   if (!reply.too_late.empty()) {
     out.setTooLate(kj::arrayPtr(reply.too_late.data(), reply.too_late.size()));
   }
+  EncodeEditReport(reply, out);
   if (reply.session) out.setSession(AsData(session));
 }
 
@@ -337,6 +349,7 @@ void EncodeList(const replica::ListRequest& request,
   out.setPrefix(AsData(request.prefix));
   if (request.after.has_value()) EncodeObject(*request.after, out.initAfter());
   out.setLimit(request.limit);
+  out.setJson(request.json);
   EncodeOptions(options, out.initOptions());
   if (request.session.empty()) return;
   auto session = out.initSession(Size(request.session.size()));

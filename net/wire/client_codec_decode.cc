@@ -16,6 +16,7 @@
 #include "net/wire/client_codec.h"
 #include "net/wire/error_codes.h"
 #include "net/wire/guarded.h"
+#include "net/wire/json_codec.h"
 #include "net/wire/offline_codec.h"
 
 namespace dovetail::net {
@@ -134,11 +135,10 @@ absl::StatusOr<std::vector<std::string>> DecodeElements(
   return elements;
 }
 
-absl::StatusOr<crdt::ObservedToken> DecodeToken(capnp::Data::Reader in) {
-  if (in.size() > crdt::kTokenBytesMax) {
-    return OverLimit("token", "token_bytes_max", in.size(),
-                     crdt::kTokenBytesMax);
-  }
+absl::StatusOr<crdt::ObservedToken> DecodeToken(capnp::Data::Reader in,
+                                                crdt::Type type) {
+  if (const size_t most = crdt::TokenBytesMax(type); in.size() > most)
+    return OverLimit("token", "token_bytes_max", in.size(), most);
   return crdt::ObservedToken::Decode(
       absl::string_view(reinterpret_cast<const char*>(in.begin()), in.size()));
 }
@@ -216,6 +216,10 @@ absl::Status DecodeAction(wire::Mutation::Action::Reader in,
       return DecodePush(in.getPushBack(), crdt::End::kBack, out);
     case wire::Mutation::Action::PUSH_FRONT:
       return DecodePush(in.getPushFront(), crdt::End::kFront, out);
+    case wire::Mutation::Action::WRITE_JSON:
+    case wire::Mutation::Action::PATCH:
+    case wire::Mutation::Action::EDIT:
+      return DecodeJsonAction(in, out);
   }
   return absl::InvalidArgumentError(
       absl::StrCat("unknown action ", static_cast<uint16_t>(in.which())));
@@ -227,7 +231,8 @@ absl::StatusOr<crdt::Operation> DecodeMutation(wire::Mutation::Reader in) {
   DOVETAIL_ASSIGN_OR_RETURN(out.fields, DecodeFields(in.getFields()));
   DOVETAIL_RETURN_IF_ERROR(DecodeAction(in.getAction(), out));
   if (in.hasToken()) {
-    DOVETAIL_ASSIGN_OR_RETURN(out.observed, DecodeToken(in.getToken()));
+    DOVETAIL_ASSIGN_OR_RETURN(out.observed,
+                              DecodeToken(in.getToken(), out.object.type));
   }
   return out;
 }
@@ -385,7 +390,9 @@ absl::StatusOr<crdt::View> DecodeView(wire::View::Reader in, size_t depth) {
   out.flag = in.getFlag();
   out.number = in.getNumber();
   for (capnp::Data::Reader value : in.getValues()) {
-    DOVETAIL_ASSIGN_OR_RETURN(std::string bytes, DecodeValue(value));
+    DOVETAIL_ASSIGN_OR_RETURN(std::string bytes, out.type == crdt::Type::kJson
+                                                     ? AsString(value)
+                                                     : DecodeValue(value));
     out.values.push_back(std::move(bytes));
   }
   for (wire::FieldView::Reader item : in.getFields()) {
@@ -406,6 +413,7 @@ absl::StatusOr<replica::WriteReply> DecodeWriteReply(
   }
   out.deltas = in.getDeltas();
   for (const uint32_t index : in.getTooLate()) out.too_late.push_back(index);
+  DecodeEditReport(in, out);
   DOVETAIL_RETURN_IF_ERROR(DecodeSession(in, out.session));
   return out;
 }
@@ -418,7 +426,8 @@ absl::StatusOr<replica::ReadReply> DecodeReadReply(
   out.result.more = in.getMore();
   out.result.expires_ms = in.getExpiresMs();
   if (in.hasToken()) {
-    DOVETAIL_ASSIGN_OR_RETURN(out.result.token, DecodeToken(in.getToken()));
+    DOVETAIL_ASSIGN_OR_RETURN(out.result.token,
+                              DecodeToken(in.getToken(), out.result.view.type));
   }
   DOVETAIL_RETURN_IF_ERROR(DecodeSession(in, out.session));
   return out;
@@ -529,6 +538,7 @@ absl::StatusOr<ListCall> DecodeList(wire::ListRequest::Reader in) {
       DOVETAIL_ASSIGN_OR_RETURN(out.after, DecodeObject(in.getAfter()));
     }
     if (in.getLimit() != 0) out.limit = in.getLimit();
+    out.json = in.getJson();
     DOVETAIL_ASSIGN_OR_RETURN(call.options, DecodeOptions(in.getOptions()));
     DOVETAIL_ASSIGN_OR_RETURN(out.session, DecodeListSession(in.getSession()));
     return call;

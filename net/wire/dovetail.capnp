@@ -63,7 +63,9 @@ interface Dovetail {
 
   # What has changed in some buckets and prefixes: how an edge reads. The answer
   # may wait a minute for a change. Bytes: docs/formats.md, "Following changes".
-  follow @11 (ask :Data) -> (answer :Data, error :Operations.Error);
+  # `json` is as in ListRequest.
+  follow @11 (ask :Data, json :Bool)
+      -> (answer :Data, error :Operations.Error);
 
   # The edges whose name contains `filter` that this node has heard from.
   edges @12 (filter :Text) -> Admin.EdgesReply;

@@ -26,6 +26,7 @@ enum ObjectType {
   list @12;       # a map of registers, by position (docs/formats.md)
   score @13;      # written as a decimal number; increments are millionths
   hll @14;        # added to as a set, read as a counter; its value is a sketch
+  json @15;       # a document, written and read as JSON text (docs/json.md)
 }
 
 struct Object {
@@ -173,7 +174,27 @@ struct Mutation {
     # list: the node chooses the position. Not allowed with an operation ID.
     pushBack @17 :Data;
     pushFront @18 :Data;
+    # json: `write` takes the text of an object, and so does this.
+    writeJson @19 :JsonWrite;
+    patch @20 :JsonPatch;
+    # A patch that the client has resolved. Bytes: docs/formats.md, "JSON edit".
+    edit @21 :Data;
   }
+}
+
+struct JsonWrite {
+  text @0 :Data;
+  atomic @1 :List(Data);  # JSON Pointers of values that are only replaced whole
+}
+
+# It applies to the document in the token, or else to what a read at R shows.
+struct JsonPatch {
+  steps @0 :Data;  # a JSON array: docs/json.md, "Patches"
+  # For the positions of array elements (crdt/types/position.h). Without an
+  # operation ID, leave them 0 and the node chooses.
+  writer @1 :UInt32;
+  count @2 :UInt32;
+  nowUs @3 :UInt64;
 }
 
 struct Read {
@@ -191,7 +212,8 @@ struct Read {
   # If not empty: exactly these are asked beside the coordinator; all must answer.
   only @7 :List(UInt64);
   # The token is only for setting or clearing an expiry time, so it need not
-  # list the entries of a counter that many have added to.
+  # list the entries of a counter that many have added to. Of a json document it
+  # also serves a write or a delete, and the view has no text.
   tokenForExpiry @8 :Bool;
 }
 
@@ -261,6 +283,16 @@ struct WriteResult {
   session @3 :Data;  # what this adds to the session; null without one
   # Of an offline write: the mutations whose objects expired before it arrived.
   tooLate @4 :List(UInt32);
+  edits @5 :EditReport;  # null unless it edits json documents
+}
+
+struct EditReport {
+  # The event of the first entry of the first `edit`; counter 0: there is none.
+  actor @0 :UInt64;
+  counter @1 :UInt64;
+  # With an operation ID: the entries that came after the removal of their
+  # parents, as offsets from its `sequence`.
+  lost @2 :List(UInt32);
 }
 
 struct ReadResult {
@@ -279,7 +311,7 @@ struct View {
   present @1 :Bool;
   flag @2 :Bool;             # ewflag, dwflag; whether `element` is there
   number @3 :Int64;          # counter
-  values @4 :List(Data);     # register, mv, sets; in byte order
+  values @4 :List(Data);     # register, mv, sets, json; in byte order
   fields @5 :List(FieldView);  # map, in field order
 }
 
@@ -301,6 +333,7 @@ struct ListRequest {
   # version 3: an older node ignores it. Bytes: docs/formats.md, "session token".
   session @5 :List(Data);
   ring @6 :RingStamp;  # as in ExecuteRequest
+  json @7 :Bool;  # the client knows that type; otherwise its keys are omitted
 }
 
 struct ListReply {

@@ -192,6 +192,7 @@ struct PeerMessage {
       limit @29 :UInt32;
       digestHigh @30 :UInt64;
       digestLow @31 :UInt64;
+      json @133 :Bool;  # otherwise keys of that type are omitted
     }
     listAnswer :group {
       ticket @32 :ReadTicket;
@@ -204,6 +205,7 @@ struct PeerMessage {
       ringHigh @120 :UInt64;
       ringLow @121 :UInt64;
       complete @124 :List(UInt16);  # partitions, in order
+      hidJson @134 :Bool;
     }
     presenceQuery :group {
       ticket @37 :ReadTicket;
@@ -285,6 +287,7 @@ struct PeerMessage {
       ticket @101 :ReadTicket;
       follower @102 :UInt64;
       ask @103 :Data;
+      json @135 :Bool;  # as in listQuery
     }
     followAnswer :group {
       ticket @104 :ReadTicket;

@@ -128,6 +128,7 @@ crdt::Type TypeOfPayload(const crdt::Payload& payload) {
     crdt::Type operator()(const crdt::Total&) { return crdt::Type::kCounter; }
     crdt::Type operator()(crdt::Expiry) { return crdt::Type::kExpiry; }
     crdt::Type operator()(const crdt::Text&) { return crdt::Type::kString; }
+    crdt::Type operator()(const crdt::JsonEntry&) { return crdt::Type::kJson; }
   };
   return std::visit(Visitor{}, payload);
 }
@@ -284,6 +285,7 @@ struct BodyEncoder {
       Encode(*m.request.after, body.getAfter().initSome());
     }
     body.setLimit(m.request.limit);
+    body.setJson(m.request.json);
     body.setDigestHigh(m.digest.high);
     body.setDigestLow(m.digest.low);
   }
@@ -294,6 +296,7 @@ struct BodyEncoder {
     body.setSame(m.same);
     if (!m.status.ok()) return;
     EncodeRing(m.ring, body);
+    body.setHidJson(m.hid_json);
     const auto fill = [](auto list, const auto& partitions) {
       for (unsigned i = 0; i < list.size(); ++i)
         list.set(i, Index(partitions[i]));
@@ -394,6 +397,7 @@ struct BodyEncoder {
     Encode(m.ticket, body.initTicket());
     body.setFollower(m.follower);
     body.setAsk(AsData(m.ask));
+    body.setJson(m.json);
   }
   void operator()(const replica::FollowQueryAnswer& m) {
     auto body = out.initFollowAnswer();

@@ -309,6 +309,7 @@ absl::StatusOr<replica::ListQuery> DecodeListQuery(
                               DecodeObject(in.getAfter().getSome()));
   }
   query.request.limit = in.getLimit();
+  query.request.json = in.getJson();
   if (query.request.limit == 0) return Malformed("listing limit is 0");
   query.digest = {in.getDigestHigh(), in.getDigestLow()};
   return query;
@@ -322,6 +323,7 @@ absl::StatusOr<replica::ListAnswer> DecodeListAnswer(
   answer.same = in.getSame();
   if (!answer.status.ok()) return answer;
   answer.ring = DecodeRing(in);
+  answer.hid_json = in.getHidJson();
   for (auto [from, to] : {std::pair(in.getUnlisted(), &answer.unlisted),
                           std::pair(in.getComplete(), &answer.complete)}) {
     for (const uint16_t entry : from) {

@@ -11,10 +11,11 @@ constexpr size_t kDiscardBytesPerStep = 64 << 10;
 
 }  // namespace
 
-absl::Status Discard::Step(std::set<crdt::ObjectId>& changed) {
+absl::Status Discard::Step(std::set<crdt::ObjectId>& changed,
+                           uint64_t wall_ms) {
   DOVETAIL_RETURN_IF_ERROR(FindSome());
   if (found_until_ < mirror_.pending().end()) return absl::OkStatus();
-  DOVETAIL_RETURN_IF_ERROR(DropSome(changed));
+  DOVETAIL_RETURN_IF_ERROR(DropSome(changed, wall_ms));
   done_ = places_.empty();
   if (!done_ || writes_ == 0) return absl::OkStatus();
   uploader_.TryAll();  // they block nothing any more
@@ -44,12 +45,13 @@ bool Discard::Takes(const PendingWrite& write) {
   };
   const bool chosen = write.state == PendingWrite::State::kRefused &&
                       std::ranges::any_of(write.operations, is_named);
-  if (!chosen && !taken_.Blocks(write)) return false;
+  if (!chosen && !taken_.IsBuiltOnBy(write)) return false;
   taken_.Add(write);
   return true;
 }
 
-absl::Status Discard::DropSome(std::set<crdt::ObjectId>& changed) {
+absl::Status Discard::DropSome(std::set<crdt::ObjectId>& changed,
+                               uint64_t wall_ms) {
   std::vector<LoggedWrite> gone;
   size_t left = places_.size();
   for (size_t bytes = 0; left > 0 && bytes < kDiscardBytesPerStep; ++bytes) {
@@ -59,7 +61,7 @@ absl::Status Discard::DropSome(std::set<crdt::ObjectId>& changed) {
     bytes += logged->bytes;
     gone.push_back(*std::move(logged));
   }
-  if (!gone.empty()) DOVETAIL_RETURN_IF_ERROR(mirror_.TakeBack(gone));
+  if (!gone.empty()) DOVETAIL_RETURN_IF_ERROR(mirror_.TakeBack(gone, wall_ms));
   places_.resize(left);
   writes_ += gone.size();
   for (const LoggedWrite& logged : gone) {

@@ -43,14 +43,14 @@ class Discard {
 
   // To be called until done() or it fails; others may read and write between
   // two. Adds the objects that it changed. Errors: of the storage.
-  absl::Status Step(std::set<crdt::ObjectId>& changed);
+  absl::Status Step(std::set<crdt::ObjectId>& changed, uint64_t wall_ms);
   bool done() const { return done_; }
   uint64_t writes() const { return writes_; }
 
  private:
   absl::Status FindSome();
   bool Takes(const PendingWrite& write);
-  absl::Status DropSome(std::set<crdt::ObjectId>& changed);
+  absl::Status DropSome(std::set<crdt::ObjectId>& changed, uint64_t wall_ms);
 
   Mirror& mirror_;
   Uploader& uploader_;

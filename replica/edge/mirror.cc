@@ -9,6 +9,7 @@
 #include "crdt/check.h"
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
+#include "crdt/json/collect.h"
 #include "crdt/limits.h"
 #include "crdt/siblings.h"
 #include "replica/edge/lifetimes.h"
@@ -80,6 +81,7 @@ absl::Status Mirror::Open() {
   DOVETAIL_RETURN_IF_ERROR(subscriptions_.Open());
   pending_.set_saves(!subscriptions_.all().empty());
   DOVETAIL_RETURN_IF_ERROR(pending_.Open());
+  DOVETAIL_RETURN_IF_ERROR(lost_edits_.Open());
   if (DOVETAIL_MUTANT("edge: keeps its actor")) return GoOnAsLastWriter();
   return absl::OkStatus();
 }
@@ -251,8 +253,9 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   OwnEntries own(storage_, writer_->actor);
   DOVETAIL_RETURN_IF_ERROR(
       CheckStringAdditions(rows_.objects(), write.operations, made.id));
-  DOVETAIL_ASSIGN_OR_RETURN(const crdt::SessionDelta built,
-                            Build(made, write.applies_default_ttl, own));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const crdt::SessionDelta built,
+      Build(made, write.applies_default_ttl, own, numbering.increments));
   write.done = !observed.more_after;
   const bool synced = write.done && write.durability == Durability::kFsync;
   if (built.delta) {
@@ -271,6 +274,7 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
     }
     numbering.next += built.delta->events.count;
     numbering.last_word.Note(*built.delta);
+    numbering.increments.Note(*built.delta);
     ++write.reply.deltas;
   } else if (synced) {
     // That it is gone already may not be on disk yet.
@@ -278,6 +282,7 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   }
   write.removed_until = observed.more_after.value_or(crdt::Path());
   write.reply.receipt.durability = write.durability;
+  if (!built.edits.empty()) write.reply.first_edit = built.edits.front();
   write.reply.not_observed.resize(write.operations.size(), true);
   for (size_t i = 0; i < built.not_observed.size(); ++i) {
     if (built.not_observed[i]) continue;
@@ -286,14 +291,17 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<crdt::SessionDelta> Mirror::Build(PendingWrite& made,
-                                                 bool applies_default_ttl,
-                                                 OwnEntries& own) {
+absl::StatusOr<crdt::SessionDelta> Mirror::Build(
+    PendingWrite& made, bool applies_default_ttl, OwnEntries& own,
+    const crdt::OwnIncrements& increments) {
   for (crdt::Operation& one : made.operations) {
     if (AddsToCounter(one)) {
       DOVETAIL_RETURN_IF_ERROR(own.Carry(one, rows_.objects()));
     }
   }
+  DOVETAIL_RETURN_IF_ERROR(QualifyPatchError(
+      made.operations, crdt::ResolvePatches(made.operations, made.id,
+                                            rows_.objects(), increments)));
   const auto build = [&made] {
     return crdt::BuildSessionDelta(
         made.operations, made.id,
@@ -324,7 +332,11 @@ absl::Status Mirror::Apply(const crdt::Delta& delta, OwnEntries& own) {
             crdt::CheckSiblings(type, held, leaf.superseded));
       }
       DOVETAIL_RETURN_IF_ERROR(crdt::CheckLeafRoom(held, leaf));
-      return JoinOwn(delta.events, leaf, held);
+      if (!crdt::IsDocument(leaf)) return JoinOwn(delta.events, leaf, held);
+      DOVETAIL_RETURN_IF_ERROR(CheckTargets(delta.events, leaf, held));
+      DOVETAIL_RETURN_IF_ERROR(JoinOwn(delta.events, leaf, held));
+      crdt::DropUnreachable(held);
+      return absl::OkStatus();
     };
     DOVETAIL_RETURN_IF_ERROR(rows_.Update(
         leaf.object, leaf.path,
@@ -333,6 +345,40 @@ absl::Status Mirror::Apply(const crdt::Delta& delta, OwnEntries& own) {
         join));
   }
   return absl::OkStatus();
+}
+
+absl::Status Mirror::QualifyPatchError(
+    const std::vector<crdt::Operation>& operations, absl::Status error) const {
+  if (!absl::IsFailedPrecondition(error)) return error;
+  // Those before the one that has failed are edits now.
+  const auto patch =
+      std::ranges::find(operations, crdt::Verb::kPatch, &crdt::Operation::verb);
+  if (patch == operations.end() || patch->observed ||
+      subscriptions_.HeldOf(patch->object) == Held::kWhole)
+    return error;
+  return absl::UnavailableError(absl::StrCat(
+      error.message(),
+      " on this edge, which has not downloaded it; subscribe to it and sync"));
+}
+
+absl::Status Mirror::CheckTargets(const crdt::DotRun& events,
+                                  const crdt::DeltaLeaf& edit,
+                                  const crdt::Leaf& held) const {
+  const auto& [bucket, key, type] = edit.object;
+  if (subscriptions_.HeldOf(edit.object) != Held::kWhole ||
+      crdt::HasOmittedRoot(held))
+    return absl::OkStatus();
+  const FollowCursor& cursor =
+      subscriptions_.CursorOf(PartitionOf(bucket, key, partitions_));
+  const auto has_arrived = [&](crdt::Dot dot) {
+    return !cursor.compares &&
+           (dot.actor == events.actor ||
+            (cursor.shown.Contains(dot) && !cursor.unseen.Contains(dot)));
+  };
+  DOVETAIL_ASSIGN_OR_RETURN(const std::vector<crdt::Dot> lost,
+                            crdt::FindLostEntries(held, edit, has_arrived));
+  return lost.empty() ? absl::OkStatus()
+                      : crdt::LostEditError(edit.object, held);
 }
 
 // No delete is sent for these rows: the clock of a device may be wrong, and

@@ -29,6 +29,7 @@
 #include "crdt/delta.h"
 #include "crdt/last_word.h"
 #include "replica/edge/known_cluster.h"
+#include "replica/edge/lost_edits.h"
 #include "replica/edge/mirror_rows.h"
 #include "replica/edge/own_entries.h"
 #include "replica/edge/pending.h"
@@ -99,7 +100,8 @@ class Mirror {
   absl::Status Step(LocalList& list, uint64_t wall_ms);
 
   // Removes pending writes, and what they wrote from the rows (discard.h).
-  absl::Status TakeBack(const std::vector<LoggedWrite>& newest_first);
+  absl::Status TakeBack(const std::vector<LoggedWrite>& newest_first,
+                        uint64_t wall_ms);
   // These safe writes are not laid over answers any more, so only an owner that
   // has them may answer from now on.
   absl::Status InsistOn(const std::vector<LoggedWrite>& safe);
@@ -124,6 +126,7 @@ class Mirror {
   // The caller saves what it changes.
   KnownCluster& cluster() { return cluster_; }
   PendingLog& pending() { return pending_; }
+  LostEditLog& lost_edits() { return lost_edits_; }
   Subscriptions& subscriptions() { return subscriptions_; }
   MirrorRows& rows() { return rows_; }
 
@@ -137,13 +140,21 @@ class Mirror {
   absl::Status DropPart(const crdt::ObjectId& object, crdt::Path& after);
   // Completes `made`, and builds its delta. `not_observed` is of the operations
   // that it had before.
-  absl::StatusOr<crdt::SessionDelta> Build(PendingWrite& made,
-                                           bool applies_default_ttl,
-                                           OwnEntries& own);
+  absl::StatusOr<crdt::SessionDelta> Build(
+      PendingWrite& made, bool applies_default_ttl, OwnEntries& own,
+      const crdt::OwnIncrements& increments);
   absl::Status Apply(const crdt::Delta& delta, OwnEntries& own);
+  // An edge cannot tell that what it has not downloaded is absent.
+  absl::Status QualifyPatchError(const std::vector<crdt::Operation>& operations,
+                                 absl::Status error) const;
+  // Errors: FailedPrecondition if the edge knows that a target was removed.
+  absl::Status CheckTargets(const crdt::DotRun& events,
+                            const crdt::DeltaLeaf& edit,
+                            const crdt::Leaf& held) const;
   struct Numbering {
     uint64_t next = 0;  // event
     crdt::LastWord last_word = {};
+    crdt::OwnIncrements increments = {};
   };
   // Draws a writer if there is none.
   Numbering& NumberingOf(PartitionId partition);
@@ -155,6 +166,7 @@ class Mirror {
   MirrorRows rows_;
   Subscriptions subscriptions_;
   PendingLog pending_;
+  LostEditLog lost_edits_{storage_, pending_};
   KnownCluster cluster_;
   std::string swept_until_;  // a key of the expiry index
   crdt::Path swept_leaves_;  // of the next object there

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "crdt/json/collect.h"
 #include "replica/store/keys.h"
 #include "replica/store/subscribed_index.h"
 
@@ -248,6 +249,9 @@ absl::StatusOr<MirrorRows::Replaced> MirrorRows::Replace(
     for (FollowedLeaf& one : *some) {
       one.scope = ScopeOfFollowed(followed, one);
       DOVETAIL_RETURN_IF_ERROR(lay(one));
+      if (crdt::IsDocument(followed.object, one.path) &&
+          !DOVETAIL_MUTANT("json: an edge keeps what no root leads to"))
+        crdt::DropUnreachable(one.leaf);
       if (!std::ranges::all_of(one.leaf.entries(), [&one](const auto& entry) {
             return one.scope->Has(entry);
           }))

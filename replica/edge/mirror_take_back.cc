@@ -1,8 +1,11 @@
 // Mirror: writes that are discarded leave the rows and the log.
 #include <algorithm>
 #include <set>
+#include <vector>
 
 #include "crdt/check.h"
+#include "crdt/json/collect.h"
+#include "crdt/json/edit.h"
 #include "replica/edge/mirror.h"
 #include "replica/edge/overlay.h"
 
@@ -24,7 +27,19 @@ const crdt::Tally* TallyBefore(const PendingWrite& write,
   return nullptr;
 }
 
-absl::Status TakeOutOfRows(const PendingWrite& write, MirrorRows& rows) {
+// A write that corrects a refused one is sent before it. What it has put under
+// the containers of that write would wait for them forever.
+crdt::Operation RemovalOfOrphans(const crdt::ObjectId& document,
+                                 std::vector<crdt::Dot> orphans) {
+  crdt::Operation removal;
+  removal.object = document;
+  removal.verb = crdt::Verb::kEdit;
+  removal.value = crdt::JsonEdit{{}, std::move(orphans), {}, {}}.Encode();
+  return removal;
+}
+
+absl::Status TakeOutOfRows(const PendingWrite& write, MirrorRows& rows,
+                           std::vector<crdt::Operation>& removals) {
   DOVETAIL_ASSIGN_OR_RETURN(const crdt::Delta delta, DeltaOf(write));
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
     const auto take_out = [&](crdt::Leaf& held) {
@@ -36,6 +51,11 @@ absl::Status TakeOutOfRows(const PendingWrite& write, MirrorRows& rows) {
           held.Erase(dot);
         }
       }
+      if (!crdt::IsDocument(leaf)) return absl::OkStatus();
+      if (auto orphans = crdt::DropUnreachable(held); !orphans.empty())
+        removals.push_back(RemovalOfOrphans(leaf.object, std::move(orphans)));
+      // Until the replaced values are back, the rest would be a fragment.
+      if (!leaf.superseded.empty()) crdt::OmitRoots(held);
       return absl::OkStatus();
     };
     DOVETAIL_RETURN_IF_ERROR(rows.Update(
@@ -46,7 +66,8 @@ absl::Status TakeOutOfRows(const PendingWrite& write, MirrorRows& rows) {
 
 }  // namespace
 
-absl::Status Mirror::TakeBack(const std::vector<LoggedWrite>& newest_first) {
+absl::Status Mirror::TakeBack(const std::vector<LoggedWrite>& newest_first,
+                              uint64_t wall_ms) {
   // Its own sums have these additions in them, and its numbers get gaps.
   writer_.reset();
   std::set<crdt::ObjectId> objects;
@@ -57,13 +78,19 @@ absl::Status Mirror::TakeBack(const std::vector<LoggedWrite>& newest_first) {
   }
   DOVETAIL_RETURN_IF_ERROR(subscriptions_.Refill(objects, partitions_));
   rows_.turn().Mark();
+  std::vector<crdt::Operation> removals;
   for (const LoggedWrite& logged : newest_first) {
-    absl::Status status = TakeOutOfRows(logged.write, rows_);
+    absl::Status status = TakeOutOfRows(logged.write, rows_, removals);
     if (status.ok()) continue;
     rows_.turn().RollBack();
     return status;
   }
-  return pending_.CommitWithout(newest_first, rows_.turn());
+  DOVETAIL_RETURN_IF_ERROR(pending_.CommitWithout(newest_first, rows_.turn()));
+  for (crdt::Operation& removal : removals) {
+    LocalWrite write{{std::move(removal)}};
+    while (!write.done) DOVETAIL_RETURN_IF_ERROR(Step(write, wall_ms));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace dovetail::replica

@@ -203,6 +203,7 @@ absl::StatusOr<std::optional<Path>> SetToken(crdt::StateView& state,
     DOVETAIL_RETURN_IF_ERROR(CarryParts(state, places, touched, operation));
     return std::nullopt;
   }
+  if (crdt::IsPatchOrEdit(operation.verb)) return std::nullopt;
   if (AddsToCounter(operation) || operation.verb == Verb::kWriteBlind) {
     operation.observed.reset();
     return std::nullopt;
@@ -266,8 +267,10 @@ absl::StatusOr<Observed> Observe(crdt::StateView& state,
     }
     out.more_after = more;
     // With a token it sees the rows alone, without one the batch alone. Where
-    // it has to see both, it is there twice.
+    // it has to see both, it is there twice. A json write always sees both.
     if (made.observed && !given.observed &&
+        !(given.object.type == crdt::Type::kJson &&
+          given.verb == Verb::kWrite) &&
         touched.HasLeafOf(given.verb, places)) {
       // A time without a token would lack its witness.
       if (given.verb == Verb::kExpireAt && !touched.CoversAll(*made.observed)) {

@@ -4,6 +4,7 @@
 #include <variant>
 #include <vector>
 
+#include "crdt/json/collect.h"
 #include "replica/edge/overlay.h"
 #include "replica/hash.h"
 #include "replica/store/keys.h"
@@ -29,29 +30,62 @@ std::pair<uint64_t, uint64_t> NameOfLeaf(const crdt::DeltaLeaf& leaf) {
   return {hash.high, hash.low};
 }
 
+template <class Entries>
+bool HasAny(const Entries& entries, const crdt::DeltaLeaf& leaf,
+            const std::vector<crdt::Dot>& dots) {
+  const uint64_t hash = NameOfLeaf(leaf).second;
+  return std::ranges::any_of(dots, [&](crdt::Dot dot) {
+    return entries.contains({hash, dot});
+  });
+}
+
 }  // namespace
 
 void Refusals::Add(const PendingWrite& write) {
   for (const crdt::DeltaLeaf& leaf : LeavesOf(write)) {
-    if (CarriesTotal(leaf)) totals_.insert(NameOfLeaf(leaf));
-    if (!absl::IsResourceExhausted(write.refusal)) continue;
-    for (const crdt::Dot dot : leaf.store.Dots()) over_limit_.insert(dot);
+    const auto name = NameOfLeaf(leaf);
+    if (CarriesTotal(leaf)) totals_.insert(name);
+    for (const crdt::Leaf::Entry& entry : leaf.store.entries()) {
+      if (absl::IsResourceExhausted(write.refusal))
+        over_limit_.emplace(name.second, entry.first);
+      if (!crdt::IsDocument(leaf)) continue;
+      in_documents_.emplace(name.second, entry.first);
+      if (crdt::JsonOf(entry).kind() == crdt::JsonKind::kIncrement)
+        increments_.emplace(name.second, entry.first);
+    }
   }
 }
 
-bool Refusals::Blocks(const PendingWrite& write) const {
-  return !totals_.empty() &&
+bool Refusals::CarriesTotalOfOne(const PendingWrite& write) const {
+  if (totals_.empty() && increments_.empty()) return false;
+  return std::ranges::any_of(LeavesOf(write), [this](const auto& leaf) {
+    if (!crdt::IsDocument(leaf))
+      return CarriesTotal(leaf) && totals_.contains(NameOfLeaf(leaf));
+    return HasAny(increments_, leaf, leaf.superseded);
+  });
+}
+
+bool Refusals::NeedsEntryOfOne(const PendingWrite& write) const {
+  return !in_documents_.empty() &&
          std::ranges::any_of(LeavesOf(write), [this](const auto& leaf) {
-           return CarriesTotal(leaf) && totals_.contains(NameOfLeaf(leaf));
+           return crdt::IsDocument(leaf) &&
+                  HasAny(in_documents_, leaf, crdt::MissingParents(leaf.store));
          });
+}
+
+bool Refusals::IsBuiltOnBy(const PendingWrite& write) const {
+  return CarriesTotalOfOne(write) || NeedsEntryOfOne(write);
+}
+
+bool Refusals::Blocks(const PendingWrite& write) const {
+  return CarriesTotalOfOne(write) ||
+         (NeedsEntryOfOne(write) && !IsRemedy(write));
 }
 
 bool Refusals::IsRemedy(const PendingWrite& write) const {
   return !over_limit_.empty() &&
          std::ranges::any_of(LeavesOf(write), [this](const auto& leaf) {
-           return std::ranges::any_of(leaf.superseded, [this](crdt::Dot dot) {
-             return over_limit_.contains(dot);
-           });
+           return HasAny(over_limit_, leaf, leaf.superseded);
          });
 }
 

@@ -1,6 +1,7 @@
 // Which pending writes have to wait behind refused ones. A write to a counter
 // or an hll carries the device's running total, and would bring the refused
-// change with it. Every other write is independent, and is sent.
+// change with it. An edit of a document needs the containers that it names.
+// Every other write is independent, and is sent.
 #ifndef DOVETAIL_REPLICA_EDGE_REFUSALS_H_
 #define DOVETAIL_REPLICA_EDGE_REFUSALS_H_
 
@@ -18,13 +19,22 @@ class Refusals {
  public:
   // `write` is refused or blocked.
   void Add(const PendingWrite& write);
+  bool IsBuiltOnBy(const PendingWrite& write) const;
+  // The same, except for an edit that is a remedy.
   bool Blocks(const PendingWrite& write) const;
   // Whether `write` replaces a value of one that was refused for a limit.
   bool IsRemedy(const PendingWrite& write) const;
 
  private:
+  bool CarriesTotalOfOne(const PendingWrite& write) const;
+  bool NeedsEntryOfOne(const PendingWrite& write) const;
+
   absl::btree_set<std::pair<uint64_t, uint64_t>> totals_;  // hashes of leaves
-  absl::btree_set<crdt::Dot> over_limit_;
+  // Dots are unique only in a partition, so these have the hash of their leaf.
+  using Entries = absl::btree_set<std::pair<uint64_t, crdt::Dot>>;
+  Entries over_limit_;
+  Entries in_documents_;
+  Entries increments_;  // of those
 };
 
 }  // namespace dovetail::replica

@@ -1,5 +1,6 @@
 #include "replica/edge/subscriptions.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -15,6 +16,9 @@ namespace {
 
 constexpr char kSubscriptionsKey[] = "eu";
 constexpr absl::string_view kCursorPrefix = "ep";
+constexpr char kJsonStateKey[] = "ej";
+constexpr char kJsonMissing[] = "0";
+constexpr char kJsonFollowed[] = "1";
 
 void AppendSubscription(crdt::Writer& out, const Subscription& subscription) {
   out.Bytes(subscription.bucket);
@@ -56,19 +60,27 @@ absl::Status Subscriptions::Open() {
     }
   }
   FindKeys();
-  return storage_.Scan(Family::kMeta, kCursorPrefix, RangeEnd(kCursorPrefix),
-                       [this](absl::string_view key, absl::string_view value) {
-                         crdt::Reader in(value);
-                         in.ExpectVersion();
-                         const FollowCursor cursor = FollowCursor::ReadFrom(in);
-                         const auto partition = static_cast<uint16_t>(
-                             ReadBigEndian(key.substr(2)));
-                         // Without its cursor a partition is compared, which
-                         // mends the damage.
-                         if (in.Finish().ok())
-                           cursors_[PartitionId{partition}] = cursor;
-                         return true;
-                       });
+  DOVETAIL_RETURN_IF_ERROR(
+      storage_.Scan(Family::kMeta, kCursorPrefix, RangeEnd(kCursorPrefix),
+                    [this](absl::string_view key, absl::string_view value) {
+                      crdt::Reader in(value);
+                      in.ExpectVersion();
+                      const FollowCursor cursor = FollowCursor::ReadFrom(in);
+                      const auto partition =
+                          static_cast<uint16_t>(ReadBigEndian(key.substr(2)));
+                      // Without its cursor a partition is compared, which
+                      // mends the damage.
+                      if (in.Finish().ok())
+                        cursors_[PartitionId{partition}] = cursor;
+                      return true;
+                    }));
+  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> json,
+                            storage_.Get(Family::kMeta, kJsonStateKey));
+  json_state_saved_ = json.has_value();
+  lacks_json_ = json ? *json == kJsonMissing : !cursors_.empty();
+  if (json) return absl::OkStatus();
+  for (auto& [partition, cursor] : cursors_) cursor.BeginComparing();
+  return absl::OkStatus();
 }
 
 void Subscriptions::FindKeys() {
@@ -98,6 +110,7 @@ absl::Status Subscriptions::Save(Book book, CommitMode mode) {
   DOVETAIL_RETURN_IF_ERROR(rows_.Commit(mode));
   const std::vector<Subscription> before = active_;
   book_ = std::move(book);
+  ++saves_;
   FindKeys();
   if (active_ != before) ++version_;
   return absl::OkStatus();
@@ -175,13 +188,18 @@ absl::Status Subscriptions::NoteFilled(uint32_t partitions) {
   for (const auto& [partition, cursor] : cursors_) {
     all_compared = all_compared && !cursor.compares;
   }
+  const auto is_compared = [&](const Subscription& subscription) {
+    const auto only = subscription.OnlyPartition(partitions);
+    return only ? !CursorOf(*only).compares : all_compared;
+  };
+  if (lacks_json_ && std::ranges::all_of(active_, is_compared)) {
+    rows_.PutOther(Family::kMeta, kJsonStateKey, kJsonFollowed);
+    DOVETAIL_RETURN_IF_ERROR(rows_.Commit(CommitMode::kWritten));
+    lacks_json_ = false;
+  }
   std::optional<Book> book;
   for (const auto& [subscription, entry] : all()) {
-    const auto only = subscription.OnlyPartition(partitions);
-    if (entry.state != State::kFilling ||
-        (only ? CursorOf(*only).compares : !all_compared)) {
-      continue;
-    }
+    if (entry.state != State::kFilling || !is_compared(subscription)) continue;
     if (!book) book = book_;
     book->entries[subscription].state = State::kWhole;
   }
@@ -198,6 +216,13 @@ Held Subscriptions::HeldOf(absl::string_view bucket,
   return keys_.Has(bucket, key) ? Held::kNotReadYet : Held::kNotHeld;
 }
 
+Held Subscriptions::HeldOf(const crdt::ObjectId& object) const {
+  const Held held = HeldOf(object.bucket, object.key);
+  return lacks_json_ && object.type == crdt::Type::kJson
+             ? std::max(held, Held::kNotReadYet)
+             : held;
+}
+
 // --- Cursors ---
 
 const FollowCursor& Subscriptions::CursorOf(PartitionId partition) const {
@@ -206,8 +231,14 @@ const FollowCursor& Subscriptions::CursorOf(PartitionId partition) const {
 }
 
 absl::Status Subscriptions::CommitWith(FollowCursors changed) {
+  const bool saves_all = !json_state_saved_ && !changed.empty();
+  if (saves_all) {
+    changed.insert(cursors_.begin(), cursors_.end());
+    rows_.PutOther(Family::kMeta, kJsonStateKey,
+                   lacks_json_ ? kJsonMissing : kJsonFollowed);
+  }
   for (const auto& [partition, cursor] : changed) {
-    if (cursor == CursorOf(partition)) continue;
+    if (cursor == CursorOf(partition) && !saves_all) continue;
     std::string key(kCursorPrefix);
     AppendBigEndian(key, Index(partition), 2);
     rows_.PutOther(Family::kMeta, std::move(key), EncodeCursor(cursor));
@@ -215,6 +246,7 @@ absl::Status Subscriptions::CommitWith(FollowCursors changed) {
   if (rows_.dirty()) {
     DOVETAIL_RETURN_IF_ERROR(rows_.Commit(CommitMode::kWritten));
   }
+  json_state_saved_ |= saves_all;
   for (auto& [partition, cursor] : changed) {
     cursors_[partition] = std::move(cursor);
   }

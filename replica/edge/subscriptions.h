@@ -58,8 +58,11 @@ class Subscriptions {
   const std::set<Subscription>& left() const { return book_.left; }
   // Grows when `active()` or `left()` does not mean the same any more.
   uint64_t version() const { return version_; }
+  // Grows when HeldOf() may have changed.
+  uint64_t saves() const { return saves_; }
   // Of a key, or of all keys that begin with it.
   Held HeldOf(absl::string_view bucket, absl::string_view key) const;
+  Held HeldOf(const crdt::ObjectId& object) const;
 
   // --- Cursors ---
   const FollowCursors& cursors() const { return cursors_; }
@@ -94,10 +97,15 @@ class Subscriptions {
   SubscribedKeys keys_;
   SubscribedKeys whole_;
   uint64_t version_ = 1;
+  uint64_t saves_ = 0;
   FollowCursors cursors_;
   std::set<PartitionId> read_anew_;
   std::set<PartitionId> raised_;
   const FollowCursor new_cursor_;
+  // An earlier release has followed without being sent json documents, so each
+  // partition is compared once more.
+  bool lacks_json_ = false;
+  bool json_state_saved_ = false;
 };
 
 }  // namespace dovetail::replica

@@ -45,13 +45,18 @@ std::vector<crdt::Dot> UploadOrder::Add(const PendingWrite& write, Role role,
                                         absl::Duration now) {
   const bool is_parked = role != Role::kSent;
   std::set<crdt::Dot> predecessors;
+  // Otherwise a removal could overtake an edit, which would count as lost.
+  const bool has_documents =
+      std::ranges::any_of(write.operations, [](const crdt::Operation& one) {
+        return one.object.type == crdt::Type::kJson;
+      });
   for (const auto& [hash, lifetime] : LifetimesByHash(write)) {
     Object& object = objects_[hash];
     const auto safe = safe_.find(hash);
     const bool is_recent = safe != safe_.end() && now < safe->second.until;
     if (is_recent) predecessors.insert(safe->second.dot);
-    if (is_recent || lifetime != Lifetime() || log_.chains().Contains(hash) ||
-        object.expires_ms != Lifetime::kNever) {
+    if (has_documents || is_recent || lifetime != Lifetime() ||
+        log_.chains().Contains(hash) || object.expires_ms != Lifetime::kNever) {
       if (object.last_sent) predecessors.insert(*object.last_sent);
       if (object.last_parked && role == Role::kWaiting)
         predecessors.insert(*object.last_parked);

@@ -238,6 +238,12 @@ void Uploader::OnDiscarded(uint64_t place) {
   }
 }
 
+const LoggedWrite* Uploader::FindSent(uint64_t call, size_t index) const {
+  const Flight& flight = flights_.at(call);
+  const LoggedWrite& logged = flight.writes.at(index);
+  return flight.discarded.contains(logged.place) ? nullptr : &logged;
+}
+
 void Uploader::OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
                         absl::Duration now) {
   auto found = flights_.extract(call);

@@ -71,6 +71,8 @@ class Uploader {
   // What to send now. It may be nothing although there is more to look at.
   // Errors: of the storage.
   absl::StatusOr<std::vector<UploadCall>> Next(absl::Duration now);
+  // Of a call that is in flight; null if it has been discarded.
+  const LoggedWrite* FindSent(uint64_t call, size_t index) const;
   // Requires: a call that is in flight, and a result for each of its writes.
   void OnAnswer(uint64_t call, absl::Span<const absl::Status> results,
                 absl::Duration now);

@@ -180,6 +180,15 @@ absl::StatusOr<FoldedContext::AtLeaf> FoldedContext::At(
   return at;
 }
 
+absl::StatusOr<bool> FoldedContext::Knows(FoldTable& table,
+                                          absl::string_view row_key,
+                                          crdt::Dot dot) const {
+  if (compact_.At(row_key).Contains(dot)) return true;
+  DOVETAIL_ASSIGN_OR_RETURN(const AtLeaf at,
+                            At(table, row_key, crdt::Leaf(dot, crdt::Unit{})));
+  return at.Contains(dot);
+}
+
 absl::StatusOr<crdt::JoinResult> JoinFolded(
     FoldTable& table, absl::string_view row_key, crdt::Leaf& mine,
     const FoldedContext& my_context, const crdt::Leaf& theirs,

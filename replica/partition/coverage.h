@@ -124,6 +124,9 @@ class FoldedContext {
   absl::StatusOr<AtLeaf> At(FoldTable& table, absl::string_view row_key,
                             const crdt::Leaf& asked,
                             const crdt::Leaf& held = {}) const;
+  // The same for one dot.
+  absl::StatusOr<bool> Knows(FoldTable& table, absl::string_view row_key,
+                             crdt::Dot dot) const;
 
   void UnionWith(const FoldedContext& other) {
     compact_.UnionWith(other.compact_);

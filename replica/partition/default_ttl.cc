@@ -2,6 +2,8 @@
 
 #include <set>
 
+#include "crdt/json/mutators.h"
+
 namespace dovetail::replica {
 
 bool CanBegin(const crdt::Operation& operation) {
@@ -13,6 +15,9 @@ bool CanBegin(const crdt::Operation& operation) {
       return false;
     case crdt::Verb::kRemove:
       return operation.target_type() != crdt::Type::kSet;
+    case crdt::Verb::kPatch:
+    case crdt::Verb::kEdit:
+      return crdt::MayCreateJson(operation);
     default:
       return true;
   }

@@ -11,6 +11,7 @@
 #include "crdt/hooks.h"
 #include "crdt/last_word.h"
 #include "crdt/wide_leaf.h"
+#include "replica/partition/documents.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
@@ -101,7 +102,7 @@ void Journal::Append(PartitionId partition, const crdt::Delta& delta,
   if (!superseded.empty()) {
     for (const auto& [dot, row_key] : superseded.Of(delta.events)) {
       const absl::StatusOr<ParsedRowKey> row = ParseRowKey(row_key);
-      if (!row.ok()) continue;
+      if (!row.ok() || row->path == AwaitedParentsPath()) continue;
       AppendChanged(names, &row->object, row->path);
       AppendNamedDots(names, {dot});
     }

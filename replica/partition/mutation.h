@@ -32,6 +32,12 @@ struct ExpiryClock {
 };
 
 // What a mutation did. Without `delta` it changed nothing and minted nothing.
+// What becomes of a write that edits a removed part of a document.
+enum class LostEdits : uint8_t {
+  kRefuse,  // with FailedPrecondition
+  kReport,  // its writer has built on it, or another node may have applied it
+};
+
 struct MutateOutcome {
   struct Minted {
     crdt::DotRun events;
@@ -46,6 +52,9 @@ struct MutateOutcome {
   crdt::Path resume_after;
   // It has removed a part of a large object that has expired, up to there.
   crdt::Path expired_after;
+  // As in WriteReply.
+  std::optional<crdt::Dot> first_edit;
+  std::vector<uint32_t> lost_entries;
 };
 
 }  // namespace dovetail::replica

@@ -1,15 +1,18 @@
 #include "replica/partition/partition.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "crdt/json/collect.h"
 #include "crdt/limits.h"
 #include "crdt/types/counter.h"
 #include "crdt/types/register.h"
 #include "replica/hash.h"
+#include "replica/partition/documents.h"
 #include "replica/partition/entry_rows.h"
 #include "replica/store/keys.h"
 #include "replica/store/log_entry.h"
@@ -63,7 +66,8 @@ crdt::JoinResult JoinLeaf(crdt::Leaf& mine, const Known& known,
 
 // Others replace what is here, or extend the one entry of this process.
 bool MayLeaveUnseen(const crdt::Operation& operation) {
-  return operation.observed || operation.verb == crdt::Verb::kWriteBlind;
+  return operation.observed || operation.verb == crdt::Verb::kWriteBlind ||
+         crdt::IsPatchOrEdit(operation.verb);
 }
 
 // Planted bugs in what a join has made of a leaf.
@@ -215,6 +219,8 @@ absl::Status Partition::ApplyLeaf(const crdt::DotRun& events,
       rows_.NoteReset(leaf.object, leaf.path, crdt::ResetEntries(mine),
                       wide || rows_.objects().ShouldBeWide(mine));
     }
+    if (crdt::IsDocument(leaf))
+      return DocumentAt(row_key).Collect(mine, their_context);
     return absl::OkStatus();
   };
   return rows_.objects().Update(leaf.object, leaf.path, scope, join, changes);
@@ -229,8 +235,13 @@ absl::Status Partition::DropPlanted(const crdt::Delta& delta,
       DOVETAIL_MUTANT("superseded: what was planted stays")) {
     return absl::OkStatus();
   }
+  std::set<crdt::ObjectId> awaiting;
   for (const auto& [dot, row_key] : context().superseded().Of(delta.events)) {
     DOVETAIL_ASSIGN_OR_RETURN(const ParsedRowKey row, ParseRowKey(row_key));
+    if (row.object.type == crdt::Type::kJson && !row.path.IsExpiry()) {
+      if (row.path == AwaitedParentsPath()) awaiting.insert(row.object);
+      continue;
+    }
     const auto written = std::find_if(
         delta.leaves.begin(), delta.leaves.end(), [&](const auto& leaf) {
           return leaf.object == row.object && leaf.path == row.path;
@@ -248,6 +259,15 @@ absl::Status Partition::DropPlanted(const crdt::Delta& delta,
           return absl::OkStatus();
         },
         changes));
+  }
+  for (const crdt::DeltaLeaf& leaf : delta.leaves) {
+    if (crdt::IsDocument(leaf)) awaiting.erase(leaf.object);
+  }
+  // Likewise the entries of a document whose parent was made up.
+  for (const crdt::ObjectId& object : awaiting) {
+    DOVETAIL_MARK("json: an awaited parent has written elsewhere");
+    DOVETAIL_RETURN_IF_ERROR(
+        ApplyLeaf(delta.events, {object, {}, {}, {}}, changes));
   }
   return absl::OkStatus();
 }
@@ -276,6 +296,8 @@ void Partition::AddToContext(const crdt::Delta& delta) {
       if (!delta.events.Contains(entry.first)) know(entry.first);
     }
     for (const crdt::Dot dot : leaf.superseded) know(dot);
+    if (crdt::IsDocument(leaf))
+      repair_.AwaitParents(leaf.object, crdt::MissingParents(leaf.store));
   }
 }
 
@@ -362,6 +384,7 @@ absl::StatusOr<MutateOutcome> Partition::Mutate(
   for (const crdt::Operation& time : times) {
     DOVETAIL_RETURN_IF_ERROR(builder.Add(time).status());
   }
+  if (!builder.edits().empty()) outcome.first_edit = builder.edits().front();
   return ApplyMinted(operations, builder.Finish(), std::move(outcome), author);
 }
 
@@ -377,6 +400,8 @@ absl::StatusOr<MutateOutcome> Partition::ApplyMinted(
         crdt::kDeltaBytesMax, " (kDeltaBytesMax)"));
   }
   if (std::ranges::any_of(operations, MayLeaveUnseen)) {
+    DOVETAIL_RETURN_IF_ERROR(
+        FindLostEntries(*delta, LostEdits::kRefuse).status());
     DOVETAIL_RETURN_IF_ERROR(CheckLeafRoom(*delta));
     DOVETAIL_RETURN_IF_ERROR(CheckTokenRoom(operations, *delta, author));
   }

@@ -42,6 +42,7 @@
 #include "replica/bucket_properties.h"
 #include "replica/ids.h"
 #include "replica/options.h"
+#include "replica/partition/documents.h"
 #include "replica/partition/journal.h"
 #include "replica/partition/mutation.h"
 #include "replica/partition/object_rows.h"
@@ -125,11 +126,12 @@ class Partition {
   // has expired is removed in a delta of this node's, before it.
   // Errors, beside those of BuildSessionDelta: InvalidArgument (the id was
   // used for another operation, as far back as the log goes);
-  // ResourceExhausted (no room in E, or none for `author`).
+  // ResourceExhausted (no room in E, or none for `author`); as `lost` says.
   absl::StatusOr<MutateOutcome> MutateOnce(
       absl::Span<const crdt::Operation> operations, const crdt::OperationId& id,
       absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp,
-      const ExpiryClock& clock = {}, AuthorId author = AuthorId::kTrusted);
+      const ExpiryClock& clock = {}, AuthorId author = AuthorId::kTrusted,
+      LostEdits lost = LostEdits::kRefuse);
 
   // Takes away what is left in these rows of counters that were reset, as far
   // as nothing can be added to it any more, in one delta. Errors: as Apply.
@@ -253,6 +255,12 @@ class Partition {
   bool IsOver(crdt::Dot entry) const;
   absl::Status DropPlanted(const crdt::Delta& delta, SumChanges& changes);
   absl::Status CheckLeafRoom(const crdt::Delta& delta);
+  DocumentContext DocumentAt(absl::string_view row_key) const {
+    return {context(), folds(), progress_, row_key};
+  }
+  // As in MutateOutcome::lost_entries.
+  absl::StatusOr<std::vector<uint32_t>> FindLostEntries(
+      const crdt::Delta& delta, LostEdits policy);
   static crdt::Effort EffortOf(AuthorId author) {
     return author == AuthorId::kTrusted ? crdt::Effort::kAny
                                         : crdt::Effort::kLimited;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "crdt/json/collect.h"
 #include "crdt/limits.h"
 #include "crdt/siblings.h"
 #include "replica/partition/partition.h"
@@ -22,12 +23,16 @@ bool BeginsInterval(const Coverage& applied, const crdt::DotRun& events) {
          !applied.Covers(crdt::Dot{events.actor, events.last() + 1});
 }
 
+bool NamesDots(const crdt::Operation& operation) {
+  return operation.observed || operation.verb == crdt::Verb::kEdit;
+}
+
 }  // namespace
 
 absl::StatusOr<MutateOutcome> Partition::MutateOnce(
     absl::Span<const crdt::Operation> operations, const crdt::OperationId& id,
     absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp,
-    const ExpiryClock& clock, AuthorId author) {
+    const ExpiryClock& clock, AuthorId author, LostEdits lost) {
   DOVETAIL_RETURN_IF_ERROR(state_.Allows(Use::kHold));
   DOVETAIL_ASSIGN_OR_RETURN(
       const crdt::SessionDelta built,
@@ -36,6 +41,7 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
           : crdt::BuildSessionDelta(operations, id, stamp, EffortOf(author)));
   MutateOutcome outcome;
   outcome.not_observed = built.not_observed;
+  if (!built.edits.empty()) outcome.first_edit = built.edits.front();
   DOVETAIL_MARK_IF("once: it changes nothing", !built.delta);
   if (!built.delta) return outcome;
   const crdt::DotRun& events = built.delta->events;
@@ -54,6 +60,10 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
     if (DOVETAIL_MUTANT("once: a retry is applied anew")) {
       return Mutate(operations, crdt::Path(), stamp);
     }
+    // The reply to the first attempt may have been lost.
+    DOVETAIL_ASSIGN_OR_RETURN(
+        outcome.lost_entries,
+        FindLostEntries(*built.delta, LostEdits::kReport));
   } else {
     DOVETAIL_RETURN_IF_ERROR(CheckOnce(*built.delta));
     DOVETAIL_RETURN_IF_ERROR(CheckTokenRoom(operations, *built.delta, author));
@@ -67,6 +77,8 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
       DOVETAIL_MARK("once: what has expired goes first");
       return MutateFirst({&expired.small.front(), 1}, stamp);
     }
+    DOVETAIL_ASSIGN_OR_RETURN(outcome.lost_entries,
+                              FindLostEntries(*built.delta, lost));
     DOVETAIL_ASSIGN_OR_RETURN(
         const std::vector<crdt::Operation> times,
         TimesByBucket(operations, built.not_observed, expired, clock));
@@ -84,7 +96,10 @@ absl::Status Partition::CheckOnce(const crdt::Delta& delta) {
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
     // What this node has not minted nobody can have read, and superseding it
     // beforehand would swallow the write that mints it.
-    for (const crdt::Dot dot : leaf.superseded) {
+    std::vector<crdt::Dot> named = leaf.superseded;
+    if (crdt::IsDocument(leaf))
+      std::ranges::copy(crdt::MissingParents(leaf.store), back_inserter(named));
+    for (const crdt::Dot dot : named) {
       if (dot.actor != actor_ || dot.counter < next_counter_) continue;
       return absl::InvalidArgumentError(
           absl::StrCat("the token references ", crdt::ToString(dot),
@@ -92,6 +107,28 @@ absl::Status Partition::CheckOnce(const crdt::Delta& delta) {
     }
   }
   return CheckLeafRoom(delta);
+}
+
+absl::StatusOr<std::vector<uint32_t>> Partition::FindLostEntries(
+    const crdt::Delta& delta, LostEdits policy) {
+  std::vector<uint32_t> lost;
+  for (const crdt::DeltaLeaf& leaf : delta.leaves) {
+    if (!crdt::IsDocument(leaf) || crdt::MissingParents(leaf.store).empty())
+      continue;
+    const absl::StatusOr<crdt::Leaf> held =
+        rows_.objects().Get(leaf.object, leaf.path);
+    state_.Note(held.status());
+    DOVETAIL_RETURN_IF_ERROR(held.status());
+    const std::string row_key = rows_.KeyOf(leaf.object).LeafKey(leaf.path);
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const std::vector<uint32_t> more,
+        DocumentAt(row_key).FindLost(*held, delta.events, leaf));
+    DOVETAIL_MARK_IF("json: an edit arrives after a removal", !more.empty());
+    if (!more.empty() && policy == LostEdits::kRefuse)
+      return crdt::LostEditError(leaf.object, *held);
+    lost.insert(lost.end(), more.begin(), more.end());
+  }
+  return lost;
 }
 
 // For a delta that may have been made without a look at what is here.
@@ -162,8 +199,7 @@ absl::Status Partition::CheckContextRoom(AuthorId author,
 absl::Status Partition::CheckTokenRoom(
     absl::Span<const crdt::Operation> operations, const crdt::Delta& delta,
     AuthorId author) {
-  if (std::none_of(operations.begin(), operations.end(),
-                   [](const auto& it) { return it.observed.has_value(); }) ||
+  if (std::ranges::none_of(operations, NamesDots) ||
       DOVETAIL_MUTANT("token: may name any number of events to come")) {
     return absl::OkStatus();
   }
@@ -188,6 +224,9 @@ absl::Status Partition::CheckTokenRoom(
     };
     for (const auto& [dot, payload] : leaf.store.entries()) count(dot);
     for (const crdt::Dot dot : leaf.superseded) count(dot);
+    if (!crdt::IsDocument(leaf)) continue;
+    row_key = rows_.KeyOf(leaf.object).LeafKey(AwaitedParentsPath());
+    for (const crdt::Dot dot : crdt::MissingParents(leaf.store)) count(dot);
   }
   if (names_fold)
     return absl::InvalidArgumentError(

@@ -7,7 +7,9 @@
 #include "crdt/check.h"
 #include "crdt/codec.h"
 #include "crdt/hooks.h"
+#include "crdt/json/collect.h"
 #include "replica/hash.h"
+#include "replica/partition/documents.h"
 #include "replica/partition/entry_rows.h"
 #include "replica/partition/partition_repair.h"
 
@@ -98,7 +100,8 @@ absl::Status PartitionRepair::RecordLiveDots(const KeyRange& range) {
   return ForEachLeafIn(store_, range, [&](FoundLeaf&& row) {
     const std::string key = LeafKeyOf(row.key);
     LiveDots live;
-    for (const crdt::Dot dot : row.leaf.Dots()) live.emplace_back(key, dot);
+    for (const crdt::Dot dot : row.leaf.Dots())
+      live.entries.emplace_back(key, dot);
     KnowLive(live);
     return true;
   });
@@ -260,12 +263,35 @@ absl::Status PartitionRepair::JoinRow(const std::string& key,
               "two replicas hold different values for the same dot at ",
               crdt::ToString(row.object)));
         }
+        DOVETAIL_RETURN_IF_ERROR(Collect(key, row, theirs, mine, live));
         for (const auto& [dot, payload] : mine.entries()) {
-          if (!applied().Covers(dot)) live.emplace_back(key, dot);
+          if (!applied().Covers(dot)) live.entries.emplace_back(key, dot);
         }
         return absl::OkStatus();
       },
       changes);
+}
+
+absl::Status PartitionRepair::Collect(const std::string& key,
+                                      const RangeRow& row,
+                                      const FoldedContext& theirs,
+                                      crdt::Leaf& joined, LiveDots& live) {
+  if (!crdt::IsDocument(row.object, row.path)) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(DocumentContext(context(), folds(), progress_, key)
+                               .Collect(joined, theirs));
+  if (auto parents = crdt::MissingParents(joined); !parents.empty())
+    live.parents.emplace_back(row.object, std::move(parents));
+  return absl::OkStatus();
+}
+
+void PartitionRepair::AwaitParents(const crdt::ObjectId& document,
+                                   absl::Span<const crdt::Dot> parents) {
+  if (DOVETAIL_MUTANT("json: awaited parents are forgotten")) return;
+  for (const crdt::Dot parent : parents) {
+    if (applied().Covers(parent)) continue;
+    known_.Supersede(rows_.KeyOf(document).LeafKey(AwaitedParentsPath()),
+                     parent);
+  }
 }
 
 absl::Status PartitionRepair::UniteRange(const KeyRange& range,
@@ -291,8 +317,9 @@ absl::Status PartitionRepair::UniteRange(const KeyRange& range,
                 crdt::ToString(row.object)));
           }
           restored += mine.size() - held;
+          DOVETAIL_RETURN_IF_ERROR(Collect(row_key, row, {}, mine, live));
           for (const auto& [dot, payload] : mine.entries()) {
-            live.emplace_back(row_key, dot);
+            live.entries.emplace_back(row_key, dot);
           }
           return absl::OkStatus();
         },
@@ -317,7 +344,9 @@ void PartitionRepair::UniteSuperseded(const crdt::Superseded& theirs) {
 }
 
 void PartitionRepair::KnowLive(const LiveDots& live) {
-  for (const auto& [key, dot] : live) {
+  for (const auto& [document, parents] : live.parents)
+    AwaitParents(document, parents);
+  for (const auto& [key, dot] : live.entries) {
     if (known_.live_intervals() < kLiveIntervalsMax ||
         !progress_.common.applied(folds()).Covers(dot)) {
       known_.KnowLive(key, dot);

@@ -362,7 +362,7 @@ absl::Status PartitionRepair::Restore(const std::string& key,
         crdt::Leaf mended;
         for (const auto& [dot, payload] : belongs.entries()) {
           if (!mine.Contains(dot) && MayShow(key, dot)) ++restored_;
-          live.emplace_back(key, dot);
+          live.entries.emplace_back(key, dot);
           mended.Set(dot, payload);
         }
         for (const auto& [dot, payload] : mine.entries()) {
@@ -372,7 +372,7 @@ absl::Status PartitionRepair::Restore(const std::string& key,
           }
         }
         mine = std::move(mended);
-        return absl::OkStatus();
+        return Collect(key, source.row, theirs, mine, live);
       },
       changes);
 }

@@ -140,6 +140,9 @@ class PartitionRepair {
   // while a question is out.
   absl::Status Watch(const crdt::ObjectId& object, const crdt::Path& path,
                      absl::Span<const crdt::Dot> dots);
+  // Records those that have not arrived (documents.h).
+  void AwaitParents(const crdt::ObjectId& document,
+                    absl::Span<const crdt::Dot> parents);
 
   // --- Damage ---
   // Removes what does not decode, makes the rest consistent, and remembers
@@ -185,8 +188,16 @@ class PartitionRepair {
   absl::Status RecountHeads(const std::set<std::string>& leaves,
                             const KeyRange& range, bool rows_removed);
   // What rows of a source show whose events may still have to come: known once
-  // all of them are joined. A row's key, and a dot; borrows the keys.
-  using LiveDots = std::vector<std::pair<absl::string_view, crdt::Dot>>;
+  // all of them are joined.
+  struct LiveDots {
+    // A row's key, and a dot; borrows the keys.
+    std::vector<std::pair<absl::string_view, crdt::Dot>> entries;
+    std::vector<std::pair<crdt::ObjectId, std::vector<crdt::Dot>>> parents;
+  };
+  // Collects the garbage of a row that is a document.
+  absl::Status Collect(const std::string& key, const RangeRow& row,
+                       const FoldedContext& theirs, crdt::Leaf& joined,
+                       LiveDots& live);
   absl::Status JoinRow(const std::string& key, const PlacedRow& source,
                        const FoldedContext& theirs, SumChanges& changes,
                        LiveDots& live);

@@ -132,6 +132,9 @@ struct FollowAsk {
   FollowVersion version = FollowVersion::k1;
   // Version 2: of the writes that the device lays over answers. Ascending.
   std::vector<crdt::ActorId> writers;
+  // False: the follower predates that type, and could not decode the answer.
+  // It travels beside Encode(), which earlier releases decode.
+  bool json = true;
 
   // Null if it is not asked about.
   const Part* Find(PartitionId partition) const;

@@ -198,6 +198,7 @@ struct ListAnswer {
   RingStamp ring = {};
   // Those that it owns and has completely under that ring, in order.
   std::vector<PartitionId> complete = {};
+  bool hid_json = false;  // as ListRequest::json has asked
 };
 
 // Coordinator of a listing → an owner, often itself: "does `required` of you,
@@ -312,6 +313,7 @@ struct FollowQuery {
   ReadTicket ticket;
   uint64_t follower = 0;  // its connection at the sender
   std::string ask;        // FollowAsk::Encode()
+  bool json = false;      // FollowAsk::json
 };
 
 // Owner → the node that asked. Lost: as FollowQuery.

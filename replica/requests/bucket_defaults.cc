@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "crdt/json/mutators.h"
 #include "crdt/text.h"
 #include "replica/hash.h"
 #include "replica/requests/removals.h"
@@ -29,29 +30,41 @@ void Fill(const BucketProperties& bucket, RequestOptions& options) {
   if (options.timeout <= absl::ZeroDuration()) options.timeout = bucket.timeout;
 }
 
-absl::Status CheckSize(const BucketProperties& bucket,
-                       const crdt::Operation& operation) {
-  if (bucket.over_quota && !IsRemoval(operation)) {
-    return absl::ResourceExhaustedError(
-        absl::StrCat("bucket ", crdt::QuoteJson(operation.object.bucket),
-                     " exceeds its quota of ", bucket.quota_bytes,
-                     " bytes; delete objects, or raise it with `dovetail "
-                     "bucket update --quota`"));
-  }
-  if (bucket.value_bytes_max == 0) return absl::OkStatus();
+size_t LongestValueOf(const crdt::Operation& operation) {
+  if (operation.object.type == crdt::Type::kJson)
+    return crdt::LongestJsonValue(operation);
   size_t longest = operation.value.size();
   for (const std::string& element : operation.elements) {
     longest = std::max(longest, element.size());
   }
-  // What is to go may be longer: it was added before there was the limit.
-  if (operation.verb == crdt::Verb::kRemove ||
-      longest <= bucket.value_bytes_max) {
-    return absl::OkStatus();
+  return longest;
+}
+
+absl::Status CheckNewValue(const std::string& name,
+                           const BucketProperties& bucket, size_t longest) {
+  if (bucket.over_quota) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("bucket ", crdt::QuoteJson(name), " exceeds its quota of ",
+                     bucket.quota_bytes,
+                     " bytes; delete objects, or raise it with `dovetail "
+                     "bucket update --quota`"));
   }
+  if (bucket.value_bytes_max == 0 || longest <= bucket.value_bytes_max)
+    return absl::OkStatus();
   return absl::ResourceExhaustedError(absl::StrCat(
       "a value of ", longest, " bytes is too long: the limit of bucket ",
-      crdt::QuoteJson(operation.object.bucket), " is ", bucket.value_bytes_max,
+      crdt::QuoteJson(name), " is ", bucket.value_bytes_max,
       " (its value_bytes_max)"));
+}
+
+absl::Status CheckSize(const BucketProperties& bucket,
+                       const crdt::Operation& operation) {
+  // What is to go may be longer: it was added before there was the limit.
+  if ((!bucket.over_quota && bucket.value_bytes_max == 0) ||
+      IsRemoval(operation))
+    return absl::OkStatus();
+  return CheckNewValue(operation.object.bucket, bucket,
+                       LongestValueOf(operation));
 }
 
 // How many replicas a W wants of the partition. One that cannot be had wants
@@ -132,6 +145,13 @@ absl::Status CheckValueSize(const BucketDefaults& buckets,
   const auto bucket = buckets.find(operation.object.bucket);
   return bucket == buckets.end() ? absl::OkStatus()
                                  : CheckSize(bucket->second, operation);
+}
+
+absl::Status CheckValueSize(const BucketDefaults& buckets,
+                            const std::string& bucket, size_t bytes) {
+  const auto found = buckets.find(bucket);
+  return found == buckets.end() ? absl::OkStatus()
+                                : CheckNewValue(bucket, found->second, bytes);
 }
 
 absl::Status ApplyBucketDefaults(const ShardCore& core,

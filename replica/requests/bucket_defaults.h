@@ -21,6 +21,8 @@ RequestOptions DefaultsOf(const ShardCore& core, const std::string& bucket);
 // Errors: ResourceExhausted, over the value_bytes_max of its bucket.
 absl::Status CheckValueSize(const BucketDefaults& buckets,
                             const crdt::Operation& operation);
+absl::Status CheckValueSize(const BucketDefaults& buckets,
+                            const std::string& bucket, size_t bytes);
 
 // For the levels that neither the request nor its bucket sets.
 inline void ApplyLocalDefaults(const ShardOptions& node,

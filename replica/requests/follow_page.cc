@@ -7,9 +7,11 @@
 #include "crdt/check.h"
 #include "crdt/dot_codec.h"
 #include "crdt/hooks.h"
+#include "crdt/json/collect.h"
 #include "crdt/limits.h"
 #include "crdt/types/register.h"
 #include "replica/hash.h"
+#include "replica/partition/documents.h"
 #include "replica/partition/leaf_parts.h"
 #include "replica/store/keys.h"
 #include "replica/store/subscribed_index.h"
@@ -37,6 +39,8 @@ constexpr size_t kPageBytesHardMax = kFollowBytesMax - 3 * kFollowEventBytesMax;
 // the follower then replaces just these.
 crdt::Leaf FitForAnswer(const crdt::Leaf& leaf) {
   if (leaf.size() < 2) return leaf;
+  if (std::holds_alternative<crdt::JsonEntry>(leaf.entries().front().second))
+    return crdt::FitDocument(leaf, kFollowedLeafBytesMax);
   const crdt::Stamped* const winner = crdt::WinnerOf(leaf);
   size_t bytes = winner == nullptr ? 0 : winner->bytes.size();
   crdt::Leaf fit;
@@ -89,7 +93,8 @@ absl::Status FollowPage::AddChanges(FollowAnswer::Part& part) {
             entry.ForEachName([&](const Journal::Name& name) {
               if (++names % kNamesPerRow == 0) ++work_;
               if (!status.ok() || bytes_ > kPageBytesHardMax) return;
-              if (!keys_.Has(name.bucket, name.key)) return;
+              if (!keys_.Has(name.bucket, name.key) || !IsKnown(name.type))
+                return;
               status = AddName(partition, name, changed);
             });
             part.unseen.EraseRun(entry.events);
@@ -251,8 +256,9 @@ absl::Status FollowPage::AddDifferences(
   const HeldPage& held = *ask_.compare;
   const LeafPlace from = held.from.value_or(LeafPlace());
   const auto wanted = [&](const crdt::ObjectId& object) {
-    return partitions.contains(
-        PartitionOf(object.bucket, object.key, core_.placement.partitions()));
+    return IsKnown(object.type) &&
+           partitions.contains(PartitionOf(object.bucket, object.key,
+                                           core_.placement.partitions()));
   };
   DOVETAIL_ASSIGN_OR_RETURN(const IndexedObjects here,
                             ScanSubscribed(core_.storage, {}, keys_,
@@ -446,6 +452,7 @@ void FollowPage::Finish(const Partition& partition, FollowedObject followed) {
           std::string(row_key.substr(rows.size())))};
       auto it = std::lower_bound(leaves.begin(), leaves.end(), gone, IsByPath);
       if (bytes_ > kPageBytesHardMax) return;  // forged tokens made so many
+      if (gone.path == AwaitedParentsPath()) return;
       if (it == leaves.end() || it->path != gone.path) {
         const bool inside =
             followed.complete &&

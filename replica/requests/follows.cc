@@ -93,7 +93,8 @@ void Follows::Start(FollowRequest request) {
   passed_[ticket.sequence] = {request.id, *owner,
                               core_.steady + ask.wait + kFollowPatience};
   core_.Send(*owner, ask.lead,
-             FollowQuery{ticket, request.follower, ask.Encode()});
+             FollowQuery{ticket, request.follower, ask.Encode(),
+                         ask.json && core_.Supports(*owner, Feature::kJson)});
 }
 
 absl::StatusOr<NodeId> Follows::PickOwner(const FollowAsk& ask) {
@@ -130,6 +131,7 @@ void Follows::OnQuery(NodeId from, PartitionId partition,
         FollowQueryAnswer{query.ticket,
                           absl::InvalidArgumentError("malformed request"), ""});
   }
+  ask->json = query.json;
   Enqueue({{from, query.follower}, query.ticket, *std::move(ask)});
 }
 

@@ -17,6 +17,11 @@ constexpr size_t kListedOverhead = 48;
 
 constexpr size_t kWaitingCursorsMax = 1024;
 
+// An index key ends with the type.
+bool IsIndexKeyOfJson(absl::string_view key) {
+  return !key.empty() && key.back() == static_cast<char>(crdt::Type::kJson);
+}
+
 }  // namespace
 
 void IndexPager::Read(const ListRequest& request, Deadline deadline,
@@ -28,8 +33,8 @@ void IndexPager::Read(const ListRequest& request, Deadline deadline,
   KeyRange range = IndexRange(request.bucket, request.prefix);
   if (request.after)
     range.begin = std::max(range.begin, IndexKey(*request.after) + '\0');
-  Cursor cursor{std::move(range), request.limit, std::move(deadline),
-                std::move(done)};
+  Cursor cursor{std::move(range), request.limit, request.json,
+                std::move(deadline), std::move(done)};
   if (core_.placement.voted()) {
     if (auto complete = core_.unlisted->CompleteIn(core_.placement.epoch())) {
       cursor.page.ring = core_.AnswerStamp();
@@ -57,7 +62,9 @@ absl::Status IndexPager::Scan(Cursor& cursor) {
                      : core_.options.list_skips_per_turn;
   const uint64_t now_ms = core_.peer_clocks.Time(core_.time);
   const auto collect = [&](absl::string_view key, absl::string_view value) {
-    if (crdt::HasExpired(ExpiresOfIndexValue(value), now_ms)) {
+    const bool expired = crdt::HasExpired(ExpiresOfIndexValue(value), now_ms);
+    if (expired || (!cursor.json && IsIndexKeyOfJson(key))) {
+      page.hid_json |= !expired;
       page.more = --skips == 0;
       if (page.more) cursor.range.begin = std::string(key) + '\0';
       return !page.more;
@@ -88,8 +95,11 @@ bool IndexPager::Advance(Cursor& cursor) {
     cursor.done(std::move(cursor.page));
   } else if (core_.steady >= cursor.deadline()) {
     cursor.done(absl::DeadlineExceededError(
-        "the listing timed out while skipping expired keys that await removal; "
-        "raise the timeout or try again later"));
+        cursor.page.hid_json
+            ? "the listing timed out while skipping json keys, which this "
+              "client cannot read; upgrade it, or raise the timeout"
+            : "the listing timed out while skipping expired keys that await "
+              "removal; raise the timeout or try again later"));
   } else {
     return false;
   }

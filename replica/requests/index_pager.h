@@ -1,7 +1,7 @@
 // Reads pages of this node's key index for listings.
 //
-// A turn skips a bounded number of expired entries, and then ends the page.
-// Only the last page may be empty, so a read that has found nothing yet
+// A turn skips a bounded number of expired or hidden entries, then ends the
+// page. Only the last page may be empty, so a read that has found nothing yet
 // continues in later turns.
 #ifndef DOVETAIL_REPLICA_REQUESTS_INDEX_PAGER_H_
 #define DOVETAIL_REPLICA_REQUESTS_INDEX_PAGER_H_
@@ -28,6 +28,7 @@ class IndexPager {
     // As in ListAnswer.
     RingStamp ring = {};
     std::vector<PartitionId> complete = {};
+    bool hid_json = false;
   };
   using Deadline = std::function<absl::Duration()>;  // it may be extended
   using Done = std::function<void(absl::StatusOr<Page>)>;
@@ -45,6 +46,7 @@ class IndexPager {
   struct Cursor {
     KeyRange range;
     size_t limit = 0;
+    bool json = true;
     Deadline deadline;
     Done done;
     Page page = {};

@@ -121,7 +121,7 @@ void ListCoordinator::OnOwnPage(Job job, absl::StatusOr<Page> page, Now now) {
   if (enough && job.seen.empty()) {
     return core_.Reply(job.id, ListReply{InBucket(job.request.bucket,
                                                   std::move(page->objects)),
-                                         page->more});
+                                         page->more, page->hid_json});
   }
   job.page = *std::move(page);
   job.digest = DigestOfPage(job.page.objects, job.page.more);
@@ -171,9 +171,9 @@ void ListCoordinator::Ask(uint64_t sequence, Job& job, NodeId node) {
 }
 
 void ListCoordinator::Send(uint64_t sequence, const Job& job, NodeId node) {
-  core_.Send(
-      node, PartitionId{0},
-      ListQuery{{core_.identity.actor, sequence}, job.request, job.digest});
+  ListQuery query{{core_.identity.actor, sequence}, job.request, job.digest};
+  query.request.json &= core_.Supports(node, Feature::kJson);
+  core_.Send(node, PartitionId{0}, std::move(query));
 }
 
 void ListCoordinator::OnQuery(NodeId from, PartitionId partition,
@@ -208,6 +208,7 @@ void ListCoordinator::Answer(NodeId from, PartitionId partition,
                   !DOVETAIL_BUGGIFY("list: the same, in full");
     answer.unlisted = std::move(page->unlisted);
     answer.ring = page->ring;
+    answer.hid_json = page->hid_json;
     answer.complete = std::move(page->complete);
     if (!answer.same) {
       answer.objects = std::move(page->objects);
@@ -252,6 +253,7 @@ void ListCoordinator::OnAnswer(NodeId from, ListAnswer answer, Now now) {
     return;
   }
   job.pages.AddSuccess(from);
+  job.page.hid_json |= answer.hid_json;
   job.quorum.NotePage(from, answer.ring, answer.unlisted,
                       std::move(answer.complete));
   if (!answer.same) {
@@ -399,7 +401,7 @@ void ListCoordinator::Finish(Jobs::iterator it) {
   if (job.different.empty()) {
     core_.Reply(job.id, ListReply{InBucket(job.request.bucket,
                                            std::move(job.page.objects)),
-                                  job.page.more});
+                                  job.page.more, job.page.hid_json});
     return EraseJob(it, job.patience);
   }
   std::vector<Listed> objects;
@@ -415,9 +417,9 @@ void ListCoordinator::Finish(Jobs::iterator it) {
     EraseJob(it, rest.patience);
     return Launch(std::move(rest));
   }
-  core_.Reply(
-      job.id,
-      ListReply{InBucket(job.request.bucket, std::move(objects)), job.more});
+  core_.Reply(job.id,
+              ListReply{InBucket(job.request.bucket, std::move(objects)),
+                        job.more, job.page.hid_json});
   EraseJob(it, job.patience);
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -9,6 +11,8 @@
 #include "crdt/check.h"
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
+#include "crdt/json/collect.h"
+#include "crdt/json/patch.h"
 #include "crdt/siblings.h"
 #include "crdt/types/hll.h"
 #include "crdt/types/register.h"
@@ -35,6 +39,7 @@ bool ReplacesValue(const crdt::Operation& operation) {
 
 // The entries that no reader sees, because another one wins.
 crdt::Leaf LosersOf(crdt::Type type, const crdt::Leaf& leaf) {
+  if (type == crdt::Type::kJson) return crdt::LosingRoots(leaf);
   crdt::Leaf losers;
   if (type == crdt::Type::kExpiry) {
     losers = leaf;
@@ -131,7 +136,8 @@ absl::StatusOr<MutateOutcome> OfflineWrite::Run(
     AuthorId author) {
   author_ = author;
   const auto apply = [&] {
-    return partition_.MutateOnce(operations_, id_, stamp, {}, author);
+    return partition_.MutateOnce(operations_, id_, stamp, {}, author,
+                                 LostEdits::kReport);
   };
   DOVETAIL_ASSIGN_OR_RETURN(
       crdt::SessionDelta built,
@@ -176,21 +182,57 @@ absl::Status OfflineWrite::FindTooLateAgain() {
 
 absl::Status OfflineWrite::CheckSizes() const {
   if (!info_.was_refused) return absl::OkStatus();  // the gateway has checked
-  const auto is_overwritten = [this](const crdt::DeltaLeaf& leaf) {
-    const std::string row =
-        partition_.rows().KeyOf(leaf.object).LeafKey(leaf.path);
-    return leaf.path.IsExpiry() ||
-           std::ranges::all_of(leaf.store.Dots(), [&](crdt::Dot dot) {
-             return !delta_.events.Contains(dot) ||
-                    partition_.context().superseded().Contains(row, dot);
-           });
-  };
-  if (std::ranges::all_of(delta_.leaves, is_overwritten))
-    return absl::OkStatus();
-  for (const crdt::Operation& one : operations_) {
+  std::map<crdt::ObjectId, std::set<crdt::Path>> stored;
+  for (const crdt::DeltaLeaf& leaf : delta_.leaves) {
+    if (leaf.path.IsExpiry()) continue;
+    DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf kept, KeptByJoin(leaf));
+    if (!crdt::IsDocument(leaf)) {
+      if (!kept.empty()) stored[leaf.object].insert(leaf.path);
+      continue;
+    }
+    for (const crdt::Leaf::Entry& entry : kept.entries()) {
+      DOVETAIL_RETURN_IF_ERROR(
+          CheckValueSize(*core_.buckets, leaf.object.bucket,
+                         crdt::LongestValueIn(crdt::JsonOf(entry))));
+    }
+  }
+  for (crdt::Operation one : operations_) {
+    const std::set<crdt::Path>& paths = stored[one.object];
+    const crdt::Path place = crdt::Path::OfFields(one.fields);
+    const auto next = paths.lower_bound(place);
+    if (next == paths.end() || !next->HasPrefix(place)) continue;
+    if (one.object.type != crdt::Type::kHll) {
+      std::erase_if(one.elements, [&](const std::string& element) {
+        return !paths.contains(place.Element(element));
+      });
+    }
     DOVETAIL_RETURN_IF_ERROR(CheckValueSize(*core_.buckets, one));
   }
   return absl::OkStatus();
+}
+
+absl::StatusOr<crdt::Leaf> OfflineWrite::KeptByJoin(
+    const crdt::DeltaLeaf& leaf) const {
+  const std::string row =
+      partition_.rows().KeyOf(leaf.object).LeafKey(leaf.path);
+  const auto is_superseded = [&](crdt::Dot dot) {
+    return partition_.context().superseded().Contains(row, dot);
+  };
+  crdt::Leaf kept;
+  for (const auto& [dot, payload] : leaf.store.entries()) {
+    if (delta_.events.Contains(dot) && !is_superseded(dot))
+      kept.Append(dot, payload);
+  }
+  if (!crdt::IsDocument(leaf)) return kept;
+  // Later writes may also have removed a parent that an earlier write made.
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const crdt::Leaf held,
+      partition_.rows().objects().Get(leaf.object, leaf.path));
+  DOVETAIL_RETURN_IF_ERROR(crdt::CollectGarbage(kept, [&](crdt::Dot dot) {
+    return delta_.events.Contains(dot) || is_superseded(dot) ||
+           (partition_.applied().Covers(dot) && !held.Contains(dot));
+  }));
+  return kept;
 }
 
 absl::Status OfflineWrite::CheckOrder() const {
@@ -252,12 +294,13 @@ absl::Status OfflineWrite::RemoveLosers() {
   for (const crdt::DeltaLeaf& change : delta_.leaves) {
     const crdt::Type type =
         crdt::LeafTypeOf(change.object.type, change.path.bytes());
-    if (!crdt::AddsSibling(type, change)) continue;
+    if (!crdt::AddsSibling(type, change) && !crdt::IsDocument(change)) continue;
     DOVETAIL_ASSIGN_OR_RETURN(
         const crdt::Leaf held,
         partition_.rows().objects().Get(change.object, change.path));
     if (held.size() < 2 ||
-        (crdt::CheckSiblings(type, held, change.superseded).ok() &&
+        ((crdt::IsDocument(change) ||
+          crdt::CheckSiblings(type, held, change.superseded).ok()) &&
          crdt::CheckLeafRoom(held, change).ok())) {
       continue;
     }

@@ -71,6 +71,8 @@ class OfflineWrite {
   // For a retry, whose first reply may have been lost. Reports in doubt.
   absl::Status FindTooLateAgain();
   absl::Status CheckSizes() const;
+  // The new entries of `leaf` that no later write has overwritten.
+  absl::StatusOr<crdt::Leaf> KeptByJoin(const crdt::DeltaLeaf& leaf) const;
   absl::Status CheckOrder() const;
   void FindTargets(const std::vector<bool>& not_observed);
   // Returns an outcome if a large object takes more turns.

@@ -53,6 +53,8 @@ bool IsEnabled(const ShardCore& core, crdt::Type type) {
       return core.features.Has(Feature::kLists);
     case Type::kHll:
       return core.features.Has(Feature::kHll);
+    case Type::kJson:
+      return core.features.Has(Feature::kJson);
   }
   return true;
 }

@@ -28,10 +28,12 @@ bool ActsOnWhatIsHeld(const crdt::Operation& operation, bool first) {
 std::vector<const crdt::Operation*> RemovalsIn(const ClientRequest& request) {
   std::vector<const crdt::Operation*> removals;
   const auto* const write = std::get_if<WriteRequest>(&request.body);
-  if (write == nullptr || write->id) return removals;
+  if (write == nullptr) return removals;
   const crdt::ObjectId* previous = nullptr;
   for (const crdt::Operation& one : write->operations) {
-    if (ActsOnWhatIsHeld(one, previous == nullptr || *previous != one.object)) {
+    const bool first = previous == nullptr || *previous != one.object;
+    if (crdt::IsPatchOrEdit(one.verb) ||
+        (!write->id && ActsOnWhatIsHeld(one, first))) {
       removals.push_back(&one);
     }
     previous = &one.object;
@@ -48,6 +50,22 @@ RequestOptions OptionsOfRemovalRead(RequestOptions options) {
 }
 
 }  // namespace
+
+absl::Status QualifyPatchError(ShardCore& core, PartitionId partition,
+                               absl::Span<const crdt::Operation> operations,
+                               absl::Status error) {
+  const auto is_resolved_here = [](const crdt::Operation& one) {
+    return one.verb == crdt::Verb::kPatch && !one.observed;
+  };
+  if (!absl::IsFailedPrecondition(error) ||
+      std::ranges::none_of(operations, is_resolved_here) ||
+      (core.IsOwner(partition) && core.Readable(partition).ok()))
+    return error;
+  return absl::UnavailableError(
+      absl::StrCat(core.placement.NameOf(core.identity.self),
+                   " has no complete copy of partition ", Index(partition),
+                   " to patch; nothing was written, try another node"));
+}
 
 std::set<RemovalWait::Queue> RemovalWait::QueuesOf(
     const ClientRequest& request) {
@@ -103,7 +121,9 @@ void RemovalWait::Read(uint64_t sequence, Held& held, Now now) {
   if (first.verb == crdt::Verb::kRemoveField) {
     read.spec.fields.push_back(first.child);
   }
-  if (first.elements.size() == 1) {
+  if (first.object.type == crdt::Type::kJson) {
+    read.spec.want_token = read.spec.token_for_expiry = true;  // no text
+  } else if (first.elements.size() == 1) {
     read.spec.element = first.elements.front();
   } else {
     read.spec.limit = kRemovalPageLimit;

@@ -1,6 +1,7 @@
 // A removal without a token acts on what its coordinator holds. This makes sure
 // that it holds all that a read at the request's R would show: it reads the
-// target, and if replicas differ, waits for their events.
+// target, and if replicas differ, waits for their events. So do patches of
+// documents, and edits, whose targets may have been removed elsewhere.
 //
 // The wait ends after half of the request's timeout. If replicas were silent,
 // the removal then proceeds, as it does when R cannot be reached. If this node
@@ -27,6 +28,12 @@
 #include "replica/shard/shard_part.h"
 
 namespace dovetail::replica {
+
+// A node without a whole copy cannot tell that the target of a patch is absent,
+// so this turns its FailedPrecondition into Unavailable.
+absl::Status QualifyPatchError(ShardCore& core, PartitionId partition,
+                               absl::Span<const crdt::Operation> operations,
+                               absl::Status error);
 
 class RemovalWait final : public ShardPart {
  public:

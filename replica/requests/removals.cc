@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <variant>
 
+#include "crdt/json/mutators.h"
+
 namespace dovetail::replica {
 namespace {
 
@@ -24,6 +26,8 @@ bool IsRemoval(const crdt::Operation& operation) {
     return operation.target_type() == crdt::Type::kDisableFlag;
   if (operation.verb == crdt::Verb::kDisable)
     return operation.target_type() == crdt::Type::kEnableFlag;
+  if (crdt::IsPatchOrEdit(operation.verb))
+    return crdt::OnlyRemovesJson(operation);
   const Effect effect = crdt::TraitsOf(operation.verb).effect;
   return effect != Effect::kAdds && effect != Effect::kReplaces;
 }

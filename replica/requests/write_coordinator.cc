@@ -10,6 +10,7 @@
 #include "replica/maybe.h"
 #include "replica/partition/default_ttl.h"
 #include "replica/requests/offline_write.h"
+#include "replica/requests/removal_wait.h"
 #include "replica/requests/removals.h"
 
 namespace dovetail::replica {
@@ -129,9 +130,13 @@ bool WriteCoordinator::Mint(RequestId id, Job& job, Now now) {
   absl::StatusOr<MutateOutcome> outcome = Mutate(job, now);
   if (!outcome.ok()) {
     if (absl::IsDataLoss(outcome.status())) ++core_.stats.corruptions;
-    core_.Reply(id, ran.Failed(outcome.status()));
+    core_.Reply(
+        id, ran.Failed(QualifyPatchError(core_, job.partition, job.operations,
+                                         outcome.status())));
     return false;
   }
+  job.reply.first_edit = outcome->first_edit;
+  job.reply.lost_entries = std::move(outcome->lost_entries);
   if (job.reply.not_observed.empty()) {
     job.reply.not_observed = std::move(outcome->not_observed);
   }

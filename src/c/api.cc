@@ -18,8 +18,11 @@
 #include "src/c/client_database.h"
 #include "src/c/edge_database.h"
 #include "src/c/edge_reports.h"
+#include "src/c/entry.h"
 #include "src/client/answers.h"
 #include "src/client/document.h"
+#include "src/client/handle_calls.h"
+#include "src/client/list_insert.h"
 #include "src/client/whole_read.h"
 #include "src/edge/c/conversions.h"
 
@@ -28,65 +31,11 @@ namespace {
 
 constexpr uint64_t kDefaultPageSize = 1'000;
 
-// `start` gets the target of the handle and the call.
-template <class T, class Start>
-dovetail_call* With(OpaqueHandle<T>* handle, Start start) {
-  return StartCall([&](const CallPtr& call) -> absl::Status {
-    if (handle == nullptr) return Null("the first argument");
-    if (handle->fork.inherited())
-      return absl::FailedPreconditionError(kInheritedMessage);
-    return start(*handle->target, call);
-  });
-}
-
 template <class T>
 bool CloseHandle(OpaqueHandle<T>* handle) {
   if (handle == nullptr || handle->fork.inherited()) return false;
   handle->target->Close();
   return true;
-}
-
-// The wire format has 32 bits, or 49 days.
-absl::Duration TimeoutOf(uint64_t ms) {
-  return absl::Milliseconds(std::min<uint64_t>(ms, UINT32_MAX));
-}
-
-absl::StatusOr<Level> LevelOf(int level) {
-  if (level > 0) return Level::Count(static_cast<uint32_t>(level));
-  const Level named[] = {{},
-                         Level::Quorum(),
-                         Level::All(),
-                         Level::LocalOne(),
-                         Level::LocalQuorum(),
-                         Level::EachQuorum()};
-  if (level >= DOVETAIL_EACH_QUORUM) return named[-level];
-  return absl::InvalidArgumentError(
-      absl::StrCat(level, " is not a valid consistency level"));
-}
-
-absl::StatusOr<WriteOptions> WriteOptionsOf(const dovetail_options* given) {
-  WriteOptions options;
-  if (given == nullptr) return options;
-  DOVETAIL_ASSIGN_OR_RETURN(options.r, LevelOf(given->r));
-  DOVETAIL_ASSIGN_OR_RETURN(options.w, LevelOf(given->w));
-  if (given->quorums < 0 || given->quorums > DOVETAIL_STRICT)
-    return absl::InvalidArgumentError("`quorums` is not valid");
-  if (given->durability < 0 || given->durability > DOVETAIL_FSYNC)
-    return absl::InvalidArgumentError("`durability` is not valid");
-  static_assert(DOVETAIL_STRICT == static_cast<int>(Quorums::kStrict));
-  options.quorums = static_cast<Quorums>(given->quorums);
-  if (given->durability != 0)
-    options.durability = given->durability == DOVETAIL_WAL ? Durability::kWal
-                                                           : Durability::kFsync;
-  options.timeout = TimeoutOf(given->timeout_ms);
-  options.ttl = absl::Milliseconds(given->ttl_ms);
-  return options;
-}
-
-absl::StatusOr<ReadOptions> ReadOptionsOf(const dovetail_options* given) {
-  DOVETAIL_ASSIGN_OR_RETURN(const WriteOptions all, WriteOptionsOf(given));
-  return ReadOptions{all.r, all.timeout, given != nullptr && given->want_token,
-                     all.quorums};
 }
 
 absl::StatusOr<replica::Subscription> KeysOf(dovetail_bytes bucket,
@@ -134,14 +83,6 @@ absl::StatusOr<std::vector<Mutation>> MutationsOf(
   return mutations;
 }
 
-Outcome WriteOutcome(absl::StatusOr<Written> written) {
-  Outcome outcome{.status = written.status(), .is_write = true};
-  if (!written.ok()) return outcome;
-  outcome.read.receipt = std::move(written->receipt);
-  outcome.changed = written->deltas > 0;
-  return outcome;
-}
-
 Outcome BatchOutcome(Result result, size_t mutations) {
   auto written = internal::ToBatchWritten(std::move(result));
   Outcome outcome{.status = written.status(), .is_write = true};
@@ -158,9 +99,7 @@ Outcome DocumentOutcome(absl::StatusOr<Reading<std::string>> json) {
   View text;
   text.present = json->present;
   text.values.push_back(std::move(json->value));
-  return {.read = {std::move(text), json->present, /*more=*/false,
-                   json->expires, std::move(json->token),
-                   std::move(json->receipt)}};
+  return {.read = internal::WithValue(*std::move(json), std::move(text))};
 }
 
 absl::StatusOr<Document> DocumentAt(Database& db, const dovetail_place* map) {
@@ -234,6 +173,15 @@ dovetail_call* OnEdgeKeys(dovetail_db* db, dovetail_bytes bucket,
           return EdgeOutcome((edge.*method)(keys.bucket, keys.prefix));
         });
       });
+}
+
+template <class Method>
+dovetail_call* ReportFromEdge(dovetail_db* db, uint64_t limit, Method method) {
+  constexpr size_t kDefaultReportLimit = 100;
+  return OnEdge(db, [limit, method](Edge& it) {
+    const auto items = (it.*method)(limit == 0 ? kDefaultReportLimit : limit);
+    return items.ok() ? OutcomeOf(ReportOf(*items)) : Outcome{items.status()};
+  });
 }
 
 }  // namespace
@@ -352,6 +300,28 @@ dovetail_call* dovetail_list(dovetail_db* db, dovetail_bytes bucket,
   });
 }
 
+dovetail_call* dovetail_list_insert(dovetail_db* db, const dovetail_place* list,
+                                    dovetail_bytes after, int64_t index,
+                                    dovetail_bytes value,
+                                    const dovetail_options* given) {
+  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
+    DOVETAIL_ASSIGN_OR_RETURN(const auto options, WriteOptionsOf(given));
+    internal::Place place;
+    DOVETAIL_RETURN_IF_ERROR(CopyPlace(list, place));
+    if (!place.fields.empty())
+      return absl::InvalidArgumentError("an insert needs a list and no path");
+    internal::ListInsert insert{std::move(place.object), "", index, ""};
+    DOVETAIL_RETURN_IF_ERROR(Copy(after, insert.after));
+    DOVETAIL_RETURN_IF_ERROR(Copy(value, insert.value));
+    internal::InsertIntoList(
+        it, std::move(insert), options,
+        [call, keep = db->target](Result result) {
+          call->Complete(WriteOutcome(internal::ToWritten(std::move(result))));
+        });
+    return absl::OkStatus();
+  });
+}
+
 dovetail_call* dovetail_document_read(dovetail_db* db,
                                       const dovetail_place* map,
                                       const dovetail_options* given) {
@@ -401,6 +371,10 @@ dovetail_call* dovetail_watch_next(dovetail_watch* watch) {
   return With(watch, std::mem_fn(&Watch::Next));
 }
 
+dovetail_call* dovetail_watch_trouble(dovetail_watch* watch) {
+  return With(watch, std::mem_fn(&Watch::Trouble));
+}
+
 void dovetail_watch_close(dovetail_watch* watch) { CloseHandle(watch); }
 
 void dovetail_watch_free(dovetail_watch* watch) {
@@ -447,10 +421,33 @@ dovetail_call* dovetail_status(dovetail_db* edge) {
 }
 
 dovetail_call* dovetail_refused(dovetail_db* edge, uint64_t limit) {
-  return OnEdge(edge, [limit](Edge& it) {
-    const auto writes = limit == 0 ? it.Refused() : it.Refused(limit);
-    return writes.ok() ? OutcomeOf(ReportOf(*writes))
-                       : Outcome{writes.status()};
+  return ReportFromEdge(edge, limit, &Edge::Refused);
+}
+
+dovetail_call* dovetail_pending(dovetail_db* edge, uint64_t limit) {
+  return ReportFromEdge(edge, limit, &Edge::PendingWrites);
+}
+
+dovetail_call* dovetail_lost_edits(dovetail_db* edge, uint64_t limit) {
+  return ReportFromEdge(edge, limit, &Edge::LostEdits);
+}
+
+dovetail_call* dovetail_dismiss(dovetail_db* edge, dovetail_bytes bucket,
+                                dovetail_bytes key) {
+  return OnEdgeKeys(edge, bucket, key, &Edge::Dismiss);
+}
+
+dovetail_call* dovetail_dismiss_all(dovetail_db* edge) {
+  return OnEdge(edge, [](Edge& it) { return EdgeOutcome(it.DismissAll()); });
+}
+
+dovetail_call* dovetail_wipe(const char* directory, bool force) {
+  return StartCall([&](const CallPtr& call) {
+    if (directory == nullptr) return Null("the directory");
+    CompleteOnThread(call, [path = std::string(directory), force] {
+      return EdgeDatabase::Wipe(path, force);
+    });
+    return absl::OkStatus();
   });
 }
 

@@ -40,7 +40,7 @@ class OwnedReply : public dovetail_reply {
     held = HeldOf(read.held());
     if (read.expires)
       expires_ms = static_cast<uint64_t>(absl::ToUnixMillis(*read.expires));
-    if (read.token) token_ = read.token->Encode();
+    token_ = read.token ? read.token->Encode() : std::move(outcome_.draft);
     token = Lend(token_);
     changed = outcome_.changed;
     not_observed = not_observed_.data();
@@ -52,6 +52,7 @@ class OwnedReply : public dovetail_reply {
     cursor = Lend(outcome_.changes.cursor);
     missed = outcome_.changes.missed;
     caught_up = outcome_.changes.caught_up;
+    inconsistent = !read.consistent;
     db = outcome_.db.release();
     watch = outcome_.watch.release();
   }

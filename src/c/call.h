@@ -38,6 +38,7 @@ struct Outcome {
   bool changed = false;
   std::vector<bool> not_observed = {};
   Changes changes = {};
+  std::string draft = {};  // instead of the token of `read`
 };
 
 Outcome OutcomeOf(View view);

@@ -38,6 +38,13 @@ class ClientWatch final : public Watch {
     Deliver(std::move(outcome));
   }
 
+  absl::Status Trouble(const CallPtr& call) override {
+    const std::lock_guard lock(mutex_);
+    if (closed()) return ClosedError();
+    call->Complete(TroubleOutcome(ended_.ok() ? watcher_->trouble() : ended_));
+    return absl::OkStatus();
+  }
+
   absl::Status OnNext() override {
     wanted_.notify_one();
     return ended_;

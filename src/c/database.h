@@ -33,7 +33,17 @@ class Watch : public Resource {
     return status;
   }
 
+  // The reply has the text; empty: none.
+  virtual absl::Status Trouble(const CallPtr& call) = 0;
+
  protected:
+  static Outcome TroubleOutcome(const absl::Status& trouble) {
+    View text;
+    text.present = !trouble.ok();
+    text.values.emplace_back(trouble.message());
+    return OutcomeOf(std::move(text));
+  }
+
   // Both require `mutex_`.
   virtual absl::Status OnNext() = 0;
   void Deliver(Outcome outcome) {

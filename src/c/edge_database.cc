@@ -36,21 +36,33 @@ void SkipRocksDbDestructorsInChildren() {
   DOVETAIL_CHECK(on_exit(handler, nullptr) == 0);
 }
 
-}  // namespace
-
-Outcome EdgeDatabase::Open(const std::string& directory,
-                           const EdgeOptions& options) {
+absl::Status UseRocksDb(absl::FunctionRef<absl::Status()> use) {
   if (RocksDbThreadsAreGone()) {
-    return {absl::FailedPreconditionError(
+    return absl::FailedPreconditionError(
         "cannot open an edge after fork() because the parent process has "
-        "opened one; fork earlier, or spawn a new process")};
+        "opened one; fork earlier, or spawn a new process");
   }
-  auto edge = Edge::Open(directory, options);
+  absl::Status used = use();
   // A failed attempt may have created only some of RocksDB's static objects.
   static std::atomic<bool> has_opened = false;
   if (!has_opened) SkipRocksDbDestructorsInChildren();
-  if (edge.ok()) has_opened = true;
-  if (!edge.ok()) return {edge.status()};
+  if (used.ok()) has_opened = true;
+  return used;
+}
+
+}  // namespace
+
+Outcome EdgeDatabase::Wipe(const std::string& directory, bool force) {
+  return {force ? Edge::Wipe(directory, true)
+                : UseRocksDb([&] { return Edge::Wipe(directory); })};
+}
+
+Outcome EdgeDatabase::Open(const std::string& directory,
+                           const EdgeOptions& options) {
+  absl::StatusOr<std::unique_ptr<Edge>> edge;
+  absl::Status opened = UseRocksDb(
+      [&] { return (edge = Edge::Open(directory, options)).status(); });
+  if (!opened.ok()) return {std::move(opened)};
   return OutcomeOf(std::make_shared<EdgeDatabase>(
       std::make_shared<EdgeWorker>(*std::move(edge)), std::nullopt));
 }

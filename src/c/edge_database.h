@@ -21,6 +21,7 @@ class EdgeDatabase final : public Database,
                            public std::enable_shared_from_this<EdgeDatabase> {
  public:
   // Blocks.
+  static Outcome Wipe(const std::string& directory, bool force);
   static Outcome Open(const std::string& directory, const EdgeOptions& options);
   // `session` is the saved session that a session continues, or empty. The edge
   // itself has nullopt.

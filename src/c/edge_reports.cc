@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/string_view.h"
+#include "crdt/json/mutators.h"
 #include "src/edge/c/conversions.h"
 
 namespace dovetail::c_interface {
@@ -67,7 +68,8 @@ void DescribeSubscription(const EdgeSubscription& it, Report& report) {
       .Add("refusal", it.refusal.message());
 }
 
-void DescribeMutation(const Mutation& it, Report& report) {
+void DescribeMutation(const Mutation& stored, Report& report) {
+  const Mutation it = crdt::AsReadable(stored);
   std::vector<std::string> path;
   for (const Field& field : it.fields) path.push_back(field.name);
   if (it.verb == crdt::Verb::kRemoveField) path.push_back(it.child.name);
@@ -87,6 +89,22 @@ void DescribeRefusal(const RefusedWrite& it, Report& report) {
       .Add("mutations", it.mutations, DescribeMutation);
 }
 
+void DescribePending(const PendingWrite& it, Report& report) {
+  report.Add("state", it.state)
+      .Add("reason", it.reason.message())
+      .Add("written_ms", absl::ToUnixMillis(it.written))
+      .Add("mutations", it.mutations, DescribeMutation);
+}
+
+void DescribeLostEdit(const LostEdit& it, Report& report) {
+  report.Add("bucket", it.object.bucket)
+      .Add("key", it.object.key)
+      .Add("written_ms", absl::ToUnixMillis(it.written))
+      .Add("op", it.op)
+      .Add("pointer", it.pointer)
+      .Add("value", it.value);
+}
+
 }  // namespace
 
 View ReportOf(const EdgeStatus& status) {
@@ -98,6 +116,7 @@ View ReportOf(const EdgeStatus& status) {
       .Add("pending_bytes", status.pending_bytes)
       .Add("regional", status.regional)
       .Add("refused", status.refused)
+      .Add("lost_edits", status.lost_edits)
       .Add("partitions", status.partitions)
       .Add("partitions_behind", status.partitions_behind)
       .Add("last_sync_ms",
@@ -109,6 +128,14 @@ View ReportOf(const EdgeStatus& status) {
 
 View ReportOf(const std::vector<RefusedWrite>& writes) {
   return Report().Add("writes", writes, DescribeRefusal).Take();
+}
+
+View ReportOf(const std::vector<PendingWrite>& writes) {
+  return Report().Add("writes", writes, DescribePending).Take();
+}
+
+View ReportOf(const std::vector<LostEdit>& edits) {
+  return Report().Add("edits", edits, DescribeLostEdit).Take();
 }
 
 }  // namespace dovetail::c_interface

@@ -11,6 +11,8 @@ namespace dovetail::c_interface {
 
 View ReportOf(const EdgeStatus& status);
 View ReportOf(const std::vector<RefusedWrite>& writes);
+View ReportOf(const std::vector<PendingWrite>& writes);
+View ReportOf(const std::vector<LostEdit>& edits);
 
 }  // namespace dovetail::c_interface
 

@@ -20,8 +20,11 @@ class EdgeWatch final : public Watch,
 
  private:
   absl::Status OnNext() override;
+  absl::Status Trouble(const CallPtr& call) override;
   void Shutdown() override;
   void OnChanged(const ObjectId& object);
+  void OnDownloaded();
+  bool IsDownloaded() const;
   void ListExisting(Edge& edge);
   // Requires: `mutex_`.
   void DeliverChanged();
@@ -31,6 +34,9 @@ class EdgeWatch final : public Watch,
   std::set<ObjectId> changed_;
   bool listing_ = true;
   bool missed_ = false;
+  bool downloaded_ = false;  // or not subscribed
+  bool told_caught_up_ = false;
+  bool listed_download_ = false;       // it had ended when the listing began
   std::optional<ObjectId> listed_to_;  // used by the worker's thread
   const Edge::WatchId id_;
 };

@@ -5,6 +5,7 @@ add_library(dovetail_cli STATIC
   commands.cc
   document_commands.cc
   edge_commands.cc
+  edge_lost_edits.cc
   guard.cc
   help.cc
   input.cc
@@ -50,6 +51,15 @@ add_library(dovetail_cli STATIC
   format/ordered_verbs.cc
   format/value_forms.cc
   format/words.cc
+  json/bulk_writes.cc
+  json/commands.cc
+  json/csv_cells.cc
+  json/csv_records.cc
+  json/export.cc
+  json/import.cc
+  json/json_records.cc
+  json/text_input.cc
+  json/transfer_commands.cc
 )
 # The users of CLI11 are one batch, so that it is compiled once.
 set_source_files_properties(
@@ -57,12 +67,14 @@ set_source_files_properties(
   admin/cluster_line.cc admin/rights_commands.cc bulk/export_command.cc
   command_line.cc edge_commands.cc format/value_forms.cc shared_options.cc
   document_commands.cc inspection_commands.cc usage.cc bulk/range_commands.cc
+  json/commands.cc json/transfer_commands.cc
   PROPERTIES UNITY_GROUP arguments)
 batch_by_folder(dovetail_cli)
+find_library(CSV_LIBRARY csv REQUIRED)
 target_link_libraries(dovetail_cli
   PUBLIC dovetail_client dovetail_console
   PRIVATE dovetail_backup dovetail_ca dovetail_edge dovetail_files
-          absl::synchronization CLI11::CLI11
+          absl::flat_hash_map absl::synchronization CLI11::CLI11 ${CSV_LIBRARY}
           nlohmann_json::nlohmann_json Threads::Threads dovetail_flags)
 target_compile_definitions(dovetail_cli PRIVATE
   DOVETAIL_VERSION="${PROJECT_VERSION}")

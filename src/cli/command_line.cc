@@ -29,6 +29,7 @@
 #include "src/cli/guard.h"
 #include "src/cli/help.h"
 #include "src/cli/inspection_commands.h"
+#include "src/cli/json/commands.h"
 #include "src/cli/scoped_variable.h"
 #include "src/cli/shared_options.h"
 #include "src/cli/usage.h"
@@ -114,6 +115,11 @@ CommandLine::CommandLine(const Streams& streams) : streams_(streams) {
   app_.require_subcommand(1, 1);
   app_.set_version_flag("--version", "dovetail " DOVETAIL_VERSION);
   words_.shared.AddTo(app_);
+  AddJsonCommands(app_, words_.shared, streams_,
+                  [this](auto make, bool routes) {
+                    chosen_ = std::move(make);
+                    words_.route = routes && !words_.shared.here;
+                  });
   AddTypes();
   AddMap();
   AddDocumentCommands(app_, words_.shared, streams_,
@@ -193,7 +199,7 @@ void CommandLine::AddTypes() {
       } else if (verb == "contains") {
         words_.forms.AddExitStatusTo(command);
       } else {
-        AddTokenOption(command);
+        if (verb != "insert") AddTokenOption(command);
         AddTtlOption(command);
       }
       command->callback([this, type, verb] {
@@ -376,6 +382,8 @@ absl::StatusOr<Job> CommandLine::OperationJob(
     Target target, std::string verb,
     absl::Span<const std::string> words) const {
   DOVETAIL_ASSIGN_OR_RETURN(const CallOptions call, words_.shared.Call());
+  if (verb == "insert" && target.type() == Type::kList)
+    return ListInsertJob(target.object, words, words_.ttl, call);
   DOVETAIL_ASSIGN_OR_RETURN(Arguments arguments,
                             ArgumentsOf(target.type(), verb, words));
   if (!words_.token.empty()) {

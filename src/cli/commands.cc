@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/clock.h"
@@ -16,6 +17,7 @@
 #include "src/cli/format/json_tree.h"
 #include "src/cli/format/words.h"
 #include "src/client/awaited.h"
+#include "src/client/list_insert.h"
 #include "src/client/whole_read.h"
 
 namespace dovetail::cli {
@@ -207,7 +209,33 @@ Exit RunOperation(Caller& caller, const Operation& operation,
   if (const auto* read = std::get_if<replica::ReadRequest>(&operation)) {
     return RunRead(caller, *read, call, output);
   }
-  const Result result = caller.Run(operation, call);
+  return PrintWritten(caller, caller.Run(operation, call), output);
+}
+
+absl::StatusOr<Job> ListInsertJob(const ObjectId& list,
+                                  absl::Span<const std::string> words,
+                                  const std::string& ttl,
+                                  const CallOptions& call) {
+  int64_t index = 0;
+  if (words.size() != 2 || !absl::SimpleAtoi(words[0], &index))
+    return absl::InvalidArgumentError("`insert` takes an index and a value");
+  WriteOptions options{call.write, call.durability, call.timeout};
+  options.quorums = call.quorums;
+  options.r = call.read;
+  if (!ttl.empty()) {
+    DOVETAIL_ASSIGN_OR_RETURN(const auto ttl_ms, ParseTtl(ttl));
+    options.ttl = absl::Milliseconds(ttl_ms);
+  }
+  const internal::ListInsert insert{list, "", index, words[1]};
+  return [insert, options](Caller& caller, const Output& output) {
+    internal::Awaited<Result> result;
+    internal::InsertIntoList(caller, insert, options,
+                             [&](Result it) { result.Set(std::move(it)); });
+    return PrintWritten(caller, result.Take(), output);
+  };
+}
+
+Exit PrintWritten(Caller& caller, const Result& result, const Output& output) {
   if (!result.ok()) {
     return Fail(output, OperationKind::kMutation, result.status());
   }

@@ -69,6 +69,15 @@ std::string WrittenText(const replica::WriteReply& reply);
 Exit RunOperation(Caller& caller, const Operation& operation,
                   const CallOptions& call, const Output& output);
 
+// Prints the outcome of a write.
+Exit PrintWritten(Caller& caller, const Result& result, const Output& output);
+
+// `words`: an index and a value. `ttl` may be empty. Errors: InvalidArgument.
+absl::StatusOr<Job> ListInsertJob(const ObjectId& list,
+                                  absl::Span<const std::string> words,
+                                  const std::string& ttl,
+                                  const CallOptions& call);
+
 // Every object that lives under (bucket, key), one line for each type.
 Exit RunGet(Caller& caller, const std::string& bucket, const std::string& key,
             const CallOptions& call, const Output& output);

@@ -100,8 +100,7 @@ void AddDocumentCommands(
     CLI::App& app, const SharedOptions& shared, const Streams& streams,
     const std::function<void(std::function<absl::StatusOr<Job>()>)>& choose) {
   CLI::App* const group = app.add_subcommand(
-      "document",
-      "a JSON object stored as a map, whose fields merge separately");
+      "document", "a JSON object stored as a map; for new data, use `json`");
   group->fallthrough()->require_subcommand(1, 1)->footer(kDocumentFooter);
   const auto given = std::make_shared<DocumentArguments>();
   const auto add = [&](const std::string& verb, const char* help) {

@@ -12,8 +12,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
+#include "crdt/json/mutators.h"
 #include "crdt/text.h"
 #include "net/io/steady_now.h"
+#include "src/cli/edge_lost_edits.h"
 #include "src/cli/format/json_tree.h"
 #include "src/cli/format/words.h"
 #include "src/cli/guard.h"
@@ -120,6 +122,7 @@ Exit ShowEdge(Edge& edge, const Output& output) {
                         {"waiting", status.waiting},
                         {"taken", status.taken},
                         {"refused", status.refused},
+                        {"lost_edits", status.lost_edits},
                         {"pending_bytes", status.pending_bytes},
                         {"regional", status.regional},
                         {"clock_ahead_ms",
@@ -143,6 +146,8 @@ Exit ShowEdge(Edge& edge, const Output& output) {
       output.out << "; " << status.regional << " on a regional majority";
   }
   output.out << "\n";
+  if (status.lost_edits > 0)
+    output.out << "lost edits: " << status.lost_edits << "; see `edge lost`\n";
   if (status.clock_ahead != absl::ZeroDuration()) {
     output.out << "clock: " << OffText(status.clock_ahead)
                << "; the edge goes by the time of the cluster\n";
@@ -302,7 +307,9 @@ Exit ShowRefused(Edge& edge, size_t limit, const Output& output) {
   }
   const bool more = refused->size() > limit;
   if (more) refused->pop_back();
-  for (const RefusedWrite& write : *refused) {
+  for (RefusedWrite& write : *refused) {
+    for (Mutation& one : write.mutations)
+      one = crdt::AsReadable(std::move(one));
     Json changes = Json::array();
     std::vector<std::string> words;
     for (const Mutation& one : write.mutations) {
@@ -390,6 +397,28 @@ void AddRefusalCommands(const Add& add,
   discard->add_option("KEY", words->key, "key whose writes to discard");
   discard->add_flag("--all", words->all, "discard for all keys")
       ->excludes(bucket);
+}
+
+template <class Add>
+void AddLostEditCommands(const Add& add,
+                         const std::shared_ptr<EdgeWords>& words) {
+  add("lost", "list edits of documents that arrived after a removal",
+      [words](Edge& edge, const Output& output) {
+        return ShowLostEdits(edge, words->limit, output);
+      })
+      ->add_option("--limit", words->limit, "list at most this many edits")
+      ->capture_default_str()
+      ->check(CLI::PositiveNumber);
+  CLI::App* const dismiss =
+      add("dismiss", "forget lost edits",
+          [words](Edge& edge, const Output& output) {
+            return DismissLostEdits(edge, words->bucket, words->key, words->all,
+                                    output);
+          });
+  CLI::Option* const bucket =
+      dismiss->add_option("BUCKET", words->bucket, "bucket name");
+  dismiss->add_option("KEY", words->key, "key whose lost edits to forget");
+  dismiss->add_flag("--all", words->all, "forget all")->excludes(bucket);
 }
 
 template <class Add>
@@ -494,6 +523,7 @@ void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
   AddSubscribeCommands(add, words);
   add("status", "show pending writes and subscriptions", ShowEdge);
   AddRefusalCommands(add, words);
+  AddLostEditCommands(add, words);
   AddWipeCommand(*group, words, choose);
 }
 

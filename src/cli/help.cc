@@ -16,6 +16,7 @@ Exit codes:
   5  not found (only with --exit-status or --raw; otherwise 0)
   6, 7  `cluster health` found the cluster degraded (6) or critical (7)
 Examples:
+  dovetail json write shop order:7 '{"customer":"ann","lines":[]}'
   dovetail set add shop cart:1 milk bread
   dovetail --r all set read shop cart:1
   dovetail counter add shop likes -2
@@ -52,8 +53,10 @@ persist read. Other members: "amount" (counter add), "value" (write), "field"
 reads "element", "after", "limit", "want_token". A zset has add, increment and
 remove, with the member in "elements" and the number as a string in "value"; a list
 has push-back, push-front, write and remove, with a position in "elements"; an hll
-has add, and merge with the "value" of an export. Write bytes that are not UTF-8 as
-{"base64":"..."}. Results are printed one per line, in the order of the input:
+has add, and merge with the "value" of an export. A json document has write, with an
+object as "value" and pointers in "atomic", and patch, with an array of steps. Write
+bytes that are not UTF-8 as {"base64":"..."}. Results are printed one per line, in the
+order of the input:
   {"line":1,"ok":true,"not_observed":false,"acks":2}
   {"line":2,"ok":true,"present":true,"value":["x","y"]}
   {"line":3,"ok":false,"code":"UNAVAILABLE","message":"...","maybe":true}
@@ -120,7 +123,8 @@ const char* SummaryOf(crdt::Type type) {
       return "enable-wins flag: a boolean, initially false";
     case crdt::Type::kDisableFlag:
       return "disable-wins flag: a boolean, initially true";
-    case crdt::Type::kMap:  // its command takes paths
+    case crdt::Type::kMap:   // its command takes paths
+    case crdt::Type::kJson:  // json/commands.h
     case crdt::Type::kScore:
     case crdt::Type::kExpiry:
       break;
@@ -141,7 +145,6 @@ std::vector<VerbRow> VerbsOf(crdt::Type type) {
   const VerbRow read_value{"read", "", "read the value"};
   switch (type) {
     case crdt::Type::kSet:
-      return {add, remove, read, contains, clear};
     case crdt::Type::kRemoveSet:
       return {add, remove, read, contains, clear};
     case crdt::Type::kGrowSet:
@@ -172,6 +175,8 @@ std::vector<VerbRow> VerbsOf(crdt::Type type) {
     case crdt::Type::kList:
       return {{"push-back", "VALUE", "append a value"},
               {"push-front", "VALUE", "prepend a value"},
+              {"insert", "INDEX_VALUE",
+               "insert a value before an index; negative: from the end"},
               {"write", "POSITION_VALUE", "replace the value at a position"},
               {"remove", "POSITION", "remove the value at a position"},
               {"read", "", "read the values; --json shows their positions"},
@@ -187,10 +192,10 @@ std::vector<VerbRow> VerbsOf(crdt::Type type) {
           read_value,
           clear};
     case crdt::Type::kEnableFlag:
-      return {enable, disable, read_value};
     case crdt::Type::kDisableFlag:
       return {enable, disable, read_value};
     case crdt::Type::kMap:
+    case crdt::Type::kJson:
     case crdt::Type::kScore:
     case crdt::Type::kExpiry:
       break;

@@ -7,6 +7,9 @@ add_library(dovetail_client STATIC
   dispatcher.cc
   failover.cc
   handles.cc
+  json.cc
+  json_draft.cc
+  list_insert.cc
   once_session.cc
   once_submitter.cc
   packing.cc

@@ -137,6 +137,10 @@ std::future<absl::StatusOr<BatchWritten>> RunBatch(
     Submitter& submitter, const Batch& batch, const WriteOptions& options) {
   std::promise<absl::StatusOr<BatchWritten>> promise;
   auto future = promise.get_future();
+  if (!batch.status().ok()) {
+    promise.set_value(batch.status());
+    return future;
+  }
   if (batch.empty()) {
     promise.set_value(
         absl::InvalidArgumentError("the batch has no operations"));

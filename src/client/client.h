@@ -57,6 +57,7 @@
 #include "absl/time/time.h"
 #include "src/client/causal_session.h"
 #include "src/client/handles.h"
+#include "src/client/json.h"
 #include "src/client/once_session.h"
 #include "src/client/types.h"
 #include "src/client/watch.h"

@@ -3,30 +3,35 @@
 #include <deque>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "src/client/answers.h"
 #include "src/client/awaited.h"
 #include "src/client/document_json.h"
+#include "src/client/handle_calls.h"
 #include "src/client/whole_read.h"
 
 namespace dovetail {
 namespace {
 
-void ReadWholeMap(
-    const internal::Place& map, const ReadOptions& options,
-    absl::AnyInvocable<void(absl::StatusOr<Reading<View>>)> done) {
-  crdt::ReadSpec spec;
-  spec.object = map.object;
-  spec.fields = map.fields;
-  spec.want_token = options.want_token;
-  internal::ReadWhole(*map.submitter, std::move(spec),
-                      internal::AsCallOptions(options),
-                      [done = std::move(done)](Result read) mutable {
-                        done(internal::ToView(std::move(read)));
-                      });
+// Beyond these, reading the whole map is about as cheap.
+constexpr size_t kLargeDocumentBytes = 8 << 10;
+constexpr size_t kMembersReadAloneMax = 16;
+constexpr int kSaveAttemptsMax = 100;
+
+crdt::ReadSpec SpecOfMap(const internal::Place& map, bool want_token) {
+  return internal::NewRead(map, {.want_token = want_token}).spec;
+}
+
+// Others have written a field so often since the read that its token does not
+// cover enough of them. Nodes of all releases name the limit.
+bool HasTooManySiblings(const absl::Status& status) {
+  return absl::IsResourceExhausted(status) &&
+         absl::StrContains(status.message(), "(kSiblingsMax)");
 }
 
 // Reads the document, merges the edit into it and writes the difference.
@@ -41,17 +46,30 @@ class DocumentSave : public std::enable_shared_from_this<DocumentSave> {
   void Start(const DocumentEdit& edit) {
     if (const absl::Status parsed = Parse(edit); !parsed.ok())
       return done_(parsed);
-    ReadWholeMap(
-        map_,
-        {options_.r, options_.timeout, /*want_token=*/true, options_.quorums},
-        [self = shared_from_this()](absl::StatusOr<Reading<View>> stored) {
-          const absl::Status planned =
-              stored.ok() ? self->Plan(*stored) : stored.status();
-          planned.ok() ? self->WriteNext() : self->done_(planned);
-        });
+    if (original_ && edit.edited.size() >= kLargeDocumentBytes) {
+      members_ = internal::KeepEditedMembers(*original_, edited_,
+                                             kMembersReadAloneMax);
+    }
+    Read();
   }
 
  private:
+  void Read() {
+    auto on_read = [self = shared_from_this()](Result read) {
+      const auto stored = internal::ToView(std::move(read));
+      const absl::Status planned =
+          stored.ok() ? self->Plan(*stored) : stored.status();
+      planned.ok() ? self->WriteNext() : self->Fail(planned);
+    };
+    const crdt::ReadSpec spec = SpecOfMap(map_, /*want_token=*/true);
+    const CallOptions options = internal::AsCallOptions(
+        ReadOptions{options_.r, options_.timeout, true, options_.quorums});
+    members_.empty()
+        ? internal::ReadWhole(*map_.submitter, spec, options, on_read)
+        : internal::ReadMembers(*map_.submitter, spec, members_, options,
+                                on_read);
+  }
+
   absl::Status Parse(const DocumentEdit& edit) {
     if (options_.token)
       return absl::InvalidArgumentError(
@@ -91,14 +109,18 @@ class DocumentSave : public std::enable_shared_from_this<DocumentSave> {
         });
   }
 
+  void Fail(const absl::Status& why) {
+    if (written_.deltas == 0) return done_(why);
+    done_(net::MarkMaybe(absl::Status(
+        why.code(),
+        absl::StrCat(why.message(),
+                     "; a part of the edit was written, so save it again"))));
+  }
+
   void OnWritten(absl::StatusOr<Written> batch) {
-    if (!batch.ok()) {
-      if (written_.deltas == 0) return done_(batch.status());
-      return done_(net::MarkMaybe(absl::Status(
-          batch.status().code(),
-          absl::StrCat(batch.status().message(),
-                       "; a part of the edit was written, so save it again"))));
-    }
+    if (HasTooManySiblings(batch.status()) && ++attempts_ < kSaveAttemptsMax)
+      return Read();
+    if (!batch.ok()) return Fail(batch.status());
     batch->receipt.held = written_.receipt.held;
     written_.receipt = std::move(batch->receipt);
     written_.deltas += batch->deltas;
@@ -110,6 +132,8 @@ class DocumentSave : public std::enable_shared_from_this<DocumentSave> {
   absl::AnyInvocable<void(absl::StatusOr<Written>)> done_;
   std::optional<nlohmann::json> original_;
   nlohmann::json edited_;
+  std::vector<std::string> members_;  // that are read; empty: all
+  int attempts_ = 0;
   std::deque<Batch> batches_;
   Written written_;
 };
@@ -119,15 +143,16 @@ class DocumentSave : public std::enable_shared_from_this<DocumentSave> {
 void Document::ReadAsync(
     const ReadOptions& options,
     absl::AnyInvocable<void(absl::StatusOr<Reading<std::string>>)> done) const {
-  ReadWholeMap(
-      place_, options,
-      [done = std::move(done)](absl::StatusOr<Reading<View>> map) mutable {
+  internal::ReadConsistently(
+      *place_.submitter, SpecOfMap(place_, options.want_token),
+      internal::AsCallOptions(options),
+      [done = std::move(done)](Result read, bool consistent) mutable {
+        absl::StatusOr<Reading<View>> map = internal::ToView(std::move(read));
         if (!map.ok()) return done(map.status());
         const auto json = internal::DocumentOf(map->value);
         if (!json.ok()) return done(json.status());
-        done(Reading<std::string>{json->dump(), map->present, /*more=*/false,
-                                  map->expires, std::move(map->token),
-                                  std::move(map->receipt)});
+        map->consistent = consistent;
+        done(internal::WithValue(*std::move(map), json->dump()));
       });
 }
 

@@ -1,4 +1,5 @@
-// A JSON object stored as a map (docs/semantics.md, "JSON documents"):
+// A JSON object stored as a map (docs/semantics.md, "Documents in maps"). New
+// programs should use the type json (json.h).
 //
 //   dovetail::Document user(db->bucket("users").map("ann"));
 //   user.Write(R"({"name": "Ann", "address": {"city": "Graz"}})");

@@ -85,7 +85,10 @@ absl::StatusOr<json> ParseValue(absl::string_view text) {
 }
 
 // Unlike ==, it tells 1 from 1.0.
-bool IsSameJson(const json& a, const json& b) { return a.dump() == b.dump(); }
+bool IsSameJson(const json& a, const json& b) {
+  if (a.is_string() || b.is_string()) return a == b;
+  return a.dump() == b.dump();
+}
 
 bool IsDocumentType(Type type) {
   return type == Type::kRegister || type == Type::kMap;
@@ -116,10 +119,44 @@ absl::StatusOr<json> JsonOf(const Field& field, const View& view) {
   return json(text);
 }
 
+void MergeOver(json& below, json above) {
+  if (!below.is_object() || !above.is_object()) {
+    below = std::move(above);
+    return;
+  }
+  for (auto& [name, value] : above.get_ref<json::object_t&>())
+    MergeOver(below[name], std::move(value));
+}
+
+// Concurrent edits can leave fields of several types under one name. `shown`
+// is what those up to `previous` show.
+absl::Status AddNamesake(const Field* previous, const Field& field,
+                         const View& view, json& shown) {
+  DOVETAIL_ASSIGN_OR_RETURN(json value, JsonOf(field, view));
+  const bool has_register =
+      previous != nullptr && previous->type == Type::kRegister;
+  int64_t sum = 0;
+  if (previous == nullptr || (has_register && field.type == Type::kMap)) {
+    MergeOver(shown, std::move(value));
+  } else if (has_register && field.type == Type::kCounter &&
+             shown.is_number_integer() &&
+             (!shown.is_number_unsigned() ||
+              shown.get<uint64_t>() <= INT64_MAX) &&
+             !__builtin_add_overflow(shown.get<int64_t>(), view.number, &sum)) {
+    shown = sum;
+  } else {
+    return FieldError(field, "has the same name as a field of another type");
+  }
+  return absl::OkStatus();
+}
+
+bool IsFieldName(const std::string& name) {
+  return !name.empty() && name.size() <= crdt::kFieldBytesMax;
+}
+
 bool HasFieldNames(const json& object) {
   for (const auto& member : object.items()) {
-    if (member.key().empty() || member.key().size() > crdt::kFieldBytesMax)
-      return false;
+    if (!IsFieldName(member.key())) return false;
   }
   return true;
 }
@@ -149,17 +186,30 @@ class DocumentDiff {
 
  private:
   using Entry = std::pair<Field, View>;
-  // In the order of their types. Readers see the last one.
+  // In the order of their types.
   using Namesakes = std::vector<const Entry*>;
 
   absl::Status DiffMember(const std::string& name, const Namesakes& stored,
                           const json& wanted) {
     if (!stored.empty()) {
-      const auto& [field, view] = *stored.back();
-      DOVETAIL_ASSIGN_OR_RETURN(const json shown, JsonOf(field, view));
+      json shown;
+      const Field* last = nullptr;
+      for (const Entry* const entry : stored) {
+        DOVETAIL_RETURN_IF_ERROR(AddNamesake(std::exchange(last, &entry->first),
+                                             entry->first, entry->second,
+                                             shown));
+      }
       if (IsSameJson(shown, wanted)) return absl::OkStatus();
-      if (!IsDocumentType(field.type))
-        return FieldError(field, "cannot be changed as JSON");
+      if (!IsDocumentType(last->type))
+        return FieldError(*last, "cannot be changed as JSON");
+    }
+    if (!IsFieldName(name)) {
+      const absl::Status why = crdt::CheckField(Type::kMap, {name, Type::kMap});
+      return absl::Status(
+          why.code(),
+          absl::StrCat("the top-level key ",
+                       crdt::QuoteJson(name.substr(0, 40)), ": ", why.message(),
+                       "; the type json accepts any key"));
     }
     const bool is_map = wanted.is_object() && !wanted.empty() &&
                         path_.size() + 1 < crdt::kNestingMax &&
@@ -268,11 +318,9 @@ absl::StatusOr<json> DocumentOf(const View& map) {
   json object = json::object();
   const Field* previous = nullptr;
   for (const auto& [field, view] : map.fields) {
-    // Concurrent edits can leave a register and a map. The map sorts last.
-    if (previous != nullptr && previous->name == field.name &&
-        !(IsDocumentType(previous->type) && IsDocumentType(field.type)))
-      return FieldError(field, "has the same name as a field of another type");
-    DOVETAIL_ASSIGN_OR_RETURN(object[field.name], JsonOf(field, view));
+    if (previous != nullptr && previous->name != field.name) previous = nullptr;
+    DOVETAIL_RETURN_IF_ERROR(
+        AddNamesake(previous, field, view, object[field.name]));
     previous = &field;
   }
   return object;
@@ -291,6 +339,10 @@ void ApplyEdit(const json& original, const json& edited, json& current) {
     const auto before = original.find(name);
     const bool existed = before != original.end();
     if (existed && IsSameJson(*before, after)) continue;
+    // A number that is only respelled must not overwrite a changed one.
+    if (existed && *before == after &&
+        !(current.contains(name) && IsSameJson(*before, current[name])))
+      continue;
     json& now = current[name];
     if (after.is_object()) {
       if (!now.is_object()) now = nothing;
@@ -299,6 +351,27 @@ void ApplyEdit(const json& original, const json& edited, json& current) {
       now = after;
     }
   }
+}
+
+std::vector<std::string> KeepEditedMembers(json& original, json& edited,
+                                           size_t most) {
+  std::set<std::string> names;
+  for (const auto& [name, before] : original.get_ref<json::object_t&>()) {
+    const auto after = edited.find(name);
+    if (after == edited.end() || !IsSameJson(before, *after))
+      names.insert(name);
+  }
+  for (const auto& [name, after] : edited.get_ref<json::object_t&>()) {
+    if (!original.contains(name)) names.insert(name);
+  }
+  if (names.empty() || names.size() > most ||
+      !std::ranges::all_of(names, IsFieldName))
+    return {};
+  for (json* const object : {&original, &edited}) {
+    std::erase_if(object->get_ref<json::object_t&>(),
+                  [&](const auto& it) { return !names.contains(it.first); });
+  }
+  return {names.begin(), names.end()};
 }
 
 absl::StatusOr<std::deque<Batch>> DiffDocument(const Place& map,

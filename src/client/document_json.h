@@ -6,6 +6,8 @@
 
 #include <deque>
 #include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -22,6 +24,11 @@ absl::StatusOr<nlohmann::json> DocumentOf(const View& map);
 // `current`. As everywhere, an update wins over a removal that did not see it.
 void ApplyEdit(const nlohmann::json& original, const nlohmann::json& edited,
                nlohmann::json& current);
+
+// If the edit touches 1 to `most` members, drops the others from both objects
+// and returns the names, sorted. Otherwise changes and returns nothing.
+std::vector<std::string> KeepEditedMembers(nlohmann::json& original,
+                                           nlohmann::json& edited, size_t most);
 
 // The valid batches that turn `stored`, a whole read of `map` with a token,
 // into `wanted`.

@@ -8,61 +8,19 @@
 #include "net/new_position.h"
 #include "src/client/answers.h"
 #include "src/client/awaited.h"
+#include "src/client/handle_calls.h"
+#include "src/client/json.h"
+#include "src/client/list_insert.h"
 
 namespace dovetail {
 namespace {
 
 using crdt::Verb;
-using internal::AsCallOptions;
+using internal::Fetch;
+using internal::Mutate;
+using internal::NewMutation;
+using internal::NewRead;
 using internal::Place;
-
-// Submits, and answers in the way of the mode; `convert` turns the result into
-// what the verb promises.
-template <Reads M, class T>
-typename M::template Answer<T> Run(const Place& place, Operation operation,
-                                   const CallOptions& options,
-                                   absl::StatusOr<T> (*convert)(Result)) {
-  if constexpr (std::same_as<M, Blocking>) {
-    place.submitter->CheckMayBlock();
-    internal::Awaited<Result> answer;
-    place.submitter->Submit(std::move(operation), options,
-                            [&](Result it) { answer.Set(std::move(it)); });
-    return convert(answer.Take());
-  } else {
-    std::promise<absl::StatusOr<T>> promise;
-    auto future = promise.get_future();
-    place.submitter->Submit(
-        std::move(operation), options,
-        [promise = std::move(promise), convert](Result result) mutable {
-          promise.set_value(convert(std::move(result)));
-        });
-    return future;
-  }
-}
-
-Mutation NewMutation(const Place& place, Verb verb) {
-  Mutation out;
-  out.object = place.object;
-  out.fields = place.fields;
-  out.verb = verb;
-  return out;
-}
-
-template <Mode M>
-typename M::template Answer<Written> Mutate(
-    const Place& place, Mutation mutation,
-    const typename M::MutationOptions& options) {
-  mutation.observed = options.token;
-  if constexpr (std::same_as<M, Batched>) {
-    place.batch->Add(std::move(mutation));
-  } else {
-    replica::WriteRequest request;
-    request.operations.push_back(std::move(mutation));
-    internal::AppendExpiries(options.ttl, request.operations);
-    return Run<M, Written>(place, std::move(request), AsCallOptions(options),
-                           &internal::ToWritten);
-  }
-}
 
 template <Mode M>
 typename M::template Answer<Written> MutateElements(
@@ -82,26 +40,6 @@ typename M::template Answer<Written> MutateValue(
   return Mutate<M>(place, std::move(mutation), options);
 }
 
-replica::ReadRequest NewRead(const Place& place, const ReadOptions& options) {
-  replica::ReadRequest out;
-  out.spec.object = place.object;
-  out.spec.fields = place.fields;
-  out.spec.want_token = options.want_token;
-  return out;
-}
-
-// For any mode: clang 14 instantiates the reads of a batch's handles with their
-// class, though their constraint lets nobody call them.
-template <Mode M, class T>
-typename M::template Answer<Reading<T>> Fetch(
-    const Place& place, replica::ReadRequest request,
-    const ReadOptions& options, absl::StatusOr<Reading<T>> (*convert)(Result)) {
-  if constexpr (Reads<M>) {
-    return Run<M, Reading<T>>(place, std::move(request), AsCallOptions(options),
-                              convert);
-  }
-}
-
 Place Below(Place place, absl::string_view name, Type type) {
   place.fields.push_back({std::string(name), type});
   return place;
@@ -114,6 +52,19 @@ replica::ReadRequest NewReadOfFields(const Place& place, const Page& page,
   if (page.after) request.spec.after_field = {*page.after, of_fields};
   request.spec.limit = page.limit;
   return request;
+}
+
+template <Mode M>
+typename M::template Answer<Written> InsertItem(
+    const Place& list, internal::ListInsert insert,
+    const typename M::MutationOptions& options) {
+  if constexpr (Reads<M>) {
+    const auto start = [&](absl::AnyInvocable<void(Result)> done) {
+      internal::InsertIntoList(*list.submitter, std::move(insert), options,
+                               std::move(done));
+    };
+    return internal::Answer<M, Written>(list, start, &internal::ToWritten);
+  }
 }
 
 std::vector<std::string> One(absl::string_view element) {
@@ -368,6 +319,26 @@ auto BasicList<M>::PushFront(absl::string_view value,
 }
 
 template <Mode M>
+auto BasicList<M>::Insert(int64_t index, absl::string_view value,
+                          const Options& options) const
+    -> Mutated requires Reads<M> {
+  return InsertItem<M>(this->place_,
+                       {this->place_.object, "", index, std::string(value)},
+                       options);
+}
+
+template <Mode M>
+auto BasicList<M>::InsertAfter(absl::string_view position,
+                               absl::string_view value,
+                               const Options& options) const
+    -> Mutated requires Reads<M> {
+  return InsertItem<M>(
+      this->place_,
+      {this->place_.object, std::string(position), 0, std::string(value)},
+      options);
+}
+
+template <Mode M>
 auto BasicList<M>::Write(absl::string_view position, absl::string_view value,
                          const Options& options) const -> Mutated {
   return MutateValue<M>(Below(this->place_, position, Type::kRegister),
@@ -482,6 +453,10 @@ BasicList<M> BasicBucket<M>::list(absl::string_view key) const {
 template <Mode M>
 BasicHll<M> BasicBucket<M>::hll(absl::string_view key) const {
   return BasicHll<M>(ChildAt(key, Type::kHll));
+}
+template <Mode M>
+BasicJson<M> BasicBucket<M>::json(absl::string_view key) const {
+  return BasicJson<M>(ChildAt(key, Type::kJson));
 }
 
 template <Mode M>

@@ -309,9 +309,16 @@ class BasicList : public Handle<M> {
   template <class T>
   using ReadingOf = typename Handle<M>::template ReadingOf<T>;
 
-  // Cost of all: the same for any size.
+  // Cost of all but Insert(): the same for any size.
   Mutated PushBack(absl::string_view value, const Options& options = {}) const;
   Mutated PushFront(absl::string_view value, const Options& options = {}) const;
+  // Before the item at `index`, which counts from the end if it is negative.
+  // Concurrent runs of inserts do not interleave. Cost: reads that far.
+  Mutated Insert(int64_t index, absl::string_view value,
+                 const Options& options = {}) const requires Reads<M>;
+  // The same directly after a position, or with an empty one at the front.
+  Mutated InsertAfter(absl::string_view position, absl::string_view value,
+                      const Options& options = {}) const requires Reads<M>;
   // As a register's. It outlasts a concurrent removal.
   Mutated Write(absl::string_view position, absl::string_view value,
                 const Options& options = {}) const;
@@ -350,6 +357,8 @@ class BasicHll : public Handle<M> {
 
 template <Mode M>
 class BasicMap;
+template <Mode M>
+class BasicJson;  // json.h
 
 // What has typed values under names: a bucket under its keys, a map under its
 // fields.
@@ -411,6 +420,7 @@ class BasicBucket final : public Children<M> {
   BasicSortedSet<M> zset(absl::string_view key) const;
   BasicList<M> list(absl::string_view key) const;
   BasicHll<M> hll(absl::string_view key) const;
+  BasicJson<M> json(absl::string_view key) const;
 
  private:
   internal::Place ChildAt(absl::string_view name, Type type) const override;
@@ -444,12 +454,16 @@ class Batch {
 
   void Add(Mutation mutation) { mutations_.push_back(std::move(mutation)); }
   const std::vector<Mutation>& mutations() const { return mutations_; }
-  bool empty() const { return mutations_.empty(); }
+  bool empty() const { return mutations_.empty() && status_.ok(); }
   size_t size() const { return mutations_.size(); }
-  void clear() { mutations_.clear(); }
+  void clear() { *this = Batch(); }
+  // A mutation could not be made, so running the batch fails with that error.
+  void Fail(const absl::Status& why) { status_.Update(why); }
+  const absl::Status& status() const { return status_; }
 
  private:
   std::vector<Mutation> mutations_;
+  absl::Status status_;
 };
 
 }  // namespace dovetail

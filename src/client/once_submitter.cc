@@ -8,9 +8,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "crdt/check.h"
+#include "crdt/json/mutators.h"
 #include "crdt/limits.h"
 #include "crdt/path.h"
 #include "crdt/types/hll.h"
+#include "net/new_position.h"
 #include "replica/hash.h"
 #include "replica/retry_after.h"
 #include "src/client/packing.h"
@@ -39,6 +41,14 @@ bool HadNoEffect(const absl::Status& status) {
 
 bool IsFinal(const absl::Status& status) {
   return absl::IsInvalidArgument(status) || absl::IsPermissionDenied(status);
+}
+
+bool IsPatch(const Mutation& operation) {
+  return operation.verb == crdt::Verb::kPatch;
+}
+
+bool HasEdits(const std::vector<Mutation>& operations) {
+  return std::ranges::count(operations, crdt::Verb::kEdit, &Mutation::verb) > 0;
 }
 
 // The reads that show what `operation` is to remove or to replace.
@@ -90,7 +100,9 @@ std::vector<replica::ReadRequest> ReadsFor(const Mutation& operation) {
     read.spec.fields.push_back(operation.child);
   }
   if (IsOfExpiry(operation)) read.spec.limit = 1;
-  if (operation.elements.empty() || crdt::AddsToHll(operation)) return {read};
+  if (operation.elements.empty() || crdt::AddsToHll(operation) ||
+      operation.object.type == Type::kJson)
+    return {read};
   std::vector<replica::ReadRequest> reads;
   for (const std::string& element : operation.elements) {
     read.spec.element = element;
@@ -216,6 +228,7 @@ void OnceSubmitter::ReadTokens(LaneId id, Job& job) {
   job.connection = caller_->connection();
   std::vector<std::pair<size_t, replica::ReadRequest>> reads;
   std::vector<Mutation>& operations = job.request.operations;
+  if (std::ranges::any_of(operations, IsPatch)) options.read = job.options.read;
   for (size_t i = 0; i < operations.size(); ++i) {
     if (!crdt::NeedsToken(operations[i]) && !NeedsSketch(operations, i)) {
       continue;
@@ -223,7 +236,9 @@ void OnceSubmitter::ReadTokens(LaneId id, Job& job) {
     if (crdt::NeedsToken(operations[i])) job.without_token.push_back(i);
     for (replica::ReadRequest& read : ReadsFor(operations[i])) {
       read.spec.token_for_expiry =
-          IsOfExpiry(operations[i]) && !FollowsRemoval(operations, i);
+          operations[i].object.type == Type::kJson
+              ? operations[i].verb != crdt::Verb::kPatch
+              : IsOfExpiry(operations[i]) && !FollowsRemoval(operations, i);
       reads.emplace_back(i, std::move(read));
     }
   }
@@ -245,6 +260,11 @@ void OnceSubmitter::OnToken(LaneId id, size_t operation, Result result) {
     if (read == nullptr || !read->result.token) {
       job.read_status.Update(
           absl::InvalidArgumentError("the node's response has no token"));
+    } else if (IsPatch(job.request.operations[operation])) {
+      const auto entries = crdt::EntriesOf(*read->result.token);
+      job.read_status.Update(entries.status());
+      if (entries.ok())
+        job.documents[job.request.operations[operation].object] = **entries;
     } else if (crdt::AddsToHll(job.request.operations[operation])) {
       job.read_status.Update(
           CarryRead(read->result, job.request.operations[operation]));
@@ -263,9 +283,7 @@ void OnceSubmitter::OnToken(LaneId id, size_t operation, Result result) {
   }
   if (--job.reads_left > 0) return;
   if (job.read_status.ok()) return Prepare(id, job);
-  // Tokens of one reading only: the next attempt reads all of them again.
-  for (const size_t index : std::exchange(job.without_token, {}))
-    job.request.operations[index].observed.reset();
+  job.ForgetTokens();
   const bool over_limit = absl::IsResourceExhausted(job.read_status) &&
                           !replica::RetryAfterOf(job.read_status);
   if (IsFinal(job.read_status) || over_limit)
@@ -273,11 +291,22 @@ void OnceSubmitter::OnToken(LaneId id, size_t operation, Result result) {
   TryAgain(id, job.read_status, &OnceSubmitter::Begin);
 }
 
+// Tokens of one reading only: the next attempt reads all of them again.
+void OnceSubmitter::Job::ForgetTokens() {
+  for (const size_t index : std::exchange(without_token, {}))
+    request.operations[index].observed.reset();
+}
+
 void OnceSubmitter::Prepare(LaneId id, Job& job) {
   const crdt::Timestamp stamp =
       clock_.Next(static_cast<uint64_t>(absl::ToUnixMillis(absl::Now())));
-  auto prepared =
-      lanes_.at(id).writer.Prepare(std::move(job.request.operations), stamp);
+  for (Mutation& one : job.request.operations) net::SeedPositions(one);
+  // Patches are kept, in case they have to be resolved again.
+  std::vector<Mutation> operations =
+      job.documents.empty() ? std::exchange(job.request.operations, {})
+                            : job.request.operations;
+  auto prepared = lanes_.at(id).writer.Prepare(
+      std::move(operations), stamp, std::exchange(job.documents, {}));
   if (!prepared.ok()) return Finish(id, prepared.status());
   job.prepared = *std::move(prepared);
   Send(id);
@@ -297,14 +326,34 @@ void OnceSubmitter::Send(LaneId id) {
   CallOptions options = job.options;
   options.timeout = AttemptTimeout(job);
   job.connection = caller_->connection();
-  caller_->Submit(
-      replica::WriteRequest{job.prepared->operations, job.prepared->id},
-      options, [this, id](Result result) { OnResult(id, std::move(result)); });
+  replica::WriteRequest request{job.prepared->operations, job.prepared->id};
+  // Another node may have applied it, so this one must not refuse a lost edit.
+  if (job.in_doubt && HasEdits(request.operations)) request.offline.emplace();
+  caller_->Submit(std::move(request), options, [this, id](Result result) {
+    OnResult(id, std::move(result));
+  });
 }
 
 void OnceSubmitter::OnResult(LaneId id, Result result) {
-  if (result.ok()) return Finish(id, std::move(result));
   Job& job = *lanes_.at(id).jobs.front();
+  if (result.ok()) {
+    const auto* const reply = std::get_if<replica::WriteReply>(&*result);
+    if (reply == nullptr || reply->lost_entries.empty())
+      return Finish(id, std::move(result));
+    job.prepared.reset();  // nothing is in doubt
+    return Finish(id, net::MarkMaybe(absl::FailedPreconditionError(
+                          "the write was applied, but a value that it edits "
+                          "has been removed or replaced meanwhile")));
+  }
+  if (absl::IsFailedPrecondition(result.status()) && !job.in_doubt &&
+      !MayHaveTakenEffect(result.status()) &&
+      HasEdits(job.prepared->operations)) {
+    if (job.request.operations.empty()) return Finish(id, std::move(result));
+    // The document has changed since it was read for a patch.
+    lanes_.at(id).writer.Forget(*std::exchange(job.prepared, std::nullopt));
+    job.ForgetTokens();
+    return TryAgain(id, result.status(), &OnceSubmitter::Begin);
+  }
   job.in_doubt |= !HadNoEffect(result.status());
   if (absl::IsDeadlineExceeded(result.status())) ++job.timeouts;
   if (IsFinal(result.status())) return Finish(id, std::move(result));

@@ -57,6 +57,9 @@ class OnceSubmitter final : public Submitter {
     absl::Status read_status;
     std::vector<size_t>
         without_token;  // operations whose tokens are being read
+    std::map<ObjectId, crdt::Leaf> documents;  // as read for its patches
+
+    void ForgetTokens();
   };
   struct Lane {
     explicit Lane(crdt::ActorId session) : writer(session) {}

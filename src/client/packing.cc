@@ -31,7 +31,7 @@ size_t BytesOf(const Token& token) {
   size_t bytes = BytesOf(token.object) + token.scope.bytes().size() + 32;
   for (const auto& [path, leaf] : token.leaves) {
     bytes += path.bytes().size() + 16 + leaf.dots.size() * 20 +
-             leaf.tallies.size() * 40;
+             leaf.tallies.size() * 40 + crdt::EntriesBytesMax(leaf.entries);
   }
   return bytes;
 }

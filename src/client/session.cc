@@ -235,6 +235,7 @@ void Session::Rendezvous(const std::string& message, Done<std::string> done) {
 void Session::Follow(const std::string& ask, Done<std::string> done) {
   auto request = state_->node.followRequest(SizeHint(ask.size()));
   request.setAsk(net::AsData(ask));
+  request.setJson(true);
   state_->Await<std::string>(request.send(), std::move(done),
                              [](wire::Dovetail::FollowResults::Reader reply)
                                  -> absl::StatusOr<std::string> {

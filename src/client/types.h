@@ -154,6 +154,8 @@ struct Reading {
   std::optional<absl::Time> expires;
   std::optional<Token> token;  // if it was asked for
   Receipt receipt;
+  // False: a Document took several pages, and kept changing between them.
+  bool consistent = true;
 
   // On an edge, what is not `present` is absent only if this is kWhole.
   Held held() const { return receipt.held; }

@@ -2,6 +2,9 @@
 #ifndef DOVETAIL_SRC_CLIENT_WHOLE_READ_H_
 #define DOVETAIL_SRC_CLIENT_WHOLE_READ_H_
 
+#include <string>
+#include <vector>
+
 #include "absl/functional/any_invocable.h"
 #include "src/client/handles.h"
 
@@ -13,6 +16,18 @@ namespace dovetail::internal {
 void ReadWhole(Submitter& submitter, crdt::ReadSpec spec,
                const CallOptions& options,
                absl::AnyInvocable<void(Result)> done);
+
+// The same, but a result of several pages is read again, up to three times,
+// until two agree. `done` is told whether they did.
+void ReadConsistently(Submitter& submitter, crdt::ReadSpec spec,
+                      const CallOptions& options,
+                      absl::AnyInvocable<void(Result, bool)> done);
+
+// Reads the fields with these names, of any type, as one map with a token.
+void ReadMembers(Submitter& submitter, const crdt::ReadSpec& map,
+                 const std::vector<std::string>& sorted_names,
+                 const CallOptions& options,
+                 absl::AnyInvocable<void(Result)> done);
 
 }  // namespace dovetail::internal
 

@@ -12,6 +12,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "crdt/check.h"
+#include "crdt/json/value.h"
 #include "crdt/text.h"
 #include "net/io/steady_now.h"
 #include "src/client/answers.h"
@@ -49,6 +50,11 @@ Json ValuesOf(const View& view, size_t bytes_max) {
   const crdt::ViewKind kind = crdt::ViewKindOf(view.type);
   if (kind == crdt::ViewKind::kCounter || kind == crdt::ViewKind::kSketch) {
     values.push_back(TextOf(absl::StrCat(view.number)));
+  } else if (kind == crdt::ViewKind::kDocument && view.present) {
+    const std::string& text = view.values.at(0);
+    const auto json = crdt::ParsedJson::Parse(text);
+    values.push_back(TextOf(
+        json.ok() ? crdt::ToIndentedJson(json->root()) : text, bytes_max));
   } else if (kind == crdt::ViewKind::kFlag) {
     values.push_back(TextOf(view.flag ? "true" : "false"));
   } else {

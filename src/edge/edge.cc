@@ -12,9 +12,8 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "crdt/check.h"
-#include "crdt/text.h"
+#include "net/new_position.h"
 #include "net/tls/session_owner.h"
 #include "replica/edge/discard.h"
 #include "replica/partition/default_ttl.h"
@@ -22,13 +21,17 @@
 #include "src/client/saved_session.h"
 #include "src/edge/edge_state.h"
 #include "src/edge/pending_lists.h"
+#include "src/edge/sync_errors.h"
 #include "src/edge/sync_wait.h"
 #include "src/edge/uplink.h"
 
 namespace dovetail {
 namespace {
 
+using internal::FirstRefusal;
 using internal::SyncWait;
+using internal::TakeLosses;
+using internal::TimedOut;
 
 replica::EdgeWriter DrawWriter(const net::IdentityName& who) {
   std::string secret(net::kSessionSecretBytes, '\0');
@@ -49,44 +52,6 @@ std::vector<EdgeSubscription> ListOf(const replica::Subscriptions& book) {
                  : absl::OkStatus()});
   }
   return list;
-}
-
-absl::Status FirstRefusal(const std::vector<EdgeSubscription>& subscriptions) {
-  for (const EdgeSubscription& one : subscriptions) {
-    if (one.refusal.ok()) continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        "the subscription to ", crdt::Word(one.bucket), " ",
-        crdt::QuoteJson(one.prefix), " is refused: ", one.refusal.message()));
-  }
-  return absl::OkStatus();
-}
-
-// `left`: what was not done in time.
-absl::Status TimedOut(absl::string_view left, absl::Duration timeout,
-                      const EdgeStatus& status) {
-  // That is true of the last attempt only: an earlier one may have been taken.
-  const absl::string_view why =
-      absl::StripSuffix(status.trouble.message(), "; nothing was written");
-  const std::string words =
-      absl::StrCat(left, " after ", absl::FormatDuration(timeout),
-                   status.trouble.ok() ? "" : ": ", why);
-  return status.connected_to.empty() && !status.trouble.ok()
-             ? absl::UnavailableError(words)
-             : absl::DeadlineExceededError(words);
-}
-
-absl::Status TakeTooLate(replica::KnownCluster& cluster) {
-  if (cluster.too_late.empty()) return absl::OkStatus();
-  std::string objects;
-  for (const ObjectId& object : std::exchange(cluster.too_late, {})) {
-    absl::StrAppend(&objects, objects.empty() ? "" : ", ",
-                    crdt::ToString(object));
-  }
-  return absl::FailedPreconditionError(absl::StrCat(
-      std::exchange(cluster.too_late_count, 0),
-      " object(s) expired in the cluster before this edge's extension arrived, "
-      "and their earlier contents are gone: ",
-      objects));
 }
 
 // Whether it acts only on what the edge holds.
@@ -229,6 +194,7 @@ Result Edge::Impl::Execute(Operation operation, const CallOptions& options) {
         "an operation on an edge cannot specify an id, a session or nodes");
   }
   if (write != nullptr) {
+    for (Mutation& one : write->operations) net::SeedPositions(one);
     return Write({std::move(write->operations),
                   options.durability.value_or(state.options.durability)});
   }
@@ -236,9 +202,7 @@ Result Edge::Impl::Execute(Operation operation, const CallOptions& options) {
   const auto lock = state.Lock();
   DOVETAIL_ASSIGN_OR_RETURN(reply.result,
                             state.mirror->Read(read->spec, state.TimeMs()));
-  const ObjectId& object = read->spec.object;
-  reply.receipt.held =
-      state.mirror->subscriptions().HeldOf(object.bucket, object.key);
+  reply.receipt.held = state.mirror->subscriptions().HeldOf(read->spec.object);
   return reply;
 }
 
@@ -256,8 +220,7 @@ Result Edge::Impl::Write(replica::LocalWrite write) {
       if (!ActsOnHeld(one) || (i > 0 && one.verb == crdt::Verb::kExpireAt &&
                                !write.reply.not_observed[i]))
         continue;
-      held = std::max(held, state.mirror->subscriptions().HeldOf(
-                                one.object.bucket, one.object.key));
+      held = std::max(held, state.mirror->subscriptions().HeldOf(one.object));
     }
     if (std::exchange(state.wake_on_write, false)) {
       loop_->Post([this] { uplink_->Turn(); });
@@ -285,7 +248,7 @@ absl::StatusOr<uint64_t> Edge::Impl::Discard(
     {
       const auto lock = state.Lock();
       state.unsynced = true;
-      DOVETAIL_RETURN_IF_ERROR(discard.Step(changed));
+      DOVETAIL_RETURN_IF_ERROR(discard.Step(changed, state.TimeMs()));
     }
     for (const ObjectId& object : changed) state.watchers.Tell(object);
   }
@@ -408,8 +371,15 @@ Held Edge::Holds(absl::string_view bucket, absl::string_view prefix) {
 
 Edge::WatchId Edge::Watch(absl::string_view bucket, absl::string_view prefix,
                           std::function<void(const ObjectId&)> changed) {
-  return WatchId{impl_->state.watchers.Add(
-      {std::string(bucket), std::string(prefix), std::move(changed)})};
+  return Watch(bucket, prefix, std::move(changed), [] {});
+}
+
+Edge::WatchId Edge::Watch(absl::string_view bucket, absl::string_view prefix,
+                          std::function<void(const ObjectId&)> changed,
+                          std::function<void()> downloaded) {
+  return WatchId{
+      impl_->state.watchers.Add({std::string(bucket), std::string(prefix),
+                                 std::move(changed), std::move(downloaded)})};
 }
 
 void Edge::Unwatch(WatchId id) {
@@ -438,7 +408,7 @@ absl::Status Edge::Impl::Sync(Edge& edge, absl::Duration timeout,
     absl::StrAppend(&left, " (", status.regional, " on a regional majority)");
   if (synced.up && !synced.up->ok()) {
     const auto lock = state.Lock();
-    if (const auto late = TakeTooLate(state.mirror->cluster()); !late.ok()) {
+    if (const auto late = TakeLosses(*state.mirror); !late.ok()) {
       left = absl::StrCat(late.message(), "; ", left);
       state.SaveCluster();
     }
@@ -452,7 +422,7 @@ absl::Status Edge::Impl::Sync(Edge& edge, absl::Duration timeout,
     state.NoteWritten(freed);
     replica::KnownCluster& cluster = state.mirror->cluster();
     if (!state.node_isolated) cluster.last_sync_ms = state.TimeMs();
-    absl::Status outcome = TakeTooLate(cluster);
+    absl::Status outcome = TakeLosses(*state.mirror);
     state.SaveCluster();
     outcome.Update(FirstRefusal(status.subscriptions));
     return outcome;
@@ -556,7 +526,8 @@ EdgeStatus Edge::Status() {
               : absl::UnixEpoch() + absl::Milliseconds(cluster.last_sync_ms),
       .node_isolated = state.node_isolated,
       .extended_too_late = {cluster.too_late.begin(), cluster.too_late.end()},
-      .regional = counts.regional};
+      .regional = counts.regional,
+      .lost_edits = state.mirror->lost_edits().size()};
 }
 
 absl::StatusOr<std::vector<RefusedWrite>> Edge::Refused(size_t limit) {
@@ -567,6 +538,10 @@ absl::StatusOr<Listing> Edge::Pending(size_t limit) {
   return internal::ListPending(impl_->state, limit);
 }
 
+absl::StatusOr<std::vector<PendingWrite>> Edge::PendingWrites(size_t limit) {
+  return internal::ListPendingWrites(impl_->state, limit);
+}
+
 absl::StatusOr<uint64_t> Edge::Discard(absl::string_view bucket,
                                        absl::string_view key) {
   return impl_->Discard({{std::string(bucket), std::string(key)}});
@@ -574,6 +549,34 @@ absl::StatusOr<uint64_t> Edge::Discard(absl::string_view bucket,
 
 absl::StatusOr<uint64_t> Edge::DiscardAll() {
   return impl_->Discard(std::nullopt);
+}
+
+absl::StatusOr<std::vector<LostEdit>> Edge::LostEdits(size_t limit) {
+  const auto lock = impl_->state.Lock();
+  DOVETAIL_ASSIGN_OR_RETURN(auto entries,
+                            impl_->state.mirror->lost_edits().List(limit));
+  std::vector<LostEdit> edits;
+  for (replica::LostEditLog::Entry& one : entries) {
+    edits.push_back({std::move(one.object),
+                     absl::FromUnixMillis(static_cast<int64_t>(one.written_ms)),
+                     std::move(one.step.op), std::move(one.step.pointer),
+                     std::move(one.step.value)});
+  }
+  return edits;
+}
+
+absl::StatusOr<uint64_t> Edge::Dismiss(absl::string_view bucket,
+                                       absl::string_view key) {
+  const auto lock = impl_->state.Lock();
+  impl_->state.unsynced = true;
+  return impl_->state.mirror->lost_edits().Dismiss(
+      {{std::string(bucket), std::string(key)}});
+}
+
+absl::StatusOr<uint64_t> Edge::DismissAll() {
+  const auto lock = impl_->state.Lock();
+  impl_->state.unsynced = true;
+  return impl_->state.mirror->lost_edits().Dismiss(std::nullopt);
 }
 
 }  // namespace dovetail

@@ -29,6 +29,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "src/client/handles.h"
+#include "src/client/json.h"
 #include "src/client/types.h"
 
 namespace dovetail {
@@ -111,6 +112,7 @@ struct EdgeStatus {
   std::vector<ObjectId> extended_too_late = {};
   // Those of `taken` that a majority of one region's owners has on disk.
   uint64_t regional = 0;
+  uint64_t lost_edits = 0;  // see Edge::LostEdits
 
   uint64_t pending() const { return waiting + taken + refused; }
 };
@@ -119,6 +121,24 @@ struct RefusedWrite {
   std::vector<Mutation> mutations;
   absl::Time written;
   absl::Status reason;
+};
+
+struct PendingWrite {
+  std::vector<Mutation> mutations;
+  absl::Time written;
+  // "waiting", "taken", "regional" or "refused", as in EdgeStatus.
+  std::string state;
+  absl::Status reason;  // of a refusal
+};
+
+// A change to a json document that reached the cluster after its target had
+// been removed or replaced.
+struct LostEdit {
+  ObjectId object;
+  absl::Time written;
+  std::string op;       // "set", "insert", "move" or "increment"
+  std::string pointer;  // as the document was on this edge
+  std::string value;    // JSON text; empty for a move
 };
 
 class Edge {
@@ -166,10 +186,13 @@ class Edge {
   // with `prefix`, one call at a time: on the thread that wrote, or on that of
   // the edge, which syncs nothing meanwhile. It may use the edge, but not call
   // SyncNow() or CatchUp(), or destroy it. No call begins after Unwatch() has
-  // returned.
+  // returned. `downloaded` is called likewise when Holds() may have changed.
   enum class WatchId : uint64_t {};
   WatchId Watch(absl::string_view bucket, absl::string_view prefix,
                 std::function<void(const ObjectId&)> changed);
+  WatchId Watch(absl::string_view bucket, absl::string_view prefix,
+                std::function<void(const ObjectId&)> changed,
+                std::function<void()> downloaded);
   void Unwatch(WatchId id);
 
   // Has all writes so far outlive a power failure, as they do within a second.
@@ -180,8 +203,8 @@ class Edge {
   // the edge has all that one owner of each subscribed key had then.
   // Errors, after which the rest is left for later: FailedPrecondition (writes
   // or subscriptions are refused, no node of its cluster was named, or once for
-  // EdgeStatus::extended_too_late); Unavailable (no node was in reach);
-  // DeadlineExceeded.
+  // EdgeStatus::extended_too_late and for new LostEdits()); Unavailable (no
+  // node was in reach); DeadlineExceeded.
   absl::Status SyncNow(absl::Duration timeout);
   // The same, but it gives up only after `timeout` without progress.
   absl::Status SyncUntilStalled(absl::Duration timeout);
@@ -202,17 +225,24 @@ class Edge {
   EdgeStatus Status();
   // The objects that have pending writes, oldest write first.
   absl::StatusOr<Listing> Pending(size_t limit = 100);
+  absl::StatusOr<std::vector<PendingWrite>> PendingWrites(size_t limit = 100);
   // The oldest ones, and those that build on them: what DiscardAll() would
   // drop.
   absl::StatusOr<std::vector<RefusedWrite>> Refused(size_t limit = 100);
   // Gives up the refused writes that change that key, and the later writes to
-  // counters and hlls that build on them; returns how many in all. What they
-  // wrote is gone here at once, what they replaced returns with the next sync.
-  // One that some node has taken all the same takes effect.
-  // Errors, after which the oldest are left: of the disk.
+  // counters, hlls and documents that build on them; returns how many in all.
+  // What they wrote is gone here at once, what they replaced returns with the
+  // next sync. One that some node has taken all the same takes effect. Errors,
+  // after which the oldest are left: of the disk.
   absl::StatusOr<uint64_t> Discard(absl::string_view bucket,
                                    absl::string_view key);
   absl::StatusOr<uint64_t> DiscardAll();
+  // The oldest ones. They are kept, also across restarts, until dismissed.
+  absl::StatusOr<std::vector<LostEdit>> LostEdits(size_t limit = 100);
+  // Forgets those of that key, or all; returns how many.
+  absl::StatusOr<uint64_t> Dismiss(absl::string_view bucket,
+                                   absl::string_view key);
+  absl::StatusOr<uint64_t> DismissAll();
 
  private:
   class Impl;

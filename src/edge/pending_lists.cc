@@ -12,13 +12,13 @@
 namespace dovetail::internal {
 namespace {
 
-using replica::PendingWrite;
+using State = replica::PendingWrite::State;
 
 constexpr size_t kScannedBytesPerLock = 256 << 10;
 
 // Oldest first, until `visit` returns false.
-absl::Status VisitPending(EdgeState& state,
-                          absl::FunctionRef<bool(PendingWrite&)> visit) {
+absl::Status VisitPending(
+    EdgeState& state, absl::FunctionRef<bool(replica::PendingWrite&)> visit) {
   uint64_t from = 0;
   bool more = true;
   for (size_t bytes = kScannedBytesPerLock;
@@ -29,8 +29,7 @@ absl::Status VisitPending(EdgeState& state,
         state.mirror->pending().Scan(from, [&](replica::LoggedWrite&& logged) {
           from = logged.place + 1;
           bytes += logged.bytes;
-          more = logged.write.state == PendingWrite::State::kLastWord ||
-                 visit(logged.write);
+          more = logged.write.state == State::kLastWord || visit(logged.write);
           return more && bytes < kScannedBytesPerLock;
         }));
   }
@@ -43,35 +42,57 @@ absl::StatusOr<std::vector<RefusedWrite>> ListRefused(EdgeState& state,
                                                       size_t limit) {
   std::vector<RefusedWrite> found;
   replica::Refusals refusals;
-  DOVETAIL_RETURN_IF_ERROR(VisitPending(state, [&](PendingWrite& write) {
-    if (found.size() == limit || state.mirror->pending().counts().refused == 0)
-      return false;
-    const bool blocked = write.state != PendingWrite::State::kRefused;
-    if (blocked && !refusals.Blocks(write)) return true;
-    refusals.Add(write);
-    found.push_back(
-        {std::move(write.operations),
-         absl::FromUnixMillis(static_cast<int64_t>(write.id.stamp.wall_ms)),
-         blocked ? absl::FailedPreconditionError(
-                       "not sent: it builds on a refused write")
-                 : write.refusal});
-    return true;
-  }));
+  DOVETAIL_RETURN_IF_ERROR(
+      VisitPending(state, [&](replica::PendingWrite& write) {
+        if (found.size() == limit ||
+            state.mirror->pending().counts().refused == 0)
+          return false;
+        const bool blocked = write.state != State::kRefused;
+        if (blocked && !refusals.IsBuiltOnBy(write)) return true;
+        refusals.Add(write);
+        found.push_back(
+            {std::move(write.operations),
+             absl::FromUnixMillis(static_cast<int64_t>(write.id.stamp.wall_ms)),
+             blocked ? absl::FailedPreconditionError(
+                           "not sent: it builds on a refused write")
+                     : write.refusal});
+        return true;
+      }));
   return found;
 }
 
 absl::StatusOr<Listing> ListPending(EdgeState& state, size_t limit) {
   Listing listing;
   std::set<ObjectId> seen;
-  DOVETAIL_RETURN_IF_ERROR(VisitPending(state, [&](PendingWrite& write) {
-    for (const Mutation& one : write.operations) {
-      if (!seen.insert(one.object).second) continue;
-      listing.more = seen.size() > limit;
-      if (!listing.more) listing.objects.push_back(one.object);
-    }
-    return !listing.more;
-  }));
+  DOVETAIL_RETURN_IF_ERROR(
+      VisitPending(state, [&](replica::PendingWrite& write) {
+        for (const Mutation& one : write.operations) {
+          if (!seen.insert(one.object).second) continue;
+          listing.more = seen.size() > limit;
+          if (!listing.more) listing.objects.push_back(one.object);
+        }
+        return !listing.more;
+      }));
   return listing;
+}
+
+absl::StatusOr<std::vector<PendingWrite>> ListPendingWrites(EdgeState& state,
+                                                            size_t limit) {
+  std::vector<PendingWrite> found;
+  DOVETAIL_RETURN_IF_ERROR(
+      VisitPending(state, [&](replica::PendingWrite& write) {
+        if (found.size() == limit) return false;
+        found.push_back(
+            {std::move(write.operations),
+             absl::FromUnixMillis(static_cast<int64_t>(write.id.stamp.wall_ms)),
+             write.state == State::kWaiting    ? "waiting"
+             : write.state == State::kTaken    ? "taken"
+             : write.state == State::kRegional ? "regional"
+                                               : "refused",
+             write.refusal});
+        return true;
+      }));
+  return found;
 }
 
 }  // namespace dovetail::internal

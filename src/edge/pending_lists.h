@@ -11,10 +11,12 @@
 
 namespace dovetail::internal {
 
-// As Edge::Refused and Edge::Pending.
+// As the methods of Edge.
 absl::StatusOr<std::vector<RefusedWrite>> ListRefused(EdgeState& state,
                                                       size_t limit);
 absl::StatusOr<Listing> ListPending(EdgeState& state, size_t limit);
+absl::StatusOr<std::vector<PendingWrite>> ListPendingWrites(EdgeState& state,
+                                                            size_t limit);
 
 }  // namespace dovetail::internal
 

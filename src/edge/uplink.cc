@@ -127,14 +127,19 @@ void Uplink::Turn() {
 
 void Uplink::TakeIn(absl::Duration now) {
   auto lock = state_.Lock();
-  if (state_.downloader->NextWork() > now) return;
+  const replica::Subscriptions& book = state_.mirror->subscriptions();
+  if (state_.downloader->NextWork() > now && book.saves() == told_saves_)
+    return;
   const auto changed = state_.downloader->Work({now, state_.TimeMs()});
+  const bool downloaded =
+      std::exchange(told_saves_, book.saves()) != book.saves();
   const absl::Duration next = state_.downloader->NextWork();
   state_.unsynced = true;
   // A sync ends after the watchers of what it has brought were told.
-  state_.tells_watchers = !changed.empty();
+  state_.tells_watchers = downloaded || !changed.empty();
   lock.unlock();
   for (const ObjectId& object : changed) state_.watchers.Tell(object);
+  if (downloaded) state_.watchers.TellDownloaded();
   // The time that watchers take is no silence of the node.
   heard_at_ += net::SteadyNow() - now;
   lock = state_.Lock();
@@ -407,6 +412,12 @@ absl::Status Uplink::OnAnswer(
     const auto* const reply =
         result.ok() ? std::get_if<replica::WriteReply>(&*result) : nullptr;
     if (reply == nullptr) continue;
+    if (const auto* const sent = state_.uploader->FindSent(call, i)) {
+      const absl::Status kept =
+          state_.mirror->lost_edits().Add(*sent, reply->lost_entries);
+      // It is sent again, and the node repeats its report.
+      if (!kept.ok()) results[i] = absl::UnavailableError(kept.message());
+    }
     for (const uint32_t operation : reply->too_late) {
       if (writes[i].contains(operation))
         cluster.AddTooLate(writes[i].at(operation));

@@ -89,6 +89,7 @@ class Uplink {
   };
   std::map<uint64_t, Following> following_;
   size_t unfinished_bytes_ = 0;  // of the session, at the last turn
+  uint64_t told_saves_ = 0;      // of the subscriptions, to watchers
   absl::Duration heard_at_;
   absl::Duration dial_at_;
   absl::Duration time_due_at_;

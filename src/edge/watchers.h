@@ -23,6 +23,7 @@ class Watchers {
     std::string bucket;
     std::string prefix;
     std::function<void(const ObjectId&)> changed;
+    std::function<void()> downloaded;
   };
 
   uint64_t Add(Watcher watcher) {
@@ -42,22 +43,32 @@ class Watchers {
   }
 
   void Tell(const ObjectId& object) {
+    ForEach([&object](const Watcher& watcher) {
+      if (object.bucket == watcher.bucket &&
+          object.key.starts_with(watcher.prefix)) {
+        watcher.changed(object);
+      }
+    });
+  }
+  void TellDownloaded() {
+    ForEach([](const Watcher& watcher) { watcher.downloaded(); });
+  }
+
+ private:
+  template <class Call>
+  void ForEach(Call call) {
     const std::lock_guard lock(mutex_);
     const std::thread::id outer = teller_.exchange(std::this_thread::get_id());
     const uint64_t last = last_;
     for (auto it = watchers_.begin();
          it != watchers_.end() && it->first <= last;) {
       const auto [id, watcher] = *it;  // a copy: the call may remove it
-      if (object.bucket == watcher->bucket &&
-          object.key.starts_with(watcher->prefix)) {
-        watcher->changed(object);
-      }
+      call(*watcher);
       it = watchers_.upper_bound(id);
     }
     teller_ = outer;
   }
 
- private:
   std::recursive_mutex mutex_;
   std::map<uint64_t, std::shared_ptr<const Watcher>> watchers_;
   uint64_t last_ = 0;

@@ -82,6 +82,21 @@ bool Arguments::Convert(PyObject* from, dovetail_mutation& to) {
   return true;
 }
 
+bool Arguments::Convert(PyObject* from, dovetail_json& to) {
+  Array<dovetail_bytes> atomic;
+  Array<dovetail_json_origins> origins;
+  if (!Unpack(from, to.text, atomic, origins)) return false;
+  to = {to.text, atomic.data, atomic.size, origins.data, origins.size};
+  return true;
+}
+
+bool Arguments::Convert(PyObject* from, dovetail_json_origins& to) {
+  Array<int32_t> indexes;
+  if (!Unpack(from, to.pointer, indexes)) return false;
+  to = {to.pointer, indexes.data, indexes.size};
+  return true;
+}
+
 bool Arguments::Convert(PyObject* from, dovetail_options& to) {
   return Unpack(from, to.r, to.w, to.quorums, to.durability, to.timeout_ms,
                 to.ttl_ms, to.want_token);

@@ -64,6 +64,8 @@ class Arguments {
   bool Convert(PyObject* from, dovetail_place& to);
   bool Convert(PyObject* from, dovetail_page& to);
   bool Convert(PyObject* from, dovetail_mutation& to);
+  bool Convert(PyObject* from, dovetail_json& to);
+  bool Convert(PyObject* from, dovetail_json_origins& to);
   bool Convert(PyObject* from, dovetail_options& to);
   bool Convert(PyObject* from, dovetail_client_options& to);
   bool Convert(PyObject* from, dovetail_edge_options& to);

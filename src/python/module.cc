@@ -32,7 +32,7 @@ PyObject* Invoke(Result (*function)(Parameters...), PyObject* given) try {
   if (!std::apply(unpack, converted)) return nullptr;
   if constexpr (std::is_void_v<Result>) {
     std::apply(function, converted);
-    Py_RETURN_NONE;
+    return Py_NewRef(Py_None);  // Py_RETURN_NONE of 3.12 breaks 3.11
   } else if constexpr (std::is_same_v<Result, PyObject*>) {
     return std::apply(function, converted);
   } else {
@@ -100,6 +100,15 @@ dovetail_call* SaveDocument(dovetail_db* db, const dovetail_place* map,
   return call;
 }
 
+// It compares the documents before it returns.
+dovetail_call* SaveJson(dovetail_db* db, dovetail_bytes draft,
+                        const dovetail_json* edited,
+                        const dovetail_options* options) {
+  dovetail_call* call = nullptr;
+  WithoutGil([&] { call = dovetail_json_save(db, draft, edited, options); });
+  return call;
+}
+
 void Close(dovetail_db* db) {
   WithoutGil([db] { dovetail_close(db); });
 }
@@ -133,6 +142,16 @@ PyMethodDef methods[] = {
     Method<dovetail_read>("read"),
     Method<dovetail_contains>("contains"),
     Method<dovetail_document_read>("document_read"),
+    Method<dovetail_list_insert>("list_insert"),
+    Method<dovetail_json_read>("json_read"),
+    Method<dovetail_json_prepare>("json_prepare"),
+    Method<dovetail_json_conflicts>("json_conflicts"),
+    Method<dovetail_watch_trouble>("watch_trouble"),
+    Method<dovetail_pending>("pending"),
+    Method<dovetail_lost_edits>("lost_edits"),
+    Method<dovetail_dismiss>("dismiss"),
+    Method<dovetail_dismiss_all>("dismiss_all"),
+    Method<dovetail_wipe>("wipe"),
     Method<dovetail_watch_open>("watch_open"),
     Method<dovetail_watch_next>("watch_next"),
     Method<dovetail_subscribe>("subscribe"),
@@ -151,6 +170,7 @@ PyMethodDef methods[] = {
     Method<FinishWithoutTimeout>("finish"),
     Method<Write>("write"),
     Method<SaveDocument>("document_save"),
+    Method<SaveJson>("json_save"),
     Method<Close>("close"),
     Method<CloseWatch>("watch_close"),
     Method<QueueFd>("queue_fd"),
@@ -179,10 +199,10 @@ PyMODINIT_FUNC PyInit__native() {
        ++byte)
     names.append(crdt::TraitsOf(crdt::Type{byte}).name).append(" ");
   std::string verbs;
-  for (uint8_t byte = 0; byte < crdt::kVerbCount; ++byte)
+  for (uint8_t byte = 0; byte < DOVETAIL_PERSIST; ++byte)
     verbs.append(crdt::TraitsOf(crdt::Verb{byte}).name).append(" ");
-  static_assert(DOVETAIL_PUSH_BACK == DOVETAIL_ADD + crdt::kVerbCount);
-  verbs.append("push-back push-front");
+  static_assert(DOVETAIL_EDIT == crdt::kVerbCount + 2);
+  verbs.append("push-back push-front patch edit");
   if (module == nullptr ||
       (PyModule_AddStringConstant(module, "TYPE_NAMES", names.c_str()) == 0 &&
        PyModule_AddStringConstant(module, "VERB_NAMES", verbs.c_str()) == 0))

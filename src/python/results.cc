@@ -80,7 +80,7 @@ PyObject* NewValue(const dovetail_value& value, Values values) {
 
 template <auto kFree, class T>
 PyObject* NewCapsule(T* handle) {
-  if (handle == nullptr) Py_RETURN_NONE;
+  if (handle == nullptr) return Py_NewRef(Py_None);
   PyObject* const capsule =
       PyCapsule_New(handle, kCapsuleName<T>, [](PyObject* it) {
         // A finished call has another name.
@@ -104,7 +104,7 @@ bool CreateResultTypes() {
       "dovetail._native.Reply",
       {"code", "message", "may_have_taken_effect", "handle", "value", "more",
        "held", "expires_ms", "token", "changed", "replicas", "fallback_nodes",
-       "fsynced", "session", "cursor", "missed", "caught_up"});
+       "fsynced", "session", "cursor", "missed", "caught_up", "inconsistent"});
   return reply_type != nullptr;
 }
 
@@ -133,7 +133,8 @@ PyObject* ToPython(const dovetail_reply* reply, Values values) {
        PyLong_FromUnsignedLong(reply->fallback_nodes),
        PyBool_FromLong(reply->fsynced), NewBytes(reply->session),
        NewBytes(reply->cursor), PyBool_FromLong(reply->missed),
-       PyBool_FromLong(reply->caught_up)});
+       PyBool_FromLong(reply->caught_up),
+       PyBool_FromLong(reply->inconsistent)});
   dovetail_reply_free(reply);
   return record;
 }

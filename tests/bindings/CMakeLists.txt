@@ -7,7 +7,9 @@ target_link_libraries(stock_client PRIVATE dovetail_client_schema CapnProto::cap
 add_dependencies(process_programs dovetail_python stock_client)
 
 process_test("python: the same calls on a client and an edge" api_test.py)
-process_test("python: JSON documents" document_test.py)
+process_test("python: documents in maps" document_test.py)
+process_test("python: the type json" json_test.py)
+process_test("real: the commands for json" json_cli_test.py)
 process_test("python: interrupts and forks and bad input" robustness_test.py)
 process_test("real: clients leave a node that cannot reach its peers"
              failover_test.py Unreachable.test_packets_to_its_peers_are_lost)

@@ -9,6 +9,8 @@ from fixture import BIN, ClusterCase, blocks, dovetail, harness, main, unique
 
 # A type, its empty value, some calls, and the value after them.
 TYPE_CASES = [
+    ("json", None, [("write", {"a": [1]}), ("insert", "/a/0", 0)],
+     {"a": [0, 1]}),
     ("register", None, [("write", "a"), ("write", "")], ""),
     ("register", None, [("write", "a"), ("clear",)], None),
     ("string", None, [("write", "5"), ("add", 2)], "7"),
@@ -45,7 +47,7 @@ class Api(ClusterCase):
         for kind, empty, calls, expected in TYPE_CASES:
             for parent in [bucket, nested][:1 + hasattr(nested, kind)]:
                 handle = getattr(parent, kind)(name := unique())
-                self.assertEqual(handle.read(), empty, handle)
+                self.assertEqual(handle.observe().value, empty, handle)
                 for verb, *arguments in calls:
                     self.assertTrue(getattr(handle, verb)(*arguments).changed)
                 self.assertEqual(handle.read(), expected, handle)
@@ -141,7 +143,7 @@ class Api(ClusterCase):
             total.add(1 // 0)
         with self.assertRaises(dovetail.InvalidArgument), batch:
             total.add()
-            total.add(0)
+            batch.bucket(self.name).counter("").add()
         self.assertEqual(bucket.counter("{a}n").read(), 2)
         self.assertEqual(bucket.register("{a}r").read(), "first")
 
@@ -275,10 +277,20 @@ class Api(ClusterCase):
                    dovetail.AsyncEdge(self.folder / "async")):
             asyncio.run(self.use_async(db))
 
+    def test_adding_nothing_has_no_effect(self):
+        for db in (self.db, self.edge()):
+            bucket = db.bucket("nothing")
+            for written in (bucket.counter("k").add(0), bucket.set("k").add(),
+                            bucket.set("k").remove(), bucket.hll("k").add(),
+                            bucket.string("k").add(0)):
+                self.assertFalse(written.changed)
+            self.assertEqual(list(bucket.keys()), [])
+
     def test_the_examples_of_the_manual(self):
-        program = "\n".join(blocks("docs/python.md", "python"))
-        self.run_program("python3", "-Bc",
-                         program.replace("127.0.0.1:7101", self.nodes[0]))
+        for page in ("docs/python.md", "docs/json.md"):
+            program = "\n".join(blocks(page, "python"))
+            self.run_program("python3", "-Bc",
+                             program.replace("127.0.0.1:7101", self.nodes[0]))
 
 
 main()

@@ -1,9 +1,11 @@
-"""JSON documents, through Python and the command line."""
+"""Documents in maps, through Python and the command line."""
 
 import asyncio
 import copy
+import itertools
 import json
 import random
+import threading
 
 from fixture import ClusterCase, dovetail, main, unique
 
@@ -109,6 +111,75 @@ class Documents(ClusterCase):
         self.assertEqual(fields.register("plain").read(), "not JSON")
         fields.set("n").add("x")
         self.assertRaisesRegex(dovetail.NoEffect, "same name", document.read)
+
+    def test_fields_of_one_name_are_combined(self):
+        bucket = self.db.bucket("namesakes", w="all")
+        bucket.document("k").write({"o": {"a": 1, "b": 2}, "likes": 5})
+        edges = self.edge("namesakes"), self.edge("namesakes")
+        for edge, change in zip(edges, ({"": 0}, {"a": 9})):
+            document = edge.bucket("namesakes").document("k")
+            draft = document.read()
+            draft["o"].update(change)
+            document.save(draft)
+        self.sync(*edges)
+        bucket.map("k").counter("likes").add(1)
+        self.assertEqual(bucket.document("k").read(),
+                         {"o": {"": 0, "a": 9, "b": 2}, "likes": 6})
+
+    def test_a_respelled_number_overwrites_no_change(self):
+        document = self.db.bucket("b").document(unique())
+        document.write({"price": 12.5, "name": "tea"})
+        document.save({"price": 10, "name": "chai"},
+                      original={"price": 10.0, "name": "tea"})
+        self.assertEqual(document.read(), {"price": 12.5, "name": "chai"})
+
+    def test_many_concurrent_writes_succeed(self):
+        async def run():
+            async with dovetail.connect_async(self.nodes, timeout=90) as db:
+                document = db.bucket("b").document("crowded")
+                await asyncio.gather(*(document.write({"seen": n})
+                                       for n in range(300)))
+                return await document.read()
+
+        self.assertIn(asyncio.run(run())["seen"], range(300))
+
+    def test_a_read_of_several_pages_says_if_it_is_torn(self):
+        bucket = self.db.bucket("b")
+        document = bucket.document("paged")
+        document.write({"a": 0, "z": 0,
+                        **{f"m{n}": "x" * 600_000 for n in range(4)}})
+        self.assertTrue(document.observe().consistent)
+        done = threading.Event()
+
+        def keep_writing():
+            for n in itertools.takewhile(lambda _: not done.is_set(),
+                                         itertools.count()):
+                with self.db.batch() as batch:
+                    for name in "az":
+                        batch.bucket("b").map("paged").register(name).write(
+                            str(n))
+
+        writer = threading.Thread(target=keep_writing)
+        writer.start()
+        try:
+            readings = [document.observe() for _ in range(3)]
+        finally:
+            done.set()
+            writer.join()
+        for it in readings:
+            self.assertTrue(it.value["a"] == it.value["z"] or not it.consistent)
+
+    def test_a_save_reads_only_the_members_that_it_edits(self):
+        bucket = self.db.bucket("b")
+        document = bucket.document("wide")
+        document.write({f"m{n}": {"v": n} for n in range(900)})
+        draft = document.read()
+        bucket.map("wide").set("m5").add("makes a whole read fail")
+        draft["m1"]["v"], draft["new"] = -1, 1
+        del draft["m2"]
+        document.save(draft)
+        bucket.map("wide").set("m5").clear()
+        self.assertEqual(document.read(), draft)
 
     def test_an_edge_runs_saves_in_order(self):
         async def run():

@@ -1,5 +1,6 @@
 """Programs outside the checkout use what is installed, as the manual shows."""
 
+import json
 import os
 import re
 import sys
@@ -22,6 +23,14 @@ async def use(db: dovetail.Client, edge: dovetail.AsyncEdge) -> None:
     assert_type(await edge.session().save(), bytes)
     db.bucket("b").counter("k").add("1")  # type: ignore[arg-type]
     db.bucket("b").gset("k").remove("x")  # type: ignore[attr-defined]
+"""
+# Another package must get the system's library, not the one in the wheel.
+BESIDE_ANOTHER_ZSTD = """
+import ctypes, sys
+for name in sys.argv[1:]:
+    ctypes.CDLL("libzstd.so.1") if name == "zstd" else __import__(name)
+loaded = {line.split()[-1] for line in open("/proc/self/maps") if "libzstd" in line}
+assert sorted(path.startswith(sys.prefix) for path in loaded) == [False, True], loaded
 """
 
 
@@ -47,10 +56,12 @@ class Native(ClusterCase):
     def test_the_exports_are_those_of_the_headers(self):
         exported = self.run_program("nm", "-Dj", "--defined-only",
                                     self.prefix / "lib/libdovetail.so.1")
-        declared = {f"{name}@@DOVETAIL_1" for header in self.prefix.glob(
+        declared = {name for header in self.prefix.glob(
             "include/dovetail/dovetail*.h") for name in re.findall(
                 r"(dovetail_\w+)\(", header.read_text())}
-        self.assertEqual(set(exported.split()), declared | {"DOVETAIL_1"})
+        self.assertEqual(
+            {re.sub(r"@@DOVETAIL_[12]$", "", it) for it in exported.split()},
+            declared | {"DOVETAIL_1", "DOVETAIL_2"})
 
     def test_the_c_example_with_cmake(self):
         self.save("shop.c", blocks("docs/c.md", "c")[0])
@@ -87,13 +98,17 @@ class Native(ClusterCase):
 
         rows = re.findall(r"^\| `(\w+)` \| `(.+?)` \| `(.+?)` \|$",
                           (ROOT / "docs/protocol.md").read_text(), re.M)
-        self.assertEqual(len(rows), 13)
+        self.assertEqual(len(rows), 14)
         for kind, mutation, view in rows:
             target = f'object = (bucket = "t", key = "k", type = {kind})'
             self.assertIn("write =",
                           execute(f"(mutation = ({target}, {mutation}))"))
             self.assertRegex(execute(f"(read = ({target}))"),
                              re.escape(view).replace("…", ".*"))
+        steps = json.dumps('[{"op":"insert","path":"/l/-","value":1}]')
+        execute('(mutation = (object = (bucket = "t", key = "k", type = json), '
+                f'action = (patch = (steps = {steps}))))')
+        self.assertEqual(self.db.bucket("t").json("k").read(), {"l": [1]})
         push = ('mutation = (object = (bucket = "t", key = "l", type = {}), '
                 'action = (push{} = "{}"))').format
         execute(*(f"({push('list', end, n)})" for end, n in [
@@ -120,7 +135,10 @@ class Python(ClusterCase):
         loaded = self.run_program(python, "-c", example.replace(
             "127.0.0.1:7101", self.nodes[0])
             + "print(open('/proc/self/maps').read())")
-        self.assertIn("milk", self.db.bucket("shop").set("cart:1"))
+        self.assertEqual(self.db.bucket("shop").json("order:1").read()["lines"],
+                         [{"item": "milk", "count": 2}])
+        for order in (("dovetail", "zstd"), ("zstd", "dovetail")):
+            self.run_program(python, "-c", BESIDE_ANOTHER_ZSTD, *order)
         self.assertEqual(
             {path.startswith(str(venv)) for path in re.findall(
                 r"/\S+/lib(?:dovetail|rocksdb|absl|capnp|kj|gflags)", loaded)},
@@ -139,7 +157,8 @@ class Python(ClusterCase):
                 "'note': 'ring twice'} ['bread', 'milk']\n")
         self.run_program(
             "mypy", "--strict", "--python-executable", python, "-c",
-            "\n".join([TYPED, *blocks("docs/python.md", "python")]))
+            "\n".join([TYPED, *blocks("docs/python.md", "python"),
+                       *blocks("docs/json.md", "python")]))
 
     def test_wheel(self):
         self.check(self.run_program(

@@ -6,12 +6,15 @@ import inspect
 import os
 import pickle
 import random
+import select
 import signal
 import socket
+import subprocess
 import sys
 import threading
+from unittest import mock
 
-from fixture import ClusterCase, dovetail, harness, main
+from fixture import ClusterCase, dovetail, harness, main, unique
 
 ODD = [None, True, 0, -1, 1, 9, 2**31, 2**63 - 1, -2**63, 10**30, 0.5, 1e15,
        float("nan"), float("inf"), "", "set", "\0", "\ud800", "x" * 5000,
@@ -19,7 +22,7 @@ ODD = [None, True, 0, -1, 1, 9, 2**31, 2**63 - 1, -2**63, 10**30, 0.5, 1e15,
        {"a": {}}, ("a", 9), ("b", "k", 3, ()), ("b", "k", 99, (("", 0),)),
        object()]
 KINDS = ("register mv string set rwset gset ewflag dwflag counter map "
-         "document zset list hll").split()
+         "document json zset list hll").split()
 REJECTIONS = (dovetail.Error, TypeError, ValueError, OverflowError)
 
 FORK = """
@@ -27,8 +30,10 @@ import dovetail, os, sys
 opened = [dovetail.connect(sys.argv[1]), dovetail.Edge("forked")]
 counters = [db.bucket("fork").counter("k") for db in opened]
 watches = [db.bucket("fork").watch() for db in opened]
+once = opened[0].exactly_once().bucket("fork").counter("k")
 if os.fork() == 0:
-    for use in [*(it.add for it in counters), *(it.__next__ for it in watches),
+    counters[0].add(100)
+    for use in [counters[1].add, once.add, *(it.__next__ for it in watches),
                 lambda: dovetail.Edge("another")]:
         try:
             use()
@@ -53,6 +58,16 @@ for db in dovetail.connect(sys.argv[1]), dovetail.Edge("busy"):
     watch = db.bucket("exit").watch()
     threading.Thread(target=work, args=(db, started), daemon=True).start()
     started.wait()
+"""
+EXIT_WHILE_WATCHING = """
+import dovetail, sys, threading
+started = threading.Event()
+def follow(watch):
+    for _ in watch:
+        started.set()
+watch = dovetail.connect(sys.argv[1]).bucket("exit").watch()
+threading.Thread(target=follow, args=(watch,), daemon=True).start()
+started.wait()
 """
 
 
@@ -96,11 +111,49 @@ class Robustness(ClusterCase):
     def test_fork(self):
         self.assertEqual(self.run_program(sys.executable, "-Bc", FORK,
                                           self.nodes[0], timeout=120),
-                         "0 [11, 1]\n")
+                         "0 [111, 1]\n")
 
     def test_exit_without_closing(self):
         self.run_program(sys.executable, "-Bc", EXIT_WHILE_BUSY, self.nodes[0],
                          timeout=120)
+
+    def test_exit_while_a_thread_watches(self):
+        for _ in range(8):
+            done = subprocess.run(
+                [sys.executable, "-Bc", EXIT_WHILE_WATCHING, self.nodes[0]],
+                capture_output=True, text=True, check=True, timeout=120)
+            self.assertEqual(done.stderr, "")
+
+    def test_waits_use_a_patched_select(self):
+        """gevent replaces it, and runs other greenlets inside."""
+        timeouts, real = [], select.select
+
+        def patched(read, write, error, timeout):
+            timeouts.append(timeout)
+            return real(read, write, error, timeout)
+
+        bucket = self.db.bucket(unique())
+        with bucket.watch() as watch:
+            while not next(watch).caught_up:
+                pass
+            with mock.patch.object(select, "select", patched):
+                self.assertIsNone(watch.poll(0.05))
+                bucket.counter("k").add()
+                self.assertTrue(any(changes.objects for changes in watch))
+        self.assertEqual(timeouts[:2], [0.05, None])
+
+    def test_a_watch_tells_that_the_cluster_is_down(self):
+        with dovetail.connect(self.nodes) as db, db.bucket("b").watch() as watch:
+            next(watch)
+            self.assertEqual(watch.trouble(), "")
+            for node in self.cluster.nodes:
+                self.cluster.kill(node)
+            try:
+                harness.wait_until(watch.trouble, "the watch to notice")
+            finally:
+                harness.heal(self.cluster)
+            harness.wait_until(lambda: not watch.trouble(), "its recovery")
+        self.everywhere("--w", "all", "counter", "add", "b", "back", "1")
 
     def test_use_after_close(self):
         for db in (dovetail.connect(self.nodes), self.edge()):
@@ -108,7 +161,7 @@ class Robustness(ClusterCase):
                        for it in (db, db.session(), db.exactly_once())]
             watch = buckets[1].watch()
             threading.Timer(0.05, db.close).start()
-            self.assertRaises(dovetail.FailedPrecondition, list, watch)
+            list(watch)  # ends
             db.close()
             for it in buckets:
                 for use in (it.counter("k").add, it.document("k").read,

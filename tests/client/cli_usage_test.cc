@@ -59,7 +59,7 @@ TEST_CASE("dovetail: a type without that verb says which it has") {
                     "has no subcommand \"stat\"; choose one of: status"));
   CHECK(StrContains(said("sett add b k x"),
                     "`dovetail` has no subcommand \"sett\"; choose one of: "
-                    "register, mv, set"));
+                    "json, register, mv, set"));
   CHECK(StrContains(said("set add b"), "KEY is required"));
   CHECK(StrContains(said("set read b k x"), "x"));
   CHECK(said("register write b k") ==

@@ -88,6 +88,7 @@ net::ClientResult MemoryReplica::Write(const replica::WriteRequest& request) {
         crdt::BuildSessionDelta(request.operations, *request.id, given));
     reply.not_observed = built.not_observed;
     reply.deltas = built.delta ? 1 : 0;
+    if (!built.edits.empty()) reply.first_edit = built.edits.front();
     const replica::PartitionId partition =
         PartitionOf(request.operations.front().object);
     if (built.delta && !applied_[partition].ContainsRun(built.delta->events)) {
@@ -106,6 +107,7 @@ net::ClientResult MemoryReplica::Write(const replica::WriteRequest& request) {
     DOVETAIL_ASSIGN_OR_RETURN(auto outcome, builder.Add(operation));
     reply.not_observed.push_back(outcome.not_observed);
   }
+  if (!builder.edits().empty()) reply.first_edit = builder.edits().front();
   if (const auto delta = builder.Finish(); delta.has_value()) {
     Apply(*delta);
     reply.deltas = 1;

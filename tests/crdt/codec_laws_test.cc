@@ -63,6 +63,8 @@ Decoder LeafDecoder(Type type) {
       return DecodeLeafCanonically<Type::kString>;
     case Type::kExpiry:
       return DecodeLeafCanonically<Type::kExpiry>;
+    case Type::kJson:
+      return DecodeLeafCanonically<Type::kJson>;
   }
   return nullptr;
 }

@@ -45,6 +45,8 @@ Operation Begin(Type type) {
     case Type::kList:
       return In({{std::string(32, '8'), Type::kRegister}},
                 WriteOf(type, Verb::kWrite, "v"));
+    case Type::kJson:
+      return WriteOf(type, Verb::kWrite, R"({"a":[1]})");
     case Type::kScore:
     case Type::kExpiry:
       break;  // of no object

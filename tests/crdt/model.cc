@@ -204,6 +204,9 @@ bool Spec::Run(size_t replica, GroupId group, const Step& step) {
     case Verb::kExpireAt:
     case Verb::kPersist:
       break;  // the model knows nothing of time
+    case Verb::kPatch:
+    case Verb::kEdit:
+      break;  // json_model.h
     case Verb::kRemoveField: {
       std::vector<Field> child = operation.fields;
       child.push_back(operation.child);
@@ -367,6 +370,7 @@ View Spec::ViewOf(const Sight& live, const ObjectId& object,
     case Type::kHll:
       ViewHll(here, view);
       break;
+    case Type::kJson:  // json_model.h
     case Type::kExpiry:
       break;  // of no object
     case Type::kMap:

@@ -159,7 +159,7 @@ TEST_CASE("Validate: each type has its verbs and no others") {
       "..cw.....diop", "..cwb....diop", "arc......diop", "arc......diop",
       "a........diop", ".....ed..diop", ".....ed..diop", "a......r.diop",
       "..c.....fdiop", "a.cw.....diop", "..c.....fdiop", "..c.....fdiop",
-      "a..w.....diop"};
+      "a..w.....diop", "...w.....diop"};
   for (size_t t = 0; t < std::size(kAllTypes); ++t) {
     for (size_t v = 0; v <= static_cast<size_t>(Verb::kPersist); ++v) {
       Operation operation = Op(kAllTypes[t], static_cast<Verb>(v));
@@ -170,6 +170,9 @@ TEST_CASE("Validate: each type has its verbs and no others") {
                                                    : Type::kSet};
       CHECK(Validate(operation).ok() == (allowed[t][v] != '.'));
     }
+    for (const Verb verb : {Verb::kPatch, Verb::kEdit})
+      CHECK(Validate(Op(kAllTypes[t], verb)).ok() ==
+            (kAllTypes[t] == Type::kJson));
   }
 }
 

@@ -42,6 +42,7 @@ std::vector<Verb> VerbsOf(const Target& target) {
       verbs = {Verb::kRemoveField, Verb::kRemoveField, Verb::kRemoveField,
                Verb::kClear};
       break;
+    case Type::kJson:  // json_world.h
     case Type::kExpiry:
       break;  // of no object
   }
@@ -71,7 +72,7 @@ std::vector<Subject> MakeSubjects() {
   for (const Type type : kAllTypes) {
     const Field field{"f", type};
     const ObjectId object{"default", "k", type};
-    if (HasFields(type)) continue;
+    if (HasFields(type) || type == Type::kJson) continue;
     subjects.push_back(Make(std::string(TypeName(type)), {{object, {}}}));
     if (type == Type::kHll) continue;  // never a field
     flat.push_back({map, {field}});

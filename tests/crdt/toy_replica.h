@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "crdt/json/collect.h"
 #include "crdt/mutate.h"
 #include "crdt/query.h"
 
@@ -112,6 +113,7 @@ class ToyReplica {
       Leaf joined = held == nullptr ? Leaf() : *held;
       REQUIRE(Join(joined, context, leaf.store,
                    DeltaLeafContext(delta.events, leaf)) == JoinResult::kOk);
+      if (IsDocument(leaf)) DropUnreachable(joined);  // deltas come in order
       store.Set(leaf.path, std::move(joined));
       for (const Dot dot : leaf.superseded) seen.Insert(dot);
       for (const Dot dot : leaf.store.Dots()) seen.Insert(dot);

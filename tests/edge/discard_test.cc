@@ -38,7 +38,7 @@ struct Refusing {
     return {*till.mirror, *till.uploader, *till.downloader, std::move(only)};
   }
   uint64_t Finish(Discard discard) {
-    while (!discard.done()) REQUIRE(discard.Step(changed).ok());
+    while (!discard.done()) REQUIRE(discard.Step(changed, 0).ok());
     return discard.writes();
   }
   void Sync() {
@@ -118,7 +118,7 @@ TEST_CASE("Discard: cut off at any step, it leaves the oldest writes") {
     CHECK(shop.till.Show(Type::kCounter, "c") ==
           std::to_string(shop.till.counts().writes()));
     Discard discard = shop.Begin();
-    while (discard.writes() == 0) REQUIRE(discard.Step(shop.changed).ok());
+    while (discard.writes() == 0) REQUIRE(discard.Step(shop.changed, 0).ok());
     shop.till.Restart();
   }
   CHECK(starts > 2);
@@ -146,7 +146,7 @@ TEST_CASE("Discard: on a full disk it fails, and can be done again") {
   shop.till.Do(Count("c", 5));
   shop.RefuseLast();
   shop.till.medium().FailCommit(1, absl::ResourceExhaustedError("full"));
-  CHECK(absl::IsResourceExhausted(shop.Begin().Step(shop.changed)));
+  CHECK(absl::IsResourceExhausted(shop.Begin().Step(shop.changed, 0)));
   CHECK(shop.till.Show(Type::kCounter, "c") == "5");
   CHECK(shop.Finish(shop.Begin()) == 1);
   CHECK_FALSE(shop.till.Read(Type::kCounter, "c").view.present);

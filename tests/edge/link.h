@@ -73,8 +73,9 @@ class TillLink {
     for (const NumberedAsk& call : *calls) {
       const std::string encoded = call.ask.Encode();
       bytes += encoded.size();
-      const auto ask = FollowAsk::Decode(encoded);
+      auto ask = FollowAsk::Decode(encoded);
       REQUIRE_MESSAGE(ask.ok(), ask.status().ToString());
+      ask->json = knows_json;
       comparisons += ask->compare ? 1 : 0;
       follows_[call.id] = cluster_.Follow(*gateway_, follower_, *ask);
     }
@@ -97,6 +98,7 @@ class TillLink {
     return false;
   }
 
+  bool knows_json = true;
   size_t too_late = 0;  // objects that nodes have reported
   // Of `follow` calls; bytes in both directions.
   size_t answered = 0;

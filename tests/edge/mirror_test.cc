@@ -105,7 +105,8 @@ TEST_CASE("Mirror: a write does what it does at a node, here and when sent") {
     }
     // In any order, and some twice.
     Cluster later(1);
-    later.at(0).HandleFeatures(kRedisFeatures);
+    later.Enable(kRedisFeatures);
+    later.Enable({Feature::kJson});
     for (std::vector<WriteRequest> left = till.Pending(); !left.empty();) {
       const auto one = left.begin() + rng.Below(left.size());
       REQUIRE(

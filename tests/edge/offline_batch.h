@@ -25,8 +25,26 @@ inline crdt::Operation ExpiringIn(crdt::Type type, uint64_t ms) {
   return expire;
 }
 
+// Its patches apply to any document, and to none.
+inline crdt::Operation DrawDocumentChange(SplitMix& random) {
+  const uint64_t kind = random.Below(7);
+  const uint64_t number = 1 + random.Below(3);
+  crdt::Operation one =
+      OnKeyK(crdt::Type::kJson, kind == 0   ? crdt::Verb::kDelete
+                                : kind == 1 ? crdt::Verb::kWrite
+                                            : crdt::Verb::kPatch);
+  const std::string value = absl::StrCat("{\"", number, "\":[", kind, "]}");
+  one.positions = {1, static_cast<uint32_t>(random.Below(1 << 20)) * 8, 1};
+  if (kind == 1) one.value = value;
+  if (kind > 1)
+    one.value = absl::StrCat(R"([{"op":"update","create":true,"value":)", value,
+                             R"(},{"op":"increment","path":"/n","value":1}])");
+  return one;
+}
+
 // Any valid operation on the value of an object of `type`.
 inline crdt::Operation DrawValueChange(crdt::Type type, SplitMix& random) {
+  if (type == crdt::Type::kJson) return DrawDocumentChange(random);
   while (true) {
     const auto verb = static_cast<crdt::Verb>(
         random.Below(static_cast<uint64_t>(crdt::Verb::kDelete) + 1));

@@ -15,10 +15,11 @@ import build_wheel  # noqa: E402
 
 LAYERS = ("crdt", "replica", "net", "src")
 OWN = {*LAYERS, "dovetail", "dovetail.h", "dovetail_edge.h"}
-SHARED = {"Python.h", "absl", "benchmark", "capnp", "kj", "lua.hpp", "mpack.h",
-          "openssl", "prometheus", "spdlog", "zstd.h", "zstd_errors.h"}
-SYSTEM = {"arpa", "dirent.h", "fcntl.h", "ifaddrs.h", "linux", "netdb.h",
-          "netinet", "nmmintrin.h", "poll.h", "pthread.h", "sched.h",
+SHARED = {"Python.h", "absl", "benchmark", "capnp", "csv.h", "kj", "lua.hpp",
+          "mpack.h", "openssl", "prometheus", "spdlog", "zstd.h",
+          "zstd_errors.h"}
+SYSTEM = {"arpa", "dirent.h", "fcntl.h", "iconv.h", "ifaddrs.h", "linux",
+          "netdb.h", "netinet", "nmmintrin.h", "poll.h", "pthread.h", "sched.h",
           "signal.h", "spawn.h", "stdbool.h", "stddef.h", "stdint.h", "sys",
           "unistd.h"}
 NO_NOTICE_REQUIRED = {"boost"}

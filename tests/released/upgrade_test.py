@@ -22,7 +22,7 @@ WRITES = ("string write b k v", "list push-back b k v", "zset add b k m 1",
           "hll add b k v")
 FINISH = "cluster upgrade finish"
 # A default feature that the previous release lacks.
-NEWEST_FEATURE = "quotas"
+NEWEST_FEATURE = "json"
 
 
 def expect(cluster, node, command, text=""):
@@ -113,6 +113,7 @@ def rolling_upgrade(options, directory):
         wait_linked(cluster)
         expect_types(cluster, options.release != "0.1.1")
         expect_newest_feature(cluster, "pending_features")
+        expect(cluster, a, "json write b k {}", FINISH)
         expect(cluster, a, "grant client/web read b")
         expect(cluster, a, "cluster enable-redis")
         for binaries in (options.old, options.bin):
@@ -135,6 +136,34 @@ def old_node_in_new_cluster(options, directory):
         expect_types(cluster, True)
 
 
+def old_programs_beside_documents(options, directory):
+    with Cluster(options.bin, directory) as cluster:
+        a = cluster.nodes[0]
+        edge = os.path.join(directory, "edge")
+
+        def run(binaries, command):
+            cluster.binaries = binaries
+            return cluster.run(command.split(), a).stdout
+
+        expect(cluster, a, 'json write b doc {"a":1} --w all')
+        run(options.old, f"edge open {edge}")
+        run(options.old, f"edge subscribe {edge} b")
+        for element in "xy":  # by comparison, then from the journal
+            run(options.bin, "json increment b doc /a 1 --w all")
+            run(options.bin, f"set add b s {element} --w all")
+            run(options.old, f"edge sync {edge}")
+            harness.require(element in run(
+                options.old, f"--edge {edge} set read b s"), "the set arrives")
+        for command in ("keys b", "export b", f"--edge {edge} keys b"):
+            printed = run(options.old, command)
+            harness.require("set" in printed and "doc" not in printed, printed)
+        harness.wait_until(lambda: "omitted the json keys" in a.log_tail(),
+                           "the log message")
+        run(options.bin, f"edge sync {edge}")
+        harness.require('{"a":3}' in run(
+            options.bin, f"--json --edge {edge} json read b doc"), "the upgrade")
+
+
 def wiped_founder_among_old_nodes(options, directory):
     with Cluster(options.old, directory, names=("a",)) as cluster:
         a, b = cluster.nodes[0], cluster.join("b")
@@ -154,7 +183,7 @@ def test(options, directory):
     if options.mixed:
         options.old = previous_release.binaries(options.release)
         cases = [rolling_upgrade, old_node_in_new_cluster,
-                 wiped_founder_among_old_nodes]
+                 old_programs_beside_documents, wiped_founder_among_old_nodes]
     for case in cases:
         print(case.__name__, flush=True)
         os.mkdir(os.path.join(directory, case.__name__))

@@ -66,6 +66,7 @@ Operation RandomOperation(Rng& rng) {
     case Type::kList:
     case Type::kScore:
     case Type::kHll:
+    case Type::kJson:
     case Type::kExpiry:
       break;  // of no object
   }

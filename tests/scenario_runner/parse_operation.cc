@@ -178,6 +178,9 @@ absl::Status ParseArguments(const Words& args, Operation& operation) {
     case Verb::kWrite:
     case Verb::kWriteBlind:
       return ParseValueInto(args, operation);
+    case Verb::kPatch:
+    case Verb::kEdit:
+      return CannotParse("scenarios have no patches");
     case Verb::kClear:
     case Verb::kEnable:
     case Verb::kDisable:

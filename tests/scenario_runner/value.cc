@@ -92,6 +92,7 @@ absl::StatusOr<View> ParseScalar(const Word& word, Type type) {
     case Type::kRegister:
     case Type::kString:
     case Type::kMultiValue:
+    case Type::kJson:
       view.values.push_back(word.text);
       return view;
     case Type::kSet:
@@ -203,6 +204,7 @@ bool Matches(const View& literal, const View& actual) {
     case Type::kSet:
     case Type::kRemoveSet:
     case Type::kGrowSet:
+    case Type::kJson:
       return literal.values == actual.values;
     case Type::kSortedSet:
     case Type::kList:

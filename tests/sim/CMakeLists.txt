@@ -66,8 +66,10 @@ add_library(dovetail_simulator STATIC
   workloads/commands.cc
   workloads/connections.cc
   workloads/devices.cc
+  workloads/documents.cc
   workloads/doors.cc
   workloads/foreign_node.cc
+  workloads/linked_edge.cc
   workloads/offline_writes.cc
   workloads/queues.cc
   workloads/redis_judge.cc

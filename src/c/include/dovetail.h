@@ -58,6 +58,9 @@ typedef struct dovetail_reply {
   dovetail_bytes cursor;
   bool missed;
   bool caught_up;
+
+  // dovetail_document_read(): it took several pages, and kept changing.
+  bool inconsistent;
 } dovetail_reply;
 
 // Returns whether the call has completed within the time, which may be 0.
@@ -171,6 +174,52 @@ dovetail_call* dovetail_list(dovetail_db* db, dovetail_bytes bucket,
                              dovetail_bytes prefix, const dovetail_page* page,
                              const dovetail_options* options);
 
+// Inserts after `index` more items from the position `after`, or from the front
+// if that is empty. A negative index counts from the end.
+dovetail_call* dovetail_list_insert(dovetail_db* db, const dovetail_place* list,
+                                    dovetail_bytes after, int64_t index,
+                                    dovetail_bytes value,
+                                    const dovetail_options* options);
+
+// --- JSON documents (docs/json.md). dovetail_write() takes DOVETAIL_WRITE and
+// DOVETAIL_PATCH, and dovetail_read() returns the text ---
+
+// An array of an edited document, and for each of its elements the index that
+// it had in the draft, or -1.
+typedef struct dovetail_json_origins {
+  dovetail_bytes pointer;
+  const int32_t* indexes;
+  size_t index_count;
+} dovetail_json_origins;
+
+typedef struct dovetail_json {
+  dovetail_bytes text;
+  const dovetail_bytes* atomic;  // JSON Pointers of values that stay whole
+  size_t atomic_count;
+  const dovetail_json_origins* origins;  // optional
+  size_t origin_count;
+} dovetail_json;
+
+// The reply has a draft in `token`. Unless the document is absent,
+// `value.values` has its text and then the pointers of its atomic values.
+dovetail_call* dovetail_json_read(dovetail_db* db, const dovetail_place* place,
+                                  const dovetail_options* options);
+// Writes what differs between the draft and `edited`. If the reply has a
+// `token`, also after an error, that is the draft for the next save.
+dovetail_call* dovetail_json_save(dovetail_db* db, dovetail_bytes draft,
+                                  const dovetail_json* edited,
+                                  const dovetail_options* options);
+// The same for a batch: the reply has the value of a DOVETAIL_EDIT in
+// `value.values[0]`. The draft cannot be saved again.
+dovetail_call* dovetail_json_prepare(dovetail_bytes draft,
+                                     const dovetail_json* edited);
+// `value.fields` has the losing values as JSON texts, named by their pointers.
+dovetail_call* dovetail_json_conflicts(dovetail_db* db,
+                                       const dovetail_place* place,
+                                       const dovetail_options* options);
+
+// --- Documents in maps ---
+
 // The reply has the JSON text in `value.values[0]`.
 dovetail_call* dovetail_document_read(dovetail_db* db,
                                       const dovetail_place* map,
@@ -193,6 +242,9 @@ dovetail_call* dovetail_watch_open(dovetail_db* db, dovetail_bytes bucket,
 // Completes with the next changed objects, in the form of a listing. One such
 // call may be pending, and once it is abandoned, further ones fail.
 dovetail_call* dovetail_watch_next(dovetail_watch* watch);
+// The reply has in `value.values[0]` why the watch cannot reach the cluster at
+// the moment, or an empty text. The watch keeps trying.
+dovetail_call* dovetail_watch_trouble(dovetail_watch* watch);
 // Like dovetail_close() and dovetail_db_free().
 void dovetail_watch_close(dovetail_watch* watch);
 void dovetail_watch_free(dovetail_watch* watch);
@@ -208,13 +260,22 @@ dovetail_call* dovetail_evict(dovetail_db* edge, dovetail_bytes bucket,
 // Gives up after `timeout_ms` without progress, by default 30 s.
 dovetail_call* dovetail_sync(dovetail_db* edge, uint64_t timeout_ms);
 dovetail_call* dovetail_flush(dovetail_db* edge);
-// These two reply with a map, whose fields are listed in docs/c.md.
+// These reply with a map, whose fields are listed in docs/c.md.
 dovetail_call* dovetail_status(dovetail_db* edge);
 dovetail_call* dovetail_refused(dovetail_db* edge, uint64_t limit);
+dovetail_call* dovetail_pending(dovetail_db* edge, uint64_t limit);
+dovetail_call* dovetail_lost_edits(dovetail_db* edge, uint64_t limit);
 // The replies have the number of discarded writes in `value.number`.
 dovetail_call* dovetail_discard(dovetail_db* edge, dovetail_bytes bucket,
                                 dovetail_bytes key);
 dovetail_call* dovetail_discard_all(dovetail_db* edge);
+// Likewise of lost edits.
+dovetail_call* dovetail_dismiss(dovetail_db* edge, dovetail_bytes bucket,
+                                dovetail_bytes key);
+dovetail_call* dovetail_dismiss_all(dovetail_db* edge);
+// Deletes an edge that is not open. Without `force`, only if nothing is
+// pending.
+dovetail_call* dovetail_wipe(const char* directory, bool force);
 
 #ifdef __cplusplus
 }

@@ -8,6 +8,9 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "crdt/json/collect.h"
+#include "crdt/json/patch.h"
+#include "crdt/json/read.h"
 #include "crdt/text.h"
 
 namespace dovetail::cli {
@@ -67,6 +70,8 @@ const char* MergeRule(Type type) {
       return "the latest write wins, plus the increments that it had not seen";
     case Type::kHll:
       return "the sketches are merged";
+    case Type::kJson:
+      return "at each path the latest value wins, and the others are conflicts";
     case Type::kExpiry:
       return "the latest expiry time wins";
     case Type::kSet:
@@ -112,6 +117,34 @@ std::map<crdt::Path, crdt::Leaf> AllWrites(
   return all;
 }
 
+// Names the entries of a document, and puts those that need explaining first.
+void ExplainEntries(const crdt::Leaf& all, const crdt::Leaf& joined,
+                    size_t copies, ExplainedLeaf& leaf) {
+  const std::vector<std::string> texts = crdt::DescribeEntries(all);
+  crdt::Leaf reachable = joined;
+  crdt::DropUnreachable(reachable);
+  const std::vector<crdt::Dot> hidden =
+      crdt::ResolvePatch(joined, R"([{"op":"purge"}])", {},
+                         [](crdt::Dot) { return false; })
+          .value_or(crdt::JsonEdit())
+          .superseded;
+  for (size_t i = 0; i < texts.size(); ++i) {
+    ExplainedWrite& write = leaf.writes[i];
+    write.what =
+        absl::StrCat(Abbreviated(texts[i]), " at ",
+                     UtcText(crdt::JsonOf(all.entries()[i]).stamp().wall_ms));
+    if (std::ranges::binary_search(hidden, write.dot))
+      write.fate = reachable.Contains(write.dot) ? "hidden" : "orphaned";
+  }
+  leaf.concurrent = 1;
+  for (const crdt::JsonConflict& conflict :
+       crdt::ReadConflicts(joined).value_or(std::vector<crdt::JsonConflict>()))
+    leaf.concurrent += conflict.losers.size();
+  std::ranges::stable_sort(leaf.writes, {}, [copies](const ExplainedWrite& it) {
+    return std::pair(it.held_by.size() == copies, it.fate == "live");
+  });
+}
+
 // Removes the superseded writes from `writes`, which leaves the join.
 ExplainedLeaf ExplainLeaf(Type root, const crdt::Path& path,
                           const std::vector<NamedCopy>& copies,
@@ -143,15 +176,16 @@ ExplainedLeaf ExplainLeaf(Type root, const crdt::Path& path,
   }
   for (size_t i = 0; i < leaf.writes.size(); ++i) {
     if (!leaf.writes[i].superseded_on.empty()) continue;
+    leaf.writes[i].fate = "live";
+    if (type == Type::kCounter || type == Type::kJson) continue;
     const auto hides = [&](const auto& it) {
       return Hides(it, writes.entries()[i]);
     };
-    leaf.writes[i].fate =
-        type != Type::kCounter && std::ranges::any_of(joined.entries(), hides)
-            ? "hidden"
-            : "live";
+    if (std::ranges::any_of(joined.entries(), hides))
+      leaf.writes[i].fate = "hidden";
   }
   leaf.concurrent = joined.size();
+  if (type == Type::kJson) ExplainEntries(writes, joined, copies.size(), leaf);
   leaf.rule = MergeRule(type);
   writes = std::move(joined);
   return leaf;
@@ -175,8 +209,10 @@ std::string ReadText(const absl::StatusOr<crdt::ReadResult>& read) {
 
 Token AllDots(const ObjectId& object, const std::vector<NamedCopy>& copies) {
   Token token{object, {}, {}};
-  for (const auto& [path, leaf] : AllWrites(copies))
+  for (const auto& [path, leaf] : AllWrites(copies)) {
     token.Observe(path, crdt::LeafTypeOf(object.type, path.bytes()), leaf);
+    if (crdt::IsDocument(object, path)) token.leaves[path].dots = leaf.Dots();
+  }
   return token;
 }
 

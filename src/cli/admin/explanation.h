@@ -20,7 +20,8 @@ struct NamedCopy {
 struct ExplainedWrite {
   crdt::Dot dot;
   std::string what;
-  // "live", "hidden" by a concurrent write, or "superseded" by a later one.
+  // "live", "hidden" by a concurrent write, or "superseded" by a later one. An
+  // entry of a document is "orphaned" if what it is in is removed or missing.
   std::string fate;
   std::vector<std::string> held_by;
   std::vector<std::string> superseded_on;

@@ -4,8 +4,10 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "crdt/limits.h"
 #include "crdt/text.h"
+#include "src/client/json_draft.h"
 
 namespace dovetail::cli {
 namespace {
@@ -39,6 +41,12 @@ std::string Join(const std::string& path, const Field& field) {
 
 }  // namespace
 
+std::vector<std::string> AtomicPointersOf(const crdt::ReadResult& read) {
+  // Only a document that is too large to be written back has no entries there.
+  const auto text = JsonDraft(read.token.value_or(Token())).Text();
+  return text.ok() && *text ? (*text)->atomic : std::vector<std::string>();
+}
+
 ObjectLines::ObjectLines(const ObjectId& object, WithoutExpiry without,
                          Sink write)
     : object_(absl::StrCat("\"bucket\":", Bytes(object.bucket),
@@ -68,6 +76,7 @@ void ObjectLines::Add(const std::vector<Field>& place,
       expiry_ = absl::StrCat(Head(whole, "persist"), "}");
     }
   }
+  if (type_ == Type::kJson) return AddDocument(page);
   std::string path;
   for (const Field& field : place) path = Join(path, field);
   AddView({place.empty() ? type_ : place.back().type, std::move(path)},
@@ -109,8 +118,9 @@ void ObjectLines::AddView(const Place& place, const View& view) {
                                   ",\"value\":", Bytes(view.values.at(0)), "}"),
                      1, 0, 0});
     case crdt::ViewKind::kScore:
+    case crdt::ViewKind::kDocument:
     case crdt::ViewKind::kNone:
-      return;  // of no object
+      return;  // of no object, or of no field
   }
 }
 
@@ -159,6 +169,20 @@ void ObjectLines::AddCounter(const Place& place, int64_t value) {
     add(value);
   }
   Append(std::move(group));
+}
+
+void ObjectLines::AddDocument(const crdt::ReadResult& read) {
+  if (!read.view.present) return;
+  std::string text = absl::StrCat(Head({type_, ""}, "write"),
+                                  ",\"value\":", read.view.values.at(0));
+  if (const auto atomic = AtomicPointersOf(read); !atomic.empty()) {
+    const auto quote = [](std::string* out, const std::string& pointer) {
+      out->append(crdt::QuoteJson(pointer));
+    };
+    absl::StrAppend(&text, ",\"atomic\":[", absl::StrJoin(atomic, ",", quote),
+                    "]");
+  }
+  Append({text + "}", 1, 0, 0});
 }
 
 void ObjectLines::Append(Group group) {

@@ -19,6 +19,9 @@
 
 namespace dovetail::cli {
 
+// Of a document that was read with its token.
+std::vector<std::string> AtomicPointersOf(const crdt::ReadResult& read);
+
 class ObjectLines {
  public:
   // Takes a line, without its newline.
@@ -55,6 +58,7 @@ class ObjectLines {
   void AddElements(const Place& place, const std::vector<std::string>& values);
   void AddValues(const Place& place, const std::vector<std::string>& values);
   void AddCounter(const Place& place, int64_t value);
+  void AddDocument(const crdt::ReadResult& read);
   void Append(Group group);
   void Flush();
 

@@ -23,6 +23,7 @@ constexpr uint64_t kFirstPage = 500;
 replica::ReadRequest FirstRead(const ObjectId& id) {
   replica::ReadRequest request;
   request.spec.object = id;
+  request.spec.want_token = id.type == Type::kJson;  // for its atomic values
   if (crdt::HasElements(id.type) || crdt::HasFields(id.type)) {
     request.spec.limit = kFirstPage;
   }

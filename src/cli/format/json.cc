@@ -1,5 +1,6 @@
 #include "src/cli/format/json.h"
 
+#include <deque>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -8,7 +9,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/strip.h"
 #include "crdt/check.h"
+#include "crdt/json/value.h"
 #include "crdt/limits.h"
 #include "crdt/text.h"
 #include "replica/hash.h"
@@ -69,8 +72,9 @@ Json ViewOut(const View& view) {
       }
       return out;
     }
+    case crdt::ViewKind::kDocument:  // the callers put in its text
     case crdt::ViewKind::kNone:
-      break;  // of no object
+      break;
   }
   return nullptr;
 }
@@ -200,6 +204,9 @@ absl::Status ArgumentIn(const std::string& name, const Json& json,
         out.elements, ListIn(json, name, crdt::kElementsPerOperationMax));
   } else if (name == "amount") {
     DOVETAIL_ASSIGN_OR_RETURN(out.amount, IntegerIn(json, name));
+  } else if (name == "atomic") {
+    DOVETAIL_ASSIGN_OR_RETURN(out.atomic,
+                              ListIn(json, name, crdt::kJsonEntriesMax));
   } else if (name == "ttl_ms" || name == "at_ms") {
     DOVETAIL_ASSIGN_OR_RETURN(out.time_ms, IntegerIn(json, name));
   } else if (name == "value") {
@@ -300,6 +307,31 @@ absl::StatusOr<Operation> BatchIn(const Json& json) {
   return request;
 }
 
+// The line with the values of json operations as strings. Json would round
+// their numbers, and is not made for large objects.
+absl::StatusOr<std::string> QuoteDocuments(absl::string_view line) {
+  // A batch, its array, an operation, a patch and a step enclose a value.
+  DOVETAIL_ASSIGN_OR_RETURN(
+      crdt::ParsedJson json,
+      crdt::ParsedJson::Parse(line, crdt::kJsonDepthMax + 5));
+  crdt::JsonValue* const batch =
+      crdt::FindByPointer(json.root(), "/batch").value_or(nullptr);
+  std::deque<std::string> texts;
+  for (crdt::JsonValue& operation : batch == nullptr
+                                        ? absl::MakeSpan(&json.root(), 1)
+                                        : absl::MakeSpan(batch->children)) {
+    const crdt::JsonValue* const type = operation.Find("type");
+    crdt::JsonValue* const value =
+        crdt::FindByPointer(operation, "/value").value_or(nullptr);
+    if (type == nullptr || type->text != "\"json\"" || value == nullptr ||
+        value->Depth() == 0)
+      continue;
+    texts.push_back(crdt::QuoteJson(crdt::ToJson(*value)));
+    *value = {.name = value->name, .text = texts.back()};
+  }
+  return crdt::ToJson(json.root());
+}
+
 }  // namespace
 
 OperationKind KindOf(const Operation& operation) {
@@ -314,6 +346,12 @@ std::string CodeName(const absl::Status& status) {
 }
 
 absl::StatusOr<Operation> ParseOperation(absl::string_view line) {
+  std::string quoted;
+  if (absl::StrContains(line, "\"json\"")) {
+    absl::ConsumePrefix(&line, "\xef\xbb\xbf");
+    DOVETAIL_ASSIGN_OR_RETURN(quoted, QuoteDocuments(line));
+    line = quoted;
+  }
   DOVETAIL_ASSIGN_OR_RETURN(const Json json, ParseJsonLine(line));
   if (json.is_object() && json.contains("batch")) return BatchIn(json);
   return OperationIn(json);
@@ -332,6 +370,11 @@ std::string ResultJson(std::optional<uint64_t> line, OperationKind kind,
     const auto& read = std::get<replica::ReadReply>(*result);
     ReadOut(read, kind, out);
     VouchersOut(read.receipt, vouchers, out);
+    if (read.result.view.type == Type::kJson) {
+      // No text of the user's comes before the value.
+      std::string text = Dump(out);
+      return text.replace(text.find("null"), 4, ViewJson(read.result.view));
+    }
   }
   return Dump(out);
 }
@@ -346,7 +389,10 @@ std::string TtlJson(bool present, std::optional<uint64_t> expires_ms,
   return Dump(out);
 }
 
-std::string ViewJson(const View& view) { return Dump(ViewOut(view)); }
+std::string ViewJson(const View& view) {
+  return view.type == Type::kJson && !view.values.empty() ? view.values.front()
+                                                          : Dump(ViewOut(view));
+}
 
 std::string ObjectJson(const ObjectId& object) {
   return Dump(ObjectOut(object));

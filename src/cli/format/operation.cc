@@ -7,6 +7,7 @@
 #include "crdt/operation.h"
 #include "crdt/query.h"
 #include "crdt/text.h"
+#include "net/new_position.h"
 #include "src/cli/format/ordered_verbs.h"
 #include "src/cli/format/words.h"
 
@@ -15,15 +16,19 @@ namespace {
 
 using crdt::Verb;
 
+// Only the library makes a kEdit, which is the last verb.
+constexpr auto kUserVerbCount = static_cast<uint8_t>(Verb::kEdit);
+static_assert(kUserVerbCount + 1 == crdt::kVerbCount);
+
 std::string VerbNames() {
   std::string names;
-  for (uint8_t i = 0; i < crdt::kVerbCount; ++i)
+  for (uint8_t i = 0; i < kUserVerbCount; ++i)
     absl::StrAppend(&names, crdt::VerbName(Verb{i}), ", ");
   return names;
 }
 
 std::optional<Verb> VerbFromName(absl::string_view name) {
-  for (uint8_t i = 0; i < crdt::kVerbCount; ++i) {
+  for (uint8_t i = 0; i < kUserVerbCount; ++i) {
     if (crdt::VerbName(Verb{i}) == name) return Verb{i};
   }
   return std::nullopt;
@@ -77,7 +82,8 @@ absl::Status CheckGiven(Verb verb, Type type, const Arguments& arguments) {
   const bool counts = verb == Verb::kAdd && crdt::HasTallies(type);
   const bool has_elements =
       (verb == Verb::kAdd || verb == Verb::kRemove) && !counts;
-  const bool has_value = verb == Verb::kWrite || verb == Verb::kWriteBlind;
+  const bool has_value =
+      verb == Verb::kWrite || verb == Verb::kWriteBlind || verb == Verb::kPatch;
   const bool has_field = verb == Verb::kRemoveField;
   if (arguments.amount.has_value() != counts) {
     return Refuse(name, counts ? "needs an amount" : "takes no amount here");
@@ -106,6 +112,9 @@ absl::StatusOr<Operation> AsWrite(Mutation mutation) {
 absl::StatusOr<Operation> MakeOperation(const Target& target,
                                         absl::string_view verb_name,
                                         const Arguments& arguments) {
+  if (!arguments.atomic.empty() &&
+      (target.type() != Type::kJson || verb_name != "write"))
+    return absl::InvalidArgumentError("\"atomic\" is only for a json write");
   if (verb_name == "read") return MakeRead(target, arguments);
   if (target.fields.empty() && IsVerbOfMember(target.type(), verb_name)) {
     DOVETAIL_ASSIGN_OR_RETURN(
@@ -128,6 +137,12 @@ absl::StatusOr<Operation> MakeOperation(const Target& target,
                                    : IsVerbOfMember(Type::kList, verb_name)
                                        ? "list"
                                        : "";
+    if (target.type() == Type::kJson) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "`", verb_name,
+          "` is no verb of json; put it into a `patch`, as in "
+          "\"value\":[{\"op\":\"set\",\"path\":\"/a\",\"value\":1}]"));
+    }
     if (!type.empty()) {
       return absl::InvalidArgumentError(
           absl::StrCat("`", verb_name, "` applies only to the type ", type,
@@ -143,11 +158,13 @@ absl::StatusOr<Operation> MakeOperation(const Target& target,
   mutation.object = target.object;
   mutation.fields = target.fields;
   mutation.verb = *verb;
-  mutation.elements = arguments.elements;
+  mutation.elements =
+      arguments.atomic.empty() ? arguments.elements : arguments.atomic;
   mutation.value = arguments.value.value_or("");
   mutation.amount = arguments.amount.value_or(arguments.time_ms.value_or(0));
   mutation.child = arguments.field.value_or(Field{});
   mutation.observed = arguments.token;
+  net::SeedPositions(mutation);
   return AsWrite(std::move(mutation));
 }
 

@@ -28,9 +28,10 @@ struct Target {
 struct Arguments {
   std::vector<std::string> elements;
   std::optional<std::string> value;
+  std::vector<std::string> atomic;  // json write: pointers
   std::optional<int64_t> amount;
-  std::optional<Field> field;  // remove-field
-  std::optional<Token> token;  // mutations
+  std::optional<Field> field;      // remove-field
+  std::optional<Token> token;      // mutations
   std::optional<int64_t> time_ms;  // expire: from now; expire-at: since 1970
   // Reads:
   std::optional<std::string> element;

@@ -11,8 +11,8 @@
 namespace dovetail::c_interface {
 
 // The last of each: a new type or verb needs a constant.
-static_assert(DOVETAIL_PERSIST - DOVETAIL_ADD + 1 == crdt::kVerbCount);
-static_assert(DOVETAIL_HLL == static_cast<int>(std::end(crdt::kAllTypes)[-1]));
+static_assert(static_cast<size_t>(crdt::Verb::kEdit) + 1 == crdt::kVerbCount);
+static_assert(DOVETAIL_JSON == static_cast<int>(std::end(crdt::kAllTypes)[-1]));
 
 dovetail_value LentView::Lend(const View& view) {
   std::vector<dovetail_bytes> values;
@@ -94,16 +94,20 @@ absl::Status Copy(const dovetail_change& change, Mutation& to) {
                       "");
     return Copy(change.value, to.value);
   }
-  if (change.verb < DOVETAIL_ADD || change.verb > DOVETAIL_PERSIST) {
+  if (change.verb < DOVETAIL_ADD || change.verb > DOVETAIL_EDIT) {
     return absl::InvalidArgumentError(
         absl::StrCat(change.verb, " is not a valid verb"));
   }
-  to.verb = static_cast<crdt::Verb>(change.verb - DOVETAIL_ADD);
+  to.verb = change.verb == DOVETAIL_PATCH ? crdt::Verb::kPatch
+            : change.verb == DOVETAIL_EDIT
+                ? crdt::Verb::kEdit
+                : static_cast<crdt::Verb>(change.verb - DOVETAIL_ADD);
   to.amount = change.amount;
   if (change.verb == DOVETAIL_REMOVE_FIELD) {
     DOVETAIL_RETURN_IF_ERROR(Copy(change.field, to.child));
   }
   DOVETAIL_RETURN_IF_ERROR(Copy(change.value, to.value));
+  net::SeedPositions(to);
   return CopyAll(change.elements, change.element_count, to.elements);
 }
 

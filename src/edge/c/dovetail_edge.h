@@ -56,7 +56,8 @@ enum {
   DOVETAIL_ZSET = 11,
   DOVETAIL_LIST = 12,
   DOVETAIL_SCORE = 13,
-  DOVETAIL_HLL = 14  // added to as a set, read as a counter
+  DOVETAIL_HLL = 14,  // added to as a set, read as a counter
+  DOVETAIL_JSON = 15  // written and read as text (docs/json.md)
 };
 
 // Verbs, with the member of dovetail_change that each takes. What removes or
@@ -65,7 +66,7 @@ enum {
   DOVETAIL_ADD = 1,     // sets: elements; counter: amount
   DOVETAIL_REMOVE = 2,  // elements
   DOVETAIL_CLEAR = 3,
-  DOVETAIL_WRITE = 4,        // value
+  DOVETAIL_WRITE = 4,        // value; json: also elements, its atomic pointers
   DOVETAIL_WRITE_BLIND = 5,  // value
   DOVETAIL_ENABLE = 6,
   DOVETAIL_DISABLE = 7,
@@ -75,8 +76,10 @@ enum {
   DOVETAIL_EXPIRE_IN = 11,  // amount: milliseconds
   DOVETAIL_EXPIRE_AT = 12,  // amount: milliseconds since 1970
   DOVETAIL_PERSIST = 13,
-  DOVETAIL_PUSH_BACK = 14,  // list: value
-  DOVETAIL_PUSH_FRONT = 15  // list: value
+  DOVETAIL_PUSH_BACK = 14,   // list: value
+  DOVETAIL_PUSH_FRONT = 15,  // list: value
+  DOVETAIL_PATCH = 16,       // json: value, a JSON array of steps
+  DOVETAIL_EDIT = 17         // json: value, from dovetail_json_prepare()
 };
 
 // What is not `present` is absent in the cluster only with DOVETAIL_HELD.

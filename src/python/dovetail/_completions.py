@@ -1,12 +1,17 @@
-"""Connects the library's completion queues to asyncio, without threads."""
+"""Connects the library's completion queues to event loops, without threads."""
 
 from __future__ import annotations
 
 import asyncio
 import itertools
+import select
+import types
 import weakref
+from typing import cast
 
 from . import _native
+
+FOREVER = 2**63 - 1
 
 
 class _Queue:
@@ -42,3 +47,21 @@ async def finish(call: _native.Call, binary: bool) -> _native.Reply:
     finally:
         del queue.waiting[tag]
     return _native.finish(call, binary)
+
+
+def wait(call: _native.Call, binary: bool,
+         timeout_ms: int) -> _native.Reply | None:
+    """Returns None after the timeout. Then the call can be waited for again."""
+    # gevent and eventlet replace select(), and run other tasks inside it.
+    if not isinstance(select.select, types.BuiltinFunctionType):
+        queue = _native.queue_new()
+        _native.notify(call, queue, 0)
+        select.select([_native.queue_fd(queue)], [], [],
+                      None if timeout_ms == FOREVER else timeout_ms / 1000)
+        if timeout_ms != FOREVER:
+            timeout_ms = 0
+    return _native.finish_within(call, binary, timeout_ms)
+
+
+def block(call: _native.Call, binary: bool) -> _native.Reply:
+    return cast("_native.Reply", wait(call, binary, FOREVER))

@@ -35,6 +35,7 @@ class Reply:
     cursor: bytes
     missed: bool
     caught_up: bool
+    inconsistent: bool
 
 def version() -> str: ...
 def finish(call: Call, binary: bool, /) -> Reply: ...
@@ -69,3 +70,14 @@ status: Callable[..., Call]
 refused: Callable[..., Call]
 discard: Callable[..., Call]
 discard_all: Callable[..., Call]
+list_insert: Callable[..., Call]
+json_read: Callable[..., Call]
+json_save: Callable[..., Call]
+json_prepare: Callable[..., Call]
+json_conflicts: Callable[..., Call]
+watch_trouble: Callable[..., Call]
+pending: Callable[..., Call]
+lost_edits: Callable[..., Call]
+dismiss: Callable[..., Call]
+dismiss_all: Callable[..., Call]
+wipe: Callable[..., Call]

@@ -44,6 +44,7 @@ class Resource(HasMode[M]):
                  parent: Resource[M] | None = None) -> None:
         self._opening: _native.Call | None = opening
         self._handle: object = None
+        self._closed = False
         self._parent = parent  # collecting it would close this one
         if parent is None:
             _open_resources.add(self)
@@ -53,7 +54,7 @@ class Resource(HasMode[M]):
             self._opening_lock = asyncio.Lock()
             return
         try:
-            self._on_opened(_native.finish(opening, False))
+            self._on_opened(_completions.block(opening, False))
         except BaseException:
             self._close()
             raise
@@ -95,8 +96,12 @@ class Resource(HasMode[M]):
             self._opening = None
             self._handle = checked(reply).handle
 
+    def _is_closed(self) -> bool:
+        return self._closed or (self._parent is not None
+                                and self._parent._is_closed())
+
     def _close(self) -> None:
-        self._opening = None
+        self._opening, self._closed = None, True
         if self._handle is not None:
             self._close_native(self._handle)
 
@@ -121,9 +126,15 @@ class Resource(HasMode[M]):
         if self._is_async:
             return cast(T, self._run_async(decode, start, arguments, binary))
         call = start(self._opened(), *arguments)
-        return decode(checked(_native.finish(call, binary)))
+        return decode(checked(_completions.block(call, binary)))
 
     async def _run_async(self, decode: Decode[T], start: Start,
                          arguments: tuple[object, ...], binary: bool) -> T:
         call = start(self._opened(), *arguments)
         return decode(checked(await _completions.finish(call, binary)))
+
+    def _call(self, start: Start, *arguments: object) -> Any:
+        """Returns the reply also after an error; with asyncio, a coroutine."""
+        call = start(self._opened(), *arguments)
+        finish = _completions.finish if self._is_async else _completions.block
+        return finish(call, False)

@@ -77,4 +77,6 @@ class Batch:
         return cast(Written, None)  # @operation accounts for it
 
     def _reader(self) -> NoReturn:
-        raise InvalidArgument("a batch cannot read, watch or save documents")
+        raise InvalidArgument(
+            "a batch cannot read, watch, insert into a list or save a "
+            "document(); json() works in batches")

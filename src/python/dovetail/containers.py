@@ -10,6 +10,7 @@ from ._modes import M, operation
 from ._options import TYPES, Data, Verb, choice
 from .document import Document
 from .handle import Clearable, L, Location, Place, S
+from .json_document import Json
 from .pages import Pages
 from .results import Fields, Name, Written, decode, name_of
 from .watch import Watch
@@ -57,7 +58,7 @@ class _Container(Location[M], Generic[M, S], abc.ABC):
         return self._child(Map, name, "map")
 
     def document(self, name: Data) -> Document[M]:
-        """Returns the handle of a map that is used as a JSON object."""
+        """Returns the handle of a map that is used as JSON; prefer json()."""
         return self._child(Document, name, "map")
 
     def _child(self, handle: type[L], name: Data, kind: str) -> L:
@@ -95,6 +96,10 @@ class Map(Clearable[M, Fields], _Container[M, S]):
 
 class Bucket(_Container[M, S]):
     """A namespace of objects. It does not have to be created."""
+
+    def json(self, name: Data) -> Json[M]:
+        """Returns the handle of a JSON document."""
+        return self._child(Json, name, "json")
 
     def zset(self, name: Data) -> values.SortedSet[M, S]:
         """Returns the handle of a set of members with scores."""

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any
+import asyncio
+from typing import Any, cast
 
 from . import _native
 from ._modes import M, operation
@@ -48,7 +49,13 @@ class Database(Resource[M]):
 
     def _write(self, mutations: tuple[Mutation, ...],
                options: Options) -> Written:
-        return self._run(written_of, _native.write, mutations, options)
+        if mutations:
+            return self._run(written_of, _native.write, mutations, options)
+        self._opened()
+        unchanged = Written(False, 0, 0, False, True)
+        if self._is_async:
+            return cast(Written, asyncio.sleep(0, unchanged))
+        return unchanged
 
     def _reader(self) -> Resource[Any]:
         return self

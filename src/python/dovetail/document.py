@@ -1,18 +1,18 @@
-"""JSON objects stored as maps (docs/semantics.md, "JSON documents")."""
+"""JSON objects stored as maps (docs/semantics.md, "Documents in maps")."""
 
 from __future__ import annotations
 
 import contextlib
 import copy
-import json
 from typing import Any, Awaitable, Iterator, cast
 
 from . import _native
+from ._json_text import Encoded, loads
 from ._modes import M, operation
 from ._options import Duration, milliseconds
 from .errors import FailedPrecondition, InvalidArgument, NoEffect
-from .handle import Object
-from .results import Written, written_of
+from .handle import HasHooks
+from .results import Reading, Written, reading_with, written_of
 
 
 class Draft(dict[str, Any]):
@@ -45,39 +45,22 @@ class Draft(dict[str, Any]):
         self._original, self._unconfirmed = text, None
 
 
-def _dump(document: dict[str, Any]) -> str:
-    text = json.dumps(document, ensure_ascii=False, allow_nan=False,
-                      separators=(",", ":"))
-    _check_keys(document)
-    return text
-
-
-def _check_keys(value: object) -> None:
-    """json.dumps would turn other keys into strings."""
-    if isinstance(value, dict):
-        for key, member in value.items():
-            if not isinstance(key, str):
-                raise TypeError(f"JSON keys must be str, not {key!r}")
-            _check_keys(member)
-    elif isinstance(value, (list, tuple)):
-        for member in value:
-            _check_keys(member)
-
-
-class Document(Object[M]):
+class Document(HasHooks[M]):
     """A nested object whose fields merge separately. Arrays are one value."""
 
     @operation
     def read(self) -> Draft:
         """Returns the document, which is empty if it is absent."""
-        def decode(reply: _native.Reply) -> Draft:
-            text, = reply.value.values
-            draft = Draft(json.loads(text))
-            draft._original, draft._source = text, self._place
-            return draft
+        return self._target._reader()._run(
+            self._draft_of, _native.document_read, self._place, self._options)
 
-        return self._target._reader()._run(decode, _native.document_read,
-                                           self._place, self._options)
+    @operation
+    def observe(self) -> Reading[Draft]:
+        """Returns the document with its token, presence and expiry time."""
+        return self._target._reader()._run(
+            lambda reply: reading_with(self._draft_of(reply), reply),
+            _native.document_read, self._place,
+            self._options._replace(want_token=True))
 
     @operation
     def write(self, document: dict[str, Any], *,
@@ -103,20 +86,30 @@ class Document(Object[M]):
             raise InvalidArgument(
                 "save() needs a result of this document's read(), or "
                 "`original`; to replace it, use write()")
-        text = _dump(original)
+        text = self._dump(original)
         if (isinstance(original, Draft) and self._is_draft(original)
-                and text != _dump(json.loads(original._original))):
+                and text != self._dump(
+                    loads(original._original, self._hooks))):
             raise InvalidArgument(
                 "`original` has changed since it was read; edit a deep copy, "
                 "or edit and save the result of read() itself")
         return self._save(text, edited, ttl)
+
+    def _draft_of(self, reply: _native.Reply) -> Draft:
+        text, = reply.value.values
+        draft = Draft(loads(text, self._hooks))
+        draft._original, draft._source = text, self._place
+        return draft
+
+    def _dump(self, document: dict[str, Any]) -> str:
+        return Encoded(document, self._hooks).text
 
     def _is_draft(self, document: object) -> bool:
         return getattr(document, "_source", None) == self._place
 
     def _save(self, original: str | None, edited: dict[str, Any],
               ttl: Duration | None) -> Written:
-        text = _dump(edited)
+        text = self._dump(edited)
         draft = cast(Draft, edited) if self._is_draft(edited) else Draft()
         database = self._target._reader()
         options = self._options._replace(ttl_ms=milliseconds("ttl", ttl))

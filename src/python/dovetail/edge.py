@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Iterable
 
-from . import _native
+from . import _completions, _native
 from ._modes import Async, Blocking, M, T, operation
 from ._options import Data, Duration, milliseconds
-from ._resource import nothing
+from ._resource import checked, nothing
 from .client import Path, encoded, joined
 from .database import Database
 from .results import Fields, time_of, value_of
@@ -43,11 +44,12 @@ class EdgeStatus:
     disk_lost_writes: bool
     subscriptions: list[Subscription]
     regional: int = 0  #: Of `pending`, on disk at a majority of one region.
+    lost_edits: int = 0  #: See `Edge.lost_edits()`.
 
 
 @dataclass(frozen=True)
 class RefusedMutation:
-    """One operation of a refused write."""
+    """One operation of a refused or pending write."""
 
     bucket: str
     key: str
@@ -68,6 +70,28 @@ class RefusedWrite:
     mutations: list[RefusedMutation]
 
 
+@dataclass(frozen=True)
+class PendingWrite:
+    """A local write that no majority of its owners has on disk yet."""
+
+    state: str  #: "waiting", "taken", "regional" or "refused".
+    reason: str  #: Of a refusal.
+    written: datetime | None
+    mutations: list[RefusedMutation]
+
+
+@dataclass(frozen=True)
+class LostEdit:
+    """An edit that reached the cluster after the removal of its target."""
+
+    bucket: str
+    key: str
+    written: datetime | None
+    op: str  #: "set", "insert", "move" or "increment".
+    pointer: str
+    value: Any  #: None for a move.
+
+
 def _record(kind: type[T], report: Fields, **converted: Any) -> T:
     return kind(**{name: report[name] for name in kind.__annotations__
                    if name not in converted}, **converted)
@@ -81,11 +105,17 @@ def _status_of(reply: _native.Reply) -> EdgeStatus:
                        for it in report["subscriptions"]])
 
 
-def _refused_of(reply: _native.Reply) -> list[RefusedWrite]:
-    return [RefusedWrite(write["reason"], time_of(write["written_ms"]),
-                         [_record(RefusedMutation, it)
-                          for it in write["mutations"]])
+def _writes_of(kind: type[T], reply: _native.Reply) -> list[T]:
+    return [_record(kind, write, written=time_of(write["written_ms"]),
+                    mutations=[_record(RefusedMutation, it)
+                               for it in write["mutations"]])
             for write in value_of(reply)["writes"]]
+
+
+def _lost_edits_of(reply: _native.Reply) -> list[LostEdit]:
+    return [_record(LostEdit, edit, written=time_of(edit["written_ms"]),
+                    value=json.loads(edit["value"] or "null"))
+            for edit in value_of(reply)["edits"]]
 
 
 def _count_of(reply: _native.Reply) -> int:
@@ -131,6 +161,7 @@ class _Edge(Database[M]):
         """Sends pending writes and fetches changes.
 
         It fails after `timeout` without progress, and can then be repeated.
+        It also fails once after it has found new `lost_edits()`.
         """
         return self._run(nothing, _native.sync,
                          milliseconds("timeout", timeout))
@@ -148,7 +179,14 @@ class _Edge(Database[M]):
     @operation
     def refused(self, limit: int = 100) -> list[RefusedWrite]:
         """Returns the oldest writes that `discard_all()` would drop."""
-        return self._run(_refused_of, _native.refused, limit)
+        return self._run(lambda reply: _writes_of(RefusedWrite, reply),
+                         _native.refused, limit)
+
+    @operation
+    def pending(self, limit: int = 100) -> list[PendingWrite]:
+        """Returns the oldest writes that the cluster does not have safely."""
+        return self._run(lambda reply: _writes_of(PendingWrite, reply),
+                         _native.pending, limit)
 
     @operation
     def discard(self, bucket: Data, key: Data) -> int:
@@ -159,6 +197,30 @@ class _Edge(Database[M]):
     def discard_all(self) -> int:
         """Drops all refused writes, and returns their number."""
         return self._run(_count_of, _native.discard_all)
+
+    @operation
+    def lost_edits(self, limit: int = 100) -> list[LostEdit]:
+        """Returns the oldest lost edits. They are kept until dismissed."""
+        return self._run(_lost_edits_of, _native.lost_edits, limit)
+
+    @operation
+    def dismiss(self, bucket: Data, key: Data) -> int:
+        """Forgets the lost edits of a key, and returns their number."""
+        return self._run(_count_of, _native.dismiss, bucket, key)
+
+    @operation
+    def dismiss_all(self) -> int:
+        """Forgets all lost edits, and returns their number."""
+        return self._run(_count_of, _native.dismiss_all)
+
+    @staticmethod
+    def wipe(directory: Path, *, force: bool = False) -> None:
+        """Deletes an edge that is not open. It blocks, also with asyncio.
+
+        Without `force`, it raises FailedPrecondition if writes are pending.
+        """
+        call = _native.wipe(encoded(directory), bool(force))
+        checked(_completions.block(call, False))
 
     def _close(self) -> None:
         # An interrupted opening would still lock the directory.

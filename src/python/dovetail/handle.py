@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import copy
 from datetime import datetime
 from typing import Any, Callable, Generic, NoReturn, Protocol, TypeVar
 
 from . import _native
+from ._json_text import Hooks
 from ._modes import HasMode, M, T, operation
 from ._options import (Data, Durability, Duration, Level, Options, Quorums,
                        Verb, milliseconds)
@@ -17,6 +19,7 @@ from .results import Reading, Written, reading_of, value_of
 S = TypeVar("S")  # str or bytes
 V = TypeVar("V")
 L = TypeVar("L", bound="Location[Any]")
+H = TypeVar("H", bound="HasHooks[Any]")
 # Bucket, key, type and path.
 Place = tuple[Data, Data, int, tuple[tuple[Data, int], ...]]
 Mutation = tuple[Any, ...]  # a dovetail_mutation
@@ -50,8 +53,10 @@ class Location(HasMode[M]):
                      durability: Durability | None = None,
                      timeout: Duration | None = None) -> L:
         """Returns a handle with other request options."""
-        options = self._options.updated(r, w, quorums, durability, timeout)
-        return type(self)(self._target, self._place, options, self._binary)
+        other = copy.copy(self)
+        other._options = self._options.updated(r, w, quorums, durability,
+                                               timeout)
+        return other
 
     def __repr__(self) -> str:
         bucket, key, kind, path = self._place
@@ -103,10 +108,30 @@ class Object(Location[M]):
         mutations: tuple[Mutation, ...] = ((
             place or self._place, verb, elements, value, amount, field,
             token or b""),)
+        if verb in (Verb.ADD, Verb.REMOVE) and not (elements or amount):
+            mutations = ()
         if ttl is not None:
             mutations += (((*self._place[:3], ()), Verb.EXPIRE, (), b"",
                            milliseconds("ttl", ttl), _NO_FIELD, b""),)
         return self._target._write(mutations, self._options)
+
+
+class HasHooks(Object[M]):
+    """An object whose value is JSON."""
+
+    _hooks = Hooks()
+
+    def with_hooks(self: H, *, encode: Callable[[Any], Any] | None = None,
+                   decode: Callable[[dict[str, Any]], Any] | None = None) -> H:
+        """Returns a handle that converts the application's own types.
+
+        `encode` gets each value that JSON cannot hold, such as a Decimal, and
+        returns one that it can. `decode` gets each dict that is read, the
+        innermost first, and returns its replacement.
+        """
+        other = copy.copy(self)
+        other._hooks = Hooks(encode, decode)
+        return other
 
 
 class Handle(Object[M], Generic[M, V]):

@@ -37,6 +37,8 @@ class Reading(Generic[T]):
     token: bytes  #: Limits a later write to what this read has observed.
     expires: datetime | None
     complete: bool  #: False if an edge has not subscribed to or fetched it.
+    #: False if a large `document()` kept changing while its pages were read.
+    consistent: bool = True
 
 
 class Fields(dict[Any, Any]):
@@ -97,8 +99,13 @@ def value_of(reply: _native.Reply) -> Any:
 
 
 def reading_of(reply: _native.Reply) -> Reading[Any]:
-    return Reading(decode(reply.value), reply.value.present, reply.token,
-                   time_of(reply.expires_ms), reply.held == 0)
+    return reading_with(decode(reply.value), reply)
+
+
+def reading_with(value: T, reply: _native.Reply) -> Reading[T]:
+    return Reading(value, reply.value.present, reply.token,
+                   time_of(reply.expires_ms), reply.held == 0,
+                   not reply.inconsistent)
 
 
 def written_of(reply: _native.Reply) -> Written:

@@ -8,11 +8,11 @@ from typing import AsyncIterator, Iterator, Optional
 
 from . import _native
 from ._modes import M, operation
-from ._options import TYPES, Data, Duration, Verb
+from ._options import TYPES, Data, Duration, Verb, milliseconds
 from .errors import InvalidArgument
 from .handle import Clearable, Handle, S, V
 from .pages import Pages
-from .results import Written, decode, value_of
+from .results import Written, decode, value_of, written_of
 
 
 class _Writable(Clearable[M, V]):
@@ -79,7 +79,7 @@ class GrowSet(Handle[M, set[S]]):
     @operation
     def add(self, *elements: Data, ttl: Duration | None = None,
             token: bytes | None = None) -> Written:
-        """Adds 1 to 1,000 elements atomically."""
+        """Adds up to 1,000 elements atomically."""
         return self._mutate(Verb.ADD, token, ttl, elements=elements)
 
     @operation
@@ -108,7 +108,7 @@ class Set(GrowSet[M, S], Clearable[M, set[S]]):
 
     @operation
     def remove(self, *elements: Data, token: bytes | None = None) -> Written:
-        """Removes 1 to 1,000 elements. A missing one is not an error."""
+        """Removes up to 1,000 elements. A missing one is not an error."""
         return self._mutate(Verb.REMOVE, token, elements=elements)
 
 
@@ -178,6 +178,18 @@ class List(Clearable[M, list[S]]):
         return self._mutate(Verb.PUSH_FRONT, None, ttl, value=value)
 
     @operation
+    def insert(self, index: int, value: Data, *,
+               ttl: Duration | None = None) -> Written:
+        """Inserts like a Python list. It reads the list as far as `index`."""
+        return self._insert("", operator.index(index), value, ttl)
+
+    @operation
+    def insert_after(self, position: str, value: Data, *,
+                     ttl: Duration | None = None) -> Written:
+        """Inserts directly after a position from `items()`."""
+        return self._insert(position, 0, value, ttl)
+
+    @operation
     def write(self, position: str, value: Data, *, ttl: Duration | None = None,
               token: bytes | None = None) -> Written:
         """Replaces the value at a position from `items()`."""
@@ -200,13 +212,20 @@ class List(Clearable[M, list[S]]):
     def __aiter__(self) -> AsyncIterator[S]:
         return aiter(self._pages(decode))
 
+    def _insert(self, after: str, index: int, value: Data,
+                ttl: Duration | None) -> Written:
+        options = self._options._replace(ttl_ms=milliseconds("ttl", ttl))
+        return self._target._reader()._run(
+            written_of, _native.list_insert, self._place, after, index, value,
+            options)
+
 
 class HyperLogLog(Handle[M, int]):
     """An estimate of the number of distinct elements."""
 
     @operation
     def add(self, *elements: Data, ttl: Duration | None = None) -> Written:
-        """Counts 1 to 1,000 elements."""
+        """Counts up to 1,000 elements."""
         return self._mutate(Verb.ADD, None, ttl, elements=elements)
 
     @operation

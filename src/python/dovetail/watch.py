@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import sys
 import threading
 from dataclasses import dataclass, field
 from typing import Iterator, cast
@@ -33,7 +32,7 @@ class Changes:
 
 
 class Watch(Resource[M]):
-    """An iterator of Changes, which ends when the watch is closed."""
+    """An iterator of Changes, which ends when it or its client is closed."""
 
     _close_native = staticmethod(_native.watch_close)
 
@@ -41,7 +40,6 @@ class Watch(Resource[M]):
         # Kept after a timeout or an interrupt, so that no change is lost.
         self._next: _native.Call | None = None
         self._consumer = threading.Lock()
-        self._closed = False
         super().__init__(opening, parent)
 
     @operation
@@ -52,13 +50,22 @@ class Watch(Resource[M]):
             return cast(None, self._poll_async(timeout_ms))
         return self._poll(timeout_ms)
 
+    @operation
+    def trouble(self) -> str:
+        """Returns why changes cannot arrive at the moment, or "" if they can.
+
+        The watch keeps trying. Check this when `poll()` returns None.
+        """
+        return self._run(lambda reply: str(reply.value.values[0]),
+                         _native.watch_trouble)
+
     def __iter__(self) -> Watch[M]:
         return self
 
     def __next__(self) -> Changes:
         self._require_blocking("`async for`")
         with self._unless_closed():
-            return cast(Changes, self._poll(sys.maxsize))
+            return cast(Changes, self._poll(_completions.FOREVER))
         raise StopIteration
 
     def __aiter__(self) -> Watch[M]:
@@ -71,7 +78,7 @@ class Watch(Resource[M]):
 
     def _poll(self, timeout_ms: int) -> Changes | None:
         with self._next_call() as call:
-            reply = _native.finish_within(call, False, timeout_ms)
+            reply = _completions.wait(call, False, timeout_ms)
             return None if reply is None else self._take(reply)
 
     async def _poll_async(self, timeout_ms: int) -> Changes | None:
@@ -103,7 +110,7 @@ class Watch(Resource[M]):
         try:
             yield
         except FailedPrecondition:
-            if not self._closed:
+            if not self._is_closed():
                 raise
 
     def _take(self, reply: _native.Reply) -> Changes:
@@ -111,7 +118,3 @@ class Watch(Resource[M]):
         objects = [name_of(it) for it in checked(reply).value.fields]
         return Changes(objects, reply.missed, reply.caught_up, reply.cursor,
                        reply.session)
-
-    def _close(self) -> None:
-        self._closed = True
-        super()._close()

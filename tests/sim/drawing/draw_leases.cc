@@ -179,11 +179,15 @@ void DrawWorkloads(Plan& plan) {
     return;
   if (options.votes != 0 && chance.Half()) options.strict_reads = 1;
   if (chance.OneIn(8)) options.short_writers = 1;
+  const bool has_right_clocks = options.offset_ms + options.drift_ppm == 0 &&
+                                !has([](const PlanEvent& it) {
+                                  return it.kind == EventKind::kClockJump;
+                                });
   if (Stream(plan.seed, "offline").Half() && options.redis != 0 &&
-      options.offset_ms + options.drift_ppm == 0 &&
-      !has(
-          [](const PlanEvent& it) { return it.kind == EventKind::kClockJump; }))
+      has_right_clocks)
     options.offline_writes = 1;
+  if (Stream(plan.seed, "documents").Half() && options.redis != 0)
+    options.documents = has_right_clocks ? 2 : 1;
   // Within a region, leases need short round trips (docs/limits.md).
   if (options.redis == 0 || 4 * options.delay_mean_us > 50 * kMs) return;
   if (chance.OneIn(options.votes != 0 ? 2 : 4))

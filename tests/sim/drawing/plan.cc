@@ -198,6 +198,7 @@ constexpr OptionField kOptionFields[] = {
     {"redis_commands", &O::redis_commands},
     {"redis_queues", &O::redis_queues},
     {"redis_connections", &O::redis_connections},
+    {"documents", &O::documents},
     {"offline_writes", &O::offline_writes},
     {"short_writers", &O::short_writers},
     {"workload_pause_us", &O::workload_pause_us},

@@ -20,6 +20,7 @@
 #include "replica/store/log_entry.h"
 #include "tests/sim/judge/checker.h"
 #include "tests/sim/judge/convert.h"
+#include "tests/sim/workloads/documents.h"
 #include "tests/sim/workloads/offline_writes.h"
 
 namespace dovetail::sim {
@@ -236,7 +237,7 @@ bool Checker::Attribute(const Reaped& reaped, bool in_time) {
   DOVETAIL_CHECK(delta.ok() && !delta->leaves.empty());
   const crdt::ObjectId& object = delta->leaves.front().object;
   if (replica::IsRedisBucket(object.bucket) ||
-      object.bucket == kOfflineBucket) {
+      object.bucket == kOfflineBucket || object.bucket == kDocumentsBucket) {
     OracleOf(reaped.partition)
         .Skip(crdt::ActorBits(reaped.minted.actor), reaped.minted.first,
               reaped.minted.count);

@@ -35,6 +35,9 @@ oracle::Verb ToOracle(crdt::Verb verb) {
       return oracle::Verb::kExpire;
     case crdt::Verb::kPersist:
       return oracle::Verb::kPersist;
+    case crdt::Verb::kPatch:
+    case crdt::Verb::kEdit:
+      break;  // only in a workload
   }
   DOVETAIL_CHECK(false);
   return oracle::Verb::kAdd;
@@ -72,6 +75,7 @@ oracle::Kind ToOracle(crdt::Type type) {
       return oracle::Kind::kScore;
     case crdt::Type::kHll:
       return oracle::Kind::kHll;
+    case crdt::Type::kJson:  // only in a workload
     case crdt::Type::kExpiry:
       break;  // of no object
   }

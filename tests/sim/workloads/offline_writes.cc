@@ -11,23 +11,26 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "crdt/check.h"
-#include "tests/edge/device.h"
 #include "tests/edge/offline_batch.h"
+#include "tests/sim/workloads/linked_edge.h"
 
 namespace dovetail::sim {
 namespace {
 
 class OfflineWorkload final : public Workload {
  public:
-  explicit OfflineWorkload(Driver& world) : world_(world) {
-    DOVETAIL_CHECK(edge_.Start().ok());
-  }
+  explicit OfflineWorkload(Driver& world)
+      : world_(world),
+        link_(world, actors_, [this](const auto& write, const auto& reply) {
+          if (!reply.too_late.empty())
+            expected_.erase(write.operations.front().object);
+        }) {}
 
   void SendOne(size_t node) override {
     if (writes_left_ > 0) {
       if (world_.random().Below(5) == 0) WriteOffline();
     } else if (edge_.counts().writes() > 0) {
-      Upload(node);
+      link_.Exchange(node);
     } else {
       const crdt::Type type =
           crdt::kAllTypes[world_.random().Below(std::size(crdt::kAllTypes))];
@@ -38,10 +41,8 @@ class OfflineWorkload final : public Workload {
 
   void Finish() override {
     const auto is_uploaded = [this] {
-      // As `sync` does: a full disk's refusal is otherwise retried much later.
-      if (connection_ != 0 && !edge_.uploader->HasWork(world_.now()))
-        edge_.uploader->TryAll();
-      Upload(world_.random().Below(world_.size()));
+      link_.RetryIfIdle();
+      link_.Exchange(world_.random().Below(world_.size()));
       return edge_.counts().writes() == 0;
     };
     if (!world_.RunUntil(is_uploaded, absl::Minutes(2)))
@@ -96,50 +97,14 @@ class OfflineWorkload final : public Workload {
     expected_[object_] = ValueOf(shown);
   }
 
-  // Connects to `node` if it needs another gateway.
-  void Upload(size_t node) {
-    if (connection_ == 0 || world_.process(gateway_) != process_ ||
-        edge_.uploader->WantsOtherGateway(world_.now())) {
-      process_ = world_.process(gateway_ = node);
-      ++connection_;
-      DOVETAIL_CHECK(edge_.Connect(world_.partitions(), world_.now()).ok());
-    }
-    const auto calls = edge_.uploader->Next(world_.now());
-    for (const replica::UploadCall& call : calls.value()) Send(call);
-  }
-
-  void Send(const replica::UploadCall& call) {
-    const auto results =
-        std::make_shared<std::vector<absl::Status>>(call.writes.size());
-    const auto missing = std::make_shared<size_t>(results->size());
-    for (size_t i = 0; i < results->size(); ++i) {
-      world_.Begin(
-          gateway_, {{}, call.options, call.writes[i]},
-          [this, results, missing, i, id = call.id, sent_on = connection_,
-           object = object_](const replica::ClientReply& reply) {
-            (*results)[i] = reply.body.status();
-            world_.Trace(absl::StrCat("offline: ", crdt::ToString(object),
-                                      " at n", gateway_, ", write ", i, ": ",
-                                      reply.body.status().ToString()));
-            if (reply.body.ok() &&
-                !std::get<replica::WriteReply>(*reply.body).too_late.empty())
-              expected_.erase(object);
-            if (--*missing == 0 && sent_on == connection_)
-              edge_.uploader->OnAnswer(id, *results, world_.now());
-          });
-    }
-  }
-
   Driver& world_;
   uint64_t actors_ = uint64_t{1} << 32;  // beyond those of other edges
-  Device edge_{std::make_unique<MemoryDisk>(), actors_};
+  LinkedEdge link_;
+  Device& edge_ = link_.device();
   crdt::ObjectId object_;
   uint64_t next_key_ = 0;
   size_t writes_left_ = 0;
   std::map<crdt::ObjectId, std::string> expected_;
-  size_t gateway_ = 0;
-  crdt::ActorId process_{};
-  uint64_t connection_ = 0;
 };
 
 }  // namespace

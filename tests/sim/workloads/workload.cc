@@ -5,6 +5,7 @@
 #include "tests/sim/workloads/commands.h"
 #include "tests/sim/workloads/connections.h"
 #include "tests/sim/workloads/devices.h"
+#include "tests/sim/workloads/documents.h"
 #include "tests/sim/workloads/offline_writes.h"
 #include "tests/sim/workloads/queues.h"
 #include "tests/sim/workloads/strict_reads.h"
@@ -37,6 +38,7 @@ Workloads::Workloads(Driver& world) : world_(world) {
   if (options.redis_connections != 0)
     all_.push_back(NewConnectionWorkload(world));
   if (options.offline_writes != 0) all_.push_back(NewOfflineWorkload(world));
+  if (options.documents != 0) all_.push_back(NewDocumentWorkload(world));
   if (options.short_writers != 0)
     all_.push_back(std::make_unique<Devices>(world));
 }

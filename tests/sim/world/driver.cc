@@ -23,6 +23,11 @@ Driver::Driver(uint64_t seed, SimCluster& sim, Scheduler& scheduler,
                      if (const auto open = requests_.extract(reply.id))
                        open.mapped()(reply);
                    },
+               .on_follow =
+                   [this](const replica::FollowReply& reply) {
+                     if (const auto open = follows_.extract(reply.id))
+                       open.mapped()(reply.answer);
+                   },
                .on_commands = std::bind_front(&Driver::OnCommands, this),
                .on_stopped = std::bind_front(&Driver::OnStopped, this)});
 }
@@ -140,6 +145,13 @@ void Driver::Begin(size_t id, replica::ClientRequest request, OnReply done) {
   request.id = replica::RequestId{next_request_++};
   requests_.emplace(request.id, std::move(done));
   sim_.Submit(static_cast<uint32_t>(id), std::move(request));
+}
+
+void Driver::Follow(size_t id, uint64_t connection, replica::FollowAsk ask,
+                    OnFollowed done) {
+  const replica::RequestId request{next_request_++};
+  follows_.emplace(request, std::move(done));
+  sim_.Follow(static_cast<uint32_t>(id), {request, connection, std::move(ask)});
 }
 
 replica::ClientReply Driver::Ask(size_t id, replica::ClientRequest request) {

@@ -22,6 +22,7 @@ class Driver {
   // nullopt: its node has died first.
   using OnAnswers = std::function<void(std::optional<replica::CommandAnswers>)>;
   using OnReply = std::function<void(replica::ClientReply)>;
+  using OnFollowed = std::function<void(const absl::StatusOr<std::string>&)>;
 
   // All references must outlive it.
   Driver(uint64_t seed, SimCluster& sim, Scheduler& scheduler,
@@ -82,11 +83,14 @@ class Driver {
   replica::Cluster& Touch(size_t id);
   // Redis commands in database 0, whose keys are in one partition.
   void Send(size_t id, replica::CommandBatch batch, OnAnswers done);
-  // For these two, `done` is not called if the node dies.
+  // For these three, `done` is not called if the node dies.
   void Send(size_t id, replica::PartitionId partition,
             replica::CommandBatch batch,
             std::function<void(replica::CommandReply)> done);
   void Begin(size_t id, replica::ClientRequest request, OnReply done);
+  void Follow(size_t id, uint64_t connection, replica::FollowAsk ask,
+              OnFollowed done);
+  uint64_t NewConnection() { return next_request_++; }
   // Runs until the reply.
   replica::ClientReply Ask(size_t id, replica::ClientRequest request);
 
@@ -113,6 +117,7 @@ class Driver {
   replica::SplitMix random_;
   uint64_t next_request_ = kFirstRequest;
   std::map<replica::RequestId, OnReply> requests_;
+  std::map<replica::RequestId, OnFollowed> follows_;
   std::map<replica::RequestId, OpenCommands> commands_;
   uint64_t commands_answered_ = 0;
   absl::Duration homeless_at_ = -absl::InfiniteDuration();

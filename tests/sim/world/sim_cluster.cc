@@ -169,6 +169,7 @@ void SimCluster::UpdateFeatures(uint32_t id, Lane& lane) {
   replica::FeatureSet features = FeaturesAt(plan_.options, id, now_us());
   if (plan_.options.votes != 0) features.Add(lane.features);
   features.Add({replica::Feature::kRegionalGaps});  // for leases at a distance
+  features.Add({replica::Feature::kJson});
   lane.shard->HandleFeatures(features);
 }
 

@@ -1,0 +1,101 @@
+// Changes a document one step at a time, and records the steps as a JsonEdit.
+//
+// A new value supersedes the siblings that it has seen, and takes all their
+// parents: whichever of several merged containers survives still has the
+// member. A new member goes into the oldest of them.
+#ifndef DOVETAIL_CRDT_JSON_EDITOR_H_
+#define DOVETAIL_CRDT_JSON_EDITOR_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "crdt/json/edit.h"
+#include "crdt/json/flatten.h"
+#include "crdt/json/tree.h"
+#include "crdt/json/value.h"
+
+namespace dovetail::crdt {
+
+// Whether the writer may add to the sum in this increment entry: it is the
+// writer's own, and nothing has superseded it.
+using ContinuesIncrement = absl::FunctionRef<bool(Dot)>;
+
+// Errors of all changes: ResourceExhausted (limits.h). After an error the
+// editor must be dropped.
+class JsonEditor {
+ public:
+  using Node = JsonTree::Node;
+  // A node and the way to it. The places above must outlive it.
+  struct Place {
+    Node* node = nullptr;
+    Place* above = nullptr;
+    size_t index = 0;                   // if it is an element
+    std::optional<size_t> target = {};  // in the edit, once it is there
+
+    std::string Pointer() const;
+    size_t Depth() const { return above == nullptr ? 1 : above->Depth() + 1; }
+  };
+
+  // `leaf` and `continues` must outlive it.
+  JsonEditor(const Leaf& leaf, PositionSeed seed, ContinuesIncrement continues);
+
+  JsonTree& tree() { return tree_; }
+
+  absl::Status SetRoot(const JsonValue& value, Merging merging);
+  absl::Status SetMember(Place& object, absl::string_view name,
+                         const JsonValue& value, Merging merging);
+  absl::Status SetElement(Place& array, size_t index, const JsonValue& value,
+                          Merging merging);
+  absl::Status Insert(Place& array, size_t index, const JsonValue& value,
+                      Merging merging);
+  // Takes a member or an element out. Pass it to Remove or to Move.
+  Node& Detach(Place& container, size_t index);
+  void Remove(const Place& detached);
+  void RemoveMember(Place& object, Node& member);
+  absl::Status Move(Node& detached, Place& array, size_t index);
+  // Adds the mergeable 0 under the increment of a missing member.
+  absl::Status AddZero(Place& object, absl::string_view name);
+  // Errors: also FailedPrecondition if it is no integer, or would overflow.
+  absl::Status Increment(Place& integer, int64_t amount);
+  // Supersedes all entries that are no part of the value.
+  void Purge();
+
+  JsonEdit Finish() &&;
+
+ private:
+  // Supersedes `entries`, and returns all their parents.
+  std::vector<Dot> Replace(absl::Span<const uint32_t> entries);
+  std::vector<Dot> OldestOf(const Place& container) const {
+    return {tree_.dot(container.node->merged().back())};
+  }
+  absl::Status CheckDepth(const Place& container, const JsonValue& value) const;
+  absl::StatusOr<uint32_t> AddValue(const JsonValue& value,
+                                    absl::Span<const Dot> parents,
+                                    absl::string_view name, Merging merging);
+  // Puts the flattener's new entries into the tree; returns the first one.
+  uint32_t TakeEntries();
+  absl::Status PutMember(Place& object, uint32_t entry);
+  absl::StatusOr<std::string> PositionIn(Place& array, size_t index,
+                                         PositionChooser::Purpose purpose);
+  absl::Status Record(JsonEdit::Change::Op op, uint32_t entry, Place& target,
+                      int64_t argument = 0);
+
+  JsonTree tree_;
+  const size_t held_;  // entries of the leaf
+  PositionChooser positions_;
+  const ContinuesIncrement continues_;
+  JsonFlattener added_;
+  JsonEdit edit_;
+  size_t target_bytes_ = 0;
+};
+
+}  // namespace dovetail::crdt
+
+#endif  // DOVETAIL_CRDT_JSON_EDITOR_H_

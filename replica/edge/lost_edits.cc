@@ -1,0 +1,181 @@
+#include "replica/edge/lost_edits.h"
+
+#include <algorithm>
+#include <set>
+
+#include "crdt/check.h"
+#include "crdt/codec.h"
+#include "replica/edge/overlay.h"
+#include "replica/store/keys.h"
+
+namespace dovetail::replica {
+namespace {
+
+constexpr absl::string_view kLostEditPrefix = "el";
+constexpr char kLostEditCountsKey[] = "em";
+constexpr size_t kLaterWritesReadMax = 10'000;
+
+absl::Status CorruptLostEdits() {
+  return absl::DataLossError("the stored lost edits are corrupt");
+}
+
+std::string LostEditKey(const crdt::OperationId& id, size_t index) {
+  std::string key(kLostEditPrefix);
+  AppendBigEndian(key, id.stamp.wall_ms, 8);
+  AppendBigEndian(key, crdt::ActorBits(id.first.actor), 8);
+  AppendBigEndian(key, id.first.counter, 8);
+  AppendBigEndian(key, index, 4);
+  return key;
+}
+
+std::string EncodeLostEdit(const crdt::LostStep& lost, uint64_t written_ms) {
+  std::string bytes;
+  crdt::Writer out(&bytes);
+  out.Byte(crdt::kCodecVersion);
+  for (const std::string* const text :
+       {&lost.object.bucket, &lost.object.key, &lost.step.op,
+        &lost.step.pointer, &lost.step.value})
+    out.Bytes(*text);
+  out.Varint(written_ms);
+  return bytes;
+}
+
+absl::StatusOr<LostEditLog::Entry> DecodeLostEdit(absl::string_view bytes) {
+  LostEditLog::Entry lost;
+  lost.object.type = crdt::Type::kJson;
+  crdt::Reader in(bytes);
+  in.ExpectVersion();
+  for (std::string* const text :
+       {&lost.object.bucket, &lost.object.key, &lost.step.op,
+        &lost.step.pointer, &lost.step.value})
+    *text = std::string(in.Bytes(bytes.size()));
+  lost.written_ms = in.Varint();
+  if (!in.Finish().ok()) return CorruptLostEdits();
+  return lost;
+}
+
+// What the later pending writes supersede in the documents of `logged`.
+absl::StatusOr<std::set<crdt::Dot>> RemovedLater(PendingLog& pending,
+                                                 const LoggedWrite& logged) {
+  std::set<crdt::ObjectId> objects;
+  for (const crdt::Operation& one : logged.write.operations) {
+    if (one.verb == crdt::Verb::kEdit) objects.insert(one.object);
+  }
+  const auto is_related = [&objects](const auto& part) {
+    return objects.contains(part.object);
+  };
+  std::set<crdt::Dot> removed;
+  size_t read = 0;
+  DOVETAIL_RETURN_IF_ERROR(
+      pending.Scan(logged.place + 1, [&](LoggedWrite&& later) {
+        if (std::ranges::any_of(later.write.operations, is_related)) {
+          const crdt::Delta delta =
+              DeltaOf(later.write).value_or(crdt::Delta());
+          for (const crdt::DeltaLeaf& leaf : delta.leaves)
+            removed.insert(leaf.superseded.begin(), leaf.superseded.end());
+        }
+        return ++read < kLaterWritesReadMax;
+      }));
+  return removed;
+}
+
+}  // namespace
+
+absl::Status LostEditLog::Open() {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
+                            storage_.Get(Family::kMeta, kLostEditCountsKey));
+  if (!bytes) return absl::OkStatus();
+  crdt::Reader in(*bytes);
+  in.ExpectVersion();
+  counts_ = {in.Varint(), in.Varint()};
+  return in.Finish().ok() ? absl::OkStatus() : CorruptLostEdits();
+}
+
+absl::Status LostEditLog::Commit(WriteBatch batch, Counts counts) {
+  std::string bytes;
+  crdt::Writer out(&bytes);
+  out.Byte(crdt::kCodecVersion);
+  out.Varint(counts.all);
+  out.Varint(counts.unreported);
+  batch.Put(Family::kMeta, kLostEditCountsKey, std::move(bytes));
+  DOVETAIL_RETURN_IF_ERROR(storage_.Commit(batch, CommitMode::kWritten));
+  counts_ = counts;
+  return absl::OkStatus();
+}
+
+absl::Status LostEditLog::Add(const LoggedWrite& logged,
+                              absl::Span<const uint32_t> lost) {
+  const PendingWrite& write = logged.write;
+  // The answer to its first arrival has told whether that was too late.
+  if (lost.empty() || write.state == PendingWrite::State::kTaken ||
+      write.state == PendingWrite::State::kRegional)
+    return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(const std::set<crdt::Dot> removed,
+                            RemovedLater(pending_, logged));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const std::vector<crdt::LostStep> steps,
+      crdt::DescribeLostSteps(
+          write.operations, write.id, lost,
+          [&](crdt::Dot dot) { return removed.contains(dot); }));
+  WriteBatch batch;
+  Counts counts = counts_;
+  for (size_t i = 0; i < steps.size(); ++i) {
+    std::string key = LostEditKey(write.id, i);
+    DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> before,
+                              storage_.Get(Family::kMeta, key));
+    if (!before) counts = {counts.all + 1, counts.unreported + 1};
+    batch.Put(Family::kMeta, std::move(key),
+              EncodeLostEdit(steps[i], write.id.stamp.wall_ms));
+  }
+  return steps.empty() ? absl::OkStatus() : Commit(std::move(batch), counts);
+}
+
+absl::Status LostEditLog::Scan(
+    absl::FunctionRef<bool(absl::string_view, Entry&&)> visit) {
+  absl::Status damage;
+  DOVETAIL_RETURN_IF_ERROR(
+      storage_.Scan(Family::kMeta, kLostEditPrefix, RangeEnd(kLostEditPrefix),
+                    [&](absl::string_view key, absl::string_view value) {
+                      absl::StatusOr<Entry> entry = DecodeLostEdit(value);
+                      damage = entry.status();
+                      return entry.ok() && visit(key, *std::move(entry));
+                    }));
+  return damage;
+}
+
+absl::StatusOr<std::vector<LostEditLog::Entry>> LostEditLog::List(
+    size_t limit) {
+  std::vector<Entry> entries;
+  DOVETAIL_RETURN_IF_ERROR(Scan([&](absl::string_view, Entry&& entry) {
+    if (entries.size() == limit) return false;
+    entries.push_back(std::move(entry));
+    return true;
+  }));
+  return entries;
+}
+
+absl::StatusOr<uint64_t> LostEditLog::Dismiss(const std::optional<Key>& only) {
+  WriteBatch batch;
+  uint64_t dismissed = 0;
+  Counts left;
+  DOVETAIL_RETURN_IF_ERROR(Scan([&](absl::string_view key, Entry&& entry) {
+    if (only && *only != Key(entry.object.bucket, entry.object.key)) {
+      ++left.all;
+    } else {
+      ++dismissed;
+      batch.Delete(Family::kMeta, std::string(key));
+    }
+    return true;
+  }));
+  left.unreported = std::min(counts_.unreported, left.all);
+  if (dismissed > 0) DOVETAIL_RETURN_IF_ERROR(Commit(std::move(batch), left));
+  return dismissed;
+}
+
+absl::StatusOr<uint64_t> LostEditLog::TakeUnreported() {
+  const uint64_t unreported = counts_.unreported;
+  if (unreported > 0) DOVETAIL_RETURN_IF_ERROR(Commit({}, {counts_.all, 0}));
+  return unreported;
+}
+
+}  // namespace dovetail::replica

@@ -1,0 +1,66 @@
+// The edits of documents that reached the cluster after the removal of their
+// targets. They are kept, with their content, until the user dismisses them.
+//
+// Grammar: docs/formats.md, "Edge replica".
+#ifndef DOVETAIL_REPLICA_EDGE_LOST_EDITS_H_
+#define DOVETAIL_REPLICA_EDGE_LOST_EDITS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/types/span.h"
+#include "crdt/json/writer.h"
+#include "replica/edge/pending.h"
+#include "replica/store/storage.h"
+
+namespace dovetail::replica {
+
+// Errors of all methods: those of the storage; DataLoss.
+class LostEditLog {
+ public:
+  struct Entry : crdt::LostStep {
+    uint64_t written_ms = 0;
+  };
+  // A bucket and a key.
+  using Key = std::pair<std::string, std::string>;
+
+  // The references must outlive it.
+  LostEditLog(Storage& storage, PendingLog& pending)
+      : storage_(storage), pending_(pending) {}
+  absl::Status Open();
+
+  // `lost` is the WriteReply::lost_entries of `logged`. Call it before that
+  // leaves the pending log.
+  absl::Status Add(const LoggedWrite& logged, absl::Span<const uint32_t> lost);
+  // The oldest ones.
+  absl::StatusOr<std::vector<Entry>> List(size_t limit);
+  // Those of one key, or all. Returns how many.
+  absl::StatusOr<uint64_t> Dismiss(const std::optional<Key>& only);
+  // How many were added since the last call, also before a restart.
+  absl::StatusOr<uint64_t> TakeUnreported();
+
+  uint64_t size() const { return counts_.all; }
+
+ private:
+  struct Counts {
+    uint64_t all = 0;
+    uint64_t unreported = 0;
+  };
+  absl::Status Scan(absl::FunctionRef<bool(absl::string_view, Entry&&)> visit);
+  absl::Status Commit(WriteBatch batch, Counts counts);
+
+  Storage& storage_;
+  PendingLog& pending_;
+  Counts counts_;
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_EDGE_LOST_EDITS_H_

@@ -1,0 +1,176 @@
+"""`dovetail json`, and documents in the other commands."""
+
+import json
+import subprocess
+
+from fixture import BIN, ClusterCase, dovetail, main, unique
+
+RECORDS = [{"id": "a", "name": "Zoë, \"Z\"", "note": "two\nlines", "n": 1234.5},
+           {"id": "007", "name": "", "note": "", "n": None}]
+CSV = ('id,name,note,n\r\na,"Zoë, ""Z""","two\nlines",1234.5\r\n007,,,\r\n')
+SEMICOLONS = ('Stock list\n\nid;name;note;n;\na;"Zoë, ""Z""";"two\r\nlines";'
+              '1.234,5;\n;;;;\n007\n')
+LINES = "\n".join(map(json.dumps, RECORDS))
+# The bytes of a file, and the options that it needs.
+SAVED_AS = [
+    (LINES.encode(),), ((LINES.replace("\n", "\r\n\r\n")).encode("utf-8-sig"),),
+    (json.dumps(RECORDS).encode(),),
+    (json.dumps(RECORDS, indent=2).encode("utf-16"),),
+    ("".join(json.dumps(it, indent=1) for it in RECORDS).encode(),),
+    (CSV.encode("utf-8-sig"), "--number", "n"),
+    (CSV.replace("\r\n", "\r").encode(), "--number", "n"),
+    (("sep=,\n" + CSV).encode("cp1252"), "--number", "n", "--encoding",
+     "windows-1252"),
+    (SEMICOLONS.encode(), "--number", "n", "--decimal", ","),
+    (SEMICOLONS.replace(";", "\t").encode("utf-16"), "--number", "n",
+     "--decimal", ","),
+]
+# A file, what the error says, and how many records are imported.
+BAD_FILES = [
+    ('{"id":1}\n{"id":2,\n{"id":3}\n', "line 2: invalid JSON", 2),
+    ('{"id":1}\n\n{"id":"x\n{"id":3}', "line 3: invalid JSON", 2),
+    ('{"id":1}\n{"name":2}', 'line 2: the record has no field "id"', 1),
+    ('{"id":1}\n{"id":null}', "line 2: the key field", 1),
+    ('{"id":1}\n{"id":"1"}', 'line 2: the key "1" is also on line 1', 1),
+    ('[{"id":1},\n 5, {"id":2}]', "line 2: a record must be a JSON object", 2),
+    ('[{"id":1},\n', "the array is not closed", 1),
+    ('id,n\n1,2\n2,3,4\n', "line 3: cell 3 has no column", 1),
+    ('id,n\n"1\n1",2\n2,x\n', 'line 4: column "n": "x" is not a number', 1),
+    ('id;n\n1;1,5\n2;1.234\n', "line 3: column \"n\": \"1.234\" is ambiguous", 0),
+    ('id,n\n1,2\n"2,3\n3,4\n', "line 3: a quote", 1),
+    ('id,n\n\udce9,1\n', "--encoding", 0),
+    ('id,n,n\n', "has it twice", 0),
+    ('sku,n\n1,2\n', 'no row has the column "id"', 0),
+]
+
+
+class CommandLine(ClusterCase):
+    def imported(self, content, *options):
+        name, path = unique(), self.folder / "records"
+        path.write_bytes(content)
+        done = self.cli("json", "import", name, path, *options, check=False)
+        exported = self.cli("json", "export", name, "--array").stdout
+        return done, json.loads(exported)
+
+    def test_verbs(self):
+        self.cli("edge", "open", self.folder / "cli")
+        draft = self.folder / "draft"
+        for where in ((), ("--edge", self.folder / "cli")):
+            def run(verb, *words, check=True):
+                return self.cli(*where, "json", verb, "b", "[k]", *words,
+                                check=check)
+
+            run("write", '{"l": ["a"], "at": [1], "n": 1.000000000000000001}',
+                "--atomic", "/at", "--ttl", "1h")
+            run("read", "--draft", draft)
+            run("insert", "/l/-", '"b"')
+            run("move", "/l/1", "/l/0")
+            run("increment", "/count", "-2")
+            run("update", '{"o": {"x": 1}}')
+            run("set", "/o/y", "[2]")
+            run("remove", "/o/x")
+            run("patch", '[{"op": "increment", "path": "/count", "value": 5}]')
+            for value in 1, 2:  # as jq prints it
+                run("save", "--draft", draft,
+                    f'{{"l": ["a"], "at": [1], "n": 1, "saved": {value}}}')
+            for words, why in [(("set", "/at/0", "1"), "atomic"),
+                               (("set", "/a", "text"), "quotes"),
+                               (("write", "[1]"), "object"),
+                               (("set", "/a", '1},{"op":"purge"'), "invalid")]:
+                self.assertIn(why, run(*words, check=False).stderr)
+            self.assertEqual(
+                run("read", "--json").stdout,
+                '{"at":[1],"count":3,"l":["b","a"],"n":1.000000000000000001,'
+                '"o":{"y":[2]},"saved":2}\n')
+            self.assertEqual(run("conflicts").stdout, "no conflicts\n")
+            self.cli(*where, "list", "push-back", "b", "l", "z")
+            self.cli(*where, "list", "insert", "b", "l", "-1", "y")
+            self.assertIn('["y", "z"]',
+                          self.cli(*where, "list", "read", "b", "l").stdout)
+        self.assertEqual(self.cli("json", "read", "b", "none", "--exit-status",
+                                  check=False).returncode, 5)
+        self.assertIn('/l/0 = "b"', self.cli("explain", "b", "[k]", "--json")
+                      .stdout.replace('\\"', '"'))
+
+    def test_import_reads_files_as_people_save_them(self):
+        for content, *options in SAVED_AS:
+            done, found = self.imported(content, *options)
+            self.assertEqual((done.returncode, found), (0, RECORDS[::-1]),
+                             (content, done.stderr))
+
+    def test_a_bad_record_is_named_by_line_and_cause(self):
+        for text, why, count in BAD_FILES:
+            done, found = self.imported(
+                text.encode(errors="surrogateescape"),
+                *(() if text[0] in "[{" else ("--number", "n")))
+            self.assertEqual((done.returncode, len(found)), (1, count), text)
+            self.assertIn(why, done.stderr)
+
+    def test_records_survive_export_and_import(self):
+        source, copy, path = unique(), unique(), self.folder / "exported"
+        for n in range(300):
+            self.db.bucket(source).json(f"o:{n}").write({"n": n, "s": "é" * n})
+        self.cli("json", "export", source, "--prefix", "o:", "--key", "id",
+                 "--output", path)
+        self.assertEqual(self.cli("json", "import", copy, path, "--prefix",
+                                  "o:").stdout, "imported 300 documents\n")
+        self.assertEqual(self.db.bucket(copy).json("o:7").read(),
+                         {"id": "7", "n": 7, "s": "é" * 7})
+        self.assertIn("cannot hold its key", self.cli(
+            "json", "export", source, "--key", "s", check=False).stderr)
+
+    def test_exec_restores_an_export_exactly(self):
+        name, path = unique(), self.folder / "lines"
+        document = self.db.bucket(name).json("k")
+        document.write({"addr": None, "at": dovetail.Atomic([1]), "n": 10**30,
+                        **{str(n): [[[[[[[[n]]]]]]]] for n in range(40)}},
+                       ttl=900)
+        before = document.observe()
+        self.cli("export", name, "--output", path)
+        document.write({"addr": {"city": "x"}})
+        document.persist()
+        with path.open("a") as lines:
+            print(json.dumps({"type": "json", "verb": "read", "bucket": name,
+                              "key": "other"}), file=lines)
+        results = self.cli("exec", path).stdout.splitlines()
+        after = document.observe()
+        self.assertEqual((repr(after.value), after.expires),
+                         (repr(before.value), before.expires))
+        self.assertIsNone(json.loads(results[1])["value"])
+        self.assertEqual(json.loads(self.cli("get", name, "k", "--json").stdout),
+                         {"json": before.value})
+
+    def test_convert(self):
+        bucket = self.db.bucket(name := unique())
+        bucket.document("a").write({"o": {"l": [1]}}, ttl=900)
+        bucket.document("b").write({"old": 1})
+        bucket.json("b").write({"new": 1})
+        bucket.map("c").register("x").write(b"\xff")
+        done = self.cli("json", "convert", name, check=False)
+        self.assertEqual(done.stdout, "converted 1 document, skipped 1; 1 failed\n")
+        self.assertIn("not UTF-8", done.stderr)
+        old, new = bucket.document("a").observe(), bucket.json("a").observe()
+        self.assertEqual((new.value, new.expires), (old.value, old.expires))
+        self.assertEqual(bucket.json("b").read(), {"new": 1})
+
+    def test_lost_edits(self):
+        def offline(*words, check=True):
+            return subprocess.run([BIN / "dovetail", *words], check=check,
+                                  capture_output=True, text=True)
+
+        name, edge = unique(), self.folder / unique("edge")
+        document = self.db.bucket(name, w="all").json("k")
+        document.write({})
+        self.cli("edge", "open", edge)
+        offline("edge", "subscribe", edge, name)
+        offline("edge", "sync", edge)
+        offline("--edge", edge, "json", "set", name, "k", "/a", "[1]")
+        document.delete()
+        self.assertEqual(offline("edge", "sync", edge, check=False).returncode, 1)
+        self.assertIn(f"{name} k: set /a [1]",
+                      offline("edge", "lost", edge).stdout)
+        self.assertEqual(offline("edge", "dismiss", edge, "--all").stdout,
+                         "ok, 1 dismissed\n")
+
+
+main()

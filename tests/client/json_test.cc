@@ -1,0 +1,68 @@
+// The C++ handle of the type json. tests/bindings/json_test.py has the merges.
+#include "src/client/json.h"
+
+#include <doctest/doctest.h>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "src/client/client.h"
+#include "tests/client/fake_node.h"
+
+namespace dovetail {
+namespace {
+
+TEST_CASE("Client: a json document is written and patched and read") {
+  FakeNode node;
+  auto db = Client::Connect({node.address()}).value();
+  const Json trip = db->bucket("trips").json("7");
+  CHECK(trip.Read()->value == std::nullopt);
+  CHECK(absl::IsFailedPrecondition(trip.Set("/a", "1").status()));
+  CHECK(absl::IsInvalidArgument(trip.Write("[]").status()));
+  REQUIRE(trip.Write({R"({"at": [47, 11], "old": 1})", {"/at"}}).ok());
+  CHECK(absl::IsFailedPrecondition(trip.Set("/at/0", "48").status()));
+  CHECK(trip.Patch(JsonPatch()
+                       .Insert("/stops/-", R"("Linz")")
+                       .Insert("/stops/-", R"("Graz")")
+                       .Move("/stops/1", "/stops/0")
+                       .Increment("/likes", 2)
+                       .Remove("/old"))
+            .ok());
+  CHECK(trip.Read()->value ==
+        R"({"at":[47,11],"likes":2,"stops":["Graz","Linz"]})");
+}
+
+TEST_CASE("Client: two drafts of a json document merge") {
+  FakeNode node;
+  auto db = Client::Connect({node.address()}).value();
+  const Json trip = db->bucket("trips").json("7");
+  REQUIRE(trip.Write(R"({"a":0,"b":0,"c":0})").ok());
+  JsonDraft mine = trip.ReadDraft()->value;
+  JsonDraft theirs = JsonDraft::Decode(mine.Encode()).value();
+  REQUIRE(trip.Save(mine, R"({"a":1,"b":0,"c":1})").ok());
+  REQUIRE(trip.Save(theirs, R"({"a":0,"b":2,"c":2})").ok());
+  CHECK(trip.Conflicts()->value.size() == 1);
+  REQUIRE(trip.Save(mine, R"({"a":3,"b":0})").ok());
+  CHECK(trip.Read()->value == R"({"a":3,"b":2,"c":2})");
+  CHECK(trip.Conflicts()->value.empty());
+}
+
+TEST_CASE("Client: a save that is retried after a lost reply inserts once") {
+  FakeNode node;
+  auto db = Client::Connect({node.address()}).value();
+  const Json trip = db->bucket("trips").json("7");
+  REQUIRE(trip.Write(R"({"l":[]})").ok());
+  JsonDraft draft = trip.ReadDraft()->value;
+  const char* const edited = R"({"l":[{"town":"Linz"}]})";
+  node.SetBehaviour(Behaviour::kServeThenHangUp);
+  REQUIRE(MayHaveTakenEffect(trip.Save(draft, edited).status()));
+  node.SetBehaviour(Behaviour::kServe);
+  CHECK(absl::IsFailedPrecondition(trip.Save(draft, R"({"l":[]})").status()));
+  REQUIRE(trip.Save(draft, edited).ok());
+  CHECK(trip.Read()->value == edited);
+}
+
+}  // namespace
+}  // namespace dovetail
