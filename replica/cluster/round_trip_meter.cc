@@ -25,7 +25,7 @@ bool DiffersNoticeably(absl::Duration a, absl::Duration b) {
 
 void RoundTripMeter::Schedule(NodeId peer, absl::Duration at) {
   due_.erase({std::exchange(peers_[peer].due_at, at), peer});
-  due_.emplace(at, peer);
+  if (at != absl::InfiniteDuration()) due_.emplace(at, peer);
 }
 
 void RoundTripMeter::OnUnreachable(NodeId peer) {
@@ -64,10 +64,10 @@ std::optional<absl::Duration> RoundTripMeter::OnGossip(NodeId from,
     peer.samples.erase(peer.samples.begin());
   peer.samples.push_back(sample);
   const absl::Duration last = peer.reported.value_or(absl::ZeroDuration());
-  Schedule(from, now + (DiffersNoticeably(sample, last)
-                            ? kRecheckAfter
-                            : std::max(kPingPeriodMin,
-                                       absl::Seconds(peers_.size()))));
+  Schedule(from,
+           now + (DiffersNoticeably(sample, last)
+                      ? kRecheckAfter
+                      : std::max(kPingPeriodMin, absl::Seconds(due_.size()))));
 
   const absl::Duration estimate = std::ranges::min(peer.samples);
   if (peer.reported && !DiffersNoticeably(estimate, last)) return std::nullopt;

@@ -50,7 +50,7 @@ class RoundTripMeter {
   void Schedule(NodeId peer, absl::Duration at);
 
   std::map<NodeId, Peer> peers_;
-  std::set<std::pair<absl::Duration, NodeId>> due_;
+  std::set<std::pair<absl::Duration, NodeId>> due_;  // the reachable peers
   uint64_t next_sequence_ = uint64_t{1} << 48;  // beyond those of Membership
 };
 

@@ -34,5 +34,19 @@ TEST_CASE("RoundTripMeter: it reports distance, but not pauses or jitter") {
   CHECK(meter.next_deadline() == absl::InfiniteDuration());
 }
 
+TEST_CASE("Round trips: nodes that are gone do not slow the pings down") {
+  constexpr NodeId kPeer{7};
+  RoundTripMeter meter;
+  for (uint64_t id = 100; id < 1000; ++id) {
+    meter.OnReachable(NodeId{id}, {});
+    meter.OnUnreachable(NodeId{id});
+  }
+  meter.OnReachable(kPeer, {});
+  PingAck ack;
+  ack.seq = meter.TakePings({}).at(0).seq;
+  meter.OnGossip(kPeer, EncodeGossip({ack, {}}), {});
+  CHECK(meter.next_deadline() == absl::Seconds(10));
+}
+
 }  // namespace
 }  // namespace dovetail::replica
