@@ -171,9 +171,12 @@ def expires_between_parts(site):
     site.interrupt("a", "backup undelete repo b",
                    lambda: site.run("a", "keys b"))
     site.run("a", "expire b s set 4900ms")
-    said = site.run("a", "backup undelete repo b")
-    if "is not restored" not in said:  # it had expired, and was restored anew
-        harness.require("expire-at" not in site.run("a", "export b"), said)
+    done = site.attempt("a", "backup undelete repo b", "")
+    skipped = "is not restored" in done.stdout
+    harness.require(done.returncode == int(skipped), done.stdout)
+    if not skipped:  # it had expired, and was restored anew
+        harness.require("expire-at" not in site.run("a", "export b"),
+                        done.stdout)
 
 
 def rerun_needs_all_replicas(site):

@@ -206,13 +206,14 @@ Exit RunUndelete(const RangeWords& words, const CallOptions& call,
   if (!done.ok()) return FailPartway(done, undeleter.restored() > 0, output);
   if (output.json) {
     output.out << Dump({{"restored", undeleter.restored()},
-                        {"present", undeleter.present()}})
+                        {"present", undeleter.present()},
+                        {"skipped", undeleter.skipped()}})
                << "\n";
   } else {
     output.out << "objects: " << undeleter.restored() << " restored, "
                << undeleter.present() << " present and left unchanged\n";
   }
-  return Exit::kOk;
+  return undeleter.skipped() == 0 ? Exit::kOk : Exit::kFailed;
 }
 
 Exit RunBackupExport(const RangeWords& words, const Streams& streams,

@@ -211,6 +211,7 @@ absl::Status Undeleter::SkipIfGone() {
   if (!skips_) return absl::OkStatus();
   large_ = nullptr;
   --restored_;
+  ++skipped_;
   progress_ << "dovetail: warning: " << crdt::ToString(object_)
             << " is not restored: it was deleted again, or is about to expire"
             << std::endl;

@@ -50,6 +50,8 @@ class Undeleter {
 
   uint64_t restored() const { return restored_; }
   uint64_t present() const { return present_; }
+  // Large objects that were deleted again, or expired, before their last part.
+  uint64_t skipped() const { return skipped_; }
 
  private:
   using Write = replica::WriteRequest;
@@ -116,6 +118,7 @@ class Undeleter {
   size_t queued_bytes_ = 0;
   uint64_t restored_ = 0;
   uint64_t present_ = 0;
+  uint64_t skipped_ = 0;
 };
 
 }  // namespace dovetail::cli
