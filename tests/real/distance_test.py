@@ -174,6 +174,8 @@ def owner_wiped(binaries: str, directory: str) -> None:
         outage.restart()
         outage.require_rebuild()
         outage.require_gap()
+        said = cluster.run(["cluster", "plan"], outage.a1).stderr
+        harness.require("a2 has a regional gap" in said, f"it said {said!r}")
         said = cluster.run(["cluster", "commit", "--force"], outage.a1).stderr
         harness.require("gap of a2 is closed" in said, f"it said {said!r}")
         outage.require_recovery()

@@ -59,6 +59,15 @@ absl::StatusOr<Gaps> OpenGaps(Client& client) {
                                              : Gaps();
 }
 
+void WarnOfOpenGaps(const Gaps& gaps, std::ostream& out) {
+  for (const replica::RegionalGap& gap : gaps) {
+    out << "dovetail: warning: " << crdt::Word(gap.name)
+        << " has a regional gap; removing that node, or `commit --force` "
+           "unless "
+           "it is out, gives up any writes that it has not handed off\n";
+  }
+}
+
 void ReportClosedGaps(Client& client, const Gaps& before, std::ostream& out) {
   const absl::StatusOr<Gaps> open = OpenGaps(client);
   for (const replica::RegionalGap& gap : before) {
@@ -495,12 +504,15 @@ Exit RunClusterWhere(Client& client, const std::string& bucket,
 Exit RunClusterAdmin(Client& client, const ClusterAdmin& admin,
                      const Output& output) {
   const bool committed = std::holds_alternative<net::CommitPlan>(admin);
-  const auto gaps = committed ? OpenGaps(client) : Gaps();
+  const bool previews = std::holds_alternative<net::ShowPlan>(admin);
+  const auto gaps = committed || previews ? OpenGaps(client) : Gaps();
   const auto plan = client.Administer(admin);
   if (!plan.ok()) return Fail(output, OperationKind::kMutation, plan.status());
-  if (!std::holds_alternative<net::ShowPlan>(admin)) output.NoteEffect();
-  if (gaps.ok() && !gaps->empty())
-    ReportClosedGaps(client, *gaps, output.error);
+  if (!previews) output.NoteEffect();
+  if (gaps.ok() && !gaps->empty()) {
+    previews ? WarnOfOpenGaps(*gaps, output.error)
+             : ReportClosedGaps(client, *gaps, output.error);
+  }
   if (output.json) {
     output.out << PlanJson(*plan, committed) << "\n";
   } else if (std::holds_alternative<net::PauseTransfers>(admin)) {
