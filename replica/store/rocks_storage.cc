@@ -219,7 +219,10 @@ absl::Status RocksStorage::Impl::CheckSpace(const WriteBatch& batch) {
 absl::Status RocksStorage::Impl::failure() const {
   if (!has_failed.load(std::memory_order_acquire)) return absl::OkStatus();
   const absl::MutexLock lock(&mutex);
-  return first_failure;
+  return absl::Status(
+      first_failure.code(),
+      absl::StrCat(first_failure.message(),
+                   "; writes fail until the database is reopened"));
 }
 
 absl::Status RocksStorage::Impl::Keep(absl::Status status) {
