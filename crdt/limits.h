@@ -63,6 +63,8 @@ inline constexpr size_t kJsonBytesPerEntry = 8;
 inline constexpr size_t kJsonEntriesMax = 32'768;
 inline constexpr size_t kJsonDepthMax = 100;
 inline constexpr size_t kJsonStepsMax = 1'000;
+// Other steps cost only as much as they write or remove.
+inline constexpr size_t kJsonEntriesPassedMax = 4 * kJsonEntriesMax;
 // A patch, and what it resolves to. Both say more than the document holds.
 inline constexpr size_t kJsonEditBytesMax = 2 << 20;
 // The token of a document has its entries.

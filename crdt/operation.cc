@@ -65,7 +65,7 @@ absl::Status CheckTime(const Operation& operation) {
 absl::Status CheckJson(const Operation& write) {
   size_t bytes = write.value.size();
   DOVETAIL_RETURN_IF_ERROR(
-      CheckSize("document", bytes, kValueBytesMax, "kValueBytesMax"));
+      CheckSize("document", bytes, kJsonBytesMax, "kJsonBytesMax"));
   for (const std::string& pointer : write.elements) bytes += pointer.size();
   if (write.elements.size() > kJsonEntriesMax) {
     return absl::ResourceExhaustedError(

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/limits.h"
+#include "crdt/text.h"
 
 namespace dovetail::replica {
 namespace {
@@ -170,6 +171,16 @@ absl::Status CheckSettings(const BucketSettings& settings,
     }
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckValueLength(const std::string& name,
+                              const BucketProperties& bucket, size_t bytes) {
+  if (bucket.value_bytes_max == 0 || bytes <= bucket.value_bytes_max)
+    return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "a value of ", bytes, " bytes is too long: the limit of bucket ",
+      crdt::QuoteJson(name), " is ", bucket.value_bytes_max,
+      " (its value_bytes_max)"));
 }
 
 }  // namespace dovetail::replica

@@ -85,6 +85,10 @@ BucketSettings SettingsOf(const BucketProperties& properties);
 absl::Status CheckSettings(const BucketSettings& settings,
                            const RingSpec& ring);
 
+// Errors: ResourceExhausted, over the value_bytes_max of the bucket `name`.
+absl::Status CheckValueLength(const std::string& name,
+                              const BucketProperties& bucket, size_t bytes);
+
 // Of every bucket that has any.
 using BucketDefaults = absl::flat_hash_map<std::string, BucketProperties>;
 

@@ -232,9 +232,11 @@ class Differ {
     DOVETAIL_ASSIGN_OR_RETURN(const ElementMatch match, Match(old, edited));
     const std::vector<bool> unmoved = match.FindUnmoved();
     // A replacement for an atomic element cannot be told from an insert.
-    bool all_atomic = !old.empty();
+    bool all_atomic = true;
+    bool removes = false;
     for (size_t i = old.size(); i-- > 0;) {
       all_atomic = all_atomic && tree_.KindOf(*old[i]) == JsonKind::kAtomic;
+      removes = removes || !match.is_kept(i);
       if (!unmoved[i]) editor_.Detach(array, i);
       if (!match.is_kept(i)) editor_.Remove({old[i], &array, i});
     }
@@ -242,7 +244,7 @@ class Differ {
       JsonValue& element = edited.children[i];
       const size_t origin = match.origin(i);
       if (origin == kUnmatched) {
-        element.atomic |= all_atomic;
+        element.atomic |= all_atomic && removes;
         DOVETAIL_RETURN_IF_ERROR(
             editor_.Insert(array, i, element, Merging::kMerges));
         continue;

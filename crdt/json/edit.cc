@@ -111,6 +111,10 @@ std::vector<JsonStep> JsonEdit::Describe(
                                         ? std::string(tree.entry(number).name())
                                         : absl::StrCat(change.argument));
     }
+    const JsonEntry& added = tree.entry(number);
+    if (added.kind() == JsonKind::kScalar &&
+        added.merging() == Merging::kMerges)
+      step.op = "increment";  // of a missing member
     if (change.op <= Change::kInsert) {
       step.value =
           text_of(change.op == Change::kInsert ? tree.NewElement({number})

@@ -276,6 +276,7 @@ absl::Status JsonEditor::Increment(Place& integer, int64_t amount) {
 }
 
 void JsonEditor::Purge() {
+  purged_ += tree_.size();
   std::vector<bool> is_needed(tree_.size());
   std::vector<Node*> open;
   if (tree_.root() != nullptr) open.push_back(tree_.root());

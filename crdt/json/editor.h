@@ -47,6 +47,8 @@ class JsonEditor {
   JsonEditor(const Leaf& leaf, PositionSeed seed, ContinuesIncrement continues);
 
   JsonTree& tree() { return tree_; }
+  // Entries that steps have passed over without changing them.
+  size_t work() const { return tree_.increments_passed() + purged_; }
 
   absl::Status SetRoot(const JsonValue& value, Merging merging);
   absl::Status SetMember(Place& object, absl::string_view name,
@@ -94,6 +96,7 @@ class JsonEditor {
   JsonFlattener added_;
   JsonEdit edit_;
   size_t target_bytes_ = 0;
+  size_t purged_ = 0;
 };
 
 }  // namespace dovetail::crdt

@@ -73,9 +73,11 @@ absl::Status CheckForeignEdit(const DeltaBuilder& builder,
         }))
       continue;
     return absl::FailedPreconditionError(absl::StrCat(
-        ToString(builder.operation().object), ": cannot edit ",
-        QuoteJson(target.pointer),
-        ", which has expired, or which this batch has removed or replaced"));
+        ToString(builder.operation().object),
+        ": the document has expired since it was read, or an earlier operation "
+        "of the same batch has removed or replaced ",
+        target.pointer.empty() ? "it" : QuoteJson(target.pointer),
+        "; nothing was written"));
   }
   return absl::OkStatus();
 }

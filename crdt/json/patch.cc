@@ -348,6 +348,11 @@ absl::StatusOr<JsonEdit> ResolvePatch(const Leaf& leaf, absl::string_view patch,
   DOVETAIL_ASSIGN_OR_RETURN(const ParsedPatch parsed, ParsePatch(patch));
   JsonEditor editor(leaf, seed, continues);
   for (size_t i = 0; i < parsed.steps.size(); ++i) {
+    if (editor.work() > kJsonEntriesPassedMax) {
+      return absl::ResourceExhaustedError(absl::StrCat(
+          "the purges and increments of the patch pass over more than ",
+          kJsonEntriesPassedMax, " entries (kJsonEntriesPassedMax); split it"));
+    }
     const absl::Status status = StepRunner(editor).Run(parsed.steps[i]);
     if (status.ok()) continue;
     if (parsed.steps.size() == 1) return status;

@@ -133,9 +133,9 @@ std::string DescribeValue(const JsonEntry& entry) {
 
 absl::Status OmittedError() {
   return absl::UnavailableError(
-      "this copy of the document is incomplete: concurrent edits have made it "
-      "too large to download, or one of its edits was discarded since the last "
-      "sync");
+      "this copy of the document is incomplete. If one of its edits was "
+      "discarded, subscribe to it and sync. If concurrent edits have made it "
+      "too large to download, shrink it from a client, or replace it");
 }
 
 absl::StatusOr<JsonText> ReadNode(JsonTree& tree, Node& node,

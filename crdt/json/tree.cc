@@ -152,6 +152,7 @@ std::vector<uint32_t> JsonTree::IncrementsOf(const Node& node) const {
   std::map<std::pair<ActorId, std::string>, uint32_t> chains;
   for (const uint32_t parent : node.merged()) {
     links_.ForEachChild(parent, [&](uint32_t child) {
+      if (child < leaf_.size()) ++increments_passed_;
       if (IsHidden(child) || entry(child).kind() != JsonKind::kIncrement)
         return;
       const std::string chain = DOVETAIL_MUTANT("json: increments count twice")

@@ -88,6 +88,7 @@ class JsonTree {
   uint32_t Add(Dot dot, JsonEntry added);
   void Hide(uint32_t number) { state_[number] = kHidden; }
   void set_root(Node* node) { root_ = node; }
+  size_t increments_passed() const { return increments_passed_; }
 
  private:
   enum State : uint8_t { kFree, kPlaced, kHidden };
@@ -107,6 +108,7 @@ class JsonTree {
   PerEntry<State> state_;
   std::deque<Node> nodes_;
   Node* root_ = nullptr;
+  mutable size_t increments_passed_ = 0;  // of the leaf, by IncrementsOf
 };
 
 // An increment names the chain that it continues by the counter of its first

@@ -106,10 +106,8 @@ absl::Status LostEditLog::Commit(WriteBatch batch, Counts counts) {
 absl::Status LostEditLog::Add(const LoggedWrite& logged,
                               absl::Span<const uint32_t> lost) {
   const PendingWrite& write = logged.write;
-  // The answer to its first arrival has told whether that was too late.
-  if (lost.empty() || write.state == PendingWrite::State::kTaken ||
-      write.state == PendingWrite::State::kRegional)
-    return absl::OkStatus();
+  // Also if a node has taken it before: that one may have missed the removal.
+  if (lost.empty()) return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(const std::set<crdt::Dot> removed,
                             RemovedLater(pending_, logged));
   DOVETAIL_ASSIGN_OR_RETURN(

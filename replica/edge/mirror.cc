@@ -371,7 +371,7 @@ absl::Status Mirror::CheckTargets(const crdt::DotRun& events,
   const FollowCursor& cursor =
       subscriptions_.CursorOf(PartitionOf(bucket, key, partitions_));
   const auto has_arrived = [&](crdt::Dot dot) {
-    return !cursor.compares &&
+    return !cursor.compares && !events.Contains(dot) &&
            (dot.actor == events.actor ||
             (cursor.shown.Contains(dot) && !cursor.unseen.Contains(dot)));
   };

@@ -5,6 +5,7 @@
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "crdt/json/collect.h"
+#include "crdt/json/patch.h"
 
 namespace dovetail::replica {
 
@@ -12,6 +13,21 @@ const crdt::Path& AwaitedParentsPath() {
   static const auto* const kPath =
       new crdt::Path(crdt::Path::FromTrustedBytes(std::string("\x00\x03", 2)));
   return *kPath;
+}
+
+absl::Status CheckDocumentValues(const crdt::Delta& delta,
+                                 const BucketDefaults& buckets) {
+  for (const crdt::DeltaLeaf& leaf : delta.leaves) {
+    if (!crdt::IsDocument(leaf)) continue;
+    const auto bucket = buckets.find(leaf.object.bucket);
+    if (bucket == buckets.end()) continue;
+    for (const crdt::Leaf::Entry& entry : leaf.store.entries()) {
+      DOVETAIL_RETURN_IF_ERROR(
+          CheckValueLength(bucket->first, bucket->second,
+                           crdt::LongestValueIn(crdt::JsonOf(entry))));
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<bool> DocumentContext::Knows(crdt::Dot dot) const {

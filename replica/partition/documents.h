@@ -15,12 +15,18 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "crdt/delta.h"
+#include "replica/bucket_properties.h"
 #include "replica/partition/coverage.h"
 #include "replica/partition/range_progress.h"
 
 namespace dovetail::replica {
 
 const crdt::Path& AwaitedParentsPath();
+
+// A patch can write a longer value than it carries: an update of an atomic one.
+// Errors: as of CheckValueLength.
+absl::Status CheckDocumentValues(const crdt::Delta& delta,
+                                 const BucketDefaults& buckets);
 
 // The causal context of a document's row: E, its folds and X, and what a
 // hash-tree repair in progress has established. It borrows its arguments.

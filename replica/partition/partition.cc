@@ -385,7 +385,10 @@ absl::StatusOr<MutateOutcome> Partition::Mutate(
     DOVETAIL_RETURN_IF_ERROR(builder.Add(time).status());
   }
   if (!builder.edits().empty()) outcome.first_edit = builder.edits().front();
-  return ApplyMinted(operations, builder.Finish(), std::move(outcome), author);
+  const std::optional<crdt::Delta> delta = builder.Finish();
+  if (delta && clock.buckets != nullptr)
+    DOVETAIL_RETURN_IF_ERROR(CheckDocumentValues(*delta, *clock.buckets));
+  return ApplyMinted(operations, delta, std::move(outcome), author);
 }
 
 absl::StatusOr<MutateOutcome> Partition::ApplyMinted(

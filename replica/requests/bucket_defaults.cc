@@ -49,12 +49,7 @@ absl::Status CheckNewValue(const std::string& name,
                      " bytes; delete objects, or raise it with `dovetail "
                      "bucket update --quota`"));
   }
-  if (bucket.value_bytes_max == 0 || longest <= bucket.value_bytes_max)
-    return absl::OkStatus();
-  return absl::ResourceExhaustedError(absl::StrCat(
-      "a value of ", longest, " bytes is too long: the limit of bucket ",
-      crdt::QuoteJson(name), " is ", bucket.value_bytes_max,
-      " (its value_bytes_max)"));
+  return CheckValueLength(name, bucket, longest);
 }
 
 absl::Status CheckSize(const BucketProperties& bucket,

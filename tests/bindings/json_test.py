@@ -192,13 +192,14 @@ class Json(ClusterCase):
             document = edge.bucket(name).json("k")
             document.insert("/l/-", {"text": "typed offline"})
             document.increment("/n", 2)
+            document.increment("/new", 3)
             edge.bucket(name).json("l").set("/mine", 1)
             edge.bucket(name).json("l").delete()  # so nothing of it is missed
             self.assertEqual(json.loads(edge.pending()[1].mutations[0].value),
                              [{"op": "increment", "path": "/n", "value": 2}])
             for key in "kl":
                 self.db.bucket(name, w="all").json(key).delete()
-            self.assertRaisesRegex(dovetail.FailedPrecondition, "2 edit",
+            self.assertRaisesRegex(dovetail.FailedPrecondition, "3 edit",
                                    edge.sync)
             edge.sync()
             self.assertIsNone(document.read())
@@ -207,10 +208,10 @@ class Json(ClusterCase):
                 [(it.key, it.op, it.pointer, it.value)
                  for it in edge.lost_edits()],
                 [("k", "insert", "/l/0", {"text": "typed offline"}),
-                 ("k", "increment", "/n", 2)])
+                 ("k", "increment", "/n", 2), ("k", "increment", "/new", 3)])
             self.assertEqual(edge.dismiss(name, "other"), 0)
-            self.assertEqual(edge.status().lost_edits, 2)
-            self.assertEqual((edge.dismiss_all(), edge.lost_edits()), (2, []))
+            self.assertEqual(edge.status().lost_edits, 3)
+            self.assertEqual((edge.dismiss_all(), edge.lost_edits()), (3, []))
 
     def test_a_refused_document_arrives_whole_once_corrected(self):
         self.cli("bucket", "create", "small", "--value-bytes-max", "100")
@@ -343,6 +344,37 @@ class Json(ClusterCase):
             "{'at': Atomic([3, 4]), 'l': [{'n': 3, 'other': 1}]}")
         self.assertRaisesRegex(dovetail.NoEffect, "atomic", document.set,
                                "/at/0", 1)
+
+    def test_only_a_replaced_element_inherits_atomic(self):
+        document = self.db.bucket("b").json(unique())
+        for change, expected in [
+                (lambda it: it.append([3]), "[Atomic([1]), [3]]"),
+                (lambda it: it.__setitem__(0, [3]), "[Atomic([3])]")]:
+            document.write({"l": [Atomic([1])]})
+            edited(lambda draft: change(draft["l"]))(document)
+            self.assertEqual(repr(document.read()["l"]), expected)
+
+    def test_asyncio(self):
+        async def use(opening):
+            async with opening as db:
+                document = db.bucket("b").json(unique())
+                await document.write({"l": []})
+                draft = await document.read()
+                for n in range(2):
+                    draft["l"].append(n)
+                    await document.save(draft)
+                await document.increment("/n")
+                await document.update({"u": 1})
+                await document.purge()
+                self.assertEqual(await document.conflicts(), {})
+                self.assertEqual((await document.observe()).value,
+                                 {"l": [0, 1], "n": 1, "u": 1})
+                items = db.bucket("b").list(unique())
+                await items.insert(0, "x")
+                self.assertEqual(await items.read(), ["x"])
+
+        asyncio.run(use(dovetail.connect_async(self.nodes, timeout=90)))
+        asyncio.run(use(dovetail.AsyncEdge(self.folder / unique("edge"))))
 
     def test_hooks(self):
         record = {"lines": [{"price": decimal.Decimal("0.10")}],

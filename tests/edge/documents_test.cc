@@ -152,6 +152,53 @@ TEST_CASE("Documents: a removal wins over an edit inside, in any order") {
   }
 }
 
+TEST_CASE("Documents: concurrent patches merge as the manual says") {
+  const auto step = [](absl::string_view op, absl::string_view value) {
+    crdt::Operation patch = JsonStep("", "");
+    patch.value = absl::StrCat(R"([{"op":")", op, R"(","value":)", value, "}]");
+    return patch;
+  };
+  struct Case {
+    std::vector<crdt::Operation> earlier;
+    std::vector<crdt::Operation> later;
+    const char* result;
+  };
+  const auto append = [](const char* n) {
+    return JsonStep("insert", "/l/-", n);
+  };
+  for (const Case& one :
+       std::vector<Case>{{{JsonStep("set", "/o", R"({"a":1})")},
+                          {JsonStep("set", "/o", R"({"b":2})")},
+                          R"({"l":[{"id":1},{"id":2}],"o":{"b":2}})"},
+                         {{step("update", R"({"o":{"a":1}})")},
+                          {step("update", R"({"o":{"b":2}})")},
+                          R"({"l":[{"id":1},{"id":2}],"o":{"a":1,"b":2}})"},
+                         {{step("save", R"({"l":[{"id":2},{"id":1}]})")},
+                          {JsonStep("set", "/l/0/x", "1")},
+                          R"({"l":[{"id":2},{"id":1,"x":1}]})"},
+                         {{step("save", R"({"l":[{"id":1},{"a":1}]})")},
+                          {step("save", R"({"l":[{"id":1},{"b":2}]})")},
+                          R"({"l":[{"id":1},{"a":1},{"b":2}]})"},
+                         {{append("1"), append("2")},
+                          {append("3"), append("4")},
+                          R"({"l":[{"id":1},{"id":2},1,2,3,4]})"}}) {
+    Orders it;
+    it.Write(PutJson(R"({"l":[{"id":1},{"id":2}]})"));
+    it.Deliver();
+    for (const uint32_t node : {1u, 0u}) {
+      uint32_t count = 0;
+      for (crdt::Operation patch : node == 1 ? one.earlier : one.later) {
+        patch.positions = {2 - node, count, uint64_t{1000} * count};
+        count += 4;
+        it.WriteApart(patch, node, 2);
+      }
+      it.cluster.Advance(absl::Milliseconds(5));
+    }
+    REQUIRE(it.cluster.Settle().has_value());
+    CHECK(it.TextAt(2) == one.result);
+  }
+}
+
 TEST_CASE("Documents: a delete leaves an edit of a later write alone") {
   Orders it;
   it.WriteApart(PutJson(R"({"a":1,"b":1})"), 0, 1);
@@ -296,6 +343,74 @@ TEST_CASE("Documents: an edge drops a pending edit's entries with its target") {
   CHECK(it.till.medium().keys(Family::kRows).empty());
 }
 
+TEST_CASE("Documents: a batch may replace what it has created") {
+  struct Case {
+    std::vector<crdt::Operation> batch;
+    const char* result;
+    size_t entries;
+  };
+  const crdt::Operation first = PutJson(R"({"l":[1]})");
+  const crdt::Operation set = JsonStep("set", "/l", "[2]");
+  for (const Case& one :
+       std::vector<Case>{{{first, PutJson("{}")}, "{}", 1},
+                         {{first, DeleteJson()}, "absent", 0},
+                         {{first, set, set}, R"({"l":[2]})", 4},
+                         {{first, JsonStep("insert", "/l/0", "[0]"),
+                           JsonStep("remove", "/l/0")},
+                          R"({"l":[1]})",
+                          4}}) {
+    for (const bool on_edge : {false, true}) {
+      Orders it;
+      it.Follow();
+      REQUIRE((on_edge ? it.till.Write(one.batch, kNowMs).ok()
+                       : it.Await(it.cluster.Begin(0, one.batch)).body.ok()));
+      it.Exchange();
+      CHECK(it.TextOnEdge() == one.result);
+      CHECK(it.till.mirror->lost_edits().size() == 0);
+      it.ExpectEverywhere(one.result, one.entries);
+    }
+  }
+}
+
+TEST_CASE("Documents: an edit that a stale node took is reported as lost") {
+  Orders it;
+  it.Follow();
+  it.till.Do(JsonStep("set", "/address/zip", "1"));
+  it.WriteApart(DeleteJson(), 1, 0);
+  for (const uint32_t other : {1u, 2u}) it.cluster.Part(0, other);
+  it.link.Run(absl::Seconds(10));
+  REQUIRE(it.till.counts().taken == 1);
+  for (const uint32_t other : {1u, 2u}) it.cluster.Meet(0, other);
+  it.Run(absl::Seconds(3));
+  it.Exchange();
+  CHECK(it.till.counts().writes() == 0);
+  CHECK(it.till.mirror->lost_edits().size() == 1);
+}
+
+TEST_CASE("Documents: updates cannot grow an atomic value past the limit") {
+  Orders it;
+  it.LimitValues(20);
+  crdt::Operation write = PutJson(R"({"o":{"a":"1234567"}})");
+  write.elements = {"/o"};
+  it.Write(write);
+  crdt::Operation update = JsonStep("", "");
+  update.value = R"([{"op":"update","value":{"o":{"b":"1234567"}}}])";
+  CHECK(absl::StrContains(it.Try(update).message(), "value_bytes_max"));
+}
+
+TEST_CASE("Documents: a patch cannot scan one again and again") {
+  Orders it;
+  std::string text = "{";
+  for (int i = 0; i < 1000; ++i) absl::StrAppend(&text, "\"m", i, "\":1,");
+  text.back() = '}';
+  it.Write(PutJson(text));
+  crdt::Operation purges = JsonStep("", "");
+  purges.value = "[";
+  for (int i = 0; i < 1000; ++i) purges.value += R"({"op":"purge"},)";
+  purges.value.back() = ']';
+  CHECK(absl::StrContains(it.Try(purges).message(), "kJsonEntriesPassedMax"));
+}
+
 TEST_CASE("Documents: a refused write is corrected, or leaves no orphans") {
   Orders it;
   it.LimitValues(10);
@@ -397,6 +512,15 @@ TEST_CASE("Documents: a writer has one sum for each integer") {
     });
     check(9);
   }
+}
+
+TEST_CASE("Documents: an increment that overtakes another counts once") {
+  Orders it;
+  const crdt::Operation add = JsonStep("increment", "/n", "1");
+  it.Arrive(it.WriteApart(add, 0, 1));
+  it.WriteApart(add, 0, 1);
+  it.Arrive(it.WriteApart(add, 0, 1));
+  CHECK(absl::StrContains(it.TextAt(1), R"("n":3)"));
 }
 
 TEST_CASE("Documents: patching one of 20,000 members sends a small delta") {

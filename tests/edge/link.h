@@ -42,8 +42,12 @@ class TillLink {
         const auto reply = cluster_.Take(requests[results.size()]);
         if (!reply) break;
         results.push_back(reply->body.status());
-        if (reply->body.ok())
-          too_late += std::get<WriteReply>(*reply->body).too_late.size();
+        if (!reply->body.ok()) continue;
+        const auto& written = std::get<WriteReply>(*reply->body);
+        too_late += written.too_late.size();
+        if (const auto* sent = uploader.FindSent(it->first, results.size() - 1))
+          REQUIRE(
+              till_.mirror->lost_edits().Add(*sent, written.lost_entries).ok());
       }
       const bool whole = results.size() == requests.size();
       if (whole) uploader.OnAnswer(it->first, results, now().steady);

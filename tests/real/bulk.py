@@ -63,6 +63,7 @@ def every_type(prefix=""):
             ("mv", "write-blind", {"value": "one"}),
             ("mv", "write-blind", {"value": "two"}),
             ("set rwset gset hll", "add", {"elements": ["x", "y", "\0é"]}),
+            ("json", "write", {"value": {"a": [1, {"": None}], "b": {}}}),
             ("ewflag", "enable", {}),
             ("dwflag", "disable", {}),
             ("counter", "add", {"amount": 10}),

@@ -54,6 +54,9 @@ def cursors(site):
                 break
         harness.require(len(found) == len(set(found)) == 40, f"{scan}: {found}")
     clients[0].expect(b"-ERR the cursor", "scan", 12345)
+    site.run("a", "--w all json write redis:0 a {}")
+    harness.require(b"\nh\r" in clients[0].call("scan", 0, "count", 1),
+                    "a document stops a scan")
 
 
 def default_ttl(site):

@@ -30,6 +30,9 @@ constexpr MarkElsewhere kMarks[] = {
      "Expiry: an operation with an id finds an object that is gone"},
     {"reaper: an entry that outlived its object", nullptr,
      "Expiry: an entry by time that outlived its object goes"},
+    // No client of the workload forges a parent.
+    {"json: an awaited parent has written elsewhere", nullptr,
+     "Documents: an entry goes when its forged parent writes elsewhere"},
     // No bucket of the workload says how long its objects live.
     {"expiry: by what the bucket says", nullptr,
      "Buckets: what a write begins lives as long as its bucket says"},

@@ -165,7 +165,11 @@ absl::StatusOr<Job> JsonSaveJob(const JsonWords& words, const CallOptions& call,
     draft.EndSave(&result);
     if (kept = WriteDraftFile(words.draft, draft); !kept.ok())
       output.error << "dovetail: warning: " << kept.message() << "\n";
-    return PrintWritten(caller, result, output);
+    if (output.json || !result.ok() ||
+        std::get<replica::WriteReply>(*result).deltas > 0)
+      return PrintWritten(caller, result, output);
+    output.out << "ok, nothing has changed\n";
+    return Exit::kOk;
   };
 }
 

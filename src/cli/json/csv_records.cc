@@ -86,9 +86,9 @@ class CsvSplitter final : public RecordSplitter {
   }
 
   absl::Status Finish() override {
-    return parser_ && !parser_->Finish() ? BadQuote()
-           : parser_                     ? TakeRow()
-                                         : absl::OkStatus();
+    if (!parser_) return absl::OkStatus();
+    at_end_ = true;
+    return parser_->Finish() ? TakeRow() : BadQuote();
   }
 
  private:
@@ -126,7 +126,8 @@ class CsvSplitter final : public RecordSplitter {
     }
     return absl::InvalidArgumentError(
         absl::StrCat("no row has the column ", crdt::QuoteJson(options_.key),
-                     "; name the key's column with --key. The first line is ",
+                     "; name the key's column with --key, or pass --format "
+                     "json. The first line is ",
                      crdt::QuoteJson(first.substr(0, 200))));
   }
 
@@ -185,6 +186,11 @@ class CsvSplitter final : public RecordSplitter {
   }
 
   absl::StatusOr<std::string> RecordOf(CsvRow row) const {
+    if (at_end_ && row.size() < header_.size()) {
+      return absl::InvalidArgumentError(
+          "the last row lacks cells and a line break; the file may be "
+          "truncated");
+    }
     // Spreadsheets omit empty cells at the end.
     row.resize(std::max(row.size(), header_.size()));
     std::string record;
@@ -220,6 +226,7 @@ class CsvSplitter final : public RecordSplitter {
   CsvRow header_;
   uint64_t line_ = 1;
   char ended_ = '\0';  // the last byte so far
+  bool at_end_ = false;
   // Of the current row.
   uint64_t start_ = 0;
   size_t row_bytes_ = 0;

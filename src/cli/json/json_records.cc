@@ -18,8 +18,8 @@ class JsonSplitter final : public RecordSplitter {
       if (begins_line && !(previous_ == '\r' && c == '\n')) ++line_;
       // After a line that does not close its record, the next one starts anew.
       if (begins_line && c == '{' && !in_array_ && !record_.empty() &&
-          (start_ + 1 == line_ || first_line_has_members_))
-        End();
+          (start_ + 1 == line_ || first_line_has_members_) && !AwaitsValue())
+        EndUnclosed();
       previous_ = c;
       if (!record_.empty() || Begins(c)) Take(c);
     }
@@ -35,6 +35,12 @@ class JsonSplitter final : public RecordSplitter {
   }
 
  private:
+  // Otherwise a nested object would be imported as a record.
+  bool AwaitsValue() const {
+    return last_ == ':' || last_ == '[' ||
+           (last_ == ',' && !open_.empty() && open_.back() == '[');
+  }
+
   // Between records.
   bool Begins(char c) {
     if (absl::ascii_isspace(static_cast<unsigned char>(c)) || c == ',')
@@ -50,12 +56,13 @@ class JsonSplitter final : public RecordSplitter {
   void Take(char c) {
     const bool ends_line = c == '\n' || c == '\r';
     // What is no object ends with its line, or its element.
-    if (depth_ == 0 && !record_.empty() &&
+    if (open_.empty() && !record_.empty() &&
         (ends_line || (in_array_ && !in_string_ && (c == ',' || c == ']')))) {
       in_array_ &= c != ']';
       return End();
     }
     if (record_.size() <= kRecordBytesMax) record_ += c;
+    if (!absl::ascii_isspace(static_cast<unsigned char>(c))) last_ = c;
     if (in_string_) {
       in_string_ = !ends_line && (escaped_ || c != '"');
       escaped_ = !escaped_ && c == '\\';
@@ -63,19 +70,30 @@ class JsonSplitter final : public RecordSplitter {
       in_string_ = true;
       first_line_has_members_ |= line_ == start_;
     } else if (c == '{' || c == '[') {
-      ++depth_;
-    } else if ((c == '}' || c == ']') && depth_ > 0 && --depth_ == 0) {
-      End();
+      if (open_.size() <= kRecordBytesMax) open_ += c;
+    } else if ((c == '}' || c == ']') && !open_.empty()) {
+      open_.pop_back();
+      if (open_.empty()) End();
     }
   }
 
-  void End() {
+  void EndUnclosed() {
+    const absl::string_view text = absl::StripTrailingAsciiWhitespace(record_);
+    if (text.find_first_of("\r\n") == absl::string_view::npos) return End();
+    End(absl::InvalidArgumentError(
+        absl::StrCat("the record is not closed; all up to line ", line_ - 1,
+                     " is skipped")));
+  }
+
+  void End(const absl::Status& error = absl::OkStatus()) {
     absl::StatusOr<std::string> record = std::exchange(record_, {});
-    if (record->size() > kRecordBytesMax) {
+    if (!error.ok()) {
+      record = error;
+    } else if (record->size() > kRecordBytesMax) {
       record = absl::ResourceExhaustedError(
           absl::StrCat("the record has more than ", kRecordBytesMax, " bytes"));
     }
-    depth_ = 0;
+    open_.clear();
     in_string_ = escaped_ = first_line_has_members_ = false;
     sink_(start_, std::move(record));
   }
@@ -87,7 +105,8 @@ class JsonSplitter final : public RecordSplitter {
   // Of the current record.
   std::string record_;
   uint64_t start_ = 0;
-  size_t depth_ = 0;
+  std::string open_;  // brackets
+  char last_ = '\0';  // apart from white space
   bool in_string_ = false;
   bool escaped_ = false;
   bool first_line_has_members_ = false;

@@ -129,7 +129,7 @@ class Json(HasHooks[M]):
 
         async def awaited() -> Written:
             with draft._saving():
-                return end(await cast(Awaitable[_native.Reply], start()))
+                return end(await cast("Awaitable[_native.Reply]", start()))
 
         if database._is_async:
             return cast(Written, awaited())

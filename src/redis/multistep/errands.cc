@@ -130,8 +130,9 @@ void Errand::List(const std::string& prefix,
                   const std::string& type, std::function<void(Keys)> done) {
   net::ListCall call;
   call.request.bucket = bucket_;
+  call.request.json = false;  // Redis has no such type
   call.request.prefix = prefix.substr(0, crdt::kKeyBytesMax);
-  // No type that the cluster has comes after that one.
+  // No type that is listed comes after that one.
   const replica::FeatureSet enabled = backend_.features();
   const crdt::Type last = enabled.Has(replica::Feature::kHll) ? crdt::Type::kHll
                           : enabled.Has(replica::Feature::kLists)
