@@ -68,7 +68,11 @@ constexpr CountedWorkload kWorkloads[] = {{"read", "write", 512},
                                           {"get", "set", 512},
                                           {"set", "set", 512},
                                           {"lpush", "lpush", 16},
-                                          {"counter-add", "counter-add", 512}};
+                                          {"counter-add", "counter-add", 512},
+                                          {"record", "record", 512},
+                                          {"json-write", "json-write", 512},
+                                          {"json-patch", "json-write", 512},
+                                          {"json-read", "json-write", 512}};
 
 // kInFlight requests, in one of the two protocols.
 struct Call {
@@ -76,12 +80,24 @@ struct Call {
   std::string resp;
 };
 
+// 20 fields in 371 bytes.
+std::string Record() {
+  std::string text = "{";
+  for (int i = 0; i < 20; i += 2) {
+    absl::StrAppendFormat(&text, R"("field%02d":"some text","field%02d":%d,)",
+                          i, i + 1, 1000 + i);
+  }
+  text.back() = '}';
+  return text;
+}
+
 net::ClientOperation NativeOperation(const std::string& name,
                                      const std::string& key, size_t number) {
   const bool adds = name == "set-add";
-  const crdt::ObjectId object{"bench", key,
-                              adds ? crdt::Type::kSet : crdt::Type::kRegister};
-  if (name == "read") {
+  crdt::ObjectId object{"bench", key,
+                        adds ? crdt::Type::kSet : crdt::Type::kRegister};
+  if (name.starts_with("json")) object.type = crdt::Type::kJson;
+  if (name.ends_with("read")) {
     replica::ReadRequest read;
     read.spec.object = object;
     return read;
@@ -93,9 +109,15 @@ net::ClientOperation NativeOperation(const std::string& name,
   } else if (name == "counter-add") {
     operation.object.type = crdt::Type::kCounter;
     operation.amount = 1;
+  } else if (name == "json-patch") {
+    operation.verb = crdt::Verb::kPatch;
+    operation.value = absl::StrCat(R"([{"op":"set","path":"/field07","value":)",
+                                   number, "}]");
+    operation.positions.writer = 1;
   } else {
     operation.verb = crdt::Verb::kWrite;
-    operation.value.assign(kValueBytes, 'v');
+    operation.value =
+        name == "write" ? std::string(kValueBytes, 'v') : Record();
   }
   return replica::WriteRequest{{operation}};
 }
@@ -268,8 +290,9 @@ int Main(const std::vector<std::string>& arguments) {
         return arguments.size() == 2 && arguments[0] == one.name;
       });
   if (workload == std::end(kWorkloads)) {
-    std::cerr << "usage: dovetail-count read|write|set-add|get|set|lpush|"
-                 "counter-add EMPTY_DIRECTORY\n";
+    std::cerr << "usage: dovetail-count WORKLOAD EMPTY_DIRECTORY\nworkloads:";
+    for (const CountedWorkload& one : kWorkloads) std::cerr << ' ' << one.name;
+    std::cerr << '\n';
     return 2;
   }
   ThreeNodes nodes(arguments[1]);

@@ -17,7 +17,8 @@ import tempfile
 from pathlib import Path
 
 RECORD = Path(__file__).with_name("counts.json")
-WORKLOADS = ("read", "write", "set-add", "get", "set", "lpush", "counter-add")
+WORKLOADS = ("read", "write", "set-add", "get", "set", "lpush", "counter-add",
+             "record", "json-write", "json-patch", "json-read")
 RISE_MAX = 0.03
 
 
@@ -57,7 +58,8 @@ def main() -> int:
     for name, figures in counts.items():
         print(f"{name:11}", end="")
         for what, figure in figures.items():
-            change = figure / recorded.get(machine, counts)[name][what] - 1
+            change = figure / recorded.get(machine, {}).get(
+                name, figures)[what] - 1
             print(f"{figure:10,} {what} ({change:+.1%})", end="")
             if change > RISE_MAX:
                 risen.append(f"{what} of {name}")

@@ -76,6 +76,29 @@ async def compare(address, port, seconds):
     await tasks.connection_pool.disconnect()
 
 
+def documents(address, folder):
+    """The CPU time of this process for changing one member of a document."""
+    with dovetail.Edge(Path(folder, "edge")) as edge:
+        for members in (20, 2000, 20_000):
+            value = {f"member{n:05}": "some text" for n in range(members)}
+            for name, db in ("client", dovetail.connect(address)), ("edge", edge):
+                times = [save_time(getattr(db.bucket("d"), kind)(str(members)),
+                                   value) for kind in ("json", "document")]
+                print(f"save 1 of {members:,} members, {name}: json "
+                      f"{times[0]:.2f} ms, in a map {times[1]:.2f} ms")
+
+
+def save_time(handle, value):
+    handle.write(value)
+    draft, times = handle.read(), []
+    for count in range(ROUNDS):
+        draft["member00007"] = count
+        started = time.process_time()
+        handle.save(draft)
+        times.append(1000 * (time.process_time() - started))
+    return statistics.median(times)
+
+
 async def memory(address, calls):
     """Each step makes five calls, one of which fails."""
     db = await dovetail.connect_async(address)
@@ -87,7 +110,7 @@ async def memory(address, calls):
         await db.bucket("m", r=1).map(key).observe()
         blocking.document(key).read()
         try:
-            blocking.counter(key).add(0)
+            blocking.counter("").add()
         except dovetail.InvalidArgument:
             pass
 
@@ -108,4 +131,5 @@ with (tempfile.TemporaryDirectory() as folder,
     cluster.enable()
     node = cluster.nodes[0]
     asyncio.run(compare(node.address, cluster.port(node), given.seconds))
+    documents(node.address, folder)
     asyncio.run(memory(node.address, given.calls))
