@@ -78,10 +78,11 @@ async def compare(address, port, seconds):
 
 def documents(address, folder):
     """The CPU time of this process for changing one member of a document."""
-    with dovetail.Edge(Path(folder, "edge")) as edge:
+    with (dovetail.connect(address) as client,
+          dovetail.Edge(Path(folder, "edge")) as edge):
         for members in (20, 2000, 20_000):
             value = {f"member{n:05}": "some text" for n in range(members)}
-            for name, db in ("client", dovetail.connect(address)), ("edge", edge):
+            for name, db in ("client", client), ("edge", edge):
                 times = [save_time(getattr(db.bucket("d"), kind)(str(members)),
                                    value) for kind in ("json", "document")]
                 print(f"save 1 of {members:,} members, {name}: json "

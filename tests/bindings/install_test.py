@@ -29,8 +29,9 @@ BESIDE_ANOTHER_ZSTD = """
 import ctypes, sys
 for name in sys.argv[1:]:
     ctypes.CDLL("libzstd.so.1") if name == "zstd" else __import__(name)
-loaded = {line.split()[-1] for line in open("/proc/self/maps") if "libzstd" in line}
-assert sorted(path.startswith(sys.prefix) for path in loaded) == [False, True], loaded
+loaded = {it.split()[-1] for it in open("/proc/self/maps") if "libzstd" in it}
+bundled = sorted(path.startswith(sys.prefix) for path in loaded)
+assert bundled == [False, True], loaded
 """
 
 

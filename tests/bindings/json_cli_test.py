@@ -39,7 +39,7 @@ BAD_FILES = [
     ('[{"id":1},\n', "the array is not closed", 1),
     ('id,n\n1,2\n2,3,4\n', "line 3: cell 3 has no column", 1),
     ('id,n\n"1\n1",2\n2,x\n', 'line 4: column "n": "x" is not a number', 1),
-    ('id;n\n1;1,5\n2;1.234\n', "line 3: column \"n\": \"1.234\" is ambiguous", 0),
+    ('id;n\n1;1,5\n2;1.234\n', 'line 3: column "n": "1.234" is ambiguous', 0),
     ('id,n\n1,2\n"2,3\n3,4\n', "line 3: a quote", 1),
     ('id,n\n\udce9,1\n', "--encoding", 0),
     ('id,n,n\n', "has it twice", 0),
@@ -140,8 +140,8 @@ class CommandLine(ClusterCase):
         self.assertEqual((repr(after.value), after.expires),
                          (repr(before.value), before.expires))
         self.assertIsNone(json.loads(results[1])["value"])
-        self.assertEqual(json.loads(self.cli("get", name, "k", "--json").stdout),
-                         {"json": before.value})
+        printed = self.cli("get", name, "k", "--json").stdout
+        self.assertEqual(json.loads(printed), {"json": before.value})
 
     def test_convert(self):
         bucket = self.db.bucket(name := unique())
@@ -150,7 +150,8 @@ class CommandLine(ClusterCase):
         bucket.json("b").write({"new": 1})
         bucket.map("c").register("x").write(b"\xff")
         done = self.cli("json", "convert", name, check=False)
-        self.assertEqual(done.stdout, "converted 1 document, skipped 1; 1 failed\n")
+        self.assertEqual(done.stdout,
+                         "converted 1 document, skipped 1; 1 failed\n")
         self.assertIn("not UTF-8", done.stderr)
         old, new = bucket.document("a").observe(), bucket.json("a").observe()
         self.assertEqual((new.value, new.expires), (old.value, old.expires))
@@ -169,7 +170,8 @@ class CommandLine(ClusterCase):
         offline("edge", "sync", edge)
         offline("--edge", edge, "json", "set", name, "k", "/a", "[1]")
         document.delete()
-        self.assertEqual(offline("edge", "sync", edge, check=False).returncode, 1)
+        synced = offline("edge", "sync", edge, check=False)
+        self.assertEqual(synced.returncode, 1)
         self.assertIn(f"{name} k: set /a [1]",
                       offline("edge", "lost", edge).stdout)
         self.assertEqual(offline("edge", "dismiss", edge, "--all").stdout,

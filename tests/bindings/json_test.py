@@ -221,7 +221,8 @@ class Json(ClusterCase):
                 ("json", lambda it: it.write({"who": "ann", "note": "ok"})),
                 ("json", lambda it: it.set("/note", "ok")),
                 ("json", edited(lambda it: it.update(note="ok"))),
-                ("document", lambda it: it.write({"who": "ann", "note": "ok"}))]:
+                ("document",
+                 lambda it: it.write({"who": "ann", "note": "ok"}))]:
             key = unique()
             mine, theirs = (getattr(db.bucket("small"), kind)(key)
                             for db in (edge, self.db))
@@ -314,7 +315,8 @@ class Json(ClusterCase):
             draft["paid"] = True
             with db.batch() as batch:
                 batch.bucket("b").json(tag + "order").save(draft)
-            self.assertRaisesRegex(dovetail.NoEffect, "again", order.save, draft)
+            with self.assertRaisesRegex(dovetail.NoEffect, "again"):
+                order.save(draft)
             with self.assertRaises(dovetail.FailedPrecondition):
                 with db.batch() as batch:
                     batch.bucket("b").counter(tag + "stock").add(-1)

@@ -143,7 +143,8 @@ class Robustness(ClusterCase):
         self.assertEqual(timeouts[:2], [0.05, None])
 
     def test_a_watch_tells_that_the_cluster_is_down(self):
-        with dovetail.connect(self.nodes) as db, db.bucket("b").watch() as watch:
+        with (dovetail.connect(self.nodes) as db,
+              db.bucket("b").watch() as watch):
             next(watch)
             self.assertEqual(watch.trouble(), "")
             for node in self.cluster.nodes:

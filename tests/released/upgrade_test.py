@@ -160,8 +160,8 @@ def old_programs_beside_documents(options, directory):
         harness.wait_until(lambda: "omitted the json keys" in a.log_tail(),
                            "the log message")
         run(options.bin, f"edge sync {edge}")
-        harness.require('{"a":3}' in run(
-            options.bin, f"--json --edge {edge} json read b doc"), "the upgrade")
+        read = run(options.bin, f"--json --edge {edge} json read b doc")
+        harness.require('{"a":3}' in read, "the upgrade")
 
 
 def wiped_founder_among_old_nodes(options, directory):

@@ -103,7 +103,7 @@ class Json(HasHooks[M]):
     @operation
     def save(self, draft: dict[str, Any], *,
              ttl: Duration | None = None) -> Written:
-        """Writes the changes to a result of `read()`, and keeps others' changes.
+        """Writes the changes to a result of `read()`, and keeps others'.
 
         The draft can be edited and saved again, unless this is in a batch.
         """
@@ -113,28 +113,9 @@ class Json(HasHooks[M]):
                 "the document, use write()")
         encoded = Encoded(draft, self._hooks, draft._outline)
         edited = encoded.text, tuple(encoded.atomic), tuple(encoded.origins)
-        outline = outline_of(draft)
-        options = self._options._replace(ttl_ms=milliseconds("ttl", ttl))
-        database = self._target
-        if not isinstance(database, Resource):
-            return self._save_in_batch(draft, edited, ttl)
-
-        def start() -> Any:
-            return database._call(_native.json_save, draft._state, edited,
-                                  options)
-
-        def end(reply: _native.Reply) -> Written:
-            draft._on_saved(reply, outline)
-            return written_of(reply)
-
-        async def awaited() -> Written:
-            with draft._saving():
-                return end(await cast("Awaitable[_native.Reply]", start()))
-
-        if database._is_async:
-            return cast(Written, awaited())
-        with draft._saving():
-            return end(start())
+        if isinstance(self._target, Resource):
+            return self._save_to(self._target, draft, edited, ttl)
+        return self._save_in_batch(draft, edited, ttl)
 
     @operation
     def update(self, changes: dict[str, Any], *, create: bool = False,
@@ -184,6 +165,28 @@ class Json(HasHooks[M]):
             if encoded.atomic:
                 step["atomic"] = encoded.atomic
         return self._mutate(Verb.PATCH, None, ttl, value=dumps([step]))
+
+    def _save_to(self, database: Resource[Any], draft: JsonDraft,
+                 edited: object, ttl: Duration | None) -> Written:
+        outline = outline_of(draft)
+        options = self._options._replace(ttl_ms=milliseconds("ttl", ttl))
+
+        def start() -> Any:
+            return database._call(_native.json_save, draft._state, edited,
+                                  options)
+
+        def end(reply: _native.Reply) -> Written:
+            draft._on_saved(reply, outline)
+            return written_of(reply)
+
+        async def awaited() -> Written:
+            with draft._saving():
+                return end(await cast("Awaitable[_native.Reply]", start()))
+
+        if database._is_async:
+            return cast(Written, awaited())
+        with draft._saving():
+            return end(start())
 
     def _save_in_batch(self, draft: JsonDraft, edited: object,
                        ttl: Duration | None) -> Written:
