@@ -134,7 +134,7 @@ foreach(part RANGE 1 12)
     full_tier("sim: ${name}")
   endif()
 endforeach()
-foreach(profile autopilot leases)
+foreach(profile autopilot leases documents)
   sim_test("30 seeds of the profile ${profile} pass" dovetail-sim
     --seeds=30 --skip=1300 --profile=${profile} --brief)
 endforeach()

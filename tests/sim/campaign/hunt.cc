@@ -65,6 +65,7 @@ std::string ProfileOfHunt(const std::string& mutant,
   if (absl::StartsWith(mutant, "votes: ") ||
       absl::StartsWith(mutant, "autopilot: "))
     return "autopilot";
+  if (absl::StartsWith(mutant, "json: ")) return "documents";
   const bool expires = absl::StartsWith(mutant, "expiry: ") ||
                        absl::StartsWith(mutant, "reaper: ");
   return expires ? "expiry" : profile;

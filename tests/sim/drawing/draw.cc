@@ -431,6 +431,56 @@ void DrawAutopilot(Plan& plan) {
   });
 }
 
+void DrawDocumentOptions(Plan& plan) {
+  Stream chance(plan.seed, "options");
+  PlanOptions& options = plan.options;
+  DrawClusterOptions(chance, options);
+  DrawWeather(chance, options);
+  DrawReplication(plan.seed, options);
+  DrawAbridging(plan);
+  DrawBackgroundIo(plan);
+  DrawFeatures(plan.seed, options);
+  DrawRandomFaults(chance, "network", options);
+  DrawMoves(plan);
+  DrawFolding(plan, /*fleet=*/true);
+  options.redis = 1;
+  options.documents = 2;
+  options.buggify = chance.Half() ? 1 : 0;
+  options.requests_in_flight_max = PlanOptions().requests_in_flight_max;
+  options.duration_us = chance.Between(5 * kS, 12 * kS);
+  options.workload_pause_us = chance.Between(20 * kMs, 50 * kMs);
+  if (chance.OneIn(3))
+    options.journal_bytes_max = chance.LogBetween(1'000, 50'000);
+  DrawVotingOptions(plan, /*always=*/false);
+}
+
+// The documents workload, during folds, hash-tree repair and ring changes.
+void DrawDocuments(Plan& plan) {
+  DrawDocumentOptions(plan);
+  const int64_t duration = plan.options.duration_us;
+  // Some faults are timed by the oracle's operations.
+  for (uint32_t i = 0; i < 6; ++i) {
+    AddOperation(plan, i % 3, duration * i / 6, "counter add exact 1 w=1", 0,
+                 2 * kS);
+  }
+  DrawFaults(plan, "swarm", /*moving=*/true);
+  DrawVotingEvents(plan);
+  DrawTransport(plan, /*stalls=*/true);
+  // Only a run that keeps acknowledged writes can show a lost insert.
+  const bool keeps_writes = !Stream(plan.seed, "losses").OneIn(5);
+  std::erase_if(plan.events, [&](const PlanEvent& it) {
+    return it.at_us > duration || it.kind == EventKind::kDamage ||
+           it.kind == EventKind::kClockJump ||
+           (keeps_writes &&
+            (LosesRows(it.kind) || it.kind == EventKind::kFailSync));
+  });
+  for (PlanEvent& it : plan.events) {
+    if (keeps_writes &&
+        (it.kind == EventKind::kCrash || it.kind == EventKind::kRestartAll))
+      it.value = 0;  // no power loss
+  }
+}
+
 void DrawSwarm(Plan& plan, const std::string& profile) {
   const uint64_t seed = plan.seed;
   Stream chance(seed, "options");
@@ -517,9 +567,9 @@ void AddFault(Plan& plan, EventKind kind, uint32_t node, uint32_t peer,
 
 const std::vector<std::string>& ProfileNames() {
   static const std::vector<std::string> names = {
-      "swarm",  "quiet",   "network", "process",   "disk",
-      "clock",  "loss",    "damage",  "expiry",    "moving",
-      "crowds", "corners", "fleet",   "autopilot", "leases"};
+      "swarm", "quiet",     "network", "process",  "disk",   "clock",
+      "loss",  "damage",    "expiry",  "moving",   "crowds", "corners",
+      "fleet", "autopilot", "leases",  "documents"};
   return names;
 }
 
@@ -537,7 +587,7 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   } else if (profile == "autopilot") {
     DrawAutopilot(plan);
   } else {
-    DrawSwarm(plan, profile);
+    profile == "documents" ? DrawDocuments(plan) : DrawSwarm(plan, profile);
     // A peer's clock seems behind by the delay. The default allows for 2 s.
     PlanOptions& options = plan.options;
     while (options.expiry_agreement_ms * kMs < options.region_round_trip_us) {

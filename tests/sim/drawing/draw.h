@@ -30,6 +30,7 @@ inline constexpr int64_t kS = 1'000'000;
 // corners  no faults but those that lead into a narrow place
 // autopilot  nodes join, drain, die and are wiped, under strict reads
 // leases   Redis commands, while their leaseholders fail
+// documents  edits of json documents during folds, repair and ring changes
 absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile);
 const std::vector<std::string>& ProfileNames();
 

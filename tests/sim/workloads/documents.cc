@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "crdt/hooks.h"
 #include "crdt/json/collect.h"
 #include "crdt/json/mutators.h"
 #include "replica/hash.h"
@@ -218,6 +219,7 @@ class DocumentWorkload final : public Workload {
     if (!crdt::DropUnreachable(entries).empty() &&
         history.nodes_that_lost_power() + history.disks_lost() == 0)
       Expect(order, "entries are left over under " + all.text);
+    DOVETAIL_MARK_IF("json: a run checks that no edit is lost", !waits);
     if (!waits) Expect(order, order.ledger.CheckComplete(all.text));
     for (LinkedEdge& edge : edges_) {
       const Seen shown = ReadOnEdge(edge, order);
