@@ -1,9 +1,13 @@
 #include "crdt/json/codec.h"
 
 #include <cstdint>
+#include <cstring>
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "absl/container/fixed_array.h"
+#include "crdt/check.h"
 #include "crdt/dot_codec.h"
 #include "crdt/limits.h"
 
@@ -21,20 +25,57 @@ ParentForm FormOf(Dot dot, absl::Span<const Dot> parents) {
              : ParentForm::kListed;
 }
 
-void AppendContent(Writer& out, Dot dot, const JsonEntry& entry) {
+// These write what Writer does, into room that the caller has reserved, and
+// return the end. A document has so many small parts that checking the capacity
+// for each would dominate a write.
+char* PutVarint(char* out, uint64_t value) {
+  for (; value >= 0x80; value >>= 7) *out++ = static_cast<char>(value | 0x80);
+  *out++ = static_cast<char>(value);
+  return out;
+}
+
+char* PutBytes(char* out, absl::string_view bytes) {
+  out = PutVarint(out, bytes.size());
+  if (!bytes.empty()) std::memcpy(out, bytes.data(), bytes.size());
+  return out + bytes.size();
+}
+
+char* PutDot(char* out, Dot dot) {
+#pragma GCC unroll 8  // to one store
+  for (int i = 0; i < 8; ++i)
+    out[i] = static_cast<char>(ActorBits(dot.actor) >> (56 - 8 * i));
+  return PutVarint(out + 8, dot.counter);
+}
+
+char* PutStamp(char* out, Timestamp stamp) {
+  return PutVarint(PutVarint(out, stamp.wall_ms), stamp.logical);
+}
+
+char* PutContent(char* out, Dot dot, const JsonEntry& entry) {
   const absl::Span<const Dot> parents = entry.parents();
   const ParentForm form = FormOf(dot, parents);
-  out.Byte(static_cast<uint8_t>(static_cast<int>(entry.kind()) +
-                                8 * static_cast<int>(entry.merging()) +
-                                16 * static_cast<int>(form)));
+  *out++ = static_cast<char>(static_cast<int>(entry.kind()) +
+                             8 * static_cast<int>(entry.merging()) +
+                             16 * static_cast<int>(form));
   if (form == ParentForm::kEarlier) {
-    out.Varint(dot.counter - parents[0].counter);
+    out = PutVarint(out, dot.counter - parents[0].counter);
   } else if (form == ParentForm::kListed) {
-    out.Varint(parents.size());
-    for (const Dot parent : parents) AppendDot(out, parent);
+    out = PutVarint(out, parents.size());
+    for (const Dot parent : parents) out = PutDot(out, parent);
   }
-  out.Bytes(entry.name());
-  if (HasValue(entry.kind())) out.Bytes(entry.value());
+  out = PutBytes(out, entry.name());
+  return HasValue(entry.kind()) ? PutBytes(out, entry.value()) : out;
+}
+
+char* PutEntry(char* out, const JsonEntry& entry) {
+  return PutContent(PutStamp(out, entry.stamp()), Dot(), entry);
+}
+
+// Requires: `end` is within the `room` bytes from `begin`.
+absl::string_view Filled(const char* begin, const char* end, size_t room) {
+  const auto size = static_cast<size_t>(end - begin);
+  DOVETAIL_CHECK(size <= room);
+  return {begin, size};
 }
 
 bool Continues(const Leaf::Entry& last, Dot dot, Timestamp stamp) {
@@ -85,25 +126,24 @@ void ReadRun(Reader& in, size_t entries_max, JsonArena& arena, Leaf& leaf) {
 }  // namespace
 
 void AppendJsonEntries(Writer& out, const Leaf& leaf) {
-  constexpr size_t kUsualEntryBytes = 32;
   const Leaf::Entries& entries = leaf.entries();
-  std::string bytes;
-  bytes.reserve(kUsualEntryBytes * entries.size());
-  Writer runs(&bytes);
+  size_t room = 0;
+  for (const Leaf::Entry& entry : entries)
+    room += kDotBytesMax + JsonEntryBytesMax(JsonOf(entry));
+  const auto bytes = std::make_unique_for_overwrite<char[]>(room);
+  char* at = bytes.get();
   for (size_t first = 0, end = 0; first < entries.size(); first = end) {
     for (++end;
          end < entries.size() && Continues(entries[end - 1], entries[end].first,
                                            JsonOf(entries[end]).stamp());
          ++end) {
     }
-    AppendDot(runs, entries[first].first);
-    runs.Varint(end - first);
-    runs.Varint(JsonOf(entries[first]).stamp().wall_ms);
-    runs.Varint(JsonOf(entries[first]).stamp().logical);
+    at = PutVarint(PutDot(at, entries[first].first), end - first);
+    at = PutStamp(at, JsonOf(entries[first]).stamp());
     for (size_t i = first; i < end; ++i)
-      AppendContent(runs, entries[i].first, JsonOf(entries[i]));
+      at = PutContent(at, entries[i].first, JsonOf(entries[i]));
   }
-  out.Bytes(bytes);
+  out.Bytes(Filled(bytes.get(), at, room));
 }
 
 Leaf ReadJsonEntries(Reader& in, size_t entries_max) {
@@ -118,14 +158,22 @@ Leaf ReadJsonEntries(Reader& in, size_t entries_max) {
 }
 
 void AppendJsonEntry(Writer& out, const JsonEntry& entry) {
-  out.Varint(entry.stamp().wall_ms);
-  out.Varint(entry.stamp().logical);
-  AppendContent(out, Dot(), entry);
+  absl::FixedArray<char> bytes(JsonEntryBytesMax(entry));
+  out.Raw(Filled(bytes.data(), PutEntry(bytes.data(), entry), bytes.size()));
+}
+
+absl::string_view EncodeJsonEntryAt(std::string& buffer, size_t offset, Dot dot,
+                                    const JsonEntry& entry) {
+  const size_t room = offset + kDotBytesMax + JsonEntryBytesMax(entry);
+  if (buffer.size() < room) buffer.resize(room);
+  return Filled(buffer.data(),
+                PutEntry(PutDot(buffer.data() + offset, dot), entry), room);
 }
 
 size_t JsonEntryBytesMax(const JsonEntry& entry) {
-  // The timestamp, the head, and five counts and lengths.
-  constexpr size_t kFixedBytes = 13 + 1 + 16;
+  // The timestamp, the head, and two counts and two lengths.
+  static_assert(kJsonBytesMax < 1 << 21);
+  constexpr size_t kFixedBytes = 13 + 1 + 2 * 5 + 2 * 3;
   return kFixedBytes + kDotBytesMax * entry.parents().size() +
          entry.name().size() + entry.value().size();
 }

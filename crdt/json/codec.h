@@ -13,7 +13,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
+#include "absl/strings/string_view.h"
 #include "crdt/codec.h"
 #include "crdt/json/entry.h"
 #include "crdt/leaf.h"
@@ -26,6 +28,10 @@ Leaf ReadJsonEntries(Reader& in, size_t entries_max = SIZE_MAX);
 
 // One entry without its dot, for digests.
 void AppendJsonEntry(Writer& out, const JsonEntry& entry);
+// The same after its dot, written over `buffer` from `offset` on. Returns the
+// buffer up to the end of the entry.
+absl::string_view EncodeJsonEntryAt(std::string& buffer, size_t offset, Dot dot,
+                                    const JsonEntry& entry);
 // At least what it takes in either form, beside its dot.
 size_t JsonEntryBytesMax(const JsonEntry& entry);
 

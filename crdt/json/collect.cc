@@ -54,7 +54,8 @@ void Omit(Leaf& leaf, const std::vector<Dot>& roots) {
 }  // namespace
 
 absl::Status CollectGarbage(Leaf& leaf, KnowsDot knows) {
-  if (DOVETAIL_MUTANT("json: garbage stays")) return absl::OkStatus();
+  if (MissingParents(leaf).empty() || DOVETAIL_MUTANT("json: garbage stays"))
+    return absl::OkStatus();
   const Leaf::Entries& entries = leaf.entries();
   PerEntry<uint32_t> removed_parents(entries.size(), 0);
   PerEntry<uint32_t> garbage;
@@ -83,6 +84,29 @@ absl::Status CollectGarbage(Leaf& leaf, KnowsDot knows) {
   return absl::OkStatus();
 }
 
+bool ReplacesAll(const DotRun& events, const DeltaLeaf& change,
+                 const Leaf& held) {
+  const Leaf::Entries& added = change.store.entries();
+  if (!added.empty() && !(events.Contains(added.front().first) &&
+                          events.Contains(added.back().first)))
+    return false;
+  Dot found;
+  for (const Leaf::Entry& entry : held.entries()) {
+    const absl::Span<const Dot> parents = JsonOf(entry).parents();
+    if (events.Contains(entry.first) ||
+        (parents.empty() &&
+         !std::ranges::binary_search(change.superseded, entry.first)))
+      return false;
+    // An earlier entry is known to go. This also rules out forged cycles.
+    for (const Dot parent : parents) {
+      if (std::exchange(found, parent) != parent &&
+          !(parent < entry.first && held.Contains(parent)))
+        return false;
+    }
+  }
+  return MissingParents(change.store).empty();
+}
+
 std::vector<Dot> DropUnreachable(Leaf& leaf) {
   const Leaf::Entries& entries = leaf.entries();
   const JsonLinks links(leaf);
@@ -109,9 +133,13 @@ std::vector<Dot> DropUnreachable(Leaf& leaf) {
 
 std::vector<Dot> MissingParents(const Leaf& leaf) {
   std::vector<Dot> missing;
-  const JsonLinks links(leaf, [&missing](uint32_t, Dot parent) {
-    if (missing.empty() || missing.back() != parent) missing.push_back(parent);
-  });
+  Dot last;  // neighbours mostly have the same parent
+  for (const Leaf::Entry& entry : leaf.entries()) {
+    for (const Dot parent : JsonOf(entry).parents()) {
+      if (std::exchange(last, parent) != parent && !leaf.Contains(parent))
+        missing.push_back(parent);
+    }
+  }
   std::ranges::sort(missing);
   missing.erase(std::unique(missing.begin(), missing.end()), missing.end());
   return missing;

@@ -25,6 +25,11 @@ using KnowsDot = absl::FunctionRef<absl::StatusOr<bool>(Dot)>;
 // that has not arrived (orphans) stay. Errors: those of `knows`.
 absl::Status CollectGarbage(Leaf& leaf, KnowsDot knows);
 
+// A quick test for the usual overwrite or delete. If it is true, nothing of
+// `held` survives the join and the collection, or affects their result.
+bool ReplacesAll(const DotRun& events, const DeltaLeaf& change,
+                 const Leaf& held);
+
 // For edges, which have no complete context: drops all entries that no root
 // leads to, and returns their dots.
 std::vector<Dot> DropUnreachable(Leaf& leaf);

@@ -44,9 +44,10 @@ JsonEntry JsonArena::Make(const JsonContent& content, Timestamp stamp) {
     std::uninitialized_copy(content.parents.begin(), content.parents.end(),
                             reinterpret_cast<Dot*>(start));
   }
-  std::ranges::copy(content.value,
-                    std::ranges::copy(content.name, start + parent_bytes).out);
-  entry.name_ = {chunk_, start + parent_bytes};
+  char* const name = start + parent_bytes;
+  content.name.copy(name, content.name.size());
+  content.value.copy(name + content.name.size(), content.value.size());
+  entry.name_ = {chunk_, name};
   entry.wall_ms_ = stamp.wall_ms;
   entry.value_size_ = static_cast<uint32_t>(content.value.size());
   entry.name_size_ = static_cast<uint32_t>(content.name.size());

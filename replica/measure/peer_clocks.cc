@@ -46,8 +46,10 @@ std::optional<int64_t> PeerClocks::OffsetMs(NodeId peer, Now now) const {
 
 uint64_t PeerClocks::Time(Now now) const {
   absl::InlinedVector<int64_t, 16> offsets = {0};
+  const int64_t own_base_ms = BaseOf(now.wall_ms, now);
+  const absl::Duration oldest = now.steady - kKnownFor;
   for (const auto& [peer, clock] : clocks_) {
-    if (const auto offset = OffsetMs(peer, now)) offsets.push_back(*offset);
+    if (clock.heard >= oldest) offsets.push_back(clock.base_ms - own_base_ms);
   }
   if (DOVETAIL_MUTANT("expiry: by this node's clock alone")) return now.wall_ms;
   const auto middle =

@@ -195,6 +195,9 @@ absl::Status Partition::ApplyLeaf(const crdt::DotRun& events,
     return crdt::Scope::Of(events, leaf);
   };
   const auto join = [&](crdt::Leaf& mine) {
+    if (crdt::IsDocument(leaf) && crdt::ReplacesAll(events, leaf, mine) &&
+        !DOVETAIL_BUGGIFY("json: an overwrite is joined entry by entry"))
+      mine = crdt::Leaf();
     crdt::JoinResult joined = crdt::JoinResult::kOk;
     if (row_key.empty() && folds().empty()) {  // nothing but E says anything
       joined = crdt::Join(mine, applied().compact(), leaf.store, their_context);

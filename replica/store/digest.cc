@@ -5,6 +5,7 @@
 
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "crdt/json/codec.h"
 #include "replica/hash.h"
 
 namespace dovetail::replica {
@@ -51,6 +52,9 @@ LeafSum ChangeOfLeaf(absl::string_view object_prefix, const crdt::Path& path,
   out.Bytes(object_prefix);
   out.Bytes(path.bytes());
   auto hash = [&, named = input.size()](const crdt::Leaf::Entry& entry) {
+    if (const auto* json = std::get_if<crdt::JsonEntry>(&entry.second))
+      return HashBytes(
+          crdt::EncodeJsonEntryAt(input, named, entry.first, *json));
     input.resize(named);
     out.Fixed64(crdt::ActorBits(entry.first.actor));
     out.Varint(entry.first.counter);
@@ -58,28 +62,25 @@ LeafSum ChangeOfLeaf(absl::string_view object_prefix, const crdt::Path& path,
     return HashBytes(input);
   };
   LeafSum change;
-  for (const crdt::Leaf::Entry& entry : before.entries()) {
-    if (entry.first == crdt::kTotalDot) continue;
-    const crdt::Payload* kept = after.Find(entry.first);
-    if (kept != nullptr &&
-        (*kept == entry.second ||
-         DOVETAIL_MUTANT("digest: a changed payload is left out"))) {
-      continue;
-    }
+  const auto remove = [&](const crdt::Leaf::Entry& entry) {
+    if (entry.first == crdt::kTotalDot) return;
     change.sum = Subtract(change.sum, hash(entry));
     --change.count;
-  }
+  };
+  auto old = before.entries().begin();
+  const auto old_end = before.entries().end();
   for (const crdt::Leaf::Entry& entry : after.entries()) {
-    if (entry.first == crdt::kTotalDot) continue;
-    const crdt::Payload* was = before.Find(entry.first);
-    if (was != nullptr &&
-        (*was == entry.second ||
+    for (; old != old_end && old->first < entry.first; ++old) remove(*old);
+    if (old != old_end && old->first == entry.first &&
+        (old->second == entry.second ||
          DOVETAIL_MUTANT("digest: a changed payload is left out"))) {
-      continue;
+      ++old;
+    } else if (entry.first != crdt::kTotalDot) {
+      change.sum = Add(change.sum, hash(entry));
+      ++change.count;
     }
-    change.sum = Add(change.sum, hash(entry));
-    ++change.count;
   }
+  for (; old != old_end; ++old) remove(*old);
   return change;
 }
 
