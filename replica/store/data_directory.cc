@@ -198,6 +198,14 @@ class OwnersFileSystem final : public rocksdb::FileSystemWrapper {
     if (::mkdir(path.c_str(), S_IRWXU) == 0) return IOStatus::OK();
     return target()->CreateDirIfMissing(path, options, debug);
   }
+  // For root, RocksDB counts the reserved blocks too. `df` and the health
+  // report do not, and the root of a user namespace cannot use them.
+  IOStatus GetFreeSpace(const std::string& path, const IOOptions&,
+                        uint64_t* free, rocksdb::IODebugContext*) override {
+    std::error_code error;
+    *free = std::filesystem::space(path, error).available;
+    return error ? IOStatus::IOError(path, error.message()) : IOStatus::OK();
+  }
 
  private:
   // What fails here fails there again, and is told. One that exists must not

@@ -435,6 +435,19 @@ TEST_CASE("RocksStorage: below the disk reserve only puts are refused") {
   MustCommit(*OpenRocks(path), Delta(2));
 }
 
+// RocksDB counts the blocks that are reserved for root, if it runs as root.
+TEST_CASE("RocksStorage: the disk reserve counts only the available space") {
+  constexpr uint64_t kFreedMeanwhileMax = uint64_t{4} << 30;
+  const TemporaryDirectory root;
+  RocksOptions options;
+  options.disk_reserve_bytes =
+      fs::space(root.path()).available + kFreedMeanwhileMax;
+  const auto storage = RocksStorage::Open(root.path() + "/data", options);
+  REQUIRE(storage.ok());
+  CHECK(absl::IsResourceExhausted(
+      (*storage)->Commit(Delta(1), CommitMode::kWritten)));
+}
+
 TEST_CASE("RocksStorage: several shards write and sync at once") {
   constexpr int kShards = 4;
   constexpr int kBatches = 100;
