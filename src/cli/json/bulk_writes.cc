@@ -32,7 +32,7 @@ BulkWrites::Done BulkWrites::Begin(std::string name, size_t bytes) {
     bytes_in_flight_ -= bytes;
     if (end.ok()) {
       ++(*end ? written_ : skipped_);
-      failed_in_a_row_ = 0;
+      if (failed_in_a_row_ < kBulkFailuresInARowMax) failed_in_a_row_ = 0;
     } else {
       const bool maybe = MayHaveTakenEffect(end.status());
       ++failed_;

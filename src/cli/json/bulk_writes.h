@@ -31,7 +31,7 @@ class BulkWrites {
   // Waits for room. `name` says in an error which record it is.
   Done Begin(std::string name, size_t bytes);
   // Errors: so many writes in a row have failed for want of a node or of space
-  // that the rest would too.
+  // that the rest would too. That is final.
   absl::Status CheckIsWorthGoingOn();
   void ShowProgress(uint64_t done, std::optional<uint64_t> all);
   // Waits for all, and prints the summary. `stopped`: why the rest was not

@@ -57,7 +57,8 @@ class Importer {
       DOVETAIL_RETURN_IF_ERROR(writes_.CheckIsWorthGoingOn());
       DOVETAIL_ASSIGN_OR_RETURN(piece, text.Next());
     }
-    return splitter->Finish();
+    DOVETAIL_RETURN_IF_ERROR(splitter->Finish());
+    return writes_.CheckIsWorthGoingOn();
   }
 
   void Import(uint64_t line, absl::StatusOr<std::string> record) {
