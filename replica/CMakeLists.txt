@@ -222,6 +222,7 @@ add_library(dovetail_replica_edge STATIC
   edge/known_cluster.cc
   edge/lifetimes.cc
   edge/list_push.cc
+  edge/later_removals.cc
   edge/lost_edits.cc
   edge/refusals.cc
 )

@@ -1,11 +1,9 @@
 #include "replica/edge/lost_edits.h"
 
 #include <algorithm>
-#include <set>
 
 #include "crdt/check.h"
 #include "crdt/codec.h"
-#include "replica/edge/overlay.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
@@ -13,7 +11,6 @@ namespace {
 
 constexpr absl::string_view kLostEditPrefix = "el";
 constexpr char kLostEditCountsKey[] = "em";
-constexpr size_t kLaterWritesReadMax = 10'000;
 
 absl::Status CorruptLostEdits() {
   return absl::DataLossError("the stored lost edits are corrupt");
@@ -54,31 +51,6 @@ absl::StatusOr<LostEditLog::Entry> DecodeLostEdit(absl::string_view bytes) {
   return lost;
 }
 
-// What the later pending writes supersede in the documents of `logged`.
-absl::StatusOr<std::set<crdt::Dot>> RemovedLater(PendingLog& pending,
-                                                 const LoggedWrite& logged) {
-  std::set<crdt::ObjectId> objects;
-  for (const crdt::Operation& one : logged.write.operations) {
-    if (one.verb == crdt::Verb::kEdit) objects.insert(one.object);
-  }
-  const auto is_related = [&objects](const auto& part) {
-    return objects.contains(part.object);
-  };
-  std::set<crdt::Dot> removed;
-  size_t read = 0;
-  DOVETAIL_RETURN_IF_ERROR(
-      pending.Scan(logged.place + 1, [&](LoggedWrite&& later) {
-        if (std::ranges::any_of(later.write.operations, is_related)) {
-          const crdt::Delta delta =
-              DeltaOf(later.write).value_or(crdt::Delta());
-          for (const crdt::DeltaLeaf& leaf : delta.leaves)
-            removed.insert(leaf.superseded.begin(), leaf.superseded.end());
-        }
-        return ++read < kLaterWritesReadMax;
-      }));
-  return removed;
-}
-
 }  // namespace
 
 absl::Status LostEditLog::Open() {
@@ -108,13 +80,12 @@ absl::Status LostEditLog::Add(const LoggedWrite& logged,
   const PendingWrite& write = logged.write;
   // Also if a node has taken it before: that one may have missed the removal.
   if (lost.empty()) return absl::OkStatus();
-  DOVETAIL_ASSIGN_OR_RETURN(const std::set<crdt::Dot> removed,
-                            RemovedLater(pending_, logged));
+  DOVETAIL_RETURN_IF_ERROR(removals_.Load(logged));
   DOVETAIL_ASSIGN_OR_RETURN(
       const std::vector<crdt::LostStep> steps,
       crdt::DescribeLostSteps(
           write.operations, write.id, lost,
-          [&](crdt::Dot dot) { return removed.contains(dot); }));
+          [&](crdt::Dot dot) { return removals_.Contains(logged, dot); }));
   WriteBatch batch;
   Counts counts = counts_;
   for (size_t i = 0; i < steps.size(); ++i) {

@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "crdt/json/writer.h"
+#include "replica/edge/later_removals.h"
 #include "replica/edge/pending.h"
 #include "replica/store/storage.h"
 
@@ -33,12 +34,14 @@ class LostEditLog {
 
   // The references must outlive it.
   LostEditLog(Storage& storage, PendingLog& pending)
-      : storage_(storage), pending_(pending) {}
+      : storage_(storage), removals_(pending) {}
   absl::Status Open();
 
   // `lost` is the WriteReply::lost_entries of `logged`. Call it before that
   // leaves the pending log.
   absl::Status Add(const LoggedWrite& logged, absl::Span<const uint32_t> lost);
+  // Call it when pending writes are discarded.
+  void OnDiscard() { removals_.Clear(); }
   // The oldest ones.
   absl::StatusOr<std::vector<Entry>> List(size_t limit);
   // Those of one key, or all. Returns how many.
@@ -57,7 +60,7 @@ class LostEditLog {
   absl::Status Commit(WriteBatch batch, Counts counts);
 
   Storage& storage_;
-  PendingLog& pending_;
+  LaterRemovals removals_;
   Counts counts_;
 };
 

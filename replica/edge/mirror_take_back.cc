@@ -70,6 +70,7 @@ absl::Status Mirror::TakeBack(const std::vector<LoggedWrite>& newest_first,
                               uint64_t wall_ms) {
   // Its own sums have these additions in them, and its numbers get gaps.
   writer_.reset();
+  lost_edits_.OnDiscard();
   std::set<crdt::ObjectId> objects;
   for (const LoggedWrite& logged : newest_first) {
     for (const crdt::Operation& one : logged.write.operations) {

@@ -14,12 +14,16 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "crdt/json/codec.h"
+#include "crdt/json/collect.h"
 #include "crdt/json/edit.h"
 #include "crdt/json/mutators.h"
 #include "replica/edge/discard.h"
+#include "replica/store/digest.h"
 #include "replica/store/keys.h"
 #include "tests/edge/fleet.h"
 
@@ -387,6 +391,68 @@ TEST_CASE("Documents: an edit that a stale node took is reported as lost") {
   CHECK(it.till.mirror->lost_edits().size() == 1);
 }
 
+// As if a node had reported the first entry of each of these pending writes.
+void ReportAsLost(PendingLog& pending, LostEditLog& lost, size_t writes) {
+  std::vector<LoggedWrite> sent;
+  const auto take = [&](LoggedWrite&& logged) {
+    sent.push_back(std::move(logged));
+    return sent.size() < writes;
+  };
+  REQUIRE(pending.Scan(0, take).ok());
+  for (const LoggedWrite& logged : sent) REQUIRE(lost.Add(logged, {0}).ok());
+}
+
+TEST_CASE("Documents: an edit is not lost if the edge removed its target") {
+  const std::pair<crdt::Operation, size_t> cases[] = {
+      {JsonStep("remove", "/address"), 0},
+      {JsonStep("set", "/address", "{}"), 0},
+      {PutJson("{}"), 0},
+      {DeleteJson(), 0},
+      {JsonStep("remove", "/n"), 1},
+      {PutJson("{}", "another"), 1}};
+  for (const auto& [later, lost] : cases) {
+    Orders it;
+    it.Follow();
+    it.till.Do(JsonStep("set", "/address/zip", "1"));
+    it.till.Do(later);
+    Mirror& mirror = *it.till.mirror;
+    ReportAsLost(mirror.pending(), mirror.lost_edits(), 1);
+    CHECK(mirror.lost_edits().size() == lost);
+  }
+}
+
+// One scan of the later writes for each lost edit looks cheap, but a deleted
+// document loses all its edits.
+TEST_CASE("Documents: many lost edits read the pending log once") {
+  struct CountsScanned : ForwardingStorage {
+    using ForwardingStorage::ForwardingStorage;
+    absl::Status Scan(
+        Family family, absl::string_view begin, absl::string_view end,
+        absl::FunctionRef<bool(absl::string_view, absl::string_view)> visit)
+        override {
+      return ForwardingStorage::Scan(family, begin, end,
+                                     [&](auto key, auto value) {
+                                       ++rows;
+                                       return visit(key, value);
+                                     });
+    }
+    size_t rows = 0;
+  };
+  constexpr size_t kEdits = 200;
+  Orders it;
+  it.Follow();
+  for (size_t i = 0; i < kEdits; ++i)
+    it.till.Do(JsonStep("set", "/n", absl::StrCat(i)));
+  CountsScanned storage(*it.till.storage);
+  PendingLog pending(storage, UINT64_MAX, nullptr);
+  REQUIRE(pending.Open().ok());
+  LostEditLog lost(storage, pending);
+  storage.rows = 0;
+  ReportAsLost(it.till.mirror->pending(), lost, kEdits);
+  CHECK(lost.size() == kEdits);
+  CHECK(storage.rows <= kEdits);
+}
+
 TEST_CASE("Documents: updates cannot grow an atomic value past the limit") {
   Orders it;
   it.LimitValues(20);
@@ -533,6 +599,58 @@ TEST_CASE("Documents: patching one of 20,000 members sends a small delta") {
   const Fleet::Sent sent =
       it.WriteApart(JsonStep("set", "/m12345", R"("a new value")"), 0, 1);
   CHECK(std::get<Replicate>(sent.message.body).delta.size() < 100);
+}
+
+// All documents of three entries, where event 4 has not arrived, and all sets
+// of dots that a delete can supersede.
+TEST_CASE("Documents: the shortcut for overwrites drops only garbage") {
+  const auto dots_of = [](uint32_t bits) {
+    std::vector<crdt::Dot> dots;
+    for (uint64_t i = 0; i < 4; ++i) {
+      if ((bits >> i & 1) != 0) dots.push_back({crdt::ActorId{1}, i + 1});
+    }
+    return dots;
+  };
+  const crdt::DotRun events{crdt::ActorId{2}, 1, 1};
+  crdt::JsonArena arena(1024);
+  size_t taken = 0;
+  for (uint32_t bits = 0; bits < 1 << 15; ++bits) {
+    crdt::Leaf held;
+    for (const crdt::Dot dot : dots_of(0b111)) {
+      const auto parents = dots_of(bits >> (4 * (dot.counter - 1)));
+      held.Append(dot, arena.Make({{}, {}, parents}, {}));
+    }
+    const crdt::DeltaLeaf change{{}, {}, {}, dots_of(bits >> 12)};
+    if (!crdt::ReplacesAll(events, change, held)) continue;
+    ++taken;
+    for (const crdt::Dot dot : change.superseded) held.Erase(dot);
+    const auto knows = [](crdt::Dot dot) { return dot.counter < 4; };
+    REQUIRE(crdt::CollectGarbage(held, knows).ok());
+    REQUIRE(held.empty());
+  }
+  CHECK(taken > 0);
+}
+
+TEST_CASE("Documents: the bytes of rows and digests are fixed") {
+  const crdt::Dot root{crdt::ActorId{0x0102}, 300};
+  const crdt::Timestamp stamp{128, 3};
+  crdt::JsonArena arena(0);
+  const crdt::Leaf before(root, arena.Make({}, stamp));
+  crdt::Leaf after = before;
+  after.Append(
+      {root.actor, 301},
+      arena.Make({crdt::JsonKind::kScalar, {}, {&root, 1}, "a", "1"}, stamp));
+  const std::string actor = "0000000000000102";
+  std::string row;
+  crdt::Writer out(&row);
+  crdt::AppendJsonEntries(out, after);
+  CHECK(absl::BytesToHexString(row) == absl::StrCat("16", actor, "ac02", "02",
+                                                    "800103", "0000",
+                                                    "120101610131"));
+  CHECK(ChangeOfLeaf("k", {}, before, after).sum ==
+        HashBytes(absl::HexStringToBytes(absl::StrCat("016b00", actor, "ad02",
+                                                      "800103", "2201", actor,
+                                                      "ac02", "01610131"))));
 }
 
 TEST_CASE("Documents: a client that predates them is listed only other keys") {
