@@ -1,13 +1,15 @@
-// The C++ handle of the type json. tests/bindings/json_test.py has the merges.
+// The C++ handle of the type json, and imports. tests/bindings/json_test.py has the merges.
 #include "src/client/json.h"
 
 #include <doctest/doctest.h>
 
 #include <optional>
+#include <sstream>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "src/cli/json/bulk_writes.h"
 #include "src/client/client.h"
 #include "tests/client/fake_node.h"
 
@@ -62,6 +64,20 @@ TEST_CASE("Client: a save that is retried after a lost reply inserts once") {
   CHECK(absl::IsFailedPrecondition(trip.Save(draft, R"({"l":[]})").status()));
   REQUIRE(trip.Save(draft, edited).ok());
   CHECK(trip.Read()->value == edited);
+}
+
+// An import skips records once it has given up. If a late success undid that,
+// it would go on, and never name the skipped ones.
+TEST_CASE("BulkWrites: a late success does not resume what has stopped") {
+  std::ostringstream printed;
+  const cli::Output output{printed, printed};
+  cli::BulkWrites writes(output, nullptr, "imported");
+  const cli::BulkWrites::Done late = writes.Begin("line 1", 1);
+  for (int i = 0; i < 1000; ++i)
+    writes.Begin("a line", 1)(absl::UnavailableError("no node"));
+  REQUIRE_FALSE(writes.CheckIsWorthGoingOn().ok());
+  late(true);
+  CHECK_FALSE(writes.CheckIsWorthGoingOn().ok());
 }
 
 }  // namespace
