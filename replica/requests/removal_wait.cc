@@ -94,7 +94,8 @@ bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
   if (!checking && held_.empty()) return false;
   std::set<Queue> queues = QueuesOf(request);
   const auto is_busy = [&](const Queue& it) { return queues_.contains(it); };
-  if (!checking && std::ranges::none_of(queues, is_busy)) return false;
+  const bool is_queued = std::ranges::any_of(queues, is_busy);
+  if (!checking && !is_queued) return false;
   const uint64_t sequence = next_sequence_++;
   for (const Queue& queue : queues) queues_[queue].insert(sequence);
   Held& held = held_[sequence];
@@ -106,7 +107,9 @@ bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
   held.checking = checking;
   held.request = std::move(request);
   alarms_.Set(sequence, held.patience, absl::InfiniteDuration());
-  if (!checking) return true;
+  held.deferred = checking && is_queued && held.queues.size() == 1 &&
+                  held.queues.begin()->second.type == crdt::Type::kJson;
+  if (!checking || held.deferred) return true;
   Read(sequence, held, now);
   Proceed(now);
   return true;
@@ -132,6 +135,19 @@ void RemovalWait::Read(uint64_t sequence, Held& held, Now now) {
   options.timeout = held.patience.deadline - now.steady;
   reads_.Start(ReadCoordinator::ForRemoval{sequence, removals.size() == 1},
                options, held.partition, std::move(read), now);
+}
+
+void RemovalWait::ReadOrShare(uint64_t sequence, Held& held, Now now) {
+  held.deferred = false;
+  const SharedRead& last = shared_reads_[*held.queues.begin()];
+  const RequestOptions options = OptionsOfRemovalRead(held.request.options);
+  held.behind = last.behind;
+  held.checking = last.behind || sequence >= last.until ||
+                  options.read != last.options.read ||
+                  options.quorums != last.options.quorums;
+  if (!held.checking || held.patience.deadline <= now.steady) return;
+  held.reads_for_until = next_sequence_;
+  Read(sequence, held, now);
 }
 
 void RemovalWait::OnRead(uint64_t sequence,
@@ -188,10 +204,11 @@ void RemovalWait::Proceed(Now now) {
   }
   while (!runnable_.empty()) {
     const uint64_t sequence = runnable_.extract(runnable_.begin()).value();
-    const Held& held = held_.at(sequence);
+    Held& held = held_.at(sequence);
     const bool first = std::ranges::all_of(held.queues, [&](const Queue& it) {
       return *queues_.at(it).begin() == sequence;
     });
+    if (first && held.deferred) ReadOrShare(sequence, held, now);
     if (first && !held.checking) Release(sequence, now);
   }
 }
@@ -205,12 +222,18 @@ void RemovalWait::Release(uint64_t sequence, Now now) {
     waiting.erase(sequence);
     if (waiting.empty()) {
       queues_.erase(queue);
-    } else {
-      runnable_.insert(*waiting.begin());
+      shared_reads_.erase(queue);
+      continue;
+    }
+    runnable_.insert(*waiting.begin());
+    if (held.reads_for_until > 0 || held.behind) {
+      shared_reads_[queue] = {held.reads_for_until,
+                              OptionsOfRemovalRead(held.request.options),
+                              held.behind};
     }
   }
   // After a change of the ring, this node may have dropped its copy.
-  if (held.behind || !core_.IsOwner(held.partition)) {
+  if (held.behind || held.deferred || !core_.IsOwner(held.partition)) {
     return core_.Reply(
         held.request.id,
         WithRetryAfter(absl::UnavailableError(absl::StrCat(

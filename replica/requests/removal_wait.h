@@ -8,7 +8,8 @@
 // is known to be behind, it fails without effect and can be retried elsewhere.
 //
 // Later requests of the same client for the same objects queue behind it, or a
-// delete would remove what was pipelined after it.
+// delete would remove what was pipelined after it. Queued edits of one document
+// share a read, since each read holds a copy of the whole document.
 #ifndef DOVETAIL_REPLICA_REQUESTS_REMOVAL_WAIT_H_
 #define DOVETAIL_REPLICA_REQUESTS_REMOVAL_WAIT_H_
 
@@ -72,11 +73,20 @@ class RemovalWait final : public ShardPart {
     bool checking = false;  // else it only waits for its turn
     bool behind = false;    // by the last read
     crdt::EventSet missing;
+    bool deferred = false;  // it reads in its turn, unless another has for it
+    uint64_t reads_for_until = 0;  // the requests before this sequence number
+  };
+  // The last read of a document for the requests of its queue.
+  struct SharedRead {
+    uint64_t until = 0;
+    RequestOptions options;
+    bool behind = false;
   };
 
   static std::set<Queue> QueuesOf(const ClientRequest& request);
   bool NeedsRead(const ClientRequest& request, PartitionId partition) const;
   void Read(uint64_t sequence, Held& held, Now now);
+  void ReadOrShare(uint64_t sequence, Held& held, Now now);
   void OnRead(uint64_t sequence, absl::StatusOr<crdt::EventSet> missing,
               Now now);
   void Release(uint64_t sequence, Now now);
@@ -88,6 +98,7 @@ class RemovalWait final : public ShardPart {
   uint64_t next_sequence_ = 1;
   std::map<uint64_t, Held> held_;
   std::map<Queue, std::set<uint64_t>> queues_;
+  std::map<Queue, SharedRead> shared_reads_;
   std::set<std::pair<PartitionId, uint64_t>> catching_up_;
   std::set<uint64_t> runnable_;  // perhaps
   Alarms<uint64_t> alarms_;
