@@ -3,7 +3,7 @@
 import json
 import subprocess
 
-from fixture import BIN, ClusterCase, dovetail, main, unique
+from fixture import BIN, ClusterCase, dovetail, harness, main, unique
 
 RECORDS = [{"id": "a", "name": "Zoë, \"Z\"", "note": "two\nlines", "n": 1234.5},
            {"id": "007", "name": "", "note": "", "n": None}]
@@ -176,6 +176,37 @@ class CommandLine(ClusterCase):
                       offline("edge", "lost", edge).stdout)
         self.assertEqual(offline("edge", "dismiss", edge, "--all").stdout,
                          "ok, 1 dismissed\n")
+
+
+class MergedBeyondTheLimit(ClusterCase):
+    def test_a_backup_gives_back_the_other_keys(self):
+        bucket = self.db.bucket("b", w="all", r="all", durability="fsync")
+        for key in "large", "larger", "small":
+            bucket.json(key).write({})
+        for node in self.cluster.nodes:
+            self.cluster.kill(node)
+        for index, node in enumerate(self.cluster.nodes):
+            self.cluster.launch(node)
+            self.cluster.wait_ready(node)
+            with dovetail.connect(node.address, timeout=90) as db:
+                for key in ("larger", "large")[:3 - index]:
+                    db.bucket("b", w=1, r=1).json(key).set(
+                        f"/{node.name}", "x" * 900_000)
+            self.cluster.kill(node)
+        harness.heal(self.cluster)
+        self.sync()
+        repository = self.folder / "repository"
+        self.cli("backup", "create", "x", "--to", repository)
+        self.cli("bucket", "clear", "b", "--yes")
+
+        done = self.cli("backup", "export", repository, "b", check=False)
+        self.assertEqual((done.returncode, len(done.stdout.splitlines())),
+                         (1, 2), done.stderr)
+        self.assertIn("larger", done.stderr)
+        done = self.cli("backup", "undelete", repository, "b", check=False)
+        self.assertEqual((done.returncode, done.stderr.count("not restored")),
+                         (1, 2), done.stderr)
+        self.assertEqual(self.cli("json", "export", "b").stdout, "{}\n")
 
 
 main()

@@ -161,6 +161,11 @@ class Exporter {
       DOVETAIL_ASSIGN_OR_RETURN(auto object, objects.Next());
       if (!object.has_value()) return lines_.Finish();
       if (IsLabelOfParcel(object->id)) continue;
+      if (options_.skip && object->id.type == Type::kJson &&
+          absl::IsResourceExhausted(object->answer.status())) {
+        options_.skip(object->id, object->answer.status());
+        continue;
+      }
       const uint64_t bytes_before = summary_.bytes;
       DOVETAIL_RETURN_IF_ERROR(
           WriteObject(object->id, std::move(object->answer)));

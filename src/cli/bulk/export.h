@@ -34,6 +34,9 @@ struct ExportOptions {
   // Takes the lines instead of the stream. An error ends the export.
   std::function<absl::Status(const ObjectId&, const std::string& line)> sink =
       nullptr;
+  // Takes the documents that are too large to read. Without it, the first one
+  // ends the export.
+  std::function<void(const ObjectId&, const absl::Status& why)> skip = nullptr;
 };
 
 struct ExportSummary {

@@ -195,6 +195,7 @@ Exit RunUndelete(const RangeWords& words, const CallOptions& call,
                  Client& client, const Output& output) {
   ExportOptions options = words.Range();
   Undeleter undeleter(client, call, options.prefix, output.error);
+  options.skip = std::bind_front(&Undeleter::Skip, &undeleter);
   const absl::Status done = [&]() -> absl::Status {
     DOVETAIL_ASSIGN_OR_RETURN(options.has_default_ttl,
                               HasDefaultTtl(client, options.bucket));
@@ -222,7 +223,14 @@ Exit RunBackupExport(const RangeWords& words, const Streams& streams,
   if (streams.show_progress) options.progress = &streams.error;
   // So that a closed pipe leaves no temporary directory behind.
   std::signal(SIGPIPE, SIG_IGN);
-  const absl::Status done = ExportFromBackup(words, options, output);
+  absl::Status skipped;
+  options.skip = [&](const ObjectId&, const absl::Status& why) {
+    output.error << "dovetail: warning: skipped " << why.message() << "\n";
+    skipped =
+        absl::FailedPreconditionError("the export lacks the skipped documents");
+  };
+  absl::Status done = ExportFromBackup(words, options, output);
+  done.Update(skipped);
   // Never on standard output, where it would stand among the lines.
   return done.ok()
              ? Exit::kOk

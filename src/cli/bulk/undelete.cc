@@ -69,6 +69,13 @@ absl::StatusOr<replica::WriteRequest> ParseExportedWrite(
   return std::get<replica::WriteRequest>(std::move(operation));
 }
 
+absl::StatusOr<crdt::SessionDelta> BuildDelta(
+    const replica::WriteRequest& write, crdt::Dot first) {
+  return crdt::BuildSessionDelta(
+      write.operations, {first, kEarliestStamp},
+      [](crdt::Timestamp) { return kEarliestStamp; });
+}
+
 }  // namespace
 
 absl::Status Undeleter::Start(uint64_t backup_ms, const std::string& bucket,
@@ -152,7 +159,18 @@ absl::Status Undeleter::Add(const ObjectId& object, const std::string& line) {
     progress_ << restored_ << " objects restored, " << present_ << " present"
               << std::endl;
   if (skips_) return absl::OkStatus();
-  DOVETAIL_ASSIGN_OR_RETURN(Write write, ParseExportedWrite(line));
+  absl::StatusOr<Write> parsed = ParseExportedWrite(line);
+  if (object.type == Type::kJson) {
+    // Merges can take a document beyond what one write may hold.
+    const absl::Status fits =
+        parsed.ok() ? BuildDelta(*parsed, {own_.session, 1}).status()
+                    : parsed.status();
+    if (!fits.ok()) {
+      Skip(object, fits);
+      return absl::OkStatus();
+    }
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(Write write, std::move(parsed));
   // Each line repeats the expiry time, which these writes would not replace.
   if (!is_first && write.operations.back().verb == crdt::Verb::kExpireAt)
     write.operations.pop_back();
@@ -211,11 +229,15 @@ absl::Status Undeleter::SkipIfGone() {
   if (!skips_) return absl::OkStatus();
   large_ = nullptr;
   --restored_;
-  ++skipped_;
-  progress_ << "dovetail: warning: " << crdt::ToString(object_)
-            << " is not restored: it was deleted again, or is about to expire"
-            << std::endl;
+  Skip(object_,
+       absl::AbortedError("it was deleted again, or is about to expire"));
   return absl::OkStatus();
+}
+
+void Undeleter::Skip(const ObjectId& object, const absl::Status& why) {
+  ++skipped_;
+  progress_ << "dovetail: warning: " << crdt::ToString(object)
+            << " is not restored: " << why.message() << std::endl;
 }
 
 absl::Status Undeleter::BeginLargeObject() {
@@ -380,10 +402,8 @@ absl::Status Undeleter::Prepare(Write write, bool with_adds, Sequence& sequence,
     if (!adds.operations.empty()) out.emplace_back(std::move(adds));
   }
   write.id = {sequence.next, kEarliestStamp};
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const crdt::SessionDelta built,
-      crdt::BuildSessionDelta(write.operations, *write.id,
-                              [](crdt::Timestamp) { return kEarliestStamp; }));
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::SessionDelta built,
+                            BuildDelta(write, sequence.next));
   if (built.delta) {
     sequence.next.counter += built.delta->events.count;
     sequence.end.Note(*built.delta);

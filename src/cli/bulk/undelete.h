@@ -46,11 +46,12 @@ class Undeleter {
                      bool writers_stopped);
   // Takes the lines of an export, in its order.
   absl::Status Add(const ObjectId& object, const std::string& line);
+  // Reports an object that cannot be restored.
+  void Skip(const ObjectId& object, const absl::Status& why);
   absl::Status Finish();
 
   uint64_t restored() const { return restored_; }
   uint64_t present() const { return present_; }
-  // Large objects that were deleted again, or expired, before their last part.
   uint64_t skipped() const { return skipped_; }
 
  private:
