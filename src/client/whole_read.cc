@@ -230,6 +230,8 @@ void ReadMembers(Submitter& submitter, const crdt::ReadSpec& map,
       if (crdt::Validate(spec).ok()) fields.push_back(spec.fields.back());
     }
   }
+  if (fields.empty())
+    return ReadWhole(submitter, map, options, std::move(done));
   const auto reads =
       std::make_shared<MemberReads>(map, fields, std::move(done));
   for (size_t i = 0; i < fields.size(); ++i) {

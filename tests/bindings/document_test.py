@@ -181,6 +181,16 @@ class Documents(ClusterCase):
         bucket.map("wide").set("m5").clear()
         self.assertEqual(document.read(), draft)
 
+    def test_a_large_save_under_an_invalid_key_fails(self):
+        """It had no valid member to read, and waited for one forever."""
+        old, new = self.folder / "large.json", self.folder / "edited.json"
+        for count, path in enumerate((old, new)):
+            path.write_text(f'{{"a": {count}, "b": "{"x" * 10_000}"}}')
+        for key in "", "k" * 5000:
+            done = self.cli("document", "save", "b", key, new, "--original",
+                            old, check=False)
+            self.assertIn("key", done.stderr)
+
     def test_an_edge_runs_saves_in_order(self):
         async def run():
             async with dovetail.AsyncEdge(self.folder / unique()) as edge:
