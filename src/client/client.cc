@@ -99,6 +99,9 @@ class Client::Impl final : public internal::Caller, public internal::Lister {
   }
   uint64_t connection() const override { return router_->home().epoch(); }
   void NextNode() override { router_->home().NextNode(); }
+  absl::Status CheckReachable() const override {
+    return router_->home().CheckReachable();
+  }
   // A client of the same nodes on one connection, which is what the two above
   // are about.
   std::unique_ptr<Impl> ForSession(std::string secret = "") const {

@@ -129,7 +129,7 @@ void Dispatcher::OnHello(absl::StatusOr<net::Hello> hello) {
   if (status.ok()) status = CheckVersions(*hello);
   if (!status.ok()) return OnLost(*link_, std::move(status));
   greeted_ = true;
-  failing_ = false;
+  failing_ = all_failed_ = false;
   hello_ = *std::move(hello);
   link_->id = hello_.node;
   node_ring_ = {hello_.epoch, {}};
@@ -150,6 +150,7 @@ void Dispatcher::OnNodeFailed(absl::Status why) {
   node_ = (node_ + 1) % nodes_.size();
   if (++failed_in_row_ < nodes_.size()) return Dial();
   failed_in_row_ = 0;
+  all_failed_ = true;
   if (events_.first) std::exchange(events_.first, nullptr)(EveryNodeFailed());
   const uint64_t epoch = ++epoch_;
   After(pause_, [this, epoch] {

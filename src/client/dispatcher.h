@@ -138,6 +138,10 @@ class Dispatcher {
   const replica::RingStamp& node_ring() const { return node_ring_; }
   // Not ready, and the last attempt at that has failed.
   bool failing() const { return failing_; }
+  // An error if every node has failed since the last hello.
+  absl::Status CheckReachable() const {
+    return all_failed_ ? EveryNodeFailed() : absl::OkStatus();
+  }
   // Nothing waits or is unanswered.
   bool idle() const {
     return queue_.empty() && lookups_.empty() && resting_.empty() &&
@@ -239,6 +243,7 @@ class Dispatcher {
   // To nodes that are stopping, while they owe answers.
   std::vector<std::unique_ptr<Link>> leaving_;
   bool failing_ = false;
+  bool all_failed_ = false;
   net::Hello hello_;
   replica::RingStamp node_ring_;
   absl::Duration greet_deadline_;

@@ -65,6 +65,8 @@ class Caller : public Submitter {
   virtual uint64_t connection() const = 0;
   // Gives it up for one to the next node, if there is another.
   virtual void NextNode() = 0;
+  // Errors: Unavailable if no node accepts a connection.
+  virtual absl::Status CheckReachable() const { return absl::OkStatus(); }
 };
 
 class OnceSubmitter;

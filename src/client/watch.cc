@@ -16,6 +16,7 @@ namespace {
 // A node that has vanished is noticed after both.
 constexpr absl::Duration kWatchHold = absl::Seconds(10);
 constexpr absl::Duration kWatchPatience = absl::Seconds(7);
+constexpr absl::Duration kWatchMonitorPeriod = absl::Milliseconds(250);
 
 // The cheapest read in the token's partition that the watch has a right to: a
 // flag under one of the keys that it was told.
@@ -60,7 +61,10 @@ absl::Status WatchRunner::Start(absl::string_view cursor) {
   if (!answer.refusals.empty()) {
     return absl::PermissionDeniedError(answer.refusals.front().why);
   }
-  DOVETAIL_CHECK(caller_->Post([this] { Turn(); }));
+  DOVETAIL_CHECK(caller_->Post([this] {
+    Turn();
+    MonitorConnection();
+  }));
   return absl::OkStatus();
 }
 
@@ -98,12 +102,8 @@ void WatchRunner::TakeAnswers() {
     answers_.pop_front();
     news_ = watch_.OnAnswer(call, answer, SteadyNow());
     ended_ = news_ && !news_->refusal.ok();
-    {
-      const absl::Status now =
-          ended_ ? news_->refusal : watch_.follower().trouble();
-      const std::lock_guard lock(mutex_);
-      trouble_ = absl::Status(now.code(), now.message());
-    }
+    if (ended_) SetTrouble(news_->refusal);
+    UpdateTrouble();
     if (news_) SealAndTell(0);
   }
   Turn();
@@ -140,6 +140,24 @@ void WatchRunner::OnSealRead(size_t token, const Result& result) {
       seen.events);
   SealAndTell(done ? token + 1 : token);
   TakeAnswers();
+}
+
+void WatchRunner::MonitorConnection() {
+  UpdateTrouble();
+  if (!ended_)
+    caller_->After(kWatchMonitorPeriod, [this] { MonitorConnection(); });
+}
+
+void WatchRunner::UpdateTrouble() {
+  if (ended_) return;
+  absl::Status now = caller_->CheckReachable();
+  now.Update(watch_.follower().trouble());
+  SetTrouble(now);
+}
+
+void WatchRunner::SetTrouble(const absl::Status& now) {
+  const std::lock_guard lock(mutex_);
+  trouble_ = absl::Status(now.code(), now.message());
 }
 
 absl::Status WatchRunner::trouble() const {

@@ -49,6 +49,10 @@ class WatchRunner {
   // Tells `news_` once its tokens from this one on are short.
   void SealAndTell(size_t token);
   void OnSealRead(size_t token, const Result& result);
+  // A request fails only at its deadline, long after the last node has gone.
+  void MonitorConnection();
+  void UpdateTrouble();
+  void SetTrouble(const absl::Status& now);
 
   const std::unique_ptr<Caller> caller_;
   const Ask ask_;

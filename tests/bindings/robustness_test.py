@@ -145,12 +145,16 @@ class Robustness(ClusterCase):
     def test_a_watch_tells_that_the_cluster_is_down(self):
         with (dovetail.connect(self.nodes) as db,
               db.bucket("b").watch() as watch):
-            next(watch)
+            while not next(watch).caught_up:
+                pass
             self.assertEqual(watch.trouble(), "")
             for node in self.cluster.nodes:
                 self.cluster.kill(node)
             try:
-                harness.wait_until(watch.trouble, "the watch to notice")
+                # Its request to the node would wait for 17 s.
+                while watch.poll(4) is not None:
+                    pass
+                self.assertIn("no node can be reached", watch.trouble())
             finally:
                 harness.heal(self.cluster)
             harness.wait_until(lambda: not watch.trouble(), "its recovery")

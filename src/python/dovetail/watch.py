@@ -54,7 +54,8 @@ class Watch(Resource[M]):
     def trouble(self) -> str:
         """Returns why changes cannot arrive at the moment, or "" if they can.
 
-        The watch keeps trying. Check this when `poll()` returns None.
+        The watch keeps trying. Check this when `poll()` returns None. It takes
+        up to 20 seconds to notice a node that falls silent.
         """
         return self._run(lambda reply: str(reply.value.values[0]),
                          _native.watch_trouble)
