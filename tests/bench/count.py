@@ -3,7 +3,8 @@
 
   ./dev bench --count [--record] [--profiles DIR]
 
-Fails if a count is more than 3% above the one recorded in counts.json.
+Fails if a count is more than 3% above the one recorded in counts.json, or if
+writing a document costs more than three times a register of the same size.
 """
 
 import argparse
@@ -20,6 +21,7 @@ RECORD = Path(__file__).with_name("counts.json")
 WORKLOADS = ("read", "write", "set-add", "get", "set", "lpush", "counter-add",
              "record", "json-write", "json-patch", "json-read")
 RISE_MAX = 0.03
+JSON_RATIO_MAX = 3
 
 
 def count(binaries: str, workload: str, profiles: str) -> dict[str, float]:
@@ -64,6 +66,12 @@ def main() -> int:
             if change > RISE_MAX:
                 risen.append(f"{what} of {name}")
         print()
+    ratio = (counts["json-write"]["instructions"]
+             / counts["record"]["instructions"])
+    print(f"bench: json-write costs {ratio:.2f} times record; the limit is "
+          f"{JSON_RATIO_MAX}")
+    if ratio > JSON_RATIO_MAX:
+        return 1
     if options.record:
         recorded[machine] = counts
         RECORD.write_text(json.dumps(recorded, indent=2) + "\n",
