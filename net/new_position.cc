@@ -46,7 +46,7 @@ crdt::Operation NewPush(const crdt::ObjectId& list, crdt::End end,
   return push;
 }
 
-crdt::PositionSeed NewPositionSeed(absl::string_view patch) {
+crdt::PositionSeed NewPositionSeed(uint32_t source, absl::string_view patch) {
   // Each element that gets a position takes at least two bytes of the patch,
   // unless a move copies it.
   const auto wanted =
@@ -69,12 +69,13 @@ crdt::PositionSeed NewPositionSeed(absl::string_view patch) {
     }
   } while (!state.compare_exchange_weak(
       before, uint64_t{seed.writer} << 32 | (seed.count + wanted)));
+  seed.writer = std::max(1u, seed.writer + source);
   return seed;
 }
 
-void SeedPositions(crdt::Operation& operation) {
+void SeedPositions(crdt::Operation& operation, uint32_t source) {
   if (operation.verb == crdt::Verb::kPatch && operation.positions.writer == 0)
-    operation.positions = NewPositionSeed(operation.value);
+    operation.positions = NewPositionSeed(source, operation.value);
 }
 
 }  // namespace dovetail::net

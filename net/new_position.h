@@ -2,6 +2,7 @@
 #ifndef DOVETAIL_NET_NEW_POSITION_H_
 #define DOVETAIL_NET_NEW_POSITION_H_
 
+#include <cstdint>
 #include <string>
 
 #include "crdt/operation.h"
@@ -16,11 +17,12 @@ crdt::Operation NewPush(const crdt::ObjectId& list, crdt::End end,
                         absl::string_view value);
 
 // For the inserts and moves of `patch`, or for one insert. The writer is drawn
-// once in each process, so that its consecutive inserts form a run. From any
-// thread.
-crdt::PositionSeed NewPositionSeed(absl::string_view patch = "");
+// once in each process and differs for each `source` in it, such as a client or
+// an edge, so that the consecutive inserts of each form a run. From any thread.
+crdt::PositionSeed NewPositionSeed(uint32_t source,
+                                   absl::string_view patch = "");
 // Gives it one if it is a patch without.
-void SeedPositions(crdt::Operation& operation);
+void SeedPositions(crdt::Operation& operation, uint32_t source = 0);
 
 }  // namespace dovetail::net
 

@@ -336,6 +336,13 @@ class StepRunner {
   std::deque<Place> places_;
 };
 
+// A null in a nested object of an update may have to create that object.
+bool OnlyRemoves(const PatchStep& step) {
+  return step.op == PatchOp::kRemove || step.op == PatchOp::kPurge ||
+         (step.op == PatchOp::kUpdate && !step.create &&
+          std::ranges::all_of(step.value->children, &JsonValue::is_null));
+}
+
 size_t WithoutQuotes(absl::string_view text) {
   return text.size() - (text.size() >= 2 && text[0] == '"' ? 2 : 0);
 }
@@ -366,8 +373,7 @@ absl::StatusOr<PatchOutline> OutlineOf(absl::string_view patch) {
   DOVETAIL_ASSIGN_OR_RETURN(const ParsedPatch parsed, ParsePatch(patch));
   PatchOutline outline;
   for (const PatchStep& step : parsed.steps) {
-    outline.only_removes &=
-        step.op == PatchOp::kRemove || step.op == PatchOp::kPurge;
+    outline.only_removes &= OnlyRemoves(step);
     if (step.value == nullptr) continue;
     outline.longest_value =
         std::max(outline.longest_value, LongestValueIn(*step.value));

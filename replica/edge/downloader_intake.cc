@@ -1,14 +1,49 @@
 // Downloader: what needs no network. Answers become rows and cursors, and the
 // rows of subscriptions that have ended go.
 #include <algorithm>
+#include <iterator>
 #include <utility>
+#include <vector>
 
 #include "crdt/check.h"
+#include "crdt/json/collect.h"
 #include "replica/edge/downloader.h"
 #include "replica/fold.h"
 #include "replica/hash.h"
 
 namespace dovetail::replica {
+namespace {
+
+std::vector<crdt::Dot> OrphansOf(const crdt::Leaf& document) {
+  if (crdt::MissingParents(document).empty()) return {};
+  crdt::Leaf copy = document;
+  return crdt::DropUnreachable(copy);
+}
+
+// An answer has all that earlier answers had. So if it shows an own edit
+// without its target, the cluster has lost the target, for example in a
+// restore. No node reports that, because it cannot tell a lost write from a
+// late one.
+absl::Status LayOverDocument(Overlay& overlay, Mirror& mirror,
+                             const crdt::ObjectId& document,
+                             const crdt::EventSet& applied,
+                             FollowedLeaf& leaf) {
+  const std::vector<crdt::Dot> at_node = OrphansOf(leaf.leaf);
+  DOVETAIL_RETURN_IF_ERROR(overlay.Lay(document, applied, leaf));
+  if (at_node.empty()) return absl::OkStatus();
+  std::vector<crdt::Dot> orphans;
+  std::ranges::set_intersection(at_node, OrphansOf(leaf.leaf),
+                                std::back_inserter(orphans));
+  for (const uint64_t place : overlay.PlacesAt(document, leaf.path)) {
+    DOVETAIL_ASSIGN_OR_RETURN(auto write, mirror.pending().Find(place));
+    if (!write) continue;
+    DOVETAIL_RETURN_IF_ERROR(mirror.lost_edits().AddOrphans(
+        {place, 0, *std::move(write)}, document, orphans));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 absl::Duration Downloader::NextWork() {
   Notice();
@@ -107,7 +142,10 @@ absl::Status Downloader::TakeRows(FollowAnswer& answer, FollowCursors& cursors,
       its.from = missed;
     }
     const auto lay = [&](FollowedLeaf& leaf) {
-      return overlay_.Lay(object, cursor->second.shown, leaf);
+      return crdt::IsDocument(object, leaf.path)
+                 ? LayOverDocument(overlay_, mirror_, object,
+                                   cursor->second.shown, leaf)
+                 : overlay_.Lay(object, cursor->second.shown, leaf);
     };
     DOVETAIL_ASSIGN_OR_RETURN(
         const MirrorRows::Replaced replaced,

@@ -16,19 +16,23 @@ absl::Status LaterRemovals::Load(const LoggedWrite& logged) {
     return one.object.type == crdt::Type::kJson;
   };
   absl::StatusOr<crdt::Delta> delta = crdt::Delta();
-  DOVETAIL_RETURN_IF_ERROR(log_.Scan(end_, [&](LoggedWrite&& later) {
-    if (later.place >= end) return false;
+  const auto add = [&](LoggedWrite&& later) {
+    if (later.place >= end || !delta.ok()) return false;
     if (std::ranges::none_of(later.write.operations, is_json)) return true;
     delta = DeltaOf(later.write);
     if (!delta.ok()) return false;
     for (const crdt::DeltaLeaf& leaf : delta->leaves) {
       if (!crdt::IsDocument(leaf)) continue;
       const uint64_t document = ExpiryChains::HashOf(leaf.object);
-      for (const crdt::Dot dot : leaf.superseded)
-        places_[{dot, document}] = later.place;
+      for (const crdt::Dot dot : leaf.superseded) {
+        uint64_t& last = places_[{dot, document}];
+        last = std::max(last, later.place);
+      }
     }
     return true;
-  }));
+  };
+  DOVETAIL_RETURN_IF_ERROR(log_.ScanSaved(end_, add));
+  DOVETAIL_RETURN_IF_ERROR(log_.Scan(end_, add));
   if (delta.ok()) end_ = end;
   return delta.status();
 }

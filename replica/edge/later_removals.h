@@ -1,5 +1,5 @@
-// The entries of documents that an edge's pending writes supersede. A retried
-// edit whose target the edge has removed itself is not a lost edit.
+// The entries of documents that an edge's pending and saved writes supersede. A
+// late edit whose target the edge has removed itself is not a lost edit.
 //
 // It caches a window of the pending log, because thousands of edits can be lost
 // at once, and each asks about the writes after it.

@@ -1,9 +1,11 @@
 #include "replica/edge/lost_edits.h"
 
 #include <algorithm>
+#include <set>
 
 #include "crdt/check.h"
 #include "crdt/codec.h"
+#include "replica/edge/overlay.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
@@ -16,12 +18,13 @@ absl::Status CorruptLostEdits() {
   return absl::DataLossError("the stored lost edits are corrupt");
 }
 
-std::string LostEditKey(const crdt::OperationId& id, size_t index) {
+// An edge numbers its events in each partition, so writes to different objects
+// can share this prefix.
+std::string LostEditPrefixOf(const crdt::OperationId& id) {
   std::string key(kLostEditPrefix);
   AppendBigEndian(key, id.stamp.wall_ms, 8);
   AppendBigEndian(key, crdt::ActorBits(id.first.actor), 8);
   AppendBigEndian(key, id.first.counter, 8);
-  AppendBigEndian(key, index, 4);
   return key;
 }
 
@@ -78,25 +81,52 @@ absl::Status LostEditLog::Commit(WriteBatch batch, Counts counts) {
 absl::Status LostEditLog::Add(const LoggedWrite& logged,
                               absl::Span<const uint32_t> lost) {
   const PendingWrite& write = logged.write;
+  // A removal that overtakes a refused write is about to leave the log.
+  if (!lost.empty() || pending_.counts().refused > 0)
+    DOVETAIL_RETURN_IF_ERROR(removals_.Load(logged));
   // Also if a node has taken it before: that one may have missed the removal.
   if (lost.empty()) return absl::OkStatus();
-  DOVETAIL_RETURN_IF_ERROR(removals_.Load(logged));
   DOVETAIL_ASSIGN_OR_RETURN(
       const std::vector<crdt::LostStep> steps,
       crdt::DescribeLostSteps(
           write.operations, write.id, lost,
           [&](crdt::Dot dot) { return removals_.Contains(logged, dot); }));
+  // A retry can report the same steps, more or fewer.
+  const std::string prefix = LostEditPrefixOf(write.id);
+  std::multiset<std::string> kept;
+  uint64_t index = 0;
+  DOVETAIL_RETURN_IF_ERROR(
+      storage_.Scan(Family::kMeta, prefix, RangeEnd(prefix),
+                    [&](absl::string_view key, absl::string_view value) {
+                      kept.emplace(value);
+                      index = ReadBigEndian(key.substr(prefix.size())) + 1;
+                      return true;
+                    }));
   WriteBatch batch;
   Counts counts = counts_;
-  for (size_t i = 0; i < steps.size(); ++i) {
-    std::string key = LostEditKey(write.id, i);
-    DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> before,
-                              storage_.Get(Family::kMeta, key));
-    if (!before) counts = {counts.all + 1, counts.unreported + 1};
-    batch.Put(Family::kMeta, std::move(key),
-              EncodeLostEdit(steps[i], write.id.stamp.wall_ms));
+  for (const crdt::LostStep& step : steps) {
+    std::string value = EncodeLostEdit(step, write.id.stamp.wall_ms);
+    if (kept.extract(value)) continue;
+    std::string key = prefix;
+    AppendBigEndian(key, index++, 4);
+    batch.Put(Family::kMeta, std::move(key), std::move(value));
+    counts = {counts.all + 1, counts.unreported + 1};
   }
-  return steps.empty() ? absl::OkStatus() : Commit(std::move(batch), counts);
+  return batch.empty() ? absl::OkStatus() : Commit(std::move(batch), counts);
+}
+
+absl::Status LostEditLog::AddOrphans(const LoggedWrite& logged,
+                                     const crdt::ObjectId& document,
+                                     absl::Span<const crdt::Dot> orphans) {
+  if (std::ranges::count(logged.write.operations, document,
+                         &crdt::Operation::object) == 0)
+    return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::Delta delta, DeltaOf(logged.write));
+  std::vector<uint32_t> lost;
+  for (auto it = std::ranges::lower_bound(orphans, logged.write.id.first);
+       it != orphans.end() && delta.events.Contains(*it); ++it)
+    lost.push_back(static_cast<uint32_t>(it->counter - delta.events.first));
+  return Add(logged, lost);
 }
 
 absl::Status LostEditLog::Scan(

@@ -34,12 +34,16 @@ class LostEditLog {
 
   // The references must outlive it.
   LostEditLog(Storage& storage, PendingLog& pending)
-      : storage_(storage), removals_(pending) {}
+      : storage_(storage), pending_(pending), removals_(pending) {}
   absl::Status Open();
 
   // `lost` is the WriteReply::lost_entries of `logged`. Call it before that
   // leaves the pending log.
   absl::Status Add(const LoggedWrite& logged, absl::Span<const uint32_t> lost);
+  // The same for those of the ascending `orphans` that `logged` has written.
+  absl::Status AddOrphans(const LoggedWrite& logged,
+                          const crdt::ObjectId& document,
+                          absl::Span<const crdt::Dot> orphans);
   // Call it when pending writes are discarded.
   void OnDiscard() { removals_.Clear(); }
   // The oldest ones.
@@ -60,6 +64,7 @@ class LostEditLog {
   absl::Status Commit(WriteBatch batch, Counts counts);
 
   Storage& storage_;
+  const PendingLog& pending_;
   LaterRemovals removals_;
   Counts counts_;
 };

@@ -1,6 +1,7 @@
 // Mirror: writes that are discarded leave the rows and the log.
 #include <algorithm>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "crdt/check.h"
@@ -27,6 +28,8 @@ const crdt::Tally* TallyBefore(const PendingWrite& write,
   return nullptr;
 }
 
+using DocumentOrphans = std::pair<crdt::ObjectId, std::vector<crdt::Dot>>;
+
 // A write that corrects a refused one is sent before it. What it has put under
 // the containers of that write would wait for them forever.
 crdt::Operation RemovalOfOrphans(const crdt::ObjectId& document,
@@ -39,7 +42,7 @@ crdt::Operation RemovalOfOrphans(const crdt::ObjectId& document,
 }
 
 absl::Status TakeOutOfRows(const PendingWrite& write, MirrorRows& rows,
-                           std::vector<crdt::Operation>& removals) {
+                           std::vector<DocumentOrphans>& found) {
   DOVETAIL_ASSIGN_OR_RETURN(const crdt::Delta delta, DeltaOf(write));
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
     const auto take_out = [&](crdt::Leaf& held) {
@@ -53,7 +56,7 @@ absl::Status TakeOutOfRows(const PendingWrite& write, MirrorRows& rows,
       }
       if (!crdt::IsDocument(leaf)) return absl::OkStatus();
       if (auto orphans = crdt::DropUnreachable(held); !orphans.empty())
-        removals.push_back(RemovalOfOrphans(leaf.object, std::move(orphans)));
+        found.emplace_back(leaf.object, std::move(orphans));
       // Until the replaced values are back, the rest would be a fragment.
       if (!leaf.superseded.empty()) crdt::OmitRoots(held);
       return absl::OkStatus();
@@ -64,13 +67,25 @@ absl::Status TakeOutOfRows(const PendingWrite& write, MirrorRows& rows,
   return absl::OkStatus();
 }
 
+// Such a write has been accepted, and may have moved a stored value there.
+absl::Status KeepAsLostEdits(const std::vector<DocumentOrphans>& found,
+                             uint64_t from, PendingLog& log,
+                             LostEditLog& lost) {
+  absl::Status kept;
+  DOVETAIL_RETURN_IF_ERROR(log.ScanSaved(from, [&](LoggedWrite&& saved) {
+    for (const auto& [document, orphans] : found)
+      kept.Update(lost.AddOrphans(saved, document, orphans));
+    return kept.ok();
+  }));
+  return kept;
+}
+
 }  // namespace
 
 absl::Status Mirror::TakeBack(const std::vector<LoggedWrite>& newest_first,
                               uint64_t wall_ms) {
   // Its own sums have these additions in them, and its numbers get gaps.
   writer_.reset();
-  lost_edits_.OnDiscard();
   std::set<crdt::ObjectId> objects;
   for (const LoggedWrite& logged : newest_first) {
     for (const crdt::Operation& one : logged.write.operations) {
@@ -79,16 +94,22 @@ absl::Status Mirror::TakeBack(const std::vector<LoggedWrite>& newest_first,
   }
   DOVETAIL_RETURN_IF_ERROR(subscriptions_.Refill(objects, partitions_));
   rows_.turn().Mark();
-  std::vector<crdt::Operation> removals;
+  std::vector<DocumentOrphans> found;
+  absl::Status status;
   for (const LoggedWrite& logged : newest_first) {
-    absl::Status status = TakeOutOfRows(logged.write, rows_, removals);
-    if (status.ok()) continue;
+    if (status.ok()) status = TakeOutOfRows(logged.write, rows_, found);
+  }
+  if (status.ok() && !found.empty())
+    status = KeepAsLostEdits(found, newest_first.back().place, pending_,
+                             lost_edits_);
+  lost_edits_.OnDiscard();
+  if (!status.ok()) {
     rows_.turn().RollBack();
     return status;
   }
   DOVETAIL_RETURN_IF_ERROR(pending_.CommitWithout(newest_first, rows_.turn()));
-  for (crdt::Operation& removal : removals) {
-    LocalWrite write{{std::move(removal)}};
+  for (auto& [document, orphans] : found) {
+    LocalWrite write{{RemovalOfOrphans(document, std::move(orphans))}};
     while (!write.done) DOVETAIL_RETURN_IF_ERROR(Step(write, wall_ms));
   }
   return absl::OkStatus();

@@ -144,6 +144,16 @@ absl::Status Overlay::LayOver(const crdt::ObjectId& object,
   return absl::OkStatus();
 }
 
+std::vector<uint64_t> Overlay::PlacesAt(const crdt::ObjectId& object,
+                                        const crdt::Path& path) const {
+  std::vector<uint64_t> places;
+  const uint64_t hash = HashOfLeaf(object, path);
+  for (auto it = index_.lower_bound({hash, 0});
+       it != index_.end() && it->first.first == hash; ++it)
+    places.push_back(it->first.second);
+  return places;
+}
+
 std::vector<crdt::ActorId> Overlay::Writers() const {
   std::vector<crdt::ActorId> writers;
   writers.reserve(writers_.size() + 1);

@@ -42,6 +42,9 @@ class Overlay {
   // The same for a leaf that no owner is asked about: pending writes alone.
   absl::Status LayPending(const crdt::ObjectId& object, FollowedLeaf& leaf);
 
+  // Of the indexed writes that are laid over that leaf.
+  std::vector<uint64_t> PlacesAt(const crdt::ObjectId& object,
+                                 const crdt::Path& path) const;
   // Those of the indexed writes that are laid over, and the latest. Ascending.
   std::vector<crdt::ActorId> Writers() const;
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "crdt/json/collect.h"
+#include "crdt/json/edit.h"
 #include "replica/edge/overlay.h"
 #include "replica/hash.h"
 #include "replica/store/keys.h"
@@ -42,6 +43,19 @@ bool HasAny(const Entries& entries, const crdt::DeltaLeaf& leaf,
 }  // namespace
 
 void Refusals::Add(const PendingWrite& write) {
+  // Removing or replacing what encloses a value removes the value too.
+  for (const crdt::Operation& one : write.operations) {
+    if (one.verb != crdt::Verb::kEdit ||
+        !absl::IsResourceExhausted(write.refusal))
+      continue;
+    const uint64_t document = NameOfLeaf({one.object, {}, {}, {}}).second;
+    const auto edit =
+        crdt::JsonEdit::Decode(one.value).value_or(crdt::JsonEdit());
+    for (const crdt::JsonEdit::Target& target : edit.targets) {
+      for (const crdt::Dot dot : target.lineage)
+        over_limit_.emplace(document, dot);
+    }
+  }
   for (const crdt::DeltaLeaf& leaf : LeavesOf(write)) {
     const auto name = NameOfLeaf(leaf);
     if (CarriesTotal(leaf)) totals_.insert(name);

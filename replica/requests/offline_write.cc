@@ -132,12 +132,11 @@ crdt::ObservedToken WithoutLostDots(const crdt::ObservedToken& token,
 }  // namespace
 
 absl::StatusOr<MutateOutcome> OfflineWrite::Run(
-    absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp,
-    AuthorId author) {
+    absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp, AuthorId author,
+    LostEdits lost) {
   author_ = author;
   const auto apply = [&] {
-    return partition_.MutateOnce(operations_, id_, stamp, {}, author,
-                                 LostEdits::kReport);
+    return partition_.MutateOnce(operations_, id_, stamp, {}, author, lost);
   };
   DOVETAIL_ASSIGN_OR_RETURN(
       crdt::SessionDelta built,
@@ -159,6 +158,9 @@ absl::StatusOr<MutateOutcome> OfflineWrite::Run(
     outcome = apply();
   }
   if (!outcome.ok()) return outcome;
+  if (absl::Status found = FindLostDocuments(outcome->lost_entries);
+      !found.ok())
+    return MarkMaybe(std::move(found));
   for (const auto& [object, target] : targets_) {
     absl::Status corrected = CorrectExpiry(object, target);
     if (!corrected.ok()) return MarkMaybe(std::move(corrected));
@@ -278,6 +280,7 @@ absl::StatusOr<std::optional<MutateOutcome>> OfflineWrite::RemoveExpired() {
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
                               partition_.rows().objects().ExpiryOf(object));
     target.existed = here.exists();
+    target.expires_ms = here.expires_ms;
     if (clock_.sure || !target.lifetime) continue;
     if ((!target.existed && HasPassed(target.lifetime->before_ms)) ||
         (info_.resent && HasPassed(target.lifetime->final_ms))) {
@@ -320,6 +323,39 @@ absl::Status OfflineWrite::RemoveLosers() {
   return absl::OkStatus();
 }
 
+absl::Status OfflineWrite::FindLostDocuments(
+    const std::vector<uint32_t>& lost) {
+  if (lost.empty()) return absl::OkStatus();
+  for (const crdt::DeltaLeaf& change : delta_.leaves) {
+    if (!crdt::IsDocument(change) || crdt::MissingParents(change.store).empty())
+      continue;
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const crdt::Leaf held,
+        partition_.rows().objects().Get(change.object, change.path));
+    targets_[change.object].is_lost = std::ranges::none_of(
+        change.store.Dots(),
+        [&held](crdt::Dot dot) { return held.Contains(dot); });
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> OfflineWrite::UndoEarlierExpiry(
+    const crdt::ObjectId& object, const Target& target) {
+  DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
+                            partition_.rows().objects().ExpiryOf(object));
+  if (here.expires_ms == 0 ||
+      (target.expires_ms != 0 && target.expires_ms <= here.expires_ms))
+    return false;
+  crdt::Operation undo;
+  undo.object = object;
+  undo.verb =
+      target.expires_ms == 0 ? crdt::Verb::kPersist : crdt::Verb::kExpireAt;
+  undo.amount = static_cast<int64_t>(target.expires_ms);
+  undo.observed = Written(object, crdt::Path::OfExpiry());
+  DOVETAIL_RETURN_IF_ERROR(Correct({undo}));
+  return true;
+}
+
 absl::Status OfflineWrite::CorrectExpiry(const crdt::ObjectId& object,
                                          const Target& target) {
   ObjectRows& rows = partition_.rows().objects();
@@ -330,6 +366,11 @@ absl::Status OfflineWrite::CorrectExpiry(const crdt::ObjectId& object,
       too_late_.push_back(lifetime.operation);
     DOVETAIL_ASSIGN_OR_RETURN(const bool visible, rows.IsListed(object));
     if (is_over || !visible) return Remove(Written(object, {}));
+  }
+  if (target.is_lost) {
+    DOVETAIL_ASSIGN_OR_RETURN(const bool undone,
+                              UndoEarlierExpiry(object, target));
+    if (undone) return absl::OkStatus();
   }
   bool overrules = false;
   if (target.changes_expiry) {

@@ -10,6 +10,7 @@
 //     edge names (edge/resend.h).
 //   - A default TTL that the edge assumed wrongly is removed; one that it did
 //     not know is added provisionally.
+//   - The TTL of a lost edit does not shorten the life of a document.
 //   - If too many concurrent values are in the way, the losers are removed.
 #ifndef DOVETAIL_REPLICA_REQUESTS_OFFLINE_WRITE_H_
 #define DOVETAIL_REPLICA_REQUESTS_OFFLINE_WRITE_H_
@@ -50,7 +51,7 @@ class OfflineWrite {
   // As Partition::MutateOnce. Call it once.
   absl::StatusOr<MutateOutcome> Run(
       absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp,
-      AuthorId author);
+      AuthorId author, LostEdits lost);
 
   // Encoded, and applied here even if Run() failed.
   const std::vector<std::string>& corrections() const { return corrections_; }
@@ -61,6 +62,8 @@ class OfflineWrite {
   // What the write does to one object.
   struct Target {
     bool existed = false;
+    uint64_t expires_ms = 0;      // before the write
+    bool is_lost = false;         // all that it has added to a document
     bool changes_expiry = false;  // a default that the edge added aside
     bool replaces_time = false;
     bool replaces_value = false;
@@ -78,6 +81,11 @@ class OfflineWrite {
   // Returns an outcome if a large object takes more turns.
   absl::StatusOr<std::optional<MutateOutcome>> RemoveExpired();
   absl::Status RemoveLosers();
+  // `lost` is as in MutateOutcome::lost_entries.
+  absl::Status FindLostDocuments(const std::vector<uint32_t>& lost);
+  // Returns whether the write had brought the expiry time forward.
+  absl::StatusOr<bool> UndoEarlierExpiry(const crdt::ObjectId& object,
+                                         const Target& target);
   absl::Status CorrectExpiry(const crdt::ObjectId& object,
                              const Target& target);
   // Whether the applied write may delete what was written after it. Writes are

@@ -45,6 +45,7 @@ void WriteCoordinator::Start(RequestId id, const RequestOptions& options,
   job.only_expired = ShardCore::IsOwnRequest(id);
   job.once = request.id;
   job.offline = std::move(request.offline);
+  if (job.offline) job.lost_edits = LostEdits::kReport;
   // A string write restarts the default TTL, which therefore cannot be set
   // ahead of a session's delta: it has to follow it, as a correction.
   const auto restarts_ttl = [this](const crdt::Operation& one) {
@@ -91,7 +92,8 @@ absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(Job& job, Now now) {
     }
     OfflineWrite write(core_, partition, clock, job.operations, *job.once,
                        *job.offline);
-    absl::StatusOr<MutateOutcome> outcome = write.Run(stamp, job.author);
+    absl::StatusOr<MutateOutcome> outcome =
+        write.Run(stamp, job.author, job.lost_edits);
     job.corrections = write.corrections();
     core_.stats.operations_minted += job.corrections.size();
     core_.stats.deltas_applied += job.corrections.size();

@@ -96,6 +96,7 @@ class WriteCoordinator final : public ShardPart {
     bool only_expired = false;                // the reaper's
     std::optional<crdt::OperationId> once;
     std::optional<OfflineInfo> offline;
+    LostEdits lost_edits = LostEdits::kRefuse;
     AuthorId author = AuthorId::kTrusted;
     WriteReply reply;
     bool more = false;

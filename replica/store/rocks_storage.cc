@@ -345,7 +345,8 @@ absl::StatusOr<std::unique_ptr<RocksStorage>> RocksStorage::Open(
   const rocksdb::Status opened = impl->OpenDatabase(options);
   if (IsLockTaken(opened)) {
     return absl::UnavailableError(absl::StrCat(
-        "the data directory ", directory, " is in use by another process"));
+        "the data directory ", directory,
+        " is in use by another process, or already open in this one"));
   }
   if (impl->gap_filter.has_split_families()) {
     return absl::DataLossError(

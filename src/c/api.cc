@@ -15,6 +15,7 @@
 #include "crdt/check.h"
 #include "crdt/limits.h"
 #include "dovetail.h"
+#include "net/new_position.h"
 #include "src/c/client_database.h"
 #include "src/c/edge_database.h"
 #include "src/c/edge_reports.h"
@@ -265,6 +266,8 @@ dovetail_call* dovetail_write(dovetail_db* db,
     replica::WriteRequest request;
     DOVETAIL_ASSIGN_OR_RETURN(request.operations,
                               MutationsOf(mutations, count));
+    for (Mutation& one : request.operations)
+      net::SeedPositions(one, it.source());
     internal::AppendExpiries(options.ttl, request.operations);
     it.Submit(std::move(request), internal::AsCallOptions(options),
               [call, count](Result result) {

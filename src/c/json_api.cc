@@ -104,6 +104,7 @@ dovetail_call* dovetail_json_save(dovetail_db* db, dovetail_bytes bytes,
   return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
     DOVETAIL_ASSIGN_OR_RETURN(const auto options, WriteOptionsOf(given));
     DOVETAIL_ASSIGN_OR_RETURN(JsonDraft draft, DraftOf(bytes));
+    draft.set_source(it.source());
     DOVETAIL_ASSIGN_OR_RETURN(const JsonText json, JsonTextOf(edited));
     DOVETAIL_ASSIGN_OR_RETURN(Mutation edit, draft.BeginSave(json));
     it.Submit(internal::NewWrite(std::move(edit), options),
@@ -119,10 +120,11 @@ dovetail_call* dovetail_json_save(dovetail_db* db, dovetail_bytes bytes,
   });
 }
 
-dovetail_call* dovetail_json_prepare(dovetail_bytes bytes,
+dovetail_call* dovetail_json_prepare(dovetail_db* db, dovetail_bytes bytes,
                                      const dovetail_json* edited) {
-  return StartCall([&](const CallPtr& call) -> absl::Status {
+  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
     DOVETAIL_ASSIGN_OR_RETURN(JsonDraft draft, DraftOf(bytes));
+    draft.set_source(it.source());
     DOVETAIL_ASSIGN_OR_RETURN(const JsonText json, JsonTextOf(edited));
     DOVETAIL_ASSIGN_OR_RETURN(Mutation edit, draft.BeginSave(json));
     draft.EndSave(nullptr);

@@ -460,7 +460,7 @@ void AddWipeCommand(CLI::App& group, const std::shared_ptr<EdgeWords>& words,
       group.add_subcommand("wipe", "delete the edge's data and settings");
   wipe->add_option("DIR", words->directory, "edge directory")->required();
   wipe->add_flag("--force", words->force,
-                 "even if writes are pending or the edge is damaged");
+                 "even if it has pending writes or lost edits, or is damaged");
   wipe->callback([choose, job] { choose(job); });
 }
 

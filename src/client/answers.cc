@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "crdt/check.h"
 #include "crdt/types/score.h"
+#include "net/new_position.h"
 
 namespace dovetail::internal {
 namespace {
@@ -152,6 +153,8 @@ std::future<absl::StatusOr<BatchWritten>> RunBatch(
     return future;
   }
   replica::WriteRequest request{batch.mutations()};
+  for (Mutation& one : request.operations)
+    net::SeedPositions(one, submitter.source());
   AppendExpiries(options.ttl, request.operations);
   submitter.Submit(std::move(request), AsCallOptions(options),
                    [promise = std::move(promise),

@@ -21,6 +21,7 @@
 #ifndef DOVETAIL_SRC_CLIENT_HANDLES_H_
 #define DOVETAIL_SRC_CLIENT_HANDLES_H_
 
+#include <atomic>
 #include <concepts>
 #include <cstdint>
 #include <future>
@@ -51,6 +52,12 @@ class Submitter {
   // Ends the process if this thread runs the client's callbacks: waiting here
   // would wait for ever.
   virtual void CheckMayBlock() const = 0;
+  // Tells its runs of inserts from those of others in this process.
+  uint32_t source() const { return source_; }
+
+ private:
+  static inline std::atomic<uint32_t> sources_ = 0;
+  uint32_t source_ = ++sources_;
 };
 
 // What takes listings: the client.

@@ -1,5 +1,6 @@
 #include "src/client/json.h"
 
+#include <functional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -10,18 +11,19 @@
 namespace dovetail {
 namespace {
 
-absl::StatusOr<Reading<JsonDraft>> ToDraft(Result result) {
+absl::StatusOr<Reading<JsonDraft>> ToDraft(uint32_t source, Result result) {
   DOVETAIL_ASSIGN_OR_RETURN(Reading<View> read,
                             internal::ToView(std::move(result)));
   if (!read.token)
     return absl::InvalidArgumentError("the node's response has no token");
   JsonDraft draft(*read.token);
+  draft.set_source(source);
   return internal::WithValue(std::move(read), std::move(draft));
 }
 
 absl::StatusOr<Reading<std::vector<JsonConflict>>> ToConflicts(Result result) {
   DOVETAIL_ASSIGN_OR_RETURN(Reading<JsonDraft> read,
-                            ToDraft(std::move(result)));
+                            ToDraft(0, std::move(result)));
   DOVETAIL_ASSIGN_OR_RETURN(auto conflicts, read.value.Conflicts());
   return internal::WithValue(std::move(read), std::move(conflicts));
 }
@@ -57,7 +59,8 @@ auto BasicJson<M>::Patch(const JsonPatch& patch, const Options& options) const
   if (!steps.ok()) return internal::Refuse<M>(this->place_, steps.status());
   Mutation mutation = internal::NewMutation(this->place_, crdt::Verb::kPatch);
   mutation.value = *std::move(steps);
-  net::SeedPositions(mutation);
+  if constexpr (Reads<M>)
+    net::SeedPositions(mutation, this->place_.submitter->source());
   return internal::Mutate<M>(this->place_, std::move(mutation), options);
 }
 
@@ -106,8 +109,9 @@ template <Mode M>
 auto BasicJson<M>::ReadDraft(const ReadOptions& options) const
     -> ReadingOf<JsonDraft>
 requires Reads<M> {
-  return internal::Fetch<M>(this->place_, NewReadOfEntries(this->place_),
-                            options, &ToDraft);
+  return internal::Fetch<M, JsonDraft>(
+      this->place_, NewReadOfEntries(this->place_), options,
+      std::bind_front(ToDraft, this->place_.submitter->source()));
 }
 
 template <Mode M>

@@ -93,7 +93,7 @@ absl::StatusOr<Mutation> JsonDraft::BeginSave(const JsonText& edited) {
         "unchanged, or read the document again");
   }
   is_retry_ = state_ == State::kUnconfirmed;
-  if (!is_retry_) seed_ = net::NewPositionSeed(patch);
+  if (!is_retry_) seed_ = net::NewPositionSeed(source_, patch);
   DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf* leaf, crdt::EntriesOf(token_));
   DOVETAIL_ASSIGN_OR_RETURN(
       edit_,

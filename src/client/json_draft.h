@@ -58,6 +58,8 @@ class JsonDraft {
 
   // --- The steps of a save, for the handles ---
 
+  // Of the client or edge whose runs of inserts a save continues.
+  void set_source(uint32_t source) { source_ = source; }
   // Errors: InvalidArgument; ResourceExhausted;
   // FailedPrecondition if the draft cannot tell what the document has.
   absl::StatusOr<Mutation> BeginSave(const JsonText& edited);
@@ -68,6 +70,7 @@ class JsonDraft {
   enum class State : uint8_t { kCurrent, kUnconfirmed, kSpent };
 
   Token token_;
+  uint32_t source_ = 0;
   State state_ = State::kCurrent;
   // Of the save that is unconfirmed. Its retry chooses the same positions, so
   // its inserts merge with those of the first attempt.

@@ -56,7 +56,8 @@ class ListInserter : public std::enable_shared_from_this<ListInserter> {
 
   void Write(const std::string& next) {
     absl::StatusOr<std::string> position =
-        crdt::PositionChooser(net::NewPositionSeed()).Between(before_, next);
+        crdt::PositionChooser(net::NewPositionSeed(submitter_.source()))
+            .Between(before_, next);
     if (!position.ok()) return done_(position.status());
     Mutation write;
     write.object = insert_.list;

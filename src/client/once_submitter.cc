@@ -300,7 +300,8 @@ void OnceSubmitter::Job::ForgetTokens() {
 void OnceSubmitter::Prepare(LaneId id, Job& job) {
   const crdt::Timestamp stamp =
       clock_.Next(static_cast<uint64_t>(absl::ToUnixMillis(absl::Now())));
-  for (Mutation& one : job.request.operations) net::SeedPositions(one);
+  for (Mutation& one : job.request.operations)
+    net::SeedPositions(one, source());
   // Patches are kept, in case they have to be resolved again.
   std::vector<Mutation> operations =
       job.documents.empty() ? std::exchange(job.request.operations, {})

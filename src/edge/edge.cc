@@ -194,7 +194,7 @@ Result Edge::Impl::Execute(Operation operation, const CallOptions& options) {
         "an operation on an edge cannot specify an id, a session or nodes");
   }
   if (write != nullptr) {
-    for (Mutation& one : write->operations) net::SeedPositions(one);
+    for (Mutation& one : write->operations) net::SeedPositions(one, source());
     return Write({std::move(write->operations),
                   options.durability.value_or(state.options.durability)});
   }
@@ -291,6 +291,11 @@ absl::Status Edge::Wipe(const std::string& directory, bool force) {
       return absl::FailedPreconditionError(absl::StrCat(
           pending,
           " pending write(s) would be lost; sync first, or force the wipe"));
+    }
+    if (const uint64_t lost = edge->Status().lost_edits; lost > 0) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "the edge has the only copy of ", lost,
+          " lost edit(s); review and dismiss them, or force the wipe"));
     }
   }
   return internal::WipeEdgeDirectory(directory);

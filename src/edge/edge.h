@@ -150,8 +150,8 @@ class Edge {
   static absl::StatusOr<std::unique_ptr<Edge>> Open(
       const std::string& directory, const EdgeOptions& options = {});
   // Deletes an edge that is not open, and leaves its directory empty. Errors:
-  // as of Open(); FailedPrecondition if writes are pending. `force` deletes
-  // those too, and also works on a damaged edge.
+  // as of Open(); FailedPrecondition if it has pending writes or lost edits.
+  // `force` deletes those too, and also works on a damaged edge.
   static absl::Status Wipe(const std::string& directory, bool force = false);
   // Does not wait for the cluster: what is pending stays for the next start.
   ~Edge();

@@ -18,6 +18,11 @@ std::string ClientName(const EdgeState& state) {
   return absl::StrCat(net::kEdgeClientName, " ", state.settings.who.name);
 }
 
+// Requires: the lock is held.
+bool MaySync(const EdgeState& state) {
+  return state.options.sync_by_itself || state.syncs_waiting > 0;
+}
+
 constexpr absl::Duration kDialTimeout = absl::Seconds(5);
 constexpr absl::Duration kDialPauseMin = absl::Milliseconds(100);
 constexpr absl::Duration kDialPauseMax = absl::Seconds(30);
@@ -111,8 +116,7 @@ void Uplink::Turn() {
     return Fail(absl::UnavailableError("timed out waiting for a response"));
   auto lock = state_.Lock();
   if (receiving) ++state_.partial_transfers;
-  const bool allowed =
-      state_.options.sync_by_itself || state_.syncs_waiting > 0;
+  const bool allowed = MaySync(state_);
   const bool needed = state_.uploader->HasWork(now) ||
                       state_.mirror->partitions() == 0 ||
                       !state_.mirror->subscriptions().all().empty();
@@ -448,8 +452,11 @@ absl::Status Uplink::OnFollowed(uint64_t call,
     failures_ = 0;
     pause_ = kDialPauseMin;
   }
-  const auto lock = state_.Lock();
-  state_.downloader->OnAnswer(call, answer, heard_at_);
+  if (const auto lock = state_.Lock(); MaySync(state_)) {
+    state_.downloader->OnAnswer(call, answer, heard_at_);
+    return absl::OkStatus();
+  }
+  HangUp();  // a long poll has outlived its sync
   return absl::OkStatus();
 }
 

@@ -181,6 +181,22 @@ class Json(ClusterCase):
                     self.assertRaises(dovetail.FailedPrecondition, edit)
                 self.assertEqual(document.read(), left)
 
+    def test_a_batch_with_a_lost_edit_writes_nothing(self):
+        """A default TTL takes a session's write on the path of an edge's."""
+        self.cli("bucket", "create", "expiring", "--ttl", "47m")
+        self.everywhere("bucket", "describe", "expiring", printing="47")
+        for db in self.db, self.db.exactly_once():
+            bucket, key = db.bucket("expiring"), unique()
+            bucket.json(key).write({})
+            draft = bucket.json(key).read()
+            bucket.json(key).delete()
+            draft["a"] = 1
+            with (self.assertRaises(dovetail.FailedPrecondition),
+                  db.batch() as batch):
+                batch.bucket("expiring").json(key).save(draft)
+                batch.bucket("expiring").string(key).write("x")
+            self.assertFalse(bucket.string(key).observe().present)
+
     def test_lost_edits_are_kept_until_dismissed(self):
         name, directory = unique(), self.folder / unique("edge")
         for key in "kl":
@@ -203,6 +219,8 @@ class Json(ClusterCase):
                                    edge.sync)
             edge.sync()
             self.assertIsNone(document.read())
+        self.assertRaisesRegex(dovetail.FailedPrecondition, "3 lost edit",
+                               dovetail.Edge.wipe, directory)
         with dovetail.Edge(directory, auto_sync=False) as edge:
             self.assertEqual(
                 [(it.key, it.op, it.pointer, it.value)
@@ -212,6 +230,96 @@ class Json(ClusterCase):
             self.assertEqual(edge.dismiss(name, "other"), 0)
             self.assertEqual(edge.status().lost_edits, 3)
             self.assertEqual((edge.dismiss_all(), edge.lost_edits()), (3, []))
+
+    def test_lost_edits_of_many_documents_are_all_kept(self):
+        """In different partitions, they share their dots and timestamps."""
+        name, keys = unique(), sorted(map(str, range(100)))
+        for key in keys:
+            self.db.bucket(name, w="all").json(key).write({})
+        edge = self.edge(name)
+        for key in keys:
+            edge.bucket(name).json(key).set("/a", 1)
+        for key in keys:
+            self.db.bucket(name, w="all").json(key).delete()
+        self.sync_with_losses(edge)
+        self.assertEqual(sorted(it.key for it in edge.lost_edits()), keys)
+
+    def test_the_ttl_of_a_lost_edit_shortens_no_life(self):
+        name = unique()
+        bucket = self.db.bucket(name, w="all", r="all")
+        removals = {"replaced": lambda it: it.write({}),
+                    "recreated": lambda it: (it.delete(), it.write({})),
+                    "deleted": lambda it: it.delete(),
+                    "removed": lambda it: it.remove("/o")}
+        cases = {f"{how} {before} {ttl}": (remove, before, ttl)
+                 for how, remove in removals.items()
+                 for before in (None, 7200) for ttl in (0.001, 3600)}
+        for key, (_, before, _) in cases.items():
+            bucket.json(key).write({"o": {}}, ttl=before)
+        edge, expected = self.edge(name), {}
+        for key, (remove, _, ttl) in cases.items():
+            edge.bucket(name).json(key).set("/o/a", 1, ttl=ttl)
+            remove(bucket.json(key))
+            expected[key] = {}, bucket.json(key).observe().expires
+        self.sync_with_losses(edge)
+        for key in cases:
+            if key.startswith("deleted"):
+                bucket.json(key).write({})
+        edge.sync()
+        for key in cases:
+            for db in bucket, edge.bucket(name):
+                found = db.json(key).observe()
+                self.assertEqual((found.value, found.expires), expected[key],
+                                 key)
+
+    def test_runs_of_two_edges_in_one_process_do_not_interleave(self):
+        def patch(db, key, index, value):
+            db.bucket(name).json(key).insert(f"/l/{index}", value)
+
+        def save(db, key, index, value, into=None):
+            draft = db.bucket(name).json(key).read()
+            draft["l"].insert(index, value)
+            (into or db).bucket(name).json(key).save(draft)
+
+        def in_batch(db, *what):
+            with db.batch() as batch:
+                save(db, *what, into=batch)
+
+        def into_list(db, key, index, value):
+            db.bucket(name).list(key).insert(index, value)
+
+        name = unique()
+        bucket = self.db.bucket(name, w="all")
+        cases = {unique(): (ways, step) for step in (0, 1) for ways in (
+            [patch] * 3, [save] * 3, [in_batch] * 3, [into_list] * 3,
+            [patch, in_batch, save])}
+        for key in cases:
+            bucket.json(key).write({"l": ["<", ">"]})
+            for end in "<>":
+                bucket.list(key).push_back(end)
+        edges = {"x": self.edge(name), "y": self.edge(name)}
+        for key, (ways, step) in cases.items():
+            for count, insert in enumerate(ways):
+                for value, edge in edges.items():
+                    insert(edge, key, 1 + step * count, value)
+        self.sync(*edges.values())
+        for key, (ways, step) in cases.items():
+            found = (bucket.list(key).read() if into_list in ways
+                     else bucket.json(key).read()["l"])
+            self.assertIn("".join(found), ("<xxxyyy>", "<yyyxxx>"), ways)
+
+    def test_without_auto_sync_only_a_sync_downloads(self):
+        name = unique()
+        edge = self.edge(name)
+        theirs = self.db.bucket(name, w="all", durability="fsync").json("k")
+        for count in range(40):  # the connection outlives only some syncs
+            theirs.write({"n": count})
+            edge.bucket(name).json("mine").write({})
+            edge.sync()
+            theirs.write({"n": "later"})
+            harness.wait_until(lambda: not edge.status().connected_to,
+                               "the edge to disconnect")
+            self.assertEqual(edge.bucket(name).json("k").read(), {"n": count})
 
     def test_a_refused_document_arrives_whole_once_corrected(self):
         self.cli("bucket", "create", "small", "--value-bytes-max", "100")

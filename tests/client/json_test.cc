@@ -1,4 +1,5 @@
-// The C++ handle of the type json, and imports. tests/bindings/json_test.py has the merges.
+// The C++ handle of the type json, and imports. tests/bindings/json_test.py has
+// the merges.
 #include "src/client/json.h"
 
 #include <doctest/doctest.h>

@@ -17,12 +17,14 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "crdt/json/codec.h"
 #include "crdt/json/collect.h"
 #include "crdt/json/edit.h"
 #include "crdt/json/mutators.h"
 #include "replica/edge/discard.h"
+#include "replica/hash.h"
 #include "replica/store/digest.h"
 #include "replica/store/keys.h"
 #include "tests/edge/fleet.h"
@@ -122,6 +124,24 @@ struct Orders : Fleet {
     till.uploader->TryAll();
     link.Run(absl::Seconds(2));
     REQUIRE(link.Fetch());
+  }
+  std::string LostPointers() {
+    return absl::StrJoin(
+        till.mirror->lost_edits().List(100).value(), " ",
+        [](std::string* out, const auto& lost) { *out += lost.step.pointer; });
+  }
+  void Restore(const std::vector<sim::SimDisk>& backup) {
+    link.HangUp();
+    cluster.network().clear();
+    for (uint32_t i = 0; i < cluster.size(); ++i) {
+      cluster.Crash(i, 0);
+      cluster.disk(i) = backup[i];
+    }
+    for (uint32_t i = 0; i < cluster.size(); ++i) {
+      REQUIRE(cluster.Start(i).ok());
+      cluster.at(i).HandleFeatures(kDefaultFeatures);
+    }
+    Run(absl::Seconds(5));
   }
   void ExpectEverywhere(const std::string& text, size_t entries) {
     REQUIRE(cluster.Settle().has_value());
@@ -421,6 +441,39 @@ TEST_CASE("Documents: an edit is not lost if the edge removed its target") {
   }
 }
 
+// Nodes can differ in what they report. The number of a step within a report
+// therefore does not identify it.
+TEST_CASE("Documents: repeated reports keep each lost edit once") {
+  Orders it;
+  it.Follow();
+  REQUIRE(it.till
+              .Write({JsonStep("set", "/a", "1"), JsonStep("set", "/b", "2")},
+                     kNowMs)
+              .ok());
+  PendingLog& pending = it.till.mirror->pending();
+  LostEditLog& lost = it.till.mirror->lost_edits();
+  const LoggedWrite logged = pending.FindPending(pending.end() - 1)->value();
+  REQUIRE(lost.Add(logged, {1}).ok());
+  REQUIRE(lost.Add(logged, {0}).ok());
+  CHECK(lost.List(10)->size() == 2);
+  REQUIRE(lost.Add(logged, {0, 1}).ok());
+  CHECK(lost.List(10)->size() == 2);
+  CHECK(lost.size() == 2);
+}
+
+TEST_CASE("Documents: an update of only nulls is a removal") {
+  const std::pair<const char*, bool> cases[] = {
+      {R"({"a":null,"b":null})", true},
+      {R"({"a":null,"b":1})", false},
+      {R"({"a":{"b":null}})", false},
+      {R"({"a":null},"create":true)", false}};
+  for (const auto& [arguments, removes] : cases) {
+    crdt::Operation update = Op(Type::kJson, Verb::kPatch, "d");
+    update.value = absl::StrCat(R"([{"op":"update","value":)", arguments, "}]");
+    CHECK(crdt::OnlyRemovesJson(update) == removes);
+  }
+}
+
 // One scan of the later writes for each lost edit looks cheap, but a deleted
 // document loses all its edits.
 TEST_CASE("Documents: many lost edits read the pending log once") {
@@ -495,6 +548,7 @@ TEST_CASE("Documents: a refused write is corrected, or leaves no orphans") {
     Discard discard(*it.till.mirror, *it.till.uploader, *it.till.downloader,
                     std::nullopt);
     while (!discard.done()) REQUIRE(discard.Step(changed, kNowMs).ok());
+    CHECK(it.LostPointers() == "/a");
   }
   SUBCASE("its other value is corrected too") {
     it.till.Do(JsonStep("set", "/b", "2"));
@@ -506,6 +560,76 @@ TEST_CASE("Documents: a refused write is corrected, or leaves no orphans") {
   CHECK(it.till.counts().writes() == 0);
   CHECK(it.TextOnEdge() == text);
   it.ExpectEverywhere(text, entries);
+}
+
+TEST_CASE("Documents: replacing what encloses a refused value corrects it") {
+  for (const crdt::Operation& remedy :
+       {PutJson("{}"), DeleteJson(), JsonStep("remove", "/address"),
+        JsonStep("set", "/address", "1")}) {
+    for (const bool subscribes : {true, false}) {
+      INFO(remedy.value, " ", subscribes);
+      Orders it;
+      it.LimitValues(10);
+      it.Write(DeleteJson());
+      it.Deliver();
+      if (subscribes) it.Follow();
+      it.till.Do(PutJson(kOrder));
+      it.till.Do(JsonStep("set", "/address/more", R"({"a":"far too long"})"));
+      it.Exchange();
+      REQUIRE(it.till.counts().refused == 1);
+      it.till.Do(JsonStep("set", "/address/more/b", "1"));
+      it.till.Do(remedy);
+      it.link.Run(absl::Seconds(5));
+      CHECK(it.till.counts().writes() == 0);
+      CHECK(it.TextAt(0) == it.TextOnEdge());
+      CHECK(it.LostPointers().empty());
+    }
+  }
+}
+
+// To a node, such an edit only waits for a write that is late.
+TEST_CASE("Documents: an edit whose target a restore has lost is reported") {
+  for (const int variant : {0, 1, 2, 3, 4, 5, 6, 7}) {
+    CAPTURE(variant);
+    const bool is_in_backup = (variant & 1) != 0;
+    const bool was_sent = (variant & 2) != 0;
+    const bool is_own = (variant & 4) != 0;
+    Orders it;
+    if (!is_in_backup) it.Write(DeleteJson());
+    it.Deliver();
+    const std::vector<sim::SimDisk> backup = {
+        it.cluster.disk(0), it.cluster.disk(1), it.cluster.disk(2)};
+    it.Follow();
+    is_own ? void(it.till.Do(PutJson("{}"))) : it.Write(PutJson("{}"));
+    it.Exchange();
+    it.till.Do(JsonStep("set", "/a", "{}"));
+    it.till.Do(JsonStep("set", "/a/b", "1"));
+    if (was_sent) it.Exchange();
+    it.Restore(backup);
+    for (int i = 0; i < 3; ++i) it.Exchange();
+    CHECK(it.till.counts().writes() == 0);
+    CHECK(it.LostPointers() == (is_own ? "" : "/a /a/b"));
+    CHECK(it.TextOnEdge() == it.TextAt(0));
+    CHECK(it.TextAt(0) == (is_own         ? R"({"a":{"b":1}})"
+                           : is_in_backup ? kOrder
+                                          : "absent"));
+  }
+}
+
+TEST_CASE("Documents: pipelined patches share their reads") {
+  Orders it;
+  std::vector<RequestId> requests(50);
+  for (RequestId& id : requests)
+    id = it.cluster.Begin(0, {JsonStep("increment", "/n", "1")}, Cluster::R(2));
+  size_t reads = 0;
+  const auto count = [&reads](const Fleet::Sent& sent) {
+    reads += Fleet::Is<ReadQuery>(sent) ? 1 : 0;
+    return true;
+  };
+  for (const RequestId id : requests) CHECK(it.Await(id, count).body.ok());
+  CHECK(absl::StrContains(it.TextAt(0), R"("n":50)"));
+  CHECK(reads >= 2);  // the first began before the others had arrived
+  CHECK(reads <= 4);
 }
 
 TEST_CASE("Documents: one that merges past the limits can always be replaced") {

@@ -211,7 +211,7 @@ dovetail_call* dovetail_json_save(dovetail_db* db, dovetail_bytes draft,
                                   const dovetail_options* options);
 // The same for a batch: the reply has the value of a DOVETAIL_EDIT in
 // `value.values[0]`. The draft cannot be saved again.
-dovetail_call* dovetail_json_prepare(dovetail_bytes draft,
+dovetail_call* dovetail_json_prepare(dovetail_db* db, dovetail_bytes draft,
                                      const dovetail_json* edited);
 // `value.fields` has the losing values as JSON texts, named by their pointers.
 dovetail_call* dovetail_json_conflicts(dovetail_db* db,
@@ -273,8 +273,8 @@ dovetail_call* dovetail_discard_all(dovetail_db* edge);
 dovetail_call* dovetail_dismiss(dovetail_db* edge, dovetail_bytes bucket,
                                 dovetail_bytes key);
 dovetail_call* dovetail_dismiss_all(dovetail_db* edge);
-// Deletes an edge that is not open. Without `force`, only if nothing is
-// pending.
+// Deletes an edge that is not open. Without `force`, only if it has no
+// pending writes or lost edits.
 dovetail_call* dovetail_wipe(const char* directory, bool force);
 
 #ifdef __cplusplus

@@ -107,7 +107,6 @@ absl::Status Copy(const dovetail_change& change, Mutation& to) {
     DOVETAIL_RETURN_IF_ERROR(Copy(change.field, to.child));
   }
   DOVETAIL_RETURN_IF_ERROR(Copy(change.value, to.value));
-  net::SeedPositions(to);
   return CopyAll(change.elements, change.element_count, to.elements);
 }
 

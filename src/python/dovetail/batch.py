@@ -76,6 +76,9 @@ class Batch:
         self._mutations += _frozen(mutations)
         return cast(Written, None)  # @operation accounts for it
 
+    def _opened(self) -> object:
+        return self._db._opened()
+
     def _reader(self) -> NoReturn:
         raise InvalidArgument(
             "a batch cannot read, watch, insert into a list or save a "

@@ -217,7 +217,8 @@ class _Edge(Database[M]):
     def wipe(directory: Path, *, force: bool = False) -> None:
         """Deletes an edge that is not open. It blocks, also with asyncio.
 
-        Without `force`, it raises FailedPrecondition if writes are pending.
+        Without `force`, it raises FailedPrecondition if the edge has pending
+        writes or lost edits.
         """
         call = _native.wipe(encoded(directory), bool(force))
         checked(_completions.block(call, False))

@@ -34,6 +34,9 @@ class Target(Protocol):
                options: Options) -> Written:
         ...
 
+    def _opened(self) -> object:
+        ...
+
     def _reader(self) -> Resource[Any]:
         ...
 

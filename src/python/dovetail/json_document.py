@@ -191,8 +191,8 @@ class Json(HasHooks[M]):
     def _save_in_batch(self, draft: JsonDraft, edited: object,
                        ttl: Duration | None) -> Written:
         with draft._saving():
-            reply = checked(_native.finish(
-                _native.json_prepare(draft._state, edited), True))
+            reply = checked(_native.finish(_native.json_prepare(
+                self._target._opened(), draft._state, edited), True))
             added = self._mutate(Verb.EDIT, None, ttl,
                                  value=reply.value.values[0])
             draft._on_saved(reply, None)

@@ -204,6 +204,16 @@ class DocumentWorkload final : public Workload {
     return true;
   }
 
+  // Nothing removes the array or the count of a lasting order.
+  void CheckLostEdits(LinkedEdge& edge, const Order& order) {
+    const auto reported = edge.device().mirror->lost_edits().List(SIZE_MAX);
+    for (const auto& lost : reported.value()) {
+      if (order.ledger.is_lasting() && lost.object == order.object &&
+          (lost.step.op == "insert" || lost.step.op == "increment"))
+        Expect(order, "wrongly reported as lost: " + lost.step.pointer);
+    }
+  }
+
   void CheckInTheEnd(const Order& order) {
     replica::RequestOptions options;
     options.read = replica::Level::All();
@@ -222,6 +232,7 @@ class DocumentWorkload final : public Workload {
     DOVETAIL_MARK_IF("json: a run checks that no edit is lost", !waits);
     if (!waits) Expect(order, order.ledger.CheckComplete(all.text));
     for (LinkedEdge& edge : edges_) {
+      if (history.nodes_that_lost_power() == 0) CheckLostEdits(edge, order);
       const Seen shown = ReadOnEdge(edge, order);
       if (shown.text != all.text || shown.entries() != entries)
         Expect(order,
