@@ -125,9 +125,12 @@ TEST_CASE("Adapter: a disk that others fill stops writes until a restart") {
       CHECK(storage->stats().is_read_only);
       CHECK(FindAdapterState(*storage) == last);
       files->SetCapacity(kEndless);
+      const absl::Status later = absl::ResourceExhaustedError(
+          std::string(refusal.message()) +
+          "; writes fail until the database is reopened");
       CHECK(storage->Commit(AdapterBatch(last + 1), CommitMode::kWritten) ==
-            refusal);
-      CHECK(storage->Sync() == refusal);
+            later);
+      CHECK(storage->Sync() == later);
       CHECK(FindAdapterState(*storage) == last);
     }
     REQUIRE(is_full);
