@@ -1,5 +1,5 @@
 // Documents (crdt/json/) on replicas and edges: collection, forged parents,
-// refusals, size limits and releases that do not know the type.
+// size limits and releases that do not know the type.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -17,17 +17,15 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "crdt/json/codec.h"
 #include "crdt/json/collect.h"
 #include "crdt/json/edit.h"
 #include "crdt/json/mutators.h"
-#include "replica/edge/discard.h"
 #include "replica/hash.h"
 #include "replica/store/digest.h"
 #include "replica/store/keys.h"
-#include "tests/edge/fleet.h"
+#include "tests/edge/orders.h"
 
 namespace dovetail::replica {
 namespace {
@@ -35,22 +33,6 @@ namespace {
 using crdt::Type;
 using crdt::Verb;
 
-constexpr char kOrder[] = R"({"address":{"town":"Linz","zip":4020},"n":0})";
-
-crdt::Operation PutJson(std::string text, std::string key = "d") {
-  crdt::Operation write = Op(Type::kJson, Verb::kWrite, std::move(key));
-  write.value = std::move(text);
-  return write;
-}
-crdt::Operation DeleteJson() { return Op(Type::kJson, Verb::kDelete, "d"); }
-crdt::Operation JsonStep(absl::string_view op, absl::string_view pointer,
-                         absl::string_view value = "") {
-  crdt::Operation patch = Op(Type::kJson, Verb::kPatch, "d");
-  patch.value = absl::StrCat(R"([{"op":")", op, R"(","path":")", pointer, "\"",
-                             value.empty() ? "" : ",\"value\":", value, "}]");
-  patch.positions.writer = 7;
-  return patch;
-}
 std::string QuotedFiller(size_t bytes) {
   return absl::StrCat("\"", std::string(bytes, 'x'), "\"");
 }
@@ -76,80 +58,6 @@ class Forgery {
  private:
   crdt::JsonArena arena_{0};
   crdt::JsonEdit edit_;
-};
-
-// All three replicas have kOrder.
-struct Orders : Fleet {
-  explicit Orders(const ShardOptions& options = {}) : Fleet(options) {
-    cluster.Enable({Feature::kJson});
-    Write(PutJson(kOrder));
-    Deliver();
-  }
-  void LimitValues(uint32_t bytes) {
-    auto buckets = std::make_shared<BucketDefaults>();
-    (*buckets)["b"].value_bytes_max = bytes;
-    for (uint32_t i = 0; i < cluster.size(); ++i)
-      cluster.at(i).HandleBuckets(buckets);
-  }
-
-  static std::string TextOf(const crdt::ReadResult& read) {
-    return read.view.present ? read.view.values.at(0) : "absent";
-  }
-  std::string TextAt(uint32_t node) {
-    return TextOf(cluster.Read(node, Whole(Type::kJson, "d")).value());
-  }
-  std::string TextOnEdge() { return TextOf(till.Read(Type::kJson, "d")); }
-  crdt::Leaf EntriesAt(uint32_t node) {
-    crdt::ReadSpec spec = Whole(Type::kJson, "d");
-    spec.want_token = true;
-    return *crdt::EntriesOf(*cluster.Read(node, spec).value().token).value();
-  }
-  absl::Status Try(const crdt::Operation& operation, uint32_t node = 0) {
-    return Await(cluster.Begin(node, {operation}), Only<>(node)).body.status();
-  }
-  // The write is held back from the others; returns its message to `to`.
-  Sent WriteApart(const crdt::Operation& operation, uint32_t node,
-                  uint32_t to) {
-    Write(operation, node);
-    Sent sent = ReplicateTo(to);
-    cluster.network().clear();
-    return sent;
-  }
-  void Repair(uint32_t node, uint32_t source) {
-    cluster.StartRanges(node, source);
-    Run(absl::Seconds(5), Only<RangeQuery, RangeAnswer, FoldMessage>(node));
-  }
-  void Exchange() {
-    link.Connect(0);
-    till.uploader->TryAll();
-    link.Run(absl::Seconds(2));
-    REQUIRE(link.Fetch());
-  }
-  std::string LostPointers() {
-    return absl::StrJoin(
-        till.mirror->lost_edits().List(100).value(), " ",
-        [](std::string* out, const auto& lost) { *out += lost.step.pointer; });
-  }
-  void Restore(const std::vector<sim::SimDisk>& backup) {
-    link.HangUp();
-    cluster.network().clear();
-    for (uint32_t i = 0; i < cluster.size(); ++i) {
-      cluster.Crash(i, 0);
-      cluster.disk(i) = backup[i];
-    }
-    for (uint32_t i = 0; i < cluster.size(); ++i) {
-      REQUIRE(cluster.Start(i).ok());
-      cluster.at(i).HandleFeatures(kDefaultFeatures);
-    }
-    Run(absl::Seconds(5));
-  }
-  void ExpectEverywhere(const std::string& text, size_t entries) {
-    REQUIRE(cluster.Settle().has_value());
-    for (uint32_t node = 0; node < cluster.size(); ++node) {
-      CHECK(TextAt(node) == text);
-      CHECK(EntriesAt(node).size() == entries);
-    }
-  }
 };
 
 TEST_CASE("Documents: a removal wins over an edit inside, in any order") {
@@ -396,71 +304,6 @@ TEST_CASE("Documents: a batch may replace what it has created") {
   }
 }
 
-TEST_CASE("Documents: an edit that a stale node took is reported as lost") {
-  Orders it;
-  it.Follow();
-  it.till.Do(JsonStep("set", "/address/zip", "1"));
-  it.WriteApart(DeleteJson(), 1, 0);
-  for (const uint32_t other : {1u, 2u}) it.cluster.Part(0, other);
-  it.link.Run(absl::Seconds(10));
-  REQUIRE(it.till.counts().taken == 1);
-  for (const uint32_t other : {1u, 2u}) it.cluster.Meet(0, other);
-  it.Run(absl::Seconds(3));
-  it.Exchange();
-  CHECK(it.till.counts().writes() == 0);
-  CHECK(it.till.mirror->lost_edits().size() == 1);
-}
-
-// As if a node had reported the first entry of each of these pending writes.
-void ReportAsLost(PendingLog& pending, LostEditLog& lost, size_t writes) {
-  std::vector<LoggedWrite> sent;
-  const auto take = [&](LoggedWrite&& logged) {
-    sent.push_back(std::move(logged));
-    return sent.size() < writes;
-  };
-  REQUIRE(pending.Scan(0, take).ok());
-  for (const LoggedWrite& logged : sent) REQUIRE(lost.Add(logged, {0}).ok());
-}
-
-TEST_CASE("Documents: an edit is not lost if the edge removed its target") {
-  const std::pair<crdt::Operation, size_t> cases[] = {
-      {JsonStep("remove", "/address"), 0},
-      {JsonStep("set", "/address", "{}"), 0},
-      {PutJson("{}"), 0},
-      {DeleteJson(), 0},
-      {JsonStep("remove", "/n"), 1},
-      {PutJson("{}", "another"), 1}};
-  for (const auto& [later, lost] : cases) {
-    Orders it;
-    it.Follow();
-    it.till.Do(JsonStep("set", "/address/zip", "1"));
-    it.till.Do(later);
-    Mirror& mirror = *it.till.mirror;
-    ReportAsLost(mirror.pending(), mirror.lost_edits(), 1);
-    CHECK(mirror.lost_edits().size() == lost);
-  }
-}
-
-// Nodes can differ in what they report. The number of a step within a report
-// therefore does not identify it.
-TEST_CASE("Documents: repeated reports keep each lost edit once") {
-  Orders it;
-  it.Follow();
-  REQUIRE(it.till
-              .Write({JsonStep("set", "/a", "1"), JsonStep("set", "/b", "2")},
-                     kNowMs)
-              .ok());
-  PendingLog& pending = it.till.mirror->pending();
-  LostEditLog& lost = it.till.mirror->lost_edits();
-  const LoggedWrite logged = pending.FindPending(pending.end() - 1)->value();
-  REQUIRE(lost.Add(logged, {1}).ok());
-  REQUIRE(lost.Add(logged, {0}).ok());
-  CHECK(lost.List(10)->size() == 2);
-  REQUIRE(lost.Add(logged, {0, 1}).ok());
-  CHECK(lost.List(10)->size() == 2);
-  CHECK(lost.size() == 2);
-}
-
 TEST_CASE("Documents: an update of only nulls is a removal") {
   const std::pair<const char*, bool> cases[] = {
       {R"({"a":null,"b":null})", true},
@@ -472,38 +315,6 @@ TEST_CASE("Documents: an update of only nulls is a removal") {
     update.value = absl::StrCat(R"([{"op":"update","value":)", arguments, "}]");
     CHECK(crdt::OnlyRemovesJson(update) == removes);
   }
-}
-
-// One scan of the later writes for each lost edit looks cheap, but a deleted
-// document loses all its edits.
-TEST_CASE("Documents: many lost edits read the pending log once") {
-  struct CountsScanned : ForwardingStorage {
-    using ForwardingStorage::ForwardingStorage;
-    absl::Status Scan(
-        Family family, absl::string_view begin, absl::string_view end,
-        absl::FunctionRef<bool(absl::string_view, absl::string_view)> visit)
-        override {
-      return ForwardingStorage::Scan(family, begin, end,
-                                     [&](auto key, auto value) {
-                                       ++rows;
-                                       return visit(key, value);
-                                     });
-    }
-    size_t rows = 0;
-  };
-  constexpr size_t kEdits = 200;
-  Orders it;
-  it.Follow();
-  for (size_t i = 0; i < kEdits; ++i)
-    it.till.Do(JsonStep("set", "/n", absl::StrCat(i)));
-  CountsScanned storage(*it.till.storage);
-  PendingLog pending(storage, UINT64_MAX, nullptr);
-  REQUIRE(pending.Open().ok());
-  LostEditLog lost(storage, pending);
-  storage.rows = 0;
-  ReportAsLost(it.till.mirror->pending(), lost, kEdits);
-  CHECK(lost.size() == kEdits);
-  CHECK(storage.rows <= kEdits);
 }
 
 TEST_CASE("Documents: updates cannot grow an atomic value past the limit") {
@@ -528,92 +339,6 @@ TEST_CASE("Documents: a patch cannot scan one again and again") {
   for (int i = 0; i < 1000; ++i) purges.value += R"({"op":"purge"},)";
   purges.value.back() = ']';
   CHECK(absl::StrContains(it.Try(purges).message(), "kJsonEntriesPassedMax"));
-}
-
-TEST_CASE("Documents: a refused write is corrected, or leaves no orphans") {
-  Orders it;
-  it.LimitValues(10);
-  it.Follow();
-  it.till.Do(PutJson(R"({"a":"far too long","b":"just as long"})"));
-  it.Exchange();
-  it.till.Do(JsonStep("set", "/a", "1"));
-  it.Exchange();
-  REQUIRE(it.till.counts().refused == 1);
-  REQUIRE(it.EntriesAt(0).size() == 6);
-  CHECK(it.TextAt(0) == kOrder);
-  std::string text = kOrder;
-  size_t entries = 5;
-  SUBCASE("it is discarded") {
-    std::set<crdt::ObjectId> changed;
-    Discard discard(*it.till.mirror, *it.till.uploader, *it.till.downloader,
-                    std::nullopt);
-    while (!discard.done()) REQUIRE(discard.Step(changed, kNowMs).ok());
-    CHECK(it.LostPointers() == "/a");
-  }
-  SUBCASE("its other value is corrected too") {
-    it.till.Do(JsonStep("set", "/b", "2"));
-    it.Exchange();
-    text = R"({"a":1,"b":2})";
-    entries = 3;
-  }
-  it.Exchange();
-  CHECK(it.till.counts().writes() == 0);
-  CHECK(it.TextOnEdge() == text);
-  it.ExpectEverywhere(text, entries);
-}
-
-TEST_CASE("Documents: replacing what encloses a refused value corrects it") {
-  for (const crdt::Operation& remedy :
-       {PutJson("{}"), DeleteJson(), JsonStep("remove", "/address"),
-        JsonStep("set", "/address", "1")}) {
-    for (const bool subscribes : {true, false}) {
-      INFO(remedy.value, " ", subscribes);
-      Orders it;
-      it.LimitValues(10);
-      it.Write(DeleteJson());
-      it.Deliver();
-      if (subscribes) it.Follow();
-      it.till.Do(PutJson(kOrder));
-      it.till.Do(JsonStep("set", "/address/more", R"({"a":"far too long"})"));
-      it.Exchange();
-      REQUIRE(it.till.counts().refused == 1);
-      it.till.Do(JsonStep("set", "/address/more/b", "1"));
-      it.till.Do(remedy);
-      it.link.Run(absl::Seconds(5));
-      CHECK(it.till.counts().writes() == 0);
-      CHECK(it.TextAt(0) == it.TextOnEdge());
-      CHECK(it.LostPointers().empty());
-    }
-  }
-}
-
-// To a node, such an edit only waits for a write that is late.
-TEST_CASE("Documents: an edit whose target a restore has lost is reported") {
-  for (const int variant : {0, 1, 2, 3, 4, 5, 6, 7}) {
-    CAPTURE(variant);
-    const bool is_in_backup = (variant & 1) != 0;
-    const bool was_sent = (variant & 2) != 0;
-    const bool is_own = (variant & 4) != 0;
-    Orders it;
-    if (!is_in_backup) it.Write(DeleteJson());
-    it.Deliver();
-    const std::vector<sim::SimDisk> backup = {
-        it.cluster.disk(0), it.cluster.disk(1), it.cluster.disk(2)};
-    it.Follow();
-    is_own ? void(it.till.Do(PutJson("{}"))) : it.Write(PutJson("{}"));
-    it.Exchange();
-    it.till.Do(JsonStep("set", "/a", "{}"));
-    it.till.Do(JsonStep("set", "/a/b", "1"));
-    if (was_sent) it.Exchange();
-    it.Restore(backup);
-    for (int i = 0; i < 3; ++i) it.Exchange();
-    CHECK(it.till.counts().writes() == 0);
-    CHECK(it.LostPointers() == (is_own ? "" : "/a /a/b"));
-    CHECK(it.TextOnEdge() == it.TextAt(0));
-    CHECK(it.TextAt(0) == (is_own         ? R"({"a":{"b":1}})"
-                           : is_in_backup ? kOrder
-                                          : "absent"));
-  }
 }
 
 TEST_CASE("Documents: pipelined patches share their reads") {

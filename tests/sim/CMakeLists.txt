@@ -32,6 +32,7 @@ add_library(dovetail_simulator STATIC
   drawing/draw_corners.cc
   drawing/draw_crowds.cc
   drawing/draw_divergence.cc
+  drawing/draw_documents.cc
   drawing/draw_faults.cc
   drawing/draw_leases.cc
   drawing/draw_operations.cc

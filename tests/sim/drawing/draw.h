@@ -59,6 +59,8 @@ void DrawVotingOptions(Plan& plan, bool always);
 void DrawVotingEvents(Plan& plan);
 void DrawAutopilotOptions(Plan& plan);
 void DrawAutopilotFaults(Plan& plan);
+// draw_documents.cc: appends the events of the profile `documents`.
+void DrawDocumentFaults(Plan& plan);
 // draw_leases.cc: the profile `leases`; and the workloads of any other plan.
 void DrawLeases(Plan& plan);
 void DrawWorkloads(Plan& plan);
