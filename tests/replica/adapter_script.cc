@@ -177,7 +177,9 @@ void AdapterRun::Fail(const absl::Status& status) {
   // Nothing was written yet, so it may be tried again.
   if (absl::StrContains(status.message(), "get the free disk space")) return;
   if (failure_.ok()) failure_ = status;
-  CHECK(status == failure_);
+  // Later errors add the advice to reopen the database.
+  CHECK(status.code() == failure_.code());
+  CHECK(absl::StartsWith(status.message(), failure_.message()));
 }
 
 void WaitUntil(absl::FunctionRef<bool()> done, const char* file, int line) {
