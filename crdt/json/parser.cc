@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <functional>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -114,6 +115,10 @@ class JsonParser {
       if (!Value(member, depth)) return false;
     } while (Next(','));
     if (Peek() != '}') return Fail("expected ',' or '}'");
+    // Text that was read from a document is in order already.
+    if (std::ranges::adjacent_find(members, std::greater_equal(),
+                                   &JsonValue::name) == members.end())
+      return Take('}');
     std::ranges::sort(members, {}, &JsonValue::name);
     const auto twice =
         std::ranges::adjacent_find(members, {}, &JsonValue::name);

@@ -45,12 +45,18 @@ def Atomic(value: T) -> T:
 Outline = Union[None, dict[str, "Outline"], list[tuple[object, "Outline"]]]
 
 
+def _is_flat(value: dict[Any, Any]) -> bool:
+    """Much faster than a loop over the members."""
+    return _PLAIN.issuperset(map(type, value.values()))
+
+
 def outline_of(value: object) -> Outline:
-    if isinstance(value, (_AtomicDict, _AtomicList)):
+    if (isinstance(value, (_AtomicDict, _AtomicList))
+            or isinstance(value, dict) and _is_flat(value)):
         return None
     if isinstance(value, dict):
         return {name: outline_of(member) for name, member in value.items()
-                if isinstance(member, (dict, list, tuple))}
+                if type(member) not in _PLAIN}
     if isinstance(value, (list, tuple)):
         return [(element, outline_of(element)) for element in value]
     return None
@@ -109,6 +115,8 @@ class Encoded:
     def _convert_dict(self, value: dict[Any, Any], pointer: str,
                       before: dict[str, Outline], depth: int) -> Any:
         plain = dict(value)
+        if _is_flat(plain) and {str}.issuperset(map(type, plain)):
+            return plain
         for name, member in value.items():
             if not isinstance(name, str):  # json.dumps would make it one
                 raise TypeError(
