@@ -9,6 +9,7 @@ the one that --release names.
 
 import os
 import shutil
+import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -142,8 +143,14 @@ def old_programs_beside_documents(options, directory):
         edge = os.path.join(directory, "edge")
 
         def run(binaries, command):
-            cluster.binaries = binaries
-            return cluster.run(command.split(), a).stdout
+            # An edge remembers its nodes.
+            saved = edge in command and not command.startswith("edge open")
+            done = subprocess.run(
+                [os.path.join(binaries, "dovetail"), *command.split(),
+                 *([] if saved else ["--node", a.address])],
+                capture_output=True, text=True, check=False)
+            harness.require(done.returncode == 0, f"{command}: {done.stderr}")
+            return done.stdout
 
         expect(cluster, a, 'json write b doc {"a":1} --w all')
         run(options.old, f"edge open {edge}")
