@@ -39,10 +39,11 @@ void AddWritten(const crdt::Delta& delta, crdt::ObservedToken& token) {
                                        &crdt::DeltaLeaf::object);
   while (next != delta.leaves.end() && next->object == token.object) {
     const crdt::DeltaLeaf& leaf = *next++;
-    if (leaf.store.empty()) continue;
     const crdt::Type type =
         crdt::LeafTypeOf(leaf.object.type, leaf.path.bytes());
-    AddObserved(crdt::ObserveLeaf(type, leaf.store), token.leaves[leaf.path]);
+    // A token has no leaf without dots. An edit of a document adds no root.
+    const crdt::ObservedLeaf written = crdt::ObserveLeaf(type, leaf.store);
+    if (!written.dots.empty()) AddObserved(written, token.leaves[leaf.path]);
   }
 }
 
