@@ -126,7 +126,8 @@ absl::Status Cluster::HandleConfig(NodeId from, absl::string_view bytes,
   DOVETAIL_ASSIGN_OR_RETURN(ClusterConfig theirs, DecodeConfig(bytes));
   if (absl::Status same = Admit(from, theirs, now); !same.ok()) {
     // It is refused only once it has been sent this node's configuration.
-    return talks_[from].connected ? same : absl::OkStatus();
+    const Talk& talk = talks_[from];
+    return talk.connected && !talk.in_doubt ? same : absl::OkStatus();
   }
   talks_[from].epoch = theirs.epoch();
   talks_[from].merged = true;
@@ -366,6 +367,7 @@ void Cluster::HandleHello(NodeId peer, Announcement announcement,
                           uint64_t process, absl::Duration now) {
   Talk& talk = talks_[peer];
   talk.hello = announcement;
+  talk.in_doubt = false;
   if (std::exchange(talk.process, process) != process) talk.admitted = false;
   talk.admitted ? RecordHello(peer, now) : UpdateLink(peer, now);
 }
@@ -385,17 +387,24 @@ absl::Status Cluster::Admit(NodeId from, const ClusterConfig& theirs,
   if (!theirs.ring) return absl::InvalidArgumentError("it has no ring");
   Talk& talk = talks_[from];
   const RingMember* listed = FindMember(theirs.ring->ring(), from);
-  // It may have resigned since its hello. If that matters, the link is refused
-  // and the next hello decides.
-  const bool founder =
-      talk.hello && talk.hello->founder && !(config_.origin && talk.admitted);
+  // A founder may have resigned since its hello. If that matters, it is ignored
+  // until it has taken this node's origin, or has refused it and said hello
+  // again.
+  const bool was_founder = talk.hello && talk.hello->founder;
+  const bool in_doubt = config_.origin && (talk.admitted || talk.in_doubt);
   const Applicant peer{from, listed ? crdt::Word(listed->name) : NameOf(from),
-                       theirs, founder};
+                       theirs, was_founder && !in_doubt};
   absl::Status same = CheckSameCluster(applicant(), peer);
   talk.admitted = same.ok();
+  talk.in_doubt = false;
   if (same.ok()) return same;
-  if (talk.hello) talk.hello->founder = founder;  // also for queued messages
   UpdateLink(from, now);
+  if (CheckSameCluster(applicant(), {from, peer.name, theirs, was_founder})
+          .ok()) {
+    talk.in_doubt = true;
+    SendConfig(from, now);
+    return same;
+  }
   if (ShouldAdopt(applicant(), peer)) {
     events_.push_back(ClusterEvent::Adopt{
         std::make_shared<const ClusterConfig>(theirs), peer.founder});

@@ -306,6 +306,7 @@ class Cluster {
     bool merged = false;  // its configuration has come to this process
     bool connected = false;
     bool admitted = true;
+    bool in_doubt = false;  // whether it is still a founder
     uint64_t process = 0;
     std::optional<Announcement> hello;
   };

@@ -443,7 +443,6 @@ void DrawDocumentOptions(Plan& plan) {
   DrawRandomFaults(chance, "network", options);
   DrawMoves(plan);
   DrawFolding(plan, /*fleet=*/true);
-  options.founders = 0;  // its rings change before founders have met
   options.redis = 1;
   options.documents = 2;
   options.buggify = chance.Half() ? 1 : 0;

@@ -232,13 +232,9 @@ void SimCluster::OnGossip(uint32_t from, uint32_t to, net::PeerGossip gossip) {
     return;
   control(to).Queue([this, from, to, gossip = std::move(gossip)](
                         replica::ControlPlane& plane, replica::Now now) {
-    const auto handle = [&] {
-      return plane.HandleMessage(NodeId{from}, gossip.kind, gossip.bytes, now);
-    };
-    absl::Status handled = handle();
+    const absl::Status handled =
+        plane.HandleMessage(NodeId{from}, gossip.kind, gossip.bytes, now);
     if (!handled.ok() && on_refusal) return on_refusal(from, to, handled);
-    if (absl::IsFailedPrecondition(handled))
-      handled = handle();  // as after a reconnect
     if (handled.ok()) return;
     observer_.OnViolation(absl::StrCat("node ", to, " refuses what node ", from,
                                        " gossips: ", handled.ToString()));

@@ -260,6 +260,8 @@ std::optional<NodeFiles> SimCluster::StartFiles(uint32_t id) const {
         network_.IsCut(peer, id))
       continue;
     files.config = control(peer).cluster().config();
+    if (control(peer).cluster().provisional())
+      files.announcements.Record(NodeId{id}, {.founder = true});
     return files;
   }
   return std::nullopt;
