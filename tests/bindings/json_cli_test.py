@@ -31,6 +31,7 @@ BAD_FILES = [
     ('{"id":1}\n\n{"id":"x\n{"id":3}', "line 3: invalid JSON", 2),
     ('{"id":1,"s":"a\nb","o":\n{"id":7}\n}\n{"id":2}', "line 1: ", 1),
     ('{"id":1,"o":\n{"id":2}\n{"id":3}', "all up to line 2 is skipped", 1),
+    ('{"id":1}\n{"id":2,"o":\n{"id":3}\n{"id":4}', "line 2: invalid JSON", 3),
     ('id,n,s\n1,2,x\n2,3', "line 3: the last row lacks cells", 1),
     ('{"id":1}\n{"name":2}', 'line 2: the record has no field "id"', 1),
     ('{"id":1}\n{"id":null}', "line 2: the key field", 1),

@@ -18,7 +18,8 @@ class JsonSplitter final : public RecordSplitter {
       if (begins_line && !(previous_ == '\r' && c == '\n')) ++line_;
       // After a line that does not close its record, the next one starts anew.
       if (begins_line && c == '{' && !in_array_ && !record_.empty() &&
-          (start_ + 1 == line_ || first_line_has_members_) && !AwaitsValue())
+          (start_ + 1 == line_ || first_line_has_members_) &&
+          (!AwaitsValue() || (start_ + 1 == line_ && has_one_per_line_)))
         EndUnclosed();
       previous_ = c;
       if (!record_.empty() || Begins(c)) Take(c);
@@ -73,7 +74,9 @@ class JsonSplitter final : public RecordSplitter {
       if (open_.size() <= kRecordBytesMax) open_ += c;
     } else if ((c == '}' || c == ']') && !open_.empty()) {
       open_.pop_back();
-      if (open_.empty()) End();
+      if (!open_.empty()) return;
+      has_one_per_line_ = line_ == start_;
+      End();
     }
   }
 
@@ -102,6 +105,7 @@ class JsonSplitter final : public RecordSplitter {
   uint64_t line_ = 1;
   char previous_ = '\0';
   bool in_array_ = false;
+  bool has_one_per_line_ = false;  // judging by the last complete record
   // Of the current record.
   std::string record_;
   uint64_t start_ = 0;
