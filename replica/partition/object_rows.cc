@@ -29,11 +29,6 @@ bool IsCounterPath(crdt::Type root, const Path& place) {
       bytes.empty() ? root : static_cast<crdt::Type>(bytes.back()));
 }
 
-// A write looks at its row several times, and a document's has many entries.
-bool IsCostlyToDecode(const ObjectId& object) {
-  return object.type == crdt::Type::kJson;
-}
-
 // Only commands ask for it.
 bool HasStoredOrder(const ObjectId& object) {
   return crdt::IsOrdered(object.type) && IsRedisBucket(object.bucket);
@@ -67,8 +62,7 @@ absl::StatusOr<ObjectRows::Located*> ObjectRows::Locate(
   located_.stored = row != nullptr;
   if (row != nullptr)
     DOVETAIL_RETURN_IF_ERROR(ReadHeader(object, *row, located_.header));
-  keep_located_ = row == nullptr || row->size() <= options_.inline_bytes_max ||
-                  IsCostlyToDecode(object);
+  keep_located_ = true;
   return &located_;
 }
 
@@ -475,7 +469,7 @@ absl::Status ObjectRows::WriteHeader(Located& at, uint16_t digest_leaf) {
          !DOVETAIL_BUGGIFY("rows: a small object gets a row per leaf")) ||
         DOVETAIL_BUGGIFY("rows: a large object stays in one")) {
       PutHeader(at, std::move(bytes));
-      keep_located_ = small || IsCostlyToDecode(at.object);
+      keep_located_ = true;
       return absl::OkStatus();
     }
     DOVETAIL_RETURN_IF_ERROR(CheckNoRows(at, digest_leaf));

@@ -114,6 +114,11 @@ class ObjectRows final : public crdt::StateView {
   uint64_t order_floor() const { return order_floor_; }
   void set_order_floor(uint64_t floor) { order_floor_ = floor; }
   KeyWatches& watches() { return watches_; }
+  // Frees the decoded copy of the last row, which may take megabytes.
+  void ForgetLocated() {
+    keep_located_ = false;
+    located_.header = ObjectHeader();
+  }
   // For rows that are nobody's source: Update leaves its `changes` alone.
   void DoWithoutSums() { has_sums_ = false; }
   // Whether rows get check bytes (object_codec.h).
@@ -167,8 +172,7 @@ class ObjectRows final : public crdt::StateView {
 
   // Where `object` is and what its header says. Valid until the next call. One
   // write asks two or three times: what it computed is kept until a row
-  // changes, and only if it is small, for there is one of these in every
-  // partition.
+  // changes.
   absl::StatusOr<Located*> Locate(const crdt::ObjectId& object);
   // Its first half: the keys.
   void LocateKeys(const crdt::ObjectId& object);

@@ -237,6 +237,8 @@ void Shard::State::Maintain(Now now) {
   for (ShardPart* part : parts) part->Round(now);
   // Last: what a turn has changed the others leave alone.
   scrub.DivideLeaves();
+  for (const auto& partition : core.partitions)
+    partition->rows().objects().ForgetLocated();
 }
 
 void Shard::State::StartRangesThatWait(Now now) {
