@@ -131,6 +131,12 @@ std::vector<Dot> DropUnreachable(Leaf& leaf) {
   return dots;
 }
 
+std::vector<Dot> OrphansOf(const Leaf& leaf) {
+  if (MissingParents(leaf).empty()) return {};
+  Leaf copy = leaf;
+  return DropUnreachable(copy);
+}
+
 std::vector<Dot> MissingParents(const Leaf& leaf) {
   std::vector<Dot> missing;
   Dot last;  // neighbours mostly have the same parent
@@ -164,6 +170,20 @@ absl::StatusOr<std::vector<Dot>> FindLostEntries(const Leaf& held,
       lost.push_back(entry.first);
   }
   return lost;
+}
+
+bool HasTargets(const Leaf& held, const DotRun& events,
+                const DeltaLeaf& change) {
+  const std::vector<Dot> orphans = OrphansOf(held);
+  const auto is_there = [&](Dot parent) {
+    return events.Contains(parent) ||
+           (held.Contains(parent) &&
+            !std::ranges::binary_search(orphans, parent));
+  };
+  return std::ranges::all_of(change.store.entries(), [&](const auto& entry) {
+    return JsonOf(entry).is_root() ||
+           std::ranges::any_of(JsonOf(entry).parents(), is_there);
+  });
 }
 
 absl::Status LostEditError(const ObjectId& object, const Leaf& held) {

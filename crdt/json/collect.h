@@ -33,6 +33,8 @@ bool ReplacesAll(const DotRun& events, const DeltaLeaf& change,
 // For edges, which have no complete context: drops all entries that no root
 // leads to, and returns their dots.
 std::vector<Dot> DropUnreachable(Leaf& leaf);
+// The dots that it would drop, if any entry lacks a parent.
+std::vector<Dot> OrphansOf(const Leaf& leaf);
 
 // The parents that entries name and `leaf` lacks, ascending.
 std::vector<Dot> MissingParents(const Leaf& leaf);
@@ -42,7 +44,11 @@ std::vector<Dot> MissingParents(const Leaf& leaf);
 absl::StatusOr<std::vector<Dot>> FindLostEntries(const Leaf& held,
                                                  const DeltaLeaf& change,
                                                  KnowsDot knows);
-// For a write that is refused because of those.
+// Whether each entry of `change` has a parent among its own `events`, or one
+// that a root of `held` leads to.
+bool HasTargets(const Leaf& held, const DotRun& events,
+                const DeltaLeaf& change);
+// For a write that is refused for lost entries.
 absl::Status LostEditError(const ObjectId& object, const Leaf& held);
 
 std::vector<Dot> RootsOf(const Leaf& leaf);

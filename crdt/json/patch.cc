@@ -262,7 +262,6 @@ class StepRunner {
     return place;
   }
 
-  // kMove inserts into an array, and sets a member of an object.
   absl::Status Put(PatchOp op, const Names& path, const JsonValue& value) {
     const std::string& name = path.back();
     const bool creates = op == PatchOp::kInsert && (name == "-" || name == "0");
@@ -274,7 +273,7 @@ class StepRunner {
           "cannot insert into ", QuoteJson(into->Pointer()),
           ", which is an object; to append to an array, end the path in /-"));
     }
-    const bool inserts = op != PatchOp::kSet || name == "-";
+    const bool inserts = op == PatchOp::kInsert || name == "-";
     DOVETAIL_ASSIGN_OR_RETURN(const size_t index,
                               IndexIn(*into, name, inserts ? 1 : 0));
     return inserts
@@ -297,27 +296,19 @@ class StepRunner {
   }
 
   absl::Status Move(const Names& from, const Names& to) {
-    DOVETAIL_ASSIGN_OR_RETURN(Place* const container, Container(from));
-    DOVETAIL_ASSIGN_OR_RETURN(Place* const moved,
-                              Child(*container, from.back()));
-    if (from == to) return absl::OkStatus();
-    const auto [left, rest] = std::ranges::mismatch(from, to);
-    if (left == from.end())
-      return absl::InvalidArgumentError("cannot move a value into itself");
-    if (IsArray(*container) && left + 1 == from.end() && rest + 1 == to.end()) {
-      JsonTree::Node& element = editor_.Detach(*container, moved->index);
-      DOVETAIL_ASSIGN_OR_RETURN(const size_t index,
-                                IndexIn(*container, to.back(), 1));
-      return editor_.Move(element, *container, index);
+    DOVETAIL_ASSIGN_OR_RETURN(Place* const array, Container(from));
+    DOVETAIL_ASSIGN_OR_RETURN(Place* const moved, Child(*array, from.back()));
+    if (!IsArray(*array) ||
+        !std::equal(from.begin(), from.end() - 1, to.begin(), to.end() - 1)) {
+      return absl::InvalidArgumentError(
+          "a move must stay within one array, where it keeps concurrent edits; "
+          "to give those up, insert or set a copy and remove the original");
     }
-    DOVETAIL_ASSIGN_OR_RETURN(
-        const JsonText read,
-        ReadNode(tree_, *moved->node, AtomicPointers::kList));
-    DOVETAIL_ASSIGN_OR_RETURN(ParsedJson copy, ParsedJson::Parse(read.text));
-    for (const std::string& pointer : read.atomic)
-      DOVETAIL_RETURN_IF_ERROR(MarkAtomic(copy.root(), pointer));
-    Remove(*moved);
-    return Put(PatchOp::kMove, to, copy.root());
+    if (from == to) return absl::OkStatus();
+    JsonTree::Node& element = editor_.Detach(*array, moved->index);
+    DOVETAIL_ASSIGN_OR_RETURN(const size_t index,
+                              IndexIn(*array, to.back(), 1));
+    return editor_.Move(element, *array, index);
   }
 
   absl::Status Increment(const Names& path, int64_t amount) {

@@ -49,8 +49,16 @@ absl::StatusOr<std::vector<LostStep>> DescribeLostSteps(
              std::ranges::none_of(edit.targets[change.target].lineage,
                                   is_removed);
     };
-    for (JsonStep& step : edit.Describe(is_lost))
-      steps.push_back({operation.object, std::move(step)});
+    std::vector<Dot> targets;
+    const auto select = [&](const JsonEdit::Change& change) {
+      if (!is_lost(change)) return false;
+      const auto& entry = edit.entries.entries()[change.entry - 1];
+      targets.push_back(JsonOf(entry).parents().front());
+      return true;
+    };
+    size_t next = 0;
+    for (JsonStep& step : edit.Describe(select))
+      steps.push_back({operation.object, std::move(step), targets[next++]});
   }
   return steps;
 }

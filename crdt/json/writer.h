@@ -36,6 +36,7 @@ class OwnIncrements {
 struct LostStep {
   ObjectId object;
   JsonStep step;
+  Dot target = {};  // a parent of its first entry
   friend bool operator==(const LostStep&, const LostStep&) = default;
 };
 

@@ -14,12 +14,6 @@
 namespace dovetail::replica {
 namespace {
 
-std::vector<crdt::Dot> OrphansOf(const crdt::Leaf& document) {
-  if (crdt::MissingParents(document).empty()) return {};
-  crdt::Leaf copy = document;
-  return crdt::DropUnreachable(copy);
-}
-
 // An answer has all that earlier answers had. So if it shows an own edit
 // without its target, the cluster has lost the target, for example in a
 // restore. No node reports that, because it cannot tell a lost write from a
@@ -28,11 +22,13 @@ absl::Status LayOverDocument(Overlay& overlay, Mirror& mirror,
                              const crdt::ObjectId& document,
                              const crdt::EventSet& applied,
                              FollowedLeaf& leaf) {
-  const std::vector<crdt::Dot> at_node = OrphansOf(leaf.leaf);
+  const std::vector<crdt::Dot> at_node = crdt::OrphansOf(leaf.leaf);
+  DOVETAIL_RETURN_IF_ERROR(
+      mirror.lost_edits().RetractOrphans(document, leaf.leaf, at_node));
   DOVETAIL_RETURN_IF_ERROR(overlay.Lay(document, applied, leaf));
   if (at_node.empty()) return absl::OkStatus();
   std::vector<crdt::Dot> orphans;
-  std::ranges::set_intersection(at_node, OrphansOf(leaf.leaf),
+  std::ranges::set_intersection(at_node, crdt::OrphansOf(leaf.leaf),
                                 std::back_inserter(orphans));
   for (const uint64_t place : overlay.PlacesAt(document, leaf.path)) {
     DOVETAIL_ASSIGN_OR_RETURN(auto write, mirror.pending().Find(place));

@@ -28,6 +28,17 @@ std::string LostEditPrefixOf(const crdt::OperationId& id) {
   return key;
 }
 
+// Then comes a number and, for an orphan, its target.
+constexpr size_t kLostEditPrefixBytes = kLostEditPrefix.size() + 24;
+constexpr size_t kLostEditNumberBytes = 4;
+
+std::optional<crdt::Dot> TargetOfOrphan(absl::string_view key) {
+  constexpr size_t kAt = kLostEditPrefixBytes + kLostEditNumberBytes;
+  if (key.size() != kAt + 16) return std::nullopt;
+  return crdt::Dot{crdt::ActorId{ReadBigEndian(key.substr(kAt, 8))},
+                   ReadBigEndian(key.substr(kAt + 8))};
+}
+
 std::string EncodeLostEdit(const crdt::LostStep& lost, uint64_t written_ms) {
   std::string bytes;
   crdt::Writer out(&bytes);
@@ -63,7 +74,11 @@ absl::Status LostEditLog::Open() {
   crdt::Reader in(*bytes);
   in.ExpectVersion();
   counts_ = {in.Varint(), in.Varint()};
-  return in.Finish().ok() ? absl::OkStatus() : CorruptLostEdits();
+  if (!in.Finish().ok()) return CorruptLostEdits();
+  return Scan([this](absl::string_view key, Entry&& entry) {
+    if (TargetOfOrphan(key)) orphans_[entry.object].emplace_back(key);
+    return true;
+  });
 }
 
 absl::Status LostEditLog::Commit(WriteBatch batch, Counts counts) {
@@ -80,6 +95,11 @@ absl::Status LostEditLog::Commit(WriteBatch batch, Counts counts) {
 
 absl::Status LostEditLog::Add(const LoggedWrite& logged,
                               absl::Span<const uint32_t> lost) {
+  return Add(logged, lost, Cause::kRemoved);
+}
+
+absl::Status LostEditLog::Add(const LoggedWrite& logged,
+                              absl::Span<const uint32_t> lost, Cause cause) {
   const PendingWrite& write = logged.write;
   // A removal that overtakes a refused write is about to leave the log.
   if (!lost.empty() || pending_.counts().refused > 0)
@@ -95,24 +115,35 @@ absl::Status LostEditLog::Add(const LoggedWrite& logged,
   const std::string prefix = LostEditPrefixOf(write.id);
   std::multiset<std::string> kept;
   uint64_t index = 0;
-  DOVETAIL_RETURN_IF_ERROR(
-      storage_.Scan(Family::kMeta, prefix, RangeEnd(prefix),
-                    [&](absl::string_view key, absl::string_view value) {
-                      kept.emplace(value);
-                      index = ReadBigEndian(key.substr(prefix.size())) + 1;
-                      return true;
-                    }));
+  DOVETAIL_RETURN_IF_ERROR(storage_.Scan(
+      Family::kMeta, prefix, RangeEnd(prefix),
+      [&](absl::string_view key, absl::string_view value) {
+        kept.emplace(value);
+        index =
+            1 + ReadBigEndian(key.substr(prefix.size(), kLostEditNumberBytes));
+        return true;
+      }));
   WriteBatch batch;
   Counts counts = counts_;
+  std::vector<std::pair<crdt::ObjectId, std::string>> orphans;
   for (const crdt::LostStep& step : steps) {
     std::string value = EncodeLostEdit(step, write.id.stamp.wall_ms);
     if (kept.extract(value)) continue;
     std::string key = prefix;
-    AppendBigEndian(key, index++, 4);
+    AppendBigEndian(key, index++, kLostEditNumberBytes);
+    if (cause == Cause::kOrphaned) {
+      AppendBigEndian(key, crdt::ActorBits(step.target.actor), 8);
+      AppendBigEndian(key, step.target.counter, 8);
+      orphans.emplace_back(step.object, key);
+    }
     batch.Put(Family::kMeta, std::move(key), std::move(value));
     counts = {counts.all + 1, counts.unreported + 1};
   }
-  return batch.empty() ? absl::OkStatus() : Commit(std::move(batch), counts);
+  if (batch.empty()) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(Commit(std::move(batch), counts));
+  for (auto& [object, key] : orphans)
+    orphans_[object].push_back(std::move(key));
+  return absl::OkStatus();
 }
 
 absl::Status LostEditLog::AddOrphans(const LoggedWrite& logged,
@@ -126,7 +157,32 @@ absl::Status LostEditLog::AddOrphans(const LoggedWrite& logged,
   for (auto it = std::ranges::lower_bound(orphans, logged.write.id.first);
        it != orphans.end() && delta.events.Contains(*it); ++it)
     lost.push_back(static_cast<uint32_t>(it->counter - delta.events.first));
-  return Add(logged, lost);
+  return Add(logged, lost, Cause::kOrphaned);
+}
+
+absl::Status LostEditLog::RetractOrphans(const crdt::ObjectId& document,
+                                         const crdt::Leaf& leaf,
+                                         absl::Span<const crdt::Dot> orphans) {
+  const auto found = orphans_.find(document);
+  if (found == orphans_.end()) return absl::OkStatus();
+  const auto is_back = [&](const std::string& key) {
+    const crdt::Dot target = *TargetOfOrphan(key);
+    return leaf.Contains(target) &&
+           !std::ranges::binary_search(orphans, target);
+  };
+  WriteBatch batch;
+  Counts left = counts_;
+  for (const std::string& key : found->second) {
+    if (!is_back(key)) continue;
+    batch.Delete(Family::kMeta, key);
+    --left.all;
+  }
+  if (batch.empty()) return absl::OkStatus();
+  left.unreported = std::min(left.unreported, left.all);
+  DOVETAIL_RETURN_IF_ERROR(Commit(std::move(batch), left));
+  std::erase_if(found->second, is_back);
+  if (found->second.empty()) orphans_.erase(found);
+  return absl::OkStatus();
 }
 
 absl::Status LostEditLog::Scan(
@@ -168,6 +224,9 @@ absl::StatusOr<uint64_t> LostEditLog::Dismiss(const std::optional<Key>& only) {
   }));
   left.unreported = std::min(counts_.unreported, left.all);
   if (dismissed > 0) DOVETAIL_RETURN_IF_ERROR(Commit(std::move(batch), left));
+  std::erase_if(orphans_, [&only](const auto& it) {
+    return !only || *only == Key(it.first.bucket, it.first.key);
+  });
   return dismissed;
 }
 

@@ -1,12 +1,16 @@
 // The edits of documents that reached the cluster after the removal of their
 // targets. They are kept, with their content, until the user dismisses them.
 //
+// So are edits whose targets the cluster has lost. Such a target can return, as
+// when its edge resends it, and the edit is then forgotten again.
+//
 // Grammar: docs/formats.md, "Edge replica".
 #ifndef DOVETAIL_REPLICA_EDGE_LOST_EDITS_H_
 #define DOVETAIL_REPLICA_EDGE_LOST_EDITS_H_
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -44,6 +48,10 @@ class LostEditLog {
   absl::Status AddOrphans(const LoggedWrite& logged,
                           const crdt::ObjectId& document,
                           absl::Span<const crdt::Dot> orphans);
+  // Forgets the orphans whose targets are in `leaf` and not among `orphans`.
+  absl::Status RetractOrphans(const crdt::ObjectId& document,
+                              const crdt::Leaf& leaf,
+                              absl::Span<const crdt::Dot> orphans);
   // Call it when pending writes are discarded.
   void OnDiscard() { removals_.Clear(); }
   // The oldest ones.
@@ -60,6 +68,10 @@ class LostEditLog {
     uint64_t all = 0;
     uint64_t unreported = 0;
   };
+  enum class Cause : uint8_t { kRemoved, kOrphaned };
+
+  absl::Status Add(const LoggedWrite& logged, absl::Span<const uint32_t> lost,
+                   Cause cause);
   absl::Status Scan(absl::FunctionRef<bool(absl::string_view, Entry&&)> visit);
   absl::Status Commit(WriteBatch batch, Counts counts);
 
@@ -67,6 +79,8 @@ class LostEditLog {
   const PendingLog& pending_;
   LaterRemovals removals_;
   Counts counts_;
+  // The keys of the orphans, by document.
+  std::map<crdt::ObjectId, std::vector<std::string>> orphans_;
 };
 
 }  // namespace dovetail::replica

@@ -31,13 +31,13 @@ struct ExpiryClock {
   crdt::Path expired_after = {};
 };
 
-// What a mutation did. Without `delta` it changed nothing and minted nothing.
-// What becomes of a write that edits a removed part of a document.
+// What becomes of a write that edits a removed or missing part of a document.
 enum class LostEdits : uint8_t {
-  kRefuse,  // with FailedPrecondition
+  kRefuse,  // with FailedPrecondition, or Unavailable if it may yet arrive
   kReport,  // its writer has built on it, or another node may have applied it
 };
 
+// What a mutation did. Without `minted` it changed nothing.
 struct MutateOutcome {
   struct Minted {
     crdt::DotRun events;

@@ -126,6 +126,14 @@ absl::StatusOr<std::vector<uint32_t>> Partition::FindLostEntries(
     DOVETAIL_MARK_IF("json: an edit arrives after a removal", !more.empty());
     if (!more.empty() && policy == LostEdits::kRefuse)
       return crdt::LostEditError(leaf.object, *held);
+    // If the target never arrives, the acknowledged edit would stay invisible.
+    if (policy == LostEdits::kRefuse &&
+        !crdt::HasTargets(*held, delta.events, leaf)) {
+      return absl::UnavailableError(absl::StrCat(
+          crdt::ToString(leaf.object),
+          ": this node lacks the write that created the edited value; nothing "
+          "was written. Try another node, or read the document again"));
+    }
     lost.insert(lost.end(), more.begin(), more.end());
   }
   return lost;

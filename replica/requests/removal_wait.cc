@@ -18,11 +18,15 @@ constexpr absl::Duration kRemovalReadAgainAfter = absl::Milliseconds(20);
 // Of larger collections, replicas compare their events instead.
 constexpr uint64_t kRemovalPageLimit = 64;
 
+bool SetsTtl(const crdt::Operation& operation) {
+  return operation.verb == crdt::Verb::kExpireIn ||
+         operation.verb == crdt::Verb::kExpireAt;
+}
+
 // `first`: it does not follow a write to the same object, whose TTL it sets.
 bool ActsOnWhatIsHeld(const crdt::Operation& operation, bool first) {
-  const bool sets_ttl = operation.verb == crdt::Verb::kExpireIn ||
-                        operation.verb == crdt::Verb::kExpireAt;
-  return !operation.observed && IsRemoval(operation) && (first || !sets_ttl);
+  return !operation.observed && IsRemoval(operation) &&
+         (first || !SetsTtl(operation));
 }
 
 std::vector<const crdt::Operation*> RemovalsIn(const ClientRequest& request) {
@@ -41,8 +45,26 @@ std::vector<const crdt::Operation*> RemovalsIn(const ClientRequest& request) {
   return removals;
 }
 
-// A write that stays in its region does not leave it for a default R.
-RequestOptions OptionsOfRemovalRead(RequestOptions options) {
+// A node applies an offline edit even if its target is gone, and then undoes
+// its TTL. A node that has missed the removal would leave the TTL to delete the
+// next document under that key.
+bool NeedsMajority(const ClientRequest& request) {
+  const auto* const write = std::get_if<WriteRequest>(&request.body);
+  if (write == nullptr || !write->offline) return false;
+  std::set<crdt::ObjectId> edited;
+  return std::ranges::any_of(write->operations, [&](const auto& one) {
+    if (one.verb == crdt::Verb::kEdit) edited.insert(one.object);
+    return SetsTtl(one) && edited.contains(one.object);
+  });
+}
+
+RequestOptions OptionsOfRemovalRead(const ClientRequest& request) {
+  RequestOptions options = request.options;
+  if (NeedsMajority(request)) {
+    options.read = Level::Quorum();
+    options.quorums = Quorums::kStrict;
+  }
+  // A write that stays in its region does not leave it for a default R.
   const bool local = options.write == Level::LocalOne() ||
                      options.write == Level::LocalQuorum();
   if (local && options.read == Level{}) options.read = Level::LocalQuorum();
@@ -83,13 +105,29 @@ std::set<RemovalWait::Queue> RemovalWait::QueuesOf(
 bool RemovalWait::NeedsRead(const ClientRequest& request,
                             PartitionId partition) const {
   if (RemovalsIn(request).empty() || !core_.IsOwner(partition)) return false;
-  const RequestOptions options = OptionsOfRemovalRead(request.options);
+  const RequestOptions options = OptionsOfRemovalRead(request);
   const auto set = ReplicaSet::Resolve(
       core_, partition, options.read, core_.options.read_default, options, "R");
   return set.ok() && set->required() > 1 && set->CheckReachable("").ok();
 }
 
+absl::Status RemovalWait::CheckMajority(const ClientRequest& request,
+                                        PartitionId partition) const {
+  if (!NeedsMajority(request)) return absl::OkStatus();
+  const RequestOptions options = OptionsOfRemovalRead(request);
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const ReplicaSet set,
+      ReplicaSet::Resolve(core_, partition, options.read,
+                          core_.options.read_default, options, "R"));
+  return set.CheckReachable(
+      "; an offline edit with a TTL needs a majority, so nothing was written");
+}
+
 bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
+  if (absl::Status met = CheckMajority(request, partition); !met.ok()) {
+    core_.Reply(request.id, std::move(met));
+    return true;
+  }
   const bool checking = NeedsRead(request, partition);
   if (!checking && held_.empty()) return false;
   std::set<Queue> queues = QueuesOf(request);
@@ -105,9 +143,12 @@ bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
   held.patience.pause = kRemovalReadAgainAfter;
   held.queues = std::move(queues);
   held.checking = checking;
+  held.needs_majority = checking && NeedsMajority(request);
   held.request = std::move(request);
   alarms_.Set(sequence, held.patience, absl::InfiniteDuration());
-  held.deferred = checking && is_queued && held.queues.size() == 1 &&
+  held.behind = held.needs_majority;
+  held.deferred = checking && is_queued && !held.needs_majority &&
+                  held.queues.size() == 1 &&
                   held.queues.begin()->second.type == crdt::Type::kJson;
   if (!checking || held.deferred) return true;
   Read(sequence, held, now);
@@ -131,7 +172,7 @@ void RemovalWait::Read(uint64_t sequence, Held& held, Now now) {
   } else {
     read.spec.limit = kRemovalPageLimit;
   }
-  RequestOptions options = OptionsOfRemovalRead(held.request.options);
+  RequestOptions options = OptionsOfRemovalRead(held.request);
   options.timeout = held.patience.deadline - now.steady;
   reads_.Start(ReadCoordinator::ForRemoval{sequence, removals.size() == 1},
                options, held.partition, std::move(read), now);
@@ -140,7 +181,7 @@ void RemovalWait::Read(uint64_t sequence, Held& held, Now now) {
 void RemovalWait::ReadOrShare(uint64_t sequence, Held& held, Now now) {
   held.deferred = false;
   const SharedRead& last = shared_reads_[*held.queues.begin()];
-  const RequestOptions options = OptionsOfRemovalRead(held.request.options);
+  const RequestOptions options = OptionsOfRemovalRead(held.request);
   held.behind = last.behind;
   held.checking = last.behind || sequence >= last.until ||
                   options.read != last.options.read ||
@@ -159,7 +200,8 @@ void RemovalWait::OnRead(uint64_t sequence,
   if (missing.ok()) {
     held.behind = !missing->empty();
     held.missing = *std::move(missing);
-  } else if (!absl::IsDeadlineExceeded(missing.status())) {
+  } else if (!absl::IsDeadlineExceeded(missing.status()) &&
+             !held.needs_majority) {
     // An owner on a new disk cannot be read until it has synced.
     held.behind = absl::IsUnavailable(core_.Readable(partition)) &&
                   NeedsRead(held.request, partition);
@@ -228,8 +270,7 @@ void RemovalWait::Release(uint64_t sequence, Now now) {
     runnable_.insert(*waiting.begin());
     if (held.reads_for_until > 0 || held.behind) {
       shared_reads_[queue] = {held.reads_for_until,
-                              OptionsOfRemovalRead(held.request.options),
-                              held.behind};
+                              OptionsOfRemovalRead(held.request), held.behind};
     }
   }
   // After a change of the ring, this node may have dropped its copy.

@@ -6,6 +6,7 @@
 // The wait ends after half of the request's timeout. If replicas were silent,
 // the removal then proceeds, as it does when R cannot be reached. If this node
 // is known to be behind, it fails without effect and can be retried elsewhere.
+// An offline edit with a TTL also fails unless a majority has answered.
 //
 // Later requests of the same client for the same objects queue behind it, or a
 // delete would remove what was pipelined after it. Queued edits of one document
@@ -72,6 +73,7 @@ class RemovalWait final : public ShardPart {
     std::set<Queue> queues;
     bool checking = false;  // else it only waits for its turn
     bool behind = false;    // by the last read
+    bool needs_majority = false;
     crdt::EventSet missing;
     bool deferred = false;  // it reads in its turn, unless another has for it
     uint64_t reads_for_until = 0;  // the requests before this sequence number
@@ -85,6 +87,8 @@ class RemovalWait final : public ShardPart {
 
   static std::set<Queue> QueuesOf(const ClientRequest& request);
   bool NeedsRead(const ClientRequest& request, PartitionId partition) const;
+  absl::Status CheckMajority(const ClientRequest& request,
+                             PartitionId partition) const;
   void Read(uint64_t sequence, Held& held, Now now);
   void ReadOrShare(uint64_t sequence, Held& held, Now now);
   void OnRead(uint64_t sequence, absl::StatusOr<crdt::EventSet> missing,

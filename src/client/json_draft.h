@@ -91,7 +91,7 @@ class JsonPatch {
   JsonPatch& Remove(absl::string_view pointer);
   // Before that element. Inserting at "-" or "0" creates a missing array.
   JsonPatch& Insert(absl::string_view pointer, const JsonText& value);
-  // Within one array, an element keeps its concurrent edits.
+  // Only within one array. The element keeps its concurrent edits.
   JsonPatch& Move(absl::string_view from, absl::string_view to);
   // A missing member starts at 0.
   JsonPatch& Increment(absl::string_view pointer, int64_t amount);

@@ -355,7 +355,10 @@ void OnceSubmitter::OnResult(LaneId id, Result result) {
     job.ForgetTokens();
     return TryAgain(id, result.status(), &OnceSubmitter::Begin);
   }
-  job.in_doubt |= !HadNoEffect(result.status());
+  // Every release that takes edits marks the errors whose outcome is unknown.
+  job.in_doubt |= HasEdits(job.prepared->operations)
+                      ? MayHaveTakenEffect(result.status())
+                      : !HadNoEffect(result.status());
   if (absl::IsDeadlineExceeded(result.status())) ++job.timeouts;
   if (IsFinal(result.status())) return Finish(id, std::move(result));
   TryAgain(id, result.status(), &OnceSubmitter::Send);

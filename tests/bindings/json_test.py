@@ -56,7 +56,8 @@ MERGES = {
         {"addr": {"zip": 1, "city": "x"}}, lambda it: it.set("/addr/zip", 2),
         lambda it: it.set("/addr", None), {"addr": None}),
     "renamed member": (
-        {"old": {"a": 1, "b": 1}}, lambda it: it.move("/old", "/new"),
+        {"old": {"a": 1, "b": 1}},
+        edited(lambda it: it.update(new=it.pop("old"))),
         lambda it: it.set("/old/a", 2), {"new": {"a": 1, "b": 1}}),
     "both members removed": (
         {"o": {"a": 1, "b": 1}}, lambda it: it.remove("/o/a"),

@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "src/cli/json/bulk_writes.h"
 #include "src/client/client.h"
+#include "src/client/once_session.h"
 #include "tests/client/fake_node.h"
 
 namespace dovetail {
@@ -65,6 +66,23 @@ TEST_CASE("Client: a save that is retried after a lost reply inserts once") {
   CHECK(absl::IsFailedPrecondition(trip.Save(draft, R"({"l":[]})").status()));
   REQUIRE(trip.Save(draft, edited).ok());
   CHECK(trip.Read()->value == edited);
+}
+
+// Only an attempt that may have been applied obliges the next one to apply a
+// lost edit, and with it the rest of the batch.
+TEST_CASE("OnceSession: a refused attempt leaves no edit in doubt") {
+  FakeNode node;
+  auto db = Client::Connect({node.address()}).value();
+  auto session = db->ExactlyOnceSession().value();
+  const Json trip = session->bucket("trips").json("7");
+  REQUIRE(trip.Write("{}").ok());
+  JsonDraft draft = trip.ReadDraft()->value;
+  node.Refuse(SIZE_MAX, absl::UnavailableError("nothing was written"));
+  WriteOptions options;
+  options.timeout = absl::Milliseconds(300);
+  const absl::Status saved = trip.Save(draft, R"({"a":1})", options).status();
+  CHECK(!MayHaveTakenEffect(saved));
+  CHECK(session->in_doubt() == 0);
 }
 
 // An import skips records once it has given up. If a late success undid that,

@@ -49,10 +49,17 @@ class Forgery {
                          {}));
     return dot;
   }
-  crdt::Operation Finish() const {
+  // As an edge's, whose parents may be late. Nothing is delivered.
+  absl::Status Upload(Orders& it) const {
     crdt::Operation operation = Op(Type::kJson, Verb::kEdit, "d");
     operation.value = edit_.Encode();
-    return operation;
+    const Fleet::Prepared once =
+        it.NewWriter().Prepare({operation}, {kNowMs, 0}).value();
+    WriteRequest upload{once.operations, once.id};
+    upload.offline.emplace();
+    return it
+        .Await(it.cluster.Submit(0, upload, Cluster::W(1)), Fleet::Only<>(0))
+        .body.status();
   }
 
  private:
@@ -131,6 +138,48 @@ TEST_CASE("Documents: concurrent patches merge as the manual says") {
   }
 }
 
+// It would be a copy and a removal, which takes concurrent edits with it.
+TEST_CASE("Documents: a move between containers is refused") {
+  constexpr char kBoard[] = R"({"a":[{"id":1}],"b":[],"o":{"m":1}})";
+  Orders it;
+  it.Write(PutJson(kBoard));
+  it.Deliver();
+  it.Follow();
+  for (const auto& [from, to] :
+       {std::pair{"/a/0", "/b/0"}, std::pair{"/a/0", "/o/n"},
+        std::pair{"/o/m", "/o/n"}, std::pair{"/o/m", "/a/0"},
+        std::pair{"/a", "/c"}}) {
+    const crdt::Operation move =
+        JsonStep("move", absl::StrCat(to, R"(","from":")", from));
+    CHECK(absl::StrContains(it.Try(move).message(), "within one array"));
+    CHECK(!it.till.Write({move}, kNowMs).ok());
+  }
+  CHECK(it.TextAt(0) == kBoard);
+}
+
+// With the only copy of the target lost, the edit would never become visible.
+TEST_CASE("Documents: a node that lacks an edit's target does not take it") {
+  for (const bool in_session : {false, true}) {
+    Orders it;
+    const Fleet::Sent target = it.WriteApart(PutJson("{}"), 0, 1);
+    crdt::Operation edit = JsonStep("set", "/a", "1");
+    REQUIRE(crdt::ResolveOperation(edit, it.EntriesAt(0), [](crdt::Dot) {
+              return false;
+            }).ok());
+    const Fleet::Prepared once =
+        it.NewWriter().Prepare({edit}, {kNowMs, 0}).value();
+    const auto send = [&] {
+      return in_session ? it.cluster.WriteOnce(1, once).status()
+                        : it.Try(edit, 1);
+    };
+    CHECK(absl::IsUnavailable(send()));
+    CHECK(it.EntriesAt(1).size() == 5);
+    it.Arrive(target);
+    CHECK(send().ok());
+    it.ExpectEverywhere(R"({"a":1})", 2);
+  }
+}
+
 TEST_CASE("Documents: a delete leaves an edit of a later write alone") {
   Orders it;
   it.WriteApart(PutJson(R"({"a":1,"b":1})"), 0, 1);
@@ -163,7 +212,7 @@ TEST_CASE("Documents: an entry goes when its forged parent writes elsewhere") {
       victim.Prepare({AddTo("s", {"x"})}, {kNowMs, 0}).value();
   Forgery forgery;
   forgery.Add(crdt::JsonKind::kScalar, {elsewhere.id.first}, "x");
-  it.Write(forgery.Finish());
+  REQUIRE(forgery.Upload(it).ok());
   SUBCASE("it came in a delta") { it.Deliver(); }
   SUBCASE("it came by hash-tree repair") {
     it.Deliver(Fleet::Only<>(1));
@@ -191,7 +240,7 @@ TEST_CASE("Documents: awaited parents are bounded") {
   Forgery forgery;
   for (uint64_t counter = 1; counter <= 9; ++counter)
     forgery.Add(crdt::JsonKind::kScalar, {{nobody, counter}}, "x");
-  const absl::Status status = it.Try(forgery.Finish());
+  const absl::Status status = forgery.Upload(it);
   CHECK(absl::StrContains(status.message(), "superseded_dots_max"));
   it.ExpectEverywhere(kOrder, 5);
 }
@@ -204,7 +253,7 @@ TEST_CASE("Documents: a reader visits a forged entry once") {
     above = {forgery.Add(crdt::JsonKind::kObject, above, "l"),
              forgery.Add(crdt::JsonKind::kObject, above, "r")};
   }
-  it.Write(forgery.Finish());
+  REQUIRE(forgery.Upload(it).ok());
   CHECK(it.TextAt(0).size() < 2000);
   it.Write(DeleteJson());
   it.ExpectEverywhere("absent", 0);

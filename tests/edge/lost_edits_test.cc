@@ -28,6 +28,27 @@ TEST_CASE("Documents: an edit that a stale node took is reported as lost") {
   CHECK(it.till.mirror->lost_edits().size() == 1);
 }
 
+// The TTL was meant for the old document, and would delete the new one.
+TEST_CASE("Documents: an isolated node takes no offline edit with a TTL") {
+  for (const bool is_replaced : {true, false}) {
+    Orders it;
+    it.Follow();
+    crdt::Operation expire = Op(crdt::Type::kJson, crdt::Verb::kExpireIn, "d");
+    expire.amount = 60'000;
+    REQUIRE(it.till.Write({JsonStep("set", "/n", "1"), expire}, kNowMs).ok());
+    if (is_replaced) it.WriteApart(PutJson("{}"), 1, 0);
+    for (const uint32_t other : {1u, 2u}) it.cluster.Part(0, other);
+    it.link.Run(absl::Seconds(10));
+    for (const uint32_t other : {1u, 2u}) it.cluster.Meet(0, other);
+    it.Run(absl::Seconds(3));
+    it.Exchange();
+    CHECK(it.till.counts().writes() == 0);
+    CHECK(it.LostPointers() == (is_replaced ? "/n" : ""));
+    it.Run(absl::Seconds(60));
+    CHECK(it.TextAt(1) == (is_replaced ? "{}" : "absent"));
+  }
+}
+
 // As if a node had reported the first entry of each of these pending writes.
 void ReportAsLost(PendingLog& pending, LostEditLog& lost, size_t writes) {
   std::vector<LoggedWrite> sent;
@@ -193,6 +214,34 @@ TEST_CASE("Documents: an edit whose target a restore has lost is reported") {
     CHECK(it.TextAt(0) == (is_own         ? R"({"a":{"b":1}})"
                            : is_in_backup ? kOrder
                                           : "absent"));
+  }
+}
+
+// The user would otherwise repeat an edit that has taken effect.
+TEST_CASE("Documents: an edit is no longer lost once its target is back") {
+  for (const bool restarts : {false, true}) {
+    Orders it;
+    it.Write(DeleteJson());
+    it.Deliver();
+    const std::vector<sim::SimDisk> backup = {
+        it.cluster.disk(0), it.cluster.disk(1), it.cluster.disk(2)};
+    it.Follow();
+    const Fleet::Prepared target = it.Once(PutJson(R"({"l":[],"n":0})"));
+    it.Deliver();
+    it.Exchange();
+    it.till.Do(JsonStep("insert", "/l/-", "1"));
+    it.till.Do(JsonStep("increment", "/n", "1"));
+    it.till.Do(JsonStep("increment", "/n", "1"));
+    it.Restore(backup);
+    for (int i = 0; i < 3; ++i) it.Exchange();
+    REQUIRE(it.till.mirror->lost_edits().size() >= 2);
+    if (restarts) it.till.Restart();
+    REQUIRE(it.cluster.WriteOnce(0, target).ok());
+    it.Deliver();
+    it.Exchange();
+    CHECK(it.TextOnEdge() == R"({"l":[1],"n":2})");
+    CHECK(it.LostPointers().empty());
+    CHECK(it.till.mirror->lost_edits().TakeUnreported().value() == 0);
   }
 }
 

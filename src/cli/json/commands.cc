@@ -244,7 +244,7 @@ constexpr JsonVerbRow kJsonVerbs[] = {
     {"set", "replace or add a value", "POINTER", nullptr, "VALUE"},
     {"insert", "insert into an array", "POINTER", nullptr, "VALUE"},
     {"remove", "remove a member or an element", "POINTER"},
-    {"move", "move a value", "FROM", "TO"},
+    {"move", "move an element within its array", "FROM", "TO"},
     {"increment", "add to an integer", "POINTER", "AMOUNT"},
     {"patch", "apply an array of steps atomically", nullptr, nullptr, "STEPS"},
     {"conflicts", "list the values that lost against concurrent ones"},

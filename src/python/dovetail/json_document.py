@@ -5,11 +5,12 @@ from __future__ import annotations
 import contextlib
 import copy
 import operator
-from typing import Any, Awaitable, Iterator, cast
+from typing import (Any, Awaitable, Callable, Coroutine, Iterator, Protocol,
+                    cast, overload)
 
 from . import _native
 from ._json_text import Encoded, Outline, dumps, loads, outline_of
-from ._modes import M, operation
+from ._modes import Async, Blocking, HasMode, M, operation
 from ._options import Duration, Verb, milliseconds
 from ._resource import Resource, checked
 from .errors import FailedPrecondition, InvalidArgument, NoEffect, Unavailable
@@ -50,6 +51,43 @@ class JsonDraft(dict[str, Any]):
         self._outline = outline
 
 
+class _BlockingRead(Protocol):
+    @overload
+    def __call__(self, default: None = None) -> JsonDraft | None:
+        ...
+
+    @overload
+    def __call__(self, default: dict[str, Any]) -> JsonDraft:
+        ...
+
+
+class _AsyncRead(Protocol):
+    @overload
+    def __call__(self,
+                 default: None = None) -> Coroutine[Any, Any, JsonDraft | None]:
+        ...
+
+    @overload
+    def __call__(self,
+                 default: dict[str, Any]) -> Coroutine[Any, Any, JsonDraft]:
+        ...
+
+
+class _Read(Protocol):
+    @overload
+    def __get__(self, it: HasMode[Blocking], owner: Any) -> _BlockingRead:
+        ...
+
+    @overload
+    def __get__(self, it: HasMode[Async], owner: Any) -> _AsyncRead:
+        ...
+
+
+def _read_operation(method: Callable[..., JsonDraft | None]) -> _Read:
+    """Like @operation, for a result that is optional only without `default`."""
+    return cast(_Read, method)
+
+
 class Json(HasHooks[M]):
     """A JSON object that is whole or absent, and whose concurrent edits merge.
 
@@ -58,7 +96,7 @@ class Json(HasHooks[M]):
     whose target is absent raises FailedPrecondition.
     """
 
-    @operation
+    @_read_operation
     def read(self, default: dict[str, Any] | None = None) -> JsonDraft | None:
         """Returns the document. If it is absent: None, or a copy of `default`.
 
@@ -143,7 +181,7 @@ class Json(HasHooks[M]):
     @operation
     def move(self, source: str, target: str, *,
              ttl: Duration | None = None) -> Written:
-        """Moves a value. Within one array, it keeps its concurrent edits."""
+        """Moves an element within its array, with its concurrent edits."""
         return self._patch(ttl, op="move", path=target, **{"from": source})
 
     @operation
