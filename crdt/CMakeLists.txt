@@ -35,6 +35,7 @@ add_library(dovetail_crdt STATIC
   json/edit.cc
   json/editor.cc
   json/entry.cc
+  json/field.cc
   json/flatten.cc
   json/mutators.cc
   json/parser.cc

@@ -33,6 +33,7 @@ add_library(dovetail_client_codec STATIC
   wire/cluster_codec.cc
   wire/frame.cc
   wire/health_codec.cc
+  wire/index_codec.cc
   wire/json_codec.cc
   wire/maintenance_codec.cc
   wire/offline_codec.cc

@@ -278,8 +278,9 @@ struct DeleteBucket {
   friend bool operator==(const DeleteBucket&, const DeleteBucket&) = default;
 };
 // A replica::BucketChange is a create or an update.
-using BucketRequest = std::variant<ListBuckets, DescribeBucket,
-                                   replica::BucketChange, DeleteBucket>;
+using BucketRequest =
+    std::variant<ListBuckets, DescribeBucket, replica::BucketChange,
+                 DeleteBucket, replica::IndexRequest>;
 
 // All rules, or a change of one; it is answered with all.
 struct ListRights {
@@ -301,6 +302,7 @@ struct BucketView {
 struct BucketPage {
   std::vector<BucketView> buckets;
   bool more = false;
+  std::vector<replica::IndexDefinition> indexes = {};  // for an IndexRequest
   friend bool operator==(const BucketPage&, const BucketPage&) = default;
 };
 

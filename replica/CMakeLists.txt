@@ -21,6 +21,7 @@ add_library(dovetail_replica_common STATIC
   cluster/cluster_config.cc
   cluster/committed_ring.cc
   cluster/config_fields.cc
+  cluster/index_table.cc
   cluster/rights_table.cc
   cluster/ring.cc
   cluster/ring_place.cc
@@ -32,6 +33,11 @@ add_library(dovetail_replica_common STATIC
   measure/node_load.cc
   measure/peer_times.cc
   protocol/follow_message.cc
+  query/index_definition.cc
+  query/live_result.cc
+  query/matcher.cc
+  query/query_run.cc
+  query/result_set.cc
 )
 batch_by_folder(dovetail_replica_common)
 target_link_libraries(dovetail_replica_common
@@ -52,6 +58,7 @@ add_library(dovetail_replica STATIC
   cluster/awaited_owners.cc
   cluster/broadcast_queue.cc
   cluster/cluster.cc
+  cluster/cluster_events.cc
   cluster/cluster_holdings.cc
   cluster/cluster_snapshot.cc
   cluster/cluster_stage.cc
@@ -120,6 +127,7 @@ add_library(dovetail_replica STATIC
   partition/pieces.cc
   partition/range_progress.cc
   partition/range_question.cc
+  partition/secondary_indexes.cc
   partition/session_shares.cc
   partition/token_shares.cc
   partition/stored_order.cc
@@ -127,6 +135,7 @@ add_library(dovetail_replica STATIC
   repair/filling.cc
   repair/folder.cc
   repair/hints.cc
+  repair/index_builder.cc
   repair/index_rebuild.cc
   repair/log_reader.cc
   repair/log_truncator.cc
@@ -187,8 +196,10 @@ add_library(dovetail_replica STATIC
   shard/shard_quick.cc
   shard/shard_turn.cc
   store/digest.cc
+  store/field_index.cc
   store/key_ranges.cc
   store/keys.cc
+  store/list_scan.cc
   store/log_entry.cc
   store/bucket_size.cc
   store/row_store.cc
@@ -221,6 +232,7 @@ add_library(dovetail_replica_edge STATIC
   edge/expiry_chains.cc
   edge/known_cluster.cc
   edge/lifetimes.cc
+  edge/local_indexes.cc
   edge/list_push.cc
   edge/later_removals.cc
   edge/lost_edits.cc

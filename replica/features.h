@@ -11,6 +11,9 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
+#include "absl/strings/string_view.h"
+
 namespace dovetail::replica {
 
 // The values are bit numbers on disk and on the wire: never reuse one.
@@ -44,6 +47,7 @@ enum class Feature : uint8_t {
   kWideArea = 26,         // relayed writes and the like: message.h, HomeCall
   kRegionalGaps = 27,     // VotedRing::gaps, Holdings::stranded
   kJson = 28,             // json; ListRequest::json, FollowQuery::json
+  kQueries = 29,  // ClusterConfig::indexes; ListRequest::start, end, index
 };
 
 enum class Activation : uint8_t {
@@ -90,6 +94,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kWideArea, "wide-area", Activation::kPerLink},
     {Feature::kRegionalGaps, "regional-gaps", Activation::kByDefault},
     {Feature::kJson, "json", Activation::kByDefault},
+    {Feature::kQueries, "queries", Activation::kByDefault},
 };
 
 class FeatureSet {
@@ -152,6 +157,9 @@ inline constexpr FeatureSet kRedisFeatures = {Feature::kRedis, Feature::kLists,
 
 // "lists, hll"; "none".
 std::string ToString(FeatureSet features);
+
+// FailedPrecondition, for `things` that need a default feature.
+absl::Status NotEnabledYet(absl::string_view things);
 
 // The error message for a node that has not announced `missing`.
 std::string UnsupportedBy(const std::string& node, FeatureSet missing);

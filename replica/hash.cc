@@ -71,6 +71,10 @@ Hash128 HashBytes(absl::string_view bytes) {
   return HashBytes(absl::string_view(input.data(), input.size()));
 }
 
+bool HasTag(absl::string_view key) {
+  return PlacedPartOf(key).size() != key.size();
+}
+
 NodeId NodeIdOf(absl::string_view cluster, absl::string_view node) {
   std::string bytes;
   crdt::Writer out(&bytes);

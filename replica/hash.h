@@ -19,6 +19,9 @@ Hash128 HashBytes(absl::string_view bytes);
 // together in one partition for a batch.
 Hash128 HashKey(absl::string_view bucket, absl::string_view key);
 
+// Whether a key, or every key with this prefix, is placed by such a part.
+bool HasTag(absl::string_view key);
+
 // The top log2(partitions) bits. Requires: `partitions` is a power of two.
 PartitionId PartitionOfHash(const Hash128& hash, uint32_t partitions);
 PartitionId PartitionOf(absl::string_view bucket, absl::string_view key,

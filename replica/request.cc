@@ -25,4 +25,12 @@ std::string ToString(const Level& level) {
   DOVETAIL_CHECK(false);
 }
 
+size_t BytesOfBounds(const ListRequest& list) {
+  const size_t keys = list.start.size() + list.end.size();
+  if (!list.index) return keys;
+  const IndexScan& it = *list.index;
+  return keys + it.field.size() + it.lower.size() + it.upper.size() +
+         it.from_value.size() + it.from_key.size() + it.after_value.size();
+}
+
 }  // namespace dovetail::replica

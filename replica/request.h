@@ -17,6 +17,7 @@
 #include "crdt/session.h"
 #include "replica/ids.h"
 #include "replica/offline_info.h"
+#include "replica/query/index_definition.h"
 #include "replica/session_token.h"
 
 namespace dovetail::replica {
@@ -119,7 +120,21 @@ struct ListRequest {
   std::vector<SessionToken> session = {};
   // False: the client predates that type, and could not decode the page.
   bool json = true;
+  // Only keys in [start, end). An empty end is no bound.
+  std::string start = {};
+  std::string end = {};
+  std::optional<IndexScan> index = std::nullopt;
+
+  bool Selects(absl::string_view key) const {
+    return key.substr(0, prefix.size()) == prefix && key >= start &&
+           (end.empty() || key < end);
+  }
+  // Whether a node before Feature::kQueries would misread it.
+  bool NeedsQueries() const { return index || !start.empty() || !end.empty(); }
 };
+
+// Of its start, end and index.
+size_t BytesOfBounds(const ListRequest& list);
 
 struct ClientRequest {
   RequestId id{};
@@ -176,6 +191,10 @@ struct ListReply {
   std::vector<crdt::ObjectId> objects;
   bool more = false;
   bool hid_json = false;  // for the log of the node; not sent to the client
+  // Of an IndexScan: the indexed order key of each object, or the progress.
+  std::vector<std::string> values = {};
+  uint32_t built_percent = 0;
+  Held held = Held::kWhole;
 };
 
 // Errors (docs/semantics.md, "Errors"): InvalidArgument, Unavailable (the

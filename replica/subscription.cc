@@ -17,9 +17,7 @@ bool Subscription::Has(absl::string_view its_bucket,
 
 std::optional<PartitionId> Subscription::OnlyPartition(
     uint32_t partitions) const {
-  const size_t open = prefix.find('{');
-  const size_t close = prefix.find('}', open);
-  if (close == std::string::npos || close == open + 1) return std::nullopt;
+  if (!HasTag(prefix)) return std::nullopt;
   return PartitionOf(bucket, prefix, partitions);
 }
 

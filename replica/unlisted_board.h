@@ -21,13 +21,14 @@
 
 #include "crdt/check.h"
 #include "replica/ids.h"
+#include "replica/index_board.h"
 
 namespace dovetail::replica {
 
 class UnlistedBoard {
  public:
-  explicit UnlistedBoard(uint32_t partitions)
-      : named_(partitions), rings_(partitions) {
+  explicit UnlistedBoard(uint32_t partitions, uint32_t shards = 1)
+      : named_(partitions), rings_(partitions), indexes_(shards) {
     for (auto& named : named_) named.store(true, std::memory_order_relaxed);
   }
 
@@ -62,9 +63,12 @@ class UnlistedBoard {
     return complete;
   }
 
+  IndexBoard& indexes() { return indexes_; }
+
  private:
   std::vector<std::atomic<bool>> named_;
   std::vector<std::atomic<uint64_t>> rings_;
+  IndexBoard indexes_;
 };
 
 }  // namespace dovetail::replica

@@ -31,20 +31,9 @@ bool IsIntegerLiteral(absl::string_view number) {
 // Equal for all spellings of a number: "-15e2".
 std::string NormalForm(absl::string_view number) {
   const bool negative = absl::ConsumePrefix(&number, "-");
-  const size_t e = std::min(number.find_first_of("eE"), number.size());
-  int32_t written = 0;
-  if (e < number.size() && !absl::SimpleAtoi(number.substr(e + 1), &written))
-    written = INT32_MIN;  // the parser has rejected what overflows
-  int64_t exponent = written;
-  std::string digits(number.substr(0, e));
-  if (const size_t point = digits.find('.'); point != std::string::npos) {
-    exponent -= static_cast<int64_t>(digits.size() - point - 1);
-    digits.erase(point, 1);
-  }
-  digits.erase(0, digits.find_first_not_of('0'));
-  if (digits.empty()) return "0";
-  for (; digits.back() == '0'; digits.pop_back()) ++exponent;
-  return absl::StrCat(negative ? "-" : "", digits, "e", exponent);
+  const DecimalParts parts = DecimalPartsOf(number);
+  if (parts.digits.empty()) return "0";
+  return absl::StrCat(negative ? "-" : "", parts.digits, "e", parts.exponent);
 }
 
 // Of the shortest number that is the same double.
@@ -121,6 +110,22 @@ std::string ToIndentedJson(const JsonValue& value) {
 
 std::string MatchKeyOf(const JsonValue& value) {
   return JsonInStyle(value, JsonStyle::kMatchKey);
+}
+
+DecimalParts DecimalPartsOf(absl::string_view number) {
+  const size_t e = std::min(number.find_first_of("eE"), number.size());
+  int32_t written = 0;
+  if (e < number.size() && !absl::SimpleAtoi(number.substr(e + 1), &written))
+    written = INT32_MIN;  // the parser has rejected what overflows
+  DecimalParts parts{std::string(number.substr(0, e)), written};
+  auto& [digits, exponent] = parts;
+  if (const size_t point = digits.find('.'); point != std::string::npos) {
+    exponent -= static_cast<int64_t>(digits.size() - point - 1);
+    digits.erase(point, 1);
+  }
+  digits.erase(0, digits.find_first_not_of('0'));
+  for (; digits.ends_with('0'); digits.pop_back()) ++exponent;
+  return parts;
 }
 
 bool IsSameScalar(absl::string_view original, absl::string_view edited) {

@@ -68,6 +68,14 @@ std::string ToJson(const JsonValue& value);
 // The same with two spaces for each level.
 std::string ToIndentedJson(const JsonValue& value);
 
+// digits * 10^exponent, without leading or trailing zeros. Zero has no digits.
+struct DecimalParts {
+  std::string digits;
+  int64_t exponent = 0;
+};
+// Requires: a JSON number without its sign.
+DecimalParts DecimalPartsOf(absl::string_view number);
+
 // Whether `edited` is `original` as a program may print it after reading it:
 // numbers may be respelled, or rounded to a double.
 bool IsSameScalar(absl::string_view original, absl::string_view edited);

@@ -160,8 +160,13 @@ Allowed<ExecuteCall> Gate::Pass(ExecuteCall call) {
 }
 
 absl::StatusOr<Allowed<ListCall>> Gate::Pass(ListCall call) {
-  DOVETAIL_RETURN_IF_ERROR(
-      Check(Right::kList, call.request.bucket, call.request.prefix));
+  const replica::ListRequest& list = call.request;
+  if (list.index && list.index->progress && MayUse(list.bucket))
+    return Allowed(std::move(call));
+  DOVETAIL_RETURN_IF_ERROR(Check(Right::kList, list.bucket, list.prefix));
+  // Its entries have values.
+  if (list.index)
+    DOVETAIL_RETURN_IF_ERROR(Check(Right::kRead, list.bucket, list.prefix));
   return Allowed(std::move(call));
 }
 
@@ -212,6 +217,15 @@ absl::StatusOr<Allowed<BucketRequest>> Gate::Pass(BucketRequest request) {
   if (const auto* describe = std::get_if<DescribeBucket>(&request)) {
     if (!MayUse(describe->bucket)) {
       DOVETAIL_RETURN_IF_ERROR(Check(Right::kBuckets, describe->bucket, ""));
+    }
+  } else if (const auto* it = std::get_if<replica::IndexRequest>(&request)) {
+    const bool changes = it->change != replica::IndexChange::kNone;
+    if (changes || !MayUse(it->index.bucket))
+      DOVETAIL_RETURN_IF_ERROR(Check(Right::kBuckets, it->index.bucket, ""));
+    if (changes) {
+      const bool drops = it->change == replica::IndexChange::kDrop;
+      audit_(absl::StrCat(who_, drops ? ": drop " : ": create ",
+                          ToString(it->index)));
     }
   } else if (std::holds_alternative<ListBuckets>(request)) {
     DOVETAIL_RETURN_IF_ERROR(Check(Right::kInspect, "*", ""));

@@ -75,6 +75,14 @@ absl::StatusOr<BucketPage> RunBucketRequest(replica::Cluster& cluster,
   if (const auto* describe = std::get_if<DescribeBucket>(&request)) {
     return PageOfOne(cluster, describe->bucket);
   }
+  if (const auto* asked = std::get_if<replica::IndexRequest>(&request)) {
+    DOVETAIL_RETURN_IF_ERROR(cluster.ChangeIndex(*asked, wall_ms, now));
+    BucketPage page{.buckets = {}, .indexes = cluster.config().indexes.All()};
+    std::erase_if(page.indexes, [asked](const replica::IndexDefinition& it) {
+      return it.bucket != asked->index.bucket;
+    });
+    return page;
+  }
   BucketChange change{BucketChange::Kind::kDelete, {}, {}};
   if (const auto* gone = std::get_if<DeleteBucket>(&request)) {
     change.bucket = gone->bucket;

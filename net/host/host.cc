@@ -35,7 +35,8 @@ Host::Config WithBackgroundFsync(Host::Config config) {
 Host::Host(const Config& config, OnOutput on_output, OnFatal on_fatal)
     : config_(WithBackgroundFsync(config)),
       unlisted_(std::make_shared<replica::UnlistedBoard>(
-          config.placement.partitions())),
+          config.placement.partitions(),
+          static_cast<uint32_t>(config.options.shards))),
       moving_(std::make_shared<replica::MovingShards>(config.options.shards)),
       on_output_(std::move(on_output)),
       on_fatal_(std::move(on_fatal)),

@@ -82,7 +82,8 @@ size_t BytesOf(const replica::ReadRequest& read) {
 }
 
 size_t BytesOf(const replica::ListRequest& list) {
-  size_t bytes = BytesOf(list.bucket) + BytesOf(list.prefix);
+  size_t bytes = replica::BytesOfBounds(list) + BytesOf(list.bucket) +
+                 BytesOf(list.prefix);
   if (list.after) bytes += BytesOf(*list.after);
   for (const auto& token : list.session) bytes += replica::BytesOf(token);
   return bytes;
@@ -224,6 +225,9 @@ void TellShard(Input&& input, replica::Shard& shard, replica::Now now) {
     }
   } else if (auto* buckets = std::get_if<NewBuckets>(&input)) {
     shard.HandleBuckets(std::move(buckets->buckets));
+  } else if (auto* indexes =
+                 std::get_if<replica::ShardControl::NewIndexes>(&input)) {
+    shard.HandleIndexes(std::move(indexes->indexes), now);
   } else if (const auto* features = std::get_if<NewFeatures>(&input)) {
     shard.HandleFeatures(features->enabled);
   } else if (const auto* pause =

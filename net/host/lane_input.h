@@ -43,12 +43,11 @@ struct ReadDone {
   replica::ReadCompletion completion;
 };
 using ShardTask = std::function<void(replica::Shard&)>;
-using Input =
-    std::variant<replica::ClientRequest, PeerInput, PeerChange, NewPlacement,
-                 NewBuckets, Fsynced, ShardTask, replica::FollowRequest,
-                 replica::CommandRequest, NewFeatures, Prefetched, ReadDone,
-                 replica::ShardControl::PauseTransfers,
-                 replica::ShardControl::RoundTrip>;
+using Input = std::variant<
+    replica::ClientRequest, PeerInput, PeerChange, NewPlacement, NewBuckets,
+    Fsynced, ShardTask, replica::FollowRequest, replica::CommandRequest,
+    NewFeatures, Prefetched, ReadDone, replica::ShardControl::PauseTransfers,
+    replica::ShardControl::RoundTrip, replica::ShardControl::NewIndexes>;
 Input AsInput(const replica::ShardControl::Any& control);
 struct Queued {
   Input input;

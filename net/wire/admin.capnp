@@ -355,7 +355,18 @@ struct BucketRequest {
     create @2 :BucketChange;
     update @3 :BucketChange;
     delete @4 :BucketDelete;
+    # These are answered with all indexes of the bucket.
+    listIndexes @5 :Data;
+    createIndex @6 :Index;
+    dropIndex @7 :Index;
   }
+}
+
+struct Index {
+  bucket @0 :Data;
+  field @1 :Data;  # a JSON Pointer
+  perTag @2 :Bool;
+  descending @3 :Bool;
 }
 
 struct BucketList {
@@ -401,6 +412,7 @@ struct BucketReply {
 struct BucketPage {
   buckets @0 :List(BucketView);
   more @1 :Bool;
+  indexes @2 :List(Index);
 }
 
 struct BucketView {

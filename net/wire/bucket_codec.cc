@@ -8,6 +8,7 @@
 #include "crdt/limits.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
+#include "net/wire/index_codec.h"
 #include "net/wire/wire_data.h"
 
 namespace dovetail::net {
@@ -15,6 +16,7 @@ namespace {
 
 using replica::BucketChange;
 using replica::BucketProperty;
+using replica::IndexChange;
 
 absl::StatusOr<std::string> DecodeName(capnp::Data::Reader in) {
   if (in.size() > crdt::kBucketBytesMax) {
@@ -148,6 +150,12 @@ void EncodeBucketRequest(const BucketRequest& request,
     EncodeChange(*change, change->kind == BucketChange::Kind::kCreate
                               ? out.initCreate()
                               : out.initUpdate());
+  } else if (const auto* it = std::get_if<replica::IndexRequest>(&request)) {
+    if (it->change == IndexChange::kNone)
+      return out.setListIndexes(AsData(it->index.bucket));
+    EncodeIndex(it->index, it->change == IndexChange::kCreate
+                               ? out.initCreateIndex()
+                               : out.initDropIndex());
   } else {
     const auto& gone = std::get<DeleteBucket>(request);
     auto to = out.initDelete();
@@ -186,6 +194,20 @@ absl::StatusOr<BucketRequest> DecodeBucketRequest(
         gone.keep_objects = in.getDelete().getKeepObjects();
         return gone;
       }
+      case wire::BucketRequest::LIST_INDEXES: {
+        replica::IndexRequest list;
+        DOVETAIL_ASSIGN_OR_RETURN(list.index.bucket,
+                                  DecodeName(in.getListIndexes()));
+        return list;
+      }
+      case wire::BucketRequest::CREATE_INDEX: {
+        DOVETAIL_ASSIGN_OR_RETURN(auto index, DecodeIndex(in.getCreateIndex()));
+        return replica::IndexRequest{IndexChange::kCreate, std::move(index)};
+      }
+      case wire::BucketRequest::DROP_INDEX: {
+        DOVETAIL_ASSIGN_OR_RETURN(auto index, DecodeIndex(in.getDropIndex()));
+        return replica::IndexRequest{IndexChange::kDrop, std::move(index)};
+      }
     }
     return absl::InvalidArgumentError("unknown bucket request");
   });
@@ -213,6 +235,10 @@ void EncodeBucketReply(const absl::StatusOr<BucketPage>& reply,
     buckets[i].setChangedAt(replica::Index(view.changed_at));
   }
   page.setMore(reply->more || fits < reply->buckets.size());
+  if (reply->indexes.empty()) return;
+  auto indexes = page.initIndexes(Size(reply->indexes.size()));
+  for (unsigned i = 0; i < indexes.size(); ++i)
+    EncodeIndex(reply->indexes[i], indexes[i]);
 }
 
 absl::StatusOr<BucketPage> DecodeBucketReply(wire::BucketReply::Reader in) {
@@ -227,6 +253,9 @@ absl::StatusOr<BucketPage> DecodeBucketReply(wire::BucketReply::Reader in) {
       page.buckets.push_back(std::move(view));
     }
     page.more = in.getPage().getMore();
+    for (const auto item : in.getPage().getIndexes()) {
+      DOVETAIL_ASSIGN_OR_RETURN(page.indexes.emplace_back(), DecodeIndex(item));
+    }
     return page;
   });
 }

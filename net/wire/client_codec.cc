@@ -13,6 +13,7 @@
 #include "absl/strings/string_view.h"
 #include "crdt/json/mutators.h"
 #include "net/wire/error_codes.h"
+#include "net/wire/index_codec.h"
 #include "net/wire/json_codec.h"
 #include "net/wire/offline_codec.h"
 #include "net/wire/wire_data.h"
@@ -350,6 +351,7 @@ void EncodeList(const replica::ListRequest& request,
   if (request.after.has_value()) EncodeObject(*request.after, out.initAfter());
   out.setLimit(request.limit);
   out.setJson(request.json);
+  EncodeListBounds(request, out);
   EncodeOptions(options, out.initOptions());
   if (request.session.empty()) return;
   auto session = out.initSession(Size(request.session.size()));
@@ -413,6 +415,7 @@ void EncodeListReply(const absl::StatusOr<replica::ListReply>& reply,
   for (; fits < reply->objects.size(); ++fits) {
     const crdt::ObjectId& object = reply->objects[fits];
     bytes += object.bucket.size() + object.key.size() + 48;
+    if (!reply->values.empty()) bytes += reply->values[fits].size() + 16;
     if (bytes > kReplyWireBytesMax) break;
   }
   auto page = out.initPage();
@@ -421,6 +424,11 @@ void EncodeListReply(const absl::StatusOr<replica::ListReply>& reply,
     EncodeObject(reply->objects[i], objects[i]);
   }
   page.setMore(reply->more || fits < reply->objects.size());
+  page.setBuiltPercent(static_cast<uint8_t>(reply->built_percent));
+  if (reply->values.empty()) return;
+  auto values = page.initValues(Size(fits));
+  for (unsigned i = 0; i < values.size(); ++i)
+    values.set(i, AsData(reply->values[i]));
 }
 
 void EncodeHello(const Hello& hello, wire::HelloReply::Builder out) {

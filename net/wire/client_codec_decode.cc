@@ -16,6 +16,7 @@
 #include "net/wire/client_codec.h"
 #include "net/wire/error_codes.h"
 #include "net/wire/guarded.h"
+#include "net/wire/index_codec.h"
 #include "net/wire/json_codec.h"
 #include "net/wire/offline_codec.h"
 
@@ -539,6 +540,7 @@ absl::StatusOr<ListCall> DecodeList(wire::ListRequest::Reader in) {
     }
     if (in.getLimit() != 0) out.limit = in.getLimit();
     out.json = in.getJson();
+    DOVETAIL_RETURN_IF_ERROR(DecodeListBounds(in, out));
     DOVETAIL_ASSIGN_OR_RETURN(call.options, DecodeOptions(in.getOptions()));
     DOVETAIL_ASSIGN_OR_RETURN(out.session, DecodeListSession(in.getSession()));
     return call;
@@ -587,6 +589,7 @@ absl::StatusOr<replica::ListReply> DecodeListReply(wire::ListReply::Reader in) {
       out.objects.push_back(std::move(object));
     }
     out.more = in.getPage().getMore();
+    DOVETAIL_RETURN_IF_ERROR(DecodeIndexValues(in.getPage(), out));
     return out;
   });
 }

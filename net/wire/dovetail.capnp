@@ -15,10 +15,10 @@ using Admin = import "admin.capnp";
 $Cxx.namespace("dovetail::net::wire");
 
 # The version of what stands here: since 2 nodes have 64-bit ids, and operations
-# may have ids of their clients; since 3 listings may come with a session. A node
-# serves versions
+# may have ids of their clients; since 3 listings may come with a session, and
+# since 4 with a range or an index. A node serves versions
 # oldestProtocolVersion..protocolVersion, see HelloReply.
-const protocolVersion :UInt32 = 3;
+const protocolVersion :UInt32 = 4;
 const oldestProtocolVersion :UInt32 = 2;
 
 # What a connection starts with: the bootstrap capability.
@@ -47,7 +47,7 @@ interface Dovetail {
   # Changes of the membership, which take effect when they are committed.
   clusterAdmin @6 Admin.ClusterAdmin -> Admin.ClusterAdminReply;
 
-  # The properties of buckets: shows or changes them.
+  # The properties and indexes of buckets: shows or changes them.
   buckets @7 Admin.BucketRequest -> Admin.BucketReply;
 
   # Copies this node's data, as it is, to the folder `name` of its backup_dir.

@@ -334,6 +334,35 @@ struct ListRequest {
   session @5 :List(Data);
   ring @6 :RingStamp;  # as in ExecuteRequest
   json @7 :Bool;  # the client knows that type; otherwise its keys are omitted
+  # Only keys from `start` on, and before `end` unless that is empty. These and
+  # `index` need protocol version 4: an older node ignores them.
+  start @8 :Data;
+  end @9 :Data;
+  index @10 :IndexScan;  # null: the keys themselves
+}
+
+# Lists the candidates of a query from a secondary index, by value and then by
+# key. Read each to see whether it matches. Values are order keys
+# (docs/formats.md), cut to 256 bytes. Documents with too many values come
+# first, with an empty one.
+struct IndexScan {
+  field @0 :Data;  # a JSON Pointer
+  perTag @1 :Bool;
+  descending @2 :Bool;
+  choice @3 :Choice;
+  progress @4 :Bool;  # no entries, but ListPage.builtPercent
+  lower @5 :Data;
+  upper @6 :Data;  # exclusive; empty: no bound
+  # If not empty: of that range, only the entries from this one on.
+  fromValue @7 :Data;
+  fromKey @8 :Data;
+  afterValue @9 :Data;  # that of ListRequest.after
+
+  enum Choice {
+    exact @0;
+    anyOfThisOrder @1;  # the node chooses `perTag`
+    any @2;             # and `descending`
+  }
 }
 
 struct ListReply {
@@ -347,4 +376,6 @@ struct ListReply {
 struct ListPage {
   objects @0 :List(Object);
   more @1 :Bool;
+  values @2 :List(Data);  # of an IndexScan, for each object
+  builtPercent @3 :UInt8;  # the least of all reachable nodes
 }

@@ -193,6 +193,10 @@ struct PeerMessage {
       digestHigh @30 :UInt64;
       digestLow @31 :UInt64;
       json @133 :Bool;  # otherwise keys of that type are omitted
+      # Only with the feature `queries`.
+      start @136 :Data;
+      end @137 :Data;
+      index @138 :Client.IndexScan;
     }
     listAnswer :group {
       ticket @32 :ReadTicket;
@@ -206,6 +210,8 @@ struct PeerMessage {
       ringLow @121 :UInt64;
       complete @124 :List(UInt16);  # partitions, in order
       hidJson @134 :Bool;
+      values @139 :List(Data);  # of an index: for each object, as stored
+      builtPercent @140 :UInt8;
     }
     presenceQuery :group {
       ticket @37 :ReadTicket;

@@ -17,6 +17,7 @@
 #include "crdt/leaf.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/health_codec.h"
+#include "net/wire/index_codec.h"
 #include "net/wire/peer.capnp.h"
 #include "net/wire/peer_hello.h"
 #include "net/wire/peer_rolls.h"
@@ -286,6 +287,7 @@ struct BodyEncoder {
     }
     body.setLimit(m.request.limit);
     body.setJson(m.request.json);
+    EncodeListBounds(m.request, body);
     body.setDigestHigh(m.digest.high);
     body.setDigestLow(m.digest.low);
   }
@@ -297,6 +299,7 @@ struct BodyEncoder {
     if (!m.status.ok()) return;
     EncodeRing(m.ring, body);
     body.setHidJson(m.hid_json);
+    body.setBuiltPercent(static_cast<uint8_t>(m.built_percent));
     const auto fill = [](auto list, const auto& partitions) {
       for (unsigned i = 0; i < list.size(); ++i)
         list.set(i, Index(partitions[i]));
@@ -313,6 +316,10 @@ struct BodyEncoder {
       list[i].setType(static_cast<uint8_t>(m.objects[i].type));
     }
     body.setMore(m.more);
+    if (m.objects.empty() || m.objects.front().value.empty()) return;
+    auto values = body.initValues(list.size());
+    for (unsigned i = 0; i < values.size(); ++i)
+      values.set(i, AsData(m.objects[i].value));
   }
   void operator()(const replica::PresenceQuery& m) {
     auto body = out.initPresenceQuery();

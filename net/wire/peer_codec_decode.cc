@@ -23,6 +23,7 @@
 #include "crdt/path.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/health_codec.h"
+#include "net/wire/index_codec.h"
 #include "net/wire/peer.capnp.h"
 #include "net/wire/peer_codec.h"
 #include "net/wire/peer_hello.h"
@@ -310,6 +311,8 @@ absl::StatusOr<replica::ListQuery> DecodeListQuery(
   }
   query.request.limit = in.getLimit();
   query.request.json = in.getJson();
+  if (!DecodeListBounds(in, query.request).ok())
+    return Malformed("the bounds of a listing are invalid");
   if (query.request.limit == 0) return Malformed("listing limit is 0");
   query.digest = {in.getDigestHigh(), in.getDigestLow()};
   return query;
@@ -324,6 +327,7 @@ absl::StatusOr<replica::ListAnswer> DecodeListAnswer(
   if (!answer.status.ok()) return answer;
   answer.ring = DecodeRing(in);
   answer.hid_json = in.getHidJson();
+  answer.built_percent = in.getBuiltPercent();
   for (auto [from, to] : {std::pair(in.getUnlisted(), &answer.unlisted),
                           std::pair(in.getComplete(), &answer.complete)}) {
     for (const uint16_t entry : from) {
@@ -333,11 +337,15 @@ absl::StatusOr<replica::ListAnswer> DecodeListAnswer(
     }
   }
   if (answer.same) return answer;
+  const auto values = in.getValues();  // each call counts as a traversal
   for (const auto entry : in.getObjects()) {
     replica::Listed object;
     DOVETAIL_ASSIGN_OR_RETURN(
         object.key, DecodeBytes(entry.getKey(), "a key", crdt::kKeyBytesMax));
     DOVETAIL_ASSIGN_OR_RETURN(object.type, DecodeType(entry.getType()));
+    if (const unsigned i = Size(answer.objects.size());
+        i < values.size() && !DecodeIndexValue(values[i], object.value).ok())
+      return Malformed("an indexed value is too long");
     if (!answer.objects.empty() && !(answer.objects.back() < object)) {
       return Malformed("objects are not in ascending order");
     }

@@ -74,7 +74,8 @@ struct BlobBytes {
     return bytes;
   }
   size_t operator()(const replica::ListQuery& m) {
-    size_t bytes = m.request.bucket.size() + m.request.prefix.size();
+    size_t bytes = m.request.bucket.size() + m.request.prefix.size() +
+                   BytesOfBounds(m.request) + (m.request.index ? 128 : 0);
     if (m.request.after) {
       bytes += m.request.after->bucket.size() + m.request.after->key.size();
     }
@@ -85,6 +86,7 @@ struct BlobBytes {
                    (m.unlisted.size() + m.complete.size()) * sizeof(uint16_t);
     for (const replica::Listed& object : m.objects) {
       bytes += object.key.size() + kListedBytes;
+      if (!object.value.empty()) bytes += object.value.size() + 16;
     }
     return bytes;
   }

@@ -60,7 +60,8 @@ bool IsUnconfigured(const Applicant& node) {
                          ? !config.origin->by_upgrade() && IsAlone(node)
                          : node.founder;
   return fresh && config.epoch() == 1 && config.staged.empty() &&
-         config.buckets.unused() && config.rights.unused();
+         config.buckets.unused() && config.rights.unused() &&
+         config.indexes.unused();
 }
 
 bool ShouldAdopt(const Applicant& node, const Applicant& other) {

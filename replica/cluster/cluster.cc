@@ -28,7 +28,6 @@ Cluster::Cluster(const MembershipOptions& options, MemberInfo self,
       process_(membership_.self().info.id, seed),
       config_(std::move(config)),
       announced_(std::move(announced)),
-      buckets_(std::make_shared<const BucketDefaults>()),
       random_(seed),
       voting_(*this, std::move(voting), seed, now),
       compute_(std::move(compute)) {
@@ -504,38 +503,14 @@ void Cluster::OnChanged(bool new_ring, std::optional<NodeId> but,
     settled_ = ring_before_ == nullptr;
     TellRing();
   }
-  TellBuckets();
-  TellRights();
+  settings_.Notify(config_, events_);
   TellFeatures();
-  if (config_.transfers.paused != told_paused_) {
-    told_paused_ = config_.transfers.paused;
-    events_.push_back(ClusterEvent::PauseTransfers{told_paused_});
-    Log(told_paused_ ? "partition transfers are paused"
-                     : "partition transfers have resumed");
-  }
   membership_.SetConfig(config_digest_, now);
   std::vector<NodeId> peers(linked_.begin(), linked_.end());
   if (but.has_value()) std::erase(peers, *but);
   const size_t count = std::min(peers.size(), kConfigFanout);
   random_.DrawToFront(peers, count);
   for (size_t i = 0; i < count; ++i) SendConfig(peers[i], now);
-}
-
-void Cluster::TellBuckets() {
-  BucketDefaults buckets;
-  for (const auto& [bucket, info] : config_.buckets.All()) {
-    buckets.emplace(bucket, PropertiesOf(info.settings));
-  }
-  if (buckets == *buckets_) return;
-  buckets_ = std::make_shared<const BucketDefaults>(std::move(buckets));
-  events_.push_back(ClusterEvent::NewBuckets{buckets_});
-}
-
-void Cluster::TellRights() {
-  std::vector<RightsRule> rules = config_.rights.Rules();
-  if (rules == told_rights_) return;
-  told_rights_ = rules;
-  events_.push_back(ClusterEvent::NewRights{std::move(rules)});
 }
 
 void Cluster::OnSuperseded(const CommittedRing& lost) {
@@ -582,6 +557,19 @@ absl::Status Cluster::ChangeBucket(const BucketChange& change, uint64_t wall_ms,
   return absl::OkStatus();
 }
 
+absl::Status Cluster::ChangeIndex(const IndexRequest& request, uint64_t wall_ms,
+                                  absl::Duration now) {
+  if (request.change == IndexChange::kNone) return absl::OkStatus();
+  if (!told_features_.Has(Feature::kQueries)) return NotEnabledYet("indexes");
+  IndexTable& table = config_.indexes;
+  DOVETAIL_RETURN_IF_ERROR(
+      request.change == IndexChange::kDrop
+          ? table.Drop(request.index)
+          : table.Create(AuthorFor(table.seen()).id, wall_ms, request.index));
+  OnChanged(/*new_ring=*/false, std::nullopt, now);
+  return absl::OkStatus();
+}
+
 absl::Status Cluster::ChangeRights(const RightsChange& change, uint64_t wall_ms,
                                    absl::Duration now) {
   DOVETAIL_RETURN_IF_ERROR(config_.rights.Change(
@@ -593,6 +581,8 @@ absl::Status Cluster::ChangeRights(const RightsChange& change, uint64_t wall_ms,
 void Cluster::Restore(const ClusterConfig& backup, absl::Duration now) {
   config_.buckets.Merge(backup.buckets);
   config_.rights.Restore(backup.rights);
+  if (told_features_.Has(Feature::kQueries))
+    config_.indexes.Merge(backup.indexes);
   if (config_.origin && backup.origin &&
       !Overlap(config_.origin->ids, backup.origin->ids)) {
     AddOriginIds(config_.origin->restored, backup.origin->ids);

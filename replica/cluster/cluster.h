@@ -48,6 +48,7 @@
 #include "replica/cluster/awaited_owners.h"
 #include "replica/cluster/changes.h"
 #include "replica/cluster/cluster_config.h"
+#include "replica/cluster/cluster_events.h"
 #include "replica/cluster/enabled_features.h"
 #include "replica/cluster/membership.h"
 #include "replica/cluster/ring.h"
@@ -66,61 +67,6 @@ inline constexpr size_t kConfigFanout = 16;
 // The same configuration goes to the same node, and the same question, once in
 // this time at the most.
 inline constexpr absl::Duration kConfigRetry = absl::Seconds(1);
-
-struct ClusterEvent {
-  // Who owns what has changed; also once at the start, and once more when all
-  // owners have said that they are complete.
-  struct NewRing {
-    std::shared_ptr<const Ring> ring;
-    RingLineage lineage;
-    // The ring before, while partitions may be on their way from its owners;
-    // and who of these have lost their disks.
-    std::shared_ptr<const Ring> before;
-    std::vector<NodeId> gone;
-    std::optional<VotedRing> voted = std::nullopt;
-  };
-  // The properties of buckets have changed.
-  struct NewBuckets {
-    std::shared_ptr<const BucketDefaults> buckets;
-  };
-  // Who may do what has changed.
-  struct NewRights {
-    std::vector<RightsRule> rules;
-  };
-  // Transfers are to rest, or to go on; not said at the start unless they rest.
-  struct PauseTransfers {
-    bool paused = false;
-  };
-  // EnabledFeatures() has changed; at the start, if there are any.
-  struct NewFeatures {
-    FeatureSet enabled;
-  };
-  // Repeated when a link comes up again.
-  struct Reachable {
-    NodeId node{};
-  };
-  struct Unreachable {
-    NodeId node{};
-  };
-  // There is such a node, or it is at another address.
-  struct KnownPeer {
-    NodeId node{};
-    std::string name;
-    std::string peer_address;
-  };
-  // This node was meant to be in that cluster (ShouldAdopt). If it has no data,
-  // it should start again on a new database with this configuration.
-  struct Adopt {
-    std::shared_ptr<const ClusterConfig> config;
-    bool founder = false;
-  };
-  struct LogLine {
-    std::string text;
-  };
-  using Any =
-      std::variant<NewRing, NewBuckets, NewRights, PauseTransfers, Reachable,
-                   Unreachable, KnownPeer, LogLine, NewFeatures, Adopt>;
-};
 
 // To a node there is a link to.
 struct ClusterEnvelope {
@@ -238,13 +184,17 @@ class Cluster {
   absl::Status ChangeBucket(const BucketChange& change, uint64_t wall_ms,
                             absl::Duration now);
 
+  // Errors: of IndexTable; FailedPrecondition without kQueries.
+  absl::Status ChangeIndex(const IndexRequest& request, uint64_t wall_ms,
+                           absl::Duration now);
+
   // Errors: of RightsTable::Change; nothing has changed.
   absl::Status ChangeRights(const RightsChange& change, uint64_t wall_ms,
                             absl::Duration now);
 
-  // Merges the permissions and bucket properties of a backup; later changes
-  // win. If it has an origin, the edges of that cluster are accepted from now
-  // on.
+  // Merges the permissions, bucket properties and indexes of a backup; later
+  // changes win. If it has an origin, the edges of that cluster are accepted
+  // from now on.
   void Restore(const ClusterConfig& backup, absl::Duration now);
 
   // For the whole cluster. `wall_ms`: as above.
@@ -321,9 +271,6 @@ class Cluster {
                    absl::Duration now);
   void SendVote(NodeId to, std::string bytes);
   void OnChanged(bool new_ring, std::optional<NodeId> but, absl::Duration now);
-  // Tells of the properties of buckets if they are not what they were.
-  void TellBuckets();
-  void TellRights();
   void TellFeatures();
   // Resigns as a founder, or gives a new cluster its origin and features.
   // Returns whether config_ has changed.
@@ -367,16 +314,14 @@ class Cluster {
   std::shared_ptr<const Ring> ring_;
   std::shared_ptr<const Ring> ring_before_;  // of config_; null if it has none
   bool settled_ = false;
-  std::shared_ptr<const BucketDefaults> buckets_;  // of config_
   std::optional<CommittedRing> superseded_;
   SplitMix random_;
   std::set<NodeId> linked_;
   std::set<NodeId> reachable_;
   std::map<NodeId, Talk> talks_;
   LoadTable loads_;
-  bool told_paused_ = false;
+  SettingsNotifier settings_;
   FeatureSet told_features_;
-  std::vector<RightsRule> told_rights_;
   bool unsaved_ = false;
   std::vector<ClusterEvent::Any> events_;
   std::vector<ClusterEnvelope> messages_;

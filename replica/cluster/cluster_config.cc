@@ -264,27 +264,18 @@ ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
     if (mine.origin) origin->Merge(*mine.origin);
     result.changed |= std::exchange(mine.origin, origin) != origin;
   }
-  StagedChanges staged = mine.staged;
-  staged.Merge(theirs.staged);
-  if (!(staged == mine.staged)) {
-    mine.staged = std::move(staged);
-    result.changed = true;
-  }
-  BucketTable buckets = mine.buckets;
-  result.buckets_dropped = buckets.Merge(theirs.buckets);
-  if (!(buckets == mine.buckets)) {
-    mine.buckets = std::move(buckets);
-    result.changed = true;
-  }
-  RightsTable rights = mine.rights;
-  rights.Merge(theirs.rights);
-  if (!(rights == mine.rights)) {
-    mine.rights = std::move(rights);
-    result.changed = true;
-  }
-  const AutopilotConfig autopilot = mine.autopilot;
-  mine.autopilot.Merge(theirs.autopilot);
-  result.changed |= mine.autopilot != autopilot;
+  const auto merge = [&result](auto& table, const auto& other) {
+    const auto before = table;
+    table.Merge(other);
+    result.changed |= table != before;
+  };
+  merge(mine.staged, theirs.staged);
+  merge(mine.rights, theirs.rights);
+  merge(mine.indexes, theirs.indexes);
+  merge(mine.autopilot, theirs.autopilot);
+  const BucketTable buckets = mine.buckets;
+  result.buckets_dropped = mine.buckets.Merge(theirs.buckets);
+  result.changed |= mine.buckets != buckets;
   if (theirs.redis && !mine.redis) mine.redis = result.changed = true;
   if (mine.additions < theirs.additions) {
     mine.additions = theirs.additions;
@@ -328,6 +319,7 @@ std::string EncodeClusterConfig(const ClusterConfig& config) {
     out.Byte(kNoRing);
   }
   if (config.features.Has(Feature::kVotes)) AppendVoting(out, config);
+  if (config.features.Has(Feature::kQueries)) config.indexes.AppendTo(out);
   AppendStaged(out, config.staged);
   // What is not used is left out: so nodes of earlier releases, which refuse
   // what they do not know, understand it until it is.
@@ -371,6 +363,8 @@ absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
     config.ring = ReadCommittedRing(in, rings == kRingAndBefore);
   }
   if (config.features.Has(Feature::kVotes)) ReadVoting(in, config);
+  if (config.features.Has(Feature::kQueries))
+    config.indexes = IndexTable::ReadFrom(in);
   config.staged = ReadStaged(in);
   if (in.ok() && in.remaining() > 0) {
     config.buckets = ReadBuckets(in);

@@ -38,6 +38,7 @@
 #include "replica/cluster/autopilot_config.h"
 #include "replica/cluster/bucket_table.h"
 #include "replica/cluster/committed_ring.h"
+#include "replica/cluster/index_table.h"
 #include "replica/cluster/rights_table.h"
 #include "replica/cluster/ring.h"
 #include "replica/cluster/seen_stamps.h"
@@ -56,8 +57,8 @@ inline constexpr size_t kZoneBytesMax = 64;      // of a region's name too
 inline constexpr size_t kAddressBytesMax = 262;  // a DNS name, ':', a port
 inline constexpr size_t kStagedMax = kMembersMax;
 // A full cluster, every name as long as it may be, the one before it, as much
-// staged, as many properties of buckets, and as many rules of who may do what.
-inline constexpr size_t kClusterConfigBytesMax = size_t{11} << 20;
+// staged, as many properties of buckets, indexes, and rules of who may do what.
+inline constexpr size_t kClusterConfigBytesMax = size_t{12} << 20;
 
 // A node as gossip introduces it, whether it owns anything or not. Known by its
 // id: addresses may change from one start to the next.
@@ -150,6 +151,7 @@ struct ClusterConfig {
   // All owners of this voted ring have become complete. Gossip says so too, but
   // forgets it when all nodes restart.
   bool ring_settled = false;
+  IndexTable indexes = {};  // unused without Feature::kQueries
 
   uint64_t epoch() const { return ring.has_value() ? ring->epoch() : 0; }
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;

@@ -160,6 +160,9 @@ void ControlPlane::Dispatch(const ClusterEvent::Any& event,
       [&](const Event::NewBuckets& it) {
         io_.Post(ShardControl::NewBuckets{it.buckets});
       },
+      [&](const Event::NewIndexes& it) {
+        io_.Post(ShardControl::NewIndexes{it.indexes});
+      },
       [&](const Event::NewFeatures& it) {
         io_.Post(ShardControl::NewFeatures{it.enabled});
       },

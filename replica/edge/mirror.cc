@@ -78,6 +78,7 @@ absl::Status Mirror::Open() {
     return absl::DataLossError("the stored partition count is corrupt");
   }
   DOVETAIL_ASSIGN_OR_RETURN(cluster_, KnownCluster::Load(storage_));
+  DOVETAIL_RETURN_IF_ERROR(indexes_.Open());
   DOVETAIL_RETURN_IF_ERROR(subscriptions_.Open());
   pending_.set_saves(!subscriptions_.all().empty());
   DOVETAIL_RETURN_IF_ERROR(pending_.Open());
@@ -488,37 +489,37 @@ absl::StatusOr<crdt::ReadResult> Mirror::Read(const crdt::ReadSpec& spec,
 }
 
 absl::Status Mirror::Step(LocalList& list, uint64_t wall_ms) {
-  const ListRequest& request = list.request;
+  ListRequest& request = list.request;
   DOVETAIL_RETURN_IF_ERROR(
       Validate(Subscription{request.bucket, request.prefix}));
-  KeyRange range = IndexRange(request.bucket, request.prefix);
-  if (request.after) {
-    range.begin = std::max(range.begin, IndexKey(*request.after) + '\0');
+  ListReply& page = list.page;
+  if (request.index) {
+    const auto is_built = std::bind_front(&LocalIndexes::IsBuilt, &indexes_);
+    DOVETAIL_RETURN_IF_ERROR(ChooseIndex(indexes_.All(), is_built, request));
+    if (!is_built(request.index->IndexIn(request.bucket)))
+      return indexes_.Step().status();
+    page.built_percent = 100;
   }
+  if (!list.scan) list.scan.emplace(request);
+  page.held = std::max(page.held,
+                       subscriptions_.HeldOf(request.bucket, request.prefix));
   const uint32_t limit =
       request.limit == 0 ? kListedMax : std::min(request.limit, kListedMax);
-  range.begin = std::max(range.begin, list.next_key);
   list.done = true;
-  if (range.begin >= range.end) return absl::OkStatus();
-  ListReply& page = list.page;
-  uint32_t expired = 0;
+  uint32_t skipped = 0;
   absl::Status damage;
-  DOVETAIL_RETURN_IF_ERROR(storage_.Scan(
-      Family::kIndex, range.begin, range.end,
-      [&](absl::string_view key, absl::string_view value) {
-        if (crdt::HasExpired(ExpiresOfIndexValue(value), wall_ms)) {
-          list.done = ++expired <= kExpiredPerStep;
-          if (!list.done) list.next_key = std::string(key);
-          return list.done;
-        }
+  DOVETAIL_RETURN_IF_ERROR(list.scan->Scan(
+      storage_, [&](absl::string_view key, absl::string_view value) {
+        absl::StatusOr<std::optional<Listed>> object = list.scan->Parse(key);
+        damage = object.status();
+        if (!damage.ok()) return false;
+        if (!*object || crdt::HasExpired(ExpiresOfIndexValue(value), wall_ms))
+          return list.done = ++skipped <= kExpiredPerStep;
         list.page_bytes += key.size();
         page.more = page.objects.size() == limit ||
                     list.page_bytes > crdt::kReplyBytesMax;
-        if (page.more) return false;
-        absl::StatusOr<crdt::ObjectId> object = ParseIndexKey(key);
-        damage = object.status();
-        if (damage.ok()) page.objects.push_back(*std::move(object));
-        return damage.ok();
+        if (!page.more) AppendToReply(request, **std::move(object), page);
+        return !page.more;
       }));
   return damage;
 }

@@ -29,12 +29,14 @@
 #include "crdt/delta.h"
 #include "crdt/last_word.h"
 #include "replica/edge/known_cluster.h"
+#include "replica/edge/local_indexes.h"
 #include "replica/edge/lost_edits.h"
 #include "replica/edge/mirror_rows.h"
 #include "replica/edge/own_entries.h"
 #include "replica/edge/pending.h"
 #include "replica/edge/subscriptions.h"
 #include "replica/request.h"
+#include "replica/store/list_scan.h"
 
 namespace dovetail::replica {
 
@@ -75,7 +77,7 @@ struct LocalList {
   bool done = false;
   ListReply page = {};
   size_t page_bytes = 0;
-  std::string next_key = {};  // of the index
+  std::optional<ListScan> scan = std::nullopt;
 };
 
 bool IsPartitionCount(uint32_t count);
@@ -96,7 +98,8 @@ class Mirror {
 
   absl::StatusOr<crdt::ReadResult> Read(const crdt::ReadSpec& spec,
                                         uint64_t wall_ms);
-  // Likewise in steps: any number of expired objects may lie before a page.
+  // Likewise in steps: any number of expired objects may lie before a page. A
+  // listing of an unfinished index builds that first.
   absl::Status Step(LocalList& list, uint64_t wall_ms);
 
   // Removes pending writes, and what they wrote from the rows (discard.h).
@@ -129,6 +132,7 @@ class Mirror {
   LostEditLog& lost_edits() { return lost_edits_; }
   Subscriptions& subscriptions() { return subscriptions_; }
   MirrorRows& rows() { return rows_; }
+  LocalIndexes& indexes() { return indexes_; }
 
  private:
   absl::Status TryStep(LocalWrite& write, uint64_t wall_ms);
@@ -164,6 +168,7 @@ class Mirror {
   Storage& storage_;
   const MirrorOptions options_;
   MirrorRows rows_;
+  LocalIndexes indexes_{storage_, rows_};
   Subscriptions subscriptions_;
   PendingLog pending_;
   LostEditLog lost_edits_{storage_, pending_};

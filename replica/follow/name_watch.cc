@@ -1,5 +1,6 @@
 #include "replica/follow/name_watch.h"
 
+#include <algorithm>
 #include <set>
 
 #include "absl/strings/str_cat.h"
@@ -9,9 +10,10 @@
 namespace dovetail::replica {
 
 NameWatch::NameWatch(Subscription subscription, uint32_t partitions,
-                     const FollowerOptions& options)
+                     const FollowerOptions& options, Existing existing)
     : subscription_(std::move(subscription)),
       partitions_(partitions),
+      existing_(existing),
       follower_(cursors_, options) {
   follower_.Follow({subscription_}, partitions_);
 }
@@ -75,7 +77,18 @@ std::optional<NameWatch::News> NameWatch::OnAnswer(
     follower_.DropOldest();
     return news;
   }
+  const bool skips =
+      existing_ == Existing::kSkipped && follower_.Oldest().ask.compare;
+  if (skips) {
+    told.next.reset();
+    told.objects.clear();
+  }
   FollowCursors after = follower_.CursorsAfterOldest(/*wall_ms=*/0);
+  for (const auto& [partition, cursor] : after) {
+    if (!skips || cursor.compares) continue;
+    news.missed = true;
+    news.seen.push_back({partitions_, partition, cursor.shown, {}});
+  }
   std::set<PartitionId> named;
   for (FollowedObject& one : told.objects) {
     const auto& [bucket, key, type] = one.object;
@@ -86,9 +99,11 @@ std::optional<NameWatch::News> NameWatch::OnAnswer(
     }
     news.objects.push_back(std::move(one.object));
   }
+  std::ranges::sort(news.seen, {}, &SessionToken::partition);
   const auto keep = [&](FollowCursors changed) {
     for (auto& [partition, cursor] : changed) {
-      news.missed = news.missed || (cursor.compares && !cursor.from);
+      news.missed = news.missed || (cursor.compares && !cursor.from &&
+                                    existing_ == Existing::kNamed);
       cursors_[partition] = std::move(cursor);
     }
   };

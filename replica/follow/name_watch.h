@@ -31,8 +31,13 @@ class NameWatch {
     absl::Status refusal;
   };
 
+  // kSkipped: instead of all names, it is told `missed` with the tokens of
+  // those partitions, and finds out by itself what is there.
+  enum class Existing : uint8_t { kNamed, kSkipped };
+
   NameWatch(Subscription subscription, uint32_t partitions,
-            const FollowerOptions& options);
+            const FollowerOptions& options,
+            Existing existing = Existing::kNamed);
   // Before anything else. Errors: InvalidArgument (no cursor, or that of other
   // keys or another cluster).
   absl::Status Resume(absl::string_view cursor);
@@ -49,6 +54,7 @@ class NameWatch {
  private:
   const Subscription subscription_;
   const uint32_t partitions_;
+  const Existing existing_;
   FollowCursors cursors_;
   Follower follower_;
   bool level_ = false;

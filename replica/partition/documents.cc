@@ -1,11 +1,13 @@
 #include "replica/partition/documents.h"
 
 #include <string>
+#include <utility>
 
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "crdt/json/collect.h"
 #include "crdt/json/patch.h"
+#include "replica/store/keys.h"
 
 namespace dovetail::replica {
 
@@ -13,6 +15,19 @@ const crdt::Path& AwaitedParentsPath() {
   static const auto* const kPath =
       new crdt::Path(crdt::Path::FromTrustedBytes(std::string("\x00\x03", 2)));
   return *kPath;
+}
+
+std::vector<crdt::ObjectId> DocumentsAwaitingParents(
+    const crdt::Superseded& superseded) {
+  std::vector<crdt::ObjectId> documents;
+  superseded.ForEach([&documents](absl::string_view row_key, crdt::Dot) {
+    absl::StatusOr<ParsedRowKey> row = ParseRowKey(row_key);
+    if (row.ok() && row->object.type == crdt::Type::kJson &&
+        row->path == AwaitedParentsPath() &&
+        (documents.empty() || documents.back() != row->object))
+      documents.push_back(std::move(row->object));
+  });
+  return documents;
 }
 
 absl::Status CheckDocumentValues(const crdt::Delta& delta,

@@ -22,6 +22,9 @@
 namespace dovetail::replica {
 
 const crdt::Path& AwaitedParentsPath();
+// Each once.
+std::vector<crdt::ObjectId> DocumentsAwaitingParents(
+    const crdt::Superseded& superseded);
 
 // A patch can write a longer value than it carries: an update of an atomic one.
 // Errors: as of CheckValueLength.

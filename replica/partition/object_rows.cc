@@ -332,6 +332,7 @@ absl::Status ObjectRows::StoreLeaf(Located& at, const Path& path,
   const ObjectKey& key = at.key;
   ObjectHeader& header = at.header;
   watches_.OnChange(object.bucket, object.key);
+  if (leaf_type == crdt::Type::kJson) indexes_.OnChange(object, before, after);
   const uint16_t digest_leaf = DigestLeafOf(key.hash_high, partitions_);
   const LeafSum of_sum =
       has_sums_ ? ChangeOfLeaf(key.prefix, path, before, after) : LeafSum();
@@ -384,6 +385,15 @@ absl::Status ObjectRows::StoreLeaf(Located& at, const Path& path,
                    !was_listed && is_listed && count_before > 0);
   WriteIndex(at, partitions_, was_listed, expired_before);
   at.changes = rows_.changes();
+  return absl::OkStatus();
+}
+
+absl::Status ObjectRows::IndexDocument(const ObjectId& object) {
+  LocateKeys(object);
+  const bool was_cached = rows_.Cached(located_.header_key) != nullptr;
+  DOVETAIL_ASSIGN_OR_RETURN(const Leaf document, Get(object, Path()));
+  indexes_.Build(object, document);
+  if (!was_cached) rows_.Evict(located_.header_key);
   return absl::OkStatus();
 }
 

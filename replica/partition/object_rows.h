@@ -30,6 +30,7 @@
 #include "replica/partition/key_watches.h"
 #include "replica/partition/object_codec.h"
 #include "replica/partition/pieces.h"
+#include "replica/partition/secondary_indexes.h"
 #include "replica/partition/stored_order.h"
 #include "replica/store/digest.h"
 #include "replica/store/keys.h"
@@ -48,7 +49,8 @@ class ObjectRows final : public crdt::StateView {
         pieces_(pieces),
         partition_(partition),
         partitions_(partitions),
-        watches_(kWatchesMax / partitions) {}
+        watches_(kWatchesMax / partitions),
+        indexes_(rows, partition) {}
 
   ObjectKey KeyOf(const crdt::ObjectId& object) const {
     return MakeObjectKey(object, partition_, partitions_);
@@ -114,6 +116,10 @@ class ObjectRows final : public crdt::StateView {
   uint64_t order_floor() const { return order_floor_; }
   void set_order_floor(uint64_t floor) { order_floor_ = floor; }
   KeyWatches& watches() { return watches_; }
+  SecondaryIndexes& indexes() { return indexes_; }
+  const SecondaryIndexes& indexes() const { return indexes_; }
+  // For a build of those: indexes one document, and leaves the cache alone.
+  absl::Status IndexDocument(const crdt::ObjectId& object);
   // Frees the decoded copy of the last row, which may take megabytes.
   void ForgetLocated() {
     keep_located_ = false;
@@ -215,6 +221,7 @@ class ObjectRows final : public crdt::StateView {
   const PartitionId partition_;
   const uint32_t partitions_;
   KeyWatches watches_;
+  SecondaryIndexes indexes_;
   Located located_;
   bool keep_located_ = false;
   bool has_sums_ = true;

@@ -55,6 +55,7 @@ absl::Status Partition::Load() {
   repair_.Reset();
   ++loads_;
   DOVETAIL_RETURN_IF_ERROR(LoadTenure());
+  DOVETAIL_RETURN_IF_ERROR(rows_.objects().indexes().Load(storage_));
   DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> emptying,
                             storage_.Get(Family::kMeta, EmptyingKey(id_)));
   state_.SetEmptying(emptying.has_value());

@@ -34,6 +34,13 @@ std::array<std::pair<Family, KeyRange>, 7> RangesOfPartition(
            all_of(Family::kMeta, PiecesPrefix(id))}};
 }
 
+void DeleteIndexEntries(ObjectRows& objects, const crdt::ObjectId& object) {
+  if (!objects.indexes().Covers(object)) return;
+  const absl::StatusOr<crdt::Leaf> document = objects.Get(object, {});
+  if (!document.ok()) return objects.indexes().Restart();
+  objects.indexes().OnChange(object, *document, {});
+}
+
 }  // namespace
 
 void Partition::BeginEmptying() {
@@ -137,6 +144,7 @@ absl::StatusOr<std::vector<std::string>> Partition::EmptyRange(
     DOVETAIL_ASSIGN_OR_RETURN(const ParsedRowKey parsed, ParseRowKey(key));
     if (parsed.header) {
       store_.DeleteOther(Family::kIndex, IndexKey(parsed.object));
+      DeleteIndexEntries(rows_.objects(), parsed.object);
     }
     store_.Delete(key);
   }

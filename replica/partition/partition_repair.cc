@@ -89,6 +89,7 @@ absl::StatusOr<uint64_t> PartitionRepair::ClearDamage(const KeyRange& damaged) {
     FitHeader(key, remains);
   }
   rows_.AddToSums({{static_cast<uint16_t>(leaf), change}});
+  rows_.objects().indexes().Restart();
   progress_.lost.Insert(range);
   progress_.filling = progress_.mending = true;
   progress_changed_ = true;
@@ -155,6 +156,7 @@ void PartitionRepair::Suspect(uint64_t table) {
   state_.Quarantine(absl::DataLossError(absl::StrCat(
       "SST file ", table, " cannot be read and is being dropped")));
   state_.Suspect(table);
+  rows_.objects().indexes().Restart();
   store_.PutOther(Family::kMeta, SuspectKey(id_),
                   std::string(1, static_cast<char>(crdt::kCodecVersion)));
   // So that neither E nor the digest hangs on the log, which may be what goes.

@@ -53,6 +53,7 @@ class PartitionRows {
 
   // The same rows as values. What is changed there is to be added to the sums.
   ObjectRows& objects() { return objects_; }
+  const ObjectRows& objects() const { return objects_; }
   ObjectKey KeyOf(const crdt::ObjectId& object) const {
     return objects_.KeyOf(object);
   }
@@ -112,6 +113,9 @@ class PartitionRows {
   // makes long leaves wide. Returns whether there were any. Requires: the last
   // FindDamage has just found `slice` intact.
   absl::StatusOr<bool> UpgradeRows(const KeyRange& slice);
+  // Writes the missing entries of its documents in secondary indexes. Requires:
+  // as above.
+  absl::Status RestoreIndexEntries(const KeyRange& slice);
   // The rows that it would look at, and the place behind them.
   std::pair<KeyRange, ScrubPlace> SliceAt(const ScrubPlace& place,
                                           uint64_t rows) const;

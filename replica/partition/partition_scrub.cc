@@ -78,6 +78,29 @@ absl::StatusOr<std::vector<bool>> PartitionRows::CompareRows(LeafSpan leaves,
   return damaged;
 }
 
+absl::Status PartitionRows::RestoreIndexEntries(const KeyRange& slice) {
+  SecondaryIndexes& indexes = objects_.indexes();
+  const FieldIndexes built = indexes.Built();
+  if (built.empty() || state_.IsRebuilding(Family::kIndex))
+    return absl::OkStatus();
+  std::vector<std::string> entries;
+  DOVETAIL_RETURN_IF_ERROR(rows_.Scan(
+      slice.begin, slice.end,
+      [&](absl::string_view key, absl::string_view value) {
+        AppendEntriesOfRow(built, key, value, entries);
+        return true;
+      },
+      ReadMode::kBackground));
+  const auto background = storage_.View(ReadMode::kBackground);
+  for (std::string& entry : entries) {
+    // After an error the storage reports the table, and the index is rebuilt.
+    if (background->Get(Family::kIndex, entry).value_or("")) continue;
+    DOVETAIL_MARK("scrub: an entry of a secondary index is restored");
+    indexes.Put(std::move(entry));
+  }
+  return absl::OkStatus();
+}
+
 void PartitionRows::NoteCounters(const FoundRow& row) {
   if (objects_.writes_check_bytes() && MissingCheckByte(row))
     lacks_check_bytes_ = true;

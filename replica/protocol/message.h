@@ -30,6 +30,7 @@
 #include "replica/request.h"
 #include "replica/ring_stamp.h"
 #include "replica/standing.h"
+#include "replica/store/list_scan.h"
 
 namespace dovetail::replica {
 
@@ -176,13 +177,6 @@ struct ListQuery {
   Hash128 digest;
 };
 
-// An object of the bucket that was asked for.
-struct Listed {
-  std::string key;
-  crdt::Type type = crdt::Type::kRegister;
-  friend auto operator<=>(const Listed&, const Listed&) = default;
-};
-
 // Node → coordinator. Either `same`, or the page, in order; or why there is
 // neither. Lost: as ListQuery.
 struct ListAnswer {
@@ -198,7 +192,8 @@ struct ListAnswer {
   RingStamp ring = {};
   // Those that it owns and has completely under that ring, in order.
   std::vector<PartitionId> complete = {};
-  bool hid_json = false;  // as ListRequest::json has asked
+  bool hid_json = false;       // as ListRequest::json has asked
+  uint32_t built_percent = 0;  // as IndexScan::progress has asked
 };
 
 // Coordinator of a listing → an owner, often itself: "does `required` of you,

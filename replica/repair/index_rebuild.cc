@@ -90,6 +90,8 @@ void IndexRebuild::OnDamaged(const DamagedTable& table) {
     const PartitionId id = partition->id();
     if (table.family == Family::kIndex) {
       passes_[id].index.Insert({table.first, table.last + '\0'});
+      partition->rows().objects().indexes().Restart(
+          {table.first, table.last + '\0'});
     } else if (table.first.starts_with(ExpiryPrefix(id))) {
       passes_[id].expiry = true;
     } else {

@@ -6,7 +6,8 @@
 // are left to other owners during a pass for the key index. Stale entries that
 // reappear from under the table are removed by the scrub and the reaper.
 //
-// Order trees and pieces are only invalidated here, and rebuilt on demand.
+// Order trees and pieces are only invalidated here, and rebuilt on demand. So
+// are secondary indexes, for index_builder.h.
 #ifndef DOVETAIL_REPLICA_REPAIR_INDEX_REBUILD_H_
 #define DOVETAIL_REPLICA_REPAIR_INDEX_REBUILD_H_
 

@@ -75,7 +75,10 @@ IndexSlice ReadIndexSlice(Storage& storage, const std::string& from,
       slice.without_rows.push_back(*std::move(object));
     return true;
   };
-  slice.failed = !view->Scan(Family::kIndex, from, "", collect).ok();
+  slice.failed =
+      !view->Scan(Family::kIndex, std::max(from, SecondaryIndexRange().end), "",
+                  collect)
+           .ok();
   std::erase_if(slice.without_rows, [&](const crdt::ObjectId& object) {
     const PartitionId id =
         PartitionOf(object.bucket, object.key, partitions, by_slot);
@@ -120,6 +123,7 @@ bool Scrub::Look(Partition& partition, ScrubPlace& place, uint64_t rows,
       core_.RoomOnDisk(SpaceUse::kNewData).ok()) {
     const absl::StatusOr<bool> upgraded = partition.rows().UpgradeRows(slice);
     partition.Note(upgraded.status());
+    if (with_index) partition.Note(partition.rows().RestoreIndexEntries(slice));
     if (upgraded.value_or(true)) core_.touched.push_back(partition.id());
   }
   core_.stats.scrubbed_leaves += place.leaf - before.leaf;

@@ -10,10 +10,13 @@ namespace {
 
 // Whether all could be read, and no entry is missing.
 bool ReadScrubSlice(Storage& storage, PartitionId partition,
-                    const KeyRange& range, bool with_index) {
+                    const KeyRange& range, bool with_index,
+                    const FieldIndexes& indexes) {
   std::vector<std::pair<Family, std::string>> entries;
+  std::vector<std::string> secondary;
   const auto collect = [&](absl::string_view key, absl::string_view value) {
     if (!with_index) return true;
+    AppendEntriesOfRow(indexes, key, value, secondary);
     const auto row = ParseRowKey(key);
     if (!row.ok() || !row->header) return true;
     const auto header = DecodeHeader(row->object, value);
@@ -27,6 +30,8 @@ bool ReadScrubSlice(Storage& storage, PartitionId partition,
   };
   const auto view = storage.View(ReadMode::kBackground);
   bool sound = view->Scan(Family::kRows, range.begin, range.end, collect).ok();
+  for (std::string& key : secondary)
+    entries.emplace_back(Family::kIndex, std::move(key));
   for (const auto& [family, key] : entries) {
     sound &= view->Get(family, key).value_or(std::nullopt).has_value();
   }
@@ -50,8 +55,10 @@ ScrubReader::Next ScrubReader::Prepare(const Partition& partition,
   if (!core_.background_reads) return Next::kCheckRowsAndIndex;
   slice_ = {range, look, with_index};
   core_.ReadInBackground(
-      [id = partition.id(), range, with_index](Storage& storage) {
-        return ReadScrubSlice(storage, id, range, with_index);
+      [id = partition.id(), range, with_index,
+       indexes =
+           partition.rows().objects().indexes().Built()](Storage& storage) {
+        return ReadScrubSlice(storage, id, range, with_index, indexes);
       },
       [this, began = core_.steady](bool sound, Now now) {
         slice_->sound = sound;

@@ -30,11 +30,9 @@ void IndexPager::Read(const ListRequest& request, Deadline deadline,
     return done(absl::InvalidArgumentError(
         "the limit of a listing must be at least 1"));
   }
-  KeyRange range = IndexRange(request.bucket, request.prefix);
-  if (request.after)
-    range.begin = std::max(range.begin, IndexKey(*request.after) + '\0');
-  Cursor cursor{std::move(range), request.limit, request.json,
-                std::move(deadline), std::move(done)};
+  Cursor cursor{ListScan(request), std::nullopt,        request.limit,
+                request.json,      std::move(deadline), std::move(done)};
+  if (request.index) cursor.index = request.index->IndexIn(request.bucket).id();
   if (core_.placement.voted()) {
     if (auto complete = core_.unlisted->CompleteIn(core_.placement.epoch())) {
       cursor.page.ring = core_.AnswerStamp();
@@ -61,31 +59,45 @@ absl::Status IndexPager::Scan(Cursor& cursor) {
                      ? 1
                      : core_.options.list_skips_per_turn;
   const uint64_t now_ms = core_.peer_clocks.Time(core_.time);
+  const auto skip = [&] {
+    page.more = skips-- == 0;
+    return !page.more;
+  };
   const auto collect = [&](absl::string_view key, absl::string_view value) {
-    const bool expired = crdt::HasExpired(ExpiresOfIndexValue(value), now_ms);
-    if (expired || (!cursor.json && IsIndexKeyOfJson(key))) {
-      page.hid_json |= !expired;
-      page.more = --skips == 0;
-      if (page.more) cursor.range.begin = std::string(key) + '\0';
-      return !page.more;
+    if (crdt::HasExpired(ExpiresOfIndexValue(value), now_ms)) return skip();
+    if (!cursor.index && !cursor.json && IsIndexKeyOfJson(key)) {
+      page.hid_json = true;
+      return skip();
     }
+    absl::StatusOr<std::optional<Listed>> object = cursor.scan.Parse(key);
+    damage = object.status();
+    if (!object.ok()) return false;
+    if (!*object) return skip();
     if (page.objects.size() >= cursor.limit || bytes >= crdt::kReplyBytesMax ||
         (!page.objects.empty() && DOVETAIL_BUGGIFY("list: a short page"))) {
       DOVETAIL_MARK("list: more than one page");
       page.more = true;
       return false;
     }
-    absl::StatusOr<crdt::ObjectId> object = ParseIndexKey(key);
-    damage = object.status();
-    if (!object.ok()) return false;
     bytes += key.size() + kListedOverhead;
-    page.objects.push_back({std::move(object->key), object->type});
+    page.objects.push_back(**std::move(object));
     return true;
   };
-  const KeyRange range = cursor.range;
-  DOVETAIL_RETURN_IF_ERROR(
-      core_.storage.Scan(Family::kIndex, range.begin, range.end, collect));
+  if (!IsBuilt(cursor)) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(cursor.scan.Scan(core_.storage, collect));
+  IsBuilt(cursor);  // another shard may have dropped it meanwhile
   return damage;
+}
+
+bool IndexPager::IsBuilt(Cursor& cursor) const {
+  if (!cursor.index || DOVETAIL_MUTANT("index: an unfinished one answers"))
+    return true;
+  Page& page = cursor.page;
+  page.built_percent = core_.unlisted->indexes().PercentOf(*cursor.index);
+  if (page.built_percent == IndexBoard::kBuilt) return true;
+  page.objects.clear();
+  page.more = false;
+  return false;
 }
 
 bool IndexPager::Advance(Cursor& cursor) {
@@ -95,7 +107,10 @@ bool IndexPager::Advance(Cursor& cursor) {
     cursor.done(std::move(cursor.page));
   } else if (core_.steady >= cursor.deadline()) {
     cursor.done(absl::DeadlineExceededError(
-        cursor.page.hid_json
+        cursor.index
+            ? "the query timed out while skipping the index entries of other "
+              "prefixes; use an index per tag, or raise the timeout"
+        : cursor.page.hid_json
             ? "the listing timed out while skipping json keys, which this "
               "client cannot read; upgrade it, or raise the timeout"
             : "the listing timed out while skipping expired keys that await "
@@ -116,10 +131,10 @@ void IndexPager::OnTimers(Now now) {
   };
   if (!core_.background_reads) return step(true, now);
   next_step_ = absl::InfiniteDuration();
-  core_.ReadInBackground(ReadAhead{Family::kIndex,
-                                   {waiting_.front().range},
-                                   core_.options.list_skips_per_turn},
-                         step);
+  core_.ReadInBackground(
+      ReadAhead{Family::kIndex, waiting_.front().scan.ranges(),
+                core_.options.list_skips_per_turn},
+      step);
 }
 
 absl::Duration IndexPager::next_deadline() const {

@@ -1,4 +1,4 @@
-// Reads pages of this node's key index for listings.
+// Reads pages of this node's key index, or of a secondary index, for listings.
 //
 // A turn skips a bounded number of expired or hidden entries, then ends the
 // page. Only the last page may be empty, so a read that has found nothing yet
@@ -10,12 +10,14 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "replica/shard/shard_core.h"
+#include "replica/store/list_scan.h"
 
 namespace dovetail::replica {
 
@@ -29,6 +31,8 @@ class IndexPager {
     RingStamp ring = {};
     std::vector<PartitionId> complete = {};
     bool hid_json = false;
+    // Below 100, the secondary index is incomplete here and the page is empty.
+    uint32_t built_percent = IndexBoard::kBuilt;
   };
   using Deadline = std::function<absl::Duration()>;  // it may be extended
   using Done = std::function<void(absl::StatusOr<Page>)>;
@@ -44,7 +48,8 @@ class IndexPager {
 
  private:
   struct Cursor {
-    KeyRange range;
+    ListScan scan;
+    std::optional<IndexId> index;
     size_t limit = 0;
     bool json = true;
     Deadline deadline;
@@ -54,6 +59,8 @@ class IndexPager {
   // Returns whether the cursor is done.
   bool Advance(Cursor& cursor);
   absl::Status Scan(Cursor& cursor);
+  // Updates `built_percent`, and empties the page if that is too low.
+  bool IsBuilt(Cursor& cursor) const;
 
   ShardCore& core_;
   std::deque<Cursor> waiting_;

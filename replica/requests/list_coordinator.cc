@@ -4,7 +4,6 @@
 #include <memory>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
@@ -24,6 +23,7 @@ Hash128 DigestOfPage(const std::vector<Listed>& objects, bool more) {
   for (const Listed& object : objects) {
     out.Bytes(object.key);
     out.Byte(static_cast<uint8_t>(object.type));
+    if (!object.value.empty()) out.Bytes(object.value);
   }
   return HashBytes(bytes);
 }
@@ -33,11 +33,12 @@ absl::Status CheckAnswer(const ListRequest& request, const ListAnswer& answer) {
   const Listed* before = nullptr;
   Listed after;
   if (request.after && request.after->bucket == request.bucket) {
-    after = {request.after->key, request.after->type};
+    after = ListedAfter(request);
     before = &after;
   }
   for (const Listed& object : answer.objects) {
-    if (!absl::StartsWith(object.key, request.prefix) ||
+    if (!request.Selects(object.key) ||
+        object.value.empty() == request.index.has_value() ||
         (before != nullptr && !(*before < object))) {
       return absl::InvalidArgumentError(
           "a peer sent a listing with unexpected objects, or out of order");
@@ -51,14 +52,14 @@ absl::Status CheckAnswer(const ListRequest& request, const ListAnswer& answer) {
   return absl::OkStatus();
 }
 
-std::vector<crdt::ObjectId> InBucket(const std::string& bucket,
-                                     std::vector<Listed> objects) {
-  std::vector<crdt::ObjectId> result;
-  result.reserve(objects.size());
-  for (Listed& object : objects) {
-    result.push_back({bucket, std::move(object.key), object.type});
-  }
-  return result;
+absl::Status CheckBuilt(const ListRequest& request, const std::string& node,
+                        uint32_t percent) {
+  if (percent == IndexBoard::kBuilt || request.index->progress)
+    return absl::OkStatus();
+  DOVETAIL_MARK("list: an index is incomplete");
+  return absl::UnavailableError(absl::StrCat(
+      ToString(request.index->IndexIn(request.bucket)), " is ", percent,
+      "% built on ", node, "; see `dovetail index list`"));
 }
 
 }  // namespace
@@ -69,12 +70,16 @@ void ListCoordinator::Start(RequestId id, const RequestOptions& options,
     return core_.Reply(id, absl::InvalidArgumentError(
                                "the limit of a listing must be at least 1"));
   }
-  absl::StatusOr<ListQuorum> quorum = ListQuorum::Resolve(core_, options);
+  if (absl::Status chosen = core_.ChooseIndexFor(request); !chosen.ok())
+    return core_.Reply(id, std::move(chosen));
+  absl::StatusOr<ListQuorum> quorum =
+      ListQuorum::Resolve(core_, options, request);
   if (!quorum.ok()) return core_.Reply(id, quorum.status());
   Job job(*std::move(quorum));
   job.id = id;
   for (SessionToken& token : std::exchange(request.session, {})) {
-    if (token.events.empty() || DOVETAIL_MUTANT("list: a session is ignored")) {
+    if (token.events.empty() || !job.quorum.Concerns(token.partition) ||
+        DOVETAIL_MUTANT("list: a session is ignored")) {
       continue;
     }
     const PartitionId partition = token.partition;
@@ -117,17 +122,18 @@ void ListCoordinator::OnOwnPage(Job job, absl::StatusOr<Page> page, Now now) {
     return core_.Reply(job.id, std::move(valid));
   job.quorum.NotePage(core_.identity.self, page->ring, page->unlisted,
                       std::move(page->complete));
-  const bool enough = IsCovered(job, {core_.identity.self});
-  if (enough && job.seen.empty()) {
-    return core_.Reply(job.id, ListReply{InBucket(job.request.bucket,
-                                                  std::move(page->objects)),
-                                         page->more, page->hid_json});
-  }
+  const NodeId self = core_.identity.self;
+  absl::Status built =
+      CheckBuilt(job.request, "the coordinator", page->built_percent);
+  if (!built.ok() && job.here) return core_.Reply(job.id, std::move(built));
+  const bool enough = built.ok() && IsCovered(job, {self});
   job.page = *std::move(page);
+  if (enough && job.seen.empty())
+    return Reply(job, std::move(job.page.objects), job.page.more);
   job.digest = DigestOfPage(job.page.objects, job.page.more);
   job.pages = Tally();
-  job.pages.Ask(core_.identity.self, Tally::kNoDemand);
-  job.pages.AddSuccess(core_.identity.self);
+  job.pages.Ask(self, Tally::kNoDemand);
+  if (built.ok()) job.pages.AddSuccess(self);
   job.different.clear();
   job.deciding = false;
   job.candidates.clear();
@@ -141,6 +147,7 @@ void ListCoordinator::OnOwnPage(Job job, absl::StatusOr<Page> page, Now now) {
     HedgeLater(sequence, it->second, now);
   }
   if (enough) return Decide(it, now);
+  if (!built.ok()) return OnNoPage(it, self, std::move(built), now);
   absl::Status asked =
       AskMore(sequence, it->second, it->second.pages.succeeded());
   DOVETAIL_MARK_IF("list: too few owners reachable", !asked.ok());
@@ -196,6 +203,12 @@ void ListCoordinator::OnQuery(NodeId from, PartitionId partition,
 void ListCoordinator::Answer(NodeId from, PartitionId partition,
                              const ListQuery& query,
                              absl::StatusOr<Page> page) {
+  if (page.ok()) {
+    absl::Status built =
+        CheckBuilt(query.request, core_.placement.NameOf(core_.identity.self),
+                   page->built_percent);
+    if (!built.ok()) page = std::move(built);
+  }
   ListAnswer answer;
   answer.ticket = query.ticket;
   if (!page.ok()) {
@@ -209,6 +222,7 @@ void ListCoordinator::Answer(NodeId from, PartitionId partition,
     answer.unlisted = std::move(page->unlisted);
     answer.ring = page->ring;
     answer.hid_json = page->hid_json;
+    if (query.request.index) answer.built_percent = page->built_percent;
     answer.complete = std::move(page->complete);
     if (!answer.same) {
       answer.objects = std::move(page->objects);
@@ -238,22 +252,12 @@ void ListCoordinator::OnAnswer(NodeId from, ListAnswer answer, Now now) {
     answer.status = CheckAnswer(job.request, answer);
     core_.stats.corruptions += answer.status.ok() ? 0 : 1;
   }
-  if (!answer.status.ok()) {
-    job.pages.AddFailure(from);
-    job.pageless.push_back(from);
-    job.last_error = std::move(answer.status);
-    // Those that may still answer count as if they had.
-    if (!AskMore(it->first, job, job.pages.Hoped()).ok()) {
-      DOVETAIL_MARK("list: R cannot be met any more");
-      Fail(it, job.last_error);
-    } else if (!MayShowSeen(job)) {
-      DOVETAIL_MARK("list: who covers its session has no page");
-      CoverAnew(it, now);
-    }
-    return;
-  }
+  if (!answer.status.ok())
+    return OnNoPage(it, from, std::move(answer.status), now);
   job.pages.AddSuccess(from);
   job.page.hid_json |= answer.hid_json;
+  job.page.built_percent =
+      std::min(job.page.built_percent, answer.built_percent);
   job.quorum.NotePage(from, answer.ring, answer.unlisted,
                       std::move(answer.complete));
   if (!answer.same) {
@@ -267,6 +271,22 @@ void ListCoordinator::OnAnswer(NodeId from, ListAnswer answer, Now now) {
   DOVETAIL_MARK("list: a node is being filled, and others are asked");
   absl::Status asked = AskMore(it->first, job, job.pages.Hoped());
   if (!asked.ok()) Fail(it, std::move(asked));
+}
+
+void ListCoordinator::OnNoPage(Jobs::iterator it, NodeId from, absl::Status why,
+                               Now now) {
+  Job& job = it->second;
+  job.pages.AddFailure(from);
+  job.pageless.push_back(from);
+  job.last_error = std::move(why);
+  // Those that may still answer count as if they had.
+  if (!AskMore(it->first, job, job.pages.Hoped()).ok()) {
+    DOVETAIL_MARK("list: R cannot be met any more");
+    Fail(it, job.last_error);
+  } else if (!MayShowSeen(job)) {
+    DOVETAIL_MARK("list: who covers its session has no page");
+    CoverAnew(it, now);
+  }
 }
 
 void ListCoordinator::Decide(Jobs::iterator it, Now now) {
@@ -330,7 +350,9 @@ void ListCoordinator::Gather(Job& job) const {
     };
     const auto should = std::count_if(answered.begin(), answered.end(), says);
     const bool agreed =
-        should > 0 && should == std::count_if(nodes.begin(), nodes.end(), says);
+        job.request.index ||
+        (should > 0 &&
+         should == std::count_if(nodes.begin(), nodes.end(), says));
     if (job.candidates.size() >= job.request.limit ||
         (!agreed &&
          job.undecided >= std::max<size_t>(1, core_.options.list_reads_max))) {
@@ -396,12 +418,21 @@ void ListCoordinator::OnPresence(const PresenceAnswer& answer) {
   if (job.undecided == 0 && job.unconfirmed == 0) Finish(it);
 }
 
+void ListCoordinator::Reply(const Job& job, std::vector<Listed> objects,
+                            bool more) {
+  ListReply reply{{}, more, job.page.hid_json};
+  reply.objects.reserve(objects.size());
+  for (Listed& object : objects)
+    AppendToReply(job.request, std::move(object), reply);
+  if (job.request.index && job.request.index->progress)
+    reply.built_percent = job.page.built_percent;
+  core_.Reply(job.id, std::move(reply));
+}
+
 void ListCoordinator::Finish(Jobs::iterator it) {
   Job& job = it->second;
   if (job.different.empty()) {
-    core_.Reply(job.id, ListReply{InBucket(job.request.bucket,
-                                           std::move(job.page.objects)),
-                                  job.page.more, job.page.hid_json});
+    Reply(job, std::move(job.page.objects), job.page.more);
     return EraseJob(it, job.patience);
   }
   std::vector<Listed> objects;
@@ -412,14 +443,11 @@ void ListCoordinator::Finish(Jobs::iterator it) {
     DOVETAIL_MARK("list: a page of nothing but deleted objects");
     // It would leave the client without a place to go on from.
     Job rest = std::move(job);
-    rest.request.after =
-        crdt::ObjectId{rest.request.bucket, rest.end->key, rest.end->type};
+    SetListedAfter(rest.request, *rest.end);
     EraseJob(it, rest.patience);
     return Launch(std::move(rest));
   }
-  core_.Reply(job.id,
-              ListReply{InBucket(job.request.bucket, std::move(objects)),
-                        job.more, job.page.hid_json});
+  Reply(job, std::move(objects), job.more);
   EraseJob(it, job.patience);
 }
 

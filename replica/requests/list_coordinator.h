@@ -22,6 +22,9 @@
 // other lacks, and the truth is "gone", or lack the object, and it is "there".
 // Hence the reads; a page has so many of them at the most, and ends early.
 //
+// A page of a secondary index only proposes candidates, which the client reads,
+// so those pages are simply united. An incomplete index gives no page.
+//
 // Pages end at different objects on different nodes. The joined page ends at
 // the least of them: beyond it, some node has said nothing.
 #ifndef DOVETAIL_REPLICA_REQUESTS_LIST_COORDINATOR_H_
@@ -130,6 +133,8 @@ class ListCoordinator final : public ShardPart {
   // Takes the page that job.request names; again for the next one.
   void Launch(Job job);
   void OnOwnPage(Job job, absl::StatusOr<Page> page, Now now);
+  // The node has no page; others may.
+  void OnNoPage(Jobs::iterator job, NodeId from, absl::Status why, Now now);
   void Ask(uint64_t sequence, Job& job, NodeId node);
   void Send(uint64_t sequence, const Job& job, NodeId node);
   // Whether the pages of these are enough.
@@ -177,6 +182,7 @@ class ListCoordinator final : public ShardPart {
   void HedgeLater(uint64_t sequence, Job& job, Now now) {
     alarms_.Set(sequence, job.patience, now.steady + job.patience.pause);
   }
+  void Reply(const Job& job, std::vector<Listed> objects, bool more);
   void Finish(Jobs::iterator job);
   void Fail(Jobs::iterator job, absl::Status why);
   // `patience` is its own; the job may have moved out of the map.

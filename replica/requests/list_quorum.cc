@@ -11,8 +11,13 @@
 namespace dovetail::replica {
 
 absl::StatusOr<ListQuorum> ListQuorum::Resolve(const ShardCore& core,
-                                               const RequestOptions& options) {
+                                               const RequestOptions& options,
+                                               const ListRequest& request) {
   ListQuorum quorum(core, options);
+  // Enabling Redis moves the keys of its databases.
+  if (HasTag(request.prefix) && !IsRedisBucket(request.bucket))
+    quorum.only_ = core.PartitionOf(request.bucket, request.prefix);
+  quorum.asks_all_ = request.index && request.index->progress;
   DOVETAIL_RETURN_IF_ERROR(quorum.ResolveLevel());
   return quorum;
 }
@@ -31,7 +36,21 @@ absl::Status ListQuorum::ResolveLevel() {
                                 core_->Region()));
   before_ = RequiredBefore(core_->placement, options_.read, fallback,
                            core_->Region());
+  for (std::vector<uint32_t>* const counts : {&required_, &before_}) {
+    for (uint32_t p = 0; only_ && p < counts->size(); ++p) {
+      if (p != Index(*only_)) (*counts)[p] = 0;
+    }
+  }
   return absl::OkStatus();
+}
+
+std::vector<NodeId> ListQuorum::MembersMissingFrom(
+    const std::vector<NodeId>& nodes) const {
+  std::vector<NodeId> missing;
+  for (const auto& [node, member] : core_->placement.members()) {
+    if (core_->IsUp(node) && !Has(nodes, node)) missing.push_back(node);
+  }
+  return missing;
 }
 
 absl::Status ListQuorum::Restart() {
@@ -90,6 +109,7 @@ std::vector<uint32_t> ListQuorum::StillRequiredBefore(
 }
 
 bool ListQuorum::IsMetBy(const std::vector<NodeId>& nodes) const {
+  if (asks_all_) return MembersMissingFrom(nodes).empty();
   const auto covers = [&](const std::vector<uint32_t>& required,
                           CoverOf whose) {
     return Covers(core_->placement, required, nodes,
@@ -104,6 +124,12 @@ bool ListQuorum::IsMetBy(const std::vector<NodeId>& nodes) const {
 
 Cover ListQuorum::Grow(std::vector<NodeId> nodes,
                        absl::FunctionRef<bool(NodeId)> may_ask) const {
+  if (asks_all_) {
+    for (const NodeId node : MembersMissingFrom(nodes)) {
+      if (may_ask(node)) nodes.push_back(node);
+    }
+    return {std::move(nodes), {}};
+  }
   const Placement& placement = core_->placement;
   const auto grow = [&](const std::vector<uint32_t>& required, CoverOf whose,
                         absl::FunctionRef<bool(NodeId)> usable) {

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -25,7 +26,13 @@ class ListQuorum {
  public:
   // `core` must outlive it. Errors: of RequiredOwners.
   static absl::StatusOr<ListQuorum> Resolve(const ShardCore& core,
-                                            const RequestOptions& options);
+                                            const RequestOptions& options,
+                                            const ListRequest& request);
+
+  // False for the partitions that cannot have a key with the prefix.
+  bool Concerns(PartitionId partition) const {
+    return only_.value_or(partition) == partition;
+  }
 
   // Forgets all pages. A fenced listing also moves to the present ring.
   absl::Status Restart();
@@ -57,6 +64,8 @@ class ListQuorum {
   ListQuorum(const ShardCore& core, const RequestOptions& options)
       : core_(&core), options_(options) {}
   absl::Status ResolveLevel();
+  std::vector<NodeId> MembersMissingFrom(
+      const std::vector<NodeId>& nodes) const;
   bool HasBefore() const {
     return core_->placement.moves() && !before_.empty();
   }
@@ -68,6 +77,8 @@ class ListQuorum {
 
   const ShardCore* core_;
   RequestOptions options_;
+  std::optional<PartitionId> only_;
+  bool asks_all_ = false;  // exactly the reachable members, whatever R is
   std::vector<uint32_t> required_;  // R by partition
   std::vector<uint32_t> before_;    // of the previous owners
   std::map<NodeId, PageState> pages_;

@@ -112,6 +112,8 @@ absl::Status Check(const ShardCore& core, const ReadRequest& read) {
 }
 
 absl::Status Check(const ShardCore& core, const ListRequest& list) {
+  if (list.NeedsQueries() && !core.features.Has(Feature::kQueries))
+    return NotEnabledYet("indexes and key ranges");
   if (!list.after) return absl::OkStatus();
   return CheckKnown(core, list.after->type);
 }

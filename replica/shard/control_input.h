@@ -4,12 +4,14 @@
 
 #include <memory>
 #include <variant>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "crdt/dot.h"
 #include "replica/bucket_properties.h"
 #include "replica/features.h"
 #include "replica/placement.h"
+#include "replica/query/index_definition.h"
 #include "replica/ring_stamp.h"
 
 namespace dovetail::replica {
@@ -28,6 +30,9 @@ struct ShardControl {
   struct NewBuckets {
     std::shared_ptr<const BucketDefaults> buckets;
   };
+  struct NewIndexes {
+    std::vector<IndexDefinition> indexes;
+  };
   struct NewFeatures {
     FeatureSet enabled;
   };
@@ -39,7 +44,7 @@ struct ShardControl {
     absl::Duration time;
   };
   using Any = std::variant<PeerChange, NewPlacement, NewBuckets, NewFeatures,
-                           PauseTransfers, RoundTrip>;
+                           PauseTransfers, RoundTrip, NewIndexes>;
 };
 
 }  // namespace dovetail::replica

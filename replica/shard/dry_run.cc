@@ -13,6 +13,7 @@
 #include "replica/commands/working_state.h"
 #include "replica/hash.h"
 #include "replica/requests/follow_page.h"
+#include "replica/store/list_scan.h"
 #include "replica/store/subscribed_index.h"
 
 namespace dovetail::replica {
@@ -107,19 +108,14 @@ absl::Status DryRun::Run(const CommandBatch& batch) {
 }
 
 absl::Status DryRun::Run(const ListRequest& list) {
-  KeyRange range = IndexRange(list.bucket, list.prefix);
-  if (list.after) range.begin = std::max(range.begin, IndexKey(*list.after));
   uint64_t listed = 0;
   size_t bytes = 0;
-  return storage_.Scan(
-      Family::kIndex, range.begin, range.end,
-      [&](absl::string_view key, absl::string_view value) {
-        if (!crdt::HasExpired(ExpiresOfIndexValue(value), setup_.now_ms))
-          ++listed;
-        bytes += key.size();
-        return listed <= uint64_t{list.limit} + 1 &&
-               bytes < crdt::kReplyBytesMax;
-      });
+  return ListScan(list).Scan(storage_, [&](absl::string_view key,
+                                           absl::string_view value) {
+    if (!crdt::HasExpired(ExpiresOfIndexValue(value), setup_.now_ms)) ++listed;
+    bytes += key.size();
+    return listed <= uint64_t{list.limit} + 1 && bytes < crdt::kReplyBytesMax;
+  });
 }
 
 absl::Status DryRun::Run(const FollowAsk& ask) {

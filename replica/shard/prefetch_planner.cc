@@ -186,7 +186,9 @@ Prefetch PrefetchPlanner::PlanBody(const WriteRequest& write) {
 }
 
 Prefetch PrefetchPlanner::PlanBody(const ListRequest& list) {
-  return Probe(PartitionId{0}, list, ReadMode::kNormal);
+  ListRequest exact = list;
+  if (!core_.ChooseIndexFor(exact).ok()) return nullptr;
+  return Probe(PartitionId{0}, exact, ReadMode::kNormal);
 }
 
 Prefetch PrefetchPlanner::PlanCommands(PartitionId partition,

@@ -70,6 +70,7 @@ absl::Status Shard::Open(Now now) {
   DOVETAIL_RETURN_IF_ERROR(state_->commands.homes().Open());
   DOVETAIL_RETURN_IF_ERROR(state_->scrub.Open());
   DOVETAIL_RETURN_IF_ERROR(state_->index_rebuild.Open());
+  state_->index_builder.Open();
   // What was recovered may sit in the operating system's cache alone.
   state_->unsynced = true;
   state_->next_fsync = now.steady + state_->core.options.fsync_period;
@@ -552,6 +553,12 @@ void Shard::HandlePlacement(Placement placement, Now now) {
 
 void Shard::HandleBuckets(std::shared_ptr<const BucketDefaults> buckets) {
   state_->core.buckets = std::move(buckets);
+}
+
+void Shard::HandleIndexes(std::vector<IndexDefinition> indexes, Now now) {
+  state_->core.SetTime(now);
+  state_->core.indexes = std::move(indexes);
+  state_->index_builder.Define();
 }
 
 void Shard::HandleFullPeers(std::map<NodeId, SpaceUse> peers) {

@@ -138,6 +138,8 @@ class Shard {
   void HandlePlacement(Placement placement, Now now);
   // The properties of buckets have changed, for requests that come from now on.
   void HandleBuckets(std::shared_ptr<const BucketDefaults> buckets);
+  // The secondary indexes of the cluster have changed.
+  void HandleIndexes(std::vector<IndexDefinition> indexes, Now now);
   // The peers that are below their disk reserve, each with the first kind of
   // write that it admits.
   void HandleFullPeers(std::map<NodeId, SpaceUse> peers);

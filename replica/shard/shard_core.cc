@@ -53,4 +53,12 @@ bool ShardCore::AnotherHasMoreRoom(NodeId node, PartitionId partition) const {
          });
 }
 
+absl::Status ShardCore::ChooseIndexFor(ListRequest& request) const {
+  if (!request.index) return absl::OkStatus();
+  const auto is_built = [this](const IndexDefinition& index) {
+    return unlisted->indexes().PercentOf(index.id()) == IndexBoard::kBuilt;
+  };
+  return ChooseIndex(indexes, is_built, request);
+}
+
 }  // namespace dovetail::replica

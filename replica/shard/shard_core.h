@@ -32,10 +32,10 @@ struct ShardCore {
         placement(placement_in),
         identity(identity_in),
         storage(storage_in),
-        unlisted(
-            identity_in.unlisted != nullptr
-                ? identity_in.unlisted
-                : std::make_shared<UnlistedBoard>(placement_in.partitions())),
+        unlisted(identity_in.unlisted != nullptr
+                     ? identity_in.unlisted
+                     : std::make_shared<UnlistedBoard>(
+                           placement_in.partitions(), identity_in.shards)),
         rows(storage_in, options_in.row_cache_bytes),
         peer_times(options_in, placement) {
     rows.AllowReserve();
@@ -70,6 +70,10 @@ struct ShardCore {
     DOVETAIL_CHECK(Owns(partition));
     return *partitions[Index(partition) / identity.shards];
   }
+
+  std::vector<IndexDefinition> indexes;  // of the cluster
+  // As ChooseIndex, if it has an IndexScan.
+  absl::Status ChooseIndexFor(ListRequest& request) const;
 
   FeatureSet features;  // enabled in the cluster
   PartitionId PartitionOf(absl::string_view bucket,

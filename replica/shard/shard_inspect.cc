@@ -36,7 +36,7 @@ absl::StatusOr<std::vector<std::string>> Shard::BucketsInUse(
     const std::optional<std::string>& after, size_t max) const {
   std::vector<std::string> buckets;
   // From the end of one bucket to the first object of the next.
-  std::string begin = after ? IndexRange(*after, "").end : "";
+  std::string begin = IndexRange(after.value_or(""), "").end;
   while (buckets.size() < max) {
     absl::StatusOr<crdt::ObjectId> first = crdt::ObjectId{};
     DOVETAIL_RETURN_IF_ERROR(state_->core.storage.Scan(

@@ -15,6 +15,7 @@
 #include "replica/repair/filling.h"
 #include "replica/repair/folder.h"
 #include "replica/repair/hints.h"
+#include "replica/repair/index_builder.h"
 #include "replica/repair/log_truncator.h"
 #include "replica/repair/lost_tables.h"
 #include "replica/repair/range_source.h"
@@ -189,6 +190,7 @@ struct Shard::State {
   Hints hints;
   Scrub scrub;
   IndexRebuild index_rebuild{core};
+  IndexBuilder index_builder{core};
   LostTables lost_tables;
   Reaper reaper;
   Retirer retirer;
@@ -202,12 +204,32 @@ struct Shard::State {
   // says what this node's word is worth, and the second forgets what peers have
   // said, before anybody asks. What `reaper` begins `writes` does not go on
   // with in the same turn.
-  const std::array<ShardPart*, 25> parts = {
-      &filling,  &sync,         &writes, &sessions,         &reads,
-      &forwards, &lists,        &hints,  &lost_tables,      &scrub,
-      &ranges,   &range_source, &reaper, &retirer,          &diary,
-      &follows,  &abridger,     &sealer, &commands.homes(), &commands.runner(),
-      &commands, &removals,     &acks,   &index_rebuild,    &folder};
+  const std::array<ShardPart*, 26> parts = {&filling,
+                                            &sync,
+                                            &writes,
+                                            &sessions,
+                                            &reads,
+                                            &forwards,
+                                            &lists,
+                                            &hints,
+                                            &lost_tables,
+                                            &scrub,
+                                            &ranges,
+                                            &range_source,
+                                            &reaper,
+                                            &retirer,
+                                            &diary,
+                                            &follows,
+                                            &abridger,
+                                            &sealer,
+                                            &commands.homes(),
+                                            &commands.runner(),
+                                            &commands,
+                                            &removals,
+                                            &acks,
+                                            &index_rebuild,
+                                            &folder,
+                                            &index_builder};
 
   // Partitions to be brought up to date by ranges, and by whom, while as many
   // are as may be at once.

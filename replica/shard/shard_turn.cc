@@ -66,6 +66,7 @@ Output Shard::EndTurn(Now now) {
     core.Get(partition).OnTurnEnded();
     core.Publish(partition, /*committed=*/true);
   }
+  if (core.output.fatal.ok()) s.index_builder.OnTurnEnded();
   core.touched.clear();
   core.turn_synced = false;
   s.applied_in_turn.clear();

@@ -337,6 +337,10 @@ std::string LostIndexKey(PartitionId partition) {
   return PartitionMetaKey(partition, 'I');
 }
 
+std::string SecondaryIndexesKey(PartitionId partition) {
+  return PartitionMetaKey(partition, 'Q');
+}
+
 std::string UnrecordedKey(PartitionId partition) {
   return PartitionMetaKey(partition, 'U');
 }

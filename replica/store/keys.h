@@ -15,6 +15,7 @@
 //          'J' the folds in its table  'F' 'f' actor:64 counter:64   a fold
 //          'F' 'w' actor:64   the folded events of a writer
 //          'H' the greatest term of a home that was granted
+//          'Q' its secondary indexes, and how far each is built
 //          'P' leaf:16 begin   a piece of a large digest leaf (pieces.h)
 //          'E' at_ms:64 index   what expires, in order of time
 //          'N' index node:64    the order of a large zset or list
@@ -23,6 +24,7 @@
 //          'n' | 's' | shard:32 position of the scrub
 //   index  esc(bucket) 00 01 | esc(key) 00 01 | type:8
 //          value: nothing, or at_ms:64 when the object expires
+//          00 01 | ...   secondary indexes (field_index.h)
 //
 // `hash` is the front of HashKeyIn(bucket, key), big-endian: its top bits are
 // the partition, the next 12 the digest leaf. All integers are big-endian.
@@ -156,6 +158,7 @@ std::string ClockKey(uint32_t shard);
 std::string ClockPrefix();
 std::string ScrubPositionKey(uint32_t shard);
 std::string LostIndexKey(PartitionId partition);
+std::string SecondaryIndexesKey(PartitionId partition);
 std::string UnrecordedKey(PartitionId partition);
 std::string OrderFloorKey(PartitionId partition);
 

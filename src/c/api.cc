@@ -289,20 +289,6 @@ dovetail_call* dovetail_contains(dovetail_db* db, const dovetail_place* set,
   return StartRead(db, set, nullptr, &element, options);
 }
 
-dovetail_call* dovetail_list(dovetail_db* db, dovetail_bytes bucket,
-                             dovetail_bytes prefix, const dovetail_page* page,
-                             const dovetail_options* given) {
-  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
-    const dovetail_page part = page == nullptr ? dovetail_page() : *page;
-    DOVETAIL_ASSIGN_OR_RETURN(const auto options, ReadOptionsOf(given));
-    DOVETAIL_ASSIGN_OR_RETURN(const auto keys, KeysOf(bucket, prefix));
-    DOVETAIL_RETURN_IF_ERROR(replica::Validate(keys));
-    DOVETAIL_ASSIGN_OR_RETURN(const auto after, ListedAfter(keys.bucket, part));
-    return it.List({keys.bucket, keys.prefix, after, part.limit},
-                   internal::AsCallOptions(options), call);
-  });
-}
-
 dovetail_call* dovetail_list_insert(dovetail_db* db, const dovetail_place* list,
                                     dovetail_bytes after, int64_t index,
                                     dovetail_bytes value,

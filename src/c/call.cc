@@ -93,7 +93,10 @@ Outcome OutcomeOf(View view) {
 Outcome OutcomeOf(absl::StatusOr<Listing> listing) {
   if (!listing.ok()) return {listing.status()};
   Outcome outcome = OutcomeOf(NamesOf(std::move(listing->objects)));
+  for (size_t i = 0; i < listing->values.size(); ++i)
+    outcome.read.value.fields[i].second = std::move(listing->values[i].value);
   outcome.read.more = listing->more;
+  outcome.read.receipt.held = listing->held;
   return outcome;
 }
 

@@ -11,6 +11,8 @@
 #include "absl/time/time.h"
 #include "crdt/check.h"
 #include "src/c/database.h"
+#include "src/c/live_watch.h"
+#include "src/client/queries.h"
 #include "src/edge/c/conversions.h"
 
 namespace dovetail::c_interface {
@@ -83,15 +85,30 @@ class ClientDatabase final
     }
   }
 
-  absl::Status List(replica::ListRequest request, const CallOptions& options,
-                    const CallPtr& call) override {
+  void SubmitList(replica::ListRequest request, const CallOptions& options,
+                  internal::OnAnswer<replica::ListReply> done) override {
     const std::lock_guard lock(mutex_);
-    if (closed()) return ClosedError();
-    const auto done = [call](absl::StatusOr<Listing> page) {
-      call->Complete(OutcomeOf(std::move(page)));
-    };
-    causal_ ? causal_->SubmitList(std::move(request), options, done)
-            : client_->SubmitList(std::move(request), options, done);
+    if (closed()) return done(ClosedError());
+    Inner().SubmitList(std::move(request), options, std::move(done));
+  }
+
+  void SubmitIndexes(
+      replica::IndexRequest request,
+      internal::OnAnswer<std::vector<replica::IndexDefinition>> done) override {
+    const std::lock_guard lock(mutex_);
+    if (closed()) return done(ClosedError());
+    Inner().SubmitIndexes(std::move(request), std::move(done));
+  }
+
+  absl::Status OpenLive(const std::string& bucket, const DocumentQuery& query,
+                        const ReadOptions& options,
+                        const CallPtr& call) override {
+    DOVETAIL_ASSIGN_OR_RETURN(const auto client, ShareClient());
+    CompleteOnThread(call, [=, self = shared_from_this()] {
+      return LiveWatch::Open(*self, [&](OnLiveResult changed) {
+        return client->Live(bucket, query, std::move(changed), options);
+      });
+    });
     return absl::OkStatus();
   }
 
@@ -155,6 +172,12 @@ class ClientDatabase final
   }
 
  private:
+  // Requires: `mutex_`.
+  Lister& Inner() {
+    const Bucket any = causal_ ? causal_->bucket("") : client_->bucket("");
+    return any.place().submitter->lister();
+  }
+
   absl::StatusOr<std::shared_ptr<Client>> ShareClient() {
     const std::lock_guard lock(mutex_);
     if (closed()) return ClosedError();

@@ -57,13 +57,17 @@ class Watch : public Resource {
   CallPtr last_;  // also after it has completed
 };
 
-class Database : public Resource, public internal::Submitter {
+class Database : public Resource,
+                 public internal::Submitter,
+                 public internal::Lister {
  public:
   void CheckMayBlock() const final {}
+  Lister& lister() final { return *this; }
 
-  virtual absl::Status List(replica::ListRequest request,
-                            const CallOptions& options,
-                            const CallPtr& call) = 0;
+  virtual absl::Status OpenLive(const std::string& bucket,
+                                const DocumentQuery& query,
+                                const ReadOptions& options,
+                                const CallPtr& call) = 0;
   virtual absl::Status OpenWatch(const replica::Subscription& keys,
                                  const std::string& cursor,
                                  const CallPtr& call) = 0;

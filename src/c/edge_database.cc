@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "src/c/edge_watch.h"
+#include "src/c/live_watch.h"
 
 namespace dovetail::c_interface {
 namespace {
@@ -67,27 +68,51 @@ Outcome EdgeDatabase::Open(const std::string& directory,
       std::make_shared<EdgeWorker>(*std::move(edge)), std::nullopt));
 }
 
-void EdgeDatabase::Submit(Operation operation, const CallOptions& options,
-                          absl::AnyInvocable<void(Result)> done) {
+template <class Done, class Work>
+void EdgeDatabase::Post(Done done, Work work) {
   if (const absl::Status open = CheckOpen(); !open.ok()) return done(open);
-  const auto shared = std::make_shared<decltype(done)>(std::move(done));
-  const absl::Status posted = worker_->Post(
-      [operation = std::move(operation), options, shared](Edge& edge) mutable {
-        (*shared)(edge.Execute(std::move(operation), options));
+  const auto shared = std::make_shared<Done>(std::move(done));
+  const absl::Status posted =
+      worker_->Post([work = std::move(work), shared](Edge& edge) mutable {
+        work(*edge.bucket("").place().submitter, std::move(*shared));
       });
   if (!posted.ok()) (*shared)(posted);
 }
 
-absl::Status EdgeDatabase::List(replica::ListRequest request,
-                                const CallOptions& /*options*/,
-                                const CallPtr& call) {
-  return Run(call, [request = std::move(request)](Edge& edge) {
-    // First, so that it claims no more than the listing had.
-    const Held held = edge.Holds(request.bucket, request.prefix);
-    Outcome outcome = OutcomeOf(edge.List(request.bucket, request.prefix,
-                                          request.after, request.limit));
-    outcome.read.receipt.held = held;
-    return outcome;
+void EdgeDatabase::Submit(Operation operation, const CallOptions& options,
+                          absl::AnyInvocable<void(Result)> done) {
+  Post(std::move(done), [operation = std::move(operation), options](
+                            Submitter& edge, auto then) mutable {
+    edge.Submit(std::move(operation), options, std::move(then));
+  });
+}
+
+void EdgeDatabase::SubmitList(replica::ListRequest request,
+                              const CallOptions& options,
+                              internal::OnAnswer<replica::ListReply> done) {
+  Post(std::move(done),
+       [request = std::move(request), options](Submitter& edge, auto then) {
+         edge.lister().SubmitList(request, options, std::move(then));
+       });
+}
+
+void EdgeDatabase::SubmitIndexes(
+    replica::IndexRequest request,
+    internal::OnAnswer<std::vector<replica::IndexDefinition>> done) {
+  Post(std::move(done),
+       [request = std::move(request)](Submitter& edge, auto then) {
+         edge.lister().SubmitIndexes(request, std::move(then));
+       });
+}
+
+absl::Status EdgeDatabase::OpenLive(const std::string& bucket,
+                                    const DocumentQuery& query,
+                                    const ReadOptions& /*options*/,
+                                    const CallPtr& call) {
+  return Run(call, [self = shared_from_this(), bucket, query](Edge& edge) {
+    return LiveWatch::Open(*self, [&](OnLiveResult changed) {
+      return edge.Live(bucket, query, std::move(changed));
+    });
   });
 }
 

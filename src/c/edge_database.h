@@ -14,6 +14,7 @@
 #include "absl/time/time.h"
 #include "src/c/database.h"
 #include "src/c/edge_worker.h"
+#include "src/client/queries.h"
 
 namespace dovetail::c_interface {
 
@@ -31,8 +32,14 @@ class EdgeDatabase final : public Database,
 
   void Submit(Operation operation, const CallOptions& options,
               absl::AnyInvocable<void(Result)> done) override;
-  absl::Status List(replica::ListRequest request, const CallOptions& options,
-                    const CallPtr& call) override;
+  void SubmitList(replica::ListRequest request, const CallOptions& options,
+                  internal::OnAnswer<replica::ListReply> done) override;
+  void SubmitIndexes(
+      replica::IndexRequest request,
+      internal::OnAnswer<std::vector<replica::IndexDefinition>> done) override;
+  absl::Status OpenLive(const std::string& bucket, const DocumentQuery& query,
+                        const ReadOptions& options,
+                        const CallPtr& call) override;
   absl::Status OpenWatch(const replica::Subscription& keys,
                          const std::string& cursor,
                          const CallPtr& call) override;
@@ -49,6 +56,9 @@ class EdgeDatabase final : public Database,
  private:
   void Shutdown() override;
   absl::Status CheckOpen();
+  // Runs `work(submitter, done)` on the worker, or calls `done` with an error.
+  template <class Done, class Work>
+  void Post(Done done, Work work);
 
   const std::shared_ptr<EdgeWorker> worker_;
   const std::optional<std::string> session_;

@@ -138,4 +138,14 @@ View ReportOf(const std::vector<LostEdit>& edits) {
   return Report().Add("edits", edits, DescribeLostEdit).Take();
 }
 
+View ReportOf(const std::vector<IndexStatus>& indexes) {
+  const auto describe = [](const IndexStatus& it, Report& report) {
+    report.Add("field", it.index.field)
+        .Add("per_tag", it.index.per_tag)
+        .Add("descending", it.index.descending)
+        .Add("built_percent", it.built_percent);
+  };
+  return Report().Add("indexes", indexes, describe).Take();
+}
+
 }  // namespace dovetail::c_interface

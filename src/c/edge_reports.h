@@ -13,6 +13,7 @@ View ReportOf(const EdgeStatus& status);
 View ReportOf(const std::vector<RefusedWrite>& writes);
 View ReportOf(const std::vector<PendingWrite>& writes);
 View ReportOf(const std::vector<LostEdit>& edits);
+View ReportOf(const std::vector<IndexStatus>& indexes);
 
 }  // namespace dovetail::c_interface
 

@@ -60,6 +60,7 @@ add_library(dovetail_cli STATIC
   json/json_records.cc
   json/text_input.cc
   json/transfer_commands.cc
+  query_commands.cc
 )
 # The users of CLI11 are one batch, so that it is compiled once.
 set_source_files_properties(
@@ -67,7 +68,7 @@ set_source_files_properties(
   admin/cluster_line.cc admin/rights_commands.cc bulk/export_command.cc
   command_line.cc edge_commands.cc format/value_forms.cc shared_options.cc
   document_commands.cc inspection_commands.cc usage.cc bulk/range_commands.cc
-  json/commands.cc json/transfer_commands.cc
+  json/commands.cc json/transfer_commands.cc query_commands.cc
   PROPERTIES UNITY_GROUP arguments)
 batch_by_folder(dovetail_cli)
 find_library(CSV_LIBRARY csv REQUIRED)

@@ -66,6 +66,13 @@ void Caller::Submit(Operation operation, const CallOptions& options,
   session_->Submit(std::move(operation), options, std::move(done));
 }
 
+internal::Lister& Caller::lister() {
+  const Bucket any = edge_ != nullptr      ? edge_->bucket("")
+                     : session_ != nullptr ? session_->bucket("")
+                                           : client().bucket("");
+  return any.place().submitter->lister();
+}
+
 absl::StatusOr<Listing> Caller::List(const std::string& bucket,
                                      const std::string& prefix,
                                      const std::optional<ObjectId>& after,

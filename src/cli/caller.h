@@ -4,6 +4,7 @@
 #ifndef DOVETAIL_SRC_CLI_CALLER_H_
 #define DOVETAIL_SRC_CLI_CALLER_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -47,6 +48,8 @@ class Caller final : public internal::Submitter {
               absl::AnyInvocable<void(Result)> done) override;
   // Commands wait only on the main thread.
   void CheckMayBlock() const override {}
+  // Requires: it is not that of a backup.
+  internal::Lister& lister() override;
   // Submits and waits.
   Result Run(Operation operation, const CallOptions& options);
 
@@ -65,6 +68,7 @@ class Caller final : public internal::Submitter {
 
   // Of an edge: the worst that it has said of what was read or removed so far.
   Held least_held() const { return least_held_; }
+  void NoteHeld(Held held) { least_held_ = std::max(least_held_, held); }
 
   bool has_session() const { return session_ != nullptr; }
   bool has_client() const { return client_ != nullptr; }

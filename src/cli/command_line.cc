@@ -30,6 +30,7 @@
 #include "src/cli/help.h"
 #include "src/cli/inspection_commands.h"
 #include "src/cli/json/commands.h"
+#include "src/cli/query_commands.h"
 #include "src/cli/scoped_variable.h"
 #include "src/cli/shared_options.h"
 #include "src/cli/usage.h"
@@ -46,9 +47,7 @@ struct Words {
   std::vector<std::string> rest;
   std::string type;
   bool all = false;
-  std::string prefix;
   std::optional<std::string> after;
-  std::string after_type;
   std::optional<uint64_t> limit;
   std::string token;
   bool token_out = false;
@@ -90,7 +89,6 @@ class CommandLine {
   absl::StatusOr<Job> MapJob() const;
   absl::StatusOr<Job> DeleteJob() const;
   absl::StatusOr<Job> ExpiryJob(const std::string& verb) const;
-  absl::StatusOr<Job> KeysJob() const;
   Exit Usage(const absl::Status& status) const;
 
   // Its steps.
@@ -125,6 +123,8 @@ CommandLine::CommandLine(const Streams& streams) : streams_(streams) {
   AddDocumentCommands(app_, words_.shared, streams_,
                       [this](auto make_job) { chosen_ = std::move(make_job); });
   AddObjects();
+  AddQueryCommands(app_, words_.shared,
+                   [this](auto make_job) { chosen_ = std::move(make_job); });
   AddExpiry();
   AddInspectionCommands(app_, words_.shared, [this](Job job) {
     chosen_ = [job]() -> absl::StatusOr<Job> { return job; };
@@ -249,20 +249,6 @@ void CommandLine::AddObjects() {
   remove->add_flag("--all", words_.all, "delete the objects of all types");
   AddTokenOption(remove);
   remove->callback([this] { chosen_ = [this] { return DeleteJob(); }; });
-
-  CLI::App* keys =
-      AddCommand(&app_, "keys",
-                 "list the objects in a bucket, sorted by key and type, at\n"
-                 "consistency level --r");
-  keys->add_option("BUCKET", words_.bucket)->required();
-  keys->add_option("--prefix", words_.prefix,
-                   "list only keys with this prefix");
-  keys->add_option("--after", words_.after, "list only keys after this one");
-  keys->add_option("--after-type", words_.after_type,
-                   "with --after: also list this key's types after this one");
-  keys->add_option("--limit", words_.limit, "list at most this many objects")
-      ->check(CLI::PositiveNumber);
-  keys->callback([this] { chosen_ = [this] { return KeysJob(); }; });
 }
 
 void CommandLine::AddExpiry() {
@@ -470,21 +456,6 @@ absl::StatusOr<Job> CommandLine::ExpiryJob(const std::string& verb) const {
   };
 }
 
-absl::StatusOr<Job> CommandLine::KeysJob() const {
-  KeysOptions options{
-      words_.bucket, words_.prefix, words_.after, {}, words_.limit};
-  if (!words_.after_type.empty()) {
-    DOVETAIL_ASSIGN_OR_RETURN(options.after_type, ParseType(words_.after_type));
-    if (!options.after.has_value()) {
-      return absl::InvalidArgumentError("--after-type needs --after");
-    }
-  }
-  DOVETAIL_ASSIGN_OR_RETURN(const CallOptions call, words_.shared.Call());
-  return [options, call](Caller& caller, const Output& output) {
-    return RunKeys(caller, options, call, output);
-  };
-}
-
 Exit CommandLine::Usage(const absl::Status& status) const {
   streams_.error << "dovetail: " << status.message() << "\n";
   return Exit::kUsage;
@@ -492,7 +463,7 @@ Exit CommandLine::Usage(const absl::Status& status) const {
 
 void UnguardAll(Words& words) {
   for (std::string* word :
-       {&words.bucket, &words.key, &words.prefix, &words.exec.file, &words.type,
+       {&words.bucket, &words.key, &words.exec.file, &words.type,
         &words.cluster.node, &words.cluster.local.directory,
         &words.shared.session, &words.shared.identity, &words.ca.directory,
         &words.exported.bucket, &words.exported.prefix, &words.exported.file}) {

@@ -343,43 +343,6 @@ Exit RunTtl(Caller& caller, const ObjectId& object, const CallOptions& call,
   return output.ExitOfRead(read.view.present);
 }
 
-Exit RunKeys(Caller& caller, const KeysOptions& options,
-             const CallOptions& call, const Output& output) {
-  std::optional<ObjectId> after;
-  if (options.after.has_value()) {
-    // Without a type: after the last that every cluster knows.
-    after = ObjectId{options.bucket, *options.after,
-                     options.after_type.value_or(Type::kMap)};
-  }
-  constexpr uint64_t kPage = 1000;
-  uint64_t left = options.limit.value_or(UINT64_MAX);
-  bool more = true;
-  while (more && left > 0) {
-    auto page = caller.List(options.bucket, options.prefix, after,
-                            static_cast<uint32_t>(std::min(left, kPage)), call);
-    if (!page.ok()) {
-      return Fail(output, OperationKind::kRead, page.status());
-    }
-    for (const ObjectId& object : page->objects) {
-      if (!options.after_type && object.key == options.after) continue;
-      left -= std::min<uint64_t>(left, 1);
-      if (output.json) {
-        output.out << ObjectJson(object) << "\n";
-      } else {
-        output.out << crdt::Word(object.key) << " "
-                   << crdt::TypeName(object.type) << "\n";
-      }
-    }
-    more = page->more && !page->objects.empty();
-    if (!page->objects.empty()) after = page->objects.back();
-  }
-  if (more && after.has_value() && !output.json) {
-    output.error << "more results: --after " << crdt::Word(after->key)
-                 << " --after-type " << crdt::TypeName(after->type) << "\n";
-  }
-  return Exit::kOk;
-}
-
 Exit RunStatus(Client& client, const Output& output) {
   const auto status = client.Status();
   if (!status.ok()) {

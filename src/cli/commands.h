@@ -92,16 +92,6 @@ Exit RunDelete(Caller& caller, const std::string& bucket,
 Exit RunTtl(Caller& caller, const ObjectId& object, const CallOptions& call,
             const Output& output);
 
-struct KeysOptions {
-  std::string bucket;
-  std::string prefix;
-  std::optional<std::string> after;  // a key
-  std::optional<Type> after_type;    // of that key; without: all of them
-  std::optional<uint64_t> limit;     // objects; without: to the end
-};
-Exit RunKeys(Caller& caller, const KeysOptions& options,
-             const CallOptions& call, const Output& output);
-
 Exit RunStatus(Client& client, const Output& output);
 Exit RunDigest(Client& client, const Output& output);
 

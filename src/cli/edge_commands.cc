@@ -529,9 +529,9 @@ void AddEdgeCommands(CLI::App& app, const SharedOptions& shared,
 
 absl::Status CheckEdgeOption(const CLI::App& app, const SharedOptions& shared) {
   if (!shared.edge) return absl::OkStatus();
-  const std::set<std::string> of_data = {"get",    "delete",  "keys",
-                                         "expire", "persist", "ttl",
-                                         "exec",   "export",  "document"};
+  const std::set<std::string> of_data = {"get",      "delete", "keys", "expire",
+                                         "persist",  "ttl",    "exec", "export",
+                                         "document", "index"};
   const std::string command = app.get_subcommands().front()->get_name();
   if (!of_data.contains(command) && !crdt::TypeFromName(command)) {
     return absl::InvalidArgumentError(absl::StrCat(

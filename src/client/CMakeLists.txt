@@ -4,15 +4,18 @@ add_library(dovetail_client STATIC
   answers.cc
   causal_session.cc
   client.cc
+  client_impl.cc
   dispatcher.cc
   failover.cc
   handles.cc
   json.cc
   json_draft.cc
   list_insert.cc
+  live_runner.cc
   once_session.cc
   once_submitter.cc
   packing.cc
+  queries.cc
   router.cc
   routes.cc
   session.cc

@@ -43,6 +43,10 @@ std::optional<double> ScoreIn(const View& view) {
 
 }  // namespace
 
+absl::StatusOr<replica::ReadReply> ToReadReply(Result result) {
+  return Take<replica::ReadReply>(std::move(result));
+}
+
 absl::StatusOr<Written> ToWritten(Result result) {
   DOVETAIL_ASSIGN_OR_RETURN(auto reply,
                             Take<replica::WriteReply>(std::move(result)));

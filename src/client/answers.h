@@ -23,6 +23,7 @@ absl::StatusOr<Reading<std::optional<std::string>>> ToRegister(Result result);
 absl::StatusOr<Reading<std::vector<std::string>>> ToValues(Result result);
 absl::StatusOr<Reading<bool>> ToFlag(Result result);
 absl::StatusOr<Reading<int64_t>> ToNumber(Result result);
+absl::StatusOr<replica::ReadReply> ToReadReply(Result result);
 absl::StatusOr<Reading<View>> ToView(Result result);
 absl::StatusOr<Reading<std::optional<double>>> ToScore(Result result);
 absl::StatusOr<Reading<std::vector<ScoredMember>>> ToScoredMembers(

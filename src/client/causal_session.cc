@@ -15,6 +15,7 @@
 #include "replica/seal.h"
 #include "replica/session_token.h"
 #include "src/client/answers.h"
+#include "src/client/queries.h"
 #include "src/client/saved_session.h"
 
 namespace dovetail {
@@ -100,8 +101,7 @@ class Seen {
 class CausalSession::Impl final : public internal::Submitter,
                                   public internal::Lister {
  public:
-  Impl(internal::Submitter& client, internal::Lister& lister)
-      : client_(client), lister_(lister) {}
+  explicit Impl(internal::Submitter& client) : client_(client) {}
 
   void Submit(Operation operation, const CallOptions& options,
               absl::AnyInvocable<void(Result)> done) override {
@@ -119,25 +119,29 @@ class CausalSession::Impl final : public internal::Submitter,
                      done(std::move(result));
                    });
   }
-  void SubmitList(
-      replica::ListRequest request, const CallOptions& options,
-      absl::AnyInvocable<void(absl::StatusOr<Listing>)> done) override {
-    request.session = seen_->All();
-    lister_.SubmitList(std::move(request), options, std::move(done));
+  void SubmitList(replica::ListRequest request, const CallOptions& options,
+                  internal::OnAnswer<replica::ListReply> done) override {
+    if (!request.index || !request.index->progress)
+      request.session = seen_->All();
+    client_.lister().SubmitList(std::move(request), options, std::move(done));
   }
+  void SubmitIndexes(
+      replica::IndexRequest request,
+      internal::OnAnswer<std::vector<replica::IndexDefinition>> done) override {
+    client_.lister().SubmitIndexes(std::move(request), std::move(done));
+  }
+  Lister& lister() override { return *this; }
   void CheckMayBlock() const override { client_.CheckMayBlock(); }
   Seen& seen() { return *seen_; }
 
  private:
   internal::Submitter& client_;
-  internal::Lister& lister_;
   // Shared with what is in flight, which may outlive the session.
   const std::shared_ptr<Seen> seen_ = std::make_shared<Seen>();
 };
 
-CausalSession::CausalSession(internal::Submitter& client,
-                             internal::Lister& lister)
-    : impl_(std::make_shared<Impl>(client, lister)) {}
+CausalSession::CausalSession(internal::Submitter& client)
+    : impl_(std::make_shared<Impl>(client)) {}
 
 Bucket CausalSession::bucket(absl::string_view name) {
   return Bucket(internal::PlaceOfBucket(*impl_, name));
@@ -168,13 +172,16 @@ absl::StatusOr<Listing> CausalSession::List(
     const std::optional<ObjectId>& after, uint32_t limit,
     const CallOptions& options) {
   impl_->CheckMayBlock();
-  return impl_->ListNow(bucket, prefix, after, limit, options);
+  return internal::ListNow(
+      *impl_, {std::string(bucket), std::string(prefix), after, limit},
+      options);
 }
 
 void CausalSession::SubmitList(
     replica::ListRequest request, const CallOptions& options,
     absl::AnyInvocable<void(absl::StatusOr<Listing>)> done) {
-  impl_->SubmitList(std::move(request), options, std::move(done));
+  impl_->SubmitList(std::move(request), options,
+                    internal::AsListing(std::move(done)));
 }
 
 std::string CausalSession::Save() const {

@@ -75,7 +75,7 @@ class CausalSession {
  private:
   friend class Client;
   class Impl;
-  CausalSession(internal::Submitter& client, internal::Lister& lister);
+  explicit CausalSession(internal::Submitter& client);
 
   std::shared_ptr<Impl> impl_;
 };

@@ -58,6 +58,7 @@
 #include "src/client/causal_session.h"
 #include "src/client/handles.h"
 #include "src/client/json.h"
+#include "src/client/live_query.h"
 #include "src/client/once_session.h"
 #include "src/client/types.h"
 #include "src/client/watch.h"
@@ -153,6 +154,13 @@ class Client {
   absl::StatusOr<std::unique_ptr<Watcher>> Watch(
       absl::string_view bucket, absl::string_view prefix,
       absl::string_view cursor, std::function<void(const Changes&)> changed);
+
+  // Calls `changed` with the result of a query, and again whenever that changes
+  // (src/client/live_query.h). Like a watch, it has a connection of its own and
+  // may outlive the client. Errors: as of Watch(), and of an invalid query.
+  absl::StatusOr<std::unique_ptr<LiveQuery>> Live(
+      absl::string_view bucket, const DocumentQuery& query,
+      OnLiveResult changed, const ReadOptions& options = {});
 
   // --- Listings and inspection ---
 

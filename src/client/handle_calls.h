@@ -35,6 +35,25 @@ typename M::template Answer<T> Answer(const Place& place, Start start,
   }
 }
 
+// The same where `start` gets a callback for the answer itself. For any mode,
+// like Fetch below.
+template <Mode M, class T, class Start>
+typename M::template Answer<T> Await(const Place& place, Start start) {
+  if constexpr (Reads<M>) {
+    if constexpr (std::same_as<M, Blocking>) place.submitter->CheckMayBlock();
+    std::promise<absl::StatusOr<T>> promise;
+    auto future = promise.get_future();
+    start([promise = std::move(promise)](absl::StatusOr<T> answer) mutable {
+      promise.set_value(std::move(answer));
+    });
+    if constexpr (std::same_as<M, Blocking>) {
+      return future.get();
+    } else {
+      return future;
+    }
+  }
+}
+
 template <Reads M, class T, class Convert>
 typename M::template Answer<T> Run(const Place& place, Operation operation,
                                    const CallOptions& options,

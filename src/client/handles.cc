@@ -11,6 +11,7 @@
 #include "src/client/handle_calls.h"
 #include "src/client/json.h"
 #include "src/client/list_insert.h"
+#include "src/client/queries.h"
 
 namespace dovetail {
 namespace {
@@ -502,6 +503,73 @@ BasicMap<M> Children<M>::map(absl::string_view name) const {
   return BasicMap<M>(ChildAt(name, Type::kMap));
 }
 
+template <Mode M>
+auto BasicBucket<M>::List(const ListOptions& range,
+                          const ReadOptions& options) const -> AnswerOf<Listing>
+requires Reads<M> {
+  return internal::Await<M, Listing>(place_, [&](auto done) {
+    internal::StartListing(*place_.submitter, place_.object.bucket, range,
+                           internal::AsCallOptions(options), std::move(done));
+  });
+}
+
+template <Mode M>
+auto BasicBucket<M>::Find(const DocumentQuery& query,
+                          const ReadOptions& options) const
+    -> AnswerOf<FoundDocuments>
+requires Reads<M> {
+  return internal::Await<M, FoundDocuments>(place_, [&](auto done) {
+    internal::StartQuery(*place_.submitter, place_.object.bucket, query,
+                         internal::AsCallOptions(options), std::move(done));
+  });
+}
+
+template <Mode M>
+auto BasicBucket<M>::BeginIndex(absl::string_view field,
+                                const IndexOptions& options) const
+    -> AnswerOf<IndexStatus>
+requires Reads<M> {
+  return internal::Await<M, IndexStatus>(place_, [&](auto done) {
+    internal::StartIndex(place_.submitter->lister(),
+                         internal::IndexOf(place_, field, options),
+                         std::move(done));
+  });
+}
+
+template <Mode M>
+absl::Status BasicBucket<M>::CreateIndex(
+    absl::string_view field,
+    const IndexOptions& options) const requires std::same_as<M, Blocking> {
+  place_.submitter->CheckMayBlock();
+  return internal::CreateIndexAndWait(place_.submitter->lister(),
+                                      internal::IndexOf(place_, field, options),
+                                      [](uint32_t) {});
+}
+
+template <Mode M>
+auto BasicBucket<M>::DropIndex(absl::string_view field,
+                               const IndexOptions& options) const
+    -> AnswerOf<std::vector<IndexStatus>>
+requires Reads<M> {
+  return internal::Await<M, std::vector<IndexStatus>>(place_, [&](auto done) {
+    internal::StartIndexRequest(place_.submitter->lister(),
+                                {replica::IndexChange::kDrop,
+                                 internal::IndexOf(place_, field, options)},
+                                std::move(done));
+  });
+}
+
+template <Mode M>
+auto BasicBucket<M>::Indexes() const -> AnswerOf<std::vector<IndexStatus>>
+requires Reads<M> {
+  return internal::Await<M, std::vector<IndexStatus>>(place_, [&](auto done) {
+    internal::StartIndexRequest(
+        place_.submitter->lister(),
+        {replica::IndexChange::kNone, internal::IndexOf(place_, "", {})},
+        std::move(done));
+  });
+}
+
 Place internal::PlaceOfBucket(Submitter& submitter, absl::string_view name) {
   Place place;
   place.submitter = &submitter;
@@ -538,15 +606,5 @@ DOVETAIL_INSTANTIATE(Blocking);
 DOVETAIL_INSTANTIATE(Async);
 DOVETAIL_INSTANTIATE(Batched);
 #undef DOVETAIL_INSTANTIATE
-
-absl::StatusOr<Listing> internal::Lister::ListNow(
-    absl::string_view bucket, absl::string_view prefix,
-    const std::optional<ObjectId>& after, uint32_t limit,
-    const CallOptions& options) {
-  Awaited<absl::StatusOr<Listing>> answer;
-  SubmitList({std::string(bucket), std::string(prefix), after, limit}, options,
-             [&](absl::StatusOr<Listing> it) { answer.Set(std::move(it)); });
-  return answer.Take();
-}
 
 }  // namespace dovetail

@@ -42,6 +42,21 @@ class Batch;
 
 namespace internal {
 
+// What takes listings and requests about indexes: a client, or an edge. Both
+// call `done` once.
+class Lister {
+ public:
+  virtual ~Lister() = default;
+  virtual void SubmitList(
+      replica::ListRequest request, const CallOptions& options,
+      absl::AnyInvocable<void(absl::StatusOr<replica::ListReply>)> done) = 0;
+  virtual void SubmitIndexes(
+      replica::IndexRequest request,
+      absl::AnyInvocable<
+          void(absl::StatusOr<std::vector<replica::IndexDefinition>>)>
+          done) = 0;
+};
+
 // What runs the operations of handles: the client.
 class Submitter {
  public:
@@ -52,27 +67,13 @@ class Submitter {
   // Ends the process if this thread runs the client's callbacks: waiting here
   // would wait for ever.
   virtual void CheckMayBlock() const = 0;
+  virtual Lister& lister() = 0;
   // Tells its runs of inserts from those of others in this process.
   uint32_t source() const { return source_; }
 
  private:
   static inline std::atomic<uint32_t> sources_ = 0;
   uint32_t source_ = ++sources_;
-};
-
-// What takes listings: the client.
-class Lister {
- public:
-  virtual ~Lister() = default;
-  // Calls `done` once, on a thread of the client's.
-  virtual void SubmitList(
-      replica::ListRequest request, const CallOptions& options,
-      absl::AnyInvocable<void(absl::StatusOr<Listing>)> done) = 0;
-  // The same, and waits for it.
-  absl::StatusOr<Listing> ListNow(absl::string_view bucket,
-                                  absl::string_view prefix,
-                                  const std::optional<ObjectId>& after,
-                                  uint32_t limit, const CallOptions& options);
 };
 
 // Where a handle points to, and what runs its operations: one of the two.
@@ -428,6 +429,37 @@ class BasicBucket final : public Children<M> {
   BasicList<M> list(absl::string_view key) const;
   BasicHll<M> hll(absl::string_view key) const;
   BasicJson<M> json(absl::string_view key) const;
+
+  // --- Listings and queries (docs/queries.md) ---
+  template <class T>
+  using AnswerOf = typename M::template Answer<T>;
+
+  // One page.
+  AnswerOf<Listing> List(
+      const ListOptions& range = {},
+      const ReadOptions& options = {}) const requires Reads<M>;
+  // One page of the json documents that match. The timeout is that of each
+  // request. Errors: FailedPrecondition, which names the index that it needs;
+  // Unavailable while that is being built.
+  AnswerOf<FoundDocuments> Find(
+      const DocumentQuery& query,
+      const ReadOptions& options = {}) const requires Reads<M>;
+
+  // Creates it unless it exists. Nodes build it in the background.
+  AnswerOf<IndexStatus> BeginIndex(
+      absl::string_view field,
+      const IndexOptions& options = {}) const requires Reads<M>;
+  // The same, and waits until all reachable nodes have built it.
+  absl::Status CreateIndex(absl::string_view field,
+                           const IndexOptions& options = {})
+      const requires std::same_as<M, Blocking>;
+  // Both return the indexes that the bucket has then.
+  AnswerOf<std::vector<IndexStatus>> DropIndex(
+      absl::string_view field,
+      const IndexOptions& options = {}) const requires Reads<M>;
+  AnswerOf<std::vector<IndexStatus>> Indexes() const requires Reads<M>;
+
+  const internal::Place& place() const { return place_; }
 
  private:
   internal::Place ChildAt(absl::string_view name, Type type) const override;

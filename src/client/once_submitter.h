@@ -34,6 +34,7 @@ class OnceSubmitter final : public Submitter {
   void Submit(Operation operation, const CallOptions& options,
               absl::AnyInvocable<void(Result)> done) override;
   void CheckMayBlock() const override { caller_->CheckMayBlock(); }
+  Lister& lister() override { return caller_->lister(); }
 
   // Sends what is in doubt again; `done` gets how it went.
   void Resolve(absl::Duration timeout, std::function<void(absl::Status)> done);

@@ -21,6 +21,7 @@ namespace {
 namespace wire = net::wire;
 
 constexpr uint32_t kProtocolOfListSessions = 3;
+constexpr uint32_t kProtocolOfQueries = 4;
 
 // What Cap'n Proto reports of a call that the node did not answer in its own
 // words. Except where the node does not know the method, nothing is known.
@@ -202,11 +203,15 @@ void Session::List(const replica::ListRequest& request,
                    const replica::RequestOptions& options,
                    Done<replica::ListReply> done) {
   State* const state = state_.get();  // as in Execute
-  if (!request.session.empty() && state->protocol < kProtocolOfListSessions) {
-    // It would ignore the session.
+  const bool is_query = request.NeedsQueries();
+  const uint32_t needed =
+      is_query ? kProtocolOfQueries : kProtocolOfListSessions;
+  if ((is_query || !request.session.empty()) && state->protocol < needed) {
+    // It would ignore these.
     absl::Status why = absl::FailedPreconditionError(absl::StrCat(
-        "a listing with a session requires protocol version ",
-        kProtocolOfListSessions, "; the node uses version ", state->protocol));
+        "a listing with ", is_query ? "a range or an index" : "a session",
+        " requires protocol version ", needed, "; the node uses version ",
+        state->protocol));
     return state->tasks.add(
         kj::evalLater([state, why = std::move(why), done = std::move(done)] {
           if (!state->is_lost) done(why);

@@ -14,6 +14,7 @@
 #include "crdt/token.h"
 #include "crdt/type.h"
 #include "net/client_types.h"
+#include "replica/query/document_query.h"
 #include "replica/request.h"
 
 namespace dovetail {
@@ -54,6 +55,12 @@ using net::ListBuckets;
 using replica::BucketChange;      // a create or an update
 using replica::BucketProperties;  // what a bucket says
 using replica::BucketSettings;    // some of it: SettingsOf, PropertiesOf
+
+// docs/queries.md
+using replica::DocumentQuery;
+using replica::FieldPredicate;
+using replica::FoundDocument;
+using replica::FoundDocuments;
 
 using net::ClusterAdmin;
 using net::ClusterView;
@@ -111,6 +118,28 @@ struct FieldPage {
   uint64_t limit = 0;
 };
 
+// A part of a bucket: objects in order of key and type.
+struct ListOptions {
+  std::string prefix = {};
+  std::string start = {};
+  std::string end = {};  // exclusive; empty: no bound
+  std::optional<ObjectId> after = std::nullopt;
+  uint32_t limit = 0;   // 0: as many as a node gives at once
+  bool values = false;  // also read each object, whole
+};
+
+// With the bucket and the field, these name a secondary index.
+struct IndexOptions {
+  bool per_tag = false;
+  bool descending = false;
+};
+
+struct IndexStatus {
+  replica::IndexDefinition index;
+  // The least of all reachable nodes. Below 100, queries that need it may fail.
+  uint32_t built_percent = 0;
+};
+
 struct ScoredMember {
   std::string member;
   double score = 0;
@@ -165,6 +194,8 @@ struct Reading {
 struct Listing {
   std::vector<ObjectId> objects;  // in order of key and type
   bool more = false;
+  std::vector<Reading<View>> values = {};  // of those, if asked for
+  Held held = Held::kWhole;
 };
 
 // --- The form below the typed handles ---------------------------------------

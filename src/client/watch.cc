@@ -6,6 +6,7 @@
 
 #include "crdt/check.h"
 #include "replica/hash.h"
+#include "src/client/saved_session.h"
 #include "src/client/steady_clock.h"
 #include "src/client/watch_runner.h"
 
@@ -19,31 +20,67 @@ constexpr absl::Duration kWatchPatience = absl::Seconds(7);
 constexpr absl::Duration kWatchMonitorPeriod = absl::Milliseconds(250);
 
 // The cheapest read in the token's partition that the watch has a right to: a
-// flag under one of the keys that it was told.
-replica::ReadRequest ReadIn(const replica::SessionToken& token,
-                            const std::vector<ObjectId>& told) {
+// flag under one of the keys that it was told, if there is any.
+std::optional<replica::ReadRequest> ReadIn(const replica::SessionToken& token,
+                                           const std::vector<ObjectId>& told) {
   const auto object = std::ranges::find_if(told, [&](const ObjectId& one) {
     return replica::PartitionOf(one.bucket, one.key, token.partitions) ==
            token.partition;
   });
-  DOVETAIL_CHECK(object != told.end());
+  if (object == told.end()) return std::nullopt;
   replica::ReadRequest read;
   read.spec.object = {object->bucket, object->key, Type::kEnableFlag};
   read.session = token;
   return read;
 }
 
+class WatchFeed final : public LiveFeed {
+ public:
+  explicit WatchFeed(std::unique_ptr<WatchRunner> watch)
+      : watch_(std::move(watch)) {}
+
+  Submitter& submitter() override { return watch_->caller(); }
+  void Stop() override { watch_->caller().Stop(); }
+  absl::Status trouble() const override { return watch_->trouble(); }
+
+ private:
+  const std::unique_ptr<WatchRunner> watch_;
+};
+
 }  // namespace
+
+absl::StatusOr<std::unique_ptr<LiveQuery>> StartLiveQuery(
+    std::unique_ptr<LiveRunner> runner,
+    absl::FunctionRef<absl::StatusOr<std::unique_ptr<WatchRunner>>(
+        std::function<void(const Changes&)>)>
+        watch) {
+  const auto tell = [&live = *runner,
+                     was_caught_up = false](const Changes& changes) mutable {
+    auto seen = ReadSavedSession(changes.session);
+    // The first run must begin after the watch has, in every partition.
+    const bool rerun = changes.caught_up &&
+                       (!std::exchange(was_caught_up, true) || changes.missed);
+    absl::Status end = changes.status;
+    end.Update(seen.status());
+    live.Tell({changes.objects,
+               std::move(seen).value_or(std::vector<replica::SessionToken>()),
+               rerun, end});
+  };
+  DOVETAIL_ASSIGN_OR_RETURN(std::unique_ptr<WatchRunner> started, watch(tell));
+  runner->Start(std::make_unique<WatchFeed>(std::move(started)));
+  return std::make_unique<LiveQuery>(std::move(runner));
+}
 
 WatchRunner::WatchRunner(std::unique_ptr<Caller> caller, Ask ask,
                          const replica::Subscription& keys, uint32_t partitions,
-                         std::function<void(const Changes&)> changed)
+                         std::function<void(const Changes&)> changed,
+                         replica::NameWatch::Existing existing)
     : caller_(std::move(caller)),
       ask_(std::move(ask)),
       keys_(keys),
       changed_(std::move(changed)),
       watch_(keys, partitions,
-             {.wait = kWatchHold, .pause_max = absl::Seconds(4)}) {}
+             {.wait = kWatchHold, .pause_max = absl::Seconds(4)}, existing) {}
 
 absl::Status WatchRunner::Start(absl::string_view cursor) {
   if (!cursor.empty()) DOVETAIL_RETURN_IF_ERROR(watch_.Resume(cursor));
@@ -111,7 +148,8 @@ void WatchRunner::TakeAnswers() {
 
 void WatchRunner::SealAndTell(size_t token) {
   const std::vector<replica::SessionToken>& seen = news_->seen;
-  while (token < seen.size() && !SealedView::IsNeededFor(seen[token].events)) {
+  while (token < seen.size() && (!SealedView::IsNeededFor(seen[token].events) ||
+                                 !ReadIn(seen[token], news_->objects))) {
     ++token;
   }
   if (token == seen.size()) {
@@ -119,7 +157,7 @@ void WatchRunner::SealAndTell(size_t token) {
               watch_.Cursor(), news_->missed, news_->level, news_->refusal});
     return news_.reset();
   }
-  replica::ReadRequest read = ReadIn(seen[token], news_->objects);
+  replica::ReadRequest read = *ReadIn(seen[token], news_->objects);
   read.session->events = sealed_[seen[token].partition].Ask(seen[token].events);
   CallOptions options;
   options.read = replica::Level::Count(1);

@@ -14,11 +14,13 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "replica/follow/name_watch.h"
+#include "src/client/live_runner.h"
 #include "src/client/once_session.h"
 #include "src/client/sealed_view.h"
 #include "src/client/watch.h"
@@ -35,12 +37,14 @@ class WatchRunner {
 
   WatchRunner(std::unique_ptr<Caller> caller, Ask ask,
               const replica::Subscription& keys, uint32_t partitions,
-              std::function<void(const Changes&)> changed);
+              std::function<void(const Changes&)> changed,
+              replica::NameWatch::Existing existing);
   ~WatchRunner() { caller_->Stop(); }
 
   // Errors: as of Client::Watch.
   absl::Status Start(absl::string_view cursor);
   absl::Status trouble() const;
+  Caller& caller() { return *caller_; }
 
  private:
   void Turn();
@@ -69,6 +73,13 @@ class WatchRunner {
   mutable std::mutex mutex_;
   absl::Status trouble_;
 };
+
+// Starts a live query with the runner that `watch` makes for a callback.
+absl::StatusOr<std::unique_ptr<LiveQuery>> StartLiveQuery(
+    std::unique_ptr<LiveRunner> runner,
+    absl::FunctionRef<absl::StatusOr<std::unique_ptr<WatchRunner>>(
+        std::function<void(const Changes&)>)>
+        watch);
 
 }  // namespace dovetail::internal
 

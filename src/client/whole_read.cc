@@ -133,6 +133,7 @@ class ConsistentRead final
     submitter_.Submit(std::move(page), options, std::move(done));
   }
   void CheckMayBlock() const override {}
+  Lister& lister() override { return submitter_.lister(); }
 
   void OnRead(Result read) {
     if (!read.ok() || pages_ == 1) return done_(std::move(read), true);

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
+#include "replica/query/matcher.h"
 #include "replica/subscription.h"
 
 namespace dovetail::console {
@@ -44,6 +45,34 @@ absl::StatusOr<Query> KeysQuery(Parameters& given) {
     list.after = {list.bucket, after.name, after.type};
   }
   return list;
+}
+
+absl::StatusOr<Query> DocumentsQuery(Parameters& given) {
+  FindQuery find;
+  DocumentQuery& query = find.query;
+  const auto take = [&](const std::string& name, std::string& to) {
+    const auto it = given.find(name);
+    if (it == given.end()) return absl::OkStatus();
+    absl::StatusOr<std::string> bytes = BytesIn(it->second);
+    to = bytes.value_or("");
+    return bytes.status();
+  };
+  for (int i = 0; given.contains(absl::StrCat("field", i)); ++i) {
+    FieldPredicate& it = query.where.emplace_back();
+    DOVETAIL_RETURN_IF_ERROR(take(absl::StrCat("field", i), it.field));
+    DOVETAIL_RETURN_IF_ERROR(take(absl::StrCat("op", i), it.op));
+    DOVETAIL_RETURN_IF_ERROR(take(absl::StrCat("value", i), it.value));
+  }
+  DOVETAIL_RETURN_IF_ERROR(take("bucket", find.bucket));
+  DOVETAIL_RETURN_IF_ERROR(take("prefix", query.prefix));
+  DOVETAIL_RETURN_IF_ERROR(take("order", query.order_by));
+  DOVETAIL_RETURN_IF_ERROR(take("after", query.after));
+  query.descending = given.contains("descending");
+  query.scan = given.contains("scan");
+  query.limit = kRowsPerPage;
+  DOVETAIL_RETURN_IF_ERROR(
+      replica::Matcher::Compile(find.bucket, query).status());
+  return find;
 }
 
 absl::StatusOr<Query> ValueQuery(Parameters& given) {
@@ -84,6 +113,7 @@ absl::StatusOr<Query> ParseQuery(absl::string_view path,
   }
   if (path == "/api/overview") return OverviewQuery();
   if (path == "/api/keys") return KeysQuery(given);
+  if (path == "/api/find") return DocumentsQuery(given);
   if (path == "/api/value") return ValueQuery(given);
   if (path == "/api/buckets") {
     ListBuckets list{std::nullopt, /*in_use=*/true};

@@ -5,6 +5,8 @@
 //   /api/buckets  [after]
 //   /api/keys     bucket [prefix] [after=NAME.TYPE]
 //   /api/value    bucket path=KEY.TYPE[/FIELD.TYPE...] [after=NAME.TYPE]
+//   /api/find     bucket [prefix] [field op value]... [order] [descending]
+//                 [scan] [after]; the predicates are numbered, as in field0
 //   /api/edges    [filter]
 #ifndef DOVETAIL_SRC_CONSOLE_QUERIES_H_
 #define DOVETAIL_SRC_CONSOLE_QUERIES_H_
@@ -26,8 +28,12 @@ struct EdgesQuery {
   std::string filter;
   bool with_reasons = true;  // of refusals, which may quote keys
 };
+struct FindQuery {
+  std::string bucket;
+  DocumentQuery query;
+};
 using Query = std::variant<OverviewQuery, ListBuckets, replica::ListRequest,
-                           replica::ReadRequest, EdgesQuery>;
+                           replica::ReadRequest, EdgesQuery, FindQuery>;
 
 // Errors: InvalidArgument; ResourceExhausted.
 absl::StatusOr<Query> ParseQuery(absl::string_view path,

@@ -16,6 +16,7 @@
 #include "crdt/text.h"
 #include "net/io/steady_now.h"
 #include "src/client/answers.h"
+#include "src/client/queries.h"
 #include "src/console/health.h"
 #include "src/console/phrases.h"
 
@@ -28,6 +29,7 @@ constexpr size_t kRowBytesShown = 300;
 constexpr size_t kValueBytesShown = 16 << 10;
 // After this, no further member is asked.
 constexpr absl::Duration kAskMembersFor = absl::Seconds(2);
+constexpr absl::Duration kFindFor = absl::Seconds(10);
 
 Json TextOf(const std::string& bytes, size_t bytes_max = kRowBytesShown) {
   const bool binary = !crdt::IsUtf8(bytes);
@@ -266,6 +268,27 @@ QueryRunner::Answer QueryRunner::Run(Client& client,
       answer["next"] = IdOf({view.values.back(), view.type});
   }
   return answer;
+}
+
+QueryRunner::Answer QueryRunner::Run(Client& client, const FindQuery& query) {
+  // The page gives up soon after, and a scan would keep this thread for hours.
+  const absl::Time deadline = absl::Now() + kFindFor;
+  DOVETAIL_ASSIGN_OR_RETURN(
+      auto matcher, replica::Matcher::Compile(query.bucket, query.query));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const FoundDocuments found,
+      internal::FinishRun(*client.bucket("").place().submitter,
+                          replica::QueryRun(std::move(matcher)), {}, deadline)
+          .Result());
+  Json rows = Json::array();
+  for (const FoundDocument& document : found.documents) {
+    rows.push_back(RowOf({document.key, Type::kJson}));
+    rows.back()["text"] = TextOf(document.text);
+  }
+  return Json{{"rows", rows},
+              {"next", found.cursor.empty()
+                           ? Json()
+                           : Json(absl::BytesToHexString(found.cursor))}};
 }
 
 QueryRunner::Answer QueryRunner::Run(Client& client, const EdgesQuery& query) {

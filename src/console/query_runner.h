@@ -34,6 +34,7 @@ class QueryRunner {
   Answer Run(Client& client, const replica::ListRequest& query);
   Answer Run(Client& client, const replica::ReadRequest& query);
   Answer Run(Client& client, const EdgesQuery& query);
+  Answer Run(Client& client, const FindQuery& query);
 
   // Returns whether some are still being measured.
   absl::StatusOr<bool> AddSizes(const ClusterView& view,

@@ -1,7 +1,7 @@
 # What a program links to be an edge: the client library, and RocksDB.
 add_library(dovetail_edge STATIC
-  c/conversions.cc c/dovetail_edge.cc directory.cc edge.cc pending_lists.cc
-  sync_errors.cc
+  c/conversions.cc c/dovetail_edge.cc directory.cc edge.cc edge_queries.cc
+  pending_lists.cc sync_errors.cc
   sync_wait.cc uplink.cc)
 target_include_directories(dovetail_edge PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/c>

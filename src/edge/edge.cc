@@ -19,6 +19,7 @@
 #include "replica/partition/default_ttl.h"
 #include "src/client/answers.h"
 #include "src/client/saved_session.h"
+#include "src/edge/edge_queries.h"
 #include "src/edge/edge_state.h"
 #include "src/edge/pending_lists.h"
 #include "src/edge/sync_errors.h"
@@ -81,6 +82,7 @@ class Edge::Impl final : public internal::Submitter {
   }
   // A call has run when Submit returns, on any thread.
   void CheckMayBlock() const override {}
+  internal::EdgeLister& lister() override { return lister_; }
 
   Result Execute(Operation operation, const CallOptions& options);
   absl::StatusOr<uint64_t> Discard(std::optional<replica::Discard::Key> only);
@@ -106,6 +108,7 @@ class Edge::Impl final : public internal::Submitter {
   void EachSecond();
   void SyncDisk();
 
+  internal::EdgeLister lister_{state};
   std::thread thread_;
   std::promise<void> stop_returned_;  // the loop must outlive its Stop()
   net::EventLoop* loop_ = nullptr;
@@ -270,6 +273,7 @@ absl::Status Edge::Impl::FreeSpace() {
   lock.unlock();
   while (SweepExpired()) {
   }
+  DOVETAIL_RETURN_IF_ERROR(lister_.FinishIndexes());
   return state.storage->MergeSmallFiles();
 }
 
@@ -328,14 +332,9 @@ absl::StatusOr<Listing> Edge::List(absl::string_view bucket,
                                    absl::string_view prefix,
                                    const std::optional<ObjectId>& after,
                                    uint32_t limit) {
-  replica::LocalList list{
-      {std::string(bucket), std::string(prefix), after, limit}};
-  while (!list.done) {
-    const auto lock = impl_->state.Lock();
-    DOVETAIL_RETURN_IF_ERROR(
-        impl_->state.mirror->Step(list, impl_->state.TimeMs()));
-  }
-  return Listing{std::move(list.page.objects), list.page.more};
+  return internal::ListNow(
+      impl_->lister(), {std::string(bucket), std::string(prefix), after, limit},
+      {});
 }
 
 Result Edge::Execute(Operation operation, const CallOptions& options) {
@@ -389,6 +388,13 @@ Edge::WatchId Edge::Watch(absl::string_view bucket, absl::string_view prefix,
 
 void Edge::Unwatch(WatchId id) {
   impl_->state.watchers.Remove(static_cast<uint64_t>(id));
+}
+
+absl::StatusOr<std::unique_ptr<LiveQuery>> Edge::Live(
+    absl::string_view bucket, const DocumentQuery& query,
+    OnLiveResult changed) {
+  return internal::StartLiveQuery(*this, impl_->state.watchers, bucket, query,
+                                  std::move(changed));
 }
 
 absl::Status Edge::Flush() { return impl_->state.storage->Sync(); }

@@ -30,6 +30,7 @@
 #include "absl/time/time.h"
 #include "src/client/handles.h"
 #include "src/client/json.h"
+#include "src/client/live_query.h"
 #include "src/client/types.h"
 
 namespace dovetail {
@@ -194,6 +195,10 @@ class Edge {
                 std::function<void(const ObjectId&)> changed,
                 std::function<void()> downloaded);
   void Unwatch(WatchId id);
+  // As Client::Live, over what the edge holds. It must not outlive the edge.
+  absl::StatusOr<std::unique_ptr<LiveQuery>> Live(absl::string_view bucket,
+                                                  const DocumentQuery& query,
+                                                  OnLiveResult changed);
 
   // Has all writes so far outlive a power failure, as they do within a second.
   absl::Status Flush();

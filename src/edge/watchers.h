@@ -50,6 +50,11 @@ class Watchers {
       }
     });
   }
+  // While no callback runs on another thread.
+  void Exclusively(const std::function<void()>& call) {
+    const std::lock_guard lock(mutex_);
+    call();
+  }
   void TellDownloaded() {
     ForEach([](const Watcher& watcher) { watcher.downloaded(); });
   }

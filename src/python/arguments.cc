@@ -97,6 +97,28 @@ bool Arguments::Convert(PyObject* from, dovetail_json_origins& to) {
   return true;
 }
 
+bool Arguments::Convert(PyObject* from, dovetail_key_range& to) {
+  return Unpack(from, to.bucket, to.prefix, to.start, to.end, to.values);
+}
+
+bool Arguments::Convert(PyObject* from, dovetail_predicate& to) {
+  return Unpack(from, to.field, to.op, to.value);
+}
+
+bool Arguments::Convert(PyObject* from, dovetail_query& to) {
+  Array<dovetail_predicate> where;
+  if (!Unpack(from, to.bucket, to.prefix, where, to.order_by, to.descending,
+              to.limit, to.after, to.scan))
+    return false;
+  to.where = where.data;
+  to.where_count = where.size;
+  return true;
+}
+
+bool Arguments::Convert(PyObject* from, dovetail_index& to) {
+  return Unpack(from, to.bucket, to.field, to.per_tag, to.descending);
+}
+
 bool Arguments::Convert(PyObject* from, dovetail_options& to) {
   return Unpack(from, to.r, to.w, to.quorums, to.durability, to.timeout_ms,
                 to.ttl_ms, to.want_token);

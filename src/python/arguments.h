@@ -66,6 +66,10 @@ class Arguments {
   bool Convert(PyObject* from, dovetail_mutation& to);
   bool Convert(PyObject* from, dovetail_json& to);
   bool Convert(PyObject* from, dovetail_json_origins& to);
+  bool Convert(PyObject* from, dovetail_key_range& to);
+  bool Convert(PyObject* from, dovetail_predicate& to);
+  bool Convert(PyObject* from, dovetail_query& to);
+  bool Convert(PyObject* from, dovetail_index& to);
   bool Convert(PyObject* from, dovetail_options& to);
   bool Convert(PyObject* from, dovetail_client_options& to);
   bool Convert(PyObject* from, dovetail_edge_options& to);

@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <system_error>
 
@@ -55,7 +56,8 @@ absl::Status PrepareRestore(const Config& config,
     log("enabling Redis support, which the backup's cluster had");
     DOVETAIL_RETURN_IF_ERROR(client->Administer(net::EnableRedis{}).status());
   }
-  if (saved.buckets.unused() && saved.rights.unused()) return absl::OkStatus();
+  if (saved.buckets.unused() && saved.rights.unused() && saved.indexes.unused())
+    return absl::OkStatus();
   if (view.features.empty() && view.pending_features.empty()) {
     return absl::FailedPreconditionError(absl::StrCat(
         "restore: node ", view.node_name,
@@ -65,6 +67,12 @@ absl::Status PrepareRestore(const Config& config,
   replica::ClusterConfig tables;
   tables.buckets = saved.buckets;
   tables.rights = saved.rights;
+  if (!saved.indexes.All().empty()) {
+    if (std::ranges::count(view.features, "queries") == 0)
+      return replica::NotEnabledYet("restore: the backup has indexes, which");
+    tables.features = {replica::Feature::kQueries};
+    tables.indexes = saved.indexes;
+  }
   return client->Administer(net::RestoreSettings{EncodeClusterConfig(tables)})
       .status();
 }

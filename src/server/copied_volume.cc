@@ -99,6 +99,7 @@ absl::StatusOr<ClusterState> AloneIn(const std::string& cluster,
       config.ring, replica::FirstRing(std::move(spec), replica::NodeId{}));
   config.buckets = old.buckets;
   config.rights = old.rights;
+  config.indexes = old.indexes;
   config.redis = old.redis;
   config.additions = old.additions;
   config.features = old.features.Without({replica::Feature::kVotes});

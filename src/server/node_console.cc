@@ -44,6 +44,12 @@ absl::Status AuthorizeQuery(net::RpcServer& clients, const Config& config,
       [&](replica::ListRequest& list) {
         allowed.Update(gate.Pass(net::ListCall{{}, list}).status());
       },
+      [&](console::FindQuery& find) {
+        // The permissions of any listing of an index.
+        replica::ListRequest list{find.bucket, find.query.prefix, std::nullopt};
+        list.index.emplace();
+        allowed.Update(gate.Pass(net::ListCall{{}, list}).status());
+      },
       [&](replica::ReadRequest& read) {
         net::ExecuteCall call;
         call.operations.emplace_back(read);

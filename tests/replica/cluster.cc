@@ -85,6 +85,15 @@ void Cluster::Enable(FeatureSet features) {
   }
 }
 
+void Cluster::SetIndexes(std::vector<IndexDefinition> indexes) {
+  indexes_ = std::move(indexes);
+  for (uint32_t node = 0; node < size(); ++node) {
+    if (!running(node)) continue;
+    at(node).HandleIndexes(indexes_, NowAt(node));
+    EndTurn(node);
+  }
+}
+
 absl::Status Cluster::Start(uint32_t node) {
   Node& n = nodes_[node];
   DOVETAIL_CHECK(n.shard == nullptr);
@@ -98,6 +107,7 @@ absl::Status Cluster::Start(uint32_t node) {
       Shard::Identity{NodeId{node}, actor, 0, 1, n.region}, *n.storage);
   n.shard->HandleFeatures(features_);
   DOVETAIL_RETURN_IF_ERROR(n.shard->Open(NowAt(node)));
+  if (!indexes_.empty()) n.shard->HandleIndexes(indexes_, NowAt(node));
   for (uint32_t peer = 0; peer < size(); ++peer) {
     if (peer == node || !running(peer)) continue;
     n.shard->HandlePeerUp(NodeId{peer}, NowAt(node), nodes_[peer].actor,

@@ -121,6 +121,7 @@ class Cluster {
   const Placement& placement() const { return placement_; }
   // For all nodes, also after a restart.
   void Enable(FeatureSet features);
+  void SetIndexes(std::vector<IndexDefinition> indexes);
   void Advance(absl::Duration by);  // fires timers on the way
   void Crash(uint32_t node, size_t losing_batches = 0);
   absl::Status Start(uint32_t node);
@@ -169,6 +170,7 @@ class Cluster {
   ShardOptions options_;
   Placement placement_;
   FeatureSet features_;
+  std::vector<IndexDefinition> indexes_;
   std::vector<Node> nodes_;
   std::deque<InFlight> network_;
   std::map<RequestId, ClientReply> replies_;

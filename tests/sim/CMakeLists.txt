@@ -72,6 +72,8 @@ add_library(dovetail_simulator STATIC
   workloads/foreign_node.cc
   workloads/linked_edge.cc
   workloads/offline_writes.cc
+  workloads/queries.cc
+  workloads/query_model.cc
   workloads/queues.cc
   workloads/redis_judge.cc
   workloads/strict_reads.cc
@@ -135,7 +137,7 @@ foreach(part RANGE 1 12)
     full_tier("sim: ${name}")
   endif()
 endforeach()
-foreach(profile autopilot leases documents)
+foreach(profile autopilot leases documents queries)
   sim_test("30 seeds of the profile ${profile} pass" dovetail-sim
     --seeds=30 --skip=1300 --profile=${profile} --brief)
 endforeach()

@@ -81,6 +81,8 @@ constexpr MarkElsewhere kMarks[] = {
     {"ranges: no longer the same events", "damage", nullptr},
     {"ranges: rows here cannot be read", "damage", nullptr},
     {"ranges: the same events, and not the same rows", "damage", nullptr},
+    {"scrub: an entry of a secondary index is restored", nullptr,
+     "Indexes: hash-tree repair and the scrub keep the entries right"},
     {"scrub: the index names what is not there", "damage", nullptr},
 };
 

@@ -218,6 +218,65 @@ dovetail_call* dovetail_json_conflicts(dovetail_db* db,
                                        const dovetail_place* place,
                                        const dovetail_options* options);
 
+// --- Queries (docs/queries.md) ---
+
+typedef struct dovetail_key_range {
+  dovetail_bytes bucket;
+  dovetail_bytes prefix;
+  dovetail_bytes start;
+  dovetail_bytes end;  // exclusive; empty: no bound
+  bool values;         // each of `value.fields` has the object's whole value
+} dovetail_key_range;
+
+// Like dovetail_list().
+dovetail_call* dovetail_scan(dovetail_db* db, const dovetail_key_range* range,
+                             const dovetail_page* page,
+                             const dovetail_options* options);
+
+// See FieldPredicate and DocumentQuery in replica/query/document_query.h.
+typedef struct dovetail_predicate {
+  dovetail_bytes field;
+  dovetail_bytes op;
+  dovetail_bytes value;
+} dovetail_predicate;
+
+typedef struct dovetail_query {
+  dovetail_bytes bucket;
+  dovetail_bytes prefix;
+  const dovetail_predicate* where;
+  size_t where_count;
+  dovetail_bytes order_by;
+  bool descending;
+  uint32_t limit;
+  dovetail_bytes after;
+  bool scan;
+} dovetail_query;
+
+// Each of `value.fields` has a key as its name and the text in `values[0]`.
+// With `more`, the reply's `cursor` is the `after` of the next page.
+dovetail_call* dovetail_find(dovetail_db* db, const dovetail_query* query,
+                             const dovetail_options* options);
+// The reply has `watch`. Its dovetail_watch_next() replies like
+// dovetail_find(): with the result, and then with the latest one whenever that
+// has changed.
+dovetail_call* dovetail_live_open(dovetail_db* db, const dovetail_query* query,
+                                  const dovetail_options* options);
+
+typedef struct dovetail_index {
+  dovetail_bytes bucket;
+  dovetail_bytes field;
+  bool per_tag;
+  bool descending;
+} dovetail_index;
+
+// These reply with a map, whose fields are listed in docs/c.md. Creating an
+// index does not wait for its build; poll dovetail_indexes() for that.
+dovetail_call* dovetail_index_create(dovetail_db* db,
+                                     const dovetail_index* index);
+dovetail_call* dovetail_index_drop(dovetail_db* db,
+                                   const dovetail_index* index);
+dovetail_call* dovetail_indexes(dovetail_db* db, dovetail_bytes bucket);
+
 // --- Documents in maps ---
 
 // The reply has the JSON text in `value.values[0]`.

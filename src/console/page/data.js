@@ -1,8 +1,10 @@
 // The data browser: buckets, their keys, and values, one page at a time.
-// The location is {bucket, prefix, path, after}, as ../queries.h describes.
+// The location is {bucket, prefix, path, after}, as ../queries.h describes,
+// or has `find` and the parameters of a query.
 
 import {fromHex, query, queryString, toHex} from "./api.js";
 import {byId, element, link, note, show, table, userText} from "./dom.js";
+import {showQueryForm} from "./find.js";
 import {bytes, counted, number} from "./format.js";
 
 const REFRESH_MS = 2000;
@@ -53,6 +55,11 @@ const keys = ({rows}, {bucket}) => rows.length === 0 ? note("No key matches.") :
   table(["Key", "Type"], rows.map(({id, name, type}) =>
     [link(href({bucket, path: id}), userText(name)), type]));
 
+const find = ({rows}, {bucket}) =>
+  rows.length === 0 ? note("No document matches.") :
+    table(["Key", "Document"], rows.map(({id, name, text}) =>
+      [link(href({bucket, path: id}), userText(name)), userText(text)]));
+
 const sideBySide = (values) =>
   element("ul.values", values.map((value) => element("li", userText(value))));
 
@@ -94,11 +101,12 @@ function value({present, rows, values, replicas, expires_ms}, place) {
   ];
 }
 
-const PAGES = {buckets, keys, value};
+const PAGES = {buckets, keys, find, value};
 
-function pageOf({bucket, path}) {
-  if (!bucket) return "buckets";
-  return path ? "value" : "keys";
+function pageOf(place) {
+  if (!place.bucket) return "buckets";
+  if (place.path) return "value";
+  return place.find ? "find" : "keys";
 }
 
 export const data = {
@@ -107,6 +115,7 @@ export const data = {
       byId("path").focus();
     showPath(place);
     showForm(place);
+    showQueryForm(place, (next) => { location.hash = href(next); });
     show(byId("contents"));
     show(byId("pages"));
   },

@@ -18,11 +18,13 @@ from .database import Database, ExactlyOnceSession, Session
 from .document import Document, Draft
 from .edge import (AsyncEdge, Edge, EdgeStatus, LostEdit, PendingWrite,
                    RefusedMutation, RefusedWrite, Subscription)
-from .errors import (DataLoss, DeadlineExceeded, Error, FailedPrecondition,
-                     InvalidArgument, NoEffect, OutcomeUnknown,
-                     PermissionDenied, ResourceExhausted, Unavailable)
+from .errors import (ConditionFailed, DataLoss, DeadlineExceeded, Error,
+                     FailedPrecondition, InvalidArgument, NoEffect,
+                     OutcomeUnknown, PermissionDenied, ResourceExhausted,
+                     Unavailable)
 from .json_document import Json, JsonDraft
 from .pages import Pages
+from .queries import Found, Index, LiveQuery
 from .results import Fields, Name, Reading, Written
 from .values import (Counter, Flag, GrowSet, HyperLogLog, List, MultiValue,
                      Register, Set, SortedSet, String)
@@ -31,13 +33,14 @@ from .watch import Changes, Watch
 __version__ = _native.version()
 __all__ = [
     "Async", "AsyncClient", "AsyncEdge", "Atomic", "Batch", "Batched",
-    "Blocking", "Bucket", "Changes", "Client", "Counter", "DataLoss",
-    "Database", "DeadlineExceeded", "Document", "Draft", "Edge", "EdgeStatus",
-    "Error", "ExactlyOnceSession", "FailedPrecondition", "Fields", "Flag",
-    "GrowSet", "HyperLogLog", "InvalidArgument", "Json", "JsonDraft", "List",
-    "LostEdit", "Map", "MultiValue", "Name", "NoEffect", "OutcomeUnknown",
-    "Pages", "PendingWrite", "PermissionDenied", "Reading", "RefusedMutation",
-    "RefusedWrite", "Register", "ResourceExhausted", "Session", "Set",
-    "SortedSet", "String", "Subscription", "Unavailable", "Watch", "Written",
-    "connect", "connect_async",
+    "Blocking", "Bucket", "Changes", "Client", "ConditionFailed", "Counter",
+    "DataLoss", "Database", "DeadlineExceeded", "Document", "Draft", "Edge",
+    "EdgeStatus", "Error", "ExactlyOnceSession", "FailedPrecondition", "Fields",
+    "Flag", "Found", "GrowSet", "HyperLogLog", "Index", "InvalidArgument",
+    "Json", "JsonDraft", "List", "LiveQuery", "LostEdit", "Map", "MultiValue",
+    "Name", "NoEffect", "OutcomeUnknown", "Pages", "PendingWrite",
+    "PermissionDenied", "Reading", "RefusedMutation", "RefusedWrite",
+    "Register", "ResourceExhausted", "Session", "Set", "SortedSet", "String",
+    "Subscription", "Unavailable", "Watch", "Written", "connect",
+    "connect_async",
 ]

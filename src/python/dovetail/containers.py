@@ -12,6 +12,7 @@ from .document import Document
 from .handle import Clearable, L, Location, Place, S
 from .json_document import Json
 from .pages import Pages
+from .queries import Queries
 from .results import Fields, Name, Written, decode, name_of
 from .watch import Watch
 
@@ -94,7 +95,7 @@ class Map(Clearable[M, Fields], _Container[M, S]):
         return aiter(self._pages(name_of))
 
 
-class Bucket(_Container[M, S]):
+class Bucket(_Container[M, S], Queries[M]):
     """A namespace of objects. It does not have to be created."""
 
     def json(self, name: Data) -> Json[M]:
@@ -117,10 +118,23 @@ class Bucket(_Container[M, S]):
         """Returns the same bucket, with values read as bytes instead of str."""
         return Bucket(self._target, self._place, self._options, True)
 
-    def keys(self, prefix: Data = "") -> Pages[Name]:
-        """Iterates over the objects whose key starts with `prefix`."""
-        return Pages(self._target._reader(), _native.list_keys,
-                     (self._place[0], prefix), self._options, False, name_of)
+    def keys(self, prefix: Data = "", *, start: Data = "",
+             end: Data = "") -> Pages[Name]:
+        """Iterates over the objects with that prefix, from `start` to `end`.
+
+        `end` is exclusive, and an empty one is no bound.
+        """
+        return Pages(self._target._reader(), _native.scan,
+                     ((self._place[0], prefix, start, end, False),),
+                     self._options, False, name_of)
+
+    def items(self, prefix: Data = "", *, start: Data = "",
+              end: Data = "") -> Pages[tuple[Name, Any]]:
+        """Like `keys()`, with the whole value of each object."""
+        return Pages(self._target._reader(), _native.scan,
+                     ((self._place[0], prefix, start, end, True),),
+                     self._options, self._binary,
+                     lambda field: (name_of(field), decode(field)))
 
     def watch(self, prefix: Data = "", *, cursor: bytes = b"") -> Watch[M]:
         """Reports changes after `cursor`, or first all existing objects."""

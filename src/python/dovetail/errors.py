@@ -56,6 +56,10 @@ class FailedPrecondition(NoEffect):
     code = "FAILED_PRECONDITION"
 
 
+class ConditionFailed(FailedPrecondition):
+    """A `require()` of the batch does not hold."""
+
+
 class Unavailable(NoEffect):
     """Too few nodes are reachable."""
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 from typing import Any, Callable, Generic, NamedTuple
@@ -76,6 +77,7 @@ _BY_TYPE: dict[str, Callable[[_native.Value], Any]] = {
     "map": lambda it: Fields((name_of(f), decode(f)) for f in it.fields),
     "zset": lambda it: {field.name: decode(field) for field in it.fields},
     "list": lambda it: [decode(field) for field in it.fields],
+    "json": lambda it: json.loads(it.values[0]),
 }
 _DECODERS = {TYPES[name]: decoder for names, decoder in _BY_TYPE.items()
              for name in names.split()}

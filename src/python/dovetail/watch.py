@@ -6,14 +6,16 @@ import asyncio
 import contextlib
 import threading
 from dataclasses import dataclass, field
-from typing import Iterator, cast
+from typing import Any, Generic, Iterator, TypeVar, cast
 
 from . import _completions, _native
-from ._modes import M, operation
+from ._modes import M, T, operation
 from ._options import Duration, milliseconds
-from ._resource import Resource, checked
+from ._resource import Decode, Resource, checked
 from .errors import FailedPrecondition
 from .results import Name, name_of
+
+F = TypeVar("F", bound="Feed[Any, Any]")
 
 
 @dataclass(frozen=True)
@@ -31,20 +33,22 @@ class Changes:
     session: bytes = field(repr=False)
 
 
-class Watch(Resource[M]):
-    """An iterator of Changes, which ends when it or its client is closed."""
+class Feed(Resource[M], Generic[M, T]):
+    """An iterator that ends when it or its client is closed."""
 
     _close_native = staticmethod(_native.watch_close)
 
-    def __init__(self, opening: _native.Call, parent: Resource[M]) -> None:
+    def __init__(self, opening: _native.Call, parent: Resource[M],
+                 decode: Decode[T]) -> None:
+        self._decode = decode
         # Kept after a timeout or an interrupt, so that no change is lost.
         self._next: _native.Call | None = None
         self._consumer = threading.Lock()
         super().__init__(opening, parent)
 
     @operation
-    def poll(self, timeout: Duration) -> Changes | None:
-        """Returns the next changes, or None after the timeout."""
+    def poll(self, timeout: Duration) -> T | None:
+        """Returns the next item, or None after the timeout."""
         timeout_ms = milliseconds("timeout", timeout or None)
         if self._is_async:
             return cast(None, self._poll_async(timeout_ms))
@@ -54,35 +58,35 @@ class Watch(Resource[M]):
     def trouble(self) -> str:
         """Returns why changes cannot arrive at the moment, or "" if they can.
 
-        The watch keeps trying. Check this when `poll()` returns None. It takes
+        It keeps trying. Check this when `poll()` returns None. It takes
         up to 20 seconds to notice a node that falls silent.
         """
         return self._run(lambda reply: str(reply.value.values[0]),
                          _native.watch_trouble)
 
-    def __iter__(self) -> Watch[M]:
+    def __iter__(self: F) -> F:
         return self
 
-    def __next__(self) -> Changes:
+    def __next__(self) -> T:
         self._require_blocking("`async for`")
         with self._unless_closed():
-            return cast(Changes, self._poll(_completions.FOREVER))
+            return cast(T, self._poll(_completions.FOREVER))
         raise StopIteration
 
-    def __aiter__(self) -> Watch[M]:
+    def __aiter__(self: F) -> F:
         return self
 
-    async def __anext__(self) -> Changes:
+    async def __anext__(self) -> T:
         with self._unless_closed():
             return await self._next_async()
         raise StopAsyncIteration
 
-    def _poll(self, timeout_ms: int) -> Changes | None:
+    def _poll(self, timeout_ms: int) -> T | None:
         with self._next_call() as call:
             reply = _completions.wait(call, False, timeout_ms)
             return None if reply is None else self._take(reply)
 
-    async def _poll_async(self, timeout_ms: int) -> Changes | None:
+    async def _poll_async(self, timeout_ms: int) -> T | None:
         await self
         try:
             async with asyncio.timeout(timeout_ms / 1000):
@@ -90,7 +94,7 @@ class Watch(Resource[M]):
         except TimeoutError:
             return self._poll(0)
 
-    async def _next_async(self) -> Changes:
+    async def _next_async(self) -> T:
         await self
         with self._next_call() as call:
             return self._take(await _completions.finish(call, False))
@@ -114,8 +118,18 @@ class Watch(Resource[M]):
             if not self._is_closed():
                 raise
 
-    def _take(self, reply: _native.Reply) -> Changes:
+    def _take(self, reply: _native.Reply) -> T:
         self._next = None
-        objects = [name_of(it) for it in checked(reply).value.fields]
-        return Changes(objects, reply.missed, reply.caught_up, reply.cursor,
-                       reply.session)
+        return self._decode(checked(reply))
+
+
+def _changes_of(reply: _native.Reply) -> Changes:
+    return Changes([name_of(it) for it in reply.value.fields], reply.missed,
+                   reply.caught_up, reply.cursor, reply.session)
+
+
+class Watch(Feed[M, Changes]):
+    """An iterator of Changes, which ends when it or its client is closed."""
+
+    def __init__(self, opening: _native.Call, parent: Resource[M]) -> None:
+        super().__init__(opening, parent, _changes_of)

@@ -42,6 +42,7 @@ std::string ProfileOfHunt(const std::string& mutant,
       {"moves: one word is enough", "corners"},
       {"pieces: a source vouches unseen", "corners"},
       {"pieces: what is no whole one is in no sum", "corners"},
+      {"index: keeps what is gone", "mixed"},
       {"ranges: answers what is damaged", "corners"},
       {"ranges: claims all of its last source", "corners"},
       {"ranges: forgets what was superseded", "corners"},
@@ -66,6 +67,9 @@ std::string ProfileOfHunt(const std::string& mutant,
       absl::StartsWith(mutant, "autopilot: "))
     return "autopilot";
   if (absl::StartsWith(mutant, "json: ")) return "documents";
+  if (absl::StartsWith(mutant, "index: ") ||
+      absl::StartsWith(mutant, "query: "))
+    return "queries";
   const bool expires = absl::StartsWith(mutant, "expiry: ") ||
                        absl::StartsWith(mutant, "reaper: ");
   return expires ? "expiry" : profile;

@@ -444,19 +444,20 @@ void DrawDocumentOptions(Plan& plan) {
   DrawMoves(plan);
   DrawFolding(plan, /*fleet=*/true);
   options.redis = 1;
-  options.documents = 2;
   options.buggify = chance.Half() ? 1 : 0;
   options.requests_in_flight_max = PlanOptions().requests_in_flight_max;
   options.duration_us = chance.Between(5 * kS, 12 * kS);
   options.workload_pause_us = chance.Between(20 * kMs, 50 * kMs);
   if (chance.OneIn(3))
     options.journal_bytes_max = chance.LogBetween(1'000, 50'000);
-  DrawVotingOptions(plan, /*always=*/false);
 }
 
-// The documents workload, during folds, hash-tree repair and ring changes.
-void DrawDocuments(Plan& plan) {
+// The workload of that name, during folds, hash-tree repair and ring changes.
+void DrawDocuments(Plan& plan, const std::string& profile) {
+  const bool queries = profile == "queries";
   DrawDocumentOptions(plan);
+  (queries ? plan.options.queries : plan.options.documents) = 2;
+  DrawVotingOptions(plan, /*always=*/queries);
   DrawDocumentFaults(plan);
   DrawTransport(plan, /*stalls=*/true);
 }
@@ -547,9 +548,9 @@ void AddFault(Plan& plan, EventKind kind, uint32_t node, uint32_t peer,
 
 const std::vector<std::string>& ProfileNames() {
   static const std::vector<std::string> names = {
-      "swarm", "quiet",     "network", "process",  "disk",   "clock",
-      "loss",  "damage",    "expiry",  "moving",   "crowds", "corners",
-      "fleet", "autopilot", "leases",  "documents"};
+      "swarm", "quiet",     "network", "process",   "disk",   "clock",
+      "loss",  "damage",    "expiry",  "moving",    "crowds", "corners",
+      "fleet", "autopilot", "leases",  "documents", "queries"};
   return names;
 }
 
@@ -567,7 +568,9 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   } else if (profile == "autopilot") {
     DrawAutopilot(plan);
   } else {
-    profile == "documents" ? DrawDocuments(plan) : DrawSwarm(plan, profile);
+    profile == "documents" || profile == "queries"
+        ? DrawDocuments(plan, profile)
+        : DrawSwarm(plan, profile);
     // A peer's clock seems behind by the delay. The default allows for 2 s.
     PlanOptions& options = plan.options;
     while (options.expiry_agreement_ms * kMs < options.region_round_trip_us) {

@@ -31,6 +31,7 @@ inline constexpr int64_t kS = 1'000'000;
 // autopilot  nodes join, drain, die and are wiped, under strict reads
 // leases   Redis commands, while their leaseholders fail
 // documents  edits of json documents during folds, repair and ring changes
+// queries    likewise for queries, while indexes are built and dropped
 absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile);
 const std::vector<std::string>& ProfileNames();
 
@@ -59,7 +60,7 @@ void DrawVotingOptions(Plan& plan, bool always);
 void DrawVotingEvents(Plan& plan);
 void DrawAutopilotOptions(Plan& plan);
 void DrawAutopilotFaults(Plan& plan);
-// draw_documents.cc: appends the events of the profile `documents`.
+// draw_documents.cc: appends the events of `documents` and `queries`.
 void DrawDocumentFaults(Plan& plan);
 // draw_leases.cc: the profile `leases`; and the workloads of any other plan.
 void DrawLeases(Plan& plan);

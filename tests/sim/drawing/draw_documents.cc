@@ -1,4 +1,4 @@
-// The faults of the profile `documents`.
+// The faults of the profiles `documents` and `queries`.
 #include <cstdint>
 #include <vector>
 
@@ -17,7 +17,8 @@ void DrawDocumentFaults(Plan& plan) {
   DrawFaults(plan, "swarm", /*moving=*/true);
   DrawVotingEvents(plan);
   // Only a run that keeps acknowledged writes can show a lost insert.
-  const bool keeps_writes = !Stream(plan.seed, "losses").OneIn(5);
+  const bool keeps_writes =
+      !Stream(plan.seed, "losses").OneIn(plan.options.queries != 0 ? 2 : 5);
   std::erase_if(plan.events, [&](const PlanEvent& it) {
     return it.at_us > duration || it.kind == EventKind::kDamage ||
            it.kind == EventKind::kClockJump ||

@@ -188,6 +188,8 @@ void DrawWorkloads(Plan& plan) {
     options.offline_writes = 1;
   if (Stream(plan.seed, "documents").Half() && options.redis != 0)
     options.documents = has_right_clocks ? 2 : 1;
+  if (Stream(plan.seed, "queries").OneIn(3) && options.votes != 0)
+    options.queries = has_right_clocks ? 2 : 1;
   // Within a region, leases need short round trips (docs/limits.md).
   if (options.redis == 0 || 4 * options.delay_mean_us > 50 * kMs) return;
   if (chance.OneIn(options.votes != 0 ? 2 : 4))

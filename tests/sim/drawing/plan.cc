@@ -199,6 +199,7 @@ constexpr OptionField kOptionFields[] = {
     {"redis_queues", &O::redis_queues},
     {"redis_connections", &O::redis_connections},
     {"documents", &O::documents},
+    {"queries", &O::queries},
     {"offline_writes", &O::offline_writes},
     {"short_writers", &O::short_writers},
     {"workload_pause_us", &O::workload_pause_us},

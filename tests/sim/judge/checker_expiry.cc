@@ -22,6 +22,7 @@
 #include "tests/sim/judge/convert.h"
 #include "tests/sim/workloads/documents.h"
 #include "tests/sim/workloads/offline_writes.h"
+#include "tests/sim/workloads/queries.h"
 
 namespace dovetail::sim {
 
@@ -237,7 +238,8 @@ bool Checker::Attribute(const Reaped& reaped, bool in_time) {
   DOVETAIL_CHECK(delta.ok() && !delta->leaves.empty());
   const crdt::ObjectId& object = delta->leaves.front().object;
   if (replica::IsRedisBucket(object.bucket) ||
-      object.bucket == kOfflineBucket || object.bucket == kDocumentsBucket) {
+      object.bucket == kOfflineBucket || object.bucket == kDocumentsBucket ||
+      object.bucket == kQueriesBucket) {
     OracleOf(reaped.partition)
         .Skip(crdt::ActorBits(reaped.minted.actor), reaped.minted.first,
               reaped.minted.count);

@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "replica/store/field_index.h"
 #include "replica/store/keys.h"
 #include "tests/sim/judge/checker.h"
 #include "tests/sim/judge/convert.h"
@@ -332,6 +333,8 @@ void Checker::CheckIndexes() {
       }
     }
     for (const auto& [key, nothing] : index) {
+      // The workload `queries` checks those.
+      if (key < replica::SecondaryIndexRange().end) continue;
       const auto its = expected.find(key);
       if (its != expected.end() && Owns(node, its->second.partition)) continue;
       const auto object = replica::ParseIndexKey(key);

@@ -1,5 +1,6 @@
 #include "tests/sim/workloads/documents.h"
 
+#include <algorithm>
 #include <deque>
 #include <string>
 #include <utility>
@@ -183,26 +184,7 @@ class DocumentWorkload final : public Workload {
     ReadOnEdge(edge, order);
   }
 
-  bool SyncEdges() {
-    for (LinkedEdge& edge : edges_) {
-      Device& device = edge.device();
-      const auto run_until = [&](const std::function<bool()>& done) {
-        return world_.RunUntil(
-            [&] {
-              edge.RetryIfIdle();
-              edge.Exchange(Below(world_.size()));
-              return done();
-            },
-            absl::Minutes(2));
-      };
-      if (!run_until([&] { return device.counts().writes() == 0; }))
-        return false;
-      const auto all = device.downloader->TryAll();
-      if (!run_until([&] { return device.downloader->IsLevel(all); }))
-        return false;
-    }
-    return true;
-  }
+  bool SyncEdges() { return std::ranges::all_of(edges_, &LinkedEdge::Sync); }
 
   // Nothing removes the array or the count of a lasting order.
   void CheckLostEdits(LinkedEdge& edge, const Order& order) {

@@ -19,6 +19,22 @@ uint64_t LinkedEdge::wall_ms() const {
   return kEpochMs + absl::ToInt64Milliseconds(world_.now());
 }
 
+bool LinkedEdge::Sync() {
+  const auto run_until = [this](const std::function<bool()>& done) {
+    return world_.RunUntil(
+        [&] {
+          RetryIfIdle();
+          Exchange(world_.random().Below(world_.size()));
+          return done();
+        },
+        absl::Minutes(2));
+  };
+  if (!run_until([this] { return device_.counts().writes() == 0; }))
+    return false;
+  const auto all = device_.downloader->TryAll();
+  return run_until([&] { return device_.downloader->IsLevel(all); });
+}
+
 void LinkedEdge::HangUp() {
   connection_ = 0;
   device_.downloader->OnLinkChanged();

@@ -24,6 +24,9 @@ class LinkedEdge {
   void Exchange(size_t node);
   // As `sync` does: a full disk's refusal is otherwise retried much later.
   void RetryIfIdle();
+  // Runs the cluster until all is uploaded and downloaded; false if it never
+  // is.
+  bool Sync();
   // Answers that are on their way are lost.
   void HangUp();
   void Restart();

@@ -7,6 +7,7 @@
 #include "tests/sim/workloads/devices.h"
 #include "tests/sim/workloads/documents.h"
 #include "tests/sim/workloads/offline_writes.h"
+#include "tests/sim/workloads/queries.h"
 #include "tests/sim/workloads/queues.h"
 #include "tests/sim/workloads/strict_reads.h"
 
@@ -39,6 +40,7 @@ Workloads::Workloads(Driver& world) : world_(world) {
     all_.push_back(NewConnectionWorkload(world));
   if (options.offline_writes != 0) all_.push_back(NewOfflineWorkload(world));
   if (options.documents != 0) all_.push_back(NewDocumentWorkload(world));
+  if (options.queries != 0) all_.push_back(NewQueryWorkload(world));
   if (options.short_writers != 0)
     all_.push_back(std::make_unique<Devices>(world));
 }

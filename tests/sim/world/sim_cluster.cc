@@ -134,7 +134,7 @@ absl::Status SimCluster::Open(uint32_t id) {
   }
   const auto shards = static_cast<uint32_t>(plan_.options.shards);
   const auto unlisted =
-      std::make_shared<replica::UnlistedBoard>(placement->partitions());
+      std::make_shared<replica::UnlistedBoard>(placement->partitions(), shards);
   for (uint32_t i = 0; i < shards; ++i) {
     Lane lane;
     lane.shard = std::make_unique<Shard>(

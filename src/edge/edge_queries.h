@@ -1,0 +1,40 @@
+// Listings, indexes and live queries over the state of an edge.
+#ifndef DOVETAIL_SRC_EDGE_EDGE_QUERIES_H_
+#define DOVETAIL_SRC_EDGE_EDGE_QUERIES_H_
+
+#include <memory>
+#include <vector>
+
+#include "src/client/live_runner.h"
+#include "src/client/queries.h"
+#include "src/edge/edge.h"
+#include "src/edge/edge_state.h"
+
+namespace dovetail::internal {
+
+// Its calls have run when they return, on any thread.
+class EdgeLister final : public Lister {
+ public:
+  // `state` must outlive it.
+  explicit EdgeLister(EdgeState& state) : state_(state) {}
+
+  void SubmitList(replica::ListRequest request, const CallOptions& options,
+                  OnAnswer<replica::ListReply> done) override;
+  void SubmitIndexes(
+      replica::IndexRequest request,
+      OnAnswer<std::vector<replica::IndexDefinition>> done) override;
+  // Finishes the builds, and deletes what is left of dropped indexes.
+  absl::Status FinishIndexes();
+
+ private:
+  EdgeState& state_;
+};
+
+// As Edge::Live.
+absl::StatusOr<std::unique_ptr<LiveQuery>> StartLiveQuery(
+    Edge& edge, Watchers& watchers, absl::string_view bucket,
+    const DocumentQuery& query, OnLiveResult changed);
+
+}  // namespace dovetail::internal
+
+#endif  // DOVETAIL_SRC_EDGE_EDGE_QUERIES_H_
