@@ -19,6 +19,7 @@ add_library(dovetail_crdt STATIC
   packed_runs.cc
   page.cc
   path.cc
+  condition.cc
   query.cc
   session.cc
   shared_runs.cc

@@ -44,6 +44,11 @@ absl::StatusOr<MutationOutcome> RemoveChild(DeltaBuilder& builder,
                    resume_after);
 }
 
+// The leaseholder has checked it before the delta is built.
+absl::Status SkipCondition(DeltaBuilder& /*builder*/) {
+  return absl::OkStatus();
+}
+
 // `own`, and the verbs that every type has.
 constexpr Mutators Verbs(std::initializer_list<std::pair<Verb, Mutator>> own) {
   Mutators all{};
@@ -54,6 +59,8 @@ constexpr Mutators Verbs(std::initializer_list<std::pair<Verb, Mutator>> own) {
   add(Verb::kExpireIn, AtObject<SetExpiry>);
   add(Verb::kExpireAt, AtObject<SetExpiry>);
   add(Verb::kPersist, AtObject<RemoveExpiry>);
+  add(Verb::kRequireAbsent, AtObject<SkipCondition>);
+  add(Verb::kRequireUnchanged, AtObject<SkipCondition>);
   for (const auto& [verb, mutator] : own) add(verb, mutator);
   return all;
 }
@@ -84,13 +91,16 @@ constexpr Mutators MutatorsOf(Type type) {
       return Verbs(
           {{kEnable, AtPlace<LiftFlag>}, {kDisable, AtPlace<PlantFlag>}});
     case Type::kCounter:
-      return Verbs({{kAdd, AtPlace<AddToCounter>}, {kReset, RemoveAll}});
+      return Verbs({{kAdd, AtPlace<AddToCounter>},
+                    {kReset, RemoveAll},
+                    {kRequireAtLeast, AtObject<SkipCondition>}});
     case Type::kMap:
     case Type::kSortedSet:
     case Type::kList:
       return Verbs({{kRemoveField, RemoveChild}, {kClear, RemoveAll}});
     case Type::kString:
       return Verbs({{kAdd, AtPlace<AddToString>},
+                    {kRequireAtLeast, AtObject<SkipCondition>},
                     {kWrite, AtPlace<WriteString>},
                     {kClear, RemoveAll}});
     case Type::kScore:

@@ -111,6 +111,12 @@ absl::Status CheckArguments(const Operation& operation) {
       return CheckNesting(operation.fields.size() + 1);
     case Argument::kTime:
       return CheckTime(operation);
+    case Argument::kAmount:
+      return absl::OkStatus();
+    case Argument::kToken:
+      if (operation.observed) return absl::OkStatus();
+      return absl::InvalidArgumentError(
+          absl::StrCat(VerbName(operation.verb), " needs the token of a read"));
     case Argument::kNone:
       return operation.verb == Verb::kDelete || SetsExpiry(operation.verb)
                  ? CheckWholeObject(operation)
@@ -138,6 +144,9 @@ absl::Status CheckToken(const Operation& operation) {
   if (operation.verb == Verb::kRemoveField) {
     return check(place.ChildField(operation.child));
   }
+  if (operation.verb == Verb::kRequireUnchanged &&
+      HasElements(operation.target_type()) && token.scope.HasPrefix(place))
+    return absl::OkStatus();  // it may be of one element
   const bool by_element =
       HasElements(operation.target_type()) &&
       (operation.verb == Verb::kAdd || operation.verb == Verb::kRemove);

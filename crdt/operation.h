@@ -37,6 +37,10 @@ enum class Verb : uint8_t {
   kPersist,   // never: what was observed of when it expires is removed
   kPatch,     // json: the steps in `value` (json/patch.h), and `positions`
   kEdit,      // json: the resolved patch in `value` (json/edit.h)
+  // Conditions (condition.h), which change nothing.
+  kRequireAbsent,
+  kRequireUnchanged,  // since the read of `observed`
+  kRequireAtLeast,    // counter, string: `amount`
 };
 
 struct VerbTraits {
@@ -47,15 +51,18 @@ struct VerbTraits {
     kValue,
     kField,
     kTime,
-    kSteps
+    kSteps,
+    kAmount,
+    kToken
   };
-  // All but kAdds act on what was observed.
+  // All but kAdds and kChecks act on what was observed.
   enum class Effect : uint8_t {
     kAdds,
     kReplaces,
     kRemovesPart,
     kRemovesAll,
-    kSetsExpiry
+    kSetsExpiry,
+    kChecks
   };
 
   const char* name = nullptr;  // null: there is no such verb
@@ -98,6 +105,12 @@ constexpr VerbTraits TraitsOf(Verb verb) {
       return {"patch", A::kSteps, E::kReplaces};
     case Verb::kEdit:
       return {"edit", A::kSteps, E::kReplaces};
+    case Verb::kRequireAbsent:
+      return {"require-absent", A::kNone, E::kChecks};
+    case Verb::kRequireUnchanged:
+      return {"require-unchanged", A::kToken, E::kChecks};
+    case Verb::kRequireAtLeast:
+      return {"require-at-least", A::kAmount, E::kChecks};
   }
   return {};
 }
@@ -111,6 +124,9 @@ inline constexpr uint8_t kVerbCount = [] {
 
 constexpr bool SetsExpiry(Verb verb) {
   return TraitsOf(verb).effect == VerbTraits::Effect::kSetsExpiry;
+}
+constexpr bool IsCondition(Verb verb) {
+  return TraitsOf(verb).effect == VerbTraits::Effect::kChecks;
 }
 constexpr bool IsPatchOrEdit(Verb verb) {
   return verb == Verb::kPatch || verb == Verb::kEdit;
@@ -148,6 +164,11 @@ struct Operation {
 // object or of a place that does not contain the target) or ResourceExhausted
 // (a named limit of limits.h, with its name, the value and the limit).
 absl::Status Validate(const Operation& operation);
+
+// Whether a document's token must keep its entries (json/mutators.h).
+constexpr bool NeedsEntries(Verb verb) {
+  return verb == Verb::kPatch || verb == Verb::kRequireUnchanged;
+}
 
 // Whether it names a string anywhere, in its token too.
 bool NamesString(const Operation& operation);

@@ -121,7 +121,7 @@ absl::Status ResolvePatches(std::vector<Operation>& operations,
                             const OperationId& id, StateView& documents,
                             const OwnIncrements& increments) {
   for (Operation& operation : operations) {
-    if (operation.observed && operation.verb != Verb::kPatch)
+    if (operation.observed && !NeedsEntries(operation.verb))
       DropEntries(*operation.observed);
   }
   if (std::ranges::count(operations, Verb::kPatch, &Operation::verb) == 0)
@@ -151,7 +151,7 @@ absl::Status ResolvePatches(std::vector<Operation>& operations,
 
 bool NeedsToken(const Operation& operation) {
   if (operation.observed || AddsToHll(operation) ||
-      operation.verb == Verb::kEdit)
+      operation.verb == Verb::kEdit || IsCondition(operation.verb))
     return false;
   // An add to an rwset would stay beside a removal, which wins.
   return TraitsOf(operation.verb).effect != VerbTraits::Effect::kAdds ||

@@ -126,7 +126,7 @@ class SessionWriter {
   void CarryOwn(Operation& operation) const;
   void Remember(const Delta& delta, std::vector<LeafKey>& written);
 
-  const ActorId session_;
+  ActorId session_;
   uint64_t next_ = 1;
   // Counters and set elements: the live dots of this session.
   std::map<LeafKey, Leaf> own_;

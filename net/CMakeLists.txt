@@ -35,6 +35,7 @@ add_library(dovetail_client_codec STATIC
   wire/health_codec.cc
   wire/index_codec.cc
   wire/json_codec.cc
+  wire/name_codec.cc
   wire/maintenance_codec.cc
   wire/offline_codec.cc
   wire/option_codec.cc

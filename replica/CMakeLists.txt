@@ -91,6 +91,10 @@ add_library(dovetail_replica STATIC
   commands/lease_quorum.cc
   commands/lease_times.cc
   commands/working_state.cc
+  conditions/batch_planner.cc
+  conditions/conditional_writes.cc
+  conditions/intent.cc
+  conditions/intent_lane.cc
   measure/peer_clocks.cc
   measure/request_stats.cc
   measure/request_window.cc
@@ -186,6 +190,7 @@ add_library(dovetail_replica STATIC
   requests/session_wait.cc
   requests/unfolded_events.cc
   requests/write_coordinator.cc
+  requests/write_intake.cc
   shard/abridger.cc
   shard/dry_run.cc
   shard/prefetch_planner.cc

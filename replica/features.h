@@ -47,7 +47,8 @@ enum class Feature : uint8_t {
   kWideArea = 26,         // relayed writes and the like: message.h, HomeCall
   kRegionalGaps = 27,     // VotedRing::gaps, Holdings::stranded
   kJson = 28,             // json; ListRequest::json, FollowQuery::json
-  kQueries = 29,  // ClusterConfig::indexes; ListRequest::start, end, index
+  kQueries = 29,     // ClusterConfig::indexes; ListRequest::start, end, index
+  kConditions = 30,  // conditions in a Forward, and its hops; intent.h
 };
 
 enum class Activation : uint8_t {
@@ -95,6 +96,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kRegionalGaps, "regional-gaps", Activation::kByDefault},
     {Feature::kJson, "json", Activation::kByDefault},
     {Feature::kQueries, "queries", Activation::kByDefault},
+    {Feature::kConditions, "conditions", Activation::kByDefault},
 };
 
 class FeatureSet {

@@ -27,6 +27,10 @@ PartitionId PartitionOfHash(const Hash128& hash, uint32_t partitions);
 PartitionId PartitionOf(absl::string_view bucket, absl::string_view key,
                         uint32_t partitions);
 
+// It has the intent record of each partition (conditions/intent.h), and is
+// closed to clients.
+inline constexpr absl::string_view kIntentBucket{"\0intents", 8};
+
 // The buckets "redis:0" to "redis:15" are the databases of Redis clients. Once
 // a cluster is opened for these, their keys are placed `by_slot`: the top 14
 // bits of the hash are the slot that Redis Cluster gives the key, so that a

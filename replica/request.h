@@ -95,6 +95,8 @@ struct WriteRequest {
   // The gate of a node sets it; clients cannot send one.
   AuthorId author = AuthorId::kTrusted;
   std::optional<OfflineInfo> offline = std::nullopt;  // only with `id`
+  // Of one with conditions: how often nodes have forwarded it.
+  uint8_t hops = 0;
 };
 
 struct ReadRequest {

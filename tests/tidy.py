@@ -37,16 +37,20 @@ ARROWS = {
 # Which of its siblings in this table each folder may include; the rest of its
 # parent is shared. Requests and repair meet in the shard alone.
 ROOMS = {
-    "replica/store": set(),
+    "replica/query": set(),
+    "replica/store": {"replica/query"},
     "replica/measure": set(),
     "replica/partition": {"replica/store"},
     "replica/requests": {"replica/store", "replica/partition"},
     "replica/commands": {"replica/store", "replica/partition",
                          "replica/requests"},
-    "replica/edge": {"replica/store", "replica/partition", "replica/follow"},
+    "replica/conditions": {"replica/store", "replica/partition",
+                           "replica/requests", "replica/commands"},
+    "replica/edge": {"replica/store", "replica/partition", "replica/follow",
+                     "replica/query"},
     "replica/repair": {"replica/store", "replica/partition",
                        "replica/measure"},
-    "replica/cluster": {"replica/measure"},
+    "replica/cluster": {"replica/measure", "replica/query"},
     "replica/follow": set(),
     "src/cli/format": set(),
     "src/cli/admin": {"src/cli/format"},

@@ -20,7 +20,8 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "tests", "demo"))
 from cluster import ClusterError, free_port, limit, reserve  # noqa: E402
 
-PAGES = ("README.md", "docs/tour.md", "docs/edge.md", "docs/json.md")
+PAGES = ("README.md", "docs/tour.md", "docs/edge.md", "docs/json.md",
+         "docs/queries.md")
 BLOCK = re.compile(r"^```sh tour\n(.*?)^```$", re.M | re.S)
 PRINTS = re.compile(r"^(.*\S)\s+# prints (.*)$")
 PORT = re.compile(r"\b7[123]0\d\b")

@@ -26,6 +26,7 @@ bool NeedsNoRules(const IdentityName* who) {
 
 // What removes or hides a whole object needs more than what changes it.
 Right NeededFor(const crdt::Operation& operation) {
+  if (crdt::IsCondition(operation.verb)) return Right::kRead;
   if (!operation.fields.empty()) return Right::kWrite;
   const bool removes = crdt::SetsExpiry(operation.verb) ||
                        crdt::TraitsOf(operation.verb).effect ==

@@ -14,7 +14,6 @@ constexpr absl::Duration kQuietFor = absl::Milliseconds(100);
 
 void LeaveHomes(EventLoop& loop, Host& host, absl::Duration max,
                 std::function<void()> done) {
-  if (!host.redis()) return loop.Post(std::move(done));
   const auto quiet = std::make_shared<std::atomic<uint32_t>>(0);
   for (uint32_t i = 0; i < host.shards(); ++i) {
     host.Query(i, [quiet](replica::Shard& shard) {

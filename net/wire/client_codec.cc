@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/string_view.h"
+#include "crdt/condition.h"
 #include "crdt/json/mutators.h"
 #include "net/wire/error_codes.h"
 #include "net/wire/index_codec.h"
@@ -51,6 +52,7 @@ void EncodeError(const absl::Status& status, wire::Error::Builder out) {
   out.setCode(code);
   out.setMessage(AsText(std::string(status.message())));
   out.setMaybe(MayHaveTakenEffect(status));
+  out.setConditionFailed(crdt::IsConditionFailed(status));
   if (const auto after = replica::RetryAfterOf(status)) {
     out.setRetryAfterMs(
         static_cast<uint32_t>(absl::ToInt64Milliseconds(*after)));
@@ -116,6 +118,12 @@ void EncodeAction(const crdt::Operation& operation,
       return out.setExpireAt(operation.amount);
     case Verb::kPersist:
       return out.setPersist();
+    case Verb::kRequireAbsent:
+      return out.setRequireAbsent();
+    case Verb::kRequireUnchanged:
+      return out.setRequireUnchanged();
+    case Verb::kRequireAtLeast:
+      return out.setRequireAtLeast(operation.amount);
   }
 }
 
@@ -129,7 +137,7 @@ void EncodeMutation(const crdt::Operation& operation,
   EncodeAction(operation, out.getAction());
   if (!operation.observed) return;
   if (operation.object.type != crdt::Type::kJson ||
-      operation.verb == Verb::kPatch)
+      crdt::NeedsEntries(operation.verb))
     return out.setToken(AsData(operation.observed->Encode()));
   crdt::ObservedToken roots = *operation.observed;
   crdt::DropEntries(roots);

@@ -12,57 +12,30 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "crdt/check.h"
+#include "crdt/condition.h"
 #include "crdt/limits.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/error_codes.h"
 #include "net/wire/guarded.h"
 #include "net/wire/index_codec.h"
 #include "net/wire/json_codec.h"
+#include "net/wire/name_codec.h"
 #include "net/wire/offline_codec.h"
 
 namespace dovetail::net {
 namespace {
 
 using crdt::Verb;
+using names::DecodeBytes;
+using names::DecodeField;
+using names::DecodeFields;
+using names::DecodeObject;
+using names::DecodeType;
+using names::OverLimit;
 
 // Operations of a call whose pointers lead nowhere; with more the whole call is
 // refused. Each costs an exception, on the thread of all sockets.
 constexpr size_t kMalformedOperationsMax = 16;
-
-absl::Status OverLimit(absl::string_view what, absl::string_view limit,
-                       size_t size, size_t max) {
-  return absl::ResourceExhaustedError(
-      absl::StrCat(what, ": ", size, " exceeds ", limit, " = ", max));
-}
-
-absl::StatusOr<std::string> DecodeBytes(capnp::Data::Reader in,
-                                        absl::string_view what,
-                                        absl::string_view limit, size_t max) {
-  if (in.size() > max) return OverLimit(what, limit, in.size(), max);
-  return std::string(reinterpret_cast<const char*>(in.begin()), in.size());
-}
-
-absl::StatusOr<crdt::Type> DecodeType(wire::ObjectType type) {
-  const auto number = static_cast<uint16_t>(type);
-  if (number <= std::numeric_limits<uint8_t>::max()) {
-    const auto known = crdt::TypeFromByte(static_cast<uint8_t>(number));
-    if (known.has_value()) return *known;
-  }
-  return absl::InvalidArgumentError(absl::StrCat("unknown type ", number));
-}
-
-absl::StatusOr<crdt::Field> DecodeField(wire::Field::Reader in) {
-  crdt::Field field;
-  const bool member = in.getType() == wire::ObjectType::SCORE;
-  DOVETAIL_ASSIGN_OR_RETURN(
-      field.name, member
-                      ? DecodeBytes(in.getName(), "member", "element_bytes_max",
-                                    crdt::kElementBytesMax)
-                      : DecodeBytes(in.getName(), "field", "field_bytes_max",
-                                    crdt::kFieldBytesMax));
-  DOVETAIL_ASSIGN_OR_RETURN(field.type, DecodeType(in.getType()));
-  return field;
-}
 
 }  // namespace
 
@@ -70,6 +43,8 @@ absl::Status DecodeError(wire::Error::Reader in) {
   absl::Status status(DecodeCode(in.getCode()), AsString(in.getMessage()));
   const absl::Duration after = absl::Milliseconds(in.getRetryAfterMs());
   const bool maybe = in.getMaybe() || MayHaveTakenEffect(status);
+  if (in.getConditionFailed() && absl::IsFailedPrecondition(status) && !maybe)
+    return crdt::MarkConditionFailed(std::move(status));
   if (in.getOversizeField().getName().size() > 0) {
     const absl::StatusOr<crdt::Field> field =
         DecodeField(in.getOversizeField());
@@ -84,33 +59,6 @@ absl::Status DecodeError(wire::Error::Reader in) {
 }
 
 namespace {
-
-absl::StatusOr<crdt::ObjectId> DecodeObject(wire::Object::Reader in) {
-  crdt::ObjectId object;
-  DOVETAIL_ASSIGN_OR_RETURN(
-      object.bucket, DecodeBytes(in.getBucket(), "bucket", "bucket_bytes_max",
-                                 crdt::kBucketBytesMax));
-  DOVETAIL_ASSIGN_OR_RETURN(
-      object.key,
-      DecodeBytes(in.getKey(), "key", "key_bytes_max", crdt::kKeyBytesMax));
-  DOVETAIL_ASSIGN_OR_RETURN(object.type, DecodeType(in.getType()));
-  return object;
-}
-
-absl::StatusOr<std::vector<crdt::Field>> DecodeFields(
-    capnp::List<wire::Field>::Reader in) {
-  if (in.size() > crdt::kNestingMax) {
-    return OverLimit("fields in the path", "nesting_max", in.size(),
-                     crdt::kNestingMax);
-  }
-  std::vector<crdt::Field> fields;
-  fields.reserve(in.size());
-  for (wire::Field::Reader item : in) {
-    DOVETAIL_ASSIGN_OR_RETURN(crdt::Field field, DecodeField(item));
-    fields.push_back(std::move(field));
-  }
-  return fields;
-}
 
 absl::StatusOr<std::string> DecodeElement(capnp::Data::Reader in) {
   return DecodeBytes(in, "element", "element_bytes_max",
@@ -156,6 +104,23 @@ absl::Status DecodePush(capnp::Data::Reader value, crdt::End end,
   return absl::OkStatus();
 }
 
+absl::Status DecodeAddition(wire::Mutation::Action::Reader in,
+                            crdt::Operation& out) {
+  if (in.isIncrement() != crdt::HasTallies(out.target_type())) {
+    return absl::InvalidArgumentError(
+        in.isIncrement()
+            ? "`increment` is only for counters and strings"
+            : "`add` is for elements; use `increment` for a counter");
+  }
+  out.verb = Verb::kAdd;
+  if (in.isIncrement()) {
+    out.amount = in.getIncrement();
+  } else {
+    DOVETAIL_ASSIGN_OR_RETURN(out.elements, DecodeElements(in.getAdd()));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status DecodeAction(wire::Mutation::Action::Reader in,
                           crdt::Operation& out) {
   const auto set = [&out](Verb verb) {
@@ -163,25 +128,12 @@ absl::Status DecodeAction(wire::Mutation::Action::Reader in,
     return absl::OkStatus();
   };
   switch (in.which()) {
-    case wire::Mutation::Action::ADD: {
-      if (crdt::HasTallies(out.target_type())) {
-        return absl::InvalidArgumentError(
-            "`add` is for elements; use `increment` for a counter");
-      }
-      DOVETAIL_ASSIGN_OR_RETURN(out.elements, DecodeElements(in.getAdd()));
-      return set(Verb::kAdd);
-    }
+    case wire::Mutation::Action::ADD:
+    case wire::Mutation::Action::INCREMENT:
+      return DecodeAddition(in, out);
     case wire::Mutation::Action::REMOVE: {
       DOVETAIL_ASSIGN_OR_RETURN(out.elements, DecodeElements(in.getRemove()));
       return set(Verb::kRemove);
-    }
-    case wire::Mutation::Action::INCREMENT: {
-      if (!crdt::HasTallies(out.target_type())) {
-        return absl::InvalidArgumentError(
-            "`increment` is only for counters and strings");
-      }
-      out.amount = in.getIncrement();
-      return set(Verb::kAdd);
     }
     case wire::Mutation::Action::RESET:
       return set(Verb::kReset);
@@ -213,6 +165,13 @@ absl::Status DecodeAction(wire::Mutation::Action::Reader in,
       return set(Verb::kExpireAt);
     case wire::Mutation::Action::PERSIST:
       return set(Verb::kPersist);
+    case wire::Mutation::Action::REQUIRE_ABSENT:
+      return set(Verb::kRequireAbsent);
+    case wire::Mutation::Action::REQUIRE_UNCHANGED:
+      return set(Verb::kRequireUnchanged);
+    case wire::Mutation::Action::REQUIRE_AT_LEAST:
+      out.amount = in.getRequireAtLeast();
+      return set(Verb::kRequireAtLeast);
     case wire::Mutation::Action::PUSH_BACK:
       return DecodePush(in.getPushBack(), crdt::End::kBack, out);
     case wire::Mutation::Action::PUSH_FRONT:

@@ -179,6 +179,10 @@ struct Mutation {
     patch @20 :JsonPatch;
     # A patch that the client has resolved. Bytes: docs/formats.md, "JSON edit".
     edit @21 :Data;
+    # Conditions of a batch (docs/conditions.md). They change nothing.
+    requireAbsent @22 :Void;
+    requireUnchanged @23 :Void;  # since the read of `token`
+    requireAtLeast @24 :Int64;   # counter, string
   }
 }
 
@@ -231,6 +235,7 @@ struct Error {
   # that is too large for an answer by itself. Read it alone, in pages, and the
   # map after it.
   oversizeField @4 :Field;
+  conditionFailed @5 :Bool;  # of failedPrecondition
 }
 
 # What each means: docs/semantics.md, "Errors".

@@ -246,6 +246,7 @@ struct PeerMessage {
       receiver @49 :UInt64;
       request @50 :Client.ExecuteRequest;  # of one operation
       author @117 :UInt64;  # of a write (replica/ids.h)
+      hops @141 :UInt8;  # of one with conditions, this one included
     }
     forwarded :group {
       ticket @51 :ReadTicket;

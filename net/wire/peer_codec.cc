@@ -360,6 +360,7 @@ struct BodyEncoder {
     body.setReceiver(crdt::ActorBits(m.receiver));
     if (const auto* write = std::get_if<replica::WriteRequest>(&m.body)) {
       body.setAuthor(static_cast<uint64_t>(write->author));
+      body.setHops(write->hops);
     }
     const ClientOperation operation = std::visit(
         [](const auto& request) { return ClientOperation(request); }, m.body);

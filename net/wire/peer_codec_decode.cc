@@ -420,6 +420,7 @@ absl::StatusOr<replica::Forward> DecodeForward(
                             std::move(call.operations.front()));
   if (auto* write = std::get_if<replica::WriteRequest>(&operation)) {
     write->author = replica::AuthorId{in.getAuthor()};
+    write->hops = in.getHops();
   }
   forward.options = call.options;
   forward.body = std::move(operation);

@@ -28,6 +28,24 @@ absl::Status Overloaded(const ShardCore& core, absl::string_view how) {
                         core.options.retry_after_in_flight);
 }
 
+// A write passed here just before the process exits would be in doubt.
+void SendLeaveNotices(ShardCore& core) {
+  const crdt::ActorId process = core.identity.actor;
+  const HomeCall notice{{1, core.identity.self, process},
+                        core.placement.ring(),
+                        process,
+                        1,
+                        core.steady};
+  for (const auto& partition : core.partitions) {
+    if (!core.IsOwner(partition->id())) continue;
+    for (const auto& [peer, its_process] : core.peers_up) {
+      if (!core.Supports(peer, Feature::kLeaveNotices)) continue;
+      core.Send(peer, partition->id(),
+                Encode(HomeAnswer{notice, HomeAnswer::Kind::kLeaving}));
+    }
+  }
+}
+
 }  // namespace
 
 CommandRouter::Job CommandRouter::NewJob(PartitionId partition,
@@ -246,15 +264,17 @@ void CommandRouter::End(uint64_t sequence, Job& job, CommandAnswers answers,
 }
 
 bool CommandRouter::Leave() {
-  homes_.Leave();
+  if (homes_.unused() && !core_.features.Has(Feature::kRedis)) return true;
+  if (homes_.Leave()) SendLeaveNotices(core_);
   return std::exchange(sequence_at_leave_, next_sequence_) == next_sequence_ &&
          jobs_.empty();
 }
 
-void CommandRouter::BeforeCommit() {
+void CommandRouter::BeforeCommit(OnHomesChanged others) {
   homes_.HandBack(runner_.HasLongWrite());
   homes_.LookAtApplied();
-  for (const PartitionId partition : homes_.TakeChanged()) {
+  const std::set<PartitionId> changed = homes_.TakeChanged();
+  for (const PartitionId partition : changed) {
     runner_.OnHomeChanged(partition);
     std::vector<uint64_t> waiting;
     for (auto it = waiting_.lower_bound({partition, 0});
@@ -264,6 +284,7 @@ void CommandRouter::BeforeCommit() {
     for (const uint64_t sequence : waiting) Route(sequence, jobs_.at(sequence));
   }
   runner_.GoOn();
+  others(changed);
   homes_.SendCalls();
 }
 

@@ -1,5 +1,4 @@
-// Brings commands to the home of their partition, and the answers back. This is
-// the shard's one way into replica/commands/.
+// Brings commands to the home of their partition, and the answers back.
 //
 // A batch runs here, goes to the node that is taken for the home, or waits
 // while this one claims to be. Who gets it decides the same way; after three
@@ -41,7 +40,9 @@ class CommandRouter final : public ShardPart {
                  absl::Duration waited);
   // As Shard::LeaveHomes.
   bool Leave();
-  void BeforeCommit();
+  // `others` may use the homes before these send their calls.
+  using OnHomesChanged = absl::FunctionRef<void(const std::set<PartitionId>&)>;
+  void BeforeCommit(OnHomesChanged others);
   // Puts what is done into `output`, whether the commit has failed or not.
   void AfterCommit(Output& output);
   // For the end of a turn, also of one without inputs.

@@ -247,7 +247,8 @@ void CommandRunner::StartStep(uint64_t id, Job& job) {
 }
 
 void CommandRunner::MarkWritten(uint64_t id, Job& job) {
-  const Homes::Mark mark = homes_.MarkTurn(job.partition);
+  const Homes::Mark mark =
+      homes_.MarkTurn(job.partition, Homes::Writer::kCommands);
   // What it wrote in an earlier term is confirmed by no later one.
   if (!job.mark || job.mark->term == mark.term) job.mark = mark;
   job.last_event = core_.Get(job.partition).last_minted();
@@ -261,7 +262,7 @@ void CommandRunner::EndMark(uint64_t id, const Job& job) {
   unconfirmed_.erase({job.partition, id});
   const auto other = unconfirmed_.lower_bound({job.partition, 0});
   if (other == unconfirmed_.end() || other->first != job.partition) {
-    homes_.OnMarksEnded(job.partition);
+    homes_.OnMarksEnded(job.partition, Homes::Writer::kCommands);
   }
 }
 

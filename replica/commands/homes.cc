@@ -120,7 +120,7 @@ absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
   if (asker.strict && IsCutOff(partition)) {
     return absl::UnavailableError(absl::StrCat(
         "a majority of the replicas of partition ", Index(partition),
-        " cannot be reached, and the bucket's quorums are strict"));
+        " cannot be reached, and the quorums are strict"));
   }
   const bool has_lease = !home.claim && core_.steady < home.lease_until;
   if (has_lease && home.outbid && home.marked > 0) return std::nullopt;
@@ -144,28 +144,13 @@ absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
   return Serves(partition, asker.strict) ? candidate : std::nullopt;
 }
 
-void Homes::Leave() {
-  if (std::exchange(leaves_, true)) return;
+bool Homes::Leave() {
+  if (std::exchange(leaves_, true)) return false;
   for (auto& [partition, home] : homes_) {
     home.lease_until = -absl::InfiniteDuration();
     if (home.claim) StepDown(partition, home);
   }
-  if (!core_.features.Has(Feature::kRedis)) return;
-  // A command passed here just before the process exits would be in doubt.
-  const crdt::ActorId process = core_.identity.actor;
-  const HomeCall notice{{1, core_.identity.self, process},
-                        core_.placement.ring(),
-                        process,
-                        1,
-                        core_.steady};
-  for (const auto& partition : core_.partitions) {
-    if (!core_.IsOwner(partition->id())) continue;
-    for (const auto& [peer, its_process] : core_.peers_up) {
-      if (!core_.Supports(peer, Feature::kLeaveNotices)) continue;
-      core_.Send(peer, partition->id(),
-                 Encode(HomeAnswer{notice, Kind::kLeaving}));
-    }
-  }
+  return true;
 }
 
 void Homes::HeardOf(PartitionId partition, NodeId home) {
@@ -312,8 +297,9 @@ absl::Duration Homes::next_deadline() const {
                         : std::min(alarms_.next(), next_hand_back_);
 }
 
-Homes::Mark Homes::MarkTurn(PartitionId partition) {
+Homes::Mark Homes::MarkTurn(PartitionId partition, Writer writer) {
   Home& home = At(partition);
+  home.writers |= static_cast<uint8_t>(writer);
   home.marked = home.round + 1;
   home.marked_at = home.copies_wanted_at = core_.steady;
   home.patience.pause = LeaseTimes::kCallAgainMin;
@@ -347,9 +333,12 @@ Homes::Confirmed Homes::Judge(PartitionId partition, const Mark& mark,
   return all_in_reach ? Confirmed::kYes : Confirmed::kNotYet;
 }
 
-void Homes::OnMarksEnded(PartitionId partition) {
+void Homes::OnMarksEnded(PartitionId partition, Writer writer) {
   Home& home = homes_.at(partition);
+  home.writers &= static_cast<uint8_t>(~static_cast<uint8_t>(writer));
+  if (home.writers != 0) return;
   home.marked = 0;
+  home.insisted = {};
   if (home.drains_until) StepDown(partition, home);
   if (home.outbid) changed_.insert(partition);
 }
@@ -507,6 +496,7 @@ void Homes::SendCalls() {
           (home.drains_until || core_.placement.Owns(node, partition))) {
         call.claims = false;
         call.needs = applied.compact().Minus(peer.has);
+        call.needs.UnionWith(home.insisted);
         core_.Send(node, partition, Encode(call));
       }
     }

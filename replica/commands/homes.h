@@ -81,8 +81,10 @@ class Homes final : public ShardPart {
   // Whether this node may run a command now.
   bool Serves(PartitionId partition, bool strict) const;
   // From now on it is a home only where no other owner can be. What it has
-  // written is still confirmed.
-  void Leave();
+  // written is still confirmed. Returns false if it was leaving already.
+  bool Leave();
+  // Whether nothing has needed a home in this shard yet.
+  bool unused() const { return homes_.empty(); }
   // When it is time: all partitions at once, or a client would wait for one
   // after the other. A long write would keep the owners' promises alive.
   void HandBack(bool has_long_write);
@@ -94,11 +96,21 @@ class Homes final : public ShardPart {
     Term term;
     uint64_t round = 0;
   };
-  Mark MarkTurn(PartitionId partition);
+  enum class Writer : uint8_t { kCommands = 1, kIntents = 2 };
+  Mark MarkTurn(PartitionId partition, Writer writer);
+  // Until the next call, or the end of all marks, not even an owner that is
+  // being filled confirms without these.
+  void Insist(PartitionId partition, crdt::EventSet events) {
+    At(partition).insisted = std::move(events);
+  }
+  // Requires: it serves.
+  const Term& TermOf(PartitionId partition) const {
+    return homes_.at(partition).term;
+  }
   enum class Confirmed : uint8_t { kYes, kNotYet, kNever };
   Confirmed Judge(PartitionId partition, const Mark& mark, bool strict) const;
-  // No mark of the partition will be judged any more.
-  void OnMarksEnded(PartitionId partition);
+  // None of its marks of the partition will be judged any more.
+  void OnMarksEnded(PartitionId partition, Writer writer);
   // How many other owners have confirmed that they have these. The others are
   // asked again.
   uint32_t CountCopies(PartitionId partition,
@@ -159,6 +171,8 @@ class Homes final : public ShardPart {
     absl::Duration called_at;
     uint64_t marked = 0;  // the last round that a write waits for
     absl::Duration marked_at;
+    uint8_t writers = 0;  // a bit for each that has marks
+    crdt::EventSet insisted;
     // By a write, or by somebody who waits for copies.
     absl::Duration copies_wanted_at = -absl::InfiniteDuration();
     absl::Duration gives_way_until = -absl::InfiniteDuration();

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "crdt/condition.h"
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/json/collect.h"
@@ -217,6 +218,11 @@ absl::StatusOr<PartitionId> Mirror::PartitionOfAll(
 }
 
 absl::Status Mirror::Step(LocalWrite& write, uint64_t wall_ms) {
+  if (crdt::HasConditions(write.operations)) {
+    return absl::InvalidArgumentError(
+        "an edge cannot check conditions, which need a majority of the "
+        "replicas; nothing was written. Use a client for this batch");
+  }
   rows_.turn().Mark();
   absl::Status status = TryStep(write, wall_ms);
   const bool in_parts =

@@ -1,5 +1,6 @@
 #include "replica/partition/default_ttl.h"
 
+#include <algorithm>
 #include <set>
 
 #include "crdt/json/mutators.h"
@@ -12,6 +13,9 @@ bool CanBegin(const crdt::Operation& operation) {
     case crdt::Verb::kReset:
     case crdt::Verb::kRemoveField:
     case crdt::Verb::kDelete:
+    case crdt::Verb::kRequireAbsent:
+    case crdt::Verb::kRequireUnchanged:
+    case crdt::Verb::kRequireAtLeast:
       return false;
     case crdt::Verb::kRemove:
       return operation.target_type() != crdt::Type::kSet;
@@ -26,6 +30,15 @@ bool CanBegin(const crdt::Operation& operation) {
 bool ReplacesTime(const crdt::Operation& operation) {
   return operation.verb == crdt::Verb::kWrite &&
          operation.object.type == crdt::Type::kString;
+}
+
+bool RestartsDefaultTtl(absl::Span<const crdt::Operation> operations,
+                        const BucketDefaults& buckets) {
+  return std::ranges::any_of(operations, [&](const crdt::Operation& one) {
+    const auto bucket = buckets.find(one.object.bucket);
+    return ReplacesTime(one) && bucket != buckets.end() &&
+           bucket->second.ttl_ms > 0;
+  });
 }
 
 bool RemovesObject(const crdt::Operation& operation) {

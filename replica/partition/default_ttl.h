@@ -7,6 +7,7 @@
 
 #include "absl/types/span.h"
 #include "crdt/operation.h"
+#include "replica/bucket_properties.h"
 
 namespace dovetail::replica {
 
@@ -14,6 +15,9 @@ namespace dovetail::replica {
 bool CanBegin(const crdt::Operation& operation);
 // Such a write removes the time that was there, and may bring one.
 bool ReplacesTime(const crdt::Operation& operation);
+// Whether one of them does so in a bucket with a default TTL.
+bool RestartsDefaultTtl(absl::Span<const crdt::Operation> operations,
+                        const BucketDefaults& buckets);
 // A delete, clear or reset of the whole object, which removes its expiry too.
 bool RemovesObject(const crdt::Operation& operation);
 

@@ -332,6 +332,7 @@ absl::Status ObjectRows::StoreLeaf(Located& at, const Path& path,
   const ObjectKey& key = at.key;
   ObjectHeader& header = at.header;
   watches_.OnChange(object.bucket, object.key);
+  intents_changed_ |= object.bucket == kIntentBucket;
   if (leaf_type == crdt::Type::kJson) indexes_.OnChange(object, before, after);
   const uint16_t digest_leaf = DigestLeafOf(key.hash_high, partitions_);
   const LeafSum of_sum =

@@ -115,6 +115,8 @@ class ObjectRows final : public crdt::StateView {
   }
   uint64_t order_floor() const { return order_floor_; }
   void set_order_floor(uint64_t floor) { order_floor_ = floor; }
+  // Whether a leaf in kIntentBucket has changed since the last call.
+  bool TakeIntentsChanged() { return std::exchange(intents_changed_, false); }
   KeyWatches& watches() { return watches_; }
   SecondaryIndexes& indexes() { return indexes_; }
   const SecondaryIndexes& indexes() const { return indexes_; }
@@ -225,6 +227,7 @@ class ObjectRows final : public crdt::StateView {
   Located located_;
   bool keep_located_ = false;
   bool has_sums_ = true;
+  bool intents_changed_ = false;
   bool allows_wide_ = false;
   bool writes_check_bytes_ = false;
   uint64_t order_floor_ = 1;

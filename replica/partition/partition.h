@@ -213,6 +213,9 @@ class Partition {
   uint64_t ids_reused() const { return ids_reused_; }
 
  private:
+  // It builds and checks deltas as the mutations above do, but applies none.
+  friend class BatchPlanner;
+
   // Deletes of those objects of `operations` that have expired.
   struct Expired {
     std::vector<crdt::Operation> small;

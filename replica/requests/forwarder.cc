@@ -100,17 +100,28 @@ bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
     write->offline->predecessors.clear();
     if (!is_understood) write->offline.reset();
   }
+  SendTo(*owner, std::move(request), partition, now);
+  return true;
+}
+
+void Forwarder::SendTo(NodeId owner, ClientRequest request,
+                       PartitionId partition, Now now) {
   Job job;
   job.partition = partition;
-  job.owner = *owner;
+  job.owner = owner;
   job.patience.deadline = now.steady + request.options.timeout;
-  job.write = write != nullptr;
+  job.write = std::holds_alternative<WriteRequest>(request.body);
   job.request = std::move(request);
   job.patience.pause = ResendAfter(job);
   const uint64_t sequence = next_sequence_++;
   Job& placed = jobs_.emplace(sequence, std::move(job)).first->second;
   SendNew(sequence, placed, now);
-  return true;
+}
+
+std::optional<NodeId> Forwarder::SenderOf(RequestId id) const {
+  const auto origin = origins_.find(id);
+  if (origin == origins_.end()) return std::nullopt;
+  return origin->second.node;
 }
 
 absl::Duration Forwarder::ResendAfter(const Job& job) const {

@@ -21,7 +21,8 @@
 // sent again keeps its number and the process that it was meant for.
 //
 // A request is forwarded once. Its receiver coordinates it even if it has
-// another idea of who owns what; whoever takes a write hands it over.
+// another idea of who owns what; whoever takes a write hands it over. Only a
+// write with conditions goes on, until it has found the leaseholder.
 #ifndef DOVETAIL_REPLICA_REQUESTS_FORWARDER_H_
 #define DOVETAIL_REPLICA_REQUESTS_FORWARDER_H_
 
@@ -48,6 +49,11 @@ class Forwarder final : public ShardPart {
   // Whether the request is for somebody else: then it is on its way, and
   // `request` is used up.
   bool Start(ClientRequest& request, PartitionId partition, Now now);
+  // To a node of the caller's choice. Requires: it can be reached.
+  void SendTo(NodeId owner, ClientRequest request, PartitionId partition,
+              Now now);
+  // The node that has forwarded this request here, if any.
+  std::optional<NodeId> SenderOf(RequestId id) const;
   // The request to coordinate for `from`; nullopt: it has been here before, or
   // was meant for an earlier process of this node.
   std::optional<ClientRequest> OnForward(NodeId from, PartitionId partition,

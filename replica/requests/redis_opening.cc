@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "crdt/condition.h"
 #include "crdt/operation.h"
 #include "replica/command_request.h"
 #include "replica/hash.h"
@@ -85,8 +86,34 @@ absl::Status CheckNoDatabase(const std::string& bucket) {
       "not work there"));
 }
 
-absl::Status Check(const ShardCore& core, const WriteRequest& write) {
+absl::Status CheckNotReserved(const std::string& bucket) {
+  if (bucket != kIntentBucket) return absl::OkStatus();
+  return absl::InvalidArgumentError("this bucket name is reserved");
+}
+
+absl::Status CheckConditional(const ShardCore& core,
+                              const WriteRequest& write) {
+  if (!core.features.Has(Feature::kConditions))
+    return NotEnabledYet("conditions");
+  if (write.offline)
+    return absl::InvalidArgumentError(
+        "an offline write cannot have conditions");
   for (const crdt::Operation& operation : write.operations) {
+    // Commands would not wait for its intent.
+    if (!HasRedis(core) || !IsRedisBucket(operation.object.bucket)) continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "bucket ", operation.object.bucket,
+        " is a Redis database; use WATCH or a script there instead of "
+        "conditions"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Check(const ShardCore& core, const WriteRequest& write) {
+  if (crdt::HasConditions(write.operations))
+    DOVETAIL_RETURN_IF_ERROR(CheckConditional(core, write));
+  for (const crdt::Operation& operation : write.operations) {
+    DOVETAIL_RETURN_IF_ERROR(CheckNotReserved(operation.object.bucket));
     DOVETAIL_RETURN_IF_ERROR(CheckKnown(core, operation.object.type));
     DOVETAIL_RETURN_IF_ERROR(CheckNoParcel(core, operation));
     if (!HasStrings(core) && crdt::NamesString(operation))
@@ -100,6 +127,7 @@ absl::Status Check(const ShardCore& core, const WriteRequest& write) {
 
 absl::Status Check(const ShardCore& core, const ReadRequest& read) {
   const crdt::ReadSpec& spec = read.spec;
+  DOVETAIL_RETURN_IF_ERROR(CheckNotReserved(spec.object.bucket));
   DOVETAIL_RETURN_IF_ERROR(CheckKnown(core, spec.object.type));
   if (HasRedis(core)) {
     return read.session ? CheckNoDatabase(spec.object.bucket)
@@ -112,6 +140,7 @@ absl::Status Check(const ShardCore& core, const ReadRequest& read) {
 }
 
 absl::Status Check(const ShardCore& core, const ListRequest& list) {
+  DOVETAIL_RETURN_IF_ERROR(CheckNotReserved(list.bucket));
   if (list.NeedsQueries() && !core.features.Has(Feature::kQueries))
     return NotEnabledYet("indexes and key ranges");
   if (!list.after) return absl::OkStatus();
@@ -126,9 +155,10 @@ absl::Status CheckOpening(const ShardCore& core, const ClientRequest& request) {
 }
 
 absl::Status CheckOpening(const ShardCore& core, const FollowAsk& ask) {
-  if (!HasRedis(core)) return absl::OkStatus();
   for (const Subscription& subscription : ask.subscriptions) {
-    DOVETAIL_RETURN_IF_ERROR(CheckNoDatabase(subscription.bucket));
+    DOVETAIL_RETURN_IF_ERROR(CheckNotReserved(subscription.bucket));
+    if (HasRedis(core))
+      DOVETAIL_RETURN_IF_ERROR(CheckNoDatabase(subscription.bucket));
   }
   return absl::OkStatus();
 }

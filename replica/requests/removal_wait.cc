@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "crdt/condition.h"
 #include "crdt/hooks.h"
 #include "replica/requests/removals.h"
 #include "replica/requests/replica_set.h"
@@ -36,7 +37,7 @@ std::vector<const crdt::Operation*> RemovalsIn(const ClientRequest& request) {
   const crdt::ObjectId* previous = nullptr;
   for (const crdt::Operation& one : write->operations) {
     const bool first = previous == nullptr || *previous != one.object;
-    if (crdt::IsPatchOrEdit(one.verb) ||
+    if (crdt::IsPatchOrEdit(one.verb) || crdt::IsCondition(one.verb) ||
         (!write->id && ActsOnWhatIsHeld(one, first))) {
       removals.push_back(&one);
     }
@@ -45,12 +46,17 @@ std::vector<const crdt::Operation*> RemovalsIn(const ClientRequest& request) {
   return removals;
 }
 
+bool IsConditional(const ClientRequest& request) {
+  const auto* const write = std::get_if<WriteRequest>(&request.body);
+  return write != nullptr && crdt::HasConditions(write->operations);
+}
+
 // A node applies an offline edit even if its target is gone, and then undoes
 // its TTL. A node that has missed the removal would leave the TTL to delete the
 // next document under that key.
 bool NeedsMajority(const ClientRequest& request) {
   const auto* const write = std::get_if<WriteRequest>(&request.body);
-  if (write == nullptr || !write->offline) return false;
+  if (write == nullptr || !write->offline) return IsConditional(request);
   std::set<crdt::ObjectId> edited;
   return std::ranges::any_of(write->operations, [&](const auto& one) {
     if (one.verb == crdt::Verb::kEdit) edited.insert(one.object);
@@ -96,6 +102,7 @@ std::set<RemovalWait::Queue> RemovalWait::QueuesOf(
     return {Queue(client, read->spec.object)};
   }
   std::set<Queue> queues;
+  if (IsConditional(request)) return queues;  // nothing waits for it
   for (const auto& one : std::get<WriteRequest>(request.body).operations) {
     queues.emplace(client, one.object);
   }
@@ -119,8 +126,9 @@ absl::Status RemovalWait::CheckMajority(const ClientRequest& request,
       const ReplicaSet set,
       ReplicaSet::Resolve(core_, partition, options.read,
                           core_.options.read_default, options, "R"));
-  return set.CheckReachable(
-      "; an offline edit with a TTL needs a majority, so nothing was written");
+  return set.CheckReachable(absl::StrCat(
+      IsConditional(request) ? "; a condition" : "; an offline edit with a TTL",
+      " needs a majority, so nothing was written"));
 }
 
 bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
@@ -272,6 +280,13 @@ void RemovalWait::Release(uint64_t sequence, Now now) {
       shared_reads_[queue] = {held.reads_for_until,
                               OptionsOfRemovalRead(held.request), held.behind};
     }
+  }
+  if (held.behind && held.missing.empty() && IsConditional(held.request)) {
+    return core_.Reply(
+        held.request.id,
+        absl::UnavailableError(absl::StrCat(
+            "a majority of the replicas of partition ", Index(held.partition),
+            " did not respond in time; nothing was written")));
   }
   // After a change of the ring, this node may have dropped its copy.
   if (held.behind || held.deferred || !core_.IsOwner(held.partition)) {

@@ -1,12 +1,14 @@
 // A removal without a token acts on what its coordinator holds. This makes sure
 // that it holds all that a read at the request's R would show: it reads the
 // target, and if replicas differ, waits for their events. So do patches of
-// documents, and edits, whose targets may have been removed elsewhere.
+// documents, edits, whose targets may have been removed elsewhere, and
+// conditions.
 //
 // The wait ends after half of the request's timeout. If replicas were silent,
 // the removal then proceeds, as it does when R cannot be reached. If this node
 // is known to be behind, it fails without effect and can be retried elsewhere.
-// An offline edit with a TTL also fails unless a majority has answered.
+// A condition, or an offline edit with a TTL, also fails unless a majority has
+// answered.
 //
 // Later requests of the same client for the same objects queue behind it, or a
 // delete would remove what was pipelined after it. Queued edits of one document

@@ -1,6 +1,7 @@
 #include "replica/requests/replica_set.h"
 
 #include <algorithm>
+#include <bit>
 #include <set>
 #include <tuple>
 
@@ -321,6 +322,23 @@ Tally ReplicaSet::NewTally() const {
   Tally tally;
   for (const Demand& demand : demands_) tally.AddDemand(demand.required);
   return tally;
+}
+
+absl::Duration ReplicaSet::HedgeWriteAfter(size_t bytes) const {
+  absl::Duration round_trip;
+  for (const NodeId owner : other_owners_) {
+    const absl::Duration its = core_->RoundTripTo(owner);
+    if (its > round_trip && core_->IsUp(owner) &&
+        DemandOf(owner) != Tally::kNoDemand)
+      round_trip = its;
+  }
+  const absl::Duration on_lan = core_->options.write_hedge_after;
+  if (round_trip == absl::ZeroDuration()) return on_lan;
+  // After an idle time, TCP doubles its window from this size each round trip.
+  constexpr size_t kInitialWindowBytes = 12 << 10;
+  const auto doublings =
+      static_cast<int64_t>(std::bit_width(bytes / kInitialWindowBytes));
+  return on_lan + PeerTimes::AllowanceFor(round_trip) + doublings * round_trip;
 }
 
 uint32_t ReplicaSet::required() const {

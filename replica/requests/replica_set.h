@@ -79,6 +79,9 @@ class ReplicaSet {
   std::optional<Tally> NewTallyOfBefore() const;
   size_t DemandOfBefore(NodeId node) const;
 
+  // When the farthest owner that counts is late with a delta of that size.
+  absl::Duration HedgeWriteAfter(size_t bytes) const;
+
   // Sums over the demands.
   uint32_t required() const;
   bool strict() const { return strict_; }

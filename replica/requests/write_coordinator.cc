@@ -1,7 +1,6 @@
 #include "replica/requests/write_coordinator.h"
 
 #include <algorithm>
-#include <bit>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -15,13 +14,13 @@
 
 namespace dovetail::replica {
 
-void WriteCoordinator::Start(RequestId id, const RequestOptions& options,
-                             PartitionId partition, WriteRequest request,
-                             Now now) {
+absl::StatusOr<ReplicaSet> WriteCoordinator::Admit(
+    const RequestOptions& options, PartitionId partition,
+    const WriteRequest& request) const {
   absl::StatusOr<ReplicaSet> set =
       ReplicaSet::Resolve(core_, partition, options.write,
                           core_.options.write_default, options, "W");
-  if (!set.ok()) return core_.Reply(id, set.status());
+  if (!set.ok()) return set;
   absl::Status possible = set->CheckReachable("; nothing was written");
   if (possible.ok() && DOVETAIL_BUGGIFY("write: refused as if out of reach")) {
     possible =
@@ -32,46 +31,67 @@ void WriteCoordinator::Start(RequestId id, const RequestOptions& options,
   if (possible.ok()) possible = core_.RoomToStandIn(partition);
   if (possible.ok() && !request.id)
     possible = decommission_.Admit(partition, request.operations);
-  if (!possible.ok()) {
-    DOVETAIL_MARK("write: too few owners reachable");
-    return core_.Reply(id, std::move(possible));
-  }
-  Job job(*std::move(set));
+  DOVETAIL_MARK_IF("write: too few owners reachable", !possible.ok());
+  if (!possible.ok()) set = std::move(possible);
+  return set;
+}
+
+WriteCoordinator::Jobs::iterator WriteCoordinator::NewJob(
+    RequestId id, ReplicaSet set, const RequestOptions& options,
+    PartitionId partition, const WriteRequest& request, Now now) {
+  const auto [it, inserted] = jobs_.try_emplace(id, std::move(set));
+  DOVETAIL_CHECK(inserted);
+  Job& job = it->second;
   job.partition = partition;
   job.options = options;
   job.durability = options.durability.value_or(Durability::kWal);
   job.patience.deadline = now.steady + options.timeout;
+  if (!request.session) return it;
+  job.reply.session =
+      SessionToken{core_.placement.partitions(), partition, {}, {}};
+  // Beyond the allowed drift it moves no clock, as in Mint().
+  if (!core_.clock.Receive(request.session->stamp, now.wall_ms))
+    ++core_.stats.clock_refusals;
+  return it;
+}
+
+void WriteCoordinator::Start(RequestId id, const RequestOptions& options,
+                             PartitionId partition, WriteRequest request,
+                             Now now) {
+  absl::StatusOr<ReplicaSet> set = Admit(options, partition, request);
+  if (!set.ok()) return core_.Reply(id, set.status());
+  const auto it = NewJob(id, *std::move(set), options, partition, request, now);
+  Job& job = it->second;
   job.operations = std::move(request.operations);
   job.only_expired = ShardCore::IsOwnRequest(id);
   job.once = request.id;
   job.offline = std::move(request.offline);
   if (job.offline) job.lost_edits = LostEdits::kReport;
-  // A string write restarts the default TTL, which therefore cannot be set
-  // ahead of a session's delta: it has to follow it, as a correction.
-  const auto restarts_ttl = [this](const crdt::Operation& one) {
-    const auto bucket = core_.buckets->find(one.object.bucket);
-    return ReplacesTime(one) && bucket != core_.buckets->end() &&
-           bucket->second.ttl_ms > 0;
-  };
+  // The default TTL cannot then be set ahead of a session's delta: it has to
+  // follow it, as a correction.
   if (job.once && !job.offline &&
-      std::ranges::any_of(job.operations, restarts_ttl))
+      RestartsDefaultTtl(job.operations, *core_.buckets))
     job.offline.emplace();
   job.author = request.author;
-  if (request.session) {
-    job.reply.session =
-        SessionToken{core_.placement.partitions(), partition, {}, {}};
-    // Beyond the allowed drift it moves no clock, as in Mint().
-    if (!core_.clock.Receive(request.session->stamp, now.wall_ms)) {
-      ++core_.stats.clock_refusals;
-    }
-  }
-  auto [it, inserted] = jobs_.emplace(id, std::move(job));
-  DOVETAIL_CHECK(inserted);
-  if (Mint(id, it->second, now)) {
-    OnVerdict(it, it->second.tally.verdict(), absl::OkStatus());
-  } else {
-    End(it);
-  }
+  Proceed(it, Mint(id, job, now));
+}
+
+void WriteCoordinator::Finish(RequestId id, const RequestOptions& options,
+                              PartitionId partition,
+                              const WriteRequest& request,
+                              MutateOutcome outcome, Now now) {
+  absl::StatusOr<ReplicaSet> set =
+      ReplicaSet::Resolve(core_, partition, options.write,
+                          core_.options.write_default, options, "W");
+  if (!set.ok()) return core_.Reply(id, MarkMaybe(set.status()));
+  const auto it = NewJob(id, *std::move(set), options, partition, request, now);
+  ran_in_turn_.push_back({id, true});
+  Proceed(it, Publish(id, it->second, std::move(outcome), now));
+}
+
+void WriteCoordinator::Proceed(Jobs::iterator job, bool waits) {
+  if (!waits) return End(job);
+  OnVerdict(job, job->second.tally.verdict(), absl::OkStatus());
 }
 
 absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(Job& job, Now now) {
@@ -137,39 +157,43 @@ bool WriteCoordinator::Mint(RequestId id, Job& job, Now now) {
                                          outcome.status())));
     return false;
   }
-  job.reply.first_edit = outcome->first_edit;
-  job.reply.lost_entries = std::move(outcome->lost_entries);
-  if (job.reply.not_observed.empty()) {
-    job.reply.not_observed = std::move(outcome->not_observed);
-  }
-  job.more = outcome->more;
-  job.resume_after = std::move(outcome->resume_after);
-  job.expired_after = std::move(outcome->expired_after);
-  if (job.reply.session) AddToSession(job, outcome->minted);
   const crdt::DotRun events =
       outcome->minted ? outcome->minted->events : crdt::DotRun{};
   DOVETAIL_TELL("write: ran", static_cast<uint64_t>(id), Index(job.partition),
                 crdt::ActorBits(events.actor), events.first, events.count,
-                (outcome->duplicate ? 1u : 0u) + (job.more ? 2u : 0u) +
-                    (job.resume_after.bytes().empty() ? 0u : 4u));
-  DOVETAIL_MARK_IF("write: it changes nothing", !outcome->minted);
-  if (!outcome->minted) {  // nothing to make durable, so nobody to wait for
+                (outcome->duplicate ? 1u : 0u) + (outcome->more ? 2u : 0u) +
+                    (outcome->resume_after.bytes().empty() ? 0u : 4u));
+  core_.stats.deltas_duplicate += outcome->duplicate ? 1 : 0;
+  if (outcome->minted && !outcome->duplicate) {
+    core_.touched.push_back(job.partition);
+    ++core_.stats.operations_minted;
+    ++core_.stats.deltas_applied;
+  }
+  return Publish(id, job, *std::move(outcome), now);
+}
+
+bool WriteCoordinator::Publish(RequestId id, Job& job, MutateOutcome outcome,
+                               Now now) {
+  job.reply.first_edit = outcome.first_edit;
+  job.reply.lost_entries = std::move(outcome.lost_entries);
+  if (job.reply.not_observed.empty())
+    job.reply.not_observed = std::move(outcome.not_observed);
+  job.more = outcome.more;
+  job.resume_after = std::move(outcome.resume_after);
+  job.expired_after = std::move(outcome.expired_after);
+  if (job.reply.session) AddToSession(job, outcome.minted);
+  DOVETAIL_MARK_IF("write: it changes nothing", !outcome.minted);
+  if (!outcome.minted) {  // nothing to make durable, so nobody to wait for
     job.reply.receipt = core_.ReceiptOf(job.partition, {core_.identity.self},
                                         job.set.required(), job.durability);
     core_.Reply(id, job.reply);
     return false;
   }
-  if (outcome->duplicate) {
-    ++core_.stats.deltas_duplicate;
-  } else {
-    core_.touched.push_back(job.partition);
-    ++core_.stats.operations_minted;
-    ++core_.stats.deltas_applied;
-  }
   ++job.reply.deltas;
+  const crdt::DotRun& events = outcome.minted->events;
   job.waiting_for = {events.actor, events.first};
   by_delta_.insert({{job.partition, job.waiting_for}, id});
-  Spread(id, job, std::move(outcome->minted->delta), now);
+  Spread(id, job, std::move(outcome.minted->delta), now);
   return true;
 }
 
@@ -206,7 +230,7 @@ void WriteCoordinator::Spread(RequestId id, Job& job, std::string delta,
     core_.Send(self, job.partition, Replicate{delta, sync});
   }
   job.delta = std::move(delta);
-  job.patience.pause = HedgeAfter(job);
+  job.patience.pause = job.set.HedgeWriteAfter(job.delta.size());
   job.relays = {};
   if (!core_.placement.one_region()) {
     // If the relay fails, there must be time left to do without it.
@@ -282,24 +306,6 @@ bool WriteCoordinator::BypassRelays(Job& job) {
     any = true;
   }
   return any;
-}
-
-absl::Duration WriteCoordinator::HedgeAfter(const Job& job) const {
-  absl::Duration round_trip;
-  for (const NodeId owner : job.set.other_owners()) {
-    const absl::Duration its = core_.RoundTripTo(owner);
-    if (its > round_trip && core_.IsUp(owner) &&
-        job.set.DemandOf(owner) != Tally::kNoDemand)
-      round_trip = its;
-  }
-  if (round_trip == absl::ZeroDuration())
-    return core_.options.write_hedge_after;
-  // After an idle time, TCP doubles its window from this size each round trip.
-  constexpr size_t kInitialWindowBytes = 12 << 10;
-  const auto doublings = static_cast<int64_t>(
-      std::bit_width(job.delta.size() / kInitialWindowBytes));
-  return core_.options.write_hedge_after + PeerTimes::AllowanceFor(round_trip) +
-         doublings * round_trip;
 }
 
 void WriteCoordinator::AskStandInFor(NodeId absent, Job& job) {
@@ -521,11 +527,7 @@ void WriteCoordinator::ContinueOne(Now now) {
       alarms_.Clear(id, patience);
       patience.deadline = now.steady + job->second.options.timeout;
     }
-    if (Mint(id, job->second, now)) {
-      OnVerdict(job, job->second.tally.verdict(), absl::OkStatus());
-    } else {
-      End(job);
-    }
+    Proceed(job, Mint(id, job->second, now));
   }
   // Before the one that had its turn.
   to_continue_.insert(to_continue_.begin(), others.begin(), others.end());

@@ -55,6 +55,14 @@ class WriteCoordinator final : public ShardPart {
   // `partition` is that of all operations.
   void Start(RequestId id, const RequestOptions& options, PartitionId partition,
              WriteRequest request, Now now);
+  // Who would count for it. Errors: why Start would refuse it now.
+  absl::StatusOr<ReplicaSet> Admit(const RequestOptions& options,
+                                   PartitionId partition,
+                                   const WriteRequest& request) const;
+  // For a write that is applied here already: replicates it, and replies.
+  void Finish(RequestId id, const RequestOptions& options,
+              PartitionId partition, const WriteRequest& request,
+              MutateOutcome outcome, Now now);
   // Whether that write is under way and has more to do at this replica.
   bool GoesOn(RequestId id) const {
     const auto job = jobs_.find(id);
@@ -117,12 +125,19 @@ class WriteCoordinator final : public ShardPart {
   // A delta under way, by partition and first event.
   using DeltaName = std::pair<PartitionId, crdt::Dot>;
 
+  Jobs::iterator NewJob(RequestId id, ReplicaSet set,
+                        const RequestOptions& options, PartitionId partition,
+                        const WriteRequest& request, Now now);
+  // After Mint or Publish.
+  void Proceed(Jobs::iterator job, bool waits);
   // Runs the job's operations, the next part of them if they take several.
   absl::StatusOr<MutateOutcome> Mutate(Job& job, Now now);
   // For a write that has no delta of its own; anti-entropy covers their loss.
   void SendCorrections(const Job& job);
   // Mutates and sends; false if the job ended (it has been replied to).
   bool Mint(RequestId id, Job& job, Now now);
+  // The second half of that.
+  bool Publish(RequestId id, Job& job, MutateOutcome outcome, Now now);
   void AddToSession(Job& job,
                     const std::optional<MutateOutcome::Minted>& minted);
   // Sends the delta that was minted to everybody concerned.
@@ -139,8 +154,6 @@ class WriteCoordinator final : public ShardPart {
   void BypassRelay(Job& job, NodeId relay);
   // The same for all relays. Returns whether the write waits for any target.
   bool BypassRelays(Job& job);
-  // When the farthest owner that counts is late.
-  absl::Duration HedgeAfter(const Job& job) const;
   // Some are silent: asks stand-ins for them; after that, them again.
   void GoOn(RequestId id, Job& job, Now now);
   void OnVerdict(Jobs::iterator job, Verdict verdict,

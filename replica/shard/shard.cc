@@ -5,9 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "crdt/expiry.h"
+#include "crdt/condition.h"
 #include "crdt/hooks.h"
-#include "crdt/limits.h"
 #include "replica/dispatch.h"
 #include "replica/hash.h"
 #include "replica/repair/misplaced.h"
@@ -16,6 +15,7 @@
 #include "replica/requests/redis_opening.h"
 #include "replica/requests/relay.h"
 #include "replica/requests/removals.h"
+#include "replica/requests/write_intake.h"
 #include "replica/retry_after.h"
 #include "replica/shard/shard_state.h"
 #include "replica/store/keys.h"
@@ -121,9 +121,9 @@ void Shard::HandleRequest(ClientRequest request, Now now,
             s.core.options.retry_after_in_flight));
   }
   if (auto* write = std::get_if<WriteRequest>(&request.body)) {
-    absl::StatusOr<PartitionId> partition = s.PartitionOfWrite(*write);
+    absl::StatusOr<PartitionId> partition = PartitionOfWrite(s.core, *write);
     if (!partition.ok()) return s.core.Reply(request.id, partition.status());
-    s.SetTimesOfExpiry(*write);
+    SetTimesOfExpiry(s.core, *write);
     s.Coordinate(std::move(request), *partition, now);
   } else if (auto* read = std::get_if<ReadRequest>(&request.body)) {
     if (absl::Status valid = crdt::Validate(read->spec); !valid.ok()) {
@@ -176,9 +176,20 @@ void Shard::State::Coordinate(ClientRequest&& request, PartitionId partition,
       },
       request.body);
   if (!fits.ok()) return core.Reply(request.id, fits);
-  if (forwards.Start(request, partition, now)) return;
-  if (removals.Hold(request, partition, now)) return;
-  Execute(std::move(request), partition, now);
+  const auto* const write = std::get_if<WriteRequest>(&request.body);
+  if (write != nullptr && crdt::HasConditions(write->operations))
+    return conditions.Start(std::move(request), partition);
+  if (!forwards.Start(request, partition, now))
+    CatchUp(std::move(request), partition, now);
+}
+
+void Shard::State::StartWrite(SessionWait::Write write, Now now) {
+  if (crdt::HasConditions(write.request.operations)) {
+    return conditions.Enqueue(
+        {write.id, write.options, std::move(write.request)}, write.partition);
+  }
+  writes.Start(write.id, write.options, write.partition,
+               std::move(write.request), now);
 }
 
 void Shard::State::Execute(ClientRequest&& request, PartitionId partition,
@@ -195,56 +206,10 @@ void Shard::State::Execute(ClientRequest&& request, PartitionId partition,
   }
 }
 
-void Shard::State::SetTimesOfExpiry(WriteRequest& write) const {
-  // Of an operation with an id the client's clock, like its timestamp: a retry
-  // must come to the same.
-  const uint64_t now_ms =
-      write.id ? write.id->stamp.wall_ms : core.peer_clocks.Time(core.time);
-  for (crdt::Operation& operation : write.operations) {
-    // Its sender has counted the events of a `persist` as it stands.
-    if (write.id && operation.verb == crdt::Verb::kPersist) continue;
-    crdt::MakeAbsolute(operation, now_ms);
-  }
-}
-
 absl::Status Shard::State::CheckSession(
     const std::optional<SessionToken>& session, PartitionId partition) const {
   if (!session) return absl::OkStatus();
   return session->CheckFits(partition, core.placement.partitions());
-}
-
-absl::StatusOr<PartitionId> Shard::State::PartitionOfWrite(
-    const WriteRequest& write) {
-  if (write.operations.empty()) {
-    return absl::InvalidArgumentError("the write has no operations");
-  }
-  if (write.operations.size() > crdt::kOperationsPerBatchMax) {
-    return absl::ResourceExhaustedError(
-        absl::StrCat("the atomic batch has ", write.operations.size(),
-                     " operations; the limit is ", crdt::kOperationsPerBatchMax,
-                     " (kOperationsPerBatchMax)"));
-  }
-  if (write.id) DOVETAIL_RETURN_IF_ERROR(crdt::Validate(*write.id));
-  std::optional<PartitionId> partition;
-  for (const crdt::Operation& operation : write.operations) {
-    DOVETAIL_RETURN_IF_ERROR(crdt::Validate(operation));
-    const PartitionId its =
-        core.PartitionOf(operation.object.bucket, operation.object.key);
-    if (partition && *partition != its) {
-      DOVETAIL_MARK("request: a batch over several partitions");
-      return absl::InvalidArgumentError(
-          absl::StrCat("an atomic batch must stay within one partition, but ",
-                       crdt::ToString(write.operations.front().object), " and ",
-                       crdt::ToString(operation.object),
-                       " are in different partitions; keys that share a {tag} "
-                       "share a partition"));
-    }
-    partition = its;
-  }
-  if (!core.Owns(*partition)) {
-    return JustOpened(write.operations.front().object.bucket);
-  }
-  return *partition;
 }
 
 void Shard::HandleMessage(NodeId from, Message message, Now now,
@@ -337,7 +302,7 @@ void Shard::State::OnForward(NodeId from, PartitionId partition,
                              Forward forward, Now now, absl::Duration waited) {
   absl::StatusOr<PartitionId> its = partition;
   if (const auto* write = std::get_if<WriteRequest>(&forward.body)) {
-    its = PartitionOfWrite(*write);
+    its = PartitionOfWrite(core, *write);
   } else {
     const auto& read = std::get<ReadRequest>(forward.body);
     absl::Status valid = crdt::Validate(read.spec);
@@ -362,7 +327,7 @@ void Shard::State::OnForward(NodeId from, PartitionId partition,
     return core.Reply(request->id, std::move(left));
   }
   if (auto* write = std::get_if<WriteRequest>(&request->body)) {
-    SetTimesOfExpiry(*write);
+    SetTimesOfExpiry(core, *write);
   }
   Coordinate(*std::move(request), partition, now);
 }
@@ -574,7 +539,10 @@ void Shard::HandleReadDone(const ReadCompletion& completion, Now now) {
   completion(now);
 }
 
-bool Shard::LeaveHomes() { return state_->commands.Leave(); }
+bool Shard::LeaveHomes() {
+  const bool is_quiet = state_->conditions.IsQuiet();
+  return state_->commands.Leave() && is_quiet;
+}
 
 void Shard::HandleFeatures(FeatureSet enabled) {
   state_->core.features = enabled;

@@ -290,6 +290,11 @@ struct ShardCore {
   static bool IsWriteOfCommand(RequestId id) {
     return static_cast<uint64_t>(id) >> 61 == kWritesOfCommands >> 61;
   }
+  // Likewise 1001 for intents (conditions/intent_lane.h).
+  static constexpr uint64_t kWritesOfIntents = uint64_t{9} << 60;
+  static bool IsWriteOfIntent(RequestId id) {
+    return static_cast<uint64_t>(id) >> 60 == kWritesOfIntents >> 60;
+  }
   // What came of reads that asked whether an object may be removed.
   struct Reaped {
     PartitionId partition{};

@@ -48,7 +48,8 @@ absl::StatusOr<std::vector<std::string>> Shard::BucketsInUse(
     DOVETAIL_RETURN_IF_ERROR(first.status());
     if (first->bucket.empty()) break;  // there is none
     begin = IndexRange(first->bucket, "").end;
-    buckets.push_back(std::move(first->bucket));
+    if (first->bucket != kIntentBucket)
+      buckets.push_back(std::move(first->bucket));
   }
   return buckets;
 }

@@ -52,7 +52,8 @@ bool Shard::EndsQuickly() const {
   const State& s = *state_;
   return !s.core.rows.dirty() && !s.core.turn_synced &&
          s.core.touched.empty() && s.core.to_self.empty() &&
-         !s.follows.HasCallsInLine() && !s.commands.HasWork();
+         !s.follows.HasCallsInLine() && !s.commands.HasWork() &&
+         !s.conditions.HasWork();
 }
 
 Prefetch Shard::PrefetchFor(const ClientRequest& request) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "replica/commands/command_router.h"
+#include "replica/conditions/conditional_writes.h"
 #include "replica/repair/filling.h"
 #include "replica/repair/folder.h"
 #include "replica/repair/hints.h"
@@ -56,15 +57,10 @@ struct Shard::State {
             [this](NodeId peer, PartitionId partition) {
               sync.PullFrom(peer, partition);
             }),
-        sessions(
-            core,
-            [this](SessionWait::Write write, Now now) {
-              writes.Start(write.id, write.options, write.partition,
-                           std::move(write.request), now);
-            },
-            [this](NodeId peer, PartitionId partition) {
-              sync.PullFrom(peer, partition);
-            }),
+        sessions(core, std::bind_front(&State::StartWrite, this),
+                 [this](NodeId peer, PartitionId partition) {
+                   sync.PullFrom(peer, partition);
+                 }),
         removals(core, reads, std::bind_front(&State::Execute, this),
                  std::bind_front(&Sync::PullFrom, &sync)),
         lists(core),
@@ -111,6 +107,9 @@ struct Shard::State {
                  [this](NodeId peer, PartitionId partition) {
                    sync.PullFrom(peer, partition);
                  }),
+        conditions({core, commands.homes(), writes,
+                    std::bind_front(&State::ApplyDecided, this)},
+                   forwards, std::bind_front(&State::CatchUp, this)),
         abridger(core, [this](NodeId peer, PartitionId partition) {
           sync.TellAgain(peer, partition);
         }) {}
@@ -121,11 +120,13 @@ struct Shard::State {
   // --- Requests ---
   // Here, or at an owner.
   void Coordinate(ClientRequest&& request, PartitionId partition, Now now);
+  // The steps of a request that stays here.
+  void CatchUp(ClientRequest&& request, PartitionId partition, Now now) {
+    if (!removals.Hold(request, partition, now))
+      Execute(std::move(request), partition, now);
+  }
   void Execute(ClientRequest&& request, PartitionId partition, Now now);
-  absl::StatusOr<PartitionId> PartitionOfWrite(const WriteRequest& write);
-  // Makes times to live absolute, by the clock of the coordinator and its
-  // peers.
-  void SetTimesOfExpiry(WriteRequest& write) const;
+  void StartWrite(SessionWait::Write write, Now now);
   absl::Status CheckSession(const std::optional<SessionToken>& session,
                             PartitionId partition) const;
 
@@ -146,6 +147,13 @@ struct Shard::State {
   absl::StatusOr<ApplyOutcome> Apply(PartitionId partition,
                                      const crdt::Delta& delta,
                                      absl::string_view encoded, Now now);
+
+  // A delta of a confirmed intent.
+  absl::StatusOr<ApplyOutcome> ApplyDecided(PartitionId partition,
+                                            const crdt::Delta& delta,
+                                            absl::string_view encoded) {
+    return Apply(partition, delta, encoded, core.time);
+  }
 
   // --- What has expired (reaper.h) ---
   void AskWhenExpires(PartitionId partition, const crdt::ObjectId& object,
@@ -196,6 +204,7 @@ struct Shard::State {
   Retirer retirer;
   Follows follows;
   CommandRouter commands;
+  ConditionalWrites conditions;
   Abridger abridger;
   PrefetchPlanner prefetch{core};
   LogTruncator truncator{core, sync};
@@ -204,7 +213,7 @@ struct Shard::State {
   // says what this node's word is worth, and the second forgets what peers have
   // said, before anybody asks. What `reaper` begins `writes` does not go on
   // with in the same turn.
-  const std::array<ShardPart*, 26> parts = {&filling,
+  const std::array<ShardPart*, 27> parts = {&filling,
                                             &sync,
                                             &writes,
                                             &sessions,
@@ -229,7 +238,8 @@ struct Shard::State {
                                             &acks,
                                             &index_rebuild,
                                             &folder,
-                                            &index_builder};
+                                            &index_builder,
+                                            &conditions};
 
   // Partitions to be brought up to date by ranges, and by whom, while as many
   // are as may be at once.

@@ -16,7 +16,8 @@ Output Shard::EndTurn(Now now) {
   State& s = *state_;
   ShardCore& core = s.core;
   core.SetTime(now);
-  s.commands.BeforeCommit();
+  s.commands.BeforeCommit(
+      [&s](const auto& changed) { s.conditions.BeforeCommit(changed); });
   while (!core.to_self.empty()) {
     Message message = std::move(core.to_self.front());
     core.to_self.pop_front();
@@ -49,11 +50,9 @@ Output Shard::EndTurn(Now now) {
       // nor "without effect" would be true.
       const absl::Status log =
           absl::IsResourceExhausted(status) ? SyncToDisk() : status;
-      if (!log.ok()) {
-        DOVETAIL_MARK("turn: the log is broken");
-        core.output = {};
-        core.output.fatal = log;
-      }
+      DOVETAIL_MARK_IF("turn: the log is broken", !log.ok());
+      if (!log.ok()) core.output = {};
+      core.output.fatal.Update(log);
     }
   } else {
     s.writes.OnTurnCommitted();
@@ -73,6 +72,7 @@ Output Shard::EndTurn(Now now) {
   core.stats.cache_hits = core.rows.hits();
   core.stats.cache_misses = core.rows.misses();
   if (core.output.fatal.ok()) s.commands.AfterCommit(core.output);
+  if (core.output.fatal.ok()) s.conditions.AfterCommit();
   s.forwards.Divert(core.output);
   Output out = std::exchange(core.output, {});
   // They are dear to move, and the next turn with any is mostly like this one.

@@ -23,6 +23,7 @@
 #include "src/client/answers.h"
 #include "src/client/document.h"
 #include "src/client/handle_calls.h"
+#include "src/client/json_draft.h"
 #include "src/client/list_insert.h"
 #include "src/client/whole_read.h"
 #include "src/edge/c/conversions.h"
@@ -45,6 +46,15 @@ absl::StatusOr<replica::Subscription> KeysOf(dovetail_bytes bucket,
   DOVETAIL_RETURN_IF_ERROR(Copy(bucket, keys.bucket));
   DOVETAIL_RETURN_IF_ERROR(Copy(prefix, keys.prefix));
   return keys;
+}
+
+absl::StatusOr<Token> TokenFor(const Mutation& mutation,
+                               absl::string_view bytes) {
+  if (mutation.verb != crdt::Verb::kRequireUnchanged ||
+      mutation.object.type != Type::kJson)
+    return Token::Decode(bytes);
+  DOVETAIL_ASSIGN_OR_RETURN(const JsonDraft draft, JsonDraft::Decode(bytes));
+  return draft.token();
 }
 
 absl::StatusOr<std::vector<Mutation>> MutationsOf(
@@ -77,7 +87,7 @@ absl::StatusOr<std::vector<Mutation>> MutationsOf(
       if (given.token.data == nullptr) return Null("the token");
       DOVETAIL_ASSIGN_OR_RETURN(
           mutation.observed,
-          Token::Decode({given.token.data, given.token.size}));
+          TokenFor(mutation, {given.token.data, given.token.size}));
     }
     DOVETAIL_RETURN_IF_ERROR(crdt::Validate(mutation));
   }

@@ -53,6 +53,7 @@ class OwnedReply : public dovetail_reply {
     missed = outcome_.changes.missed;
     caught_up = outcome_.changes.caught_up;
     inconsistent = !read.consistent;
+    condition_failed = IsConditionFailed(outcome_.status);
     db = outcome_.db.release();
     watch = outcome_.watch.release();
   }

@@ -7,6 +7,7 @@ add_library(dovetail_client STATIC
   client_impl.cc
   dispatcher.cc
   failover.cc
+  handle_calls.cc
   handles.cc
   json.cc
   json_draft.cc

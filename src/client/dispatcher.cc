@@ -308,12 +308,20 @@ std::vector<Pending> Dispatcher::TakeBack(Link& lost) {
 void Dispatcher::Pump() {
   if (greeted_) {
     while (!lookups_.empty()) SendLookup();
-    while (!queue_.empty() &&
-           link_->calls.size() < options_.calls_in_flight_max && !Gathering()) {
-      SendCall();
-    }
+    while (!queue_.empty() && HasRoomForCall() && !Gathering()) SendCall();
   }
   ArmTimer();
+}
+
+// Conditional calls do not count: others would wait behind them.
+bool Dispatcher::HasRoomForCall() const {
+  const auto counts = [](const auto& call) {
+    return !IsConditional(call.second.operations.front().operation);
+  };
+  const size_t most = options_.calls_in_flight_max;
+  return link_->calls.size() < most ||
+         IsConditional(queue_.front().operation) ||
+         std::cmp_less(std::ranges::count_if(link_->calls, counts), most);
 }
 
 bool Dispatcher::Gathering() {

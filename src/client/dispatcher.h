@@ -188,6 +188,7 @@ class Dispatcher {
   // Whether the queue is to fill some more before its next call; if so, Pump()
   // runs again by itself.
   bool Gathering();
+  bool HasRoomForCall() const;
   void SendCall();
   void SendLookup();
   void OnAnswer(Link& link, uint64_t call,

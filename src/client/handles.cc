@@ -570,20 +570,6 @@ requires Reads<M> {
   });
 }
 
-Place internal::PlaceOfBucket(Submitter& submitter, absl::string_view name) {
-  Place place;
-  place.submitter = &submitter;
-  place.object.bucket = std::string(name);
-  return place;
-}
-
-BatchBucket Batch::bucket(absl::string_view name) {
-  Place place;
-  place.batch = this;
-  place.object.bucket = std::string(name);
-  return BatchBucket(std::move(place));
-}
-
 // The header declares, this file defines: every class in every mode.
 #define DOVETAIL_INSTANTIATE(mode)                    \
   template class Handle<mode>;                        \

@@ -85,6 +85,8 @@ struct Place {
 };
 
 Place PlaceOfBucket(Submitter& submitter, absl::string_view name);
+void AddCondition(const Place& place, crdt::Verb verb, int64_t amount = 0,
+                  std::optional<Token> token = std::nullopt);
 
 }  // namespace internal
 
@@ -136,6 +138,21 @@ class Handle {
   Mutated ExpireAt(absl::Time time, const Options& options = {}) const;
   // Takes back the settings that were observed.
   Mutated Persist(const Options& options = {}) const;
+
+  // Conditions of a batch (docs/conditions.md). If one does not hold before the
+  // batch, it has no effect and its error IsConditionFailed().
+  void RequireAbsent() const requires std::same_as<M, Batched> {
+    internal::AddCondition(place_, crdt::Verb::kRequireAbsent);
+  }
+  // Since the read that gave `token`.
+  void RequireUnchanged(Token token) const requires std::same_as<M, Batched> {
+    internal::AddCondition(place_, crdt::Verb::kRequireUnchanged, 0,
+                           std::move(token));
+  }
+  // Of a counter, or a string that holds an integer; an absent one is 0.
+  void RequireAtLeast(int64_t least) const requires std::same_as<M, Batched> {
+    internal::AddCondition(place_, crdt::Verb::kRequireAtLeast, least);
+  }
 
   const internal::Place& place() const { return place_; }
 

@@ -48,6 +48,8 @@ class JsonDraft {
 
   // For another process. The bytes of a token are a draft too.
   std::string Encode() const;
+  // For RequireUnchanged().
+  const Token& token() const { return token_; }
   // Errors: InvalidArgument.
   static absl::StatusOr<JsonDraft> Decode(absl::string_view bytes);
 

@@ -302,6 +302,8 @@ void OnceSubmitter::Prepare(LaneId id, Job& job) {
       clock_.Next(static_cast<uint64_t>(absl::ToUnixMillis(absl::Now())));
   for (Mutation& one : job.request.operations)
     net::SeedPositions(one, source());
+  if (crdt::HasConditions(job.request.operations))
+    job.writer_before = lanes_.at(id).writer;
   // Patches are kept, in case they have to be resolved again.
   std::vector<Mutation> operations =
       job.documents.empty() ? std::exchange(job.request.operations, {})
@@ -329,7 +331,9 @@ void OnceSubmitter::Send(LaneId id) {
   job.connection = caller_->connection();
   replica::WriteRequest request{job.prepared->operations, job.prepared->id};
   // Another node may have applied it, so this one must not refuse a lost edit.
-  if (job.in_doubt && HasEdits(request.operations)) request.offline.emplace();
+  if (job.in_doubt && HasEdits(request.operations) &&
+      !crdt::HasConditions(request.operations))
+    request.offline.emplace();
   caller_->Submit(std::move(request), options, [this, id](Result result) {
     OnResult(id, std::move(result));
   });
@@ -346,6 +350,9 @@ void OnceSubmitter::OnResult(LaneId id, Result result) {
                           "the write was applied, but a value that it edits "
                           "has been removed or replaced meanwhile")));
   }
+  if (IsConditionFailed(result.status()))
+    return OnConditionFailed(id, result.status());
+  const bool is_conditional = crdt::HasConditions(job.prepared->operations);
   if (absl::IsFailedPrecondition(result.status()) && !job.in_doubt &&
       !MayHaveTakenEffect(result.status()) &&
       HasEdits(job.prepared->operations)) {
@@ -356,12 +363,30 @@ void OnceSubmitter::OnResult(LaneId id, Result result) {
     return TryAgain(id, result.status(), &OnceSubmitter::Begin);
   }
   // Every release that takes edits marks the errors whose outcome is unknown.
-  job.in_doubt |= HasEdits(job.prepared->operations)
+  job.in_doubt |= is_conditional || HasEdits(job.prepared->operations)
                       ? MayHaveTakenEffect(result.status())
                       : !HadNoEffect(result.status());
   if (absl::IsDeadlineExceeded(result.status())) ++job.timeouts;
-  if (IsFinal(result.status())) return Finish(id, std::move(result));
+  if (IsFinal(result.status()) ||
+      (is_conditional && absl::IsFailedPrecondition(result.status())))
+    return Finish(id, std::move(result));
   TryAgain(id, result.status(), &OnceSubmitter::Send);
+}
+
+void OnceSubmitter::OnConditionFailed(LaneId id, const absl::Status& why) {
+  Lane& lane = lanes_.at(id);
+  Job& job = *lane.jobs.front();
+  const Prepared prepared = *std::exchange(job.prepared, std::nullopt);
+  if (!job.in_doubt) {
+    lane.writer = *std::move(job.writer_before);
+    return Finish(id, why);
+  }
+  // Sending it again would tell no more.
+  lane.writer.Forget(prepared);
+  Finish(id, net::MarkMaybe(absl::FailedPreconditionError(absl::StrCat(
+                 why.message(),
+                 " by this attempt, but an earlier one was never answered and "
+                 "may still take effect"))));
 }
 
 void OnceSubmitter::TryAgain(LaneId id, const absl::Status& why,

@@ -48,6 +48,9 @@ class OnceSubmitter final : public Submitter {
     absl::AnyInvocable<void(Result)> done;
     absl::Duration deadline;
     std::optional<Prepared> prepared;
+    // Of a conditional batch: as it was before. Conditions often fail, and each
+    // would leave a gap in the session's numbers.
+    std::optional<crdt::SessionWriter> writer_before;
     // Some attempt may have taken effect.
     bool in_doubt = false;
     int timeouts = 0;  // each lengthens the next attempt: the owners may be far
@@ -84,6 +87,7 @@ class OnceSubmitter final : public Submitter {
   void Prepare(LaneId id, Job& job);
   void Send(LaneId id);
   void OnResult(LaneId id, Result result);
+  void OnConditionFailed(LaneId id, const absl::Status& why);
   // Tries again after a pause, or gives up with `why` if there is no time.
   void TryAgain(LaneId id, const absl::Status& why,
                 void (OnceSubmitter::*next)(LaneId));

@@ -79,6 +79,11 @@ bool IsMutation(const Operation& operation) {
   return std::holds_alternative<replica::WriteRequest>(operation);
 }
 
+bool IsConditional(const Operation& operation) {
+  const auto* const write = std::get_if<replica::WriteRequest>(&operation);
+  return write != nullptr && crdt::HasConditions(write->operations);
+}
+
 bool CallShape::Agrees(bool mutation, const CallOptions& options) const {
   if (options.timeout != options_.timeout ||
       options.quorums != options_.quorums || options.here != options_.here) {
@@ -97,9 +102,11 @@ bool CallShape::TryAdd(const Operation& operation, const CallOptions& options,
   const bool first = !has_read_ && !has_mutation_;
   if (!first) {
     if (!Agrees(mutation, options)) return false;
+    if (IsConditional(operation) != is_conditional_) return false;
     if (total_.operations + weight.operations > operations_max_) return false;
     if (total_.bytes + weight.bytes > bytes_max_) return false;
   }
+  is_conditional_ = IsConditional(operation);
   options_.timeout = options.timeout;
   options_.quorums = options.quorums;
   options_.here = options.here;

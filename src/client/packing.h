@@ -20,6 +20,8 @@ struct Weight {
 Weight Weigh(const Operation& operation);
 
 bool IsMutation(const Operation& operation);
+// Those may wait for a leaseholder, so they share a call only with each other.
+bool IsConditional(const Operation& operation);
 
 // The operations that were put into one call so far.
 class CallShape {
@@ -42,6 +44,7 @@ class CallShape {
   const size_t bytes_max_;
   CallOptions options_;
   bool has_read_ = false;
+  bool is_conditional_ = false;
   bool has_mutation_ = false;
   Weight total_;
 };

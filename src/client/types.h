@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "crdt/condition.h"
 #include "crdt/query.h"
 #include "crdt/token.h"
 #include "crdt/type.h"
@@ -62,6 +63,7 @@ using replica::FieldPredicate;
 using replica::FoundDocument;
 using replica::FoundDocuments;
 
+using crdt::IsConditionFailed;
 using net::ClusterAdmin;
 using net::ClusterView;
 using net::MayHaveTakenEffect;

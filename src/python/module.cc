@@ -206,8 +206,9 @@ PyMODINIT_FUNC PyInit__native() {
   std::string verbs;
   for (uint8_t byte = 0; byte < DOVETAIL_PERSIST; ++byte)
     verbs.append(crdt::TraitsOf(crdt::Verb{byte}).name).append(" ");
-  static_assert(DOVETAIL_EDIT == crdt::kVerbCount + 2);
-  verbs.append("push-back push-front patch edit");
+  verbs.append("push-back push-front");
+  for (uint8_t byte = DOVETAIL_PERSIST; byte < crdt::kVerbCount; ++byte)
+    verbs.append(" ").append(crdt::TraitsOf(crdt::Verb{byte}).name);
   if (module == nullptr ||
       (PyModule_AddStringConstant(module, "TYPE_NAMES", names.c_str()) == 0 &&
        PyModule_AddStringConstant(module, "VERB_NAMES", verbs.c_str()) == 0))

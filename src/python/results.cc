@@ -104,7 +104,8 @@ bool CreateResultTypes() {
       "dovetail._native.Reply",
       {"code", "message", "may_have_taken_effect", "handle", "value", "more",
        "held", "expires_ms", "token", "changed", "replicas", "fallback_nodes",
-       "fsynced", "session", "cursor", "missed", "caught_up", "inconsistent"});
+       "fsynced", "session", "cursor", "missed", "caught_up", "inconsistent",
+       "condition_failed"});
   return reply_type != nullptr;
 }
 
@@ -133,8 +134,8 @@ PyObject* ToPython(const dovetail_reply* reply, Values values) {
        PyLong_FromUnsignedLong(reply->fallback_nodes),
        PyBool_FromLong(reply->fsynced), NewBytes(reply->session),
        NewBytes(reply->cursor), PyBool_FromLong(reply->missed),
-       PyBool_FromLong(reply->caught_up),
-       PyBool_FromLong(reply->inconsistent)});
+       PyBool_FromLong(reply->caught_up), PyBool_FromLong(reply->inconsistent),
+       PyBool_FromLong(reply->condition_failed)});
   dovetail_reply_free(reply);
   return record;
 }

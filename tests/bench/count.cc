@@ -80,12 +80,13 @@ struct Call {
   std::string resp;
 };
 
-// 20 fields in 371 bytes.
-std::string Record() {
+// 20 fields in 371 bytes; field07 depends on `number`.
+std::string Record(size_t number) {
   std::string text = "{";
   for (int i = 0; i < 20; i += 2) {
     absl::StrAppendFormat(&text, R"("field%02d":"some text","field%02d":%d,)",
-                          i, i + 1, 1000 + i);
+                          i, i + 1,
+                          1000 + (i == 6 ? number : static_cast<size_t>(i)));
   }
   text.back() = '}';
   return text;
@@ -117,7 +118,7 @@ net::ClientOperation NativeOperation(const std::string& name,
   } else {
     operation.verb = crdt::Verb::kWrite;
     operation.value =
-        name == "write" ? std::string(kValueBytes, 'v') : Record();
+        name == "write" ? std::string(kValueBytes, 'v') : Record(number);
   }
   return replica::WriteRequest{{operation}};
 }
@@ -151,7 +152,8 @@ Call MakeCall(const std::string& name, size_t keys, size_t first) {
 // Clients talk to the first.
 class ThreeNodes {
  public:
-  explicit ThreeNodes(const std::string& directory) {
+  ThreeNodes(const std::string& directory,
+             const std::vector<replica::IndexDefinition>& indexes) {
     options_.commands = &redis::Commands();
     for (uint32_t i = 0; i < kNodes; ++i) {
       Node& node = nodes_[i];
@@ -164,6 +166,7 @@ class ThreeNodes {
           *node.storage);
       node.shard->HandleFeatures(replica::FeatureSet::All());
       DOVETAIL_CHECK(node.shard->Open(now_).ok());
+      node.shard->HandleIndexes(indexes, now_);
       for (uint32_t peer = 0; peer < kNodes; ++peer) {
         if (peer == i) continue;
         node.shard->HandlePeerUp(NodeId{peer}, now_, crdt::ActorId{peer + 1},
@@ -287,15 +290,20 @@ class ThreeNodes {
 int Main(const std::vector<std::string>& arguments) {
   const auto* const workload =
       std::ranges::find_if(kWorkloads, [&](const CountedWorkload& one) {
-        return arguments.size() == 2 && arguments[0] == one.name;
+        return (arguments.size() == 2 || arguments.size() == 3) &&
+               arguments[0] == one.name;
       });
   if (workload == std::end(kWorkloads)) {
-    std::cerr << "usage: dovetail-count WORKLOAD EMPTY_DIRECTORY\nworkloads:";
+    std::cerr
+        << "usage: dovetail-count WORKLOAD EMPTY_DIRECTORY [INDEXED_BUCKET]\n"
+           "The workloads use the bucket `bench`:";
     for (const CountedWorkload& one : kWorkloads) std::cerr << ' ' << one.name;
     std::cerr << '\n';
     return 2;
   }
-  ThreeNodes nodes(arguments[1]);
+  std::vector<replica::IndexDefinition> indexes;
+  if (arguments.size() == 3) indexes.push_back({arguments[2], "/field07"});
+  ThreeNodes nodes(arguments[1], indexes);
   std::vector<Call> calls;
   for (size_t i = 0; i < kOperations; i += kInFlight) {
     nodes.Execute(MakeCall(workload->prepared_by, workload->keys, i));

@@ -3,8 +3,9 @@
 
   ./dev bench --count [--record] [--profiles DIR]
 
-Fails if a count is more than 3% above the one recorded in counts.json, or if
-writing a document costs more than three times a register of the same size.
+Fails if a count is more than 3% above the one recorded in counts.json, or if a
+ratio of two exceeds its limit. WORKLOAD+bench runs with an index on the field
+that it changes, and WORKLOAD+other with an index in another bucket.
 """
 
 import argparse
@@ -19,19 +20,27 @@ from pathlib import Path
 
 RECORD = Path(__file__).with_name("counts.json")
 WORKLOADS = ("read", "write", "set-add", "get", "set", "lpush", "counter-add",
-             "record", "json-write", "json-patch", "json-read")
+             "record", "json-write", "json-patch", "json-read",
+             "json-write+bench", "json-patch+bench", "json-write+other",
+             "write+other")
 RISE_MAX = 0.03
-JSON_RATIO_MAX = 3
+RATIOS_MAX = (("json-write", "record", 3),
+              ("json-write+bench", "json-write", 1.4),
+              ("json-patch+bench", "json-patch", 1.4),
+              ("json-write+other", "json-write", 1.02),
+              ("write+other", "write", 1.02))
 
 
 def count(binaries: str, workload: str, profiles: str) -> dict[str, float]:
+    name, *indexed = workload.split("+")
     with tempfile.TemporaryDirectory() as directory:
         profile = Path(profiles or directory, f"{workload}.callgrind")
         profile.parent.mkdir(parents=True, exist_ok=True)
         done = subprocess.run(
             ["valgrind", "--tool=callgrind", "--toggle-collect=*RunCounted*",
              f"--callgrind-out-file={profile}",
-             os.path.join(binaries, "dovetail-count"), workload, directory],
+             os.path.join(binaries, "dovetail-count"), name, directory,
+             *indexed],
             capture_output=True, text=True, check=False)
     collected = re.search(r"Collected : ([1-9]\d*)", done.stderr)
     if done.returncode != 0 or collected is None:
@@ -58,7 +67,7 @@ def main() -> int:
     machine = os.uname().machine
     risen = []
     for name, figures in counts.items():
-        print(f"{name:11}", end="")
+        print(f"{name:17}", end="")
         for what, figure in figures.items():
             change = figure / recorded.get(machine, {}).get(
                 name, figures)[what] - 1
@@ -66,12 +75,12 @@ def main() -> int:
             if change > RISE_MAX:
                 risen.append(f"{what} of {name}")
         print()
-    ratio = (counts["json-write"]["instructions"]
-             / counts["record"]["instructions"])
-    print(f"bench: json-write costs {ratio:.2f} times record; the limit is "
-          f"{JSON_RATIO_MAX}")
-    if ratio > JSON_RATIO_MAX:
-        return 1
+    for name, base, most in RATIOS_MAX:
+        ratio = counts[name]["instructions"] / counts[base]["instructions"]
+        print(f"bench: {name} costs {ratio:.3f} times {base}; the limit is "
+              f"{most}")
+        if ratio > most:
+            return 1
     if options.record:
         recorded[machine] = counts
         RECORD.write_text(json.dumps(recorded, indent=2) + "\n",

@@ -10,6 +10,12 @@ process_test("python: the same calls on a client and an edge" api_test.py)
 process_test("python: documents in maps" document_test.py)
 process_test("python: the type json" json_test.py)
 process_test("real: the commands for json" json_cli_test.py)
+process_test("python: queries and indexes" queries_test.py)
+process_test("python: conditional batches" conditions_test.py Calls)
+process_test("real: 50 clients sell a stock while leaseholders fail"
+             conditions_test.py FULL Failover)
+process_test("python: the benchmark of queries runs" queries_bench.py FULL
+             --documents 10000 --seconds 0.5)
 process_test("python: interrupts and forks and bad input" robustness_test.py)
 process_test("real: clients leave a node that cannot reach its peers"
              failover_test.py Unreachable.test_packets_to_its_peers_are_lost)

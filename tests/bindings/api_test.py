@@ -287,8 +287,11 @@ class Api(ClusterCase):
             self.assertEqual(list(bucket.keys()), [])
 
     def test_the_examples_of_the_manual(self):
-        for page in ("docs/python.md", "docs/json.md"):
+        for page in ("docs/python.md", "docs/json.md", "docs/queries.md",
+                     "docs/conditions.md", "docs/modelling.md"):
             program = "\n".join(blocks(page, "python"))
+            program = program.replace("auto_sync=",
+                                      f"identity={self.identity!r}, auto_sync=")
             self.run_program("python3", "-Bc",
                              program.replace("127.0.0.1:7101", self.nodes[0]))
 

@@ -57,6 +57,22 @@ class Page(ConsoleCase):
         self.page.press("zz", Keys.ENTER)
         self.page.wait_for("No key matches")
 
+    def test_documents_are_found_by_field(self):
+        bucket = self.db.bucket("found")
+        for key, status in [("first", MARKUP), ("second", "paid")]:
+            bucket.json(key).write({"status": status})
+        self.open("data?bucket=" + b"found".hex())
+        self.page.wait_for("second", "#contents")
+        self.page.tab_to("Find documents by field")
+        self.page.press(Keys.ENTER)
+        self.page.tab_to("Field, e.g. /status")
+        self.page.press("/status", Keys.TAB, Keys.TAB, MARKUP, Keys.ENTER)
+        self.page.wait_for("needs the index")
+        bucket.create_index("/status")
+        self.page.wait_for("onerror", "#contents")
+        self.assertNotIn("second", "".join(self.page.each("#contents")))
+        self.page.check_layouts("found")
+
     def test_every_type(self):
         bucket = self.db.bucket("types")
         for kind, method, arguments, shown in [

@@ -207,6 +207,10 @@ bool Spec::Run(size_t replica, GroupId group, const Step& step) {
     case Verb::kPatch:
     case Verb::kEdit:
       break;  // json_model.h
+    case Verb::kRequireAbsent:
+    case Verb::kRequireUnchanged:
+    case Verb::kRequireAtLeast:
+      break;  // they change nothing
     case Verb::kRemoveField: {
       std::vector<Field> child = operation.fields;
       child.push_back(operation.child);

@@ -4,15 +4,14 @@ Packages come from `apt-cache dumpavail`, or, where there are no package lists,
 from /var/lib/dpkg/status. Three loaders write them:
 
   bucket      key          type     what
-  packages    NAME         map      version:register, section:register,
-                                    depends:set, loaded-by:set,
-                                    installed-size:counter (KiB)
+  packages    NAME         json     version, section, installed-size (KiB),
+                                    depends: [NAME], loaded-by: {LOADER: true}
   sections    SECTION      counter  +1 for each time a package was loaded
   maintainers MAINTAINER   set      names of their packages
   dependents  NAME         set      names of the packages that depend on it
 
 Package i belongs to loader i mod 3, but every tenth is loaded by all three, so
-they write the same maps, sets and counters at the same time.
+they write the same documents, sets and counters at the same time.
 """
 
 import json
@@ -100,34 +99,17 @@ def loaders_of(index):
     return range(LOADERS) if index % OVERLAP_EVERY == 0 else (index % LOADERS,)
 
 
-def map_field(package, name, field_type, verb, **arguments):
-    """One operation on a field of the package's map."""
-    return {"type": "map", "verb": verb, "bucket": "packages",
-            "key": package.name, "path": [f"{name}:{field_type}"], **arguments}
-
-
 def package_op(package, loader):
-    """One atomic batch that writes the package's map."""
-    fields = [
-        map_field(package, "version", "register", "write",
-                  value=package.version),
-        map_field(package, "section", "register", "write",
-                  value=package.section),
-        map_field(package, "loaded-by", "set", "add",
-                  elements=[f"loader-{loader}"]),
-    ]
-    for part in slices(package.depends):
-        fields.append(map_field(package, "depends", "set", "add",
-                                elements=list(part)))
-    # An add of 0 changes nothing and is refused.
-    again = {"batch": fields}
-    if package.installed_size == 0:
-        return Op(again, again=again, loads_package=True)
-    size = map_field(package, "installed-size", "counter", "add",
-                     amount=package.installed_size)
-    return Op({"batch": fields + [size]},
-              counts=((("packages", package.name), package.installed_size),),
-              again=again, loads_package=True)
+    """A patch that merges with those of other loaders, and can be repeated."""
+    fields = {"version": package.version, "section": package.section,
+              "installed-size": package.installed_size,
+              "loaded-by": {f"loader-{loader}": True}}
+    line = {"type": "json", "verb": "patch", "bucket": "packages",
+            "key": package.name, "value": [
+                {"op": "update", "create": True, "value": fields},
+                {"op": "set", "path": "/depends",
+                 "value": list(package.depends)}]}
+    return Op(line, again=line, loads_package=True)
 
 
 def section_op(package):

@@ -7,13 +7,14 @@ Each partition lives on three of the nodes, in both zones. Loads Debian's packag
 database (dataset.py) through three nodes, kills one of the five with SIGKILL
 half-way and starts it again later, waits until the owners of each partition hold
 the same and all others have handed over what they held meanwhile, and compares
-what is there with the file (verify.py). The last line is the verdict; the exit
-status is 0 only if there is no difference.
+what is there, and the result of an indexed query, with the file (verify.py). The
+last line is the verdict; the exit status is 0 only if there is no difference.
 """
 
 import argparse
 import os
 import random
+import shlex
 import shutil
 import subprocess
 import sys
@@ -32,8 +33,12 @@ IN_FLIGHT = 256
 CONVERGE_SECONDS_MAX = 120
 # The load fails only when it makes no progress for this long.
 STALL_SECONDS_MAX = 300
-# Maps compared at the nodes where not all of them are.
-SAMPLE_MAPS = 3000
+# Documents compared at the nodes where not all of them are.
+SAMPLE_DOCUMENTS = 3000
+DEPENDENCY = "libc6"
+QUERY = ("json", "find", "packages", "--where", "/depends", "contains",
+         f'"{DEPENDENCY}"', "--order-by", "/installed-size", "--descending",
+         "--limit", "5")
 
 
 @dataclass
@@ -55,6 +60,7 @@ class Outcome:
     after_write_seconds: float = 0
     differences: list = None
     seen: dict = None
+    largest: list = ()
 
 
 def demo_plan(seed):
@@ -141,13 +147,32 @@ def wait_until_identical(cluster, seconds_max=CONVERGE_SECONDS_MAX):
 
 
 def samples_of(cluster, expected, seed):
-    """All maps at one node, some of them at the others."""
+    """All documents at one node, some of them at the others."""
     random_ = random.Random(seed)
-    keys = sorted(expected.maps)
+    keys = sorted(expected.documents)
     complete = random_.choice(cluster.nodes)
     return {node.name: keys if node is complete else
-            random_.sample(keys, min(SAMPLE_MAPS, len(keys)))
+            random_.sample(keys, min(SAMPLE_DOCUMENTS, len(keys)))
             for node in cluster.nodes}
+
+
+def create_index(cluster, *words):
+    """A new cluster refuses until its nodes have met."""
+    verify.with_retries(lambda: cluster.run(
+        ["index", "create", "packages", *words], cluster.nodes[0]))
+
+
+def query(cluster, packages, outcome, clock):
+    clock.say("building a second index, and querying every node")
+    create_index(cluster, "/installed-size", "--descending")
+    outcome.largest = verify.largest_dependents(packages, DEPENDENCY,
+                                                int(QUERY[-1]))
+    for node in cluster.nodes:
+        done = verify.with_retries(
+            lambda node=node: cluster.run([*QUERY, "--json"], node))
+        outcome.differences += [
+            f"node {node.name}: {difference}" for difference in
+            verify.query_differences(outcome.largest, done.stdout)]
 
 
 def run(binaries, packages, plan, seed, directory, clock):
@@ -159,6 +184,7 @@ def run(binaries, packages, plan, seed, directory, clock):
         clock.say("nodes " + ", ".join(
             f"{node.name} ({node.place.zone}) at {node.address}"
             for node in cluster.nodes))
+        create_index(cluster, "/depends")
         started = time.monotonic()
         loaders, back = load(cluster, packages, plan, directory, clock)
         loaded = time.monotonic()
@@ -182,6 +208,7 @@ def run(binaries, packages, plan, seed, directory, clock):
         differences, outcome.seen = verify.check(
             cluster, expected, samples_of(cluster, expected, seed))
         outcome.differences = differences
+        query(cluster, packages, outcome, clock)
         cluster.stop_all()
         clock.say("nodes stopped")
     return outcome
@@ -207,6 +234,10 @@ def summary(outcome):
           f"{outcome.unsure:,} counter additions cut off")
     print(f"identical {outcome.after_write_seconds:.1f} s after the last "
           f"write, {outcome.after_restart_seconds:.1f} s after the restart")
+    if outcome.largest and not outcome.differences:
+        print("\n$ dovetail", shlex.join(QUERY))
+        for size, name in outcome.largest:
+            print(f"  {size:10,} KiB  {name}")
 
 
 def verdict(outcome):

@@ -113,7 +113,7 @@ class LoaderTest(unittest.TestCase):
             state, packages, ledger, unsure = load(directory, *faults)
             cluster = FakeCluster(directory, state)
             expected = verify.expected_state(packages, ledger.acknowledged)
-            samples = {node.name: list(expected.maps)
+            samples = {node.name: list(expected.documents)
                        for node in cluster.nodes}
             differences, seen = verify.check(cluster, expected, samples)
             self.assertEqual([], differences)
@@ -157,7 +157,7 @@ class VerifyTest(unittest.TestCase):
         expected = expected or self.expected
         differences, _ = verify.check(
             cluster, expected,
-            {node.name: list(expected.maps) for node in cluster.nodes})
+            {node.name: list(expected.documents) for node in cluster.nodes})
         return differences
 
     def assert_one(self, found, *parts):
@@ -189,19 +189,29 @@ class VerifyTest(unittest.TestCase):
         self.assertEqual([], self.found(lose, expected=wide))
         self.assert_one(self.found(double, expected=wide), "sections/s1")
 
-    def test_a_wrong_register_counter_set_or_field_in_a_map(self):
-        name = "packages\0p5\0map"
+    def test_a_wrong_member_of_a_document(self):
+        name = "packages\0p5\0json"
         for change in (
-                lambda o: o[name].update({"version:register": "0"}),
-                lambda o: o[name].update({"installed-size:counter": 49}),
-                lambda o: o[name].update({"depends:set": ["base"]}),
-                lambda o: o[name].update({"stray:set": ["x"]}),
-                lambda o: o[name].pop("section:register")):
+                lambda o: o[name].update({"version": "0"}),
+                lambda o: o[name].update({"installed-size": 49}),
+                lambda o: o[name].update({"depends": ["base"]}),
+                lambda o: o[name].update({"stray": ["x"]}),
+                lambda o: o[name].pop("section")):
             self.assert_one(self.found(change), "packages/p5")
+
+    def test_a_query_that_is_short_or_out_of_order(self):
+        expected = verify.largest_dependents(dataset.parse_packages(RAW), "p9",
+                                             5)
+        self.assertEqual([(80, "p8"), (70, "p7")], expected)
+        lines = [f'{{"key": "{name}", "value": {{"installed-size": {size}}}}}\n'
+                 for size, name in expected]
+        for output, count in ((lines, 0), (lines[:1], 1), (lines[::-1], 1)):
+            self.assertEqual(count, len(list(
+                verify.query_differences(expected, "".join(output)))))
 
     def test_a_missing_and_an_extra_object(self):
         self.assertIn("node b, keys of packages: lacks p5",
-                      self.found(lambda o: o.pop("packages\0p5\0map")))
+                      self.found(lambda o: o.pop("packages\0p5\0json")))
         self.assert_one(self.found(lambda o: o.update(
             {"dependents\0ghost\0set": ["x"]})), "must not hold ghost")
 
@@ -223,7 +233,7 @@ class VerifyTest(unittest.TestCase):
 
     def check_with(self, *faults):
         cluster = FakeCluster(self.directory, self.state, *faults)
-        samples = {node.name: list(self.expected.maps)
+        samples = {node.name: list(self.expected.documents)
                    for node in cluster.nodes}
         with mock.patch.object(verify, "RETRY_PAUSE_SECONDS", 0):
             return verify.check(cluster, self.expected, samples)

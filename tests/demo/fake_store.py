@@ -25,28 +25,22 @@ class Store:
         with open(self.path, "w", encoding="utf-8") as file:
             json.dump(self.objects, file)
 
-    def place(self, line):
-        """(container, key in it, type) of what `line` names."""
-        name = "\0".join((line["bucket"], line["key"], line["type"]))
-        if not line.get("path"):
-            return self.objects, name, line["type"]
-        fields = self.objects.setdefault(name, {})
-        return fields, line["path"][0], line["path"][0].split(":")[1]
-
     def apply(self, line):
-        for part in line.get("batch", [line]):
-            holder, name, kind = self.place(part)
-            if kind == "counter":
-                holder[name] = holder.get(name, 0) + part["amount"]
-            elif kind == "register":
-                holder[name] = part["value"]
-            else:
-                holder[name] = sorted(set(holder.get(name, []))
-                                      | set(part["elements"]))
+        name = "\0".join((line["bucket"], line["key"], line["type"]))
+        if line["type"] == "counter":
+            self.objects[name] = self.objects.get(name, 0) + line["amount"]
+        elif line["type"] == "json":
+            update, depends = (step["value"] for step in line["value"])
+            loaders = self.objects.get(name, {}).get("loaded-by", {})
+            self.objects[name] = {**update, "depends": depends,
+                                  "loaded-by": loaders | update["loaded-by"]}
+        else:
+            self.objects[name] = sorted(set(self.objects.get(name, []))
+                                        | set(line["elements"]))
 
     def read(self, line):
-        holder, name, _ = self.place(line)
-        value = holder.get(name)
+        value = self.objects.get(
+            "\0".join((line["bucket"], line["key"], line["type"])))
         result = {"ok": True, "value": value}
         if line["type"] == "set" and value is not None:
             rest = [e for e in value if e > line.get("after", "")]

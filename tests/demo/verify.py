@@ -29,14 +29,14 @@ RETRY_PAUSE_SECONDS = 0.2
 
 @dataclass
 class Expected:
-    """All objects, as {(bucket, key): contents}; contents of packages are
-    {field: contents}. Counters are (lowest, highest)."""
+    """All objects, as {(bucket, key): contents}. Counters are (lowest,
+    highest)."""
     sets: dict = field(default_factory=dict)
     counters: dict = field(default_factory=dict)
-    maps: dict = field(default_factory=dict)
+    documents: dict = field(default_factory=dict)
 
     def keys(self, bucket):
-        both = list(self.sets) + list(self.counters) + list(self.maps)
+        both = list(self.sets) + list(self.counters) + list(self.documents)
         return {key for in_bucket, key in both if in_bucket == bucket}
 
     def optional(self, bucket):
@@ -45,7 +45,7 @@ class Expected:
                 if in_bucket == bucket and low == 0}
 
     def objects(self):
-        return len(self.sets) + len(self.counters) + len(self.maps)
+        return len(self.sets) + len(self.counters) + len(self.documents)
 
 
 def expected_state(packages, acknowledged):
@@ -65,20 +65,12 @@ def expected_state(packages, acknowledged):
         for name in package.depends:
             expected.sets.setdefault(("dependents", name),
                                      set()).add(package.name)
-        key = ("packages", package.name)
-        contents = {
-            "version:register": package.version,
-            "section:register": package.section,
-            "loaded-by:set": {f"loader-{loader}"
-                              for loader in dataset.loaders_of(index)},
-        }
-        if package.depends:
-            contents["depends:set"] = set(package.depends)
-        if package.installed_size:
-            total = package.installed_size * loads
-            contents["installed-size:counter"] = (acknowledged.get(key, 0),
-                                                  total)
-        expected.maps[key] = contents
+        expected.documents["packages", package.name] = {
+            "version": package.version, "section": package.section,
+            "installed-size": package.installed_size,
+            "depends": list(package.depends),
+            "loaded-by": {f"loader-{loader}": True
+                          for loader in dataset.loaders_of(index)}}
     for key, total in totals.items():
         expected.counters[key] = (acknowledged.get(key, 0), total)
     return expected
@@ -104,8 +96,7 @@ def set_differences(where, expected, actual):
 
 
 def value_differences(where, expected, actual):
-    """`expected`: a set, an interval (low, high), a register's string, or a
-    map's {field: one of these}."""
+    """`expected`: a set, an interval (low, high), or a document."""
     if isinstance(expected, set):
         yield from set_differences(where, expected, actual or [])
     elif isinstance(expected, tuple):
@@ -113,16 +104,6 @@ def value_differences(where, expected, actual):
         if actual is None or not low <= actual <= high:
             must = low if low == high else f"{low} to {high}"
             yield f"{where}: is {actual}, must be {must}"
-    elif isinstance(expected, dict):
-        actual = actual or {}
-        optional = {name for name, value in expected.items()
-                    if isinstance(value, tuple) and value[0] == 0}
-        yield from set_differences(f"{where}, fields",
-                                   set(expected) - (optional - set(actual)),
-                                   list(actual))
-        for name in set(expected) & set(actual):
-            yield from value_differences(f"{where}/{name}", expected[name],
-                                         actual[name])
     elif actual != expected:
         yield f"{where}: is {actual!r}, must be {expected!r}"
 
@@ -236,7 +217,7 @@ def keys_of(cluster, node, bucket):
 
 
 def node_differences(cluster, node, expected, sample, seen):
-    """Everything that is wrong at `node`; of the maps only `sample`. `seen`
+    """Everything that is wrong at `node`; of the documents only `sample`. `seen`
     gets the counters and the sizes of the sets that were read."""
     found = []
     where = f"node {node.name}"
@@ -246,20 +227,20 @@ def node_differences(cluster, node, expected, sample, seen):
                                         - set(listed))
         found += set_differences(f"{where}, keys of {bucket}", must, listed)
     wanted = (("set", expected.sets), ("counter", expected.counters),
-              ("map", {key: expected.maps[key] for key in sample}))
+              ("json", {key: expected.documents[key] for key in sample}))
     for object_type, objects in wanted:
         for key, value in read_objects(cluster, node, objects, object_type,
                                        RETRY_SECONDS):
             found += value_differences(f"{where}: {'/'.join(key)}",
                                        objects[key], value)
-            if object_type != "map":
+            if object_type != "json":
                 seen[key] = value if object_type == "counter" else len(value)
     return found
 
 
 def check(cluster, expected, samples):
-    """(all differences, what was seen). `samples`: {node name: keys of maps to
-    compare}."""
+    """(all differences, what was seen). `samples`: {node name: keys of
+    documents to compare}."""
     found = with_retries(
         lambda: list(digest_differences(digests(cluster), cluster.owners())))
     seen = {}
@@ -270,6 +251,21 @@ def check(cluster, expected, samples):
                 cluster.nodes):
             found += differences
     return found, seen
+
+
+def largest_dependents(packages, dependency, count):
+    """What the closing query must find, as (size, name)."""
+    found = [(package.installed_size, package.name) for package in packages
+             if dependency in package.depends]
+    return sorted(found, key=lambda it: (-it[0], it[1].encode()))[:count]
+
+
+def query_differences(expected, output):
+    """`output`: of `dovetail json find --json`."""
+    found = [(it["value"]["installed-size"], it["key"])
+             for it in map(json.loads, output.splitlines())]
+    if found != expected:
+        yield f"the query finds {found}, must find {expected}"
 
 
 def report(differences):

@@ -45,7 +45,9 @@ TEST_CASE("Indexes: a patch is found on a replica that lacks its document") {
     for (const crdt::Operation& patch :
          {JsonStep("set", "/address/zip", "2"),
           JsonStep("set", "/address", R"({"zip":2})")}) {
-      Shop it;
+      ShardOptions options;
+      options.scrub_rows_per_round = 0;  // it would add missing entries
+      Shop it(options);
       if (built_first) it.Build({ZipIndex()});
       WriteToTwo(it, PutJson(InZip(1)), 0, 1);
       WriteToTwo(it, patch, 1, 2);

@@ -181,6 +181,10 @@ absl::Status ParseArguments(const Words& args, Operation& operation) {
     case Verb::kPatch:
     case Verb::kEdit:
       return CannotParse("scenarios have no patches");
+    case Verb::kRequireAbsent:
+    case Verb::kRequireUnchanged:
+    case Verb::kRequireAtLeast:
+      return CannotParse("scenarios have no conditions");
     case Verb::kClear:
     case Verb::kEnable:
     case Verb::kDisable:

@@ -65,6 +65,7 @@ add_library(dovetail_simulator STATIC
   judge/storm_watch.cc
   marks.cc
   workloads/commands.cc
+  workloads/conditions.cc
   workloads/connections.cc
   workloads/devices.cc
   workloads/documents.cc
@@ -76,6 +77,7 @@ add_library(dovetail_simulator STATIC
   workloads/query_model.cc
   workloads/queues.cc
   workloads/redis_judge.cc
+  workloads/stock_history.cc
   workloads/strict_reads.cc
   workloads/workload.cc
   world/bent_output.cc
@@ -114,7 +116,7 @@ dovetail_test(sim_tests
   SOURCES
     campaign/campaign_test.cc
     world/network_test.cc
-    drawing/plan_test.cc
+    drawing/plan_test.cc workloads/stock_history_test.cc
     campaign/shrink_test.cc
     stream_test.cc
   LIBRARIES dovetail_simulator)
@@ -137,7 +139,7 @@ foreach(part RANGE 1 12)
     full_tier("sim: ${name}")
   endif()
 endforeach()
-foreach(profile autopilot leases documents queries)
+foreach(profile autopilot leases documents queries conditions)
   sim_test("30 seeds of the profile ${profile} pass" dovetail-sim
     --seeds=30 --skip=1300 --profile=${profile} --brief)
 endforeach()

@@ -61,6 +61,9 @@ typedef struct dovetail_reply {
 
   // dovetail_document_read(): it took several pages, and kept changing.
   bool inconsistent;
+
+  // With DOVETAIL_FAILED_PRECONDITION: a condition of the batch does not hold.
+  bool condition_failed;
 } dovetail_reply;
 
 // Returns whether the call has completed within the time, which may be 0.

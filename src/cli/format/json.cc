@@ -91,6 +91,7 @@ void ErrorOut(const absl::Status& status, OperationKind kind, Json& out) {
   const std::string message(status.message());
   out["message"] = crdt::IsUtf8(message) ? message : absl::CHexEscape(message);
   out["maybe"] = kind == OperationKind::kMutation && MayHaveTakenEffect(status);
+  if (IsConditionFailed(status)) out["condition_failed"] = true;
 }
 
 void VouchersOut(const Receipt& receipt, const Vouchers& vouchers, Json& out) {

@@ -16,20 +16,20 @@ namespace {
 
 using crdt::Verb;
 
-// Only the library makes a kEdit, which is the last verb.
-constexpr auto kUserVerbCount = static_cast<uint8_t>(Verb::kEdit);
-static_assert(kUserVerbCount + 1 == crdt::kVerbCount);
+// Only the library makes a kEdit.
+bool IsUserVerb(uint8_t verb) { return Verb{verb} != Verb::kEdit; }
 
 std::string VerbNames() {
   std::string names;
-  for (uint8_t i = 0; i < kUserVerbCount; ++i)
-    absl::StrAppend(&names, crdt::VerbName(Verb{i}), ", ");
+  for (uint8_t i = 0; i < crdt::kVerbCount; ++i) {
+    if (IsUserVerb(i)) absl::StrAppend(&names, crdt::VerbName(Verb{i}), ", ");
+  }
   return names;
 }
 
 std::optional<Verb> VerbFromName(absl::string_view name) {
-  for (uint8_t i = 0; i < kUserVerbCount; ++i) {
-    if (crdt::VerbName(Verb{i}) == name) return Verb{i};
+  for (uint8_t i = 0; i < crdt::kVerbCount; ++i) {
+    if (IsUserVerb(i) && crdt::VerbName(Verb{i}) == name) return Verb{i};
   }
   return std::nullopt;
 }
@@ -79,7 +79,8 @@ absl::Status CheckGiven(Verb verb, Type type, const Arguments& arguments) {
                         : verb == Verb::kExpireAt ? "needs at_ms"
                                                   : "takes no time");
   }
-  const bool counts = verb == Verb::kAdd && crdt::HasTallies(type);
+  const bool counts = (verb == Verb::kAdd && crdt::HasTallies(type)) ||
+                      verb == Verb::kRequireAtLeast;
   const bool has_elements =
       (verb == Verb::kAdd || verb == Verb::kRemove) && !counts;
   const bool has_value =

@@ -11,7 +11,7 @@
 namespace dovetail::c_interface {
 
 // The last of each: a new type or verb needs a constant.
-static_assert(static_cast<size_t>(crdt::Verb::kEdit) + 1 == crdt::kVerbCount);
+static_assert(DOVETAIL_REQUIRE_AT_LEAST == crdt::kVerbCount + 2);
 static_assert(DOVETAIL_JSON == static_cast<int>(std::end(crdt::kAllTypes)[-1]));
 
 dovetail_value LentView::Lend(const View& view) {
@@ -94,14 +94,12 @@ absl::Status Copy(const dovetail_change& change, Mutation& to) {
                       "");
     return Copy(change.value, to.value);
   }
-  if (change.verb < DOVETAIL_ADD || change.verb > DOVETAIL_EDIT) {
+  if (change.verb < DOVETAIL_ADD || change.verb > DOVETAIL_REQUIRE_AT_LEAST) {
     return absl::InvalidArgumentError(
         absl::StrCat(change.verb, " is not a valid verb"));
   }
-  to.verb = change.verb == DOVETAIL_PATCH ? crdt::Verb::kPatch
-            : change.verb == DOVETAIL_EDIT
-                ? crdt::Verb::kEdit
-                : static_cast<crdt::Verb>(change.verb - DOVETAIL_ADD);
+  const int pushes_before = change.verb > DOVETAIL_PUSH_FRONT ? 2 : 0;
+  to.verb = static_cast<crdt::Verb>(change.verb - DOVETAIL_ADD - pushes_before);
   to.amount = change.amount;
   if (change.verb == DOVETAIL_REMOVE_FIELD) {
     DOVETAIL_RETURN_IF_ERROR(Copy(change.field, to.child));

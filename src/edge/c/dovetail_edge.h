@@ -79,7 +79,11 @@ enum {
   DOVETAIL_PUSH_BACK = 14,   // list: value
   DOVETAIL_PUSH_FRONT = 15,  // list: value
   DOVETAIL_PATCH = 16,       // json: value, a JSON array of steps
-  DOVETAIL_EDIT = 17         // json: value, from dovetail_json_prepare()
+  DOVETAIL_EDIT = 17,        // json: value, from dovetail_json_prepare()
+  // Conditions of a batch (docs/conditions.md); an edge refuses them.
+  DOVETAIL_REQUIRE_ABSENT = 18,
+  DOVETAIL_REQUIRE_UNCHANGED = 19,  // the mutation's token, or a json draft
+  DOVETAIL_REQUIRE_AT_LEAST = 20    // counter, string: amount
 };
 
 // What is not `present` is absent in the cluster only with DOVETAIL_HELD.

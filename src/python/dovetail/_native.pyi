@@ -36,6 +36,7 @@ class Reply:
     missed: bool
     caught_up: bool
     inconsistent: bool
+    condition_failed: bool
 
 def version() -> str: ...
 def finish(call: Call, binary: bool, /) -> Reply: ...

@@ -79,6 +79,8 @@ _BY_CODE: dict[int, type[Error]] = {
 
 def error_of(reply: _native.Reply) -> Error:
     """Returns the exception for a failed call."""
+    if reply.condition_failed:
+        return ConditionFailed(reply.message)
     kind = _BY_CODE.get(reply.code, NoEffect)
     if not reply.may_have_taken_effect:
         return kind(reply.message)

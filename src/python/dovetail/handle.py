@@ -8,7 +8,7 @@ from typing import Any, Callable, Generic, NoReturn, Protocol, TypeVar
 
 from . import _native
 from ._json_text import Hooks
-from ._modes import HasMode, M, T, operation
+from ._modes import Batched, HasMode, M, T, operation
 from ._options import (Data, Durability, Duration, Level, Options, Quorums,
                        Verb, milliseconds)
 from ._resource import Decode, Resource
@@ -93,6 +93,31 @@ class Object(Location[M]):
     def persist(self, *, token: bytes | None = None) -> Written:
         """Removes the expiry time."""
         return self._mutate(Verb.PERSIST, token)
+
+    def require(self: Object[Batched], *, absent: bool = False,
+                unchanged: object = None, at_least: int | None = None) -> None:
+        """Adds conditions on the value as it is before the batch.
+
+        `unchanged` is a token from `observe()`, or a result of a json `read()`.
+        `at_least` is for counters, and strings that hold an integer. If one
+        does not hold, the batch raises ConditionFailed.
+        """
+        if isinstance(self._target, Resource):
+            raise InvalidArgument("require() works only in a batch")
+        if not absent and unchanged is None and at_least is None:
+            raise InvalidArgument(
+                "require() needs absent=True, unchanged or at_least")
+        if absent:
+            self._mutate(Verb.REQUIRE_ABSENT)
+        if unchanged is not None:
+            self._mutate(Verb.REQUIRE_UNCHANGED, self._token_of(unchanged))
+        if at_least is not None:
+            self._mutate(Verb.REQUIRE_AT_LEAST, amount=at_least)
+
+    def _token_of(self, read: object) -> bytes:
+        if not isinstance(read, bytes):
+            raise TypeError("`unchanged` must be the token of observe()")
+        return read
 
     def __bool__(self) -> NoReturn:
         raise TypeError("a handle has no truth value; use read()")

@@ -226,6 +226,11 @@ class Json(HasHooks[M]):
         with draft._saving():
             return end(start())
 
+    def _token_of(self, read: object) -> bytes:
+        if not isinstance(read, JsonDraft):
+            raise TypeError("`unchanged` must be a result of read()")
+        return read._state
+
     def _save_in_batch(self, draft: JsonDraft, edited: object,
                        ttl: Duration | None) -> Written:
         with draft._saving():

@@ -67,6 +67,7 @@ std::string ProfileOfHunt(const std::string& mutant,
       absl::StartsWith(mutant, "autopilot: "))
     return "autopilot";
   if (absl::StartsWith(mutant, "json: ")) return "documents";
+  if (absl::StartsWith(mutant, "conditions: ")) return "conditions";
   if (absl::StartsWith(mutant, "index: ") ||
       absl::StartsWith(mutant, "query: "))
     return "queries";

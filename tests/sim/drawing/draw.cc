@@ -548,9 +548,9 @@ void AddFault(Plan& plan, EventKind kind, uint32_t node, uint32_t peer,
 
 const std::vector<std::string>& ProfileNames() {
   static const std::vector<std::string> names = {
-      "swarm", "quiet",     "network", "process",   "disk",   "clock",
-      "loss",  "damage",    "expiry",  "moving",    "crowds", "corners",
-      "fleet", "autopilot", "leases",  "documents", "queries"};
+      "swarm", "quiet",     "network", "process",   "disk",    "clock",
+      "loss",  "damage",    "expiry",  "moving",    "crowds",  "corners",
+      "fleet", "autopilot", "leases",  "documents", "queries", "conditions"};
   return names;
 }
 
@@ -563,7 +563,9 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   }
   Plan plan;
   plan.seed = seed;
-  if (profile == "leases") {
+  if (profile == "conditions") {
+    DrawConditions(plan);
+  } else if (profile == "leases") {
     DrawLeases(plan);
   } else if (profile == "autopilot") {
     DrawAutopilot(plan);

@@ -32,6 +32,7 @@ inline constexpr int64_t kS = 1'000'000;
 // leases   Redis commands, while their leaseholders fail
 // documents  edits of json documents during folds, repair and ring changes
 // queries    likewise for queries, while indexes are built and dropped
+// conditions  conditional batches, with the faults of `leases` and wrong clocks
 absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile);
 const std::vector<std::string>& ProfileNames();
 
@@ -62,8 +63,10 @@ void DrawAutopilotOptions(Plan& plan);
 void DrawAutopilotFaults(Plan& plan);
 // draw_documents.cc: appends the events of `documents` and `queries`.
 void DrawDocumentFaults(Plan& plan);
-// draw_leases.cc: the profile `leases`; and the workloads of any other plan.
+// draw_leases.cc: the profiles `leases` and `conditions`; and the workloads of
+// any other plan.
 void DrawLeases(Plan& plan);
+void DrawConditions(Plan& plan);
 void DrawWorkloads(Plan& plan);
 
 }  // namespace dovetail::sim

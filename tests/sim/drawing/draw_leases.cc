@@ -130,9 +130,7 @@ void DrawRedisWorkloads(Stream& chance, PlanOptions& options) {
   if (chance.Half()) options.home_back_after_us = 1 * kS;
 }
 
-}  // namespace
-
-void DrawLeases(Plan& plan) {
+void DrawLeaseOptions(Plan& plan) {
   Stream chance(plan.seed, "leases");
   PlanOptions& options = plan.options = LanOptions();
   options.nodes = chance.Between(3, 6);
@@ -164,7 +162,39 @@ void DrawLeases(Plan& plan) {
     options.region_round_trip_us = chance.Between(20 * kMs, 500 * kMs);
     options.gossip_period_us = 2 * kS;
   }
+}
+
+}  // namespace
+
+void DrawLeases(Plan& plan) {
+  DrawLeaseOptions(plan);
   LeaseFaults(plan).Run();
+}
+
+void DrawConditions(Plan& plan) {
+  Stream chance(plan.seed, "conditions");
+  DrawLeaseOptions(plan);
+  PlanOptions& options = plan.options;
+  options.conditions = 1;
+  options.single_faults = 0;
+  // Otherwise Redis commands share the leases, and their checks need clocks.
+  const bool alone = !chance.OneIn(4);
+  if (alone) {
+    options.redis = options.redis_commands = options.redis_queues =
+        options.redis_connections = 0;
+    options.drift_ppm = chance.Half() ? chance.LogBetween(1, 300'000) : 0;
+  }
+  LeaseFaults(plan).Run();
+  if (!alone) return;
+  constexpr int64_t kYearMs = int64_t{365} * 86'400'000;
+  if (chance.Half()) options.offset_ms = chance.LogBetween(1, kYearMs);
+  for (uint64_t jumps = chance.Below(4); jumps > 0; --jumps) {
+    const uint32_t node = chance.Below32(static_cast<uint32_t>(options.nodes));
+    const int64_t at = chance.Between(0, options.duration_us);
+    const int64_t by = chance.LogBetween(1, kYearMs);
+    AddFault(plan, EventKind::kClockJump, node, 0, at, 0,
+             chance.Half() ? by : -by);
+  }
 }
 
 void DrawWorkloads(Plan& plan) {
@@ -191,7 +221,9 @@ void DrawWorkloads(Plan& plan) {
   if (Stream(plan.seed, "queries").OneIn(3) && options.votes != 0)
     options.queries = has_right_clocks ? 2 : 1;
   // Within a region, leases need short round trips (docs/limits.md).
-  if (options.redis == 0 || 4 * options.delay_mean_us > 50 * kMs) return;
+  if (4 * options.delay_mean_us > 50 * kMs) return;
+  if (Stream(plan.seed, "conditions").OneIn(3)) options.conditions = 1;
+  if (options.redis == 0) return;
   if (chance.OneIn(options.votes != 0 ? 2 : 4))
     DrawRedisWorkloads(chance, options);
   const bool loses_power = has([](const PlanEvent& it) {

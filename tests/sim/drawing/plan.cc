@@ -200,6 +200,7 @@ constexpr OptionField kOptionFields[] = {
     {"redis_connections", &O::redis_connections},
     {"documents", &O::documents},
     {"queries", &O::queries},
+    {"conditions", &O::conditions},
     {"offline_writes", &O::offline_writes},
     {"short_writers", &O::short_writers},
     {"workload_pause_us", &O::workload_pause_us},

@@ -157,6 +157,7 @@ struct PlanOptions {
   int64_t offline_writes = 0;
   int64_t documents = 0;  // 2: also with TTLs
   int64_t queries = 0;    // likewise; needs `votes`
+  int64_t conditions = 0;
   int64_t workload_pause_us = 150'000;
   int64_t home_back_after_us = 0;  // 0: the default
   // 1: the cluster recovers between faults, so Redis commands are serialized

@@ -80,8 +80,9 @@ void Checker::RanOne(uint32_t node, uint32_t lane, const Ran& ran,
     }
     return;
   }
-  bool of_workload =
-      Driver::HasSent(ran.id) || replica::ShardCore::IsWriteOfCommand(ran.id);
+  bool of_workload = Driver::HasSent(ran.id) ||
+                     replica::ShardCore::IsWriteOfCommand(ran.id) ||
+                     replica::ShardCore::IsWriteOfIntent(ran.id);
   auto its = pending_.find(ran.id);
   const auto& taken = taken_[{node, lane}];
   if (const auto ticket = taken.find(ran.id); ticket != taken.end()) {

@@ -37,6 +37,9 @@ oracle::Verb ToOracle(crdt::Verb verb) {
       return oracle::Verb::kPersist;
     case crdt::Verb::kPatch:
     case crdt::Verb::kEdit:
+    case crdt::Verb::kRequireAbsent:
+    case crdt::Verb::kRequireUnchanged:
+    case crdt::Verb::kRequireAtLeast:
       break;  // only in a workload
   }
   DOVETAIL_CHECK(false);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tests/sim/workloads/commands.h"
+#include "tests/sim/workloads/conditions.h"
 #include "tests/sim/workloads/connections.h"
 #include "tests/sim/workloads/devices.h"
 #include "tests/sim/workloads/documents.h"
@@ -41,6 +42,7 @@ Workloads::Workloads(Driver& world) : world_(world) {
   if (options.offline_writes != 0) all_.push_back(NewOfflineWorkload(world));
   if (options.documents != 0) all_.push_back(NewDocumentWorkload(world));
   if (options.queries != 0) all_.push_back(NewQueryWorkload(world));
+  if (options.conditions != 0) all_.push_back(NewConditionWorkload(world));
   if (options.short_writers != 0)
     all_.push_back(std::make_unique<Devices>(world));
 }

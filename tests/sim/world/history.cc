@@ -7,15 +7,15 @@ namespace dovetail::sim {
 namespace {
 
 // `cluster remove` gives up what only the removed nodes have (docs/limits.md).
-bool RemovesAllOwners(const replica::ClusterEvent::NewRing& event) {
+bool RemovesMostOwners(const replica::ClusterEvent::NewRing& event) {
   const auto is_gone = [&event](replica::NodeId node) {
     return std::ranges::count(event.gone, node) > 0;
   };
   for (uint32_t p = 0; event.before && p < event.before->spec().partitions;
        ++p) {
-    if (std::ranges::all_of(
-            event.before->Owners(static_cast<replica::PartitionId>(p)),
-            is_gone))
+    const auto owners =
+        event.before->Owners(static_cast<replica::PartitionId>(p));
+    if (2 * std::ranges::count_if(owners, is_gone) > std::ssize(owners))
       return true;
   }
   return false;
@@ -41,7 +41,7 @@ bool History::OnRing(const replica::CommittedRing& ring,
   replica::RingSpec before = ring.before()->ring;
   before.epoch = ring.epoch();
   if (before != ring.ring()) ++voted_changes_;
-  if (RemovesAllOwners(event)) ++unsafe_rings_;
+  if (RemovesMostOwners(event)) ++unsafe_rings_;
   const auto parent = rings_.find(ring.epoch() - 1);
   if (ring.voted()->forced &&
       (parent == rings_.end() || parent->second.voted()))

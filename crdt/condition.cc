@@ -1,0 +1,161 @@
+#include "crdt/condition.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/cord.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/hooks.h"
+#include "crdt/json/collect.h"
+#include "crdt/json/mutators.h"
+#include "crdt/limits.h"
+#include "crdt/query.h"
+
+namespace dovetail::crdt {
+namespace {
+
+constexpr absl::string_view kConditionFailedMark = "dovetail/condition-failed";
+
+std::string TargetOf(const Operation& condition) {
+  const std::string object = ToString(condition.object);
+  if (condition.fields.empty()) return object;
+  return absl::StrCat(
+      object, " at \"",
+      DebugString(condition.object.type, Path::OfFields(condition.fields)),
+      "\"");
+}
+
+absl::Status Unmet(const Operation& condition, absl::string_view how) {
+  return MarkConditionFailed(absl::FailedPreconditionError(
+      absl::StrCat("a condition does not hold: ", TargetOf(condition), " ", how,
+                   "; nothing was written")));
+}
+
+ReadSpec ReadOf(const Operation& condition) {
+  ReadSpec spec;
+  spec.object = condition.object;
+  spec.fields = condition.fields;
+  return spec;
+}
+
+absl::Status CheckAbsent(StateView& state, const Operation& condition,
+                         uint64_t now_ms) {
+  ReadSpec spec = ReadOf(condition);
+  spec.limit = 1;
+  // That leaves the text of a document out.
+  spec.want_token = spec.token_for_expiry = spec.object.type == Type::kJson;
+  const absl::StatusOr<ReadResult> read = Query(state, spec, now_ms);
+  if (!read.ok() && !OversizeFieldOf(read.status())) return read.status();
+  if (read.ok() && !read->view.present) return absl::OkStatus();
+  return Unmet(condition, "exists");
+}
+
+absl::Status CheckAtLeast(StateView& state, const Operation& condition,
+                          uint64_t now_ms) {
+  DOVETAIL_ASSIGN_OR_RETURN(const ReadResult read,
+                            Query(state, ReadOf(condition), now_ms));
+  int64_t number = read.view.number;
+  if (!read.view.values.empty()) {
+    const std::string& text = read.view.values.front();
+    if (!absl::SimpleAtoi(text, &number) || absl::StrCat(number) != text) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(TargetOf(condition), " is not an integer"));
+    }
+  }
+  if (number >= condition.amount) return absl::OkStatus();
+  return Unmet(condition, absl::StrCat("is ", number, ", which is less than ",
+                                       condition.amount));
+}
+
+// Without what replicas may add or drop while the value stays as it is: reset
+// counter entries, and orphans in a document.
+ObservedLeaf Significant(const ObservedToken& token, const Path& path,
+                         ObservedLeaf leaf) {
+  DropUnreachable(leaf.entries);
+  const Type type = LeafTypeOf(token.object.type, path.bytes());
+  if (!HasTallies(type)) return leaf;
+  ObservedLeaf live;
+  for (size_t i = 0; i < std::min(leaf.dots.size(), leaf.tallies.size()); ++i) {
+    const Tally& tally = leaf.tallies[i];
+    if (tally.fully_reset() && !StandsForText(type, tally)) continue;
+    live.dots.push_back(leaf.dots[i]);
+    if (!DOVETAIL_MUTANT("conditions: unchanged ignores tallies"))
+      live.tallies.push_back(tally);
+  }
+  return live;
+}
+
+std::map<Path, ObservedLeaf> SignificantUnder(const Path& place,
+                                              const ObservedToken& token) {
+  std::map<Path, ObservedLeaf> leaves;
+  for (const auto& [path, leaf] : token.leaves) {
+    if (!path.HasPrefix(place)) continue;
+    ObservedLeaf kept = Significant(token, path, leaf);
+    if (!kept.dots.empty()) leaves.emplace(path, std::move(kept));
+  }
+  return leaves;
+}
+
+absl::Status CheckUnchanged(StateView& state, const Operation& condition,
+                            uint64_t now_ms) {
+  const ObservedToken& then = *condition.observed;
+  ReadSpec spec = ReadOf(condition);
+  spec.want_token = true;
+  DOVETAIL_ASSIGN_OR_RETURN(const ParsedPath scope,
+                            ParsePlace(then.object.type, then.scope.bytes()));
+  spec.element = scope.element;
+  DOVETAIL_ASSIGN_OR_RETURN(const ReadResult now, Query(state, spec, now_ms));
+  bool is_partial = now.more;
+  if (spec.object.type == Type::kJson) {
+    DOVETAIL_RETURN_IF_ERROR(EntriesOf(then).status());
+    DOVETAIL_ASSIGN_OR_RETURN(const Leaf* const entries, EntriesOf(*now.token));
+    is_partial = HasOmittedRoot(*entries);
+  }
+  if (is_partial) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat(TargetOf(condition),
+                     " is too large to compare; the limit is ", kReplyBytesMax,
+                     " bytes (kReplyBytesMax). Put the condition on one "
+                     "field or element, or on a version counter"));
+  }
+  const Path& place = now.token->scope;
+  if (SignificantUnder(place, then) == SignificantUnder(place, *now.token))
+    return absl::OkStatus();
+  return Unmet(condition, "has changed since it was read");
+}
+
+}  // namespace
+
+bool HasConditions(absl::Span<const Operation> operations) {
+  return std::ranges::any_of(operations, IsCondition, &Operation::verb);
+}
+
+absl::Status CheckConditions(StateView& state,
+                             absl::Span<const Operation> operations,
+                             uint64_t now_ms) {
+  for (const Operation& one : operations) {
+    if (!IsCondition(one.verb)) continue;
+    DOVETAIL_RETURN_IF_ERROR(Validate(one));
+    const auto check = one.verb == Verb::kRequireAbsent    ? CheckAbsent
+                       : one.verb == Verb::kRequireAtLeast ? CheckAtLeast
+                                                           : CheckUnchanged;
+    DOVETAIL_RETURN_IF_ERROR(check(state, one, now_ms));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MarkConditionFailed(absl::Status status) {
+  status.SetPayload(kConditionFailedMark, absl::Cord());
+  return status;
+}
+
+bool IsConditionFailed(const absl::Status& status) {
+  return status.GetPayload(kConditionFailedMark).has_value();
+}
+
+}  // namespace dovetail::crdt

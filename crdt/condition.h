@@ -1,0 +1,32 @@
+// The conditions of a batch (docs/conditions.md). They are checked against the
+// state before the batch, wherever they stand in it. What has expired is
+// absent.
+#ifndef DOVETAIL_CRDT_CONDITION_H_
+#define DOVETAIL_CRDT_CONDITION_H_
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "absl/types/span.h"
+#include "crdt/operation.h"
+#include "crdt/state_view.h"
+
+namespace dovetail::crdt {
+
+bool HasConditions(absl::Span<const Operation> operations);
+
+// Errors: one that IsConditionFailed; InvalidArgument (a string that is no
+// integer, a token without its document); ResourceExhausted (more than one
+// page to compare); those of `state`.
+absl::Status CheckConditions(StateView& state,
+                             absl::Span<const Operation> operations,
+                             uint64_t now_ms);
+
+// The mark is a payload of a FailedPrecondition, and travels with it.
+absl::Status MarkConditionFailed(absl::Status status);
+// Whether a batch had no effect because a condition did not hold.
+bool IsConditionFailed(const absl::Status& status);
+
+}  // namespace dovetail::crdt
+
+#endif  // DOVETAIL_CRDT_CONDITION_H_

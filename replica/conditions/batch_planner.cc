@@ -1,0 +1,244 @@
+#include "replica/conditions/batch_planner.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/condition.h"
+#include "crdt/hooks.h"
+#include "crdt/limits.h"
+#include "crdt/wide_leaf.h"
+#include "replica/conditions/intent.h"
+#include "replica/partition/documents.h"
+
+namespace dovetail::replica {
+namespace {
+
+// The head of a wide counter hides the entries of sessions, so each addition
+// would begin another. This shows `actor`'s in place of the total, where the
+// batch only adds.
+class OwnEntryView final : public crdt::StateView {
+ public:
+  OwnEntryView(ObjectRows& rows, crdt::ActorId actor,
+               absl::Span<const crdt::Operation> operations)
+      : rows_(rows), actor_(actor), operations_(operations) {}
+
+  absl::StatusOr<crdt::Leaf> Get(const crdt::ObjectId& object,
+                                 const crdt::Path& path) override {
+    const auto only_adds = [&](const crdt::Operation& one) {
+      return one.object != object || one.verb == crdt::Verb::kAdd ||
+             crdt::IsCondition(one.verb);
+    };
+    absl::StatusOr<crdt::Leaf> leaf = rows_.Get(object, path);
+    if (!leaf.ok() || crdt::TotalOf(*leaf) == nullptr ||
+        !std::ranges::all_of(operations_, only_adds))
+      return leaf;
+    return rows_.GetExcerpt(object, path, {true, {crdt::DotsOf(actor_)}});
+  }
+  absl::Status Scan(const crdt::ObjectId& object, const crdt::Path& prefix,
+                    const crdt::Path& after, crdt::LeafVisitor visit) override {
+    return rows_.Scan(object, prefix, after, visit);
+  }
+  absl::Status ScanEntries(const crdt::ObjectId& object, const crdt::Path& path,
+                           const crdt::DotSpan& span,
+                           EntryVisitor visit) override {
+    return rows_.ScanEntries(object, path, span, visit);
+  }
+  absl::StatusOr<std::optional<uint64_t>> CountVisible(
+      const crdt::ObjectId& object) override {
+    return rows_.CountVisible(object);
+  }
+
+ private:
+  ObjectRows& rows_;
+  const crdt::ActorId actor_;
+  const absl::Span<const crdt::Operation> operations_;
+};
+
+MutateOutcome OutcomeOf(const crdt::SessionDelta& built) {
+  MutateOutcome outcome;
+  outcome.not_observed = built.not_observed;
+  if (!built.edits.empty()) outcome.first_edit = built.edits.front();
+  if (built.delta)
+    outcome.minted = {built.delta->events, built.delta->Encode()};
+  return outcome;
+}
+
+}  // namespace
+
+BatchPlanner::BatchPlanner(Partition& partition, crdt::Dot& next_event,
+                           ExpiryClock clock, Stamp stamp)
+    : partition_(partition),
+      next_event_(next_event),
+      clock_(std::move(clock)),
+      stamp_(stamp) {
+  partition_.store_.Mark();
+}
+
+BatchPlanner::~BatchPlanner() {
+  partition_.store_.RollBack();
+  partition_.rows_.RollBack();
+}
+
+absl::StatusOr<std::optional<MutateOutcome>> BatchPlanner::Plan(
+    const WriteRequest& write) {
+  if (is_closed_) return std::nullopt;
+  absl::StatusOr<std::optional<MutateOutcome>> outcome = TryPlan(write);
+  partition_.Note(outcome.status());
+  is_closed_ |= outcome.ok() && !*outcome;
+  return outcome;
+}
+
+absl::StatusOr<std::optional<MutateOutcome>> BatchPlanner::TryPlan(
+    const WriteRequest& write) {
+  crdt::SessionDelta built;
+  if (write.id) {
+    const auto its_stamp = [&](crdt::Timestamp) { return write.id->stamp; };
+    DOVETAIL_ASSIGN_OR_RETURN(
+        built, crdt::BuildSessionDelta(write.operations, *write.id, its_stamp,
+                                       Partition::EffortOf(write.author)));
+  }
+  if (built.delta) {
+    const crdt::DotRun& events = built.delta->events;
+    if (events_.IntersectsRun(events)) return std::nullopt;
+    DOVETAIL_ASSIGN_OR_RETURN(const bool is_retry,
+                              partition_.applied().Intersects(events));
+    if (is_retry && !DOVETAIL_MUTANT("conditions: a retry is checked again"))
+      return Repeat(built);
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(const bool removed,
+                            RemoveExpired(write.operations));
+  if (!removed) return std::nullopt;
+  DOVETAIL_RETURN_IF_ERROR(crdt::CheckConditions(
+      partition_.rows().objects(), write.operations, clock_.now_ms));
+  if (!write.id) {
+    DOVETAIL_ASSIGN_OR_RETURN(built, Build(write.operations, write.author));
+  }
+  MutateOutcome outcome = OutcomeOf(built);
+  if (!built.delta) return outcome;
+  // Its default TTLs take at most as much again.
+  const std::string& encoded = outcome.minted->delta;
+  if (bytes_ > 0 && bytes_ + 2 * encoded.size() > kIntentDeltaBytesMax)
+    return std::nullopt;
+  DOVETAIL_RETURN_IF_ERROR(CheckRoom(write, *built.delta));
+  const size_t before = deltas_.size();
+  const absl::Status added = AddWithDefaultTtls(write, built, encoded);
+  if (added.ok()) return outcome;
+  deltas_.resize(before);
+  is_closed_ = true;  // the rows may show a part of it
+  return added;
+}
+
+absl::StatusOr<MutateOutcome> BatchPlanner::Repeat(
+    const crdt::SessionDelta& built) {
+  DOVETAIL_MARK("conditions: a retry of what is applied");
+  MutateOutcome outcome = OutcomeOf(built);
+  const crdt::DotRun& events = built.delta->events;
+  if (!partition_.applied().Covers(events)) {
+    return partition_.DotReuse({events.actor, events.first},
+                               "its events overlap another delta");
+  }
+  DOVETAIL_RETURN_IF_ERROR(
+      partition_.CheckDuplicate(events, outcome.minted->delta));
+  outcome.duplicate = true;
+  return outcome;
+}
+
+// Also for conditions, so that a successor with a slower clock agrees.
+absl::StatusOr<bool> BatchPlanner::RemoveExpired(
+    absl::Span<const crdt::Operation> operations) {
+  while (true) {
+    DOVETAIL_ASSIGN_OR_RETURN(Partition::Expired expired,
+                              partition_.ExpiredIn(operations, clock_));
+    if (expired.small.empty() && !expired.large) return true;
+    if (expired.small.empty()) expired.small = {*std::move(expired.large)};
+    crdt::DeltaBuilder builder(partition_.rows().objects(), next_event_,
+                               stamp_);
+    for (const crdt::Operation& gone : expired.small)
+      DOVETAIL_RETURN_IF_ERROR(builder.Add(gone).status());
+    const std::optional<crdt::Delta> delta = builder.Finish();
+    if (!delta) return true;
+    std::string encoded = delta->Encode();
+    if (bytes_ > 0 && bytes_ + encoded.size() > kIntentDeltaBytesMax)
+      return false;
+    DOVETAIL_RETURN_IF_ERROR(Add(*delta, std::move(encoded)));
+  }
+}
+
+absl::StatusOr<crdt::SessionDelta> BatchPlanner::Build(
+    absl::Span<const crdt::Operation> operations, AuthorId author) {
+  OwnEntryView state(partition_.rows().objects(), next_event_.actor,
+                     operations);
+  crdt::DeltaBuilder builder(state, next_event_, stamp_);
+  builder.set_effort(Partition::EffortOf(author));
+  crdt::SessionDelta built;
+  for (const crdt::Operation& operation : operations) {
+    // Beside a condition, a clear that needs several deltas fails.
+    DOVETAIL_ASSIGN_OR_RETURN(const crdt::MutationOutcome added,
+                              builder.Add(operation));
+    built.not_observed.push_back(added.not_observed);
+  }
+  built.edits = builder.edits();
+  built.delta = builder.Finish();
+  return built;
+}
+
+absl::Status BatchPlanner::CheckRoom(const WriteRequest& write,
+                                     const crdt::Delta& delta) {
+  const crdt::DotRun& events = delta.events;
+  const bool begins_interval =
+      write.id && (events.first == 1 || !partition_.applied().Covers(crdt::Dot{
+                                            events.actor, events.first - 1}));
+  if (begins_interval)
+    DOVETAIL_RETURN_IF_ERROR(
+        partition_.CheckContextRoom(write.author, events.actor));
+  DOVETAIL_RETURN_IF_ERROR(CheckDocumentValues(delta, *clock_.buckets));
+  DOVETAIL_RETURN_IF_ERROR(partition_.CheckOnce(delta));
+  DOVETAIL_RETURN_IF_ERROR(
+      partition_.FindLostEntries(delta, LostEdits::kRefuse).status());
+  DOVETAIL_RETURN_IF_ERROR(
+      partition_.CheckTokenRoom(write.operations, delta, write.author));
+  if (begins_interval) partition_.shares_.Count(write.author);
+  return absl::OkStatus();
+}
+
+absl::Status BatchPlanner::AddWithDefaultTtls(const WriteRequest& write,
+                                              const crdt::SessionDelta& built,
+                                              std::string encoded) {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const std::vector<crdt::Operation> times,
+      partition_.TimesByBucket(write.operations, built.not_observed, {},
+                               clock_));
+  DOVETAIL_RETURN_IF_ERROR(Add(*built.delta, std::move(encoded)));
+  DOVETAIL_ASSIGN_OR_RETURN(const crdt::SessionDelta ttls,
+                            Build(times, AuthorId::kTrusted));
+  return ttls.delta ? Add(*ttls.delta, ttls.delta->Encode()) : absl::OkStatus();
+}
+
+absl::Status BatchPlanner::Add(const crdt::Delta& delta, std::string encoded) {
+  constexpr size_t kLengthBytes = 3;
+  if (bytes_ + kLengthBytes + encoded.size() > kIntentDeltaBytesMax) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("the conditional batch writes ", encoded.size(),
+                     " bytes; the limit is ", kIntentDeltaBytesMax,
+                     " (kIntentDeltaBytesMax)"));
+  }
+  SumChanges unused;
+  if (!DOVETAIL_MUTANT(
+          "conditions: batches of one intent do not see each other") ||
+      std::ranges::all_of(delta.leaves,
+                          [](const auto& it) { return it.store.empty(); })) {
+    const absl::Status joined = partition_.ApplyLeaves(delta, unused);
+    is_closed_ |= !joined.ok();
+    DOVETAIL_RETURN_IF_ERROR(joined);
+  }
+  if (delta.events.actor == next_event_.actor)
+    next_event_.counter += delta.events.count;
+  events_.InsertRun(delta.events);
+  bytes_ += kLengthBytes + encoded.size();
+  deltas_.push_back(std::move(encoded));
+  return absl::OkStatus();
+}
+
+}  // namespace dovetail::replica

@@ -1,0 +1,68 @@
+// Checks conditional batches and builds their deltas, for one intent. Each sees
+// the effects of those before it: while a planner lives, the partition's rows
+// show its deltas, and nothing else may use the shard's rows.
+//
+// The deltas have the events of a session, the client's or the leaseholder's
+// own. Whoever applies them later therefore applies the same, and only once.
+#ifndef DOVETAIL_REPLICA_CONDITIONS_BATCH_PLANNER_H_
+#define DOVETAIL_REPLICA_CONDITIONS_BATCH_PLANNER_H_
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "absl/types/span.h"
+#include "replica/partition/partition.h"
+#include "replica/request.h"
+
+namespace dovetail::replica {
+
+class BatchPlanner {
+ public:
+  using Stamp = absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)>;
+
+  // It advances `next_event`. The references must outlive it.
+  BatchPlanner(Partition& partition, crdt::Dot& next_event, ExpiryClock clock,
+               Stamp stamp);
+  BatchPlanner(const BatchPlanner&) = delete;
+  BatchPlanner& operator=(const BatchPlanner&) = delete;
+  ~BatchPlanner();
+
+  // Nullopt: it and all later ones must wait for the next intent. Errors: of
+  // crdt::CheckConditions, and as of Partition::Mutate and MutateOnce.
+  absl::StatusOr<std::optional<MutateOutcome>> Plan(const WriteRequest& write);
+  // Also those that remove what has expired, and that set default TTLs.
+  std::vector<std::string>& deltas() { return deltas_; }
+
+ private:
+  absl::StatusOr<std::optional<MutateOutcome>> TryPlan(
+      const WriteRequest& write);
+  absl::StatusOr<MutateOutcome> Repeat(const crdt::SessionDelta& built);
+  // Returns false if more is left.
+  absl::StatusOr<bool> RemoveExpired(
+      absl::Span<const crdt::Operation> operations);
+  // Under the leaseholder's own session.
+  absl::StatusOr<crdt::SessionDelta> Build(
+      absl::Span<const crdt::Operation> operations, AuthorId author);
+  absl::Status CheckRoom(const WriteRequest& write, const crdt::Delta& delta);
+  absl::Status AddWithDefaultTtls(const WriteRequest& write,
+                                  const crdt::SessionDelta& built,
+                                  std::string encoded);
+  absl::Status Add(const crdt::Delta& delta, std::string encoded);
+
+  Partition& partition_;
+  crdt::Dot& next_event_;
+  const ExpiryClock clock_;
+  const Stamp stamp_;
+  std::vector<std::string> deltas_;
+  crdt::EventSet events_;  // of those
+  size_t bytes_ = 0;
+  bool is_closed_ = false;
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_CONDITIONS_BATCH_PLANNER_H_

@@ -1,0 +1,61 @@
+#include "replica/requests/write_intake.h"
+
+#include <cstdint>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+#include "crdt/expiry.h"
+#include "crdt/hooks.h"
+#include "crdt/limits.h"
+#include "replica/requests/redis_opening.h"
+
+namespace dovetail::replica {
+
+absl::StatusOr<PartitionId> PartitionOfWrite(const ShardCore& core,
+                                             const WriteRequest& write) {
+  if (write.operations.empty()) {
+    return absl::InvalidArgumentError("the write has no operations");
+  }
+  if (write.operations.size() > crdt::kOperationsPerBatchMax) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("the atomic batch has ", write.operations.size(),
+                     " operations; the limit is ", crdt::kOperationsPerBatchMax,
+                     " (kOperationsPerBatchMax)"));
+  }
+  if (write.id) DOVETAIL_RETURN_IF_ERROR(crdt::Validate(*write.id));
+  std::optional<PartitionId> partition;
+  for (const crdt::Operation& operation : write.operations) {
+    DOVETAIL_RETURN_IF_ERROR(crdt::Validate(operation));
+    const PartitionId its =
+        core.PartitionOf(operation.object.bucket, operation.object.key);
+    if (partition && *partition != its) {
+      DOVETAIL_MARK("request: a batch over several partitions");
+      return absl::InvalidArgumentError(
+          absl::StrCat("an atomic batch must stay within one partition, but ",
+                       crdt::ToString(write.operations.front().object), " and ",
+                       crdt::ToString(operation.object),
+                       " are in different partitions; keys that share a {tag} "
+                       "share a partition"));
+    }
+    partition = its;
+  }
+  if (!core.Owns(*partition)) {
+    return JustOpened(write.operations.front().object.bucket);
+  }
+  return *partition;
+}
+
+void SetTimesOfExpiry(const ShardCore& core, WriteRequest& write) {
+  // Of an operation with an id the client's clock, like its timestamp: a retry
+  // must come to the same.
+  const uint64_t now_ms =
+      write.id ? write.id->stamp.wall_ms : core.peer_clocks.Time(core.time);
+  for (crdt::Operation& operation : write.operations) {
+    // Its sender has counted the events of a `persist` as it stands.
+    if (write.id && operation.verb == crdt::Verb::kPersist) continue;
+    crdt::MakeAbsolute(operation, now_ms);
+  }
+}
+
+}  // namespace dovetail::replica
