@@ -6,6 +6,7 @@
 
 #include "crdt/check.h"
 #include "fuzz/choices.h"
+#include "replica/conditions/intent.h"
 #include "replica/edge/pending.h"
 #include "replica/partition/object_codec.h"
 #include "replica/partition/range_progress.h"
@@ -34,6 +35,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ThereAndBack(bytes, DecodeRangeParts, EncodeRangeParts);
   ThereAndBack(bytes, RangeProgress::Decode, &RangeProgress::Encode);
   ThereAndBack(bytes, PendingWrite::Decode, &PendingWrite::Encode);
+  ThereAndBack(bytes, Intent::Decode, &Intent::Encode);
   ThereAndBack(bytes, ExpiringValues::Decode, &ExpiringValues::Encode);
   ThereAndBack(bytes, ParseIndexKey, IndexKey);
   ThereAndBack(bytes, ParseRowKey, [](const ParsedRowKey& it) {

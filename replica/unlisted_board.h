@@ -22,6 +22,7 @@
 #include "crdt/check.h"
 #include "replica/ids.h"
 #include "replica/index_board.h"
+#include "replica/ring_stamp.h"
 
 namespace dovetail::replica {
 
@@ -47,17 +48,18 @@ class UnlistedBoard {
     return all;
   }
 
-  // Under a voted ring: the epoch that the partition's shard uses, and whether
-  // this node is a complete owner. Set after Set(), and read before All().
-  void SetRing(PartitionId partition, uint64_t epoch, bool complete) {
-    rings_[Index(partition)] = 2 * epoch + (complete ? 1 : 0);
+  // The ring that the partition's shard uses, and whether this node is a
+  // complete owner. Set after Set(), and read before All().
+  void SetRing(PartitionId partition, const RingStamp& ring, bool complete) {
+    rings_[Index(partition)] = 2 * FingerprintOf(ring) + (complete ? 1 : 0);
   }
-  // The complete partitions, in order; nullopt unless all shards use `epoch`.
-  std::optional<std::vector<PartitionId>> CompleteIn(uint64_t epoch) const {
+  // The complete partitions, in order; nullopt unless all shards use `ring`.
+  std::optional<std::vector<PartitionId>> CompleteIn(
+      const RingStamp& ring) const {
     std::vector<PartitionId> complete;
     for (uint32_t p = 0; p < rings_.size(); ++p) {
       const uint64_t state = rings_[p];
-      if (state / 2 != epoch) return std::nullopt;
+      if (state / 2 != FingerprintOf(ring)) return std::nullopt;
       if (state % 2 == 1) complete.push_back(static_cast<PartitionId>(p));
     }
     return complete;
@@ -66,6 +68,10 @@ class UnlistedBoard {
   IndexBoard& indexes() { return indexes_; }
 
  private:
+  static uint64_t FingerprintOf(const RingStamp& ring) {
+    return (ring.epoch ^ ring.digest.high ^ ring.digest.low) & INT64_MAX;
+  }
+
   std::vector<std::atomic<bool>> named_;
   std::vector<std::atomic<uint64_t>> rings_;
   IndexBoard indexes_;

@@ -6,8 +6,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "crdt/hooks.h"
 #include "replica/hash.h"
+#include "replica/requests/removals.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
@@ -21,6 +23,23 @@ constexpr absl::Duration kHopPause = absl::Milliseconds(250);
 // by one.
 constexpr absl::Duration kTidyAfter = absl::Seconds(2);
 
+// Otherwise the lane would wait for a majority that cannot store the batch.
+absl::Status CheckRoomAtMajority(const ShardCore& core, PartitionId partition,
+                                 const WriteRequest& write) {
+  const SpaceUse use = SpaceUseOf(write.operations);
+  const absl::Span<const NodeId> owners = core.placement.Owners(partition);
+  std::vector<std::string> full;
+  for (const NodeId owner : owners) {
+    if (core.disk.AdmittedAt(owner) > use)
+      full.push_back(core.placement.NameOf(owner));
+  }
+  if (2 * full.size() < owners.size()) return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "a conditional batch needs a majority of replicas, but the disk is full "
+      "on ",
+      absl::StrJoin(full, ", "), "; nothing was written"));
+}
+
 }  // namespace
 
 IntentLane& ConditionalWrites::LaneOf(PartitionId partition) {
@@ -33,6 +52,10 @@ void ConditionalWrites::Tick() {
 
 void ConditionalWrites::Start(ClientRequest request, PartitionId partition) {
   was_asked_ = true;
+  if (absl::Status room = CheckRoomAtMajority(
+          core_, partition, std::get<WriteRequest>(request.body));
+      !room.ok())
+    return core_.Reply(request.id, std::move(room));
   request.options.quorums = Quorums::kStrict;
   Route({std::move(request), core_.steady}, partition);
 }
@@ -44,7 +67,8 @@ void ConditionalWrites::Route(HeldBatch batch, PartitionId partition) {
         id, absl::UnavailableError(absl::StrCat(
                 "partition ", Index(partition),
                 " has no leaseholder: timed out waiting for a majority of "
-                "replicas; nothing was written")));
+                "replicas, where one that restarted while another was down "
+                "does not count; nothing was written")));
   }
   uint8_t& hops = batch.write().hops;
   const bool may_pass =

@@ -502,8 +502,16 @@ absl::Status Mirror::Step(LocalList& list, uint64_t wall_ms) {
   if (request.index) {
     const auto is_built = std::bind_front(&LocalIndexes::IsBuilt, &indexes_);
     DOVETAIL_RETURN_IF_ERROR(ChooseIndex(indexes_.All(), is_built, request));
-    if (!is_built(request.index->IndexIn(request.bucket)))
-      return indexes_.Step().status();
+    const IndexDefinition index = request.index->IndexIn(request.bucket);
+    if (!is_built(index)) {
+      const absl::Status built = indexes_.Step().status();
+      if (!absl::IsResourceExhausted(built)) return built;
+      list.done = request.index->progress;
+      page.built_percent = 0;
+      if (list.done) return absl::OkStatus();
+      return absl::UnavailableError(absl::StrCat(
+          ToString(index), " cannot be finished: ", built.message()));
+    }
     page.built_percent = 100;
   }
   if (!list.scan) list.scan.emplace(request);

@@ -35,6 +35,14 @@ absl::StatusOr<std::string> OrderKeyOfOperand(const FieldPredicate& predicate) {
   return crdt::OrderKeyOfScalar(value->root().text);
 }
 
+// Otherwise a truncated cursor would name an earlier place.
+constexpr size_t kChecksumBytes = 4;
+std::string ChecksumOf(absl::string_view place) {
+  std::string bytes;
+  crdt::Writer(&bytes).Fixed64(HashBytes(place).low);
+  return bytes.substr(0, kChecksumBytes);
+}
+
 std::string FingerprintOf(const std::string& bucket,
                           const DocumentQuery& query) {
   std::string bytes;
@@ -130,6 +138,9 @@ absl::Status Matcher::ReadCursor() {
   bool valid = absl::WebSafeBase64Unescape(query_.after, &bytes);
   absl::string_view rest = bytes;
   valid = valid && absl::ConsumePrefix(&rest, fingerprint_);
+  const absl::string_view checksum = rest.substr(0, kChecksumBytes);
+  rest.remove_prefix(checksum.size());
+  valid = valid && checksum == ChecksumOf(rest);
   after_place_ = std::string(rest);
   if (valid && order_) {
     after_value_ = ConsumeIndexValue(rest).value_or("");
@@ -144,7 +155,8 @@ absl::Status Matcher::ReadCursor() {
 }
 
 std::string Matcher::CursorAt(absl::string_view place) const {
-  return absl::WebSafeBase64Escape(absl::StrCat(fingerprint_, place));
+  return absl::WebSafeBase64Escape(
+      absl::StrCat(fingerprint_, ChecksumOf(place), place));
 }
 
 bool Matcher::Passes(const Test& test, const crdt::JsonValue& document) {

@@ -52,14 +52,19 @@ absl::Status CheckAnswer(const ListRequest& request, const ListAnswer& answer) {
   return absl::OkStatus();
 }
 
-absl::Status CheckBuilt(const ListRequest& request, const std::string& node,
+absl::Status CheckBuilt(const ShardCore& core, const ListRequest& request,
                         uint32_t percent) {
-  if (percent == IndexBoard::kBuilt || request.index->progress)
-    return absl::OkStatus();
-  DOVETAIL_MARK("list: an index is incomplete");
-  return absl::UnavailableError(absl::StrCat(
+  if (percent == IndexBoard::kBuilt) return absl::OkStatus();
+  const std::string state = absl::StrCat(
       ToString(request.index->IndexIn(request.bucket)), " is ", percent,
-      "% built on ", node, "; see `dovetail index list`"));
+      "% built on ", core.placement.NameOf(core.identity.self));
+  if (!request.index->progress) {
+    DOVETAIL_MARK("list: an index is incomplete");
+    return absl::UnavailableError(state + "; see `dovetail index list`");
+  }
+  if (core.RoomOnDisk(SpaceUse::kNewData).ok()) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      state + ", whose disk is full; the build continues when there is room");
 }
 
 }  // namespace
@@ -123,8 +128,7 @@ void ListCoordinator::OnOwnPage(Job job, absl::StatusOr<Page> page, Now now) {
   job.quorum.NotePage(core_.identity.self, page->ring, page->unlisted,
                       std::move(page->complete));
   const NodeId self = core_.identity.self;
-  absl::Status built =
-      CheckBuilt(job.request, "the coordinator", page->built_percent);
+  absl::Status built = CheckBuilt(core_, job.request, page->built_percent);
   if (!built.ok() && job.here) return core_.Reply(job.id, std::move(built));
   const bool enough = built.ok() && IsCovered(job, {self});
   job.page = *std::move(page);
@@ -204,9 +208,7 @@ void ListCoordinator::Answer(NodeId from, PartitionId partition,
                              const ListQuery& query,
                              absl::StatusOr<Page> page) {
   if (page.ok()) {
-    absl::Status built =
-        CheckBuilt(query.request, core_.placement.NameOf(core_.identity.self),
-                   page->built_percent);
+    absl::Status built = CheckBuilt(core_, query.request, page->built_percent);
     if (!built.ok()) page = std::move(built);
   }
   ListAnswer answer;
@@ -220,10 +222,12 @@ void ListCoordinator::Answer(NodeId from, PartitionId partition,
     answer.same = DigestOfPage(page->objects, page->more) == query.digest &&
                   !DOVETAIL_BUGGIFY("list: the same, in full");
     answer.unlisted = std::move(page->unlisted);
-    answer.ring = page->ring;
     answer.hid_json = page->hid_json;
     if (query.request.index) answer.built_percent = page->built_percent;
-    answer.complete = std::move(page->complete);
+    if (core_.placement.voted() || core_.Supports(from, Feature::kQueries)) {
+      answer.ring = page->ring;
+      answer.complete = std::move(page->complete);
+    }
     if (!answer.same) {
       answer.objects = std::move(page->objects);
       answer.more = page->more;
@@ -265,9 +269,7 @@ void ListCoordinator::OnAnswer(NodeId from, ListAnswer answer, Now now) {
         from, Page{std::move(answer.objects), answer.more, {}});
   }
   if (IsCovered(job, job.pages.succeeded())) return Decide(it, now);
-  if (answer.unlisted.empty() &&
-      !(core_.placement.voted() && core_.placement.moves()))
-    return;
+  if (answer.unlisted.empty() && !core_.placement.moves()) return;
   DOVETAIL_MARK("list: a node is being filled, and others are asked");
   absl::Status asked = AskMore(it->first, job, job.pages.Hoped());
   if (!asked.ok()) Fail(it, std::move(asked));
@@ -280,7 +282,8 @@ void ListCoordinator::OnNoPage(Jobs::iterator it, NodeId from, absl::Status why,
   job.pageless.push_back(from);
   job.last_error = std::move(why);
   // Those that may still answer count as if they had.
-  if (!AskMore(it->first, job, job.pages.Hoped()).ok()) {
+  if (job.quorum.asks_all() ||
+      !AskMore(it->first, job, job.pages.Hoped()).ok()) {
     DOVETAIL_MARK("list: R cannot be met any more");
     Fail(it, job.last_error);
   } else if (!MayShowSeen(job)) {

@@ -90,7 +90,7 @@ std::vector<uint32_t> ListQuorum::StillRequiredBefore(
     const std::vector<NodeId>& nodes, bool silent_are_complete) const {
   const Placement& placement = core_->placement;
   std::vector<uint32_t> required = before_;
-  for (uint32_t p = 0; placement.voted() && p < required.size(); ++p) {
+  for (uint32_t p = 0; p < required.size(); ++p) {
     const auto partition = static_cast<PartitionId>(p);
     const auto is_complete = [&](NodeId node) {
       if (!Has(nodes, node) || !Counts(CoverOf::kOwners, node, partition) ||
@@ -148,7 +148,7 @@ Cover ListQuorum::Grow(std::vector<NodeId> nodes,
   if (HasBefore())
     before = grow(StillRequiredBefore(nodes, /*silent_are_complete=*/false),
                   CoverOf::kBefore, may_ask);
-  if (!before.ok() && placement.voted()) {
+  if (!before.ok()) {
     for (const auto& [node, member] : placement.members()) {
       if (usable(node) && !Has(nodes, node)) nodes.push_back(node);
     }

@@ -1,9 +1,8 @@
 // Whether the pages that a listing has, or can still get, meet R for every
 // partition.
 //
-// While partitions move, that takes R owners and R previous owners. Under a
-// voted ring, R complete owners are enough, because the previous ones then drop
-// their copies.
+// While partitions move, that takes R owners and R previous owners, or else R
+// complete owners, because the previous ones then drop their copies.
 #ifndef DOVETAIL_REPLICA_REQUESTS_LIST_QUORUM_H_
 #define DOVETAIL_REPLICA_REQUESTS_LIST_QUORUM_H_
 
@@ -51,6 +50,7 @@ class ListQuorum {
   bool IsUnlisted(NodeId node, PartitionId partition) const {
     return unlisted_.contains({node, partition});
   }
+  bool asks_all() const { return asks_all_; }
   bool fenced() const { return core_->IsFenced(options_); }
   // ShardCore::AllowanceFor the farthest node that it may ask.
   absl::Duration Allowance() const;

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "crdt/json/mutators.h"
+#include "replica/hash.h"
 
 namespace dovetail::replica {
 namespace {
@@ -33,13 +34,20 @@ bool IsRemoval(const crdt::Operation& operation) {
 }
 
 SpaceUse SpaceUseOf(absl::Span<const crdt::Operation> operations) {
-  return std::ranges::all_of(operations, IsRemoval) ? SpaceUse::kRemoval
-                                                    : SpaceUse::kNewData;
+  // An intent record is small, and its batch has been admitted by its own kind.
+  const auto uses_reserve = [](const crdt::Operation& it) {
+    return IsRemoval(it) || it.object.bucket == kIntentBucket;
+  };
+  return std::ranges::all_of(operations, uses_reserve) ? SpaceUse::kRemoval
+                                                       : SpaceUse::kNewData;
 }
 
 SpaceUse SpaceUseOf(const crdt::Delta& delta) {
-  return std::ranges::all_of(delta.leaves, OnlyRemoves) ? SpaceUse::kRemoval
-                                                        : SpaceUse::kNewData;
+  const auto uses_reserve = [](const crdt::DeltaLeaf& it) {
+    return OnlyRemoves(it) || it.object.bucket == kIntentBucket;
+  };
+  return std::ranges::all_of(delta.leaves, uses_reserve) ? SpaceUse::kRemoval
+                                                         : SpaceUse::kNewData;
 }
 
 }  // namespace dovetail::replica

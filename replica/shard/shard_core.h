@@ -189,9 +189,9 @@ struct ShardCore {
   void Publish(PartitionId partition, bool committed) {
     const bool lacks = IsUnlisted(partition);
     if (lacks || committed) unlisted->Set(partition, lacks);
-    if (!placement.voted()) return;
+    if (!placement.voted() && !placement.moves()) return;
     unlisted->SetRing(
-        partition, placement.epoch(),
+        partition, placement.ring(),
         committed && StandingOf(partition) == Standing::kComplete);
   }
   // What this node's word about the partition is worth (filling.h).

@@ -84,7 +84,8 @@ absl::Status BackupReader::Refill(Node& node) {
     }
     absl::StatusOr<crdt::ObjectId> object = replica::ParseIndexKey(key);
     damage = object.status();
-    if (damage.ok() && by_partition_[Index(PartitionOf(*object))] == &node &&
+    if (damage.ok() && object->bucket != replica::kIntentBucket &&
+        by_partition_[Index(PartitionOf(*object))] == &node &&
         !crdt::HasExpired(replica::ExpiresOfIndexValue(value), now_ms_))
       node.listed.push_back(*std::move(object));
     return damage.ok();

@@ -85,9 +85,13 @@ absl::StatusOr<std::vector<Mutation>> MutationsOf(
     DOVETAIL_RETURN_IF_ERROR(Copy(change, mutation));
     if (given.token.size > 0) {
       if (given.token.data == nullptr) return Null("the token");
-      DOVETAIL_ASSIGN_OR_RETURN(
-          mutation.observed,
-          TokenFor(mutation, {given.token.data, given.token.size}));
+      auto token = TokenFor(mutation, {given.token.data, given.token.size});
+      if (!token.ok()) {
+        return absl::Status(
+            token.status().code(),
+            absl::StrCat("the token is invalid: ", token.status().message()));
+      }
+      mutation.observed = *std::move(token);
     }
     DOVETAIL_RETURN_IF_ERROR(crdt::Validate(mutation));
   }

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
@@ -135,8 +136,10 @@ Exit RunFind(Caller& caller, QueryWords words, const CallOptions& call,
 
 absl::StatusOr<Job> FindJob(QueryWords words, const CallOptions& call) {
   for (const auto& [field, op, value] : words.where) {
+    double number = 0;
     const bool is_word = !crdt::ParsedJson::Parse(value).ok() &&
-                         value.find_first_of("{[\"") == std::string::npos;
+                         value.find_first_of("{[\"") == std::string::npos &&
+                         !absl::SimpleAtod(value, &number);
     if (is_word) {
       return absl::InvalidArgumentError(absl::StrCat(
           crdt::Word(value),
@@ -202,6 +205,13 @@ absl::StatusOr<Job> IndexJob(const std::string& verb, const QueryWords& words) {
     if (verb == "create") return CreateIndex(caller, words, output);
     if (verb == "list") return PrintIndexes(bucket.Indexes(), output);
     const auto left = bucket.DropIndex(words.field, words.index);
+    if (replica::IsMissingIndex(left.status())) {
+      return PrintIndexes(
+          absl::FailedPreconditionError(absl::StrCat(
+              left.status().message(),
+              "; --per-tag and --descending are part of an index's name")),
+          output);
+    }
     if (!left.ok()) return PrintIndexes(left, output);
     output.NoteEffect();
     output.out << (output.json ? Dump({{"ok", true}}) : "dropped") << "\n";

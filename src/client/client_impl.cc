@@ -37,6 +37,14 @@ void Client::Impl::Run(std::promise<absl::Status> first) {
   router.Shutdown();
 }
 
+std::vector<net::Endpoint> Client::Impl::KnownNodes() const {
+  std::vector<net::Endpoint> known = nodes_;
+  const auto current = net::ParseEndpoint(node());
+  if (current.ok() && std::ranges::count(known, *current) == 0)
+    known.push_back(*current);
+  return known;
+}
+
 void Client::Impl::Stop() {
   if (!thread_.joinable()) return;
   CheckMayBlock();
@@ -186,7 +194,7 @@ absl::StatusOr<std::unique_ptr<internal::WatchRunner>> Client::Impl::Watch(
     replica::NameWatch::Existing existing) const {
   CheckMayBlock();
   DOVETAIL_RETURN_IF_ERROR(replica::Validate(keys));
-  std::unique_ptr<Impl> caller = ForSession();
+  auto caller = std::make_unique<Impl>(KnownNodes(), options_);
   DOVETAIL_RETURN_IF_ERROR(caller->Start());
   DOVETAIL_ASSIGN_OR_RETURN(const net::Hello hello, caller->Hello());
   const auto ask = [own = caller.get()](std::string bytes,

@@ -95,7 +95,7 @@ class Client::Impl final : public internal::Caller, public internal::Lister {
     while (secret.size() < net::kSessionSecretBytes) {
       secret.push_back(static_cast<char>(random()));
     }
-    return std::make_unique<Impl>(nodes_, options, std::move(secret));
+    return std::make_unique<Impl>(KnownNodes(), options, std::move(secret));
   }
   crdt::ActorId session() const {
     return net::SessionOf(identity_, who_.session_secret);
@@ -181,6 +181,8 @@ class Client::Impl final : public internal::Caller, public internal::Lister {
 
  private:
   void Run(std::promise<absl::Status> first);
+  // Those that were given, and the one that it has failed over to.
+  std::vector<net::Endpoint> KnownNodes() const;
   // On the client's thread: takes over what was submitted.
   void Drain(Router& router);
   // Reserves room for `weight`, or says why there is none.

@@ -41,6 +41,18 @@ bool IsStopping(const absl::Status& status) {
          absl::StartsWith(status.message(), "the node is stopping");
 }
 
+template <class Request>
+std::vector<Request> TakeExpired(std::deque<Request>& waiting,
+                                 absl::Duration now) {
+  const auto in_time = [now](const Request& it) { return now <= it.deadline; };
+  if (std::ranges::all_of(waiting, in_time)) return {};
+  std::vector<Request> expired;
+  for (Request& it : std::exchange(waiting, {}))
+    in_time(it) ? waiting.push_back(std::move(it))
+                : expired.push_back(std::move(it));
+  return expired;
+}
+
 }  // namespace
 
 absl::Status CheckVersions(const net::Hello& hello) {
@@ -130,6 +142,7 @@ void Dispatcher::OnHello(absl::StatusOr<net::Hello> hello) {
   if (!status.ok()) return OnLost(*link_, std::move(status));
   greeted_ = true;
   failing_ = all_failed_ = false;
+  std::ranges::fill(failures_, absl::OkStatus());
   hello_ = *std::move(hello);
   link_->id = hello_.node;
   node_ring_ = {hello_.epoch, {}};
@@ -278,12 +291,18 @@ void Dispatcher::OnLost(Link& link, absl::Status why) {
 std::vector<Pending> Dispatcher::TakeBack(Link& lost) {
   std::vector<Pending> failed;
   put_back_ = 0;
+  // A silent node has used up their time, but the next one gets a chance.
+  const auto extend = [this](uint32_t attempts, absl::Duration& deadline) {
+    if (attempts == 1 && nodes_.size() > 1 && deadline < SteadyNow())
+      deadline = SteadyNow() + kAnswerGrace;
+  };
   for (auto it = lost.calls.rbegin(); it != lost.calls.rend(); ++it) {
     std::vector<Pending>& operations = it->second.operations;
     for (auto each = operations.rbegin(); each != operations.rend(); ++each) {
       if (IsMutation(each->operation) || ++each->sent >= kSendsMax) {
         failed.push_back(std::move(*each));
       } else {
+        extend(each->sent, each->deadline);
         queue_.push_front(std::move(*each));
       }
     }
@@ -291,6 +310,7 @@ std::vector<Pending> Dispatcher::TakeBack(Link& lost) {
   lost.calls.clear();
   for (auto& [id, lookup] : lost.asked) {
     if (!lookup.ends_with_node) {
+      extend(++lookup.lost, lookup.deadline);
       lookups_.push_back(std::move(lookup));
       continue;
     }
@@ -524,27 +544,9 @@ void Dispatcher::FailExpired(absl::Duration now) {
           ? absl::ResourceExhaustedError(
                 "not sent before its deadline: too many requests in flight")
           : EveryNodeFailed();
-  const auto late = [now](const Pending& pending) {
-    return now > pending.deadline;
-  };
-  std::vector<Pending> expired;
-  std::deque<Pending> kept;
-  if (std::any_of(queue_.begin(), queue_.end(), late)) {
-    for (Pending& pending : queue_) {
-      if (late(pending)) {
-        expired.push_back(std::move(pending));
-      } else {
-        kept.push_back(std::move(pending));
-      }
-    }
-    queue_ = std::move(kept);
-    put_back_ = 0;
-  }
-  std::vector<Lookup> unasked;
-  while (!lookups_.empty() && now > lookups_.front().deadline) {
-    unasked.push_back(std::move(lookups_.front()));
-    lookups_.pop_front();
-  }
+  std::vector<Pending> expired = TakeExpired(queue_, now);
+  if (!expired.empty()) put_back_ = 0;
+  std::vector<Lookup> unasked = TakeExpired(lookups_, now);
   for (Pending& pending : expired) pending.done(why);
   for (Lookup& lookup : unasked) lookup.fail(why);
 }

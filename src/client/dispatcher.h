@@ -15,7 +15,8 @@
 //    owes arrives by the old connection, as the stopping node sees to.
 //  - What an overloaded node has refused, with a hint, is sent again after that
 //    time and a random part of half of it, overload_retries times at the most.
-//  - Nothing waits longer than its deadline.
+//  - Nothing waits longer than its deadline, except that a read gets one more
+//    second at the next node if the first stayed silent.
 #ifndef DOVETAIL_SRC_CLIENT_DISPATCHER_H_
 #define DOVETAIL_SRC_CLIENT_DISPATCHER_H_
 
@@ -79,6 +80,7 @@ struct Lookup {
   bool ends_with_node = false;
   // Of a listing that may still fail over.
   std::optional<CallOptions> listing = std::nullopt;
+  uint32_t lost = 0;  // connections, while it was unanswered
 };
 
 Lookup ViewLookup(

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "crdt/check.h"
 #include "crdt/json/mutators.h"
@@ -376,17 +377,14 @@ void OnceSubmitter::OnResult(LaneId id, Result result) {
 void OnceSubmitter::OnConditionFailed(LaneId id, const absl::Status& why) {
   Lane& lane = lanes_.at(id);
   Job& job = *lane.jobs.front();
-  const Prepared prepared = *std::exchange(job.prepared, std::nullopt);
   if (!job.in_doubt) {
+    job.prepared.reset();
     lane.writer = *std::move(job.writer_before);
     return Finish(id, why);
   }
-  // Sending it again would tell no more.
-  lane.writer.Forget(prepared);
-  Finish(id, net::MarkMaybe(absl::FailedPreconditionError(absl::StrCat(
+  Finish(id, absl::FailedPreconditionError(absl::StrCat(
                  why.message(),
-                 " by this attempt, but an earlier one was never answered and "
-                 "may still take effect"))));
+                 " by this attempt, but an earlier one was never answered")));
 }
 
 void OnceSubmitter::TryAgain(LaneId id, const absl::Status& why,
@@ -417,7 +415,8 @@ void OnceSubmitter::Finish(LaneId id, Result result) {
       result = net::MarkMaybe(absl::Status(
           result.status().code(),
           absl::StrCat(
-              result.status().message(),
+              absl::StripSuffix(result.status().message(),
+                                "; nothing was written"),
               "; the operation is in doubt; call Resolve() to retry it")));
       in_doubt_.push_back({id, job->options, *std::move(job->prepared)});
       in_doubt_count_ = in_doubt_.size();

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 
 namespace dovetail::internal {
@@ -22,6 +23,17 @@ class EdgeFeed final : public LiveFeed {
   Edge& edge_;
   const Edge::WatchId watch_;
 };
+
+// For a change that was stored, and whose work then stopped with `why`.
+absl::Status UnfinishedChange(const replica::IndexRequest& request,
+                              const absl::Status& why) {
+  const bool drops = request.change == replica::IndexChange::kDrop;
+  return {
+      why.code(),
+      absl::StrCat(
+          ToString(request.index), " has been ", drops ? "dropped" : "created",
+          ", but the rest of the work is left for later: ", why.message())};
+}
 
 }  // namespace
 
@@ -44,9 +56,11 @@ void EdgeLister::SubmitIndexes(
   absl::Status status = state_.mirror->indexes().Change(request);
   std::vector<replica::IndexDefinition> all = state_.mirror->indexes().All();
   lock.unlock();
-  if (status.ok()) status = FinishIndexes();
-  if (status.ok() && request.change != replica::IndexChange::kNone)
-    status = state_.storage->Sync();
+  if (status.ok() && request.change != replica::IndexChange::kNone) {
+    status = FinishIndexes();
+    if (status.ok()) status = state_.storage->Sync();
+    if (!status.ok()) status = UnfinishedChange(request, status);
+  }
   std::erase_if(all, [&](const replica::IndexDefinition& index) {
     return index.bucket != request.index.bucket;
   });

@@ -110,6 +110,7 @@ class Calls(ClusterCase):
             with self.assertRaisesRegex(dovetail.InvalidArgument, error):
                 mistake()
         self.assertRaises(TypeError, require, unchanged="text")
+        self.assertRaises(TypeError, require, unchanged=None, at_least=0)
         self.assertEqual(list(self.db.bucket(name).keys()), [])
 
     def test_a_condition_needs_the_right_to_read(self):

@@ -187,10 +187,28 @@ class Queries(ClusterCase):
         self.assertIn("does not exist", self.cli(
             "index", "drop", name, "/due", check=False).stderr)
 
+    def test_a_live_query_outlasts_the_only_node_that_was_named(self):
+        name = unique()
+        self.db.bucket(name).create_index("/status")
+        bucket = self.enterContext(
+            dovetail.connect(self.nodes[2], timeout=60)).bucket(name)
+        with bucket.live(IS_OPEN) as live:
+            until(live, [])
+            self.addCleanup(harness.heal, self.cluster)
+            self.cluster.kill(self.cluster.nodes[2])
+            self.db.bucket(name).json("a").write({"status": "open"})
+            until(live, ["a"])
+        with bucket.live(IS_OPEN) as live:
+            until(live, ["a"])
+
     def test_a_restore_brings_the_indexes_back(self):
         name = unique()
         fill(self.db.bucket(name, w="all"), 6)
         self.db.bucket(name).create_index("/status")
+        with self.db.batch() as batch:  # leaves an intent record
+            counter = batch.bucket(unique()).counter("k")
+            counter.require(absent=True)
+            counter.add(1)
         repository = self.folder / "repository"
         self.cli("backup", "create", "x", "--to", repository)
         self.assertEqual(len(self.cli("backup", "export", repository, name)
@@ -198,9 +216,10 @@ class Queries(ClusterCase):
         self.addCleanup(os.environ.update, DOVETAIL_IDENTITY=self.identity)
         (self.folder / "new").mkdir()
         with Cluster(str(BIN), str(self.folder / "new"), secured=False) as new:
-            subprocess.run([BIN / "dovetail", "--node", new.nodes[0].address,
-                            "backup", "restore", repository], check=True,
-                           capture_output=True)
+            restored = subprocess.run(
+                [BIN / "dovetail", "--node", new.nodes[0].address, "backup",
+                 "restore", repository], check=True, capture_output=True)
+            self.assertNotIn(b"cannot count", restored.stderr)
             find = ["json", "find", name, "--where", "/status", "==", '"open"']
             harness.wait_until(
                 lambda: new.run(find, new.nodes[1], False).returncode == 0,

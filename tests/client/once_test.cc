@@ -151,6 +151,23 @@ TEST_CASE("OnceSession: what is in doubt is resolved under its old id") {
   CHECK(session->Resolve().ok());
 }
 
+TEST_CASE("OnceSession: a batch whose retry fails its condition is not OK") {
+  FakeNode node;
+  auto [client, session] = Open({node.address()});
+  Batch batch;
+  batch.bucket("b").counter("c").RequireAtLeast(1);
+  batch.bucket("b").counter("c").Add(-1);
+  node.SetBehaviour(Behaviour::kHangUp);
+  CHECK(MayHaveTakenEffect(
+      session->Run(batch, {.timeout = absl::Seconds(1)}).status()));
+  node.SetBehaviour(Behaviour::kServe);
+  node.Refuse(2, crdt::MarkConditionFailed(absl::FailedPreconditionError("0")));
+  for (int i = 0; i < 2; ++i) {
+    CHECK(MayHaveTakenEffect(session->Resolve(absl::Seconds(30))));
+    CHECK(session->in_doubt() == 1);
+  }
+}
+
 TEST_CASE("OnceSession: many at once add up, in any order of answers") {
   FakeNode node;
   auto [client, session] = Open({node.address()});

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -228,6 +229,25 @@ TEST_CASE("Conditions: a plain write does not queue behind a conditional one") {
   it.Begin(SaleTo("ann"));
   CHECK(it.cluster.Write(0, Count("stock", 1)).ok());
   CHECK(it.cluster.Read(0, Market::Whole(Type::kCounter, "stock")).ok());
+}
+
+TEST_CASE(
+    "Conditions: full disks refuse new data by name, and allow removals") {
+  for (const std::vector<uint32_t>& nodes :
+       {std::vector{0u, 1u, 2u}, {0u, 1u}, {1u, 2u}}) {
+    Market it;
+    it.Set(Count("stock", 1));
+    std::map<NodeId, SpaceUse> full;
+    for (const uint32_t node : nodes)
+      it.cluster.disk(node).SetAdmitted(full[NodeId{node}] = SpaceUse::kRepair);
+    for (uint32_t node = 0; node < 3; ++node)
+      it.cluster.at(node).HandleFullPeers(full);
+    it.Run(absl::Seconds(5));
+    CHECK(absl::StrContains(it.Try(SaleTo("ann")), "the disk is full on"));
+    CHECK(it.Try({AtLeast(1), Op(Type::kCounter, Verb::kDelete, "stock")}) ==
+          "ok");
+    CHECK(it.Try({AtLeast(1)}) == "failed");
+  }
 }
 
 TEST_CASE("Conditions: unchanged notices every kind of change") {

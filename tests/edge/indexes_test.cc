@@ -105,6 +105,37 @@ TEST_CASE("Indexes: an unfinished one never gives a short answer") {
   CHECK(errors.size() > 10);  // it shows progress
 }
 
+TEST_CASE("Indexes: a build that waits for disk space names the node") {
+  Shop it;
+  it.Put("a", R"({"v":1})");
+  it.cluster.disk(2).SetAdmitted(SpaceUse::kRepair);
+  it.Run(absl::Seconds(2));
+  it.Build({{"b", "/v"}});
+  ListRequest progress{"b", "", std::nullopt, 1};
+  progress.index = {"/v"};
+  progress.index->progress = true;
+  for (const uint32_t node : {0u, 2u}) {
+    CHECK(absl::StrContains(it.List(node, 1, progress).status().message(),
+                            "on 2, whose disk is full"));
+  }
+  it.cluster.disk(2).SetAdmitted(SpaceUse::kNewData);
+  it.Run(absl::Seconds(5));
+  CHECK(it.List(0, 1, progress).value().built_percent == 100);
+}
+
+TEST_CASE("Indexes: an edge that cannot build one still uses the others") {
+  Shop it;
+  it.till.Do(PutJson(R"({"v":1,"w":1})"));
+  LocalIndexes& indexes = it.till.mirror->indexes();
+  DocumentQuery query = Where("/v", "==", "1");
+  REQUIRE(indexes.Change({IndexChange::kCreate, {"b", "/v"}}).ok());
+  CHECK(KeysOf(it.Find(query, Shop::kEdge)) == "d");
+  REQUIRE(indexes.Change({IndexChange::kCreate, {"b", "/w"}}).ok());
+  it.till.medium().FailCommit(1, absl::ResourceExhaustedError("full"));
+  query.where.insert(query.where.begin(), {"/w", "==", "1"});
+  CHECK(KeysOf(it.Find(query, Shop::kEdge)) == "d");
+}
+
 TEST_CASE("Indexes: a query asks other owners while one is building") {
   Shop it(SlowBuilds());
   for (int i = 0; i < 40; ++i) it.Put(absl::StrCat(i), InZip(i));

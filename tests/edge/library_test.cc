@@ -117,6 +117,44 @@ TEST_CASE("OnceSession: a batch that resets a wide counter leaves no TTL") {
   });
 }
 
+TEST_CASE("Client: conditions, an index and a live query work together") {
+  net::Cluster cluster(3);
+  const Strings nodes = {ToString(cluster.node(0).client_endpoint())};
+  Beside(cluster, [&] {
+    const auto client = Client::Connect(nodes).value();
+    CHECK(client->Administer(net::FinishUpgrade{}).ok());
+    const auto shop = client->bucket("b");
+    CHECK(shop.CreateIndex("/count").ok());
+    const DocumentQuery large = {.where = {{"/count", ">", "1"}}};
+    std::atomic<int> shown = -1;
+    const auto show = [&](const absl::StatusOr<FoundDocuments>& found) {
+      if (found.ok()) shown = static_cast<int>(found->documents.size());
+    };
+    const auto live = client->Live("b", large, show).value();
+    Await([&] { return shown == 0; });
+
+    CHECK(shop.counter("{t}stock").Add(3).ok());
+    const auto sell = [&](const std::string& order, int count) {
+      Batch batch;
+      batch.bucket("b").counter("{t}stock").RequireAtLeast(count);
+      batch.bucket("b").counter("{t}stock").Add(-count);
+      batch.bucket("b").json(order).RequireAbsent();
+      batch.bucket("b").json(order).Write(
+          absl::StrCat("{\"count\":", count, "}"));
+      return client->Run(batch).status();
+    };
+    CHECK(sell("{t}1", 2).ok());
+    CHECK(IsConditionFailed(sell("{t}2", 2)));
+    CHECK(IsConditionFailed(sell("{t}1", 1)));
+    CHECK(sell("{t}3", 1).ok());
+    CHECK(shop.counter("{t}stock").Read()->value == 0);
+    const FoundDocuments found = shop.Find(large).value();
+    CHECK(found.documents.size() == 1);
+    CHECK(found.documents.at(0).key == "{t}1");
+    Await([&] { return shown == 1; });
+  });
+}
+
 TEST_CASE("Edge: many short starts leave few files") {
   const ScratchFolder folder;
   const auto files = [&](const char* extension) {

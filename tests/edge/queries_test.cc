@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -204,6 +205,15 @@ TEST_CASE("Queries: a bad query is refused, and a missing index is named") {
   }
 }
 
+TEST_CASE("Queries: a truncated cursor is refused") {
+  IndexedShop it;
+  it.Stock({{"order-1", "1"}, {"order-2", "1"}});
+  DocumentQuery query{.order_by = "/v", .limit = 1};
+  query.after = it.Find(query).value().cursor;
+  for (query.after.pop_back(); !query.after.empty(); query.after.pop_back())
+    CHECK(absl::IsInvalidArgument(it.Find(query).status()));
+}
+
 TEST_CASE("Queries: an edge says whether its subscriptions cover the answer") {
   Shop it;
   it.Put("a1", R"({"v":1})");
@@ -270,6 +280,31 @@ TEST_CASE("Listings: a start and an end bound the keys") {
       CHECK(keys == one.keys);
     }
   }
+}
+
+TEST_CASE("Listings: a prefix with a whole tag asks only its owners") {
+  std::vector<Placement::Member> members;
+  std::vector<Placement::Row> rows;
+  for (uint32_t i = 0; i < 8; ++i) {
+    members.push_back({NodeId{i}, absl::StrCat(i), "", ""});
+    rows.push_back({{NodeId{i}, NodeId{(i + 1) % 8}, NodeId{(i + 2) % 8}}, 3});
+  }
+  Shop it(Placement(1, members, rows));
+  it.Put("{ann}:1", "{}");
+  const auto nodes_asked = [&](const char* prefix) {
+    std::set<NodeId> asked;
+    const RequestId id = it.cluster.Submit(
+        0, ListRequest{"b", prefix, std::nullopt}, Cluster::R(2));
+    const ClientReply reply = it.Await(id, [&](const Shop::Sent& sent) {
+      if (Shop::Is<ListQuery>(sent)) asked.insert(sent.to);
+      return true;
+    });
+    CHECK(std::get<ListReply>(reply.body.value()).objects.size() == 1);
+    return asked.size();
+  };
+  CHECK(nodes_asked("{ann}:") <= 2);
+  CHECK(nodes_asked("{ann}") <= 2);
+  CHECK(nodes_asked("{ann") > 3);
 }
 
 }  // namespace

@@ -342,7 +342,7 @@ struct Halves {
         crdt::MakeActorId(crdt::ActorKind::kNode, self + 1);
     REQUIRE(RecordActor(storage, actor).ok());
     const auto unlisted =
-        std::make_shared<UnlistedBoard>(placement.partitions());
+        std::make_shared<UnlistedBoard>(placement.partitions(), 2);
     for (uint32_t i = 0; i < 2; ++i) {
       shards.push_back(std::make_unique<Shard>(
           options, placement,

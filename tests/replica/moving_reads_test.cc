@@ -114,6 +114,22 @@ TEST_CASE("Filling: listings name what only owners of before hold") {
   }
 }
 
+TEST_CASE("Filling: listings go on when two previous owners have handed off") {
+  Moving world(kFirst, 5);
+  world.FillWith(3);
+  world.Place({2, {3, 4, 2}, {0, 1, 2}});
+  world.Rounds(30);
+  world.CheckMoved({2, 3, 4});
+  for (uint32_t node = 0; node < 5; ++node) {
+    const RequestId id = world.cluster.BeginList(
+        node, {"b", "", std::nullopt, 100}, Strict(Level::Quorum()));
+    world.Requests();
+    const auto reply = world.cluster.Take(id).value().body;
+    REQUIRE_MESSAGE(reply.ok(), reply.status().ToString());
+    CHECK(std::get<ListReply>(*reply).objects.size() == 3);
+  }
+}
+
 TEST_CASE("Filling: a mutation goes to an owner that sees what is there") {
   Moving world(kFirst);
   const RequestId added =

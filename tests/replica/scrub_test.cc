@@ -199,7 +199,7 @@ struct Halves {
     options.scrub_rows_per_round = 10;
     const crdt::ActorId actor = crdt::MakeActorId(crdt::ActorKind::kNode, 1);
     REQUIRE(RecordActor(storage, actor).ok());
-    const auto unlisted = std::make_shared<UnlistedBoard>(2);
+    const auto unlisted = std::make_shared<UnlistedBoard>(2, 2);
     for (uint32_t i = 0; i < 2; ++i) {
       shards.push_back(std::make_unique<Shard>(
           options, placement,

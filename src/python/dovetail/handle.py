@@ -24,6 +24,7 @@ H = TypeVar("H", bound="HasHooks[Any]")
 Place = tuple[Data, Data, int, tuple[tuple[Data, int], ...]]
 Mutation = tuple[Any, ...]  # a dovetail_mutation
 
+_UNSET = object()
 _NO_FIELD = (b"", 0)
 
 
@@ -95,7 +96,7 @@ class Object(Location[M]):
         return self._mutate(Verb.PERSIST, token)
 
     def require(self: Object[Batched], *, absent: bool = False,
-                unchanged: object = None, at_least: int | None = None) -> None:
+                unchanged: object = _UNSET, at_least: int | None = None) -> None:
         """Adds conditions on the value as it is before the batch.
 
         `unchanged` is a token from `observe()`, or a result of a json `read()`.
@@ -104,12 +105,12 @@ class Object(Location[M]):
         """
         if isinstance(self._target, Resource):
             raise InvalidArgument("require() works only in a batch")
-        if not absent and unchanged is None and at_least is None:
+        if not absent and unchanged is _UNSET and at_least is None:
             raise InvalidArgument(
                 "require() needs absent=True, unchanged or at_least")
         if absent:
             self._mutate(Verb.REQUIRE_ABSENT)
-        if unchanged is not None:
+        if unchanged is not _UNSET:
             self._mutate(Verb.REQUIRE_UNCHANGED, self._token_of(unchanged))
         if at_least is not None:
             self._mutate(Verb.REQUIRE_AT_LEAST, amount=at_least)

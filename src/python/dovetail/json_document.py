@@ -228,7 +228,8 @@ class Json(HasHooks[M]):
 
     def _token_of(self, read: object) -> bytes:
         if not isinstance(read, JsonDraft):
-            raise TypeError("`unchanged` must be a result of read()")
+            raise TypeError("`unchanged` must be a result of read(); if the "
+                            "document may be absent, use read({})")
         return read._state
 
     def _save_in_batch(self, draft: JsonDraft, edited: object,
