@@ -50,7 +50,7 @@ QueryStep QueryRun::Next() {
     Source& source = sources_.front();
     if (source.candidates.empty() && source.more) return {source.request};
     QueryStep step = ReadSome(source);
-    std::ranges::rotate(sources_, sources_.begin() + 1);
+    std::rotate(sources_.begin(), sources_.begin() + 1, sources_.end());
     if (!step.empty()) return step;
   }
   return {};

@@ -53,7 +53,8 @@ class Calls(ClusterCase):
 
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
             for key in map(str, range(100)):
-                winners = list(filter(None, pool.map(claim, clients, 2 * [key])))
+                claims = pool.map(claim, clients, 2 * [key])
+                winners = list(filter(None, claims))
                 self.assertEqual(winners,
                                  [self.db.bucket(name).register(key).read()])
 

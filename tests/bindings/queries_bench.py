@@ -39,9 +39,9 @@ def load(cluster, name, count):
             print(json.dumps({"id": f"{i:08}", "group": i % (count // RESULTS),
                               "customer": f"customer {i % 977}", "total": i}),
                   file=file)
-    subprocess.run([BIN / "dovetail", "--node", cluster.nodes[0].address, "json",
-                    "import", name, path, "--key", "id", "--timeout", "60s"],
-                   check=True)
+    subprocess.run([BIN / "dovetail", "--node", cluster.nodes[0].address,
+                    "json", "import", name, path, "--key", "id",
+                    "--timeout", "60s"], check=True)
 
 
 def repeat(call, seconds):

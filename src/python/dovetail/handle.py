@@ -96,7 +96,8 @@ class Object(Location[M]):
         return self._mutate(Verb.PERSIST, token)
 
     def require(self: Object[Batched], *, absent: bool = False,
-                unchanged: object = _UNSET, at_least: int | None = None) -> None:
+                unchanged: object = _UNSET,
+                at_least: int | None = None) -> None:
         """Adds conditions on the value as it is before the batch.
 
         `unchanged` is a token from `observe()`, or a result of a json `read()`.
