@@ -216,6 +216,7 @@ class ConditionWorkload final : public Workload {
                      *retry_failed_);
     const std::vector<std::string> done = Read(item, Type::kSet).values;
     StockHistory history = item.failures;
+    std::vector<StockHistory::Call> restocks;  // plain ones, in doubt
     for (const Sale& sale : item.sales) {
       const bool took_effect = std::ranges::count(done, sale.number) > 0;
       const bool acknowledged = sale.acknowledged != absl::InfiniteDuration();
@@ -226,12 +227,19 @@ class ConditionWorkload final : public Workload {
             "batch ", item.tag, " ", sale.number,
             refused ? " was refused, and took effect" : " is lost"));
       }
-      if (took_effect)
-        history.Add({sale.batch, true, sale.began, sale.acknowledged});
+      const StockHistory::Call call{sale.batch, true, sale.began,
+                                    sale.acknowledged};
+      if (took_effect) {
+        history.Add(call);
+      } else if (!refused && !crdt::HasConditions(sale.request.operations)) {
+        restocks.push_back(call);
+      }
     }
     const StockState last{Read(item, Type::kCounter).number,
                           OwnerIn(Read(item, Type::kRegister))};
-    if (history.IsLinearizable(last)) return;
+    // If a power failure destroys such a batch, its node's next increment may
+    // still have carried it in the running total.
+    if (history.IsLinearizableWithSomeOf(restocks, last)) return;
     world_.Violate(absl::StrCat("no order of the batches of ", item.tag,
                                 " gives stock ", last.stock, " and owner ",
                                 last.owner, history.ToString()));

@@ -27,6 +27,15 @@ bool StockHistory::IsLinearizable(const StockState& last) const {
   return Search(0, {}, last, visited);
 }
 
+bool StockHistory::IsLinearizableWithSomeOf(absl::Span<const Call> optional,
+                                            const StockState& last) const {
+  if (optional.empty()) return IsLinearizable(last);
+  StockHistory with_first = *this;
+  with_first.Add(optional.front());
+  return IsLinearizableWithSomeOf(optional.subspan(1), last) ||
+         with_first.IsLinearizableWithSomeOf(optional.subspan(1), last);
+}
+
 bool StockHistory::Search(uint64_t done, StockState state,
                           const StockState& last, Visited& visited) const {
   // The stock follows from `done`.

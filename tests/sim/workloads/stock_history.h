@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "absl/types/span.h"
 
 namespace dovetail::sim {
 
@@ -46,6 +47,9 @@ class StockHistory {
   // Whether some order of all calls agrees with their times and outcomes, and
   // ends in `last`.
   bool IsLinearizable(const StockState& last) const;
+  // The same, with any subset of `optional` among the calls.
+  bool IsLinearizableWithSomeOf(absl::Span<const Call> optional,
+                                const StockState& last) const;
   std::string ToString() const;
 
  private:
