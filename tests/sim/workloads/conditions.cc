@@ -69,6 +69,7 @@ class ConditionWorkload final : public Workload {
     int attempts_open = 0;
     bool in_doubt = false;
     absl::Duration acknowledged = absl::InfiniteDuration();
+    bool may_be_missed = false;  // by conditions, as by strict reads
   };
   struct Item {
     std::string tag;
@@ -178,11 +179,24 @@ class ConditionWorkload final : public Workload {
         });
   }
 
+  // Without votes, a plain write then needs no majority of the old owners.
+  bool IsUnvotedRingSpreading() const {
+    if (world_.sim().history().ring().voted()) return false;
+    for (size_t node = 0; node < world_.size(); ++node) {
+      if (world_.runs(node) &&
+          world_.cluster(node).ring_stamp() != world_.sim().newest_ring())
+        return true;
+    }
+    return false;
+  }
+
   void OnReply(Item& item, Sale& sale, absl::Duration began,
                const absl::Status& status) {
     --sale.attempts_open;
     if (status.ok())
       sale.acknowledged = std::min(sale.acknowledged, world_.now());
+    sale.may_be_missed = !crdt::HasConditions(sale.request.operations) &&
+                         IsUnvotedRingSpreading();
     if (replica::MayHaveTakenEffect(status)) {
       sale.in_doubt = true;
       ++item.unknown;
@@ -227,8 +241,9 @@ class ConditionWorkload final : public Workload {
             "batch ", item.tag, " ", sale.number,
             refused ? " was refused, and took effect" : " is lost"));
       }
-      const StockHistory::Call call{sale.batch, true, sale.began,
-                                    sale.acknowledged};
+      const StockHistory::Call call{
+          sale.batch, true, sale.began,
+          sale.may_be_missed ? absl::InfiniteDuration() : sale.acknowledged};
       if (took_effect) {
         history.Add(call);
       } else if (!refused && !crdt::HasConditions(sale.request.operations)) {
