@@ -53,8 +53,7 @@ absl::Status PartitionState::Refusal(Use use, Condition now) const {
   }
   if (use == Use::kRead) {
     return absl::UnavailableError(absl::StrCat(
-        name,
-        " is still bootstrapping on this node; read it from another owner"));
+        name, " is still bootstrapping on this node; try another owner"));
   }
   return absl::UnavailableError(
       absl::StrCat(name,

@@ -187,7 +187,7 @@ absl::Status ShardCore::Readable(PartitionId partition) const {
   return absl::UnavailableError(
       absl::StrCat("partition ", Index(partition),
                    " is new on this node, which has not synced with the other "
-                   "owners yet; read it from another owner"));
+                   "owners yet; try another owner"));
 }
 
 bool ShardCore::IsProbablyWhole(NodeId node, PartitionId partition) const {
