@@ -1,5 +1,6 @@
 #include "src/backup/backup_reader.h"
 
+#include <algorithm>
 #include <deque>
 #include <string>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "replica/hash.h"
 #include "replica/partition/object_rows.h"
 #include "replica/partition/pieces.h"
+#include "replica/store/field_index.h"
 #include "replica/store/row_store.h"
 
 namespace dovetail::backup {
@@ -66,9 +68,11 @@ replica::PartitionId BackupReader::PartitionOf(
 }
 
 void BackupReader::Seek(const replica::KeyRange& range) {
+  const replica::KeyRange objects{
+      std::max(range.begin, replica::SecondaryIndexRange().end), range.end};
   for (const auto& [source, node] : nodes_) {
     node->listed.clear();
-    node->unlisted = range;
+    node->unlisted = objects;
   }
 }
 
