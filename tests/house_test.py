@@ -99,6 +99,14 @@ class TidyTest(unittest.TestCase):
         self.assertEqual([], self.of_code("replica/store/rocks_storage.cc",
                                           "#include <rocksdb/db.h>\n"))
 
+    def test_the_edge_core_includes_no_io(self):
+        for target, count in (("net/io/event_loop.h", 1),
+                              ("src/edge/directory.h", 1),
+                              ("replica/store/rocks_storage.h", 1),
+                              ("net/io/endpoint.h", 0), ("src/edge/edge.h", 0)):
+            found = self.of_code("src/edge/core/a.cc", f'#include "{target}"\n')
+            self.assertEqual(count, len(found), (target, found))
+
     def test_every_banned_call_is_found(self):
         for call in ("absl::Now()", "std::chrono::steady_clock::now()",
                      "time(nullptr)", "std::time(nullptr)", "rand()",
@@ -107,7 +115,7 @@ class TidyTest(unittest.TestCase):
                      "std::this_thread::sleep_for(x)", "absl::SleepFor(x)",
                      "std::getenv(x)", "socket(1, 2, 3)", "absl::Hash<int> h;",
                      "std::unordered_map<int, int> m;"):
-            for folder in ("crdt", "replica"):
+            for folder in ("crdt", "replica", "src/edge/core"):
                 found = self.of_code(f"{folder}/a.cc",
                                      f"void F() {{\n  {call};\n}}\n")
                 self.assertEqual(1, len(found), (call, found))

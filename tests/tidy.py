@@ -78,6 +78,12 @@ DISK_FILES = re.compile(
 DISK_HEADERS = {"fcntl.h", "unistd.h", "sys/file.h", "sys/stat.h"}
 C_HEADERS = {"assert.h", "stddef.h", "stdint.h", "string.h", "limits.h"}
 
+# Like the two lower layers, it gets time, randomness and I/O from its host.
+EDGE_CORE = "src/edge/core/"
+OUTSIDE_EDGE_CORE = re.compile(
+    r"net/io/(?!endpoint\.h)|replica/store/rocks_|src/edge/(?!core/|edge\.h)|"
+    r"src/client/socket_")
+
 # What makes two runs differ, or waits. The key is how the finding names it.
 BANNED = {
     "a clock": r"\babsl::(Now|GetCurrentTimeNanos)\b|\b\w+_clock\b(?=\s*::)|"
@@ -197,6 +203,9 @@ def check_includes(tree):
                 room, other = os.path.dirname(path), os.path.dirname(target)
                 if folder_of(target) not in ARROWS[folder]:
                     yield path, line, f"{folder}/ must not include {target}"
+                elif (path.startswith(EDGE_CORE) and
+                      OUTSIDE_EDGE_CORE.match(target)):
+                    yield path, line, f"{EDGE_CORE} must not include {target}"
                 elif room in ROOMS and other in ROOMS and not (
                         other == room or other in ROOMS[room] or
                         os.path.dirname(other) != os.path.dirname(room)):
@@ -244,7 +253,8 @@ def check_imports(tree):
 
 def check_banned(tree):
     for path in tree.matching(".h", ".cc"):
-        if folder_of(path) not in ("crdt", "replica"):
+        is_core = path.startswith(EDGE_CORE)
+        if folder_of(path) not in ("crdt", "replica") and not is_core:
             continue
         code = code_only(tree.text(path))
         for name, pattern in BANNED.items():
@@ -252,6 +262,8 @@ def check_banned(tree):
                 continue
             for match in re.finditer(pattern, code):
                 found = match.group(0).strip(" (")
+                if is_core and found == "std::unique_lock":  # of its host
+                    continue
                 yield path, line_of(code, match.start()), f"{name}: {found}"
         yield from check_hash_order(tree, path, code)
 

@@ -5,6 +5,7 @@
 
 #include "crdt/check.h"
 #include "crdt/codec.h"
+#include "crdt/hooks.h"
 #include "replica/edge/overlay.h"
 #include "replica/store/keys.h"
 
@@ -164,7 +165,9 @@ absl::Status LostEditLog::RetractOrphans(const crdt::ObjectId& document,
                                          const crdt::Leaf& leaf,
                                          absl::Span<const crdt::Dot> orphans) {
   const auto found = orphans_.find(document);
-  if (found == orphans_.end()) return absl::OkStatus();
+  if (found == orphans_.end() ||
+      DOVETAIL_MUTANT("edge: an edit stays lost when its target returns"))
+    return absl::OkStatus();
   const auto is_back = [&](const std::string& key) {
     const crdt::Dot target = *TargetOfOrphan(key);
     return leaf.Contains(target) &&

@@ -9,6 +9,7 @@
 
 #include "crdt/check.h"
 #include "crdt/delta.h"
+#include "crdt/hooks.h"
 #include "replica/edge/observe.h"
 #include "replica/edge/overlay.h"
 
@@ -43,7 +44,10 @@ void AddWritten(const crdt::Delta& delta, crdt::ObservedToken& token) {
         crdt::LeafTypeOf(leaf.object.type, leaf.path.bytes());
     // A token has no leaf without dots. An edit of a document adds no root.
     const crdt::ObservedLeaf written = crdt::ObserveLeaf(type, leaf.store);
-    if (!written.dots.empty()) AddObserved(written, token.leaves[leaf.path]);
+    if (!written.dots.empty() ||
+        (!leaf.store.empty() &&
+         DOVETAIL_MUTANT("edge: a resent edit observes an empty leaf")))
+      AddObserved(written, token.leaves[leaf.path]);
   }
 }
 

@@ -12,6 +12,7 @@ add_library(dovetail_client STATIC
   json.cc
   json_draft.cc
   list_insert.cc
+  live_refresher.cc
   live_runner.cc
   once_session.cc
   once_submitter.cc
@@ -21,7 +22,9 @@ add_library(dovetail_client STATIC
   routes.cc
   session.cc
   slow_nodes.cc
+  socket_platform.cc
   watch.cc
+  watch_runner.cc
   whole_read.cc
   write_order.cc
   saved_session.cc

@@ -9,6 +9,7 @@
 #include "net/wire/dovetail.capnp.h"
 #include "src/client/answers.h"
 #include "src/client/client_impl.h"
+#include "src/client/live_runner.h"
 #include "src/client/queries.h"
 
 namespace dovetail {

@@ -8,8 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "crdt/check.h"
-#include "net/io/channel.h"
-#include "net/wire/dovetail.capnp.h"
 #include "net/wire/frame.h"
 #include "src/client/make_lookup.h"
 
@@ -55,18 +53,6 @@ std::vector<Request> TakeExpired(std::deque<Request>& waiting,
 
 }  // namespace
 
-absl::Status CheckVersions(const net::Hello& hello) {
-  constexpr uint32_t oldest = net::wire::OLDEST_PROTOCOL_VERSION;
-  if (hello.protocol_version >= oldest &&
-      hello.oldest_protocol_version <= net::wire::PROTOCOL_VERSION) {
-    return absl::OkStatus();
-  }
-  return absl::UnavailableError(absl::StrCat(
-      "supports protocol versions ", hello.oldest_protocol_version, " to ",
-      hello.protocol_version, ", but this client supports ", oldest, " to ",
-      net::wire::PROTOCOL_VERSION));
-}
-
 Lookup ViewLookup(
     absl::Duration timeout,
     const std::function<void(const absl::StatusOr<net::ClusterView>&)>& done) {
@@ -74,16 +60,16 @@ Lookup ViewLookup(
                                       SteadyNow() + timeout);
 }
 
-Dispatcher::Dispatcher(net::EventLoop& loop, std::vector<net::Endpoint> nodes,
+Dispatcher::Dispatcher(Platform& platform, std::vector<net::Endpoint> nodes,
                        const ClientOptions& options, ConnectionEvents events,
-                       absl::Duration pause_max, Introduction who)
-    : loop_(loop),
+                       absl::Duration pause_max, std::string session_secret)
+    : platform_(platform),
       nodes_(std::move(nodes)),
       nodes_given_(nodes_.size()),
       options_(options),
       events_(std::move(events)),
       pause_max_(pause_max),
-      who_(std::move(who)),
+      session_secret_(std::move(session_secret)),
       failures_(nodes_.size()),
       pause_(kPauseMin) {
   Dial();
@@ -93,35 +79,28 @@ Dispatcher::Dispatcher(net::EventLoop& loop, std::vector<net::Endpoint> nodes,
 
 void Dispatcher::Dial() {
   const uint64_t epoch = ++epoch_;
-  std::shared_ptr<const net::TlsContext> context;
-  if (who_.trust != nullptr) {
-    // It may have been renewed. While its file is no good, the last one serves.
-    who_.trust->Reload().IgnoreError();
-    context = who_.trust->context();
-  }
-  net::DialChannel(loop_, nodes_[node_], std::move(context),
-                   {{net::Role::kNode}, std::nullopt}, options_.connect_timeout,
-                   [this, epoch, alive = std::weak_ptr<char>(alive_)](
-                       absl::StatusOr<net::Channel> channel) {
-                     if (alive.expired()) return;
-                     if (epoch == epoch_) OnDialed(std::move(channel));
-                   });
+  platform_.Dial(
+      nodes_[node_], options_.connect_timeout,
+      [this, epoch, alive = std::weak_ptr<char>(alive_)](auto dialed) {
+        if (!alive.expired() && epoch == epoch_) OnDialed(std::move(dialed));
+      });
 }
 
-void Dispatcher::OnDialed(absl::StatusOr<net::Channel> channel) {
-  if (absl::IsFailedPrecondition(channel.status())) {
+void Dispatcher::OnDialed(
+    absl::StatusOr<std::unique_ptr<Connection>> connection) {
+  if (absl::IsFailedPrecondition(connection.status())) {
     return OnNodeFailed(absl::UnavailableError(
-        absl::StrCat(channel.status().message(),
+        absl::StrCat(connection.status().message(),
                      "; without an identity file (DOVETAIL_IDENTITY) the "
                      "client connects in plaintext")));
   }
-  if (!channel.ok()) return OnNodeFailed(channel.status());
+  if (!connection.ok()) return OnNodeFailed(connection.status());
   link_ = std::make_unique<Link>();
   link_->node = net::ToString(nodes_[node_]);
   // It owns the session, which calls nobody back once it is gone.
   Link* const link = link_.get();
   link->session = std::make_unique<Session>(
-      loop_, *std::move(channel),
+      *std::move(connection),
       [this, link](absl::Status why) { OnLost(*link, std::move(why)); });
   link->session->OnNewerRing([this, link](const replica::RingStamp& ring) {
     if (link != link_.get()) return;
@@ -131,7 +110,7 @@ void Dispatcher::OnDialed(absl::StatusOr<net::Channel> channel) {
   link->session->NameRing(events_.ring);
   greet_deadline_ = SteadyNow() + options_.connect_timeout;
   link->session->Hello(
-      options_.name, who_.session_secret,
+      options_.name, session_secret_,
       [this](absl::StatusOr<net::Hello> hello) { OnHello(std::move(hello)); });
   ArmTimer();
 }
@@ -258,7 +237,7 @@ std::shared_ptr<Dispatcher::Link> Dispatcher::Retire(Link& link) {
     retired = std::move(*it);
     leaving_.erase(it);
   }
-  loop_.Post([retired] {});
+  platform_.After(absl::ZeroDuration(), [retired] {});
   return retired;
 }
 
@@ -503,10 +482,10 @@ void Dispatcher::ArmTimer() {
 }
 
 void Dispatcher::After(absl::Duration delay, std::function<void()> task) {
-  loop_.After(delay,
-              [alive = std::weak_ptr<char>(alive_), task = std::move(task)] {
-                if (!alive.expired()) task();
-              });
+  platform_.After(
+      delay, [alive = std::weak_ptr<char>(alive_), task = std::move(task)] {
+        if (!alive.expired()) task();
+      });
 }
 
 void Dispatcher::OnTimer() {

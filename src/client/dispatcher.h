@@ -36,7 +36,6 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "net/io/endpoint.h"
-#include "net/io/event_loop.h"
 #include "src/client/client.h"
 #include "src/client/packing.h"
 #include "src/client/session.h"
@@ -44,9 +43,6 @@
 #include "src/client/write_order.h"
 
 namespace dovetail::internal {
-
-// Why a hello is no good, if it is not.
-absl::Status CheckVersions(const net::Hello& hello);
 
 // An operation from its submission to its result.
 struct Pending {
@@ -123,9 +119,10 @@ class Dispatcher {
   static constexpr absl::Duration kPauseMax = absl::Seconds(1);
 
   // Starts to dial. Not to be destroyed inside a callback of its own.
-  Dispatcher(net::EventLoop& loop, std::vector<net::Endpoint> nodes,
+  Dispatcher(Platform& platform, std::vector<net::Endpoint> nodes,
              const ClientOptions& options, ConnectionEvents events,
-             absl::Duration pause_max = kPauseMax, Introduction who = {});
+             absl::Duration pause_max = kPauseMax,
+             std::string session_secret = "");
   Dispatcher(const Dispatcher&) = delete;
   Dispatcher& operator=(const Dispatcher&) = delete;
 
@@ -182,7 +179,7 @@ class Dispatcher {
   };
 
   void Dial();
-  void OnDialed(absl::StatusOr<net::Channel> channel);
+  void OnDialed(absl::StatusOr<std::unique_ptr<Connection>> connection);
   void OnHello(absl::StatusOr<net::Hello> hello);
   void OnNodeFailed(absl::Status why);
   absl::Status EveryNodeFailed() const;
@@ -226,13 +223,13 @@ class Dispatcher {
   // Runs `task` after `delay`, unless this is gone by then.
   void After(absl::Duration delay, std::function<void()> task);
 
-  net::EventLoop& loop_;
+  Platform& platform_;
   std::vector<net::Endpoint> nodes_;
   const size_t nodes_given_;  // the others are fallbacks
   const ClientOptions options_;
   ConnectionEvents events_;  // `first` is empty once it ran
   const absl::Duration pause_max_;
-  const Introduction who_;
+  const std::string session_secret_;
 
   // The node that is dialled or connected, and what each last failed with.
   size_t node_ = 0;

@@ -49,10 +49,11 @@ void Failover::Await(absl::Duration until, Resume resume) {
   has_failures_ = true;
   const bool waits = checking_ && !is_stranded_;
   waiting_.emplace(next_id_, std::move(resume));
-  loop_.After(waits ? until - now : absl::ZeroDuration(),
-              [this, in_time = !waits && now < until, id = next_id_++] {
-                if (auto found = waiting_.extract(id)) found.mapped()(in_time);
-              });
+  platform_.After(waits ? until - now : absl::ZeroDuration(),
+                  [this, in_time = !waits && now < until, id = next_id_++] {
+                    if (auto found = waiting_.extract(id))
+                      found.mapped()(in_time);
+                  });
   if (starts_check) events_.refresh();
 }
 
@@ -91,7 +92,7 @@ void Failover::Ask(const net::Endpoint& address) {
                        done = std::make_shared<bool>(false)](
                           const absl::StatusOr<net::ClusterView>& view) {
     if (search != search_ || std::exchange(*done, true)) return;
-    loop_.Post([this, address, search, view] {
+    platform_.After(absl::ZeroDuration(), [this, address, search, view] {
       if (search == search_) OnAnswer(address, view);
     });
   };
@@ -99,9 +100,8 @@ void Failover::Ask(const net::Endpoint& address) {
   events.first = [report](const absl::Status& status) {
     if (!status.ok()) report(status);
   };
-  probes_.push_back(std::make_unique<Dispatcher>(loop_, std::vector{address},
-                                                 options_, std::move(events),
-                                                 Dispatcher::kPauseMax, who_));
+  probes_.push_back(std::make_unique<Dispatcher>(
+      platform_, std::vector{address}, options_, std::move(events)));
   probes_.back()->Add(ViewLookup(2 * options_.connect_timeout, report));
   probes_.back()->Pump();
 }

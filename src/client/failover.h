@@ -24,7 +24,6 @@
 #include "absl/time/time.h"
 #include "net/client_types.h"
 #include "net/io/endpoint.h"
-#include "net/io/event_loop.h"
 #include "src/client/dispatcher.h"
 
 namespace dovetail::internal {
@@ -39,13 +38,12 @@ class Failover {
   // `in_time`: the client has checked its node, and has moved if it could.
   using Resume = absl::AnyInvocable<void(bool in_time)>;
 
-  // The references must outlive it, and it must live as long as `loop` runs.
-  Failover(net::EventLoop& loop, std::vector<net::Endpoint> nodes,
-           const ClientOptions& options, const Introduction& who, Events events)
-      : loop_(loop),
+  // The references must outlive it, and it must live as long as timers run.
+  Failover(Platform& platform, std::vector<net::Endpoint> nodes,
+           const ClientOptions& options, Events events)
+      : platform_(platform),
         nodes_(std::move(nodes)),
         options_(options),
-        who_(who),
         events_(std::move(events)) {}
 
   // These options refer to the client's node or region, so it stays there.
@@ -74,10 +72,9 @@ class Failover {
   void CloseProbes();
   void ResumeAll(bool in_time);
 
-  net::EventLoop& loop_;
+  Platform& platform_;
   const std::vector<net::Endpoint> nodes_;  // that the user listed
   const ClientOptions& options_;
-  const Introduction& who_;
   const Events events_;
 
   std::map<uint64_t, Resume> waiting_;

@@ -60,7 +60,10 @@ Router::Router(net::EventLoop& loop, const std::vector<net::Endpoint>& nodes,
                std::function<void(absl::Status)> first,
                std::function<void(const net::Endpoint&)> connected,
                Introduction who)
-    : loop_(loop), options_(options), who_(std::move(who)) {
+    : loop_(loop),
+      options_(options),
+      session_secret_(std::move(who.session_secret)),
+      platform_(loop, std::move(who.trust)) {
   ConnectionEvents events;
   events.first = std::move(first);
   if (!options_.route) {
@@ -79,11 +82,12 @@ Router::Router(net::EventLoop& loop, const std::vector<net::Endpoint>& nodes,
   if (options_.route || nodes.size() > 1) {
     EnableFailover(nodes);
     // Exactly-once sessions retry by themselves.
-    if (who_.session_secret.empty()) RetryUnavailable(events);
+    if (session_secret_.empty()) RetryUnavailable(events);
     loop_.After(options_.view_refresh, [this] { OnTick(); });
   }
-  home_ = std::make_unique<Dispatcher>(
-      loop_, nodes, options_, std::move(events), Dispatcher::kPauseMax, who_);
+  home_ = std::make_unique<Dispatcher>(platform_, nodes, options_,
+                                       std::move(events), Dispatcher::kPauseMax,
+                                       session_secret_);
 }
 
 // --- Which connection ------------------------------------------------------
@@ -212,8 +216,8 @@ std::unique_ptr<Dispatcher> Router::Open(NodeId id,
   RetryUnavailable(events);
   TellRing(events);
   return std::make_unique<Dispatcher>(
-      loop_, std::vector<net::Endpoint>{address}, options_, std::move(events),
-      kOwnerPauseMax, who_);
+      platform_, std::vector<net::Endpoint>{address}, options_,
+      std::move(events), kOwnerPauseMax, session_secret_);
 }
 
 void Router::OnOwnerHello(NodeId id) {
@@ -241,7 +245,7 @@ void Router::EnableFailover(const std::vector<net::Endpoint>& nodes) {
     ask_again_ = view_is_stale_ = asking_;
     if (options_.route) Learn(view);
   };
-  failover_.emplace(loop_, nodes, options_, who_, std::move(events));
+  failover_.emplace(platform_, nodes, options_, std::move(events));
 }
 
 void Router::RetryUnavailable(ConnectionEvents& events) {

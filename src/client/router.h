@@ -56,6 +56,7 @@
 #include "src/client/failover.h"
 #include "src/client/routes.h"
 #include "src/client/slow_nodes.h"
+#include "src/client/socket_platform.h"
 #include "src/client/write_order.h"
 
 namespace dovetail::internal {
@@ -129,7 +130,8 @@ class Router {
 
   net::EventLoop& loop_;
   const ClientOptions options_;
-  const Introduction who_;
+  const std::string session_secret_;
+  SocketPlatform platform_;
   std::unique_ptr<Dispatcher> home_;
   std::optional<Failover> failover_;  // absent if there is nowhere to go
   WriteOrder order_;

@@ -1,7 +1,5 @@
 // One connection to one node: calls go out, answers come back, and if it breaks
 // everybody is told once. What to do then is the dispatcher's to decide.
-//
-// All of it on the thread of the event loop.
 #ifndef DOVETAIL_SRC_CLIENT_SESSION_H_
 #define DOVETAIL_SRC_CLIENT_SESSION_H_
 
@@ -16,24 +14,14 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "net/client_types.h"
-#include "net/io/channel.h"
-#include "net/io/event_loop.h"
-#include "net/tls/tls_context.h"
 #include "replica/request.h"
 #include "replica/ring_stamp.h"
+#include "src/client/platform.h"
 
 namespace dovetail::internal {
 
-// How a program presents itself to nodes.
-struct Introduction {
-  std::shared_ptr<net::Trust> trust;  // null: connections are plain
-  // Of its exactly-once session (net/tls/session_owner.h), if it is for one.
-  std::string session_secret;
-};
-
-// In the error of a plaintext connection that was closed before any reply.
-inline constexpr char kMayRequireTls[] =
-    "the node probably requires TLS, and no identity was given";
+// Why a hello is no good, if it is not.
+absl::Status CheckVersions(const net::Hello& hello);
 
 class Session {
  public:
@@ -43,15 +31,14 @@ class Session {
   // `lost` runs at most once, with the reason, when the connection is of no
   // more use; the session must not be destroyed inside of it. From then on no
   // callback of a call runs any more.
-  Session(net::EventLoop& loop, net::Channel channel,
+  Session(std::unique_ptr<Connection> connection,
           std::function<void(absl::Status)> lost);
-  ~Session();
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
   // Each calls `done` when the answer is there, never inside the call. A
   // failure that leaves open whether the node did it is marked (MarkMaybe).
-  // `session_secret`: as above.
+  // `session_secret`: see net/tls/session_owner.h.
   void Hello(const std::string& client_name, const std::string& session_secret,
              Done<net::Hello> done, bool edge = false);
   // After a hello with `edge`. `heard` must not use the session.
@@ -99,8 +86,26 @@ class Session {
   void Drop(absl::Status reason);
 
  private:
-  struct State;
-  std::unique_ptr<State> state_;
+  using Method = Connection::Method;
+
+  // `encode` fills the Params, and `decode` turns the Results into a T.
+  template <class Params, class Results, class T, class Encode, class Decode>
+  void Call(Method method, Encode encode, Decode decode, Done<T> done,
+            size_t bytes = 0);
+  // Fails the call, unless the node's protocol has at least that version.
+  template <class T>
+  bool Refuses(absl::string_view what, uint32_t version, const Done<T>& done);
+  // The ring by which the node was chosen, if by any.
+  template <class Request>
+  void EncodeRing(Request& request) const;
+  void OnAnswerBy(const replica::RingStamp& newer) const;
+
+  std::function<void(const replica::RingStamp&)> newer_ring_;
+  std::function<replica::RingStamp()> ring_;
+  std::function<void()> heartbeat_;
+  uint32_t protocol_ = 0;  // the newest that the node speaks, as it said
+  // Last, because its callbacks use the above.
+  const std::unique_ptr<Connection> connection_;
 };
 
 }  // namespace dovetail::internal

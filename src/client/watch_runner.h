@@ -20,7 +20,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "replica/follow/name_watch.h"
-#include "src/client/live_runner.h"
+#include "src/client/live_query.h"
 #include "src/client/once_session.h"
 #include "src/client/sealed_view.h"
 #include "src/client/watch.h"
@@ -41,7 +41,7 @@ class WatchRunner {
               replica::NameWatch::Existing existing);
   ~WatchRunner() { caller_->Stop(); }
 
-  // Errors: as of Client::Watch.
+  // Blocks to check the permission. Errors: as of Client::Watch.
   absl::Status Start(absl::string_view cursor);
   absl::Status trouble() const;
   Caller& caller() { return *caller_; }

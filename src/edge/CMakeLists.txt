@@ -1,8 +1,10 @@
 # What a program links to be an edge: the client library, and RocksDB.
 add_library(dovetail_edge STATIC
-  c/conversions.cc c/dovetail_edge.cc directory.cc edge.cc edge_queries.cc
-  pending_lists.cc sync_errors.cc
-  sync_wait.cc uplink.cc)
+  c/conversions.cc c/dovetail_edge.cc
+  core/edge_core.cc core/edge_lister.cc core/edge_status.cc core/pending_lists.cc
+  core/sessions.cc core/settings.cc core/sync_errors.cc core/sync_wait.cc
+  core/uplink.cc
+  directory.cc edge.cc edge_thread.cc live_feed.cc)
 target_include_directories(dovetail_edge PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/c>
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)

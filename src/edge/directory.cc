@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
-#include "crdt/codec.h"
 #include "net/io/endpoint.h"
 #include "net/tls/tls_context.h"
 #include "replica/edge/mirror.h"
@@ -22,39 +21,37 @@ constexpr char kMarkFile[] = "EDGE";
 constexpr char kMark[] = "dovetail edge, layout 1\n";
 // Exists until the store has been created.
 constexpr char kCreatingFile[] = "EDGE.creating";
-constexpr char kSettingsKey[] = "es";
-// While an admin's identity is in use: whose data the edge holds.
-constexpr char kOwnerKey[] = "eo";
 
-std::string Encode(const EdgeSettings& settings) {
-  std::string bytes;
-  crdt::Writer out(&bytes);
-  out.Byte(crdt::kCodecVersion);
-  out.Bytes(net::UriOf(settings.who));
-  out.Bytes(settings.identity);
-  out.Varint(settings.nodes.size());
-  for (const std::string& node : settings.nodes) out.Bytes(node);
-  return bytes;
+absl::Status MakeEdgeDirectory(const std::string& directory) {
+  std::error_code error;
+  std::filesystem::directory_iterator it(directory, error);
+  if (error == std::errc::no_such_file_or_directory) {
+    return files::MakeDirectory(directory);
+  }
+  for (; !error && it != end(it); it.increment(error)) {
+    const std::string name = it->path().filename();
+    // Of a new file system, and of a crash while the mark was written.
+    if (name == "lost+found" || absl::StartsWith(name, kMarkFile)) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        directory,
+        " is not an edge directory and is not empty; use a new directory"));
+  }
+  return error ? files::FailedTo("list", directory, error.value())
+               : absl::OkStatus();
 }
 
-absl::StatusOr<EdgeSettings> DecodeSettings(const std::string& bytes) {
-  EdgeSettings settings;
-  crdt::Reader in(bytes);
-  in.ExpectVersion();
-  auto who = net::ParseIdentityUri(in.Bytes(bytes.size()));
-  settings.identity = std::string(in.Bytes(bytes.size()));
-  for (size_t left = in.Count(1); left > 0 && in.ok(); --left) {
-    settings.nodes.emplace_back(in.Bytes(bytes.size()));
-  }
-  if (!in.Finish().ok() || !who.ok()) {
-    return absl::DataLossError("the edge's stored settings are corrupt");
-  }
-  settings.who = *std::move(who);
-  return settings;
+absl::Status RemoveFrom(const std::string& directory, const char* name) {
+  const std::string path = absl::StrCat(directory, "/", name);
+  std::error_code error;
+  std::filesystem::remove_all(path, error);
+  if (error) return files::FailedTo("remove", path, error.value());
+  return files::SyncDirectory(directory);
 }
 
-absl::StatusOr<EdgeSettings> Changed(EdgeSettings settings,
-                                     const EdgeOptions& options) {
+}  // namespace
+
+absl::StatusOr<EdgeSettings> WithOptions(EdgeSettings settings,
+                                         const EdgeOptions& options) {
   for (const std::string& node : options.nodes) {
     DOVETAIL_RETURN_IF_ERROR(net::ParseEndpoint(node).status());
   }
@@ -91,65 +88,6 @@ absl::StatusOr<EdgeSettings> Changed(EdgeSettings settings,
   return settings;
 }
 
-absl::Status MakeEdgeDirectory(const std::string& directory) {
-  std::error_code error;
-  std::filesystem::directory_iterator it(directory, error);
-  if (error == std::errc::no_such_file_or_directory) {
-    return files::MakeDirectory(directory);
-  }
-  for (; !error && it != end(it); it.increment(error)) {
-    const std::string name = it->path().filename();
-    // Of a new file system, and of a crash while the mark was written.
-    if (name == "lost+found" || absl::StartsWith(name, kMarkFile)) continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        directory,
-        " is not an edge directory and is not empty; use a new directory"));
-  }
-  return error ? files::FailedTo("list", directory, error.value())
-               : absl::OkStatus();
-}
-
-absl::Status RemoveFrom(const std::string& directory, const char* name) {
-  const std::string path = absl::StrCat(directory, "/", name);
-  std::error_code error;
-  std::filesystem::remove_all(path, error);
-  if (error) return files::FailedTo("remove", path, error.value());
-  return files::SyncDirectory(directory);
-}
-
-// Refuses to hand one user's rows and saved writes to another. Adds to `batch`
-// what has to be remembered for that.
-absl::Status ChangeUser(replica::Storage& storage,
-                        const net::IdentityName& from,
-                        const net::IdentityName& to,
-                        replica::WriteBatch& batch) {
-  std::optional<std::string> owner = net::ToString(from);
-  if (from.role == net::Role::kAdmin) {
-    DOVETAIL_ASSIGN_OR_RETURN(owner,
-                              storage.Get(replica::Family::kMeta, kOwnerKey));
-  }
-  if (!owner || owner == net::ToString(EdgeSettings().who) ||
-      owner == net::ToString(to))
-    return absl::OkStatus();
-  if (to.role == net::Role::kAdmin) {
-    batch.Put(replica::Family::kMeta, kOwnerKey, *owner);
-    return absl::OkStatus();
-  }
-  bool empty = true;
-  for (const auto family : {replica::Family::kRows, replica::Family::kLog}) {
-    DOVETAIL_RETURN_IF_ERROR(storage.Scan(
-        family, "", "",
-        [&](absl::string_view, absl::string_view) { return empty = false; }));
-  }
-  if (empty) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "this edge holds data of ", *owner, "; before ", net::ToString(to),
-      " can use it, delete that with `dovetail edge wipe`, or use another "
-      "directory"));
-}
-
-}  // namespace
-
 replica::RocksOptions EdgeStorageOptions() {
   replica::RocksOptions options;
   options.block_cache_bytes = 4 << 20;
@@ -182,7 +120,7 @@ absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenEdgeDirectory(
         " is not an edge directory; create one with `dovetail edge open`"));
   }
   if (!mark) {
-    DOVETAIL_RETURN_IF_ERROR(Changed({}, options).status());
+    DOVETAIL_RETURN_IF_ERROR(WithOptions({}, options).status());
     DOVETAIL_RETURN_IF_ERROR(MakeEdgeDirectory(directory));
     DOVETAIL_RETURN_IF_ERROR(
         files::WriteFile(absl::StrCat(directory, "/", kCreatingFile), ""));
@@ -218,36 +156,6 @@ absl::Status WipeEdgeDirectory(const std::string& directory) {
   if (!opened.ok() && !absl::IsDataLoss(opened)) return opened;
   DOVETAIL_RETURN_IF_ERROR(RemoveFrom(directory, "store"));
   return RemoveFrom(directory, kMarkFile);
-}
-
-absl::StatusOr<EdgeSettings> UpdateSettings(replica::Storage& storage,
-                                            const EdgeOptions& options,
-                                            uint64_t pending) {
-  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> stored,
-                            storage.Get(replica::Family::kMeta, kSettingsKey));
-  EdgeSettings before;
-  if (stored) {
-    DOVETAIL_ASSIGN_OR_RETURN(before, DecodeSettings(*stored));
-  }
-  DOVETAIL_ASSIGN_OR_RETURN(EdgeSettings settings, Changed(before, options));
-  // Nodes take anybody's writes from an admin.
-  if (settings.who != before.who && pending > 0 &&
-      settings.who.role != net::Role::kAdmin) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("writes by ", net::UriOf(before.who),
-                     " are pending, and nodes would reject them from ",
-                     net::UriOf(settings.who),
-                     ": sync under the old name first, or as an admin"));
-  }
-  if (const std::string bytes = Encode(settings); bytes != stored) {
-    replica::WriteBatch batch;
-    DOVETAIL_RETURN_IF_ERROR(
-        ChangeUser(storage, before.who, settings.who, batch));
-    batch.Put(replica::Family::kMeta, kSettingsKey, bytes);
-    DOVETAIL_RETURN_IF_ERROR(
-        storage.Commit(batch, replica::CommitMode::kSynced));
-  }
-  return settings;
 }
 
 }  // namespace dovetail::internal

@@ -1,25 +1,21 @@
-// The directory of an edge, and the options that it remembers.
+// The directory of an edge, and the identity file that it names.
 #ifndef DOVETAIL_SRC_EDGE_DIRECTORY_H_
 #define DOVETAIL_SRC_EDGE_DIRECTORY_H_
 
-#include <cstdint>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "net/tls/identity.h"
 #include "replica/store/rocks_storage.h"
+#include "src/edge/core/settings.h"
 #include "src/edge/edge.h"
 
 namespace dovetail::internal {
 
-struct EdgeSettings {
-  net::IdentityName who{"unnamed", net::Role::kEdge, "unnamed"};
-  std::string identity;  // an absolute path, or empty
-  std::vector<std::string> nodes;
-};
+// Errors: InvalidArgument; those of the identity file.
+absl::StatusOr<EdgeSettings> WithOptions(EdgeSettings settings,
+                                         const EdgeOptions& options);
 
 // Caches and buffers for a small device.
 replica::RocksOptions EdgeStorageOptions();
@@ -30,12 +26,6 @@ absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenEdgeDirectory(
 
 // Errors: FailedPrecondition (no edge); Unavailable (it is open); of the disk.
 absl::Status WipeEdgeDirectory(const std::string& directory);
-
-// What `storage` remembers, changed by what `options` say. `pending`: how many
-// writes wait there.
-absl::StatusOr<EdgeSettings> UpdateSettings(replica::Storage& storage,
-                                            const EdgeOptions& options,
-                                            uint64_t pending);
 
 }  // namespace dovetail::internal
 

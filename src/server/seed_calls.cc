@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/text.h"
 #include "net/io/name_lookup.h"
+#include "src/client/socket_platform.h"
 
 namespace dovetail::server {
 namespace {
@@ -87,7 +88,8 @@ void SeedCalls::Dial(const net::Endpoint& node, const Call& call) {
                                                       : channel.status());
         }
         self->sessions_.push_back(std::make_unique<internal::Session>(
-            self->loop_, *std::move(channel), done));
+            internal::NewRpcConnection(self->loop_, *std::move(channel)),
+            done));
         call(*self->sessions_.back(), done);
       });
 }

@@ -15,6 +15,7 @@
 #include "replica/splitmix.h"
 #include "tests/edge/link.h"
 #include "tests/edge/offline_batch.h"
+#include "tests/edge/orders.h"
 #include "tests/edge/till.h"
 #include "tests/replica/cluster.h"
 
@@ -283,6 +284,22 @@ TEST_CASE(
         CheckResentExpiry(type, is_in_backup, writer);
     }
   }
+}
+
+TEST_CASE(
+    "Offline: an edit of an expiring document is resent after a restore") {
+  Offline it;
+  REQUIRE(it.till.mirror->Subscribe({"b", "d"}).ok());
+  it.BackUp();
+  crdt::Operation expire = ExpiringIn(Type::kJson, 3'600'000);
+  expire.object.key = "d";
+  REQUIRE(it.till.Write({PutJson("{}"), expire}, it.now_ms()).ok());
+  it.Do(JsonStep("set", "/n", "1"));
+  it.Sync();
+  it.Restore();
+  it.Wait(absl::ToInt64Seconds(UploadOrder::kLagMax));
+  it.SyncUntilResent();
+  CHECK(it.Read(Type::kJson, "d").view.values.at(0) == R"({"n":1})");
 }
 
 TEST_CASE("Offline: a resent TTL spares values that its coordinator lacks") {

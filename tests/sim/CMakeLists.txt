@@ -72,6 +72,7 @@ add_library(dovetail_simulator STATIC
   workloads/doors.cc
   workloads/foreign_node.cc
   workloads/linked_edge.cc
+  workloads/node_connection.cc
   workloads/offline_writes.cc
   workloads/queries.cc
   workloads/query_model.cc
@@ -100,7 +101,8 @@ add_library(dovetail_simulator STATIC
 )
 batch_by_folder(dovetail_simulator)
 target_link_libraries(dovetail_simulator
-  PUBLIC dovetail_oracle dovetail_sim_support dovetail_replica_edge
+  PUBLIC dovetail_oracle dovetail_sim_support dovetail_edge
+         dovetail_replica_edge
          dovetail_redis dovetail_scenario_parser absl::str_format
   PRIVATE dovetail_flags)
 add_executable(dovetail-sim campaign/main.cc)

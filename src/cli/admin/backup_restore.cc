@@ -21,6 +21,7 @@
 #include "src/cli/presence.h"
 #include "src/cli/progress.h"
 #include "src/client/session.h"
+#include "src/client/socket_platform.h"
 #include "src/files/files.h"
 
 namespace dovetail::cli {

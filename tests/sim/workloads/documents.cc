@@ -28,8 +28,8 @@ class DocumentWorkload final : public Workload {
            OrderLedger(i < 2)});
     }
     for (size_t i = 0; i < 2; ++i) {
-      Device& device = edges_.emplace_back(world, actors_).device();
-      DOVETAIL_CHECK(device.mirror->Subscribe({kDocumentsBucket, ""}).ok());
+      LinkedEdge& edge = edges_.emplace_back(world, actors_);
+      DOVETAIL_CHECK(edge.mirror().Subscribe({kDocumentsBucket, ""}).ok());
     }
   }
 
@@ -42,9 +42,10 @@ class DocumentWorkload final : public Workload {
     if (kind < 8) return EditOnEdge(edges_[edge], order);
     if (kind == 8 && Below(4) == 0) {
       offline_until_[edge] = world_.now() + world_.Between(0, 3000);
-      return Below(2) == 0 ? edges_[edge].Restart() : edges_[edge].HangUp();
+      if (Below(2) == 0) edges_[edge].Restart();
     }
-    if (world_.now() >= offline_until_[edge]) edges_[edge].Exchange(node);
+    edges_[edge].SetOnline(world_.now() >= offline_until_[edge]);
+    if (kind == 9 && Below(8) == 0) edges_[edge].BeginSync(absl::Seconds(2));
   }
 
   void Finish() override {
@@ -88,8 +89,7 @@ class DocumentWorkload final : public Workload {
   }
   Seen ReadOnEdge(LinkedEdge& edge, const Order& order) {
     return Check(
-        order,
-        edge.device().mirror->Read(ReadOf(order).spec, edge.wall_ms()).value());
+        order, edge.mirror().Read(ReadOf(order).spec, edge.wall_ms()).value());
   }
 
   OrderLedger::Edit Draw(Order& order, const std::optional<std::string>& seen) {
@@ -179,8 +179,7 @@ class DocumentWorkload final : public Workload {
 
   void EditOnEdge(LinkedEdge& edge, Order& order) {
     const OrderLedger::Edit edit = Draw(order, ReadOnEdge(edge, order).text);
-    if (edge.device().Write(BatchOf(order, edit), edge.wall_ms()).ok())
-      order.ledger.OnDone(edit);
+    if (edge.Write(BatchOf(order, edit)).ok()) order.ledger.OnDone(edit);
     ReadOnEdge(edge, order);
   }
 
@@ -188,7 +187,7 @@ class DocumentWorkload final : public Workload {
 
   // Nothing removes the array or the count of a lasting order.
   void CheckLostEdits(LinkedEdge& edge, const Order& order) {
-    const auto reported = edge.device().mirror->lost_edits().List(SIZE_MAX);
+    const auto reported = edge.mirror().lost_edits().List(SIZE_MAX);
     for (const auto& lost : reported.value()) {
       if (order.ledger.is_lasting() && lost.object == order.object &&
           (lost.step.op == "insert" || lost.step.op == "increment"))

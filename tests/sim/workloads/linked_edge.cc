@@ -1,117 +1,133 @@
 #include "tests/sim/workloads/linked_edge.h"
 
-#include <memory>
+#include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "crdt/check.h"
 
 namespace dovetail::sim {
 
 LinkedEdge::LinkedEdge(Driver& world, uint64_t& actors, OnWritten on_written)
-    : world_(world),
-      device_(std::make_unique<MemoryDisk>(), actors),
-      on_written_(std::move(on_written)) {
-  DOVETAIL_CHECK(device_.Start().ok());
+    : world_(world), actors_(actors), on_written_(std::move(on_written)) {
+  Start();
 }
 
-uint64_t LinkedEdge::wall_ms() const {
-  return kEpochMs + absl::ToInt64Milliseconds(world_.now());
-}
-
-bool LinkedEdge::Sync() {
-  const auto run_until = [this](const std::function<bool()>& done) {
-    return world_.RunUntil(
-        [&] {
-          RetryIfIdle();
-          Exchange(world_.random().Below(world_.size()));
-          return done();
-        },
-        absl::Minutes(2));
+void LinkedEdge::Start() {
+  storage_ = disk_.Open().value();
+  core_.emplace(static_cast<EdgeHost&>(*this), *storage_, EdgeOptions());
+  const auto name_nodes = [this](internal::EdgeSettings settings) {
+    const size_t first = world_.random().Below(world_.size());
+    settings.nodes.clear();
+    for (size_t i = 0; i < world_.size(); ++i)
+      settings.nodes.push_back(
+          absl::StrCat("node:", 1 + (first + i) % world_.size()));
+    return settings;
   };
-  if (!run_until([this] { return device_.counts().writes() == 0; }))
-    return false;
-  const auto all = device_.downloader->TryAll();
-  return run_until([&] { return device_.downloader->IsLevel(all); });
-}
-
-void LinkedEdge::HangUp() {
-  connection_ = 0;
-  device_.downloader->OnLinkChanged();
+  DOVETAIL_CHECK(core_->Open(name_nodes).ok());
+  core_->Start();
 }
 
 void LinkedEdge::Restart() {
-  connection_ = 0;
-  device_.Stop();
-  DOVETAIL_CHECK(device_.Start().ok());
+  sync_.reset();
+  if (world_.random().Below(2) == 0) core_->Stop();
+  ++starts_;
+  core_.reset();
+  storage_.reset();
+  Start();
 }
 
-void LinkedEdge::RetryIfIdle() {
-  if (connection_ != 0 && !device_.uploader->HasWork(world_.now()))
-    device_.uploader->TryAll();
+void LinkedEdge::SetOnline(bool is_online) {
+  if (std::exchange(is_online_, is_online) == is_online) return;
+  if (is_online) return core_->Wake();
+  ++outages_;
 }
 
-void LinkedEdge::Exchange(size_t node) {
-  const replica::Now now{world_.now(), wall_ms()};
-  device_.WorkOff(now);
-  if (connection_ == 0 || world_.process(gateway_) != process_ ||
-      device_.uploader->WantsOtherGateway(now.steady) ||
-      device_.downloader->WantsOtherGateway()) {
-    HangUp();
-    if (!world_.runs(node)) return;
-    process_ = world_.process(gateway_ = node);
-    connection_ = world_.NewConnection();
-    DOVETAIL_CHECK(device_.Connect(world_.partitions(), now.steady).ok());
-  }
-  const auto uploads = device_.uploader->Next(now.steady);
-  for (const replica::UploadCall& call : uploads.value()) Send(call);
-  const auto follows = device_.downloader->Next(now);
-  for (const replica::NumberedAsk& call : follows.value()) {
-    world_.Follow(
-        gateway_, connection_, call.ask,
-        [this, id = call.id, sent_on = connection_](const auto& answer) {
-          if (sent_on == connection_)
-            device_.downloader->OnAnswer(id, answer, world_.now());
-        });
-  }
+absl::Status LinkedEdge::Write(std::vector<crdt::Operation> operations) {
+  return core_->Execute(replica::WriteRequest{std::move(operations)}, {})
+      .status();
 }
 
-void LinkedEdge::Send(const replica::UploadCall& sent) {
-  const auto call = std::make_shared<replica::UploadCall>(sent);
-  // As for all calls of one connection to a node.
-  call->options.client = static_cast<replica::ClientTag>(connection_);
-  const auto results =
-      std::make_shared<std::vector<absl::Status>>(call->writes.size());
-  const auto missing = std::make_shared<size_t>(results->size());
-  for (size_t i = 0; i < results->size(); ++i) {
-    world_.Begin(gateway_, {{}, call->options, call->writes[i]},
-                 [this, call, results, missing, i,
-                  sent_on = connection_](const replica::ClientReply& reply) {
-                   (*results)[i] = reply.body.status();
-                   if (reply.body.ok() && on_written_ != nullptr)
-                     on_written_(call->writes[i],
-                                 std::get<replica::WriteReply>(*reply.body));
-                   if (sent_on != connection_) return;
-                   OnReply(*call, i, reply);
-                   if (--*missing == 0)
-                     device_.uploader->OnAnswer(call->id, *results,
-                                                world_.now());
-                 });
-  }
+// --- Syncs ---
+
+std::vector<uint64_t> LinkedEdge::PendingPlaces() {
+  std::vector<uint64_t> places;
+  const auto note = [&places](replica::LoggedWrite&& logged) {
+    if (logged.write.state != replica::PendingWrite::State::kLastWord)
+      places.push_back(logged.place);
+    return true;
+  };
+  DOVETAIL_CHECK(mirror().pending().Scan(0, note).ok());
+  return places;
 }
 
-void LinkedEdge::OnReply(const replica::UploadCall& call, size_t index,
-                         const replica::ClientReply& reply) {
-  world_.Trace(absl::StrCat(
-      "edge: ", crdt::ToString(call.writes[index].operations.front().object),
-      " at n", gateway_, ", write ", index, ": ",
-      reply.body.status().ToString()));
-  if (!reply.body.ok()) return;
-  DOVETAIL_CHECK(
-      device_.mirror->lost_edits()
-          .Add(*device_.uploader->FindSent(call.id, index),
-               std::get<replica::WriteReply>(*reply.body).lost_entries)
-          .ok());
+void LinkedEdge::BeginSync(absl::Duration timeout) {
+  if (sync_) return;
+  pending_before_sync_ = PendingPlaces();
+  sync_.emplace(*core_, timeout, internal::SyncWait::Timeout::kTotal);
+  PollSync();
+  After(timeout, [this] { PollSync(); });
+}
+
+void LinkedEdge::OnProgress() {
+  if (sync_) Post([this] { PollSync(); });
+}
+
+void LinkedEdge::PollSync() {
+  if (!sync_ || !sync_->Poll()) return;
+  const absl::Status outcome = sync_->Finish();
+  sync_.reset();
+  world_.Trace("edge: sync: " + outcome.ToString());
+  has_synced_ = outcome.ok();
+  const std::vector<uint64_t> left = PendingPlaces();
+  if (has_synced_ && !left.empty() &&
+      std::ranges::binary_search(pending_before_sync_, left.front()))
+    world_.Violate("a sync succeeds, but an earlier write is pending");
+}
+
+bool LinkedEdge::Sync() {
+  SetOnline(true);
+  sync_.reset();
+  has_synced_ = false;
+  const bool has_ended = world_.RunUntil(
+      [this] {
+        if (!has_synced_) BeginSync(absl::Seconds(10));
+        return has_synced_;
+      },
+      absl::Minutes(2));
+  SetOnline(false);
+  return has_ended;
+}
+
+// --- The host ---
+
+void LinkedEdge::After(absl::Duration delay, std::function<void()> task) {
+  // Time passes between turns, as it does on a device.
+  world_.After(delay + absl::Microseconds(50),
+               [this, start = starts_, task = std::move(task)] {
+                 if (start == starts_) task();
+               });
+}
+
+void LinkedEdge::Dial(const net::Endpoint& node, absl::Duration /*timeout*/,
+                      OnDialed done) {
+  After(world_.Between(0, 5), [this, id = size_t{node.port} - 1, done] {
+    if (!is_online_ || !world_.runs(id))
+      return done(absl::UnavailableError("connection refused"));
+    done(std::make_unique<NodeConnection>(
+        world_, id, [this, before = outages_] { return outages_ != before; },
+        on_written_));
+  });
+}
+
+replica::EdgeWriter LinkedEdge::DrawWriter(const net::IdentityName& /*who*/) {
+  const uint64_t bits = ++actors_ * 0x9E3779B97F4A7C15u;
+  return {crdt::MakeActorId(crdt::ActorKind::kSession, bits),
+          absl::StrCat("secret ", actors_)};
+}
+
+uint32_t LinkedEdge::DrawSeed() {
+  return static_cast<uint32_t>(world_.random().Next());
 }
 
 }  // namespace dovetail::sim

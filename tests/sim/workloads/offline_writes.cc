@@ -26,12 +26,11 @@ class OfflineWorkload final : public Workload {
             expected_.erase(write.operations.front().object);
         }) {}
 
-  void SendOne(size_t node) override {
+  void SendOne(size_t /*node*/) override {
+    link_.SetOnline(writes_left_ == 0);
     if (writes_left_ > 0) {
       if (world_.random().Below(5) == 0) WriteOffline();
-    } else if (edge_.counts().writes() > 0) {
-      link_.Exchange(node);
-    } else {
+    } else if (link_.mirror().pending().counts().writes() == 0) {
       const crdt::Type type =
           crdt::kAllTypes[world_.random().Below(std::size(crdt::kAllTypes))];
       object_ = {kOfflineBucket, absl::StrCat("o", next_key_++), type};
@@ -40,12 +39,7 @@ class OfflineWorkload final : public Workload {
   }
 
   void Finish() override {
-    const auto is_uploaded = [this] {
-      link_.RetryIfIdle();
-      link_.Exchange(world_.random().Below(world_.size()));
-      return edge_.counts().writes() == 0;
-    };
-    if (!world_.RunUntil(is_uploaded, absl::Minutes(2)))
+    if (!link_.Sync())
       return world_.Violate("an offline write is never accepted");
     world_.RunFor(kAllExpired);
     if (!KeepsWrites(world_)) return;
@@ -78,7 +72,7 @@ class OfflineWorkload final : public Workload {
 
   void WriteOffline() {
     --writes_left_;
-    const uint64_t now_ms = kEpochMs + absl::ToInt64Milliseconds(world_.now());
+    const uint64_t now_ms = link_.wall_ms();
     std::vector<crdt::Operation> batch =
         DrawOfflineBatch(object_.type, world_.random());
     for (crdt::Operation& one : batch) {
@@ -86,13 +80,13 @@ class OfflineWorkload final : public Workload {
       world_.Trace(absl::StrCat("offline: ", crdt::ToString(object_), " ",
                                 crdt::VerbName(one.verb), " ", one.amount));
     }
-    DOVETAIL_CHECK(edge_.Write(std::move(batch), now_ms).ok());
+    DOVETAIL_CHECK(link_.Write(std::move(batch)).ok());
     crdt::ReadSpec spec;
     spec.object = object_;
     const uint64_t later_ms = now_ms + absl::ToInt64Milliseconds(kAllExpired);
     crdt::ReadResult shown;
     do {
-      shown = edge_.mirror->Read(spec, later_ms).value();
+      shown = link_.mirror().Read(spec, later_ms).value();
     } while (shown.more);
     expected_[object_] = ValueOf(shown);
   }
@@ -100,7 +94,6 @@ class OfflineWorkload final : public Workload {
   Driver& world_;
   uint64_t actors_ = uint64_t{1} << 32;  // beyond those of other edges
   LinkedEdge link_;
-  Device& edge_ = link_.device();
   crdt::ObjectId object_;
   uint64_t next_key_ = 0;
   size_t writes_left_ = 0;

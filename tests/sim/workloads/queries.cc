@@ -119,7 +119,6 @@ class QueryWorkload final : public Workload {
       return mirror().indexes().Change(DrawIndexChange()).IgnoreError();
     if (kind == 24 && Below(3) == 0) return edge_.Restart();
     DOVETAIL_CHECK(mirror().indexes().Step().ok());
-    edge_.Exchange(node);
   }
 
   void Finish() override {
@@ -141,7 +140,7 @@ class QueryWorkload final : public Workload {
 
  private:
   uint64_t Below(size_t count) { return world_.random().Below(count); }
-  replica::Mirror& mirror() { return *edge_.device().mirror; }
+  replica::Mirror& mirror() { return edge_.mirror(); }
 
   replica::IndexRequest DrawIndexChange() {
     const IndexChange change =
@@ -202,7 +201,7 @@ class QueryWorkload final : public Workload {
     PossibleDocument& document = DrawDocument();
     const PossibleDocument::Change change = DrawChange(document);
     // The target of a patch may be gone.
-    edge_.device().Write(change.operations, edge_.wall_ms()).IgnoreError();
+    edge_.Write(change.operations).IgnoreError();
     document.OnAnswered(change, /*is_safe=*/false);
   }
 

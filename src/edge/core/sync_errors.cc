@@ -1,4 +1,4 @@
-#include "src/edge/sync_errors.h"
+#include "src/edge/core/sync_errors.h"
 
 #include <string>
 #include <utility>

@@ -2,9 +2,10 @@
 // is something to send or to follow, and carries the calls of
 // replica/edge/uploader.h and downloader.h.
 //
-// All of it on the thread of the loop, which must not run after it has gone.
-#ifndef DOVETAIL_SRC_EDGE_UPLINK_H_
-#define DOVETAIL_SRC_EDGE_UPLINK_H_
+// All of it on the thread of the host's timers, which must not run after it has
+// gone.
+#ifndef DOVETAIL_SRC_EDGE_CORE_UPLINK_H_
+#define DOVETAIL_SRC_EDGE_CORE_UPLINK_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -15,15 +16,14 @@
 #include <string>
 #include <vector>
 
-#include "net/io/event_loop.h"
 #include "src/client/session.h"
-#include "src/edge/edge_state.h"
+#include "src/edge/core/edge_state.h"
 
 namespace dovetail::internal {
 
 class Uplink {
  public:
-  Uplink(net::EventLoop& loop, EdgeState& state);
+  explicit Uplink(EdgeState& state);
 
   // Does what there is to do. To be called each second, and after a write if
   // the state asks for that.
@@ -45,7 +45,7 @@ class Uplink {
   void TakeIn(absl::Duration now);
   void Exchange(absl::Duration now);
   absl::Status Dial();
-  void Greet(net::Channel channel);
+  void Greet(std::unique_ptr<Connection> connection);
   // It brings the time, too.
   void Hello(std::function<absl::Status(const net::Hello&)> then);
   void OnTime(uint64_t time_ms, absl::Duration asked_at);
@@ -72,7 +72,6 @@ class Uplink {
   template <class F>
   auto OfThisLink(F handle);
 
-  net::EventLoop& loop_;
   EdgeState& state_;
   const std::vector<std::string>& nodes_;
   size_t node_ = 0;
@@ -102,9 +101,9 @@ class Uplink {
   bool isolated_ = false;  // this node
   size_t dials_left_ = 0;  // in search of another
   absl::Duration search_at_;
-  std::minstd_rand jitter_{std::random_device()()};
+  std::minstd_rand jitter_;
 };
 
 }  // namespace dovetail::internal
 
-#endif  // DOVETAIL_SRC_EDGE_UPLINK_H_
+#endif  // DOVETAIL_SRC_EDGE_CORE_UPLINK_H_

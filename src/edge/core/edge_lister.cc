@@ -1,6 +1,5 @@
-#include "src/edge/edge_queries.h"
+#include "src/edge/core/edge_lister.h"
 
-#include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -8,21 +7,6 @@
 
 namespace dovetail::internal {
 namespace {
-
-class EdgeFeed final : public LiveFeed {
- public:
-  EdgeFeed(Edge& edge, Edge::WatchId watch) : edge_(edge), watch_(watch) {}
-
-  Submitter& submitter() override {
-    return *edge_.bucket("").place().submitter;
-  }
-  void Stop() override { edge_.Unwatch(watch_); }
-  absl::Status trouble() const override { return edge_.Status().trouble; }
-
- private:
-  Edge& edge_;
-  const Edge::WatchId watch_;
-};
 
 // For a change that was stored, and whose work then stopped with `why`.
 absl::Status UnfinishedChange(const replica::IndexRequest& request,
@@ -58,7 +42,7 @@ void EdgeLister::SubmitIndexes(
   lock.unlock();
   if (status.ok() && request.change != replica::IndexChange::kNone) {
     status = FinishIndexes();
-    if (status.ok()) status = state_.storage->Sync();
+    if (status.ok()) status = state_.storage.Sync();
     if (!status.ok()) status = UnfinishedChange(request, status);
   }
   std::erase_if(all, [&](const replica::IndexDefinition& index) {
@@ -73,26 +57,6 @@ absl::Status EdgeLister::FinishIndexes() {
     DOVETAIL_ASSIGN_OR_RETURN(more, state_.mirror->indexes().Step());
   }
   return absl::OkStatus();
-}
-
-absl::StatusOr<std::unique_ptr<LiveQuery>> StartLiveQuery(
-    Edge& edge, Watchers& watchers, absl::string_view bucket,
-    const DocumentQuery& query, OnLiveResult changed) {
-  DOVETAIL_ASSIGN_OR_RETURN(
-      auto runner, LiveRunner::Create(bucket, query, {}, std::move(changed)));
-  const auto tell_held = [&edge, &live = *runner, bucket = std::string(bucket),
-                          prefix = query.prefix] {
-    live.Tell({.held = edge.Holds(bucket, prefix)});
-  };
-  const Edge::WatchId watch = edge.Watch(
-      bucket, query.prefix,
-      [&live = *runner](const ObjectId& object) { live.Tell({{object}}); },
-      tell_held);
-  // An older answer must not overtake that of a callback.
-  watchers.Exclusively(tell_held);
-  runner->Tell({.rerun = true});
-  runner->Start(std::make_unique<EdgeFeed>(edge, watch));
-  return std::make_unique<LiveQuery>(std::move(runner));
 }
 
 }  // namespace dovetail::internal

@@ -1,14 +1,11 @@
-// Listings, indexes and live queries over the state of an edge.
-#ifndef DOVETAIL_SRC_EDGE_EDGE_QUERIES_H_
-#define DOVETAIL_SRC_EDGE_EDGE_QUERIES_H_
+// Listings and indexes over the state of an edge.
+#ifndef DOVETAIL_SRC_EDGE_CORE_EDGE_LISTER_H_
+#define DOVETAIL_SRC_EDGE_CORE_EDGE_LISTER_H_
 
-#include <memory>
 #include <vector>
 
-#include "src/client/live_runner.h"
 #include "src/client/queries.h"
-#include "src/edge/edge.h"
-#include "src/edge/edge_state.h"
+#include "src/edge/core/edge_state.h"
 
 namespace dovetail::internal {
 
@@ -30,11 +27,6 @@ class EdgeLister final : public Lister {
   EdgeState& state_;
 };
 
-// As Edge::Live.
-absl::StatusOr<std::unique_ptr<LiveQuery>> StartLiveQuery(
-    Edge& edge, Watchers& watchers, absl::string_view bucket,
-    const DocumentQuery& query, OnLiveResult changed);
-
 }  // namespace dovetail::internal
 
-#endif  // DOVETAIL_SRC_EDGE_EDGE_QUERIES_H_
+#endif  // DOVETAIL_SRC_EDGE_CORE_EDGE_LISTER_H_

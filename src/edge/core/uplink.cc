@@ -1,4 +1,4 @@
-#include "src/edge/uplink.h"
+#include "src/edge/core/uplink.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,9 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "net/io/endpoint.h"
-#include "net/io/steady_now.h"
 #include "net/wire/frame.h"
-#include "src/client/dispatcher.h"
+#include "replica/retry_after.h"
 
 namespace dovetail::internal {
 namespace {
@@ -48,23 +47,23 @@ absl::Duration PatienceFor(size_t call_bytes) {
 }
 
 // It stays the same until the clock is set.
-absl::Duration WallAtSteadyZero() {
-  return absl::Milliseconds(net::WallMs()) - net::SteadyNow();
+absl::Duration WallAtSteadyZero(replica::Now now) {
+  return absl::Milliseconds(now.wall_ms) - now.steady;
 }
 
 }  // namespace
 
-Uplink::Uplink(net::EventLoop& loop, EdgeState& state)
-    : loop_(loop),
-      state_(state),
+Uplink::Uplink(EdgeState& state)
+    : state_(state),
       nodes_(state.settings.nodes),
-      pause_(kDialPauseMin) {}
+      pause_(kDialPauseMin),
+      jitter_(state.host.DrawSeed()) {}
 
 template <class F>
 auto Uplink::OfThisLink(F handle) {
   return [this, link = link_, handle](auto... given) {
     if (link != link_) return;
-    heard_at_ = net::SteadyNow();
+    heard_at_ = state_.SteadyNow();
     const absl::Status status = handle(std::move(given)...);
     if (!status.ok()) Fail(status);
     TurnAt(heard_at_);
@@ -78,10 +77,10 @@ void Uplink::Hurry() {
 }
 
 void Uplink::TurnAt(absl::Duration at) {
-  const absl::Duration wait = at - net::SteadyNow();
+  const absl::Duration wait = at - state_.SteadyNow();
   if (at >= turn_at_ || wait > absl::Seconds(1)) return;
   turn_at_ = at;
-  loop_.After(std::max(wait, absl::ZeroDuration()), [this, at] {
+  state_.host.After(std::max(wait, absl::ZeroDuration()), [this, at] {
     if (at != turn_at_) return;
     turn_at_ = absl::InfiniteDuration();
     Turn();
@@ -104,7 +103,7 @@ absl::Duration Uplink::Deadline() const {
 
 void Uplink::Turn() {
   ended_.clear();
-  const absl::Duration now = net::SteadyNow();
+  const absl::Duration now = state_.SteadyNow();
   const size_t unfinished = session_ ? session_->unfinished_bytes() : 0;
   const bool receiving =
       std::exchange(unfinished_bytes_, unfinished) != unfinished;
@@ -142,19 +141,20 @@ void Uplink::TakeIn(absl::Duration now) {
   // A sync ends after the watchers of what it has brought were told.
   state_.tells_watchers = downloaded || !changed.empty();
   lock.unlock();
-  for (const ObjectId& object : changed) state_.watchers.Tell(object);
-  if (downloaded) state_.watchers.TellDownloaded();
+  for (const ObjectId& object : changed) state_.host.OnChanged(object);
+  if (downloaded) state_.host.OnDownloaded();
   // The time that watchers take is no silence of the node.
-  heard_at_ += net::SteadyNow() - now;
+  heard_at_ += state_.SteadyNow() - now;
   lock = state_.Lock();
   state_.tells_watchers = false;
-  state_.progressed.notify_all();
+  state_.host.OnProgress();
   TurnAt(std::max(next, now));
 }
 
 void Uplink::Exchange(absl::Duration now) {
   if ((now >= time_due_at_ && !awaits_hello_) ||
-      absl::AbsDuration(WallAtSteadyZero() - wall_at_steady_zero_) >
+      absl::AbsDuration(WallAtSteadyZero(state_.host.Now()) -
+                        wall_at_steady_zero_) >
           replica::LearntClock::kCloseEnough) {
     Hello([](const net::Hello&) { return absl::OkStatus(); });
   }
@@ -178,7 +178,7 @@ void Uplink::Exchange(absl::Duration now) {
   // While calls are on their way, new writes gather for the next one.
   state_.wake_on_write = calls.ok() && calls->empty() && call_bytes_.empty();
   state_.link_trouble = calls.ok() ? follows.status() : calls.status();
-  state_.progressed.notify_all();
+  state_.host.OnProgress();
   lock.unlock();
   if (follows.ok()) {
     for (const replica::NumberedAsk& call : *follows) Send(call);
@@ -192,7 +192,7 @@ void Uplink::NoteIfSynced() {
   uint64_t& last_sync_ms = state_.mirror->cluster().last_sync_ms;
   const uint64_t now_ms = state_.TimeMs();
   if (isolated_ || now_ms < last_sync_ms + kLastSyncPrecisionMs ||
-      net::SteadyNow() - heard_at_ > kSilenceMax ||
+      state_.SteadyNow() - heard_at_ > kSilenceMax ||
       state_.mirror->pending().counts().writes() > 0 ||
       state_.downloader->Counts().behind > 0 ||
       !state_.downloader->trouble().ok()) {
@@ -217,40 +217,24 @@ bool Uplink::SeeksOtherNode(absl::Duration now) {
 
 absl::Status Uplink::Dial() {
   if (dials_left_ > 0) --dials_left_;
-  const EdgeSettings& settings = state_.settings;
-  std::shared_ptr<const net::TlsContext> context;
-  if (!settings.identity.empty()) {
-    DOVETAIL_ASSIGN_OR_RETURN(const auto trust,
-                              net::Trust::Open(settings.identity));
-    context = trust->context();
-    if (context->name() != settings.who) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(settings.identity, " contains the identity ",
-                       net::UriOf(context->name()), ", but this edge is ",
-                       net::UriOf(settings.who)));
-    }
-  }
   DOVETAIL_ASSIGN_OR_RETURN(const net::Endpoint node,
                             net::ParseEndpoint(nodes_[node_]));
   phase_ = Phase::kDialling;
-  net::DialChannel(loop_, node, std::move(context),
-                   {{net::Role::kNode}, std::nullopt}, kDialTimeout,
-                   OfThisLink([this](absl::StatusOr<net::Channel> channel) {
-                     if (!channel.ok()) return channel.status();
-                     Greet(*std::move(channel));
+  state_.host.Dial(node, kDialTimeout, OfThisLink([this](auto connection) {
+                     if (!connection.ok()) return connection.status();
+                     Greet(*std::move(connection));
                      return absl::OkStatus();
                    }));
   return absl::OkStatus();
 }
 
-void Uplink::Greet(net::Channel channel) {
+void Uplink::Greet(std::unique_ptr<Connection> connection) {
   phase_ = Phase::kGreeting;
   session_ = std::make_unique<Session>(
-      loop_, std::move(channel),
-      OfThisLink([](absl::Status why) { return why; }));
+      std::move(connection), OfThisLink([](absl::Status why) { return why; }));
   // The node is receiving a large call, or would answer a hello differently.
   session_->OnHeartbeat([this] {
-    time_due_at_ = heard_at_ = net::SteadyNow();
+    time_due_at_ = heard_at_ = state_.SteadyNow();
     TurnAt(heard_at_);
     const auto lock = state_.Lock();
     if (!call_bytes_.empty() || !following_.empty()) ++state_.partial_transfers;
@@ -260,9 +244,9 @@ void Uplink::Greet(net::Channel channel) {
 }
 
 void Uplink::Hello(std::function<absl::Status(const net::Hello&)> then) {
-  const absl::Duration sent = net::SteadyNow();
+  const absl::Duration sent = state_.SteadyNow();
   time_due_at_ = sent + kTimeUnknownPause;
-  wall_at_steady_zero_ = WallAtSteadyZero();
+  wall_at_steady_zero_ = WallAtSteadyZero(state_.host.Now());
   awaits_hello_ = true;
   session_->Hello(ClientName(state_), secret_,
                   OfThisLink([this, sent, then](const auto& hello) {
@@ -308,8 +292,8 @@ void Uplink::OnTime(uint64_t time_ms, absl::Duration asked_at) {
   if (time_due_at_ == asked_at + kTimeUnknownPause)
     time_due_at_ = asked_at + kTimeKeeps;
   const auto lock = state_.Lock();
-  state_.NoteWritten(
-      state_.clock->Learn(time_ms, net::SteadyNow() - asked_at, net::WallMs()));
+  state_.NoteWritten(state_.clock->Learn(time_ms, state_.SteadyNow() - asked_at,
+                                         state_.WallMs()));
 }
 
 absl::Status Uplink::OnHello(const net::Hello& hello) {
@@ -351,13 +335,13 @@ void Uplink::Fail(const absl::Status& why) {
   if (foreign_nodes_ >= nodes_.size()) {
     state_.wrong_cluster =
         absl::FailedPreconditionError(state_.link_trouble.message());
-    state_.progressed.notify_all();
+    state_.host.OnProgress();
   }
   node_ = (node_ + 1) % nodes_.size();
-  dial_at_ = net::SteadyNow();
+  dial_at_ = state_.SteadyNow();
   if (++failures_ % nodes_.size() == 0) {
     // Devices that have lost the cluster together do not come back together.
-    dial_at_ += pause_ * std::uniform_real_distribution(0.5, 1.0)(jitter_);
+    dial_at_ += pause_ * (500 + jitter_() % 500) / 1000;
     pause_ = std::min(2 * pause_, state_.syncs_waiting > 0 ? kDialPauseMaxInSync
                                                            : kDialPauseMax);
   }
@@ -387,7 +371,7 @@ void Uplink::Send(replica::UploadCall call) {
   std::vector<const Operation*> pointers;
   pointers.reserve(operations.size());
   for (const Operation& operation : operations) pointers.push_back(&operation);
-  if (call_bytes_.empty()) heard_at_ = net::SteadyNow();
+  if (call_bytes_.empty()) heard_at_ = state_.SteadyNow();
   call_bytes_[call.id] = call.bytes;
   session_->Execute(pointers, call.options, call.bytes,
                     OfThisLink([this, id = call.id, writes = std::move(writes)](
@@ -400,7 +384,8 @@ absl::Status Uplink::OnAnswer(
     uint64_t call, const std::vector<ExpiringObjects>& writes,
     const absl::StatusOr<std::vector<Result>>& answer) {
   // Overload apart, what fails as a whole says nothing about a write.
-  if (!answer.ok() && !RetryAfterOf(answer.status())) return answer.status();
+  if (!answer.ok() && !replica::RetryAfterOf(answer.status()))
+    return answer.status();
   if (answer.ok() && answer->size() != writes.size()) {
     return absl::UnavailableError(absl::StrCat("the node returned ",
                                                answer->size(), " results for ",
@@ -432,13 +417,13 @@ absl::Status Uplink::OnAnswer(
   failures_ = 0;
   pause_ = kDialPauseMin;
   state_.uploader->OnAnswer(call, results, heard_at_);
-  state_.progressed.notify_all();
+  state_.host.OnProgress();
   return absl::OkStatus();
 }
 
 void Uplink::Send(const replica::NumberedAsk& call) {
   const std::string ask = call.ask.Encode();
-  following_[call.id] = {net::SteadyNow(),
+  following_[call.id] = {state_.SteadyNow(),
                          call.ask.wait + PatienceFor(ask.size())};
   session_->Follow(ask, OfThisLink([this, id = call.id](const auto& answer) {
                      return OnFollowed(id, answer);

@@ -1,6 +1,6 @@
 // The errors of Edge::SyncNow() and Edge::CatchUp().
-#ifndef DOVETAIL_SRC_EDGE_SYNC_ERRORS_H_
-#define DOVETAIL_SRC_EDGE_SYNC_ERRORS_H_
+#ifndef DOVETAIL_SRC_EDGE_CORE_SYNC_ERRORS_H_
+#define DOVETAIL_SRC_EDGE_CORE_SYNC_ERRORS_H_
 
 #include <vector>
 
@@ -24,4 +24,4 @@ absl::Status TakeLosses(replica::Mirror& mirror);
 
 }  // namespace dovetail::internal
 
-#endif  // DOVETAIL_SRC_EDGE_SYNC_ERRORS_H_
+#endif  // DOVETAIL_SRC_EDGE_CORE_SYNC_ERRORS_H_

@@ -1,4 +1,4 @@
-#include "src/edge/pending_lists.h"
+#include "src/edge/core/pending_lists.h"
 
 #include <cstdint>
 #include <set>
@@ -93,6 +93,21 @@ absl::StatusOr<std::vector<PendingWrite>> ListPendingWrites(EdgeState& state,
         return true;
       }));
   return found;
+}
+
+absl::StatusOr<std::vector<LostEdit>> ListLostEdits(EdgeState& state,
+                                                    size_t limit) {
+  const auto lock = state.Lock();
+  DOVETAIL_ASSIGN_OR_RETURN(auto entries,
+                            state.mirror->lost_edits().List(limit));
+  std::vector<LostEdit> edits;
+  for (replica::LostEditLog::Entry& one : entries) {
+    edits.push_back({std::move(one.object),
+                     absl::FromUnixMillis(static_cast<int64_t>(one.written_ms)),
+                     std::move(one.step.op), std::move(one.step.pointer),
+                     std::move(one.step.value)});
+  }
+  return edits;
 }
 
 }  // namespace dovetail::internal
