@@ -181,11 +181,11 @@ class ConditionWorkload final : public Workload {
 
   // Without votes, a plain write then needs no majority of the old owners.
   bool IsUnvotedRingSpreading() const {
-    if (world_.sim().history().ring().voted()) return false;
+    if (world_.sim().options().ring == 0) return false;
     for (size_t node = 0; node < world_.size(); ++node) {
       if (world_.runs(node) &&
           world_.cluster(node).ring_stamp() != world_.sim().newest_ring())
-        return true;
+        return !world_.ring().voted();
     }
     return false;
   }
