@@ -90,6 +90,13 @@ void StrictClients::Write(const Request& request, const Done& done) {
 void StrictClients::Read(const Request& request, const Done& done) {
   using enum replica::Level::Kind;
   const auto level = request.level.kind;
+  // The nodes of a region may have been removed while it was cut off.
+  const auto is_local_outside_ring = [this](auto kind,
+                                            const std::string& region) {
+    return kind == kLocalQuorum &&
+           std::ranges::count(world_.ring().ring().members, region,
+                              &replica::RingMember::region) == 0;
+  };
   std::set<std::string> expected;
   for (const Written& write : acknowledged_[{request.kind, request.key}]) {
     const bool overlap =
@@ -97,7 +104,9 @@ void StrictClients::Read(const Request& request, const Done& done) {
         (level == write.level &&
          (level == kQuorum ||
           write.region == world_.machine(request.node).region));
-    if (overlap && request.quorums == replica::Quorums::kStrict)
+    if (overlap && request.quorums == replica::Quorums::kStrict &&
+        !is_local_outside_ring(write.level, write.region) &&
+        !is_local_outside_ring(level, world_.machine(request.node).region))
       expected.insert(write.value);
   }
   Send(request, "",
