@@ -139,8 +139,8 @@ uint64_t Reader::Fixed64() {
     Fail("the input ends inside a string");
     return {};
   }
-  const absl::string_view bytes = {in_.data() + at_, size};
-  at_ += size;
+  const absl::string_view bytes = in_.substr(at_, static_cast<size_t>(size));
+  at_ += bytes.size();
   return bytes;
 }
 

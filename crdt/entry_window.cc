@@ -28,7 +28,7 @@ absl::Status OpenWindow(StateView& state, const ObjectId& object, Dot from,
   Store window;
   for (const auto& [path, held] : page.leaves.children()) {
     const Total* const total = TotalOf(held);
-    const size_t room =
+    const uint64_t room =
         total == nullptr
             ? held.size()
             : kWindowEntriesPerLeafMin + kWindowEntries * total->count / hidden;

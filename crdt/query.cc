@@ -142,8 +142,8 @@ absl::Status ObserveUnit(StateView& state, const ReadSpec& spec, PageUnit& unit,
   if (entries > kTokenEntriesMax)
     return TooWide(spec.object, entries, kTokenEntriesMax);
   for (auto& [path, leaf] : unit.leaves) {
-    DOVETAIL_RETURN_IF_ERROR(
-        Expand(state, spec.object, path, Entries::kLive, entries, leaf));
+    DOVETAIL_RETURN_IF_ERROR(Expand(state, spec.object, path, Entries::kLive,
+                                    static_cast<size_t>(entries), leaf));
     token.Observe(path, LeafTypeOf(spec.object.type, path.bytes()), leaf);
   }
   return absl::OkStatus();

@@ -49,6 +49,7 @@ target_link_libraries(dovetail_client_codec
 
 # --- Connections, of clients and nodes alike ---------------------------------
 add_library(dovetail_transport STATIC
+  identity_name.cc
   io/channel.cc
   io/endpoint.cc
   io/event_loop.cc

@@ -103,7 +103,8 @@ std::vector<JsonStep> JsonEdit::Describe(
     if (tree.IsHidden(number) || !select(change)) continue;
     constexpr const char* kOps[] = {"set", "set", "insert", "move",
                                     "increment"};
-    JsonStep step{kOps[change.op], targets[change.target].pointer, ""};
+    JsonStep step{kOps[change.op],
+                  targets[static_cast<size_t>(change.target)].pointer, ""};
     if (change.op == Change::kIncrement) {
       step.value = absl::StrCat(change.argument);
     } else {

@@ -43,16 +43,19 @@ absl::StatusOr<std::vector<LostStep>> DescribeLostSteps(
       return superseded.contains(dot) || removed_later(dot);
     };
     const auto is_lost = [&](const JsonEdit::Change& change) {
-      const auto& entry = edit.entries.entries()[change.entry - 1];
+      const auto& entry =
+          edit.entries.entries()[static_cast<size_t>(change.entry - 1)];
       return offsets.contains(start + change.entry - 1) &&
              std::ranges::none_of(JsonOf(entry).parents(), is_removed) &&
-             std::ranges::none_of(edit.targets[change.target].lineage,
-                                  is_removed);
+             std::ranges::none_of(
+                 edit.targets[static_cast<size_t>(change.target)].lineage,
+                 is_removed);
     };
     std::vector<Dot> targets;
     const auto select = [&](const JsonEdit::Change& change) {
       if (!is_lost(change)) return false;
-      const auto& entry = edit.entries.entries()[change.entry - 1];
+      const auto& entry =
+          edit.entries.entries()[static_cast<size_t>(change.entry - 1)];
       targets.push_back(JsonOf(entry).parents().front());
       return true;
     };

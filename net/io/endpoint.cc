@@ -1,6 +1,8 @@
 #include "net/io/endpoint.h"
 
-#include <boost/asio/ip/address.hpp>
+#include <arpa/inet.h>
+
+#include <array>
 #include <string>
 
 #include "absl/status/status.h"
@@ -50,9 +52,12 @@ std::string ToString(const Endpoint& endpoint) {
 
 bool IsLoopback(const Endpoint& endpoint) {
   if (endpoint.host == "localhost") return true;
-  boost::system::error_code error;
-  const auto address = boost::asio::ip::make_address(endpoint.host, error);
-  return !error && address.is_loopback();
+  using Bytes = std::array<uint8_t, 16>;
+  Bytes bytes{};
+  if (inet_pton(AF_INET, endpoint.host.c_str(), bytes.data()) == 1)
+    return bytes[0] == 127;
+  return inet_pton(AF_INET6, endpoint.host.c_str(), bytes.data()) == 1 &&
+         bytes == Bytes{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1};
 }
 
 bool IsWildcard(const Endpoint& endpoint) {

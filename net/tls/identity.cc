@@ -28,11 +28,7 @@
 namespace dovetail::net {
 namespace {
 
-constexpr std::array<absl::string_view, 4> kRoles = {"node", "client", "edge",
-                                                     "admin"};
-constexpr absl::string_view kScheme = "spiffe://";
 constexpr absl::string_view kByteOrderMark = "\xef\xbb\xbf";
-constexpr size_t kNameBytesMax = 64;
 constexpr char kNotYetValid[] = "dovetail/not-yet-valid";
 
 struct NamesFree {
@@ -154,57 +150,8 @@ absl::StatusOr<std::string> ReadRegularFile(const std::string& path,
 
 }  // namespace
 
-absl::string_view RoleName(Role role) {
-  return kRoles[static_cast<size_t>(role)];
-}
-
-std::optional<Role> RoleFromName(absl::string_view name) {
-  for (size_t i = 0; i < kRoles.size(); ++i) {
-    if (kRoles[i] == name) return static_cast<Role>(i);
-  }
-  return std::nullopt;
-}
-
-std::string ToString(const IdentityName& who) {
-  return absl::StrCat(RoleName(who.role), "/", who.name);
-}
-
 std::string ToMinute(absl::Time time) {
   return absl::FormatTime("%Y-%m-%d %H:%M UTC", time, absl::UTCTimeZone());
-}
-
-std::string UriOf(const IdentityName& who) {
-  return absl::StrCat(kScheme, who.cluster, "/", ToString(who));
-}
-
-absl::Status CheckIdentityName(absl::string_view name) {
-  if (name.empty() || name.size() > kNameBytesMax || name == "." ||
-      name == "..") {
-    return absl::InvalidArgumentError(
-        "a name must have 1 to 64 characters and must not be \".\" or \"..\"");
-  }
-  for (const char c : name) {
-    if (!absl::ascii_isalnum(static_cast<unsigned char>(c)) && c != '-' &&
-        c != '_' && c != '.') {
-      return absl::InvalidArgumentError(
-          "a name may contain only letters, digits, '-', '_' and '.'");
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::StatusOr<IdentityName> ParseIdentityUri(absl::string_view uri) {
-  const absl::Status malformed = absl::InvalidArgumentError(
-      "the identity URI must have the form spiffe://CLUSTER/ROLE/NAME");
-  if (!absl::ConsumePrefix(&uri, kScheme)) return malformed;
-  const std::vector<absl::string_view> parts = absl::StrSplit(uri, '/');
-  if (parts.size() != 3) return malformed;
-  const std::optional<Role> role = RoleFromName(parts[1]);
-  if (!role || !CheckIdentityName(parts[0]).ok() ||
-      !CheckIdentityName(parts[2]).ok()) {
-    return malformed;
-  }
-  return IdentityName{std::string(parts[0]), *role, std::string(parts[2])};
 }
 
 absl::StatusOr<IdentityName> NameIn(const X509* certificate) {

@@ -12,7 +12,7 @@
 
 #include "absl/strings/string_view.h"
 #include "crdt/dot.h"
-#include "net/tls/identity.h"
+#include "net/identity_name.h"
 
 namespace dovetail::net {
 

@@ -16,12 +16,16 @@ namespace dovetail::net {
 // Runs `decode`; what Cap'n Proto throws becomes InvalidArgument.
 template <class Decode>
 auto Guarded(Decode decode) -> decltype(decode()) {
+#if __cpp_exceptions
   try {
     return decode();
   } catch (const kj::Exception& error) {
     return absl::InvalidArgumentError(
         absl::StrCat("message is malformed: ", error.getDescription().cStr()));
   }
+#else
+  return decode();  // WebAssembly traps instead, and its host restarts it
+#endif
 }
 
 inline std::string AsString(capnp::Data::Reader in) {

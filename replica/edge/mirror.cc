@@ -174,11 +174,12 @@ Mirror::Numbering& Mirror::NumberingOf(PartitionId partition) {
     writer_ = options_.draw_writer();
     numberings_.clear();
   }
-  const uint64_t index = Index(partition);
+  const size_t index = Index(partition);
   if (index >= numberings_.size()) numberings_.resize(index + 1);
   std::unique_ptr<Numbering>& numbering = numberings_[index];
   if (numbering == nullptr) {
-    const uint64_t range = partitions_ == 0 ? index << kGuessedRangeBits : 0;
+    const uint64_t range =
+        partitions_ == 0 ? uint64_t{index} << kGuessedRangeBits : 0;
     numbering = std::make_unique<Numbering>(Numbering{range + 1});
   }
   return *numbering;

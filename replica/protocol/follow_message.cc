@@ -378,7 +378,8 @@ absl::StatusOr<FollowAsk> FollowAsk::Decode(absl::string_view bytes) {
   ask.wait = std::min(
       absl::Milliseconds(std::min<uint64_t>(in.Varint(), uint64_t{1} << 32)),
       kFollowWaitMax);
-  ask.page_bytes = std::clamp<uint64_t>(in.Varint(), 1, kFollowPageBytesMax);
+  ask.page_bytes = static_cast<size_t>(
+      std::clamp<uint64_t>(in.Varint(), 1, kFollowPageBytesMax));
   ask.names_only = ReadYesOrNo(in);
   if (ReadYesOrNo(in)) {
     ask.compare = ReadHeldPage(in, SubscribedKeys(ask.subscriptions));
@@ -435,7 +436,8 @@ absl::StatusOr<FollowAnswer> FollowAnswer::Decode(absl::string_view bytes) {
   for (size_t left = ReadCountUpTo(in, kSubscriptionsMax); left > 0 && in.ok();
        --left) {
     answer.refusals.push_back(
-        {in.Varint(), std::string(in.Bytes(kFollowRefusalBytesMax))});
+        {static_cast<size_t>(std::min<uint64_t>(in.Varint(), SIZE_MAX)),
+         std::string(in.Bytes(kFollowRefusalBytesMax))});
   }
   answer.node = NodeId{in.Fixed64()};
   answer.journal = in.Fixed64();

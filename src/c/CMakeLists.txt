@@ -1,8 +1,8 @@
 # libdovetail.so: the client and the edge behind one C API.
 add_library(dovetail_c_objects OBJECT
   api.cc call.cc client_database.cc edge_database.cc edge_reports.cc
-  edge_watch.cc edge_worker.cc entry.cc json_api.cc live_watch.cc query_api.cc
-  resource.cc)
+  edge_watch.cc edge_worker.cc json_api.cc json_operations.cc live_watch.cc
+  operations.cc options.cc outcome.cc query_api.cc resource.cc)
 target_include_directories(dovetail_c_objects PUBLIC include)
 target_compile_definitions(dovetail_c_objects PRIVATE
   DOVETAIL_VERSION="${PROJECT_VERSION}")

@@ -13,9 +13,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "crdt/check.h"
-#include "crdt/limits.h"
 #include "dovetail.h"
-#include "net/new_position.h"
 #include "src/c/client_database.h"
 #include "src/c/edge_database.h"
 #include "src/c/edge_reports.h"
@@ -23,15 +21,10 @@
 #include "src/client/answers.h"
 #include "src/client/document.h"
 #include "src/client/handle_calls.h"
-#include "src/client/json_draft.h"
-#include "src/client/list_insert.h"
-#include "src/client/whole_read.h"
 #include "src/edge/c/conversions.h"
 
 namespace dovetail::c_interface {
 namespace {
-
-constexpr uint64_t kDefaultPageSize = 1'000;
 
 template <class T>
 bool CloseHandle(OpaqueHandle<T>* handle) {
@@ -46,67 +39,6 @@ absl::StatusOr<replica::Subscription> KeysOf(dovetail_bytes bucket,
   DOVETAIL_RETURN_IF_ERROR(Copy(bucket, keys.bucket));
   DOVETAIL_RETURN_IF_ERROR(Copy(prefix, keys.prefix));
   return keys;
-}
-
-absl::StatusOr<Token> TokenFor(const Mutation& mutation,
-                               absl::string_view bytes) {
-  if (mutation.verb != crdt::Verb::kRequireUnchanged ||
-      mutation.object.type != Type::kJson)
-    return Token::Decode(bytes);
-  DOVETAIL_ASSIGN_OR_RETURN(const JsonDraft draft, JsonDraft::Decode(bytes));
-  return draft.token();
-}
-
-absl::StatusOr<std::vector<Mutation>> MutationsOf(
-    const dovetail_mutation* first, size_t count) {
-  if (count == 0)
-    return absl::InvalidArgumentError("the write has no mutations");
-  if (first == nullptr) return Null("the array of mutations");
-  if (count > crdt::kOperationsPerBatchMax) {
-    return absl::ResourceExhaustedError(
-        absl::StrCat("the batch has ", count, " operations; the limit is ",
-                     crdt::kOperationsPerBatchMax));
-  }
-  std::vector<Mutation> mutations;
-  size_t bytes = 0;
-  for (const dovetail_mutation& given : absl::MakeSpan(first, count)) {
-    const dovetail_change& change = given.change;
-    bytes += change.value.size + given.token.size;
-    for (size_t i = 0; change.elements != nullptr && i < change.element_count;
-         ++i)
-      bytes += change.elements[i].size;
-    if (bytes > 2 * crdt::kDeltaBytesMax) {
-      return absl::ResourceExhaustedError(absl::StrCat(
-          "the write has at least ", bytes, " bytes; the limit is ",
-          crdt::kValueBytesMax, " for a value and ", crdt::kDeltaBytesMax,
-          " for a batch"));
-    }
-    Mutation& mutation = mutations.emplace_back();
-    DOVETAIL_RETURN_IF_ERROR(Copy(change, mutation));
-    if (given.token.size > 0) {
-      if (given.token.data == nullptr) return Null("the token");
-      auto token = TokenFor(mutation, {given.token.data, given.token.size});
-      if (!token.ok()) {
-        return absl::Status(
-            token.status().code(),
-            absl::StrCat("the token is invalid: ", token.status().message()));
-      }
-      mutation.observed = *std::move(token);
-    }
-    DOVETAIL_RETURN_IF_ERROR(crdt::Validate(mutation));
-  }
-  return mutations;
-}
-
-Outcome BatchOutcome(Result result, size_t mutations) {
-  auto written = internal::ToBatchWritten(std::move(result));
-  Outcome outcome{.status = written.status(), .is_write = true};
-  if (!written.ok()) return outcome;
-  outcome.read.receipt = std::move(written->receipt);
-  outcome.changed = std::ranges::count(written->not_observed, false) > 0;
-  outcome.not_observed = std::move(written->not_observed);
-  outcome.not_observed.resize(mutations);  // without those of a TTL
-  return outcome;
 }
 
 Outcome DocumentOutcome(absl::StatusOr<Reading<std::string>> json) {
@@ -126,32 +58,6 @@ absl::StatusOr<Document> DocumentAt(Database& db, const dovetail_place* map) {
       Type::kMap)
     return absl::InvalidArgumentError("a document needs a place of type map");
   return Document(Map(std::move(place)));
-}
-
-// Here and below, `keep` lets operations of several steps outlive the handle.
-dovetail_call* StartRead(dovetail_db* db, const dovetail_place* place,
-                         const dovetail_page* page,
-                         const dovetail_bytes* element,
-                         const dovetail_options* given) {
-  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
-    DOVETAIL_ASSIGN_OR_RETURN(const ReadOptions options, ReadOptionsOf(given));
-    crdt::ReadSpec spec;
-    spec.want_token = options.want_token;
-    DOVETAIL_RETURN_IF_ERROR(CopyPlace(place, spec));
-    if (page != nullptr) DOVETAIL_RETURN_IF_ERROR(CopyPage(*page, spec));
-    if (page != nullptr && spec.limit == 0) spec.limit = kDefaultPageSize;
-    if (element != nullptr)
-      DOVETAIL_RETURN_IF_ERROR(Copy(*element, spec.element.emplace()));
-    DOVETAIL_RETURN_IF_ERROR(crdt::Validate(spec));
-    auto done = [call, keep = db->target](Result result) {
-      auto read = internal::ToView(std::move(result));
-      call->Complete(read.ok() ? Outcome{.read = *std::move(read)}
-                               : Outcome{read.status()});
-    };
-    internal::ReadWhole(it, std::move(spec), internal::AsCallOptions(options),
-                        std::move(done));
-    return absl::OkStatus();
-  });
 }
 
 template <class Start>
@@ -275,54 +181,26 @@ void dovetail_db_free(dovetail_db* db) {
 dovetail_call* dovetail_write(dovetail_db* db,
                               const dovetail_mutation* mutations, size_t count,
                               const dovetail_options* given) {
-  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
-    DOVETAIL_ASSIGN_OR_RETURN(const auto options, WriteOptionsOf(given));
-    replica::WriteRequest request;
-    DOVETAIL_ASSIGN_OR_RETURN(request.operations,
-                              MutationsOf(mutations, count));
-    for (Mutation& one : request.operations)
-      net::SeedPositions(one, it.source());
-    internal::AppendExpiries(options.ttl, request.operations);
-    it.Submit(std::move(request), internal::AsCallOptions(options),
-              [call, count](Result result) {
-                call->Complete(BatchOutcome(std::move(result), count));
-              });
-    return absl::OkStatus();
-  });
+  return Run(db, StartWrite, mutations, count, given);
 }
 
 dovetail_call* dovetail_read(dovetail_db* db, const dovetail_place* place,
                              const dovetail_page* page,
                              const dovetail_options* options) {
-  return StartRead(db, place, page, nullptr, options);
+  return Run(db, StartRead, place, page, nullptr, options);
 }
 
 dovetail_call* dovetail_contains(dovetail_db* db, const dovetail_place* set,
                                  dovetail_bytes element,
                                  const dovetail_options* options) {
-  return StartRead(db, set, nullptr, &element, options);
+  return Run(db, StartRead, set, nullptr, &element, options);
 }
 
 dovetail_call* dovetail_list_insert(dovetail_db* db, const dovetail_place* list,
                                     dovetail_bytes after, int64_t index,
                                     dovetail_bytes value,
                                     const dovetail_options* given) {
-  return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
-    DOVETAIL_ASSIGN_OR_RETURN(const auto options, WriteOptionsOf(given));
-    internal::Place place;
-    DOVETAIL_RETURN_IF_ERROR(CopyPlace(list, place));
-    if (!place.fields.empty())
-      return absl::InvalidArgumentError("an insert needs a list and no path");
-    internal::ListInsert insert{std::move(place.object), "", index, ""};
-    DOVETAIL_RETURN_IF_ERROR(Copy(after, insert.after));
-    DOVETAIL_RETURN_IF_ERROR(Copy(value, insert.value));
-    internal::InsertIntoList(
-        it, std::move(insert), options,
-        [call, keep = db->target](Result result) {
-          call->Complete(WriteOutcome(internal::ToWritten(std::move(result))));
-        });
-    return absl::OkStatus();
-  });
+  return Run(db, StartListInsert, list, after, index, value, given);
 }
 
 dovetail_call* dovetail_document_read(dovetail_db* db,

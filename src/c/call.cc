@@ -85,22 +85,6 @@ bool IsUsable(const OpaqueHandle<T>* handle) {
 
 }  // namespace
 
-Outcome OutcomeOf(View view) {
-  Outcome outcome;
-  outcome.read.value = std::move(view);
-  return outcome;
-}
-
-Outcome OutcomeOf(absl::StatusOr<Listing> listing) {
-  if (!listing.ok()) return {listing.status()};
-  Outcome outcome = OutcomeOf(NamesOf(std::move(listing->objects)));
-  for (size_t i = 0; i < listing->values.size(); ++i)
-    outcome.read.value.fields[i].second = std::move(listing->values[i].value);
-  outcome.read.more = listing->more;
-  outcome.read.receipt.held = listing->held;
-  return outcome;
-}
-
 absl::Status CurrentException() {
   try {
     throw;

@@ -20,29 +20,11 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "dovetail.h"
+#include "src/c/outcome.h"
 #include "src/c/resource.h"
-#include "src/client/watch.h"
 
 namespace dovetail::c_interface {
 
-// The C++ form of a dovetail_reply.
-struct Outcome {
-  absl::Status status = {};
-  bool is_write = false;
-  // Freed if the call was abandoned.
-  std::unique_ptr<dovetail_db, void (*)(dovetail_db*)> db{nullptr,
-                                                          dovetail_db_free};
-  std::unique_ptr<dovetail_watch, void (*)(dovetail_watch*)> watch{
-      nullptr, dovetail_watch_free};
-  Reading<View> read = {};  // also has the receipt of a write
-  bool changed = false;
-  std::vector<bool> not_observed = {};
-  Changes changes = {};
-  std::string draft = {};  // instead of the token of `read`
-};
-
-Outcome OutcomeOf(View view);
-Outcome OutcomeOf(absl::StatusOr<Listing> listing);
 // Requires: a catch block.
 absl::Status CurrentException();
 

@@ -90,13 +90,13 @@ namespace dovetail::c_interface {
 
 inline Outcome OutcomeOf(std::shared_ptr<Database> db) {
   Outcome outcome;
-  outcome.db.reset(new dovetail_db{{std::move(db)}});
+  outcome.db = {new dovetail_db{{std::move(db)}}, dovetail_db_free};
   return outcome;
 }
 
 inline Outcome OutcomeOf(std::shared_ptr<Watch> watch) {
   Outcome outcome;
-  outcome.watch.reset(new dovetail_watch{{std::move(watch)}});
+  outcome.watch = {new dovetail_watch{{std::move(watch)}}, dovetail_watch_free};
   return outcome;
 }
 

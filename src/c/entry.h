@@ -2,11 +2,14 @@
 #ifndef DOVETAIL_SRC_C_ENTRY_H_
 #define DOVETAIL_SRC_C_ENTRY_H_
 
-#include <cstdint>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/c/call.h"
+#include "src/c/database.h"
+#include "src/c/operations.h"
+#include "src/c/options.h"
 #include "src/c/resource.h"
 #include "src/edge/c/conversions.h"
 
@@ -23,12 +26,16 @@ dovetail_call* With(OpaqueHandle<T>* handle, Start start) {
   });
 }
 
-absl::Duration TimeoutOf(uint64_t ms);
-// `given` may be null.
-absl::StatusOr<WriteOptions> WriteOptionsOf(const dovetail_options* given);
-absl::StatusOr<ReadOptions> ReadOptionsOf(const dovetail_options* given);
-
-Outcome WriteOutcome(absl::StatusOr<Written> written);
+// Runs a function of operations.h. `keep` lets operations of several steps
+// outlive the handle.
+template <class Start, class... Arguments>
+dovetail_call* Run(dovetail_db* db, Start start, Arguments... arguments) {
+  return With(db, [&](Database& it, const CallPtr& call) {
+    return start(it, arguments..., [call, keep = db->target](Outcome outcome) {
+      call->Complete(std::move(outcome));
+    });
+  });
+}
 
 }  // namespace dovetail::c_interface
 

@@ -4,21 +4,6 @@
 
 namespace dovetail::c_interface {
 
-Outcome OutcomeOfQuery(absl::StatusOr<FoundDocuments> found) {
-  if (!found.ok()) return {found.status()};
-  Outcome outcome;
-  for (FoundDocument& document : found->documents) {
-    View text{.type = Type::kJson, .present = true, .values = {}, .fields = {}};
-    text.values.push_back(std::move(document.text));
-    outcome.read.value.fields.emplace_back(
-        Field{std::move(document.key), Type::kJson}, std::move(text));
-  }
-  outcome.read.more = !found->cursor.empty();
-  outcome.read.receipt.held = found->held;
-  outcome.changes.cursor = std::move(found->cursor);
-  return outcome;
-}
-
 Outcome LiveWatch::Open(Database& parent, Start start) {
   const auto watch = std::make_shared<LiveWatch>();
   auto query = start([&it = *watch](const auto& found) { it.OnResult(found); });

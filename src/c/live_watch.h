@@ -11,8 +11,6 @@
 
 namespace dovetail::c_interface {
 
-Outcome OutcomeOfQuery(absl::StatusOr<FoundDocuments> found);
-
 class LiveWatch final : public Watch {
  public:
   using Start = absl::FunctionRef<absl::StatusOr<std::unique_ptr<LiveQuery>>(

@@ -9,11 +9,13 @@ add_library(dovetail_client STATIC
   failover.cc
   handle_calls.cc
   handles.cc
+  in_flight.cc
   json.cc
   json_draft.cc
   list_insert.cc
   live_refresher.cc
   live_runner.cc
+  make_lookup.cc
   once_session.cc
   once_submitter.cc
   packing.cc

@@ -1,17 +1,12 @@
 #include "src/client/client_impl.h"
 
 #include "net/wire/client_codec.h"
-#include "net/wire/frame.h"
 #include "src/client/packing.h"
 
 namespace dovetail {
 namespace {
 
-using internal::MakeLookup;
 using internal::Unshared;
-
-// What RPC puts around an operation in its frame, with room to spare.
-constexpr size_t kFrameOverhead = 4 << 10;
 
 }  // namespace
 
@@ -77,33 +72,10 @@ bool Client::Impl::Post(std::function<void()> task) {
   return true;
 }
 
-absl::Status Client::Impl::Reserve(const internal::Weight& weight) {
-  if (weight.bytes + kFrameOverhead > net::kClientFrameBytesMax) {
-    return absl::ResourceExhaustedError(absl::StrCat(
-        "operation of ", weight.bytes,
-        " bytes exceeds client_frame_bytes_max = ", net::kClientFrameBytesMax,
-        "; split it"));
-  }
-  const size_t operations = operations_in_flight_ += weight.operations;
-  const size_t bytes = bytes_in_flight_ += weight.bytes;
-  if (operations <= options_.operations_in_flight_max &&
-      bytes <= options_.bytes_in_flight_max) {
-    return absl::OkStatus();
-  }
-  operations_in_flight_ -= weight.operations;
-  bytes_in_flight_ -= weight.bytes;
-  return absl::ResourceExhaustedError(absl::StrCat(
-      "client has ", operations - weight.operations, " operations and ",
-      bytes - weight.bytes, " bytes in flight; its limits are ",
-      options_.operations_in_flight_max, " and ",
-      options_.bytes_in_flight_max));
-}
-
 absl::AnyInvocable<void(Result)> Client::Impl::Releasing(
     const internal::Weight& weight, absl::AnyInvocable<void(Result)> done) {
   return [this, weight, done = std::move(done)](Result result) mutable {
-    operations_in_flight_ -= weight.operations;
-    bytes_in_flight_ -= weight.bytes;
+    in_flight_.Release(weight);
     if (!result.ok()) result = Unshared(result.status());
     done(std::move(result));
   };
@@ -112,14 +84,11 @@ absl::AnyInvocable<void(Result)> Client::Impl::Releasing(
 void Client::Impl::Submit(Operation operation, const CallOptions& options,
                           absl::AnyInvocable<void(Result)> done) {
   const internal::Weight weight = internal::Weigh(operation);
-  const absl::Status room = Reserve(weight);
+  const absl::Status room = in_flight_.Reserve(weight);
   std::unique_lock<std::mutex> lock(mutex_);
   if (loop_ == nullptr) {
     lock.unlock();
-    if (room.ok()) {
-      operations_in_flight_ -= weight.operations;
-      bytes_in_flight_ -= weight.bytes;
-    }
+    if (room.ok()) in_flight_.Release(weight);
     return done(absl::UnavailableError("the client was closed"));
   }
   if (!room.ok()) {
@@ -164,28 +133,15 @@ void Client::Impl::SubmitList(replica::ListRequest request,
     if (!Post(refuse)) refuse();
     return;
   }
-  auto lookup = MakeLookup<replica::ListReply>(
-      [request = std::move(request), options](
-          Session& session,
-          std::function<void(absl::StatusOr<replica::ListReply>)> then) {
-        session.List(request, options, std::move(then));
-      },
-      std::move(done), Deadline(options.timeout));
-  lookup.listing = options;
-  Submit(std::move(lookup));
+  Submit(internal::ListLookup(std::move(request), options, std::move(done),
+                              Deadline(options.timeout)));
 }
 
 void Client::Impl::SubmitIndexes(
     replica::IndexRequest request,
     internal::OnAnswer<std::vector<replica::IndexDefinition>> done) {
-  Submit(MakeLookup<BucketPage>(
-      [request = std::move(request)](Session& session, auto then) {
-        session.Buckets(request, std::move(then));
-      },
-      [done = std::move(done)](absl::StatusOr<BucketPage> page) mutable {
-        page.ok() ? done(std::move(page->indexes)) : done(page.status());
-      },
-      Deadline(absl::ZeroDuration())));
+  Submit(internal::IndexLookup(std::move(request), std::move(done),
+                               Deadline(absl::ZeroDuration())));
 }
 
 absl::StatusOr<std::unique_ptr<internal::WatchRunner>> Client::Impl::Watch(
@@ -199,11 +155,8 @@ absl::StatusOr<std::unique_ptr<internal::WatchRunner>> Client::Impl::Watch(
   DOVETAIL_ASSIGN_OR_RETURN(const net::Hello hello, caller->Hello());
   const auto ask = [own = caller.get()](std::string bytes,
                                         absl::Duration timeout, auto done) {
-    own->Submit(MakeLookup<std::string>(
-        [bytes = std::move(bytes)](Session& session, auto then) {
-          session.Follow(bytes, std::move(then));
-        },
-        std::move(done), own->Deadline(timeout)));
+    own->Submit(internal::FollowLookup(std::move(bytes), std::move(done),
+                                       own->Deadline(timeout)));
   };
   auto runner = std::make_unique<internal::WatchRunner>(
       std::move(caller), ask, keys, hello.partitions, std::move(changed),

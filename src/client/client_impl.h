@@ -23,6 +23,7 @@
 #include "net/tls/tls_context.h"
 #include "src/client/client.h"
 #include "src/client/dispatcher.h"
+#include "src/client/in_flight.h"
 #include "src/client/make_lookup.h"
 #include "src/client/queries.h"
 #include "src/client/router.h"
@@ -185,8 +186,6 @@ class Client::Impl final : public internal::Caller, public internal::Lister {
   std::vector<net::Endpoint> KnownNodes() const;
   // On the client's thread: takes over what was submitted.
   void Drain(Router& router);
-  // Reserves room for `weight`, or says why there is none.
-  absl::Status Reserve(const internal::Weight& weight);
   absl::AnyInvocable<void(Result)> Releasing(
       const internal::Weight& weight, absl::AnyInvocable<void(Result)> done);
 
@@ -196,8 +195,7 @@ class Client::Impl final : public internal::Caller, public internal::Lister {
   net::IdentityName identity_;   // empty: none
   std::thread thread_;
   net::EventLoop* thread_loop_ = nullptr;  // for the client's thread
-  std::atomic<size_t> operations_in_flight_{0};
-  std::atomic<size_t> bytes_in_flight_{0};
+  internal::InFlight in_flight_{options_};
 
   mutable std::mutex mutex_;
   net::EventLoop* loop_ = nullptr;  // while the thread takes submissions

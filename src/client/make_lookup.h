@@ -46,6 +46,19 @@ Lookup MakeLookup(
   return lookup;
 }
 
+Lookup ListLookup(
+    replica::ListRequest request, const CallOptions& options,
+    absl::AnyInvocable<void(absl::StatusOr<replica::ListReply>)> done,
+    absl::Duration deadline);
+Lookup IndexLookup(replica::IndexRequest request,
+                   absl::AnyInvocable<void(
+                       absl::StatusOr<std::vector<replica::IndexDefinition>>)>
+                       done,
+                   absl::Duration deadline);
+Lookup FollowLookup(std::string ask,
+                    absl::AnyInvocable<void(absl::StatusOr<std::string>)> done,
+                    absl::Duration deadline);
+
 }  // namespace dovetail::internal
 
 #endif  // DOVETAIL_SRC_CLIENT_MAKE_LOOKUP_H_

@@ -1,5 +1,5 @@
 // What the client and the edge need of the world: time, timers and connections.
-// Sockets (socket_platform.h) and the simulator each provide it.
+// Sockets (socket_platform.h), JavaScript and the simulator each provide it.
 // No function calls back before it has returned.
 #ifndef DOVETAIL_SRC_CLIENT_PLATFORM_H_
 #define DOVETAIL_SRC_CLIENT_PLATFORM_H_

@@ -3,11 +3,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
 #include "net/wire/health_codec.h"
 #include "net/wire/maintenance_codec.h"
 #include "net/wire/wire_data.h"
+#include "replica/maybe.h"
 
 namespace dovetail::internal {
 namespace {
@@ -32,6 +34,19 @@ absl::Status CheckVersions(const net::Hello& hello) {
       "supports protocol versions ", hello.oldest_protocol_version, " to ",
       hello.protocol_version, ", but this client supports ", oldest, " to ",
       net::wire::PROTOCOL_VERSION));
+}
+
+absl::Status StatusOfException(kj::Exception::Type type,
+                               absl::string_view what) {
+  what = absl::StripPrefix(what, "remote exception: ");
+  if (type == kj::Exception::Type::UNIMPLEMENTED) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the node does not support this call: ", what));
+  }
+  return replica::MarkMaybe(type == kj::Exception::Type::OVERLOADED
+                                ? absl::ResourceExhaustedError(what)
+                                : absl::UnavailableError(absl::StrCat(
+                                      "the node failed the call: ", what)));
 }
 
 Session::Session(std::unique_ptr<Connection> connection,

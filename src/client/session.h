@@ -3,6 +3,8 @@
 #ifndef DOVETAIL_SRC_CLIENT_SESSION_H_
 #define DOVETAIL_SRC_CLIENT_SESSION_H_
 
+#include <kj/exception.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -22,6 +24,10 @@ namespace dovetail::internal {
 
 // Why a hello is no good, if it is not.
 absl::Status CheckVersions(const net::Hello& hello);
+
+// The error of a call that the node has answered with an exception.
+absl::Status StatusOfException(kj::Exception::Type type,
+                               absl::string_view what);
 
 class Session {
  public:

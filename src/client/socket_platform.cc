@@ -7,28 +7,14 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "net/io/message_stream.h"
 #include "net/io/steady_now.h"
 #include "net/wire/dovetail.capnp.h"
 #include "net/wire/frame.h"
-#include "replica/maybe.h"
+#include "src/client/session.h"
 
 namespace dovetail::internal {
 namespace {
-
-absl::Status StatusOf(const kj::Exception& error) {
-  const absl::string_view what =
-      absl::StripPrefix(error.getDescription().cStr(), "remote exception: ");
-  if (error.getType() == kj::Exception::Type::UNIMPLEMENTED) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("the node does not support this call: ", what));
-  }
-  return replica::MarkMaybe(error.getType() == kj::Exception::Type::OVERLOADED
-                                ? absl::ResourceExhaustedError(what)
-                                : absl::UnavailableError(absl::StrCat(
-                                      "the node failed the call: ", what)));
-}
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wnon-virtual-dtor"  // KJ's have none
@@ -63,7 +49,9 @@ class RpcConnection final : public Connection,
         [this, shared](kj::Exception&& error) {
           if (error.getType() == kj::Exception::Type::DISCONNECTED)
             Lose(WhyClosed());
-          if (!is_lost_) (*shared)(StatusOf(error));
+          if (!is_lost_)
+            (*shared)(StatusOfException(error.getType(),
+                                        error.getDescription().cStr()));
         }));
   }
 

@@ -56,11 +56,15 @@ absl::Status WatchRunner::Start(absl::string_view cursor) {
   if (!answer.refusals.empty()) {
     return absl::PermissionDeniedError(answer.refusals.front().why);
   }
+  Begin();
+  return absl::OkStatus();
+}
+
+void WatchRunner::Begin() {
   DOVETAIL_CHECK(caller_->Post([this] {
     Turn();
     MonitorConnection();
   }));
-  return absl::OkStatus();
 }
 
 void WatchRunner::Turn() {

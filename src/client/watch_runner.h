@@ -43,6 +43,8 @@ class WatchRunner {
 
   // Blocks to check the permission. Errors: as of Client::Watch.
   absl::Status Start(absl::string_view cursor);
+  // Instead of that: without a cursor, and a refusal comes as a change.
+  void Begin();
   absl::Status trouble() const;
   Caller& caller() { return *caller_; }
 

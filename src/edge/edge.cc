@@ -3,7 +3,6 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "net/new_position.h"
 #include "src/client/answers.h"
@@ -46,16 +45,7 @@ absl::Status Edge::Wipe(const std::string& directory, bool force) {
     DOVETAIL_ASSIGN_OR_RETURN(
         const auto edge,
         Open(directory, {.create = false, .sync_by_itself = false}));
-    if (const uint64_t pending = edge->Status().pending(); pending > 0) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          pending,
-          " pending write(s) would be lost; sync first, or force the wipe"));
-    }
-    if (const uint64_t lost = edge->Status().lost_edits; lost > 0) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          "the edge has the only copy of ", lost,
-          " lost edit(s); review and dismiss them, or force the wipe"));
-    }
+    DOVETAIL_RETURN_IF_ERROR(internal::CheckMayWipe(edge->Status()));
   }
   return internal::WipeEdgeDirectory(directory);
 }

@@ -29,6 +29,9 @@ process_test("python: the examples of the semantics" semantics_test.py Merging)
 process_test("python: the examples of expiry" semantics_test.py FULL Expiry)
 process_test("python: the benchmark runs" bench.py FULL --seconds 0.05
              --calls 2000)
+process_test("js: the npm package in Node.js" js_test.py FULL Package)
+process_test("js: generated histories give the values that Python gets"
+             js_test.py FULL Histories)
 process_test("outside: the C library and the schemas" install_test.py Native)
 process_test("outside: the wheel" install_test.py FULL Python.test_wheel)
 process_test("outside: pip builds from git" install_test.py FULL SECONDS 1500

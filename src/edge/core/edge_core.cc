@@ -23,7 +23,8 @@ bool ActsOnHeld(const Mutation& one) {
 
 }  // namespace
 
-absl::Status EdgeCore::Open(ChangeSettings change) {
+absl::Status EdgeCore::Open(ChangeSettings change,
+                            const replica::DownloadOptions& download) {
   const EdgeOptions& options = state_.options;
   replica::Mirror& mirror = state_.mirror.emplace(
       state_.storage,
@@ -45,7 +46,7 @@ absl::Status EdgeCore::Open(ChangeSettings change) {
   state_.uploader.emplace(
       mirror.pending(),
       replica::UploadOptions{.gateways = state_.settings.nodes.size()});
-  state_.downloader.emplace(mirror, replica::DownloadOptions());
+  state_.downloader.emplace(mirror, download);
   return absl::OkStatus();
 }
 

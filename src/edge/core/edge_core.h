@@ -1,5 +1,6 @@
 // An edge without I/O: its host provides time, timers and connections, and a
-// replica::Storage. The native edge (edge_thread.h) and the simulator run it.
+// replica::Storage. The native edge (edge_thread.h), the WebAssembly module
+// and the simulator run it.
 //
 // Methods without a comment are those of Edge (edge.h). More of them are in
 // edge_status.h, pending_lists.h, sessions.h and sync_wait.h.
@@ -26,7 +27,8 @@ class EdgeCore {
   EdgeCore(const EdgeCore&) = delete;
   EdgeCore& operator=(const EdgeCore&) = delete;
 
-  absl::Status Open(ChangeSettings change);
+  absl::Status Open(ChangeSettings change,
+                    const replica::DownloadOptions& download = {});
   // Both on the thread of the host's timers, which must not run after Stop().
   // The methods below are for the time between.
   void Start();

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "net/tls/identity.h"
+#include "net/identity_name.h"
 #include "replica/edge/mirror.h"
 #include "src/client/platform.h"
 #include "src/client/types.h"

@@ -2,6 +2,8 @@
 
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+
 namespace dovetail::internal {
 namespace {
 
@@ -63,6 +65,20 @@ EdgeStatus StatusOf(EdgeState& state) {
       .extended_too_late = {cluster.too_late.begin(), cluster.too_late.end()},
       .regional = counts.regional,
       .lost_edits = state.mirror->lost_edits().size()};
+}
+
+absl::Status CheckMayWipe(const EdgeStatus& status) {
+  if (const uint64_t pending = status.pending(); pending > 0) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        pending,
+        " pending write(s) would be lost; sync first, or force the wipe"));
+  }
+  if (const uint64_t lost = status.lost_edits; lost > 0) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the edge has the only copy of ", lost,
+        " lost edit(s); review and dismiss them, or force the wipe"));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace dovetail::internal

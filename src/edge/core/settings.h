@@ -8,7 +8,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "net/tls/identity.h"
+#include "net/identity_name.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::internal {

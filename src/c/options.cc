@@ -1,4 +1,4 @@
-#include "src/c/entry.h"
+#include "src/c/options.h"
 
 #include <algorithm>
 #include <utility>
@@ -52,14 +52,6 @@ absl::StatusOr<ReadOptions> ReadOptionsOf(const dovetail_options* given) {
   DOVETAIL_ASSIGN_OR_RETURN(const WriteOptions all, WriteOptionsOf(given));
   return ReadOptions{all.r, all.timeout, given != nullptr && given->want_token,
                      all.quorums};
-}
-
-Outcome WriteOutcome(absl::StatusOr<Written> written) {
-  Outcome outcome{.status = written.status(), .is_write = true};
-  if (!written.ok()) return outcome;
-  outcome.read.receipt = std::move(written->receipt);
-  outcome.changed = written->deltas > 0;
-  return outcome;
 }
 
 }  // namespace dovetail::c_interface

@@ -1,0 +1,42 @@
+// What the package exports in any environment.
+export type { Bucket, Key, KeyRange, MapValue } from "./containers.js";
+export type { Batch, Database } from "./database.js";
+export type * from "./edge.js";
+export {
+  ConditionFailed,
+  DataLoss,
+  DeadlineExceeded,
+  DovetailError,
+  FailedPrecondition,
+  InvalidArgument,
+  NoEffect,
+  OutcomeUnknown,
+  PermissionDenied,
+  ResourceExhausted,
+  Unavailable,
+  type ErrorCode,
+} from "./errors.js";
+export type { Conditions, Handle, WriteOptions } from "./handle.js";
+export type * from "./json.js";
+export { atomic, type JsonObject, type JsonValue } from "./json_text.js";
+export type { LiveStore, OnError, Snapshot, Stop } from "./live.js";
+export type {
+  Level,
+  RequestOptions,
+  TokenOption,
+  TtlOption,
+  TypeName,
+} from "./options.js";
+export type {
+  Comparison,
+  Found,
+  Index,
+  IndexOptions,
+  Predicate,
+  Query,
+  Scalar,
+} from "./queries.js";
+export type { Field, Fields, Observed, Reading, Written } from "./results.js";
+export type { Mode } from "./target.js";
+export type { Data } from "./text.js";
+export type * from "./values.js";

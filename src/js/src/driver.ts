@@ -1,0 +1,149 @@
+// Runs one instance of the module in turns, until it is stopped or fails.
+//
+// No reply or network frame leaves before the commits of its turn, and of all
+// earlier ones, are stored. So a crash never takes back what anybody has seen.
+import { messageOf, NoEffect } from "./errors.js";
+import type { Host, LogStep, Socket } from "./host.js";
+import type { Instance } from "./instance.js";
+import { Event, Input, Reader, Writer } from "./protocol.js";
+
+export interface DriverEvents {
+  reply(id: number, bytes: Uint8Array): void;
+  /** Once. With a NoEffect, no unanswered request has stored anything. */
+  failed(error: unknown): void;
+}
+
+export class Driver {
+  readonly #instance: Instance;
+  readonly #host: Host;
+  readonly #events: DriverEvents;
+  readonly #sockets = new Map<number, Socket>();
+  #input = new Writer();
+  #isTurnDue = false;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #steps: LogStep[] = [];
+  #effects: (() => void)[] = [];
+  #storing: Promise<void> | undefined;
+  #hasTrapped = false;
+  #isStopped = false;
+
+  constructor(instance: Instance, host: Host, events: DriverEvents) {
+    this.#instance = instance;
+    this.#host = host;
+    this.#events = events;
+  }
+
+  /** Returns the writer for the rest of the message. */
+  send(kind: Input, id: number): Writer {
+    this.#turnSoon();
+    return this.#input.number(kind).number(id);
+  }
+
+  /** Resolves once it no longer uses the log. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    clearTimeout(this.#timer);
+    for (const socket of this.#sockets.values()) socket.close();
+    this.#sockets.clear();
+    await this.#storing;
+  }
+
+  #turnSoon(): void {
+    if (this.#isTurnDue) return;
+    this.#isTurnDue = true;
+    this.#host.soon(() => {
+      this.#turn();
+    });
+  }
+
+  #turn(): void {
+    this.#isTurnDue = false;
+    const input = this.#input.bytes;
+    this.#input = new Writer();
+    if (this.#isStopped || this.#hasTrapped) return;
+    clearTimeout(this.#timer);
+    try {
+      const output = new Reader(this.#instance.turn(input));
+      while (!output.isAtEnd) this.#take(output);
+    } catch (cause) {
+      this.#hasTrapped = true;
+      const message = `the WebAssembly module has failed: ${messageOf(cause)}`;
+      this.#effects.push(() => {
+        this.#events.failed(new NoEffect(message, { cause }));
+      });
+    }
+    if (this.#storing !== undefined) return;
+    if (this.#steps.length === 0) this.#release(this.#effects.splice(0));
+    else this.#storing = this.#store();
+  }
+
+  #take(output: Reader): void {
+    const event = output.number() as Event;
+    if (event === Event.Commit) {
+      const sync = output.flag();
+      this.#steps.push({ kind: "record", bytes: output.bytes(), sync });
+    } else if (event === Event.SnapshotBegins) {
+      this.#steps.push({ kind: "snapshot begins" });
+    } else if (event === Event.SnapshotEnds) {
+      this.#steps.push({ kind: "snapshot ends" });
+    } else if (event === Event.WakeIn) {
+      this.#wakeIn(output.number());
+    } else {
+      this.#effects.push(this.#effectOf(event, output.number(), output));
+    }
+  }
+
+  #wakeIn(ms: number): void {
+    if (ms === 0) this.#turnSoon();
+    else this.#timer = setTimeout(this.#turn.bind(this), ms);
+  }
+
+  #effectOf(event: Event, id: number, output: Reader): () => void {
+    if (event === Event.Dial) {
+      return this.#dial.bind(this, id, output.text(), output.number());
+    }
+    if (event === Event.Close) {
+      return () => {
+        this.#sockets.get(id)?.close();
+        this.#sockets.delete(id);
+      };
+    }
+    const bytes = output.bytes();
+    return () => {
+      if (event === Event.Send) this.#sockets.get(id)?.send(bytes);
+      else this.#events.reply(id, bytes);
+    };
+  }
+
+  /** The turns that run meanwhile share the next write. */
+  async #store(): Promise<void> {
+    do {
+      const effects = this.#effects.splice(0);
+      try {
+        await this.#host.log?.write(this.#steps.splice(0));
+      } catch (error) {
+        if (!this.#isStopped) this.#events.failed(error);
+        this.#isStopped = true;
+      }
+      this.#release(effects);
+    } while (!this.#isStopped && this.#steps.length + this.#effects.length > 0);
+    this.#storing = undefined;
+  }
+
+  #release(effects: (() => void)[]): void {
+    for (const effect of effects) {
+      if (!this.#isStopped) effect();
+    }
+  }
+
+  #dial(id: number, host: string, port: number): void {
+    const socket = this.#host.dial(host, port, {
+      connected: () => this.send(Input.Connected, id),
+      received: (bytes) => this.send(Input.Received, id).data(bytes),
+      closed: (reason) => {
+        if (this.#sockets.delete(id)) this.send(Input.Closed, id).data(reason);
+      },
+    });
+    this.#sockets.set(id, socket);
+  }
+}

@@ -1,0 +1,194 @@
+// Edge replicas, which work offline and sync later (docs/edge.md).
+import { Database } from "./database.js";
+import { parseJson } from "./json_text.js";
+import { follow, storeOf, type LiveStore, type Stop } from "./live.js";
+import { checkNames, positive, type TypeName } from "./options.js";
+import { checked, request, type Reply, type Writer } from "./protocol.js";
+import { reportOf } from "./results.js";
+import type { Data } from "./text.js";
+
+export interface Subscription {
+  bucket: string;
+  prefix: string;
+  fetched: boolean;
+  /** Empty unless the cluster has refused it. */
+  refusal: string;
+}
+
+export interface EdgeStatus {
+  name: string;
+  connected: boolean;
+  /** Empty while it is offline. */
+  connectedTo: string;
+  /** What is wrong with the storage, the connection or the cluster. */
+  trouble: string;
+  /** Writes that no majority has on disk yet. */
+  pending: number;
+  pendingBytes: number;
+  /** Of `pending`: on disk at a majority of one region. */
+  regional: number;
+  /** Included in `pending`. */
+  refused: number;
+  lostEdits: number;
+  partitions: number;
+  partitionsBehind: number;
+  lastSync: Date | undefined;
+  subscriptions: Subscription[];
+}
+
+export interface PendingMutation {
+  bucket: string;
+  key: string;
+  type: TypeName;
+  path: string[];
+  verb: string;
+  elements: string[];
+  value: string;
+  amount: bigint;
+}
+
+export interface RefusedWrite {
+  reason: string;
+  written: Date;
+  mutations: PendingMutation[];
+}
+
+export interface PendingWrite extends RefusedWrite {
+  state: "waiting" | "taken" | "regional" | "refused";
+}
+
+/** An edit that reached the cluster after the removal of its target. */
+export interface LostEdit {
+  bucket: string;
+  key: string;
+  written: Date;
+  op: "set" | "insert" | "move" | "increment";
+  pointer: string;
+  /** Undefined for a move. */
+  value: unknown;
+}
+
+export interface SyncOptions {
+  /** How long it may go without progress; by default 30 s. */
+  timeoutMs?: number;
+  signal?: AbortSignal;
+}
+
+/** A local replica. Its reads and writes never wait for the network. */
+export class Edge extends Database {
+  /** Mirrors the keys that start with `prefix`, also after a restart. */
+  async subscribe(bucket: Data, prefix: Data = ""): Promise<void> {
+    await this.call(request("subscribe").data(bucket).data(prefix));
+  }
+
+  /** Ends a subscription and drops its data. Pending writes stay. */
+  async unsubscribe(bucket: Data, prefix: Data = ""): Promise<void> {
+    await this.call(request("unsubscribe").data(bucket).data(prefix));
+  }
+
+  /** Frees local copies that are neither pending nor subscribed. */
+  async evict(bucket: Data, prefix: Data = ""): Promise<void> {
+    await this.call(request("evict").data(bucket).data(prefix));
+  }
+
+  /**
+   * Sends pending writes and fetches changes. After a failure it can be
+   * repeated. It also fails once after it has found new `lostEdits()`.
+   */
+  async sync(options: SyncOptions = {}): Promise<void> {
+    checkNames(options, ["timeoutMs", "signal"]);
+    const { timeoutMs = 30_000, signal } = options;
+    const message = request("sync").number(positive("timeoutMs", timeoutMs));
+    checked(await this.runtime.call(message, { signal }));
+  }
+
+  /** Fsyncs local writes now instead of within a second. */
+  async flush(): Promise<void> {
+    await this.call(request("flush"));
+  }
+
+  async status(): Promise<EdgeStatus> {
+    return this.statusOf(await this.call(request("status")));
+  }
+
+  /** Calls `listener` with the status, and after each change of it. */
+  onStatus(listener: (latest: EdgeStatus) => void): Stop {
+    const convert = this.statusOf.bind(this);
+    return follow(this.runtime, request("liveStatus"), convert, listener);
+  }
+
+  statusStore(): LiveStore<EdgeStatus> {
+    return storeOf((listener) => this.onStatus(listener));
+  }
+
+  /** The oldest writes that the cluster does not have safely. */
+  async pending(limit = 100): Promise<PendingWrite[]> {
+    return (await this.report<PendingWrite>("pending", limit)).writes;
+  }
+
+  /** The oldest writes that `discardAll()` would drop. */
+  async refused(limit = 100): Promise<RefusedWrite[]> {
+    return (await this.report<RefusedWrite>("refused", limit)).writes;
+  }
+
+  /** Drops the refused writes to a key, and returns their number. */
+  async discard(bucket: Data, key: Data): Promise<number> {
+    return this.count(request("discard").number(1).data(bucket).data(key));
+  }
+
+  discardAll(): Promise<number> {
+    return this.count(request("discard").number(0));
+  }
+
+  /** The oldest lost edits. They are kept until dismissed. */
+  async lostEdits(limit = 100): Promise<LostEdit[]> {
+    const { edits } = await this.report<LostEdit>("lostEdits", limit);
+    return edits.map((edit) => ({
+      ...edit,
+      value: edit.value === "" ? undefined : parseJson(edit.value as string),
+    }));
+  }
+
+  /** Forgets the lost edits of a key, and returns their number. */
+  async dismiss(bucket: Data, key: Data): Promise<number> {
+    return this.count(request("dismiss").number(1).data(bucket).data(key));
+  }
+
+  dismissAll(): Promise<number> {
+    return this.count(request("dismiss").number(0));
+  }
+
+  /**
+   * Closes the edge and deletes its data. Without `force`, it refuses and stays
+   * open if it has pending writes or lost edits.
+   */
+  async wipe(options: { force?: boolean } = {}): Promise<void> {
+    checkNames(options, ["force"]);
+    await this.runtime.close(options.force === true ? "force" : "wipe");
+  }
+
+  private async call(message: Writer): Promise<Reply> {
+    return checked(await this.runtime.call(message));
+  }
+
+  private async count(message: Writer): Promise<number> {
+    return Number((await this.call(message)).view.number);
+  }
+
+  private async report<T>(
+    method: string,
+    limit: number,
+  ): Promise<{ writes: T[]; edits: T[] }> {
+    const message = request(method).number(positive("limit", limit));
+    const { view } = await this.call(message);
+    return reportOf(view) as { writes: T[]; edits: T[] };
+  }
+
+  private statusOf({ view }: Reply): EdgeStatus {
+    const status = reportOf(view) as EdgeStatus & { diskLostWrites?: boolean };
+    delete status.diskLostWrites; // a log that has lost writes does not open
+    status.connected = status.connectedTo !== "";
+    status.trouble = this.runtime.trouble || status.trouble;
+    return status;
+  }
+}

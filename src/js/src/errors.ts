@@ -1,0 +1,117 @@
+// Each DovetailError is either a NoEffect or an OutcomeUnknown.
+
+export type ErrorCode =
+  | "INVALID_ARGUMENT"
+  | "DEADLINE_EXCEEDED"
+  | "PERMISSION_DENIED"
+  | "RESOURCE_EXHAUSTED"
+  | "FAILED_PRECONDITION"
+  | "INTERNAL"
+  | "UNAVAILABLE"
+  | "DATA_LOSS";
+
+export abstract class DovetailError extends Error {
+  abstract readonly code: ErrorCode;
+  abstract readonly mayHaveTakenEffect: boolean;
+}
+
+/** A write has failed, but may have taken effect. Repeating it can double it. */
+export class OutcomeUnknown extends DovetailError {
+  override name = "OutcomeUnknown";
+  readonly mayHaveTakenEffect = true;
+
+  constructor(
+    message: string,
+    readonly code: ErrorCode,
+    options?: ErrorOptions,
+  ) {
+    super(message, options);
+  }
+}
+
+/** The operation has changed nothing, so it is safe to repeat. */
+export class NoEffect extends DovetailError {
+  override name = "NoEffect";
+  readonly code: ErrorCode = "INTERNAL";
+  readonly mayHaveTakenEffect = false;
+}
+
+export class InvalidArgument extends NoEffect {
+  override name = "InvalidArgument";
+  override readonly code = "INVALID_ARGUMENT";
+}
+
+/** A read or sync has timed out. Writes fail with OutcomeUnknown instead. */
+export class DeadlineExceeded extends NoEffect {
+  override name = "DeadlineExceeded";
+  override readonly code = "DEADLINE_EXCEEDED";
+}
+
+export class PermissionDenied extends NoEffect {
+  override name = "PermissionDenied";
+  override readonly code = "PERMISSION_DENIED";
+}
+
+/** A limit was exceeded, a disk is full, or the node is overloaded. */
+export class ResourceExhausted extends NoEffect {
+  override name = "ResourceExhausted";
+  override readonly code = "RESOURCE_EXHAUSTED";
+}
+
+/** Another step is required first. */
+export class FailedPrecondition extends NoEffect {
+  override name = "FailedPrecondition";
+  override readonly code = "FAILED_PRECONDITION";
+}
+
+/** A `require()` of the batch does not hold. */
+export class ConditionFailed extends FailedPrecondition {
+  override name = "ConditionFailed";
+}
+
+/** Too few nodes are reachable. */
+export class Unavailable extends NoEffect {
+  override name = "Unavailable";
+  override readonly code = "UNAVAILABLE";
+}
+
+export class DataLoss extends NoEffect {
+  override name = "DataLoss";
+  override readonly code = "DATA_LOSS";
+}
+
+const BY_CODE: Record<number, typeof NoEffect | undefined> = {
+  3: InvalidArgument,
+  4: DeadlineExceeded,
+  7: PermissionDenied,
+  8: ResourceExhausted,
+  9: FailedPrecondition,
+  14: Unavailable,
+  15: DataLoss,
+};
+
+export interface Status {
+  readonly code: number;
+  readonly message: string;
+  readonly mayHaveTakenEffect: boolean;
+  readonly conditionFailed: boolean;
+}
+
+export function errorOf(status: Status): DovetailError {
+  if (status.conditionFailed) return new ConditionFailed(status.message);
+  const error = new (BY_CODE[status.code] ?? NoEffect)(status.message);
+  return status.mayHaveTakenEffect
+    ? new OutcomeUnknown(status.message, error.code)
+    : error;
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** Leaves an error that nobody awaits to the program's global handler. */
+export function reportUncaught(error: unknown): void {
+  queueMicrotask(() => {
+    throw error;
+  });
+}

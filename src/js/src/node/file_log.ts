@@ -1,0 +1,289 @@
+// The log of an edge as numbered files in its directory. Each snapshot begins a
+// new file, and its end deletes the earlier ones.
+import { writeSync } from "node:fs";
+import {
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  writeFile,
+  type FileHandle,
+} from "node:fs/promises";
+import { dirname, join, resolve } from "node:path";
+
+import {
+  DataLoss,
+  DovetailError,
+  FailedPrecondition,
+  messageOf,
+  ResourceExhausted,
+  Unavailable,
+} from "../errors.js";
+import type { Log, LogStep } from "../host.js";
+import { lockDirectory, LOCK_PREFIX } from "./directory_lock.js";
+import { frameOf, readFrames, wasSynced } from "./log_frames.js";
+
+// It names the first file that is needed, so that a missing one is noticed.
+const MARK = "EDGE";
+const MARK_TEXT = /^dovetail edge, JavaScript layout 1, from (\d+)\n$/;
+const LOG_FILE = /^(\d+)\.log$/;
+const ROOM_BYTES = 1 << 20;
+
+/** For a failure that has changed nothing. */
+function errorOf(cause: unknown, directory: string): DovetailError {
+  if (cause instanceof DovetailError) return cause;
+  const { code } = cause as NodeJS.ErrnoException;
+  const isFull = code === "ENOSPC" || code === "EDQUOT";
+  const message = `cannot use the edge in ${directory}: ${messageOf(cause)}`;
+  return new (isFull ? ResourceExhausted : Unavailable)(message, { cause });
+}
+
+async function syncPath(path: string): Promise<void> {
+  const handle = await open(path, "r");
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}
+
+export class FileLog implements Log {
+  readonly #directory: string;
+  readonly #unlock: () => Promise<void>;
+  #file: FileHandle | undefined; // the last
+  #number = 0;
+  #size = 0;
+  #syncedSize = 0;
+  #hasAppended = false;
+
+  private constructor(directory: string, unlock: () => Promise<void>) {
+    this.#directory = directory;
+    this.#unlock = unlock;
+  }
+
+  static async open(path: string): Promise<FileLog> {
+    const directory = resolve(path);
+    try {
+      await mkdir(directory, { recursive: true, mode: 0o700 });
+      return new FileLog(directory, await lockDirectory(directory));
+    } catch (error) {
+      throw errorOf(error, directory);
+    }
+  }
+
+  async load(take: (record: Uint8Array) => void): Promise<void> {
+    try {
+      await this.#closeFile();
+      const numbers = await this.#neededFiles();
+      for (const number of numbers) {
+        this.#number = number;
+        const path = this.#pathOf(number);
+        const bytes = await readFile(path);
+        this.#size = readFrames(bytes, take);
+        // Otherwise it is the remainder of a write that was interrupted.
+        const wasWhole =
+          number !== numbers.at(-1) || wasSynced(bytes, this.#size);
+        if (this.#size < bytes.length && wasWhole) {
+          throw this.#damage(
+            `${path} is corrupt at byte ${String(this.#size)}`,
+          );
+        }
+      }
+      this.#file = await open(this.#pathOf(this.#number), "r+");
+      await this.#file.truncate(this.#size);
+      await this.#sync();
+    } catch (error) {
+      throw errorOf(error, this.#directory);
+    }
+  }
+
+  async write(steps: readonly LogStep[]): Promise<void> {
+    const before = { number: this.#number, size: this.#size };
+    let syncs = false;
+    try {
+      for (const step of steps) {
+        if (step.kind === "record") {
+          if (step.bytes.length > 0) this.#append(step.bytes);
+          syncs ||= step.sync;
+        } else if (step.kind === "snapshot begins") {
+          await this.#beginFile();
+        }
+      }
+    } catch (error) {
+      // Until these succeed, some of the records may be stored.
+      await this.#takeBack(before.number, before.size);
+      throw errorOf(error, this.#directory);
+    }
+    if (syncs) await this.#sync();
+    // A snapshot that has begun after that end needs the files before it.
+    const last = steps.findLast((step) => step.kind !== "record");
+    if (last?.kind === "snapshot ends") await this.#dropEarlierFiles();
+  }
+
+  async hasRoom(): Promise<boolean> {
+    const path = join(this.#directory, `${MARK}.room`);
+    const isDone = (work: Promise<void>): Promise<boolean> =>
+      work.then(
+        () => true,
+        () => false,
+      );
+    const hasWritten = await isDone(
+      writeFile(path, Buffer.alloc(ROOM_BYTES, 1)),
+    );
+    return (await isDone(rm(path, { force: true }))) && hasWritten;
+  }
+
+  async close(wipe: boolean): Promise<void> {
+    try {
+      if (wipe) {
+        await this.#wipe();
+      } else if (this.#file !== undefined && this.#hasAppended) {
+        this.#confirmSynced();
+      }
+    } finally {
+      await this.#closeFile();
+      await this.#unlock();
+    }
+  }
+
+  #pathOf(number: number): string {
+    return join(this.#directory, `${String(number).padStart(8, "0")}.log`);
+  }
+
+  #damage(what: string): DataLoss {
+    return new DataLoss(
+      `${what}, and any pending writes after that are lost; restore the ` +
+        "directory, or delete it to start over",
+    );
+  }
+
+  async #numbers(): Promise<number[]> {
+    const names = await readdir(this.#directory);
+    const numbers = names.map((name) => Number(LOG_FILE.exec(name)?.[1]));
+    return numbers.filter(Number.isInteger).sort((a, b) => a - b);
+  }
+
+  async #neededFiles(): Promise<number[]> {
+    const names = await readdir(this.#directory);
+    if (!names.includes(MARK)) await this.#create(names);
+    const mark = join(this.#directory, MARK);
+    const first = Number(MARK_TEXT.exec(await readFile(mark, "utf8"))?.[1]);
+    if (Number.isNaN(first)) {
+      throw new FailedPrecondition(
+        `${mark} specifies a layout that this package does not support; it ` +
+          "may be that of a native edge, or of a newer version",
+      );
+    }
+    if (first === 0) return this.#finishCreating();
+    const numbers = (await this.#numbers()).filter((it) => it >= first);
+    const present = numbers.filter((it, index) => it === first + index).length;
+    if (present > 0 && present === numbers.length) return numbers;
+    throw this.#damage(`${this.#pathOf(first + present)} is missing`);
+  }
+
+  async #create(names: string[]): Promise<void> {
+    const isOurs = (name: string): boolean =>
+      name.startsWith(LOCK_PREFIX) ||
+      name.startsWith(MARK) ||
+      name === "lost+found";
+    if (!names.every(isOurs)) {
+      throw new FailedPrecondition(
+        `${this.#directory} is not an edge directory and is not empty; use a ` +
+          "new directory",
+      );
+    }
+    await this.#writeMark(0);
+    await syncPath(dirname(this.#directory));
+  }
+
+  /** The mark has 0 while an edge is created or wiped. */
+  async #finishCreating(): Promise<number[]> {
+    for (const number of await this.#numbers()) await rm(this.#pathOf(number));
+    await writeFile(this.#pathOf(1), "");
+    await syncPath(this.#directory);
+    await this.#writeMark(1);
+    return [1];
+  }
+
+  async #writeMark(first: number): Promise<void> {
+    const path = join(this.#directory, MARK);
+    const text = `dovetail edge, JavaScript layout 1, from ${String(first)}\n`;
+    await writeFile(`${path}.new`, text);
+    await syncPath(`${path}.new`);
+    await rename(`${path}.new`, path);
+    await syncPath(this.#directory);
+  }
+
+  /** It blocks, but only for a copy into the page cache. */
+  #append(record: Uint8Array): void {
+    const frame = frameOf(record, this.#syncedSize);
+    const fd = this.#file?.fd ?? -1;
+    for (let done = 0; done < frame.length;) {
+      done += writeSync(
+        fd,
+        frame,
+        done,
+        frame.length - done,
+        this.#size + done,
+      );
+    }
+    this.#size += frame.length;
+    this.#hasAppended = true;
+  }
+
+  async #sync(): Promise<void> {
+    await this.#file?.datasync();
+    this.#syncedSize = this.#size;
+  }
+
+  /** Lets the next start tell damage to the last records from a torn write. */
+  #confirmSynced(): void {
+    try {
+      this.#append(new Uint8Array());
+    } catch (error) {
+      if (!(errorOf(error, "") instanceof ResourceExhausted)) throw error;
+    }
+  }
+
+  async #beginFile(): Promise<void> {
+    await this.#sync();
+    await this.#closeFile();
+    this.#file = await open(this.#pathOf(++this.#number), "wx");
+    this.#size = this.#syncedSize = 0;
+    await syncPath(this.#directory);
+  }
+
+  async #takeBack(number: number, size: number): Promise<void> {
+    await this.#closeFile();
+    for (; this.#number > number; --this.#number) {
+      await rm(this.#pathOf(this.#number), { force: true });
+    }
+    this.#file = await open(this.#pathOf(number), "r+");
+    await this.#file.truncate((this.#size = size));
+    await this.#sync();
+    await syncPath(this.#directory);
+  }
+
+  async #dropEarlierFiles(): Promise<void> {
+    await this.#writeMark(this.#number);
+    for (const number of await this.#numbers()) {
+      if (number < this.#number) await rm(this.#pathOf(number));
+    }
+  }
+
+  async #wipe(): Promise<void> {
+    await this.#closeFile();
+    await this.#writeMark(0);
+    for (const number of await this.#numbers()) await rm(this.#pathOf(number));
+    await syncPath(this.#directory);
+    await rm(join(this.#directory, MARK));
+  }
+
+  async #closeFile(): Promise<void> {
+    const file = this.#file;
+    this.#file = undefined;
+    await file?.close();
+  }
+}

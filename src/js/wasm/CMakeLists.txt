@@ -1,0 +1,107 @@
+# The edge and the client as a WebAssembly module. src/js/build.py configures it
+# with toolchain.cmake, and passes the folders of three source packages.
+cmake_minimum_required(VERSION 3.25)
+project(dovetail_wasm LANGUAGES C CXX)
+set(CMAKE_CXX_STANDARD 20)
+get_filename_component(root ../../.. ABSOLUTE)
+
+find_program(CCACHE_PROGRAM ccache)
+if(CCACHE_PROGRAM)
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE_PROGRAM})
+endif()
+
+# Of the host's headers, it may see this one alone.
+find_file(XXHASH_HEADER xxhash.h PATHS /usr/include REQUIRED)
+configure_file(${XXHASH_HEADER} xxhash.h COPYONLY)
+file(TOUCH ${PROJECT_BINARY_DIR}/config.h)  # libmd's
+
+add_compile_options(-Oz -ffile-prefix-map=${root}/= -ffile-prefix-map=${ABSEIL}/=
+  -ffile-prefix-map=${CAPNPROTO}/=
+  "$<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions;-fno-rtti>"
+  "$<$<COMPILE_LANGUAGE:CXX>:-include;${PROJECT_SOURCE_DIR}/shim/single_thread.h>")
+add_compile_definitions(CAPNP_LITE=1 _WASI_EMULATED_SIGNAL)
+include_directories(${root} ${root}/src/c/include ${root}/src/edge/c shim)
+include_directories(SYSTEM ${PROJECT_BINARY_DIR} ${ABSEIL} ${CAPNPROTO}/src
+                    ${LIBMD}/include)
+
+add_executable(dovetail)
+set_target_properties(dovetail PROPERTIES SUFFIX .wasm)
+# A stack that comes first traps when it overflows.
+target_link_options(dovetail PRIVATE -mexec-model=reactor
+  LINKER:--export=dovetail_input,--export=dovetail_turn
+  LINKER:-z,stack-size=1048576,--stack-first,--max-memory=2147483648)
+
+# batch(NAME FOLDER PATTERNS...): files that are compiled as one. The linker
+# drops what the module does not use.
+function(batch name folder)
+  list(TRANSFORM ARGN PREPEND ${folder}/)
+  list(TRANSFORM ARGN REPLACE "\\.cc$" "")
+  list(TRANSFORM ARGN APPEND .cc)
+  file(GLOB sources CONFIGURE_DEPENDS ${ARGN})
+  add_library(${name} OBJECT ${sources})
+  set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+  target_compile_options(${name} PRIVATE -Werror=shorten-64-to-32)
+  add_dependencies(${name} schemas)
+  target_link_libraries(dovetail PRIVATE ${name})
+endfunction()
+
+set(schemas net/wire/operation.capnp net/wire/admin.capnp net/wire/dovetail.capnp)
+list(TRANSFORM schemas APPEND .c++ OUTPUT_VARIABLE generated)
+list(TRANSFORM schemas PREPEND ${root}/)
+add_custom_command(OUTPUT ${generated} DEPENDS ${schemas}
+  COMMAND capnp compile -oc++ --src-prefix=${root} ${schemas})
+add_custom_target(schemas DEPENDS ${generated})
+
+batch(crdt ${root}/crdt *)
+batch(crdt_json ${root}/crdt/json *)
+batch(crdt_types ${root}/crdt/types *)
+batch(replica ${root}/replica * follow/* query/* protocol/follow_message)
+batch(replica_edge ${root}/replica/edge *)
+batch(replica_rows ${root}/replica
+  partition/default_ttl partition/documents
+  partition/entry_rows partition/leaf_parts partition/object_codec
+  partition/object_rows* partition/order_tree partition/secondary_indexes
+  partition/stored_order
+  store/digest store/field_index store/key* store/list_scan store/row_store
+  store/subscribed_index)
+batch(replica_pieces ${root}/replica partition/key_watches partition/pieces)
+batch(net ${root}/net client_types identity_name new_position io/endpoint
+  tls/session_owner wire/bucket_codec wire/client_codec* wire/frame
+  wire/index_codec wire/json_codec wire/name_codec wire/offline_codec
+  wire/option_codec wire/stranger)
+batch(client ${root}/src/client answers dispatcher in_flight json_draft
+  list_insert live_refresher make_lookup packing queries saved_session
+  sealed_view session watch_runner whole_read write_order)
+batch(edge ${root}/src edge/core/* edge/c/conversions c/*operations c/options
+  c/outcome c/edge_reports)
+batch(module ${PROJECT_SOURCE_DIR} *.cc)
+batch(shim ${PROJECT_SOURCE_DIR} shim/library_gaps.cc)
+
+set(abseil base/internal/raw_logging base/internal/throw_delegate
+  container/internal/raw_hash_set hash/internal/hash hash/internal/city
+  numeric/int128 status/status status/statusor strings/ascii strings/charconv
+  strings/cord strings/escaping strings/match strings/numbers strings/str_cat
+  strings/str_split strings/string_view strings/internal/charconv_bigint
+  strings/internal/charconv_parse strings/internal/cord_internal
+  strings/internal/cord_rep_btree strings/internal/cord_rep_btree_navigator
+  strings/internal/cord_rep_btree_reader strings/internal/cord_rep_consume
+  strings/internal/cord_rep_crc strings/internal/cord_rep_ring
+  strings/internal/escaping strings/internal/memutil
+  status/status_payload_printer strings/str_replace
+  strings/internal/str_format/arg strings/internal/str_format/bind
+  strings/internal/str_format/extension strings/internal/str_format/parser
+  strings/internal/str_format/float_conversion
+  time/duration time/time types/bad_optional_access)
+list(TRANSFORM abseil REPLACE ".+" "${ABSEIL}/absl/\\0.cc")
+set(capnproto capnp/any capnp/arena capnp/blob capnp/layout capnp/message
+  capnp/serialize kj/array kj/common kj/memory kj/string kj/table kj/hash)
+list(TRANSFORM capnproto REPLACE ".+" "${CAPNPROTO}/src/\\0.c++")
+add_library(third_party OBJECT ${abseil} ${capnproto} ${LIBMD}/src/sha2.c)
+target_compile_options(third_party PRIVATE -w)
+target_compile_definitions(third_party PRIVATE NDEBUG SHA256_ONLY)
+target_link_libraries(dovetail PRIVATE third_party)
+
+add_custom_command(OUTPUT small.wasm DEPENDS dovetail
+  COMMAND wasm-opt -Oz --strip-debug --strip-producers $<TARGET_FILE:dovetail>
+          -o small.wasm)
+add_custom_target(small ALL DEPENDS small.wasm)

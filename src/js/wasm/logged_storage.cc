@@ -1,0 +1,155 @@
+#include "src/js/wasm/logged_storage.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/check.h"
+
+namespace dovetail::js {
+namespace {
+
+constexpr uint8_t kRecordVersion = 1;
+constexpr uint8_t kHasValue = 0x80;
+constexpr uint64_t kCompactedLogBytesMin = 1 << 20;
+constexpr size_t kSnapshotPartBytes = 1 << 20;
+
+}  // namespace
+
+void LoggedStorage::Apply(size_t family, absl::string_view key,
+                          std::optional<absl::string_view> value) {
+  Rows& rows = rows_[family];
+  auto row = rows.lower_bound(key);
+  if (row != rows.end() && row->first == key) {
+    bytes_ -= key.size() + row->second.size();
+    row = rows.erase(row);
+  }
+  if (!value) return;
+  bytes_ += key.size() + value->size();
+  rows.emplace_hint(row, key, *value);
+}
+
+void LoggedStorage::Log(size_t family, absl::string_view key,
+                        std::optional<absl::string_view> value) {
+  crdt::Writer out(&record_);
+  if (record_.empty()) out.Byte(kRecordVersion);
+  out.Byte(static_cast<uint8_t>(family | (value ? kHasValue : 0)));
+  out.Bytes(key);
+  if (value) out.Bytes(*value);
+}
+
+absl::Status LoggedStorage::Replay(absl::string_view record) {
+  if (record.empty()) return absl::OkStatus();
+  crdt::Reader in(record);
+  if (in.Byte() > kRecordVersion) {
+    return absl::FailedPreconditionError(
+        "a newer version of Dovetail has written this edge; reload or upgrade "
+        "the application");
+  }
+  log_bytes_ += record.size();
+  while (in.ok() && in.remaining() > 0) {
+    const uint8_t head = in.Byte();
+    const size_t family = head & ~kHasValue;
+    const absl::string_view key = in.Bytes(record.size());
+    std::optional<absl::string_view> value;
+    if ((head & kHasValue) != 0) value = in.Bytes(record.size());
+    if (family >= rows_.size()) in.Fail("unknown family");
+    if (in.ok()) Apply(family, key, value);
+  }
+  if (in.ok()) return absl::OkStatus();
+  return absl::DataLossError(
+      absl::StrCat("a record of the edge is corrupt: ", in.status().message()));
+}
+
+bool LoggedStorage::LogSomeRows() {
+  const size_t limit = record_.size() + kSnapshotPartBytes;
+  auto& [family, key] = *snapshot_at_;
+  for (; family < rows_.size(); ++family, key.clear()) {
+    const Rows& rows = rows_[family];
+    for (auto row = rows.lower_bound(key); row != rows.end(); ++row) {
+      if (record_.size() >= limit) {
+        key = row->first;
+        return false;
+      }
+      Log(family, row->first, row->second);
+    }
+  }
+  return true;
+}
+
+bool LoggedStorage::EndTurn(Output& output) {
+  if (is_disk_full_) return false;
+  if (!snapshot_at_ && log_bytes_ > 2 * bytes_ + kCompactedLogBytesMin) {
+    output.Add(Event::kSnapshotBegins);
+    snapshot_at_.emplace();
+    log_bytes_ = 0;
+  }
+  const bool ends_snapshot = snapshot_at_ && LogSomeRows();
+  has_unsynced_ |= !record_.empty();
+  const bool syncs =
+      (std::exchange(wants_sync_, false) || ends_snapshot) && has_unsynced_;
+  if (syncs || !record_.empty()) {
+    crdt::Writer out = output.Add(Event::kCommit);
+    out.Byte(syncs ? 1 : 0);
+    out.Bytes(record_);
+    log_bytes_ += std::exchange(record_, {}).size();
+    has_unsynced_ = !syncs;
+  }
+  if (ends_snapshot) {
+    output.Add(Event::kSnapshotEnds);
+    snapshot_at_.reset();
+  }
+  return snapshot_at_.has_value();
+}
+
+absl::StatusOr<std::optional<std::string>> LoggedStorage::Get(
+    replica::Family family, absl::string_view key) {
+  const Rows& rows = rows_[static_cast<size_t>(family)];
+  const auto row = rows.find(key);
+  if (row == rows.end()) return std::nullopt;
+  return row->second;
+}
+
+absl::Status LoggedStorage::Scan(replica::Family family,
+                                 absl::string_view begin, absl::string_view end,
+                                 replica::ScanVisitor visit) {
+  const Rows& rows = rows_[static_cast<size_t>(family)];
+  for (auto row = rows.lower_bound(begin);
+       row != rows.end() && (end.empty() || row->first < end); ++row) {
+    if (!visit(row->first, row->second)) break;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status LoggedStorage::CheckSpace(replica::SpaceUse use) {
+  if (is_disk_full_)
+    return absl::ResourceExhaustedError("the edge's storage is full");
+  if (use == replica::SpaceUse::kRemoval || bytes_ < bytes_max_)
+    return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "the edge holds ", bytes_, " bytes; the limit is ", bytes_max_,
+      " (bytesMax). Sync, and then unsubscribe or evict"));
+}
+
+absl::Status LoggedStorage::Commit(const replica::WriteBatch& batch,
+                                   replica::CommitMode mode) {
+  const auto is_delete = [](const auto& entry) { return !entry.value; };
+  // Deletes end uploads and evictions, which is how an edge frees space.
+  if (!std::ranges::all_of(batch.entries(), is_delete))
+    DOVETAIL_RETURN_IF_ERROR(CheckSpace(batch.space_use()));
+  for (const auto& [family, key, value] : batch.entries()) {
+    Apply(static_cast<size_t>(family), key, value);
+    Log(static_cast<size_t>(family), key, value);
+  }
+  return mode == replica::CommitMode::kSynced ? Sync() : absl::OkStatus();
+}
+
+absl::Status LoggedStorage::Sync() {
+  wants_sync_ = true;
+  return absl::OkStatus();
+}
+
+absl::Status LoggedStorage::Checkpoint(const std::string& /*directory*/) {
+  return absl::UnimplementedError("an edge in memory has no checkpoints");
+}
+
+}  // namespace dovetail::js

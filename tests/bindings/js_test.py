@@ -1,0 +1,123 @@
+"""The npm package of `./dev package js`, installed outside the repository."""
+
+import json
+import os
+import random
+import shutil
+
+from fixture import ROOT, ClusterCase, blocks, dovetail, main, unique
+
+WORDS = ["a", "b", "ü", "7", "😀", "x y"]
+# The arguments of each method, from a source of randomness.
+WORD = (lambda it: it.choice(WORDS),)
+NUMBER = (lambda it: it.randint(-9, 9),)
+POINTER = (lambda it: it.choice(["/n", "/o", "/o/n", "/l", "/l/0", "/l/-"]),)
+VALUE = (lambda it: it.choice([1, 2.5, "ü", None, [], [1, {}], {"n": 1}]),)
+OBJECT = (lambda it: it.choice([{}, {"l": [1, 2]}, {"o": {"n": 2}, "n": None}]),)
+SET = {"add": WORD, "remove": WORD, "clear": ()}
+FLAG = {"enable": (), "disable": ()}
+FIELDS = {
+    "register": {"write": WORD, "clear": ()},
+    "mv": {"write": WORD, "clear": ()},
+    "string": {"write": WORD, "add": NUMBER},
+    "set": SET, "rwset": SET, "gset": {"add": WORD},
+    "ewflag": FLAG, "dwflag": FLAG,
+    "counter": {"add": NUMBER, "reset": ()}}
+OBJECTS = {
+    **FIELDS,
+    "zset": {"add": WORD + (lambda it: it.uniform(-1e9, 1e9),),
+             "increment": WORD + NUMBER, "remove": WORD},
+    "list": {"push_back": WORD, "push_front": WORD, "insert": NUMBER + WORD},
+    "hll": {"add": WORD},
+    "json": {"write": OBJECT, "update": OBJECT, "set": POINTER + VALUE,
+             "insert": POINTER + VALUE, "remove": POINTER, "delete": (),
+             "increment": POINTER + NUMBER, "move": POINTER + POINTER}}
+
+
+def draw_history(seed):
+    chance = random.Random(seed)
+    for _ in range(600):
+        path = [("map", "m")] * chance.choice([0, 0, 0, 1, 2])
+        kinds = FIELDS if path else OBJECTS
+        kind = chance.choice([*kinds, *([] if path else ["json"] * 4)])
+        verb, arguments = chance.choice(list(kinds[kind].items()))
+        yield ([*path, (kind, f"{kind}{chance.randrange(2)}")], verb,
+               [draw(chance) for draw in arguments])
+
+
+def plain(value):
+    if isinstance(value, set):
+        return sorted(value)
+    if isinstance(value, dict):
+        return {getattr(name, "name", name): plain(it)
+                for name, it in value.items()}
+    return value
+
+
+class Installed(ClusterCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        os.environ["DOVETAIL_NODES"] = ",".join(cls.nodes)
+        shutil.copytree(ROOT / "tests/js", cls.folder, dirs_exist_ok=True)
+        (cls.folder / "package.json").write_text('{"type": "module"}')
+        tarballs = sorted((ROOT / "build/package").glob("dovetail-*.tgz"))
+        assert tarballs, "run `./dev package js` first"
+        cls().run_program("npm", "install", "--offline", "--no-audit",
+                          tarballs[-1])
+
+
+class Package(Installed):
+    def test_the_api(self):
+        self.run_program("node", "api.test.mjs")
+
+    def test_the_edge(self):
+        self.run_program("node", "edge.test.mjs")
+
+    def test_the_manual_runs_and_has_the_right_types(self):
+        text = "\n".join(blocks("docs/javascript.md", "ts"))
+        (self.folder / "manual.ts").write_text(
+            text.replace("127.0.0.1:7101", self.nodes[0]))
+        shutil.copy(self.identity, self.folder / "edge-till.pem")
+        self.run_program(ROOT / "src/js/node_modules/.bin/tsc", "--strict",
+                         "--module", "nodenext", "manual.ts")
+        self.assertIn("tea", self.run_program("node", "manual.js"))
+
+
+class Histories(Installed):
+    maxDiff = None
+
+    def in_python(self, history):
+        bucket = self.db.bucket(unique(), w="all")
+        refused = []
+        for path, verb, arguments in history:
+            handle = bucket
+            for kind, name in path:
+                handle = getattr(handle, kind)(name)
+            try:
+                getattr(handle, verb)(*arguments)
+                refused.append(None)
+            except dovetail.NoEffect as error:
+                refused.append(error.code)
+        return {"refused": refused, "values": plain(dict(bucket.items()))}
+
+    def test_a_client_and_an_edge_agree_with_python(self):
+        for seed in range(4):
+            history = list(draw_history(seed))
+            expected = self.in_python(history)
+            self.assertGreater(expected["refused"].count(None), 400)
+            for kind in ("client", "edge"):
+                with self.subTest(seed=seed, kind=kind):
+                    name = unique()
+                    got = json.loads(self.run_program(
+                        "node", "replay.mjs", kind, name,
+                        input=json.dumps(history)))
+                    for step, wanted, code in zip(history, expected["refused"],
+                                                  got["refused"], strict=True):
+                        self.assertEqual(wanted, code, step)
+                    self.assertEqual(expected["values"], got["values"])
+                    stored = self.db.bucket(name, r="all").items()
+                    self.assertEqual(expected["values"], plain(dict(stored)))
+
+
+main()
