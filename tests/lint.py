@@ -196,6 +196,7 @@ def mypy(root: str, build: str, names: list[str]) -> list[str]:
     if not names:
         return []
     done = subprocess.run([*MYPY, f"--cache-dir={build}/lint/mypy", *names],
+                          env={**os.environ, "MYPYPATH": "src/package"},
                           cwd=root, capture_output=True, text=True, check=False)
     if done.returncode == 0:
         return []

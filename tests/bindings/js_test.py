@@ -13,7 +13,8 @@ WORD = (lambda it: it.choice(WORDS),)
 NUMBER = (lambda it: it.randint(-9, 9),)
 POINTER = (lambda it: it.choice(["/n", "/o", "/o/n", "/l", "/l/0", "/l/-"]),)
 VALUE = (lambda it: it.choice([1, 2.5, "ü", None, [], [1, {}], {"n": 1}]),)
-OBJECT = (lambda it: it.choice([{}, {"l": [1, 2]}, {"o": {"n": 2}, "n": None}]),)
+OBJECT = (
+    lambda it: it.choice([{}, {"l": [1, 2]}, {"o": {"n": 2}, "n": None}]),)
 SET = {"add": WORD, "remove": WORD, "clear": ()}
 FLAG = {"enable": (), "disable": ()}
 FIELDS = {
