@@ -125,6 +125,8 @@ absl::Status Downloader::AddHeld(FollowAsk& ask) {
     }
   }
   if (!ask.compare) return absl::OkStatus();
+  for (const FollowAsk::Part& part : ask.parts)
+    compared_before_[part.partition] = mirror_.pending().end();
   const auto asked = [&](const crdt::ObjectId& object) {
     return ask.Find(PartitionOf(object.bucket, object.key,
                                 mirror_.partitions())) != nullptr;

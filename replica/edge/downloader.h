@@ -1,6 +1,6 @@
 // Keeps the mirror of a device level with the cluster: it gives a Follower
-// (replica/follow/follower.h) what the device holds, and makes rows of the answers.
-// The rows of an answer and its cursors are one batch.
+// (replica/follow/follower.h) what the device holds, and makes rows of the
+// answers. The rows of an answer and its cursors are one batch.
 //
 //   lost events   the partition is compared, and own writes that went with them
 //                 are sent again (saved_review.h)
@@ -10,6 +10,7 @@
 #define DOVETAIL_REPLICA_EDGE_DOWNLOADER_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -113,6 +114,7 @@ class Downloader {
   absl::Status Take(Now now, std::set<crdt::ObjectId>& changed);
   absl::Status TakeRows(FollowAnswer& answer, FollowCursors& cursors,
                         std::set<crdt::ObjectId>& changed);
+  absl::Status AskAboutOvertakers(FollowCursors& cursors);
   absl::Status Sweep(std::set<crdt::ObjectId>& changed);
 
   Mirror& mirror_;
@@ -123,6 +125,8 @@ class Downloader {
   SavedReview review_;
   uint64_t version_ = 0;  // of the subscriptions that the follower has
   uint64_t wanted_ = 1;   // by the last TryAll
+  // The end of the pending log when its rows were last compared.
+  std::map<PartitionId, uint64_t> compared_before_;
   Appeal appeal_;
   Overdue overdue_;
   std::optional<LeafPlace> swept_until_;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "crdt/check.h"
+#include "crdt/hooks.h"
 #include "crdt/json/collect.h"
 #include "replica/edge/downloader.h"
 #include "replica/fold.h"
@@ -97,10 +98,12 @@ absl::Status Downloader::Step(Now now, std::set<crdt::ObjectId>& changed) {
 }
 
 absl::Status Downloader::Take(Now now, std::set<crdt::ObjectId>& changed) {
-  FollowAnswer& answer = follower_.Oldest().answer;
+  const auto [ask, answer] = follower_.Oldest();
   FollowCursors cursors = follower_.CursorsAfterOldest(now.wall_ms);
   std::set<crdt::ObjectId> taken;
-  absl::Status status = TakeRows(answer, cursors, taken);
+  absl::Status status;
+  if (ask.compare && !ask.compare->from) status = AskAboutOvertakers(cursors);
+  if (status.ok()) status = TakeRows(answer, cursors, taken);
   if (status.ok()) status = subscriptions_.CommitWith(std::move(cursors));
   if (!status.ok()) {
     follower_.DropOldest();
@@ -118,6 +121,34 @@ absl::Status Downloader::Take(Now now, std::set<crdt::ObjectId>& changed) {
   DOVETAIL_RETURN_IF_ERROR(review_.DoubtAll());
   counts_.anew += set_back.size();
   return subscriptions_.CommitWith(std::move(set_back));
+}
+
+// A write that was made after the call may have reached the owner before it. If
+// it was removed there again, the owner found no difference to report. Later
+// pages of a comparison count all new events as unseen anyway.
+absl::Status Downloader::AskAboutOvertakers(FollowCursors& cursors) {
+  if (DOVETAIL_MUTANT("edge: no write overtakes a comparison") ||
+      cursors.empty())
+    return absl::OkStatus();
+  absl::Status damage;
+  const auto note = [&](LoggedWrite&& logged) {
+    if (logged.write.state == PendingWrite::State::kLastWord) return true;
+    const absl::StatusOr<crdt::Delta> delta = DeltaOf(logged.write);
+    damage.Update(delta.status());
+    if (!delta.ok()) return false;
+    const crdt::ObjectId& object = delta->leaves.front().object;
+    const auto cursor = cursors.find(
+        PartitionOf(object.bucket, object.key, mirror_.partitions()));
+    if (cursor != cursors.end() &&
+        cursor->second.shown.ContainsRun(delta->events))
+      cursor->second.unseen.InsertRun(delta->events);
+    return true;
+  };
+  // The partitions of one call share it.
+  const uint64_t from = compared_before_[cursors.begin()->first];
+  DOVETAIL_RETURN_IF_ERROR(mirror_.pending().ScanSaved(from, note));
+  DOVETAIL_RETURN_IF_ERROR(mirror_.pending().Scan(from, note));
+  return damage;
 }
 
 absl::Status Downloader::TakeRows(FollowAnswer& answer, FollowCursors& cursors,

@@ -55,6 +55,41 @@ struct Shop {
   TillLink link{cluster, till};
 };
 
+TEST_CASE("Follow: a write that overtakes a comparison goes with its removal") {
+  for (const bool is_new_object : {true, false}) {
+    for (const bool is_safe : {true, false}) {
+      Shop shop(3, 1);
+      if (!is_new_object) shop.Write(AddTo("k", {"old"}));
+      shop.Follow("k");
+      REQUIRE(shop.till.mirror->Subscribe({"b", ""}).ok());
+      shop.link.Connect(0);
+      const auto delayed =
+          shop.till.downloader->Next(shop.cluster.now()).value();
+      REQUIRE((delayed.size() == 1 && delayed[0].ask.compare));
+      shop.till.Do(AddTo("k", {"own"}));
+      shop.link.Upload();
+      shop.cluster.DeliverAll();
+      if (is_safe) shop.link.Upload();
+      crdt::Operation remove = AddTo("k", {"own"});
+      remove.verb = crdt::Verb::kRemove;
+      shop.Write(remove);
+      const RequestId call =
+          shop.cluster.Follow(0, shop.cluster.NewFollower(), delayed[0].ask);
+      auto reply = shop.cluster.TakeFollow(call);
+      for (int step = 0; step < 600 && !reply; ++step) {
+        shop.cluster.DeliverAll();
+        shop.cluster.Advance(absl::Milliseconds(100));
+        reply = shop.cluster.TakeFollow(call);
+      }
+      shop.till.downloader->OnAnswer(delayed[0].id, reply.value().answer,
+                                     shop.cluster.now().steady);
+      REQUIRE(shop.link.Fetch());
+      CHECK(shop.till.Read(Type::kSet, "k").view.values.size() ==
+            (is_new_object ? 0 : 1));
+    }
+  }
+}
+
 TEST_CASE("Follow: it waits for a node that is out and has what it has shown") {
   for (const uint32_t partitions : {1u, 4u}) {
     Shop shop(3, partitions);
