@@ -172,6 +172,7 @@ class QueryWorkload final : public Workload {
   PossibleDocument::Change DrawChange(PossibleDocument& document) {
     PossibleDocument::Change change =
         document.Draw(world_.random(), world_.sim().options().queries > 1);
+    change.begun = world_.now();
     world_.Trace(absl::StrCat("queries: ", document.object().key, " ",
                               crdt::VerbName(change.operations[0].verb), " ",
                               change.operations[0].value));
@@ -193,8 +194,11 @@ class QueryWorkload final : public Workload {
         {{},
          At(is_safe ? replica::Level::Quorum() : replica::Level::One()),
          replica::WriteRequest{change.operations}},
-        [&document, change, is_safe](const replica::ClientReply& reply) {
-          document.OnAnswered(change, is_safe && reply.body.ok());
+        [=, this, &document](const replica::ClientReply& reply) {
+          std::vector<replica::NodeId> quorum;
+          if (is_safe && reply.body.ok())
+            quorum = std::get<replica::WriteReply>(*reply.body).receipt.nodes;
+          document.OnAnswered(change, std::move(quorum), world_.now());
         });
   }
   void WriteOnEdge() {
@@ -202,7 +206,7 @@ class QueryWorkload final : public Workload {
     const PossibleDocument::Change change = DrawChange(document);
     // The target of a patch may be gone.
     edge_.Write(change.operations).IgnoreError();
-    document.OnAnswered(change, /*is_safe=*/false);
+    document.OnAnswered(change, /*quorum=*/{}, world_.now());
   }
 
   Pages::Ask AskNode(size_t node, replica::Level level) {
@@ -242,6 +246,8 @@ class QueryWorkload final : public Workload {
       CheckResults(drawn, *found);
       const History& history = world_.sim().history();
       if (history.unsafe_rings() > 0 || history.undetected_loss()) return;
+      // A whole quorum may have lost its disks.
+      if (history.disks_lost() > history.fewest_replicas() / 2) return;
       for (const auto& [document, changes] : expected) {
         if (document->changes() != changes) continue;
         DOVETAIL_MARK("query: a run checks that a match is found");

@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "crdt/hlc.h"
 #include "crdt/json/value.h"
 
 namespace dovetail::sim {
@@ -109,9 +110,18 @@ PossibleDocument::Change PossibleDocument::Draw(replica::SplitMix& random,
   return change;
 }
 
-void PossibleDocument::OnAnswered(const Change& change, bool is_safe) {
+void PossibleDocument::OnAnswered(const Change& change,
+                                  std::vector<replica::NodeId> quorum,
+                                  absl::Duration now) {
   --unanswered_;
-  in_doubt_ |= !is_safe;
+  // A coordinator that lacks the last change makes a concurrent one, and the
+  // other's timestamp may be ahead.
+  in_doubt_ |= quorum.empty() ||
+               (std::ranges::count(quorum_, quorum.front()) == 0 &&
+                change.begun - answered_ <=
+                    absl::Milliseconds(crdt::HybridClock::kDriftMaxMs));
+  quorum_ = std::move(quorum);
+  answered_ = now;
   for (size_t i = 0; !in_doubt_ && i < kQueriedFields; ++i) {
     if (change.numbers[i]) numbers_[i] = {*change.numbers[i]};
   }
@@ -166,6 +176,9 @@ bool DrawnQuery::CertainlyMatches(const PossibleDocument& document) const {
         !std::ranges::includes(*allowed_[i], document.NumbersOf(i)))
       return false;
   }
+  // A change in doubt can move it behind the cursor between two pages.
+  if (!query_.order_by.empty() && document.NumbersOf(kDue).size() > 1)
+    return false;
   return absl::StartsWith(document.object().key, query_.prefix);
 }
 

@@ -11,7 +11,9 @@
 #include <string>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "crdt/operation.h"
+#include "replica/ids.h"
 #include "replica/query/document_query.h"
 #include "replica/splitmix.h"
 
@@ -33,14 +35,17 @@ class PossibleDocument {
   struct Change {
     std::vector<crdt::Operation> operations;
     std::array<std::optional<int>, kQueriedFields> numbers = {};
+    absl::Duration begun = {};
   };
 
   explicit PossibleDocument(crdt::ObjectId object);
 
   // The change begins.
   Change Draw(replica::SplitMix& random, bool may_expire);
-  // `is_safe`: a strict quorum has acknowledged it.
-  void OnAnswered(const Change& change, bool is_safe);
+  // `quorum`: the strict quorum that acknowledged it, coordinator first; empty
+  // if there is none.
+  void OnAnswered(const Change& change, std::vector<replica::NodeId> quorum,
+                  absl::Duration now);
 
   const crdt::ObjectId& object() const { return object_; }
   bool is_changing() const { return unanswered_ > 0; }
@@ -55,6 +60,9 @@ class PossibleDocument {
   std::array<std::set<int>, kQueriedFields> numbers_;
   uint64_t changes_ = 0;
   size_t unanswered_ = 0;
+  // Of the last change:
+  std::vector<replica::NodeId> quorum_;
+  absl::Duration answered_ = -absl::InfiniteDuration();
   // Some change may yet take effect, or lose against an earlier one.
   bool in_doubt_ = false;
 };
