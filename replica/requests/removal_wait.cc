@@ -77,16 +77,17 @@ RequestOptions OptionsOfRemovalRead(const ClientRequest& request) {
   return options;
 }
 
+bool IsResolvedByCoordinator(const crdt::Operation& operation) {
+  return operation.verb == crdt::Verb::kPatch && !operation.observed;
+}
+
 }  // namespace
 
 absl::Status QualifyPatchError(ShardCore& core, PartitionId partition,
                                absl::Span<const crdt::Operation> operations,
                                absl::Status error) {
-  const auto is_resolved_here = [](const crdt::Operation& one) {
-    return one.verb == crdt::Verb::kPatch && !one.observed;
-  };
   if (!absl::IsFailedPrecondition(error) ||
-      std::ranges::none_of(operations, is_resolved_here) ||
+      std::ranges::none_of(operations, IsResolvedByCoordinator) ||
       (core.IsOwner(partition) && core.Readable(partition).ok()))
     return error;
   return absl::UnavailableError(
@@ -115,7 +116,14 @@ bool RemovalWait::NeedsRead(const ClientRequest& request,
   const RequestOptions options = OptionsOfRemovalRead(request);
   const auto set = ReplicaSet::Resolve(
       core_, partition, options.read, core_.options.read_default, options, "R");
-  return set.ok() && set->required() > 1 && set->CheckReachable("").ok();
+  if (!set.ok() || !set->CheckReachable("").ok()) return false;
+  // An incomplete copy may hold a version that has long been replaced, and a
+  // patch would disappear with it.
+  return set->required() > 1 ||
+         (!core_.IsProbablyWhole(core_.identity.self, partition) &&
+          !DOVETAIL_MUTANT("patch: an incomplete copy will do") &&
+          std::ranges::any_of(std::get<WriteRequest>(request.body).operations,
+                              IsResolvedByCoordinator));
 }
 
 absl::Status RemovalWait::CheckMajority(const ClientRequest& request,
