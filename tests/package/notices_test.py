@@ -23,6 +23,7 @@ SYSTEM = {"arpa", "dirent.h", "fcntl.h", "iconv.h", "ifaddrs.h", "linux",
           "signal.h", "spawn.h", "stdbool.h", "stddef.h", "stdint.h", "sys",
           "unistd.h"}
 NO_NOTICE_REQUIRED = {"boost"}
+ONLY_IN_WEBASSEMBLY = {"sha2.h"}  # src/js/build.py writes those notices
 # The first component of a path; the C++ library's headers do not match.
 INCLUDE = r'^#include [<"]([\w+-]+(?=/)|[\w+-]+\.\w+)'
 ARCHIVE_OR_SCRIPT = r"\b(lib[\w.+-]+\.a|[\w-]+\.min\.js)\b"
@@ -39,7 +40,8 @@ class Notices(unittest.TestCase):
         used = (mentioned(INCLUDE, "*.h", "*.cc")
                 | mentioned(ARCHIVE_OR_SCRIPT, "CMakeLists.txt", "*.cmake"))
         self.assertEqual(
-            used - OWN - SHARED - SYSTEM - NO_NOTICE_REQUIRED,
+            used - OWN - SHARED - SYSTEM - NO_NOTICE_REQUIRED
+            - ONLY_IN_WEBASSEMBLY,
             {name for _, _, *names in build_wheel.embedded_libraries()
              for name in names},
             "update src/package/embedded_libraries.txt or this test's sets")
