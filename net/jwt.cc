@@ -10,6 +10,7 @@
 #include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "crdt/json/value.h"
+#include "net/byte_order_mark.h"
 #include "net/tls/identity.h"
 
 namespace dovetail::net {
@@ -31,15 +32,19 @@ absl::StatusOr<UnverifiedJwt> SplitJwt(absl::string_view token) {
       token.empty() ? "the token is empty" : "the token is not a signed JWT");
 }
 
+absl::StatusOr<IdentityName> UserOfToken(absl::string_view subject) {
+  auto user = UserWithSubject(subject);
+  if (user.ok()) return user;
+  return absl::UnauthenticatedError(
+      "the token needs a subject (sub) of 1 to 255 bytes");
+}
+
 absl::StatusOr<IdentityName> UserIn(const UnverifiedJwt& token) {
   const auto claims = crdt::ParsedJson::Parse(token.claims);
   const crdt::JsonValue* const subject =
       claims.ok() ? claims->root().Find("sub") : nullptr;
-  auto user = UserWithSubject(
-      subject == nullptr ? "" : subject->AsString().value_or(""));
-  if (user.ok()) return user;
-  return absl::UnauthenticatedError(
-      "the token needs a subject (sub) of 1 to 255 bytes");
+  return UserOfToken(subject == nullptr ? ""
+                                        : subject->AsString().value_or(""));
 }
 
 absl::StatusOr<std::string> ReadJwtFile(const std::string& path) {

@@ -28,6 +28,8 @@ struct UnverifiedJwt {
 
 // Errors of all: Unauthenticated, which never quotes the token.
 absl::StatusOr<UnverifiedJwt> SplitJwt(absl::string_view token);
+// The user for whom a token with that subject is.
+absl::StatusOr<IdentityName> UserOfToken(absl::string_view subject);
 // The user that it claims to be for.
 absl::StatusOr<IdentityName> UserIn(const UnverifiedJwt& token);
 // It refuses anything else, so that no private key is sent by mistake.

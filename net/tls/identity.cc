@@ -23,6 +23,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "crdt/check.h"
+#include "net/byte_order_mark.h"
 #include "net/tls/pem.h"
 
 namespace dovetail::net {

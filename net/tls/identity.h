@@ -81,7 +81,6 @@ absl::StatusOr<std::string> ReadSecretFile(const std::string& path,
 // The same, whoever else can read it.
 absl::StatusOr<std::string> ReadPublicFile(const std::string& path,
                                            absl::string_view what);
-inline constexpr absl::string_view kByteOrderMark = "\xEF\xBB\xBF";
 
 }  // namespace dovetail::net
 

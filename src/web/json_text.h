@@ -9,7 +9,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
 #include "crdt/json/value.h"
-#include "net/tls/identity.h"
+#include "net/byte_order_mark.h"
 
 namespace dovetail::web {
 

@@ -127,7 +127,8 @@ absl::StatusOr<net::User> CheckToken(absl::string_view token,
   net::User user;
   DOVETAIL_RETURN_IF_ERROR(CheckOrigin(claims->root(), policy));
   DOVETAIL_ASSIGN_OR_RETURN(user.expires, CheckLifetime(claims->root(), now));
-  DOVETAIL_ASSIGN_OR_RETURN(user.name, net::UserIn(parts));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      user.name, net::UserOfToken(TextOf(claims->root(), "sub").value_or("")));
   DOVETAIL_RETURN_IF_ERROR(keys.Verify(token, signer));
   AddClaims(claims->root(), "", 1, user.claims);
   return user;

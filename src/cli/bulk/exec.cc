@@ -15,6 +15,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
+#include "net/byte_order_mark.h"
 #include "src/cli/format/json.h"
 #include "src/cli/input.h"
 #include "src/cli/progress.h"
@@ -217,7 +218,7 @@ size_t ElementsOf(const Operation& operation) {
 
 // A byte-order mark is all that some editors leave in an empty file.
 bool IsBlank(absl::string_view line) {
-  absl::ConsumePrefix(&line, "\xef\xbb\xbf");
+  absl::ConsumePrefix(&line, net::kByteOrderMark);
   return line.find_first_not_of(" \t\r") == absl::string_view::npos;
 }
 

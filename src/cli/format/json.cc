@@ -14,6 +14,7 @@
 #include "crdt/json/value.h"
 #include "crdt/limits.h"
 #include "crdt/text.h"
+#include "net/byte_order_mark.h"
 #include "replica/hash.h"
 #include "src/cli/format/json_line.h"
 #include "src/cli/format/json_tree.h"
@@ -349,7 +350,7 @@ std::string CodeName(const absl::Status& status) {
 absl::StatusOr<Operation> ParseOperation(absl::string_view line) {
   std::string quoted;
   if (absl::StrContains(line, "\"json\"")) {
-    absl::ConsumePrefix(&line, "\xef\xbb\xbf");
+    absl::ConsumePrefix(&line, net::kByteOrderMark);
     DOVETAIL_ASSIGN_OR_RETURN(quoted, QuoteDocuments(line));
     line = quoted;
   }

@@ -6,14 +6,15 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "net/byte_order_mark.h"
 #include "src/cli/input.h"
 
 namespace dovetail::cli {
 
 absl::Status TextInput::ChooseEncoding() {
   const absl::string_view start = unconverted_;
-  if (absl::StartsWith(start, "\xef\xbb\xbf")) {
-    unconverted_.erase(0, 3);
+  if (absl::StartsWith(start, net::kByteOrderMark)) {
+    unconverted_.erase(0, net::kByteOrderMark.size());
     return absl::OkStatus();
   }
   if (absl::StartsWith(start, absl::string_view("\xff\xfe\0\0", 4))) {
