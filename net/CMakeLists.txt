@@ -50,9 +50,11 @@ target_link_libraries(dovetail_client_codec
 # --- Connections, of clients and nodes alike ---------------------------------
 add_library(dovetail_transport STATIC
   identity_name.cc
+  io/blocking_call.cc
   io/channel.cc
   io/endpoint.cc
   io/event_loop.cc
+  io/file_watch.cc
   io/io_threads.cc
   io/message_stream.cc
   io/name_lookup.cc

@@ -10,13 +10,10 @@
 #include <cerrno>
 #include <cstring>
 #include <map>
-#include <memory>
-#include <mutex>
-#include <system_error>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "net/io/blocking_call.h"
 
 namespace dovetail::net {
 namespace {
@@ -70,75 +67,39 @@ class Lookups final : public asio::execution_context::service {
   explicit Lookups(asio::execution_context& context)
       : asio::execution_context::service(context) {}
 
-  void Start(asio::io_context& context, const std::string& host, Done done) {
+  void Start(EventLoop& loop, const std::string& host, Done done) {
     const auto it = waiting_.find(host);
     if (it != waiting_.end()) return it->second.push_back(std::move(done));
-    absl::Status refused;
     if (waiting_.size() >= kLookupsMax) {
-      refused = absl::ResourceExhaustedError(absl::StrCat(
+      const absl::Status refused = absl::ResourceExhaustedError(absl::StrCat(
           waiting_.size(),
           " DNS lookups are already in progress, which is the limit"));
-    } else {
-      refused = StartThread(context, host);
-    }
-    if (refused.ok()) {
-      waiting_[host].push_back(std::move(done));
+      asio::post(loop.context(),
+                 [done = std::move(done), refused] { done(refused); });
       return;
     }
-    asio::post(context, [done = std::move(done), refused] { done(refused); });
+    waiting_[host].push_back(std::move(done));
+    CallBlocking(
+        loop, [host] { return Resolve(host); },
+        std::bind_front(&Lookups::End, this, host));
   }
 
  private:
-  // What a thread holds on to. No context: nobody is there any more.
-  struct Link {
-    std::mutex mutex;
-    asio::io_context* context = nullptr;
-  };
-
-  absl::Status StartThread(asio::io_context& context, const std::string& host) {
-    {
-      const std::lock_guard lock(link_->mutex);
-      link_->context = &context;
-    }
-    try {
-      std::thread([this, host, link = link_] {
-        auto found = std::make_shared<absl::StatusOr<Addresses>>(Resolve(host));
-        // While it is held the context is there, and so is `this` when the
-        // handler runs.
-        const std::lock_guard lock(link->mutex);
-        if (link->context == nullptr) return;
-        asio::post(*link->context, [this, host, found] { End(host, *found); });
-      }).detach();
-    } catch (const std::system_error& error) {
-      return absl::ResourceExhaustedError(
-          absl::StrCat("cannot start a DNS lookup thread: ", error.what()));
-    }
-    return absl::OkStatus();
-  }
-
   void End(const std::string& host, const absl::StatusOr<Addresses>& found) {
     // They may ask again.
     const auto over = waiting_.extract(host);
     for (const Done& done : over.mapped()) done(found);
   }
 
-  void shutdown() override {
-    {
-      const std::lock_guard lock(link_->mutex);
-      link_->context = nullptr;
-    }
-    waiting_.clear();
-  }
+  void shutdown() override { waiting_.clear(); }
 
-  const std::shared_ptr<Link> link_ = std::make_shared<Link>();
   std::map<std::string, std::vector<Done>> waiting_;  // by name
 };
 
 }  // namespace
 
 void LookUp(EventLoop& loop, const std::string& host, Done done) {
-  asio::use_service<Lookups>(loop.context())
-      .Start(loop.context(), host, std::move(done));
+  asio::use_service<Lookups>(loop.context()).Start(loop, host, std::move(done));
 }
 
 }  // namespace dovetail::net

@@ -74,6 +74,8 @@ void ClientConnection::AssignToUser(std::shared_ptr<ClientShare> its_share,
   stream.LimitIncomingFrames(kClientFrameBytesMax);
   share = std::move(its_share);
   user_gate = std::move(gate);
+  std::list<ClientConnection*>& own = lists.by_user[share.get()];
+  user_place_ = own.insert(own.end(), this);
   ++share->connections;
   ++serving.users.connections;
 }
@@ -89,8 +91,11 @@ void ClientConnection::OnFrame(size_t bytes) {
   ++frames_;
   time_in_frame = absl::ZeroDuration();
   heard_at = Clock::now();
-  if (has_place)
-    lists.by_silence.splice(lists.by_silence.end(), lists.by_silence, place_);
+  if (!has_place) return;
+  lists.by_silence.splice(lists.by_silence.end(), lists.by_silence, place_);
+  if (!user_place_) return;
+  std::list<ClientConnection*>& own = lists.by_user.at(share.get());
+  own.splice(own.end(), own, *user_place_);
 }
 
 void ClientConnection::OnFirstTimeout() {
@@ -141,7 +146,13 @@ bool ClientConnection::LeavePlace() {
   --share->connections;
   if (login_place_) lists.awaiting_login.erase(*login_place_);
   login_place_.reset();
-  if (user_gate != nullptr) --serving.users.connections;
+  if (user_place_) {
+    const auto own = lists.by_user.find(share.get());
+    own->second.erase(*user_place_);
+    if (own->second.empty()) lists.by_user.erase(own);
+    user_place_.reset();
+    --serving.users.connections;
+  }
   return true;
 }
 

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -28,6 +29,8 @@ struct ClientConnection;
 struct ConnectionLists {
   std::list<ClientConnection*> by_silence;      // the one silent longest first
   std::list<ClientConnection*> awaiting_login;  // of those; the oldest first
+  // Those of each end user, ordered like `by_silence`.
+  std::map<const ClientShare*, std::list<ClientConnection*>> by_user;
 };
 
 struct ClientConnection {
@@ -85,6 +88,7 @@ struct ClientConnection {
 
   const Place place_;                 // in by_silence
   std::optional<Place> login_place_;  // in awaiting_login
+  std::optional<Place> user_place_;   // in by_user
   uint64_t frames_ = 0;
   bool was_quiet_ = false;
   bool ended_ = false;

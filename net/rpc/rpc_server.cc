@@ -113,9 +113,10 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
   absl::StatusOr<UserAccess> AdmitUser(Connection& connection, User user);
   Gate::Log AuditOf(Channel& channel, std::string topic);
   void Refuse(absl::string_view why);
-  // Of the connections that `matches`, closes the one that has been silent
-  // longest, if it may be closed.
-  bool MakeRoom(absl::FunctionRef<bool(const Connection&)> matches);
+  // Closes the first connection of `by_silence` that `matches` and may be
+  // closed.
+  bool MakeRoom(const std::list<Connection*>& by_silence,
+                absl::FunctionRef<bool(const Connection&)> matches);
   size_t client_connections() const {
     return open_.by_silence.size() - open_.awaiting_login.size() -
            serving_.users.connections;
@@ -162,11 +163,12 @@ void RpcServer::Impl::Refuse(absl::string_view why) {
 }
 
 bool RpcServer::Impl::MakeRoom(
+    const std::list<Connection*>& by_silence,
     absl::FunctionRef<bool(const Connection&)> matches) {
   const auto heard_before =
       Connection::Clock::now() -
       absl::ToChronoNanoseconds(serving_.options.silence_min);
-  for (Connection* connection : open_.by_silence) {
+  for (Connection* connection : by_silence) {
     if (connection->heard_at > heard_before) return false;
     // An answer that was left unread for so long keeps no place.
     if (connection->owed->calls > 0 || !matches(*connection)) continue;
@@ -192,7 +194,8 @@ void RpcServer::Impl::OnChannel(Channel channel) {
   const size_t kept =
       trust_ == nullptr || share->mends() ? 0 : KeptPlaces(options);
   if (client_connections() + kept >= options.connections_max &&
-      !MakeRoom([](const Connection& it) { return !it.is_web; })) {
+      !MakeRoom(open_.by_silence,
+                [](const Connection& it) { return !it.is_web; })) {
     return Refuse("no free connection slots");  // closes it
   }
   Serve(std::move(channel), std::move(share), [this](Connection& it) {
@@ -237,14 +240,16 @@ absl::StatusOr<UserAccess> RpcServer::Impl::AdmitUser(Connection& connection,
                              AuditOf(connection.stream.channel(), "users"));
   DOVETAIL_RETURN_IF_ERROR(gate->CheckLogin());
   if (share->connections >= options.user_connections_max &&
-      !MakeRoom([&](const Connection& it) { return it.share == share; })) {
+      !MakeRoom(open_.by_user.at(share.get()),
+                [](const Connection&) { return true; })) {
     return absl::ResourceExhaustedError(
         absl::StrCat(share->who(), " already has ", share->connections,
                      " connections to this node, which is the limit "
                      "(user_connections_max)"));
   }
   if (serving_.users.connections >= options.connections_max &&
-      !MakeRoom([](const Connection& it) { return it.user_gate != nullptr; })) {
+      !MakeRoom(open_.by_silence,
+                [](const Connection& it) { return it.user_gate != nullptr; })) {
     return absl::ResourceExhaustedError(
         "the node has no room for more users (web_connections_max)");
   }

@@ -1,6 +1,6 @@
 #include "src/server/identity_watch.h"
 
-#include <sys/stat.h>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "src/console/phrases.h"
@@ -11,34 +11,18 @@ IdentityWatch::IdentityWatch(net::EventLoop& loop,
                              std::shared_ptr<net::Trust> trust,
                              ReadPlain read_plain, Log log,
                              absl::Duration period)
-    : loop_(loop),
-      trust_(std::move(trust)),
+    : trust_(std::move(trust)),
       read_plain_(std::move(read_plain)),
       log_(std::move(log)),
-      period_(period),
-      seen_(Look()) {
-  Tick();
-}
-
-IdentityWatch::Print IdentityWatch::Look() const {
-  Print print;
-  for (const std::string& path : net::IdentityFiles(trust_->file())) {
-    struct stat file {};
-    if (::stat(path.c_str(), &file) != 0) return {};
-    print.emplace_back(file.st_ino,
-                       absl::ToUnixNanos(absl::TimeFromTimespec(file.st_ctim)));
-  }
-  return print;
-}
-
-void IdentityWatch::Tick() {
-  // A file that is not there is about to be replaced.
-  const Print now = Look();
-  if (now != seen_ && now != Print()) ReloadIdentity();
+      files_(loop, net::IdentityFiles(trust_->file()), period,
+             std::bind_front(&IdentityWatch::OnPoll, this)) {
   WarnOfEnd();
-  loop_.After(period_, [this, alive = std::weak_ptr<char>(alive_)] {
-    if (!alive.expired()) Tick();
-  });
+}
+
+void IdentityWatch::OnPoll(net::FileWatch::Files files) {
+  // A missing file is about to be replaced.
+  if (files == net::FileWatch::Files::kChanged) ReloadIdentity();
+  WarnOfEnd();
 }
 
 void IdentityWatch::Reload() {
@@ -50,11 +34,11 @@ void IdentityWatch::Reload() {
         "cannot reload the `plain` setting, keeping the previous value: ",
         plain.status().message()));
   }
+  files_.Reset();
   ReloadIdentity();
 }
 
 void IdentityWatch::ReloadIdentity() {
-  seen_ = Look();
   const absl::Status read = trust_->Reload();
   if (!read.ok()) {
     return log_(absl::StrCat(

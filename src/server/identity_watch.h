@@ -3,16 +3,14 @@
 #ifndef DOVETAIL_SRC_SERVER_IDENTITY_WATCH_H_
 #define DOVETAIL_SRC_SERVER_IDENTITY_WATCH_H_
 
-#include <cstdint>
 #include <functional>
 #include <memory>
-#include <utility>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "net/io/event_loop.h"
+#include "net/io/file_watch.h"
 #include "net/tls/tls_context.h"
 
 namespace dovetail::server {
@@ -36,23 +34,15 @@ class IdentityWatch {
   void Reload();
 
  private:
-  // The inode and change time of each file. Empty if one is missing.
-  using Print = std::vector<std::pair<uint64_t, int64_t>>;
-
-  Print Look() const;
-  void Tick();
+  void OnPoll(net::FileWatch::Files files);
   void ReloadIdentity();
   void WarnOfEnd();
 
-  net::EventLoop& loop_;
   const std::shared_ptr<net::Trust> trust_;
   const ReadPlain read_plain_;
   const Log log_;
-  const absl::Duration period_;
-  Print seen_;
   absl::Time warned_ = absl::InfinitePast();
-  // What timers look at that may come after the end of this.
-  const std::shared_ptr<char> alive_ = std::make_shared<char>();
+  net::FileWatch files_;
 };
 
 }  // namespace dovetail::server

@@ -7,6 +7,7 @@
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "crdt/check.h"
+#include "net/io/blocking_call.h"
 #include "net/io/repeated_log.h"
 #include "net/io/steady_now.h"
 #include "src/files/files.h"
@@ -19,6 +20,7 @@ namespace {
 // So long a key stays valid after the issuer has withdrawn it.
 constexpr absl::Duration kUrlRefreshPeriod = absl::Minutes(5);
 constexpr absl::Duration kFileRefreshPeriod = absl::Seconds(5);
+constexpr absl::Duration kFileReadTimeout = absl::Seconds(3);
 constexpr absl::Duration kRetryPause = absl::Seconds(10);
 // Between the refreshes that tokens with unknown keys cause.
 constexpr absl::Duration kUrlSearchPause = absl::Minutes(1);
@@ -82,7 +84,11 @@ absl::Status Issuer::LoadCache() {
 }
 
 void Issuer::Tick() {
-  if (net::SteadyNow() >= refresh_at_) Refresh();
+  const absl::Duration now = net::SteadyNow();
+  if (now >= refresh_at_) Refresh();
+  // The read cannot be cancelled, so no other one starts.
+  if (is_file_ && is_refreshing_ && now - refresh_began_at_ > kFileReadTimeout)
+    Report(absl::UnavailableError("reading the file has timed out"));
   loop_.After(absl::Seconds(1), [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->Tick();
   });
@@ -90,9 +96,17 @@ void Issuer::Tick() {
 
 void Issuer::Refresh() {
   if (std::exchange(is_refreshing_, true)) return;
-  if (is_file_) return OnKeys(files::ReadFile(source_, kKeySetBytesMax));
-  Fetch(source_,
-        options_.jwks.empty() ? &Issuer::OnDiscovery : &Issuer::OnKeys);
+  refresh_began_at_ = net::SteadyNow();
+  if (!is_file_) {
+    return Fetch(source_, options_.jwks.empty() ? &Issuer::OnDiscovery
+                                                : &Issuer::OnKeys);
+  }
+  net::CallBlocking(
+      loop_,
+      [path = source_] { return files::ReadFile(path, kKeySetBytesMax); },
+      [weak = weak_from_this()](const absl::StatusOr<std::string>& json) {
+        if (const auto self = weak.lock()) self->OnKeys(json);
+      });
 }
 
 void Issuer::Fetch(const std::string& url, OnFetched then) {
@@ -124,17 +138,21 @@ void Issuer::OnDiscovery(const absl::StatusOr<std::string>& document) {
 void Issuer::OnKeys(const absl::StatusOr<std::string>& json) {
   is_refreshing_ = false;
   const absl::Status taken = json.ok() ? TakeKeys(*json) : json.status();
-  if (std::exchange(trouble_, taken) != taken) {
-    taken.ok()
-        ? options_.log(absl::StrCat("the token keys at ", source_,
-                                    " are available again"))
-        : options_.warn(absl::StrCat(
-              "cannot refresh the token keys from ", source_, ": ",
-              taken.message(), "; using the ", keys_.size(), " known key(s)"));
-  }
   refresh_at_ = net::SteadyNow() + (is_file_     ? kFileRefreshPeriod
                                     : taken.ok() ? kUrlRefreshPeriod
                                                  : kRetryPause);
+  Report(taken);
+}
+
+void Issuer::Report(const absl::Status& outcome) {
+  if (std::exchange(trouble_, outcome) != outcome) {
+    outcome.ok() ? options_.log(absl::StrCat("the token keys at ", source_,
+                                             " are available again"))
+                 : options_.warn(absl::StrCat(
+                       "cannot refresh the token keys from ", source_, ": ",
+                       outcome.message(), "; using the ", keys_.size(),
+                       " known key(s)"));
+  }
   for (const Waiting& it : std::exchange(waiting_, {}))
     it.done(
         Conclude(CheckToken(it.token, options_.policy, keys_, absl::Now())));
@@ -147,16 +165,28 @@ absl::Status Issuer::TakeKeys(const std::string& json) {
     options_.log(
         absl::StrCat("loaded ", keys_.size(), " token key(s) from ", source_));
   }
-  if (is_file_ || json == cached_) return absl::OkStatus();
-  const absl::Status saved =
-      files::WriteFile(options_.cache_file, absl::StrCat(source_, "\n", json));
-  if (saved.ok()) {
-    cached_ = json;
-  } else {
-    options_.warn(
-        absl::StrCat("cannot cache the token keys: ", saved.message()));
-  }
+  SaveCache();
   return absl::OkStatus();
+}
+
+void Issuer::SaveCache() {
+  if (is_file_ || json_ == cached_ || std::exchange(is_saving_, true)) return;
+  net::CallBlocking(
+      loop_,
+      [path = options_.cache_file, text = absl::StrCat(source_, "\n", json_)] {
+        return files::WriteFile(path, text);
+      },
+      [weak = weak_from_this(), json = json_](const absl::Status& saved) {
+        const auto self = weak.lock();
+        if (self == nullptr) return;
+        self->is_saving_ = false;
+        if (!saved.ok()) {
+          return self->options_.warn(
+              absl::StrCat("cannot cache the token keys: ", saved.message()));
+        }
+        self->cached_ = json;
+        self->SaveCache();  // if the keys have changed meanwhile
+      });
 }
 
 void Issuer::Verify(std::string token, OnUser done) {

@@ -54,7 +54,10 @@ class Issuer : public std::enable_shared_from_this<Issuer> {
   void Fetch(const std::string& url, OnFetched then);
   void OnDiscovery(const absl::StatusOr<std::string>& document);
   void OnKeys(const absl::StatusOr<std::string>& json);
+  // Logs a change of the outcome, and answers the tokens that wait.
+  void Report(const absl::Status& outcome);
   absl::Status TakeKeys(const std::string& json);
+  void SaveCache();
   absl::StatusOr<net::User> Conclude(absl::StatusOr<net::User> user) const;
   absl::Status LoadCache();
 
@@ -67,7 +70,9 @@ class Issuer : public std::enable_shared_from_this<Issuer> {
   std::string cached_;    // the JSON in the cache file
   absl::Status trouble_;  // of the last refresh
   bool is_refreshing_ = false;
+  bool is_saving_ = false;
   absl::Duration refresh_at_;
+  absl::Duration refresh_began_at_;
   absl::Duration next_search_at_;  // for an unknown key
   std::vector<Waiting> waiting_;
 };

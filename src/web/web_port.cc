@@ -13,7 +13,7 @@ namespace dovetail::web {
 namespace {
 
 constexpr absl::Duration kUpgradeTimeout = absl::Seconds(5);
-constexpr absl::Duration kCertificateReloadPeriod = absl::Seconds(10);
+constexpr absl::Duration kCertificatePollPeriod = absl::Seconds(10);
 // Browsers send the cookies of the site, which this port ignores.
 constexpr size_t kUpgradeRequestBytesMax = 32 << 10;
 constexpr size_t kPendingRequestsMax = 256;
@@ -35,8 +35,10 @@ absl::StatusOr<std::unique_ptr<WebPort>> WebPort::Open(net::EventLoop& loop,
                                                        WebPortOptions options) {
   std::unique_ptr<WebPort> port(new WebPort(loop, server, std::move(options)));
   if (const std::string& files = port->options_.certificate; !files.empty()) {
+    port->certificate_files_.emplace(
+        loop, net::IdentityFiles(files), kCertificatePollPeriod,
+        std::bind_front(&WebPort::CheckCertificate, port.get()));
     DOVETAIL_ASSIGN_OR_RETURN(port->trust_, net::Trust::OpenForWeb(files));
-    port->ReloadCertificateLater();
   }
   DOVETAIL_ASSIGN_OR_RETURN(
       port->http_,
@@ -96,17 +98,15 @@ void WebPort::Upgrade(const net::HttpRequest& request) {
       });
 }
 
-void WebPort::ReloadCertificateLater() {
-  loop_.After(kCertificateReloadPeriod, [this, alive = std::weak_ptr(alive_)] {
-    if (alive.expired()) return;
-    absl::Status now = trust_->Reload();
-    if (now.ok() && trust_->context()->ends() < absl::Now())
-      now = absl::FailedPreconditionError(
-          "it has expired, so browsers cannot connect");
-    if (std::exchange(certificate_trouble_, now) != now && !now.ok())
-      options_.issuer.warn(absl::StrCat("web_certificate: ", now.message()));
-    ReloadCertificateLater();
-  });
+void WebPort::CheckCertificate(net::FileWatch::Files files) {
+  absl::Status now;
+  if (files != net::FileWatch::Files::kUnchanged || !certificate_trouble_.ok())
+    now = trust_->Reload();
+  if (now.ok() && trust_->context()->ends() < absl::Now())
+    now = absl::FailedPreconditionError(
+        "it has expired, so browsers cannot connect");
+  if (std::exchange(certificate_trouble_, now) != now && !now.ok())
+    options_.issuer.warn(absl::StrCat("web_certificate: ", now.message()));
 }
 
 }  // namespace dovetail::web

@@ -5,10 +5,12 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "net/io/file_watch.h"
 #include "net/io/http_server.h"
 #include "net/io/repeated_log.h"
 #include "net/rpc/rpc_server.h"
@@ -46,7 +48,7 @@ class WebPort {
   void Handle(const net::HttpRequest& request,
               const net::HttpServer::Respond& respond);
   void Upgrade(const net::HttpRequest& request);
-  void ReloadCertificateLater();
+  void CheckCertificate(net::FileWatch::Files files);
 
   net::EventLoop& loop_;
   net::RpcServer& server_;
@@ -54,6 +56,7 @@ class WebPort {
   const std::shared_ptr<Issuer> issuer_;
   net::RepeatedLog log_;
   std::shared_ptr<net::Trust> trust_;  // null: plaintext
+  std::optional<net::FileWatch> certificate_files_;
   absl::Status certificate_trouble_;
   std::unique_ptr<net::HttpServer> http_;
   const std::shared_ptr<char> alive_ = std::make_shared<char>();

@@ -3,6 +3,9 @@
 
 #include <capnp/schema.h>
 #include <doctest/doctest.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <map>
 #include <memory>
@@ -28,18 +31,20 @@ constexpr char kAnnsKey[] = "{u:ann}secret-key";
 
 // One node, which gives plaintext clients of its other port full access.
 struct WebNode {
-  explicit WebNode(const UserOptions& users = {})
-      : cluster(1, 0, [&users](Node::Config& config) {
+  explicit WebNode(const UserOptions& users = {},
+                   absl::Duration silence_min = absl::Minutes(1))
+      : cluster(1, 0, [&](Node::Config& config) {
+          config.rpc.silence_min = silence_min;
           config.rpc.users = users;
           config.config.features = {replica::Feature::kUsers};
         }) {
-    const std::string jwks = folder.Put("jwks.json", issuer.KeySetJson());
     const auto ignore = [](const std::string&) {};
+    const auto warn = [this](const std::string& line) { warning = line; };
     port = web::WebPort::Open(cluster.loop, cluster.node(0).clients(),
                               {{"127.0.0.1", 0},
                                "",
                                {},
-                               {{"i", {"a"}}, jwks, "", ignore, ignore},
+                               {{"i", {"a"}}, jwks, "", ignore, warn},
                                [] { return absl::OkStatus(); }})
                .value();
     Change({{"user/*", "b", "{u:$sub}"}, replica::kUserRights});
@@ -97,8 +102,10 @@ struct WebNode {
 
   ScratchFolder folder;
   const web::TokenSigner issuer;
+  const std::string jwks = folder.Put("jwks.json", issuer.KeySetJson());
   Cluster cluster;
   const std::unique_ptr<Caller> admin = cluster.Call(0);
+  std::string warning;  // the last one
   std::unique_ptr<web::WebPort> port;
 };
 
@@ -261,6 +268,38 @@ TEST_CASE("Web port: users have limits on connections and uploads") {
   CHECK(absl::StrContains(spent[0].status().message(), "user_mb_per_day"));
   CHECK(spent[1].ok());
   CHECK(node.cluster.Execute(*bob, {Add("{u:bob}", large)}, {})[0].ok());
+}
+
+TEST_CASE("Web port: a user's login replaces that user's longest-idle one") {
+  WebNode node({.user_connections_max = 2}, absl::ZeroDuration());
+  const auto is_open = [&](Caller& caller) {
+    return CallMethod(node, caller,
+                      capnp::Schema::from<Methods>().getMethodByName("hello"))
+        .has_value();
+  };
+  const auto bob = node.As("bob");
+  const auto first = node.As("ann");
+  const auto second = node.As("ann");
+  CHECK(is_open(*first));
+  const auto third = node.As("ann");
+  CHECK_FALSE(is_open(*second));
+  for (Caller* caller : {bob.get(), first.get(), third.get()})
+    CHECK(is_open(*caller));
+}
+
+// A small local file seemed safe to read on the event loop.
+TEST_CASE("Web port: a key file that hangs stalls no request") {
+  WebNode node;
+  node.As("ann");
+  const std::string pipe = node.jwks + ".new";
+  REQUIRE(::mkfifo(pipe.c_str(), 0600) == 0);
+  const int writer = ::open(pipe.c_str(), O_RDWR | O_CLOEXEC);
+  REQUIRE(writer >= 0);
+  REQUIRE(::rename(pipe.c_str(), node.jwks.c_str()) == 0);
+  RunUntil(node.cluster.loop, [&] { return !node.warning.empty(); });
+  CHECK(absl::StrContains(node.warning, "reading the file has timed out"));
+  CHECK(node.cluster.Execute(*node.As("ann"), {Read(kAnnsKey)}, {})[0].ok());
+  ::close(writer);
 }
 
 TEST_CASE("Web port: before a login, a connection gets little room and time") {

@@ -1,0 +1,59 @@
+#include "net/io/file_watch.h"
+
+#include <sys/stat.h>
+
+#include "absl/status/statusor.h"
+#include "net/io/blocking_call.h"
+
+namespace dovetail::net {
+
+FileWatch::FileWatch(EventLoop& loop, std::vector<std::string> paths,
+                     absl::Duration period, std::function<void(Files)> on_poll)
+    : loop_(loop),
+      paths_(std::move(paths)),
+      period_(period),
+      on_poll_(std::move(on_poll)) {
+  Reset();
+  PollLater();
+}
+
+void FileWatch::Reset() { seen_ = VersionsOf(paths_); }
+
+FileWatch::Versions FileWatch::VersionsOf(
+    const std::vector<std::string>& paths) {
+  Versions versions;
+  for (const std::string& path : paths) {
+    struct stat file {};
+    if (::stat(path.c_str(), &file) != 0) return {};
+    versions.emplace_back(
+        file.st_ino, absl::ToUnixNanos(absl::TimeFromTimespec(file.st_ctim)));
+  }
+  return versions;
+}
+
+void FileWatch::PollLater() {
+  loop_.After(period_, [this, alive = std::weak_ptr(alive_)] {
+    if (!alive.expired()) Poll();
+  });
+}
+
+void FileWatch::Poll() {
+  CallBlocking(
+      loop_,
+      [paths = paths_] { return absl::StatusOr<Versions>(VersionsOf(paths)); },
+      [this, alive = std::weak_ptr(alive_),
+       before = seen_](const absl::StatusOr<Versions>& now) {
+        if (alive.expired()) return;
+        // If it found no thread or Reset() overtook it, the next poll decides.
+        const bool is_current = now.ok() && seen_ == before;
+        on_poll_(is_current ? Compare(*now) : Files::kUnchanged);
+        PollLater();
+      });
+}
+
+FileWatch::Files FileWatch::Compare(const Versions& now) {
+  if (now.empty()) return Files::kMissing;
+  return std::exchange(seen_, now) == now ? Files::kUnchanged : Files::kChanged;
+}
+
+}  // namespace dovetail::net
