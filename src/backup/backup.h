@@ -10,8 +10,8 @@
 //     "cluster " NAME "\nnode " NAME "\npartitions " Q "\ntime_ms " T "\n"
 //     "file " NAME " " BYTES " " HASH "\n"     for each file of db, by name
 //     "check " HASH "\n"                       over all before it
-//   A HASH is XXH3-128 in 32 hexadecimal digits; "-" for tables (.sst), whose
-//   blocks have checksums of their own, so that a backup costs no reading.
+//   A HASH is XXH3-128 in 32 hexadecimal digits; "-" for SST and blob files,
+//   which have checksums of their own, so that a backup costs no reading.
 //
 // A backup is a replica of its partitions as of then, and is put back like one:
 // what the owners lack of it they get, by logs or by ranges, and what they have

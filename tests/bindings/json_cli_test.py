@@ -202,8 +202,14 @@ class MergedBeyondTheLimit(ClusterCase):
 
         done = self.cli("backup", "export", repository, "b", check=False)
         self.assertEqual((done.returncode, len(done.stdout.splitlines())),
-                         (1, 2), done.stderr)
+                         (1, 3), done.stderr)
         self.assertIn("larger", done.stderr)
+        # Only the exit status told of it, which a saved file does not keep.
+        end = self.folder / "end.jsonl"
+        end.write_text(done.stdout.splitlines()[-1], "utf-8")
+        done = self.cli("exec", end, check=False)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("incomplete", done.stdout + done.stderr)
         done = self.cli("backup", "undelete", repository, "b", check=False)
         self.assertEqual((done.returncode, done.stderr.count("not restored")),
                          (1, 2), done.stderr)

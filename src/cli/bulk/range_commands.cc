@@ -230,6 +230,9 @@ Exit RunBackupExport(const RangeWords& words, const Streams& streams,
         absl::FailedPreconditionError("the export lacks the skipped documents");
   };
   absl::Status done = ExportFromBackup(words, options, output);
+  // `exec` refuses this line, so an import cannot pass for complete.
+  if (done.ok() && !skipped.ok())
+    output.out << R"({"incomplete":")" << skipped.message() << "\"}\n";
   done.Update(skipped);
   // Never on standard output, where it would stand among the lines.
   return done.ok()
