@@ -194,6 +194,30 @@ test("cleared storage is reported, and the data is fetched again", async (t) => 
   }
 });
 
+test("storage that was cleared while no tab was open is reported", async (t) => {
+  const offline = { autoSync: false };
+  const { tabs, origin, user } = await newTabs(t, 1, offline);
+  const [tab] = tabs;
+  await add(tab);
+  await tab.reload();
+  const session = await tab.createCDPSession();
+  await session.send("Storage.clearDataForOrigin", {
+    origin,
+    storageTypes: "indexeddb",
+  });
+  await openIn(tab, user, offline);
+  match((await status(tab)).trouble, /was cleared/);
+  await rejects(sync(tab), /was cleared/);
+  await sync(tab);
+  // Neither a reload nor a wipe is a loss.
+  for (const isWiped of [false, true]) {
+    if (isWiped) await tab.evaluate(() => db.wipe());
+    await tab.reload();
+    await openIn(tab, user, offline);
+    await sync(tab);
+  }
+});
+
 test("an expired token and a failing callback lose nothing", async (t) => {
   const origin = await serve(t);
   const user = newUser();

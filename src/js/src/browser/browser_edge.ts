@@ -32,6 +32,7 @@ export class BrowserEdge extends Edge<BrowserEdgeStatus> {
       await tab.close("keep");
       throw error;
     }
+    if (tab.wasCleared) edge.#loss = clearedError();
     tab.onCleared = edge.#recover.bind(edge);
     return edge;
   }

@@ -21,6 +21,7 @@ import {
   type Message,
 } from "./messages.js";
 import { Presence } from "./presence.js";
+import { StoreMarker } from "./store_marker.js";
 
 // So many terms in a row that last less than a second mean that the storage fails.
 const SHORT_TERMS_MAX = 20;
@@ -34,9 +35,12 @@ export function clearedError(): DovetailError {
 export class Tab extends Runtime {
   /** Called when the edge has started again with an empty database. */
   onCleared: () => void = () => undefined;
+  /** Whether that has happened, perhaps before this tab was opened. */
+  wasCleared = false;
 
   readonly #setup: EdgeSetup;
   readonly #presence: Presence;
+  readonly #marker: StoreMarker;
   readonly #channel: BroadcastChannel;
   readonly #election: Election;
   readonly #forwarder = new Forwarder(this.#post.bind(this));
@@ -52,6 +56,8 @@ export class Tab extends Runtime {
     super();
     this.#setup = setup;
     this.#presence = new Presence(setup.name);
+    this.#marker = new StoreMarker(setup.name);
+    this.#store = this.#marker.read();
     this.#channel = new BroadcastChannel(setup.name);
     this.#election = new Election(setup.name, {
       lead: this.#lead.bind(this),
@@ -168,6 +174,7 @@ export class Tab extends Runtime {
   }
 
   #endAfterWipe(): void {
+    this.#marker.remove(this.#store);
     const wiped = this.#onEvicted;
     wiped?.();
     this.#end(
@@ -286,8 +293,12 @@ export class Tab extends Runtime {
   #onLeader({ term, store }: Announcement): void {
     this.#election.heardLeader();
     const wasCleared = store !== undefined && store !== (this.#store ?? store);
-    this.#store = store ?? this.#store;
+    if (store !== undefined && store !== this.#store) {
+      this.#store = store;
+      this.#marker.write(store);
+    }
     if (wasCleared) {
+      this.wasCleared = true;
       // Their receipts are gone, and they may have been uploaded.
       this.#forwarder.failCalls(clearedError(), (wasSentWrite) => wasSentWrite);
       this.#forwarder.setTerm(undefined);
