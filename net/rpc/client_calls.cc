@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <optional>
+#include <string>
 #include <type_traits>
 #include <utility>
 #include <variant>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "net/io/steady_now.h"
 #include "net/rpc/read_window.h"
@@ -65,6 +67,10 @@ struct ClientCalls::Call {
   std::vector<LaterRead> later;
   size_t next_later = 0;
   absl::Duration began;  // if there are any
+  // If so, also the bucket of each read. Only the shards know a bucket's
+  // timeout, but once one read has exceeded it, so have those that wait.
+  std::vector<std::string> buckets;
+  absl::flat_hash_map<std::string, absl::Status> timed_out;  // by bucket
   // Doubles, so that a node that is slow with all does not begin ever more.
   absl::Duration patience = kSlowReads;
   bool watched = false;
@@ -106,7 +112,17 @@ kj::Promise<std::vector<ClientResult>> ClientCalls::Execute(
       begun->later.push_back({i, std::move(read)});
     }
   }
-  if (!begun->later.empty()) begun->began = SteadyNow();
+  if (!begun->later.empty()) {
+    begun->began = SteadyNow();
+    begun->buckets.resize(count);
+    for (const ClientRequest& request : requests) {
+      if (const auto* read = std::get_if<ReadRequest>(&request.body))
+        begun->buckets[waiting_.at(request.id).index] =
+            read->spec.object.bucket;
+    }
+    for (const Call::LaterRead& read : begun->later)
+      begun->buckets[read.index] = read.request.spec.object.bucket;
+  }
   auto paf = kj::newPromiseAndFulfiller<void>();
   begun->done = kj::mv(paf.fulfiller);
   Send(begun, std::move(requests));
@@ -165,6 +181,13 @@ std::vector<ClientRequest> ClientCalls::NextReads(
   const bool limited = call->options.timeout > absl::ZeroDuration();
   for (; call->next_later < call->later.size(); ++call->next_later) {
     Call::LaterRead& read = call->later[call->next_later];
+    const auto earlier = call->timed_out.find(call->buckets[read.index]);
+    if (earlier != call->timed_out.end()) {
+      call->results[read.index] = absl::DeadlineExceededError(
+          absl::StrCat("not read in time, behind a read of the same call: ",
+                       earlier->second.message()));
+      continue;
+    }
     if (limited && waited >= call->options.timeout) {
       call->results[read.index] = absl::DeadlineExceededError(
           "not read in time: the other reads of the same call took too long");
@@ -230,7 +253,10 @@ std::shared_ptr<ClientCalls::Call> ClientCalls::Take(ClientReply reply) {
   ClientResult& result = call.results[waiting.index];
   if (!reply.body.ok()) {
     result = reply.body.status();
-    if (waiting.is_read) call.window.Leave();
+    if (!waiting.is_read) return waiting.call;
+    call.window.Leave();
+    if (!call.later.empty() && absl::IsDeadlineExceeded(result.status()))
+      call.timed_out.try_emplace(call.buckets[waiting.index], result.status());
   } else if (auto* write = std::get_if<replica::WriteReply>(&*reply.body)) {
     result = std::move(*write);
   } else {

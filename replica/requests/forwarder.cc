@@ -17,6 +17,8 @@ constexpr uint64_t kForwardedBit = uint64_t{1} << 63;
 
 // Of a request: well above what an owner takes that asks others in turn.
 constexpr absl::Duration kForwardAgainAfter = absl::Milliseconds(200);
+// The owner gives up this much earlier, because its error names the cause.
+constexpr absl::Duration kErrorLead = absl::Milliseconds(100);
 
 // The limits of a row and of a context are checked against what the coordinator
 // holds. A client that chose a node which holds nothing would escape them all.
@@ -148,8 +150,10 @@ void Forwarder::Send(uint64_t sequence, Job& job, Now now) {
                   job.receiver,
                   job.request.options,
                   {}};
-  forward.options.timeout =
-      std::max(absl::Milliseconds(1), job.patience.deadline - now.steady);
+  const absl::Duration left = job.patience.deadline - now.steady;
+  const absl::Duration lead =
+      std::min(left / 10, kErrorLead + core_.AllowanceFor(job.owner));
+  forward.options.timeout = std::max(absl::Milliseconds(1), left - lead);
   if (const auto* write = std::get_if<WriteRequest>(&job.request.body)) {
     auto& sent = forward.body.emplace<WriteRequest>(*write);
     if (!core_.Supports(job.owner, Feature::kWriteAuthors))

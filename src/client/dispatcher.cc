@@ -39,6 +39,17 @@ bool IsStopping(const absl::Status& status) {
          absl::StartsWith(status.message(), "the node is stopping");
 }
 
+// The timeout to send with a call that has `left` until its deadline. If the
+// node took the whole timeout after the call had waited here, its answer would
+// be overdue. Zero is the node's default, which fits into half of the client's.
+absl::Duration TimeoutToSend(absl::Duration timeout, absl::Duration left,
+                             absl::Duration client_default) {
+  constexpr absl::Duration kSlack = kAnswerGrace / 2;
+  const bool fits = timeout > absl::ZeroDuration() ? timeout <= left + kSlack
+                                                   : left >= client_default / 2;
+  return fits ? timeout : std::max(left, kSlack);
+}
+
 template <class Request>
 std::vector<Request> TakeExpired(std::deque<Request>& waiting,
                                  absl::Duration now) {
@@ -362,8 +373,11 @@ void Dispatcher::SendCall() {
   }
   const uint64_t id = next_id_++;
   last_call_ = SteadyNow();
+  CallOptions options = shape.options();
+  options.timeout =
+      TimeoutToSend(options.timeout, latest - last_call_, options_.timeout);
   if (events_.sent) events_.sent(id);
-  link_->session->Execute(operations, shape.options(), shape.bytes(),
+  link_->session->Execute(operations, options, shape.bytes(),
                           [this, id, link = link_.get()](
                               absl::StatusOr<std::vector<Result>> results) {
                             OnAnswer(*link, id, std::move(results));

@@ -41,5 +41,25 @@ TEST_CASE("Client: a read that a silent node kept gets time at the next") {
   CHECK_MESSAGE(read.ok(), read.status().ToString());
 }
 
+// The node got the whole timeout again, so its answer could come after the
+// client had taken the connection for dead.
+TEST_CASE("Client: a call that has waited asks for the time that is left") {
+  constexpr absl::Duration kTimeout = absl::Seconds(4);
+  constexpr absl::Duration kWait = absl::Milliseconds(2300);
+  for (const absl::Duration timeout : {kTimeout, absl::ZeroDuration()}) {
+    FakeNode node;
+    auto db = Client::Connect({node.address()},
+                              {.timeout = kTimeout, .calls_in_flight_max = 1})
+                  .value();
+    node.SetDelay(kWait);
+    // Its other timeout gives it a call of its own.
+    auto first = Start(*db, AddOne("first"), {.timeout = absl::Minutes(1)});
+    auto second = Start(*db, AddOne("second"), {.timeout = timeout});
+    Await([&] { return node.keys().size() == 2; });
+    CHECK(node.last_options().timeout > absl::ZeroDuration());
+    CHECK(node.last_options().timeout < kTimeout - kWait / 2);
+  }
+}
+
 }  // namespace
 }  // namespace dovetail

@@ -239,6 +239,39 @@ TEST_CASE("RpcServer: reads that the reply has no room for do not begin" *
   }
 }
 
+// Each wave of reads got the bucket's whole timeout, so the client gave up on
+// the connection.
+TEST_CASE("RpcServer: after a read has timed out, none of its bucket begins") {
+  Door door({});
+  const auto caller = door.Call();
+  size_t answered = 0;
+  door.on_submit = [&] {
+    door.loop.Post([&] {
+      std::vector<ClientReply> replies;
+      while (answered < door.begun.size()) {
+        replies.push_back(
+            {door.begun[answered++], absl::DeadlineExceededError("the cause")});
+      }
+      door.server->OnReplies(std::move(replies));
+    });
+  };
+  const ClientOperation read = Read("k");
+  ClientOperation elsewhere = Read("k");
+  std::get<replica::ReadRequest>(elsewhere).spec.object.bucket = "other";
+  std::vector<const ClientOperation*> operations(100, &read);
+  operations.push_back(&elsewhere);
+  auto request = caller->node.executeRequest();
+  EncodeExecute(operations, {}, request);
+  const auto results =
+      DecodeResults(request.send().wait(door.loop.wait_scope())).value();
+  REQUIRE(door.turns.size() == 2);
+  CHECK(door.turns.back() == 1);
+  for (const ClientResult& result : results) {
+    CHECK(absl::IsDeadlineExceeded(result.status()));
+    CHECK(result.status().message().find("the cause") != std::string::npos);
+  }
+}
+
 // Calls of two reads each, by hand: whoever sends them need not take an answer
 // from his socket.
 std::string ReadsByHand(

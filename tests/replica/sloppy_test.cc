@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "crdt/delta.h"
 #include "doctest/doctest.h"
 #include "replica/maybe.h"
@@ -210,6 +211,27 @@ TEST_CASE("Forward: an answer that never comes is a deadline that passes") {
   const auto reply = cluster.Take(id);
   REQUIRE(reply.has_value());
   CHECK(absl::IsDeadlineExceeded(reply->body.status()));
+}
+
+// With equal deadlines, the owner's error arrived just too late.
+TEST_CASE("Forward: a timeout names its cause, not the owner that answers") {
+  for (const bool writes : {false, true}) {
+    CAPTURE(writes);
+    Cluster cluster(Owned(4, 3), {});
+    const RequestId id =
+        writes ? cluster.Begin(3, {Count("k", 5)},
+                               Writes(Level::All(), Quorums::kStrict))
+               : cluster.BeginRead(3, SpecOf("k"), Reads(Level::All()));
+    std::optional<ClientReply> reply;
+    for (int step = 0; step < 300 && !(reply = cluster.Take(id)); ++step) {
+      cluster.DeliverAll(ToOneOrTwo);
+      cluster.Advance(absl::Milliseconds(10));
+    }
+    REQUIRE(reply.has_value());
+    CHECK_MESSAGE(
+        absl::StrContains(reply->body.status().message(), "not met in time"),
+        reply->body.status().ToString());
+  }
 }
 
 TEST_CASE("Strict: what is missing is said, and nothing is written") {
