@@ -37,7 +37,7 @@ TEST_CASE("Edge format: a stored write makes the delta that it always made") {
       kinds.emplace(one.target_type(), one.verb);
     }
   }
-  CHECK(kinds.size() == 53);  // as docs/formats.md says
+  CHECK(kinds.size() == 53);  // pairs of type and verb
 }
 
 }  // namespace
