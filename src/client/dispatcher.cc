@@ -44,10 +44,10 @@ bool IsStopping(const absl::Status& status) {
 // be overdue. Zero is the node's default, which fits into half of the client's.
 absl::Duration TimeoutToSend(absl::Duration timeout, absl::Duration left,
                              absl::Duration client_default) {
-  constexpr absl::Duration kSlack = kAnswerGrace / 2;
-  const bool fits = timeout > absl::ZeroDuration() ? timeout <= left + kSlack
+  const absl::Duration slack = kAnswerGrace / 2;
+  const bool fits = timeout > absl::ZeroDuration() ? timeout <= left + slack
                                                    : left >= client_default / 2;
-  return fits ? timeout : std::max(left, kSlack);
+  return fits ? timeout : std::max(left, slack);
 }
 
 template <class Request>
