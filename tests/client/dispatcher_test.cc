@@ -53,8 +53,11 @@ TEST_CASE("Client: a call that has waited asks for the time that is left") {
                   .value();
     node.SetDelay(kWait);
     // Its other timeout gives it a call of its own.
-    auto first = Start(*db, AddOne("first"), {.timeout = absl::Minutes(1)});
-    auto second = Start(*db, AddOne("second"), {.timeout = timeout});
+    CallOptions options;
+    options.timeout = absl::Minutes(1);
+    auto first = Start(*db, AddOne("first"), options);
+    options.timeout = timeout;
+    auto second = Start(*db, AddOne("second"), options);
     Await([&] { return node.keys().size() == 2; });
     CHECK(node.last_options().timeout > absl::ZeroDuration());
     CHECK(node.last_options().timeout < kTimeout - kWait / 2);
