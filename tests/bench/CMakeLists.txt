@@ -54,6 +54,10 @@ add_dependencies(process_programs dovetail-fleet dovetail-users dovetail-writers
 if(NOT DOVETAIL_HOOKS)
   process_test("the benchmarks of large data run" disk.py FULL
                --scale 0.005 --seconds 0.2)
+  process_test("the benchmark of cold quorums runs" cold_quorums.py FULL
+               --records 2000 --turns 1 --seconds 0.2)
+  process_test("the benchmark of a steady load runs" steady.py FULL
+               --seconds 0.5)
   process_test("a request costs no more instructions than recorded"
                count.py FULL)
   add_dependencies(process_programs dovetail-count dovetail-tables)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """How fast is Dovetail beside another store, or beside another build?
 
-  python3 tests/bench/beside.py --bin build/release/bin --beside redis|etcd|DIR
+  python3 tests/bench/beside.py --bin build/release/bin --beside STORE
 
 Starts three nodes of each on loopback, without encryption. They take turns
 under the same load, since machines change their speed. Prints the medians of
@@ -10,6 +10,7 @@ is installed and may use tracepoints.
 
   redis   a primary and two replicas, append-only files fsynced each second;
           each SET is followed by WAIT 1
+  kvrocks the same with Apache Kvrocks as it comes
   etcd    three members as they come, so each write is fsynced; through the JSON
           gateway
   DIR     the programs of another build of Dovetail
@@ -40,7 +41,9 @@ from cluster import Cluster, ClusterError, free_port  # noqa: E402
 from wire import RedisCluster  # noqa: E402
 
 START_SECONDS_MAX = 60
-PROGRAMS = {"redis": "redis-server", "etcd": "etcd"}
+PROGRAMS = {"redis": "redis-server", "kvrocks": "kvrocks", "etcd": "etcd"}
+PACKAGES = {"redis": "Debian's redis-server", "etcd": "Debian's etcd-server",
+            "kvrocks": "conda-forge's kvrocks"}
 LOADS = {
     "192 in flight": ["--connections", "3", "--in-flight", "64"],
     "8 in flight": ["--connections", "1", "--in-flight", "8"],
@@ -54,11 +57,12 @@ Report = dict[str, Any]
 class Store:
     name: str
     bench: list[str]  # the command that measures it
+    counts_calls: bool = True
 
     def run(self, arguments: list[str]) -> Report:
         """The report of the last phase. The kernel's counts span all phases."""
         pids = self.bench[self.bench.index("--server-pids") + 1].split(",")
-        with counting(list(map(int, pids))) as counts:
+        with counting(list(map(int, pids)), self.counts_calls) as counts:
             done = subprocess.run([*self.bench, "--json", *arguments],
                                   capture_output=True, text=True, check=False)
         if done.returncode != 0:
@@ -106,6 +110,15 @@ def redis_commands() -> tuple[list[str], list[list[str]]]:
         for port in ports]
 
 
+def kvrocks_commands() -> tuple[list[str], list[list[str]]]:
+    taken: set[int] = set()
+    ports = [str(free_port(taken)) for _ in range(3)]
+    return [f"127.0.0.1:{ports[0]}"], [
+        ["kvrocks", "--bind", "127.0.0.1", "--port", port, "--dir", ".",
+         *([] if port == ports[0] else ["--slaveof", f"127.0.0.1 {ports[0]}"])]
+        for port in ports]
+
+
 def etcd_commands() -> tuple[list[str], list[list[str]]]:
     taken: set[int] = set()
     clients = [f"127.0.0.1:{free_port(taken)}" for _ in range(3)]
@@ -121,10 +134,10 @@ def etcd_commands() -> tuple[list[str], list[list[str]]]:
 
 def start_other(stack: contextlib.ExitStack, name: str, binaries: str) -> Store:
     if shutil.which(PROGRAMS[name]) is None:
-        raise ClusterError(f"{PROGRAMS[name]} is not installed; Debian has it "
-                           f"in the package {name}-server")
-    addresses, commands = (
-        redis_commands() if name == "redis" else etcd_commands())
+        raise ClusterError(f"{PROGRAMS[name]} is not in PATH; it is in "
+                           f"{PACKAGES[name]} package")
+    addresses, commands = {"redis": redis_commands, "etcd": etcd_commands,
+                           "kvrocks": kvrocks_commands}[name]()
     log = stack.enter_context(tempfile.TemporaryFile("w+"))
     processes = []
     for command in commands:
@@ -136,7 +149,7 @@ def start_other(stack: contextlib.ExitStack, name: str, binaries: str) -> Store:
         processes.append(process)
     store = Store(name, [
         *bench_of(binaries, addresses, [process.pid for process in processes]),
-        "--store", name])
+        "--store", "redis" if name == "kvrocks" else name])
     deadline = time.monotonic() + START_SECONDS_MAX
     while True:  # only a write that is replicated proves that it is ready
         try:
@@ -181,7 +194,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--bin", required=True)
-    parser.add_argument("--beside", required=True, metavar="redis|etcd|DIR")
+    parser.add_argument("--beside", required=True, metavar="STORE")
     parser.add_argument("--door", action="store_true",
                         help="ask Dovetail as clients of Redis do")
     parser.add_argument("--no-route", action="store_true",
@@ -195,7 +208,7 @@ def main() -> int:
         parser.error("--turns and --seconds must be above 0")
     if words.beside not in PROGRAMS and not os.path.isfile(
             os.path.join(words.beside, "dovetaild")):
-        parser.error(f"{words.beside} is neither redis nor etcd, nor a "
+        parser.error(f"{words.beside} is none of {', '.join(PROGRAMS)}, nor a "
                      "directory with dovetaild")
     common = ["--workload", words.workload, "--records", str(words.records)]
     start = start_doors if words.door else functools.partial(

@@ -1,61 +1,135 @@
-"""What quorums cost on three nodes whose data is larger than their caches."""
+#!/usr/bin/env python3
+"""What do quorums cost on three nodes whose data is larger than their caches?
+
+  ./dev bench --quorums [--other DIR]
+
+Keys are uniform, and 192 operations are in flight. With --other, the builds
+take turns, each with its own client. The figures are sums over the nodes, per
+operation, and medians of the turns. File reads exclude those of compactions.
+"""
 
 import argparse
+import contextlib
+import statistics
+import sys
+import tempfile
 import time
 
 from beside import Report, Store, bench_of
-from costs import wait_for_compactions
-from servers import Figures, dovetail
+# Untyped helpers of the tests, which `beside` has put on the path.
+from cluster import ClusterError  # type: ignore[import]
+from costs import cpu_of, wait_for_compactions
+from servers import Figures
+from wire import RedisCluster  # type: ignore[import]
+
+SETTINGS = "block_cache_mb = 16\nrow_cache_mb = 8\nmemtables_mb = 64"
+RUNS = {"C, R = 1": "--workload c --r one", "C": "--workload c",
+        "A, R = 1": "--workload a --r one", "A": "--workload a",
+        "overwrite": "--workload update"}
 
 
-def cold_quorums(options: argparse.Namespace, binaries: str) -> Figures:
-    """Sums over the nodes, per operation, with uniform keys. Writes cause
-    compactions, whose file reads average out only in long runs."""
-    plain = f"--records {int(200_000 * options.scale)} --value-bytes 1000"
-    tagged = (f"--records {int(50_000 * options.scale)} --value-bytes 1000 "
-              "--bucket tagged --key-prefix {tag}")
-    with dovetail(options, binaries, "block_cache_mb = 8\nrow_cache_mb = 4",
-                  "abc", shards=1) as three:
-        cluster = three.cluster
+def start(stack: contextlib.ExitStack, binaries: str, client: str,
+          keys: str) -> Store:
+    directory = stack.enter_context(tempfile.TemporaryDirectory())
+    cluster = stack.enter_context(RedisCluster(
+        binaries, directory, list("abc"), shards=1, partitions=256,
+        settings=SETTINGS))
 
-        def store(keys: str) -> Store:
-            command = bench_of(options.bin,
-                               [node.address for node in cluster.nodes],
-                               [node.process.pid for node in cluster.nodes])
-            return Store(keys, [*command, *f"--route --uniform {keys}".split()])
-
-        def measure(keys: str, arguments: str) -> Report:
-            wait_for_compactions(store(keys))  # they read files too
-            return store(keys).run(
-                f"--skip-load --seconds {options.seconds} --seed "
-                f"{time.time_ns()} {arguments}".split())
-
-        for keys in (plain, tagged):
-            store(keys).run("--skip-run --timeout 30s".split())
-        cluster.stop_all()  # empties the memtables
-        for node in cluster.nodes:
-            cluster.launch(node)
-        for node in cluster.nodes:
-            cluster.wait_ready(node)
+    def store() -> Store:
         cluster.enable()
-        reports = {(keys, name): measure(keys, arguments)
-                   for name, arguments in (("warm-up", "--workload c"),
-                                           ("one", "--workload c --r one"),
-                                           ("c", "--workload c"),
-                                           ("a", "--workload a"),
-                                           ("update", "--workload update"))
-                   for keys in (plain, tagged)}
+        command = bench_of(client, [node.address for node in cluster.nodes],
+                           [node.process.pid for node in cluster.nodes])
+        return Store(binaries, [*command, "--route", "--uniform", *keys.split()])
 
-    figures: Figures = {}
-    for keys, label in ((plain, ""), (tagged, "one tag, ")):
-        reads = {name: reports[keys, name]["file_reads"]
-                 for name in ("one", "c", "a", "update")}
-        figures |= {
-            f"{label}file reads, R = 1": reads["one"],
-            f"{label}file reads, R = 2": reads["c"],
-            f"{label}the same beside writes": 2 * reads["a"] - reads["update"],
-            f"{label}file reads, overwrite": reads["update"]}
-    for name in "ac":
-        figures[f"YCSB {name.upper()}: CPU, us"] = (
-            reports[plain, name]["server_cpu_us_per_operation"])
-    return figures
+    print(f"loading {binaries}", file=sys.stderr)
+    store().run("--skip-run --timeout 30s --in-flight 512".split())
+    cluster.stop_all()  # empties the memtables
+    for node in cluster.nodes:
+        cluster.launch(node)
+    for node in cluster.nodes:
+        cluster.wait_ready(node)
+    return store()
+
+
+def run(store: Store, arguments: str, seconds: float) -> Report:
+    report = store.run(f"--skip-load --seconds {seconds} --seed "
+                       f"{time.time_ns()} {arguments}".split())
+    if "--workload c" not in arguments:
+        wait_for_compactions(store)  # they would slow the other build down
+    return report
+
+
+def figures_of(reports: dict[str, Report]) -> Figures:
+    reads = {name: report["file_reads"] for name, report in reports.items()}
+
+    def beside_writes(name: str) -> float:  # half of A's operations are reads
+        return 2 * reads[name] - reads["overwrite"]
+
+    return {"file reads, R = 1": reads["C, R = 1"],
+            "file reads, R = 2": reads["C"],
+            "beside writes, R = 1": beside_writes("A, R = 1"),
+            "beside writes, R = 2": beside_writes("A"),
+            "file reads, overwrite": reads["overwrite"],
+            **{f"{name}: CPU, us": cpu_of(reports[name])
+               for name in ("A", "C", "overwrite")}}
+
+
+def compare(title: str, stores: list[Store], turns: int,
+            seconds: float) -> None:
+    for store in stores:
+        wait_for_compactions(store)
+        run(store, RUNS["C"], seconds)  # fills the caches
+    columns: list[list[Figures]] = [[] for _ in stores]
+    for turn in range(turns):
+        print(f"turn {turn + 1} of {turns}", file=sys.stderr)
+        reports = {name: [run(store, arguments, seconds) for store in stores]
+                   for name, arguments in RUNS.items()}
+        for i, column in enumerate(columns):
+            column.append(figures_of(
+                {name: of_all[i] for name, of_all in reports.items()}))
+    print(f"\n{title:26}{'dovetail':>10}"
+          + f"{'other':>10}{'ratio':>8}" * (len(stores) - 1))
+    for row in columns[0][0]:
+        values = [[figures[row] for figures in column] for column in columns]
+        cells = "".join(f"{statistics.median(it):10.2f}" for it in values)
+        if len(values) > 1 and all(values[1]):
+            ratios = [ours / theirs for ours, theirs in zip(*values)]
+            cells += (f"{statistics.median(ratios):8.2f}"
+                      f" ({min(ratios):.2f} to {max(ratios):.2f})")
+        print(f"  {row:24}{cells}", flush=True)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("--bin", required=True)
+    parser.add_argument("--other", metavar="DIR",
+                        help="also measure the Dovetail programs in DIR")
+    parser.add_argument("--records", type=int, default=600_000)
+    parser.add_argument("--turns", type=int, default=3)
+    parser.add_argument("--seconds", type=float, default=4, help="of each run")
+    options = parser.parse_args()
+    if options.records < 10 or options.turns < 1 or not options.seconds > 0:
+        parser.error("--turns and --seconds must be above 0, and --records at "
+                     "least 10")
+    builds = [options.bin, *[options.other] * bool(options.other)]
+    try:
+        with contextlib.ExitStack() as stack:
+            compare("distinct keys", [
+                start(stack, build, build, f"--records {options.records}")
+                for build in builds], options.turns, options.seconds)
+        with contextlib.ExitStack() as stack:
+            # As many bytes. The client of 0.2.0 has no --key-prefix.
+            compare("keys of one tag", [start(
+                stack, options.bin, options.bin,
+                f"--records {options.records // 10} --value-bytes 1000 "
+                "--key-prefix {tag}")], 1, options.seconds)
+    except ClusterError as error:
+        print(f"bench: {error}", file=sys.stderr)
+        return 1
+    print("bench: done")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

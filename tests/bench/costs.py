@@ -44,11 +44,12 @@ class Lab:
             self.binaries, self.folder(), names=names, secured=False,
             shards=shards))
 
-    def store(self, names: tuple[str, ...] = THREE, shards: int = 1) -> Store:
+    def store(self, names: tuple[str, ...] = THREE, shards: int = 1,
+              route: bool = True) -> Store:
         nodes = self.cluster(names, shards).nodes
-        return Store("dovetail", bench_of(
+        return Store("dovetail", [*bench_of(
             self.binaries, [node.address for node in nodes],
-            [node.process.pid for node in nodes]))
+            [node.process.pid for node in nodes]), *["--route"] * route])
 
     def compare(self, rows: dict[str, tuple[Store, str]]) -> None:
         """In the arguments of a row, {turn} is the number of the turn."""
@@ -100,7 +101,8 @@ def workloads(lab: Lab) -> None:
 
 
 def clients(lab: Lab) -> None:
-    store, words = loaded(lab.store(), f"--records {lab.sized(10_000)}")
+    store, words = loaded(lab.store(route=False),
+                          f"--records {lab.sized(10_000)}")
     lab.compare({
         how or "each to one node": (store, f"{words} {how}")
         for how in ("", "--route", f"--rate {lab.sized(10_000)}",

@@ -5,7 +5,6 @@
   ./dev bench --disk [--other DIR] [CASE...]     the same without Kvrocks
 
   cold       uniform reads and overwrites on a slow disk, and hot keys meanwhile
-  quorums    file reads and CPU of three nodes, by quorum size
   load       4 GB of incompressible 4 KB values, then uniform reads
   bootstrap  4,000,000 rows to an empty node, in 1 partition and in 64
   expiry     keys with a TTL, written as fast as the node takes them
@@ -30,7 +29,6 @@ from pathlib import Path
 from beside import Report
 # An untyped helper of the tests, which `beside` has put on the path.
 from cluster import ClusterError  # type: ignore[import]
-from cold_quorums import cold_quorums
 from large_node import LARGE_DISK_BYTES, large
 from servers import (Figures, Server, dovetail, peak_mib, slow_disk, started,
                      usage)
@@ -199,13 +197,15 @@ def threads(options: argparse.Namespace, store: str) -> Figures:
 CASES: dict[str, Callable[[argparse.Namespace, str], Figures]] = {
     "cold": cold, "load": load, "bootstrap": bootstrap, "expiry": expiry,
     "tables": tables, "partitions": many_partitions, "memory": memory,
-    "quorums": cold_quorums, "threads": threads, "large": large}
+    "threads": threads, "large": large}
 
 
 def compare(options: argparse.Namespace, case: str) -> None:
     stores = {"dovetail": options.bin}
     if options.kvrocks and case in ("cold", "load", "memory"):
         stores["kvrocks"] = "kvrocks"
+    if options.redis and case == "memory":
+        stores["redis"] = "redis"
     if options.other and case != "threads":
         stores["other"] = options.other
     columns = []
@@ -225,6 +225,8 @@ def main() -> int:
     parser.add_argument("cases", nargs="*", metavar="CASE")
     parser.add_argument("--bin", required=True)
     parser.add_argument("--kvrocks", action="store_true")
+    parser.add_argument("--redis", action="store_true",
+                        help="also measure Redis, in the case `memory`")
     parser.add_argument("--other", metavar="DIR",
                         help="also measure the Dovetail programs in DIR")
     parser.add_argument("--disk-us", type=int, default=500,

@@ -23,31 +23,41 @@ def can_count_system_calls() -> bool:
         check=False).returncode == 0
 
 
+def text_of(path: Path) -> str:
+    try:
+        return path.read_text("utf-8")
+    except (FileNotFoundError, ProcessLookupError):  # its thread has ended
+        return ""
+
+
 def total(paths: Sequence[Path], pattern: str) -> int:
-    found = 0
-    for path in paths:
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            text = path.read_text("utf-8")  # unless its thread has ended
-            found += sum(map(int, re.findall(pattern, text)))
-    return found
+    return sum(int(number) for path in paths
+               for number in re.findall(pattern, text_of(path)))
 
 
 def read_counts(pids: Sequence[int]) -> dict[str, int]:
     processes = [Path(f"/proc/{pid}") for pid in pids]
     threads = [path for process in processes
                for path in process.glob("task/*/status")]
+    # Flushes and compactions. A process's count includes its ended threads.
+    background = [path.with_name("io") for path in threads
+                  if text_of(path).startswith("Name:\trocksdb:")]
+    reads = r"syscr: (\d+)"
     return {"context_switches": total(threads, r"ctxt_switches:\s+(\d+)"),
             "file_reads": total([process / "io" for process in processes],
-                                r"syscr: (\d+)")}
+                                reads) - total(background, reads)}
 
 
 @contextlib.contextmanager
-def counting(pids: Sequence[int]) -> Iterator[dict[str, int]]:
-    """Yields a dictionary that, after the block, has the counts by LABELS."""
+def counting(pids: Sequence[int],
+             with_calls: bool = True) -> Iterator[dict[str, int]]:
+    """Yields a dictionary that, after the block, has the counts by LABELS.
+    Counting system calls slows them down a little."""
     counts: dict[str, int] = {}
     # perf counts for as long as `cat` runs, whose echo shows that it has begun.
     perf = ["perf", "stat", "-x,", "-e", TRACEPOINT, "-p",
-            ",".join(map(str, pids)), "--"] * can_count_system_calls()
+            ",".join(map(str, pids)), "--"] * (
+                with_calls and can_count_system_calls())
     with subprocess.Popen([*perf, "cat"], stdin=subprocess.PIPE, text=True,
                           stdout=subprocess.PIPE,
                           stderr=subprocess.PIPE) as tracer:

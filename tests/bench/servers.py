@@ -11,7 +11,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from beside import Report, Store, bench_of
+from beside import PROGRAMS, Report, Store, bench_of
 # Untyped helpers of the tests, which `beside` has put on the path.
 from cluster import free_port  # type: ignore[import]
 from wire import RedisCluster, harness  # type: ignore[import]
@@ -66,22 +66,25 @@ class Dovetail(Server):
         return sum(one["row_entries"] for one in digest["partitions"])
 
 
-class Kvrocks(Server):
-    def __init__(self, options: argparse.Namespace, directory: str,
-                 settings: str) -> None:
+class OtherStore(Server):
+    """Redis or Kvrocks, whose configuration files have the same form."""
+
+    def __init__(self, options: argparse.Namespace, program: str,
+                 directory: str, settings: str) -> None:
         super().__init__(options)
         self.port = free_port(set())
-        self.config = Path(directory, "kvrocks.conf")
-        self.config.write_text(
+        config = Path(directory, "server.conf")
+        config.write_text(
             f"bind 127.0.0.1\nport {self.port}\ndir {json.dumps(directory)}\n"
             f"{settings}\n", encoding="utf-8")
+        self.command = [program, *["-c"] * (program == "kvrocks"), str(config)]
         self.start({})
 
     def start(self, environment: dict[str, str]) -> None:
         self.process = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", "kvrocks", "-c", self.config],
+            ["setpriv", "--pdeathsig", "KILL", *self.command],
             stdout=subprocess.DEVNULL, env={**os.environ, **environment})
-        harness.wait_until(self.listens, "Kvrocks to listen", 60)
+        harness.wait_until(self.listens, f"{self.command[0]} to listen", 60)
 
     def listens(self) -> bool:
         with socket.socket() as probe:
@@ -109,14 +112,16 @@ def dovetail(options: argparse.Namespace, binaries: str, settings: str = "",
 @contextlib.contextmanager
 def started(options: argparse.Namespace, store: str,
             small_caches: bool) -> Iterator[Server]:
-    if store != "kvrocks":
+    if store not in ("kvrocks", "redis"):
         settings = "block_cache_mb = 8\nrow_cache_mb = 4" * small_caches
         with dovetail(options, store, settings) as node:
             yield node
         return
     with tempfile.TemporaryDirectory() as directory:
-        server = Kvrocks(options, directory,
-                         "rocksdb.block_cache_size 12" * small_caches)
+        server = OtherStore(
+            options, PROGRAMS[store], directory,
+            'appendonly yes\nsave ""' if store == "redis"
+            else "rocksdb.block_cache_size 12" * small_caches)
         try:
             yield server
         finally:

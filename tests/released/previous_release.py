@@ -17,7 +17,7 @@ from pathlib import Path
 
 COMMITS = {"0.1.1": "666189f", "0.2.0": "de00d163"}
 PREVIOUS = "0.2.0"
-PROGRAMS = ("dovetaild", "dovetail")
+PROGRAMS = ("dovetaild", "dovetail", "dovetail-bench")
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache",
              "dovetail")
@@ -46,7 +46,8 @@ def binaries(release=PREVIOUS):
     CACHE.mkdir(parents=True, exist_ok=True)
     with open(f"{target}.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not target.exists():
+        if not all((target / program).exists() for program in PROGRAMS):
+            shutil.rmtree(target, ignore_errors=True)
             build(commit, target)
     return str(target)
 
