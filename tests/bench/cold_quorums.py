@@ -105,13 +105,14 @@ def main() -> int:
     parser.add_argument("--bin", required=True)
     parser.add_argument("--other", metavar="DIR",
                         help="also measure the Dovetail programs in DIR")
-    parser.add_argument("--records", type=int, default=600_000)
+    parser.add_argument("--records", type=int, default=2_000_000,
+                        help="of 100 bytes; the default is over ten times the caches")
     parser.add_argument("--turns", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=4, help="of each run")
     options = parser.parse_args()
-    if options.records < 10 or options.turns < 1 or not options.seconds > 0:
+    if options.records < 30 or options.turns < 1 or not options.seconds > 0:
         parser.error("--turns and --seconds must be above 0, and --records at "
-                     "least 10")
+                     "least 30")
     builds = [options.bin, *[options.other] * bool(options.other)]
     try:
         with contextlib.ExitStack() as stack:
@@ -119,10 +120,10 @@ def main() -> int:
                 start(stack, build, build, f"--records {options.records}")
                 for build in builds], options.turns, options.seconds)
         with contextlib.ExitStack() as stack:
-            # As many bytes. The client of 0.2.0 has no --key-prefix.
+            # The client of 0.2.0 has no --key-prefix.
             compare("keys of one tag", [start(
                 stack, options.bin, options.bin,
-                f"--records {options.records // 10} --value-bytes 1000 "
+                f"--records {options.records // 30} --value-bytes 1000 "
                 "--key-prefix {tag}")], 1, options.seconds)
     except ClusterError as error:
         print(f"bench: {error}", file=sys.stderr)
