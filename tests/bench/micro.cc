@@ -1,5 +1,5 @@
 // dovetail-micro: what the parts of a write cost, one at a time. Google
-// Benchmark; times are CPU, and the figures of docs/benchmarks.md are its.
+// Benchmark; times are CPU.
 //
 //   join, codec        a leaf, a delta
 //   apply, hot/cold    a whole turn on RocksDB: mutate, apply, commit one delta

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures every figure of docs/benchmarks.md, in about an hour.
+"""Measures every figure of docs/benchmarks.md, in 70 minutes on two cores.
 
   ./dev bench --all [SECTION...]
 
