@@ -239,9 +239,10 @@ absl::StatusOr<UserAccess> RpcServer::Impl::AdmitUser(Connection& connection,
       std::make_shared<Gate>(std::move(user), serving_.backend.rules,
                              AuditOf(connection.stream.channel(), "users"));
   DOVETAIL_RETURN_IF_ERROR(gate->CheckLogin());
-  if (share->connections >= options.user_connections_max &&
-      !MakeRoom(open_.by_user.at(share.get()),
-                [](const Connection&) { return true; })) {
+  const auto own = open_.by_user.find(share.get());
+  if (own != open_.by_user.end() &&
+      share->connections >= options.user_connections_max &&
+      !MakeRoom(own->second, [](const Connection&) { return true; })) {
     return absl::ResourceExhaustedError(
         absl::StrCat(share->who(), " already has ", share->connections,
                      " connections to this node, which is the limit "

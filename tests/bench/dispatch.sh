@@ -1,0 +1,71 @@
+# shellcheck shell=bash
+# Builds and starts the benchmark that the arguments of `./dev bench` select.
+# ./dev sources this file, and provides its functions and package lists.
+
+run_benchmark() {
+  need "${packages_build[@]}"
+  if [[ ${1:-} == --all ]]; then
+    need chromium etcd-server iproute2 linux-perf python3-redis redis-server \
+      redis-tools valgrind
+    package_js
+    need_js_tools tests/js
+    configure_and_build release dovetaild dovetail dovetail_python \
+      dovetail_slow_disk region_load dovetail-{bench,count,fleet,users} \
+      dovetail-{edge,repair,ring,swim}-table
+    python3 -B tests/bench/publish.py --bin build/release/bin "${@:2}" </dev/null
+    return
+  fi
+  if [[ ${1:-} == --count ]]; then
+    need valgrind
+    configure_and_build release dovetail-count
+    python3 tests/bench/count.py --bin build/release/bin "${@:2}" </dev/null
+    return
+  fi
+  if [[ ${1:-} == --python ]]; then
+    need python3-redis
+    configure_and_build release dovetaild dovetail dovetail_python
+    # The system's interpreter has the modules of the system's packages.
+    /usr/bin/python3 -B tests/bindings/bench.py --bin build/release/bin "${@:2}"
+    return
+  fi
+  if [[ ${1:-} == --queries || ${1:-} == --users ]]; then
+    configure_and_build release dovetaild dovetail dovetail_python dovetail-users
+    python3 -B "tests/bindings/${1#--}_bench.py" --bin build/release/bin "${@:2}"
+    return
+  fi
+  if [[ ${1:-} == --browser ]]; then
+    need chromium
+    package_js
+    need_js_tools tests/js
+    configure_and_build release dovetaild dovetail dovetail_python
+    python3 -B tests/bindings/js_test.py --bin build/release/bin Benchmark
+    return
+  fi
+  if [[ ${1:-} == --remote-bootstrap ]]; then
+    configure_and_build release dovetaild dovetail
+    python3 tests/bench/remote_bootstrap.py --bin build/release/bin "${@:2}" \
+      </dev/null
+    return
+  fi
+  local script=tests/demo/bench.py
+  if [[ ${1:-} == --disk ]]; then
+    script=tests/bench/disk.py
+    shift
+  elif [[ ${1:-} == --quorums ]]; then
+    script=tests/bench/cold_quorums.py
+    shift
+  elif [[ ${1:-} == --beside && ${2:-} == kvrocks ]]; then
+    script=tests/bench/disk.py
+    set -- --kvrocks "${@:3}"
+  elif [[ ${1:-} == --beside ]]; then
+    script=tests/bench/beside.py
+    case ${2:-} in
+      redis) command -v redis-server >/dev/null || need redis-server ;;
+      etcd) command -v etcd >/dev/null || need etcd-server ;;
+    esac
+  fi
+  [[ $script != tests/bench/disk.py ]] || need redis-tools
+  configure_and_build release dovetaild dovetail dovetail-bench \
+    dovetail_slow_disk dovetail-tables
+  python3 "$script" --bin build/release/bin "$@" </dev/null
+}
