@@ -39,7 +39,8 @@ def start(stack: contextlib.ExitStack, binaries: str, client: str,
         cluster.enable()
         command = bench_of(client, [node.address for node in cluster.nodes],
                            [node.process.pid for node in cluster.nodes])
-        return Store(binaries, [*command, "--route", "--uniform", *keys.split()])
+        return Store(binaries,
+                     [*command, "--route", "--uniform", *keys.split()])
 
     print(f"loading {binaries}", file=sys.stderr)
     store().run("--skip-run --timeout 30s --in-flight 512".split())
@@ -106,7 +107,7 @@ def main() -> int:
     parser.add_argument("--other", metavar="DIR",
                         help="also measure the Dovetail programs in DIR")
     parser.add_argument("--records", type=int, default=2_000_000,
-                        help="of 100 bytes; the default is over ten times the caches")
+                        help="of 100 bytes; by default ten times the caches")
     parser.add_argument("--turns", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=4, help="of each run")
     options = parser.parse_args()

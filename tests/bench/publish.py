@@ -25,7 +25,8 @@ SECTIONS = {
     "defaults": ["demo/bench.py", "bench/steady.py"],
     "the-previous-release": [
         f"bench/beside.py --beside {{previous}} {TURNS} {load}"
-        for load in ("--workload a", "--workload c", "--workload a --no-route")],
+        for load in ("--workload a", "--workload c",
+                     "--workload a --no-route")],
     "comparison-with-redis-and-etcd": [
         f"bench/beside.py --beside {store} {TURNS}"
         for store in ("redis", "kvrocks", "etcd --records 2000")],

@@ -44,8 +44,8 @@ def main() -> int:
             rate = round(peak["operations_per_second"] / 3)
             print(f"{rate:,} a second for {options.seconds:g} s ...",
                   file=sys.stderr)
-            show("a third", store.run(
-                f"--skip-load --rate {rate} --seconds {options.seconds}".split()))
+            show("a third", store.run(["--skip-load", "--rate", str(rate),
+                                       "--seconds", str(options.seconds)]))
     except ClusterError as error:
         print(f"bench: {error}", file=sys.stderr)
         return 1
