@@ -51,6 +51,8 @@ LOADS = {
 }
 
 Report = dict[str, Any]
+# The addresses for clients, and how each process is started.
+Commands = tuple[list[str], list[list[str]]]
 
 
 @dataclass
@@ -59,10 +61,14 @@ class Store:
     bench: list[str]  # the command that measures it
     counts_calls: bool = True
 
+    @property
+    def pids(self) -> list[int]:
+        listed = self.bench[self.bench.index("--server-pids") + 1]
+        return list(map(int, listed.split(",")))
+
     def run(self, arguments: list[str]) -> Report:
         """The report of the last phase. The kernel's counts span all phases."""
-        pids = self.bench[self.bench.index("--server-pids") + 1].split(",")
-        with counting(list(map(int, pids)), self.counts_calls) as counts:
+        with counting(self.pids, self.counts_calls) as counts:
             done = subprocess.run([*self.bench, "--json", *arguments],
                                   capture_output=True, text=True, check=False)
         if done.returncode != 0:
@@ -99,27 +105,29 @@ def start_doors(stack: contextlib.ExitStack, name: str, binaries: str) -> Store:
         "--store", "door"])
 
 
-def redis_commands() -> tuple[list[str], list[list[str]]]:
-    """The addresses for clients, and how each process is started."""
+def replicated_commands(
+        server: list[str], follow: Callable[[str], list[str]]) -> Commands:
+    """A primary and two replicas. `follow` gets the port of the primary."""
     taken: set[int] = set()
     ports = [str(free_port(taken)) for _ in range(3)]
     return [f"127.0.0.1:{ports[0]}"], [
-        ["redis-server", "--bind", "127.0.0.1", "--port", port, "--save", "",
-         "--appendonly", "yes", "--repl-diskless-sync-delay", "0",
-         *([] if port == ports[0] else ["--replicaof", "127.0.0.1", ports[0]])]
-        for port in ports]
+        [*server, "--bind", "127.0.0.1", "--port", port,
+         *([] if port == ports[0] else follow(ports[0]))] for port in ports]
 
 
-def kvrocks_commands() -> tuple[list[str], list[list[str]]]:
-    taken: set[int] = set()
-    ports = [str(free_port(taken)) for _ in range(3)]
-    return [f"127.0.0.1:{ports[0]}"], [
-        ["kvrocks", "--bind", "127.0.0.1", "--port", port, "--dir", ".",
-         *([] if port == ports[0] else ["--slaveof", f"127.0.0.1 {ports[0]}"])]
-        for port in ports]
+def redis_commands() -> Commands:
+    return replicated_commands(
+        ["redis-server", "--save", "", "--appendonly", "yes",
+         "--repl-diskless-sync-delay", "0"],
+        lambda port: ["--replicaof", "127.0.0.1", port])
 
 
-def etcd_commands() -> tuple[list[str], list[list[str]]]:
+def kvrocks_commands() -> Commands:
+    return replicated_commands(["kvrocks", "--dir", "."],
+                               lambda port: ["--slaveof", f"127.0.0.1 {port}"])
+
+
+def etcd_commands() -> Commands:
     taken: set[int] = set()
     clients = [f"127.0.0.1:{free_port(taken)}" for _ in range(3)]
     peers = [f"http://127.0.0.1:{free_port(taken)}" for _ in range(3)]

@@ -12,15 +12,13 @@ import argparse
 import contextlib
 import statistics
 import sys
-import tempfile
 import time
 
 from beside import Report, Store, bench_of
 # Untyped helpers of the tests, which `beside` has put on the path.
 from cluster import ClusterError  # type: ignore[import]
 from costs import cpu_of, wait_for_compactions
-from servers import Figures
-from wire import RedisCluster  # type: ignore[import]
+from servers import Figures, dovetail
 
 SETTINGS = "block_cache_mb = 16\nrow_cache_mb = 8\nmemtables_mb = 64"
 RUNS = {"C, R = 1": "--workload c --r one", "C": "--workload c",
@@ -28,12 +26,10 @@ RUNS = {"C, R = 1": "--workload c --r one", "C": "--workload c",
         "overwrite": "--workload update"}
 
 
-def start(stack: contextlib.ExitStack, binaries: str, client: str,
-          keys: str) -> Store:
-    directory = stack.enter_context(tempfile.TemporaryDirectory())
-    cluster = stack.enter_context(RedisCluster(
-        binaries, directory, list("abc"), shards=1, partitions=256,
-        settings=SETTINGS))
+def start(stack: contextlib.ExitStack, options: argparse.Namespace,
+          binaries: str, client: str, keys: str) -> Store:
+    cluster = stack.enter_context(
+        dovetail(options, binaries, SETTINGS, "abc", shards=1)).cluster
 
     def store() -> Store:
         cluster.enable()
@@ -83,11 +79,14 @@ def compare(title: str, stores: list[Store], turns: int,
     columns: list[list[Figures]] = [[] for _ in stores]
     for turn in range(turns):
         print(f"turn {turn + 1} of {turns}", file=sys.stderr)
-        reports = {name: [run(store, arguments, seconds) for store in stores]
-                   for name, arguments in RUNS.items()}
-        for i, column in enumerate(columns):
-            column.append(figures_of(
-                {name: of_all[i] for name, of_all in reports.items()}))
+        reports: list[dict[str, Report]] = [{} for _ in stores]
+        pairs = list(zip(stores, reports))
+        for name, arguments in RUNS.items():
+            # Neither build always runs first.
+            for store, its in reversed(pairs) if turn % 2 else pairs:
+                its[name] = run(store, arguments, seconds)
+        for column, its in zip(columns, reports):
+            column.append(figures_of(its))
     print(f"\n{title:26}{'dovetail':>10}"
           + f"{'other':>10}{'ratio':>8}" * (len(stores) - 1))
     for row in columns[0][0]:
@@ -95,8 +94,8 @@ def compare(title: str, stores: list[Store], turns: int,
         cells = "".join(f"{statistics.median(it):10.2f}" for it in values)
         if len(values) > 1 and all(values[1]):
             ratios = [ours / theirs for ours, theirs in zip(*values)]
-            cells += (f"{statistics.median(ratios):8.2f}"
-                      f" ({min(ratios):.2f} to {max(ratios):.2f})")
+            low, median, high = statistics.quantiles(ratios)
+            cells += f"{median:8.2f} (quartiles {low:.2f}, {high:.2f})"
         print(f"  {row:24}{cells}", flush=True)
 
 
@@ -108,24 +107,26 @@ def main() -> int:
                         help="also measure the Dovetail programs in DIR")
     parser.add_argument("--records", type=int, default=2_000_000,
                         help="of 100 bytes; by default ten times the caches")
-    parser.add_argument("--turns", type=int, default=3)
-    parser.add_argument("--seconds", type=float, default=4, help="of each run")
+    parser.add_argument("--turns", type=int, default=16)
+    parser.add_argument("--seconds", type=float, default=1.5,
+                        help="of each run")
     options = parser.parse_args()
-    if options.records < 30 or options.turns < 1 or not options.seconds > 0:
-        parser.error("--turns and --seconds must be above 0, and --records at "
-                     "least 30")
+    if options.records < 30 or options.turns < 2 or not options.seconds > 0:
+        parser.error("--records must be at least 30, --turns at least 2, and "
+                     "--seconds above 0")
     builds = [options.bin, *[options.other] * bool(options.other)]
     try:
         with contextlib.ExitStack() as stack:
             compare("distinct keys", [
-                start(stack, build, build, f"--records {options.records}")
+                start(stack, options, build, build,
+                      f"--records {options.records}")
                 for build in builds], options.turns, options.seconds)
         with contextlib.ExitStack() as stack:
             # The client of 0.2.0 has no --key-prefix.
             compare("keys of one tag", [start(
-                stack, options.bin, options.bin,
+                stack, options, options.bin, options.bin,
                 f"--records {options.records // 30} --value-bytes 1000 "
-                "--key-prefix {tag}")], 1, options.seconds)
+                "--key-prefix {tag}")], 3, options.seconds)
     except ClusterError as error:
         print(f"bench: {error}", file=sys.stderr)
         return 1

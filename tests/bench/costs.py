@@ -21,6 +21,7 @@ import time
 from dataclasses import dataclass
 
 from beside import Cluster, ClusterError, Report, Store, bench_of
+from kernel_counts import compaction_nanoseconds
 
 THREE = ("a", "b", "c")
 ONE = ("a",)
@@ -77,11 +78,11 @@ def cpu_of(report: Report) -> float:
 
 
 def wait_for_compactions(store: Store) -> None:
-    """Until its nodes take less than a fifth of a core, or for two minutes."""
-    probe = "--skip-load --workload c --rate 10 --seconds 1".split()
-    for _ in range(120):
-        report = store.run(probe)
-        if cpu_of(report) * report["operations_per_second"] < 200_000:
+    """For two minutes at most. The scrub goes on: it can take hours."""
+    for _ in range(400):
+        before = compaction_nanoseconds(store.pids)
+        time.sleep(0.3)
+        if compaction_nanoseconds(store.pids) - before < 10_000_000:
             return
     print("  the nodes are still busy, and that is measured too")
 

@@ -35,13 +35,26 @@ def total(paths: Sequence[Path], pattern: str) -> int:
                for number in re.findall(pattern, text_of(path)))
 
 
+def threads_of(pids: Sequence[int]) -> list[Path]:
+    return [path for pid in pids
+            for path in Path(f"/proc/{pid}").glob("task/*/status")]
+
+
+def of_compactions(threads: Sequence[Path], file: str) -> list[Path]:
+    """That file of each thread that flushes or compacts."""
+    return [path.with_name(file) for path in threads
+            if text_of(path).startswith("Name:\trocksdb:")]
+
+
+def compaction_nanoseconds(pids: Sequence[int]) -> int:
+    return total(of_compactions(threads_of(pids), "schedstat"), r"^(\d+)")
+
+
 def read_counts(pids: Sequence[int]) -> dict[str, int]:
     processes = [Path(f"/proc/{pid}") for pid in pids]
-    threads = [path for process in processes
-               for path in process.glob("task/*/status")]
-    # Flushes and compactions. A process's count includes its ended threads.
-    background = [path.with_name("io") for path in threads
-                  if text_of(path).startswith("Name:\trocksdb:")]
+    threads = threads_of(pids)
+    # A process's count includes its ended threads.
+    background = of_compactions(threads, "io")
     reads = r"syscr: (\d+)"
     return {"context_switches": total(threads, r"ctxt_switches:\s+(\d+)"),
             "file_reads": total([process / "io" for process in processes],
