@@ -8,16 +8,18 @@
 namespace dovetail::net {
 
 FileWatch::FileWatch(EventLoop& loop, std::vector<std::string> paths,
-                     absl::Duration period, std::function<void(Files)> on_poll)
+                     absl::Duration period, std::function<void(Files)> on_poll,
+                     Stat stat)
     : loop_(loop),
       paths_(std::move(paths)),
       period_(period),
-      on_poll_(std::move(on_poll)) {
+      on_poll_(std::move(on_poll)),
+      stat_(std::move(stat)) {
   Reset();
   PollLater();
 }
 
-void FileWatch::Reset() { seen_ = VersionsOf(paths_); }
+void FileWatch::Reset() { seen_ = stat_(paths_); }
 
 FileWatch::Versions FileWatch::VersionsOf(
     const std::vector<std::string>& paths) {
@@ -38,16 +40,21 @@ void FileWatch::PollLater() {
 }
 
 void FileWatch::Poll() {
+  PollLater();
+  // A poll cannot be cancelled, so no other one starts.
+  if (std::exchange(is_polling_, true)) return on_poll_(Files::kStalled);
   CallBlocking(
       loop_,
-      [paths = paths_] { return absl::StatusOr<Versions>(VersionsOf(paths)); },
+      [paths = paths_, stat = stat_] {
+        return absl::StatusOr<Versions>(stat(paths));
+      },
       [this, alive = std::weak_ptr(alive_),
        before = seen_](const absl::StatusOr<Versions>& now) {
         if (alive.expired()) return;
+        is_polling_ = false;
         // If it found no thread or Reset() overtook it, the next poll decides.
         const bool is_current = now.ok() && seen_ == before;
         on_poll_(is_current ? Compare(*now) : Files::kUnchanged);
-        PollLater();
       });
 }
 

@@ -17,11 +17,20 @@ namespace dovetail::net {
 // On the thread of its loop, which must outlive it.
 class FileWatch {
  public:
-  enum class Files : uint8_t { kUnchanged, kChanged, kMissing };
+  enum class Files : uint8_t {
+    kUnchanged,
+    kChanged,
+    kMissing,
+    kStalled,  // the last poll still waits for the disk
+  };
+  // The inode and change time of each file. Empty if one is missing.
+  using Versions = std::vector<std::pair<uint64_t, int64_t>>;
+  using Stat = std::function<Versions(const std::vector<std::string>& paths)>;
 
-  // Calls `on_poll` after each poll, which is about every `period`.
+  // Calls `on_poll` about every `period`, even while the disk hangs.
   FileWatch(EventLoop& loop, std::vector<std::string> paths,
-            absl::Duration period, std::function<void(Files)> on_poll);
+            absl::Duration period, std::function<void(Files)> on_poll,
+            Stat stat = VersionsOf);
   FileWatch(const FileWatch&) = delete;
   FileWatch& operator=(const FileWatch&) = delete;
 
@@ -29,9 +38,6 @@ class FileWatch {
   void Reset();
 
  private:
-  // The inode and change time of each file. Empty if one is missing.
-  using Versions = std::vector<std::pair<uint64_t, int64_t>>;
-
   static Versions VersionsOf(const std::vector<std::string>& paths);
   void PollLater();
   void Poll();
@@ -41,7 +47,9 @@ class FileWatch {
   const std::vector<std::string> paths_;
   const absl::Duration period_;
   const std::function<void(Files)> on_poll_;
+  const Stat stat_;
   Versions seen_;
+  bool is_polling_ = false;
   const std::shared_ptr<char> alive_ = std::make_shared<char>();
 };
 

@@ -20,6 +20,11 @@ IdentityWatch::IdentityWatch(net::EventLoop& loop,
 }
 
 void IdentityWatch::OnPoll(net::FileWatch::Files files) {
+  const bool is_stalled = files == net::FileWatch::Files::kStalled;
+  if (std::exchange(is_stalled_, is_stalled) != is_stalled && is_stalled) {
+    log_(absl::StrCat("cannot check ", trust_->file(),
+                      " for a new certificate: its disk does not respond"));
+  }
   // A missing file is about to be replaced.
   if (files == net::FileWatch::Files::kChanged) ReloadIdentity();
   WarnOfEnd();

@@ -42,6 +42,7 @@ class IdentityWatch {
   const ReadPlain read_plain_;
   const Log log_;
   absl::Time warned_ = absl::InfinitePast();
+  bool is_stalled_ = false;
   net::FileWatch files_;
 };
 

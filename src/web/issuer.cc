@@ -20,7 +20,7 @@ namespace {
 // So long a key stays valid after the issuer has withdrawn it.
 constexpr absl::Duration kUrlRefreshPeriod = absl::Minutes(5);
 constexpr absl::Duration kFileRefreshPeriod = absl::Seconds(5);
-constexpr absl::Duration kFileReadTimeout = absl::Seconds(3);
+constexpr absl::Duration kFileTimeout = absl::Seconds(3);
 constexpr absl::Duration kRetryPause = absl::Seconds(10);
 // Between the refreshes that tokens with unknown keys cause.
 constexpr absl::Duration kUrlSearchPause = absl::Minutes(1);
@@ -87,8 +87,13 @@ void Issuer::Tick() {
   const absl::Duration now = net::SteadyNow();
   if (now >= refresh_at_) Refresh();
   // The read cannot be cancelled, so no other one starts.
-  if (is_file_ && is_refreshing_ && now - refresh_began_at_ > kFileReadTimeout)
+  if (is_file_ && is_refreshing_ && now - refresh_began_at_ > kFileTimeout)
     Report(absl::UnavailableError("reading the file has timed out"));
+  if (now > save_overdue_at_) {
+    save_overdue_at_ = absl::InfiniteDuration();
+    options_.warn(absl::StrCat("cannot cache the token keys: writing ",
+                               options_.cache_file, " has timed out"));
+  }
   loop_.After(absl::Seconds(1), [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->Tick();
   });
@@ -171,6 +176,7 @@ absl::Status Issuer::TakeKeys(const std::string& json) {
 
 void Issuer::SaveCache() {
   if (is_file_ || json_ == cached_ || std::exchange(is_saving_, true)) return;
+  save_overdue_at_ = net::SteadyNow() + kFileTimeout;
   net::CallBlocking(
       loop_,
       [path = options_.cache_file, text = absl::StrCat(source_, "\n", json_)] {
@@ -180,6 +186,7 @@ void Issuer::SaveCache() {
         const auto self = weak.lock();
         if (self == nullptr) return;
         self->is_saving_ = false;
+        self->save_overdue_at_ = absl::InfiniteDuration();
         if (!saved.ok()) {
           return self->options_.warn(
               absl::StrCat("cannot cache the token keys: ", saved.message()));

@@ -73,6 +73,7 @@ class Issuer : public std::enable_shared_from_this<Issuer> {
   bool is_saving_ = false;
   absl::Duration refresh_at_;
   absl::Duration refresh_began_at_;
+  absl::Duration save_overdue_at_ = absl::InfiniteDuration();
   absl::Duration next_search_at_;  // for an unknown key
   std::vector<Waiting> waiting_;
 };

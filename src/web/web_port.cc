@@ -98,10 +98,23 @@ void WebPort::Upgrade(const net::HttpRequest& request) {
       });
 }
 
+absl::Status WebPort::ReloadCertificate(net::FileWatch::Files files) {
+  using Files = net::FileWatch::Files;
+  if (files == Files::kMissing || files == Files::kStalled) {
+    return absl::UnavailableError(absl::StrCat(
+        "cannot reload ", options_.certificate, ": ",
+        files == Files::kMissing ? "a file is missing or inaccessible"
+                                 : "its disk does not respond"));
+  }
+  if (files == Files::kUnchanged && !has_reload_failed_)
+    return absl::OkStatus();
+  absl::Status reloaded = trust_->Reload();
+  has_reload_failed_ = !reloaded.ok();
+  return reloaded;
+}
+
 void WebPort::CheckCertificate(net::FileWatch::Files files) {
-  absl::Status now;
-  if (files != net::FileWatch::Files::kUnchanged || !certificate_trouble_.ok())
-    now = trust_->Reload();
+  absl::Status now = ReloadCertificate(files);
   if (now.ok() && trust_->context()->ends() < absl::Now())
     now = absl::FailedPreconditionError(
         "it has expired, so browsers cannot connect");

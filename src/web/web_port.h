@@ -48,6 +48,7 @@ class WebPort {
   void Handle(const net::HttpRequest& request,
               const net::HttpServer::Respond& respond);
   void Upgrade(const net::HttpRequest& request);
+  absl::Status ReloadCertificate(net::FileWatch::Files files);
   void CheckCertificate(net::FileWatch::Files files);
 
   net::EventLoop& loop_;
@@ -58,6 +59,7 @@ class WebPort {
   std::shared_ptr<net::Trust> trust_;  // null: plaintext
   std::optional<net::FileWatch> certificate_files_;
   absl::Status certificate_trouble_;
+  bool has_reload_failed_ = false;
   std::unique_ptr<net::HttpServer> http_;
   const std::shared_ptr<char> alive_ = std::make_shared<char>();
 };

@@ -209,6 +209,13 @@ class Secure(UserCase):
         self.assertEqual(len(db.bucket("notes").register("{u:ann}").read()),
                          500_000)
 
+    def test_a_missing_certificate_is_logged(self):
+        aside = self.certificate.rename(self.folder / unique("certificate"))
+        self.addCleanup(aside.rename, self.certificate)
+        harness.wait_until(
+            lambda: "a file is missing" in self.cluster.nodes[0].log_tail(),
+            "the warning")
+
 
 def base64url(data):
     return base64.urlsafe_b64encode(data).decode().rstrip("=")

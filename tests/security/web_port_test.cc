@@ -302,6 +302,37 @@ TEST_CASE("Web port: a key file that hangs stalls no request") {
   ::close(writer);
 }
 
+TEST_CASE("Web port: a cache of the keys that hangs is logged") {
+  EventLoop loop;
+  const ScratchFolder folder;
+  const web::TokenSigner signer;
+  const auto provider =
+      HttpServer::Open(
+          loop, {"127.0.0.1", 0}, {},
+          [&](const HttpRequest&, const HttpServer::Respond& respond) {
+            respond({200, signer.KeySetJson()});
+          })
+          .value();
+  const std::string cache = folder.Put("cache", "");
+  const std::string pipe = cache + ".new";
+  REQUIRE(::mkfifo(pipe.c_str(), 0600) == 0);
+  std::vector<std::string> warnings;
+  const auto issuer = std::make_shared<web::Issuer>(
+      loop, web::IssuerOptions{
+                {"i", {"a"}},
+                "http://" + ToString(provider->endpoint()) + "/keys",
+                cache,
+                [](const std::string&) {},
+                [&](const std::string& line) { warnings.push_back(line); }});
+  issuer->Start();
+  RunUntil(loop, [&] { return !warnings.empty(); });
+  CHECK(absl::StrContains(warnings[0], cache + " has timed out"));
+  CHECK(issuer->CheckReady().ok());
+  const int reader = ::open(pipe.c_str(), O_RDWR | O_CLOEXEC);
+  RunUntil(loop, [&] { return warnings.size() > 1; });  // a pipe has no fsync
+  ::close(reader);
+}
+
 TEST_CASE("Web port: before a login, a connection gets little room and time") {
   WebNode node({.login_timeout = absl::Seconds(3)});
   const auto caller = node.Connect();
