@@ -205,6 +205,9 @@ test("storage that was cleared while no tab was open is reported", async (t) => 
     origin,
     storageTypes: "indexeddb",
   });
+  // This page closes before it could learn of the loss.
+  await openIn(tab, user, offline);
+  await tab.reload();
   await openIn(tab, user, offline);
   match((await status(tab)).trouble, /was cleared/);
   await rejects(sync(tab), /was cleared/);

@@ -16,6 +16,12 @@ export class BrowserEdge extends Edge<BrowserEdgeStatus> {
   #isPersisted = false;
   /** Until `sync()` has reported it. */
   #loss: Error | undefined;
+  readonly #tab: Tab;
+
+  private constructor(tab: Tab, user: string) {
+    super(tab, user);
+    this.#tab = tab;
+  }
 
   /** It closes `tab` if it fails. */
   static async open(tab: Tab, user: string): Promise<BrowserEdge> {
@@ -56,14 +62,19 @@ export class BrowserEdge extends Edge<BrowserEdgeStatus> {
   override async sync(options?: SyncOptions): Promise<void> {
     await super.sync(options);
     const loss = this.#loss;
+    if (loss === undefined) return;
     this.#loss = undefined;
-    if (loss !== undefined) throw loss;
+    this.#tab.acknowledgeLoss();
+    throw loss;
   }
 
   protected override statusOf(reply: Reply): BrowserEdgeStatus {
     const status = super.statusOf(reply);
     status.persisted = this.#isPersisted;
-    status.trouble = this.#loss?.message ?? status.trouble;
+    if (this.#loss !== undefined) {
+      status.trouble = this.#loss.message;
+      this.#tab.acknowledgeLoss();
+    }
     return status;
   }
 

@@ -4,26 +4,36 @@
 
 export class StoreMarker {
   readonly #key: string;
+  #store: string | undefined;
 
   constructor(edgeName: string) {
     this.#key = `${edgeName}/store`;
+    this.#store = this.#read();
   }
 
-  read(): string | undefined {
-    return withStorage((storage) => storage.getItem(this.#key)) ?? undefined;
+  /** As this tab last read or wrote it. */
+  get store(): string | undefined {
+    return this.#store;
   }
 
-  write(store: string): void {
+  write(store: string | undefined): void {
+    if (store === undefined || store === this.#store) return;
+    this.#store = store;
     withStorage((storage) => {
       storage.setItem(this.#key, store);
     });
   }
 
-  /** Unless it already names the database that replaced `store`. */
-  remove(store: string | undefined): void {
+  /** Unless it already names the database that replaced `wiped`. */
+  remove(wiped: string | undefined): void {
+    if (![wiped, this.#store].includes(this.#read())) return;
     withStorage((storage) => {
-      if (storage.getItem(this.#key) === store) storage.removeItem(this.#key);
+      storage.removeItem(this.#key);
     });
+  }
+
+  #read(): string | undefined {
+    return withStorage((storage) => storage.getItem(this.#key)) ?? undefined;
   }
 }
 

@@ -57,7 +57,7 @@ export class Tab extends Runtime {
     this.#setup = setup;
     this.#presence = new Presence(setup.name);
     this.#marker = new StoreMarker(setup.name);
-    this.#store = this.#marker.read();
+    this.#store = this.#marker.store;
     this.#channel = new BroadcastChannel(setup.name);
     this.#election = new Election(setup.name, {
       lead: this.#lead.bind(this),
@@ -87,6 +87,11 @@ export class Tab extends Runtime {
 
   get trouble(): string {
     return this.#trouble;
+  }
+
+  /** Until this is called, each page that opens the edge reports the loss. */
+  acknowledgeLoss(): void {
+    if (this.#ended === undefined) this.#marker.write(this.#store);
   }
 
   async call(message: Writer, options: CallOptions = {}): Promise<Reply> {
@@ -293,10 +298,8 @@ export class Tab extends Runtime {
   #onLeader({ term, store }: Announcement): void {
     this.#election.heardLeader();
     const wasCleared = store !== undefined && store !== (this.#store ?? store);
-    if (store !== undefined && store !== this.#store) {
-      this.#store = store;
-      this.#marker.write(store);
-    }
+    if (this.#store === undefined) this.#marker.write(store);
+    this.#store = store ?? this.#store;
     if (wasCleared) {
       this.wasCleared = true;
       // Their receipts are gone, and they may have been uploaded.
