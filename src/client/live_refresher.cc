@@ -81,6 +81,7 @@ std::function<void(const Changes&)> FeedFromWatch(
 
 void LiveRefresher::Add(LiveWork work) {
   work_.Add(std::move(work));
+  token_bytes_.reset();
   has_begun_ |= work_.rerun;
   has_news_ = has_begun_ || !work_.end.ok();
 }
@@ -142,15 +143,16 @@ void LiveRefresher::SubmitList(
     absl::AnyInvocable<void(absl::StatusOr<replica::ListReply>)> done) {
   if (is_cancelled_)
     return done(absl::CancelledError("the live query was closed"));
-  size_t token_bytes = 0;
-  for (const auto& [partition, token] : work_.seen) {
-    token_bytes += token.Encode().size();
-    request.session.push_back(token);
+  if (!token_bytes_) {
+    token_bytes_ = 0;
+    for (const auto& [partition, token] : work_.seen)
+      *token_bytes_ += token.Encode().size();
   }
-  if (token_bytes > replica::kListSessionBytesMax) {
-    request.session.clear();
-    if (!is_catching_up_)
-      rerun_at_ = std::min(rerun_at_, absl::Now() + kLaggingRerunPause);
+  if (*token_bytes_ <= replica::kListSessionBytesMax) {
+    for (const auto& [partition, token] : work_.seen)
+      request.session.push_back(token);
+  } else if (!is_catching_up_) {
+    rerun_at_ = std::min(rerun_at_, absl::Now() + kLaggingRerunPause);
   }
   source_->lister().SubmitList(std::move(request), options, std::move(done));
 }

@@ -88,6 +88,7 @@ class LiveRefresher : private Submitter, private Lister {
   std::atomic<bool> is_cancelled_ = false;
   absl::Time not_before_ = absl::InfinitePast();
   absl::Time wake_at_ = absl::InfiniteFuture();
+  std::optional<size_t> token_bytes_;  // of `work_.seen`, once needed
   // Set if the tokens were too large for a listing, which may then lag.
   absl::Time rerun_at_ = absl::InfiniteFuture();
   bool is_catching_up_ = false;  // this refresh is that rerun
