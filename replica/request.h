@@ -81,6 +81,9 @@ struct RequestOptions {
   bool forwarded = false;
   // The host sets it; clients cannot send one.
   ClientTag client = ClientTag::kNone;
+  // Caps whichever timeout applies. The client library sets it to the time
+  // that its caller will still wait.
+  absl::Duration timeout_max = absl::InfiniteDuration();
 };
 
 // One operation, or several as one atomic batch on one partition.
@@ -142,6 +145,8 @@ struct ClientRequest {
   RequestId id{};
   RequestOptions options;
   std::variant<WriteRequest, ReadRequest, ListRequest> body;
+  // Behind other reads of its call; this counts against its timeout.
+  absl::Duration held_back = absl::ZeroDuration();
 };
 
 // What an edge has of the keys that were read. A node has all.

@@ -428,8 +428,13 @@ class Service final : public wire::Dovetail::Server {
     return absl::OkStatus();
   }
   void Charge(Usage usage) { rates_.Charge(share_->who(), usage, SteadyNow()); }
-  // When an answer may leave: well within the `timeout` of its call, if it has
-  // one, or the client would not learn what became of a write.
+  static absl::Duration TimeoutOf(const replica::RequestOptions& options) {
+    return options.timeout > absl::ZeroDuration()
+               ? std::min(options.timeout, options.timeout_max)
+               : options.timeout_max;
+  }
+  // When an answer may leave: well within the `timeout` of its call, or the
+  // client would not learn what became of a write.
   template <class Reply>
   kj::Promise<void> Paced(Reply reply, absl::Duration timeout) {
     if (!limited_) return kj::READY_NOW;
@@ -437,7 +442,7 @@ class Service final : public wire::Dovetail::Server {
                                           sizeof(capnp::word))});
     absl::Duration hold = rates_.HoldAnswer(share_->who(), SteadyNow());
     if (hold == absl::ZeroDuration()) return kj::READY_NOW;
-    if (timeout > absl::ZeroDuration()) hold = std::min(hold, timeout / 2);
+    hold = std::min(hold, timeout / 2);
     return Promised<bool>([&](auto done) {
              serving_.loop.After(hold, [done] { done(true); });
            })
@@ -463,7 +468,7 @@ class Service final : public wire::Dovetail::Server {
       return kj::READY_NOW;
     }
     if (limited_) Charge({.operations = 1});
-    const absl::Duration timeout = decoded->options.timeout;
+    const absl::Duration timeout = TimeoutOf(decoded->options);
     const RpcServerOptions& options = serving_.options;
     replica::ListRequest& request = decoded->request;
     if (request.limit == 0) request.limit = options.list_objects_default;
@@ -499,7 +504,7 @@ class Service final : public wire::Dovetail::Server {
     ChoosePositions(*decoded);
     if (share_->is_user()) ChargeUploads(*decoded, bytes);
     if (limited_) Charge({.operations = OperationsIn(*decoded)});
-    const absl::Duration timeout = decoded->options.timeout;
+    const absl::Duration timeout = TimeoutOf(decoded->options);
     return serving_.calls.Execute(gate_->Pass(*std::move(decoded)), source_)
         .then([this, context, theirs,
                timeout](std::vector<ClientResult>&& results) mutable {

@@ -312,6 +312,8 @@ void EncodeOptions(const replica::RequestOptions& options,
       net::AsWire(options.durability.value_or(replica::Durability::kWal)));
   out.setDurabilityUnsaid(!options.durability.has_value());
   out.setTimeoutMs(TimeoutMs(options.timeout));
+  if (options.timeout_max != absl::InfiniteDuration())
+    out.setTimeoutMaxMs(TimeoutMs(options.timeout_max));
   out.setQuorums(net::AsWire(options.quorums));
   out.setHere(options.here);
 }

@@ -319,6 +319,8 @@ absl::StatusOr<replica::RequestOptions> DecodeOptions(
                               DecodeDurability(in.getDurability()));
   }
   out.timeout = absl::Milliseconds(in.getTimeoutMs());
+  if (in.getTimeoutMaxMs() != 0)
+    out.timeout_max = absl::Milliseconds(in.getTimeoutMaxMs());
   DOVETAIL_ASSIGN_OR_RETURN(out.quorums, DecodeQuorums(in.getQuorums()));
   out.here = in.getHere();
   return out;

@@ -71,6 +71,9 @@ struct Options {
   # `durability` is not said; it is then `wal`, for nodes that do not know this
   # field. Clients that do not know it say one always.
   durabilityUnsaid @6 :Bool;
+  # Caps the timeout, also that of the bucket or the node: how long the client
+  # will still wait. 0: no cap. Nodes before 0.3.0 ignore it.
+  timeoutMaxMs @7 :UInt32;
 }
 
 struct Level {

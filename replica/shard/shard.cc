@@ -100,8 +100,9 @@ void Shard::HandleRequest(ClientRequest request, Now now,
   if (options.timeout <= absl::ZeroDuration()) {
     options.timeout = s.core.options.request_timeout_default;
   }
-  options.timeout =
-      std::min(options.timeout, s.core.options.request_timeout_max);
+  options.timeout = std::min({options.timeout, options.timeout_max,
+                              s.core.options.request_timeout_max});
+  waited += std::exchange(request.held_back, absl::ZeroDuration());
   if (absl::Status left = Deduct(waited, options); !left.ok()) {
     return s.core.Reply(request.id, std::move(left));
   }

@@ -39,15 +39,10 @@ bool IsStopping(const absl::Status& status) {
          absl::StartsWith(status.message(), "the node is stopping");
 }
 
-// The timeout to send with a call that has `left` until its deadline. If the
-// node took the whole timeout after the call had waited here, its answer would
-// be overdue. Zero is the node's default, which fits into half of the client's.
-absl::Duration TimeoutToSend(absl::Duration timeout, absl::Duration left,
-                             absl::Duration client_default) {
-  const absl::Duration slack = kAnswerGrace / 2;
-  const bool fits = timeout > absl::ZeroDuration() ? timeout <= left + slack
-                                                   : left >= client_default / 2;
-  return fits ? timeout : std::max(left, slack);
+// The most that a node may take over a request with this deadline, so that its
+// answer is not overdue.
+absl::Duration TimeoutMax(absl::Duration deadline, absl::Duration now) {
+  return std::max(deadline - now, absl::ZeroDuration()) + kAnswerGrace / 2;
 }
 
 template <class Request>
@@ -374,8 +369,7 @@ void Dispatcher::SendCall() {
   const uint64_t id = next_id_++;
   last_call_ = SteadyNow();
   CallOptions options = shape.options();
-  options.timeout =
-      TimeoutToSend(options.timeout, latest - last_call_, options_.timeout);
+  options.timeout_max = TimeoutMax(latest, last_call_);
   if (events_.sent) events_.sent(id);
   link_->session->Execute(operations, options, shape.bytes(),
                           [this, id, link = link_.get()](
@@ -390,7 +384,7 @@ void Dispatcher::SendLookup() {
   Lookup& lookup =
       link_->asked.emplace(id, std::move(lookups_.front())).first->second;
   lookups_.pop_front();
-  lookup.ask(*link_->session,
+  lookup.ask(*link_->session, TimeoutMax(lookup.deadline, SteadyNow()),
              [this, id, link = link_.get()](const absl::Status& status) {
                return OnLookupAnswer(*link, id, status);
              });

@@ -67,7 +67,10 @@ struct Lookup {
   // is asked.
   using Answered = std::function<bool(const absl::Status&)>;
   // Asks `session`; calls `answered` before it delivers the answer.
-  std::function<void(Session& session, Answered answered)> ask;
+  // `timeout_max` is as in CallOptions.
+  std::function<void(Session& session, absl::Duration timeout_max,
+                     Answered answered)>
+      ask;
   absl::Duration deadline;
   std::function<void(absl::Status)> fail;
   uint32_t refused = 0;  // by nodes that were stopping

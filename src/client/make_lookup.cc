@@ -9,9 +9,12 @@ Lookup ListLookup(
     replica::ListRequest request, const CallOptions& options,
     absl::AnyInvocable<void(absl::StatusOr<replica::ListReply>)> done,
     absl::Duration deadline) {
-  Lookup lookup = MakeLookup<replica::ListReply>(
-      [request = std::move(request), options](Session& session, auto then) {
-        session.List(request, options, std::move(then));
+  Lookup lookup = MakeTimedLookup<replica::ListReply>(
+      [request = std::move(request), options](
+          Session& session, absl::Duration timeout_max, auto then) {
+        CallOptions capped = options;
+        capped.timeout_max = timeout_max;
+        session.List(request, capped, std::move(then));
       },
       std::move(done), deadline);
   lookup.listing = options;

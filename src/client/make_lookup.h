@@ -28,22 +28,37 @@ inline absl::Status Unshared(const absl::Status& status) {
 
 // A lookup whose answer comes in one piece: `ask` sends it, `done` gets it.
 template <class T>
-Lookup MakeLookup(
-    std::function<void(Session&, std::function<void(absl::StatusOr<T>)>)> ask,
+Lookup MakeTimedLookup(
+    std::function<void(Session&, absl::Duration timeout_max,
+                       std::function<void(absl::StatusOr<T>)>)>
+        ask,
     absl::AnyInvocable<void(absl::StatusOr<T>)> done, absl::Duration deadline) {
   auto shared = std::make_shared<absl::AnyInvocable<void(absl::StatusOr<T>)>>(
       std::move(done));
   Lookup lookup;
   lookup.deadline = deadline;
   lookup.ask = [shared, ask = std::move(ask)](Session& session,
+                                              absl::Duration timeout_max,
                                               Lookup::Answered answered) {
-    ask(session,
+    ask(session, timeout_max,
         [shared, answered = std::move(answered)](absl::StatusOr<T> answer) {
           if (!answered(answer.status())) (*shared)(std::move(answer));
         });
   };
   lookup.fail = [shared](const absl::Status& why) { (*shared)(Unshared(why)); };
   return lookup;
+}
+
+// The same for a request that has no timeout on the node.
+template <class T>
+Lookup MakeLookup(
+    std::function<void(Session&, std::function<void(absl::StatusOr<T>)>)> ask,
+    absl::AnyInvocable<void(absl::StatusOr<T>)> done, absl::Duration deadline) {
+  return MakeTimedLookup<T>(
+      [ask = std::move(ask)](Session& session, absl::Duration, auto then) {
+        ask(session, std::move(then));
+      },
+      std::move(done), deadline);
 }
 
 Lookup ListLookup(

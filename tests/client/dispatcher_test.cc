@@ -43,7 +43,7 @@ TEST_CASE("Client: a read that a silent node kept gets time at the next") {
 
 // The node got the whole timeout again, so its answer could come after the
 // client had taken the connection for dead.
-TEST_CASE("Client: a call that has waited asks for the time that is left") {
+TEST_CASE("Client: a call that has waited caps its timeout, never raises it") {
   constexpr absl::Duration kTimeout = absl::Seconds(4);
   constexpr absl::Duration kWait = absl::Milliseconds(2300);
   for (const absl::Duration timeout : {kTimeout, absl::ZeroDuration()}) {
@@ -59,9 +59,18 @@ TEST_CASE("Client: a call that has waited asks for the time that is left") {
     options.timeout = timeout;
     auto second = Start(*db, AddOne("second"), options);
     Await([&] { return node.keys().size() == 2; });
-    CHECK(node.last_options().timeout > absl::ZeroDuration());
-    CHECK(node.last_options().timeout < kTimeout - kWait / 2);
+    CHECK(node.last_options().timeout == timeout);
+    CHECK(node.last_options().timeout_max < kTimeout - kWait / 2);
   }
+}
+
+TEST_CASE("Client: a listing tells the node how long it will wait") {
+  FakeNode node;
+  auto db =
+      Client::Connect({node.address()}, {.timeout = absl::Minutes(1)}).value();
+  REQUIRE(db->List("b", "").ok());
+  CHECK(node.last_options().timeout == absl::ZeroDuration());
+  CHECK(node.last_options().timeout_max < absl::Seconds(61));
 }
 
 }  // namespace

@@ -33,7 +33,10 @@ struct Door {
     backend.hello.partitions = 16;
     backend.ring = [] { return replica::RingStamp{}; };
     backend.submit = [this](std::vector<ClientRequest> requests, uint64_t) {
-      for (ClientRequest& request : requests) begun.push_back(request.id);
+      for (ClientRequest& request : requests) {
+        begun.push_back(request.id);
+        held_back.push_back(request.held_back);
+      }
       turns.push_back(requests.size());
       if (on_submit) on_submit();
       return std::vector<ClientReply>();
@@ -115,7 +118,8 @@ struct Door {
   EventLoop loop;
   std::vector<std::string> log;
   std::vector<replica::RequestId> begun;
-  std::vector<size_t> turns;  // requests of each submission
+  std::vector<absl::Duration> held_back;  // of each of them
+  std::vector<size_t> turns;              // requests of each submission
   std::function<void()> on_submit;
   std::unique_ptr<RpcServer> server;
 };
@@ -241,7 +245,8 @@ TEST_CASE("RpcServer: reads that the reply has no room for do not begin" *
 
 // Each wave of reads got the bucket's whole timeout, so the client gave up on
 // the connection.
-TEST_CASE("RpcServer: after a read has timed out, none of its bucket begins") {
+TEST_CASE(
+    "RpcServer: a read's wait behind its call counts against its timeout") {
   Door door({});
   const auto caller = door.Call();
   size_t answered = 0;
@@ -249,23 +254,23 @@ TEST_CASE("RpcServer: after a read has timed out, none of its bucket begins") {
     door.loop.Post([&] {
       std::vector<ClientReply> replies;
       while (answered < door.begun.size()) {
-        replies.push_back(
-            {door.begun[answered++], absl::DeadlineExceededError("the cause")});
+        const bool is_first_wave = answered < door.turns.front();
+        CHECK(is_first_wave ==
+              (door.held_back[answered] == absl::ZeroDuration()));
+        replies.push_back({door.begun[answered++],
+                           absl::DeadlineExceededError(
+                               is_first_wave ? "the cause" : "overloaded")});
       }
       door.server->OnReplies(std::move(replies));
     });
   };
   const ClientOperation read = Read("k");
-  ClientOperation elsewhere = Read("k");
-  std::get<replica::ReadRequest>(elsewhere).spec.object.bucket = "other";
-  std::vector<const ClientOperation*> operations(100, &read);
-  operations.push_back(&elsewhere);
+  const std::vector<const ClientOperation*> operations(100, &read);
   auto request = caller->node.executeRequest();
   EncodeExecute(operations, {}, request);
   const auto results =
       DecodeResults(request.send().wait(door.loop.wait_scope())).value();
-  REQUIRE(door.turns.size() == 2);
-  CHECK(door.turns.back() == 1);
+  CHECK(door.turns.size() > 1);
   for (const ClientResult& result : results) {
     CHECK(absl::IsDeadlineExceeded(result.status()));
     CHECK(result.status().message().find("the cause") != std::string::npos);

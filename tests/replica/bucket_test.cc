@@ -308,6 +308,42 @@ TEST_CASE("Buckets: the deadline of a bucket is that of its requests") {
   CHECK(absl::IsDeadlineExceeded(late->body.status()));
 }
 
+TEST_CASE("Buckets: a client's cap and a wait only ever shorten the deadline") {
+  struct Case {
+    int timeout, timeout_max, held_back, expected;  // seconds
+  };
+  const WriteRequest write{{CountIn("b")}};
+  ReadRequest read;
+  read.spec.object = CountIn("b").object;
+  ListRequest list;
+  list.bucket = "b";
+  for (const Case it :
+       {Case{0, 60, 0, 7}, Case{0, 3, 0, 3}, Case{9, 3, 0, 3},
+        Case{9, 60, 0, 9}, Case{0, 60, 3, 4}, Case{0, 5, 3, 2}}) {
+    for (const Cluster::Body& body :
+         std::vector<Cluster::Body>{write, read, list}) {
+      INFO(it.timeout, " ", it.timeout_max, " ", it.held_back, " ",
+           body.index());
+      Cluster cluster(3);
+      BucketProperties slow = WritesAt(Level::All());
+      slow.read = Level::All();
+      slow.timeout = absl::Seconds(7);
+      cluster.at(0).HandleBuckets(Defaults({{"b", slow}}));
+      RequestOptions options;
+      options.timeout = absl::Seconds(it.timeout);
+      options.timeout_max = absl::Seconds(it.timeout_max);
+      const RequestId id =
+          cluster.Submit(0, body, options, absl::Seconds(it.held_back));
+      int seconds = 0;
+      for (; seconds < 20 && !cluster.Take(id); ++seconds) {
+        cluster.DeliverAll([](const Cluster::InFlight&) { return true; });
+        cluster.Advance(absl::Seconds(1));
+      }
+      CHECK(seconds == it.expected);
+    }
+  }
+}
+
 TEST_CASE("Buckets: a value over the limit of its bucket is not written") {
   Cluster cluster(1);
   const std::string bucket = WriteTo("r", "").object.bucket;

@@ -181,9 +181,10 @@ void Cluster::EndTurn(uint32_t node) {
   }
 }
 
-RequestId Cluster::Submit(uint32_t node, Body body, RequestOptions options) {
+RequestId Cluster::Submit(uint32_t node, Body body, RequestOptions options,
+                          absl::Duration held_back) {
   const RequestId id{next_request_++};
-  ClientRequest request{id, options, std::move(body)};
+  ClientRequest request{id, options, std::move(body), held_back};
   HoldToQuick(node, at(node).IsQuick(request),
               [&] { at(node).HandleRequest(std::move(request), NowAt(node)); });
   EndTurn(node);
