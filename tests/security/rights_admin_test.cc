@@ -59,8 +59,12 @@ TEST_CASE("RightsAdmin: no rule while a node runs an earlier release") {
     const auto b = Open(loop, 1, knows, {});
     a->links().AddPeer(Id(1), "b", b->links().endpoint());
     b->links().AddPeer(Id(0), "a", a->links().endpoint());
-    RunUntil(loop,
-             [&] { return a->links().up(Id(1)) && b->links().up(Id(0)); });
+    // A peer's features count only once it is admitted, after its link is up.
+    RunUntil(loop, [&] {
+      const absl::Status supported =
+          a->cluster().CheckSupported({replica::Feature::kPermissions});
+      return !absl::StrContains(supported.message(), "cannot be reached");
+    });
     const auto rules = admin.Run(change, *a, 1);
     if (knows) {
       REQUIRE(rules.ok());
