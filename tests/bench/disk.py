@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures a node whose data is larger than its caches.
 
-  ./dev bench --disk --kvrocks [--other DIR] [CASE...]
+  ./dev bench --beside kvrocks [--other DIR] [CASE...]
   ./dev bench --disk [--other DIR] [CASE...]     the same without Kvrocks
 
   cold       uniform reads and overwrites on a slow disk, and hot keys meanwhile

@@ -54,6 +54,9 @@ run_benchmark() {
   elif [[ ${1:-} == --quorums ]]; then
     script=tests/bench/cold_quorums.py
     shift
+  elif [[ ${1:-} == --beside && ${2:-} == kvrocks ]]; then
+    script=tests/bench/disk.py
+    set -- --kvrocks "${@:3}"
   elif [[ ${1:-} == --beside ]]; then
     script=tests/bench/beside.py
     case ${2:-} in
