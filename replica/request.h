@@ -3,6 +3,7 @@
 #ifndef DOVETAIL_REPLICA_REQUEST_H_
 #define DOVETAIL_REPLICA_REQUEST_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -81,10 +82,18 @@ struct RequestOptions {
   bool forwarded = false;
   // The host sets it; clients cannot send one.
   ClientTag client = ClientTag::kNone;
-  // Caps whichever timeout applies. The client library sets it to the time
+  // Caps whichever timeout applies. The client library lowers it to the time
   // that its caller will still wait.
   absl::Duration timeout_max = absl::InfiniteDuration();
 };
+
+// The longest that `options` let a request take; infinite if only the bucket
+// or the node limits it.
+inline absl::Duration TimeLimitOf(const RequestOptions& options) {
+  return options.timeout > absl::ZeroDuration()
+             ? std::min(options.timeout, options.timeout_max)
+             : options.timeout_max;
+}
 
 // One operation, or several as one atomic batch on one partition.
 struct WriteRequest {
@@ -145,8 +154,6 @@ struct ClientRequest {
   RequestId id{};
   RequestOptions options;
   std::variant<WriteRequest, ReadRequest, ListRequest> body;
-  // Behind other reads of its call; this counts against its timeout.
-  absl::Duration held_back = absl::ZeroDuration();
 };
 
 // What an edge has of the keys that were read. A node has all.

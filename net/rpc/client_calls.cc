@@ -57,14 +57,6 @@ struct ClientCalls::Call {
     ReadRequest request;
   };
 
-  absl::Status ExplainTimeout(size_t index, const absl::Status& own) {
-    if (first_timeout.ok()) return first_timeout = own;
-    if (later.empty() || index < later.front().index) return own;
-    return absl::DeadlineExceededError(
-        absl::StrCat("not read in time, behind a read of the same call: ",
-                     first_timeout.message()));
-  }
-
   const replica::RequestOptions options;
   const uint64_t source_number;
   std::vector<ClientResult> results;
@@ -75,9 +67,10 @@ struct ClientCalls::Call {
   std::vector<LaterRead> later;
   size_t next_later = 0;
   absl::Duration began;  // if there are any
-  // Of the first read to time out. Those held back by it then run out of time
-  // in their turn, and only this error names the cause.
-  absl::Status first_timeout;
+  // If so, also the bucket of each read. Only the shards know a bucket's
+  // timeout, but once one read has exceeded it, so have those that wait.
+  std::vector<std::string> buckets;
+  absl::flat_hash_map<std::string, absl::Status> timed_out;  // by bucket
   // Doubles, so that a node that is slow with all does not begin ever more.
   absl::Duration patience = kSlowReads;
   bool watched = false;
@@ -119,7 +112,17 @@ kj::Promise<std::vector<ClientResult>> ClientCalls::Execute(
       begun->later.push_back({i, std::move(read)});
     }
   }
-  if (!begun->later.empty()) begun->began = SteadyNow();
+  if (!begun->later.empty()) {
+    begun->began = SteadyNow();
+    begun->buckets.resize(count);
+    for (const ClientRequest& request : requests) {
+      if (const auto* read = std::get_if<ReadRequest>(&request.body))
+        begun->buckets[waiting_.at(request.id).index] =
+            read->spec.object.bucket;
+    }
+    for (const Call::LaterRead& read : begun->later)
+      begun->buckets[read.index] = read.request.spec.object.bucket;
+  }
   auto paf = kj::newPromiseAndFulfiller<void>();
   begun->done = kj::mv(paf.fulfiller);
   Send(begun, std::move(requests));
@@ -174,12 +177,28 @@ std::vector<ClientRequest> ClientCalls::NextReads(
   std::vector<ClientRequest> requests;
   // Its client has gone: for nobody.
   if (!call->done->isWaiting()) return requests;
-  const absl::Duration waited = SteadyNow() - call->began;
-  while (call->next_later < call->later.size() && call->window.HasRoom()) {
-    Call::LaterRead& read = call->later[call->next_later++];
+  // The client's limit covers the whole call. The default timeout of a bucket
+  // or node covers each read, so that a slow disk does not fail a large call.
+  const absl::Duration left =
+      TimeLimitOf(call->options) - (SteadyNow() - call->began);
+  for (; call->next_later < call->later.size(); ++call->next_later) {
+    Call::LaterRead& read = call->later[call->next_later];
+    const auto earlier = call->timed_out.find(call->buckets[read.index]);
+    if (earlier != call->timed_out.end()) {
+      call->results[read.index] = absl::DeadlineExceededError(
+          absl::StrCat("not read in time, behind a read of the same call: ",
+                       earlier->second.message()));
+      continue;
+    }
+    if (left <= absl::ZeroDuration()) {
+      call->results[read.index] = absl::DeadlineExceededError(
+          "not read in time: the other reads of the same call took too long");
+      continue;
+    }
+    if (!call->window.HasRoom()) break;
     call->window.Begin();
     requests.push_back(NewRequest(call, read.index, std::move(read.request)));
-    requests.back().held_back = waited;
+    requests.back().options.timeout_max = left;
   }
   return requests;
 }
@@ -238,8 +257,8 @@ std::shared_ptr<ClientCalls::Call> ClientCalls::Take(ClientReply reply) {
     result = reply.body.status();
     if (!waiting.is_read) return waiting.call;
     call.window.Leave();
-    if (absl::IsDeadlineExceeded(result.status()))
-      result = call.ExplainTimeout(waiting.index, result.status());
+    if (!call.later.empty() && absl::IsDeadlineExceeded(result.status()))
+      call.timed_out.try_emplace(call.buckets[waiting.index], result.status());
   } else if (auto* write = std::get_if<replica::WriteReply>(&*reply.body)) {
     result = std::move(*write);
   } else {

@@ -428,11 +428,6 @@ class Service final : public wire::Dovetail::Server {
     return absl::OkStatus();
   }
   void Charge(Usage usage) { rates_.Charge(share_->who(), usage, SteadyNow()); }
-  static absl::Duration TimeoutOf(const replica::RequestOptions& options) {
-    return options.timeout > absl::ZeroDuration()
-               ? std::min(options.timeout, options.timeout_max)
-               : options.timeout_max;
-  }
   // When an answer may leave: well within the `timeout` of its call, or the
   // client would not learn what became of a write.
   template <class Reply>
@@ -468,7 +463,7 @@ class Service final : public wire::Dovetail::Server {
       return kj::READY_NOW;
     }
     if (limited_) Charge({.operations = 1});
-    const absl::Duration timeout = TimeoutOf(decoded->options);
+    const absl::Duration timeout = TimeLimitOf(decoded->options);
     const RpcServerOptions& options = serving_.options;
     replica::ListRequest& request = decoded->request;
     if (request.limit == 0) request.limit = options.list_objects_default;
@@ -504,7 +499,7 @@ class Service final : public wire::Dovetail::Server {
     ChoosePositions(*decoded);
     if (share_->is_user()) ChargeUploads(*decoded, bytes);
     if (limited_) Charge({.operations = OperationsIn(*decoded)});
-    const absl::Duration timeout = TimeoutOf(decoded->options);
+    const absl::Duration timeout = TimeLimitOf(decoded->options);
     return serving_.calls.Execute(gate_->Pass(*std::move(decoded)), source_)
         .then([this, context, theirs,
                timeout](std::vector<ClientResult>&& results) mutable {

@@ -102,7 +102,6 @@ void Shard::HandleRequest(ClientRequest request, Now now,
   }
   options.timeout = std::min({options.timeout, options.timeout_max,
                               s.core.options.request_timeout_max});
-  waited += std::exchange(request.held_back, absl::ZeroDuration());
   if (absl::Status left = Deduct(waited, options); !left.ok()) {
     return s.core.Reply(request.id, std::move(left));
   }

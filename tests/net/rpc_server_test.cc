@@ -35,7 +35,7 @@ struct Door {
     backend.submit = [this](std::vector<ClientRequest> requests, uint64_t) {
       for (ClientRequest& request : requests) {
         begun.push_back(request.id);
-        held_back.push_back(request.held_back);
+        last_options = request.options;
       }
       turns.push_back(requests.size());
       if (on_submit) on_submit();
@@ -118,8 +118,8 @@ struct Door {
   EventLoop loop;
   std::vector<std::string> log;
   std::vector<replica::RequestId> begun;
-  std::vector<absl::Duration> held_back;  // of each of them
-  std::vector<size_t> turns;              // requests of each submission
+  replica::RequestOptions last_options;
+  std::vector<size_t> turns;  // requests of each submission
   std::function<void()> on_submit;
   std::unique_ptr<RpcServer> server;
 };
@@ -245,8 +245,7 @@ TEST_CASE("RpcServer: reads that the reply has no room for do not begin" *
 
 // Each wave of reads got the bucket's whole timeout, so the client gave up on
 // the connection.
-TEST_CASE(
-    "RpcServer: a read's wait behind its call counts against its timeout") {
+TEST_CASE("RpcServer: after a read has timed out, none of its bucket begins") {
   Door door({});
   const auto caller = door.Call();
   size_t answered = 0;
@@ -254,26 +253,61 @@ TEST_CASE(
     door.loop.Post([&] {
       std::vector<ClientReply> replies;
       while (answered < door.begun.size()) {
-        const bool is_first_wave = answered < door.turns.front();
-        CHECK(is_first_wave ==
-              (door.held_back[answered] == absl::ZeroDuration()));
-        replies.push_back({door.begun[answered++],
-                           absl::DeadlineExceededError(
-                               is_first_wave ? "the cause" : "overloaded")});
+        replies.push_back(
+            {door.begun[answered++], absl::DeadlineExceededError("the cause")});
       }
       door.server->OnReplies(std::move(replies));
     });
   };
   const ClientOperation read = Read("k");
-  const std::vector<const ClientOperation*> operations(100, &read);
+  ClientOperation elsewhere = Read("k");
+  std::get<replica::ReadRequest>(elsewhere).spec.object.bucket = "other";
+  std::vector<const ClientOperation*> operations(100, &read);
+  operations.push_back(&elsewhere);
   auto request = caller->node.executeRequest();
   EncodeExecute(operations, {}, request);
   const auto results =
       DecodeResults(request.send().wait(door.loop.wait_scope())).value();
-  CHECK(door.turns.size() > 1);
+  REQUIRE(door.turns.size() == 2);
+  CHECK(door.turns.back() == 1);
   for (const ClientResult& result : results) {
     CHECK(absl::IsDeadlineExceeded(result.status()));
     CHECK(result.status().message().find("the cause") != std::string::npos);
+  }
+}
+
+// On a slow disk, the later reads of a large call ran into the default timeout.
+TEST_CASE("RpcServer: a read's wait counts only against the client's limits") {
+  constexpr absl::Duration kNone = absl::InfiniteDuration();
+  constexpr absl::Duration kLimit = absl::Minutes(1);
+  for (const auto& [timeout, timeout_max] :
+       {std::pair{absl::ZeroDuration(), kNone},
+        {absl::ZeroDuration(), kLimit},
+        {kLimit, kNone},
+        {2 * kLimit, kLimit}}) {
+    Door door({});
+    const auto caller = door.Call();
+    size_t answered = 0;
+    door.on_submit = [&] {
+      door.loop.Post([&] {
+        while (answered < door.begun.size())
+          door.Answer(door.begun[answered++], 1);
+      });
+    };
+    const ClientOperation read = Read("k");
+    replica::RequestOptions options;
+    options.timeout = timeout;
+    options.timeout_max = timeout_max;
+    auto request = caller->node.executeRequest();
+    EncodeExecute(std::vector(100, &read), options, request);
+    request.send().wait(door.loop.wait_scope());
+    REQUIRE(door.turns.size() > 1);
+    CHECK(door.last_options.timeout == timeout);
+    if (TimeLimitOf(options) == kNone) {
+      CHECK(door.last_options.timeout_max == kNone);
+    } else {
+      CHECK(door.last_options.timeout_max < kLimit);
+    }
   }
 }
 

@@ -308,9 +308,9 @@ TEST_CASE("Buckets: the deadline of a bucket is that of its requests") {
   CHECK(absl::IsDeadlineExceeded(late->body.status()));
 }
 
-TEST_CASE("Buckets: a client's cap and a wait only ever shorten the deadline") {
+TEST_CASE("Buckets: a client's cap only ever shortens the deadline") {
   struct Case {
-    int timeout, timeout_max, held_back, expected;  // seconds
+    int timeout, timeout_max, expected;  // seconds
   };
   const WriteRequest write{{CountIn("b")}};
   ReadRequest read;
@@ -318,12 +318,10 @@ TEST_CASE("Buckets: a client's cap and a wait only ever shorten the deadline") {
   ListRequest list;
   list.bucket = "b";
   for (const Case it :
-       {Case{0, 60, 0, 7}, Case{0, 3, 0, 3}, Case{9, 3, 0, 3},
-        Case{9, 60, 0, 9}, Case{0, 60, 3, 4}, Case{0, 5, 3, 2}}) {
+       {Case{0, 60, 7}, Case{0, 3, 3}, Case{9, 3, 3}, Case{9, 60, 9}}) {
     for (const Cluster::Body& body :
          std::vector<Cluster::Body>{write, read, list}) {
-      INFO(it.timeout, " ", it.timeout_max, " ", it.held_back, " ",
-           body.index());
+      INFO(it.timeout, " ", it.timeout_max, " ", body.index());
       Cluster cluster(3);
       BucketProperties slow = WritesAt(Level::All());
       slow.read = Level::All();
@@ -332,8 +330,7 @@ TEST_CASE("Buckets: a client's cap and a wait only ever shorten the deadline") {
       RequestOptions options;
       options.timeout = absl::Seconds(it.timeout);
       options.timeout_max = absl::Seconds(it.timeout_max);
-      const RequestId id =
-          cluster.Submit(0, body, options, absl::Seconds(it.held_back));
+      const RequestId id = cluster.Submit(0, body, options);
       int seconds = 0;
       for (; seconds < 20 && !cluster.Take(id); ++seconds) {
         cluster.DeliverAll([](const Cluster::InFlight&) { return true; });

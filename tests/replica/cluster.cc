@@ -181,10 +181,9 @@ void Cluster::EndTurn(uint32_t node) {
   }
 }
 
-RequestId Cluster::Submit(uint32_t node, Body body, RequestOptions options,
-                          absl::Duration held_back) {
+RequestId Cluster::Submit(uint32_t node, Body body, RequestOptions options) {
   const RequestId id{next_request_++};
-  ClientRequest request{id, options, std::move(body), held_back};
+  ClientRequest request{id, options, std::move(body)};
   HoldToQuick(node, at(node).IsQuick(request),
               [&] { at(node).HandleRequest(std::move(request), NowAt(node)); });
   EndTurn(node);

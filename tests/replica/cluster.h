@@ -65,8 +65,7 @@ class Cluster {
 
   // --- Requests; the turn ends with each ---
   using Body = std::variant<WriteRequest, ReadRequest, ListRequest>;
-  RequestId Submit(uint32_t node, Body body, RequestOptions options,
-                   absl::Duration held_back = absl::ZeroDuration());
+  RequestId Submit(uint32_t node, Body body, RequestOptions options);
   RequestId Begin(uint32_t node, std::vector<crdt::Operation> operations,
                   RequestOptions options = W(1));
   // What a session's writer has prepared; as often as the test likes.
