@@ -368,8 +368,8 @@ void Dispatcher::SendCall() {
   }
   const uint64_t id = next_id_++;
   last_call_ = SteadyNow();
-  CallOptions options = shape.options();
-  options.timeout_max = TimeoutMax(latest, last_call_);
+  const CallOptions options =
+      LimitedTo(TimeoutMax(latest, last_call_), shape.options());
   if (events_.sent) events_.sent(id);
   link_->session->Execute(operations, options, shape.bytes(),
                           [this, id, link = link_.get()](

@@ -3,6 +3,8 @@
 #include <string>
 #include <vector>
 
+#include "src/client/packing.h"
+
 namespace dovetail::internal {
 
 Lookup ListLookup(
@@ -12,9 +14,7 @@ Lookup ListLookup(
   Lookup lookup = MakeTimedLookup<replica::ListReply>(
       [request = std::move(request), options](
           Session& session, absl::Duration timeout_max, auto then) {
-        CallOptions capped = options;
-        capped.timeout_max = timeout_max;
-        session.List(request, capped, std::move(then));
+        session.List(request, LimitedTo(timeout_max, options), std::move(then));
       },
       std::move(done), deadline);
   lookup.listing = options;

@@ -1,5 +1,6 @@
 #include "src/client/packing.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <variant>
@@ -84,8 +85,18 @@ bool IsConditional(const Operation& operation) {
   return write != nullptr && crdt::HasConditions(write->operations);
 }
 
+CallOptions LimitedTo(absl::Duration limit, CallOptions options) {
+  if (options.timeout_max <= absl::ZeroDuration() ||
+      options.timeout_max > limit)
+    options.timeout_max = limit;
+  // Nodes before 0.3.0 ignore timeout_max. Zero stays zero: the default.
+  options.timeout = std::min(options.timeout, options.timeout_max);
+  return options;
+}
+
 bool CallShape::Agrees(bool mutation, const CallOptions& options) const {
   if (options.timeout != options_.timeout ||
+      options.timeout_max != options_.timeout_max ||
       options.quorums != options_.quorums || options.here != options_.here) {
     return false;
   }
@@ -108,6 +119,7 @@ bool CallShape::TryAdd(const Operation& operation, const CallOptions& options,
   }
   is_conditional_ = IsConditional(operation);
   options_.timeout = options.timeout;
+  options_.timeout_max = options.timeout_max;
   options_.quorums = options.quorums;
   options_.here = options.here;
   if (mutation) {

@@ -23,6 +23,9 @@ bool IsMutation(const Operation& operation);
 // Those may wait for a leaseholder, so they share a call only with each other.
 bool IsConditional(const Operation& operation);
 
+// `options` for a caller that will wait no longer than `limit`.
+CallOptions LimitedTo(absl::Duration limit, CallOptions options);
+
 // The operations that were put into one call so far.
 class CallShape {
  public:

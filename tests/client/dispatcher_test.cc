@@ -1,6 +1,7 @@
 // Which calls the client sends while others are unanswered.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
 #include <variant>
 #include <vector>
@@ -59,9 +60,23 @@ TEST_CASE("Client: a call that has waited caps its timeout, never raises it") {
     options.timeout = timeout;
     auto second = Start(*db, AddOne("second"), options);
     Await([&] { return node.keys().size() == 2; });
-    CHECK(node.last_options().timeout == timeout);
-    CHECK(node.last_options().timeout_max < kTimeout - kWait / 2);
+    const CallOptions sent = node.last_options();
+    CHECK(sent.timeout_max < kTimeout - kWait / 2);
+    // All that a node of 0.2.0 reads.
+    CHECK(sent.timeout == std::min(timeout, sent.timeout_max));
   }
+}
+
+TEST_CASE("Client: a caller's own cap on the timeout reaches the node") {
+  FakeNode node;
+  auto db = Client::Connect({node.address()}).value();
+  CallOptions options;
+  options.timeout = absl::Minutes(2);
+  options.timeout_max = absl::Minutes(1);
+  SUBCASE("a write") { REQUIRE(Start(*db, AddOne("k"), options).get().ok()); }
+  SUBCASE("a listing") { REQUIRE(db->List("b", "", {}, 0, options).ok()); }
+  CHECK(node.last_options().timeout == absl::Minutes(1));
+  CHECK(node.last_options().timeout_max == absl::Minutes(1));
 }
 
 TEST_CASE("Client: a listing tells the node how long it will wait") {
