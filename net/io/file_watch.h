@@ -26,6 +26,7 @@ class FileWatch {
   // The inode and change time of each file. Empty if one is missing.
   using Versions = std::vector<std::pair<uint64_t, int64_t>>;
   using Stat = std::function<Versions(const std::vector<std::string>& paths)>;
+  static Versions VersionsOf(const std::vector<std::string>& paths);
 
   // Calls `on_poll` about every `period`, even while the disk hangs.
   FileWatch(EventLoop& loop, std::vector<std::string> paths,
@@ -38,7 +39,6 @@ class FileWatch {
   void Reset();
 
  private:
-  static Versions VersionsOf(const std::vector<std::string>& paths);
   void PollLater();
   void Poll();
   Files Compare(const Versions& now);

@@ -10,12 +10,12 @@ namespace dovetail::server {
 IdentityWatch::IdentityWatch(net::EventLoop& loop,
                              std::shared_ptr<net::Trust> trust,
                              ReadPlain read_plain, Log log,
-                             absl::Duration period)
+                             absl::Duration period, net::FileWatch::Stat stat)
     : trust_(std::move(trust)),
       read_plain_(std::move(read_plain)),
       log_(std::move(log)),
       files_(loop, net::IdentityFiles(trust_->file()), period,
-             std::bind_front(&IdentityWatch::OnPoll, this)) {
+             std::bind_front(&IdentityWatch::OnPoll, this), std::move(stat)) {
   WarnOfEnd();
 }
 

@@ -25,7 +25,8 @@ class IdentityWatch {
   // Looks at the file every `period`. `loop` must outlive it.
   IdentityWatch(net::EventLoop& loop, std::shared_ptr<net::Trust> trust,
                 ReadPlain read_plain, Log log,
-                absl::Duration period = absl::Seconds(5));
+                absl::Duration period = absl::Seconds(5),
+                net::FileWatch::Stat stat = net::FileWatch::VersionsOf);
   IdentityWatch(const IdentityWatch&) = delete;
   IdentityWatch& operator=(const IdentityWatch&) = delete;
 

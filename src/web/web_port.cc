@@ -13,7 +13,6 @@ namespace dovetail::web {
 namespace {
 
 constexpr absl::Duration kUpgradeTimeout = absl::Seconds(5);
-constexpr absl::Duration kCertificatePollPeriod = absl::Seconds(10);
 // Browsers send the cookies of the site, which this port ignores.
 constexpr size_t kUpgradeRequestBytesMax = 32 << 10;
 constexpr size_t kPendingRequestsMax = 256;
@@ -36,7 +35,7 @@ absl::StatusOr<std::unique_ptr<WebPort>> WebPort::Open(net::EventLoop& loop,
   std::unique_ptr<WebPort> port(new WebPort(loop, server, std::move(options)));
   if (const std::string& files = port->options_.certificate; !files.empty()) {
     port->certificate_files_.emplace(
-        loop, net::IdentityFiles(files), kCertificatePollPeriod,
+        loop, net::IdentityFiles(files), port->options_.certificate_poll_period,
         std::bind_front(&WebPort::CheckCertificate, port.get()));
     DOVETAIL_ASSIGN_OR_RETURN(port->trust_, net::Trust::OpenForWeb(files));
   }
@@ -114,12 +113,14 @@ absl::Status WebPort::ReloadCertificate(net::FileWatch::Files files) {
 }
 
 void WebPort::CheckCertificate(net::FileWatch::Files files) {
-  absl::Status now = ReloadCertificate(files);
-  if (now.ok() && trust_->context()->ends() < absl::Now())
-    now = absl::FailedPreconditionError(
-        "it has expired, so browsers cannot connect");
+  const absl::Status now = ReloadCertificate(files);
   if (std::exchange(certificate_trouble_, now) != now && !now.ok())
     options_.issuer.warn(absl::StrCat("web_certificate: ", now.message()));
+  const bool has_expired = trust_->context()->ends() < absl::Now();
+  if (!std::exchange(has_expired_, has_expired) && has_expired) {
+    options_.issuer.warn(
+        "web_certificate: it has expired, so browsers cannot connect");
+  }
 }
 
 }  // namespace dovetail::web

@@ -28,6 +28,7 @@ struct WebPortOptions {
   std::vector<std::string> origins;  // empty: any
   IssuerOptions issuer;
   std::function<absl::Status()> check_ready;
+  absl::Duration certificate_poll_period = absl::Seconds(10);
 };
 
 // On the thread of its loop. Destroying it stops accepting connections.
@@ -60,6 +61,7 @@ class WebPort {
   std::optional<net::FileWatch> certificate_files_;
   absl::Status certificate_trouble_;
   bool has_reload_failed_ = false;
+  bool has_expired_ = false;
   std::unique_ptr<net::HttpServer> http_;
   const std::shared_ptr<char> alive_ = std::make_shared<char>();
 };

@@ -18,6 +18,7 @@
 #include "absl/strings/match.h"
 #include "net/wire/maintenance_codec.h"
 #include "net/wire/wire_data.h"
+#include "src/ca/authority.h"
 #include "tests/client/scratch_folder.h"
 #include "tests/net/nodes.h"
 #include "tests/security/token_signer.h"
@@ -358,6 +359,46 @@ TEST_CASE("Web port: before a login, a connection gets little room and time") {
   CHECK(std::ranges::any_of(node.cluster.log, [&](const std::string& line) {
     return absl::StrContains(line, reason);
   }));
+}
+
+// Only the missing file was logged.
+TEST_CASE(
+    "Web port: a certificate's expiry is logged though its file is gone") {
+  WebNode node;
+  const auto authority =
+      ca::Authority::Create(node.folder.path() + "/ca", "shop");
+  const absl::Time now = absl::Now();
+  const std::string file =
+      node.folder.Put("web.pem", authority
+                                     ->MakeIdentity({"shop", Role::kNode, "a"},
+                                                    now - absl::Hours(1),
+                                                    now + absl::Seconds(3))
+                                     .value());
+  REQUIRE(::chmod(file.c_str(), 0600) == 0);
+  std::vector<std::string> warnings;
+  const auto port = web::WebPort::Open(
+      node.cluster.loop, node.cluster.node(0).clients(),
+      {{"127.0.0.1", 0},
+       file,
+       {},
+       {{"i", {"a"}},
+        node.jwks,
+        "",
+        [](const std::string&) {},
+        [&](const std::string& line) { warnings.push_back(line); }},
+       [] { return absl::OkStatus(); },
+       absl::Milliseconds(50)});
+  REQUIRE_MESSAGE(port.ok(), port.status().ToString());
+  REQUIRE(::unlink(file.c_str()) == 0);
+  const auto count = [&](absl::string_view text) {
+    return std::ranges::count_if(warnings, [&](const std::string& line) {
+      return absl::StrContains(line, text);
+    });
+  };
+  RunUntil(node.cluster.loop, [&] {
+    return count("has expired") > 0 && count("a file is missing") > 0;
+  });
+  CHECK(count("has expired") == 1);
 }
 
 }  // namespace
