@@ -32,7 +32,6 @@ def start(stack: contextlib.ExitStack, options: argparse.Namespace,
         dovetail(options, binaries, SETTINGS, "abc", shards=1)).cluster
 
     def store() -> Store:
-        cluster.enable()
         command = bench_of(client, [node.address for node in cluster.nodes],
                            [node.process.pid for node in cluster.nodes])
         return Store(binaries,
@@ -45,6 +44,7 @@ def start(stack: contextlib.ExitStack, options: argparse.Namespace,
         cluster.launch(node)
     for node in cluster.nodes:
         cluster.wait_ready(node)
+    cluster.enable()  # waits until the nodes reach each other
     return store()
 
 

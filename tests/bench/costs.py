@@ -21,7 +21,7 @@ import time
 from dataclasses import dataclass
 
 from beside import Cluster, ClusterError, Report, Store, bench_of
-from kernel_counts import compaction_nanoseconds
+from kernel_counts import compaction_nanoseconds, compaction_waits_for_disk
 
 THREE = ("a", "b", "c")
 ONE = ("a",)
@@ -82,7 +82,8 @@ def wait_for_compactions(store: Store) -> None:
     for _ in range(400):
         before = compaction_nanoseconds(store.pids)
         time.sleep(0.3)
-        if compaction_nanoseconds(store.pids) - before < 10_000_000:
+        if (compaction_nanoseconds(store.pids) - before < 10_000_000
+                and not compaction_waits_for_disk(store.pids)):
             return
     print("  the nodes are still busy, and that is measured too")
 

@@ -50,6 +50,11 @@ def compaction_nanoseconds(pids: Sequence[int]) -> int:
     return total(of_compactions(threads_of(pids), "schedstat"), r"^(\d+)")
 
 
+def compaction_waits_for_disk(pids: Sequence[int]) -> bool:
+    return any("\nState:\tD" in text_of(path)
+               for path in of_compactions(threads_of(pids), "status"))
+
+
 def read_counts(pids: Sequence[int]) -> dict[str, int]:
     processes = [Path(f"/proc/{pid}") for pid in pids]
     threads = threads_of(pids)
