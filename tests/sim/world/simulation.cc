@@ -168,7 +168,7 @@ class Simulation {
         converged = autopilot.empty() && checker_.Converged();
       }
     };
-    wait_until(deadline + TransferTimeUs());
+    wait_until(deadline + TransferTimeUs() + RoundTripsUs());
     if (Going() && !converged && cluster_.AcceptLosses()) {
       wait_until(scheduler_.now_us() + ConvergeTimeUs());
     }
@@ -257,6 +257,16 @@ class Simulation {
     }
     return static_cast<int64_t>(bytes) * plan_.options.shards * 1'000'000 /
            rate;
+  }
+
+  // Each chunk of a range transfer takes a round trip, and may hold one row.
+  int64_t RoundTripsUs() {
+    const PlanOptions& options = plan_.options;
+    const int64_t rows_per_chunk =
+        1 + options.range_chunk_bytes /
+                static_cast<int64_t>(replica::TransferPace::kRowBytesMin);
+    return static_cast<int64_t>(RowsMax()) / rows_per_chunk *
+           (options.region_round_trip_us + 2 * options.delay_mean_us);
   }
 
   Outcome Report() {
