@@ -80,6 +80,8 @@ add_library(dovetail_simulator STATIC
   workloads/redis_judge.cc
   workloads/stock_history.cc
   workloads/strict_reads.cc
+  workloads/ttl_history.cc
+  workloads/ttls.cc
   workloads/workload.cc
   world/bent_output.cc
   world/driver.cc
@@ -141,7 +143,7 @@ foreach(part RANGE 1 12)
     full_tier("sim: ${name}")
   endif()
 endforeach()
-foreach(profile autopilot leases documents queries conditions)
+foreach(profile autopilot leases documents queries conditions ttls)
   sim_test("30 seeds of the profile ${profile} pass" dovetail-sim
     --seeds=30 --skip=1300 --profile=${profile} --brief)
 endforeach()

@@ -460,6 +460,7 @@ void DrawDocuments(Plan& plan, const std::string& profile) {
   DrawVotingOptions(plan, /*always=*/queries);
   DrawDocumentFaults(plan);
   DrawTransport(plan, /*stalls=*/true);
+  if (profile == "ttls") UseTtlWorkload(plan);
 }
 
 void DrawSwarm(Plan& plan, const std::string& profile) {
@@ -548,9 +549,10 @@ void AddFault(Plan& plan, EventKind kind, uint32_t node, uint32_t peer,
 
 const std::vector<std::string>& ProfileNames() {
   static const std::vector<std::string> names = {
-      "swarm", "quiet",     "network", "process",   "disk",    "clock",
-      "loss",  "damage",    "expiry",  "moving",    "crowds",  "corners",
-      "fleet", "autopilot", "leases",  "documents", "queries", "conditions"};
+      "swarm",     "quiet",   "network",    "process",   "disk",
+      "clock",     "loss",    "damage",     "expiry",    "moving",
+      "crowds",    "corners", "fleet",      "autopilot", "leases",
+      "documents", "queries", "conditions", "ttls"};
   return names;
 }
 
@@ -570,7 +572,7 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   } else if (profile == "autopilot") {
     DrawAutopilot(plan);
   } else {
-    profile == "documents" || profile == "queries"
+    profile == "documents" || profile == "queries" || profile == "ttls"
         ? DrawDocuments(plan, profile)
         : DrawSwarm(plan, profile);
     // A peer's clock seems behind by the delay. The default allows for 2 s.

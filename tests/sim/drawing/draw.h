@@ -33,6 +33,7 @@ inline constexpr int64_t kS = 1'000'000;
 // documents  edits of json documents during folds, repair and ring changes
 // queries    likewise for queries, while indexes are built and dropped
 // conditions  conditional batches, with the faults of `leases` and wrong clocks
+// ttls     TTLs are set, extended and removed, with the faults of `documents`
 absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile);
 const std::vector<std::string>& ProfileNames();
 
@@ -63,6 +64,8 @@ void DrawAutopilotOptions(Plan& plan);
 void DrawAutopilotFaults(Plan& plan);
 // draw_documents.cc: appends the events of `documents` and `queries`.
 void DrawDocumentFaults(Plan& plan);
+// Turns such a plan into one for the workload `ttls`; a fifth have no faults.
+void UseTtlWorkload(Plan& plan);
 // draw_leases.cc: the profiles `leases` and `conditions`; and the workloads of
 // any other plan.
 void DrawLeases(Plan& plan);

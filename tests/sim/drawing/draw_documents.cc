@@ -1,4 +1,5 @@
 // The faults of the profiles `documents` and `queries`.
+#include <algorithm>
 #include <cstdint>
 #include <vector>
 
@@ -30,6 +31,28 @@ void DrawDocumentFaults(Plan& plan) {
         (it.kind == EventKind::kCrash || it.kind == EventKind::kRestartAll))
       it.value = 0;  // no power loss
   }
+}
+
+void UseTtlWorkload(Plan& plan) {
+  Stream chance(plan.seed, "ttls");
+  PlanOptions& options = plan.options;
+  options.documents = 0;
+  options.ttls = 1;
+  if (chance.OneIn(5)) {
+    plan.events.clear();
+    options = {};
+    options.ttls = kTtlsWithoutFaults;
+    options.redis = 1;
+    options.nodes = chance.Between(1, 5);
+    options.owners = std::min<int64_t>(options.nodes, 3);
+    options.inline_leaves_max = chance.LogBetween(1, 16);
+    options.duration_us = 12 * kS;
+    options.workload_pause_us = 30 * kMs;
+  }
+  options.drift_ppm = 0;
+  options.offset_ms = chance.Half() ? chance.LogBetween(1, 100) : 0;
+  options.expiry_agreement_ms = 400;
+  options.expiry_grace_ms = chance.LogBetween(800, 5'000);
 }
 
 }  // namespace dovetail::sim

@@ -201,6 +201,7 @@ constexpr OptionField kOptionFields[] = {
     {"documents", &O::documents},
     {"queries", &O::queries},
     {"conditions", &O::conditions},
+    {"ttls", &O::ttls},
     {"offline_writes", &O::offline_writes},
     {"short_writers", &O::short_writers},
     {"workload_pause_us", &O::workload_pause_us},

@@ -36,6 +36,9 @@ inline constexpr int64_t kEpochMs = 1'700'000'000'000;
 // on their requests must succeed.
 inline constexpr int64_t kCoreSettlesUs = 5'000'000;
 
+// The workload `ttls` then expects the results of a single store.
+inline constexpr int64_t kTtlsWithoutFaults = 2;
+
 // Numbers only, so that a plan can list them and a shrinker can set them back.
 struct PlanOptions {
   // The cluster.
@@ -158,6 +161,7 @@ struct PlanOptions {
   int64_t documents = 0;  // 2: also with TTLs
   int64_t queries = 0;    // likewise; needs `votes`
   int64_t conditions = 0;
+  int64_t ttls = 0;  // 1, or kTtlsWithoutFaults
   int64_t workload_pause_us = 150'000;
   int64_t home_back_after_us = 0;  // 0: the default
   // 1: the cluster recovers between faults, so Redis commands are serialized

@@ -11,6 +11,7 @@
 #include "tests/sim/workloads/queries.h"
 #include "tests/sim/workloads/queues.h"
 #include "tests/sim/workloads/strict_reads.h"
+#include "tests/sim/workloads/ttls.h"
 
 namespace dovetail::sim {
 
@@ -43,6 +44,7 @@ Workloads::Workloads(Driver& world) : world_(world) {
   if (options.documents != 0) all_.push_back(NewDocumentWorkload(world));
   if (options.queries != 0) all_.push_back(NewQueryWorkload(world));
   if (options.conditions != 0) all_.push_back(NewConditionWorkload(world));
+  if (options.ttls != 0) all_.push_back(NewTtlWorkload(world));
   if (options.short_writers != 0)
     all_.push_back(std::make_unique<Devices>(world));
 }

@@ -1,0 +1,129 @@
+#include "tests/sim/workloads/ttl_history.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+
+namespace dovetail::sim {
+namespace {
+
+bool MayChangeTime(const TtlRequest& request) {
+  return !request.refused && (request.expires || request.default_ttl);
+}
+
+}  // namespace
+
+bool TtlHistory::WasStoredWithoutTtl(const TtlRequest& write) const {
+  return !write.offline &&
+         std::ranges::none_of(requests_, [&](const TtlRequest& other) {
+           return MayChangeTime(other) && other.began <= write.ended;
+         });
+}
+
+bool TtlHistory::WasExtended(const TtlRequest& setter, int64_t passes,
+                             int64_t read, const Setup& setup) const {
+  const auto holds = [&](const TtlRequest& extension) {
+    if (!extension.changed_time || *extension.expires <= passes ||
+        extension.began <= setter.ended ||
+        extension.at_majority >= std::min(passes - setup.skew, read))
+      return false;
+    // Before the upgrade, a persist removes only the times that it observes.
+    if (!setup.has_write_times && setter.at_majority >= extension.began)
+      return false;
+    return std::ranges::none_of(requests_, [&](const TtlRequest& shorter) {
+      return !shorter.refused && shorter.expires &&
+             *shorter.expires <= passes && shorter.ended >= extension.began;
+    });
+  };
+  return setup.majorities_meet && std::ranges::any_of(requests_, holds);
+}
+
+bool TtlHistory::MayBeGone(const TtlRequest& write, int64_t began,
+                           int64_t ended, const Setup& setup) const {
+  const auto covers = [&](const TtlRequest& setter) {
+    if (!MayChangeTime(setter)) return false;
+    int64_t earliest = setter.expires.value_or(0);
+    int64_t latest = earliest;
+    if (!setter.expires) {
+      if (setup.has_write_times && WasStoredWithoutTtl(write)) return false;
+      earliest = setter.earliest_clock + *setter.default_ttl;
+      // The default of an upload may count from its arrival.
+      latest = (setter.offline ? ended : std::min(setter.ended, ended)) +
+               setup.skew + *setter.default_ttl;
+    }
+    if (earliest > ended + setup.skew) return false;
+    // A time covers all that its setter observed, whatever the clocks say.
+    const bool observed = write.began <= setter.ended && !setter.offline;
+    if (setup.has_write_times && latest < write.earliest_clock && !observed)
+      return false;
+    return !WasExtended(setter, earliest, began, setup) ||
+           !WasExtended(setter, latest, began, setup);
+  };
+  return std::ranges::any_of(requests_, covers);
+}
+
+bool TtlHistory::MayRevive(const TtlRequest& other, const TtlRequest& setter,
+                           int64_t passes, const Setup& setup) {
+  if (other.refused || &other == &setter) return false;
+  if (other.offline) return true;
+  // A time that the setter has not replaced.
+  if (other.expires && other.at_majority >= setter.began) return true;
+  if (other.default_ttl && other.at_majority >= setter.began &&
+      !(setup.replicated_within &&
+        other.began > setter.ended + *setup.replicated_within))
+    return true;
+  if (!other.value || other.ended < passes - setup.skew) return false;
+  // A later write, which must have known of the time and confirmed it.
+  if (setup.replicated_within)
+    return other.began <= setter.ended + *setup.replicated_within;
+  return !other.strict || setter.at_all >= other.began;
+}
+
+bool TtlHistory::MustBeGone(const TtlRequest& write, int64_t began,
+                            int64_t clock, const Setup& setup) const {
+  const auto ends = [&](const TtlRequest& setter) {
+    if (setter.at_majority >= began || write.offline) return false;
+    int64_t passes = 0;
+    if (setter.changed_time && setter.strict) {
+      passes = *setter.expires;
+    } else if (&setter == &requests_.front() && !setter.expires &&
+               setter.default_ttl && setup.replicated_within) {
+      passes = setter.ended + setup.skew + *setter.default_ttl;
+    } else {
+      return false;
+    }
+    const bool is_before =
+        &write == &setter || write.at_majority < setter.began ||
+        (setup.replicated_within && write.acknowledged < passes - setup.skew);
+    // A node that runs the request late moves the time past what it observes.
+    passes = std::max(passes, setter.ended + setup.skew);
+    return is_before && passes < clock &&
+           std::ranges::none_of(requests_, [&](const TtlRequest& other) {
+             return MayRevive(other, setter,
+                              std::min(passes, setter.expires.value_or(passes)),
+                              setup);
+           });
+  };
+  return setup.majorities_meet && std::ranges::any_of(requests_, ends);
+}
+
+std::string TtlHistory::ToString(int64_t epoch) const {
+  const auto at = [epoch](int64_t time) {
+    return time == kNoEnd ? "never" : absl::StrCat(time - epoch);
+  };
+  std::string text;
+  for (const TtlRequest& one : requests_) {
+    if (one.refused) continue;
+    absl::StrAppend(&text, "\n  ", at(one.began), " to ", at(one.ended), ":");
+    if (one.value) absl::StrAppend(&text, " value ", *one.value);
+    if (one.expires) absl::StrAppend(&text, " expires ", at(*one.expires));
+    if (one.default_ttl) absl::StrAppend(&text, " default ", *one.default_ttl);
+    absl::StrAppend(
+        &text, one.offline ? ", offline" : "", one.strict ? ", strict" : "",
+        one.at_majority != kNoEnd ? ", at a majority" : "",
+        one.expires && !one.changed_time ? ", perhaps in vain" : "");
+  }
+  return text;
+}
+
+}  // namespace dovetail::sim
