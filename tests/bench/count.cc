@@ -67,6 +67,8 @@ constexpr CountedWorkload kWorkloads[] = {{"read", "write", 512},
                                           {"set-add", "set-add", 16},
                                           {"get", "set", 512},
                                           {"set", "set", 512},
+                                          {"set-ttl", "set-ttl", 512},
+                                          {"set-expired", "set-expired", 512},
                                           {"lpush", "lpush", 16},
                                           {"counter-add", "counter-add", 512},
                                           {"record", "record", 512},
@@ -78,6 +80,7 @@ constexpr CountedWorkload kWorkloads[] = {{"read", "write", 512},
 struct Call {
   kj::Array<capnp::word> native;
   std::string resp;
+  uint64_t takes_ms = 0;
 };
 
 // 20 fields in 371 bytes; field07 depends on `number`.
@@ -136,6 +139,11 @@ Call MakeCall(const std::string& name, size_t keys, size_t first) {
     } else if (name == "set" || name == "lpush") {
       absl::StrAppend(&call.resp, "*3\r\n", bulk(name), bulk(key),
                       bulk(std::string(kValueBytes, 'v')));
+    } else if (name == "set-ttl" || name == "set-expired") {
+      absl::StrAppend(&call.resp, "*5\r\n", bulk("set"), bulk(key),
+                      bulk(std::string(kValueBytes, 'v')), bulk("px"),
+                      bulk(name == "set-ttl" ? "600000" : "5"));
+      call.takes_ms = 1;
     } else {
       operations.push_back(NativeOperation(name, key, i));
     }
@@ -184,6 +192,8 @@ class ThreeNodes {
     call.resp.empty() ? SubmitNative(call) : SubmitCommands(call);
     RunUntilIdle();
     DOVETAIL_CHECK(submitted_ == succeeded_);
+    now_.steady += absl::Milliseconds(call.takes_ms);
+    now_.wall_ms += call.takes_ms;
     if (results_.empty()) return;
     capnp::MallocMessageBuilder reply;
     net::EncodeResults(results_, reply.initRoot<net::wire::ExecuteReply>());

@@ -22,7 +22,7 @@ RECORD = Path(__file__).with_name("counts.json")
 WORKLOADS = ("read", "write", "set-add", "get", "set", "lpush", "counter-add",
              "record", "json-write", "json-patch", "json-read",
              "json-write+bench", "json-patch+bench", "json-write+other",
-             "write+other")
+             "write+other", "set-ttl", "set-expired")
 RISE_MAX = 0.03
 RATIOS_MAX = (("json-write", "record", 3),
               ("json-write+bench", "json-write", 1.4),
