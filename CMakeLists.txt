@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(dovetail VERSION 0.3.0 LANGUAGES C CXX)  # C for the probes of packaged configs
+project(dovetail VERSION 0.4.0 LANGUAGES C CXX)  # C for the probes of packaged configs
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

@@ -2,7 +2,7 @@
 import type { Status } from "../errors.js";
 
 /** That of package.json. Tabs of two versions never serve each other. */
-export const VERSION = "0.3.0";
+export const VERSION = "0.4.0";
 
 export type RequestKind =
   "read" | "sync" | "write" | "stream" | "wipe" | "force";
