@@ -7,10 +7,12 @@ Of each release a node gets all settings that there were (settings.toml), runs
 lines with every verb and field, answered as they were (operations.jsonl,
 results.jsonl), and serves the programs that use its client and edge libraries
 (*program.c*), compiled with today's headers. With --python, the directory that
-holds today's Python package, it also serves program.py.
+holds today's Python package, it also serves program.py. js_test.py runs
+program.mjs.
 """
 
 import argparse
+import contextlib
 import glob
 import os
 import subprocess
@@ -21,7 +23,7 @@ from typing import Iterator
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 from node import LoneNode  # noqa: E402
-from releases import RELEASES, SETUP, report  # noqa: E402
+from releases import RELEASES, SETUP, WITH_USERS, report  # noqa: E402
 
 PROGRAM_SECONDS_MAX = 120
 
@@ -30,6 +32,8 @@ def programs(options: argparse.Namespace, release: str) -> Iterator[list[str]]:
     written = os.path.join(HERE, release)
     for source in sorted(glob.glob("*program.*", root_dir=written)):
         name, extension = os.path.splitext(source)
+        if extension == ".mjs":
+            continue
         if extension != ".py":
             yield [os.path.join(options.programs, f"{name}_{release}")]
         elif options.python:
@@ -39,25 +43,40 @@ def programs(options: argparse.Namespace, release: str) -> Iterator[list[str]]:
             print(f"  {release}/{source} is left out: it needs --python")
 
 
+@contextlib.contextmanager
+def serving(binaries: str, release: str,
+            directory: str) -> Iterator[tuple[LoneNode, list[str]]]:
+    """A new node with the release's settings, and its programs' arguments."""
+    node = LoneNode(binaries, os.path.join(directory, "data"),
+                    os.path.join(directory, "log"),
+                    ["--config", os.path.join(HERE, release, "settings.toml")])
+    arguments = [node.address, directory]
+    if release in WITH_USERS:
+        arguments += node.open_web_port(directory, "ann")
+    with node:
+        if release in SETUP:
+            node.run(*SETUP[release]).check_returncode()
+        if release in WITH_USERS:
+            node.admit_users("notes", "{u:$sub}")
+        yield node, arguments
+
+
+def failures(program: list[str], arguments: list[str]) -> Iterator[str]:
+    done = subprocess.run([*program, *arguments], stdin=subprocess.DEVNULL,
+                          capture_output=True, text=True, check=False,
+                          timeout=PROGRAM_SECONDS_MAX)
+    if done.returncode != 0:
+        yield f"{program[-1]}: {done.stderr}{done.stdout}"
+
+
 def findings(options: argparse.Namespace, release: str) -> Iterator[str]:
     written = os.path.join(HERE, release)
-    with tempfile.TemporaryDirectory(prefix="dovetail-calls-") as directory:
-        with LoneNode(options.bin, os.path.join(directory, "data"),
-                      os.path.join(directory, "log"),
-                      ["--config", os.path.join(written, "settings.toml")]
-                      ) as node:
-            if release in SETUP:
-                node.run(*SETUP[release]).check_returncode()
-            yield from node.other_answers(
-                os.path.join(written, "operations.jsonl"),
-                os.path.join(written, "results.jsonl"))
-            for program in programs(options, release):
-                done = subprocess.run(
-                    [*program, node.address, directory],
-                    stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                    check=False, timeout=PROGRAM_SECONDS_MAX)
-                if done.returncode != 0:
-                    yield f"{program[-1]}: {done.stderr}{done.stdout}"
+    with (tempfile.TemporaryDirectory(prefix="dovetail-calls-") as directory,
+          serving(options.bin, release, directory) as (node, arguments)):
+        yield from node.other_answers(os.path.join(written, "operations.jsonl"),
+                                      os.path.join(written, "results.jsonl"))
+        for program in programs(options, release):
+            yield from failures(program, arguments)
 
 
 def main() -> int:

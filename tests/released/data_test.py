@@ -16,6 +16,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -49,7 +50,7 @@ def other_answers(node: LoneNode, release: str) -> Iterator[str]:
 def other_cli_answers(node: LoneNode, folder: pathlib.Path) -> Iterator[str]:
     printed = ""
     for command in (folder / "cli.txt").read_text("utf-8").splitlines():
-        done = node.run(*command.split())
+        done = node.run(*shlex.split(command))
         printed += done.stdout
         if done.returncode != 0:
             yield f"{command}: {done.stderr}"
@@ -133,13 +134,37 @@ def lost_edge_writes(node: LoneNode, _: str, directory: str) -> Iterator[str]:
             yield f"the {name} has the document {document} {done.stderr}"
 
 
+def lost_documents(node: LoneNode, _: str, directory: str) -> Iterator[str]:
+    """The native edge that e9ebbaec/README.md describes."""
+    edge = os.path.join(directory, "edge")
+    for command in (("open", edge, "--node", node.address), ("sync", edge)):
+        done = node.run("edge", *command)
+        if done.returncode != 0:
+            yield f"edge {command[0]}: {done.stdout}{done.stderr}"
+            return
+    for name, where in (("node", ()), ("edge", ("--edge", edge))):
+        done = node.run(*where, "--json", "json", "read", "kept", "native")
+        document = json.loads(done.stdout or "null") or {}
+        if (document.get("likes") != 3
+                or document.get("stops") != ["c", "a", "b"]):
+            yield f"the {name} has the document {document} {done.stderr}"
+        for key, expected in (("persisted", "{x}"), ("extended", "{x}"),
+                              ("expired", "{}")):
+            done = node.run(*where, "set", "read", "kept", key)
+            if done.stdout != f"{expected}\n":
+                yield f"the {name} has {key} as {done.stdout}{done.stderr}"
+
+
 # By release: the archive that has its backup, and what its clients kept.
 BACKUP_IN = {"5aa9710": "backup", "666189f": "client-side",
-             "de00d163": "client-side"}
+             "de00d163": "client-side", "e9ebbaec": "client-side"}
+# Its directory there, unless that is `backup`.
+BACKUP_AT = {"e9ebbaec": "repository"}
 CLIENT_CHECKS = {"5aa9710": lost_tokens, "666189f": lost_client_state,
-                 "de00d163": lost_edge_writes}
+                 "de00d163": lost_edge_writes, "e9ebbaec": lost_documents}
 # A write that the data directories hold, and the backup does not.
-AFTER_BACKUP = {"de00d163": ("set", "add", "kept", "late", "x", "y")}
+AFTER_BACKUP = dict.fromkeys(("de00d163", "e9ebbaec"),
+                             ("set", "add", "kept", "late", "x", "y"))
 
 
 def unpack(cmake: str, release: str, name: str, directory: str) -> None:
@@ -169,8 +194,9 @@ def check_backup(binaries: str, release: str, directory: str) -> Iterator[str]:
     with node:
         if release in SETUP:
             node.run(*SETUP[release]).check_returncode()
+        backup = os.path.join(directory, BACKUP_AT.get(release, "backup"))
         for verb in ("verify", "restore"):
-            done = node.run("backup", verb, os.path.join(directory, "backup"))
+            done = node.run("backup", verb, backup)
             if done.returncode != 0:
                 yield f"backup {verb}: {done.stdout}{done.stderr}"
         if release in AFTER_BACKUP:

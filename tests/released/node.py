@@ -29,6 +29,7 @@ class LoneNode:
         self._log = log
         self.peer_address = f"127.0.0.1:{free_port(taken)}"
         self.redis_port = free_port(taken)
+        self._web_address = f"127.0.0.1:{free_port(taken)}"
         self._command = [
             "setpriv", "--pdeathsig", "KILL",
             os.path.join(binaries, "dovetaild"), "--data-dir", data,
@@ -39,6 +40,25 @@ class LoneNode:
     def tell(self, *arguments: str) -> None:
         """More of them, before it runs."""
         self._command += arguments
+
+    def open_web_port(self, directory: str, user: str) -> tuple[str, str]:
+        """Before it runs. Returns the port's URL, and a file in `directory`
+        with a token of that user."""
+        authority = os.path.join(directory, "ca")
+        self.run("ca", "init", "users", "--dir", authority).check_returncode()
+        issued = self.run("ca", "token", user, "--dir", authority)
+        issued.check_returncode()
+        token_file = os.path.join(directory, f"{user}.jwt")
+        with open(token_file, "w", encoding="ascii") as file:
+            file.write(issued.stdout)
+        self.tell("--web-listen", self._web_address,
+                  "--jwt-issuer", "dovetail-ca", "--jwt-audience", "dovetail",
+                  "--jwks", os.path.join(authority, "jwks.json"))
+        return f"ws://{self._web_address}", token_file
+
+    def admit_users(self, bucket: str, *prefix: str) -> None:
+        self.run("grant", "user/*", "read,list,write,delete", bucket,
+                 *prefix).check_returncode()
 
     def __enter__(self) -> "LoneNode":
         with open(self._log, "ab") as log:
