@@ -118,6 +118,8 @@ process_test("real: votes admit new disks, and a lost majority can be overruled"
              autopilot_test.py lost_disks)
 process_test("real: an undecided vote, and votes beside the previous release"
              autopilot_test.py FULL undecided previous)
+process_test("real: votes beside 0.2.0"
+             autopilot_test.py OLDER first_with_votes)
 process_test("real: votes after an upgrade from 0.1.1"
              autopilot_test.py OLDER before_votes)
 process_test("real: the autopilot's demo ends with three copies of every write"

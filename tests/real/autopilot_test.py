@@ -138,9 +138,9 @@ def dead_drain(site):
     site.run("a", "cluster drain d --wait", "d has left .* unreachable", 4)
 
 
-def previous(site):
+def previous(site, release=previous_release.PREVIOUS):
     """Nodes of two releases vote together, and admit a node of each."""
-    old, new = previous_release.binaries(), site.binaries
+    old, new = previous_release.binaries(release), site.binaries
     site.binaries = old
     site.found("a", "b")
     site.write_keys("a", "v")
@@ -155,6 +155,10 @@ def previous(site):
         site.soon(seed, "cluster status", f"with {members} members")
         site.settle(seed)
         site.require_keys(seed, "v", f"--r all {STRICT}")
+
+
+def first_with_votes(site):
+    previous(site, "0.2.0")
 
 
 def before_votes(site):
@@ -189,4 +193,4 @@ def before_votes(site):
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, commands, lost_disks, undecided,
                           package_settings, backups, dead_drain, previous,
-                          before_votes))
+                          first_with_votes, before_votes))

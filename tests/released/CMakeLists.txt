@@ -57,9 +57,11 @@ process_test("released: a rolling upgrade and downgrade under load lose nothing"
              rolling_upgrade_test.py FULL)
 process_test("released: a full partition recovers by the upgrade alone"
              worn_cluster_test.py OLDER)
-process_test("released: nodes agree on features with 0.1.1"
-             upgrade_test.py OLDER --mixed --release 0.1.1)
-process_test("released: a rolling upgrade from 0.1.1 and back loses nothing"
-             rolling_upgrade_test.py OLDER --release 0.1.1)
+foreach(release 0.1.1 0.2.0)
+  process_test("released: nodes agree on features with ${release}"
+               upgrade_test.py OLDER --mixed --release ${release})
+  process_test("released: a rolling upgrade from ${release} and back loses nothing"
+               rolling_upgrade_test.py OLDER --release ${release})
+endforeach()
 process_test("released: no command, flag, call or field is gone"
              words_test.py --wire $<TARGET_FILE:wire_words>)

@@ -15,8 +15,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-COMMITS = {"0.1.1": "666189f", "0.2.0": "de00d163"}
-PREVIOUS = "0.2.0"
+COMMITS = {"0.1.1": "666189f", "0.2.0": "de00d163", "0.3.0": "e9ebbaec"}
+PREVIOUS = "0.3.0"
 PROGRAMS = ("dovetaild", "dovetail", "dovetail-bench")
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache",

@@ -22,8 +22,6 @@ from data_test import unpack  # noqa: E402
 WRITES = ("string write b k v", "list push-back b k v", "zset add b k m 1",
           "hll add b k v")
 FINISH = "cluster upgrade finish"
-# A default feature that the previous release lacks.
-NEWEST_FEATURE = "json"
 
 
 def expect(cluster, node, command, text=""):
@@ -42,10 +40,10 @@ def expect_types(cluster, enabled):
             expect(cluster, node, write, "" if enabled else FINISH)
 
 
-def expect_newest_feature(cluster, among):
+def expect_pending(cluster, features):
     harness.wait_until(lambda: all(
-        NEWEST_FEATURE in cluster.view(node)[among] for node in cluster.nodes),
-        f"{NEWEST_FEATURE} among the {among}")
+        set(cluster.view(node)["pending_features"]) == features
+        for node in cluster.nodes), f"{sorted(features)} to be pending")
 
 
 def wait_linked(cluster):
@@ -66,11 +64,22 @@ def restart(cluster, node, binaries=None, wipe=False):
     cluster.wait_ready(node)
 
 
+def first_features(options, founder, directory):
+    """Those of a cluster that the programs in `founder` have created."""
+    os.mkdir(directory)
+    with Cluster(founder, directory, names=("a",)) as cluster:
+        a, = cluster.nodes
+        expect(cluster, a, "set add b s x")
+        cluster.binaries = options.bin
+        restart(cluster, a)
+        return set(cluster.view(a)["features"])
+
+
 def new_cluster(options, directory):
     with Cluster(options.bin, directory) as cluster:
         a, b, c = cluster.nodes
         expect_types(cluster, True)
-        expect_newest_feature(cluster, "features")
+        expect_pending(cluster, set())
         harness.require(not cluster.view(a)["redis"], "Redis is opt-in")
         cluster.join("d")
         restart(cluster, b, wipe=True)
@@ -102,6 +111,15 @@ def grown_from_released_node(options, directory):
         expect_types(cluster, True)
 
 
+def expect_verdict(options, cluster, old_node):
+    """A cluster with all features refuses exactly the nodes that lack one."""
+    if options.added:
+        harness.wait_until(lambda: "earlier release" in old_node.log_tail(),
+                           "refusal")
+    else:
+        wait_linked(cluster)
+
+
 def rolling_upgrade(options, directory):
     with Cluster(options.old, directory) as cluster:
         cluster.binaries = options.bin
@@ -109,12 +127,14 @@ def rolling_upgrade(options, directory):
         expect(cluster, a, "set add b s x --w all")
         restart(cluster, a)
         restart(cluster, b, wipe=True)
-        expect(cluster, a, FINISH, "node c runs an earlier release")
+        if options.added:
+            expect(cluster, a, FINISH, "node c runs an earlier release")
         restart(cluster, c)
         wait_linked(cluster)
         expect_types(cluster, options.release != "0.1.1")
-        expect_newest_feature(cluster, "pending_features")
-        expect(cluster, a, "json write b k {}", FINISH)
+        expect_pending(cluster, options.added)
+        expect(cluster, a, "json write b k {}",
+               FINISH if "json" in options.added else "")
         expect(cluster, a, "grant client/web read b")
         expect(cluster, a, "cluster enable-redis")
         for binaries in (options.old, options.bin):
@@ -122,16 +142,16 @@ def rolling_upgrade(options, directory):
                 restart(cluster, node, binaries)
                 expect(cluster, node, "set read b s --r all", "{x}")
         expect(cluster, a, FINISH)
-        expect_newest_feature(cluster, "features")
+        expect_pending(cluster, set())
         restart(cluster, c, options.old, wipe=True)
-        harness.wait_until(lambda: "earlier release" in c.log_tail(), "refusal")
+        expect_verdict(options, cluster, c)
 
 
 def old_node_in_new_cluster(options, directory):
     with Cluster(options.bin, directory, names=("a",)) as cluster:
         cluster.binaries = options.old
         b = cluster.join("b")
-        harness.wait_until(lambda: "earlier release" in b.log_tail(), "refusal")
+        expect_verdict(options, cluster, b)
         cluster.binaries = options.bin
         restart(cluster, b)
         expect_types(cluster, True)
@@ -161,11 +181,14 @@ def old_programs_beside_documents(options, directory):
             run(options.old, f"edge sync {edge}")
             harness.require(element in run(
                 options.old, f"--edge {edge} set read b s"), "the set arrives")
+        knows_json = "json" not in options.added
         for command in ("keys b", "export b", f"--edge {edge} keys b"):
             printed = run(options.old, command)
-            harness.require("set" in printed and "doc" not in printed, printed)
-        harness.wait_until(lambda: "omitted the json keys" in a.log_tail(),
-                           "the log message")
+            harness.require(
+                "set" in printed and ("doc" in printed) == knows_json, printed)
+        if not knows_json:
+            harness.wait_until(lambda: "omitted the json keys" in a.log_tail(),
+                               "the log message")
         run(options.bin, f"edge sync {edge}")
         read = run(options.bin, f"--json --edge {edge} json read b doc")
         harness.require('{"a":3}' in read, "the upgrade")
@@ -189,6 +212,11 @@ def test(options, directory):
     cases = [new_cluster, grown_from_released_node]
     if options.mixed:
         options.old = previous_release.binaries(options.release)
+        # Empty until the release in development has a default feature.
+        options.added = (
+            first_features(options, options.bin, f"{directory}/new")
+            - first_features(options, options.old, f"{directory}/old"))
+        print("added since then:", *sorted(options.added), flush=True)
         cases = [rolling_upgrade, old_node_in_new_cluster,
                  old_programs_beside_documents, wiped_founder_among_old_nodes]
     for case in cases:
