@@ -49,6 +49,8 @@ process_test("released: data of earlier releases answers as it did"
 process_test("released: programs and lines of earlier releases work"
              calls_test.py --programs $<TARGET_FILE_DIR:program_5aa9710>
              ${with_python})
+process_test("released: JavaScript programs and edges of earlier releases work"
+             js_test.py FULL --cmake ${CMAKE_COMMAND})
 process_test("released: features wait for the end of an upgrade"
              upgrade_test.py)
 process_test("released: nodes of two releases agree on features"

@@ -1,0 +1,84 @@
+#!/usr/bin/env python3
+"""Programs and edges of earlier releases work with today's npm package.
+
+  ./dev test --full -R "released: JavaScript"
+  python3 tests/released/js_test.py --bin build/release/bin [--record FILE]
+
+It runs each program.mjs. Then tests/js/released.test.mjs opens an edge's
+directory in Node.js and an edge's IndexedDB in Chromium, and syncs them with
+the node of their time. --record instead writes such an IndexedDB to FILE.
+"""
+
+import argparse
+import contextlib
+import os
+import shutil
+import sys
+import tempfile
+from pathlib import Path
+from typing import Iterator
+
+HERE = Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE))
+from calls_test import failures, serving  # noqa: E402
+from data_test import unpack  # noqa: E402
+from node import LoneNode  # noqa: E402
+from releases import RELEASES, report  # noqa: E402
+from web_cluster import install_package  # noqa: E402
+
+WITH_EDGES = "e9ebbaec"
+
+
+def run_program(binaries: str, release: str, site: Path) -> Iterator[str]:
+    # Node.js looks for packages beside the program.
+    program = shutil.copy(HERE / release / "program.mjs", site)
+    with (tempfile.TemporaryDirectory(dir=site) as directory,
+          serving(binaries, release, directory) as (_, arguments)):
+        yield from failures(["node", program], arguments)
+
+
+def run_beside_data(options: argparse.Namespace, script: Path,
+                    storage_file: str, site: Path) -> Iterator[str]:
+    with tempfile.TemporaryDirectory(dir=site) as directory:
+        for name in ("stopped", "client-side"):
+            unpack(options.cmake, WITH_EDGES, name, directory)
+        node = LoneNode(options.bin, f"{directory}/data", f"{directory}/log")
+        url, token_file = node.open_web_port(directory, "ann")
+        with node:
+            for bucket in ("kept", "timed"):
+                node.admit_users(bucket)
+            yield from failures(
+                ["node", shutil.copy(script, site)],
+                [node.address, url, token_file, f"{directory}/js-edge",
+                 storage_file])
+
+
+def findings(options: argparse.Namespace, site: Path) -> Iterator[str]:
+    tests = HERE.parent / "js"
+    for file in tests.glob("*.mjs"):
+        shutil.copy(file, site)
+    install_package(site)
+    if options.record:
+        yield from run_beside_data(options, HERE / WITH_EDGES / "record.mjs",
+                                   options.record, site)
+        return
+    for release in RELEASES:
+        if (HERE / release / "program.mjs").exists():
+            yield from run_program(options.bin, release, site)
+    yield from run_beside_data(options, tests / "released.test.mjs",
+                               str(HERE / WITH_EDGES / "indexeddb.json"), site)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
+    parser.add_argument("--bin", required=True, type=os.path.abspath)
+    parser.add_argument("--cmake", default="cmake")
+    parser.add_argument("--record", metavar="FILE", type=os.path.abspath)
+    options = parser.parse_args()
+    with (tempfile.TemporaryDirectory(prefix="dovetail-js-") as site,
+          contextlib.chdir(site)):
+        return report(list(findings(options, Path(site))), "the npm package")
+
+
+if __name__ == "__main__":
+    sys.exit(main())
