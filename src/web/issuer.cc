@@ -143,8 +143,9 @@ void Issuer::OnDiscovery(const absl::StatusOr<std::string>& document) {
 void Issuer::OnKeys(const absl::StatusOr<std::string>& json) {
   is_refreshing_ = false;
   const absl::Status taken = json.ok() ? TakeKeys(*json) : json.status();
+  const bool is_working = taken.ok() && keys_.size() > 0;
   refresh_at_ = net::SteadyNow() + (is_file_     ? kFileRefreshPeriod
-                                    : taken.ok() ? kUrlRefreshPeriod
+                                    : is_working ? kUrlRefreshPeriod
                                                  : kRetryPause);
   Report(taken);
 }
@@ -164,11 +165,17 @@ void Issuer::Report(const absl::Status& outcome) {
 }
 
 absl::Status Issuer::TakeKeys(const std::string& json) {
-  if (json != json_) {
+  if (json_.empty() || json != json_) {
     DOVETAIL_ASSIGN_OR_RETURN(keys_, KeySet::Parse(json));
     json_ = json;
-    options_.log(
-        absl::StrCat("loaded ", keys_.size(), " token key(s) from ", source_));
+    if (keys_.size() > 0) {
+      options_.log(absl::StrCat("loaded ", keys_.size(), " token key(s) from ",
+                                source_));
+    } else {
+      options_.warn(absl::StrCat(
+          "no end user can log in: ", source_,
+          " lists no signing key for RSA (2048 to 8192 bits) or ECDSA"));
+    }
   }
   SaveCache();
   return absl::OkStatus();
@@ -231,7 +238,7 @@ absl::StatusOr<net::User> Issuer::Conclude(
 
 absl::Status Issuer::CheckReady() const {
   if (keys_.size() > 0) return absl::OkStatus();
-  return absl::UnavailableError("the issuer's keys have not been fetched yet");
+  return absl::UnavailableError("the node has no usable key of the issuer");
 }
 
 }  // namespace dovetail::web

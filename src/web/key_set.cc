@@ -105,9 +105,7 @@ absl::StatusOr<KeySet> KeySet::Parse(absl::string_view json) {
         TextOf(key, "kid"), TextOf(key, "alg")}));
   }
   ERR_clear_error();
-  if (!set.keys_.empty()) return set;
-  return absl::InvalidArgumentError(
-      "it has no signing key for RSA (2048 to 8192 bits) or ECDSA");
+  return set;
 }
 
 absl::Status KeySet::Verify(absl::string_view token,

@@ -28,8 +28,8 @@ absl::Status CheckAlgorithm(absl::string_view algorithm);
 
 class KeySet {
  public:
-  // Skips keys that are symmetric, weak, for encryption or of unknown types.
-  // Errors: InvalidArgument, also if none is left.
+  // Skips keys that are symmetric, weak, for encryption or of unknown types
+  // (RFC 7517, section 5), so the result may be empty. Errors: InvalidArgument.
   static absl::StatusOr<KeySet> Parse(absl::string_view json);
 
   // Errors: NotFound if it has no such key; Unauthenticated.

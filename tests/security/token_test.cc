@@ -109,11 +109,10 @@ TEST_CASE("Token: malformed base64 in a signature or a key is refused") {
   }
   for (const char* bad : {"", "A", "A=AA", "AAAAA", "=", "!"}) {
     for (const char* type : {"RSA", "EC"}) {
-      CHECK_FALSE(
-          KeySet::Parse(absl::StrCat(R"({"keys":[{"crv":"P-256","kty":")", type,
-                                     R"(","e":"AQAB","n":")", bad, R"(","x":")",
-                                     bad, R"(","d":")", bad, "\"}]}"))
-              .ok());
+      const std::string keys = absl::StrCat(
+          R"({"keys":[{"crv":"P-256","kty":")", type, R"(","e":"AQAB","n":")",
+          bad, R"(","x":")", bad, R"(","d":")", bad, "\"}]}");
+      CHECK(KeySet::Parse(keys).value().size() == 0);
     }
   }
 }
@@ -147,8 +146,20 @@ TEST_CASE("Token: a key is used only as its set describes it") {
   for (const char* more :
        {R"("kid":"2",)", R"("use":"enc",)", R"("alg":"ES384",)"})
     CHECK(absl::IsNotFound(check(more)));
-  CHECK_FALSE(KeySet::Parse(RsaSigner(1024).KeySetJson()).ok());
-  CHECK_FALSE(KeySet::Parse(R"({"keys":[{"kty":"oct","k":"c2VjcmV0"}]})").ok());
+}
+
+TEST_CASE("Token: a key set without a usable key is empty, not malformed") {
+  const std::string unusable[] = {
+      R"({"keys":[]})", R"({"keys":[{"kty":"OKP","crv":"Ed25519","x":"AA"}]})",
+      R"({"keys":[{"kty":"oct","k":"c2VjcmV0"}]})",
+      RsaSigner(1024).KeySetJson()};
+  for (const std::string& keys : unusable) {
+    CAPTURE(keys);
+    CHECK(KeySet::Parse(keys).value().size() == 0);
+  }
+  for (const char* malformed :
+       {"", "<html>", "{}", R"({"keys":{}})", R"({"keys":[)"})
+    CHECK_FALSE(KeySet::Parse(malformed).ok());
 }
 
 TEST_CASE("Token: no certificate can name an end user") {
