@@ -19,7 +19,10 @@ namespace {
 
 struct Issuer {
   absl::StatusOr<net::User> Check(absl::string_view token) const {
-    return web::CheckToken(token, {"i", {"a"}}, keys, absl::UnixEpoch());
+    const auto accepted =
+        web::CheckToken(token, {"i", {"a"}}, keys, absl::UnixEpoch());
+    if (!accepted.ok()) return accepted.status();
+    return accepted->user;
   }
 
   const web::TokenSigner signer;

@@ -70,6 +70,10 @@ absl::Status Gate::CheckLogin() {
   if (!user_) return absl::OkStatus();
   if (absl::Now() >= user_->expires)
     return absl::UnauthenticatedError("the token has expired");
+  // Whoever has a leaked key chooses the expiry.
+  if (user_->is_key_listed && !user_->is_key_listed())
+    return absl::UnauthenticatedError(
+        "the issuer has withdrawn the token's key");
   if (Rights().may_connect()) return absl::OkStatus();
   return absl::PermissionDeniedError(
       absl::StrCat(who_, " was denied by an admin"));

@@ -88,11 +88,12 @@ class Gate {
 
   Gate(User user, std::shared_ptr<const Rulebook> rules, Log audit);
 
-  // Takes the claims and expiry of a new token. Errors: Unauthenticated if it
-  // is another user's.
+  // Takes the claims, expiry and key of a new token. Errors: Unauthenticated if
+  // it is another user's.
   absl::Status RenewLogin(User user);
-  // For an end user: Unauthenticated once the token has expired, and
-  // PermissionDenied while an admin denies the user. OK for others.
+  // For an end user: Unauthenticated once the token has expired or its key is
+  // withdrawn, and PermissionDenied while an admin denies the user. OK for
+  // others.
   absl::Status CheckLogin();
 
   // The client has said the secret of its exactly-once session: only under that

@@ -18,6 +18,8 @@ struct User {
   IdentityName name;
   replica::Claims claims;
   absl::Time expires;
+  // Whether the issuer still lists the key that signed the token. Null: always.
+  std::function<bool()> is_key_listed = nullptr;
 };
 
 struct UserNumbers {

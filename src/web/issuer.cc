@@ -160,8 +160,7 @@ void Issuer::Report(const absl::Status& outcome) {
                        " known key(s)"));
   }
   for (const Waiting& it : std::exchange(waiting_, {}))
-    it.done(
-        Conclude(CheckToken(it.token, options_.policy, keys_, absl::Now())));
+    it.done(Conclude(Check(it.token)));
 }
 
 absl::Status Issuer::TakeKeys(const std::string& json) {
@@ -203,9 +202,20 @@ void Issuer::SaveCache() {
       });
 }
 
+absl::StatusOr<net::User> Issuer::Check(absl::string_view token) const {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      AcceptedToken accepted,
+      CheckToken(token, options_.policy, keys_, absl::Now()));
+  accepted.user.is_key_listed = [weak = weak_from_this(),
+                                 key = std::move(accepted.key)] {
+    const auto self = weak.lock();
+    return self != nullptr && self->keys_.Lists(key);
+  };
+  return std::move(accepted.user);
+}
+
 void Issuer::Verify(std::string token, OnUser done) {
-  absl::StatusOr<net::User> user =
-      CheckToken(token, options_.policy, keys_, absl::Now());
+  absl::StatusOr<net::User> user = Check(token);
   const absl::Duration now = net::SteadyNow();
   if (!absl::IsNotFound(user.status())) return done(std::move(user));
   if (!is_refreshing_ && now < next_search_at_) {

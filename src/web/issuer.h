@@ -58,6 +58,8 @@ class Issuer : public std::enable_shared_from_this<Issuer> {
   void Report(const absl::Status& outcome);
   absl::Status TakeKeys(const std::string& json);
   void SaveCache();
+  // With the current keys. Errors: as of CheckToken.
+  absl::StatusOr<net::User> Check(absl::string_view token) const;
   absl::StatusOr<net::User> Conclude(absl::StatusOr<net::User> user) const;
   absl::Status LoadCache();
 

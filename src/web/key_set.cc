@@ -3,6 +3,7 @@
 #include <cjose/cjose.h>
 #include <openssl/err.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -62,10 +63,18 @@ Jwk ImportPublicKey(const crdt::JsonValue& key) {
           cjose_jwk_release};
 }
 
+// The same text however the issuer spells the key. Empty if it is invalid.
+std::string ExportPublicKey(const Jwk& jwk) {
+  const std::unique_ptr<char, cjose_dealloc_fn_t> text(
+      cjose_jwk_to_json(jwk.get(), false, nullptr), cjose_get_dealloc());
+  return text == nullptr ? std::string() : std::string(text.get());
+}
+
 }  // namespace
 
 struct KeySet::Key {
   Jwk jwk;
+  std::string public_key;
   std::string kind;
   std::optional<std::string> id;
   std::optional<std::string> algorithm;
@@ -100,16 +109,19 @@ absl::StatusOr<KeySet> KeySet::Parse(absl::string_view json) {
     if (jwk == nullptr) continue;
     const size_t bits = cjose_jwk_get_keysize(jwk.get(), nullptr);
     if (type == "RSA" && (bits < kRsaBitsMin || bits > kRsaBitsMax)) continue;
-    set.keys_.push_back(std::make_shared<Key>(Key{
-        std::move(jwk), type == "RSA" ? type : TextOf(key, "crv").value_or(""),
-        TextOf(key, "kid"), TextOf(key, "alg")}));
+    std::string public_key = ExportPublicKey(jwk);
+    if (public_key.empty()) continue;
+    set.keys_.push_back(std::make_shared<Key>(
+        Key{std::move(jwk), std::move(public_key),
+            type == "RSA" ? type : TextOf(key, "crv").value_or(""),
+            TextOf(key, "kid"), TextOf(key, "alg")}));
   }
   ERR_clear_error();
   return set;
 }
 
-absl::Status KeySet::Verify(absl::string_view token,
-                            const Signer& signer) const {
+absl::StatusOr<UsedKey> KeySet::Verify(absl::string_view token,
+                                       const Signer& signer) const {
   DOVETAIL_RETURN_IF_ERROR(CheckAlgorithm(signer.algorithm));
   size_t tried = 0;
   for (const auto& key : keys_) {
@@ -125,7 +137,7 @@ absl::Status KeySet::Verify(absl::string_view token,
                           algorithm == signer.algorithm &&
                           cjose_jws_verify(jws.get(), key->jwk.get(), nullptr);
     ERR_clear_error();
-    if (is_valid) return absl::OkStatus();
+    if (is_valid) return UsedKey{signer, key->public_key};
   }
   if (tried > 0)
     return absl::UnauthenticatedError("the token's signature is invalid");
@@ -133,6 +145,12 @@ absl::Status KeySet::Verify(absl::string_view token,
       absl::StrCat("the token is signed with the ", signer.algorithm, " key ",
                    net::Shown(signer.key_id.value_or("")),
                    ", which the issuer does not list"));
+}
+
+bool KeySet::Lists(const UsedKey& used) const {
+  return std::ranges::any_of(keys_, [&used](const auto& key) {
+    return key->public_key == used.public_key && key->Fits(used.signer);
+  });
 }
 
 }  // namespace dovetail::web

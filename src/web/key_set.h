@@ -23,6 +23,13 @@ struct Signer {
   std::optional<std::string> key_id;
 };
 
+// The key that has verified a token. Its ID does not identify it, because an
+// issuer may omit or reuse IDs.
+struct UsedKey {
+  Signer signer;
+  std::string public_key;
+};
+
 // Unauthenticated unless it is an RSA or ECDSA signature algorithm.
 absl::Status CheckAlgorithm(absl::string_view algorithm);
 
@@ -33,7 +40,10 @@ class KeySet {
   static absl::StatusOr<KeySet> Parse(absl::string_view json);
 
   // Errors: NotFound if it has no such key; Unauthenticated.
-  absl::Status Verify(absl::string_view token, const Signer& signer) const;
+  absl::StatusOr<UsedKey> Verify(absl::string_view token,
+                                 const Signer& signer) const;
+  // Whether it lists that key for the same use, whichever set it came from.
+  bool Lists(const UsedKey& used) const;
   size_t size() const { return keys_.size(); }
 
  private:

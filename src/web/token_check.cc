@@ -115,9 +115,9 @@ absl::StatusOr<absl::Time> CheckLifetime(const JsonValue& claims,
 
 }  // namespace
 
-absl::StatusOr<net::User> CheckToken(absl::string_view token,
-                                     const TokenPolicy& policy,
-                                     const KeySet& keys, absl::Time now) {
+absl::StatusOr<AcceptedToken> CheckToken(absl::string_view token,
+                                         const TokenPolicy& policy,
+                                         const KeySet& keys, absl::Time now) {
   DOVETAIL_ASSIGN_OR_RETURN(const net::UnverifiedJwt parts,
                             net::SplitJwt(token));
   DOVETAIL_ASSIGN_OR_RETURN(const Signer signer, SignerIn(parts));
@@ -129,9 +129,9 @@ absl::StatusOr<net::User> CheckToken(absl::string_view token,
   DOVETAIL_ASSIGN_OR_RETURN(user.expires, CheckLifetime(claims->root(), now));
   DOVETAIL_ASSIGN_OR_RETURN(
       user.name, net::UserOfToken(TextOf(claims->root(), "sub").value_or("")));
-  DOVETAIL_RETURN_IF_ERROR(keys.Verify(token, signer));
+  DOVETAIL_ASSIGN_OR_RETURN(UsedKey key, keys.Verify(token, signer));
   AddClaims(claims->root(), "", 1, user.claims);
-  return user;
+  return AcceptedToken{std::move(user), std::move(key)};
 }
 
 }  // namespace dovetail::web

@@ -18,11 +18,16 @@ struct TokenPolicy {
   std::vector<std::string> audiences;  // a token needs one of them
 };
 
+struct AcceptedToken {
+  net::User user;
+  UsedKey key;
+};
+
 // It checks the signature last, so that only a token that would otherwise be
 // valid makes a node look for new keys. Errors: as of KeySet::Verify.
-absl::StatusOr<net::User> CheckToken(absl::string_view token,
-                                     const TokenPolicy& policy,
-                                     const KeySet& keys, absl::Time now);
+absl::StatusOr<AcceptedToken> CheckToken(absl::string_view token,
+                                         const TokenPolicy& policy,
+                                         const KeySet& keys, absl::Time now);
 
 }  // namespace dovetail::web
 

@@ -17,8 +17,10 @@ namespace {
 
 absl::StatusOr<net::User> CheckWith(const std::string& key_set,
                                     const std::string& token) {
-  return CheckToken(token, {"i", {"other", "a"}},
-                    KeySet::Parse(key_set).value(), absl::Now());
+  const auto accepted = CheckToken(token, {"i", {"other", "a"}},
+                                   KeySet::Parse(key_set).value(), absl::Now());
+  if (!accepted.ok()) return accepted.status();
+  return accepted->user;
 }
 
 TokenSigner RsaSigner(size_t bits) {
@@ -160,6 +162,36 @@ TEST_CASE("Token: a key set without a usable key is empty, not malformed") {
   for (const char* malformed :
        {"", "<html>", "{}", R"({"keys":{}})", R"({"keys":[)"})
     CHECK_FALSE(KeySet::Parse(malformed).ok());
+}
+
+TEST_CASE("Token: its key stays listed while a set would accept the token") {
+  const TokenSigner issuer;
+  const TokenSigner other;
+  const auto set_of = [](const std::string& jwks) {
+    return KeySet::Parse(absl::StrCat(R"({"keys":[)", jwks, "]}")).value();
+  };
+  const std::string first = issuer.Jwk(R"("kid":"1",)");
+  const std::string token = issuer.Sign(ClaimsFor("ann"), "ES256", "kid", "1");
+  const UsedKey used = set_of(first).Verify(token, {"ES256", "1"}).value();
+  const struct {
+    std::string jwks;
+    bool is_listed;
+  } rows[] = {{first, true},
+              {absl::StrCat(other.Jwk(R"("kid":"2",)"), ",", first), true},
+              {issuer.Jwk(R"("kid":"1","alg":"ES256","use":"sig",)"), true},
+              {issuer.Jwk(), true},
+              {"", false},
+              {other.Jwk(R"("kid":"1",)"), false},
+              {other.Jwk(), false},
+              {issuer.Jwk(R"("kid":"2",)"), false},
+              {issuer.Jwk(R"("kid":"1","alg":"ES384",)"), false},
+              {issuer.Jwk(R"("kid":"1","use":"enc",)"), false}};
+  for (const auto& row : rows) {
+    CAPTURE(row.jwks);
+    const KeySet keys = set_of(row.jwks);
+    CHECK(keys.Lists(used) == row.is_listed);
+    CHECK(keys.Verify(token, used.signer).ok() == row.is_listed);
+  }
 }
 
 TEST_CASE("Token: no certificate can name an end user") {

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "net/wire/maintenance_codec.h"
 #include "net/wire/wire_data.h"
 #include "src/ca/authority.h"
@@ -39,13 +40,15 @@ struct WebNode {
           config.rpc.users = users;
           config.config.features = {replica::Feature::kUsers};
         }) {
-    const auto ignore = [](const std::string&) {};
+    const auto count_loads = [this](const std::string& line) {
+      if (absl::StartsWith(line, "loaded ")) ++loads;
+    };
     const auto warn = [this](const std::string& line) { warning = line; };
     port = web::WebPort::Open(cluster.loop, cluster.node(0).clients(),
                               {{"127.0.0.1", 0},
                                "",
                                {},
-                               {{"i", {"a"}}, jwks, "", ignore, warn},
+                               {{"i", {"a"}}, jwks, "", count_loads, warn},
                                [] { return absl::OkStatus(); }})
                .value();
     Change({{"user/*", "b", "{u:$sub}"}, replica::kUserRights});
@@ -107,6 +110,7 @@ struct WebNode {
   Cluster cluster;
   const std::unique_ptr<Caller> admin = cluster.Call(0);
   std::string warning;  // the last one
+  int loads = 0;        // of new key sets
   std::unique_ptr<web::WebPort> port;
 };
 
@@ -231,6 +235,27 @@ TEST_CASE(
   CHECK(node.cluster.Execute(*renewed, {Read(kAnnsKey)}, {})[0].ok());
   CHECK(absl::IsPermissionDenied(
       node.cluster.Execute(*renewed, {Read("{u:bob}")}, {})[0].status()));
+}
+
+TEST_CASE("Web port: a connection ends with the key of its latest token") {
+  WebNode node;
+  const web::TokenSigner next;
+  const std::string token = next.Sign(web::ClaimsFor("ann"));
+  const auto publish = [&](const std::string& jwks) {
+    const std::string aside =
+        node.folder.Put("aside", absl::StrCat(R"({"keys":[)", jwks, "]}"));
+    REQUIRE(::rename(aside.c_str(), node.jwks.c_str()) == 0);
+  };
+  const auto renewed = node.As("ann");
+  const auto stale = node.As("ann");
+  publish(absl::StrCat(node.issuer.Jwk(), ",", next.Jwk()));
+  RunUntil(node.cluster.loop, [&] { return node.loads == 2; });
+  CHECK(node.LogIn(*renewed, token).ok());
+  CHECK(node.cluster.Execute(*stale, {Read(kAnnsKey)}, {})[0].ok());
+  publish(next.Jwk());
+  node.AwaitUsers(1);
+  CHECK(absl::IsUnauthenticated(node.LogIn(*renewed, node.TokenOf("ann"))));
+  CHECK(node.cluster.Execute(*renewed, {Read(kAnnsKey)}, {})[0].ok());
 }
 
 TEST_CASE(
