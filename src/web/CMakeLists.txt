@@ -1,6 +1,6 @@
 # The port of end users: WebSockets, tokens and their issuer's keys.
 add_library(dovetail_web STATIC
-  http_get.cc issuer.cc key_set.cc token_check.cc web_port.cc)
+  http_get.cc issuer.cc key_cache.cc key_set.cc token_check.cc web_port.cc)
 target_link_libraries(dovetail_web
   PUBLIC dovetail_net
   PRIVATE ${CJOSE_LIBRARY} dovetail_files dovetail_flags)

@@ -61,26 +61,21 @@ Issuer::Issuer(net::EventLoop& loop, IssuerOptions options)
     : loop_(loop),
       options_(std::move(options)),
       is_file_(IsFile(options_)),
-      source_(SourceOf(options_)) {}
+      source_(SourceOf(options_)),
+      cache_(std::make_shared<KeyCache>(loop, options_.cache_file, source_,
+                                        options_.warn)) {}
 
 void Issuer::Start() {
-  if (const absl::Status loaded = LoadCache(); !loaded.ok()) {
-    options_.warn(absl::StrCat("ignoring the cached token keys in ",
-                               options_.cache_file, ": ", loaded.message()));
+  if (!is_file_) {
+    if (auto loaded = cache_->Load(); loaded.ok()) {
+      cached_ = *std::move(loaded);
+    } else {
+      options_.warn(absl::StrCat("ignoring the cached token keys in ",
+                                 options_.cache_file, ": ",
+                                 loaded.status().message()));
+    }
   }
   Tick();
-}
-
-// Its first line names the source, so that other settings do not use it.
-absl::Status Issuer::LoadCache() {
-  if (is_file_) return absl::OkStatus();
-  DOVETAIL_ASSIGN_OR_RETURN(const auto cache,
-                            files::ReadFileIfAny(options_.cache_file));
-  absl::string_view json = cache ? absl::string_view(*cache) : "";
-  if (!absl::ConsumePrefix(&json, source_ + "\n")) return absl::OkStatus();
-  DOVETAIL_ASSIGN_OR_RETURN(keys_, KeySet::Parse(json));
-  cached_ = json_ = std::string(json);
-  return absl::OkStatus();
 }
 
 void Issuer::Tick() {
@@ -89,11 +84,6 @@ void Issuer::Tick() {
   // The read cannot be cancelled, so no other one starts.
   if (is_file_ && is_refreshing_ && now - refresh_began_at_ > kFileTimeout)
     Report(absl::UnavailableError("reading the file has timed out"));
-  if (now > save_overdue_at_) {
-    save_overdue_at_ = absl::InfiniteDuration();
-    options_.warn(absl::StrCat("cannot cache the token keys: writing ",
-                               options_.cache_file, " has timed out"));
-  }
   loop_.After(absl::Seconds(1), [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->Tick();
   });
@@ -143,6 +133,13 @@ void Issuer::OnDiscovery(const absl::StatusOr<std::string>& document) {
 void Issuer::OnKeys(const absl::StatusOr<std::string>& json) {
   is_refreshing_ = false;
   const absl::Status taken = json.ok() ? TakeKeys(*json) : json.status();
+  // The cache is the last resort: the issuer may have withdrawn one of its keys
+  // while the node was down.
+  if (cached_ && !taken.ok()) {
+    keys_ = std::move(cached_->keys);
+    fetched_at_ = cached_->fetched_at;
+  }
+  cached_.reset();
   const bool is_working = taken.ok() && keys_.size() > 0;
   refresh_at_ = net::SteadyNow() + (is_file_     ? kFileRefreshPeriod
                                     : is_working ? kUrlRefreshPeriod
@@ -176,30 +173,9 @@ absl::Status Issuer::TakeKeys(const std::string& json) {
           " lists no signing key for RSA (2048 to 8192 bits) or ECDSA"));
     }
   }
-  SaveCache();
+  fetched_at_ = net::SteadyNow();
+  if (!is_file_) cache_->Save(json);
   return absl::OkStatus();
-}
-
-void Issuer::SaveCache() {
-  if (is_file_ || json_ == cached_ || std::exchange(is_saving_, true)) return;
-  save_overdue_at_ = net::SteadyNow() + kFileTimeout;
-  net::CallBlocking(
-      loop_,
-      [path = options_.cache_file, text = absl::StrCat(source_, "\n", json_)] {
-        return files::WriteFile(path, text);
-      },
-      [weak = weak_from_this(), json = json_](const absl::Status& saved) {
-        const auto self = weak.lock();
-        if (self == nullptr) return;
-        self->is_saving_ = false;
-        self->save_overdue_at_ = absl::InfiniteDuration();
-        if (!saved.ok()) {
-          return self->options_.warn(
-              absl::StrCat("cannot cache the token keys: ", saved.message()));
-        }
-        self->cached_ = json;
-        self->SaveCache();  // if the keys have changed meanwhile
-      });
 }
 
 absl::StatusOr<net::User> Issuer::Check(absl::string_view token) const {

@@ -1,11 +1,12 @@
 // Verifies tokens with the current keys of their issuer. The keys come from a
-// file or a URL. Those from a URL are cached on disk, so that a node can
-// restart while the issuer is down.
+// file or a URL. Every well-formed key set replaces them, even an empty one;
+// only a failed read or a malformed document leaves them as they are.
 #ifndef DOVETAIL_SRC_WEB_ISSUER_H_
 #define DOVETAIL_SRC_WEB_ISSUER_H_
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "absl/time/time.h"
 #include "net/access/user.h"
 #include "net/io/event_loop.h"
+#include "src/web/key_cache.h"
 #include "src/web/token_check.h"
 
 namespace dovetail::web {
@@ -57,25 +59,23 @@ class Issuer : public std::enable_shared_from_this<Issuer> {
   // Logs a change of the outcome, and answers the tokens that wait.
   void Report(const absl::Status& outcome);
   absl::Status TakeKeys(const std::string& json);
-  void SaveCache();
   // With the current keys. Errors: as of CheckToken.
   absl::StatusOr<net::User> Check(absl::string_view token) const;
   absl::StatusOr<net::User> Conclude(absl::StatusOr<net::User> user) const;
-  absl::Status LoadCache();
 
   net::EventLoop& loop_;
   const IssuerOptions options_;
   const bool is_file_;
   const std::string source_;  // the file, or the first URL to fetch
+  const std::shared_ptr<KeyCache> cache_;  // not used for a file
+  std::optional<FetchedKeys> cached_;      // until the first refresh ends
   KeySet keys_;
-  std::string json_;      // of `keys_`
-  std::string cached_;    // the JSON in the cache file
-  absl::Status trouble_;  // of the last refresh
+  std::string json_;  // of `keys_`, unless they are from the cache
+  std::optional<absl::Duration> fetched_at_;  // of `keys_`
+  absl::Status trouble_;                      // of the last refresh
   bool is_refreshing_ = false;
-  bool is_saving_ = false;
   absl::Duration refresh_at_;
   absl::Duration refresh_began_at_;
-  absl::Duration save_overdue_at_ = absl::InfiniteDuration();
   absl::Duration next_search_at_;  // for an unknown key
   std::vector<Waiting> waiting_;
 };
