@@ -1,12 +1,10 @@
 #include "net/metrics/node_metrics.h"
 
-#include <prometheus/metric_family.h>
-#include <prometheus/text_serializer.h>
-
 #include <algorithm>
 #include <map>
 
 #include "absl/strings/str_cat.h"
+#include "net/metrics/metric_families.h"
 #include "replica/cluster/member.h"
 #include "replica/measure/request_stats.h"
 
@@ -14,67 +12,11 @@ namespace dovetail::net {
 namespace {
 
 using prometheus::ClientMetric;
-using prometheus::MetricFamily;
-using prometheus::MetricType;
 using replica::LevelClass;
 using replica::NodeId;
 using replica::RequestCounts;
 using replica::RequestKind;
 using replica::ShardStats;
-
-using Labels = std::vector<ClientMetric::Label>;
-
-// Families in the order in which they are shown.
-class Families {
- public:
-  void Counter(const std::string& name, const char* help, uint64_t value,
-               Labels labels = {}) {
-    Sample(name, help, MetricType::Counter, std::move(labels)).counter.value =
-        static_cast<double>(value);
-  }
-  void Gauge(const std::string& name, const std::string& help, double value,
-             Labels labels = {}) {
-    Sample(name, help, MetricType::Gauge, std::move(labels)).gauge.value =
-        value;
-  }
-  void Gauge(const std::string& name, const std::string& help, uint64_t value,
-             Labels labels = {}) {
-    Gauge(name, help, static_cast<double>(value), std::move(labels));
-  }
-  void Histogram(const std::string& name, const char* help,
-                 const RequestCounts::Durations& durations, Labels labels) {
-    ClientMetric::Histogram& histogram =
-        Sample(name, help, MetricType::Histogram, std::move(labels)).histogram;
-    histogram.sample_count = durations.count;
-    histogram.sample_sum = static_cast<double>(durations.sum_us) / 1e6;
-    uint64_t cumulative = 0;
-    for (size_t i = 0; i < replica::kDurationBucketsUs.size(); ++i) {
-      cumulative += durations.buckets[i];
-      histogram.bucket.push_back(
-          {cumulative,
-           static_cast<double>(replica::kDurationBucketsUs[i]) / 1e6});
-    }
-  }
-
-  std::string Text() const {
-    return prometheus::TextSerializer().Serialize(families_);
-  }
-
- private:
-  ClientMetric& Sample(const std::string& name, const std::string& help,
-                       MetricType type, Labels labels) {
-    auto it = std::find_if(families_.begin(), families_.end(),
-                           [&](const auto& f) { return f.name == name; });
-    if (it == families_.end()) {
-      it = families_.insert(families_.end(), {name, help, type, {}});
-    }
-    it->metric.emplace_back();
-    it->metric.back().label = std::move(labels);
-    return it->metric.back();
-  }
-
-  std::vector<MetricFamily> families_;
-};
 
 // Sums over the shards. A name that ends in _total only grows; the others say
 // how it is now.
