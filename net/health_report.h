@@ -43,6 +43,18 @@ struct SafetyReport {
   friend bool operator==(const SafetyReport&, const SafetyReport&) = default;
 };
 
+// The signing keys with which a node verifies the tokens of end users.
+struct TokenKeysReport {
+  bool is_loaded = false;  // from the issuer or the cache; there may be none
+  uint64_t usable = 0;
+  uint64_t age_ms = 0;  // since they were last read from their source
+  // Of the last attempt; empty if it succeeded. They may quote the issuer.
+  std::string refresh_error;
+  std::string cache_error;
+  friend bool operator==(const TokenKeysReport&,
+                         const TokenKeysReport&) = default;
+};
+
 // Sent to each peer once a second. 0 means none or unknown.
 struct HealthReport {
   uint64_t uptime_ms = 0;
@@ -70,6 +82,7 @@ struct HealthReport {
   // Peers that are more than a few seconds behind, or have not said; in ms.
   std::map<replica::NodeId, uint64_t> lagging;
   std::optional<SafetyReport> safety = std::nullopt;
+  std::optional<TokenKeysReport> token_keys = std::nullopt;  // with a web port
 
   bool disk_full() const {
     return disk_bytes > 0 && disk_free_bytes < disk_reserve_bytes;

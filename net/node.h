@@ -20,6 +20,7 @@
 #include "crdt/dot.h"
 #include "net/access/command_port.h"
 #include "net/client_types.h"
+#include "net/health_report.h"
 #include "net/host/host.h"
 #include "net/io/endpoint.h"
 #include "net/io/event_loop.h"
@@ -114,6 +115,8 @@ class Node {
     // On the loop's thread: a peer has seen this node's original running beside
     // it.
     std::function<void(absl::string_view why)> duplicate = nullptr;
+    // Nullopt without a web port. On the loop's thread, once a second.
+    std::function<std::optional<TokenKeysReport>()> token_keys = nullptr;
   };
 
   // Opens the shards, then starts to listen and to dial. Runs while `loop`

@@ -307,6 +307,23 @@ void AddSafety(const NodeMetrics& metrics, Families& families) {
                  safety.identity_lifetime_ms / 1000);
 }
 
+void AddTokenKeys(const TokenKeysReport& keys, Families& families) {
+  families.Gauge("dovetail_token_keys",
+                 "Usable signing keys of the issuer of end users' tokens.",
+                 keys.usable);
+  if (keys.is_loaded) {
+    families.Gauge("dovetail_token_keys_age_seconds",
+                   "Time since the issuer's keys were last read.",
+                   keys.age_ms / 1000);
+  }
+  const char* const help =
+      "1 while the issuer's keys cannot be refreshed, or cached on disk.";
+  families.Gauge("dovetail_token_keys_failing", help,
+                 keys.refresh_error.empty() ? 0.0 : 1.0, {{"step", "refresh"}});
+  families.Gauge("dovetail_token_keys_failing", help,
+                 keys.cache_error.empty() ? 0.0 : 1.0, {{"step", "cache"}});
+}
+
 void AddDisk(const HealthReport& health, Families& families) {
   families.Gauge("dovetail_disk_bytes", "Size of the data's file system.",
                  health.disk_bytes);
@@ -519,6 +536,8 @@ std::string ToPrometheusText(const NodeMetrics& metrics) {
   AddRequests(metrics, families);
   AddRedis(metrics.redis, families);
   AddSafety(metrics, families);
+  if (metrics.health.token_keys)
+    AddTokenKeys(*metrics.health.token_keys, families);
   AddDisk(metrics.health, families);
   AddShards(metrics, families);
   AddPeers(metrics, families);

@@ -58,6 +58,7 @@ void NodeMonitor::Sample() {
   }
   if (node_.hooks.last_backup_ms)
     report_.last_backup_ms = node_.hooks.last_backup_ms();
+  if (node_.hooks.token_keys) report_.token_keys = node_.hooks.token_keys();
   SamplePeers();
   activity_.OnTransfers(node_.load.transfers(), now, report_);
   node_.cluster.links().SetHealth(report_);

@@ -193,10 +193,18 @@ struct HealthReport {
   unreachable @21 :List(UInt64);
   lagging @22 :List(Lag);
   safety @23 :SafetyReport;  # null before release 0.3.0
+  tokenKeys @24 :TokenKeys;  # null without a web port, and from earlier nodes
 
   struct Lag {
     node @0 :UInt64;
     ms @1 :UInt64;
+  }
+  struct TokenKeys {
+    isLoaded @0 :Bool;
+    usable @1 :UInt64;
+    ageMs @2 :UInt64;
+    refreshError @3 :Text;
+    cacheError @4 :Text;
   }
 }
 

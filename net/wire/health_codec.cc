@@ -67,6 +67,20 @@ absl::StatusOr<SafetyReport> DecodeSafety(wire::SafetyReport::Reader in) {
   return report;
 }
 
+void EncodeTokenKeys(const TokenKeysReport& report,
+                     wire::HealthReport::TokenKeys::Builder out) {
+  out.setIsLoaded(report.is_loaded);
+  out.setUsable(report.usable);
+  out.setAgeMs(report.age_ms);
+  out.setRefreshError(AsText(report.refresh_error));
+  out.setCacheError(AsText(report.cache_error));
+}
+
+TokenKeysReport DecodeTokenKeys(wire::HealthReport::TokenKeys::Reader in) {
+  return {in.getIsLoaded(), in.getUsable(), in.getAgeMs(),
+          AsString(in.getRefreshError()), AsString(in.getCacheError())};
+}
+
 }  // namespace
 
 void EncodeHealth(const HealthReport& report, wire::HealthReport::Builder out) {
@@ -100,6 +114,8 @@ void EncodeHealth(const HealthReport& report, wire::HealthReport::Builder out) {
     lag.setMs(next++->second);
   }
   if (report.safety) EncodeSafety(*report.safety, out.initSafety());
+  if (report.token_keys)
+    EncodeTokenKeys(*report.token_keys, out.initTokenKeys());
 }
 
 absl::StatusOr<HealthReport> DecodeHealth(wire::HealthReport::Reader in) {
@@ -135,6 +151,7 @@ absl::StatusOr<HealthReport> DecodeHealth(wire::HealthReport::Reader in) {
   if (in.hasSafety()) {
     DOVETAIL_ASSIGN_OR_RETURN(report.safety, DecodeSafety(in.getSafety()));
   }
+  if (in.hasTokenKeys()) report.token_keys = DecodeTokenKeys(in.getTokenKeys());
   return report;
 }
 

@@ -31,6 +31,7 @@ constexpr uint64_t kSlowDiskReadUs = 20'000;
 constexpr uint64_t kDiskFreePercentMin = 10;
 constexpr uint64_t kMemoryPercentMax = 85;
 constexpr uint64_t kLagMsMax = 60'000;
+constexpr uint64_t kTokenKeysAgeMsMax = 600'000;
 constexpr absl::Duration kCertificateUrgent = absl::Hours(72);
 
 // Nodes with the same problem share a finding. NODE stands for the first.
@@ -116,6 +117,18 @@ constexpr Problem kForeignExpiring{kDegraded, "certificate",
                                    "Certificate expiring",
                                    "Renew it with the CA that issued it. The "
                                    "node reloads the file by itself."};
+constexpr Problem kNoTokenKeys{
+    kCritical, "no_token_keys", "No end user can log in",
+    "The node needs an RSA (2048 to 8192 bits) or ECDSA signing key of the "
+    "issuer. Check the issuer, and the settings `jwt_issuer` and `jwks`."};
+constexpr Problem kStaleTokenKeys{
+    kHealthy, "stale_token_keys", "Cannot refresh the token issuer's keys",
+    "Keys that the issuer has withdrawn since then still work. Check the "
+    "issuer and the network, or the file that `jwks` names."};
+constexpr Problem kTokenKeyCache{
+    kDegraded, "token_key_cache", "Cannot cache the token issuer's keys",
+    "If the node restarts while the issuer is down, it may lack the current "
+    "keys. Check its disk, and the file JWKS in its data directory."};
 constexpr Problem kCorrupt{
     kDegraded, "corruption", "Corrupt data",
     "The node repairs it from other replicas. If the disk is failing:",
@@ -233,6 +246,8 @@ class Assessment {
       CheckDisk(member.name, *member.health);
       CheckService(member, *member.health);
       if (member.health->safety) CheckPeers(member, *member.health->safety);
+      if (member.health->token_keys)
+        CheckTokenKeys(member.name, *member.health->token_keys);
     }
     CheckAddresses();
     CheckSettings();
@@ -333,6 +348,27 @@ class Assessment {
            "Over quota: " + Counted(report.buckets_over_quota, "bucket"),
            "Only removals are accepted there. To see the sizes:",
            "dovetail bucket usage"});
+  }
+
+  void CheckTokenKeys(const std::string& node,
+                      const net::TokenKeysReport& keys) {
+    const bool is_failing = !keys.refresh_error.empty();
+    const std::string error =
+        is_failing ? ": " + crdt::Word(keys.refresh_error) : std::string();
+    const std::string age = DurationText(absl::Milliseconds(keys.age_ms));
+    if (!keys.is_loaded) {
+      if (is_failing) Note(kNoTokenKeys, node, "cannot read the keys" + error);
+    } else if (keys.usable == 0) {
+      Note(
+          kNoTokenKeys, node,
+          absl::StrCat("the issuer listed no usable key ", age, " ago", error));
+    } else if (is_failing) {
+      Note(kStaleTokenKeys, node,
+           absl::StrCat("last read ", age, " ago", error),
+           keys.age_ms > kTokenKeysAgeMsMax ? kDegraded : kHealthy);
+    }
+    if (!keys.cache_error.empty())
+      Note(kTokenKeyCache, node, crdt::Word(keys.cache_error));
   }
 
   void CheckAddresses() {

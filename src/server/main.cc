@@ -372,9 +372,9 @@ int Serve(const Config& config, Belonging& belonging,
 
   const auto actor = NewActor(storage);
   if (!actor.ok()) return Fail(kExitFailed, actor.status().message());
-
   net::Node::Hooks hooks = HooksOf(config, state, storage);
   hooks.counters = [&] { return CountersOf(service, log); };
+  hooks.token_keys = [&] { return TokenKeysOf(web_port); };
   hooks.handed_over = [&] {
     spdlog::info("restored: the owners have all the data of {}",
                  config.restore);

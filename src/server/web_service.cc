@@ -52,4 +52,10 @@ absl::StatusOr<std::unique_ptr<web::WebPort>> OpenWebPort(
   return port;
 }
 
+std::optional<net::TokenKeysReport> TokenKeysOf(
+    const absl::StatusOr<std::unique_ptr<web::WebPort>>& port) {
+  if (!port.ok() || *port == nullptr) return std::nullopt;
+  return (*port)->token_keys();
+}
+
 }  // namespace dovetail::server

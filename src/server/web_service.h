@@ -3,6 +3,7 @@
 #define DOVETAIL_SRC_SERVER_WEB_SERVICE_H_
 
 #include <memory>
+#include <optional>
 
 #include "absl/status/statusor.h"
 #include "net/node.h"
@@ -19,6 +20,10 @@ absl::Status CheckWebFiles(const Config& config);
 absl::StatusOr<std::unique_ptr<web::WebPort>> OpenWebPort(net::EventLoop& loop,
                                                           net::Node& node,
                                                           const Config& config);
+
+// For Node::Hooks::token_keys. `port` is a result of OpenWebPort.
+std::optional<net::TokenKeysReport> TokenKeysOf(
+    const absl::StatusOr<std::unique_ptr<web::WebPort>>& port);
 
 }  // namespace dovetail::server
 

@@ -1,5 +1,6 @@
 #include "src/web/issuer.h"
 
+#include <cstdint>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -26,6 +27,8 @@ constexpr absl::Duration kRetryPause = absl::Seconds(10);
 constexpr absl::Duration kUrlSearchPause = absl::Minutes(1);
 constexpr absl::Duration kFileSearchPause = absl::Milliseconds(100);
 constexpr size_t kWaitingTokensMax = 1024;
+// An error may quote the issuer, and goes to every peer once a second.
+constexpr size_t kReportedErrorBytesMax = 300;
 
 bool IsFile(const IssuerOptions& options) {
   return !options.jwks.empty() && !absl::StrContains(options.jwks, "://");
@@ -43,6 +46,10 @@ absl::StatusOr<net::Endpoint> ParseKeyUrl(absl::string_view text) {
   return absl::InvalidArgumentError(absl::StrCat(
       text,
       " must use https: whoever can replace the keys can log in as any user"));
+}
+
+std::string ReportedError(const absl::Status& status) {
+  return std::string(status.message().substr(0, kReportedErrorBytesMax));
 }
 
 }  // namespace
@@ -225,6 +232,14 @@ absl::StatusOr<net::User> Issuer::Conclude(
 absl::Status Issuer::CheckReady() const {
   if (keys_.size() > 0) return absl::OkStatus();
   return absl::UnavailableError("the node has no usable key of the issuer");
+}
+
+net::TokenKeysReport Issuer::Health() const {
+  const absl::Duration age =
+      fetched_at_ ? net::SteadyNow() - *fetched_at_ : absl::ZeroDuration();
+  return {fetched_at_.has_value(), keys_.size(),
+          static_cast<uint64_t>(absl::ToInt64Milliseconds(age)),
+          ReportedError(trouble_), ReportedError(cache_->trouble())};
 }
 
 }  // namespace dovetail::web

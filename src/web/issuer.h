@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "net/access/user.h"
+#include "net/health_report.h"
 #include "net/io/event_loop.h"
 #include "src/web/key_cache.h"
 #include "src/web/token_check.h"
@@ -43,6 +44,7 @@ class Issuer : public std::enable_shared_from_this<Issuer> {
   void Verify(std::string token, OnUser done);
   // Unavailable while it has no keys.
   absl::Status CheckReady() const;
+  net::TokenKeysReport Health() const;
 
  private:
   struct Waiting {

@@ -42,6 +42,7 @@ class WebPort {
 
   // ws:// or wss://, with the actual port.
   net::Endpoint url() const;
+  net::TokenKeysReport token_keys() const { return issuer_->Health(); }
 
  private:
   WebPort(net::EventLoop& loop, net::RpcServer& server, WebPortOptions options);

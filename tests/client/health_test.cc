@@ -61,6 +61,25 @@ TEST_CASE("Health: each threshold has its finding") {
   }
 }
 
+TEST_CASE("Health: the keys of the token issuer") {
+  const struct {
+    net::TokenKeysReport keys;
+    const char* findings;
+  } cases[] = {
+      {{true, 1, 300'000, "", ""}, ""},
+      {{false, 0, 0, "", ""}, ""},  // the first fetch is in progress
+      {{false, 0, 0, "timed out", ""}, "critical no_token_keys"},
+      {{true, 0, 0, "", ""}, "critical no_token_keys"},
+      {{true, 1, 600'000, "timed out", ""}, "notice stale_token_keys"},
+      {{true, 1, 600'001, "timed out", ""}, "degraded stale_token_keys"},
+      {{true, 1, 0, "", "no space"}, "degraded token_key_cache"}};
+  for (const auto& it : cases) {
+    ClusterView view = SimulatedView(3);
+    view.members[1].health->token_keys = it.keys;
+    CHECK(Kinds(view) == it.findings);
+  }
+}
+
 TEST_CASE("Health: from a broken link to a lost quorum") {
   ClusterView view = SimulatedView(3);
   view.members[1].health->unreachable = {view.members[2].id};

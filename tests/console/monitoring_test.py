@@ -11,6 +11,7 @@ from urllib.parse import urlencode
 from console_case import (ROOT, ConsoleCase, console_of, get, harness, logged,
                           main, running)
 from cluster import free_port
+from web_cluster import open_web_ports
 
 FILES = ROOT / "src/package/monitoring"
 VARIABLES = {"$job": "dovetail", "$instance": ".*", "$__rate_interval": "1m"}
@@ -30,6 +31,11 @@ THRESHOLDS = [
     (["identity_seconds_left"], [29 * DAY], "CertificateExpiring"),
     (["transfers_stalled_seconds"], [29], ""),
     (["transfers_stalled_seconds"], [30], "TransfersStalled"),
+    (["token_keys"], [1], ""), (["token_keys"], [0], "NoTokenKeys"),
+    (["token_keys_age_seconds"], [600], ""),
+    (["token_keys_age_seconds"], [601], "TokenKeysStale"),
+    (['token_keys_failing{step="refresh"}'], [1], ""),
+    (['token_keys_failing{step="cache"}'], [1], "TokenKeysNotCached"),
     (["buckets_over_quota"], [1], "BucketOverQuota"),
     (['autopilot_waiting{reason="transfers"}'], [1], ""),
     (['autopilot_waiting{reason="stalled"}'], [1], "AutopilotBlocked"),
@@ -59,6 +65,12 @@ class Thresholds(unittest.TestCase):
 class Monitoring(ConsoleCase):
     settings = (ConsoleCase.settings + 'redis_listen = "127.0.0.1:0"\n'
                 'plain = "loopback"')
+
+    @classmethod
+    def make_cluster(cls, **given):
+        cluster = super().make_cluster(**given)
+        open_web_ports(cluster)  # for the metrics of the issuer's keys
+        return cluster
 
     def api(self, name, **parameters):
         answer = get(self.prometheus, f"/api/v1/{name}?{urlencode(parameters)}")

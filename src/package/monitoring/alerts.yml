@@ -142,6 +142,27 @@ groups:
       description: >-
         Renew it and copy the new file to the node. With the built-in CA, run
         `dovetail ca renew`.
+  - alert: DovetailNoTokenKeys
+    expr: dovetail_token_keys == 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "No end user can log in at {{ $labels.instance }}"
+      description: >-
+        It has no usable key of the token issuer. Run `dovetail cluster health`.
+  - alert: DovetailTokenKeysStale
+    expr: dovetail_token_keys_age_seconds > 600
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} cannot refresh the token issuer's keys"
+      description: Withdrawn keys still work. Run `dovetail cluster health`.
+  - alert: DovetailTokenKeysNotCached
+    expr: dovetail_token_keys_failing{step="cache"} == 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }} cannot cache the token issuer's keys"
+      description: Check its disk. Run `dovetail cluster health`.
   - alert: DovetailBackupOverdue
     expr: time() - dovetail_last_backup_timestamp_seconds > 86400
     for: 24h
