@@ -27,4 +27,8 @@ process_test("health: a wait for an operator names its remedy"
 process_test("health: addresses, plans and defaults" findings_test.py Quick)
 process_test("health: certificates, zones, lost members and quotas"
              findings_test.py FULL Full Certificates)
+process_test("real: a withdrawn signing key stops working"
+             token_keys_test.py Url Siblings)
+process_test("real: a withdrawn signing key of a file or discovery stops working"
+             token_keys_test.py FULL File Discovery)
 process_test("health: the remedies for disks work" disks_test.py FULL)
