@@ -1,7 +1,10 @@
 // Which node a client uses when its own has lost its peers.
 #include <doctest/doctest.h>
 
+#include <cstddef>
 #include <cstdint>
+#include <future>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -126,6 +129,59 @@ TEST_CASE("Failover: a retry does not overtake a later write to its key") {
   CHECK(earlier.get().status().message() == kNoQuorum);
   CHECK(other.get().ok());
   CHECK(later.get().ok());
+}
+
+// The first owner of `key` has refused a write and serves again. The retry is
+// unanswered at another node.
+struct UnansweredRetry {
+  UnansweredRetry() {
+    AwaitRoute(*db, cluster, 2, key);
+    asked_before = cluster.Asked(2, key);
+    const size_t elsewhere = AskedElsewhere();
+    cluster.node(1).Hold();
+    cluster.node(3).Hold();
+    cluster.node(2).Refuse(1, absl::UnavailableError(kNoQuorum));
+    retry = Start(*db, AddOne(key));
+    Await([&] { return AskedElsewhere() > elsewhere; });
+  }
+  size_t AskedElsewhere() {
+    return cluster.Asked(1, key) + cluster.Asked(3, key);
+  }
+  void Answer() {
+    cluster.node(1).Release();
+    cluster.node(3).Release();
+  }
+
+  FakeCluster cluster{RingInRegions("aaa")};
+  const std::unique_ptr<Client> db = Open({cluster.address(1)}, Patient(true));
+  const std::string key = cluster.KeyOf(2);
+  size_t asked_before = 0;  // at the first owner
+  std::future<Result> retry;
+};
+
+TEST_CASE("Failover: a later write waits for the retry of an earlier one") {
+  UnansweredRetry story;
+  auto later = Start(*story.db, AddOne(story.key));
+  auto read = Start(*story.db, ReadCounter(story.key));
+  // It uses the same connection, so whatever was sent before it has arrived.
+  CHECK(Start(*story.db, AddOne(story.cluster.KeyOf(2, 1))).get().ok());
+  CHECK(story.cluster.Asked(2, story.key) == story.asked_before);
+  story.Answer();
+  CHECK(story.retry.get().ok());
+  CHECK(later.get().ok());
+  CHECK(read.get().ok());
+}
+
+TEST_CASE("Failover: a write that waits for a retry keeps its deadline") {
+  UnansweredRetry story;
+  CallOptions brief;
+  brief.timeout = absl::Milliseconds(200);
+  const Result later = Start(*story.db, AddOne(story.key), brief).get();
+  CHECK(absl::IsUnavailable(later.status()));
+  CHECK_FALSE(net::MayHaveTakenEffect(later.status()));
+  story.Answer();
+  CHECK(story.retry.get().ok());
+  CHECK(Start(*story.db, AddOne(story.key)).get().ok());
 }
 
 }  // namespace
