@@ -22,6 +22,7 @@ add_library(dovetail_client STATIC
   once_submitter.cc
   packing.cc
   queries.cc
+  retry_barrier.cc
   router.cc
   routes.cc
   session.cc

@@ -66,7 +66,11 @@ Router::Router(net::EventLoop& loop, const std::vector<net::Endpoint>& nodes,
     : loop_(loop),
       options_(options),
       session_secret_(who.session_secret),
-      platform_(loop, who) {
+      platform_(loop, who),
+      barrier_(platform_, [this](std::vector<Pending> ready) {
+        for (Pending& pending : ready) Place(std::move(pending));
+        Pump();
+      }) {
   ConnectionEvents events;
   events.first = std::move(first);
   if (!options_.route) {
@@ -96,6 +100,13 @@ Router::Router(net::EventLoop& loop, const std::vector<net::Endpoint>& nodes,
 // --- Which connection ------------------------------------------------------
 
 void Router::Add(Pending pending) {
+  // A write with a ticket is being placed again: it is the retry, or older.
+  if (pending.order == nullptr && barrier_.Blocks(pending))
+    return barrier_.Hold(std::move(pending));
+  Place(std::move(pending));
+}
+
+void Router::Place(Pending pending) {
   if (failover_) failover_->NoteRequest(pending.options.here, IsLocal(pending));
   if (MayMove(pending)) return held_reads_.push_back(std::move(pending));
   if (failover_ && pending.order == nullptr && IsMutation(pending.operation)) {
@@ -321,6 +332,7 @@ bool Router::Retry(Pending& pending) {
   Dispatcher& target = Target(pending);
   if (LeadsTo(target, *pending.failed_at)) return false;
   pending.options.timeout /= 2;
+  if (pending.order != nullptr) barrier_.Protect(pending);
   target.Add(std::move(pending));
   target.Pump();
   return true;
@@ -491,6 +503,7 @@ void Router::OnTick() {
 void Router::Shutdown() {
   PlaceHeldReads();
   ask_again_ = false;
+  barrier_.Shutdown();
   if (failover_) failover_->Shutdown();
   for (auto& [id, node] : nodes_) {
     if (node.connection != nullptr) node.connection->Shutdown();

@@ -30,6 +30,7 @@
 //    business: reads come back, mutations have failed.
 //  - What is unavailable at one node, without effect, is tried once more at
 //    another owner, or at home if that is or becomes another node (failover.h).
+//    Later requests for the keys of such a write wait (retry_barrier.h).
 //
 // A newer ring replaces the routes; connections to nodes that left end when
 // their last answer is there. Rings are ordered (cluster_config.h), so that a
@@ -57,6 +58,7 @@
 #include "src/client/dispatcher.h"
 #include "src/client/failover.h"
 #include "src/client/movable_reads.h"
+#include "src/client/retry_barrier.h"
 #include "src/client/routes.h"
 #include "src/client/slow_nodes.h"
 #include "src/client/socket_platform.h"
@@ -91,6 +93,8 @@ class Router {
     std::unique_ptr<Dispatcher> connection;  // null until it is asked for
   };
 
+  // Add(), for an operation that waits for no retry.
+  void Place(Pending pending);
   Dispatcher& Target(const Pending& pending);
   bool MayMove(const Pending& pending) const;
   // Its target, or an equally near owner for which a call is gathering.
@@ -142,6 +146,7 @@ class Router {
   std::unique_ptr<Dispatcher> home_;
   std::optional<Failover> failover_;  // absent if there is nowhere to go
   WriteOrder order_;
+  RetryBarrier barrier_;
   MovableReads movable_;
   std::vector<Pending> held_reads_;  // movable ones, until Pump()
 
