@@ -141,6 +141,120 @@ TEST_CASE(
   story.ExpectGap(false);
 }
 
+// One replica in each of three regions. The previous owner in region a runs,
+// but cannot hand off the only copy of a local_quorum write, and the new owner
+// has died. The region is large enough for two nodes to be out.
+struct InterruptedMove : Story {
+  enum class Previous : bool { kStays, kLeaves };
+
+  explicit InterruptedMove(Previous fate)
+      : Story({.founders = InRegions("aaaaaaaabc"), .replicas = 1}) {
+    REQUIRE(Set({true, absl::Seconds(5), absl::Seconds(10)}).ok());
+    RunFor(absl::Seconds(10));
+    previous = Owner();
+    REQUIRE(clients.Write({previous}).ok());
+    SplitData({previous});
+    REQUIRE(clients.Write(LocalAt(previous)).ok());
+    if (fate == Previous::kLeaves) {
+      REQUIRE(
+          Stage(kRemote, {replica::ChangeKind::kLeave, NameOf(previous), "", 0})
+              .ok());
+      REQUIRE(Commit(kRemote) == absl::OkStatus());
+    } else {
+      Nodes others = Members();
+      others.erase(previous);
+      MoveTo(kRemote, others);
+    }
+    RunFor(absl::Seconds(3));
+    heir = Owner();
+    REQUIRE(heir != previous);
+    REQUIRE_FALSE(IsComplete(heir));
+    Kill(heir);
+  }
+  static Clients::Request LocalAt(size_t node) {
+    return {node, Clients::Kind::kSetElement, replica::Level::LocalQuorum()};
+  }
+  // In region a.
+  size_t Owner() {
+    size_t node = 0;
+    while (!sim().placement().Owns(IdOf(node), {})) ++node;
+    return node;
+  }
+  void AwaitOut(size_t node) {
+    const bool is_out =
+        RunUntil([&] { return !Members().contains(node); }, absl::Minutes(3));
+    REQUIRE_MESSAGE(is_out, status().waiting);
+    RunFor(absl::Seconds(5));
+  }
+  // A read that succeeded would miss the write.
+  void ExpectRefusedRead() {
+    RunFor(3 * options().sync_period_max);
+    CHECK_FALSE(clients.Read(LocalAt(Owner())).ok());
+  }
+  void ExpectRecovery() {
+    sim().drops = nullptr;
+    RunFor(3 * options().sync_period_max);
+    const bool is_closed =
+        RunUntil([&] { return IsSettled() && ring().voted()->gaps.empty(); },
+                 absl::Minutes(3));
+    REQUIRE_MESSAGE(is_closed, status().waiting);
+    CHECK(clients.Read(LocalAt(Owner())) == absl::OkStatus());
+  }
+
+  static constexpr size_t kRemote = 8;
+  size_t previous = 0;
+  size_t heir = 0;
+};
+
+TEST_CASE("Gaps: a dead new owner does not hide a previous one that stays") {
+  InterruptedMove story(InterruptedMove::Previous::kStays);
+  story.AwaitOut(story.heir);
+  SUBCASE("it keeps running") {}
+  SUBCASE("it is taken out too") {
+    story.Kill(story.previous);
+    story.AwaitOut(story.previous);
+  }
+  story.Start(story.heir);
+  story.ExpectRefusedRead();
+  story.Start(story.previous);
+  story.ExpectRecovery();
+}
+
+TEST_CASE("Gaps: a dead new owner does not hide a previous one that has left") {
+  InterruptedMove story(InterruptedMove::Previous::kLeaves);
+  story.AwaitOut(story.heir);
+  story.Start(story.heir);
+  story.ExpectRefusedRead();
+  story.ExpectRecovery();
+}
+
+TEST_CASE("Gaps: removing a new owner keeps the writes of the previous one") {
+  InterruptedMove story(InterruptedMove::Previous::kStays);
+  REQUIRE(story.Set({false}).ok());
+  story.RunFor(absl::Seconds(20));
+  const auto commit = [&](replica::ChangeKind kind) {
+    const size_t at = InterruptedMove::kRemote;
+    REQUIRE(story.Stage(at, {kind, NameOf(story.heir), "", 0}).ok());
+    return story.Commit(at);
+  };
+  const absl::Status removed = commit(replica::ChangeKind::kRemove);
+  REQUIRE_MESSAGE(Mentions(removed, "cluster leave"), removed.ToString());
+  REQUIRE(story
+              .Do(InterruptedMove::kRemote,
+                  [](replica::Cluster& its, absl::Duration now) {
+                    its.Abort(now);
+                    return absl::OkStatus();
+                  })
+              .ok());
+  REQUIRE(commit(replica::ChangeKind::kLeave) == absl::OkStatus());
+  story.AwaitOut(story.heir);
+  story.ExpectRefusedRead();
+  story.sim().drops = nullptr;
+  story.Settle(story.ring().epoch());
+  REQUIRE(commit(replica::ChangeKind::kRemove) == absl::OkStatus());
+  story.ExpectRecovery();
+}
+
 TEST_CASE("Gaps: a region that keeps a majority has none") {
   Story story({.founders = InRegions("aaaabbb"), .partitions = 4});
   REQUIRE(story.Set({true, absl::Seconds(5), absl::Seconds(10)}).ok());
