@@ -36,7 +36,8 @@ class Placement {
     std::string name;
     std::string zone;
     std::string region;
-    uint64_t disk = 0;  // that a voted ring names
+    uint64_t disk = 0;       // that a voted ring names
+    bool is_former = false;  // a member of the previous ring only
   };
   // One partition: the owners in order of preference, then those who stand in
   // for owners that cannot be reached, in the order in which they are asked.

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "replica/placement.h"
 
@@ -29,6 +31,23 @@ void AddToGap(const RingMember& owner, DiskId disk, PartitionId partition,
         gaps.insert(gap, {owner.id, owner.name, owner.region, disk, false, {}});
   gap->disk_lost |= std::exchange(gap->disk, disk) != disk;
   gap->partitions.insert(partition);
+}
+
+bool HasGapAt(const std::vector<RegionalGap>& gaps, PartitionId partition,
+              const std::string& region) {
+  return std::ranges::any_of(gaps, [&](const RegionalGap& gap) {
+    return gap.region == region && gap.partitions.contains(partition);
+  });
+}
+
+bool LacksCompleteHalf(const ClusterSnapshot& cluster, PartitionId partition,
+                       const std::string& region) {
+  const auto complete =
+      std::ranges::count_if(cluster.ring.Owners(partition), [&](NodeId id) {
+        const NodeReport& owner = cluster.nodes.at(id);
+        return owner.done && owner.member.region == region;
+      });
+  return std::cmp_less(complete, HalfOf(cluster.ring.replicas(region)));
 }
 
 }  // namespace
@@ -94,12 +113,29 @@ void GapSurvey::AddGaps(
   }
 }
 
+std::set<NodeId> GapSurvey::LostDisks() const {
+  const CommittedRing& ring = *cluster_.config.ring;
+  std::set<NodeId> lost = ring.voted()->new_disks;
+  lost.insert(ring.before()->gone.begin(), ring.before()->gone.end());
+  return lost;
+}
+
+bool GapSurvey::AsksAllMembers(const Ring& before, const std::set<NodeId>& lost,
+                               PartitionId partition,
+                               const std::string& region) const {
+  const auto left =
+      std::ranges::count_if(before.Owners(partition), [&](NodeId id) {
+        return before.Find(id)->region == region && !lost.contains(id);
+      });
+  return std::cmp_less(left, HalfOf(before.replicas(region))) ||
+         HasGapAt(cluster_.config.ring->voted()->gaps, partition, region);
+}
+
 void GapSurvey::AddAwaited(std::vector<RegionalGap>& gaps) const {
   const ClusterConfig& config = cluster_.config;
   if (config.ring_settled) return;
-  const RingBefore& before = *config.ring->before();
-  std::set<NodeId> lost = config.ring->voted()->new_disks;
-  lost.insert(before.gone.begin(), before.gone.end());
+  const auto before = ComputeShared(config.ring->before()->ring);
+  const std::set<NodeId> lost = LostDisks();
   const auto is_incomplete = [this](PartitionId partition,
                                     const std::string& region) {
     return std::ranges::any_of(cluster_.ring.Owners(partition), [&](NodeId id) {
@@ -107,7 +143,79 @@ void GapSurvey::AddAwaited(std::vector<RegionalGap>& gaps) const {
       return !owner.done && owner.member.region == region;
     });
   };
-  AddGaps(*ComputeShared(before.ring), lost, is_incomplete, gaps);
+  AddGaps(*before, lost, is_incomplete, gaps);
+  for (const RingMember& member : cluster_.ring.spec().members) {
+    if (!IsAbsent(member.id)) continue;
+    for (uint32_t p = 0; p < before->partitions(); ++p) {
+      const auto partition = static_cast<PartitionId>(p);
+      if (is_incomplete(partition, member.region) &&
+          AsksAllMembers(*before, lost, partition, member.region))
+        AddToGap(member, config.ring->voted()->DiskOf(member.id), partition,
+                 gaps);
+    }
+  }
+}
+
+void GapSurvey::AddDeparting(const Plan& plan,
+                             std::vector<RegionalGap>& gaps) const {
+  const ClusterConfig& config = cluster_.config;
+  if (config.ring_settled) return;
+  const auto before = ComputeShared(config.ring->before()->ring);
+  const std::set<NodeId> lost = LostDisks();
+  for (const auto& entry : cluster_.nodes) {
+    const NodeId id = entry.first;
+    const bool is_member = entry.second.in_ring;
+    const RingMember* const node =
+        is_member ? cluster_.ring.Find(id) : before->Find(id);
+    if (node == nullptr || IsAbsent(id) ||
+        FindMember(plan.target, id) != nullptr)
+      continue;
+    for (uint32_t p = 0; p < before->partitions(); ++p) {
+      const auto partition = static_cast<PartitionId>(p);
+      // The next ring asks the present owners as its previous ones.
+      if (cluster_.ring.Owns(id, partition) ||
+          !LacksCompleteHalf(cluster_, partition, node->region))
+        continue;
+      if ((before->Owns(id, partition) && !lost.contains(id)) ||
+          (is_member && AsksAllMembers(*before, lost, partition, node->region)))
+        AddToGap(*node, config.ring->voted()->DiskOf(id), partition, gaps);
+    }
+  }
+}
+
+absl::Status GapSurvey::CheckRemovals(
+    const Plan& plan, const std::vector<RegionalGap>& gaps) const {
+  if (cluster_.config.ring_settled || plan.gone.empty())
+    return absl::OkStatus();
+  const auto before = ComputeShared(cluster_.config.ring->before()->ring);
+  const auto next = ComputeShared(plan.target);
+  const std::set<NodeId> lost = LostDisks();
+  for (uint32_t p = 0; p < before->partitions(); ++p) {
+    const auto partition = static_cast<PartitionId>(p);
+    for (const NodeId id : cluster_.ring.Owners(partition)) {
+      const RingMember& owner = *cluster_.ring.Find(id);
+      if (!plan.removed.contains(id) || cluster_.nodes.at(id).done ||
+          !LacksCompleteHalf(cluster_, partition, owner.region) ||
+          HasGapAt(gaps, partition, owner.region))
+        continue;
+      for (const NodeId previous : before->Owners(partition)) {
+        const RingMember* const stays = next->Find(previous);
+        if (stays == nullptr || stays->region != owner.region ||
+            lost.contains(previous) || next->Owns(previous, partition))
+          continue;
+        return absl::FailedPreconditionError(absl::StrCat(
+            owner.name,
+            " cannot be removed yet: it was still receiving partition ", p,
+            " from ", stays->name,
+            ", and strict local_quorum reads would miss the writes there. Run "
+            "`dovetail cluster abort`, commit `dovetail cluster leave ",
+            owner.name,
+            "`, and remove it when the transfers have finished; "
+            "or accept stale reads with `dovetail cluster commit --force`"));
+      }
+    }
+  }
+  return absl::OkStatus();
 }
 
 bool GapSurvey::RemovesAwaited(const Plan& plan) const {
@@ -128,6 +236,7 @@ absl::StatusOr<std::vector<RegionalGap>> GapSurvey::GapsAfter(
     AddGaps(
         cluster_.ring, {plan.gone.begin(), plan.gone.end()},
         [](PartitionId, const std::string&) { return true; }, gaps);
+    AddDeparting(plan, gaps);
   }
   std::erase_if(gaps, [&](const RegionalGap& gap) {
     const bool is_out =
@@ -135,6 +244,9 @@ absl::StatusOr<std::vector<RegionalGap>> GapSurvey::GapsAfter(
     return (forced && !is_out) || plan.removed.contains(gap.node) ||
            IsHandedOff(cluster_, gap);
   });
+  if (is_enabled_ && !forced) {
+    DOVETAIL_RETURN_IF_ERROR(CheckRemovals(plan, gaps));
+  }
   for (RegionalGap& gap : gaps) {
     const NodeReport* const node = FindUp(cluster_, gap.node);
     gap.disk_lost |= node != nullptr && node->disk != gap.disk;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "replica/cluster/cluster_snapshot.h"
 #include "replica/cluster/ring_plan.h"
@@ -41,8 +42,22 @@ class GapSurvey {
       const Ring& ring, const std::set<NodeId>& lost,
       absl::FunctionRef<bool(PartitionId, const std::string& region)> matters,
       std::vector<RegionalGap>& gaps) const;
-  // The same for previous owners that incomplete owners are waiting for.
+  // The same for absent nodes that incomplete owners are waiting for.
   void AddAwaited(std::vector<RegionalGap>& gaps) const;
+  // The same for reachable nodes that may have what the incomplete owners lack,
+  // but are not members of the next ring, whose owners will not ask them.
+  void AddDeparting(const Plan& plan, std::vector<RegionalGap>& gaps) const;
+  // Refuses to remove an incomplete owner if no gap would keep strict reads
+  // from missing the writes that its previous owner still has.
+  absl::Status CheckRemovals(const Plan& plan,
+                             const std::vector<RegionalGap>& gaps) const;
+
+  // The members of the previous ring whose disks are lost.
+  std::set<NodeId> LostDisks() const;
+  // Whether incomplete owners there may be waiting for any member of their
+  // region (Filling::MustAskAllMembers). `before` is the previous ring.
+  bool AsksAllMembers(const Ring& before, const std::set<NodeId>& lost,
+                      PartitionId partition, const std::string& region) const;
 
   const ClusterSnapshot& cluster_;
   const std::set<NodeId> leaving_;

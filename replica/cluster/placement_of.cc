@@ -18,7 +18,8 @@ Placement PlacementOf(const Ring& ring, const RingLineage& lineage,
   std::vector<Placement::Member> members;
   const auto add = [&](const RingMember& member) {
     members.push_back({member.id, member.name, member.zone, member.region,
-                       voted ? voted->DiskOf(member.id) : 0});
+                       voted ? voted->DiskOf(member.id) : 0,
+                       ring.Find(member.id) == nullptr});
   };
   for (const RingMember& member : ring.spec().members) add(member);
   if (before != nullptr) {

@@ -1,6 +1,8 @@
 #include "replica/repair/filling.h"
 
 #include <algorithm>
+#include <string>
+#include <vector>
 
 #include "crdt/hooks.h"
 #include "replica/lease_extension.h"
@@ -144,6 +146,8 @@ void Filling::Round(Now now) {
         !partition->repair().progress().lost.empty() || !HasAll(*partition)) {
       continue;
     }
+    if (MustAskAllMembers(*partition) && !HasHeardAllMembers(*partition))
+      continue;
     // Others drop what they hold on the strength of its word.
     if (partition->state().look() != Look::kDone &&
         !DOVETAIL_MUTANT("moves: complete unseen")) {
@@ -202,15 +206,20 @@ bool Filling::HasHeardRestOfRegion(const Partition& partition) const {
                   present);
 }
 
-bool Filling::HasHeardHalf(const Partition& partition) {
-  const PartitionId id = partition.id();
-  const Placement& placement = core_.placement;
-  std::vector<NodeId> whole = core_.OwnersAndBefore(id);
+std::vector<NodeId> Filling::CoveredWhole(const Partition& partition) const {
+  std::vector<NodeId> whole = core_.OwnersAndBefore(partition.id());
   whole.push_back(core_.identity.self);
   std::erase_if(whole, [&](NodeId node) {
     return CoveredStanding(partition, node).value_or(Standing::kPartial) ==
            Standing::kPartial;
   });
+  return whole;
+}
+
+bool Filling::HasHeardHalf(const Partition& partition) {
+  const PartitionId id = partition.id();
+  const Placement& placement = core_.placement;
+  const std::vector<NodeId> whole = CoveredWhole(partition);
   // Fewer than half are left only if an operator has accepted that.
   const auto has_half = [&](const std::string* region) {
     return placement.CountIn(region, whole) >=
@@ -221,8 +230,50 @@ bool Filling::HasHeardHalf(const Partition& partition) {
   if (has_half(&core_.Region()) || HasHeardRestOfRegion(partition) ||
       DOVETAIL_MUTANT("votes: any region completes an owner"))
     return true;
+  MarkStranded(id);
+  return false;
+}
+
+void Filling::MarkStranded(PartitionId partition) {
   // The next ring may rely on what has arrived so far.
-  if (stranded_.insert(id).second) core_.turn_synced = true;
+  if (stranded_.insert(partition).second) core_.turn_synced = true;
+}
+
+bool Filling::MustAskAllMembers(const Partition& partition) const {
+  const PartitionId id = partition.id();
+  const Placement& placement = core_.placement;
+  if (!placement.voted() || placement.one_region() ||
+      !core_.features.Has(Feature::kRegionalGaps) ||
+      DOVETAIL_MUTANT("votes: any region completes an owner"))
+    return false;
+  const std::string& region = core_.Region();
+  const uint32_t half = HalfOf(placement.replicas_before(id, &region));
+  return (placement.FindGap(id, region) != nullptr ||
+          placement.CountIn(&region, placement.Before(id)) < half) &&
+         placement.CountIn(&region, CoveredWhole(partition)) < half &&
+         !DOVETAIL_MUTANT("votes: only previous owners are asked");
+}
+
+bool Filling::HasHeardAllMembers(const Partition& partition) {
+  const PartitionId id = partition.id();
+  bool is_receiving = false;
+  bool lacks_absent = false;
+  for (const auto& [node, member] : core_.placement.members()) {
+    if (node == core_.identity.self || member.is_former ||
+        member.region != core_.Region() || CoveredStanding(partition, node))
+      continue;
+    if (core_.IsUp(node)) sync_.PullFrom(node, id);
+    if (core_.IsUp(node) && !Covers(partition, sync_.WordOfAny(node, id))) {
+      is_receiving = true;
+    } else {
+      lacks_absent = true;  // down, or on a disk that the ring does not name
+    }
+  }
+  if (is_receiving) return false;
+  if (!lacks_absent ||
+      core_.placement.commit() == Placement::Commit::kVotedForced)
+    return true;
+  MarkStranded(id);
   return false;
 }
 

@@ -26,6 +26,9 @@
 // this node's region, and the last rule applies only after `remove` or
 // `--force`. A node that lacks only the half in its region is *stranded*, until
 // those owners return or a ring records a gap for them (regional_gap.h).
+// A node that does without that half asks every member of its region instead:
+// if a previous owner was still being filled, the local_quorum writes that it
+// lacked are on a node that neither ring names as an owner.
 //
 // That it is complete is written down in the turn that finds it so (Tenure),
 // fsynced before anybody hears of it: those of before drop what they hold on
@@ -50,6 +53,7 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "replica/repair/sync.h"
 #include "replica/shard/shard_core.h"
@@ -96,10 +100,18 @@ class Filling final : public ShardPart {
   // The standing of `node` under this voted ring, if this node has its data.
   std::optional<Standing> CoveredStanding(const Partition& partition,
                                           NodeId node) const;
+  // The owners and previous owners that are whole, and whose data is here.
+  std::vector<NodeId> CoveredWhole(const Partition& partition) const;
   // Of the previous owners in this region that no gap is recorded for.
   bool HasHeardRestOfRegion(const Partition& partition) const;
   bool HasHeardHalf(const Partition& partition);
   bool HasAll(const Partition& partition);
+  // Whether half of the previous owners in this region cannot be had.
+  // GapSurvey::AsksAllMembers must hold whenever this does.
+  bool MustAskAllMembers(const Partition& partition) const;
+  // Asks the members of this region whose data is not known to be here.
+  bool HasHeardAllMembers(const Partition& partition);
+  void MarkStranded(PartitionId partition);
   // Once the ring settles, claims no longer ask the previous owners, so what
   // those promised must have run out. Requires: HasAll.
   bool HaveOldLeasesEnded(PartitionId partition);
