@@ -21,6 +21,10 @@ process_test("containers: rolling updates can rely on /caught-up"
 process_test("containers: a copied volume is refused" duplicate_test.py Quick)
 process_test("containers: a copied volume takes over only on request"
              duplicate_test.py FULL Full)
+process_test("containers: a pinned volume is refused at another address"
+             pinned_test.py Quick)
+process_test("containers: a pinned volume moves only on request"
+             pinned_test.py FULL Full Older)
 process_test("health: complete copies are counted" copies_test.py Quick)
 process_test("health: a wait for an operator names its remedy"
              copies_test.py FULL SECONDS 900 Stuck)
