@@ -27,7 +27,7 @@ target_link_libraries(dovetail_server
   PRIVATE dovetail_files dovetail_flags)
 
 add_executable(dovetaild
-  backups.cc command_line.cc copied_volume.cc database.cc main.cc
+  address_pin.cc backups.cc command_line.cc copied_volume.cc database.cc main.cc
   redis_service.cc storage_service.cc web_service.cc)
 target_link_libraries(dovetaild
   PRIVATE dovetail_backup dovetail_redis dovetail_server dovetail_replica_rocks spdlog::spdlog dovetail_flags)

@@ -48,8 +48,8 @@ absl::StatusOr<std::optional<CommandLine>> ParseCommandLine(int argc,
                  "start a copy of a node's data directory as the only node of\n"
                  "a new cluster with this name; it cannot be undone");
   app.add_flag("--take-over", line.take_over,
-               "start a copy that was seen beside its original, in place of\n"
-               "that original");
+               "start in place of the original: a copy that was seen beside\n"
+               "it, or a data directory that is pinned to another address");
   app.footer(
       "The first start of a node names its cluster: with --member a new one, "
       "with --join an existing one,\nwith --join and --bootstrap-expect "

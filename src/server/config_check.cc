@@ -242,6 +242,11 @@ absl::Status Check(Config& config) {
       CheckEndpoint("listen", config.listen, config, config.client_endpoint));
   DOVETAIL_RETURN_IF_ERROR(CheckEndpoint("peer_listen", config.peer_listen,
                                          config, config.peer_endpoint));
+  if (config.pin_address &&
+      (config.client_endpoint.port == 0 || config.peer_endpoint.port == 0)) {
+    return Wrong("pin_address",
+                 "requires nonzero ports in `listen` and `peer_listen`");
+  }
   if (!config.metrics_listen.empty()) {
     DOVETAIL_RETURN_IF_ERROR(CheckEndpoint("metrics_listen",
                                            config.metrics_listen, config,

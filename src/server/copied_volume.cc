@@ -20,6 +20,7 @@
 #include "src/backup/backup.h"
 #include "src/backup/fork_id.h"
 #include "src/files/files.h"
+#include "src/server/address_pin.h"
 #include "src/server/database_origin.h"
 #include "src/server/start.h"
 
@@ -130,7 +131,8 @@ absl::Status ConvertToNewCluster(const Config& config, const Known& known) {
       files::WriteFile(directory + kNewClusterFile, config.new_cluster));
   DOVETAIL_RETURN_IF_ERROR(
       storage->Commit(batch, replica::CommitMode::kSynced));
-  for (const char* file : {kFeaturesFile, kVotesFile, kDuplicateFile})
+  for (const char* file :
+       {kFeaturesFile, kVotesFile, kDuplicateFile, kAddressFile})
     DOVETAIL_RETURN_IF_ERROR(
         files::RemoveAll(absl::StrCat(directory, "/", file)));
   DOVETAIL_RETURN_IF_ERROR(SaveClusterState(directory, state));
@@ -183,10 +185,12 @@ absl::Status PrepareCopiedVolume(Config& config) {
   DOVETAIL_ASSIGN_OR_RETURN(const Known known, ReadKnown(config.data_dir));
   if (!known.identity && config.new_cluster.empty()) {
     // They described data that has been wiped since.
-    for (const char* file : {kDuplicateFile, kNewClusterFile}) {
+    for (const std::string& path :
+         {config.data_dir + kDuplicateFile, config.data_dir + kNewClusterFile,
+          absl::StrCat(config.data_dir, "/", kAddressFile)}) {
       std::error_code absent;
-      if (std::filesystem::exists(config.data_dir + file, absent))
-        DOVETAIL_RETURN_IF_ERROR(files::RemoveAll(config.data_dir + file));
+      if (std::filesystem::exists(path, absent))
+        DOVETAIL_RETURN_IF_ERROR(files::RemoveAll(path));
     }
     return absl::OkStatus();
   }

@@ -32,6 +32,7 @@
 #include "replica/store/rocks_storage.h"
 #include "src/redis/commands/command_table.h"
 #include "src/redis/state/passwords.h"
+#include "src/server/address_pin.h"
 #include "src/server/adoption.h"
 #include "src/server/advertise.h"
 #include "src/server/backups.h"
@@ -462,6 +463,7 @@ int Run(const Config& config, Belonging belonging,
     absl::Status status = CheckBelonging(config, **storage, belonging);
     if (absl::IsFailedPrecondition(status))
       return Fail(kExitConfig, status.message());
+    if (status.ok()) status = UpdateAddressPin(config, state);
     if (status.ok())
       status = SaveAnnouncements(config.data_dir, state.incarnation,
                                  belonging.announced);
@@ -523,6 +525,8 @@ int Main(int argc, char** argv) {
   if (!state.ok())
     return Fail(absl::IsUnavailable(state.status()) ? kExitFailed : kExitConfig,
                 state.status().message());
+  const absl::Status pinned = CheckAddressPin(*config, known, *state);
+  if (!pinned.ok()) return Fail(kExitConfig, pinned.message());
   const auto announced = StartAnnouncements(*config, known);
   if (!announced.ok()) return Fail(kExitConfig, announced.status().message());
   if (!config->shards_given) config->shards = ShardsDefault(CoresOfMachine());

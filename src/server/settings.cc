@@ -255,6 +255,10 @@ std::vector<Setting> ClusterRows() {
              }),
       Parsed("data_dir", &Config::data_dir, SetText, "",
              "directory for this node's data; created if missing"),
+      Parsed("pin_address", &Config::pin_address, SetFlag, "false",
+             "data_dir and its copies start on another host or address\n"
+             "only with --take-over or --new-cluster; recommended for\n"
+             "fixed machines"),
       Number("partitions", &Config::partitions, "", {1, kPartitionsMax},
              "number of partitions of a new cluster: a power of two, the\n"
              "same on all members; cannot be changed later (default: 256)"),
