@@ -39,6 +39,12 @@ OriginIds ReadOriginIds(crdt::Reader& in) {
   return ids;
 }
 
+OriginIds ClusterOrigin::History() const {
+  OriginIds all = ids;
+  all.insert(restored.begin(), restored.end());
+  return all;
+}
+
 void ClusterOrigin::Merge(const ClusterOrigin& other) {
   AddOriginIds(ids, other.ids);
   first_ring = std::max(first_ring, other.first_ring);

@@ -41,6 +41,8 @@ struct ClusterOrigin {
   OriginIds restored = {};
 
   bool by_upgrade() const { return replicas_goal == 0; }
+  // `ids` and `restored`: all clusters whose events this one may have.
+  OriginIds History() const;
   void Merge(const ClusterOrigin& other);
 
   // Grammar: docs/formats.md, "Cluster configuration".

@@ -13,7 +13,7 @@
 #include "crdt/check.h"
 #include "replica/cluster/ring.h"
 #include "replica/fold.h"
-#include "src/backup/fork_id.h"
+#include "replica/fork_id.h"
 #include "src/files/files.h"
 
 namespace dovetail::backup {
@@ -48,7 +48,7 @@ bool IsFromFork(const Source& source, const net::ClusterView& cluster) {
       replica::Overlap(origin->ids, cluster.origin->ids))
     return false;
   return std::ranges::find_first_of(origin->ids, cluster.origin->ids,
-                                    IsForkOf) != origin->ids.end();
+                                    replica::IsForkOf) != origin->ids.end();
 }
 
 // Empty if it can be restored. `redis`: that is or will be enabled.
@@ -97,18 +97,6 @@ bool AreOfOneCluster(const Source& a, const Source& b) {
   const auto& second = b.settings.config.origin;
   return a.origin.cluster == b.origin.cluster &&
          (!first || !second || replica::Overlap(first->ids, second->ids));
-}
-
-bool IsFailback(const Source& source, const net::ClusterView& cluster) {
-  const auto& origin = source.settings.config.origin;
-  if (!origin || !cluster.origin ||
-      replica::Overlap(origin->ids, cluster.origin->ids))
-    return false;
-  const auto is_ours = [](uint64_t id, uint64_t own) {
-    return id == own || IsForkOf(id, own);
-  };
-  return std::ranges::find_first_of(origin->restored, cluster.origin->ids,
-                                    is_ours) != origin->restored.end();
 }
 
 absl::StatusOr<Source> ReadSource(const std::string& directory) {

@@ -37,9 +37,6 @@ absl::StatusOr<std::set<std::string>> FindBackups(const std::string& path);
 absl::StatusOr<std::vector<Source>> FindSources(
     const std::vector<std::string>& paths);
 
-// Whether the backup is of another cluster that was restored from `cluster`.
-bool IsFailback(const Source& source, const net::ClusterView& cluster);
-
 // By their names, and by their origins if both have one.
 bool AreOfOneCluster(const Source& a, const Source& b);
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "src/backup/divergence.h"
 #include "src/backup/restore_plan.h"
 
 namespace dovetail::server {
@@ -50,6 +51,8 @@ absl::Status PrepareRestore(const Config& config,
   Config joining = config;
   DOVETAIL_RETURN_IF_ERROR(JoinedState(joining, view).status());
   DOVETAIL_RETURN_IF_ERROR(backup::CheckRestorable({source}, view));
+  if (!config.failback)
+    DOVETAIL_RETURN_IF_ERROR(backup::CheckNotDiverged({source}, view));
   DOVETAIL_ASSIGN_OR_RETURN(const auto client, ConnectToSeeds(config));
   const replica::ClusterConfig& saved = source.settings.config;
   if (saved.redis && !view.redis) {

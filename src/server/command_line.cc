@@ -44,6 +44,9 @@ absl::StatusOr<std::optional<CommandLine>> ParseCommandLine(int argc,
   app.add_flag("--more-backups", line.more_backups,
                "with --restore: other backups follow, so do not admit the\n"
                "edges of their cluster yet");
+  app.add_flag("--failback", line.failback,
+               "with --restore: apply the deletes and overwrites of a cluster\n"
+               "that has diverged from this one");
   app.add_option("--new-cluster", line.new_cluster,
                  "start a copy of a node's data directory as the only node of\n"
                  "a new cluster with this name; it cannot be undone");
@@ -95,6 +98,7 @@ absl::StatusOr<Config> ReadSettings(const CommandLine& line) {
   config.insecure |= line.insecure;
   config.accept_loss |= line.accept_loss;
   config.more_backups = line.more_backups;
+  config.failback = line.failback;
   config.take_over = line.take_over;
   config.new_cluster = line.new_cluster;
   return config;

@@ -109,6 +109,7 @@ struct Config {
   // A backup of some node: bring what is in it to the owners, then end.
   std::string restore;
   bool more_backups = false;  // are restored after this one
+  bool failback = false;      // see src/backup/divergence.h
   // For a copied data directory (copied_volume.h, address_pin.h).
   bool pin_address = false;
   bool take_over = false;

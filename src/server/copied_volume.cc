@@ -13,12 +13,12 @@
 #include "crdt/check.h"
 #include "replica/cluster/ring_plan.h"
 #include "replica/copies.h"
+#include "replica/fork_id.h"
 #include "replica/hash.h"
 #include "replica/partition/range_progress.h"
 #include "replica/store/keys.h"
 #include "replica/store/rocks_storage.h"
 #include "src/backup/backup.h"
-#include "src/backup/fork_id.h"
 #include "src/files/files.h"
 #include "src/server/address_pin.h"
 #include "src/server/database_origin.h"
@@ -106,9 +106,14 @@ absl::StatusOr<ClusterState> AloneIn(const std::string& cluster,
   config.features = old.features.Without({replica::Feature::kVotes});
   std::random_device random;
   const uint64_t original = old.origin ? *old.origin->ids.begin() : random();
-  config.origin = {{backup::ForkId(original, random())},
+  config.origin = {{replica::ForkId(original, random())},
                    config.ring->digest(),
                    kReplicasDefault};
+  if (old.origin) {
+    // Related IDs keep the history, but do not admit those clusters' edges.
+    for (const uint64_t id : old.origin->restored)
+      config.origin->restored.insert(replica::ForkId(id, random()));
+  }
   state.peers.clear();
   return state;
 }
@@ -179,6 +184,19 @@ std::string MarkAsDuplicate(const Config& config, absl::string_view why) {
                                                absl::StrCat(why, "\n"));
   if (!marked.ok()) spdlog::error("{}", std::string(marked.message()));
   return absl::StrCat(why, ". ", kDuplicateRemedy);
+}
+
+absl::Status MarkOriginOfCopy(const Config& config,
+                              replica::ClusterConfig& cluster) {
+  if (!cluster.origin || cluster.origin->ids.size() != 1)
+    return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const auto converted,
+      files::ReadFileIfAny(config.data_dir + kNewClusterFile));
+  replica::OriginIds& ids = cluster.origin->ids;
+  if (converted == config.cluster)
+    ids.insert(replica::SecondForkId(*ids.begin()));
+  return absl::OkStatus();
 }
 
 absl::Status PrepareCopiedVolume(Config& config) {

@@ -12,12 +12,18 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
+#include "replica/cluster/cluster_config.h"
 #include "src/server/config.h"
 
 namespace dovetail::server {
 
 // Marks the directory as a copy. Returns the reason to exit with.
 std::string MarkAsDuplicate(const Config& config, absl::string_view why);
+
+// Makes the origin show that --new-cluster created the cluster, if it did
+// (replica/fork_id.h). Every start checks, because release 0.3.0 left no mark.
+absl::Status MarkOriginOfCopy(const Config& config,
+                              replica::ClusterConfig& cluster);
 
 // Before anything else reads the directory: carries out --take-over or
 // --new-cluster. Errors: FailedPrecondition, also for a marked directory

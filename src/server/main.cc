@@ -424,6 +424,7 @@ absl::Status CheckBelonging(const Config& config, replica::Storage& storage,
   ClusterState& state = belonging.state;
   if (config.restore.empty()) {
     DOVETAIL_RETURN_IF_ERROR(BindOrigin(storage, state.config));
+    DOVETAIL_RETURN_IF_ERROR(MarkOriginOfCopy(config, state.config));
   }
   const auto own = belonging.announced.Of(state.self.id);
   const bool founder = own && own->founder;

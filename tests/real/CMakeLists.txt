@@ -57,6 +57,12 @@ process_test("real: a backup is incremental, and can be killed at any point"
              repository_test.py FULL resumed incremental killed)
 process_test("real: accidents with backups and copied volumes lose nothing"
              backup_accidents_test.py FULL)
+process_test("real: a restore refuses the deletes of a diverged cluster"
+             diverged_backup_test.py failback)
+process_test("real: a restore detects divergence through copies and restores"
+             diverged_backup_test.py FULL target_starts_later without_the_tool
+             older_sibling restored_from_one_backup copy_into_restored
+             copy_of_restored chain_of_restores)
 process_test("real: undelete brings back every type and keeps newer values"
              undelete_test.py every_type redis_keys)
 process_test("real: undelete resumes, and restore counts what it skips"

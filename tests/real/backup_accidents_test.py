@@ -70,8 +70,6 @@ def restore_from_copy(site):
     site.require_keys("a", "v")
     site.run("a", "backup restore standby --failback")
     site.run("a", "keys b", "^$")
-    site.run("x", "backup create x")
-    site.run("a", "backup restore backups/x", "warning: .* Pass --failback")
 
 
 def frozen_original(site):

@@ -121,8 +121,8 @@ void AddRestore(CLI::App& group, const std::string& nodes,
       ->capture_default_str();
   restore->add_flag(
       "--failback", words->failback,
-      "the backup's cluster was restored from this one; apply its\n"
-      "deletes and overwrites here");
+      "the backup's cluster was restored from this one, or has the same\n"
+      "original; apply its deletes and overwrites here");
   restore->add_flag("--insecure", words->insecure,
                     "allow plaintext on non-loopback addresses");
   restore->add_option(

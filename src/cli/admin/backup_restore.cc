@@ -15,6 +15,7 @@
 #include "net/io/steady_now.h"
 #include "src/backup/backup_reader.h"
 #include "src/backup/backup_set.h"
+#include "src/backup/divergence.h"
 #include "src/cli/admin/backup_catalog.h"
 #include "src/cli/admin/daemon.h"
 #include "src/cli/format/json_tree.h"
@@ -39,25 +40,8 @@ absl::StatusOr<std::unique_ptr<Client>> ConnectAsRestorer(
                          options);
 }
 
-// Release 0.2.0 fails back from node backups without a flag, so those only
-// warn.
-absl::Status CheckFailback(const std::vector<backup::Source>& sources,
-                           const ClusterView& view, const Output& output) {
-  for (const backup::Source& source : sources) {
-    if (!backup::IsFailback(source, view)) continue;
-    const std::string risk = absl::StrCat(
-        source.label,
-        " is from a cluster that was restored from this one, so its deletes "
-        "and overwrites apply here. Pass --failback if you intend that; to add "
-        "objects only, use `dovetail backup undelete`");
-    if (!source.repository.empty()) return absl::FailedPreconditionError(risk);
-    output.error << "dovetail: warning: " << risk << std::endl;
-  }
-  return absl::OkStatus();
-}
-
 // As the temporary node will see it. If the cluster does not answer yet, that
-// node waits for it and checks each backup, except for a failback.
+// node waits for it and checks each backup.
 absl::Status CheckCluster(const std::vector<backup::Source>& sources,
                           const std::string& nodes, const RestoreOptions& words,
                           const Output& output) {
@@ -68,25 +52,13 @@ absl::Status CheckCluster(const std::vector<backup::Source>& sources,
         "node needs an identity for TLS: run `dovetail ca issue node restorer` "
         "and pass --node-identity");
   }
-  if (absl::IsUnavailable(client.status())) {
-    for (const backup::Source& source : sources) {
-      const auto& origin = source.settings.config.origin;
-      if (words.failback || !origin || origin->restored.empty()) continue;
-      if (!source.repository.empty()) return client.status();
-      output.error << "dovetail: warning: " << source.label
-                   << " is from a restored cluster. If the target, which does "
-                      "not answer yet, is its original, the backup's deletes "
-                      "and overwrites will apply there"
-                   << std::endl;
-    }
-    return absl::OkStatus();
-  }
+  if (absl::IsUnavailable(client.status())) return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(client.status());
   DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, (*client)->Cluster());
   DOVETAIL_RETURN_IF_ERROR(CheckMembersReach(view, words.peer_listen));
   DOVETAIL_RETURN_IF_ERROR(backup::CheckRestorable(sources, view));
   if (!words.failback)
-    DOVETAIL_RETURN_IF_ERROR(CheckFailback(sources, view, output));
+    DOVETAIL_RETURN_IF_ERROR(backup::CheckNotDiverged(sources, view));
   for (const net::ClusterMember& member : view.members) {
     const bool full = member.health && member.health->disk_full();
     if (member.partitions > 0 && (full || !member.reachable))
@@ -187,6 +159,7 @@ absl::Status Restore(const backup::Source& source, bool more,
       "--listen",   words.listen, "--peer-listen", words.peer_listen,
       "--data-dir", data_dir};
   if (more) arguments.push_back("--more-backups");
+  if (words.failback) arguments.push_back("--failback");
   if (words.insecure) arguments.push_back("--insecure");
   if (!words.node_identity.empty()) {
     arguments.insert(arguments.end(), {"--identity", words.node_identity});
