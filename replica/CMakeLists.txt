@@ -17,6 +17,7 @@ add_library(dovetail_replica_common STATIC
   seal.cc
   session_token.cc
   subscription.cc
+  undelete_marks.cc
   cluster/autopilot_config.cc
   cluster/bucket_table.cc
   cluster/cluster_config.cc
@@ -238,6 +239,7 @@ add_library(dovetail_replica_edge STATIC
   edge/learnt_clock.cc
   edge/expiry_chains.cc
   edge/known_cluster.cc
+  edge/undeleted_increments.cc
   edge/lifetimes.cc
   edge/local_indexes.cc
   edge/list_push.cc

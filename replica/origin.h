@@ -37,7 +37,7 @@ struct ClusterOrigin {
   // origins, and got this one from `cluster upgrade finish`.
   uint32_t replicas_goal = 0;
   // Clusters whose backups were restored here. Their edges may sync with this
-  // cluster; their nodes may not.
+  // cluster; their nodes may not. It also holds the marks of undelete_marks.h.
   OriginIds restored = {};
 
   bool by_upgrade() const { return replicas_goal == 0; }

@@ -12,6 +12,8 @@ namespace dovetail::replica {
 namespace {
 
 constexpr char kKnownClusterKey[] = "eg";
+// A key of its own, so that earlier releases can still read the other.
+constexpr char kFormerOriginKey[] = "ef";
 
 std::string DescribeCluster(const std::string& name, const OriginIds& origin) {
   if (origin.empty()) return crdt::QuoteJson(name);
@@ -44,7 +46,13 @@ absl::Status KnownCluster::Accept(
   name = its_name;
   AddOriginIds(origin, its.ids);
   AddOriginIds(origin, its.restored);
+  if (its_origin) former_origin.clear();
   return absl::OkStatus();
+}
+
+void KnownCluster::BeginMove(const std::string& new_name) {
+  name = new_name;
+  if (!origin.empty()) former_origin = std::exchange(origin, {});
 }
 
 void KnownCluster::AddTooLate(const crdt::ObjectId& object) {
@@ -73,7 +81,16 @@ absl::StatusOr<KnownCluster> KnownCluster::Load(Storage& storage) {
     known.too_late.insert(std::move(object));
   }
   known.too_late_count = in.Varint();
-  if (in.Finish().ok()) return known;
+  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> former,
+                            storage.Get(Family::kMeta, kFormerOriginKey));
+  absl::Status decoded = in.Finish();
+  if (former) {
+    crdt::Reader former_in(*former);
+    former_in.ExpectVersion();
+    known.former_origin = ReadOriginIds(former_in);
+    decoded.Update(former_in.Finish());
+  }
+  if (decoded.ok()) return known;
   return absl::DataLossError(
       "the edge's stored cluster information is corrupt");
 }
@@ -95,6 +112,15 @@ absl::Status KnownCluster::Save(Storage& storage) const {
   out.Varint(too_late_count);
   WriteBatch batch;
   batch.Put(Family::kMeta, kKnownClusterKey, bytes);
+  if (former_origin.empty()) {
+    batch.Delete(Family::kMeta, kFormerOriginKey);
+  } else {
+    std::string former;
+    crdt::Writer former_out(&former);
+    former_out.Byte(crdt::kCodecVersion);
+    AppendOriginIds(former_out, former_origin);
+    batch.Put(Family::kMeta, kFormerOriginKey, former);
+  }
   return storage.Commit(batch, CommitMode::kWritten);
 }
 

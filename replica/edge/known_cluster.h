@@ -23,6 +23,8 @@ struct KnownCluster {
 
   std::string name;  // empty: not known
   OriginIds origin;  // likewise
+  // During a move, until the edge has learnt the origin of its new cluster.
+  OriginIds former_origin;
   DefaultTtls default_ttls;
   uint64_t last_sync_ms = 0;
   // Objects that the cluster expired before the write that kept them alive
@@ -35,6 +37,8 @@ struct KnownCluster {
   absl::Status Accept(const std::string& its_name,
                       const std::optional<ClusterOrigin>& its_origin,
                       bool provisional);
+  // Makes Accept take the next cluster, if it has that name or that is empty.
+  void BeginMove(const std::string& new_name);
   void AddTooLate(const crdt::ObjectId& object);
 
   // Errors: of the storage; DataLoss.

@@ -14,6 +14,7 @@
 #include "replica/cluster/ring.h"
 #include "replica/fold.h"
 #include "replica/fork_id.h"
+#include "replica/undelete_marks.h"
 #include "src/files/files.h"
 
 namespace dovetail::backup {
@@ -71,6 +72,14 @@ std::string WhyNotRestorable(const Source& source,
         "overwrites would "
         "apply here; to copy data from it, use `dovetail backup undelete` or "
         "`dovetail backup export`");
+  }
+  if (config.origin && cluster.origin &&
+      (replica::HasUndeleted(*cluster.origin, config.origin->History()) ||
+       replica::HasUndeleted(*config.origin, cluster.origin->History()))) {
+    return "the backup and this cluster may hold the same increments, one of "
+           "them as new writes of `backup undelete`, so a restore would count "
+           "them twice. Nothing was changed; bring back each bucket with "
+           "`dovetail backup undelete`, or restore into a new cluster";
   }
   if (redis && !source.settings.bucket_placed_by_hash.empty()) {
     return absl::StrCat("its bucket ", source.settings.bucket_placed_by_hash,

@@ -45,6 +45,7 @@ add_library(dovetail_cli STATIC
   bulk/range_commands.cc
   bulk/read_ahead.cc
   bulk/undelete.cc
+  bulk/undelete_record.cc
   format/json.cc
   format/json_line.cc
   format/operation.cc

@@ -63,6 +63,12 @@ process_test("real: a restore detects divergence through copies and restores"
              diverged_backup_test.py FULL target_starts_later without_the_tool
              older_sibling restored_from_one_backup copy_into_restored
              copy_of_restored chain_of_restores)
+process_test("real: after an undelete, a restore or an edge counts nothing twice"
+             counted_once_test.py undelete_first edge_without_increments)
+process_test("real: undelete, restore and a moved edge count once in any order"
+             counted_once_test.py FULL every_order every_kind
+             undelete_after_a_delete same_cluster_lost_them
+             record_follows_the_data newer_than_the_restore)
 process_test("real: undelete brings back every type and keeps newer values"
              undelete_test.py every_type redis_keys)
 process_test("real: undelete resumes, and restore counts what it skips"

@@ -21,6 +21,7 @@
 #include "src/backup/backup_set.h"
 #include "src/cli/bulk/export.h"
 #include "src/cli/bulk/undelete.h"
+#include "src/cli/bulk/undelete_record.h"
 #include "src/cli/format/json_tree.h"
 #include "src/cli/guard.h"
 #include "src/cli/patiently.h"
@@ -150,17 +151,13 @@ Exit RunBucketClear(const RangeWords& words, const CallOptions& call,
   return Exit::kOk;
 }
 
+// With `undeleter`, which writes through `client`, the lines go there.
 absl::Status ExportFromBackup(const RangeWords& words, ExportOptions options,
                               const Output& output,
-                              Undeleter* undeleter = nullptr) {
+                              Undeleter* undeleter = nullptr,
+                              Client* client = nullptr) {
   backup::BackupSet set;
   DOVETAIL_RETURN_IF_ERROR(set.Add(words.directory, words.name));
-  if (undeleter != nullptr) {
-    DOVETAIL_RETURN_IF_ERROR(
-        undeleter->Start(set.sources().front().origin.time_ms, options.bucket,
-                         words.writers_stopped));
-    options.sink = std::bind_front(&Undeleter::Add, undeleter);
-  }
   DOVETAIL_ASSIGN_OR_RETURN(const backup::Coverage coverage,
                             CoverageOf(set.sources()));
   if (!coverage.missing.empty() && !words.partial)
@@ -174,6 +171,15 @@ absl::Status ExportFromBackup(const RangeWords& words, ExportOptions options,
                      " has all writes to ", PartitionsText(coverage.divergent),
                      "; pass --partial to use the best copy of each, or merge "
                      "them with `backup restore` into a new cluster"));
+  if (undeleter != nullptr) {
+    const auto record = [&] {
+      return RecordUndelete(*client, set.sources(), coverage, output.error);
+    };
+    DOVETAIL_RETURN_IF_ERROR(
+        undeleter->Start(set.sources().front().origin.time_ms, options.bucket,
+                         words.writers_stopped, record));
+    options.sink = std::bind_front(&Undeleter::Add, undeleter);
+  }
   const auto buckets = set.sources().front().settings.config.buckets.All();
   if (const auto saved = buckets.find(options.bucket); saved != buckets.end())
     options.has_default_ttl |= PropertiesOf(saved->second.settings).ttl_ms > 0;
@@ -188,7 +194,8 @@ absl::Status ExportFromBackup(const RangeWords& words, ExportOptions options,
     output.error << "dovetail: note: " << set.sources().front().label
                  << " has no such objects in bucket "
                  << crdt::Word(options.bucket) << "\n";
-  return absl::OkStatus();
+  // Its last writes may still need the backup.
+  return undeleter == nullptr ? absl::OkStatus() : undeleter->Finish();
 }
 
 Exit RunUndelete(const RangeWords& words, const CallOptions& call,
@@ -199,9 +206,7 @@ Exit RunUndelete(const RangeWords& words, const CallOptions& call,
   const absl::Status done = [&]() -> absl::Status {
     DOVETAIL_ASSIGN_OR_RETURN(options.has_default_ttl,
                               HasDefaultTtl(client, options.bucket));
-    DOVETAIL_RETURN_IF_ERROR(
-        ExportFromBackup(words, options, output, &undeleter));
-    return undeleter.Finish();
+    return ExportFromBackup(words, options, output, &undeleter, &client);
   }();
   if (undeleter.restored() > 0) output.NoteEffect();
   if (!done.ok()) return FailPartway(done, undeleter.restored() > 0, output);

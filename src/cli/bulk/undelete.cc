@@ -1,5 +1,6 @@
 #include "src/cli/bulk/undelete.h"
 
+#include <algorithm>
 #include <optional>
 #include <random>
 #include <sstream>
@@ -18,6 +19,7 @@
 #include "replica/hash.h"
 #include "replica/store/keys.h"
 #include "src/backup/manifest.h"
+#include "src/cli/bulk/undelete_record.h"
 #include "src/cli/format/json.h"
 #include "src/cli/patiently.h"
 
@@ -79,8 +81,10 @@ absl::StatusOr<crdt::SessionDelta> BuildDelta(
 }  // namespace
 
 absl::Status Undeleter::Start(uint64_t backup_ms, const std::string& bucket,
-                              bool writers_stopped) {
+                              bool writers_stopped,
+                              std::function<absl::Status()> before_increments) {
   backup_ms_ = backup_ms;
+  before_increments_ = std::move(before_increments);
   DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client_.Cluster());
   DOVETAIL_ASSIGN_OR_RETURN(const auto config,
                             replica::DecodeClusterConfig(view.config));
@@ -390,6 +394,9 @@ absl::StatusOr<std::vector<Undeleter::Write>> Undeleter::KeepAbsent(
 
 absl::Status Undeleter::Prepare(Write write, bool with_adds, Sequence& sequence,
                                 std::vector<Operation>& out) {
+  if (before_increments_ &&
+      std::ranges::any_of(write.operations, MayWriteIncrements))
+    DOVETAIL_RETURN_IF_ERROR(std::exchange(before_increments_, nullptr)());
   if (!has_ids_) {
     out.emplace_back(std::move(write));
     return absl::OkStatus();

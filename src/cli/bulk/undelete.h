@@ -17,6 +17,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <ostream>
 #include <set>
@@ -42,8 +43,10 @@ class Undeleter {
         progress_(progress) {}
 
   // `backup_ms`: when the backup was taken, which identifies it.
+  // `before_increments` runs once, before the first write that may hold any.
   absl::Status Start(uint64_t backup_ms, const std::string& bucket,
-                     bool writers_stopped);
+                     bool writers_stopped,
+                     std::function<absl::Status()> before_increments);
   // Takes the lines of an export, in its order.
   absl::Status Add(const ObjectId& object, const std::string& line);
   // Reports an object that cannot be restored.
@@ -92,7 +95,8 @@ class Undeleter {
   std::ostream& progress_;
   ProgressLog log_;
   uint64_t backup_ms_ = 0;
-  std::set<ObjectId> markers_;  // of interrupted runs
+  std::function<absl::Status()> before_increments_;  // empty once it has run
+  std::set<ObjectId> markers_;                       // of interrupted runs
   ObjectId run_marker_;
   std::set<uint64_t> sessions_;  // of this run and of interrupted ones
 

@@ -39,8 +39,7 @@ absl::Status EdgeCore::Open(ChangeSettings change,
   replica::KnownCluster& cluster = mirror.cluster();
   if (options.accept_new_cluster ||
       (mirror.partitions() == 0 && !options.cluster.empty())) {
-    cluster.name = options.cluster;
-    cluster.origin.clear();
+    cluster.BeginMove(options.cluster);
     state_.SaveCluster();
   }
   state_.uploader.emplace(

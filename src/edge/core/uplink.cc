@@ -8,6 +8,7 @@
 #include "crdt/check.h"
 #include "net/io/endpoint.h"
 #include "net/wire/frame.h"
+#include "replica/edge/undeleted_increments.h"
 #include "replica/retry_after.h"
 
 namespace dovetail::internal {
@@ -279,6 +280,9 @@ absl::Status Uplink::LearnCluster(const net::Hello& hello) {
   absl::Status accepted;
   if (info)
     accepted = known.Accept(info->cluster, info->origin, info->provisional);
+  if (accepted.ok() && info && info->origin)
+    accepted = replica::CheckIncrementsNotUndeleted(
+        state_.mirror->cluster(), *info->origin, state_.mirror->pending());
   if (accepted.ok())
     accepted = state_.mirror->LearnPartitions(hello.partitions);
   DOVETAIL_RETURN_IF_ERROR(accepted);

@@ -49,7 +49,7 @@ class Uplink {
   // It brings the time, too.
   void Hello(std::function<absl::Status(const net::Hello&)> then);
   void OnTime(uint64_t time_ms, absl::Duration asked_at);
-  // Errors: as of KnownCluster::Accept.
+  // Errors: as of KnownCluster::Accept and CheckIncrementsNotUndeleted.
   absl::Status LearnCluster(const net::Hello& hello);
   // Whether to leave a node that is cut off from its cluster.
   bool SeeksOtherNode(absl::Duration now);
