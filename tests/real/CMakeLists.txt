@@ -71,6 +71,8 @@ process_test("real: undelete, restore and a moved edge count once in any order"
              record_follows_the_data newer_than_the_restore)
 process_test("real: undelete brings back every type and keeps newer values"
              undelete_test.py every_type redis_keys)
+process_test("real: a late write of a killed undelete changes nothing newer"
+             late_undelete_test.py)
 process_test("real: undelete resumes, and restore counts what it skips"
              undelete_test.py FULL large_object restore_counts)
 process_test("real: undelete replaces no concurrent or later write"

@@ -17,6 +17,7 @@
 #include "net/tls/session_owner.h"
 #include "replica/cluster/cluster_config.h"
 #include "replica/hash.h"
+#include "replica/retry_after.h"
 #include "replica/store/keys.h"
 #include "src/backup/manifest.h"
 #include "src/cli/bulk/undelete_record.h"
@@ -76,6 +77,29 @@ absl::StatusOr<crdt::SessionDelta> BuildDelta(
   return crdt::BuildSessionDelta(
       write.operations, {first, kEarliestStamp},
       [](crdt::Timestamp) { return kEarliestStamp; });
+}
+
+// For the first write of an object, if it could do harm by arriving late: it
+// would add to a counter again, or give a newer string the backup's TTL. In a
+// map, the condition is on one field, so that writes to the others merge.
+std::optional<crdt::Operation> AbsenceConditionFor(
+    const replica::WriteRequest& write) {
+  const crdt::Operation& last = write.operations.back();
+  const Type type = last.object.type;
+  if (type != Type::kCounter && type != Type::kMap &&
+      !(type == Type::kString && crdt::SetsExpiry(last.verb)))
+    return std::nullopt;
+  crdt::Operation condition;
+  condition.object = last.object;
+  condition.fields = write.operations.front().fields;
+  condition.verb = crdt::Verb::kRequireAbsent;
+  return condition;
+}
+
+// The cluster may not have conditions yet, or the batch is too large for one.
+bool MayWorkWithoutCondition(const absl::Status& error) {
+  return absl::IsFailedPrecondition(error) || absl::IsInvalidArgument(error) ||
+         (absl::IsResourceExhausted(error) && !replica::RetryAfterOf(error));
 }
 
 }  // namespace
@@ -257,7 +281,13 @@ absl::Status Undeleter::BeginLargeObject() {
       " ", crdt::ActorBits(own_.session), " ", large_->next.counter);
   adds_from_ = uncleaned_.contains(object_) ? large_->next.counter : 0;
   DOVETAIL_RETURN_IF_ERROR(WriteMarker());
-  return WritePart(std::move(absent.front()));
+  DOVETAIL_ASSIGN_OR_RETURN(const size_t created,
+                            CreateObjects(std::move(absent)));
+  skips_ = created == 0;
+  if (skips_) return EndObject();  // or a later run would resume it
+  if (adds_from_ == 0) return absl::OkStatus();
+  adds_from_ = large_->next.counter;
+  return WriteMarker();
 }
 
 absl::Status Undeleter::ResumeLargeObject() {
@@ -316,18 +346,35 @@ absl::Status Undeleter::Flush() {
   queued_bytes_ = 0;
   DOVETAIL_ASSIGN_OR_RETURN(auto absent,
                             KeepAbsent(std::exchange(queued_, {})));
-  std::vector<Operation> writes;
-  for (Write& write : absent) {
+  DOVETAIL_RETURN_IF_ERROR(CreateObjects(std::move(absent)).status());
+  return WithdrawExpiries(std::exchange(string_reads_, {}));
+}
+
+absl::StatusOr<size_t> Undeleter::CreateObjects(std::vector<Write> writes) {
+  // A call holds only one of the two kinds, so mixing them would be slow.
+  std::vector<Operation> plain, conditional;
+  for (Write& write : writes) {
     const crdt::Operation& last = write.operations.back();
     if (has_ids_ && last.object.type == Type::kString &&
         crdt::SetsExpiry(last.verb))
       string_reads_.emplace_back(FirstPageRequest(last.object));
     Sequence& sequence = SequenceOf(last.object);
     const bool adds = uncleaned_.contains(last.object);
-    DOVETAIL_RETURN_IF_ERROR(Prepare(std::move(write), adds, sequence, writes));
+    std::optional<crdt::Operation> condition = AbsenceConditionFor(write);
+    DOVETAIL_RETURN_IF_ERROR(Prepare(std::move(write), adds, sequence, plain));
+    if (!has_ids_ || !condition) continue;
+    // It takes no event, so a resumed run can repeat the write without it.
+    std::get<Write>(plain.back()).operations.push_back(*std::move(condition));
+    conditional.push_back(std::move(plain.back()));
+    plain.pop_back();
   }
-  DOVETAIL_RETURN_IF_ERROR(ExecuteAll(writes));
-  return WithdrawExpiries(std::exchange(string_reads_, {}));
+  // First, because KeepAbsent's ordinary adds would make a map exist.
+  DOVETAIL_ASSIGN_OR_RETURN(const size_t existing,
+                            ExecuteConditional(std::move(conditional)));
+  DOVETAIL_RETURN_IF_ERROR(ExecuteAll(plain));
+  restored_ -= existing;
+  present_ += existing;
+  return writes.size() - existing;
 }
 
 // Writing a string replaces its expiry time. So where a concurrent value has
@@ -426,6 +473,26 @@ Undeleter::Sequence& Undeleter::SequenceOf(const ObjectId& object) {
       .first->second;
 }
 
+absl::StatusOr<size_t> Undeleter::ExecuteConditional(
+    std::vector<Operation> writes) {
+  const std::vector<Result> results = Execute(writes);
+  std::vector<Operation> unconditional;
+  size_t failed = 0;
+  for (size_t i = 0; i < results.size(); ++i) {
+    const absl::Status& status = results[i].status();
+    if (IsConditionFailed(status)) {
+      ++failed;
+    } else if (MayWorkWithoutCondition(status)) {
+      std::get<Write>(writes[i]).operations.pop_back();
+      unconditional.push_back(std::move(writes[i]));
+    } else {
+      DOVETAIL_RETURN_IF_ERROR(status);
+    }
+  }
+  DOVETAIL_RETURN_IF_ERROR(ExecuteAll(unconditional));
+  return failed;
+}
+
 std::vector<Result> Undeleter::Execute(
     const std::vector<Operation>& operations) {
   Client& client = *(large_ == &resumed_ ? interrupted_ : own_).client;
@@ -434,7 +501,7 @@ std::vector<Result> Undeleter::Execute(
     results[i] = Patiently(std::move(results[i]), [&] {
       return client.Execute({operations[i]}, call_).front();
     });
-    if (!results[i].ok()) break;
+    if (!results[i].ok() && !IsConditionFailed(results[i].status())) break;
   }
   return results;
 }

@@ -11,7 +11,8 @@
 //
 // An interrupted run can also leave a write on a single owner. A second marker
 // makes the next run read from all owners, so that it does not add a counter
-// twice.
+// twice. A write can even arrive after the next run has finished. So one that
+// would then do harm requires that the object is still absent.
 #ifndef DOVETAIL_SRC_CLI_BULK_UNDELETE_H_
 #define DOVETAIL_SRC_CLI_BULK_UNDELETE_H_
 
@@ -72,6 +73,8 @@ class Undeleter {
   absl::Status ResumeLargeObject();
   absl::Status SkipIfGone();
   absl::Status WritePart(Write write);
+  // Writes the first part of each object, and returns how many were absent.
+  absl::StatusOr<size_t> CreateObjects(std::vector<Write> writes);
   absl::Status WriteMarker();
   absl::Status EndObject();
   absl::Status Flush();
@@ -85,6 +88,8 @@ class Undeleter {
   absl::Status Prepare(Write write, bool with_adds, Sequence& sequence,
                        std::vector<Operation>& out);
   Sequence& SequenceOf(const ObjectId& object);
+  // Sends each write with its condition, and returns how many failed it.
+  absl::StatusOr<size_t> ExecuteConditional(std::vector<Operation> writes);
   // Both retry, so the operations must be idempotent.
   std::vector<Result> Execute(const std::vector<Operation>& operations);
   absl::Status ExecuteAll(const std::vector<Operation>& operations);
