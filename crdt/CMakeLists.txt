@@ -30,6 +30,7 @@ add_library(dovetail_crdt STATIC
   type.cc
   view_text.cc
   wide_leaf.cc
+  write_time.cc
   json/codec.cc
   json/collect.cc
   json/diff.cc

@@ -135,11 +135,15 @@ uint64_t Reader::Fixed64() {
     FailWith(*this, "string is ", size, " bytes; the limit is ", bytes_max);
     return {};
   }
+  return Raw(static_cast<size_t>(size));
+}
+
+absl::string_view Reader::Raw(size_t size) {
   if (size > remaining()) {
     Fail("the input ends inside a string");
     return {};
   }
-  const absl::string_view bytes = in_.substr(at_, static_cast<size_t>(size));
+  const absl::string_view bytes = in_.substr(at_, size);
   at_ += bytes.size();
   return bytes;
 }

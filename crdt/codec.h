@@ -55,6 +55,8 @@ class Reader {
   uint64_t Fixed64();
   // At most `bytes_max` bytes; longer is an error.
   absl::string_view Bytes(size_t bytes_max);
+  // Exactly `size` bytes, without a length before them.
+  absl::string_view Raw(size_t size);
   // A count of items that take at least `item_bytes_min` each: one that cannot
   // fit in what is left is refused, so a caller may reserve for it.
   size_t Count(size_t item_bytes_min);

@@ -10,8 +10,9 @@
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 
-// delta  = version, actor, first:varint, count:varint, objects:varint,
-//          object...
+// delta  = { 02, times:bytes }, version, actor, first:varint, count:varint,
+//          objects:varint, object...
+// times  = varint...        by object: 0, or 1 + WriteTime::Pack(); not all 0
 // object = bucket:bytes, key:bytes, type:8, leaves:varint, leaf...
 // leaf   = path:bytes, entries, superseded:dots
 namespace dovetail::crdt {
@@ -19,6 +20,29 @@ namespace {
 
 // Far more than one delta's bytes can name; keeps counters away from overflow.
 constexpr uint64_t kEventsMax = 1'000'000;
+constexpr char kWriteTimesTag = 2;
+
+absl::string_view TakeWriteTimes(Reader& in, absl::string_view encoded) {
+  if (encoded.empty() || encoded.front() != kWriteTimesTag) return {};
+  in.Byte();
+  const absl::string_view times = in.Bytes(kSentDeltaBytesMax);
+  if (times.find_first_not_of('\0') == absl::string_view::npos)
+    in.Fail("the list of write times is empty");
+  return times;
+}
+
+void AppendWriteTimes(Writer& out, const std::vector<DeltaLeaf>& leaves,
+                      absl::Span<const size_t> starts) {
+  if (std::ranges::none_of(
+          starts, [&](size_t i) { return leaves[i].written.has_value(); }))
+    return;
+  std::string times;
+  Writer list(&times);
+  for (const size_t i : starts) AppendWriteTime(list, leaves[i].written);
+  out.Byte(kWriteTimesTag);
+  out.Bytes(times);
+}
+
 void AppendLeafOfDelta(Writer& out, const DeltaLeaf& leaf) {
   const std::string& path = leaf.path.bytes();
   out.Bytes(path);
@@ -80,10 +104,10 @@ void ReadLeafOfDelta(Reader& in, const DotRun& events, DeltaLeaf& leaf) {
 
 // A bound on the encoded delta; close where there are few objects.
 size_t BytesMax(const Delta& delta) {
-  size_t bytes = 8 + 3 * kVarintBytesMax;
+  size_t bytes = 9 + 4 * kVarintBytesMax;
   for (const DeltaLeaf& leaf : delta.leaves) {
     bytes += leaf.object.bucket.size() + leaf.object.key.size() +
-             leaf.path.bytes().size() + 6 * kVarintBytesMax +
+             leaf.path.bytes().size() + 7 * kVarintBytesMax +
              kDotBytesMax * (leaf.store.size() + leaf.superseded.size());
     for (const auto& [dot, payload] : leaf.store.entries()) {
       bytes += PayloadBytesMax(payload);
@@ -94,6 +118,7 @@ size_t BytesMax(const Delta& delta) {
 
 // Reads the leaves of one object into `leaves`.
 void ReadObjectLeaves(Reader& in, const DotRun& events,
+                      std::optional<WriteTime> written,
                       std::vector<DeltaLeaf>& leaves) {
   ObjectId object = ReadObject(in);
   if (in.ok() && !leaves.empty() && object <= leaves.back().object) {
@@ -106,6 +131,7 @@ void ReadObjectLeaves(Reader& in, const DotRun& events,
   for (size_t i = 0; i < count && in.ok(); ++i) {
     if (i > 0) leaves.push_back({leaves.back().object, {}, {}, {}});
     DeltaLeaf& leaf = leaves.back();
+    leaf.written = written;
     ReadLeafOfDelta(in, events, leaf);
     if (in.ok() && i > 0 && leaf.path <= leaves[leaves.size() - 2].path) {
       in.Fail("leaves are not in ascending order");
@@ -139,6 +165,23 @@ void CheckDots(Reader& in, const Delta& delta) {
 
 }  // namespace
 
+bool AddsValue(const DeltaLeaf& leaf) {
+  const auto is_value = [](const Leaf::Entry& entry) {
+    if (const auto* const tally = std::get_if<Tally>(&entry.second))
+      return !tally->fully_reset();
+    const auto* const mark = std::get_if<Polarity>(&entry.second);
+    return mark != nullptr ? *mark == Polarity::kAdded
+                           : !std::holds_alternative<Expiry>(entry.second);
+  };
+  return std::ranges::any_of(leaf.store.entries(), is_value);
+}
+
+absl::string_view WithoutWriteTimes(absl::string_view encoded) {
+  Reader in(encoded);
+  TakeWriteTimes(in, encoded);
+  return in.ok() ? encoded.substr(encoded.size() - in.remaining()) : encoded;
+}
+
 std::vector<Dot> PayloadDots(const std::vector<DeltaLeaf>& leaves) {
   std::vector<Dot> dots;
   for (const DeltaLeaf& leaf : leaves) {
@@ -153,14 +196,15 @@ std::string Delta::Encode() const {
   std::string bytes;
   bytes.reserve(BytesMax(*this));
   Writer out(&bytes);
-  out.Byte(kCodecVersion);
-  AppendActor(out, events.actor);
-  out.Varint(events.first);
-  out.Varint(events.count);
   absl::InlinedVector<size_t, 2> starts;  // where each object's leaves start
   for (size_t i = 0; i < leaves.size(); ++i) {
     if (i == 0 || leaves[i].object != leaves[i - 1].object) starts.push_back(i);
   }
+  AppendWriteTimes(out, leaves, starts);
+  out.Byte(kCodecVersion);
+  AppendActor(out, events.actor);
+  out.Varint(events.first);
+  out.Varint(events.count);
   out.Varint(starts.size());
   starts.push_back(leaves.size());
   for (size_t k = 0; k + 1 < starts.size(); ++k) {
@@ -177,22 +221,29 @@ std::string Delta::Encode() const {
 }
 
 absl::StatusOr<Delta> Delta::Decode(absl::string_view bytes) {
-  if (bytes.size() > kDeltaBytesMax) {
+  if (bytes.size() > kDeltaBytesMax &&
+      (bytes.size() > kSentDeltaBytesMax ||
+       WithoutWriteTimes(bytes).size() > kDeltaBytesMax)) {
     return absl::InvalidArgumentError(
         absl::StrCat("delta is ", bytes.size(), " bytes; the limit is ",
                      kDeltaBytesMax, " (kDeltaBytesMax)"));
   }
   Reader in(bytes);
   Delta delta;
+  const absl::string_view write_times = TakeWriteTimes(in, bytes);
+  Reader times(write_times);
   in.ExpectVersion();
   delta.events = ReadEvents(in);
   const size_t objects = in.Count(8);
   if (in.ok() && objects == 0) in.Fail("the delta has no leaves");
   for (size_t i = 0; i < objects && in.ok(); ++i) {
-    ReadObjectLeaves(in, delta.events, delta.leaves);
+    ReadObjectLeaves(in, delta.events,
+                     write_times.empty() ? std::nullopt : ReadWriteTime(times),
+                     delta.leaves);
   }
   if (in.ok()) CheckDots(in, delta);
   DOVETAIL_RETURN_IF_ERROR(in.Finish());
+  if (!write_times.empty()) DOVETAIL_RETURN_IF_ERROR(times.Finish());
   return delta;
 }
 

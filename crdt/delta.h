@@ -15,6 +15,7 @@
 #define DOVETAIL_CRDT_DELTA_H_
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,8 +23,10 @@
 #include "absl/strings/string_view.h"
 #include "crdt/dot.h"
 #include "crdt/leaf.h"
+#include "crdt/limits.h"
 #include "crdt/path.h"
 #include "crdt/type.h"
+#include "crdt/write_time.h"
 
 namespace dovetail::crdt {
 
@@ -33,6 +36,9 @@ struct DeltaLeaf {
   Leaf store;
   // Sorted, each once, none of them an event of the delta or a dot of `store`.
   std::vector<Dot> superseded;
+  // The coordinator's addition, equal in all leaves of one object. Two attempts
+  // of a session's write may differ in it, and are the same delta.
+  std::optional<WriteTime> written = std::nullopt;
   friend bool operator==(const DeltaLeaf&, const DeltaLeaf&) = default;
 };
 
@@ -44,6 +50,13 @@ inline bool IsDocument(const DeltaLeaf& leaf) {
   return IsDocument(leaf.object, leaf.path);
 }
 
+// Whether it stores something that a reader may be shown, now or later.
+bool AddsValue(const DeltaLeaf& leaf);
+
+// A session's delta may be at kDeltaBytesMax before it gets its write times.
+inline constexpr size_t kSentDeltaBytesMax =
+    kDeltaBytesMax + 8 * (kOperationsPerBatchMax + 1);
+
 struct Delta {
   DotRun events;
   // Sorted by (object, path), each once.
@@ -54,6 +67,9 @@ struct Delta {
   static absl::StatusOr<Delta> Decode(absl::string_view bytes);
   friend bool operator==(const Delta&, const Delta&) = default;
 };
+
+// The part of an encoded delta that is equal wherever it was built.
+absl::string_view WithoutWriteTimes(absl::string_view encoded);
 
 // The dots of all payloads that `leaves` write, sorted.
 std::vector<Dot> PayloadDots(const std::vector<DeltaLeaf>& leaves);

@@ -52,6 +52,7 @@ absl::Status OpenWindow(StateView& state, const ObjectId& object, Dot from,
 
 absl::Status WindowedPage::Add(const ObjectId& object, const LeafPage& window) {
   DOVETAIL_CHECK(next_.has_value());
+  page_.written.Merge(window.written);
   if (window.truncated && (!page_.truncated || window.end < page_.end)) {
     page_.truncated = true;
     page_.end = window.end;

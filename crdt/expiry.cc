@@ -23,9 +23,36 @@ uint64_t ExpiresMs(const Leaf& leaf) {
   return latest;
 }
 
-uint64_t ExpiresMsOfString(const Leaf& setting, const Leaf& value) {
-  const uint64_t at_ms = setting.empty() ? UntilOf(value) : ExpiresMs(setting);
-  return at_ms == kExpiresMsMax ? 0 : at_ms;
+ExpiryTimes ExpiryTimes::Of(Type type, const Leaf& setting, const Leaf& value) {
+  if (setting.empty()) return {type == Type::kString ? UntilOf(value) : 0};
+  return {
+      ExpiresMs(setting),
+      setting.size() > 1 && ProvisionalDots(setting).size() == setting.size()};
+}
+
+ExpiryTimes ExpiryTimes::Of(Type type, const Store& leaves) {
+  static const Leaf& none = *new Leaf();
+  const Leaf* setting = &none;
+  const Leaf* value = &none;
+  for (const auto& [path, leaf] : leaves.children()) {
+    const std::string& bytes = path.bytes();
+    if (bytes.empty()) {
+      value = &leaf;
+    } else if (path.IsExpiry()) {
+      setting = &leaf;
+    } else if (bytes.front() != 0) {
+      break;  // both sort before it
+    }
+  }
+  return Of(type, *setting, *value);
+}
+
+bool ExpiryTimes::IsCancelled(const WriteTime& written) const {
+  if (latest_ms == 0 || is_never()) return false;
+  return (written.at_ms > latest_ms &&
+          !DOVETAIL_MUTANT("ttl: a passed time covers later values")) ||
+         (provisional && written.untimed &&
+          !DOVETAIL_MUTANT("ttl: a default covers values without a TTL"));
 }
 
 bool HasExpired(uint64_t expires_ms, uint64_t now_ms) {
@@ -46,6 +73,23 @@ void MakeAbsolute(Operation& operation, uint64_t now_ms) {
                                   std::min(in_ms, kExpiresMsMax));
   operation.verb = Verb::kExpireAt;
   operation.amount = static_cast<int64_t>(at_ms);
+}
+
+std::vector<Operation> NeverAfterPersists(absl::Span<const Operation> batch) {
+  std::vector<Operation> nevers;
+  for (const Operation& one : batch) {
+    if (!SetsExpiry(one.verb) && !RemovesObject(one)) continue;
+    std::erase_if(nevers,
+                  [&](const Operation& it) { return it.object == one.object; });
+    if (one.verb != Verb::kPersist || one.object.type == Type::kString ||
+        DOVETAIL_MUTANT("ttl: a persist stores nothing"))
+      continue;
+    Operation& never = nevers.emplace_back(one);
+    never.verb = Verb::kExpireAt;
+    never.amount = static_cast<int64_t>(kExpiresMsMax);
+  }
+  if (batch.size() + nevers.size() > kOperationsPerBatchMax) nevers.clear();
+  return nevers;
 }
 
 std::array<Operation, 2> SetProvisionalExpiry(const ObjectId& object,

@@ -165,6 +165,13 @@ struct Operation {
 // (a named limit of limits.h, with its name, the value and the limit).
 absl::Status Validate(const Operation& operation);
 
+// A delete, clear or reset of the whole object, which removes its expiry too.
+inline bool RemovesObject(const Operation& operation) {
+  return operation.fields.empty() &&
+         (operation.verb == Verb::kDelete || operation.verb == Verb::kClear ||
+          operation.verb == Verb::kReset);
+}
+
 // Whether a document's token must keep its entries (json/mutators.h).
 constexpr bool NeedsEntries(Verb verb) {
   return verb == Verb::kPatch || verb == Verb::kRequireUnchanged;

@@ -237,6 +237,18 @@ std::optional<Field> OversizeFieldOf(const absl::Status& status) {
 
 namespace {
 
+absl::StatusOr<uint64_t> ExpiryInForce(StateView& state, const ObjectId& object,
+                                       const Leaf& setting) {
+  Leaf value;
+  if (object.type == Type::kString && setting.empty()) {
+    DOVETAIL_ASSIGN_OR_RETURN(value, state.Get(object, Path()));
+  }
+  const ExpiryTimes times = ExpiryTimes::Of(object.type, setting, value);
+  if (times.latest_ms == 0) return 0;
+  DOVETAIL_ASSIGN_OR_RETURN(const WriteTime written, state.WriteTimeOf(object));
+  return times.InForce(written);
+}
+
 absl::StatusOr<ReadResult> QueryPage(StateView& state, const ReadSpec& spec,
                                      uint64_t now_ms, PageLimits::Mode mode) {
   DOVETAIL_RETURN_IF_ERROR(Validate(spec));
@@ -250,13 +262,8 @@ absl::StatusOr<ReadResult> QueryPage(StateView& state, const ReadSpec& spec,
   ShowLeaf(result.view, Leaf());  // what is read if nothing is there
   DOVETAIL_ASSIGN_OR_RETURN(const Leaf expiry,
                             state.Get(spec.object, Path::OfExpiry()));
-  result.expires_ms = ExpiresMs(expiry);
-  if (result.expires_ms == kExpiresMsMax && !ProvisionalDots(expiry).empty())
-    result.expires_ms = 0;
-  if (spec.object.type == Type::kString) {
-    DOVETAIL_ASSIGN_OR_RETURN(const Leaf value, state.Get(spec.object, Path()));
-    result.expires_ms = ExpiresMsOfString(expiry, value);
-  }
+  DOVETAIL_ASSIGN_OR_RETURN(result.expires_ms,
+                            ExpiryInForce(state, spec.object, expiry));
   if (HasExpired(result.expires_ms, now_ms)) {
     DOVETAIL_MARK("expiry: a read finds that it is over");
     result.expired = true;
@@ -316,6 +323,7 @@ absl::StatusOr<LeafPage> CollectPage(StateView& state, const ReadSpec& spec) {
   LeafPage result;
   DOVETAIL_ASSIGN_OR_RETURN(Leaf expiry,
                             state.Get(spec.object, Path::OfExpiry()));
+  DOVETAIL_ASSIGN_OR_RETURN(result.written, state.WriteTimeOf(spec.object));
   PageLimits page(spec, PageLimits::Mode::kBounded);
   absl::Status status;
   size_t units_left = UnitsMax();

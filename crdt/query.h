@@ -99,6 +99,7 @@ struct LeafPage {
   bool truncated = false;
   // Of a window (entry_window.h): it lacks the client entries from here on.
   std::optional<Dot> entries_end = std::nullopt;
+  WriteTime written = {};  // of the whole object
 
   // Whether the page says all there is to say of `path` at its replica.
   bool Covers(const Path& path) const {

@@ -168,6 +168,8 @@ absl::StatusOr<SessionWriter::Prepared> SessionWriter::Prepare(
     MakeAbsolute(operation, stamp.wall_ms);
     CarryOwn(operation);
   }
+  for (Operation& never : NeverAfterPersists(prepared.operations))
+    prepared.operations.push_back(std::move(never));
   CarriedView read(std::move(documents));
   DOVETAIL_RETURN_IF_ERROR(
       ResolvePatches(prepared.operations, prepared.id, read, increments_));

@@ -12,6 +12,7 @@
 #include "crdt/leaf.h"
 #include "crdt/path.h"
 #include "crdt/type.h"
+#include "crdt/write_time.h"
 
 namespace dovetail::crdt {
 
@@ -46,19 +47,28 @@ class StateView {
       const ObjectId& /*object*/) {
     return std::nullopt;
   }
+
+  virtual absl::StatusOr<WriteTime> WriteTimeOf(const ObjectId& /*object*/) {
+    return WriteTime();
+  }
 };
 
 // A StateView over one object held in memory; `store` must outlive it.
 class StoreView final : public StateView {
  public:
-  explicit StoreView(const Store& store) : store_(store) {}
+  explicit StoreView(const Store& store, WriteTime written = {})
+      : store_(store), written_(written) {}
   absl::StatusOr<Leaf> Get(const ObjectId&, const Path& path) override;
   absl::Status Scan(
       const ObjectId&, const Path& prefix, const Path& after,
       absl::FunctionRef<bool(const Path&, const Leaf&)> visit) override;
+  absl::StatusOr<WriteTime> WriteTimeOf(const ObjectId&) override {
+    return written_;
+  }
 
  private:
   const Store& store_;
+  const WriteTime written_;
 };
 
 }  // namespace dovetail::crdt

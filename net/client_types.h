@@ -162,6 +162,9 @@ struct ClusterView {
   // replica::AppendGaps, if the ring has any. Released clients could not decode
   // them in `voting_config`.
   std::string regional_gaps = {};
+  // The clusters whose backups are being restored. Only for callers who may
+  // inspect.
+  std::vector<std::string> restoring = {};
   friend bool operator==(const ClusterView&, const ClusterView&) = default;
 };
 
@@ -211,6 +214,12 @@ struct RestoreSettings {
   friend bool operator==(const RestoreSettings&,
                          const RestoreSettings&) = default;
 };
+// See replica/cluster/restore_table.h.
+struct MarkRestore {
+  std::string cluster;  // of the backup
+  bool unfinished = false;
+  friend bool operator==(const MarkRestore&, const MarkRestore&) = default;
+};
 // From now on a majority of the members chooses each ring. Cannot be undone.
 struct EnableVotes {
   friend bool operator==(EnableVotes, EnableVotes) = default;
@@ -224,8 +233,8 @@ struct DrainNode {
 using ClusterAdmin =
     std::variant<StageJoins, replica::NamedChange, AbortStaged, ShowPlan,
                  CommitPlan, PauseTransfers, EnableRedis, FinishUpgrade,
-                 RestoreSettings, EnableVotes, replica::SetAutopilot,
-                 DrainNode>;
+                 RestoreSettings, EnableVotes, replica::SetAutopilot, DrainNode,
+                 MarkRestore>;
 
 // What comes to a node and goes from it.
 struct PlanNode {

@@ -83,6 +83,7 @@ struct HealthReport {
   std::map<replica::NodeId, uint64_t> lagging;
   std::optional<SafetyReport> safety = std::nullopt;
   std::optional<TokenKeysReport> token_keys = std::nullopt;  // with a web port
+  bool restoring = false;  // it knows of an unfinished restore
 
   bool disk_full() const {
     return disk_bytes > 0 && disk_free_bytes < disk_reserve_bytes;

@@ -28,6 +28,7 @@ add_library(dovetail_replica_common STATIC
   cluster/ring.cc
   cluster/ring_place.cc
   cluster/seen_stamps.cc
+  cluster/restore_table.cc
   cluster/transfer_switch.cc
   cluster/voted_ring.cc
   follow/follower.cc
@@ -137,6 +138,7 @@ add_library(dovetail_replica STATIC
   partition/session_shares.cc
   partition/token_shares.cc
   partition/stored_order.cc
+  partition/write_times.cc
   protocol/range_message.cc
   repair/filling.cc
   repair/folder.cc
@@ -169,7 +171,9 @@ add_library(dovetail_replica STATIC
   requests/removals.cc
   requests/decommission_guard.cc
   requests/deferred_acks.cc
+  requests/corrections.cc
   requests/digest_read.cc
+  requests/expiry_check.cc
   requests/follow_page.cc
   requests/page_join.cc
   requests/follows.cc
@@ -192,6 +196,7 @@ add_library(dovetail_replica STATIC
   requests/sealer.cc
   requests/session_wait.cc
   requests/unfolded_events.cc
+  requests/upload_expiry.cc
   requests/write_coordinator.cc
   requests/write_intake.cc
   shard/abridger.cc

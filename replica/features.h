@@ -51,6 +51,7 @@ enum class Feature : uint8_t {
   kConditions = 30,   // conditions in a Forward, and its hops; intent.h
   kUsers = 31,        // rules for user/NAME in ClusterConfig::rights
   kDigestReads = 32,  // ReadQuery::rows_digest
+  kWriteTimes = 33,   // crdt/write_time.h; ClusterConfig::restores
 };
 
 enum class Activation : uint8_t {
@@ -101,6 +102,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kConditions, "conditions", Activation::kByDefault},
     {Feature::kUsers, "users", Activation::kByDefault},
     {Feature::kDigestReads, "digest-reads", Activation::kPerLink},
+    {Feature::kWriteTimes, "write-times", Activation::kByDefault},
 };
 
 class FeatureSet {

@@ -36,6 +36,11 @@ struct Lifetime {
   uint64_t before_ms = 0;  // 0: the write creates or replaces the object
   uint64_t after_ms = kNever;
   uint64_t final_ms = kNever;  // after all the writes that are pending
+
+  bool HasPassed(uint64_t now_ms) const {
+    return (before_ms != 0 && before_ms <= now_ms) || after_ms <= now_ms ||
+           final_ms <= now_ms;
+  }
   friend bool operator==(const Lifetime&, const Lifetime&) = default;
 };
 

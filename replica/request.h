@@ -95,6 +95,24 @@ inline absl::Duration TimeLimitOf(const RequestOptions& options) {
              : options.timeout_max;
 }
 
+// What a write does to an object that has expired in its coordinator's copy.
+enum class IfExpired : uint8_t {
+  kRefuse,  // Unavailable, without effect
+  kDelete,  // the object is deleted first
+  kRevive,  // a write of a value cancels the time; others are refused
+  kIgnore,  // an upload is applied as it is
+};
+
+struct ExpiryCheck {
+  // When the coordinator looked. What expires while the write waits counts as
+  // alive. 0: when the write runs.
+  uint64_t now_ms = 0;
+  // Its copy has all that a majority had after that.
+  bool confirmed = false;
+  // Otherwise, or if the clock or a restore leaves a doubt.
+  IfExpired in_doubt = IfExpired::kRefuse;
+};
+
 // One operation, or several as one atomic batch on one partition.
 struct WriteRequest {
   std::vector<crdt::Operation> operations;
@@ -109,6 +127,7 @@ struct WriteRequest {
   std::optional<OfflineInfo> offline = std::nullopt;  // only with `id`
   // Of one with conditions: how often nodes have forwarded it.
   uint8_t hops = 0;
+  ExpiryCheck expiry = {};  // the coordinator sets it; never sent
 };
 
 struct ReadRequest {

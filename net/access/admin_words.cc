@@ -44,6 +44,10 @@ struct Words {
   std::string operator()(const RestoreSettings&) const {
     return "restore the settings of a backup";
   }
+  std::string operator()(const MarkRestore& mark) const {
+    return absl::StrCat(mark.unfinished ? "begin" : "end",
+                        " the restore of cluster ", Shown(mark.cluster));
+  }
   std::string operator()(EnableVotes) const { return "enable votes"; }
   std::string operator()(const replica::SetAutopilot& change) const {
     if (change.hold) return "hold the autopilot";

@@ -383,6 +383,10 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
     }
     cluster.Restore(backup, now);
     return PlanOf(cluster);
+  } else if (const auto* mark = std::get_if<MarkRestore>(&admin)) {
+    DOVETAIL_RETURN_IF_ERROR(
+        cluster.MarkRestore(mark->cluster, mark->unfinished, wall_ms, now));
+    return PlanOf(cluster);
   } else if (const auto* pause = std::get_if<PauseTransfers>(&admin)) {
     cluster.PauseTransfers(pause->paused, wall_ms, now);
   } else if (const auto* change = std::get_if<replica::NamedChange>(&admin)) {
@@ -430,6 +434,7 @@ void AddDetails(const replica::Cluster& cluster, ClusterView& view) {
   view.warnings = WarningsOf(cluster);
   WarnOfMovedMembers(cluster, view.warnings);
   view.features = enabled.Names();
+  view.restoring = cluster.config().restores.Unfinished();
   view.pending_features = pending.Names();
   view.upgrade_blocked_by =
       std::string(cluster.CheckSupported(pending).message());

@@ -233,6 +233,9 @@ void TellShard(Input&& input, replica::Shard& shard, replica::Now now) {
   } else if (const auto* pause =
                  std::get_if<replica::ShardControl::PauseTransfers>(&input)) {
     shard.PauseTransfers(pause->paused);
+  } else if (const auto* restore =
+                 std::get_if<replica::ShardControl::Restoring>(&input)) {
+    shard.SetRestoring(restore->restoring);
   } else if (const auto* trip =
                  std::get_if<replica::ShardControl::RoundTrip>(&input)) {
     shard.HandleRoundTrip(trip->peer, trip->time);

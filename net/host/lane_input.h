@@ -47,7 +47,8 @@ using Input = std::variant<
     replica::ClientRequest, PeerInput, PeerChange, NewPlacement, NewBuckets,
     Fsynced, ShardTask, replica::FollowRequest, replica::CommandRequest,
     NewFeatures, Prefetched, ReadDone, replica::ShardControl::PauseTransfers,
-    replica::ShardControl::RoundTrip, replica::ShardControl::NewIndexes>;
+    replica::ShardControl::RoundTrip, replica::ShardControl::NewIndexes,
+    replica::ShardControl::Restoring>;
 Input AsInput(const replica::ShardControl::Any& control);
 struct Queued {
   Input input;

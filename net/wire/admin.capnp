@@ -123,6 +123,7 @@ struct ClusterView {
   votingConfig @19 :Data;
   autopilot @20 :AutopilotStatus;  # null: off
   regionalGaps @21 :Data;  # of the ring in `votingConfig`; empty: none
+  restoring @22 :List(Text);  # the clusters whose backups are being restored
 }
 
 # Meanings in replica/cluster/autopilot_config.h.
@@ -194,6 +195,7 @@ struct HealthReport {
   lagging @22 :List(Lag);
   safety @23 :SafetyReport;  # null before release 0.3.0
   tokenKeys @24 :TokenKeys;  # null without a web port, and from earlier nodes
+  restoring @25 :Bool;
 
   struct Lag {
     node @0 :UInt64;
@@ -251,6 +253,7 @@ struct InspectReply {
   leaves @1 :List(Leaf);
   end @2 :Data;   # a path; null: the object has no further leaves
   seen @3 :Data;  # an observed token
+  written @4 :UInt64;  # crdt::WriteTime::Pack
 
   struct Leaf {
     path @0 :Data;
@@ -314,6 +317,8 @@ struct ClusterAdmin {
       count @19 :UInt32;
       region @20 :Text;  # empty: all
     }
+    beginRestore @22 :Text;  # of a backup of the cluster with that name
+    endRestore @23 :Text;
   }
   force @12 :Bool;  # beside commit: though data is still on its way
   withoutVote @21 :Bool;  # beside commit: though a majority is lost

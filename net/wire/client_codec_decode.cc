@@ -386,7 +386,9 @@ absl::StatusOr<replica::ReadReply> DecodeReadReply(
   DOVETAIL_ASSIGN_OR_RETURN(out.receipt, DecodeReceipt(in.getReceipt()));
   DOVETAIL_ASSIGN_OR_RETURN(out.result.view, DecodeView(in.getView(), 0));
   out.result.more = in.getMore();
-  out.result.expires_ms = in.getExpiresMs();
+  // Nodes before 0.4.0 show a stored "never" as the last time there is.
+  if (in.getExpiresMs() != crdt::kExpiresMsMax)
+    out.result.expires_ms = in.getExpiresMs();
   if (in.hasToken()) {
     DOVETAIL_ASSIGN_OR_RETURN(out.result.token,
                               DecodeToken(in.getToken(), out.result.view.type));

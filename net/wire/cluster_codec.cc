@@ -268,6 +268,7 @@ void EncodeClusterView(const ClusterView& view,
   EncodeNames(view.features, out.initFeatures(Size(view.features.size())));
   EncodeNames(view.pending_features,
               out.initPendingFeatures(Size(view.pending_features.size())));
+  EncodeNames(view.restoring, out.initRestoring(Size(view.restoring.size())));
   out.setUpgradeBlockedBy(AsText(view.upgrade_blocked_by));
   EncodeNames(view.plain_clients,
               out.initPlainClients(Size(view.plain_clients.size())));
@@ -312,6 +313,8 @@ absl::StatusOr<ClusterView> DecodeClusterView(wire::ClusterView::Reader in) {
     for (const auto name : in.getPendingFeatures()) {
       view.pending_features.push_back(AsString(name));
     }
+    for (const auto name : in.getRestoring())
+      view.restoring.push_back(AsString(name));
     view.upgrade_blocked_by = AsString(in.getUpgradeBlockedBy());
     for (const auto client : in.getPlainClients()) {
       view.plain_clients.push_back(AsString(client));
@@ -405,6 +408,10 @@ void EncodeClusterAdmin(const ClusterAdmin& admin,
         EncodeAutopilot(change, out.initAutopilot());
       },
       [&](const DrainNode& drain) { out.setDrain(AsText(drain.name)); },
+      [&](const MarkRestore& mark) {
+        mark.unfinished ? out.setBeginRestore(AsText(mark.cluster))
+                        : out.setEndRestore(AsText(mark.cluster));
+      },
       [&](ShowPlan) { out.setPlan(); });
 }
 
@@ -433,6 +440,10 @@ absl::StatusOr<ClusterAdmin> DecodeClusterAdmin(wire::ClusterAdmin::Reader in) {
         return FinishUpgrade{};
       case wire::ClusterAdmin::RESTORE_SETTINGS:
         return RestoreSettings{AsString(in.getRestoreSettings())};
+      case wire::ClusterAdmin::BEGIN_RESTORE:
+        return MarkRestore{AsString(in.getBeginRestore()), true};
+      case wire::ClusterAdmin::END_RESTORE:
+        return MarkRestore{AsString(in.getEndRestore()), false};
       case wire::ClusterAdmin::PAUSE:
         return PauseTransfers{true};
       case wire::ClusterAdmin::RESUME:

@@ -96,6 +96,7 @@ void EncodeHealth(const HealthReport& report, wire::HealthReport::Builder out) {
   out.setIdentityEndsMs(report.identity_ends_ms);
   out.setLastBackupMs(report.last_backup_ms);
   out.setQuarantined(report.quarantined);
+  out.setRestoring(report.restoring);
   out.setExpiryHeldBack(report.expiry_held_back);
   out.setTransfers(report.transfers);
   out.setTransfersLeftMs(report.transfers_left_ms);
@@ -132,6 +133,7 @@ absl::StatusOr<HealthReport> DecodeHealth(wire::HealthReport::Reader in) {
   report.identity_ends_ms = in.getIdentityEndsMs();
   report.last_backup_ms = in.getLastBackupMs();
   report.quarantined = in.getQuarantined();
+  report.restoring = in.getRestoring();
   report.expiry_held_back = in.getExpiryHeldBack();
   report.transfers = in.getTransfers();
   report.transfers_left_ms = in.getTransfersLeftMs();
@@ -203,6 +205,7 @@ void EncodeInspectReply(const absl::StatusOr<replica::ObjectCopy>& copy,
             "the object is too large to inspect: ", size, " bytes")),
         out.initError());
   out.setSeen(AsData(seen));
+  out.setWritten(copy->page.written.Pack());
   if (copy->page.truncated) out.setEnd(AsData(copy->page.end.bytes()));
   auto next = leaves.begin();
   for (auto to : out.initLeaves(Size(leaves.size()))) {
@@ -223,6 +226,9 @@ absl::StatusOr<replica::ObjectCopy> DecodeInspectReply(
     replica::ObjectCopy copy;
     DOVETAIL_ASSIGN_OR_RETURN(
         copy.seen, crdt::ObservedToken::Decode(AsString(in.getSeen())));
+    const auto written = crdt::WriteTime::Unpack(in.getWritten());
+    if (!written) return absl::InvalidArgumentError("write time out of range");
+    copy.page.written = *written;
     copy.page.truncated = in.hasEnd();
     copy.page.end =
         crdt::Path::FromTrustedBytes(AsString(in.getEnd()));  // only compared

@@ -412,6 +412,7 @@ struct LeafPage {
   end @1 :Data;
   truncated @2 :Bool;
   entriesEnd @3 :DotRun;  # of one dot; only in answer to entriesFrom
+  written @4 :UInt64;  # crdt::WriteTime::Pack
 }
 
 struct PageLeaf {

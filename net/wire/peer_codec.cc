@@ -157,6 +157,7 @@ void Encode(const crdt::LeafPage& page, peer_wire::LeafPage::Builder out) {
   out.setEnd(AsData(page.end.bytes()));
   if (page.entries_end) Encode(*page.entries_end, out.initEntriesEnd());
   out.setTruncated(page.truncated);
+  out.setWritten(page.written.Pack());
 }
 
 template <class Body>

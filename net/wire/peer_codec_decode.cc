@@ -132,6 +132,9 @@ absl::StatusOr<crdt::LeafPage> DecodePage(peer_wire::LeafPage::Reader in) {
       std::string end, DecodeBytes(in.getEnd(), "a path", crdt::kPathBytesMax));
   page.end = crdt::Path::FromTrustedBytes(std::move(end));
   page.truncated = in.getTruncated();
+  const auto written = crdt::WriteTime::Unpack(in.getWritten());
+  if (!written) return Malformed("write time out of range");
+  page.written = *written;
   if (in.hasEntriesEnd()) {
     DOVETAIL_ASSIGN_OR_RETURN(page.entries_end, DecodeDot(in.getEntriesEnd()));
   }

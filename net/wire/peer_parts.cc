@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/codec.h"
+#include "crdt/delta.h"
 #include "crdt/limits.h"
 #include "net/wire/peer_codec.h"
 #include "replica/cluster/ring.h"
@@ -180,7 +181,7 @@ absl::StatusOr<crdt::DotRun> DecodeRun(peer_wire::DotRun::Reader in) {
 
 absl::StatusOr<std::string> DecodeDelta(capnp::Data::Reader in) {
   if (in.size() == 0) return Malformed("an empty delta");
-  return DecodeBytes(in, "a delta", crdt::kDeltaBytesMax);
+  return DecodeBytes(in, "a delta", crdt::kSentDeltaBytesMax);
 }
 
 absl::StatusOr<replica::Replicate> DecodeReplicate(

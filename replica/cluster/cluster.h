@@ -199,6 +199,9 @@ class Cluster {
 
   // For the whole cluster. `wall_ms`: as above.
   void PauseTransfers(bool paused, uint64_t wall_ms, absl::Duration now);
+  // As RestoreTable::Set.
+  absl::Status MarkRestore(const std::string& of_cluster, bool unfinished,
+                           uint64_t wall_ms, absl::Duration now);
   // For the whole cluster, permanently. Requires for kRedis: its databases are
   // empty. Errors: of CheckSupported; nothing has changed.
   absl::Status Enable(FeatureSet features, absl::Duration now);

@@ -272,6 +272,7 @@ ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
   merge(mine.staged, theirs.staged);
   merge(mine.rights, theirs.rights);
   merge(mine.indexes, theirs.indexes);
+  merge(mine.restores, theirs.restores);
   merge(mine.autopilot, theirs.autopilot);
   const BucketTable buckets = mine.buckets;
   result.buckets_dropped = mine.buckets.Merge(theirs.buckets);
@@ -320,6 +321,7 @@ std::string EncodeClusterConfig(const ClusterConfig& config) {
   }
   if (config.features.Has(Feature::kVotes)) AppendVoting(out, config);
   if (config.features.Has(Feature::kQueries)) config.indexes.AppendTo(out);
+  if (config.features.Has(Feature::kWriteTimes)) config.restores.AppendTo(out);
   AppendStaged(out, config.staged);
   // What is not used is left out: so nodes of earlier releases, which refuse
   // what they do not know, understand it until it is.
@@ -365,6 +367,8 @@ absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
   if (config.features.Has(Feature::kVotes)) ReadVoting(in, config);
   if (config.features.Has(Feature::kQueries))
     config.indexes = IndexTable::ReadFrom(in);
+  if (config.features.Has(Feature::kWriteTimes))
+    config.restores = RestoreTable::ReadFrom(in);
   config.staged = ReadStaged(in);
   if (in.ok() && in.remaining() > 0) {
     config.buckets = ReadBuckets(in);

@@ -39,6 +39,7 @@
 #include "replica/cluster/bucket_table.h"
 #include "replica/cluster/committed_ring.h"
 #include "replica/cluster/index_table.h"
+#include "replica/cluster/restore_table.h"
 #include "replica/cluster/rights_table.h"
 #include "replica/cluster/ring.h"
 #include "replica/cluster/seen_stamps.h"
@@ -151,7 +152,8 @@ struct ClusterConfig {
   // All owners of this voted ring have become complete. Gossip says so too, but
   // forgets it when all nodes restart.
   bool ring_settled = false;
-  IndexTable indexes = {};  // unused without Feature::kQueries
+  IndexTable indexes = {};     // unused without Feature::kQueries
+  RestoreTable restores = {};  // unused without Feature::kWriteTimes
 
   uint64_t epoch() const { return ring.has_value() ? ring->epoch() : 0; }
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;

@@ -29,6 +29,15 @@ void SettingsNotifier::Notify(const ClusterConfig& config,
         ClusterEvent::LogLine{paused_ ? "partition transfers are paused"
                                       : "partition transfers have resumed"});
   }
+  if (config.restores.Unfinished().empty() == restoring_) {
+    restoring_ = !restoring_;
+    events.emplace_back(ClusterEvent::Restoring{restoring_});
+    events.emplace_back(ClusterEvent::LogLine{
+        restoring_
+            ? "a restore has begun; expired objects are kept until it has "
+              "finished"
+            : "the restore has finished; expired objects are deleted again"});
+  }
 }
 
 }  // namespace dovetail::replica

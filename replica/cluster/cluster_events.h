@@ -45,6 +45,10 @@ struct ClusterEvent {
   struct PauseTransfers {
     bool paused = false;
   };
+  // Whether any restore is unfinished has changed; at the start, if one is.
+  struct Restoring {
+    bool restoring = false;
+  };
   // EnabledFeatures() has changed; at the start, if there are any.
   struct NewFeatures {
     FeatureSet enabled;
@@ -73,7 +77,7 @@ struct ClusterEvent {
   };
   using Any = std::variant<NewRing, NewBuckets, NewRights, PauseTransfers,
                            Reachable, Unreachable, KnownPeer, LogLine,
-                           NewFeatures, Adopt, NewIndexes>;
+                           NewFeatures, Adopt, NewIndexes, Restoring>;
 };
 
 // Turns changes of a configuration's settings into events.
@@ -89,6 +93,7 @@ class SettingsNotifier {
   std::optional<std::vector<IndexDefinition>> indexes_;
   std::vector<RightsRule> rights_;
   bool paused_ = false;
+  bool restoring_ = false;
 };
 
 }  // namespace dovetail::replica

@@ -182,6 +182,17 @@ void Cluster::PauseTransfers(bool paused, uint64_t wall_ms,
   OnChanged(/*new_ring=*/false, std::nullopt, now);
 }
 
+absl::Status Cluster::MarkRestore(const std::string& of_cluster,
+                                  bool unfinished, uint64_t wall_ms,
+                                  absl::Duration now) {
+  if (!config_.features.Has(Feature::kWriteTimes))
+    return NotEnabledYet("restores that keep extended TTLs");
+  DOVETAIL_RETURN_IF_ERROR(
+      config_.restores.Set(of_cluster, unfinished, process_.node, wall_ms));
+  OnChanged(/*new_ring=*/false, std::nullopt, now);
+  return absl::OkStatus();
+}
+
 absl::StatusOr<Plan> Cluster::MakePlan(CommitRule rule) const {
   if (config_.staged.empty() && rule != CommitRule::kSafe && voting_.required())
     return PlanChanges(config_, {});

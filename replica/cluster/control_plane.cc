@@ -169,6 +169,9 @@ void ControlPlane::Dispatch(const ClusterEvent::Any& event,
       [&](const Event::PauseTransfers& it) {
         io_.Post(ShardControl::PauseTransfers{it.paused});
       },
+      [&](const Event::Restoring& it) {
+        io_.Post(ShardControl::Restoring{it.restoring});
+      },
       [&](const Event::Reachable& it) {
         round_trips_.OnReachable(it.node, now);
         io_.Post(io_.LinkTo(it.node));

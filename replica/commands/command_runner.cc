@@ -233,6 +233,14 @@ void CommandRunner::StartStep(uint64_t id, Job& job) {
   WriteRequest step = std::move(job.steps.front());
   job.steps.pop_front();
   step.author = AuthorId::kCommands;
+  // Replies depend on absence, so nothing is revived. A cache stays available
+  // in a minority.
+  const auto is_string = [](const crdt::Operation& one) {
+    return one.object.type == crdt::Type::kString;
+  };
+  step.expiry.confirmed =
+      homes_.IsSure(job.partition) ||
+      (!IsStrict(job) && std::ranges::all_of(step.operations, is_string));
   size_t bytes = 0;
   for (const crdt::Operation& one : step.operations) bytes += BytesOf(one);
   open_[write] = {id, job.current, bytes, job.holds};

@@ -80,6 +80,10 @@ class Homes final : public ShardPart {
                                              const Asker& asker);
   // Whether this node may run a command now.
   bool Serves(PartitionId partition, bool strict) const;
+  // Whether it serves, and has all that a majority had when it claimed.
+  bool IsSure(PartitionId partition) const {
+    return Serves(partition, /*strict=*/true);
+  }
   // From now on it is a home only where no other owner can be. What it has
   // written is still confirmed. Returns false if it was leaving already.
   bool Leave();

@@ -205,14 +205,20 @@ absl::StatusOr<crdt::Objects::Outline> WorkingState::OutlineOf(
     const bool text = object.type == crdt::Type::kString && stored.visible > 0;
     DOVETAIL_RETURN_IF_ERROR(text ? Get(object, Path()).status()
                                   : AddWork(kLeafBytes));
-    return Outline{stored.visible, stored.expires_ms};
+    return Outline{stored.visible, stored.expires_ms()};
   }
   DOVETAIL_ASSIGN_OR_RETURN(const Leaf setting, Get(object, Path::OfExpiry()));
-  if (object.type != crdt::Type::kString) {
-    return Outline{changed->second.size, crdt::ExpiresMs(setting)};
+  Leaf value;
+  if (object.type == crdt::Type::kString) {
+    DOVETAIL_ASSIGN_OR_RETURN(value, Get(object, Path()));
   }
-  DOVETAIL_ASSIGN_OR_RETURN(const Leaf value, Get(object, Path()));
-  return Outline{changed->second.size, crdt::ExpiresMsOfString(setting, value)};
+  const auto times = crdt::ExpiryTimes::Of(object.type, setting, value);
+  DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring stored,
+                            rows_.ExpiryOf(object));
+  // No stored write cancels a time that is only supposed.
+  const bool is_stored = !changed->second.deleted && times == stored.times;
+  return Outline{changed->second.size,
+                 is_stored ? stored.expires_ms() : times.InForce({})};
 }
 
 absl::StatusOr<crdt::TypeBits> WorkingState::TypesUnder(

@@ -11,6 +11,7 @@
 #include "crdt/wide_leaf.h"
 #include "replica/conditions/intent.h"
 #include "replica/partition/documents.h"
+#include "replica/partition/write_times.h"
 
 namespace dovetail::replica {
 namespace {
@@ -84,6 +85,7 @@ BatchPlanner::~BatchPlanner() {
 absl::StatusOr<std::optional<MutateOutcome>> BatchPlanner::Plan(
     const WriteRequest& write) {
   if (is_closed_) return std::nullopt;
+  clock_.Adopt(write.expiry);
   absl::StatusOr<std::optional<MutateOutcome>> outcome = TryPlan(write);
   partition_.Note(outcome.status());
   is_closed_ |= outcome.ok() && !*outcome;
@@ -113,26 +115,41 @@ absl::StatusOr<std::optional<MutateOutcome>> BatchPlanner::TryPlan(
   DOVETAIL_RETURN_IF_ERROR(crdt::CheckConditions(
       partition_.rows().objects(), write.operations, clock_.now_ms));
   if (!write.id) {
-    DOVETAIL_ASSIGN_OR_RETURN(built, Build(write.operations, write.author));
+    std::vector<crdt::Operation> operations = write.operations;
+    DOVETAIL_RETURN_IF_ERROR(
+        CoverObservedWrites(partition_.rows().objects(), operations));
+    for (crdt::Operation& never :
+         partition_.NeversFor(write.operations, clock_, write.author))
+      operations.push_back(std::move(never));
+    DOVETAIL_ASSIGN_OR_RETURN(built, Build(operations, write.author));
+    built.not_observed.resize(write.operations.size());
   }
+  if (!built.delta) return OutcomeOf(built);
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const std::vector<crdt::Operation> times,
+      partition_.TimesByBucket(write.operations, built.not_observed, {},
+                               clock_));
+  clock_.timed.clear();
+  for (const crdt::Operation& time : times) clock_.timed.push_back(time.object);
+  DOVETAIL_RETURN_IF_ERROR(partition_.StampWrites(*built.delta, clock_));
   MutateOutcome outcome = OutcomeOf(built);
-  if (!built.delta) return outcome;
   // Its default TTLs take at most as much again.
   const std::string& encoded = outcome.minted->delta;
   if (bytes_ > 0 && bytes_ + 2 * encoded.size() > kIntentDeltaBytesMax)
     return std::nullopt;
   DOVETAIL_RETURN_IF_ERROR(CheckRoom(write, *built.delta));
   const size_t before = deltas_.size();
-  const absl::Status added = AddWithDefaultTtls(write, built, encoded);
+  const absl::Status added = AddWithDefaultTtls(*built.delta, encoded, times);
   if (added.ok()) return outcome;
   deltas_.resize(before);
   is_closed_ = true;  // the rows may show a part of it
   return added;
 }
 
-absl::StatusOr<MutateOutcome> BatchPlanner::Repeat(
-    const crdt::SessionDelta& built) {
+absl::StatusOr<MutateOutcome> BatchPlanner::Repeat(crdt::SessionDelta& built) {
   DOVETAIL_MARK("conditions: a retry of what is applied");
+  DOVETAIL_RETURN_IF_ERROR(
+      partition_.StampWrites(*built.delta, clock_, /*is_retry=*/true));
   MutateOutcome outcome = OutcomeOf(built);
   const crdt::DotRun& events = built.delta->events;
   if (!partition_.applied().Covers(events)) {
@@ -203,17 +220,15 @@ absl::Status BatchPlanner::CheckRoom(const WriteRequest& write,
   return absl::OkStatus();
 }
 
-absl::Status BatchPlanner::AddWithDefaultTtls(const WriteRequest& write,
-                                              const crdt::SessionDelta& built,
-                                              std::string encoded) {
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const std::vector<crdt::Operation> times,
-      partition_.TimesByBucket(write.operations, built.not_observed, {},
-                               clock_));
-  DOVETAIL_RETURN_IF_ERROR(Add(*built.delta, std::move(encoded)));
-  DOVETAIL_ASSIGN_OR_RETURN(const crdt::SessionDelta ttls,
+absl::Status BatchPlanner::AddWithDefaultTtls(
+    const crdt::Delta& delta, std::string encoded,
+    absl::Span<const crdt::Operation> times) {
+  DOVETAIL_RETURN_IF_ERROR(Add(delta, std::move(encoded)));
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::SessionDelta ttls,
                             Build(times, AuthorId::kTrusted));
-  return ttls.delta ? Add(*ttls.delta, ttls.delta->Encode()) : absl::OkStatus();
+  if (!ttls.delta) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(partition_.StampWrites(*ttls.delta, clock_));
+  return Add(*ttls.delta, ttls.delta->Encode());
 }
 
 absl::Status BatchPlanner::Add(const crdt::Delta& delta, std::string encoded) {

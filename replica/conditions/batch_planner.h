@@ -40,7 +40,7 @@ class BatchPlanner {
  private:
   absl::StatusOr<std::optional<MutateOutcome>> TryPlan(
       const WriteRequest& write);
-  absl::StatusOr<MutateOutcome> Repeat(const crdt::SessionDelta& built);
+  absl::StatusOr<MutateOutcome> Repeat(crdt::SessionDelta& built);
   // Returns false if more is left.
   absl::StatusOr<bool> RemoveExpired(
       absl::Span<const crdt::Operation> operations);
@@ -48,14 +48,13 @@ class BatchPlanner {
   absl::StatusOr<crdt::SessionDelta> Build(
       absl::Span<const crdt::Operation> operations, AuthorId author);
   absl::Status CheckRoom(const WriteRequest& write, const crdt::Delta& delta);
-  absl::Status AddWithDefaultTtls(const WriteRequest& write,
-                                  const crdt::SessionDelta& built,
-                                  std::string encoded);
+  absl::Status AddWithDefaultTtls(const crdt::Delta& delta, std::string encoded,
+                                  absl::Span<const crdt::Operation> times);
   absl::Status Add(const crdt::Delta& delta, std::string encoded);
 
   Partition& partition_;
   crdt::Dot& next_event_;
-  const ExpiryClock clock_;
+  ExpiryClock clock_;  // for the batch that is being planned
   const Stamp stamp_;
   std::vector<std::string> deltas_;
   crdt::EventSet events_;  // of those

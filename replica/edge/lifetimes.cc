@@ -8,30 +8,12 @@
 
 #include "crdt/check.h"
 #include "replica/partition/default_ttl.h"
-#include "replica/partition/leaf_parts.h"
 
 namespace dovetail::replica {
 namespace {
 
 uint64_t OrNever(uint64_t expires_ms) {
   return expires_ms == 0 ? Lifetime::kNever : expires_ms;
-}
-
-// The coordinator may have set a default TTL that the edge has not seen, so a
-// persist has to reach it even if it observes no expiry. To have a delta, it
-// names a dot of the object's value, which has no effect at the expiry's path.
-absl::Status AppendPersist(ObjectRows& rows, crdt::Operation persist,
-                           PendingWrite& write) {
-  return ForEachLeafPart(
-      rows, persist.object, {}, {}, WideLeaves::kEntries,
-      [&](const LeafPart& part) {
-        if (part.path.IsExpiry() || part.leaf.empty()) return true;
-        persist.observed = crdt::ObservedToken{persist.object, {}, {}};
-        persist.observed->leaves[crdt::Path::OfExpiry()].dots = {
-            part.leaf.entries().front().first};
-        write.operations.push_back(persist);
-        return false;
-      });
 }
 
 }  // namespace
@@ -44,7 +26,6 @@ absl::StatusOr<bool> BeginLifetimes(ObjectRows& rows, const DefaultTtls& ttls,
   const std::vector<size_t> candidates =
       ttls.empty() ? std::vector<size_t>()
                    : DefaultTtlCandidates(operations, not_observed);
-  const bool is_no_op = std::ranges::count(not_observed, false) == 0;
   std::map<crdt::ObjectId, Lifetime> lifetimes;
   for (uint32_t i = 0; i < given; ++i) {
     const crdt::Operation& one = operations[i];
@@ -52,9 +33,9 @@ absl::StatusOr<bool> BeginLifetimes(ObjectRows& rows, const DefaultTtls& ttls,
                               rows.ExpiryOf(one.object));
     const Lifetime found{
         .operation = i,
-        .before_ms = before.exists() ? OrNever(before.expires_ms) : 0};
+        .before_ms = before.exists() ? OrNever(before.expires_ms()) : 0};
     Lifetime& lifetime = lifetimes.try_emplace(one.object, found).first->second;
-    if (ReplacesTime(one) || RemovesObject(one)) lifetime.before_ms = 0;
+    if (ReplacesTime(one) || crdt::RemovesObject(one)) lifetime.before_ms = 0;
     const auto ttl = ttls.find(one.object.bucket);
     // A full batch leaves the default to the coordinator.
     if (ttl != ttls.end() && operations.size() < crdt::kOperationsPerBatchMax &&
@@ -68,9 +49,6 @@ absl::StatusOr<bool> BeginLifetimes(ObjectRows& rows, const DefaultTtls& ttls,
       expire.amount = static_cast<int64_t>(
           std::min(write.id.stamp.wall_ms + ttl->second, Lifetime::kNever));
       operations.push_back(std::move(expire));
-    } else if (is_no_op && one.verb == crdt::Verb::kPersist && !one.observed &&
-               before.visible > 0) {
-      DOVETAIL_RETURN_IF_ERROR(AppendPersist(rows, one, write));
     }
   }
   for (const auto& [object, lifetime] : lifetimes)
@@ -83,7 +61,7 @@ absl::Status FinishLifetimes(ObjectRows& rows, PendingWrite& write) {
     DOVETAIL_ASSIGN_OR_RETURN(
         const ObjectRows::Expiring after,
         rows.ExpiryOf(write.operations[one.operation].object));
-    one.after_ms = OrNever(after.expires_ms);
+    one.after_ms = OrNever(after.expires_ms());
   }
   std::erase_if(write.lifetimes, [](const Lifetime& one) {
     return !one.is_default && OrNever(one.before_ms) == Lifetime::kNever &&

@@ -55,6 +55,14 @@ absl::Status CheckStringAdditions(
       .status();
 }
 
+absl::StatusOr<Observed> ObserveWithNevers(ObjectRows& rows,
+                                           const LocalWrite& write) {
+  std::vector<crdt::Operation> all = crdt::NeverAfterPersists(write.operations);
+  if (all.empty()) return Observe(rows, write.operations, write.removed_until);
+  all.insert(all.begin(), write.operations.begin(), write.operations.end());
+  return Observe(rows, all, write.removed_until);
+}
+
 }  // namespace
 
 bool IsPartitionCount(uint32_t count) {
@@ -247,9 +255,8 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   if (dropped) return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(
       PositionPushes(rows_.objects(), wall_ms, write.operations));
-  DOVETAIL_ASSIGN_OR_RETURN(
-      Observed observed,
-      Observe(rows_.objects(), write.operations, write.removed_until));
+  DOVETAIL_ASSIGN_OR_RETURN(Observed observed,
+                            ObserveWithNevers(rows_.objects(), write));
 
   Numbering& numbering = NumberingOf(partition);
   PendingWrite made;
@@ -293,7 +300,8 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   if (!built.edits.empty()) write.reply.first_edit = built.edits.front();
   write.reply.not_observed.resize(write.operations.size(), true);
   for (size_t i = 0; i < built.not_observed.size(); ++i) {
-    if (built.not_observed[i]) continue;
+    if (built.not_observed[i] || observed.origins[i] >= write.operations.size())
+      continue;
     write.reply.not_observed[observed.origins[i]] = false;
   }
   return absl::OkStatus();
@@ -395,7 +403,7 @@ absl::StatusOr<bool> Mirror::DropExpired(LocalWrite& write, uint64_t wall_ms) {
   for (const crdt::Operation& one : write.operations) {
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring expiring,
                               rows_.objects().ExpiryOf(one.object));
-    if (!crdt::HasExpired(expiring.expires_ms, wall_ms)) continue;
+    if (!expiring.HasExpired(wall_ms)) continue;
     const auto& [bucket, key, type] = one.object;
     if (partitions_ != 0 && subscriptions_.keys().Has(bucket, key) &&
         !DOVETAIL_MUTANT("edge: what it drops as expired is not read anew")) {

@@ -32,6 +32,13 @@ bool ReplacesTime(const crdt::Operation& operation) {
          operation.object.type == crdt::Type::kString;
 }
 
+bool ReplacesObject(const crdt::Operation& operation) {
+  const bool writes = operation.verb == crdt::Verb::kWrite &&
+                      operation.fields.empty() &&
+                      operation.object.type != crdt::Type::kHll;
+  return !operation.observed && (writes || crdt::RemovesObject(operation));
+}
+
 bool RestartsDefaultTtl(absl::Span<const crdt::Operation> operations,
                         const BucketDefaults& buckets) {
   return std::ranges::any_of(operations, [&](const crdt::Operation& one) {
@@ -39,12 +46,6 @@ bool RestartsDefaultTtl(absl::Span<const crdt::Operation> operations,
     return ReplacesTime(one) && bucket != buckets.end() &&
            bucket->second.ttl_ms > 0;
   });
-}
-
-bool RemovesObject(const crdt::Operation& operation) {
-  return operation.fields.empty() && (operation.verb == crdt::Verb::kDelete ||
-                                      operation.verb == crdt::Verb::kClear ||
-                                      operation.verb == crdt::Verb::kReset);
 }
 
 std::vector<size_t> DefaultTtlCandidates(

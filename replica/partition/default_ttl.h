@@ -18,8 +18,9 @@ bool ReplacesTime(const crdt::Operation& operation);
 // Whether one of them does so in a bucket with a default TTL.
 bool RestartsDefaultTtl(absl::Span<const crdt::Operation> operations,
                         const BucketDefaults& buckets);
-// A delete, clear or reset of the whole object, which removes its expiry too.
-bool RemovesObject(const crdt::Operation& operation);
+// Such a write leaves nothing of the old value, so it need not know whether
+// that has expired.
+bool ReplacesObject(const crdt::Operation& operation);
 
 // For each object that the batch may create without setting its expiry, the
 // index of the first such operation. The default applies if the object does not

@@ -4,6 +4,7 @@
 #define DOVETAIL_REPLICA_PARTITION_MUTATION_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "crdt/dot.h"
 #include "crdt/path.h"
 #include "replica/bucket_properties.h"
+#include "replica/request.h"
 
 namespace dovetail::replica {
 
@@ -21,6 +23,14 @@ struct ExpiryClock {
   // Enough peers go by it that content may be removed for it.
   bool sure = true;
   const BucketDefaults* buckets = nullptr;  // null: none says anything
+  // The running processes of other nodes, by node; null: none.
+  const std::map<NodeId, crdt::ActorId>* peers = nullptr;
+  bool confirmed = false;  // both as in ExpiryCheck
+  IfExpired in_doubt = IfExpired::kRefuse;
+  // When its values were written, if that is not `now_ms`.
+  uint64_t written_ms = 0;
+  // Objects that get a time from the next delta, so that these values have one.
+  std::vector<crdt::ObjectId> timed = {};
   // The mutation removes what it finds expired, and does nothing else: what is
   // written there while a large object goes in parts is none of it.
   bool only_expired = false;
@@ -29,6 +39,12 @@ struct ExpiryClock {
   // Where the last part of a large expired object ended that the same mutation
   // removed (MutateOutcome): a hint.
   crdt::Path expired_after = {};
+
+  void Adopt(const ExpiryCheck& check) {
+    if (check.now_ms != 0) now_ms = check.now_ms;
+    confirmed = check.confirmed;
+    in_doubt = check.in_doubt;
+  }
 };
 
 // What becomes of a write that edits a removed or missing part of a document.

@@ -20,6 +20,11 @@ using crdt::Path;
 constexpr uint8_t kInline = 0;
 constexpr uint8_t kExploded = 1;
 constexpr uint8_t kExplodedExpires = 2;
+constexpr uint8_t kLayoutBits = 0x0f;
+constexpr uint8_t kHasWriteTime = 0x10;
+constexpr uint8_t kIsCancelled = 0x20;
+constexpr uint8_t kIsProvisional = 0x40;
+constexpr size_t kWriteTimeBytes = 7;
 // One leaf is inline however large it is.
 constexpr size_t kSmallRowBytesMax = 16 << 10;
 // Paths on disk come from deltas whose parts were checked against limits.h.
@@ -99,7 +104,49 @@ void ExpectCheckByte(crdt::Reader& in, std::optional<uint8_t> expected) {
 
 bool IsSmallAndInline(const std::string* row) {
   return row != nullptr && row->size() > 1 &&
-         row->size() <= kSmallRowBytesMax && (*row)[1] == kInline;
+         row->size() <= kSmallRowBytesMax &&
+         ((*row)[1] & kLayoutBits) == kInline;
+}
+
+size_t TailBytesOf(absl::string_view row) {
+  return ((row[1] & kHasWriteTime) != 0 ? kWriteTimeBytes : 0) +
+         (HasCheckByte(row) ? 1 : 0);
+}
+
+uint8_t FormOf(uint8_t layout, const ObjectExpiry& expiry) {
+  if (!expiry.recorded) return layout;
+  return static_cast<uint8_t>(layout | kHasWriteTime |
+                              (expiry.is_cancelled() ? kIsCancelled : 0) |
+                              (expiry.times.provisional ? kIsProvisional : 0));
+}
+
+// 49 bits of the time, and seven that change with any one of these or `form`.
+uint64_t WithCheckBits(uint8_t form, const crdt::WriteTime& written) {
+  constexpr uint64_t kModulus = 127;
+  return written.Pack() << 7 | (written.Pack() << 8 | form) % kModulus;
+}
+
+void AppendStoredWriteTime(uint8_t form, const ObjectExpiry& expiry,
+                           std::string& row) {
+  if (!expiry.recorded) return;
+  char bytes[kWriteTimeBytes];
+  uint64_t rest = WithCheckBits(form, *expiry.recorded);
+  for (size_t i = kWriteTimeBytes; i-- > 0; rest >>= 8)
+    bytes[i] = static_cast<char>(rest);
+  row.append(bytes, kWriteTimeBytes);
+}
+
+std::optional<crdt::WriteTime> ReadStoredWriteTime(crdt::Reader& in,
+                                                   uint8_t form) {
+  if ((form & kHasWriteTime) == 0) return std::nullopt;
+  const absl::string_view bytes = in.Raw(kWriteTimeBytes);
+  uint64_t stored = 0;
+  for (const char byte : bytes)
+    stored = stored << 8 | static_cast<uint8_t>(byte);
+  const auto written = crdt::WriteTime::Unpack(stored >> 7);
+  if (!written || WithCheckBits(form, *written) != stored)
+    in.Fail("the write time does not match its check bits");
+  return written;
 }
 
 }  // namespace
@@ -113,8 +160,9 @@ std::string EncodeLeafRow(crdt::Type leaf_type, const Leaf& leaf) {
   return bytes;
 }
 
-std::string EncodeInline(crdt::Type type, const crdt::Store& leaves) {
-  size_t bytes_max = 2 + crdt::kVarintBytesMax;
+std::string EncodeInline(crdt::Type type, const crdt::Store& leaves,
+                         const ObjectExpiry& expiry) {
+  size_t bytes_max = 3 + crdt::kVarintBytesMax + kWriteTimeBytes;
   for (const auto& [path, leaf] : leaves.children()) {
     bytes_max +=
         crdt::kVarintBytesMax + path.bytes().size() + LeafBytesMax(leaf);
@@ -123,12 +171,14 @@ std::string EncodeInline(crdt::Type type, const crdt::Store& leaves) {
   bytes.reserve(bytes_max);
   crdt::Writer out(&bytes);
   out.Byte(crdt::kCodecVersion);
-  out.Byte(kInline);
+  const uint8_t form = FormOf(kInline, expiry);
+  out.Byte(form);
   out.Varint(leaves.children().size());
   for (const auto& [path, leaf] : leaves.children()) {
     out.Bytes(path.bytes());
     crdt::AppendLeaf(out, crdt::LeafTypeOf(type, path.bytes()), leaf);
   }
+  AppendStoredWriteTime(form, expiry, bytes);
   return bytes;
 }
 
@@ -150,29 +200,15 @@ std::string EncodeExplodedHeader(const ObjectHeader& header) {
   std::string bytes;
   crdt::Writer out(&bytes);
   out.Byte(crdt::kCodecVersion);
-  out.Byte(header.expires_ms > 0 ? kExplodedExpires : kExploded);
+  const uint64_t latest_ms = header.times.latest_ms;
+  const uint8_t form =
+      FormOf(latest_ms > 0 ? kExplodedExpires : kExploded, header);
+  out.Byte(form);
   out.Varint(header.visible);
   out.Varint(header.count);
-  if (header.expires_ms > 0) out.Varint(header.expires_ms);
+  if (latest_ms > 0) out.Varint(latest_ms);
+  AppendStoredWriteTime(form, header, bytes);
   return bytes;
-}
-
-uint64_t ExpiresMsOf(crdt::Type type, const crdt::Store& leaves) {
-  static const Leaf& none = *new Leaf();
-  const Leaf* setting = &none;
-  const Leaf* value = &none;
-  for (const auto& [path, leaf] : leaves.children()) {
-    const std::string& bytes = path.bytes();
-    if (bytes.empty()) {
-      value = &leaf;
-    } else if (path.IsExpiry()) {
-      setting = &leaf;
-    } else if (bytes.front() != 0) {
-      break;  // both sort before it
-    }
-  }
-  return type == crdt::Type::kString ? crdt::ExpiresMsOfString(*setting, *value)
-                                     : crdt::ExpiresMs(*setting);
 }
 
 absl::StatusOr<Leaf> DecodeLeafRow(const ObjectId& object, crdt::Type leaf_type,
@@ -192,7 +228,8 @@ absl::Status ReadHeader(const ObjectId& object, absl::string_view row,
   crdt::Reader in(row);
   ReadRowVersion(in, row);
   const uint8_t form = in.Byte();
-  if (form == kInline) {
+  const uint8_t layout = form & kLayoutBits;
+  if (layout == kInline) {
     header.leaves = ReadInline(in, object.type);
     header.count = header.leaves.children().size();
     for (const auto& [path, leaf] : header.leaves.children()) {
@@ -200,14 +237,14 @@ absl::Status ReadHeader(const ObjectId& object, absl::string_view row,
         ++header.visible;
       }
     }
-    header.expires_ms = ExpiresMsOf(object.type, header.leaves);
-  } else if (form == kExploded || form == kExplodedExpires) {
+    header.times = crdt::ExpiryTimes::Of(object.type, header.leaves);
+  } else if (layout == kExploded || layout == kExplodedExpires) {
     header.exploded = true;
     header.visible = in.Varint();
     header.count = in.Varint();
-    if (form == kExplodedExpires) {
-      header.expires_ms = in.Varint();
-      if (header.expires_ms == 0) in.Fail("invalid expiry time");
+    if (layout == kExplodedExpires) {
+      header.times = {in.Varint(), (form & kIsProvisional) != 0};
+      if (header.times.latest_ms == 0) in.Fail("invalid expiry time");
     }
     if (header.count == 0 || header.visible > header.count) {
       in.Fail("invalid element counts");
@@ -215,6 +252,9 @@ absl::Status ReadHeader(const ObjectId& object, absl::string_view row,
   } else {
     in.Fail("unknown object layout");
   }
+  header.recorded = ReadStoredWriteTime(in, form);
+  if (form != FormOf(layout, header))
+    in.Fail("the flags do not match the object");
   if (HasCheckByte(row))
     ExpectCheckByte(in, CheckByteOf(object.type, header.leaves));
   if (absl::Status status = in.Finish(); !status.ok()) {
@@ -253,7 +293,9 @@ bool IsWholeInCache(const RowStore& rows, const ObjectKey& object) {
 std::optional<SmallRow> SmallRow::Find(RowStore& rows,
                                        const ObjectKey& object) {
   const std::string* const row = rows.InMemory(object.HeaderKey());
-  if (!IsSmallAndInline(row) || row->size() <= kHeadBytes ||
+  if (!IsSmallAndInline(row) ||
+      ((*row)[1] & ~(kHasWriteTime | kIsProvisional)) != 0 ||
+      row->size() <= kHeadBytes + TailBytesOf(*row) ||
       ((*row)[0] != crdt::kCodecVersion && !HasCheckByte(*row)) ||
       ((*row)[2] & 0x80) != 0) {
     return std::nullopt;
@@ -261,9 +303,14 @@ std::optional<SmallRow> SmallRow::Find(RowStore& rows,
   return SmallRow(*row);
 }
 
+absl::string_view SmallRow::encoded_leaves() const {
+  return row_.substr(kHeadBytes, row_.size() - kHeadBytes - TailBytesOf(row_));
+}
+
 std::optional<crdt::Store> SmallRow::Leaves(crdt::Type type) const {
   crdt::Reader in(row_.substr(2));
   crdt::Store leaves = ReadInline(in, type);
+  ReadStoredWriteTime(in, static_cast<uint8_t>(row_[1]));
   if (HasCheckByte(row_)) ExpectCheckByte(in, CheckByteOf(type, leaves));
   if (!in.Finish().ok()) return std::nullopt;
   return leaves;

@@ -1,9 +1,14 @@
 // The values of an object's rows (object_rows.h).
 //
-//   header  = version 00 | count | { path leaf }            inline
-//           | version 01 | visible | leaves                 exploded
-//           | version 02 | visible | leaves | expires_ms     and it expires
+//   header  = version form:8 | body | { written }
+//   body    = count | { path leaf }            form 00: inline
+//           | visible | leaves                      01: exploded
+//           | visible | leaves | latest_ms          02: and it has a time
+//   written = at_ms:48 | untimed:1 | check:7        if form has the flag 10
 //   leaf    = version | leaf
+//
+// With `written`, the form also has the flag 20 if the time is cancelled, and
+// 40 if it is provisional. No digest covers these, so `check` does.
 //
 // Digests omit the byte that says whether an entry of a string or score is a
 // text or an increment, and the rest of the two can be identical. A row with
@@ -21,6 +26,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "crdt/codec.h"
+#include "crdt/expiry.h"
 #include "crdt/leaf.h"
 #include "crdt/path.h"
 #include "replica/store/keys.h"
@@ -28,13 +34,43 @@
 
 namespace dovetail::replica {
 
+// What a header says about its object's expiry (crdt/expiry.h).
+struct ObjectExpiry {
+  crdt::ExpiryTimes times;
+  // Absent until a delta or row with one arrives (Feature::kWriteTimes).
+  std::optional<crdt::WriteTime> recorded;
+  uint64_t visible = 0;  // leaves a reader can see
+
+  crdt::WriteTime written() const {
+    return recorded.value_or(
+        crdt::WriteTime{0, visible > 0 && times.latest_ms == 0});
+  }
+  bool is_cancelled() const { return recorded && times.IsCancelled(*recorded); }
+  // 0: never.
+  uint64_t expires_ms() const {
+    return times.InForce(recorded.value_or(crdt::WriteTime()));
+  }
+  // A persisted object that was emptied. Its "never" must not outlive it.
+  bool is_abandoned() const { return times.is_never() && visible == 0; }
+  bool HasExpired(uint64_t now_ms) const {
+    return crdt::HasExpired(expires_ms(), now_ms) ||
+           (now_ms > 0 && is_abandoned());
+  }
+  // When the reaper has to look at it, also for a cancelled time; 0: never.
+  uint64_t due_ms() const {
+    if (times.is_never()) return visible == 0 ? 1 : 0;
+    return times.latest_ms;
+  }
+  // Of a counter that was reset there may be a row that shows nothing.
+  bool exists() const { return visible > 0 || times.latest_ms > 0; }
+  friend bool operator==(const ObjectExpiry&, const ObjectExpiry&) = default;
+};
+
 // A header, decoded.
-struct ObjectHeader {
+struct ObjectHeader : ObjectExpiry {
   bool exploded = false;
-  crdt::Store leaves;       // inline
-  uint64_t visible = 0;     // leaves a reader can see
-  uint64_t count = 0;       // leaves and entry rows
-  uint64_t expires_ms = 0;  // crdt/expiry.h; 0: never
+  crdt::Store leaves;  // inline
+  uint64_t count = 0;  // leaves and entry rows
 };
 
 // Errors of both: DataLoss.
@@ -59,7 +95,8 @@ absl::StatusOr<bool> ShowsAnything(const crdt::ObjectId& object,
 // The header row of an object whose leaves have rows of their own.
 std::string EncodeExplodedHeader(const ObjectHeader& header);
 
-std::string EncodeInline(crdt::Type type, const crdt::Store& leaves);
+std::string EncodeInline(crdt::Type type, const crdt::Store& leaves,
+                         const ObjectExpiry& expiry = {});
 std::string EncodeLeafRow(crdt::Type leaf_type, const crdt::Leaf& leaf);
 
 // The check byte of either row; nullopt if it needs none.
@@ -78,22 +115,16 @@ inline void AddCheckByte(std::optional<uint8_t> check, std::string& row) {
   row.push_back(static_cast<char>(*check));
 }
 
-// When an object with these leaves expires; 0: never.
-uint64_t ExpiresMsOf(crdt::Type type, const crdt::Store& leaves);
-
 // Whether all of `object` is one small row, and that is in the cache.
 bool IsWholeInCache(const RowStore& rows, const ObjectKey& object);
 
-// A small object that is one row in memory. Valid until the next call of
-// `rows`.
+// A small object that is one row in memory, unless its time is cancelled. Valid
+// until the next call of `rows`.
 class SmallRow {
  public:
   static std::optional<SmallRow> Find(RowStore& rows, const ObjectKey& object);
   // { path leaf }, not checked.
-  absl::string_view encoded_leaves() const {
-    return row_.substr(kHeadBytes,
-                       row_.size() - kHeadBytes - (HasCheckByte(row_) ? 1 : 0));
-  }
+  absl::string_view encoded_leaves() const;
   // nullopt: it does not decode.
   std::optional<crdt::Store> Leaves(crdt::Type type) const;
 

@@ -34,6 +34,26 @@ bool HasStoredOrder(const ObjectId& object) {
   return crdt::IsOrdered(object.type) && IsRedisBucket(object.bucket);
 }
 
+// `header` has the counts and times after a join that brought `written`.
+void JoinWriteTime(const ObjectId& object, const ObjectExpiry& before,
+                   const std::optional<crdt::WriteTime>& written,
+                   ObjectExpiry& header) {
+  if (!written && !header.recorded) return;
+  crdt::WriteTime joined = before.written();
+  if (written && DOVETAIL_MUTANT("ttl: a write time is assigned"))
+    joined.at_ms = 0;
+  if (written) joined.Merge(*written);
+  // Earlier releases did not say whether a value has a TTL. Outside of Redis
+  // their defaults were not provisional, so this does not cancel those.
+  const bool is_unknown = !written && header.visible > before.visible &&
+                          !IsRedisBucket(object.bucket);
+  if (is_unknown || (before.times.latest_ms > 0 && header.times.latest_ms == 0))
+    joined.untimed = true;
+  if (header.visible == 0 && (before.visible > 0 || before.times.latest_ms > 0))
+    joined.untimed = false;
+  header.recorded = joined;
+}
+
 }  // namespace
 
 void ObjectRows::LocateKeys(const ObjectId& object) {
@@ -79,7 +99,7 @@ absl::StatusOr<Leaf> ObjectRows::Get(const ObjectId& object, const Path& path) {
   DOVETAIL_ASSIGN_OR_RETURN(const Located* at, Locate(object));
   if (at->header.exploded) {
     // Asked with every read, and mostly not there.
-    if (path.IsExpiry() && at->header.expires_ms == 0 &&
+    if (path.IsExpiry() && at->header.times.latest_ms == 0 &&
         object.type != crdt::Type::kString)
       return Leaf();
     return ReadLeafRow(*at, path, crdt::LeafTypeOf(object.type, path.bytes()));
@@ -186,8 +206,25 @@ absl::StatusOr<bool> ObjectRows::Exists(const ObjectId& object) {
 absl::StatusOr<ObjectRows::Expiring> ObjectRows::ExpiryOf(
     const ObjectId& object) {
   DOVETAIL_ASSIGN_OR_RETURN(const Located* at, Locate(object));
-  return Expiring{at->header.expires_ms, at->header.exploded, at->header.count,
-                  at->header.visible};
+  return Expiring{at->header, at->header.exploded, at->header.count};
+}
+
+absl::StatusOr<crdt::WriteTime> ObjectRows::WriteTimeOf(
+    const ObjectId& object) {
+  DOVETAIL_ASSIGN_OR_RETURN(const Located* at, Locate(object));
+  return at->header.written();
+}
+
+absl::Status ObjectRows::ResetWriteTime(const ObjectId& object,
+                                        crdt::WriteTime to) {
+  DOVETAIL_ASSIGN_OR_RETURN(Located* const at, Locate(object));
+  const ObjectExpiry before = at->header;
+  at->header.recorded = to;
+  DOVETAIL_RETURN_IF_ERROR(
+      WriteHeader(*at, DigestLeafOf(at->key.hash_high, partitions_)));
+  WriteIndex(*at, before);
+  at->changes = rows_.changes();
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::optional<uint64_t>> ObjectRows::CountVisible(
@@ -198,7 +235,8 @@ absl::StatusOr<std::optional<uint64_t>> ObjectRows::CountVisible(
 
 absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
                                 LazyScope scope, Change change,
-                                SumChanges& changes) {
+                                SumChanges& changes,
+                                const std::optional<crdt::WriteTime>& written) {
   DOVETAIL_ASSIGN_OR_RETURN(Located* const at, Locate(object));
   const ObjectHeader& header = at->header;
   const crdt::Type leaf_type = crdt::LeafTypeOf(object.type, path.bytes());
@@ -223,20 +261,22 @@ absl::Status ObjectRows::Update(const ObjectId& object, const Path& path,
       DOVETAIL_ASSIGN_OR_RETURN(const Leaf planted, rows.Read({{dot, dot}}));
       entries = crdt::Merged(entries, planted);
     }
-    return StoreWide(*at, path, before, entries, after, changes);
+    return StoreWide(*at, path, before, entries, after, changes, written);
   }
   DOVETAIL_RETURN_IF_ERROR(change(after));
   if (ShouldBeWide(after)) {
     DOVETAIL_MARK("wide: a leaf becomes wide");
-    return StoreWide(*at, path, before, Leaf(), after, changes);
+    return StoreWide(*at, path, before, Leaf(), after, changes, written);
   }
   if (after == before) return absl::OkStatus();
-  return StoreLeaf(*at, path, leaf_type, before, std::move(after), 0, changes);
+  return StoreLeaf(*at, path, leaf_type, before, std::move(after), 0, changes,
+                   written);
 }
 
-absl::Status ObjectRows::UpdateExcerpt(const ObjectId& object, const Path& path,
-                                       const crdt::Scope& scope, Change change,
-                                       SumChanges& changes) {
+absl::Status ObjectRows::UpdateExcerpt(
+    const ObjectId& object, const Path& path, const crdt::Scope& scope,
+    Change change, SumChanges& changes,
+    const std::optional<crdt::WriteTime>& written) {
   const bool whole = scope.base && !IsCounterPath(object.type, path);
   const auto within = [&](Leaf& held) {
     if (whole) return change(held);
@@ -247,12 +287,13 @@ absl::Status ObjectRows::UpdateExcerpt(const ObjectId& object, const Path& path,
     return absl::OkStatus();
   };
   return Update(
-      object, path, [&scope] { return scope; }, within, changes);
+      object, path, [&scope] { return scope; }, within, changes, written);
 }
 
-absl::Status ObjectRows::StoreWide(Located& at, const Path& path, Leaf before,
-                                   const Leaf& old_entries, const Leaf& after,
-                                   SumChanges& changes) {
+absl::Status ObjectRows::StoreWide(
+    Located& at, const Path& path, Leaf before, const Leaf& old_entries,
+    const Leaf& after, SumChanges& changes,
+    const std::optional<crdt::WriteTime>& written) {
   const uint16_t digest_leaf = DigestLeafOf(at.key.hash_high, partitions_);
   if (!at.header.exploded) {
     keep_located_ = false;  // in case of an error
@@ -291,7 +332,7 @@ absl::Status ObjectRows::StoreWide(Located& at, const Path& path, Leaf before,
   }
   if (head == before) return absl::OkStatus();
   return StoreLeaf(at, path, crdt::LeafTypeOf(at.object.type, path.bytes()),
-                   before, std::move(head), entry_rows, changes);
+                   before, std::move(head), entry_rows, changes, written);
 }
 
 absl::StatusOr<bool> ObjectRows::RecountHead(const ObjectId& object,
@@ -308,8 +349,8 @@ absl::StatusOr<bool> ObjectRows::RecountHead(const ObjectId& object,
   Leaf head = crdt::Inside({true, {}}, before);
   if (total.count > 0) head.Set(crdt::kTotalDot, total);
   if (head != before) {
-    DOVETAIL_RETURN_IF_ERROR(
-        StoreLeaf(*at, path, type, before, std::move(head), 0, changes));
+    DOVETAIL_RETURN_IF_ERROR(StoreLeaf(*at, path, type, before, std::move(head),
+                                       0, changes, std::nullopt));
   }
   return had_head;
 }
@@ -320,38 +361,34 @@ absl::Status ObjectRows::SetExpiryOfLargeString(Located& at) {
       ReadLeafRow(at, Path::OfExpiry(), crdt::Type::kExpiry));
   DOVETAIL_ASSIGN_OR_RETURN(const Leaf value,
                             ReadLeafRow(at, Path(), crdt::Type::kString));
-  at.header.expires_ms = crdt::ExpiresMsOfString(setting, value);
+  at.header.times = crdt::ExpiryTimes::Of(crdt::Type::kString, setting, value);
   return absl::OkStatus();
 }
 
-absl::Status ObjectRows::StoreLeaf(Located& at, const Path& path,
-                                   crdt::Type leaf_type, const Leaf& before,
-                                   Leaf&& after, int64_t entry_rows,
-                                   SumChanges& changes) {
+absl::Status ObjectRows::StoreLeaf(
+    Located& at, const Path& path, crdt::Type leaf_type, const Leaf& before,
+    Leaf&& after, int64_t entry_rows, SumChanges& changes,
+    const std::optional<crdt::WriteTime>& written) {
   const ObjectId& object = at.object;
   const ObjectKey& key = at.key;
   ObjectHeader& header = at.header;
   watches_.OnChange(object.bucket, object.key);
   intents_changed_ |= object.bucket == kIntentBucket;
   if (leaf_type == crdt::Type::kJson) indexes_.OnChange(object, before, after);
+  const bool was_visible = crdt::IsVisible(leaf_type, before);
+  const bool is_visible = crdt::IsVisible(leaf_type, after);
+  const int shown = (is_visible ? 1 : 0) - (was_visible ? 1 : 0);
   const uint16_t digest_leaf = DigestLeafOf(key.hash_high, partitions_);
   const LeafSum of_sum =
       has_sums_ ? ChangeOfLeaf(key.prefix, path, before, after) : LeafSum();
   AddChange(digest_leaf, of_sum, changes);
   if (pieces_.Has(digest_leaf)) {
-    const auto visible = [&](const Leaf& leaf) {
-      return crdt::IsVisible(leaf_type, leaf) ? 1 : 0;
-    };
-    pieces_.Note(digest_leaf, key.LeafKey(path),
-                 {of_sum, (after.empty() ? 0 : 1) - (before.empty() ? 0 : 1),
-                  visible(after) - visible(before)});
+    pieces_.Note(
+        digest_leaf, key.LeafKey(path),
+        {of_sum, (after.empty() ? 0 : 1) - (before.empty() ? 0 : 1), shown});
   }
-  const bool was_listed = header.visible > 0;
-  header.visible += crdt::IsVisible(leaf_type, after) ? 1 : 0;
-  header.visible -= crdt::IsVisible(leaf_type, before) ? 1 : 0;
-  const bool is_listed = header.visible > 0;
-  const uint64_t expired_before = header.expires_ms;
-  if (path.IsExpiry()) header.expires_ms = crdt::ExpiresMs(after);
+  const ObjectExpiry was = header;
+  header.visible += static_cast<uint64_t>(shown);
   const uint64_t count_before = header.count;
   header.count += static_cast<uint64_t>(entry_rows);
   header.count += after.empty() ? 0 : 1;
@@ -366,25 +403,24 @@ absl::Status ObjectRows::StoreLeaf(Located& at, const Path& path,
     } else {
       PutLeafRow(key.LeafKey(path), leaf_type, after);
     }
-    if (object.type == crdt::Type::kString)
+    if (object.type == crdt::Type::kString) {
       DOVETAIL_RETURN_IF_ERROR(SetExpiryOfLargeString(at));
-    // A changed payload alone leaves the counts, and so the header, alone.
-    if (header.count != count_before || was_listed != is_listed ||
-        header.expires_ms != expired_before ||
-        crdt::IsVisible(leaf_type, after) !=
-            crdt::IsVisible(leaf_type, before)) {
-      DOVETAIL_RETURN_IF_ERROR(WriteHeader(at, digest_leaf));
+    } else if (path.IsExpiry()) {
+      header.times = crdt::ExpiryTimes::Of(object.type, after, Leaf());
     }
   } else {
     header.leaves.Set(path, std::move(after));
-    header.expires_ms = ExpiresMsOf(object.type, header.leaves);
-    DOVETAIL_RETURN_IF_ERROR(WriteHeader(at, digest_leaf));
+    header.times = crdt::ExpiryTimes::Of(object.type, header.leaves);
   }
+  JoinWriteTime(object, was, written, header);
+  // A changed payload alone leaves the header of a large object alone.
+  if (!header.exploded || header.count != count_before || was != header)
+    DOVETAIL_RETURN_IF_ERROR(WriteHeader(at, digest_leaf));
   DOVETAIL_MARK_IF("rows: leaves that nobody can see",
-                   header.count > 0 && !is_listed);
+                   header.count > 0 && header.visible == 0);
   DOVETAIL_MARK_IF("index: an object with hidden leaves appears again",
-                   !was_listed && is_listed && count_before > 0);
-  WriteIndex(at, partitions_, was_listed, expired_before);
+                   was.visible == 0 && header.visible > 0 && count_before > 0);
+  WriteIndex(at, was);
   at.changes = rows_.changes();
   return absl::OkStatus();
 }
@@ -407,29 +443,34 @@ void ObjectRows::KeepOrder(const Located& at, const Path& path,
   if (at.header.visible == 0) order.Clear();
 }
 
-void ObjectRows::WriteIndex(const Located& at, uint32_t partitions,
-                            bool was_listed, uint64_t expired_before) {
+void ObjectRows::WriteIndex(const Located& at, const ObjectExpiry& before) {
   const ObjectId& object = at.object;
-  const uint64_t expires_ms = at.header.expires_ms;
-  const bool is_listed = at.header.visible > 0;
-  if (is_listed && (!was_listed || expires_ms != expired_before)) {
-    rows_.PutOther(Family::kIndex, IndexKey(object), IndexValue(expires_ms));
-  } else if (was_listed && !is_listed) {
+  const ObjectHeader& now = at.header;
+  if (now.visible > 0 &&
+      (before.visible == 0 || now.expires_ms() != before.expires_ms())) {
+    rows_.PutOther(Family::kIndex, IndexKey(object),
+                   IndexValue(now.expires_ms()));
+  } else if (before.visible > 0 && now.visible == 0) {
     DOVETAIL_MARK("index: an object vanishes");
     if (!DOVETAIL_MUTANT("index: keeps what is gone")) {
       rows_.DeleteOther(Family::kIndex, IndexKey(object));
     }
   }
-  if (expires_ms == expired_before) return;
+  if (now.times.latest_ms == before.times.latest_ms &&
+      now.due_ms() == before.due_ms())
+    return;
   const PartitionId partition =
-      PartitionOfHash({at.key.hash_high, 0}, partitions);
-  if (expired_before > 0) {
-    rows_.DeleteOther(Family::kMeta,
-                      ExpiryKey(partition, expired_before, object));
-  }
-  if (expires_ms > 0) {
-    PutExpiryEntry(partition, expires_ms, object);
-  }
+      PartitionOfHash({at.key.hash_high, 0}, partitions_);
+  const auto remove = [&](uint64_t at_ms) {
+    rows_.DeleteOther(Family::kMeta, ExpiryKey(partition, at_ms, object));
+  };
+  if (before.due_ms() > 0) remove(before.due_ms());
+  // Releases before 0.4.0 made an entry for "never".
+  if (before.times.is_never()) remove(crdt::kExpiresMsMax);
+  if (now.due_ms() > 0 &&
+      !(now.is_cancelled() &&
+        DOVETAIL_MUTANT("ttl: a cancelled time is not indexed")))
+    PutExpiryEntry(partition, now.due_ms(), object);
 }
 
 void ObjectRows::PutExpiryEntry(PartitionId partition, uint64_t at_ms,
@@ -469,7 +510,7 @@ absl::Status ObjectRows::WriteHeader(Located& at, uint16_t digest_leaf) {
     return absl::OkStatus();
   }
   if (!header.exploded) {
-    std::string bytes = EncodeInline(at.object.type, header.leaves);
+    std::string bytes = EncodeInline(at.object.type, header.leaves, header);
     if (writes_check_bytes_)
       AddCheckByte(CheckByteOf(at.object.type, header.leaves), bytes);
     const bool small = bytes.size() <= options_.inline_bytes_max;

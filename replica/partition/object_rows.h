@@ -71,6 +71,8 @@ class ObjectRows final : public crdt::StateView {
                            EntryVisitor visit) override;
   absl::StatusOr<std::optional<uint64_t>> CountVisible(
       const crdt::ObjectId& object) override;
+  absl::StatusOr<crdt::WriteTime> WriteTimeOf(
+      const crdt::ObjectId& object) override;
 
   // The leaves after `after` and up to `last`; an empty path is no bound. To
   // stop a Scan there would not do: RocksDB passes over every row that was
@@ -90,14 +92,10 @@ class ObjectRows final : public crdt::StateView {
     return rows_.TypesBeside(KeyOf(object).HeaderKey(), types);
   }
 
-  // When it expires (0: never), and whether it is a large one.
-  struct Expiring {
-    uint64_t expires_ms = 0;
+  // Its header, without the leaves.
+  struct Expiring : ObjectExpiry {
     bool large = false;
     uint64_t leaves = 0;  // with that of its time, and entry rows
-    uint64_t visible = 0;
-    // Of a counter that was reset there may be a row that shows nothing.
-    bool exists() const { return visible > 0 || expires_ms > 0; }
   };
   absl::StatusOr<Expiring> ExpiryOf(const crdt::ObjectId& object);
   void PutExpiryEntry(PartitionId partition, uint64_t at_ms,
@@ -145,16 +143,22 @@ class ObjectRows final : public crdt::StateView {
   // An error of `change` is returned as it is and leaves this object's rows
   // alone. Cost: a small object, one row read and written; a large one, two.
   // Of a wide leaf `change` gets the base and the entries in `scope()`, and
-  // must add no others.
+  // must add no others. If the leaf changes, the header merges `written`.
   using Change = absl::FunctionRef<absl::Status(crdt::Leaf&)>;
   using LazyScope = absl::FunctionRef<crdt::Scope()>;
-  absl::Status Update(const crdt::ObjectId& object, const crdt::Path& path,
-                      LazyScope scope, Change change, SumChanges& changes);
+  absl::Status Update(
+      const crdt::ObjectId& object, const crdt::Path& path, LazyScope scope,
+      Change change, SumChanges& changes,
+      const std::optional<crdt::WriteTime>& written = std::nullopt);
   // The same for exactly the excerpt in `scope`, whatever the layout. What
   // `change` adds outside of it is ignored.
-  absl::Status UpdateExcerpt(const crdt::ObjectId& object,
-                             const crdt::Path& path, const crdt::Scope& scope,
-                             Change change, SumChanges& changes);
+  absl::Status UpdateExcerpt(
+      const crdt::ObjectId& object, const crdt::Path& path,
+      const crdt::Scope& scope, Change change, SumChanges& changes,
+      const std::optional<crdt::WriteTime>& written = std::nullopt);
+  // Before a delta that leaves none of the object's values: lowers its write
+  // time.
+  absl::Status ResetWriteTime(const crdt::ObjectId& object, crdt::WriteTime to);
   absl::StatusOr<crdt::Leaf> GetExcerpt(const crdt::ObjectId& object,
                                         const crdt::Path& path,
                                         const crdt::Scope& scope);
@@ -200,18 +204,19 @@ class ObjectRows final : public crdt::StateView {
   // excerpt `after`.
   absl::Status StoreWide(Located& at, const crdt::Path& path, crdt::Leaf before,
                          const crdt::Leaf& old_entries, const crdt::Leaf& after,
-                         SumChanges& changes);
+                         SumChanges& changes,
+                         const std::optional<crdt::WriteTime>& written);
   // Replaces the leaf's own row. `entry_rows` have been added beside it.
   absl::Status StoreLeaf(Located& at, const crdt::Path& path,
                          crdt::Type leaf_type, const crdt::Leaf& before,
                          crdt::Leaf&& after, int64_t entry_rows,
-                         SumChanges& changes);
+                         SumChanges& changes,
+                         const std::optional<crdt::WriteTime>& written);
   absl::Status SetExpiryOfLargeString(Located& at);
   absl::Status WriteHeader(Located& at, uint16_t digest_leaf);
   absl::Status CheckNoRows(const Located& at, uint16_t digest_leaf);
   // The entries by name and by time, after what was `before`.
-  void WriteIndex(const Located& at, uint32_t partitions, bool was_listed,
-                  uint64_t expired_before);
+  void WriteIndex(const Located& at, const ObjectExpiry& before);
   void Explode(Located& at);
   // Before the header is written, and with its counts as they will be.
   void KeepOrder(const Located& at, const crdt::Path& path,
@@ -251,6 +256,9 @@ struct FoundLeaf {
   crdt::Path path;
   crdt::Leaf leaf;  // of a wide leaf: its base, or one entry
   bool visible = false;
+  // Only of a leaf that stands in its object's header.
+  bool in_header = false;
+  std::optional<crdt::WriteTime> written = std::nullopt;
 };
 // Visits the leaves whose keys lie in `range`, in order, until `visit` returns
 // false. DataLoss as above.

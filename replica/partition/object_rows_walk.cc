@@ -76,7 +76,12 @@ bool VisitLeaves(FoundRow row, const KeyRange& range,
     const bool visible = row.IsVisible(path, leaf);
     if (crdt::TotalOf(leaf) != nullptr) leaf.Erase(crdt::kTotalDot);
     FoundLeaf found{row.header ? ObjectKey{prefix, 0}.LeafKey(path) : row.key,
-                    *row.object, std::move(path), std::move(leaf), visible};
+                    *row.object,
+                    std::move(path),
+                    std::move(leaf),
+                    visible,
+                    row.header,
+                    row.decoded.recorded};
     if (found.key < range.begin || !BeforeEnd(found.key, range.end)) continue;
     if (!visit(std::move(found))) return false;
   }

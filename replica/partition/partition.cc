@@ -14,6 +14,7 @@
 #include "replica/hash.h"
 #include "replica/partition/documents.h"
 #include "replica/partition/entry_rows.h"
+#include "replica/partition/write_times.h"
 #include "replica/store/keys.h"
 #include "replica/store/log_entry.h"
 
@@ -158,7 +159,7 @@ absl::StatusOr<ApplyOutcome> Partition::Apply(const crdt::Delta& delta,
   AddToContext(delta);
   rows_.AddToSums(changes);
   if (crdt::KindOf(delta.events.actor) == crdt::ActorKind::kSession) {
-    once_in_turn_[delta.events] = HashBytes(encoded);
+    once_in_turn_[delta.events] = HashBytes(crdt::WithoutWriteTimes(encoded));
   }
   ++version_;
   return ApplyOutcome::kApplied;
@@ -166,7 +167,14 @@ absl::StatusOr<ApplyOutcome> Partition::Apply(const crdt::Delta& delta,
 
 absl::Status Partition::ApplyLeaves(const crdt::Delta& delta,
                                     SumChanges& changes) {
-  for (const crdt::DeltaLeaf& leaf : delta.leaves) {
+  const absl::Span<const crdt::DeltaLeaf> leaves = delta.leaves;
+  for (size_t i = 0, next_object = 0; i < leaves.size(); ++i) {
+    const crdt::DeltaLeaf& leaf = leaves[i];
+    if (i >= next_object && leaf.written && !leaf.written->untimed) {
+      next_object = i + CountLeavesOfObject(leaves.subspan(i));
+      DOVETAIL_RETURN_IF_ERROR(ForgetReplacedWrites(
+          rows_.objects(), delta.events, leaves.subspan(i, next_object - i)));
+    }
     if (leaf.store.empty() && delta.events.actor != actor_ &&
         DOVETAIL_MUTANT("apply: another's removal changes nothing")) {
       continue;
@@ -226,7 +234,11 @@ absl::Status Partition::ApplyLeaf(const crdt::DotRun& events,
       return DocumentAt(row_key).Collect(mine, their_context);
     return absl::OkStatus();
   };
-  return rows_.objects().Update(leaf.object, leaf.path, scope, join, changes);
+  // It belongs to the values: these may have been removed here already.
+  std::optional<crdt::WriteTime> written = leaf.written;
+  if (written && !crdt::AddsValue(leaf)) written = crdt::WriteTime();
+  return rows_.objects().Update(leaf.object, leaf.path, scope, join, changes,
+                                written);
 }
 
 // A counter's entry may arrive before the event that began it: in a delta that
@@ -309,6 +321,7 @@ absl::Status Partition::CheckDuplicate(const crdt::DotRun& events,
   DOVETAIL_MARK_IF("apply: a duplicate of what was truncated",
                    !log_.events().ContainsRun(events));
   if (!log_.events().ContainsRun(events)) return absl::OkStatus();
+  encoded = crdt::WithoutWriteTimes(encoded);
   const crdt::Dot first{events.actor, events.first};
   if (const auto it = once_in_turn_.find(events); it != once_in_turn_.end()) {
     DOVETAIL_MARK("once: a retry within the turn");
@@ -325,7 +338,7 @@ absl::Status Partition::CheckDuplicate(const crdt::DotRun& events,
   if (!value) return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(const LogEntry entry,
                             DecodeLogEntry(LogKey(id_, first), *value));
-  if (entry.delta == encoded) return absl::OkStatus();
+  if (crdt::WithoutWriteTimes(entry.delta) == encoded) return absl::OkStatus();
   return DotReuse(first, "its content differs from what was already applied");
 }
 
@@ -382,23 +395,27 @@ absl::StatusOr<MutateOutcome> Partition::Mutate(
     }
   }
   DOVETAIL_ASSIGN_OR_RETURN(
-      const std::vector<crdt::Operation> times,
+      std::vector<crdt::Operation> times,
       TimesByBucket(operations, outcome.not_observed, expired, clock));
+  for (crdt::Operation& never : NeversFor(operations, clock, author))
+    times.push_back(std::move(never));
   for (const crdt::Operation& time : times) {
     DOVETAIL_RETURN_IF_ERROR(builder.Add(time).status());
   }
   if (!builder.edits().empty()) outcome.first_edit = builder.edits().front();
-  const std::optional<crdt::Delta> delta = builder.Finish();
+  std::optional<crdt::Delta> delta = builder.Finish();
   if (delta && clock.buckets != nullptr)
     DOVETAIL_RETURN_IF_ERROR(CheckDocumentValues(*delta, *clock.buckets));
-  return ApplyMinted(operations, delta, std::move(outcome), author);
+  return ApplyMinted(operations, std::move(delta), std::move(outcome), clock,
+                     author);
 }
 
 absl::StatusOr<MutateOutcome> Partition::ApplyMinted(
     absl::Span<const crdt::Operation> operations,
-    const std::optional<crdt::Delta>& delta, MutateOutcome outcome,
-    AuthorId author) {
+    std::optional<crdt::Delta> delta, MutateOutcome outcome,
+    const ExpiryClock& clock, AuthorId author) {
   if (!delta) return outcome;
+  DOVETAIL_RETURN_IF_ERROR(StampWrites(*delta, clock));
   std::string encoded = delta->Encode();
   if (encoded.size() > crdt::kDeltaBytesMax) {
     return absl::ResourceExhaustedError(absl::StrCat(

@@ -114,7 +114,7 @@ class Partition {
   // Runs the operations as one atomic batch. `resume_after` continues a clear.
   // What they find expired they remove first: in the same delta, or of a large
   // object in others, which then are all that this call makes (`more`, and
-  // nothing in `not_observed`). Unavailable: the clock is not sure of it.
+  // nothing in `not_observed`). Unavailable: that expiry is not confirmed.
   absl::StatusOr<MutateOutcome> Mutate(
       absl::Span<const crdt::Operation> operations,
       const crdt::Path& resume_after,
@@ -175,6 +175,17 @@ class Partition {
   void SetExpiryLost(bool lost) { state_.SetExpiryLost(lost); }
   void SetIndexLost(bool lost) { state_.SetIndexLost(lost); }
 
+  // Feature::kWriteTimes.
+  void RecordWriteTimes(bool enabled) { records_write_times_ = enabled; }
+  bool records_write_times() const { return records_write_times_; }
+  // A backup is being restored (cluster/restore_table.h).
+  void SetRestoring(bool restoring) { restoring_ = restoring; }
+  bool restoring() const { return restoring_; }
+  // Whether its time may be from a backup whose later changes have not arrived.
+  // Only those that running processes have set are certainly not.
+  absl::StatusOr<bool> AwaitsRestore(const crdt::ObjectId& object,
+                                     const ExpiryClock& clock);
+
   // The hash of rows and X, the same on all replicas with the same E; zero if
   // the rows are not those of E.
   Hash128 StateDigest() const;
@@ -216,11 +227,15 @@ class Partition {
   // It builds and checks deltas as the mutations above do, but applies none.
   friend class BatchPlanner;
 
-  // Deletes of those objects of `operations` that have expired.
+  // What has to happen to those objects of `operations` that have expired.
   struct Expired {
-    std::vector<crdt::Operation> small;
-    std::optional<crdt::Operation> large;  // the first of those
+    std::vector<crdt::Operation> small;    // deletes, or removals of times
+    std::optional<crdt::Operation> large;  // the first delete of a large one
+    std::vector<crdt::ObjectId> ended;     // deleted or revived
   };
+  // `first` is the first operation on an object that has expired.
+  absl::StatusOr<IfExpired> Judge(const crdt::Operation& first,
+                                  const ExpiryClock& clock);
   absl::StatusOr<Expired> ExpiredIn(
       absl::Span<const crdt::Operation> operations, const ExpiryClock& clock);
   // Settings of when objects expire that `operations` begin here, where neither
@@ -239,12 +254,19 @@ class Partition {
   absl::StatusOr<MutateOutcome> RemovePart(
       const crdt::Operation& gone, const crdt::Path& after,
       absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp);
+  // Of the persists among `operations` of a client.
+  std::vector<crdt::Operation> NeversFor(
+      absl::Span<const crdt::Operation> operations, const ExpiryClock& clock,
+      AuthorId author) const;
+  // Before this node applies a delta that it has built. `is_retry`: it has.
+  absl::Status StampWrites(crdt::Delta& delta, const ExpiryClock& clock,
+                           bool is_retry = false);
   // Applies what `operations` have come to, if anything, as events of this
   // node, and says so in `outcome`.
   absl::StatusOr<MutateOutcome> ApplyMinted(
       absl::Span<const crdt::Operation> operations,
-      const std::optional<crdt::Delta>& delta, MutateOutcome outcome,
-      AuthorId author = AuthorId::kTrusted);
+      std::optional<crdt::Delta> delta, MutateOutcome outcome,
+      const ExpiryClock& clock = {}, AuthorId author = AuthorId::kTrusted);
   // Returns whether there is one.
   absl::StatusOr<bool> LoadCheckpoint();
   absl::Status LoadContext();
@@ -319,6 +341,8 @@ class Partition {
   } emptied_;
   std::optional<Tenure> tenure_;
   bool tenure_changed_ = false;
+  bool records_write_times_ = false;
+  bool restoring_ = false;
 };
 
 }  // namespace dovetail::replica

@@ -1,9 +1,11 @@
 // Partition: writes that find their object expired and not yet removed. What
 // they add must not bring back what nobody is shown any more, so they remove it
-// first: an ordinary delete of what is observed here.
+// first: an ordinary delete of what is observed here. But this replica may have
+// missed an extension, so that needs a majority (requests/expiry_check.h).
 #include <algorithm>
 #include <set>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/expiry.h"
@@ -12,8 +14,72 @@
 #include "replica/hash.h"
 #include "replica/partition/default_ttl.h"
 #include "replica/partition/partition.h"
+#include "replica/partition/write_times.h"
 
 namespace dovetail::replica {
+
+namespace {
+
+bool WritesValue(const crdt::Operation& operation) {
+  using Effect = crdt::VerbTraits::Effect;
+  const Effect effect = crdt::TraitsOf(operation.verb).effect;
+  return effect == Effect::kAdds || effect == Effect::kReplaces;
+}
+
+absl::Status NotConfirmed(const crdt::ObjectId& object, absl::string_view why) {
+  return absl::UnavailableError(absl::StrCat(crdt::ToString(object),
+                                             " has expired on this node, but ",
+                                             why, "; nothing was written"));
+}
+
+}  // namespace
+
+absl::StatusOr<bool> Partition::AwaitsRestore(const crdt::ObjectId& object,
+                                              const ExpiryClock& clock) {
+  if (!restoring_ ||
+      DOVETAIL_MUTANT("restore: what has expired so far is deleted"))
+    return false;
+  ObjectRows& rows = rows_.objects();
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::Leaf times,
+                            rows.Get(object, crdt::Path::OfExpiry()));
+  if (times.empty()) {  // a string has it in its text
+    DOVETAIL_ASSIGN_OR_RETURN(times, rows.Get(object, crdt::Path()));
+  }
+  return std::ranges::any_of(
+      times.entries(), [&](const crdt::Leaf::Entry& entry) {
+        const crdt::ActorId setter = entry.first.actor;
+        const auto is_setter = [setter](const auto& peer) {
+          return peer.second == setter;
+        };
+        return (std::holds_alternative<crdt::Expiry>(entry.second) ||
+                std::holds_alternative<crdt::Text>(entry.second)) &&
+               setter != actor_ &&
+               (clock.peers == nullptr ||
+                std::ranges::none_of(*clock.peers, is_setter));
+      });
+}
+
+absl::StatusOr<IfExpired> Partition::Judge(const crdt::Operation& first,
+                                           const ExpiryClock& clock) {
+  // Nothing is lost that the write would not remove in any case.
+  if (clock.sure && !clock.only_expired && ReplacesObject(first))
+    return IfExpired::kDelete;
+  const IfExpired verdict = clock.in_doubt;
+  absl::string_view why = "a majority of its replicas has not confirmed that";
+  if (clock.confirmed) {
+    DOVETAIL_ASSIGN_OR_RETURN(const bool awaits,
+                              AwaitsRestore(first.object, clock));
+    if (clock.sure && !awaits) return IfExpired::kDelete;
+    DOVETAIL_MARK_IF("expiry: a write by a clock that nobody confirms",
+                     !clock.sure);
+    why = awaits ? "the backup that is being restored may still extend its TTL"
+                 : "too few owners have confirmed this node's clock";
+  }
+  if (verdict == IfExpired::kIgnore ||
+      (verdict == IfExpired::kRevive && WritesValue(first)))
+    return verdict;
+  return NotConfirmed(first.object, why);
+}
 
 absl::StatusOr<Partition::Expired> Partition::ExpiredIn(
     absl::Span<const crdt::Operation> operations, const ExpiryClock& clock) {
@@ -35,17 +101,26 @@ absl::StatusOr<Partition::Expired> Partition::ExpiredIn(
       state_.Note(here.status());
       return here.status();
     }
-    if (!crdt::HasExpired(here->expires_ms, clock.now_ms)) continue;
-    if (!clock.sure) {
-      DOVETAIL_MARK("expiry: a write by a clock that nobody confirms");
-      return absl::UnavailableError(absl::StrCat(
-          crdt::ToString(operation.object),
-          " has expired according to this node's clock, which too few owners "
-          "have confirmed; nothing was written, write to another node"));
-    }
-    DOVETAIL_MARK("expiry: a write removes what has expired");
+    if (!here->HasExpired(clock.now_ms)) continue;
+    const absl::StatusOr<IfExpired> verdict = Judge(operation, clock);
+    // It has no values that could return.
+    if (here->is_abandoned() &&
+        verdict.value_or(IfExpired::kRefuse) != IfExpired::kDelete)
+      continue;
+    DOVETAIL_RETURN_IF_ERROR(verdict.status());
+    if (*verdict == IfExpired::kIgnore) continue;
+    expired.ended.push_back(operation.object);
     crdt::Operation gone;
     gone.object = operation.object;
+    if (*verdict == IfExpired::kRevive) {
+      DOVETAIL_MARK("expiry: a write cannot confirm it");
+      if (records_write_times_) continue;  // its write time cancels the time
+      gone.verb = crdt::Verb::kPersist;
+      crdt::MakeAbsolute(gone, clock.now_ms);
+      expired.small.push_back(std::move(gone));
+      continue;
+    }
+    DOVETAIL_MARK("expiry: a write removes what has expired");
     gone.verb = crdt::Verb::kDelete;
     if (!here->large) {
       expired.small.push_back(std::move(gone));
@@ -71,10 +146,8 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring expiring,
                               rows_.objects().ExpiryOf(object));
     const bool here = expiring.exists();
-    const bool begins_anew =
-        ReplacesTime(operations[i]) ||
-        std::any_of(expired.small.begin(), expired.small.end(),
-                    [&](const auto& gone) { return gone.object == object; });
+    const bool begins_anew = ReplacesTime(operations[i]) ||
+                             std::ranges::count(expired.ended, object) > 0;
     if (here && !begins_anew) continue;
     DOVETAIL_MARK("expiry: by what the bucket says");
     crdt::Operation time;
@@ -83,11 +156,30 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
     time.amount = static_cast<int64_t>(
         std::min(clock.now_ms + bucket->second.ttl_ms, crdt::kExpiresMsMax));
     times.push_back(std::move(time));
-    // EXPIRE NX must tell a default from what the client has set.
-    if (IsRedisBucket(object.bucket))
+    // EXPIRE NX, too, must tell a default from what the client has set.
+    if (records_write_times_ || IsRedisBucket(object.bucket))
       times.push_back(crdt::SetProvisionalExpiry(object, 0).back());
   }
   return times;
+}
+
+std::vector<crdt::Operation> Partition::NeversFor(
+    absl::Span<const crdt::Operation> operations, const ExpiryClock& clock,
+    AuthorId author) const {
+  // The node's own persists only remove times, and have no clock.
+  if (!records_write_times_ || clock.now_ms == 0 ||
+      author == AuthorId::kCommands)
+    return {};
+  return crdt::NeverAfterPersists(operations);
+}
+
+absl::Status Partition::StampWrites(crdt::Delta& delta,
+                                    const ExpiryClock& clock, bool is_retry) {
+  if (!records_write_times_) return absl::OkStatus();
+  absl::Status status = is_retry ? AddStoredWriteTimes(rows_.objects(), delta)
+                                 : AddWriteTimes(rows_.objects(), clock, delta);
+  state_.Note(status);
+  return status;
 }
 
 absl::StatusOr<MutateOutcome> Partition::MutateFirst(
@@ -121,7 +213,7 @@ absl::StatusOr<MutateOutcome> Partition::RemovePart(
     state_.Note(removed.status());
     return removed.status();
   }
-  const std::optional<crdt::Delta> delta = builder.Finish();
+  std::optional<crdt::Delta> delta = builder.Finish();
   if (!after.bytes().empty() && !removed->more) {
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
                               rows_.objects().ExpiryOf(gone.object));
@@ -135,7 +227,7 @@ absl::StatusOr<MutateOutcome> Partition::RemovePart(
   // The operation itself has not begun.
   outcome.more = true;
   outcome.expired_after = std::move(removed->resume_after);
-  return ApplyMinted({&gone, 1}, delta, std::move(outcome));
+  return ApplyMinted({&gone, 1}, std::move(delta), std::move(outcome));
 }
 
 }  // namespace dovetail::replica

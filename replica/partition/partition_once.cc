@@ -35,7 +35,7 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
     const ExpiryClock& clock, AuthorId author, LostEdits lost) {
   DOVETAIL_RETURN_IF_ERROR(state_.Allows(Use::kHold));
   DOVETAIL_ASSIGN_OR_RETURN(
-      const crdt::SessionDelta built,
+      crdt::SessionDelta built,
       DOVETAIL_MUTANT("once: context from the coordinator")
           ? crdt::BuildSessionDeltaOver(rows_.objects(), operations, id, stamp)
           : crdt::BuildSessionDelta(operations, id, stamp, EffortOf(author)));
@@ -55,7 +55,8 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
   DOVETAIL_RETURN_IF_ERROR(folds().RunsAround(events).status());
   const bool begins = BeginsInterval(applied(), events);
   if (begins) DOVETAIL_RETURN_IF_ERROR(CheckContextRoom(author, events.actor));
-  if (applied().Covers(events)) {
+  const bool is_retry = applied().Covers(events);
+  if (is_retry) {
     DOVETAIL_MARK("once: a retry of what is applied here");
     if (DOVETAIL_MUTANT("once: a retry is applied anew")) {
       return Mutate(operations, crdt::Path(), stamp);
@@ -83,6 +84,10 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
         const std::vector<crdt::Operation> times,
         TimesByBucket(operations, built.not_observed, expired, clock));
     if (!times.empty()) return MutateFirst(times, stamp);
+  }
+  if (records_write_times_) {
+    DOVETAIL_RETURN_IF_ERROR(StampWrites(*built.delta, clock, is_retry));
+    encoded = built.delta->Encode();
   }
   DOVETAIL_ASSIGN_OR_RETURN(const ApplyOutcome result,
                             Apply(*built.delta, encoded));

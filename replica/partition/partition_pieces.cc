@@ -255,9 +255,9 @@ absl::StatusOr<bool> PartitionRows::PiecesFit(uint32_t leaf,
     if (row.header && row.decoded.visible > 0) {
       listed(row.key, Family::kIndex, IndexKey(*row.object));
     }
-    if (row.header && row.decoded.expires_ms > 0) {
+    if (row.header && row.decoded.due_ms() > 0) {
       listed(row.key, Family::kMeta,
-             ExpiryKey(id_, row.decoded.expires_ms, *row.object));
+             ExpiryKey(id_, row.decoded.due_ms(), *row.object));
     }
   }));
   if (object && !judged && !object->inline_rows && pieces.contains(range.end)) {

@@ -269,7 +269,9 @@ absl::Status PartitionRepair::JoinRow(const std::string& key,
         }
         return absl::OkStatus();
       },
-      changes);
+      changes,
+      DOVETAIL_MUTANT("ttl: rows come without their write time") ? std::nullopt
+                                                                 : row.written);
 }
 
 absl::Status PartitionRepair::Collect(const std::string& key,
@@ -323,7 +325,7 @@ absl::Status PartitionRepair::UniteRange(const KeyRange& range,
           }
           return absl::OkStatus();
         },
-        changes);
+        changes, row.written);
     // No quarantine: which of the two is damaged nobody knows.
     if (!status.ok()) return TakeBackRows(std::move(status));
   }

@@ -144,10 +144,10 @@ void PartitionRepair::FitHeader(const std::string& header,
   // the passes over the indexes find (scrub.h, reaper.h).
   if (there.visible > 0) {
     store_.PutOther(Family::kIndex, IndexKey(remains.object),
-                    IndexValue(there.expires_ms));
+                    IndexValue(there.expires_ms()));
   }
-  if (there.expires_ms > 0) {
-    rows_.objects().PutExpiryEntry(id_, there.expires_ms, remains.object);
+  if (there.due_ms() > 0) {
+    rows_.objects().PutExpiryEntry(id_, there.due_ms(), remains.object);
   }
 }
 
@@ -319,12 +319,16 @@ absl::StatusOr<bool> PartitionRepair::MendRange(
       SourceRows places,
       SourceRows::Of(rows_.objects(), theirs, range.end, differ));
   DOVETAIL_RETURN_IF_ERROR(AddReplayed(*replay, question, range, places));
-  const auto rows = std::move(places).ByLeaf();
+  auto rows = std::move(places).ByLeaf();
   SumChanges changes;
   LiveDots live;
   const uint64_t restored = restored_;
   store_.Mark();
-  for (const auto& [key, row] : rows) {
+  for (auto& [key, row] : rows) {
+    if (const auto deltas = replay->find(key); deltas != replay->end()) {
+      for (const auto& [events, leaf] : deltas->second)
+        crdt::MergeWriteTime(row.row.written, leaf.written);
+    }
     absl::StatusOr<crdt::Leaf> belongs = row.row.leaf;
     if (accept_loss) belongs = WithOwn(key, row, context);
     if (belongs.ok()) {
@@ -376,7 +380,7 @@ absl::Status PartitionRepair::Restore(const std::string& key,
         mine = std::move(mended);
         return Collect(key, source.row, theirs, mine, live);
       },
-      changes);
+      changes, source.row.written);
 }
 
 }  // namespace dovetail::replica

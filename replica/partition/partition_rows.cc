@@ -174,6 +174,7 @@ absl::StatusOr<RangePart> PartitionRows::AnswerRows(const AskRows& ask,
   std::vector<bool> same(ask.prints.size());
   LeafSum equal;
   size_t bytes = 0;
+  std::vector<size_t> of_large_objects;
   DOVETAIL_RETURN_IF_ERROR(
       ForEachExcerptIn(rows_, ask.range, [&](FoundLeaf&& found) {
         const uint64_t print =
@@ -195,12 +196,18 @@ absl::StatusOr<RangePart> PartitionRows::AnswerRows(const AskRows& ask,
           return false;
         } else {
           RangeRow row{std::move(found.object), std::move(found.path),
-                       std::move(found.leaf)};
+                       std::move(found.leaf), found.written};
+          if (!found.in_header) of_large_objects.push_back(part.rows.size());
           bytes += BytesOf(row);
           part.rows.push_back(std::move(row));
         }
         return true;
       }));
+  for (const size_t i : of_large_objects) {
+    DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring header,
+                              objects_.ExpiryOf(part.rows[i].object));
+    part.rows[i].written = header.recorded;
+  }
   for (uint32_t i = 0; i < same.size(); ++i) {
     if (!same[i]) part.differ.push_back(i);
   }

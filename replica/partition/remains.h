@@ -29,7 +29,8 @@ struct Remains {
     if (row.header) {
       decoded.visible = row.decoded.visible;
       decoded.count = row.decoded.count;
-      decoded.expires_ms = row.decoded.expires_ms;
+      decoded.times = row.decoded.times;
+      there.recorded = row.decoded.recorded;
     }
     for (const auto& [path, leaf] : row.leaves) {
       there.visible += row.IsVisible(path, leaf) ? 1 : 0;
@@ -40,13 +41,11 @@ struct Remains {
 
   // In key order: a string's setting overrides the time of its text.
   void NoteExpiry(const FoundRow& row) {
-    const bool is_string = object.type == crdt::Type::kString;
     for (const auto& [path, leaf] : row.leaves) {
       if (path.IsExpiry()) {
-        there.expires_ms = is_string ? crdt::ExpiresMsOfString(leaf, {})
-                                     : crdt::ExpiresMs(leaf);
-      } else if (is_string && !row.entry) {
-        there.expires_ms = crdt::ExpiresMsOfString({}, leaf);
+        there.times = crdt::ExpiryTimes::Of(object.type, leaf, {});
+      } else if (object.type == crdt::Type::kString && !row.entry) {
+        there.times = crdt::ExpiryTimes::Of(object.type, {}, leaf);
       }
     }
   }
@@ -55,8 +54,15 @@ struct Remains {
   bool Fits() const {
     return inline_rows ? !hidden
                        : header && decoded.count == there.count &&
-                             decoded.visible == there.visible &&
-                             decoded.expires_ms == there.expires_ms;
+                             decoded.visible == there.visible && HasSameTime();
+  }
+
+ private:
+  // Releases before 0.4.0 left a string's "never" out of its header.
+  bool HasSameTime() const {
+    return decoded.times.latest_ms == there.times.latest_ms ||
+           (object.type == crdt::Type::kString && there.times.is_never() &&
+            decoded.times.latest_ms == 0);
   }
 };
 

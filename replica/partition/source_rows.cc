@@ -48,15 +48,16 @@ absl::StatusOr<SourceRows> SourceRows::Of(
       source.places_.insert_or_assign(std::move(place), std::move(held));
   };
   const crdt::Scope base{true, {}};
-  for (const auto& [object, path, leaf] : sent) {
+  for (const auto& [object, path, leaf, written] : sent) {
     std::string key = rows.KeyOf(object).LeafKey(path);
     for (const crdt::Leaf::Entry& entry : leaf.entries()) {
       if (!crdt::IsClientEntry(entry)) continue;
       const crdt::Dot dot = entry.first;
-      add(EntryKey(key, dot),
-          {{object, path, {dot, entry.second}}, {false, {{dot, dot}}}});
+      add(EntryKey(key, dot), {{object, path, {dot, entry.second}, written},
+                               {false, {{dot, dot}}}});
     }
-    add(std::move(key), {{object, path, crdt::Inside(base, leaf)}, base});
+    add(std::move(key),
+        {{object, path, crdt::Inside(base, leaf), written}, base});
   }
   for (const std::string& place : differ) {
     if (source.Has(place)) continue;
@@ -75,6 +76,7 @@ std::vector<std::pair<std::string, PlacedRow>> SourceRows::ByLeaf() && {
       leaves.emplace_back(std::move(key), std::move(held));
       continue;
     }
+    crdt::MergeWriteTime(last->row.written, held.row.written);
     last->scope.spans.push_back(held.scope.spans.front());
     for (const auto& [dot, tally] : held.row.leaf.entries()) {
       if (!last->row.leaf.Contains(dot)) last->row.leaf.Set(dot, tally);

@@ -20,7 +20,10 @@
 // parts  = version, count:varint, part...
 // part   = differ, count:varint, row..., rest:bytes, check:8, { equal:fixed64 }
 // differ = count:varint, step:varint...                 from -1, ascending
-// row    = bucket:bytes, key:bytes, type:8, path:bytes, leaf
+// row    = bucket:bytes, key:bytes, type:8, path:bytes, leaf, { written }
+//
+// If any row has a write time, the version of `parts` is 02, and all rows have
+// the field (crdt/write_time.h).
 //
 // An empty bucket is that of the row before it in the message. `check` is 1 if
 // `equal` is there, else 0.
@@ -30,6 +33,14 @@ namespace {
 constexpr uint8_t kLeaves = 0;
 constexpr uint8_t kCuts = 1;
 constexpr uint8_t kRows = 2;
+constexpr uint8_t kVersionWithWriteTimes = 2;
+
+bool HasWriteTimes(const std::vector<RangePart>& parts) {
+  return std::ranges::any_of(parts, [](const RangePart& part) {
+    return std::ranges::any_of(
+        part.rows, [](const RangeRow& row) { return row.written.has_value(); });
+  });
+}
 
 // Keys of one message are near each other: each is told from the one before.
 class KeyWriter {
@@ -216,7 +227,7 @@ RangeRow ReadRow(crdt::Reader& in, BucketBefore& before) {
   return row;
 }
 
-RangePart ReadPart(crdt::Reader& in, BucketBefore& before) {
+RangePart ReadPart(crdt::Reader& in, BucketBefore& before, bool with_times) {
   RangePart part;
   const size_t differ = in.Count(1);
   uint64_t at = 0;
@@ -232,6 +243,7 @@ RangePart ReadPart(crdt::Reader& in, BucketBefore& before) {
   const size_t rows = in.Count(8);
   for (size_t i = 0; i < rows && in.ok(); ++i) {
     part.rows.push_back(ReadRow(in, before));
+    if (with_times) part.rows.back().written = crdt::ReadWriteTime(in);
   }
   part.rest = std::string(in.Bytes(kRowKeyBytesMax));
   const uint8_t check = in.Byte();
@@ -329,7 +341,8 @@ absl::StatusOr<std::vector<RangeAsk>> DecodeRangeAsks(absl::string_view bytes) {
 std::string EncodeRangeParts(const std::vector<RangePart>& parts) {
   std::string bytes;
   crdt::Writer out(&bytes);
-  out.Byte(crdt::kCodecVersion);
+  const bool with_times = HasWriteTimes(parts);
+  out.Byte(with_times ? kVersionWithWriteTimes : crdt::kCodecVersion);
   out.Varint(parts.size());
   absl::string_view bucket;
   for (const RangePart& part : parts) {
@@ -342,6 +355,7 @@ std::string EncodeRangeParts(const std::vector<RangePart>& parts) {
     out.Varint(part.rows.size());
     for (const RangeRow& row : part.rows) {
       AppendRow(out, row, bucket);
+      if (with_times) crdt::AppendWriteTime(out, row.written);
       bucket = row.object.bucket;
     }
     out.Bytes(part.rest);
@@ -354,7 +368,12 @@ std::string EncodeRangeParts(const std::vector<RangePart>& parts) {
 absl::StatusOr<std::vector<RangePart>> DecodeRangeParts(
     absl::string_view bytes) {
   crdt::Reader in(bytes);
-  in.ExpectVersion();
+  const bool with_times = !bytes.empty() && bytes[0] == kVersionWithWriteTimes;
+  if (with_times) {
+    in.Byte();
+  } else {
+    in.ExpectVersion();
+  }
   std::vector<RangePart> parts;
   const size_t count = in.Count(4);
   if (count > kRangePartsMax) {
@@ -363,15 +382,17 @@ absl::StatusOr<std::vector<RangePart>> DecodeRangeParts(
   }
   BucketBefore before;
   for (size_t i = 0; i < count && in.ok(); ++i) {
-    parts.push_back(ReadPart(in, before));
+    parts.push_back(ReadPart(in, before, with_times));
   }
+  if (with_times && !HasWriteTimes(parts)) in.Fail("no row has a write time");
   DOVETAIL_RETURN_IF_ERROR(in.Finish());
   return parts;
 }
 
 size_t BytesOf(const RangeRow& row) {
   return row.object.bucket.size() + row.object.key.size() +
-         row.path.bytes().size() + 12 + crdt::EntriesBytesMax(row.leaf);
+         row.path.bytes().size() + 12 + (row.written ? 7 : 0) +
+         crdt::EntriesBytesMax(row.leaf);
 }
 
 size_t BytesOf(const RangeAsk& ask) {

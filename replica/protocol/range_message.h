@@ -24,6 +24,7 @@
 #include "crdt/leaf.h"
 #include "crdt/path.h"
 #include "crdt/type.h"
+#include "crdt/write_time.h"
 #include "replica/store/digest.h"
 #include "replica/store/keys.h"
 
@@ -79,6 +80,7 @@ struct RangeRow {
   crdt::ObjectId object;
   crdt::Path path;
   crdt::Leaf leaf;
+  std::optional<crdt::WriteTime> written = std::nullopt;  // of its object
   friend bool operator==(const RangeRow&, const RangeRow&) = default;
 };
 

@@ -15,7 +15,7 @@ namespace {
 // The shard reports a header that cannot be decoded.
 bool MayExpire(const crdt::ObjectId& object, absl::string_view header_row) {
   const absl::StatusOr<ObjectHeader> header = DecodeHeader(object, header_row);
-  return !header.ok() || header->expires_ms > 0;
+  return !header.ok() || header->due_ms() > 0;
 }
 
 }  // namespace
@@ -202,13 +202,13 @@ absl::Status IndexRebuild::Write(Partition& partition,
     // It may have changed since it was read.
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring now,
                               partition.rows().objects().ExpiryOf(object));
-    if (pass.expiry && now.expires_ms > 0) {
-      partition.rows().objects().PutExpiryEntry(partition.id(), now.expires_ms,
+    if (pass.expiry && now.due_ms() > 0) {
+      partition.rows().objects().PutExpiryEntry(partition.id(), now.due_ms(),
                                                 object);
     }
     if (now.visible == 0 || !pass.index.Contains(IndexKey(object))) continue;
     core_.rows.PutOther(Family::kIndex, IndexKey(object),
-                        IndexValue(now.expires_ms));
+                        IndexValue(now.expires_ms()));
   }
   pass.at_end = slice->next.empty();
   if (!pass.at_end) pass.next_row = slice->next;

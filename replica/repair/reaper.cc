@@ -159,8 +159,9 @@ void Reaper::OnEntries(PartitionId id, const absl::StatusOr<Entries>& entries,
   Partition& partition = core_.Get(id);
   absl::Status status = entries.status();
   const bool mine = IsMine(partition);
+  const auto backlog = std::make_shared<const crdt::EventSet>(backlog_(id));
   for (size_t i = 0; mine && status.ok() && i < entries->due.size(); ++i) {
-    status = AskIfDue(partition, entries->due[i], now);
+    status = AskIfDue(partition, entries->due[i], backlog, now);
     partition.Note(status);
   }
   if (!status.ok()) ++core_.stats.corruptions;
@@ -182,6 +183,7 @@ void Reaper::OnEntries(PartitionId id, const absl::StatusOr<Entries>& entries,
 }
 
 absl::Status Reaper::AskIfDue(Partition& partition, const std::string& key,
+                              std::shared_ptr<const crdt::EventSet> backlog,
                               Now now) {
   const absl::StatusOr<ParsedExpiryKey> entry = ParseExpiryKey(key);
   if (entry.ok()) {
@@ -189,8 +191,13 @@ absl::Status Reaper::AskIfDue(Partition& partition, const std::string& key,
     DOVETAIL_ASSIGN_OR_RETURN(
         const ObjectRows::Expiring here,
         partition.rows().objects().ExpiryOf(entry->object));
-    if (here.expires_ms == entry->at_ms) {
-      busy_.insert(entry->object);
+    if (here.due_ms() == entry->at_ms) {
+      DOVETAIL_ASSIGN_OR_RETURN(
+          const bool awaits,
+          partition.AwaitsRestore(entry->object,
+                                  core_.ExpiryClockOf(partition.id())));
+      if (awaits) return absl::OkStatus();
+      busy_[entry->object] = {here.times, std::move(backlog)};
       ask_(partition.id(), entry->object, now);
       return absl::OkStatus();
     }
@@ -205,26 +212,38 @@ void Reaper::OnTurnFailed(const FailedTurn& /*why*/) {
 }
 
 void Reaper::OnAnswer(const ShardCore::Reaped& answer, Now now) {
-  busy_.erase(answer.object);
+  const Question asked = busy_.extract(answer.object).mapped();
   Partition& partition = core_.Get(answer.partition);
-  if (answer.expires_ms == 0 || !IsMine(partition)) return;
+  if (!answer.expires_ms || !IsMine(partition) ||
+      !partition.applied().Covers(*asked.backlog))
+    return;
   // Both what a quorum holds and what is here, which is what is removed; of a
   // moment ago and of now.
   const uint64_t until_ms = UntilMs(answer.partition, now);
   const absl::StatusOr<ObjectRows::Expiring> here =
       partition.rows().objects().ExpiryOf(answer.object);
   if (!here.ok()) return partition.Note(here.status());
-  if (!crdt::HasExpired(answer.expires_ms, until_ms) ||
-      !crdt::HasExpired(here->expires_ms, until_ms)) {
+  if (here->times != asked.times || *answer.expires_ms > until_ms ||
+      !crdt::HasExpired(here->due_ms(), until_ms)) {
     DOVETAIL_MARK("reaper: it expires later by now");
     return;
   }
-  DOVETAIL_MARK("reaper: removes what has expired");
-  ++core_.stats.expired_removed;
-  busy_.insert(answer.object);
+  crdt::Operation removal;
+  removal.object = answer.object;
+  if (here->is_abandoned() ||
+      (*answer.expires_ms != 0 && !here->is_cancelled())) {
+    DOVETAIL_MARK("reaper: removes what has expired");
+    ++core_.stats.expired_removed;
+    removal.verb = crdt::Verb::kDelete;
+  } else {
+    DOVETAIL_MARK("reaper: removes a cancelled time");
+    removal.verb = crdt::Verb::kPersist;
+    crdt::MakeAbsolute(removal, now.wall_ms);
+  }
+  busy_.emplace(answer.object, asked);
   const RequestId id{++next_request_};
   removing_.emplace(id, answer.object);
-  remove_(id, answer.partition, answer.object, now);
+  remove_(id, answer.partition, std::move(removal), now);
 }
 
 void Reaper::OnTimers(Now now) {

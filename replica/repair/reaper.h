@@ -6,7 +6,12 @@
 //                `expiry_grace` ago: is this clock right? Then a quorum of the
 //                owners is asked about each such object
 //   OnTimers     those of which all who answered hold the same are deleted; a
-//                large one in parts. Else it is asked again in a later round
+//                large one in parts. Else it is asked again in a later round.
+//                If the time is cancelled for any of them, only the time is
+//                removed, and that event makes all replicas agree
+//
+// It also waits for what other nodes are known to have, and for a restore: a
+// history that is still arriving shows times that its end has extended.
 //
 // The clock is right if a majority of the partition's owners, this node among
 // them, agree to within `expiry_clock_agreement`. Otherwise nothing is removed,
@@ -29,8 +34,8 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -45,13 +50,19 @@ namespace dovetail::replica {
 
 class Reaper final : public ShardPart {
  public:
-  // `ask` puts a read for the reaper (ReadCoordinator::ForReaper), which ends
-  // in ShardCore::reaped; `remove` starts a delete, which ends in `own_done`.
-  Reaper(ShardCore& core,
-         std::function<void(PartitionId, const crdt::ObjectId&, Now)> ask,
-         std::function<void(RequestId, PartitionId, const crdt::ObjectId&, Now)>
-             remove)
-      : core_(core), ask_(std::move(ask)), remove_(std::move(remove)) {}
+  // Puts a read for the reaper (ReadCoordinator::ForReaper), which ends in
+  // ShardCore::reaped.
+  using Ask = std::function<void(PartitionId, const crdt::ObjectId&, Now)>;
+  // Starts a write, which ends in ShardCore::own_done.
+  using Remove =
+      std::function<void(RequestId, PartitionId, crdt::Operation, Now)>;
+  using Backlog = std::function<crdt::EventSet(PartitionId)>;  // Sync::Backlog
+
+  Reaper(ShardCore& core, Ask ask, Remove remove, Backlog backlog)
+      : core_(core),
+        ask_(std::move(ask)),
+        remove_(std::move(remove)),
+        backlog_(std::move(backlog)) {}
 
   void Round(Now now) override;
   void OnTimers(Now now) override;
@@ -68,6 +79,11 @@ class Reaper final : public ShardPart {
     // So that objects which cannot be removed hold up none behind them.
     std::string next_key;
     bool held_back = false;  // by the clock
+  };
+  // What was here when a majority was asked.
+  struct Question {
+    crdt::ExpiryTimes times;
+    std::shared_ptr<const crdt::EventSet> backlog;
   };
   struct Entries {
     std::vector<std::string> due;  // keys
@@ -89,19 +105,20 @@ class Reaper final : public ShardPart {
   void ReadNext();
   void OnEntries(PartitionId id, const absl::StatusOr<Entries>& entries,
                  Now now);
-  absl::Status AskIfDue(Partition& partition, const std::string& key, Now now);
+  absl::Status AskIfDue(Partition& partition, const std::string& key,
+                        std::shared_ptr<const crdt::EventSet> backlog, Now now);
   void OnAnswer(const ShardCore::Reaped& answer, Now now);
   // Until when what expires may be removed now; 0: nothing.
   uint64_t UntilMs(PartitionId partition, Now now) const;
 
   ShardCore& core_;
-  std::function<void(PartitionId, const crdt::ObjectId&, Now)> ask_;
-  std::function<void(RequestId, PartitionId, const crdt::ObjectId&, Now)>
-      remove_;
+  const Ask ask_;
+  const Remove remove_;
+  const Backlog backlog_;
   std::map<PartitionId, Pass> passes_;
   std::deque<PartitionId> queue_;  // running, and not being read
   // Asked about, or being removed.
-  std::set<crdt::ObjectId> busy_;
+  std::map<crdt::ObjectId, Question> busy_;
   std::map<RequestId, crdt::ObjectId> removing_;
   uint64_t next_request_ = ShardCore::kOwnRequests;
   size_t left_ = 0;  // objects that this round may still look at

@@ -23,9 +23,9 @@ bool ReadScrubSlice(Storage& storage, PartitionId partition,
     if (!header.ok()) return true;  // the shard finds that
     if (header->visible > 0)
       entries.emplace_back(Family::kIndex, IndexKey(row->object));
-    if (header->expires_ms > 0)
-      entries.emplace_back(
-          Family::kMeta, ExpiryKey(partition, header->expires_ms, row->object));
+    if (header->due_ms() > 0)
+      entries.emplace_back(Family::kMeta,
+                           ExpiryKey(partition, header->due_ms(), row->object));
     return true;
   };
   const auto view = storage.View(ReadMode::kBackground);

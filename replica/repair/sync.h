@@ -149,6 +149,10 @@ class Sync final : public ShardPart {
   std::vector<NodeId> OutsidersAhead(PartitionId partition) const;
   // All that the other owners, and those of before, have said that they have.
   crdt::EventSet SaidByOwners(PartitionId partition) const;
+  // What nodes within reach have said they have, and this one lacks. It may
+  // extend a TTL that looks passed, as when a log arrives in chunks. Empty if
+  // the disk is too full to take it, since only expiry may make room.
+  crdt::EventSet Backlog(PartitionId partition) const;
   // How many events this node lacks of what others have said that they have.
   uint64_t LackingOf(PartitionId partition) const;
   // A summary of the partition to everybody whom it concerns.

@@ -4,6 +4,7 @@
 #include <map>
 #include <vector>
 
+#include "crdt/hooks.h"
 #include "replica/repair/sync.h"
 
 namespace dovetail::replica {
@@ -72,6 +73,20 @@ std::vector<SyncLag> Sync::Lags() const {
   std::vector<SyncLag> all;
   for (const auto& [peer, lag] : lags) all.push_back(lag);
   return all;
+}
+
+crdt::EventSet Sync::Backlog(PartitionId partition) const {
+  crdt::EventSet backlog;
+  if (!core_.RoomOnDisk(SpaceUse::kRepair).ok() ||
+      DOVETAIL_MUTANT("ttl: a backlog is not awaited"))
+    return backlog;
+  const Coverage applied = core_.Get(partition).applied();
+  for (auto it = peers_.lower_bound({partition, NodeId{}});
+       it != peers_.end() && it->first.first == partition; ++it) {
+    if (it->second.heard && core_.IsUp(it->first.second))
+      backlog.UnionWith(applied.Missing(it->second.applied.compact()));
+  }
+  return backlog;
 }
 
 }  // namespace dovetail::replica

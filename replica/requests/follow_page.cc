@@ -206,7 +206,7 @@ absl::Status FollowPage::AddHidden(Partition& partition,
   // Entries that were reset win over nothing.
   for (const FollowedLeaf& one : followed.leaves)
     its.leaves -= named_.at({&followed, one.path.bytes()}).entry_rows;
-  const bool expires = its.expires_ms != 0;
+  const bool expires = its.times.latest_ms != 0;
   const bool hides = its.leaves > its.visible + (expires ? 1 : 0);
   // Of a larger object that is known only if all that it shows has changed.
   const bool may_be_new =

@@ -44,6 +44,8 @@ absl::StatusOr<crdt::JoinResult> JoinPage(FoldTable& table,
                                           ReplicaPage& mine,
                                           const ReplicaPage& theirs) {
   TakeLeastEnd(mine.page, theirs.page);
+  if (!DOVETAIL_MUTANT("ttl: a read keeps its own write time"))
+    mine.page.written.Merge(theirs.page.written);
   DOVETAIL_MARK_IF("read: the joined page ends at the least end",
                    mine.page.truncated);
   std::map<crdt::Path, crdt::Leaf> leaves = mine.page.leaves.children();
@@ -139,6 +141,7 @@ std::optional<crdt::Path> UnitePages(LeafPage& mine, const LeafPage& theirs) {
     mine.leaves.Set(path, std::move(all));
   }
   TakeLeastEnd(mine, theirs);
+  mine.written.Merge(theirs.written);
   return differs;
 }
 

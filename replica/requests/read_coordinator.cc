@@ -42,8 +42,9 @@ void ReadCoordinator::Tell(const Asker& asker,
     return core_.Reply(*client, *std::move(reply));
   }
   if (const auto* reaper = std::get_if<ForReaper>(&asker)) {
-    core_.reaped.push_back({reaper->partition, reaper->object,
-                            reply.ok() ? reply->result.expires_ms : 0});
+    core_.reaped.push_back(
+        {reaper->partition, reaper->object,
+         reply.ok() ? std::optional(reply->result.expires_ms) : std::nullopt});
     return;
   }
   if (const auto* removal = std::get_if<ForRemoval>(&asker)) {
@@ -366,6 +367,7 @@ void ReadCoordinator::OnQuery(NodeId from, PartitionId partition,
                    DOVETAIL_MUTANT("read: an owner always agrees")) &&
                   !DOVETAIL_BUGGIFY("read: the same, in full");
     if (!answer.same) answer.page = *std::move(page);
+    if (!core_.Supports(from, Feature::kWriteTimes)) answer.page.written = {};
   }
   if (answer.status.ok() && (!answer.same || query.want_context)) {
     answer.context = ContextOf(partition, query.spec.object);
@@ -477,7 +479,7 @@ void ReadCoordinator::Finish(Jobs::iterator it) {
     if (!resolved) return;
   }
   const LeafPage& page = resolved ? *resolved : job.page;
-  crdt::StoreView view(page.leaves);
+  crdt::StoreView view(page.leaves, page.written);
   const uint64_t asked_for = std::exchange(job.spec.limit, job.limit);
   absl::StatusOr<crdt::ReadResult> result =
       crdt::Query(view, job.spec, ShownAt(job.asker));

@@ -12,6 +12,7 @@
 #include "crdt/check.h"
 #include "crdt/codec.h"
 #include "crdt/dot_codec.h"
+#include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "replica/hash.h"
 #include "replica/requests/read_coordinator.h"
@@ -63,6 +64,10 @@ std::optional<crdt::ReadSpec> SpecAfter(crdt::ReadSpec spec,
   return spec;
 }
 
+bool IsCancelled(crdt::Type type, const LeafPage& page) {
+  return crdt::ExpiryTimes::Of(type, page.leaves).IsCancelled(page.written);
+}
+
 constexpr size_t kUsualPageBytes = 512;
 
 // DigestOf the page that has all of its leaves: a row encodes them alike.
@@ -87,6 +92,8 @@ Hash128 DigestOf(crdt::Type type, const LeafPage& page) {
     crdt::AppendLeaf(out, crdt::LeafTypeOf(type, path.bytes()), leaf);
   }
   if (page.entries_end) crdt::AppendDot(out, *page.entries_end);
+  // Write times may differ among equal replicas; only their effect counts.
+  if (IsCancelled(type, page)) out.Byte(1);
   return HashBytes(bytes);
 }
 
@@ -264,7 +271,13 @@ std::optional<LeafPage> ReadCoordinator::ResolveDifferent(Jobs::iterator it) {
   const bool owner = core_.IsOwner(job.partition);
   const absl::Duration waited =
       core_.steady - job.postponed_at.value_or(core_.steady);
-  if (std::holds_alternative<ForReaper>(job.asker)) {
+  const auto has_same_leaves = [&job](const auto& answer) {
+    return answer.second.page.leaves == job.page.leaves;
+  };
+  // Waiting does not reconcile write times, but the reaper's event does.
+  if (std::holds_alternative<ForReaper>(job.asker) &&
+      !(joined.ok() && joined->has_value() &&
+        std::ranges::all_of(job.different, has_same_leaves))) {
     Fail(it, absl::UnavailableError("replicas differ"));
   } else if (lacks_folds && owner) {
     job.last_error = joined.status();

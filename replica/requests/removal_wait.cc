@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/condition.h"
 #include "crdt/hooks.h"
+#include "replica/requests/expiry_check.h"
 #include "replica/requests/removals.h"
 #include "replica/requests/replica_set.h"
 #include "replica/retry_after.h"
@@ -64,12 +65,30 @@ bool NeedsMajority(const ClientRequest& request) {
   });
 }
 
+bool IsAboutOneObject(const WriteRequest& write) {
+  return std::ranges::all_of(write.operations, [&](const crdt::Operation& one) {
+    return one.object == write.operations.front().object;
+  });
+}
+
+RequestOptions WithMajorityRead(RequestOptions options) {
+  options.read = Level::Quorum();
+  options.quorums = Quorums::kStrict;
+  options.here = false;
+  return options;
+}
+
+// How many replicas answer such a read; 0 if too few are within reach.
+uint32_t ReplicasRead(const ShardCore& core, PartitionId partition,
+                      const RequestOptions& options) {
+  const auto set = ReplicaSet::Resolve(core, partition, options.read,
+                                       core.options.read_default, options, "R");
+  return set.ok() && set->CheckReachable("").ok() ? set->required() : 0;
+}
+
 RequestOptions OptionsOfRemovalRead(const ClientRequest& request) {
+  if (NeedsMajority(request)) return WithMajorityRead(request.options);
   RequestOptions options = request.options;
-  if (NeedsMajority(request)) {
-    options.read = Level::Quorum();
-    options.quorums = Quorums::kStrict;
-  }
   // A write that stays in its region does not leave it for a default R.
   const bool local = options.write == Level::LocalOne() ||
                      options.write == Level::LocalQuorum();
@@ -142,11 +161,9 @@ std::set<RemovalWait::Queue> RemovalWait::QueuesOf(
 bool RemovalWait::NeedsRead(const ClientRequest& request,
                             PartitionId partition) const {
   if (RemovalsIn(request).empty() || !core_.IsOwner(partition)) return false;
-  const RequestOptions options = OptionsOfRemovalRead(request);
-  const auto set = ReplicaSet::Resolve(
-      core_, partition, options.read, core_.options.read_default, options, "R");
-  if (!set.ok() || !set->CheckReachable("").ok()) return false;
-  if (set->required() > 1) return true;
+  const uint32_t replicas =
+      ReplicasRead(core_, partition, OptionsOfRemovalRead(request));
+  if (replicas != 1) return replicas > 1;
   // Writes with an id carry what they act on, and `here` asks for this copy.
   return std::get<WriteRequest>(request.body).id || request.options.here
              ? PatchesIncompleteCopy(core_, request, partition)
@@ -166,17 +183,49 @@ absl::Status RemovalWait::CheckMajority(const ClientRequest& request,
       " needs a majority, so nothing was written"));
 }
 
+std::optional<crdt::ObjectId> RemovalWait::CheckExpiry(ClientRequest& request,
+                                                       PartitionId partition) {
+  auto* const write = std::get_if<WriteRequest>(&request.body);
+  if (write == nullptr) return std::nullopt;
+  write->expiry = {
+      core_.peer_clocks.Time(core_.time),
+      /*confirmed=*/DOVETAIL_MUTANT("ttl: a write deletes without a majority"),
+      WithoutMajority(core_, *write, request.options)};
+  const crdt::ObjectId* const object =
+      FindPassedExpiry(core_.Get(partition), *write);
+  if (object == nullptr || !core_.IsOwner(partition) ||
+      ReplicasRead(core_, partition, WithMajorityRead(request.options)) == 0)
+    return std::nullopt;
+  return *object;
+}
+
+RequestOptions RemovalWait::OptionsOfRead(const Held& held) const {
+  RequestOptions options = OptionsOfRemovalRead(held.request);
+  if (!held.expired) return options;
+  RequestOptions majority = WithMajorityRead(options);
+  options.quorums = Quorums::kStrict;
+  const bool asks_more = !RemovalsIn(held.request).empty() &&
+                         ReplicasRead(core_, held.partition, options) >
+                             ReplicasRead(core_, held.partition, majority);
+  return asks_more ? options : majority;
+}
+
 bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
   if (absl::Status met = CheckMajority(request, partition); !met.ok()) {
     core_.Reply(request.id, std::move(met));
     return true;
   }
-  const bool checking = NeedsRead(request, partition);
+  std::optional<crdt::ObjectId> expired = CheckExpiry(request, partition);
+  const bool checking = expired || NeedsRead(request, partition);
   if (PatchesIncompleteCopy(core_, request, partition) &&
       (!checking || IsCutOffFromCompleteCopies(core_, partition))) {
     core_.Reply(request.id, NoCopyToPatch(core_, partition));
     return true;
   }
+  // The only owner is its own majority.
+  if (!checking && IsConditional(request))
+    std::get<WriteRequest>(request.body).expiry.confirmed =
+        core_.IsOwner(partition);
   if (!checking && held_.empty()) return false;
   std::set<Queue> queues = QueuesOf(request);
   const auto is_busy = [&](const Queue& it) { return queues_.contains(it); };
@@ -192,12 +241,13 @@ bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
   held.queues = std::move(queues);
   held.checking = checking;
   held.needs_majority = checking && NeedsMajority(request);
+  held.expired = std::move(expired);
   held.request = std::move(request);
   alarms_.Set(sequence, held.patience, absl::InfiniteDuration());
   held.behind = held.needs_majority ||
                 PatchesIncompleteCopy(core_, held.request, partition);
   held.deferred = checking && is_queued && !held.needs_majority &&
-                  held.queues.size() == 1 &&
+                  !held.expired && held.queues.size() == 1 &&
                   held.queues.begin()->second.type == crdt::Type::kJson;
   if (!checking || held.deferred) return true;
   Read(sequence, held, now);
@@ -207,24 +257,28 @@ bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
 
 void RemovalWait::Read(uint64_t sequence, Held& held, Now now) {
   const std::vector<const crdt::Operation*> removals = RemovalsIn(held.request);
-  const crdt::Operation& first = *removals.front();
+  const crdt::Operation* const first =
+      held.expired ? nullptr : removals.front();
   ReadRequest read;
-  read.spec.object = first.object;
-  read.spec.fields = first.fields;
-  if (first.verb == crdt::Verb::kRemoveField) {
-    read.spec.fields.push_back(first.child);
+  read.spec.object = first != nullptr ? first->object : *held.expired;
+  if (first != nullptr) read.spec.fields = first->fields;
+  if (first != nullptr && first->verb == crdt::Verb::kRemoveField) {
+    read.spec.fields.push_back(first->child);
   }
-  if (first.object.type == crdt::Type::kJson) {
+  if (read.spec.object.type == crdt::Type::kJson) {
     read.spec.want_token = read.spec.token_for_expiry = true;  // no text
-  } else if (first.elements.size() == 1) {
-    read.spec.element = first.elements.front();
+  } else if (first != nullptr && first->elements.size() == 1) {
+    read.spec.element = first->elements.front();
   } else {
     read.spec.limit = kRemovalPageLimit;
   }
-  RequestOptions options = OptionsOfRemovalRead(held.request);
+  const bool covered =
+      held.expired ? IsAboutOneObject(std::get<WriteRequest>(held.request.body))
+                   : removals.size() == 1;
+  RequestOptions options = OptionsOfRead(held);
   options.timeout = held.patience.deadline - now.steady;
-  reads_.Start(ReadCoordinator::ForRemoval{sequence, removals.size() == 1},
-               options, held.partition, std::move(read), now);
+  reads_.Start(ReadCoordinator::ForRemoval{sequence, covered}, options,
+               held.partition, std::move(read), now);
 }
 
 void RemovalWait::ReadOrShare(uint64_t sequence, Held& held, Now now) {
@@ -246,7 +300,9 @@ void RemovalWait::OnRead(uint64_t sequence,
   if (found == held_.end() || !found->second.checking) return;
   Held& held = found->second;
   const PartitionId partition = held.partition;
+  if (!absl::IsDeadlineExceeded(missing.status())) held.answered = missing.ok();
   if (missing.ok()) {
+    if (held.expired) missing->UnionWith(backlog_(partition));
     held.behind = !missing->empty();
     held.missing = *std::move(missing);
   } else if (!absl::IsDeadlineExceeded(missing.status()) &&
@@ -342,6 +398,11 @@ void RemovalWait::Release(uint64_t sequence, Now now) {
                        kRemovalReadAgainAfter));
   }
   held.request.options.timeout = held.deadline - now.steady;
+  if (auto* const write = std::get_if<WriteRequest>(&held.request.body)) {
+    write->expiry.confirmed |=
+        held.answered &&
+        (held.expired || (held.needs_majority && IsAboutOneObject(*write)));
+  }
   if (std::holds_alternative<ReadRequest>(held.request.body)) {
     DOVETAIL_TELL("read: released", static_cast<uint64_t>(held.request.id),
                   Index(held.partition), 0, 0);

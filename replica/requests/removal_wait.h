@@ -10,6 +10,9 @@
 // A condition, or an offline edit with a TTL, also fails unless a majority has
 // answered.
 //
+// A write that finds its object expired reads a majority in the same way, and
+// only then may delete it (expiry_check.h).
+//
 // Later requests of the same client for the same objects queue behind it, or a
 // delete would remove what was pipelined after it. Queued edits of one document
 // share a read, since each read holds a copy of the whole document.
@@ -20,6 +23,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -43,14 +47,16 @@ class RemovalWait final : public ShardPart {
  public:
   using Execute = std::function<void(ClientRequest&&, PartitionId, Now)>;
   using Pull = std::function<void(NodeId, PartitionId)>;
+  using Backlog = std::function<crdt::EventSet(PartitionId)>;  // Sync::Backlog
 
   // The references must outlive it.
   RemovalWait(ShardCore& core, ReadCoordinator& reads, Execute execute,
-              Pull pull)
+              Pull pull, Backlog backlog)
       : core_(core),
         reads_(reads),
         execute_(std::move(execute)),
-        pull_(std::move(pull)) {}
+        pull_(std::move(pull)),
+        backlog_(std::move(backlog)) {}
 
   // Takes a read or write, to execute it later. False: it need not wait.
   bool Hold(ClientRequest& request, PartitionId partition, Now now);
@@ -76,6 +82,9 @@ class RemovalWait final : public ShardPart {
     bool checking = false;  // else it only waits for its turn
     bool behind = false;    // by the last read
     bool needs_majority = false;
+    // The object to read for its expiry, if a majority is within reach.
+    std::optional<crdt::ObjectId> expired;
+    bool answered = false;  // the last read
     crdt::EventSet missing;
     bool deferred = false;  // it reads in its turn, unless another has for it
     uint64_t reads_for_until = 0;  // the requests before this sequence number
@@ -91,6 +100,10 @@ class RemovalWait final : public ShardPart {
   bool NeedsRead(const ClientRequest& request, PartitionId partition) const;
   absl::Status CheckMajority(const ClientRequest& request,
                              PartitionId partition) const;
+  // Sets the write's ExpiryCheck, and returns Held::expired.
+  std::optional<crdt::ObjectId> CheckExpiry(ClientRequest& request,
+                                            PartitionId partition);
+  RequestOptions OptionsOfRead(const Held& held) const;
   void Read(uint64_t sequence, Held& held, Now now);
   void ReadOrShare(uint64_t sequence, Held& held, Now now);
   void OnRead(uint64_t sequence, absl::StatusOr<crdt::EventSet> missing,
@@ -101,6 +114,7 @@ class RemovalWait final : public ShardPart {
   ReadCoordinator& reads_;
   const Execute execute_;
   const Pull pull_;
+  const Backlog backlog_;
   uint64_t next_sequence_ = 1;
   std::map<uint64_t, Held> held_;
   std::map<Queue, std::set<uint64_t>> queues_;

@@ -7,19 +7,6 @@
 #include "replica/hash.h"
 
 namespace dovetail::replica {
-namespace {
-
-bool OnlyRemoves(const crdt::DeltaLeaf& leaf) {
-  if (leaf.path.IsExpiry()) return true;
-  return std::ranges::all_of(leaf.store.entries(), [](const auto& entry) {
-    if (const auto* tally = std::get_if<crdt::Tally>(&entry.second))
-      return tally->fully_reset();
-    const auto* mark = std::get_if<crdt::Polarity>(&entry.second);
-    return mark != nullptr && *mark == crdt::Polarity::kRemoved;
-  });
-}
-
-}  // namespace
 
 bool IsRemoval(const crdt::Operation& operation) {
   using Effect = crdt::VerbTraits::Effect;
@@ -44,7 +31,7 @@ SpaceUse SpaceUseOf(absl::Span<const crdt::Operation> operations) {
 
 SpaceUse SpaceUseOf(const crdt::Delta& delta) {
   const auto uses_reserve = [](const crdt::DeltaLeaf& it) {
-    return OnlyRemoves(it) || it.object.bucket == kIntentBucket;
+    return !crdt::AddsValue(it) || it.object.bucket == kIntentBucket;
   };
   return std::ranges::all_of(delta.leaves, uses_reserve) ? SpaceUse::kRemoval
                                                          : SpaceUse::kNewData;

@@ -7,7 +7,7 @@
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "replica/maybe.h"
-#include "replica/partition/default_ttl.h"
+#include "replica/requests/expiry_check.h"
 #include "replica/requests/offline_write.h"
 #include "replica/requests/removal_wait.h"
 #include "replica/requests/removals.h"
@@ -63,14 +63,13 @@ void WriteCoordinator::Start(RequestId id, const RequestOptions& options,
   const auto it = NewJob(id, *std::move(set), options, partition, request, now);
   Job& job = it->second;
   job.operations = std::move(request.operations);
-  job.only_expired = ShardCore::IsOwnRequest(id);
+  job.expiry = request.expiry;
   job.once = request.id;
   job.offline = std::move(request.offline);
-  if (job.offline) job.lost_edits = LostEdits::kReport;
-  // The default TTL cannot then be set ahead of a session's delta: it has to
-  // follow it, as a correction.
-  if (job.once && !job.offline &&
-      RestartsDefaultTtl(job.operations, *core_.buckets))
+  job.is_upload = job.offline.has_value();
+  if (job.is_upload) job.lost_edits = LostEdits::kReport;
+  if (job.once && !job.is_upload &&
+      NeedsCorrections(core_.Get(partition), *core_.buckets, job.operations))
     job.offline.emplace();
   job.author = request.author;
   Proceed(it, Mint(id, job, now));
@@ -94,10 +93,11 @@ void WriteCoordinator::Proceed(Jobs::iterator job, bool waits) {
   OnVerdict(job, job->second.tally.verdict(), absl::OkStatus());
 }
 
-absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(Job& job, Now now) {
+absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(RequestId id, Job& job,
+                                                       Now now) {
   Partition& partition = core_.Get(job.partition);
   ExpiryClock clock = core_.ExpiryClockOf(job.partition);
-  clock.only_expired = job.only_expired;
+  clock.Adopt(job.expiry);
   clock.expired_after = job.expired_after;
   if (job.once) {
     const auto stamp = [&](crdt::Timestamp) {
@@ -110,10 +110,10 @@ absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(Job& job, Now now) {
       return partition.MutateOnce(job.operations, *job.once, stamp, clock,
                                   job.author);
     }
-    OfflineWrite write(core_, partition, clock, job.operations, *job.once,
-                       *job.offline);
-    absl::StatusOr<MutateOutcome> outcome =
-        write.Run(stamp, job.author, job.lost_edits);
+    const Upload upload{job.operations, *job.once, *job.offline, !job.is_upload,
+                        job.author};
+    OfflineWrite write(core_, partition, clock, upload);
+    absl::StatusOr<MutateOutcome> outcome = write.Run(stamp, job.lost_edits);
     job.corrections = write.corrections();
     core_.stats.operations_minted += job.corrections.size();
     core_.stats.deltas_applied += job.corrections.size();
@@ -123,6 +123,7 @@ absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(Job& job, Now now) {
     job.reply.too_late = write.too_late();
     return outcome;
   }
+  DOVETAIL_RETURN_IF_ERROR(PrepareExpiry(partition, id, job.operations, clock));
   return partition.Mutate(
       job.operations, job.resume_after,
       [&](crdt::Timestamp observed) {
@@ -149,7 +150,7 @@ void WriteCoordinator::SendCorrections(const Job& job) {
 bool WriteCoordinator::Mint(RequestId id, Job& job, Now now) {
   const Ran ran{id, job.reply.deltas > 0};  // earlier parts have taken effect
   ran_in_turn_.push_back(ran);
-  absl::StatusOr<MutateOutcome> outcome = Mutate(job, now);
+  absl::StatusOr<MutateOutcome> outcome = Mutate(id, job, now);
   if (!outcome.ok()) {
     if (absl::IsDataLoss(outcome.status())) ++core_.stats.corruptions;
     core_.Reply(
@@ -162,7 +163,8 @@ bool WriteCoordinator::Mint(RequestId id, Job& job, Now now) {
   DOVETAIL_TELL("write: ran", static_cast<uint64_t>(id), Index(job.partition),
                 crdt::ActorBits(events.actor), events.first, events.count,
                 (outcome->duplicate ? 1u : 0u) + (outcome->more ? 2u : 0u) +
-                    (outcome->resume_after.bytes().empty() ? 0u : 4u));
+                    (outcome->resume_after.bytes().empty() ? 0u : 4u) +
+                    (job.expiry.confirmed ? 8u : 0u));
   core_.stats.deltas_duplicate += outcome->duplicate ? 1 : 0;
   if (outcome->minted && !outcome->duplicate) {
     core_.touched.push_back(job.partition);

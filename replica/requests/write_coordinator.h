@@ -101,7 +101,8 @@ class WriteCoordinator final : public ShardPart {
     Durability durability = Durability::kWal;
     Patience patience;
     std::vector<crdt::Operation> operations;  // kept while a clear goes on
-    bool only_expired = false;                // the reaper's
+    ExpiryCheck expiry;
+    bool is_upload = false;
     std::optional<crdt::OperationId> once;
     std::optional<OfflineInfo> offline;
     LostEdits lost_edits = LostEdits::kRefuse;
@@ -131,7 +132,7 @@ class WriteCoordinator final : public ShardPart {
   // After Mint or Publish.
   void Proceed(Jobs::iterator job, bool waits);
   // Runs the job's operations, the next part of them if they take several.
-  absl::StatusOr<MutateOutcome> Mutate(Job& job, Now now);
+  absl::StatusOr<MutateOutcome> Mutate(RequestId id, Job& job, Now now);
   // For a write that has no delta of its own; anti-entropy covers their loss.
   void SendCorrections(const Job& job);
   // Mutates and sends; false if the job ended (it has been replied to).

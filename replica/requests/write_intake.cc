@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
@@ -55,6 +56,14 @@ void SetTimesOfExpiry(const ShardCore& core, WriteRequest& write) {
     // Its sender has counted the events of a `persist` as it stands.
     if (write.id && operation.verb == crdt::Verb::kPersist) continue;
     crdt::MakeAbsolute(operation, now_ms);
+  }
+  // As a time, the next write that has not heard of it would cancel it.
+  crdt::Operation& last = write.operations.back();
+  if (!write.id && write.operations.size() == 1 && !last.observed &&
+      last.verb == crdt::Verb::kExpireAt &&
+      std::cmp_less_equal(last.amount, now_ms)) {
+    last.verb = crdt::Verb::kDelete;
+    last.amount = 0;
   }
 }
 

@@ -39,12 +39,15 @@ struct ShardControl {
   struct PauseTransfers {
     bool paused = false;
   };
+  struct Restoring {
+    bool restoring = false;
+  };
   struct RoundTrip {
     NodeId peer{};
     absl::Duration time;
   };
   using Any = std::variant<PeerChange, NewPlacement, NewBuckets, NewFeatures,
-                           PauseTransfers, RoundTrip, NewIndexes>;
+                           PauseTransfers, RoundTrip, NewIndexes, Restoring>;
 };
 
 }  // namespace dovetail::replica

@@ -550,7 +550,13 @@ void Shard::HandleFeatures(FeatureSet enabled) {
     ObjectRows& objects = partition->rows().objects();
     objects.AllowWideLeaves(enabled.Has(Feature::kWideCounters));
     objects.WriteCheckBytes(enabled.Has(Feature::kCheckBytes));
+    partition->RecordWriteTimes(enabled.Has(Feature::kWriteTimes));
   }
+}
+
+void Shard::SetRestoring(bool restoring) {
+  for (const auto& partition : state_->core.partitions)
+    partition->SetRestoring(restoring);
 }
 
 void Shard::StartSync(NodeId peer, Now now) {

@@ -162,6 +162,8 @@ class Shard {
   // While paused no sync by ranges begins or goes on, but for repair of what is
   // damaged here. Not remembered over a restart.
   void PauseTransfers(bool paused);
+  // While it is set, no time that a backup may have brought deletes anything.
+  void SetRestoring(bool restoring);
 
   // Whether handling that input now would neither read nor write the storage:
   // reads of small objects that are in the cache, and answers of peers.

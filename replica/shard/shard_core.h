@@ -134,7 +134,7 @@ struct ShardCore {
     return {
         peer_clocks.Time(time),
         peer_clocks.KnowsMost(identity.self, placement.Owners(partition), time),
-        buckets.get()};
+        buckets.get(), &peers_up};
   }
 
   // The owners of a partition without this node, in order of preference.
@@ -299,7 +299,7 @@ struct ShardCore {
   struct Reaped {
     PartitionId partition{};
     crdt::ObjectId object;
-    uint64_t expires_ms = 0;  // 0: not now
+    std::optional<uint64_t> expires_ms;  // nullopt: they have not agreed
   };
   std::vector<Reaped> reaped;
 

@@ -62,7 +62,8 @@ struct Shard::State {
                    sync.PullFrom(peer, partition);
                  }),
         removals(core, reads, std::bind_front(&State::Execute, this),
-                 std::bind_front(&Sync::PullFrom, &sync)),
+                 std::bind_front(&Sync::PullFrom, &sync),
+                 std::bind_front(&Sync::Backlog, &sync)),
         lists(core),
         forwards(core,
                  [this](ClientRequest request, PartitionId partition, Now now) {
@@ -95,9 +96,8 @@ struct Shard::State {
             core,
             [this](PartitionId partition, const crdt::ObjectId& object,
                    Now now) { AskWhenExpires(partition, object, now); },
-            [this](RequestId id, PartitionId partition,
-                   const crdt::ObjectId& object,
-                   Now now) { RemoveExpired(id, partition, object, now); }),
+            std::bind_front(&State::RemoveExpired, this),
+            std::bind_front(&Sync::Backlog, &sync)),
         retirer(core),
         follows(core,
                 [this](NodeId peer, PartitionId partition) {
@@ -159,7 +159,7 @@ struct Shard::State {
   void AskWhenExpires(PartitionId partition, const crdt::ObjectId& object,
                       Now now);
   void RemoveExpired(RequestId id, PartitionId partition,
-                     const crdt::ObjectId& object, Now now);
+                     crdt::Operation removal, Now now);
 
   // Begins what found no room, when there is some.
   void StartRangesThatWait(Now now);

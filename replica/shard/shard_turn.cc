@@ -286,12 +286,10 @@ void Shard::State::AskWhenExpires(PartitionId partition,
 }
 
 void Shard::State::RemoveExpired(RequestId id, PartitionId partition,
-                                 const crdt::ObjectId& object, Now now) {
-  crdt::Operation gone;
-  gone.object = object;
-  gone.verb = crdt::Verb::kDelete;
+                                 crdt::Operation removal, Now now) {
   WriteRequest write;
-  write.operations.push_back(std::move(gone));
+  write.operations.push_back(std::move(removal));
+  write.expiry.confirmed = true;
   RequestOptions options;
   // Who misses it hears of it by the next summary.
   options.write = Level::One();

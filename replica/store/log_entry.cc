@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
+#include "crdt/delta.h"
 #include "crdt/limits.h"
 #include "replica/store/keys.h"
 
@@ -35,7 +36,7 @@ absl::StatusOr<LogEntry> DecodeLogEntry(absl::string_view key,
   entry.sequence = in.Varint();
   entry.events = {first.actor, first.counter, in.Varint()};
   entry.changes = ReadSumChanges(in);
-  entry.delta = in.Bytes(crdt::kDeltaBytesMax);
+  entry.delta = in.Bytes(crdt::kSentDeltaBytesMax);
   if (entry.events.count == 0) in.Fail("entry has no events");
   if (absl::Status status = in.Finish(); !status.ok()) {
     return absl::DataLossError(absl::StrCat("the log entry of event ",

@@ -149,9 +149,7 @@ absl::StatusOr<Object> Call::Look(const std::string& key, Type type) {
     return object;
   }
   object.size = outline.size;
-  if (outline.expires_ms != crdt::kExpiresMsMax) {
-    object.expires_ms = outline.expires_ms;
-  }
+  object.expires_ms = outline.expires_ms;
   return object;
 }
 

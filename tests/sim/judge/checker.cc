@@ -183,6 +183,9 @@ void Checker::Begin(uint32_t node, Pending& pending,
   const crdt::ActorId actor = cluster_->node(node).process->actor;
   pending.handled = true;
   pending.handled_us = scheduler_.now_us();
+  if (expiring_.contains(pending.partition))
+    pending.handled_at =
+        expiry_.TimeAt(node, ShardOf(pending.partition), NowAt(node));
   pending.at = node;
   pending.visible = visible;
   if (pending.spec) return pending.tries.push_back({node, actor, visible});
@@ -413,6 +416,7 @@ void Checker::OnReadReply(const Pending& pending,
   std::string expected;
   for (const crdt::EventSet& candidate : candidates) {
     const oracle::Events events = ToOracle(candidate);
+    if (MayBeCancelled(object, events)) return;
     const oracle::View view =
         ShownOf(pending, reply, events, oracle.Read(object, fields, events));
     const uint64_t at_ms = oracle.ExpiresAt(object, events);

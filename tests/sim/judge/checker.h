@@ -41,6 +41,7 @@
 #include "crdt/token.h"
 #include "tests/scenario_runner/parser.h"
 #include "tests/sim/drawing/liars.h"
+#include "tests/sim/judge/client_stats.h"
 #include "tests/sim/judge/edge_watch.h"
 #include "tests/sim/judge/expiry_watch.h"
 #include "tests/sim/judge/list_watch.h"
@@ -55,20 +56,6 @@
 #include "tests/sim/world/sim_cluster.h"
 
 namespace dovetail::sim {
-
-// What became of the operations of a plan.
-struct ClientStats {
-  uint64_t operations = 0;  // submitted, reads too
-  uint64_t refused = 0;     // nobody listened
-  uint64_t skipped = 0;     // their token was never got
-  uint64_t acknowledged = 0;
-  uint64_t failed = 0;   // an error came back
-  uint64_t unknown = 0;  // no answer: the node died
-  uint64_t reads = 0;
-  uint64_t removes = 0;  // acknowledged, and with an effect
-  uint64_t probes = 0;
-  uint64_t checks = 0;  // views compared with the oracle's
-};
 
 class Checker final : public Observer {
  public:
@@ -177,7 +164,8 @@ class Checker final : public Observer {
     std::vector<oracle::Mutation> batch;
     // Before it, in the same delta or in one of its own: what it finds expired.
     std::vector<oracle::Mutation> first;
-    oracle::Expectation expected;  // of its last part
+    std::vector<oracle::Mutation> last;  // after it: the "never" of a persist
+    oracle::Expectation expected;        // of its last part
     // Of what goes in parts, its last delta.
     std::optional<crdt::DotRun> minted;
     bool nothing_left = false;  // for the part after it
@@ -206,6 +194,8 @@ class Checker final : public Observer {
     bool gave_up = false;    // when a ring came, `at` had handed its copy over
     bool handled = false;
     int64_t handled_us = 0;  // when it came to who coordinates it
+    TimeSpan handled_at;     // by that node's clock
+    bool confirmed = false;  // as in Ran
     // By which the answer was made, if its client's node made it.
     const replica::Placement* placement = nullptr;
   };
@@ -311,6 +301,12 @@ class Checker final : public Observer {
   // Whether a time that nobody can say yet may have passed by `now`.
   bool MayHavePassed(const Pending& pending, const oracle::Object& object,
                      const TimeSpan& now) const;
+  // Whether one of these events wrote a value after the object's time. Its
+  // write time may then cancel that; the workload `ttls` checks those cases.
+  bool MayBeCancelled(const oracle::Object& object,
+                      const oracle::Events& events) const;
+  void NoteValuesWritten(uint32_t node, const Pending& pending,
+                         const crdt::DotRun& run);
   // What the write does at `node`, which has applied pending.visible.
   void ExpectOf(uint32_t node, Pending& pending);
   // What a reader who has `events` must be shown, if `there` is there: nothing
@@ -551,8 +547,13 @@ class Checker final : public Observer {
   ExpiryWatch expiry_;
   std::set<crdt::ObjectId> expiring_objects_;  // for which a time may be set
   std::set<replica::PartitionId> expiring_;    // and where they are
-  std::vector<Reaped> reaped_;                 // in this turn
-  std::vector<Reaped> reaped_in_vain_;         // as minted_in_vain_
+  struct ValueWrite {
+    crdt::Dot first;
+    uint64_t latest_ms = 0;
+  };
+  std::map<oracle::Object, std::vector<ValueWrite>> value_writes_;  // to those
+  std::vector<Reaped> reaped_;          // in this turn
+  std::vector<Reaped> reaped_in_vain_;  // as minted_in_vain_
   WithheldDeltas withheld_deltas_;
   // Who is being filled, by what ring.
   std::map<std::pair<uint32_t, replica::PartitionId>, replica::RingStamp>

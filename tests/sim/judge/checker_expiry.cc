@@ -6,7 +6,9 @@
 // may make.
 //
 // Where it is open whether an object has expired for its writer, nobody can say
-// what the write acts on: the object is not judged any more.
+// what the write acts on: the object is not judged any more. The same goes for
+// a time that a later write may have cancelled (workloads/ttl_history.h has
+// those).
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -39,6 +41,43 @@ oracle::Mutation DeleteOf(const oracle::Object& object) {
   gone.object = object;
   gone.verb = oracle::Verb::kDelete;
   return gone;
+}
+
+bool WritesValue(const oracle::Mutation& mutation) {
+  using enum oracle::Verb;
+  const oracle::Verb verb = mutation.verb;
+  return verb == kAdd || verb == kWrite || verb == kWriteBlind ||
+         verb == kEnable || verb == kDisable;
+}
+
+bool ReplacesObject(const oracle::Mutation& mutation) {
+  using enum oracle::Verb;
+  const oracle::Verb verb = mutation.verb;
+  return !mutation.token && mutation.fields.empty() &&
+         (verb == kWrite || verb == kDelete || verb == kClear ||
+          verb == kReset);
+}
+
+// It was persisted, and has no values left.
+bool IsAbandoned(const oracle::Oracle& oracle, const oracle::Object& object,
+                 const oracle::Events& events) {
+  return std::ranges::count(oracle.SettingsOf(object, events),
+                            oracle::Oracle::kNever,
+                            &oracle::Oracle::Setting::at_ms) > 0 &&
+         !oracle.Read(object, {}, events).present;
+}
+
+// Plans have no batch that persists an object and then changes its time again.
+std::vector<oracle::Mutation> NeversOf(
+    const std::vector<oracle::Mutation>& batch) {
+  std::vector<oracle::Mutation> nevers;
+  for (const oracle::Mutation& one : batch) {
+    if (one.verb != oracle::Verb::kPersist ||
+        one.object.kind == oracle::Kind::kString)
+      continue;
+    nevers.emplace_back(one).verb = oracle::Verb::kExpireNever;
+  }
+  return nevers;
 }
 
 // What is written of a counter then says how much of it was reset.
@@ -91,7 +130,7 @@ void Checker::LearnWhatExpires(const scenario::Action& action) {
   for (const scenario::OperationStep& step : operate->steps) {
     const crdt::Verb verb = step.operation.verb;
     const bool until = verb == crdt::Verb::kWrite && step.operation.amount > 0;
-    if (verb != crdt::Verb::kExpireIn && !until) continue;
+    if (!crdt::SetsExpiry(verb) && !until) continue;
     crdt::ObjectId object = step.operation.object;
     object.bucket = kExpiryBucket;
     expiring_.insert(PartitionOf(object));
@@ -139,31 +178,77 @@ bool Checker::MayHavePassed(const Pending& pending,
   });
 }
 
+bool Checker::MayBeCancelled(const oracle::Object& object,
+                             const oracle::Events& events) const {
+  const auto writes = value_writes_.find(object);
+  if (writes == value_writes_.end()) return false;
+  const uint64_t at_ms =
+      oracles_[Index(PartitionOf(FromOracle(object)))].ExpiresAt(object,
+                                                                 events);
+  return at_ms != 0 &&
+         std::ranges::any_of(writes->second, [&](const ValueWrite& one) {
+           return one.latest_ms >= at_ms &&
+                  events.Contains(crdt::ActorBits(one.first.actor),
+                                  one.first.counter);
+         });
+}
+
+void Checker::NoteValuesWritten(uint32_t node, const Pending& pending,
+                                const crdt::DotRun& run) {
+  for (const oracle::Mutation& mutation : pending.batch) {
+    if (!WritesValue(mutation) ||
+        !expiring_objects_.contains(FromOracle(mutation.object)))
+      continue;
+    TimeSpan now =
+        expiry_.TimeAt(node, ShardOf(pending.partition), NowAt(node));
+    now.Include(pending.handled_at);
+    value_writes_[mutation.object].push_back(
+        {{run.actor, run.first}, now.most});
+  }
+}
+
 void Checker::ExpectOf(uint32_t node, Pending& pending) {
   const oracle::Oracle& oracle = OracleOf(pending.partition);
   const oracle::Events visible = ToOracle(pending.visible);
   pending.first.clear();
   if (expiring_.contains(pending.partition)) {
-    const TimeSpan now =
+    TimeSpan now =
         expiry_.TimeAt(node, ShardOf(pending.partition), NowAt(node));
+    now.Include(pending.handled_at);  // a write that waits is judged as of then
     std::set<oracle::Object> seen;
     for (const oracle::Mutation& mutation : pending.batch) {
-      if (!seen.insert(mutation.object).second) continue;
+      const oracle::Object& object = mutation.object;
+      if (!seen.insert(object).second) continue;
       const Has has =
-          HasExpiredBy(oracle.ExpiresAt(mutation.object, visible), now);
+          IsAbandoned(oracle, object, visible)
+              ? Has::kExpired
+              : HasExpiredBy(oracle.ExpiresAt(object, visible), now);
+      // Without a majority and its clocks, it does not delete the object.
+      const bool deletes =
+          (pending.confirmed || ReplacesObject(mutation)) &&
+          expiry_.KnowsMost(node, ShardOf(pending.partition),
+                            cluster_->PlacementAt(node, pending.partition)
+                                .Owners(pending.partition));
       pending.unknown = pending.unknown || has == Has::kMaybe ||
-                        MayHavePassed(pending, mutation.object, now);
-      if (has != Has::kExpired) continue;
-      pending.first.push_back(DeleteOf(mutation.object));
+                        (has == Has::kExpired && !deletes) ||
+                        MayBeCancelled(object, visible) ||
+                        MayHavePassed(pending, object, now);
+      if (has == Has::kExpired) pending.first.push_back(DeleteOf(object));
     }
   }
+  const auto& lanes = cluster_->node(node).process->lanes;
+  pending.last = lanes[ShardOf(pending.partition)].has_write_times
+                     ? NeversOf(pending.batch)
+                     : std::vector<oracle::Mutation>();
   std::vector<oracle::Mutation> all = pending.first;
   all.insert(all.end(), pending.batch.begin(), pending.batch.end());
+  all.insert(all.end(), pending.last.begin(), pending.last.end());
   const crdt::ActorId actor = cluster_->node(node).process->actor;
   pending.expected = oracle.Expect(all, crdt::ActorBits(actor), visible);
   std::vector<bool>& missed = pending.expected.not_observed;
   missed.erase(missed.begin(), missed.begin() + static_cast<std::ptrdiff_t>(
                                                     pending.first.size()));
+  missed.resize(pending.batch.size());
 }
 
 // What is passed on says of an object that has expired that it is not there,
@@ -253,7 +338,10 @@ bool Checker::Attribute(const Reaped& reaped, bool in_time) {
     OnRetired(reaped, *delta);
     return true;
   }
-  if (expiring_objects_.contains(object) && RemovesOnly(*delta)) {
+  if (expiring_objects_.contains(object) &&
+      MayBeCancelled(ToOracle(object), ToOracle(reaped.before))) {
+    ForgetObject(reaped.partition, object, reaped.minted);
+  } else if (expiring_objects_.contains(object) && RemovesOnly(*delta)) {
     OnRemoval(reaped, object, in_time);
   } else {
     OnViolation(absl::StrCat("node ", reaped.node, " changes ",
@@ -303,7 +391,7 @@ void Checker::OnRemoval(const Reaped& reaped, const crdt::ObjectId& object,
     return ForgetObject(reaped.partition, object, events);
   }
   std::string wrong;
-  if (in_time) {
+  if (in_time && !IsAbandoned(oracle, ToOracle(object), seen)) {
     wrong = WhyNotRemove(reaped.node, reaped.partition, object, seen);
   }
   if (!wrong.empty()) {

@@ -126,6 +126,7 @@ void Checker::RanFor(uint32_t node, Pending& pending, const Ran& ran,
   if (node != pending.node) ForgetTimesOfTexts(pending.batch);
   pending.at = node;
   pending.visible = visible;
+  pending.confirmed = ran.confirmed;
   pending.unknown = pending.unknown || !IsKnown(node, pending);
   if (pending.once) return RanOnce(node, pending, ran);
   ExpectNext(node, pending);
@@ -169,6 +170,8 @@ void Checker::Mints(uint32_t node, Pending& pending, const Ran& ran) {
                            ToOracle(pending.visible));
   } else {
     done.insert(done.end(), pending.batch.begin(), pending.batch.end());
+    done.insert(done.end(), pending.last.begin(), pending.last.end());
+    NoteValuesWritten(node, pending, run);
   }
   if (!pending.unknown && expected.refused) {
     return OnViolation(

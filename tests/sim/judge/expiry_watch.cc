@@ -95,4 +95,18 @@ bool ExpiryWatch::MayAgree(uint32_t node, uint32_t shard,
   return 2 * agree > owners.size();
 }
 
+bool ExpiryWatch::KnowsMost(uint32_t node, uint32_t shard,
+                            absl::Span<const replica::NodeId> owners) const {
+  const auto ears = ears_.find({node, shard});
+  size_t all = 1;
+  size_t known = 1;
+  for (const replica::NodeId owner : owners) {
+    if (owner == replica::NodeId{node}) continue;
+    ++all;
+    if (ears != ears_.end())
+      known += ears->second.peers.count(static_cast<uint32_t>(Index(owner)));
+  }
+  return 2 * known > all;
+}
+
 }  // namespace dovetail::sim

@@ -53,6 +53,10 @@ class ExpiryWatch {
                 absl::Span<const replica::NodeId> owners, int64_t within_ms,
                 replica::Now now) const;
 
+  // Whether it has heard the clocks of a majority of `owners` and itself.
+  bool KnowsMost(uint32_t node, uint32_t shard,
+                 absl::Span<const replica::NodeId> owners) const;
+
  private:
   // Their clocks at steady time zero of the node that heard them. (What was
   // heard counts for an hour; no run is that long.)

@@ -39,6 +39,13 @@ bool RowsAgree(SimCluster& cluster) {
   return true;
 }
 
+struct IndexEntry {
+  replica::PartitionId partition{};
+  std::string object;
+  uint64_t expires_ms = 0;
+  bool may_be_cancelled = false;
+};
+
 }  // namespace
 
 using replica::NodeId;
@@ -286,13 +293,7 @@ void Checker::CheckReplicas() {
 // The index of each node names the objects that are there, of what it owns, and
 // no other.
 void Checker::CheckIndexes() {
-  // Its key → its partition, whose it is, and when it expires.
-  struct Entry {
-    PartitionId partition{};
-    std::string object;
-    uint64_t expires_ms = 0;
-  };
-  std::map<std::string, Entry> expected;
+  std::map<std::string, IndexEntry> expected;  // by key
   for (uint32_t p = 0; p < cluster_->partitions(); ++p) {
     const PartitionId partition{static_cast<uint16_t>(p)};
     if (Unfinished(partition)) continue;
@@ -312,8 +313,9 @@ void Checker::CheckIndexes() {
         continue;
       }
       expected.emplace(replica::IndexKey(FromOracle(object)),
-                       Entry{partition, oracle::ToString(object),
-                             oracle.ExpiresAt(object, applied)});
+                       IndexEntry{partition, oracle::ToString(object),
+                                  oracle.ExpiresAt(object, applied),
+                                  MayBeCancelled(object, applied)});
     }
   }
   for (uint32_t node = 0; node < cluster_->size(); ++node) {
@@ -326,7 +328,8 @@ void Checker::CheckIndexes() {
             absl::StrCat("the index of node ", node, " lacks ", object.object));
       }
       const uint64_t at_ms = replica::ExpiresOfIndexValue(entry->second);
-      if (at_ms != object.expires_ms) {
+      if (at_ms != object.expires_ms &&
+          !(at_ms == 0 && object.may_be_cancelled)) {
         return OnViolation(absl::StrCat(
             "by the index of node ", node, " ", object.object, " expires at ",
             at_ms, "; the events say ", object.expires_ms));

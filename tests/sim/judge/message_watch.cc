@@ -35,14 +35,14 @@ std::string MessageWatch::Look(const replica::Message& message) {
 }
 
 crdt::DotRun MessageWatch::EventsOf(absl::string_view delta) const {
-  const auto known = known_.find(HashOf(delta));
+  const auto known = known_.find(HashOf(crdt::WithoutWriteTimes(delta)));
   DOVETAIL_CHECK(known != known_.end());
   return known->second;
 }
 
 std::string MessageWatch::LookAt(replica::PartitionId partition,
                                  absl::string_view bytes) {
-  const uint64_t hash = HashOf(bytes);
+  const uint64_t hash = HashOf(crdt::WithoutWriteTimes(bytes));
   if (known_.contains(hash)) return "";
   const auto delta = crdt::Delta::Decode(bytes);
   if (!delta.ok()) {

@@ -301,8 +301,9 @@ bool Draft::RunExpire(const Mutation& mutation, const Sight* token,
                       uint64_t& next) {
   Fact setting;
   setting.place = PlaceOf({{}, "", true});
-  setting.for_ever = mutation.verb == Verb::kPersist;
-  if (setting.for_ever && mutation.object.kind != Kind::kString) {
+  setting.for_ever = mutation.verb != Verb::kExpire;
+  if (mutation.verb == Verb::kPersist &&
+      mutation.object.kind != Kind::kString) {
     return TakeAway(setting.place, token);
   }
   if (!IsThere(token)) return false;
@@ -349,6 +350,7 @@ bool Draft::Run(const Mutation& mutation, const Sight* token, uint64_t& next) {
       break;
     case Verb::kExpire:
     case Verb::kPersist:
+    case Verb::kExpireNever:
       did = RunExpire(mutation, token, next);
       break;
   }

@@ -45,6 +45,7 @@ enum class Verb : uint8_t {
   kDelete,
   kExpire,   // the whole object; `amount` ms from now, see SetTime
   kPersist,  // never; of a string that is a time, which wins over all others
+  kExpireNever,  // that time for other types, after their kPersist
 };
 
 struct Field {

@@ -66,9 +66,12 @@ bool TtlHistory::MayRevive(const TtlRequest& other, const TtlRequest& setter,
                            int64_t passes, const Setup& setup) {
   if (other.refused || &other == &setter) return false;
   if (other.offline) return true;
-  // A time that the setter has not replaced.
-  if (other.expires && other.at_majority >= setter.began) return true;
-  if (other.default_ttl && other.at_majority >= setter.began &&
+  // A time that the setter has not replaced. Beside a value, it does not read.
+  int64_t observable = setter.value ? other.at_all : other.at_majority;
+  if (setup.replicated_within)
+    observable = other.ended + *setup.replicated_within;
+  if (other.expires && observable >= setter.began) return true;
+  if (other.default_ttl && observable >= setter.began &&
       !(setup.replicated_within &&
         other.began > setter.ended + *setup.replicated_within))
     return true;
@@ -84,24 +87,26 @@ bool TtlHistory::MustBeGone(const TtlRequest& write, int64_t began,
   const auto ends = [&](const TtlRequest& setter) {
     if (setter.at_majority >= began || write.offline) return false;
     int64_t passes = 0;
+    int64_t uncertain = 0;
     if (setter.changed_time && setter.strict) {
       passes = *setter.expires;
     } else if (&setter == &requests_.front() && !setter.expires &&
                setter.default_ttl && setup.replicated_within) {
-      passes = setter.ended + setup.skew + *setter.default_ttl;
+      passes = setter.earliest_clock + *setter.default_ttl;
+      uncertain = setter.ended + setup.skew - setter.earliest_clock;
     } else {
       return false;
     }
     const bool is_before =
         &write == &setter || write.at_majority < setter.began ||
         (setup.replicated_within && write.acknowledged < passes - setup.skew);
-    // A node that runs the request late moves the time past what it observes.
-    passes = std::max(passes, setter.ended + setup.skew);
-    return is_before && passes < clock &&
+    // If the time has passed on arrival, the TTL may count from then.
+    const int64_t arrived = setter.ended + setup.skew;
+    const int64_t latest =
+        arrived < passes ? passes : arrived + passes - setter.began;
+    return is_before && latest + uncertain < clock &&
            std::ranges::none_of(requests_, [&](const TtlRequest& other) {
-             return MayRevive(other, setter,
-                              std::min(passes, setter.expires.value_or(passes)),
-                              setup);
+             return MayRevive(other, setter, passes, setup);
            });
   };
   return setup.majorities_meet && std::ranges::any_of(requests_, ends);

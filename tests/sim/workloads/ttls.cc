@@ -394,11 +394,16 @@ class TtlWorkload final : public Workload {
         if (!entry.ok() || std::cmp_greater(entry->at_ms, overdue) ||
             !entry->object.key.starts_with("ttl") ||
             key != replica::ExpiryKey(PartitionOf({entry->object}),
-                                      entry->at_ms, entry->object))
+                                      entry->at_ms, entry->object) ||
+            !world_.sim().placement().Owns(replica::NodeId{node},
+                                           PartitionOf({entry->object})))
           continue;
-        return world_.Violate(absl::StrCat("node ", node,
-                                           " still has a passed time of ",
-                                           crdt::ToString(entry->object)));
+        return world_.Violate(
+            absl::StrCat("node ", node, " still has the time ",
+                         static_cast<int64_t>(entry->at_ms) - kEpochMs, " of ",
+                         crdt::ToString(entry->object),
+                         items_.at(std::stoul(entry->object.key.substr(3)))
+                             .history.ToString(kEpochMs)));
       }
     }
   }

@@ -85,6 +85,7 @@ struct Lane {
   replica::RingStamp ring;           // that it was made of; epoch 0: none
   replica::BucketProperties bucket;  // of the plan, as far as it has heard
   replica::FeatureSet features;      // that the cluster has enabled
+  bool has_write_times = false;      // by these or the plan
   std::set<replica::NodeId> reachable;
   std::unique_ptr<InputQueue> inputs;
   std::vector<replica::Envelope>

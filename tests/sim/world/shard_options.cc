@@ -69,7 +69,8 @@ replica::FeatureSet FeaturesAt(const PlanOptions& plan, uint32_t node,
   if (plan.conditions != 0) features.Add({replica::Feature::kConditions});
   if (now_us >= plan.upgrade_us * (node + 1))
     features.Add({replica::Feature::kFolds, replica::Feature::kWideCounters,
-                  replica::Feature::kCheckBytes});
+                  replica::Feature::kCheckBytes,
+                  replica::Feature::kWriteTimes});
   return features;
 }
 

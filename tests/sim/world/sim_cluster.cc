@@ -170,6 +170,7 @@ void SimCluster::UpdateFeatures(uint32_t id, Lane& lane) {
   if (plan_.options.votes != 0) features.Add(lane.features);
   features.Add({replica::Feature::kRegionalGaps});  // for leases at a distance
   features.Add({replica::Feature::kJson});
+  lane.has_write_times = features.Has(replica::Feature::kWriteTimes);
   lane.shard->HandleFeatures(features);
 }
 
@@ -538,7 +539,9 @@ void SimCluster::PassOnTold(uint32_t id, Shard& shard) {
                         {crdt::ActorId{values[2]}, values[3], values[4]},
                         (values[5] & 1) != 0,
                         more,
-                        more && !resumes});
+                        more && !resumes,
+                        false,
+                        (values[5] & 8) != 0});
     }
   }
   if (!writes.empty()) observer_.OnRan(id, shard, writes);

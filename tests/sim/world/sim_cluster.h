@@ -47,6 +47,7 @@ struct Ran {
   bool more = false;         // its next part comes in a later turn
   bool first_alone = false;  // this is what it found expired, and no more
   bool read = false;         // no write, but a read that has waited behind one
+  bool confirmed = false;    // a majority was asked whether its object expired
 };
 
 // Called at the places where an invariant can be checked. `shard` is in the
