@@ -15,6 +15,7 @@
 #include "replica/fold.h"
 #include "replica/fork_id.h"
 #include "replica/undelete_marks.h"
+#include "src/backup/expiry_times.h"
 #include "src/files/files.h"
 
 namespace dovetail::backup {
@@ -138,6 +139,11 @@ absl::StatusOr<std::vector<Source>> FindSources(
   return sources;
 }
 
+bool CanSuspendExpiry(const net::ClusterView& cluster) {
+  const replica::FeatureSet needed = {replica::Feature::kWriteTimes};
+  return std::ranges::count(cluster.features, needed.Names().front()) > 0;
+}
+
 absl::Status CheckRestorable(const std::vector<Source>& sources,
                              const net::ClusterView& cluster) {
   DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig config,
@@ -149,8 +155,17 @@ absl::Status CheckRestorable(const std::vector<Source>& sources,
         return one.settings.config.redis;
       });
   for (const Source& source : sources) {
-    const std::string why = WhyNotRestorable(
-        source, cluster, config.ring->ring().partitions, redis);
+    std::string why = WhyNotRestorable(source, cluster,
+                                       config.ring->ring().partitions, redis);
+    if (why.empty() && !cluster.provisional && !CanSuspendExpiry(cluster)) {
+      DOVETAIL_ASSIGN_OR_RETURN(const bool has_times, HasExpiryTimes(source));
+      if (has_times)
+        why =
+            "it has TTLs, and the cluster could delete objects before their "
+            "extensions "
+            "arrive; upgrade its nodes and run `dovetail cluster upgrade "
+            "finish`";
+    }
     if (why.empty()) continue;
     return absl::FailedPreconditionError(
         absl::StrCat("cannot restore ", source.label, ": ", why));

@@ -453,6 +453,15 @@ class Assessment {
     for (const std::string& warning : view_.warnings)
       findings_.push_back(
           {kDegraded, "redundancy", "Redundancy: " + warning, "", ""});
+    for (const std::string& source : view_.restoring) {
+      const std::string name = crdt::Word(source);
+      findings_.push_back(
+          {kDegraded, "restoring",
+           "A restore of cluster " + name + " has not finished",
+           "Until it has, expired objects stay on disk and some writes to them "
+           "fail. If it was interrupted, run it again. Only to give it up:",
+           "dovetail cluster abandon-restore " + name});
+    }
     if (view_.transfers_paused)
       findings_.push_back({kDegraded, "paused", "Transfers are paused",
                            "Lost replicas are not rebuilt until you run:",

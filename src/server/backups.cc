@@ -3,8 +3,10 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <system_error>
+#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
@@ -12,6 +14,37 @@
 #include "src/backup/restore_plan.h"
 
 namespace dovetail::server {
+
+namespace {
+
+// Members also get the backup's deltas from each other, so all must know before
+// the first is sent. One that is down hears of it before any data, at its
+// return.
+absl::Status SuspendExpiry(Client& client, const std::string& of_cluster) {
+  constexpr auto kPause = std::chrono::milliseconds(100);
+  constexpr int kAttempts = 600;
+  DOVETAIL_RETURN_IF_ERROR(
+      client.Administer(net::MarkRestore{of_cluster, true}).status());
+  std::string unaware;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client.Cluster());
+    const auto member =
+        std::ranges::find_if(view.members, [](const net::ClusterMember& it) {
+          return it.in_ring && it.reachable &&
+                 !(it.health && it.health->restoring);
+        });
+    if (member == view.members.end()) return absl::OkStatus();
+    unaware = member->name;
+    std::this_thread::sleep_for(kPause);
+  }
+  return absl::UnavailableError(absl::StrCat(
+      "restore: node ", unaware,
+      " has not confirmed that it keeps expired objects during the "
+      "restore; nothing was sent. See `dovetail cluster health`, and try "
+      "again"));
+}
+
+}  // namespace
 
 absl::Status FillInRestore(Config& config, const Known& known) {
   if (config.restore.empty()) return absl::OkStatus();
@@ -54,6 +87,8 @@ absl::Status PrepareRestore(const Config& config,
   if (!config.failback)
     DOVETAIL_RETURN_IF_ERROR(backup::CheckNotDiverged({source}, view));
   DOVETAIL_ASSIGN_OR_RETURN(const auto client, ConnectToSeeds(config));
+  if (backup::CanSuspendExpiry(view))
+    DOVETAIL_RETURN_IF_ERROR(SuspendExpiry(*client, source.origin.cluster));
   const replica::ClusterConfig& saved = source.settings.config;
   if (saved.redis && !view.redis) {
     log("enabling Redis support, which the backup's cluster had");
@@ -86,12 +121,18 @@ absl::Status PrepareRestore(const Config& config,
 
 absl::Status FinishRestore(const Config& config) {
   if (config.restore.empty() || config.more_backups) return absl::OkStatus();
-  DOVETAIL_ASSIGN_OR_RETURN(const auto saved,
-                            backup::ReadSettings(config.restore));
-  replica::ClusterConfig origin;
-  origin.origin = saved.config.origin;
-  if (!origin.origin) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(const backup::Source source,
+                            backup::ReadSource(config.restore));
   DOVETAIL_ASSIGN_OR_RETURN(const auto client, ConnectToSeeds(config));
+  DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client->Cluster());
+  if (backup::CanSuspendExpiry(view)) {
+    DOVETAIL_RETURN_IF_ERROR(
+        client->Administer(net::MarkRestore{source.origin.cluster, false})
+            .status());
+  }
+  replica::ClusterConfig origin;
+  origin.origin = source.settings.config.origin;
+  if (!origin.origin) return absl::OkStatus();
   return client->Administer(net::RestoreSettings{EncodeClusterConfig(origin)})
       .status();
 }

@@ -16,14 +16,15 @@ namespace dovetail::server {
 
 // Sets the node's name and the number of partitions.
 absl::Status FillInRestore(Config& config, const Known& known);
-// Checks that the cluster can take the backup. Then enables Redis if the backup
-// had it, and restores permissions and bucket properties.
+// Checks that the cluster can take the backup. Then suspends expiry, enables
+// Redis if the backup had it, and restores permissions and bucket properties.
 absl::Status PrepareRestore(const Config& config,
                             const std::function<void(absl::string_view)>& log);
 // A restore that was interrupted continues with the copy that it has.
 absl::Status CopyBackup(const Config& config);
-// Once the owners have the data, admits the edges of the backup's cluster. Any
-// earlier, they would drop what the cluster does not have yet.
+// Once the owners have the data, resumes expiry and admits the edges of the
+// backup's cluster. Any earlier, they would drop what the cluster does not have
+// yet.
 absl::Status FinishRestore(const Config& config);
 
 }  // namespace dovetail::server

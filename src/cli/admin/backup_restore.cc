@@ -187,8 +187,8 @@ Exit RunRestore(const std::string& nodes, const RestoreOptions& words,
                 const Output& output) {
   backup::BackupSet set;
   const absl::Status usable = OpenAndCheck(nodes, words, output, set);
-  const std::vector<backup::Source>& sources = set.sources();
-  const auto backups = usable.ok() ? CheckCoverage(sources, output) : usable;
+  const auto backups =
+      usable.ok() ? CheckCoverage(set.sources(), output) : usable;
   if (!backups.ok())
     return Fail(output, OperationKind::kRead, backups.status());
   const auto compare = [&, now_ms = net::WallMs()] {
@@ -196,9 +196,14 @@ Exit RunRestore(const std::string& nodes, const RestoreOptions& words,
                               output);
   };
   const absl::StatusOr<ObjectTally> before = compare();
+  // The last backup of a cluster ends its restore, and brings its origin.
+  std::vector<backup::Source> sources = set.sources();
+  std::ranges::stable_partition(sources, [](const backup::Source& one) {
+    return !one.settings.config.origin;
+  });
   for (auto it = sources.begin(); it != sources.end(); ++it) {
     const bool more = std::any_of(it + 1, sources.end(), [&](const auto& next) {
-      return next.settings.config.origin && backup::AreOfOneCluster(next, *it);
+      return backup::AreOfOneCluster(next, *it);
     });
     const absl::Status done = Restore(*it, more, nodes, words);
     if (!done.ok()) return Fail(output, OperationKind::kMutation, done);

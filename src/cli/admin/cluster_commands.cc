@@ -520,6 +520,8 @@ Exit RunClusterAdmin(Client& client, const ClusterAdmin& admin,
                        ? "transfers by ranges are paused, on each node as soon "
                          "as it hears of this\n"
                        : "transfers by ranges continue\n");
+  } else if (std::holds_alternative<net::MarkRestore>(admin)) {
+    output.out << "the restore is abandoned; what it has brought stays\n";
   } else if (std::holds_alternative<net::EnableRedis>(admin)) {
     output.out << "the cluster is open for Redis; nodes take its clients at "
                   "their redis_listen\n";

@@ -53,6 +53,7 @@ class ClusterLine {
   void AddViews(std::string& bucket, std::string& key);
   void AddChanges();
   void AddAutopilot();
+  void AddRestores();
   void AddFeatures();
   void AddLocal();
 
@@ -72,6 +73,7 @@ void ClusterLine::AddTo(CLI::App& app, std::string& bucket, std::string& key) {
   AddViews(bucket, key);
   AddChanges();
   AddAutopilot();
+  AddRestores();
   AddFeatures();
   Add("compact", "reclaim the disk space of removed data now",
       [&names = names_](Caller& caller, const Output& output) {
@@ -250,6 +252,18 @@ void ClusterLine::AddAutopilot() {
         "require a majority of the members for each ring change;\n"
         "cannot be undone",
         [] { return net::EnableVotes{}; });
+}
+
+void ClusterLine::AddRestores() {
+  ClusterWords& words = words_;
+  Admin("abandon-restore",
+        "give up an interrupted restore, so that expired objects are\n"
+        "deleted again, also those that the rest of the backup extends",
+        [&words] {
+          return net::MarkRestore{words.node, false};
+        })
+      ->add_option("CLUSTER", words.node, "the name of the backup's cluster")
+      ->required();
 }
 
 void ClusterLine::AddFeatures() {

@@ -192,9 +192,9 @@ ExplainedLeaf ExplainLeaf(Type root, const crdt::Path& path,
 }
 
 absl::StatusOr<crdt::ReadResult> ReadStore(const ObjectId& object,
-                                           const crdt::Store& store,
+                                           const crdt::LeafPage& page,
                                            uint64_t now_ms) {
-  crdt::StoreView view(store);
+  crdt::StoreView view(page.leaves, page.written);
   crdt::ReadSpec spec;
   spec.object = object;
   return crdt::Query(view, spec, now_ms);
@@ -219,17 +219,18 @@ Token AllDots(const ObjectId& object, const std::vector<NamedCopy>& copies) {
 Explanation Explain(const ObjectId& object,
                     const std::vector<NamedCopy>& copies, uint64_t now_ms) {
   Explanation explanation;
+  crdt::LeafPage joined;
   for (const auto& [node, copy] : copies) {
+    joined.written.Merge(copy.page.written);
     explanation.values.emplace_back(
-        node, ReadText(ReadStore(object, copy.page.leaves, now_ms)));
+        node, ReadText(ReadStore(object, copy.page, now_ms)));
     explanation.truncated |= copy.page.truncated;
   }
-  crdt::Store joined;
   for (auto& [path, writes] : AllWrites(copies)) {
     explanation.leaves.push_back(
         ExplainLeaf(object.type, path, copies, writes));
     explanation.converged &= explanation.leaves.back().converged;
-    joined.Set(path, std::move(writes));
+    joined.leaves.Set(path, std::move(writes));
   }
   const auto merged = ReadStore(object, joined, now_ms);
   explanation.merged = ReadText(merged);
