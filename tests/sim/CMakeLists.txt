@@ -90,6 +90,7 @@ add_library(dovetail_simulator STATIC
   world/input_queue.cc
   world/network.cc
   world/node.cc
+  world/restore_operator.cc
   world/shard_options.cc
   world/sim_cluster.cc
   world/sim_control.cc

@@ -64,7 +64,8 @@ void DrawAutopilotOptions(Plan& plan);
 void DrawAutopilotFaults(Plan& plan);
 // draw_documents.cc: appends the events of `documents` and `queries`.
 void DrawDocumentFaults(Plan& plan);
-// Turns such a plan into one for the workload `ttls`; a fifth have no faults.
+// Turns such a plan into one for the workload `ttls`; a fifth have no faults,
+// and a fifth restore backups.
 void UseTtlWorkload(Plan& plan);
 // draw_leases.cc: the profiles `leases` and `conditions`; and the workloads of
 // any other plan.

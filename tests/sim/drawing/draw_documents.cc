@@ -1,6 +1,7 @@
 // The faults of the profiles `documents` and `queries`.
 #include <algorithm>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "tests/sim/disks/disk_faults.h"
@@ -33,6 +34,38 @@ void DrawDocumentFaults(Plan& plan) {
   }
 }
 
+namespace {
+
+// A plan without a ring, and without faults that lose acknowledged writes.
+void DrawRestore(Plan& plan, Stream& chance) {
+  const PlanOptions drawn = std::exchange(plan.options, {});
+  PlanOptions& options = plan.options;
+  options.restores = chance.OneIn(4) ? 1 : kRestoreIntoNewCluster;
+  options.nodes = chance.Between(2, 6);
+  options.owners = std::min<int64_t>(options.nodes - 1, 3);
+  for (const auto same :
+       {&PlanOptions::partitions, &PlanOptions::inline_leaves_max,
+        &PlanOptions::sync_chunk_bytes, &PlanOptions::log_bytes_max,
+        &PlanOptions::duration_us, &PlanOptions::workload_pause_us,
+        &PlanOptions::delay_mean_us, &PlanOptions::loss_permille,
+        &PlanOptions::redis, &PlanOptions::buggify, &PlanOptions::ttls})
+    options.*same = drawn.*same;
+  options.backup_at_us =
+      chance.Between(options.duration_us / 3, options.duration_us * 2 / 3);
+  std::erase_if(plan.events, [](const PlanEvent& it) {
+    return !it.is_fault() || it.in ||
+           (it.kind != EventKind::kCrash && it.kind != EventKind::kPause &&
+            it.kind != EventKind::kCutPair && it.kind != EventKind::kIsolate);
+  });
+  for (PlanEvent& it : plan.events) {
+    if (it.kind == EventKind::kCrash) it.value = 0;  // no power loss
+  }
+  // Its backup lacks the latest extensions.
+  AddFault(plan, EventKind::kIsolate, 0, 0, options.backup_at_us - kS, kS);
+}
+
+}  // namespace
+
 void UseTtlWorkload(Plan& plan) {
   Stream chance(plan.seed, "ttls");
   PlanOptions& options = plan.options;
@@ -48,6 +81,8 @@ void UseTtlWorkload(Plan& plan) {
     options.inline_leaves_max = chance.LogBetween(1, 16);
     options.duration_us = 12 * kS;
     options.workload_pause_us = 30 * kMs;
+  } else if (chance.OneIn(4)) {
+    DrawRestore(plan, chance);
   }
   options.drift_ppm = 0;
   options.offset_ms = chance.Half() ? chance.LogBetween(1, 100) : 0;

@@ -202,6 +202,8 @@ constexpr OptionField kOptionFields[] = {
     {"queries", &O::queries},
     {"conditions", &O::conditions},
     {"ttls", &O::ttls},
+    {"restores", &O::restores},
+    {"backup_at_us", &O::backup_at_us},
     {"offline_writes", &O::offline_writes},
     {"short_writers", &O::short_writers},
     {"workload_pause_us", &O::workload_pause_us},

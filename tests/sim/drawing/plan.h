@@ -38,6 +38,8 @@ inline constexpr int64_t kCoreSettlesUs = 5'000'000;
 
 // The workload `ttls` then expects the results of a single store.
 inline constexpr int64_t kTtlsWithoutFaults = 2;
+// All nodes lose their disks right after the backup.
+inline constexpr int64_t kRestoreIntoNewCluster = 2;
 
 // Numbers only, so that a plan can list them and a shrinker can set them back.
 struct PlanOptions {
@@ -162,6 +164,9 @@ struct PlanOptions {
   int64_t queries = 0;    // likewise; needs `votes`
   int64_t conditions = 0;
   int64_t ttls = 0;  // 1, or kTtlsWithoutFaults
+  // 1, or kRestoreIntoNewCluster. Needs `owners`, and no `ring`.
+  int64_t restores = 0;
+  int64_t backup_at_us = 0;
   int64_t workload_pause_us = 150'000;
   int64_t home_back_after_us = 0;  // 0: the default
   // 1: the cluster recovers between faults, so Redis commands are serialized

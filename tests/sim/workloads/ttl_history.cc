@@ -66,6 +66,9 @@ bool TtlHistory::MayRevive(const TtlRequest& other, const TtlRequest& setter,
                            int64_t passes, const Setup& setup) {
   if (other.refused || &other == &setter) return false;
   if (other.offline) return true;
+  // Neither may have observed the other.
+  if ((other.began <= setup.replaced_at) != (setter.ended <= setup.replaced_at))
+    return true;
   // A time that the setter has not replaced. Beside a value, it does not read.
   int64_t observable = setter.value ? other.at_all : other.at_majority;
   if (setup.replicated_within)
@@ -97,6 +100,8 @@ bool TtlHistory::MustBeGone(const TtlRequest& write, int64_t began,
     } else {
       return false;
     }
+    if (write.began <= setup.replaced_at && setter.ended > setup.replaced_at)
+      return false;
     const bool is_before =
         &write == &setter || write.at_majority < setter.began ||
         (setup.replicated_within && write.acknowledged < passes - setup.skew);

@@ -47,6 +47,8 @@ class TtlHistory {
     bool majorities_meet = true;
     // No fault: each request reaches all replicas within this time.
     std::optional<int64_t> replicated_within = {};
+    // From then on a new cluster takes requests, and gets the backups later.
+    int64_t replaced_at = kNoEnd;
   };
 
   TtlRequest& Add(const TtlRequest& request) {

@@ -316,7 +316,7 @@ class TtlWorkload final : public Workload {
 
   void WriteOffline(const Item& item, TtlRequest& request) {
     request.offline = true;
-    request.ended = request.earliest_clock = request.began;
+    request.ended = request.began;
     request.refused =
         !edges_[Below(2) == 0 ? 0 : 1].Write(OperationsOf(item, request)).ok();
   }
@@ -332,7 +332,9 @@ class TtlWorkload final : public Workload {
                  [this, &item, began = Now(),
                   clock = LeastClock(item)](const replica::ClientReply& reply) {
                    if (!reply.body.ok() || ResultOf(reply).more ||
-                       !KeepsWrites(world_) || !SetupOf(item).majorities_meet)
+                       !KeepsWrites(world_) || !SetupOf(item).majorities_meet ||
+                       world_.sim().history().WasRestoringSince(
+                           (began - kEpochMs) * 1000))
                      return;
                    Check(item, ResultOf(reply).view, began,
                          std::min(clock, LeastClock(item) - (Now() - began)),
@@ -346,6 +348,8 @@ class TtlWorkload final : public Workload {
     TtlHistory::Setup setup{options().offset_ms + 1, item.has_write_times,
                             !world_.sim().ring_changed() || safe_rings};
     if (options().ttls == kTtlsWithoutFaults) setup.replicated_within = 50;
+    if (options().restores == kRestoreIntoNewCluster)
+      setup.replaced_at = kEpochMs + options().backup_at_us / 1000;
     return setup;
   }
 

@@ -22,6 +22,12 @@ class History {
     ++disks_lost_;
     disk_lost_us_[node] = now_us;
   }
+  // The next loss of a disk loses nothing: others or a backup have its data.
+  void OnDiskReplacedSafely() { ++disks_replaced_safely_; }
+  void SetRestoring(bool restoring, int64_t now_us) {
+    restoring_ = restoring;
+    restored_us_ = now_us;
+  }
   // Its disk ID has stayed, so the others cannot tell.
   void OnUndetectedLoss() { undetected_loss_ = true; }
   // A ring was committed by force, or without waiting for all owners.
@@ -33,7 +39,11 @@ class History {
   // Voted rings that changed the members, their weights or N.
   uint64_t voted_changes() const { return voted_changes_; }
   uint64_t unsafe_rings() const { return unsafe_rings_; }
-  size_t disks_lost() const { return disks_lost_; }
+  size_t disks_lost() const { return disks_lost_ - disks_replaced_safely_; }
+  bool restoring() const { return restoring_; }
+  bool WasRestoringSince(int64_t us) const {
+    return restoring_ || restored_us_ >= us;
+  }
   bool LostDiskSince(uint32_t node, int64_t us) const {
     const auto lost = disk_lost_us_.find(node);
     return lost != disk_lost_us_.end() && lost->second >= us;
@@ -50,6 +60,9 @@ class History {
   std::set<uint64_t> settled_epochs_;
   std::set<uint32_t> power_lost_;
   size_t disks_lost_ = 0;
+  size_t disks_replaced_safely_ = 0;
+  bool restoring_ = false;
+  int64_t restored_us_ = -1;
   std::map<uint32_t, int64_t> disk_lost_us_;  // the last time, by node
   size_t members_removed_ = 0;
   uint64_t voted_changes_ = 0;

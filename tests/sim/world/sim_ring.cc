@@ -29,12 +29,15 @@ replica::Placement Rotating(const PlanOptions& plan) {
   if (plan.owners == 0) return all;
   std::vector<replica::Placement::Member> members;
   for (const auto& [id, member] : all.members()) members.push_back(member);
+  // The last one may be kept for restores.
+  const uint32_t placed = nodes - (plan.restores != 0 ? 1 : 0);
+  const replica::Placement orders(placed, partitions);
   std::vector<replica::Placement::Row> rows;
   for (uint32_t p = 0; p < partitions; ++p) {
     const auto order =
-        all.Owners(replica::PartitionId{static_cast<uint16_t>(p)});
+        orders.Owners(replica::PartitionId{static_cast<uint16_t>(p)});
     rows.push_back({{order.begin(), order.end()},
-                    std::min(nodes, static_cast<uint32_t>(plan.owners))});
+                    std::min(placed, static_cast<uint32_t>(plan.owners))});
   }
   return replica::Placement(1, members, std::move(rows));
 }

@@ -14,6 +14,7 @@
 #include "tests/sim/hooks.h"
 #include "tests/sim/judge/copy_watch.h"
 #include "tests/sim/world/fault_injector.h"
+#include "tests/sim/world/restore_operator.h"
 #include "tests/sim/world/sim_edges.h"
 #include "tests/sim/world/voting_operator.h"
 
@@ -55,6 +56,7 @@ class Simulation {
     edges_.Start();
     operator_.Start();
     workloads_.Start();
+    restores_.Start();
     copies_.Start();
     for (size_t i = 0; i < plan_.events.size(); ++i) {
       scheduler_.At(plan_.events[i].at_us, [this, i] { Arrive(i); });
@@ -165,7 +167,8 @@ class Simulation {
       while (Going() && !converged && scheduler_.now_us() < end_us) {
         RunUntil(scheduler_.now_us() + 1'000'000);
         autopilot = operator_.Attend();
-        converged = autopilot.empty() && checker_.Converged();
+        converged =
+            autopilot.empty() && restores_.done() && checker_.Converged();
       }
     };
     wait_until(deadline + TransferTimeUs() + RoundTripsUs());
@@ -187,6 +190,8 @@ class Simulation {
     }
     if (Going() && !autopilot.empty())
       checker_.OnViolation("the autopilot does not finish: " + autopilot);
+    if (Going() && !restores_.done())
+      checker_.OnViolation("the restore does not finish");
     if (Going()) checker_.FinalCheck(converged);
     if (Going() && converged && plan_.options.may_lose == 0 &&
         !cluster_.history().undetected_loss())
@@ -365,6 +370,7 @@ class Simulation {
   Workloads workloads_{driver_};
   FaultInjector faults_{plan_, scheduler_, driver_, checker_, workloads_};
   VotingOperator operator_{driver_};
+  RestoreOperator restores_{driver_};
   CopyWatch copies_{driver_};
   Stream probes_;
   Stream listings_;
