@@ -36,7 +36,7 @@ void SettingsNotifier::Notify(const ClusterConfig& config,
         restoring_
             ? "a restore has begun; expired objects are kept until it has "
               "finished"
-            : "the restore has finished; expired objects are deleted again"});
+            : "the restore has ended; expired objects are deleted again"});
   }
 }
 

@@ -19,7 +19,7 @@ absl::Status RestoreTable::Set(const std::string& cluster, bool unfinished,
     return absl::InvalidArgumentError(absl::StrCat(
         "a cluster's name has 1 to ", kRestoredNameBytesMax, " bytes"));
   }
-  if (!unfinished && !entries_.contains(cluster)) {
+  if (!unfinished && std::ranges::count(Unfinished(), cluster) == 0) {
     return absl::FailedPreconditionError(
         absl::StrCat("no backup of a cluster named ", crdt::Word(cluster),
                      " is being restored"));
@@ -40,7 +40,8 @@ void RestoreTable::Merge(const RestoreTable& theirs) {
 
 void RestoreTable::ForgetOldest() {
   const auto is_older = [](const auto& a, const auto& b) {
-    return std::tie(a.second, a.first) < std::tie(b.second, b.first);
+    return std::tie(a.second.unfinished, a.second.changed, a.first) <
+           std::tie(b.second.unfinished, b.second.changed, b.first);
   };
   while (entries_.size() > kClustersMax)
     entries_.erase(std::ranges::min_element(entries_, is_older));

@@ -22,11 +22,11 @@ namespace dovetail::replica {
 
 class RestoreTable {
  public:
-  // Beyond that, the oldest are forgotten.
+  // Beyond that, the oldest finished ones are forgotten.
   static constexpr size_t kClustersMax = 256;
 
   // The last change for each cluster wins. Errors: InvalidArgument for a bad
-  // name; FailedPrecondition if there never was such a restore to end.
+  // name; FailedPrecondition if there is no such restore to end.
   absl::Status Set(const std::string& cluster, bool unfinished, NodeId node,
                    uint64_t wall_ms);
   void Merge(const RestoreTable& theirs);

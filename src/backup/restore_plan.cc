@@ -159,12 +159,12 @@ absl::Status CheckRestorable(const std::vector<Source>& sources,
                                        config.ring->ring().partitions, redis);
     if (why.empty() && !cluster.provisional && !CanSuspendExpiry(cluster)) {
       DOVETAIL_ASSIGN_OR_RETURN(const bool has_times, HasExpiryTimes(source));
-      if (has_times)
+      if (has_times) {
         why =
             "it has TTLs, and the cluster could delete objects before their "
-            "extensions "
-            "arrive; upgrade its nodes and run `dovetail cluster upgrade "
-            "finish`";
+            "extensions arrive; upgrade its nodes and run `dovetail cluster "
+            "upgrade finish`";
+      }
     }
     if (why.empty()) continue;
     return absl::FailedPreconditionError(

@@ -15,37 +15,6 @@
 
 namespace dovetail::server {
 
-namespace {
-
-// Members also get the backup's deltas from each other, so all must know before
-// the first is sent. One that is down hears of it before any data, at its
-// return.
-absl::Status SuspendExpiry(Client& client, const std::string& of_cluster) {
-  constexpr auto kPause = std::chrono::milliseconds(100);
-  constexpr int kAttempts = 600;
-  DOVETAIL_RETURN_IF_ERROR(
-      client.Administer(net::MarkRestore{of_cluster, true}).status());
-  std::string unaware;
-  for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client.Cluster());
-    const auto member =
-        std::ranges::find_if(view.members, [](const net::ClusterMember& it) {
-          return it.in_ring && it.reachable &&
-                 !(it.health && it.health->restoring);
-        });
-    if (member == view.members.end()) return absl::OkStatus();
-    unaware = member->name;
-    std::this_thread::sleep_for(kPause);
-  }
-  return absl::UnavailableError(absl::StrCat(
-      "restore: node ", unaware,
-      " has not confirmed that it keeps expired objects during the "
-      "restore; nothing was sent. See `dovetail cluster health`, and try "
-      "again"));
-}
-
-}  // namespace
-
 absl::Status FillInRestore(Config& config, const Known& known) {
   if (config.restore.empty()) return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(const backup::Manifest manifest,
@@ -87,8 +56,6 @@ absl::Status PrepareRestore(const Config& config,
   if (!config.failback)
     DOVETAIL_RETURN_IF_ERROR(backup::CheckNotDiverged({source}, view));
   DOVETAIL_ASSIGN_OR_RETURN(const auto client, ConnectToSeeds(config));
-  if (backup::CanSuspendExpiry(view))
-    DOVETAIL_RETURN_IF_ERROR(SuspendExpiry(*client, source.origin.cluster));
   const replica::ClusterConfig& saved = source.settings.config;
   if (saved.redis && !view.redis) {
     log("enabling Redis support, which the backup's cluster had");
@@ -119,16 +86,59 @@ absl::Status PrepareRestore(const Config& config,
       .status();
 }
 
-absl::Status FinishRestore(const Config& config) {
-  if (config.restore.empty() || config.more_backups) return absl::OkStatus();
+// Members also get the backup's deltas from each other, so all must know before
+// the first is sent. One that is down hears of it before any data, at its
+// return.
+absl::StatusOr<bool> SuspendExpiry(const Config& config) {
+  constexpr auto kPause = std::chrono::milliseconds(100);
+  constexpr int kAttempts = 600;
+  if (config.restore.empty()) return false;
+  DOVETAIL_ASSIGN_OR_RETURN(const backup::Manifest manifest,
+                            backup::ReadManifest(config.restore));
+  const std::string& name = manifest.origin.cluster;
+  DOVETAIL_ASSIGN_OR_RETURN(const auto client, ConnectToSeeds(config));
+  DOVETAIL_ASSIGN_OR_RETURN(ClusterView view, client->Cluster());
+  if (!backup::CanSuspendExpiry(view)) return false;
+  DOVETAIL_RETURN_IF_ERROR(
+      client->Administer(net::MarkRestore{name, true}).status());
+  std::string unaware;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    DOVETAIL_ASSIGN_OR_RETURN(view, client->Cluster());
+    const auto member =
+        std::ranges::find_if(view.members, [](const net::ClusterMember& it) {
+          return it.in_ring && it.reachable &&
+                 !(it.health && it.health->restoring);
+        });
+    if (member == view.members.end()) return true;
+    unaware = member->name;
+    std::this_thread::sleep_for(kPause);
+  }
+  return absl::UnavailableError(absl::StrCat(
+      "restore: node ", unaware,
+      " has not confirmed that it keeps expired objects during the restore, so "
+      "this backup was not sent. Try again, or resume expiry with `dovetail "
+      "cluster abandon-restore ",
+      name, "`"));
+}
+
+absl::Status FinishRestore(const Config& config, bool expiry_suspended) {
+  if (config.restore.empty()) return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(const backup::Source source,
                             backup::ReadSource(config.restore));
+  const std::string& name = source.origin.cluster;
   DOVETAIL_ASSIGN_OR_RETURN(const auto client, ConnectToSeeds(config));
   DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client->Cluster());
-  if (backup::CanSuspendExpiry(view)) {
+  if (expiry_suspended && std::ranges::count(view.restoring, name) == 0) {
+    return absl::AbortedError(
+        "restore: `dovetail cluster abandon-restore` or a concurrent restore "
+        "has resumed expiry too early, so objects whose TTL the backup extends "
+        "may have been deleted. Run the restore again; `dovetail backup "
+        "undelete` brings back the objects that it skips");
+  }
+  if (config.more_backups) return absl::OkStatus();
+  if (expiry_suspended) {
     DOVETAIL_RETURN_IF_ERROR(
-        client->Administer(net::MarkRestore{source.origin.cluster, false})
-            .status());
+        client->Administer(net::MarkRestore{name, false}).status());
   }
   replica::ClusterConfig origin;
   origin.origin = source.settings.config.origin;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "src/server/config.h"
 #include "src/server/start.h"
@@ -16,16 +17,18 @@ namespace dovetail::server {
 
 // Sets the node's name and the number of partitions.
 absl::Status FillInRestore(Config& config, const Known& known);
-// Checks that the cluster can take the backup. Then suspends expiry, enables
-// Redis if the backup had it, and restores permissions and bucket properties.
+// Checks that the cluster can take the backup. Then enables Redis if the backup
+// had it, and restores permissions and bucket properties.
 absl::Status PrepareRestore(const Config& config,
                             const std::function<void(absl::string_view)>& log);
 // A restore that was interrupted continues with the copy that it has.
 absl::Status CopyBackup(const Config& config);
+// Right before the first data is sent. Returns false if the cluster cannot;
+// PrepareRestore has then checked that the backup has no TTLs.
+absl::StatusOr<bool> SuspendExpiry(const Config& config);
 // Once the owners have the data, resumes expiry and admits the edges of the
-// backup's cluster. Any earlier, they would drop what the cluster does not have
-// yet.
-absl::Status FinishRestore(const Config& config);
+// backup's cluster, which would otherwise drop what it does not have yet.
+absl::Status FinishRestore(const Config& config, bool expiry_suspended);
 
 }  // namespace dovetail::server
 

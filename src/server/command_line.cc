@@ -42,8 +42,8 @@ absl::StatusOr<std::optional<CommandLine>> ParseCommandLine(int argc,
                "start although the disk has lost writes that were fsynced,\n"
                "and discard damaged rows that no reachable replica has");
   app.add_flag("--more-backups", line.more_backups,
-               "with --restore: other backups follow, so do not admit the\n"
-               "edges of their cluster yet");
+               "with --restore: other backups follow, so neither resume\n"
+               "expiry nor admit the edges of their cluster yet");
   app.add_flag("--failback", line.failback,
                "with --restore: apply the deletes and overwrites of a cluster\n"
                "that has diverged from this one");

@@ -330,6 +330,7 @@ struct Belonging {
   ClusterState state;
   replica::Announcements announced;
   bool check_join = false;
+  bool expiry_suspended = false;  // for the backup that it restores
   std::optional<Adoption> adoption = std::nullopt;  // why it has stopped
 };
 
@@ -370,7 +371,6 @@ int Serve(const Config& config, Belonging& belonging,
     belonging.adoption.reset();
     drain();
   });
-
   const auto actor = NewActor(storage);
   if (!actor.ok()) return Fail(kExitFailed, actor.status().message());
   net::Node::Hooks hooks = HooksOf(config, state, storage);
@@ -414,7 +414,8 @@ int Serve(const Config& config, Belonging& belonging,
 
   service = {};
   const int exit = Stop(*node);
-  const absl::Status done = restored ? FinishRestore(config) : absl::OkStatus();
+  if (!restored) return exit;
+  const absl::Status done = FinishRestore(config, belonging.expiry_suspended);
   return done.ok() ? exit : Fail(kExitFailed, done.message());
 }
 
@@ -539,12 +540,14 @@ int Main(int argc, char** argv) {
   if (!closed.ok()) spdlog::warn("{}", std::string(closed.message()));
   const absl::Status copied = CopyBackup(*config);
   if (!copied.ok()) return Fail(kExitFailed, copied.message());
+  const absl::StatusOr<bool> suspended = SuspendExpiry(*config);
+  if (!suspended.ok()) return Fail(kExitFailed, suspended.status().message());
   const auto read_plain = [&line]() -> absl::StatusOr<net::PlainFrom> {
     DOVETAIL_ASSIGN_OR_RETURN(const Config now, ReadSettings(*line));
     return now.plain;
   };
   const bool check_join = known.state && !config->join.empty();
-  return Run(*config, {*std::move(state), *announced, check_join},
+  return Run(*config, {*std::move(state), *announced, check_join, *suspended},
              {trust, read_plain}, *log);
 }
 

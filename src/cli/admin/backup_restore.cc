@@ -198,8 +198,12 @@ Exit RunRestore(const std::string& nodes, const RestoreOptions& words,
   const absl::StatusOr<ObjectTally> before = compare();
   // The last backup of a cluster ends its restore, and brings its origin.
   std::vector<backup::Source> sources = set.sources();
-  std::ranges::stable_partition(sources, [](const backup::Source& one) {
-    return !one.settings.config.origin;
+  std::ranges::stable_sort(sources, {}, [&](const backup::Source& one) {
+    const auto first = std::ranges::find_if(set.sources(), [&](const auto& it) {
+      return it.settings.config.origin && backup::AreOfOneCluster(it, one);
+    });
+    return std::pair(one.settings.config.origin.has_value(),
+                     first - set.sources().begin());
   });
   for (auto it = sources.begin(); it != sources.end(); ++it) {
     const bool more = std::any_of(it + 1, sources.end(), [&](const auto& next) {

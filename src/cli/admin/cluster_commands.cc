@@ -215,6 +215,7 @@ Json StatusJson(const Seen& seen) {
                {"hint_bytes", seen.view.hint_bytes},
                {"data_bytes", seen.view.data_bytes},
                {"transfers_paused", seen.view.transfers_paused},
+               {"restoring", seen.view.restoring},
                {"redis", seen.view.redis},
                {"warnings", seen.view.warnings},
                {"features", seen.view.features},
