@@ -9,6 +9,7 @@
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "crdt/check.h"
+#include "crdt/expiry.h"
 #include "crdt/json/mutators.h"
 #include "crdt/limits.h"
 #include "crdt/path.h"
@@ -310,6 +311,7 @@ void OnceSubmitter::Prepare(LaneId id, Job& job) {
   std::vector<Mutation> operations =
       job.documents.empty() ? std::exchange(job.request.operations, {})
                             : job.request.operations;
+  job.appended = crdt::NeverAfterPersists(operations).size();
   auto prepared = lanes_.at(id).writer.Prepare(
       std::move(operations), stamp, std::exchange(job.documents, {}));
   if (!prepared.ok()) return Finish(id, prepared.status());
@@ -344,7 +346,9 @@ void OnceSubmitter::Send(LaneId id) {
 void OnceSubmitter::OnResult(LaneId id, Result result) {
   Job& job = *lanes_.at(id).jobs.front();
   if (result.ok()) {
-    const auto* const reply = std::get_if<replica::WriteReply>(&*result);
+    auto* const reply = std::get_if<replica::WriteReply>(&*result);
+    if (reply != nullptr && reply->not_observed.size() > job.appended)
+      reply->not_observed.resize(reply->not_observed.size() - job.appended);
     if (reply == nullptr || reply->lost_entries.empty())
       return Finish(id, std::move(result));
     job.prepared.reset();  // nothing is in doubt

@@ -51,6 +51,7 @@ class OnceSubmitter final : public Submitter {
     // Of a conditional batch: as it was before. Conditions often fail, and each
     // would leave a gap in the session's numbers.
     std::optional<crdt::SessionWriter> writer_before;
+    size_t appended = 0;  // operations that the session has added at the end
     // Some attempt may have taken effect.
     bool in_doubt = false;
     int timeouts = 0;  // each lengthens the next attempt: the owners may be far
