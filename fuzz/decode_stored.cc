@@ -70,8 +70,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
           return DecodeHeader({"b", "k", type}, row);
         },
         [type](const ObjectHeader& header) {
-          if (header.exploded) return EncodeExplodedHeader(header);
-          std::string row = EncodeInline(type, header.leaves);
+          if (header.exploded) return EncodeExplodedHeader(type, header);
+          std::string row = EncodeInline(type, header.leaves, header);
           AddCheckByte(CheckByteOf(type, header.leaves), row);
           return row;
         });

@@ -39,12 +39,29 @@ bool ReplacesObject(const crdt::Operation& operation) {
   return !operation.observed && (writes || crdt::RemovesObject(operation));
 }
 
+std::set<crdt::ObjectId> RecreatedIn(
+    absl::Span<const crdt::Operation> operations) {
+  std::set<crdt::ObjectId> removed;
+  std::set<crdt::ObjectId> recreated;
+  if (operations.size() < 2) return recreated;
+  for (const crdt::Operation& one : operations) {
+    if (crdt::RemovesObject(one)) {
+      removed.insert(one.object);
+      recreated.erase(one.object);
+    } else if (CanBegin(one) && removed.contains(one.object)) {
+      recreated.insert(one.object);
+    }
+  }
+  return recreated;
+}
+
 bool RestartsDefaultTtl(absl::Span<const crdt::Operation> operations,
                         const BucketDefaults& buckets) {
+  const std::set<crdt::ObjectId> recreated = RecreatedIn(operations);
   return std::ranges::any_of(operations, [&](const crdt::Operation& one) {
+    if (!ReplacesTime(one) && !recreated.contains(one.object)) return false;
     const auto bucket = buckets.find(one.object.bucket);
-    return ReplacesTime(one) && bucket != buckets.end() &&
-           bucket->second.ttl_ms > 0;
+    return bucket != buckets.end() && bucket->second.ttl_ms > 0;
   });
 }
 
@@ -59,6 +76,8 @@ std::vector<size_t> DefaultTtlCandidates(
         (crdt::SetsExpiry(one.verb) && !not_observed[i]) ||
         (ReplacesTime(one) && one.amount != 0)) {
       said.insert(one.object);
+    } else if (crdt::RemovesObject(one)) {
+      said.erase(one.object);
     }
   }
   std::vector<size_t> candidates;

@@ -3,6 +3,7 @@
 #define DOVETAIL_REPLICA_PARTITION_DEFAULT_TTL_H_
 
 #include <cstddef>
+#include <set>
 #include <vector>
 
 #include "absl/types/span.h"
@@ -15,7 +16,10 @@ namespace dovetail::replica {
 bool CanBegin(const crdt::Operation& operation);
 // Such a write removes the time that was there, and may bring one.
 bool ReplacesTime(const crdt::Operation& operation);
-// Whether one of them does so in a bucket with a default TTL.
+// The objects that the batch removes, with their times, and then writes again.
+std::set<crdt::ObjectId> RecreatedIn(
+    absl::Span<const crdt::Operation> operations);
+// Whether the batch does either in a bucket with a default TTL.
 bool RestartsDefaultTtl(absl::Span<const crdt::Operation> operations,
                         const BucketDefaults& buckets);
 // Such a write leaves nothing of the old value, so it need not know whether
@@ -24,7 +28,7 @@ bool ReplacesObject(const crdt::Operation& operation);
 
 // For each object that the batch may create without setting its expiry, the
 // index of the first such operation. The default applies if the object does not
-// exist, or if that operation ReplacesTime().
+// exist, if that operation ReplacesTime(), or if the batch recreates it.
 std::vector<size_t> DefaultTtlCandidates(
     absl::Span<const crdt::Operation> operations,
     const std::vector<bool>& not_observed);

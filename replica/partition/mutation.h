@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/types/span.h"
 #include "crdt/dot.h"
 #include "crdt/path.h"
 #include "replica/bucket_properties.h"
@@ -23,9 +24,10 @@ struct ExpiryClock {
   // Enough peers go by it that content may be removed for it.
   bool sure = true;
   const BucketDefaults* buckets = nullptr;  // null: none says anything
-  // The running processes of other nodes, by node; null: none.
+  // The running processes of other nodes, by node. Set with `owners`.
   const std::map<NodeId, crdt::ActorId>* peers = nullptr;
-  bool confirmed = false;  // both as in ExpiryCheck
+  absl::Span<const NodeId> owners = {};  // of the partition
+  bool confirmed = false;                // both as in ExpiryCheck
   IfExpired in_doubt = IfExpired::kRefuse;
   // When its values were written, if that is not `now_ms`.
   uint64_t written_ms = 0;

@@ -196,11 +196,14 @@ std::optional<uint8_t> CheckByteOf(crdt::Type leaf_type, const Leaf& leaf) {
   return kinds.check_byte();
 }
 
-std::string EncodeExplodedHeader(const ObjectHeader& header) {
+std::string EncodeExplodedHeader(crdt::Type type, const ObjectHeader& header) {
   std::string bytes;
   crdt::Writer out(&bytes);
   out.Byte(crdt::kCodecVersion);
-  const uint64_t latest_ms = header.times.latest_ms;
+  // Earlier releases expect no "never" in the header of a string.
+  const bool omits_time = type == crdt::Type::kString &&
+                          header.times.is_never() && !header.recorded;
+  const uint64_t latest_ms = omits_time ? 0 : header.times.latest_ms;
   const uint8_t form =
       FormOf(latest_ms > 0 ? kExplodedExpires : kExploded, header);
   out.Byte(form);

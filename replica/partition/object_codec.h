@@ -36,6 +36,8 @@ namespace dovetail::replica {
 
 // What a header says about its object's expiry (crdt/expiry.h).
 struct ObjectExpiry {
+  static constexpr uint64_t kDueAtOnce = 1;
+
   crdt::ExpiryTimes times;
   // Absent until a delta or row with one arrives (Feature::kWriteTimes).
   std::optional<crdt::WriteTime> recorded;
@@ -58,7 +60,7 @@ struct ObjectExpiry {
   }
   // When the reaper has to look at it, also for a cancelled time; 0: never.
   uint64_t due_ms() const {
-    if (times.is_never()) return visible == 0 ? 1 : 0;
+    if (times.is_never()) return visible == 0 ? kDueAtOnce : 0;
     return times.latest_ms;
   }
   // Of a counter that was reset there may be a row that shows nothing.
@@ -93,10 +95,10 @@ absl::StatusOr<crdt::Leaf> DecodeLeafRow(const crdt::ObjectId& object,
 absl::StatusOr<bool> ShowsAnything(const crdt::ObjectId& object,
                                    absl::string_view header);
 // The header row of an object whose leaves have rows of their own.
-std::string EncodeExplodedHeader(const ObjectHeader& header);
+std::string EncodeExplodedHeader(crdt::Type type, const ObjectHeader& header);
 
 std::string EncodeInline(crdt::Type type, const crdt::Store& leaves,
-                         const ObjectExpiry& expiry = {});
+                         const ObjectExpiry& expiry);
 std::string EncodeLeafRow(crdt::Type leaf_type, const crdt::Leaf& leaf);
 
 // The check byte of either row; nullopt if it needs none.

@@ -456,8 +456,13 @@ void ObjectRows::WriteIndex(const Located& at, const ObjectExpiry& before) {
       rows_.DeleteOther(Family::kIndex, IndexKey(object));
     }
   }
-  if (now.times.latest_ms == before.times.latest_ms &&
-      now.due_ms() == before.due_ms())
+  // The scrub of earlier releases expects an entry for "never".
+  const auto lists_never = [&object](const ObjectExpiry& it) {
+    return it.times.is_never() && !it.recorded &&
+           object.type != crdt::Type::kString;
+  };
+  if (now.due_ms() == before.due_ms() &&
+      lists_never(now) == lists_never(before))
     return;
   const PartitionId partition =
       PartitionOfHash({at.key.hash_high, 0}, partitions_);
@@ -465,8 +470,8 @@ void ObjectRows::WriteIndex(const Located& at, const ObjectExpiry& before) {
     rows_.DeleteOther(Family::kMeta, ExpiryKey(partition, at_ms, object));
   };
   if (before.due_ms() > 0) remove(before.due_ms());
-  // Releases before 0.4.0 made an entry for "never".
-  if (before.times.is_never()) remove(crdt::kExpiresMsMax);
+  if (lists_never(before)) remove(crdt::kExpiresMsMax);
+  if (lists_never(now)) PutExpiryEntry(partition, crdt::kExpiresMsMax, object);
   if (now.due_ms() > 0 &&
       !(now.is_cancelled() &&
         DOVETAIL_MUTANT("ttl: a cancelled time is not indexed")))
@@ -529,7 +534,7 @@ absl::Status ObjectRows::WriteHeader(Located& at, uint16_t digest_leaf) {
   }
   DOVETAIL_MARK_IF("rows: a large object has become small",
                    header.count <= options_.inline_leaves_max);
-  PutHeader(at, EncodeExplodedHeader(header));
+  PutHeader(at, EncodeExplodedHeader(at.object.type, header));
   return absl::OkStatus();
 }
 

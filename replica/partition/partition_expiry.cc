@@ -45,17 +45,20 @@ absl::StatusOr<bool> Partition::AwaitsRestore(const crdt::ObjectId& object,
   if (times.empty()) {  // a string has it in its text
     DOVETAIL_ASSIGN_OR_RETURN(times, rows.Get(object, crdt::Path()));
   }
+  // A running owner still has every time that it has set, so no backup has
+  // brought it.
+  const auto is_running_owner = [&](crdt::ActorId setter) {
+    return setter == actor_ ||
+           std::ranges::any_of(clock.owners, [&](NodeId owner) {
+             const auto peer = clock.peers->find(owner);
+             return peer != clock.peers->end() && peer->second == setter;
+           });
+  };
   return std::ranges::any_of(
       times.entries(), [&](const crdt::Leaf::Entry& entry) {
-        const crdt::ActorId setter = entry.first.actor;
-        const auto is_setter = [setter](const auto& peer) {
-          return peer.second == setter;
-        };
         return (std::holds_alternative<crdt::Expiry>(entry.second) ||
                 std::holds_alternative<crdt::Text>(entry.second)) &&
-               setter != actor_ &&
-               (clock.peers == nullptr ||
-                std::ranges::none_of(*clock.peers, is_setter));
+               !is_running_owner(entry.first.actor);
       });
 }
 
@@ -116,7 +119,7 @@ absl::StatusOr<Partition::Expired> Partition::ExpiredIn(
       DOVETAIL_MARK("expiry: a write cannot confirm it");
       if (records_write_times_) continue;  // its write time cancels the time
       gone.verb = crdt::Verb::kPersist;
-      crdt::MakeAbsolute(gone, clock.now_ms);
+      if (here->visible > 0) crdt::MakeAbsolute(gone, clock.now_ms);
       expired.small.push_back(std::move(gone));
       continue;
     }
@@ -139,6 +142,9 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
   if (clock.buckets == nullptr || clock.buckets->empty() || clock.now_ms == 0) {
     return times;
   }
+  // Without write times, a default would also cover values that survive.
+  std::set<crdt::ObjectId> recreated;
+  if (records_write_times_) recreated = RecreatedIn(operations);
   for (const size_t i : DefaultTtlCandidates(operations, not_observed)) {
     const crdt::ObjectId& object = operations[i].object;
     const auto bucket = clock.buckets->find(object.bucket);
@@ -147,6 +153,7 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
                               rows_.objects().ExpiryOf(object));
     const bool here = expiring.exists();
     const bool begins_anew = ReplacesTime(operations[i]) ||
+                             recreated.contains(object) ||
                              std::ranges::count(expired.ended, object) > 0;
     if (here && !begins_anew) continue;
     DOVETAIL_MARK("expiry: by what the bucket says");

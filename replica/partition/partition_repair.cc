@@ -138,7 +138,7 @@ void PartitionRepair::FitHeader(const std::string& header,
   if (there.count == 0) {
     store_.Delete(header);
   } else if (!remains.Fits()) {
-    store_.Put(header, EncodeExplodedHeader(there));
+    store_.Put(header, EncodeExplodedHeader(remains.object.type, there));
   }
   // What was listed stays so until a peer has said what is there; what is not,
   // the passes over the indexes find (scrub.h, reaper.h).

@@ -26,6 +26,17 @@ std::optional<uint8_t> MissingCheckByte(const FoundRow& row) {
                     : CheckByteOf(LeafTypeOfRow(row), row.leaves[0].second);
 }
 
+// Earlier releases did not index a persisted object that was emptied. Adds the
+// entry if `key` is of such an object.
+bool IndexIfAbandoned(ObjectRows& rows, PartitionId partition, Family family,
+                      const std::string& key) {
+  if (family != Family::kMeta) return false;
+  const auto entry = ParseExpiryKey(key);
+  if (!entry.ok() || entry->at_ms != ObjectExpiry::kDueAtOnce) return false;
+  rows.PutExpiryEntry(partition, entry->at_ms, entry->object);
+  return true;
+}
+
 }  // namespace
 
 // Where the rows do not decode or do not add up, or an object's do not fit its
@@ -143,8 +154,9 @@ absl::Status PartitionRows::AddCheckBytes(const KeyRange& slice) {
     const std::optional<uint8_t> check = MissingCheckByte(row);
     if (!check) return;
     std::string value =
-        row.header ? EncodeInline(row.object->type, row.decoded.leaves)
-                   : EncodeLeafRow(LeafTypeOfRow(row), row.leaves[0].second);
+        row.header
+            ? EncodeInline(row.object->type, row.decoded.leaves, row.decoded)
+            : EncodeLeafRow(LeafTypeOfRow(row), row.leaves[0].second);
     AddCheckByte(check, value);
     upgraded.emplace_back(row.key, std::move(value));
   }));
@@ -247,7 +259,8 @@ absl::StatusOr<std::vector<KeyRange>> PartitionRows::FindDamage(
     // The storage reports the table, which is rebuilt from these rows.
     if (absl::IsDataLoss(entry.status())) continue;
     DOVETAIL_RETURN_IF_ERROR(entry.status());
-    if (!*entry && !rows_.PutsOther(family, key)) add_row(header);
+    if (*entry || rows_.PutsOther(family, key)) continue;
+    if (!IndexIfAbandoned(objects(), id_, family, key)) add_row(header);
   }
   place = std::move(next);
   return damaged;

@@ -58,7 +58,7 @@ struct Remains {
   }
 
  private:
-  // Releases before 0.4.0 left a string's "never" out of its header.
+  // A header without a write time omits a string's "never".
   bool HasSameTime() const {
     return decoded.times.latest_ms == there.times.latest_ms ||
            (object.type == crdt::Type::kString && there.times.is_never() &&

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "crdt/check.h"
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "replica/store/keys.h"
@@ -212,6 +213,7 @@ void Reaper::OnTurnFailed(const FailedTurn& /*why*/) {
 }
 
 void Reaper::OnAnswer(const ShardCore::Reaped& answer, Now now) {
+  DOVETAIL_CHECK(busy_.contains(answer.object));
   const Question asked = busy_.extract(answer.object).mapped();
   Partition& partition = core_.Get(answer.partition);
   if (!answer.expires_ms || !IsMine(partition) ||
@@ -238,7 +240,8 @@ void Reaper::OnAnswer(const ShardCore::Reaped& answer, Now now) {
   } else {
     DOVETAIL_MARK("reaper: removes a cancelled time");
     removal.verb = crdt::Verb::kPersist;
-    crdt::MakeAbsolute(removal, now.wall_ms);
+    // Only "never" overrides the time in a string's text, if there is one.
+    if (here->visible > 0) crdt::MakeAbsolute(removal, now.wall_ms);
   }
   busy_.emplace(answer.object, asked);
   const RequestId id{++next_request_};

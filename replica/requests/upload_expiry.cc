@@ -151,6 +151,9 @@ UploadExpiry::UploadExpiry(Partition& partition, const ExpiryClock& clock,
   }
   for (const size_t i : DefaultTtlCandidates(operations, ignored))
     targets_[operations[i].object].may_get_default = true;
+  if (!partition.records_write_times()) return;
+  for (const crdt::ObjectId& object : RecreatedIn(operations))
+    targets_[object].replaces_time = true;
 }
 
 absl::Status UploadExpiry::FindTooLateAgain() {

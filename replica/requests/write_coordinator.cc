@@ -315,8 +315,7 @@ void WriteCoordinator::AskStandInFor(NodeId absent, Job& job) {
 }
 
 void WriteCoordinator::GoOn(RequestId id, Job& job, Now now) {
-  if (job.tally.verdict() ==
-      Verdict::kMet) {  // waits for the fence or an fsync
+  if (job.tally.verdict() == Verdict::kMet) {  // awaits the fence or an fsync
     alarms_.Set(id, job.patience, absl::InfiniteDuration());
     if (job.awaits_fence)
       OnVerdict(jobs_.find(id), Verdict::kMet, absl::OkStatus());
@@ -522,8 +521,7 @@ void WriteCoordinator::ContinueOne(Now now) {
       continue;
     }
     went_on = true;
-    // A client of Redis has no timeout to give, and waits as long as it goes
-    // on.
+    // A Redis client has no timeout, and waits while there is progress.
     if (ShardCore::IsWriteOfCommand(id)) {
       Patience& patience = job->second.patience;
       alarms_.Clear(id, patience);

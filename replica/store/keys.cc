@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "crdt/check.h"
+#include "crdt/limits.h"
 #include "replica/hash.h"
 
 namespace dovetail::replica {
@@ -445,7 +446,8 @@ std::string IndexValue(uint64_t expires_ms) {
 }
 
 uint64_t ExpiresOfIndexValue(absl::string_view value) {
-  return value.size() == 8 ? ReadBigEndian(value) : 0;
+  const uint64_t at_ms = value.size() == 8 ? ReadBigEndian(value) : 0;
+  return at_ms == crdt::kExpiresMsMax ? 0 : at_ms;  // as 0.3.0 stored "never"
 }
 
 std::string ActorPrefix() { return "na"; }

@@ -141,7 +141,7 @@ TEST_CASE("Check bytes: digest reads do not depend on them") {
   sim::SimStorage storage(disk);
   RowStore rows(storage, 0);
   const auto store = [&](std::optional<uint8_t> check) {
-    std::string row = EncodeInline(Type::kString, leaves);
+    std::string row = EncodeInline(Type::kString, leaves, {});
     AddCheckByte(check, row);
     rows.Put(key.HeaderKey(), row);
     return SmallRow::Find(rows, key).value();
