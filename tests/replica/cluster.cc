@@ -204,10 +204,7 @@ RequestId Cluster::BeginOnce(uint32_t node,
 absl::StatusOr<WriteReply> Cluster::WriteOnce(
     uint32_t node, const crdt::SessionWriter::Prepared& prepared,
     RequestOptions options) {
-  std::optional<ClientReply> reply = Take(BeginOnce(node, prepared, options));
-  DOVETAIL_CHECK(reply.has_value());
-  if (!reply->body.ok()) return reply->body.status();
-  return std::get<WriteReply>(*std::move(reply->body));
+  return TakeWritten(BeginOnce(node, prepared, options));
 }
 
 RequestId Cluster::Begin(uint32_t node, std::vector<crdt::Operation> operations,
@@ -258,8 +255,12 @@ CommandAnswers Cluster::RunCommands(uint32_t node, PartitionId partition,
 absl::StatusOr<WriteReply> Cluster::Write(uint32_t node,
                                           crdt::Operation operation,
                                           RequestOptions options) {
-  std::optional<ClientReply> reply =
-      Take(Begin(node, {std::move(operation)}, options));
+  return TakeWritten(Begin(node, {std::move(operation)}, options));
+}
+
+absl::StatusOr<WriteReply> Cluster::TakeWritten(RequestId id) {
+  if (!replies_.contains(id)) DeliverAll();
+  std::optional<ClientReply> reply = Take(id);
   DOVETAIL_CHECK(reply.has_value());
   if (!reply->body.ok()) return reply->body.status();
   return std::get<WriteReply>(*std::move(reply->body));

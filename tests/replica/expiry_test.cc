@@ -10,6 +10,7 @@
 #include "replica/measure/peer_clocks.h"
 #include "replica/store/keys.h"
 #include "tests/replica/cluster.h"
+#include "tests/replica/expiring.h"
 
 namespace dovetail::replica {
 namespace {
@@ -17,66 +18,16 @@ namespace {
 using crdt::Operation;
 using crdt::Type;
 using crdt::Verb;
+using expiring::ExpireIn;
+using expiring::ExpiryEntries;
+using expiring::Pass;
+using expiring::Persist;
+using expiring::ReadSet;
+using expiring::Removed;
+using expiring::RowsAt;
+using expiring::WriteEverywhere;
+using expiring::WriteExpiring;
 using InFlight = Cluster::InFlight;
-
-Operation ExpireIn(Type type, std::string key, absl::Duration in) {
-  Operation operation = Op(type, Verb::kExpireIn, std::move(key));
-  operation.amount = absl::ToInt64Milliseconds(in);
-  return operation;
-}
-Operation Persist(Type type, std::string key) {
-  return Op(type, Verb::kPersist, std::move(key));
-}
-
-crdt::ReadResult ReadSet(Cluster& cluster, uint32_t node, std::string key) {
-  crdt::ReadSpec spec;
-  spec.object = {"b", std::move(key), Type::kSet};
-  auto result = cluster.Read(node, spec);
-  REQUIRE_MESSAGE(result.ok(), result.status().ToString());
-  return *std::move(result);
-}
-
-// Writes at `node` and lets everybody have it, the clocks too.
-void WriteEverywhere(Cluster& cluster, uint32_t node, Operation operation) {
-  REQUIRE(cluster.Write(node, std::move(operation)).ok());
-  cluster.DeliverAll();
-}
-void WriteExpiring(Cluster& cluster, std::string key, absl::Duration in) {
-  WriteEverywhere(cluster, 0, AddTo(key, {"x", "y"}));
-  WriteEverywhere(cluster, 0, ExpireIn(Type::kSet, key, in));
-}
-
-// Time with timers and messages, in steps of a second.
-void Pass(Cluster& cluster, int seconds) {
-  for (int i = 0; i < seconds; ++i) {
-    cluster.Advance(absl::Seconds(1));
-    cluster.DeliverAll();
-  }
-}
-
-uint64_t Removed(Cluster& cluster) {
-  uint64_t removed = 0;
-  for (uint32_t node = 0; node < cluster.size(); ++node) {
-    removed += cluster.at(node).stats().expired_removed;
-  }
-  return removed;
-}
-
-uint64_t RowsAt(Cluster& cluster, uint32_t node) {
-  uint64_t rows = 0;
-  for (const PartitionDigest& digest : cluster.at(node).Digests()) {
-    rows += digest.row_entries;
-  }
-  return rows;
-}
-
-size_t ExpiryEntries(Cluster& cluster, uint32_t node) {
-  size_t entries = 0;
-  for (const auto& [key, value] : cluster.disk(node).keys(Family::kMeta)) {
-    entries += key.starts_with('p') && key[3] == 'E' ? 1 : 0;
-  }
-  return entries;
-}
 
 TEST_CASE(
     "Expiry: it is hidden at its time by every replica, and nothing else "
@@ -304,7 +255,7 @@ TEST_CASE("Expiry: two clocks that differ remove nothing between them") {
   CHECK(Removed(cluster) == 0);
 }
 
-TEST_CASE("Expiry: a node that nobody confirms writes to nothing expired") {
+TEST_CASE("Expiry: a node that nobody confirms deletes nothing") {
   Cluster cluster(3);
   WriteExpiring(cluster, "k", absl::Seconds(5));
   cluster.Crash(1);
@@ -314,9 +265,9 @@ TEST_CASE("Expiry: a node that nobody confirms writes to nothing expired") {
   cluster.Part(1, 2);
   cluster.Advance(absl::Seconds(6));
   cluster.network().clear();
-  const auto refused = cluster.Write(1, AddTo("k", {"z"}));
-  CHECK(refused.status().code() == absl::StatusCode::kUnavailable);
-  REQUIRE(cluster.Write(1, AddTo("other", {"z"})).ok());
+  CHECK(absl::IsUnavailable(cluster.Write(1, RemoveFrom("k", {"x"})).status()));
+  REQUIRE(cluster.Write(1, AddTo("k", {"z"})).ok());
+  CHECK(cluster.Show(1, Type::kSet, "k") == "{x, y, z}");
 }
 
 // A keep-alive that comes after the logout: had its time stayed, the next login

@@ -1,0 +1,478 @@
+// The promises about TTLs (docs/semantics.md), each with a history in which a
+// simpler design loses a write or keeps one for ever.
+#include <doctest/doctest.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "crdt/session.h"
+#include "replica/store/keys.h"
+#include "tests/replica/cluster.h"
+#include "tests/replica/expiring.h"
+
+namespace dovetail::replica {
+namespace {
+
+using crdt::Operation;
+using crdt::Type;
+using crdt::Verb;
+using expiring::ExpireIn;
+using expiring::ExpiryEntries;
+using expiring::Persist;
+using expiring::ReadSet;
+using expiring::Removed;
+using expiring::RowsAt;
+
+Operation ExpireAt(Type type, uint64_t at_ms) {
+  Operation operation = Op(type, Verb::kExpireAt, "k");
+  operation.amount = static_cast<int64_t>(at_ms);
+  return operation;
+}
+
+// Adds or writes `value`, a number, to the object "k".
+Operation Put(Type type, const std::string& value) {
+  if (type == Type::kSet) return AddTo("k", {value});
+  if (type == Type::kCounter) return Count("k", std::stoll(value));
+  Operation operation = Op(type, Verb::kWrite, "k");
+  operation.value = type == Type::kJson ? "{\"v\":" + value + "}" : value;
+  if (type == Type::kMap) operation.fields = {{value, Type::kRegister}};
+  return operation;
+}
+
+constexpr Type kTypes[] = {Type::kSet, Type::kCounter, Type::kRegister,
+                           Type::kMap, Type::kString,  Type::kJson};
+
+// A cluster in which one node can be cut off.
+class TtlCluster : public Cluster {
+ public:
+  explicit TtlCluster(uint32_t nodes = 3) : Cluster(nodes) { Begin(); }
+  explicit TtlCluster(Placement placement) : Cluster(std::move(placement), {}) {
+    Begin();
+  }
+
+  void SetDefaultTtl(uint64_t ttl_ms) {
+    auto buckets = std::make_shared<BucketDefaults>();
+    (*buckets)["b"].ttl_ms = ttl_ms;
+    for (uint32_t node = 0; node < size(); ++node)
+      at(node).HandleBuckets(buckets);
+  }
+  void Isolate(uint32_t node) {
+    isolated_ = node;
+    for (uint32_t other = 0; other < size(); ++other) {
+      if (other != node) Part(node, other);
+    }
+  }
+  void Heal() {
+    const uint32_t node = std::exchange(isolated_, std::nullopt).value();
+    for (uint32_t other = 0; other < size(); ++other) {
+      if (other != node) Meet(node, other);
+    }
+  }
+  // While it is set, no node catches up; reads are answered.
+  void HoldBackSync(bool holds) { holds_back_ = holds; }
+
+  void Flush() {
+    DeliverAll([this](const InFlight& item) {
+      const auto& body = item.message.body;
+      return (isolated_ && (item.from == NodeId{*isolated_} ||
+                            item.to == NodeId{*isolated_})) ||
+             (holds_back_ && !std::holds_alternative<ReadQuery>(body) &&
+              !std::holds_alternative<ReadAnswer>(body));
+    });
+    network().clear();
+  }
+  void Pass(int seconds) {
+    for (int i = 0; i < 2 * seconds; ++i) {
+      Advance(absl::Milliseconds(500));
+      Flush();
+    }
+  }
+
+  absl::StatusOr<ClientReply> Await(RequestId id) {
+    for (int i = 0; i < 200; ++i) {
+      Flush();
+      if (std::optional<ClientReply> reply = Take(id)) {
+        if (!reply->body.ok()) return reply->body.status();
+        return *std::move(reply);
+      }
+      Advance(absl::Milliseconds(100));
+    }
+    return absl::InternalError("no reply");
+  }
+  absl::Status Try(uint32_t node, std::vector<Operation> batch,
+                   RequestOptions options = W(1)) {
+    return Await(Cluster::Begin(node, std::move(batch), options)).status();
+  }
+  void Do(uint32_t node, std::vector<Operation> batch) {
+    REQUIRE(Try(node, std::move(batch)) == absl::OkStatus());
+  }
+
+  // What an edge writes now, and uploads later.
+  WriteRequest Offline(std::vector<Operation> batch, Lifetime lifetime) {
+    auto prepared = edge_.Prepare(std::move(batch), {now().wall_ms, 0}).value();
+    WriteRequest write{std::move(prepared.operations), prepared.id};
+    write.offline.emplace().lifetimes = {lifetime};
+    return write;
+  }
+  WriteRequest OfflineWithTtl(Operation value, uint64_t ttl_ms) {
+    const uint64_t at_ms = now().wall_ms + ttl_ms;
+    const Type type = value.object.type;
+    return Offline({std::move(value), ExpireAt(type, at_ms)},
+                   {.after_ms = at_ms, .final_ms = at_ms});
+  }
+  void Upload(uint32_t node, WriteRequest write) {
+    REQUIRE(Await(Submit(node, std::move(write), W(1))).status() ==
+            absl::OkStatus());
+  }
+
+  // What all owners show once every deletion that is due has been made.
+  std::string Outcome(Type type = Type::kSet) {
+    Pass(40);
+    if (placement().Owners({}).size() == size()) CHECK(Differences() == "");
+    std::string shown = Show(0, type, "k");
+    for (const NodeId owner : placement().Owners({}))
+      CHECK(Show(static_cast<uint32_t>(owner), type, "k") == shown);
+    return shown;
+  }
+
+ private:
+  void Begin() {
+    Enable({Feature::kWriteTimes, Feature::kJson, Feature::kStrings});
+    Pass(2);  // the nodes compare their clocks
+  }
+
+  std::optional<uint32_t> isolated_;
+  bool holds_back_ = false;
+  crdt::SessionWriter edge_{crdt::MakeActorId(crdt::ActorKind::kSession, 7)};
+};
+
+Operation ExpireSetIn(int seconds) {
+  return ExpireIn(Type::kSet, "k", absl::Seconds(seconds));
+}
+
+// What one store shows after these values.
+std::string ShownAfter(Type type, const std::vector<std::string>& values) {
+  TtlCluster store(1);
+  for (const std::string& value : values) store.Do(0, {Put(type, value)});
+  return store.Show(0, type, "k");
+}
+
+// Node 0 sets a TTL that node 2 never hears of in time.
+void WriteAfterAnUnknownTime(TtlCluster& cluster) {
+  cluster.Do(0, {AddTo("k", {"old"})});
+  cluster.Isolate(2);
+  cluster.Do(0, {ExpireSetIn(2)});
+  cluster.Pass(5);
+  cluster.Do(2, {AddTo("k", {"new"})});
+}
+
+// Node 2 is cut off, and has missed an extension of the time that has passed.
+void MissAnExtension(TtlCluster& cluster, const Operation& extension) {
+  cluster.Do(0, {AddTo("k", {"old"}), ExpireSetIn(4)});
+  cluster.Isolate(2);
+  cluster.Do(0, {extension});
+  cluster.Pass(6);
+}
+
+TEST_CASE("TTLs: a write after a time that it never saw survives") {
+  TtlCluster cluster;
+  WriteAfterAnUnknownTime(cluster);
+  cluster.Heal();
+  CHECK(cluster.Outcome() == "{new, old}");
+  CHECK(ExpiryEntries(cluster, 0) == 0);
+}
+
+TEST_CASE("TTLs: row repair brings the write time") {
+  TtlCluster cluster;
+  WriteAfterAnUnknownTime(cluster);
+  cluster.ForgetLog(2);
+  cluster.Heal();
+  cluster.StartRanges(0, 2);
+  cluster.Pass(2);
+  CHECK(cluster.Show(0, Type::kSet, "k") == "{new, old}");
+}
+
+TEST_CASE("TTLs: a quorum read joins the write times") {
+  TtlCluster cluster;
+  WriteAfterAnUnknownTime(cluster);
+  cluster.HoldBackSync(true);
+  cluster.Heal();
+  crdt::ReadSpec spec;
+  spec.object = {"b", "k", Type::kSet};
+  const auto reply = cluster.Await(cluster.BeginRead(0, spec, Cluster::R(3)));
+  REQUIRE(reply.ok());
+  CHECK(crdt::ToString(std::get<ReadReply>(*reply->body).result.view) ==
+        "{new, old}");
+}
+
+TEST_CASE("TTLs: a value that arrives after its time stays expired") {
+  for (const Type type : kTypes) {
+    CAPTURE(type);
+    TtlCluster cluster;
+    cluster.Isolate(2);
+    cluster.Do(0, {Put(type, "1"), ExpireIn(type, "k", absl::Seconds(2))});
+    cluster.Pass(4);
+    cluster.Heal();
+    cluster.Pass(2);
+    CHECK(cluster.Show(2, type, "k") == ShownAfter(type, {}));
+    CHECK(cluster.Outcome(type) == ShownAfter(type, {}));
+    CHECK(ExpiryEntries(cluster, 2) == 0);
+  }
+}
+
+TEST_CASE("TTLs: an earlier write that arrives later hides nothing") {
+  TtlCluster cluster;
+  cluster.Isolate(2);
+  cluster.Do(0, {AddTo("k", {"early"}), ExpireSetIn(2)});
+  cluster.Pass(5);
+  cluster.Do(2, {AddTo("k", {"late"})});
+  cluster.Heal();
+  cluster.Pass(2);
+  CHECK(cluster.Show(2, Type::kSet, "k") == "{early, late}");
+}
+
+TEST_CASE("TTLs: a node that has missed an extension deletes nothing") {
+  for (const Operation& extension :
+       {ExpireSetIn(3600), Persist(Type::kSet, "k")}) {
+    for (const int situation : {0, 1, 2}) {
+      CAPTURE(extension.verb);
+      CAPTURE(situation);  // cut off, with a backlog, just back
+      TtlCluster cluster;
+      MissAnExtension(cluster, extension);
+      cluster.HoldBackSync(situation == 1);
+      if (situation > 0) cluster.Heal();
+      if (situation == 1)
+        CHECK(absl::IsUnavailable(cluster.Try(2, {AddTo("k", {"refused"})})));
+      cluster.HoldBackSync(false);
+      cluster.Do(2, {AddTo("k", {"new"})});
+      if (situation == 0) cluster.Heal();
+      CHECK(cluster.Outcome() == "{new, old}");
+    }
+  }
+}
+
+TEST_CASE("TTLs: without a majority only sloppy writes of values proceed") {
+  TtlCluster cluster;
+  MissAnExtension(cluster, ExpireSetIn(3600));
+  RequestOptions strict = Cluster::W(1);
+  strict.quorums = Quorums::kStrict;
+  CHECK(absl::IsUnavailable(cluster.Try(2, {AddTo("k", {"new"})}, strict)));
+  CHECK(absl::IsUnavailable(cluster.Try(2, {RemoveFrom("k", {"old"})})));
+  CHECK(absl::IsUnavailable(cluster.Try(2, {ExpireSetIn(1)})));
+  cluster.Heal();
+  CHECK(cluster.Outcome() == "{old}");
+}
+
+TEST_CASE("TTLs: a fallback node hands off what has expired in its copy") {
+  TtlCluster cluster(OwnedByThree());
+  cluster.Isolate(2);
+  REQUIRE(cluster.Try(0, {AddTo("k", {"x"}), ExpireSetIn(4)}, Cluster::W(3)) ==
+          absl::OkStatus());
+  cluster.Heal();
+  cluster.Isolate(3);
+  REQUIRE(RowsAt(cluster, 3) > 0);
+  cluster.Do(0, {ExpireSetIn(3600)});
+  cluster.Pass(30);
+  cluster.Heal();
+  CHECK(cluster.Outcome() == "{x}");
+  CHECK(RowsAt(cluster, 3) == 0);
+}
+
+TEST_CASE("TTLs: a late upload's TTL deletes nothing that was written later") {
+  for (const Type type : kTypes) {
+    CAPTURE(type);
+    TtlCluster cluster(1);
+    WriteRequest draft = cluster.OfflineWithTtl(Put(type, "1"), 2'000);
+    cluster.Pass(3);
+    cluster.Do(0, {Put(type, "500")});
+    cluster.Upload(0, std::move(draft));
+    CHECK(cluster.Show(0, type, "k") == ShownAfter(type, {"500"}));
+    CHECK(cluster.Outcome(type) == ShownAfter(type, {"500"}));
+    CHECK(ExpiryEntries(cluster, 0) == 0);
+  }
+}
+
+TEST_CASE("TTLs: a persist wins over a concurrent time") {
+  for (const Type type : kTypes) {
+    CAPTURE(type);
+    TtlCluster cluster;
+    cluster.Do(0, {Put(type, "1"), ExpireIn(type, "k", absl::Seconds(5))});
+    cluster.Isolate(2);
+    cluster.Do(2, {ExpireIn(type, "k", absl::Seconds(8))});
+    cluster.Do(0, {Persist(type, "k")});
+    cluster.Heal();
+    CHECK(cluster.Outcome(type) == ShownAfter(type, {"1"}));
+  }
+}
+
+TEST_CASE("TTLs: an upload to a node that missed an extension is kept") {
+  TtlCluster cluster;
+  const uint64_t at_ms = cluster.now().wall_ms + 4'000;
+  WriteRequest write = cluster.Offline(
+      {AddTo("k", {"edge"})},
+      {.before_ms = at_ms, .after_ms = at_ms, .final_ms = at_ms});
+  MissAnExtension(cluster, ExpireSetIn(3600));
+  cluster.Do(2, {AddTo("k", {"new"})});
+  cluster.Upload(2, std::move(write));
+  cluster.Heal();
+  CHECK(cluster.Outcome() == "{edge, new, old}");
+}
+
+TEST_CASE("TTLs: the time that an edge knew yields to a persist") {
+  TtlCluster cluster;
+  cluster.Isolate(2);
+  const uint64_t at_ms = cluster.now().wall_ms + 5'000;
+  cluster.Do(0, {AddTo("k", {"old"}), ExpireAt(Type::kSet, at_ms)});
+  cluster.Upload(
+      2, cluster.Offline(
+             {AddTo("k", {"edge"})},
+             {.before_ms = at_ms, .after_ms = at_ms, .final_ms = at_ms}));
+  CHECK(ReadSet(cluster, 2, "k").expires_ms == at_ms);
+  cluster.Do(0, {Persist(Type::kSet, "k")});
+  cluster.Heal();
+  CHECK(cluster.Outcome() == "{edge, old}");
+}
+
+TEST_CASE("TTLs: reordered uploads do not delete a recreated object") {
+  TtlCluster cluster(1);
+  WriteRequest first = cluster.OfflineWithTtl(AddTo("k", {"first"}), 2'000);
+  cluster.Pass(3);
+  WriteRequest second = cluster.Offline({AddTo("k", {"second"})}, {});
+  // Edges of 0.2.0 send neither lifetimes nor predecessors.
+  first.offline->lifetimes.clear();
+  second.offline->lifetimes.clear();
+  cluster.Upload(0, std::move(second));
+  cluster.Upload(0, std::move(first));
+  CHECK(cluster.Outcome().find("second") != std::string::npos);
+}
+
+TEST_CASE("TTLs: a default does not delete what was stored without a TTL") {
+  TtlCluster cluster;
+  cluster.Isolate(2);
+  cluster.Do(0, {AddTo("k", {"before"})});
+  cluster.SetDefaultTtl(3'000);
+  cluster.Do(2, {AddTo("k", {"after"})});
+  cluster.Heal();
+  CHECK(cluster.Outcome() == "{after, before}");
+}
+
+TEST_CASE("TTLs: an object that one batch recreates gets the default") {
+  for (const Type type : kTypes) {
+    for (const std::string writer : {"client", "session", "edge"}) {
+      CAPTURE(type);
+      CAPTURE(writer);
+      TtlCluster cluster;
+      cluster.Do(0, {Put(type, "1")});
+      cluster.SetDefaultTtl(3'000);
+      std::vector<Operation> batch = {Op(type, Verb::kDelete, "k"),
+                                      Put(type, "2")};
+      if (writer == "client") {
+        cluster.Do(0, std::move(batch));
+      } else {
+        crdt::ReadSpec spec;
+        spec.object = batch.front().object;
+        spec.want_token = true;
+        batch.front().observed = cluster.Read(0, spec).value().token;
+        WriteRequest write = cluster.Offline(std::move(batch), {});
+        write.offline->lifetimes.clear();
+        if (writer == "session") write.offline.reset();
+        cluster.Upload(0, std::move(write));
+      }
+      CHECK(cluster.Show(1, type, "k") == ShownAfter(type, {"2"}));
+      CHECK(cluster.Outcome(type) == ShownAfter(type, {}));
+    }
+  }
+}
+
+TEST_CASE("TTLs: a persist does not outlive the values of its object") {
+  TtlCluster cluster;
+  cluster.SetDefaultTtl(3'000);
+  cluster.Do(0, {AddTo("k", {"x"}), Persist(Type::kSet, "k")});
+  cluster.Do(0, {RemoveFrom("k", {"x"})});
+  SUBCASE("a new value gets the default") {
+    cluster.Do(0, {AddTo("k", {"y"})});
+    CHECK(ReadSet(cluster, 1, "k").expires_ms > 0);
+  }
+  SUBCASE("without one, its row is deleted") {}
+  CHECK(cluster.Outcome() == "{}");
+  CHECK(RowsAt(cluster, 1) == 0);
+}
+
+TEST_CASE("TTLs: a time that has passed when it is set ends the object") {
+  for (const Type type : kTypes) {
+    for (const bool with_value : {false, true}) {
+      CAPTURE(type);
+      CAPTURE(with_value);
+      TtlCluster cluster;
+      cluster.Do(0, {Put(type, "1")});
+      std::vector<Operation> batch = {
+          ExpireAt(type, cluster.now().wall_ms - 60'000)};
+      if (with_value) batch.insert(batch.begin(), Put(type, "2"));
+      cluster.Do(0, std::move(batch));
+      CHECK(cluster.Show(1, type, "k") == ShownAfter(type, {}));
+      CHECK(cluster.Outcome(type) == ShownAfter(type, {}));
+    }
+  }
+}
+
+TEST_CASE("TTLs: a fast clock does not cancel a TTL that is set later") {
+  TtlCluster cluster;
+  cluster.Isolate(2);
+  cluster.Crash(2);
+  cluster.SetClock(2, absl::Seconds(8));
+  REQUIRE(cluster.Start(2).ok());
+  cluster.Isolate(2);
+  cluster.Do(2, {Count("k", 1)});
+  cluster.SetClock(2, absl::ZeroDuration());
+  cluster.Heal();
+  cluster.Pass(2);
+  cluster.Do(0, {ExpireIn(Type::kCounter, "k", absl::Seconds(1))});
+  CHECK(cluster.Outcome(Type::kCounter) == ShownAfter(Type::kCounter, {}));
+}
+
+TEST_CASE("TTLs: the scrub indexes what an earlier release left persisted") {
+  TtlCluster cluster(1);
+  cluster.Do(0, {AddTo("k", {"x"}), Persist(Type::kSet, "k")});
+  cluster.Do(0, {RemoveFrom("k", {"x"})});
+  cluster.Crash(0);
+  WriteBatch batch;
+  batch.Delete(Family::kMeta, ExpiryKey({}, 1, {"b", "k", Type::kSet}));
+  REQUIRE(
+      sim::SimStorage(cluster.disk(0)).Commit(batch, CommitMode::kSynced).ok());
+  REQUIRE(ExpiryEntries(cluster, 0) == 0);
+  REQUIRE(cluster.Start(0).ok());
+  cluster.Scrub(0);
+  cluster.Pass(20);
+  CHECK(cluster.at(0).stats().corruptions == 0);
+  CHECK(RowsAt(cluster, 0) == 0);
+}
+
+TEST_CASE("TTLs: a restore keeps what a later part of it extends") {
+  TtlCluster source;
+  MissAnExtension(source, Persist(Type::kSet, "k"));
+  TtlCluster target(OwnedByThree());
+  target.SkipActors(100);
+  for (uint32_t node = 0; node < target.size(); ++node) {
+    target.Crash(node);
+    REQUIRE(target.Start(node).ok());
+    target.at(node).SetRestoring(true);
+  }
+  for (const uint32_t backup : {2, 0}) {
+    target.Crash(3);
+    target.disk(3) = source.disk(backup);
+    REQUIRE(target.Start(3).ok());
+    target.Pass(40);
+    REQUIRE(RowsAt(target, 3) == 0);
+    target.Do(0, {AddTo("k", {"new"})});
+  }
+  for (uint32_t node = 0; node < 3; ++node) target.at(node).SetRestoring(false);
+  CHECK(target.Outcome() == "{new, old}");
+  CHECK(Removed(target) == 0);
+}
+
+}  // namespace
+}  // namespace dovetail::replica
