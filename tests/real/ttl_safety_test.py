@@ -1,0 +1,156 @@
+#!/usr/bin/env python3
+"""Neither a restart nor a restore loses an object whose TTL was extended.
+
+  python3 tests/real/ttl_safety_test.py --bin build/dev/bin
+"""
+
+import json
+import sys
+import threading
+import time
+
+import bulk
+import by_hand
+import harness
+
+QUORUM = "--w quorum --quorums strict"
+GRACE_SECONDS = 10
+SLOWNESS = 1 if harness.TIMED else 4
+
+
+def write_with_ttl(site, names, seconds, size=10):
+    """Returns the time by which all of these TTLs have run out."""
+    at_ms = int((time.time() + seconds) * 1000)
+    bulk.execute(site, "a", (one for key in names for one in (
+        bulk.on(key, "set", "add", elements=["old", bulk.noise(size)]),
+        bulk.on(key, "set", "expire-at", at_ms=at_ms))), QUORUM)
+    return at_ms / 1000
+
+
+def extend(site, machine, names, before):
+    bulk.execute(site, machine, (
+        bulk.on(key, "set", "persist") if i % 2 else
+        bulk.on(key, "set", "expire", ttl_ms=9_000_000)
+        for i, key in enumerate(names)), QUORUM)
+    harness.require(time.time() < before, "the machine is too slow for the TTL")
+
+
+def sleep_until(moment):
+    time.sleep(max(0, moment - time.time()))
+
+
+def require_elements(site, machine, names, elements):
+    reads = bulk.text_of(bulk.on(key, "set", "read") for key in names)
+    lines = site.run(machine, "exec --r all --quorums strict",
+                     lines=reads).splitlines()
+    whole = sum(all(json.dumps(one) in line for one in elements)
+                for line in lines)
+    harness.require(whole == len(names),
+                    f"{len(names) - whole} of {len(names)} objects lost values")
+
+
+def stop(site, machine):
+    site.processes[machine].terminate()
+    site.processes[machine].wait()
+
+
+class Load(threading.Thread):
+    """Gives a stopped node a backlog. Failed writes do not matter."""
+
+    def __init__(self, site):
+        super().__init__(daemon=True)
+        self.site = site
+        self.machine = "a"
+        self.done = threading.Event()
+
+    def run(self):
+        while not self.done.wait(0.05):
+            self.site.attempt(self.machine, "exec --in-flight 16", bulk.text_of(
+                bulk.writes(bulk.keys(200), 2000, "load")))
+
+
+def add_at_once(site, machine, names):
+    """To a node that has only just started. A refused write is repeated."""
+    lines = bulk.text_of(bulk.on(key, "set", "add", elements=["new"])
+                         for key in names)
+    harness.wait_until(
+        lambda: site.attempt(machine, "exec --in-flight 64",
+                             lines).returncode == 0, "the writes to succeed")
+
+
+def rolling_restart(site):
+    site.found(*"abc")
+    everything = bulk.keys(site.options.objects)
+    load = Load(site)
+    load.start()
+    for i, machine in enumerate("cba"):
+        names = everything[i::3]
+        passes = write_with_ttl(site, names, SLOWNESS * 15)
+        load.machine = "b" if machine == "a" else "a"
+        stop(site, machine)
+        time.sleep(3)
+        extend(site, load.machine, names, passes)
+        sleep_until(passes + 0.5)
+        site.start(machine, site.members("abc"))
+        add_at_once(site, machine, names)
+    load.done.set()
+    load.join()
+    site.run("a", "backup create mon --to repo")
+    require_elements(site, "a", everything, ["old", "new"])
+    site.kill(*"abc")
+    site.found(*"xyz")
+    site.run("x", "backup restore repo", ": restored")
+    require_elements(site, "x", everything, ["old", "new"])
+
+
+def stale_backup(site):
+    """Of a cluster whose logs hold TTLs that have passed, and then extend them.
+    Returns the keys."""
+    site.found(*"abc")
+    site.kill("c")
+    names = bulk.keys(1000)
+    passes = write_with_ttl(site, [*names, "ends"], SLOWNESS * 10, 10_000)
+    extend(site, "a", names, passes)
+    site.run("a", "backup create mon --to repo")
+    site.kill(*"ab")
+    sleep_until(passes + GRACE_SECONDS + 1)
+    return names
+
+
+def is_suspended(site):
+    return site.ask("x", "cluster status")[0].get("restoring") == ["prod"]
+
+
+def restore(site):
+    names = stale_backup(site)
+    site.found("x")
+    site.run("x", "backup restore repo", ": restored")
+    require_elements(site, "x", names, ["old"])
+    site.run("x", "ttl b ends set", "absent")
+    harness.require(not is_suspended(site),
+                    "expiry is still suspended")
+
+
+def killed_restore(site):
+    names = stale_backup(site)
+    site.found("x")
+
+    site.interrupt("x", "backup restore repo", lambda: is_suspended(site))
+    stop(site, "x")
+    site.start("x")
+    site.soon("x", "set read b k0")
+    site.run("x", "cluster abandon-restore wrong", "no backup of", 1)
+    harness.require(is_suspended(site), "the restart has ended the restore")
+    time.sleep(GRACE_SECONDS)
+    site.soon("x", "backup restore repo", ": restored")
+    require_elements(site, "x", names, ["old"])
+    site.run("x", "cluster abandon-restore prod", "no backup of", 1)
+
+    site.interrupt("x", "backup restore repo", lambda: is_suspended(site))
+    site.run("x", "cluster abandon-restore prod")
+    harness.require(not is_suspended(site), "expiry is still suspended")
+
+
+if __name__ == "__main__":
+    sys.exit(by_hand.main(__doc__, rolling_restart, restore, killed_restore,
+                          objects=5000))
