@@ -109,8 +109,7 @@ TEST_CASE("Mirror: a write does what it does at a node, here and when sent") {
     later.Enable({Feature::kJson});
     for (std::vector<WriteRequest> left = till.Pending(); !left.empty();) {
       const auto one = left.begin() + rng.Below(left.size());
-      REQUIRE(
-          later.Take(later.Submit(0, *one, Cluster::W(1))).value().body.ok());
+      REQUIRE(later.TakeWritten(later.Submit(0, *one, Cluster::W(1))).ok());
       if (!rng.OneIn(5)) left.erase(one);
     }
     for (const Type type : crdt::kAllTypes) {

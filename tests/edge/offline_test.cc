@@ -139,7 +139,7 @@ bool CompareWithOnline(Type type, uint64_t seed) {
       one.object.key = "online";
       absl::StrAppend(&history, " ", crdt::VerbName(one.verb), " ", one.amount);
     }
-    REQUIRE(it.cluster.Take(it.cluster.Begin(0, batch)).value().body.ok());
+    REQUIRE(it.cluster.TakeWritten(it.cluster.Begin(0, batch)).ok());
     it.cluster.DeliverAll();
     if (random.Below(8) == 0) it.till.Restart();
     it.Wait(random.Below(3));
@@ -309,6 +309,7 @@ TEST_CASE("Offline: a resent TTL spares values that its coordinator lacks") {
   write.offline->resent = ExpiringValues();
   it.cluster.Begin(0, {AddTo("k", {"theirs"})});
   it.cluster.Submit(2, write, {});
+  it.cluster.DeliverAll();
   it.Wait(2);
   CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{theirs} until 0");
 }
@@ -526,6 +527,8 @@ TEST_CASE("Offline: a session's write of any type gets the default TTL") {
       it.cluster.Advance(absl::Milliseconds(1));
       REQUIRE(it.cluster.Take(id).value().body.ok());
       const crdt::ReadResult read = it.Read(type, "k");
+      CAPTURE(crdt::TypeName(type));
+      CAPTURE(crdt::VerbName(write.operations.front().verb));
       CHECK((!read.view.present || read.expires_ms > it.now_ms()));
     }
   }

@@ -367,7 +367,7 @@ TEST_CASE("Wide: every type expires whole, on nodes and devices") {
     visits.till.Do(addition);
     visits.Run(absl::Seconds(6));
     visits.till.Do(addition, visits.cluster.now().wall_ms);
-    visits.Write(addition);
+    REQUIRE(visits.Await(visits.cluster.Begin(0, {addition})).body.ok());
     CHECK(EntryRowsOn(visits.till.medium()) == 0);
     CHECK(EntryRowsOn(visits.cluster.disk(0)) == 0);
     CHECK(visits.till.Show(root, "k", visits.cluster.now().wall_ms) ==

@@ -428,7 +428,9 @@ TEST_CASE("Peer codec: what is out of range in a write is refused") {
          m.getReplicate().initRelayTo(1000);
        }},
       {"a delta of",
-       [](auto m) { m.initReplicate().initDelta(crdt::kDeltaBytesMax + 1); }},
+       [](auto m) {
+         m.initReplicate().initDelta(crdt::kSentDeltaBytesMax + 1);
+       }},
       {"event range", [](auto m) { m.initAck().initEvents().setFirst(1); }},
       {"event range",
        [](auto m) {

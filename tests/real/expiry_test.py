@@ -114,7 +114,7 @@ def test(options, directory):
                 "--ttl", "1s", "--w=3")
         check_says_so(cluster, wrong)
         clocks[2].shift(0)
-        harness.wait_until(lambda: entries(cluster, wrong) == 2 + 2 * OBJECTS,
+        harness.wait_until(lambda: entries(cluster, wrong) == 3 + 2 * OBJECTS,
                            "removal once the clocks agree", PATIENCE_SECONDS)
         cluster.stop_all()
     print(f"{3 * OBJECTS} objects expired or did not, each as it should")

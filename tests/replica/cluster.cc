@@ -260,6 +260,7 @@ absl::StatusOr<WriteReply> Cluster::Write(uint32_t node,
 
 absl::StatusOr<WriteReply> Cluster::TakeWritten(RequestId id) {
   if (!replies_.contains(id)) DeliverAll();
+  if (!replies_.contains(id)) Advance(absl::Microseconds(1));
   std::optional<ClientReply> reply = Take(id);
   DOVETAIL_CHECK(reply.has_value());
   if (!reply->body.ok()) return reply->body.status();

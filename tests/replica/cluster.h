@@ -85,8 +85,10 @@ class Cluster {
   // Delivers everything, and lets time pass, until they are answered.
   CommandAnswers RunCommands(uint32_t node, PartitionId partition,
                              CommandBatch batch);
-  // Begin and Take. Only a write that is not answered in its own turn, as when
-  // it finds its object expired, delivers messages.
+  // Delivers messages only if the write is not answered in its own turn, as
+  // when it finds its object expired.
+  absl::StatusOr<WriteReply> TakeWritten(RequestId id);
+  // Begin and Take, or TakeWritten.
   absl::StatusOr<WriteReply> Write(uint32_t node, crdt::Operation operation,
                                    RequestOptions options = W(1));
   absl::StatusOr<WriteReply> WriteOnce(
@@ -162,7 +164,6 @@ class Cluster {
   // If it is `quick`, `step` must not touch the storage of the node.
   void HoldToQuick(uint32_t node, bool quick, absl::FunctionRef<void()> step);
   void EndTurn(uint32_t node);
-  absl::StatusOr<WriteReply> TakeWritten(RequestId id);
   Now NowAt(uint32_t node) const {
     const int64_t off = absl::ToInt64Milliseconds(nodes_[node].clock_off);
     return {steady_,

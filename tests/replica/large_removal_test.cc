@@ -175,7 +175,7 @@ TEST_CASE("Large removals: what has expired is passed over once") {
   alone.storage.passed = 0;
   ExpiryClock clock;
   clock.now_ms = 2'000;
-  clock.only_expired = true;
+  clock.confirmed = clock.only_expired = true;
   const crdt::Operation gone = Op(crdt::Type::kSet, crdt::Verb::kDelete, "k");
   for (bool more = true; more;) {
     MutateOutcome outcome = alone.Mutate(gone, clock);

@@ -173,11 +173,12 @@ class Schedule {
     options.here = true;
     const RequestId id = cluster_.Begin(node, {RandomOperation(rng_)}, options);
     auto reply = cluster_.Take(id);
-    // What has expired and is large goes first, in turns of its own.
+    // What has expired and is large goes first, in turns of its own. Or the
+    // write waits in vain for a majority to confirm that.
     for (int part = 0; !reply.has_value(); ++part) {
-      REQUIRE(part < 100);
+      REQUIRE(part < 200);
       Record(node);
-      cluster_.Advance(absl::Microseconds(1));
+      cluster_.Advance(absl::Microseconds(part < 100 ? 1 : 100'000));
       reply = cluster_.Take(id);
     }
     // Not while it is damaged.
