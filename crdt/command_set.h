@@ -27,8 +27,9 @@ using Words = std::vector<std::string>;
 class Objects : public StateView {
  public:
   struct Outline {
-    uint64_t size = 0;        // leaves that a reader can see
-    uint64_t expires_ms = 0;  // 0: never
+    uint64_t size = 0;             // leaves that a reader can see
+    uint64_t expires_ms = 0;       // 0: never
+    bool has_default_ttl = false;  // its bucket
   };
   // Cost: a row, whatever the size.
   virtual absl::StatusOr<Outline> OutlineOf(const ObjectId& object) = 0;

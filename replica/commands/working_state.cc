@@ -197,6 +197,9 @@ std::string WorkingState::Watch(const std::string& bucket,
 
 absl::StatusOr<crdt::Objects::Outline> WorkingState::OutlineOf(
     const ObjectId& object) {
+  const auto bucket = settings_.buckets.find(object.bucket);
+  const bool has_default_ttl =
+      bucket != settings_.buckets.end() && bucket->second.ttl_ms > 0;
   const auto changed = changed_.find(object);
   if (changed == changed_.end()) {
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring stored,
@@ -205,7 +208,7 @@ absl::StatusOr<crdt::Objects::Outline> WorkingState::OutlineOf(
     const bool text = object.type == crdt::Type::kString && stored.visible > 0;
     DOVETAIL_RETURN_IF_ERROR(text ? Get(object, Path()).status()
                                   : AddWork(kLeafBytes));
-    return Outline{stored.visible, stored.expires_ms()};
+    return Outline{stored.visible, stored.expires_ms(), has_default_ttl};
   }
   DOVETAIL_ASSIGN_OR_RETURN(const Leaf setting, Get(object, Path::OfExpiry()));
   Leaf value;
@@ -218,7 +221,8 @@ absl::StatusOr<crdt::Objects::Outline> WorkingState::OutlineOf(
   // No stored write cancels a time that is only supposed.
   const bool is_stored = !changed->second.deleted && times == stored.times;
   return Outline{changed->second.size,
-                 is_stored ? stored.expires_ms() : times.InForce({})};
+                 is_stored ? stored.expires_ms() : times.InForce({}),
+                 has_default_ttl};
 }
 
 absl::StatusOr<crdt::TypeBits> WorkingState::TypesUnder(

@@ -74,6 +74,39 @@ def default_ttl(site):
         client.expect(answer, "expire", key, seconds, condition)
         client.expect(b":0" if answer == b":1" else b":1",
                       "expire", key, 9, "nx")
+    set_restarts_default_ttl(client)
+    no_ttl_is_kept(client)
+
+
+def set_restarts_default_ttl(client):
+    for name, *rest in (["set", 1, "ex", 500], ["append", 1], ["persist"],
+                        ["set", 1, "keepttl"], ["expire", 500]):
+        key = f"before {name} {rest}"
+        client.call("set", key, 0)
+        client.call(name, key, *rest)
+        client.call("set", key, 2)
+        client.expect(b":86", "ttl", key)
+
+
+def no_ttl_is_kept(client):
+    for name, *rest in (["append", 1], ["set", 1, "keepttl"], ["setbit", 0, 1],
+                        ["setrange", 0, 1], ["incrbyfloat", 0.5], ["incr"],
+                        ["getex", "persist"]):
+        key = f"kept by {name}"
+        client.call("set", key, 0)
+        client.expect(b":1", "persist", key)
+        client.call(name, key, *rest)
+        client.expect(b":-1", "ttl", key)
+    for (name, *rest), move, tag in itertools.product(
+            (["set", 1], ["sadd", 1], ["hset", 1, 1], ["rpush", 1],
+             ["zadd", 1, 1], ["pfadd", 1]), ("rename", "copy"), ("", "{t}")):
+        source, target = (f"{tag}{name} {move} {end}" for end in "ab")
+        client.call(name, source, *rest)
+        client.expect(b":1", "persist", source)
+        client.call(move, source, target)
+        client.expect(b":-1", "ttl", target)
+    client.expect(b":1", "sunionstore", "union", "sadd copy a")
+    client.expect(b":86", "ttl", "union")
 
 
 def info(site):

@@ -149,7 +149,9 @@ absl::StatusOr<Object> Call::Look(const std::string& key, Type type) {
     return object;
   }
   object.size = outline.size;
-  object.expires_ms = outline.expires_ms;
+  object.expires_ms = object.kept_ms = outline.expires_ms;
+  if (object.kept_ms == 0 && outline.has_default_ttl)
+    object.kept_ms = crdt::kExpiresMsMax;
   return object;
 }
 
@@ -187,7 +189,7 @@ absl::StatusOr<Cell> Call::Read(const Object& object,
                                 std::vector<crdt::Field> fields) {
   Cell cell{object.id, std::move(fields), std::nullopt};
   if (object.size == 0) return cell;
-  if (cell.fields.empty()) cell.expires_ms = object.expires_ms;
+  if (cell.fields.empty()) cell.expires_ms = object.kept_ms;
   DOVETAIL_ASSIGN_OR_RETURN(
       const crdt::Leaf leaf,
       objects_.Get(object.id, crdt::Path::OfFields(cell.fields)));

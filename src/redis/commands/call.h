@@ -62,6 +62,9 @@ struct Object {
   crdt::ObjectId id;
   uint64_t size = 0;        // 0: absent, or expired
   uint64_t expires_ms = 0;  // 0: never, or absent
+  // What a command stores to keep that when it rewrites or moves the value:
+  // kExpiresMsMax where 0 would start the bucket's default TTL.
+  uint64_t kept_ms = 0;
 };
 
 // Whether its tallies take any amount below 2^61.
@@ -72,7 +75,7 @@ struct Cell {
   crdt::ObjectId object;
   std::vector<crdt::Field> fields;
   std::optional<std::string> value;
-  uint64_t expires_ms = 0;  // of an object
+  uint64_t expires_ms = 0;  // of an object, as Object::kept_ms
   bool has_room = true;     // in its tallies, for any ordinary amount
 };
 

@@ -33,7 +33,7 @@ absl::StatusOr<Contents> ReadContents(Call& call,
   for (const Object& object : objects) {
     DOVETAIL_ASSIGN_OR_RETURN(Members members, MembersOf(call, object));
     if (members.empty()) continue;  // it has fields that Redis does not see
-    contents.push_back({object.id.type, object.expires_ms, std::move(members)});
+    contents.push_back({object.id.type, object.kept_ms, std::move(members)});
   }
   return contents;
 }
@@ -50,7 +50,9 @@ void AddContent(Call& call, const std::string& key, Content content) {
   } else {
     AddMembers(call, object, std::move(content.members));
   }
-  if (content.expires_ms > 0) {
+  if (content.expires_ms == crdt::kExpiresMsMax) {
+    call.Persist({object});
+  } else if (content.expires_ms > 0) {
     call.Expire({object}, static_cast<int64_t>(content.expires_ms));
   }
 }

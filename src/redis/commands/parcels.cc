@@ -112,7 +112,7 @@ Answer TakeItem(Call& call) {
       call.Is(3, "left") ? crdt::End::kFront : crdt::End::kBack;
   DOVETAIL_ASSIGN_OR_RETURN(const Members item,
                             ItemsAt(call, list, RanksAt(end, 1, list.size)));
-  DOVETAIL_RETURN_IF_ERROR(Pack(call, {{list.id.type, list.expires_ms, item}}));
+  DOVETAIL_RETURN_IF_ERROR(Pack(call, {{list.id.type, list.kept_ms, item}}));
   DOVETAIL_RETURN_IF_ERROR(RemoveKeys(call, list, {item.front().name}));
   return ArrayOf({item.front().value});
 }
@@ -126,7 +126,7 @@ Answer TakeMember(Call& call) {
       call.objects().Get(set.id, crdt::Path().Element(call[3])));
   if (leaf.empty()) return ArrayHeader(0);
   const Members member = {{call[3], ""}};
-  DOVETAIL_RETURN_IF_ERROR(Pack(call, {{set.id.type, set.expires_ms, member}}));
+  DOVETAIL_RETURN_IF_ERROR(Pack(call, {{set.id.type, set.kept_ms, member}}));
   RemoveMembers(call, set, member);
   return ArrayOf({call[3]});
 }

@@ -85,7 +85,7 @@ Answer Store(Call& call, const std::string& value, const Options& options) {
       return options.get ? answer : Nil(call.protocol());
     }
     if (options.time == "keepttl" && !all.empty()) {
-      expires_ms = all.front().expires_ms;
+      expires_ms = all.front().kept_ms;
     }
   }
   DOVETAIL_RETURN_IF_ERROR(call.Replace(key, value, expires_ms));
@@ -158,7 +158,8 @@ Answer GetEx(Call& call) {
   if (options.amount_at > 0) {
     DOVETAIL_ASSIGN_OR_RETURN(const int64_t at_ms, TimeOf(call, options));
     call.Expire({cell.object}, at_ms);
-  } else if (!options.time.empty() && cell.expires_ms > 0) {
+  } else if (!options.time.empty() && cell.expires_ms > 0 &&
+             cell.expires_ms != crdt::kExpiresMsMax) {
     call.Persist({cell.object});
   }
   return Bulk(*cell.value);
