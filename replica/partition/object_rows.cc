@@ -47,8 +47,12 @@ void JoinWriteTime(const ObjectId& object, const ObjectExpiry& before,
   // their defaults were not provisional, so this does not cancel those.
   const bool is_unknown = !written && header.visible > before.visible &&
                           !IsRedisBucket(object.bucket);
-  if (is_unknown || (before.times.latest_ms > 0 && header.times.latest_ms == 0))
-    joined.untimed = true;
+  // A string's text takes its time along, and a default may follow in another
+  // leaf. So a write of a value says for itself whether that has a time.
+  const bool loses_time = before.times.latest_ms > 0 &&
+                          header.times.latest_ms == 0 &&
+                          (!written || written->at_ms == 0);
+  if (is_unknown || loses_time) joined.untimed = true;
   if (header.visible == 0 && (before.visible > 0 || before.times.latest_ms > 0))
     joined.untimed = false;
   header.recorded = joined;

@@ -245,11 +245,16 @@ absl::Status UploadExpiry::CorrectObject(const crdt::ObjectId& object,
                               UndoEarlierExpiry(object, target));
     if (undone) return absl::OkStatus();
   }
-  uint64_t removed_ms = 0;
+  crdt::Leaf replaced;
   if (target.changes_expiry) {
-    DOVETAIL_ASSIGN_OR_RETURN(removed_ms, RemoveProvisional(object));
+    DOVETAIL_ASSIGN_OR_RETURN(replaced,
+                              rows().Get(object, crdt::Path::OfExpiry()));
   }
+  // A new default comes first: values that are left without a time, even for a
+  // moment, would cancel it.
   DOVETAIL_RETURN_IF_ERROR(CorrectDefault(object, target));
+  DOVETAIL_ASSIGN_OR_RETURN(const uint64_t removed_ms,
+                            RemoveProvisional(object, replaced));
   if (!partition_.records_write_times())
     return CorrectWithoutWriteTimes(object, target, removed_ms);
   DOVETAIL_RETURN_IF_ERROR(AnnounceExtension(object, target));
@@ -297,14 +302,11 @@ absl::StatusOr<bool> UploadExpiry::UndoEarlierExpiry(
 }
 
 absl::StatusOr<uint64_t> UploadExpiry::RemoveProvisional(
-    const crdt::ObjectId& object) {
-  const crdt::Path path = crdt::Path::OfExpiry();
-  DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf settings,
-                            rows().Get(object, path));
+    const crdt::ObjectId& object, const crdt::Leaf& settings) {
   std::vector<crdt::Dot> dots = crdt::ProvisionalDots(settings);
   if (dots.empty()) return 0;
-  DOVETAIL_RETURN_IF_ERROR(
-      corrections_.Remove({object, {}, {{path, {std::move(dots), {}}}}}));
+  DOVETAIL_RETURN_IF_ERROR(corrections_.Remove(
+      {object, {}, {{crdt::Path::OfExpiry(), {std::move(dots), {}}}}}));
   return crdt::ExpiresMs(settings);
 }
 

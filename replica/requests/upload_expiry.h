@@ -92,8 +92,10 @@ class UploadExpiry {
   // Returns whether the write had brought the expiry time forward.
   absl::StatusOr<bool> UndoEarlierExpiry(const crdt::ObjectId& object,
                                          const Target& target);
-  // Returns the latest time before, or 0 if none was provisional.
-  absl::StatusOr<uint64_t> RemoveProvisional(const crdt::ObjectId& object);
+  // Those among `settings`. Returns their latest time, or 0 if none was
+  // provisional.
+  absl::StatusOr<uint64_t> RemoveProvisional(const crdt::ObjectId& object,
+                                             const crdt::Leaf& settings);
   // The bucket's default TTL if the object is to get it, else 0.
   uint64_t DefaultTtlOf(const crdt::ObjectId& object,
                         const Target& target) const;
