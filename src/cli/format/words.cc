@@ -134,7 +134,8 @@ absl::StatusOr<int64_t> ParseTtl(absl::string_view word) {
     return absl::ToInt64Milliseconds(ttl);
   }
   return NotA("time to live", word,
-              "expected a number with a unit, e.g. 90s, 24h or 30d");
+              "expected a number with a unit, e.g. 90s, 24h or 30d, from "
+              "1ms to 2899999d");
 }
 
 absl::StatusOr<int64_t> ParseAmount(absl::string_view word) {
