@@ -210,8 +210,9 @@ absl::Status GapSurvey::CheckRemovals(
             ", and strict local_quorum reads would miss the writes there. Run "
             "`dovetail cluster abort`, commit `dovetail cluster leave ",
             owner.name,
-            "`, and remove it when the transfers have finished; "
-            "or accept stale reads with `dovetail cluster commit --force`"));
+            "`, and close its gap with `dovetail cluster commit --force` when "
+            "the transfers have finished; or accept stale reads by forcing "
+            "this commit"));
       }
     }
   }

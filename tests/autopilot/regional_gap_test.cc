@@ -234,7 +234,8 @@ TEST_CASE("Gaps: removing a new owner keeps the writes of the previous one") {
   story.RunFor(absl::Seconds(20));
   const auto commit = [&](replica::ChangeKind kind) {
     const size_t at = InterruptedMove::kRemote;
-    REQUIRE(story.Stage(at, {kind, NameOf(story.heir), "", 0}).ok());
+    REQUIRE(story.Stage(at, {kind, NameOf(story.heir), "", 0}) ==
+            absl::OkStatus());
     return story.Commit(at);
   };
   const absl::Status removed = commit(replica::ChangeKind::kRemove);
@@ -251,7 +252,8 @@ TEST_CASE("Gaps: removing a new owner keeps the writes of the previous one") {
   story.ExpectRefusedRead();
   story.sim().drops = nullptr;
   story.Settle(story.ring().epoch());
-  REQUIRE(commit(replica::ChangeKind::kRemove) == absl::OkStatus());
+  REQUIRE(story.Commit(InterruptedMove::kRemote, replica::CommitRule::kForce) ==
+          absl::OkStatus());
   story.ExpectRecovery();
 }
 
