@@ -191,12 +191,42 @@ std::optional<crdt::ObjectId> RemovalWait::CheckExpiry(ClientRequest& request,
       core_.peer_clocks.Time(core_.time),
       /*confirmed=*/DOVETAIL_MUTANT("ttl: a write deletes without a majority"),
       WithoutMajority(core_, *write, request.options)};
+  return ExpiredToRead(request, partition);
+}
+
+std::optional<crdt::ObjectId> RemovalWait::ExpiredToRead(
+    const ClientRequest& request, PartitionId partition) const {
+  const auto* const write = std::get_if<WriteRequest>(&request.body);
+  if (write == nullptr) return std::nullopt;
   const crdt::ObjectId* const object =
       FindPassedExpiry(core_.Get(partition), *write);
   if (object == nullptr || !core_.IsOwner(partition) ||
       ReplicasRead(core_, partition, WithMajorityRead(request.options)) == 0)
     return std::nullopt;
   return *object;
+}
+
+bool RemovalWait::HasConfirmedExpiry(const Held& held) {
+  return held.answered &&
+         (held.expired ||
+          (held.needs_majority &&
+           IsAboutOneObject(std::get<WriteRequest>(held.request.body))));
+}
+
+void RemovalWait::CheckExpiryAgain(uint64_t sequence, Held& held, Now now) {
+  if (held.expired || HasConfirmedExpiry(held) ||
+      DOVETAIL_MUTANT("ttl: a queued write does not look again"))
+    return;
+  held.expired = ExpiredToRead(held.request, held.partition);
+  if (!held.expired) return;
+  held.answered = false;
+  // The answer to an earlier read could be mistaken for a majority's.
+  if (held.reads > 0 || held.patience.deadline <= now.steady) {
+    held.behind = true;
+    return;
+  }
+  held.checking = true;
+  Read(sequence, held, now);
 }
 
 RequestOptions RemovalWait::OptionsOfRead(const Held& held) const {
@@ -277,6 +307,7 @@ void RemovalWait::Read(uint64_t sequence, Held& held, Now now) {
                    : removals.size() == 1;
   RequestOptions options = OptionsOfRead(held);
   options.timeout = held.patience.deadline - now.steady;
+  ++held.reads;
   reads_.Start(ReadCoordinator::ForRemoval{sequence, covered}, options,
                held.partition, std::move(read), now);
 }
@@ -297,8 +328,10 @@ void RemovalWait::ReadOrShare(uint64_t sequence, Held& held, Now now) {
 void RemovalWait::OnRead(uint64_t sequence,
                          absl::StatusOr<crdt::EventSet> missing, Now now) {
   const auto found = held_.find(sequence);
-  if (found == held_.end() || !found->second.checking) return;
+  if (found == held_.end()) return;
   Held& held = found->second;
+  --held.reads;
+  if (!held.checking) return;
   const PartitionId partition = held.partition;
   if (!absl::IsDeadlineExceeded(missing.status())) held.answered = missing.ok();
   if (missing.ok()) {
@@ -357,6 +390,7 @@ void RemovalWait::Proceed(Now now) {
       return *queues_.at(it).begin() == sequence;
     });
     if (first && held.deferred) ReadOrShare(sequence, held, now);
+    if (first && !held.checking) CheckExpiryAgain(sequence, held, now);
     if (first && !held.checking) Release(sequence, now);
   }
 }
@@ -398,11 +432,8 @@ void RemovalWait::Release(uint64_t sequence, Now now) {
                        kRemovalReadAgainAfter));
   }
   held.request.options.timeout = held.deadline - now.steady;
-  if (auto* const write = std::get_if<WriteRequest>(&held.request.body)) {
-    write->expiry.confirmed |=
-        held.answered &&
-        (held.expired || (held.needs_majority && IsAboutOneObject(*write)));
-  }
+  if (auto* const write = std::get_if<WriteRequest>(&held.request.body))
+    write->expiry.confirmed |= HasConfirmedExpiry(held);
   if (std::holds_alternative<ReadRequest>(held.request.body)) {
     DOVETAIL_TELL("read: released", static_cast<uint64_t>(held.request.id),
                   Index(held.partition), 0, 0);
@@ -415,6 +446,7 @@ void RemovalWait::OnTimers(Now now) {
   while (const std::optional<uint64_t> sequence = alarms_.Take(now)) {
     Held& held = held_.at(*sequence);
     if (held.patience.deadline <= now.steady) {
+      CheckExpiryAgain(*sequence, held, now);
       Release(*sequence, now);
     } else {
       alarms_.Set(*sequence, held.patience, absl::InfiniteDuration());

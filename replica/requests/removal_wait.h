@@ -85,6 +85,7 @@ class RemovalWait final : public ShardPart {
     // The object to read for its expiry, if a majority is within reach.
     std::optional<crdt::ObjectId> expired;
     bool answered = false;  // the last read
+    uint32_t reads = 0;     // in flight
     crdt::EventSet missing;
     bool deferred = false;  // it reads in its turn, unless another has for it
     uint64_t reads_for_until = 0;  // the requests before this sequence number
@@ -103,6 +104,12 @@ class RemovalWait final : public ShardPart {
   // Sets the write's ExpiryCheck, and returns Held::expired.
   std::optional<crdt::ObjectId> CheckExpiry(ClientRequest& request,
                                             PartitionId partition);
+  std::optional<crdt::ObjectId> ExpiredToRead(const ClientRequest& request,
+                                              PartitionId partition) const;
+  static bool HasConfirmedExpiry(const Held& held);
+  // While it waited, an earlier request or a replica may have brought a time
+  // that has passed.
+  void CheckExpiryAgain(uint64_t sequence, Held& held, Now now);
   RequestOptions OptionsOfRead(const Held& held) const;
   void Read(uint64_t sequence, Held& held, Now now);
   void ReadOrShare(uint64_t sequence, Held& held, Now now);
