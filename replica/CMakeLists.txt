@@ -131,6 +131,7 @@ add_library(dovetail_replica STATIC
   partition/partition_rows.cc
   partition/partition_scrub.cc
   partition/partition_state.cc
+  partition/persisted.cc
   partition/pieces.cc
   partition/range_progress.cc
   partition/range_question.cc

@@ -21,6 +21,7 @@
 #include "replica/edge_events.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
+#include "replica/partition/persisted.h"
 
 namespace dovetail::replica {
 namespace {
@@ -271,6 +272,13 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   DOVETAIL_ASSIGN_OR_RETURN(
       const crdt::SessionDelta built,
       Build(made, write.applies_default_ttl, own, numbering.increments));
+  std::vector<bool> not_observed(write.operations.size(), true);
+  for (size_t i = 0; i < built.not_observed.size(); ++i) {
+    if (!built.not_observed[i] && observed.origins[i] < not_observed.size())
+      not_observed[observed.origins[i]] = false;
+  }
+  DOVETAIL_RETURN_IF_ERROR(
+      IgnoreRemovalsOfNever(rows_.objects(), write.operations, not_observed));
   write.done = !observed.more_after;
   const bool synced = write.done && write.durability == Durability::kFsync;
   if (built.delta) {
@@ -299,10 +307,8 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   write.reply.receipt.durability = write.durability;
   if (!built.edits.empty()) write.reply.first_edit = built.edits.front();
   write.reply.not_observed.resize(write.operations.size(), true);
-  for (size_t i = 0; i < built.not_observed.size(); ++i) {
-    if (built.not_observed[i] || observed.origins[i] >= write.operations.size())
-      continue;
-    write.reply.not_observed[observed.origins[i]] = false;
+  for (size_t i = 0; i < not_observed.size(); ++i) {
+    if (!not_observed[i]) write.reply.not_observed[i] = false;
   }
   return absl::OkStatus();
 }
@@ -405,6 +411,11 @@ absl::StatusOr<bool> Mirror::DropExpired(LocalWrite& write, uint64_t wall_ms) {
                               rows_.objects().ExpiryOf(one.object));
     if (!expiring.HasExpired(wall_ms)) continue;
     const auto& [bucket, key, type] = one.object;
+    // A later `expire` has to observe the "never" of an emptied object, unless
+    // a default takes its place.
+    if (expiring.is_abandoned() &&
+        !(write.applies_default_ttl && cluster_.default_ttls.contains(bucket)))
+      continue;
     if (partitions_ != 0 && subscriptions_.keys().Has(bucket, key) &&
         !DOVETAIL_MUTANT("edge: what it drops as expired is not read anew")) {
       DOVETAIL_RETURN_IF_ERROR(
@@ -432,7 +443,10 @@ absl::StatusOr<bool> Mirror::SweepExpired(uint64_t wall_ms) {
                     }));
   for (const std::string& key : keys) {
     DOVETAIL_ASSIGN_OR_RETURN(const ParsedExpiryKey due, ParseExpiryKey(key));
-    if (!subscriptions_.keys().Has(due.object.bucket, due.object.key)) {
+    DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring expiring,
+                              rows_.objects().ExpiryOf(due.object));
+    if (!expiring.is_abandoned() &&
+        !subscriptions_.keys().Has(due.object.bucket, due.object.key)) {
       rows_.turn().Mark();
       if (absl::Status dropped = DropPart(due.object, swept_leaves_);
           !dropped.ok()) {
@@ -450,6 +464,17 @@ absl::StatusOr<bool> Mirror::SweepExpired(uint64_t wall_ms) {
 }
 
 absl::Status Mirror::DropPart(const crdt::ObjectId& object, crdt::Path& after) {
+  const auto clear = [](crdt::Leaf& leaf) {
+    leaf = crdt::Leaf();
+    return absl::OkStatus();
+  };
+  DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring before,
+                            rows_.objects().ExpiryOf(object));
+  // Only its "never" ends. The next write has to see the tombstones.
+  if (before.is_abandoned()) {
+    return rows_.Update(object, crdt::Path::OfExpiry(), crdt::Scope::All(),
+                        clear);
+  }
   std::vector<crdt::Path> paths;
   crdt::Path end;
   size_t dots = 0;
@@ -468,10 +493,6 @@ absl::Status Mirror::DropPart(const crdt::ObjectId& object, crdt::Path& after) {
         dots += std::max<size_t>(1, crdt::CountClientEntries(part.leaf));
         return true;
       }));
-  const auto clear = [](crdt::Leaf& leaf) {
-    leaf = crdt::Leaf();
-    return absl::OkStatus();
-  };
   // Within a wide leaf the base stays: a string's text may have its time.
   if (ends_within) {
     DOVETAIL_RETURN_IF_ERROR(rows_.Update(

@@ -14,6 +14,7 @@
 #include "replica/hash.h"
 #include "replica/partition/documents.h"
 #include "replica/partition/entry_rows.h"
+#include "replica/partition/persisted.h"
 #include "replica/partition/write_times.h"
 #include "replica/store/keys.h"
 #include "replica/store/log_entry.h"
@@ -397,6 +398,8 @@ absl::StatusOr<MutateOutcome> Partition::Mutate(
   DOVETAIL_ASSIGN_OR_RETURN(
       std::vector<crdt::Operation> times,
       TimesByBucket(operations, outcome.not_observed, expired, clock));
+  DOVETAIL_RETURN_IF_ERROR(
+      IgnoreRemovalsOfNever(rows_.objects(), operations, outcome.not_observed));
   for (crdt::Operation& never : NeversFor(operations, clock, author))
     times.push_back(std::move(never));
   for (const crdt::Operation& time : times) {

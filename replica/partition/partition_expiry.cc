@@ -26,6 +26,14 @@ bool WritesValue(const crdt::Operation& operation) {
   return effect == Effect::kAdds || effect == Effect::kReplaces;
 }
 
+bool HasProvisionalNever(const crdt::Leaf& settings) {
+  const std::vector<crdt::Dot> provisional = crdt::ProvisionalDots(settings);
+  return std::ranges::any_of(settings.entries(), [&](const auto& entry) {
+    return std::get<crdt::Expiry>(entry.second).at_ms == crdt::kExpiresMsMax &&
+           std::ranges::binary_search(provisional, entry.first);
+  });
+}
+
 absl::Status NotConfirmed(const crdt::ObjectId& object, absl::string_view why) {
   return absl::UnavailableError(absl::StrCat(crdt::ToString(object),
                                              " has expired on this node, but ",
@@ -105,6 +113,13 @@ absl::StatusOr<Partition::Expired> Partition::ExpiredIn(
       return here.status();
     }
     if (!here->HasExpired(clock.now_ms)) continue;
+    if (here->is_abandoned()) {
+      DOVETAIL_ASSIGN_OR_RETURN(
+          const crdt::Leaf settings,
+          rows_.objects().Get(operation.object, crdt::Path::OfExpiry()));
+      // An edge has only announced its persist, and may refill it first.
+      if (HasProvisionalNever(settings)) continue;
+    }
     const absl::StatusOr<IfExpired> verdict = Judge(operation, clock);
     // It has no values that could return.
     if (here->is_abandoned() &&
@@ -120,6 +135,13 @@ absl::StatusOr<Partition::Expired> Partition::ExpiredIn(
       if (records_write_times_) continue;  // its write time cancels the time
       gone.verb = crdt::Verb::kPersist;
       if (here->visible > 0) crdt::MakeAbsolute(gone, clock.now_ms);
+      expired.small.push_back(std::move(gone));
+      continue;
+    }
+    if (here->is_abandoned() &&
+        !DOVETAIL_MUTANT("ttl: an emptied object is deleted")) {
+      // The rest has not expired: tombstones, and values that are only hidden.
+      gone.verb = crdt::Verb::kPersist;
       expired.small.push_back(std::move(gone));
       continue;
     }

@@ -232,8 +232,8 @@ void Reaper::OnAnswer(const ShardCore::Reaped& answer, Now now) {
   }
   crdt::Operation removal;
   removal.object = answer.object;
-  if (here->is_abandoned() ||
-      (*answer.expires_ms != 0 && !here->is_cancelled())) {
+  if (*answer.expires_ms != 0 && !here->is_cancelled() &&
+      !here->is_abandoned()) {
     DOVETAIL_MARK("reaper: removes what has expired");
     ++core_.stats.expired_removed;
     removal.verb = crdt::Verb::kDelete;

@@ -296,6 +296,50 @@ TEST_CASE("TTLs: a late upload's TTL deletes nothing that was written later") {
   }
 }
 
+TEST_CASE("TTLs: a write that queues behind a late upload finds it expired") {
+  TtlCluster cluster;
+  WriteRequest draft = cluster.OfflineWithTtl(AddTo("k", {"old"}), 2'000);
+  cluster.Pass(3);
+  const RequestId upload = cluster.Submit(0, std::move(draft), Cluster::W(1));
+  cluster.Do(0, {AddTo("k", {"new"})});
+  CHECK(cluster.Await(upload).ok());
+  CHECK(cluster.Outcome() == "{new}");
+}
+
+TEST_CASE("TTLs: a persisted object that looks empty keeps its tombstones") {
+  const auto element = [](Verb verb) {
+    Operation operation = Op(Type::kRemoveSet, verb, "k");
+    operation.elements = {"x"};
+    return operation;
+  };
+  TtlCluster cluster;
+  cluster.Do(0, {element(Verb::kAdd), Persist(Type::kRemoveSet, "k")});
+  cluster.Isolate(2);
+  cluster.Do(2, {element(Verb::kAdd)});
+  cluster.Do(0, {element(Verb::kRemove)});
+  SUBCASE("the reaper finds it") {}
+  SUBCASE("a write finds it") {
+    Operation other = element(Verb::kRemove);
+    other.elements = {"y"};
+    cluster.Do(0, {other});
+  }
+  cluster.Pass(40);
+  cluster.Heal();
+  // The removal still wins over the concurrent addition.
+  CHECK(cluster.Outcome(Type::kRemoveSet) == ShownAfter(Type::kSet, {}));
+  CHECK(ExpiryEntries(cluster, 0) == 0);
+}
+
+TEST_CASE("TTLs: a second persist reports that there was no TTL") {
+  TtlCluster cluster;
+  const auto finds_none = [&cluster]() -> bool {
+    return cluster.Write(0, Persist(Type::kSet, "k"))->not_observed.at(0);
+  };
+  cluster.Do(0, {AddTo("k", {"x"}), ExpireSetIn(5)});
+  CHECK_FALSE(finds_none());
+  CHECK(finds_none());
+}
+
 TEST_CASE("TTLs: a persist wins over a concurrent time") {
   for (const Type type : kTypes) {
     CAPTURE(type);
@@ -386,6 +430,16 @@ TEST_CASE("TTLs: an object that one batch recreates gets the default") {
       CHECK(cluster.Outcome(type) == ShownAfter(type, {}));
     }
   }
+}
+
+TEST_CASE("TTLs: a string whose text had a time gets the default again") {
+  TtlCluster cluster;
+  cluster.SetDefaultTtl(3'000);
+  Operation timed = Put(Type::kString, "1");
+  timed.amount = static_cast<int64_t>(cluster.now().wall_ms + 500'000);
+  cluster.Do(0, {timed});
+  cluster.Do(0, {Put(Type::kString, "2")});
+  CHECK(cluster.Outcome(Type::kString) == ShownAfter(Type::kString, {}));
 }
 
 TEST_CASE("TTLs: a persist does not outlive the values of its object") {

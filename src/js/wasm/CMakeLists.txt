@@ -61,8 +61,8 @@ batch(replica_edge ${root}/replica/edge *)
 batch(replica_rows ${root}/replica
   partition/default_ttl partition/documents
   partition/entry_rows partition/leaf_parts partition/object_codec
-  partition/object_rows* partition/order_tree partition/secondary_indexes
-  partition/stored_order
+  partition/object_rows* partition/order_tree partition/persisted
+  partition/secondary_indexes partition/stored_order
   store/digest store/field_index store/key* store/list_scan store/row_store
   store/subscribed_index)
 batch(replica_pieces ${root}/replica partition/key_watches partition/pieces)

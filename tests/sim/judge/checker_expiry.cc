@@ -36,13 +36,6 @@ namespace {
 
 const std::string kExpiryBucket = "b";
 
-oracle::Mutation DeleteOf(const oracle::Object& object) {
-  oracle::Mutation gone;
-  gone.object = object;
-  gone.verb = oracle::Verb::kDelete;
-  return gone;
-}
-
 bool WritesValue(const oracle::Mutation& mutation) {
   using enum oracle::Verb;
   const oracle::Verb verb = mutation.verb;
@@ -58,13 +51,29 @@ bool ReplacesObject(const oracle::Mutation& mutation) {
           verb == kReset);
 }
 
-// It was persisted, and has no values left.
-bool IsAbandoned(const oracle::Oracle& oracle, const oracle::Object& object,
+bool IsPersisted(const oracle::Oracle& oracle, const oracle::Object& object,
                  const oracle::Events& events) {
   return std::ranges::count(oracle.SettingsOf(object, events),
                             oracle::Oracle::kNever,
-                            &oracle::Oracle::Setting::at_ms) > 0 &&
+                            &oracle::Oracle::Setting::at_ms) > 0;
+}
+
+// It was persisted, and has no values left.
+bool IsAbandoned(const oracle::Oracle& oracle, const oracle::Object& object,
+                 const oracle::Events& events) {
+  return IsPersisted(oracle, object, events) &&
          !oracle.Read(object, {}, events).present;
+}
+
+// An object that was emptied loses only its "never".
+oracle::Mutation RemovalOf(const oracle::Oracle& oracle,
+                           const oracle::Object& object,
+                           const oracle::Events& events) {
+  oracle::Mutation gone;
+  gone.object = object;
+  gone.verb = IsAbandoned(oracle, object, events) ? oracle::Verb::kPersist
+                                                  : oracle::Verb::kDelete;
+  return gone;
 }
 
 // Plans have no batch that persists an object and then changes its time again.
@@ -233,7 +242,8 @@ void Checker::ExpectOf(uint32_t node, Pending& pending) {
                         (has == Has::kExpired && !deletes) ||
                         MayBeCancelled(object, visible) ||
                         MayHavePassed(pending, object, now);
-      if (has == Has::kExpired) pending.first.push_back(DeleteOf(object));
+      if (has == Has::kExpired)
+        pending.first.push_back(RemovalOf(oracle, object, visible));
     }
   }
   const auto& lanes = cluster_->node(node).process->lanes;
@@ -249,6 +259,17 @@ void Checker::ExpectOf(uint32_t node, Pending& pending) {
   missed.erase(missed.begin(), missed.begin() + static_cast<std::ptrdiff_t>(
                                                     pending.first.size()));
   missed.resize(pending.batch.size());
+  // A persisted object has no TTL that another persist could remove.
+  std::set<oracle::Object> timed;
+  for (size_t i = 0; i < missed.size(); ++i) {
+    const oracle::Mutation& one = pending.batch[i];
+    if (one.verb == oracle::Verb::kExpire && !missed[i])
+      timed.insert(one.object);
+    if (one.verb == oracle::Verb::kPersist && !timed.contains(one.object) &&
+        one.object.kind != oracle::Kind::kString &&
+        IsPersisted(oracle, one.object, visible))
+      missed[i] = true;
+  }
 }
 
 // What is passed on says of an object that has expired that it is not there,
@@ -398,7 +419,8 @@ void Checker::OnRemoval(const Reaped& reaped, const crdt::ObjectId& object,
     return OnViolation(absl::StrCat("node ", reaped.node, " removes ",
                                     crdt::ToString(object), ", ", wrong));
   }
-  const std::vector<oracle::Mutation> gone = {DeleteOf(ToOracle(object))};
+  const std::vector<oracle::Mutation> gone = {
+      RemovalOf(oracle, ToOracle(object), seen)};
   const uint64_t actor = crdt::ActorBits(events.actor);
   const oracle::Expectation expected = oracle.Expect(gone, actor, seen);
   if (expected.events != events.count) {
