@@ -106,7 +106,9 @@ void StrictClients::Read(const Request& request, const Done& done) {
           write.region == world_.machine(request.node).region));
     if (overlap && request.quorums == replica::Quorums::kStrict &&
         !is_local_outside_ring(write.level, write.region) &&
-        !is_local_outside_ring(level, world_.machine(request.node).region))
+        !is_local_outside_ring(level, world_.machine(request.node).region) &&
+        !(write.level == kLocalQuorum &&
+          world_.sim().history().MayHaveLostLocalWrites(write.region)))
       expected.insert(write.value);
   }
   Send(request, "",

@@ -2,19 +2,26 @@
 
 #include <algorithm>
 #include <string>
+#include <vector>
 
 namespace dovetail::sim {
 namespace {
 
 // `cluster remove` gives up what only the removed nodes have (docs/limits.md).
-bool RemovesMostOwners(const replica::ClusterEvent::NewRing& event) {
+// With `region`, it counts only the owners there.
+bool RemovesMostOwners(const replica::ClusterEvent::NewRing& event,
+                       const std::string* region = nullptr) {
   const auto is_gone = [&event](replica::NodeId node) {
     return std::ranges::count(event.gone, node) > 0;
   };
   for (uint32_t p = 0; event.before && p < event.before->spec().partitions;
        ++p) {
-    const auto owners =
-        event.before->Owners(static_cast<replica::PartitionId>(p));
+    std::vector<replica::NodeId> owners;
+    for (const replica::NodeId node :
+         event.before->Owners(static_cast<replica::PartitionId>(p))) {
+      if (region == nullptr || event.before->Find(node)->region == *region)
+        owners.push_back(node);
+    }
     if (2 * std::ranges::count_if(owners, is_gone) > std::ssize(owners))
       return true;
   }
@@ -42,6 +49,10 @@ bool History::OnRing(const replica::CommittedRing& ring,
   before.epoch = ring.epoch();
   if (before != ring.ring()) ++voted_changes_;
   if (RemovesMostOwners(event)) ++unsafe_rings_;
+  for (const replica::RingMember& member : before.members) {
+    if (RemovesMostOwners(event, &member.region))
+      regions_given_up_.insert(member.region);
+  }
   const auto parent = rings_.find(ring.epoch() - 1);
   if (ring.voted()->forced &&
       (parent == rings_.end() || parent->second.voted()))

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <string>
 
 #include "replica/cluster/cluster.h"
 
@@ -50,6 +51,11 @@ class History {
   }
   size_t nodes_that_lost_power() const { return power_lost_.size(); }
   bool undetected_loss() const { return undetected_loss_; }
+  // The operator has removed most owners of a partition in `region`, and a disk
+  // is in fact lost. Writes that stayed in that region may be gone.
+  bool MayHaveLostLocalWrites(const std::string& region) const {
+    return disks_lost() > 0 && regions_given_up_.contains(region);
+  }
   // Whether the manual lets the cluster wait for a forced commit.
   bool MayNeedOperator() const;
   // In any region of any ring.
@@ -65,6 +71,7 @@ class History {
   int64_t restored_us_ = -1;
   std::map<uint32_t, int64_t> disk_lost_us_;  // the last time, by node
   size_t members_removed_ = 0;
+  std::set<std::string> regions_given_up_;
   uint64_t voted_changes_ = 0;
   uint64_t unsafe_rings_ = 0;
   uint32_t fewest_replicas_ = replica::kReplicasMax;
