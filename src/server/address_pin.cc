@@ -44,8 +44,10 @@ absl::Status RefuseOtherAddress(const Config& config, absl::string_view before,
   return absl::FailedPreconditionError(absl::StrCat(
       "data_dir: ", config.data_dir, " is pinned to another address (", before,
       "), and this node would run at (", now,
-      "). If it is a copy, start it with --new-cluster NAME to run it by "
-      "itself. If the node has moved, and will never run at the old address "
+      "). If the node has not moved, correct `listen`, `peer_listen` or "
+      "`advertise`, or wait for the network. If it is a copy, start it with "
+      "--new-cluster and a new name to run it by itself. If the node has "
+      "moved, and will never run at the old address "
       "again, start it once with --take-over"));
 }
 
@@ -63,7 +65,7 @@ absl::Status CheckAddressPin(const Config& config, const Known& known,
                          : RefuseOtherAddress(config, pinned, now);
   }
   // A copy that predates the pin still knows where its original listened.
-  if (config.pin_address && config.new_cluster.empty() &&
+  if (config.pin_address == true && config.new_cluster.empty() &&
       config.restore.empty() && known.state &&
       known.state->peer_listen != config.peer_listen) {
     return RefuseOtherAddress(config, "peers " + known.state->peer_listen,
@@ -76,7 +78,7 @@ absl::Status UpdateAddressPin(const Config& config, const ClusterState& state) {
   const std::string path = AddressPinPath(config);
   DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> stored,
                             files::ReadFileIfAny(path));
-  if (config.pin_address) {
+  if (config.pin_address.value_or(stored.has_value())) {
     const std::string now = AddressToPin(config, state);
     if (stored == now + "\n") return absl::OkStatus();
     DOVETAIL_RETURN_IF_ERROR(files::WriteFile(path, now + "\n"));
@@ -85,7 +87,7 @@ absl::Status UpdateAddressPin(const Config& config, const ClusterState& state) {
     DOVETAIL_RETURN_IF_ERROR(files::RemoveAll(path));
     DOVETAIL_RETURN_IF_ERROR(files::SyncDirectory(config.data_dir));
     spdlog::warn(
-        "pin_address: the setting is off, so {} is no longer pinned, and a "
+        "pin_address: the setting is false, so {} is no longer pinned, and a "
         "copy of it can take this node's place",
         config.data_dir);
   }

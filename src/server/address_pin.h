@@ -21,8 +21,9 @@ inline constexpr char kAddressFile[] = "ADDRESS";
 absl::Status CheckAddressPin(const Config& config, const Known& known,
                              const ClusterState& state);
 
-// Writes or removes the file, as the setting says. Call it after the check,
-// with the database locked. Errors: those of files.h.
+// Writes or removes the file, as the setting says. Without the setting, a pin
+// follows a take-over. Call it after the check, with the database locked.
+// Errors: those of files.h.
 absl::Status UpdateAddressPin(const Config& config, const ClusterState& state);
 
 }  // namespace dovetail::server

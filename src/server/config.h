@@ -111,7 +111,7 @@ struct Config {
   bool more_backups = false;  // are restored after this one
   bool failback = false;      // see src/backup/divergence.h
   // For a copied data directory (copied_volume.h, address_pin.h).
-  bool pin_address = false;
+  std::optional<bool> pin_address;  // unset: a pin stays as it is
   bool take_over = false;
   std::string new_cluster;
 

@@ -242,7 +242,7 @@ absl::Status Check(Config& config) {
       CheckEndpoint("listen", config.listen, config, config.client_endpoint));
   DOVETAIL_RETURN_IF_ERROR(CheckEndpoint("peer_listen", config.peer_listen,
                                          config, config.peer_endpoint));
-  if (config.pin_address &&
+  if (config.pin_address == true &&
       (config.client_endpoint.port == 0 || config.peer_endpoint.port == 0)) {
     return Wrong("pin_address",
                  "requires nonzero ports in `listen` and `peer_listen`");

@@ -38,6 +38,11 @@ absl::Status SetFlag(bool& out, const std::string& text) {
   return absl::OkStatus();
 }
 
+absl::Status SetOptionalFlag(std::optional<bool>& out,
+                             const std::string& text) {
+  return SetFlag(out.emplace(), text);
+}
+
 absl::Status SetPlain(net::PlainFrom& out, const std::string& text) {
   if (text == "no") {
     out = net::PlainFrom::kNowhere;
@@ -255,10 +260,10 @@ std::vector<Setting> ClusterRows() {
              }),
       Parsed("data_dir", &Config::data_dir, SetText, "",
              "directory for this node's data; created if missing"),
-      Parsed("pin_address", &Config::pin_address, SetFlag, "false",
-             "data_dir and its copies start on another host or address\n"
+      Parsed("pin_address", &Config::pin_address, SetOptionalFlag, "",
+             "true: data_dir and its copies start on another host or address\n"
              "only with --take-over or --new-cluster; recommended for\n"
-             "fixed machines"),
+             "fixed machines. false removes the pin"),
       Number("partitions", &Config::partitions, "", {1, kPartitionsMax},
              "number of partitions of a new cluster: a power of two, the\n"
              "same on all members; cannot be changed later (default: 256)"),

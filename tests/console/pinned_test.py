@@ -72,7 +72,7 @@ class Full(Pinned):
     settings = {"pin_address": "true"}
 
     def test_a_move_is_confirmed_once_and_pins_the_new_address(self):
-        self.configure(self.copy, pin_address="true")
+        """The copy never has the setting."""
         self.check_refused(self.copy, self.original.peer_address)
         for flags in ("--take-over", ""):
             self.restart(self.copy, flags)
@@ -83,7 +83,7 @@ class Full(Pinned):
         shutil.copytree(self.copy.data, self.original.data)
         self.check_refused(self.original, self.copy.peer_address)
 
-    def test_a_start_without_the_setting_removes_the_pin(self):
+    def test_the_value_false_removes_the_pin(self):
         self.configure(self.original, pin_address="false")
         self.restart(self.original)
         self.cluster.kill(self.original)
