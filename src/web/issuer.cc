@@ -73,14 +73,12 @@ Issuer::Issuer(net::EventLoop& loop, IssuerOptions options)
                                         options_.warn)) {}
 
 void Issuer::Start() {
-  if (!is_file_) {
-    if (auto loaded = cache_->Load(); loaded.ok()) {
-      cached_ = *std::move(loaded);
-    } else {
-      options_.warn(absl::StrCat("ignoring the cached token keys in ",
-                                 options_.cache_file, ": ",
-                                 loaded.status().message()));
-    }
+  if (auto loaded = cache_->Load(); loaded.ok()) {
+    cached_ = *std::move(loaded);
+  } else {
+    options_.warn(absl::StrCat("ignoring the cached token keys in ",
+                               options_.cache_file, ": ",
+                               loaded.status().message()));
   }
   Tick();
 }

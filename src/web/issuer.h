@@ -69,7 +69,7 @@ class Issuer : public std::enable_shared_from_this<Issuer> {
   const IssuerOptions options_;
   const bool is_file_;
   const std::string source_;  // the file, or the first URL to fetch
-  const std::shared_ptr<KeyCache> cache_;  // not used for a file
+  const std::shared_ptr<KeyCache> cache_;  // stays empty for a file
   std::optional<FetchedKeys> cached_;      // until the first refresh ends
   KeySet keys_;
   std::string json_;  // of `keys_`, unless they are from the cache

@@ -62,8 +62,12 @@ absl::StatusOr<std::optional<FetchedKeys>> KeyCache::Load() {
                             files::ReadFileIfAny(path_));
   stored_ = text.value_or("");
   absl::string_view json = stored_;
-  if (!absl::ConsumePrefix(&json, first_line_))
+  if (!absl::ConsumePrefix(&json, first_line_)) {
+    // Nothing keeps it current, so a later return to its source must not use
+    // it.
+    if (text) DOVETAIL_RETURN_IF_ERROR(RemoveCacheFile(path_));
     return std::optional<FetchedKeys>();
+  }
   DOVETAIL_ASSIGN_OR_RETURN(KeySet keys, KeySet::Parse(json));
   DOVETAIL_ASSIGN_OR_RETURN(const absl::Duration age, AgeOfFile(path_));
   return std::optional<FetchedKeys>(

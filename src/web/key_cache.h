@@ -26,7 +26,7 @@ class KeyCache : public std::enable_shared_from_this<KeyCache> {
  public:
   using Warn = std::function<void(const std::string&)>;
 
-  // The file names `source`, so that a node with other settings ignores it.
+  // The file names `source`, so that a node with other settings deletes it.
   KeyCache(net::EventLoop& loop, std::string path, const std::string& source,
            Warn warn);
 

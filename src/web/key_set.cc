@@ -63,6 +63,16 @@ Jwk ImportPublicKey(const crdt::JsonValue& key) {
           cjose_jwk_release};
 }
 
+// Some issuers list only the operation of the private key.
+bool IsForSignatures(const crdt::JsonValue& key) {
+  const crdt::JsonValue* const operations = key.Find("key_ops");
+  return TextOf(key, "use").value_or("sig") == "sig" &&
+         (operations == nullptr || operations->children.empty() ||
+          std::ranges::any_of(operations->children, [](const auto& one) {
+            return one.AsString() == "verify" || one.AsString() == "sign";
+          }));
+}
+
 // The same text however the issuer spells the key. Empty if it is invalid.
 std::string ExportPublicKey(const Jwk& jwk) {
   const std::unique_ptr<char, cjose_dealloc_fn_t> text(
@@ -102,9 +112,7 @@ absl::StatusOr<KeySet> KeySet::Parse(absl::string_view json) {
   KeySet set;
   for (const crdt::JsonValue& key : keys->children) {
     const std::string type = TextOf(key, "kty").value_or("");
-    if ((type != "RSA" && type != "EC") ||
-        TextOf(key, "use").value_or("sig") != "sig")
-      continue;
+    if ((type != "RSA" && type != "EC") || !IsForSignatures(key)) continue;
     Jwk jwk = ImportPublicKey(key);
     if (jwk == nullptr) continue;
     const size_t bits = cjose_jwk_get_keysize(jwk.get(), nullptr);

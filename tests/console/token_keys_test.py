@@ -164,6 +164,17 @@ class Siblings(KeyCase):
         self.finding("token_key_cache", "degraded", "JWKS.new")
         self.wait_metric('token_keys_failing{step="cache"}', 1)
 
+    def test_a_start_with_a_file_deletes_the_cache_of_the_url(self):
+        self.start_nodes()
+        self.wait_cached()
+        self.provider.publish([self.other])
+        self.configure(self.node, jwks=str(self.provider.file))
+        self.restart_node()
+        self.provider.publish(None)
+        self.configure(self.node, jwks=self.provider.url + "keys")
+        self.restart_node()
+        self.assertFalse(self.accepts("old"))
+
     def test_a_starting_node_asks_the_issuer_before_it_uses_the_cache(self):
         self.start_nodes()
         self.wait_cached()

@@ -145,8 +145,9 @@ TEST_CASE("Token: a key is used only as its set describes it") {
         .status();
   };
   CHECK(check(R"("kid":"1","use":"sig","alg":"ES256",)").ok());
-  for (const char* more :
-       {R"("kid":"2",)", R"("use":"enc",)", R"("alg":"ES384",)"})
+  CHECK(check(R"("key_ops":["verify"],)").ok());
+  for (const char* more : {R"("kid":"2",)", R"("use":"enc",)",
+                           R"("key_ops":["encrypt"],)", R"("alg":"ES384",)"})
     CHECK(absl::IsNotFound(check(more)));
 }
 
