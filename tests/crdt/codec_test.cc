@@ -189,6 +189,25 @@ TEST_CASE("Delta: every truncation and every trailing byte is refused") {
   CHECK_FALSE(Delta::Decode(bytes + "x").ok());
 }
 
+TEST_CASE("Delta: it has one write time for each object, or none") {
+  Delta delta = SetDelta();
+  const std::string plain = delta.Encode();
+  for (DeltaLeaf& leaf : delta.leaves)
+    leaf.written = WriteTime{1'700'000'000'000, true};
+  const std::string timed = delta.Encode();
+  CHECK(Delta::Decode(timed).value() == delta);
+  CHECK(WithoutWriteTimes(timed) == plain);
+
+  const auto decodes_with = [&plain](absl::string_view times) {
+    std::string bytes = "\x02";
+    Writer(&bytes).Bytes(times);
+    return Delta::Decode(bytes + plain).ok();
+  };
+  CHECK(decodes_with("\x05"));
+  for (const char* times : {"", "\x05\x05", "\x85"})
+    CHECK_FALSE(decodes_with(times));
+}
+
 TEST_CASE("Delta: a flipped bit is refused or decodes to what encodes to it") {
   const std::string bytes = SetDelta().Encode();
   for (size_t bit = 0; bit < 8 * bytes.size(); ++bit) {
