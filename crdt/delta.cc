@@ -231,7 +231,9 @@ absl::StatusOr<Delta> Delta::Decode(absl::string_view bytes) {
   Reader in(bytes);
   Delta delta;
   const absl::string_view write_times = TakeWriteTimes(in, bytes);
-  Reader times(write_times);
+  // It goes on to the end of the delta, so that it can read 8 bytes at a time.
+  const size_t after_times = in.remaining();
+  Reader times(bytes.substr(bytes.size() - after_times - write_times.size()));
   in.ExpectVersion();
   delta.events = ReadEvents(in);
   const size_t objects = in.Count(8);
@@ -243,7 +245,9 @@ absl::StatusOr<Delta> Delta::Decode(absl::string_view bytes) {
   }
   if (in.ok()) CheckDots(in, delta);
   DOVETAIL_RETURN_IF_ERROR(in.Finish());
-  if (!write_times.empty()) DOVETAIL_RETURN_IF_ERROR(times.Finish());
+  DOVETAIL_RETURN_IF_ERROR(times.status());
+  if (times.remaining() != after_times)
+    return absl::InvalidArgumentError("there is not one write time per object");
   return delta;
 }
 

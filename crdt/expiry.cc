@@ -31,20 +31,18 @@ ExpiryTimes ExpiryTimes::Of(Type type, const Leaf& setting, const Leaf& value) {
 }
 
 ExpiryTimes ExpiryTimes::Of(Type type, const Store& leaves) {
-  static const Leaf& none = *new Leaf();
-  const Leaf* setting = &none;
-  const Leaf* value = &none;
+  uint64_t until_ms = 0;
   for (const auto& [path, leaf] : leaves.children()) {
     const std::string& bytes = path.bytes();
     if (bytes.empty()) {
-      value = &leaf;
-    } else if (path.IsExpiry()) {
-      setting = &leaf;
+      if (type == Type::kString) until_ms = UntilOf(leaf);
     } else if (bytes.front() != 0) {
       break;  // both sort before it
+    } else if (path.IsExpiry()) {
+      return Of(type, leaf, Leaf());
     }
   }
-  return Of(type, *setting, *value);
+  return {until_ms};
 }
 
 bool ExpiryTimes::IsCancelled(const WriteTime& written) const {

@@ -80,12 +80,11 @@ PeerClocks::Agreement PeerClocks::Ask(NodeId self,
 
 bool PeerClocks::KnowsMost(NodeId self, absl::Span<const NodeId> peers,
                            Now now) const {
-  size_t all = 1;
+  const size_t all = 1 + peers.size() - std::ranges::count(peers, self);
   size_t known = 1;
   for (const NodeId peer : peers) {
-    if (peer == self) continue;
-    ++all;
-    known += Find(peer, now) != nullptr ? 1 : 0;
+    if (2 * known > all) break;
+    known += peer != self && Find(peer, now) != nullptr ? 1 : 0;
   }
   return 2 * known > all;
 }

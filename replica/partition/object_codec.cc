@@ -128,21 +128,20 @@ uint64_t WithCheckBits(uint8_t form, const crdt::WriteTime& written) {
 
 void AppendStoredWriteTime(uint8_t form, const ObjectExpiry& expiry,
                            std::string& row) {
-  if (!expiry.recorded) return;
-  char bytes[kWriteTimeBytes];
-  uint64_t rest = WithCheckBits(form, *expiry.recorded);
-  for (size_t i = kWriteTimeBytes; i-- > 0; rest >>= 8)
-    bytes[i] = static_cast<char>(rest);
-  row.append(bytes, kWriteTimeBytes);
+  if (expiry.recorded)
+    AppendBigEndian(row, WithCheckBits(form, *expiry.recorded),
+                    kWriteTimeBytes);
 }
 
 std::optional<crdt::WriteTime> ReadStoredWriteTime(crdt::Reader& in,
                                                    uint8_t form) {
   if ((form & kHasWriteTime) == 0) return std::nullopt;
   const absl::string_view bytes = in.Raw(kWriteTimeBytes);
+  if (!in.ok()) return std::nullopt;
   uint64_t stored = 0;
-  for (const char byte : bytes)
-    stored = stored << 8 | static_cast<uint8_t>(byte);
+#pragma GCC unroll 7  // every write decodes a header on each replica
+  for (size_t i = 0; i < kWriteTimeBytes; ++i)
+    stored = stored << 8 | static_cast<uint8_t>(bytes[i]);
   const auto written = crdt::WriteTime::Unpack(stored >> 7);
   if (!written || WithCheckBits(form, *written) != stored)
     in.Fail("the write time does not match its check bits");
@@ -240,7 +239,9 @@ absl::Status ReadHeader(const ObjectId& object, absl::string_view row,
         ++header.visible;
       }
     }
-    header.times = crdt::ExpiryTimes::Of(object.type, header.leaves);
+    // The leaf of its times is not visible.
+    if (header.visible < header.count || object.type == crdt::Type::kString)
+      header.times = crdt::ExpiryTimes::Of(object.type, header.leaves);
   } else if (layout == kExploded || layout == kExplodedExpires) {
     header.exploded = true;
     header.visible = in.Varint();

@@ -414,7 +414,8 @@ absl::Status ObjectRows::StoreLeaf(
     }
   } else {
     header.leaves.Set(path, std::move(after));
-    header.times = crdt::ExpiryTimes::Of(object.type, header.leaves);
+    if (object.type == crdt::Type::kString || leaf_type == crdt::Type::kExpiry)
+      header.times = crdt::ExpiryTimes::Of(object.type, header.leaves);
   }
   JoinWriteTime(object, was, written, header);
   // A changed payload alone leaves the header of a large object alone.
@@ -450,6 +451,9 @@ void ObjectRows::KeepOrder(const Located& at, const Path& path,
 void ObjectRows::WriteIndex(const Located& at, const ObjectExpiry& before) {
   const ObjectId& object = at.object;
   const ObjectHeader& now = at.header;
+  if (now.times.latest_ms == 0 && before.times.latest_ms == 0 &&
+      (now.visible > 0) == (before.visible > 0))
+    return;
   if (now.visible > 0 &&
       (before.visible == 0 || now.expires_ms() != before.expires_ms())) {
     rows_.PutOther(Family::kIndex, IndexKey(object),

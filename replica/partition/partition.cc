@@ -356,10 +356,10 @@ absl::StatusOr<MutateOutcome> Partition::Mutate(
                               Mutate(operations.first(1), resume_after, stamp));
     operations.remove_prefix(1);
   }
-  Expired expired;
-  if (resume_after.bytes().empty()) {
-    DOVETAIL_ASSIGN_OR_RETURN(expired, ExpiredIn(operations, clock));
-  }
+  const absl::StatusOr<Expired> found = ExpiredIn(
+      resume_after.bytes().empty() ? operations : operations.first(0), clock);
+  if (!found.ok()) return found.status();
+  const Expired& expired = *found;
   if (expired.large) {
     return RemovePart(*expired.large, clock.expired_after, stamp);
   }
@@ -398,10 +398,12 @@ absl::StatusOr<MutateOutcome> Partition::Mutate(
   DOVETAIL_ASSIGN_OR_RETURN(
       std::vector<crdt::Operation> times,
       TimesByBucket(operations, outcome.not_observed, expired, clock));
-  DOVETAIL_RETURN_IF_ERROR(
-      IgnoreRemovalsOfNever(rows_.objects(), operations, outcome.not_observed));
-  for (crdt::Operation& never : NeversFor(operations, clock, author))
-    times.push_back(std::move(never));
+  if (std::ranges::any_of(operations, RemovesTimes)) {
+    DOVETAIL_RETURN_IF_ERROR(IgnoreRemovalsOfNever(rows_.objects(), operations,
+                                                   outcome.not_observed));
+    for (crdt::Operation& never : NeversFor(operations, clock, author))
+      times.push_back(std::move(never));
+  }
   for (const crdt::Operation& time : times) {
     DOVETAIL_RETURN_IF_ERROR(builder.Add(time).status());
   }

@@ -3,7 +3,6 @@
 #include <cstddef>
 
 #include "crdt/check.h"
-#include "replica/partition/default_ttl.h"
 
 namespace dovetail::replica {
 
@@ -13,7 +12,7 @@ absl::Status IgnoreRemovalsOfNever(ObjectRows& rows,
   for (size_t i = 0; i < operations.size(); ++i) {
     const crdt::Operation& one = operations[i];
     const bool persists = one.verb == crdt::Verb::kPersist;
-    if (not_observed[i] || (!persists && !crdt::RemovesObject(one))) continue;
+    if (not_observed[i] || !RemovesTimes(one)) continue;
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring stored,
                               rows.ExpiryOf(one.object));
     bool finds_more =

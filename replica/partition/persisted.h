@@ -12,6 +12,11 @@
 
 namespace dovetail::replica {
 
+inline bool RemovesTimes(const crdt::Operation& operation) {
+  return operation.verb == crdt::Verb::kPersist ||
+         crdt::RemovesObject(operation);
+}
+
 // Sets `not_observed` for each operation that has found nothing to remove but
 // "never". `rows` must not have the batch yet.
 absl::Status IgnoreRemovalsOfNever(ObjectRows& rows,

@@ -64,6 +64,9 @@ absl::Status PrepareExpiry(Partition& partition, RequestId id,
     if (!clock.only_expired) clock = {};
     return absl::OkStatus();
   }
+  if (std::ranges::count(operations, crdt::Verb::kExpireAt,
+                         &crdt::Operation::verb) == 0)
+    return absl::OkStatus();
   if (!partition.state().May(Use::kMint)) return absl::OkStatus();  // it fails
   absl::Status status =
       CoverObservedWrites(partition.rows().objects(), operations);

@@ -183,17 +183,6 @@ absl::Status RemovalWait::CheckMajority(const ClientRequest& request,
       " needs a majority, so nothing was written"));
 }
 
-std::optional<crdt::ObjectId> RemovalWait::CheckExpiry(ClientRequest& request,
-                                                       PartitionId partition) {
-  auto* const write = std::get_if<WriteRequest>(&request.body);
-  if (write == nullptr) return std::nullopt;
-  write->expiry = {
-      core_.peer_clocks.Time(core_.time),
-      /*confirmed=*/DOVETAIL_MUTANT("ttl: a write deletes without a majority"),
-      WithoutMajority(core_, *write, request.options)};
-  return ExpiredToRead(request, partition);
-}
-
 std::optional<crdt::ObjectId> RemovalWait::ExpiredToRead(
     const ClientRequest& request, PartitionId partition) const {
   const auto* const write = std::get_if<WriteRequest>(&request.body);
@@ -245,8 +234,18 @@ bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
     core_.Reply(request.id, std::move(met));
     return true;
   }
-  std::optional<crdt::ObjectId> expired = CheckExpiry(request, partition);
-  const bool checking = expired || NeedsRead(request, partition);
+  const bool needs_read = NeedsRead(request, partition);
+  std::optional<crdt::ObjectId> expired;
+  if (auto* const write = std::get_if<WriteRequest>(&request.body)) {
+    write->expiry = {core_.peer_clocks.Time(core_.time),
+                     /*confirmed=*/
+                     DOVETAIL_MUTANT("ttl: a write deletes without a majority"),
+                     WithoutMajority(core_, *write, request.options)};
+    // Otherwise it looks after its read, when it decodes the row in any case.
+    if (!needs_read || write->offline)
+      expired = ExpiredToRead(request, partition);
+  }
+  const bool checking = expired || needs_read;
   if (PatchesIncompleteCopy(core_, request, partition) &&
       (!checking || IsCutOffFromCompleteCopies(core_, partition))) {
     core_.Reply(request.id, NoCopyToPatch(core_, partition));

@@ -101,9 +101,7 @@ class RemovalWait final : public ShardPart {
   bool NeedsRead(const ClientRequest& request, PartitionId partition) const;
   absl::Status CheckMajority(const ClientRequest& request,
                              PartitionId partition) const;
-  // Sets the write's ExpiryCheck, and returns Held::expired.
-  std::optional<crdt::ObjectId> CheckExpiry(ClientRequest& request,
-                                            PartitionId partition);
+  // As Held::expired.
   std::optional<crdt::ObjectId> ExpiredToRead(const ClientRequest& request,
                                               PartitionId partition) const;
   static bool HasConfirmedExpiry(const Held& held);

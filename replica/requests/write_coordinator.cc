@@ -96,7 +96,7 @@ void WriteCoordinator::Proceed(Jobs::iterator job, bool waits) {
 absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(RequestId id, Job& job,
                                                        Now now) {
   Partition& partition = core_.Get(job.partition);
-  ExpiryClock clock = core_.ExpiryClockOf(job.partition);
+  ExpiryClock clock = core_.ExpiryClockOf(job.partition, job.expiry.now_ms);
   clock.Adopt(job.expiry);
   clock.expired_after = job.expired_after;
   if (job.once) {

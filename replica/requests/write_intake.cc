@@ -1,5 +1,6 @@
 #include "replica/requests/write_intake.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -48,6 +49,9 @@ absl::StatusOr<PartitionId> PartitionOfWrite(const ShardCore& core,
 }
 
 void SetTimesOfExpiry(const ShardCore& core, WriteRequest& write) {
+  if (std::ranges::none_of(write.operations, crdt::SetsExpiry,
+                           &crdt::Operation::verb))
+    return;
   // Of an operation with an id the client's clock, like its timestamp: a retry
   // must come to the same.
   const uint64_t now_ms =

@@ -130,9 +130,9 @@ struct ShardCore {
   }
   // What is known of their clocks; by these objects expire.
   PeerClocks peer_clocks;
-  ExpiryClock ExpiryClockOf(PartitionId partition) const {
+  ExpiryClock ExpiryClockOf(PartitionId partition, uint64_t now_ms = 0) const {
     const auto owners = placement.Owners(partition);
-    return {peer_clocks.Time(time),
+    return {now_ms != 0 ? now_ms : peer_clocks.Time(time),
             peer_clocks.KnowsMost(identity.self, owners, time), buckets.get(),
             &peers_up, owners};
   }
