@@ -61,13 +61,15 @@ void SetTimesOfExpiry(const ShardCore& core, WriteRequest& write) {
     if (write.id && operation.verb == crdt::Verb::kPersist) continue;
     crdt::MakeAbsolute(operation, now_ms);
   }
-  // As a time, the next write that has not heard of it would cancel it.
-  crdt::Operation& last = write.operations.back();
-  if (!write.id && write.operations.size() == 1 && !last.observed &&
-      last.verb == crdt::Verb::kExpireAt &&
-      std::cmp_less_equal(last.amount, now_ms)) {
-    last.verb = crdt::Verb::kDelete;
-    last.amount = 0;
+}
+
+void DeleteIfExpiryHasPassed(const ShardCore& core, WriteRequest& write) {
+  crdt::Operation& only = write.operations.back();
+  if (only.verb == crdt::Verb::kExpireAt && !write.id &&
+      write.operations.size() == 1 && !only.observed &&
+      std::cmp_less_equal(only.amount, core.peer_clocks.Time(core.time))) {
+    only.verb = crdt::Verb::kDelete;
+    only.amount = 0;
   }
 }
 

@@ -13,6 +13,10 @@ absl::StatusOr<PartitionId> PartitionOfWrite(const ShardCore& core,
                                              const WriteRequest& write);
 // Makes times to live absolute, by the clock of the coordinator and its peers.
 void SetTimesOfExpiry(const ShardCore& core, WriteRequest& write);
+// Turns a client's `expire` with a time in the past into a delete: as a time,
+// the next write that has not heard of it would cancel it. Not for a forwarded
+// write, whose time may have passed on the way.
+void DeleteIfExpiryHasPassed(const ShardCore& core, WriteRequest& write);
 
 }  // namespace dovetail::replica
 

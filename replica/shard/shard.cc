@@ -123,6 +123,7 @@ void Shard::HandleRequest(ClientRequest request, Now now,
   if (auto* write = std::get_if<WriteRequest>(&request.body)) {
     absl::StatusOr<PartitionId> partition = PartitionOfWrite(s.core, *write);
     if (!partition.ok()) return s.core.Reply(request.id, partition.status());
+    DeleteIfExpiryHasPassed(s.core, *write);
     SetTimesOfExpiry(s.core, *write);
     s.Coordinate(std::move(request), *partition, now);
   } else if (auto* read = std::get_if<ReadRequest>(&request.body)) {

@@ -330,6 +330,16 @@ TEST_CASE("TTLs: a persisted object that looks empty keeps its tombstones") {
   CHECK(ExpiryEntries(cluster, 0) == 0);
 }
 
+TEST_CASE("TTLs: a time that passes on its way to an owner is no delete") {
+  TtlCluster cluster(OwnedByThree());
+  cluster.Do(0, {AddTo("k", {"x"})});
+  const RequestId expire = cluster.Cluster::Begin(
+      3, {ExpireIn(Type::kSet, "k", absl::Milliseconds(1))}, Cluster::W(1));
+  cluster.Advance(absl::Milliseconds(5));
+  REQUIRE(cluster.Await(expire).ok());
+  CHECK(ExpiryEntries(cluster, 0) == 1);
+}
+
 TEST_CASE("TTLs: a second persist reports that there was no TTL") {
   TtlCluster cluster;
   const auto finds_none = [&cluster]() -> bool {
