@@ -343,8 +343,10 @@ class TtlWorkload final : public Workload {
   }
 
   TtlHistory::Setup SetupOf(const Item& item) const {
-    const bool safe_rings =
-        options().votes != 0 && world_.sim().history().unsafe_rings() == 0;
+    const History& history = world_.sim().history();
+    const bool safe_rings = options().votes != 0 &&
+                            history.unsafe_rings() == 0 &&
+                            !history.has_unvoted_change();
     TtlHistory::Setup setup{options().offset_ms + 1, item.has_write_times,
                             !world_.sim().ring_changed() || safe_rings};
     if (options().ttls == kTtlsWithoutFaults) setup.replicated_within = 50;

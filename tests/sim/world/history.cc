@@ -44,6 +44,7 @@ bool History::OnRing(const replica::CommittedRing& ring,
   }
   if (!ring.before()) return true;
   members_removed_ += ring.before()->gone.size();
+  has_unvoted_change_ |= !ring.voted();
   if (!ring.voted()) return true;
   replica::RingSpec before = ring.before()->ring;
   before.epoch = ring.epoch();

@@ -39,6 +39,8 @@ class History {
   const replica::CommittedRing& ring() const { return rings_.rbegin()->second; }
   // Voted rings that changed the members, their weights or N.
   uint64_t voted_changes() const { return voted_changes_; }
+  // Some ring has replaced another without a vote, perhaps before votes began.
+  bool has_unvoted_change() const { return has_unvoted_change_; }
   uint64_t unsafe_rings() const { return unsafe_rings_; }
   size_t disks_lost() const { return disks_lost_ - disks_replaced_safely_; }
   bool restoring() const { return restoring_; }
@@ -77,6 +79,7 @@ class History {
   uint32_t fewest_replicas_ = replica::kReplicasMax;
   bool undetected_loss_ = false;
   bool without_vote_ = false;
+  bool has_unvoted_change_ = false;
 };
 
 }  // namespace dovetail::sim
