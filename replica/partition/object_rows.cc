@@ -469,8 +469,13 @@ void ObjectRows::WriteIndex(const Located& at, const ObjectExpiry& before) {
     return it.times.is_never() && !it.recorded &&
            object.type != crdt::Type::kString;
   };
-  if (now.due_ms() == before.due_ms() &&
-      lists_never(now) == lists_never(before))
+  const auto due_ms = [](const ObjectExpiry& it) -> uint64_t {
+    return it.is_cancelled() &&
+                   DOVETAIL_MUTANT("ttl: a cancelled time is not indexed")
+               ? 0
+               : it.due_ms();
+  };
+  if (due_ms(now) == due_ms(before) && lists_never(now) == lists_never(before))
     return;
   const PartitionId partition =
       PartitionOfHash({at.key.hash_high, 0}, partitions_);
@@ -480,10 +485,7 @@ void ObjectRows::WriteIndex(const Located& at, const ObjectExpiry& before) {
   if (before.due_ms() > 0) remove(before.due_ms());
   if (lists_never(before)) remove(crdt::kExpiresMsMax);
   if (lists_never(now)) PutExpiryEntry(partition, crdt::kExpiresMsMax, object);
-  if (now.due_ms() > 0 &&
-      !(now.is_cancelled() &&
-        DOVETAIL_MUTANT("ttl: a cancelled time is not indexed")))
-    PutExpiryEntry(partition, now.due_ms(), object);
+  if (due_ms(now) > 0) PutExpiryEntry(partition, due_ms(now), object);
 }
 
 void ObjectRows::PutExpiryEntry(PartitionId partition, uint64_t at_ms,

@@ -391,6 +391,21 @@ TEST_CASE("Follow: a comparison goes on after a restart, and misses nothing") {
   CHECK(shop.link.bytes < 25 * (5000 - before));
 }
 
+TEST_CASE("Follow: rows that repair brings reach the edge") {
+  Shop shop(2, 1);
+  shop.Write(Count("before", 1));
+  shop.cluster.DeliverAll();
+  shop.Follow("");
+  shop.Write(Count("repaired", 1), 1);
+  shop.cluster.network().clear();
+  shop.cluster.ForgetLog(1);
+  shop.cluster.StartRanges(0, 1);
+  shop.cluster.DeliverAll();
+  shop.Write(Count("after", 1));
+  REQUIRE(shop.link.Fetch());
+  CHECK(shop.till.Show(Type::kCounter, "repaired") == "1");
+}
+
 TEST_CASE("Follow: a journal position is void after the node restarts") {
   Shop shop;
   shop.Follow("");

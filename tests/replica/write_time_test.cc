@@ -184,6 +184,11 @@ TEST_CASE("TTLs: a write after a time that it never saw survives") {
   cluster.Heal();
   CHECK(cluster.Outcome() == "{new, old}");
   CHECK(ExpiryEntries(cluster, 0) == 0);
+  // The cancelled time would keep the row.
+  Operation remove = AddTo("k", {"new", "old"});
+  remove.verb = Verb::kRemove;
+  cluster.Do(0, {remove});
+  CHECK(RowsAt(cluster, 0) == 0);
 }
 
 TEST_CASE("TTLs: row repair brings the write time") {
