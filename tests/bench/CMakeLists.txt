@@ -55,7 +55,7 @@ if(NOT DOVETAIL_HOOKS)
   process_test("the benchmarks of large data run" disk.py FULL
                --scale 0.005 --seconds 0.2)
   process_test("the benchmark of cold quorums runs" cold_quorums.py FULL
-               --records 2000 --turns 1 --seconds 0.2)
+               --records 2000 --turns 2 --seconds 0.2)
   process_test("the benchmark of a steady load runs" steady.py FULL
                --seconds 0.5)
   process_test("a request costs no more instructions than recorded"
