@@ -186,7 +186,7 @@ absl::Status RemovalWait::CheckMajority(const ClientRequest& request,
 std::optional<crdt::ObjectId> RemovalWait::ExpiredToRead(
     const ClientRequest& request, PartitionId partition) const {
   const auto* const write = std::get_if<WriteRequest>(&request.body);
-  if (write == nullptr) return std::nullopt;
+  if (write == nullptr || write->expiry.confirmed) return std::nullopt;
   const crdt::ObjectId* const object =
       FindPassedExpiry(core_.Get(partition), *write);
   if (object == nullptr || !core_.IsOwner(partition) ||
