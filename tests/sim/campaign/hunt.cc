@@ -302,6 +302,8 @@ bool TakesMany(const std::string& mutant) {
       "sync: what no log has is not missed",
       "truncate: on what is not durable",
       "truncate: waits for nobody",
+      "ttl: a backlog is not awaited",
+      "ttl: the default of an edge is not provisional",
   };
   // Of those of pages, storms and data that moves tests/replica/planted_main.cc
   // catches most.
