@@ -78,6 +78,8 @@ class Scenario:
             case ["expect", node, kind, key, "=", *value]:
                 self.case.assertEqual(
                     shown(self.handle(node, kind, key).read()), " ".join(value))
+            case [*rest, quorum] if quorum.startswith("w="):
+                self.step(rest)  # every write here waits for all owners
             case [_, "clock", _]:
                 pass
             case [token, "=", node, kind, "read", key]:
