@@ -80,8 +80,11 @@ class ClusterCase(unittest.TestCase):
     def sync(self, *edges):
         """An edge fetches from one owner, so all owners must be up to date."""
         def converged():
-            first, *others = (self.cluster.digest(node)["partitions"]
-                              for node in self.cluster.nodes)
+            # The size of a log depends on the order in which deltas arrived.
+            first, *others = (
+                [(one["partition"], one["rows"], one["context"])
+                 for one in self.cluster.digest(node)["partitions"]]
+                for node in self.cluster.nodes)
             return all(other == first for other in others)
 
         for edge in edges:
