@@ -58,7 +58,7 @@ process_test("real: a backup is incremental, and can be killed at any point"
 process_test("real: accidents with backups and copied volumes lose nothing"
              backup_accidents_test.py FULL)
 process_test("real: a restore keeps objects whose TTL was extended"
-             ttl_safety_test.py restore)
+             ttl_safety_test.py restore newer_writes)
 process_test("real: extended TTLs survive a rolling restart and a killed restore"
              ttl_safety_test.py FULL rolling_restart killed_restore)
 process_test("real: a restore refuses the deletes of a diverged cluster"

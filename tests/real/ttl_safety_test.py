@@ -69,6 +69,14 @@ class Load(threading.Thread):
                 bulk.writes(bulk.keys(200), 2000, "load")))
 
 
+def await_backlog(site, machine):
+    """A node keeps the log entries that a stopped owner lacks."""
+    harness.wait_until(
+        lambda: sum(partition["log_entries"] for partition in
+                    site.ask(machine, "digest")[0]["partitions"]) >= 2000,
+        "a backlog")
+
+
 def add_at_once(site, machine, names):
     """To a node that has only just started. A refused write is repeated."""
     lines = bulk.text_of(bulk.on(key, "set", "add", elements=["new"])
@@ -88,7 +96,7 @@ def rolling_restart(site):
         passes = write_with_ttl(site, names, SLOWNESS * 15)
         load.machine = "b" if machine == "a" else "a"
         stop(site, machine)
-        time.sleep(3)
+        await_backlog(site, load.machine)
         extend(site, load.machine, names, passes)
         sleep_until(passes + 0.5)
         site.start(machine, site.members("abc"))
@@ -141,7 +149,7 @@ def killed_restore(site):
     site.soon("x", "set read b k0")
     site.run("x", "cluster abandon-restore wrong", "no backup of", 1)
     harness.require(is_suspended(site), "the restart has ended the restore")
-    time.sleep(GRACE_SECONDS)
+    time.sleep(GRACE_SECONDS)  # in which it must delete nothing
     site.soon("x", "backup restore repo", ": restored")
     require_elements(site, "x", names, ["old"])
     site.run("x", "cluster abandon-restore prod", "no backup of", 1)
@@ -151,6 +159,54 @@ def killed_restore(site):
     harness.require(not is_suspended(site), "expiry is still suspended")
 
 
+def expire_all(site, machine, operations, at_ms):
+    objects = {(one["key"], one["type"]) for one in operations}
+    bulk.execute(site, machine, (bulk.on(key, kind, "expire-at", at_ms=at_ms)
+                                 for key, kind in sorted(objects)))
+    return objects
+
+
+def lifetimes(site, machine, objects):
+    """For each object "absent", "never" or "timed"."""
+    answers = by_hand.json_lines(site.run(machine, "exec", lines=bulk.text_of(
+        bulk.on(key, kind, "read") for key, kind in sorted(objects))))
+    return {"absent" if not one["present"] else
+            "timed" if one.get("expires_ms") else "never" for one in answers}
+
+
+def newer_writes(site):
+    """A TTL from a backup does not cover what a new cluster stored without
+    one, whether it runs out before the restore or after it."""
+    site.found("a")
+    large = [bulk.on("large", "set", "add", elements=bulk.keys(900, prefix))
+             for prefix in "abc"]
+    for prefix in ("passed-", "later-", "untouched-"):
+        bulk.execute(site, "a", bulk.every_type(prefix))
+    bulk.execute(site, "a", large)
+    site.run("a", "backup create early --to repo")
+    site.found("x")
+    site.run("x", "backup restore repo", ": restored")
+    for prefix in ("passed-", "later-"):
+        bulk.execute(site, "x", (
+            one for one in bulk.every_type(prefix) if one["type"] != "hll"))
+        site.run("x", f"hll add b {prefix}hll new")
+    site.run("x", "set add b large zebra")
+
+    in_an_hour = int(time.time() + 3600) * 1000
+    newer = expire_all(site, "a", [*bulk.every_type("later-"), *large],
+                       in_an_hour)
+    untouched = expire_all(site, "a", bulk.every_type("untouched-"), in_an_hour)
+    soon = int(time.time() + 3) * 1000
+    newer |= expire_all(site, "a", bulk.every_type("passed-"), soon)
+    site.run("a", "backup create late --to repo")
+    sleep_until(soon / 1000)
+
+    site.run("x", "backup restore repo --name late", "do not get their TTL")
+    for objects, wanted in ((newer, "never"), (untouched, "timed")):
+        found = lifetimes(site, "x", objects)
+        harness.require(found == {wanted}, f"expected {wanted}, not {found}")
+
+
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, rolling_restart, restore, killed_restore,
-                          objects=5000))
+                          newer_writes, objects=5000))

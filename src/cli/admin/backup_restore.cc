@@ -18,6 +18,7 @@
 #include "src/backup/divergence.h"
 #include "src/cli/admin/backup_catalog.h"
 #include "src/cli/admin/daemon.h"
+#include "src/cli/admin/restore_ttls.h"
 #include "src/cli/format/json_tree.h"
 #include "src/cli/presence.h"
 #include "src/cli/progress.h"
@@ -40,6 +41,14 @@ absl::StatusOr<std::unique_ptr<Client>> ConnectAsRestorer(
                          options);
 }
 
+absl::Status CheckTarget(const std::vector<backup::Source>& sources,
+                         const ClusterView& view, const RestoreOptions& words) {
+  DOVETAIL_RETURN_IF_ERROR(CheckMembersReach(view, words.peer_listen));
+  DOVETAIL_RETURN_IF_ERROR(backup::CheckRestorable(sources, view));
+  return words.failback ? absl::OkStatus()
+                        : backup::CheckNotDiverged(sources, view);
+}
+
 // As the temporary node will see it. If the cluster does not answer yet, that
 // node waits for it and checks each backup.
 absl::Status CheckCluster(const std::vector<backup::Source>& sources,
@@ -55,10 +64,7 @@ absl::Status CheckCluster(const std::vector<backup::Source>& sources,
   if (absl::IsUnavailable(client.status())) return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(client.status());
   DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, (*client)->Cluster());
-  DOVETAIL_RETURN_IF_ERROR(CheckMembersReach(view, words.peer_listen));
-  DOVETAIL_RETURN_IF_ERROR(backup::CheckRestorable(sources, view));
-  if (!words.failback)
-    DOVETAIL_RETURN_IF_ERROR(backup::CheckNotDiverged(sources, view));
+  DOVETAIL_RETURN_IF_ERROR(CheckTarget(sources, view, words));
   for (const net::ClusterMember& member : view.members) {
     const bool full = member.health && member.health->disk_full();
     if (member.partitions > 0 && (full || !member.reachable))
@@ -85,6 +91,22 @@ absl::Status OpenAndCheck(const std::string& nodes, const RestoreOptions& words,
             .status()));
   }
   return absl::OkStatus();
+}
+
+absl::Status KeepNewerWrites(const std::vector<backup::Source>& sources,
+                             const std::string& nodes,
+                             const RestoreOptions& words,
+                             const Output& output) {
+  const auto connect = [&]() -> absl::StatusOr<std::unique_ptr<Client>> {
+    DOVETAIL_ASSIGN_OR_RETURN(auto client, ConnectAsRestorer(nodes, words));
+    // It may not have answered CheckCluster.
+    DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client->Cluster());
+    if (view.provisional)
+      return absl::UnavailableError("its initial members have not all met yet");
+    DOVETAIL_RETURN_IF_ERROR(CheckTarget(sources, view, words));
+    return client;
+  };
+  return PersistNewerObjects(sources, connect, output.error);
 }
 
 struct ObjectTally {
@@ -191,6 +213,10 @@ Exit RunRestore(const std::string& nodes, const RestoreOptions& words,
       usable.ok() ? CheckCoverage(set.sources(), output) : usable;
   if (!backups.ok())
     return Fail(output, OperationKind::kRead, backups.status());
+  if (const absl::Status kept =
+          KeepNewerWrites(set.sources(), nodes, words, output);
+      !kept.ok())
+    return Fail(output, OperationKind::kRead, kept);
   const auto compare = [&, now_ms = net::WallMs()] {
     return CompareWithCluster(*backups, now_ms, ConnectAsRestorer(nodes, words),
                               output);
