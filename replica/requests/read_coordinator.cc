@@ -48,8 +48,9 @@ void ReadCoordinator::Tell(const Asker& asker,
     return;
   }
   if (const auto* removal = std::get_if<ForRemoval>(&asker)) {
-    auto& result = removal_results_[removal->sequence] = crdt::EventSet();
-    if (!reply.ok()) result = reply.status();
+    absl::StatusOr<crdt::EventSet> missing = crdt::EventSet();
+    if (!reply.ok()) missing = reply.status();
+    removal_results_.emplace(removal->sequence, std::move(missing));
     return;
   }
   const auto& listing = std::get<ForListing>(asker);
@@ -462,8 +463,8 @@ void ReadCoordinator::FinishForRemoval(Jobs::iterator it) {
     missing.UnionWith(answer.context.compact().applied);
   }
   missing = core_.Get(job.partition).applied().Missing(missing);
-  removal_results_[std::get<ForRemoval>(job.asker).sequence] =
-      std::move(missing);
+  removal_results_.emplace(std::get<ForRemoval>(job.asker).sequence,
+                           std::move(missing));
   EraseJob(it, job.patience);
 }
 

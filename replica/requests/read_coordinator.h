@@ -105,7 +105,9 @@ class ReadCoordinator final : public ShardPart {
     bool covered = false;  // the read, unless truncated, spans all it removes
   };
   using Asker = std::variant<RequestId, ForListing, ForReaper, ForRemoval>;
-  using RemovalResults = std::map<uint64_t, absl::StatusOr<crdt::EventSet>>;
+  // Several reads for one removal can end in the same turn.
+  using RemovalResults =
+      std::multimap<uint64_t, absl::StatusOr<crdt::EventSet>>;
   RemovalResults& removal_results() { return removal_results_; }
 
   void Start(Asker asker, const RequestOptions& options, PartitionId partition,
