@@ -12,6 +12,7 @@
 #include "crdt/limits.h"
 #include "crdt/mutate.h"
 #include "crdt/types/order.h"
+#include "replica/partition/default_ttl.h"
 #include "replica/requests/bucket_defaults.h"
 
 namespace dovetail::replica {
@@ -197,9 +198,7 @@ std::string WorkingState::Watch(const std::string& bucket,
 
 absl::StatusOr<crdt::Objects::Outline> WorkingState::OutlineOf(
     const ObjectId& object) {
-  const auto bucket = settings_.buckets.find(object.bucket);
-  const bool has_default_ttl =
-      bucket != settings_.buckets.end() && bucket->second.ttl_ms > 0;
+  const bool has_default_ttl = DefaultTtlOf(settings_.buckets, object) > 0;
   const auto changed = changed_.find(object);
   if (changed == changed_.end()) {
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring stored,

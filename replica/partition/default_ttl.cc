@@ -3,9 +3,16 @@
 #include <algorithm>
 #include <set>
 
+#include "crdt/hooks.h"
 #include "crdt/json/mutators.h"
 
 namespace dovetail::replica {
+
+uint64_t DefaultTtlOf(const BucketDefaults& buckets,
+                      const crdt::ObjectId& object) {
+  const auto bucket = buckets.find(object.bucket);
+  return bucket == buckets.end() ? 0 : bucket->second.ttl_ms;
+}
 
 bool CanBegin(const crdt::Operation& operation) {
   switch (operation.verb) {
@@ -59,9 +66,8 @@ bool RestartsDefaultTtl(absl::Span<const crdt::Operation> operations,
                         const BucketDefaults& buckets) {
   const std::set<crdt::ObjectId> recreated = RecreatedIn(operations);
   return std::ranges::any_of(operations, [&](const crdt::Operation& one) {
-    if (!ReplacesTime(one) && !recreated.contains(one.object)) return false;
-    const auto bucket = buckets.find(one.object.bucket);
-    return bucket != buckets.end() && bucket->second.ttl_ms > 0;
+    return (ReplacesTime(one) || recreated.contains(one.object)) &&
+           DefaultTtlOf(buckets, one.object) > 0;
   });
 }
 
@@ -88,6 +94,26 @@ std::vector<size_t> DefaultTtlCandidates(
     }
   }
   return candidates;
+}
+
+std::set<crdt::ObjectId> WithUnseenValues(
+    absl::Span<const crdt::Operation> operations,
+    absl::FunctionRef<bool(crdt::Dot)> is_applied) {
+  // A counter's entries are updated in place, so they stay earlier values.
+  const auto is_unseen = [&](const auto& leaf) {
+    return leaf.second.tallies.empty() &&
+           !std::ranges::all_of(leaf.second.dots, is_applied);
+  };
+  std::set<crdt::ObjectId> objects;
+  for (const crdt::Operation& one : operations) {
+    if (one.observed &&
+        !one.observed->leaves.contains(crdt::Path::OfExpiry()) &&
+        std::ranges::any_of(one.observed->leaves, is_unseen) &&
+        !DOVETAIL_MUTANT(
+            "ttl: an overwrite of an unseen value gets the default"))
+      objects.insert(one.object);
+  }
+  return objects;
 }
 
 }  // namespace dovetail::replica

@@ -167,23 +167,25 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
   // Without write times, a default would also cover values that survive.
   std::set<crdt::ObjectId> recreated;
   if (records_write_times_) recreated = RecreatedIn(operations);
+  const std::set<crdt::ObjectId> elsewhere = WithUnseenValues(
+      operations, [this](crdt::Dot dot) { return applied().Covers(dot); });
   for (const size_t i : DefaultTtlCandidates(operations, not_observed)) {
     const crdt::ObjectId& object = operations[i].object;
-    const auto bucket = clock.buckets->find(object.bucket);
-    if (bucket == clock.buckets->end() || bucket->second.ttl_ms == 0) continue;
+    const uint64_t ttl_ms = DefaultTtlOf(*clock.buckets, object);
+    if (ttl_ms == 0) continue;
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring expiring,
                               rows_.objects().ExpiryOf(object));
-    const bool here = expiring.exists();
+    const bool exists = expiring.exists() || elsewhere.contains(object);
     const bool begins_anew = ReplacesTime(operations[i]) ||
                              recreated.contains(object) ||
                              std::ranges::count(expired.ended, object) > 0;
-    if (here && !begins_anew) continue;
+    if (exists && !begins_anew) continue;
     DOVETAIL_MARK("expiry: by what the bucket says");
     crdt::Operation time;
     time.object = object;
     time.verb = crdt::Verb::kExpireAt;
     time.amount = static_cast<int64_t>(
-        std::min(clock.now_ms + bucket->second.ttl_ms, crdt::kExpiresMsMax));
+        std::min(clock.now_ms + ttl_ms, crdt::kExpiresMsMax));
     times.push_back(std::move(time));
     // EXPIRE NX, too, must tell a default from what the client has set.
     if (records_write_times_ || IsRedisBucket(object.bucket))

@@ -154,6 +154,15 @@ UploadExpiry::UploadExpiry(Partition& partition, const ExpiryClock& clock,
   if (!partition.records_write_times()) return;
   for (const crdt::ObjectId& object : RecreatedIn(operations))
     targets_[object].replaces_time = true;
+  const auto is_applied = [&partition](crdt::Dot dot) {
+    return partition.applied().Covers(dot);
+  };
+  for (const crdt::ObjectId& object :
+       WithUnseenValues(operations, is_applied)) {
+    Target& target = targets_[object];
+    target.may_get_default &= target.replaces_time ||
+                              (target.lifetime && target.lifetime->is_default);
+  }
 }
 
 absl::Status UploadExpiry::FindTooLateAgain() {
@@ -314,8 +323,7 @@ uint64_t UploadExpiry::DefaultTtlOf(const crdt::ObjectId& object,
                                     const Target& target) const {
   if (!target.may_get_default || (target.existed && !target.replaces_time))
     return 0;
-  const auto bucket = clock_.buckets->find(object.bucket);
-  return bucket == clock_.buckets->end() ? 0 : bucket->second.ttl_ms;
+  return replica::DefaultTtlOf(*clock_.buckets, object);
 }
 
 absl::Status UploadExpiry::CorrectDefault(const crdt::ObjectId& object,

@@ -74,12 +74,16 @@ class TtlCluster : public Cluster {
   }
   // While it is set, no node catches up; reads are answered.
   void HoldBackSync(bool holds) { holds_back_ = holds; }
+  // While it is set, others learn which events the node has, but get none.
+  void HoldBackEventsOf(std::optional<uint32_t> node) { withholds_ = node; }
 
   void Flush() {
     DeliverAll([this](const InFlight& item) {
       const auto& body = item.message.body;
       return (isolated_ && (item.from == NodeId{*isolated_} ||
                             item.to == NodeId{*isolated_})) ||
+             (withholds_ && item.from == NodeId{*withholds_} &&
+              !std::holds_alternative<Summary>(body)) ||
              (holds_back_ && !std::holds_alternative<ReadQuery>(body) &&
               !std::holds_alternative<ReadAnswer>(body));
     });
@@ -129,6 +133,24 @@ class TtlCluster : public Cluster {
             absl::OkStatus());
   }
 
+  // `operation` with the token of a read at `node`.
+  Operation Observed(uint32_t node, Operation operation) {
+    crdt::ReadSpec spec;
+    spec.object = operation.object;
+    spec.want_token = true;
+    operation.observed = Read(node, spec).value().token;
+    return operation;
+  }
+  // `writer` is "client", "session" or "edge".
+  void WriteAs(const std::string& writer, uint32_t node,
+               std::vector<Operation> batch) {
+    if (writer == "client") return Do(node, std::move(batch));
+    WriteRequest write = Offline(std::move(batch), {});
+    write.offline->lifetimes.clear();
+    if (writer == "session") write.offline.reset();
+    Upload(node, std::move(write));
+  }
+
   // What all owners show once every deletion that is due has been made.
   std::string Outcome(Type type = Type::kSet) {
     Pass(40);
@@ -146,6 +168,7 @@ class TtlCluster : public Cluster {
   }
 
   std::optional<uint32_t> isolated_;
+  std::optional<uint32_t> withholds_;
   bool holds_back_ = false;
   crdt::SessionWriter edge_{crdt::MakeActorId(crdt::ActorKind::kSession, 7)};
 };
@@ -258,6 +281,16 @@ TEST_CASE("TTLs: a node that has missed an extension deletes nothing") {
       CHECK(cluster.Outcome() == "{new, old}");
     }
   }
+}
+
+TEST_CASE("TTLs: nothing is deleted while an owner is known to have more") {
+  TtlCluster cluster;
+  cluster.Do(0, {AddTo("k", {"old"}), ExpireSetIn(20)});
+  cluster.HoldBackEventsOf(2);
+  cluster.Do(2, {ExpireSetIn(3600)});
+  cluster.Pass(45);
+  cluster.HoldBackEventsOf(std::nullopt);
+  CHECK(cluster.Outcome() == "{old}");
 }
 
 TEST_CASE("TTLs: without a majority only sloppy writes of values proceed") {
@@ -419,6 +452,52 @@ TEST_CASE("TTLs: a default does not delete what was stored without a TTL") {
   CHECK(cluster.Outcome() == "{after, before}");
 }
 
+TEST_CASE(
+    "TTLs: an overwrite at a node that lacks the object gets no default") {
+  for (const Type type : {Type::kRegister, Type::kMultiValue, Type::kJson}) {
+    for (const std::string writer : {"client", "session", "edge"}) {
+      CAPTURE(type);
+      CAPTURE(writer);
+      TtlCluster cluster;
+      cluster.Isolate(2);
+      cluster.Do(0, {Put(type, "1")});
+      cluster.SetDefaultTtl(3'000);
+      cluster.WriteAs(writer, 2, {cluster.Observed(0, Put(type, "2"))});
+      cluster.Heal();
+      cluster.Pass(1);
+      const std::string written = cluster.Show(0, type, "k");
+      CHECK(written.find('2') != std::string::npos);
+      CHECK(cluster.Outcome(type) == written);
+    }
+  }
+}
+
+TEST_CASE("TTLs: an overwrite of an object that is gone gets the default") {
+  for (const std::string writer : {"client", "session", "edge"}) {
+    CAPTURE(writer);
+    TtlCluster cluster;
+    cluster.Do(0, {Put(Type::kRegister, "1")});
+    cluster.SetDefaultTtl(3'000);
+    const Operation overwrite = cluster.Observed(0, Put(Type::kRegister, "2"));
+    cluster.Do(0, {Op(Type::kRegister, Verb::kDelete, "k")});
+    cluster.WriteAs(writer, 2, {overwrite});
+    CHECK(cluster.Outcome(Type::kRegister) == "absent");
+  }
+}
+
+TEST_CASE("TTLs: an edge's default does not delete what had no TTL") {
+  TtlCluster cluster;
+  cluster.Isolate(2);
+  cluster.Do(0, {AddTo("k", {"before"})});
+  cluster.SetDefaultTtl(3'000);
+  WriteRequest write = cluster.OfflineWithTtl(AddTo("k", {"edge"}), 3'000);
+  write.offline->lifetimes.front().operation = 1;
+  write.offline->lifetimes.front().is_default = true;
+  cluster.Upload(2, std::move(write));
+  cluster.Heal();
+  CHECK(cluster.Outcome() == "{before, edge}");
+}
+
 TEST_CASE("TTLs: an object that one batch recreates gets the default") {
   for (const Type type : kTypes) {
     for (const std::string writer : {"client", "session", "edge"}) {
@@ -429,18 +508,8 @@ TEST_CASE("TTLs: an object that one batch recreates gets the default") {
       cluster.SetDefaultTtl(3'000);
       std::vector<Operation> batch = {Op(type, Verb::kDelete, "k"),
                                       Put(type, "2")};
-      if (writer == "client") {
-        cluster.Do(0, std::move(batch));
-      } else {
-        crdt::ReadSpec spec;
-        spec.object = batch.front().object;
-        spec.want_token = true;
-        batch.front().observed = cluster.Read(0, spec).value().token;
-        WriteRequest write = cluster.Offline(std::move(batch), {});
-        write.offline->lifetimes.clear();
-        if (writer == "session") write.offline.reset();
-        cluster.Upload(0, std::move(write));
-      }
+      if (writer != "client") batch[0] = cluster.Observed(0, batch[0]);
+      cluster.WriteAs(writer, 0, std::move(batch));
       CHECK(cluster.Show(1, type, "k") == ShownAfter(type, {"2"}));
       CHECK(cluster.Outcome(type) == ShownAfter(type, {}));
     }
