@@ -13,6 +13,10 @@ namespace {
 constexpr absl::Duration kKnownFor = absl::Hours(1);
 // The latest clock of so long counts; then what is heard next.
 constexpr absl::Duration kLatestOf = absl::Minutes(1);
+// A reading is doubted if it is this far behind both the node's own clock and
+// the reading before it.
+constexpr int64_t kUsualDelayMs = 50;
+constexpr absl::Duration kDoubtedFor = absl::Milliseconds(500);
 
 int64_t BaseOf(uint64_t wall_ms, Now now) {
   return static_cast<int64_t>(wall_ms) - absl::ToInt64Milliseconds(now.steady);
@@ -22,26 +26,37 @@ int64_t BaseOf(uint64_t wall_ms, Now now) {
 
 void PeerClocks::Heard(NodeId peer, uint64_t wall_ms, Now now) {
   if (wall_ms == 0) return;
-  const Clock heard{BaseOf(wall_ms, now), now.steady};
-  const auto [it, inserted] = clocks_.try_emplace(peer, heard);
-  if (inserted) return;
-  if (heard.base_ms >= it->second.base_ms ||
-      now.steady - it->second.heard >= kLatestOf) {
-    it->second = heard;
+  Clock heard{BaseOf(wall_ms, now), now.steady};
+  const auto last = clocks_.find(peer);
+  const bool has_last = last != clocks_.end();
+  if (has_last && heard.base_ms < last->second.base_ms &&
+      now.steady - last->second.heard < kLatestOf)
+    return;
+  const int64_t own_ms = BaseOf(now.wall_ms, now);
+  const std::optional<int64_t> earlier_ms = Find(peer, now);
+  if (heard.base_ms + kUsualDelayMs <
+          std::min(own_ms, earlier_ms.value_or(own_ms)) &&
+      !DOVETAIL_MUTANT("ttl: a delayed message sets the clock back")) {
+    heard.earlier_ms = earlier_ms;
+    heard.doubted_until = has_last && last->second.doubted_until > now.steady
+                              ? last->second.doubted_until
+                              : now.steady + kDoubtedFor;
   }
+  clocks_[peer] = heard;
 }
 
-const PeerClocks::Clock* PeerClocks::Find(NodeId peer, Now now) const {
+std::optional<int64_t> PeerClocks::Find(NodeId peer, Now now) const {
   const auto it = clocks_.find(peer);
-  const bool known =
-      it != clocks_.end() && now.steady - it->second.heard <= kKnownFor;
-  return known ? &it->second : nullptr;
+  if (it == clocks_.end() || now.steady - it->second.heard > kKnownFor)
+    return std::nullopt;
+  const Clock& clock = it->second;
+  return now.steady < clock.doubted_until ? clock.earlier_ms : clock.base_ms;
 }
 
 std::optional<int64_t> PeerClocks::OffsetMs(NodeId peer, Now now) const {
-  const Clock* clock = Find(peer, now);
-  if (clock == nullptr) return std::nullopt;
-  return clock->base_ms - BaseOf(now.wall_ms, now);
+  const std::optional<int64_t> base_ms = Find(peer, now);
+  if (!base_ms) return std::nullopt;
+  return *base_ms - BaseOf(now.wall_ms, now);
 }
 
 uint64_t PeerClocks::Time(Now now) const {
@@ -49,7 +64,11 @@ uint64_t PeerClocks::Time(Now now) const {
   const int64_t own_base_ms = BaseOf(now.wall_ms, now);
   const absl::Duration oldest = now.steady - kKnownFor;
   for (const auto& [peer, clock] : clocks_) {
-    if (clock.heard >= oldest) offsets.push_back(clock.base_ms - own_base_ms);
+    if (clock.heard < oldest) continue;
+    const int64_t base_ms = now.steady < clock.doubted_until
+                                ? clock.earlier_ms.value_or(own_base_ms)
+                                : clock.base_ms;
+    offsets.push_back(base_ms - own_base_ms);
   }
   if (DOVETAIL_MUTANT("expiry: by this node's clock alone")) return now.wall_ms;
   const auto middle =
@@ -84,7 +103,7 @@ bool PeerClocks::KnowsMost(NodeId self, absl::Span<const NodeId> peers,
   size_t known = 1;
   for (const NodeId peer : peers) {
     if (2 * known > all) break;
-    known += peer != self && Find(peer, now) != nullptr ? 1 : 0;
+    known += peer != self && Find(peer, now) ? 1 : 0;
   }
   return 2 * known > all;
 }

@@ -4,7 +4,10 @@
 // What is heard is kept as "their clock at steady time zero of mine": that
 // holds on while both clocks run, and shows a jump of this node's own clock at
 // once. A message that was long on its way makes a peer look behind, so of what
-// came within a minute the latest clock counts.
+// came within a minute the latest clock counts. After a pause, a node finds
+// only such messages at first, and would date the waiting writes back to before
+// expiry times that had passed. So a reading that sets a peer's clock back
+// counts only after half a second, in which newer messages can correct it.
 //
 // Of an odd number of clocks the middle one is right as long as most of them
 // are. Of an even number the earlier of the two in the middle is taken: in
@@ -51,8 +54,12 @@ class PeerClocks {
   struct Clock {
     int64_t base_ms = 0;  // at steady time zero
     absl::Duration heard;
+    // Until then, the reading before this one counts, if there was one.
+    absl::Duration doubted_until = -absl::InfiniteDuration();
+    std::optional<int64_t> earlier_ms = std::nullopt;
   };
-  const Clock* Find(NodeId peer, Now now) const;
+  // The base that counts; nullopt if the peer's clock is not known.
+  std::optional<int64_t> Find(NodeId peer, Now now) const;
 
   std::map<NodeId, Clock> clocks_;
 };

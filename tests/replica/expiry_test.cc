@@ -473,7 +473,30 @@ TEST_CASE("PeerClocks: a message that was long on its way does not count") {
   CHECK(clocks.OffsetMs(NodeId{1}, {absl::Seconds(110), 1'010'000}) == 0);
   // But a clock that stays behind is believed.
   clocks.Heard(NodeId{1}, 1'000'000, {absl::Seconds(170), 1'070'000});
-  CHECK(clocks.OffsetMs(NodeId{1}, {absl::Seconds(170), 1'070'000}) == -70'000);
+  CHECK(clocks.OffsetMs(NodeId{1}, {absl::Seconds(170), 1'070'000}) == 0);
+  CHECK(clocks.OffsetMs(NodeId{1}, {absl::Seconds(171), 1'071'000}) == -70'000);
+}
+
+TEST_CASE("PeerClocks: messages that waited for a pause set no clock back") {
+  const std::vector<NodeId> three{NodeId{0}, NodeId{1}, NodeId{2}};
+  const Now resumed{absl::Seconds(200), 1'100'000};
+  PeerClocks clocks;
+  bool knew_them = false;
+  SUBCASE("at a node that had heard nothing") {}
+  SUBCASE("at a node that had heard nothing for a minute") {
+    for (const NodeId peer : {NodeId{1}, NodeId{2}})
+      clocks.Heard(peer, 1'000'000, {absl::Seconds(100), 1'000'000});
+    knew_them = true;
+  }
+  for (const uint64_t sent_ms : {1'001'000, 1'098'000}) {
+    for (const NodeId peer : {NodeId{1}, NodeId{2}})
+      clocks.Heard(peer, sent_ms, resumed);
+    CHECK(clocks.Time(resumed) == 1'100'000);
+    CHECK(clocks.KnowsMost(NodeId{0}, three, resumed) == knew_them);
+  }
+  clocks.Heard(NodeId{1}, 1'099'999, resumed);
+  CHECK(clocks.KnowsMost(NodeId{0}, three, resumed));
+  CHECK(clocks.Time({absl::Seconds(201), 1'101'000}) == 1'100'999);
 }
 
 TEST_CASE("PeerClocks: a majority agrees, differs, or is not known") {
@@ -496,7 +519,7 @@ TEST_CASE("PeerClocks: a majority agrees, differs, or is not known") {
   clocks.Heard(NodeId{1}, 1'002'001, now);
   CHECK(ask(clocks, 2) == Agreement::kDiffers);
   CHECK(ask(clocks, 3) == Agreement::kUnknown);
-  clocks.Heard(NodeId{2}, 900'000, now);
+  clocks.Heard(NodeId{2}, 899'000, {absl::Seconds(99), 999'000});
   CHECK(ask(clocks, 3) == Agreement::kDiffers);
 }
 

@@ -303,6 +303,8 @@ bool TakesMany(const std::string& mutant) {
       "truncate: on what is not durable",
       "truncate: waits for nobody",
       "ttl: a backlog is not awaited",
+      "ttl: a delayed message sets the clock back",
+      "ttl: an overwrite of an unseen value gets the default",
       "ttl: the default of an edge is not provisional",
   };
   // Of those of pages, storms and data that moves tests/replica/planted_main.cc

@@ -237,7 +237,8 @@ void Checker::ExpectOf(uint32_t node, Pending& pending) {
           (pending.confirmed || ReplacesObject(mutation)) &&
           expiry_.KnowsMost(node, ShardOf(pending.partition),
                             cluster_->PlacementAt(node, pending.partition)
-                                .Owners(pending.partition));
+                                .Owners(pending.partition),
+                            NowAt(node));
       pending.unknown = pending.unknown || has == Has::kMaybe ||
                         (has == Has::kExpired && !deletes) ||
                         MayBeCancelled(object, visible) ||

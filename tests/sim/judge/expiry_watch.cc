@@ -34,7 +34,10 @@ void ExpiryWatch::Heard(uint32_t node, uint32_t shard, uint32_t from,
   Ears& ears = ears_[{node, shard}];
   ears.in_turn = before;
   const int64_t base = BaseOf(wall_ms, now);
-  const auto [it, first] = ears.peers.try_emplace(from, Bases{base, base});
+  const bool is_behind = wall_ms + 50 < now.wall_ms;
+  const auto [it, first] = ears.peers.try_emplace(
+      from,
+      Bases{base, base, now.steady + absl::Milliseconds(is_behind ? 500 : 0)});
   it->second.least = std::min(it->second.least, base);
   it->second.most = std::max(it->second.most, base);
 }
@@ -57,7 +60,9 @@ TimeSpan ExpiryWatch::TimeAt(uint32_t node, uint32_t shard,
   if (its != ears_.end()) {
     for (const auto& [peer, bases] : its->second.peers) {
       least.push_back(bases.least);
-      most.push_back(bases.most);
+      most.push_back(bases.MayBeUnknown(now)
+                         ? std::max(bases.most, most.front())
+                         : bases.most);
     }
   }
   return {MiddleOf(std::move(least), now), MiddleOf(std::move(most), now)};
@@ -96,15 +101,19 @@ bool ExpiryWatch::MayAgree(uint32_t node, uint32_t shard,
 }
 
 bool ExpiryWatch::KnowsMost(uint32_t node, uint32_t shard,
-                            absl::Span<const replica::NodeId> owners) const {
+                            absl::Span<const replica::NodeId> owners,
+                            replica::Now now) const {
   const auto ears = ears_.find({node, shard});
   size_t all = 1;
   size_t known = 1;
   for (const replica::NodeId owner : owners) {
     if (owner == replica::NodeId{node}) continue;
     ++all;
-    if (ears != ears_.end())
-      known += ears->second.peers.count(static_cast<uint32_t>(Index(owner)));
+    if (ears == ears_.end()) continue;
+    const auto peer =
+        ears->second.peers.find(static_cast<uint32_t>(Index(owner)));
+    if (peer != ears->second.peers.end() && !peer->second.MayBeUnknown(now))
+      ++known;
   }
   return 2 * known > all;
 }

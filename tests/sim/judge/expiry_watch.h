@@ -12,6 +12,7 @@
 #include <optional>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "replica/ids.h"
 
@@ -55,7 +56,8 @@ class ExpiryWatch {
 
   // Whether it has heard the clocks of a majority of `owners` and itself.
   bool KnowsMost(uint32_t node, uint32_t shard,
-                 absl::Span<const replica::NodeId> owners) const;
+                 absl::Span<const replica::NodeId> owners,
+                 replica::Now now) const;
 
  private:
   // Their clocks at steady time zero of the node that heard them. (What was
@@ -63,6 +65,12 @@ class ExpiryWatch {
   struct Bases {
     int64_t least = 0;
     int64_t most = 0;
+    // A first reading that is far behind counts later (docs/semantics.md).
+    absl::Duration counts_from;
+
+    bool MayBeUnknown(replica::Now now) const {
+      return now.steady < counts_from;
+    }
   };
   struct Ears {
     std::map<uint32_t, Bases> peers;
