@@ -17,6 +17,11 @@ namespace {
 
 using LeavesOfObject = absl::Span<const crdt::DeltaLeaf>;
 
+bool IsOneLeaf(crdt::Type type) {
+  return !crdt::HasElements(type) && !crdt::HasFields(type) &&
+         type != crdt::Type::kHll;
+}
+
 // What a delta does to one object.
 struct ObjectChange {
   explicit ObjectChange(LeavesOfObject leaves) {
@@ -88,12 +93,17 @@ absl::StatusOr<std::optional<crdt::WriteTime>> WriteTimeFor(
   } else if (times.latest_ms == at_ms && clock.now_ms != 0) {
     ++at_ms;  // the object has expired in this very millisecond
   }
-  const bool stays_untimed =
-      !brings_time &&
-      (times.latest_ms == 0 || (times.provisional && before.written().untimed));
-  return crdt::WriteTime{
-      std::min(at_ms, crdt::kExpiresMsMax),
-      stays_untimed && std::ranges::count(clock.timed, object) == 0};
+  const bool gets_time =
+      brings_time || std::ranges::count(clock.timed, object) > 0;
+  const crdt::WriteTime stored = before.written();
+  // A write that has waited may replace a later one, whose write time it then
+  // takes over (ForgetReplacedWrites).
+  if (stored.at_ms > at_ms && !gets_time && IsOneLeaf(object.type) &&
+      !DOVETAIL_MUTANT("ttl: a slow overwrite lowers the write time"))
+    at_ms = stored.at_ms;
+  return crdt::WriteTime{std::min(at_ms, crdt::kExpiresMsMax),
+                         !gets_time && (times.latest_ms == 0 ||
+                                        (times.provisional && stored.untimed))};
 }
 
 template <class Compute>
@@ -128,11 +138,6 @@ bool ReplacesEntries(const crdt::DotRun& events, const crdt::DeltaLeaf& change,
                (theirs != nullptr && theirs->reset_added >= tally->added &&
                 theirs->reset_subtracted >= tally->subtracted);
       });
-}
-
-bool IsOneLeaf(crdt::Type type) {
-  return !crdt::HasElements(type) && !crdt::HasFields(type) &&
-         type != crdt::Type::kHll;
 }
 
 }  // namespace

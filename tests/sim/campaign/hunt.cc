@@ -304,6 +304,7 @@ bool TakesMany(const std::string& mutant) {
       "truncate: waits for nobody",
       "ttl: a backlog is not awaited",
       "ttl: a delayed message sets the clock back",
+      "ttl: a slow overwrite lowers the write time",
       "ttl: an overwrite of an unseen value gets the default",
       "ttl: the default of an edge is not provisional",
   };
