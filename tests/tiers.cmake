@@ -34,17 +34,17 @@ function(add_to_quick_tier folder)
   endforeach()
 endfunction()
 
-# process_test(NAME SCRIPT [FULL|OLDER] [TIMED] [SECONDS N] ARGUMENTS...)
+# process_test(NAME SCRIPT [FULL|OLDER|BENCHMARK] [TIMED] [SECONDS N] ARGUMENTS...)
 #
-# A Python script that runs the real programs, which it gets as --bin. A build
-# with hooks is not what users run, so scripts assert no latency there.
-#   FULL     not in the quick tier
-#   OLDER    it runs a release before the previous one, so it is only in
-#            `./dev test --full --all-releases`
-#   TIMED    it asserts a latency where it may, and then runs alone
-#   SECONDS  its deadline
+# A Python script that runs the real programs, which it gets as --bin.
+#   FULL       not in the quick tier
+#   OLDER      it runs a release before the previous one, so it is only in
+#              `./dev test --full --all-releases`
+#   TIMED      it has latency bounds, which only `./dev bench --bounds` applies
+#   BENCHMARK  it has nothing but such bounds, so it is in neither tier
+#   SECONDS    its deadline
 function(process_test name script)
-  cmake_parse_arguments(ARG "FULL;OLDER;TIMED" SECONDS "" ${ARGN})
+  cmake_parse_arguments(ARG "FULL;OLDER;TIMED;BENCHMARK" SECONDS "" ${ARGN})
   if(NOT ARG_SECONDS)
     set(ARG_SECONDS 480)
   endif()
@@ -58,9 +58,14 @@ function(process_test name script)
     LABELS process TIMEOUT ${timeout} SKIP_RETURN_CODE 77
     ENVIRONMENT DOVETAIL_TEST_SECONDS=${ARG_SECONDS})
   if(DOVETAIL_HOOKS)
-    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT DOVETAIL_UNTIMED=1)
-  elseif(ARG_TIMED)
-    set_property(TEST ${name} PROPERTY RUN_SERIAL ON)
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT
+                 DOVETAIL_SMALL_WORKLOADS=1)
+  endif()
+  if(ARG_TIMED OR ARG_BENCHMARK)
+    set_property(TEST ${name} APPEND PROPERTY LABELS timed)
+  endif()
+  if(ARG_BENCHMARK)
+    set_property(TEST ${name} APPEND PROPERTY LABELS benchmark)
   endif()
   if(ARG_OLDER)
     set_property(TEST ${name} APPEND PROPERTY LABELS older_release)

@@ -4,6 +4,16 @@
 
 run_benchmark() {
   need "${packages_build[@]}"
+  export DOVETAIL_TIMED=1
+  if [[ ${1:-} == --bounds ]]; then
+    need "${packages_test[@]}" "${packages_full[@]}"
+    configure_and_build release process_programs
+    package_js
+    need_js_tools tests/js
+    run_tests release 1 -L '^timed$' "${@:2}"
+    python3 tests/tally.py "${reports[@]}"
+    return
+  fi
   if [[ ${1:-} == --all ]]; then
     need chromium etcd-server iproute2 linux-perf python3-redis redis-server \
       redis-tools valgrind

@@ -13,8 +13,8 @@ import tempfile
 import time
 from dataclasses import dataclass
 
-# False in the quick tier, where the machine is busy: assert no latency.
-TIMED = os.environ.get("DOVETAIL_UNTIMED", "") in ("", "0")
+# Only benchmarks assert latencies; tests must pass on a busy machine.
+TIMED = os.environ.get("DOVETAIL_TIMED") == "1"
 NAMES = ("a", "b", "c")
 PARTITIONS = 16
 START_SECONDS_MAX = 120

@@ -15,7 +15,7 @@ process_test("real: a sync over a slow link ends" everyday_test.py FULL slow_lin
 
 if(NOT DOVETAIL_SANITIZE)  # it looks at memory, too
   process_test("real: edits of devices reach a secured cluster, each once"
-               devices_test.py --shim $<TARGET_FILE:shifted_clock>)
+               devices_test.py TIMED --shim $<TARGET_FILE:shifted_clock>)
   add_executable(edge_c_program c_program.c)
   target_link_libraries(edge_c_program PRIVATE dovetail_edge)
   target_compile_options(edge_c_program PRIVATE -std=c99 -Wall -Wpedantic -Werror)

@@ -32,13 +32,13 @@ process_test("real: a bad sector heals by itself"
 process_test("real: a table file that is gone comes back by itself"
              table_test.py FULL --damage gone)
 process_test("real: a node that is told to stop answers what is in flight"
-             sigterm_test.py)
+             sigterm_test.py TIMED)
 process_test("real: a node with more clients than descriptors serves and recovers"
              crowd_test.py)
 process_test("real: a node harms nothing however it is started"
              start_test.py)
 process_test("real: a node that is told to stop does not wait for a backup"
-             stop_test.py)
+             stop_test.py TIMED)
 process_test("real: nodes join an empty cluster and a full one, and one that moves is found"
              join_test.py)
 process_test("real: a backup brings back what was lost and nothing that was removed"
@@ -109,19 +109,19 @@ process_test("real: a node that is killed under load costs no request"
 process_test("real: counters leave nothing, also of processes that have ended"
              counters_test.py)
 process_test("real: programs may do what was granted to them, and nothing else"
-             rights_test.py)
+             rights_test.py TIMED)
 process_test("real: a listing has what its session saw, also from an empty disk"
              listing_test.py)
 process_test("real: a node starts again without going through its rows"
              restart_test.py FULL)
 process_test("real: a greedy client does not starve a polite one"
-             fairness_test.py FULL TIMED)
+             fairness_test.py BENCHMARK)
 process_test("real: a greedy client on many connections takes nothing from polite ones"
-             shares_test.py FULL TIMED)
+             shares_test.py BENCHMARK)
 process_test("real: regions that are cut apart both go on and become one again"
              region_test.py TIMED --load $<TARGET_FILE:region_load>)
 process_test("real: nodes restart one after the other and no call fails"
-             rolling_test.py FULL --import $<TARGET_FILE:import_load>)
+             rolling_test.py FULL TIMED --import $<TARGET_FILE:import_load>)
 process_test("real: wrong paths, an unread log and deleted data are handled"
              mistakes_test.py)
 process_test("real: a reinstalled or foreign node changes no cluster"
@@ -158,7 +158,7 @@ process_test("real: too few or conflicting nodes create no cluster"
 process_test("real: the Compose file and the StatefulSet create, grow and heal a cluster"
              deploy_test.py FULL)
 process_test("real: TLS is turned on and off under load and no call fails"
-             secure_test.py --import $<TARGET_FILE:import_load>)
+             secure_test.py TIMED --import $<TARGET_FILE:import_load>)
 process_test("real: start-local and dovetail-bench explain mistakes"
              start_local_test.py)
 if(DOVETAIL_SANITIZE MATCHES thread)
@@ -179,7 +179,7 @@ if(NOT DOVETAIL_SANITIZE)
   set_target_properties(shifted_clock PROPERTIES
                         LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
   process_test("real: wall clocks that are wrong and jump do not matter"
-               clock_test.py --shim $<TARGET_FILE:shifted_clock>)
+               clock_test.py TIMED --shim $<TARGET_FILE:shifted_clock>)
   process_test("real: what expires goes in time, and by no clock that is wrong"
-               expiry_test.py --shim $<TARGET_FILE:shifted_clock>)
+               expiry_test.py TIMED --shim $<TARGET_FILE:shifted_clock>)
 endif()

@@ -339,7 +339,7 @@ def main():
     parser = harness.parser_of(__doc__, "load")
     harness.add_seed(parser)
     parser.add_argument("--objects", type=int,
-                        default=15_000 if harness.TIMED else 3_000)
+                        default=3_000 if harness.SMALL else 15_000)
     parser.add_argument("--rate", type=int, default=150,
                         help="requests of the load a second")
     parser.add_argument("--before-seconds", type=float,

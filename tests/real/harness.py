@@ -25,6 +25,8 @@ from cluster import TIMED as TIMED, limit as limit  # noqa: E402
 SKIP = 77   # ctest counts it as skipped (tests/house.cmake)
 FINDINGS_SHOWN = 20
 FINDING_CHARACTERS_MAX = 400
+# For the slower build of the quick tier.
+SMALL = os.environ.get("DOVETAIL_SMALL_WORKLOADS") == "1"
 # For requests that must succeed: a long timeout when untimed, set by the client
 # or as the default of the nodes.
 PATIENT_FLAGS = () if TIMED else ("--timeout", "60s")

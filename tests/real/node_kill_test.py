@@ -6,8 +6,9 @@
 
 Five nodes, N = 3, and a load at W = 2, sloppy, whose sessions are spread over
 all five. SIGKILL for one of them, drawn by the seed: no request may fail, and
-from two seconds on latency must be as it was. Then the node comes back, all
-becomes identical, and counters and sets must be exactly what the load was told.
+with DOVETAIL_TIMED=1, from two seconds on latency must be as it was. Then the
+node comes back, all becomes identical, and counters and sets must be exactly
+what the load was told.
 """
 
 import os
@@ -53,7 +54,7 @@ def judge(report, killed_at):
               f"most {ms[-1]:.1f} ms", flush=True)
     findings = list(loads.failures("load", report))
     limit = NORMAL_FACTOR * p99["before"] + NORMAL_SLACK_MS
-    if p99["then"] > limit:
+    if harness.TIMED and p99["then"] > limit:
         findings.append(
             f"from {NORMAL_AFTER_SECONDS} s after the kill on p99 is "
             f"{p99['then']:.1f} ms; it was {p99['before']:.1f} ms, and may be "

@@ -23,7 +23,7 @@ from cluster import Cluster, Node  # noqa: E402
 from rolling_test import (LibraryImport, LineImport, restart,  # noqa: E402
                           wrong_sums)
 
-ROTATIONS = 5 if harness.TIMED else 1
+ROTATIONS = 1 if harness.SMALL else 5
 # What a connection has left whose authority is trusted no more.
 CUT_OFF_SECONDS_MAX = harness.limit(5)
 # Who is cut off tries other nodes for so long before a line fails.

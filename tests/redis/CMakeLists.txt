@@ -11,7 +11,7 @@ process_test("redis: scripts compute what they do in redis-server"
 process_test("redis: limits, disconnects and other clients tear nothing"
              atomicity_test.py)
 process_test("redis: clients get in by certificate, and do what was granted"
-             clients_test.py)
+             clients_test.py TIMED)
 process_test("redis: clients get in by password, and strangers do not"
              passwords_test.py)
 process_test("redis: clients of Redis Cluster find their nodes"
