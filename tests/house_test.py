@@ -218,6 +218,20 @@ class LintTest(unittest.TestCase):
                  "commit", "-q", "-m", "t")
         return lint.git(self.root, "rev-parse", "HEAD").strip()
 
+    def test_since_a_commit_only_changed_files_are_checked(self):
+        names = ["src/edited.py", "src/kept.py", "src/new.py"]
+        for name in names[:2]:
+            self.write(name, "")
+        base = self.commit()
+        self.write("src/edited.py", "a = 1\n")
+        self.commit()
+        self.write("src/new.py", "")
+        self.assertEqual(["src/edited.py", "src/new.py"],
+                         lint.changed_since(self.root, base, names))
+        self.assertEqual(names, lint.changed_since(self.root, "0" * 40, names))
+        self.write(".clang-tidy", "Checks: '*'\n")
+        self.assertEqual(names, lint.changed_since(self.root, base, names))
+
     def test_the_list_follows_files_that_move_and_only_gets_shorter(self):
         self.write("src/a.py", "".join(f"a{n} = {n}\n" for n in range(9)))
         self.write("src/b.py", "".join(f"b{n} = {n}\n" for n in range(9)))

@@ -2,6 +2,7 @@
 """Do clang-tidy, flake8 and mypy find a bug in the files that are not exempt?
 
   ./dev lint
+  ./dev lint --since COMMIT    # only the files that differ from it
   ./dev lint FILE...    # these, whatever they are
 
 Exempt are the files in tests/lint_older.txt. They are of the first release and
@@ -86,6 +87,20 @@ def files_of(root: str) -> list[str]:
                  "*.h", "*.cc", "*.py").splitlines()
     return [name for name in sorted(set(listed)) if not KEPT.match(name)
             and os.path.isfile(os.path.join(root, name))]
+
+
+def changed_since(root: str, commit: str, names: list[str]) -> list[str]:
+    """All of `names` if the checks have changed or the commit is unknown."""
+    try:
+        changed = git(root, "diff", "--name-only", commit, "--").splitlines()
+    except subprocess.CalledProcessError:
+        print(f"lint: {commit} is unknown, so all files are checked")
+        return names
+    changed += git(root, "ls-files", "--others",
+                   "--exclude-standard").splitlines()
+    if ".clang-tidy" in changed:
+        return names
+    return sorted(set(names).intersection(changed))
 
 
 # --- What passed before -----------------------------------------------------
@@ -246,6 +261,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     parser.add_argument("--build", required=True,
                         help="folder of a build, which has generated headers")
+    parser.add_argument("--since", metavar="COMMIT",
+                        help="only the files that differ from it")
     parser.add_argument("files", nargs="*")
     options = parser.parse_args()
     build = os.path.abspath(options.build)
@@ -260,6 +277,8 @@ def main() -> int:
     passed = Passed(ROOT, build)
     names = options.files or [name for name in files_of(ROOT)
                               if name not in older and not passed.has(name)]
+    if options.since:
+        names = changed_since(ROOT, options.since, names)
     findings = wrong + list(lint(ROOT, build, names))
     print("\n".join(findings + [
         f"{len(names)} files looked at, {len(findings)} findings"]))
