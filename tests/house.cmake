@@ -21,7 +21,8 @@ endif()
 if(TARGET dovetaild AND TARGET dovetail)
   process_test("demo: the kill of any node changes nothing"
                tests/real/kill_test.py FULL SECONDS 900 --runs 2)
-  process_test("demo: a short run converges" tests/demo/demo.py --packages 1000)
+  process_test("demo: a short run converges" tests/demo/demo.py --packages 1000
+               --seed 1)
   add_test(NAME "docs: README.md and the tour print what they say"
            COMMAND ${Python3_EXECUTABLE} -B
                    ${PROJECT_SOURCE_DIR}/tests/tour_test.py

@@ -209,4 +209,4 @@ def generated(site):
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, all_replaced, autopilot_drain,
                           lagging_source, generated, rounds=4,
-                          seed=random.randrange(1 << 32)))
+                          seed=1))

@@ -3,7 +3,6 @@ went wrong, healing, judging, and skipping loudly."""
 
 import argparse
 import os
-import random
 import shutil
 import signal
 import subprocess
@@ -104,8 +103,7 @@ def parser_of(doc, *programs):
 
 
 def add_seed(parser):
-    parser.add_argument("--seed", type=int,
-                        default=random.SystemRandom().randrange(1 << 32))
+    parser.add_argument("--seed", type=int, default=1)
 
 
 def run(name, parser, test, verdict="", prepare=lambda: None):

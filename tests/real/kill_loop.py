@@ -154,8 +154,7 @@ def main():
     parser.add_argument("--seconds", type=float, default=20.0,
                         help="of faults, in each run")
     parser.add_argument("--runs", type=int, default=1)
-    parser.add_argument("--seed", type=int,
-                        default=random.SystemRandom().randrange(2**32),
+    parser.add_argument("--seed", type=int, default=1,
                         help="of the first run; the next ones count up")
     options = parser.parse_args()
     for seed in range(options.seed, options.seed + options.runs):

@@ -53,8 +53,7 @@ def main():
     parser.add_argument("--runs", type=int, default=2)
     parser.add_argument("--packages", type=int, default=1500,
                         help="only the first so many; 0: all of them")
-    parser.add_argument("--seed", type=int,
-                        default=random.SystemRandom().randrange(2**32),
+    parser.add_argument("--seed", type=int, default=1,
                         help="of the first run; the next ones count up")
     options = parser.parse_args()
     print(f"first seed {options.seed}", flush=True)

@@ -134,30 +134,31 @@ function(sim_test name program)
   set_tests_properties("sim: ${name}" PROPERTIES TIMEOUT 1200)
 endfunction()
 
-# Other seeds for each commit: `./dev test` sets DOVETAIL_SIM_OF to it.
+# Always the same seeds, so that a failure is the commit's. `./dev sim` explores.
+set(from --from=1000000)
 foreach(part RANGE 1 12)
   math(EXPR skipped "(${part} - 1) * 100")
   set(name "100 seeds agree with the oracle, part ${part} of 12")
   sim_test(${name} dovetail-sim
-    --seeds=100 --skip=${skipped} --profile=mixed --brief)
+    ${from} --seeds=100 --skip=${skipped} --profile=mixed --brief)
   if(part GREATER 2)
     full_tier("sim: ${name}")
   endif()
 endforeach()
 foreach(profile autopilot leases documents queries conditions ttls)
   sim_test("30 seeds of the profile ${profile} pass" dovetail-sim
-    --seeds=30 --skip=1300 --profile=${profile} --brief)
+    ${from} --seeds=30 --skip=1300 --profile=${profile} --brief)
 endforeach()
 sim_test("a seed is the same run every time and in every process" dovetail-sim
-  --seeds=50 --skip=1200 --profile=mixed --brief --recheck-permille=1000)
-sim_test("four planted bugs are caught" dovetail-sim --hunt=random:4)
+  ${from} --seeds=50 --skip=1200 --profile=mixed --brief --recheck-permille=1000)
+sim_test("four planted bugs are caught" dovetail-sim ${from} --hunt=random:4)
 full_tier("sim: a seed is the same run every time and in every process"
           "sim: four planted bugs are caught")
 if(DOVETAIL_SANITIZE MATCHES address)
   add_dependencies(sanitized dovetail-sim)
   foreach(skipped RANGE 0 400 100)
     sim_test("100 seeds from ${skipped} on are clean" dovetail-sim
-      --seeds=100 --skip=${skipped} --profile=mixed --brief)
+      ${from} --seeds=100 --skip=${skipped} --profile=mixed --brief)
     set_tests_properties("sim: 100 seeds from ${skipped} on are clean"
                          PROPERTIES LABELS sanitized TIMEOUT 1800)
   endforeach()
