@@ -278,7 +278,14 @@ std::optional<LeafPage> ReadCoordinator::ResolveDifferent(Jobs::iterator it) {
   if (std::holds_alternative<ForReaper>(job.asker) &&
       !(joined.ok() && joined->has_value() &&
         std::ranges::all_of(job.different, has_same_leaves))) {
-    Fail(it, absl::UnavailableError("replicas differ"));
+    // A leaf that is wide at one replica and narrow at another stays so, and
+    // only its entries can be compared.
+    if (entries > 0 && job.windows == nullptr &&
+        !DOVETAIL_MUTANT("ttl: the reaper compares the layouts of a counter")) {
+      NextWindow(it);
+    } else {
+      Fail(it, absl::UnavailableError("replicas differ"));
+    }
   } else if (lacks_folds && owner) {
     job.last_error = joined.status();
     Postpone(it);

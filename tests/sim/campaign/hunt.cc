@@ -307,6 +307,7 @@ bool TakesMany(const std::string& mutant) {
       "ttl: a slow overwrite lowers the write time",
       "ttl: an overwrite of an unseen value gets the default",
       "ttl: the default of an edge is not provisional",
+      "ttl: the reaper compares the layouts of a counter",
   };
   // Of those of pages, storms and data that moves tests/replica/planted_main.cc
   // catches most.
