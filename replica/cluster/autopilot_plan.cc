@@ -174,11 +174,15 @@ std::variant<Plan, AutopilotWait> PlanStep(const ClusterSnapshot& cluster,
   for (const NodeId id : step.joins)
     changes[id] = ChangeToWeight(cluster.nodes.at(id), FullWeight(cluster, id));
 
-  if (step.joins.empty() && step.dead.size() + step.drains.size() ==
-                                cluster.ring.spec().members.size()) {
-    return AutopilotWait{
-        "redundancy",
-        step.Describe(cluster) + " would leave no member; add a node"};
+  const auto keeps_data = [&step](const RingMember& member) {
+    return member.weight > 0 && std::ranges::count(step.dead, member.id) == 0 &&
+           std::ranges::count(step.drains, member.id) == 0;
+  };
+  if (step.joins.empty() &&
+      std::ranges::none_of(cluster.ring.spec().members, keeps_data)) {
+    return AutopilotWait{"redundancy",
+                         step.Describe(cluster) +
+                             " would leave no member with data; add a node"};
   }
   Plan plan;
   PlanEstimate estimate;
