@@ -196,6 +196,10 @@ def newer_writes(site):
     newer = expire_all(site, "a", [*bulk.every_type("later-"), *large],
                        in_an_hour)
     untouched = expire_all(site, "a", bulk.every_type("untouched-"), in_an_hour)
+    huge = [bulk.on("huge", "map", "add", path=["s:set"],
+                    elements=[bulk.noise(60_000)]) for _ in range(40)]
+    bulk.execute(site, "a", huge)
+    expire_all(site, "a", huge, in_an_hour)
     soon = int(time.time() + 3) * 1000
     newer |= expire_all(site, "a", bulk.every_type("passed-"), soon)
     site.run("a", "backup create late --to repo")
@@ -205,6 +209,11 @@ def newer_writes(site):
     for objects, wanted in ((newer, "never"), (untouched, "timed")):
         found = lifetimes(site, "x", objects)
         harness.require(found == {wanted}, f"expected {wanted}, not {found}")
+
+    # Its field is too large for one read, but it has a TTL and must keep it.
+    site.run("x", "backup restore repo --name late", ": restored")
+    site.run("x", "exec", '"expires_ms"', lines=bulk.text_of(
+        [bulk.on("huge", "map", "read", path=["s:set"], limit=1)]))
 
 
 if __name__ == "__main__":

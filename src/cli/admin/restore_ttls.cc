@@ -94,6 +94,21 @@ class NewerObjects {
     return is_empty_[bucket] = first.objects.empty() && !first.more;
   }
 
+  // Reads as little of the object as possible.
+  absl::StatusOr<bool> ExistsWithoutTtl(const ObjectId& object) {
+    replica::ReadRequest read = FirstPageWithToken(object);
+    read.spec.limit = 1;
+    read.spec.token_for_expiry = true;
+    Result answer = Run(read);
+    while (const auto field = crdt::OversizeFieldOf(answer.status())) {
+      read.spec.fields.push_back(*field);
+      answer = Run(read);
+    }
+    DOVETAIL_RETURN_IF_ERROR(answer.status());
+    const crdt::ReadResult& page = std::get<replica::ReadReply>(*answer).result;
+    return page.view.present && page.expires_ms == 0;
+  }
+
   // Whether the object has no TTL, and a value that the backup has not seen.
   // Values that an interrupted restore has brought must still get their TTL.
   absl::StatusOr<bool> IsNewer(replica::ReadRequest read, Result answer,
@@ -101,7 +116,8 @@ class NewerObjects {
                                backup::TimedObjects& backup) {
     for (;; answer = Run(read)) {
       // It is too large to compare, and in doubt data is kept.
-      if (absl::IsResourceExhausted(answer.status())) return true;
+      if (absl::IsResourceExhausted(answer.status()))
+        return ExistsWithoutTtl(read.spec.object);
       DOVETAIL_RETURN_IF_ERROR(answer.status());
       const crdt::ReadResult& page =
           std::get<replica::ReadReply>(*answer).result;
