@@ -161,6 +161,10 @@ process_test("real: TLS is turned on and off under load and no call fails"
              secure_test.py TIMED --import $<TARGET_FILE:import_load>)
 process_test("real: start-local and dovetail-bench explain mistakes"
              start_local_test.py)
+foreach(defect expire_of_missing_object restore_counts_expired)
+  process_test("real: known defect: ${defect}" known_defects_test.py FULL ${defect})
+  set_tests_properties("real: known defect: ${defect}" PROPERTIES WILL_FAIL ON)
+endforeach()
 if(DOVETAIL_SANITIZE MATCHES thread)
   add_library(tsan_strings OBJECT tsan_strings.cc)
   target_link_libraries(tsan_strings PRIVATE dovetail_flags)
