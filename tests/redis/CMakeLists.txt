@@ -19,7 +19,7 @@ process_test("redis: clients of Redis Cluster find their nodes"
 process_test("redis: large keys, large pipelines and bad input"
              limits_test.py)
 process_test("redis: dear commands and requests keep nobody else waiting"
-             stall_test.py FULL)
+             stall_test.py FULL TIMED)
 process_test("redis: no number is given twice while nodes die, pause and stop"
              failover_test.py)
 process_test("redis: a leaseholder on a full disk gives way"

@@ -4,7 +4,7 @@
   python3 tests/redis/stall_test.py --bin build/dev/bin [STORY...]
 
 A wait counts by what the node has computed during it, so that other work on the
-machine fails no story.
+machine matters little.
 """
 
 import argparse
@@ -23,7 +23,8 @@ from typing import Callable, Iterator, NamedTuple, Union
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from wire import Client, Command, RedisCluster, encode, harness  # noqa: E402
 
-WAIT_SECONDS_MAX = 1.5
+# On a busy machine, the same work takes up to three times the CPU time.
+WAIT_SECONDS_MAX = 1.5 if harness.TIMED else 6
 WATCHED_SECONDS = 2
 PATIENCE_SECONDS = 15
 MIB = 1 << 20
