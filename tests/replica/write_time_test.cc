@@ -213,6 +213,24 @@ TEST_CASE("TTLs: a write that queues behind a late upload finds it expired") {
   CHECK(cluster.Outcome() == "{new}");
 }
 
+TEST_CASE("TTLs: an overwrite that has waited keeps a later write time") {
+  TtlCluster cluster;
+  cluster.Do(0, {Put(Type::kRegister, "1")});
+  cluster.HoldBackEventsOf(0);
+  cluster.Do(0, {ExpireIn(Type::kRegister, "k", absl::Seconds(2))});
+  // The removal waits for its read for half of the timeout.
+  RequestOptions patient = Cluster::W(1);
+  patient.read = Level::All();
+  patient.timeout = absl::Seconds(12);
+  const RequestId slow = cluster.Cluster::Begin(
+      0, {RemoveFrom("k", {"x"}), Put(Type::kRegister, "3")}, patient);
+  cluster.Pass(4);
+  cluster.Do(1, {Put(Type::kRegister, "2")});
+  REQUIRE(cluster.Await(slow).ok());
+  cluster.HoldBackEventsOf(std::nullopt);
+  CHECK(cluster.Outcome(Type::kRegister) == ShownAfter(Type::kRegister, {"3"}));
+}
+
 TEST_CASE("TTLs: a persisted object that looks empty keeps its tombstones") {
   const auto element = [](Verb verb) {
     Operation operation = Op(Type::kRemoveSet, verb, "k");
