@@ -178,3 +178,10 @@ foreach(plan IN LISTS plans)
       --plan=tests/sim/plans/${name}.plan --mutant=${mutant} --expect-violation)
   endforeach()
 endforeach()
+
+# Failures that are not fixed yet. Once one is, move its plan to plans/.
+file(GLOB plans CONFIGURE_DEPENDS plans/known-defects/*.plan)
+foreach(plan IN LISTS plans)
+  get_filename_component(name ${plan} NAME_WE)
+  sim_test("known defect: ${name}" dovetail-sim --plan=${plan} --expect-violation)
+endforeach()
