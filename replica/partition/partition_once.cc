@@ -27,6 +27,16 @@ bool NamesDots(const crdt::Operation& operation) {
   return operation.observed || operation.verb == crdt::Verb::kEdit;
 }
 
+// An edge retries an unavailable write forever, but the events may be lost for
+// good. A refused write is retried too, and the application can discard it.
+absl::Status AsRefusal(const absl::Status& no_room) {
+  if (!absl::IsUnavailable(no_room)) return no_room;
+  return absl::ResourceExhaustedError(absl::StrCat(
+      no_room.message(),
+      ". If the cluster has lost those events, as after a restore, discard "
+      "the write and make it again"));
+}
+
 }  // namespace
 
 absl::StatusOr<MutateOutcome> Partition::MutateOnce(
@@ -67,7 +77,9 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
         FindLostEntries(*built.delta, LostEdits::kReport));
   } else {
     DOVETAIL_RETURN_IF_ERROR(CheckOnce(*built.delta));
-    DOVETAIL_RETURN_IF_ERROR(CheckTokenRoom(operations, *built.delta, author));
+    const absl::Status room = CheckTokenRoom(operations, *built.delta, author);
+    DOVETAIL_RETURN_IF_ERROR(lost == LostEdits::kReport ? AsRefusal(room)
+                                                        : room);
     // What is here is no business of the client's delta.
     DOVETAIL_ASSIGN_OR_RETURN(const Expired expired,
                               ExpiredIn(operations, clock));

@@ -25,7 +25,9 @@ namespace {
 using crdt::Type;
 
 struct Refusing {
-  Refusing() { link.Connect(0); }
+  explicit Refusing(const ShardOptions& options = {}) : cluster(1, 4, options) {
+    link.Connect(0);
+  }
   // As a node would that had it now.
   void RefuseLast() {
     PendingLog& log = till.mirror->pending();
@@ -49,7 +51,7 @@ struct Refusing {
     REQUIRE(till.counts().writes() == 0);
   }
 
-  Cluster cluster{1, 4};
+  Cluster cluster;
   uint64_t actors = 0;
   Till till{actors};
   TillLink link{cluster, till};
@@ -84,6 +86,33 @@ TEST_CASE("Discard: what was replaced comes back, and no later sum has it") {
   CHECK(shop.till.Show(Type::kCounter, "c") == "4001");
   CHECK(shop.cluster.Show(0, Type::kCounter, "c") == "4001");
   CHECK(shop.cluster.Show(0, Type::kCounter, "other") == "7");
+}
+
+TEST_CASE("Discard: a removal of too many values that the cluster has lost") {
+  ShardOptions options;
+  options.superseded_dots_max = 2;
+  Refusing shop(options);
+  Till other(shop.actors);  // whose writes never arrive
+  for (const Type type : {Type::kSet, Type::kMultiValue, Type::kRegister}) {
+    crdt::Operation removal = Op(type, crdt::Verb::kDelete, "k");
+    removal.observed.emplace().object = removal.object;
+    for (const char* value : {"a", "b", "c"}) {
+      crdt::Operation write = Op(type, crdt::Verb::kWrite, "k");
+      write.value = value;
+      other.Do(type == Type::kSet ? AddTo("k", {value}) : write);
+      const crdt::ReadResult read = other.Read(type, "k");
+      for (const auto& [path, seen] : read.token->leaves) {
+        std::vector<crdt::Dot>& dots = removal.observed->leaves[path].dots;
+        if (dots.empty() || type != Type::kSet)
+          dots.insert(dots.end(), seen.dots.begin(), seen.dots.end());
+      }
+    }
+    shop.till.Do(removal);
+    shop.link.Run(absl::Seconds(2));
+    CHECK(shop.till.counts().refused == 1);
+    CHECK(shop.Finish(shop.Begin()) == 1);
+    shop.Sync();
+  }
 }
 
 TEST_CASE("Discard: of one key, with what batches have tied to it") {
