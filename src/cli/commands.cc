@@ -171,9 +171,18 @@ Exit RunRead(Caller& caller, const replica::ReadRequest& request,
   return output.ExitOfRead(Found(request, reply));
 }
 
+absl::string_view WhyUnchanged(std::optional<crdt::Verb> verb) {
+  if (verb == crdt::Verb::kExpireIn || verb == crdt::Verb::kExpireAt)
+    return "the object does not exist, so no TTL was set";
+  if (verb == crdt::Verb::kPersist)
+    return "the object does not exist, or has no TTL";
+  return "nothing to remove was observed";
+}
+
 }  // namespace
 
-std::string WrittenText(const replica::WriteReply& reply) {
+std::string WrittenText(const replica::WriteReply& reply,
+                        std::optional<crdt::Verb> verb) {
   const size_t acks = reply.receipt.nodes.size();
   const size_t stand_ins = reply.receipt.stand_ins.size();
   std::string text = absl::StrCat(
@@ -186,7 +195,7 @@ std::string WrittenText(const replica::WriteReply& reply) {
         stand_ins == 1 ? "a stand-in, not an owner" : "stand-ins, not owners");
   }
   if (!reply.not_observed.empty() && reply.not_observed.front()) {
-    text += "; nothing to remove was observed";
+    absl::StrAppend(&text, "; ", WhyUnchanged(verb));
   }
   return text;
 }
@@ -209,7 +218,9 @@ Exit RunOperation(Caller& caller, const Operation& operation,
   if (const auto* read = std::get_if<replica::ReadRequest>(&operation)) {
     return RunRead(caller, *read, call, output);
   }
-  return PrintWritten(caller, caller.Run(operation, call), output);
+  const auto& writes = std::get<replica::WriteRequest>(operation).operations;
+  return PrintWritten(caller, caller.Run(operation, call), output,
+                      writes.front().verb);
 }
 
 absl::StatusOr<Job> ListInsertJob(const ObjectId& list,
@@ -235,7 +246,8 @@ absl::StatusOr<Job> ListInsertJob(const ObjectId& list,
   };
 }
 
-Exit PrintWritten(Caller& caller, const Result& result, const Output& output) {
+Exit PrintWritten(Caller& caller, const Result& result, const Output& output,
+                  std::optional<crdt::Verb> verb) {
   if (!result.ok()) {
     return Fail(output, OperationKind::kMutation, result.status());
   }
@@ -246,7 +258,8 @@ Exit PrintWritten(Caller& caller, const Result& result, const Output& output) {
                               [&](NodeId id) { return caller.NameOf(id); }})
                << "\n";
   } else {
-    output.out << WrittenText(std::get<replica::WriteReply>(*result)) << "\n";
+    output.out << WrittenText(std::get<replica::WriteReply>(*result), verb)
+               << "\n";
   }
   return Exit::kOk;
 }

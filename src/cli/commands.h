@@ -62,7 +62,9 @@ Job OfClient(ClientJob run);
 Exit Fail(const Output& output, OperationKind kind, const absl::Status& status);
 
 // "ok, 3 acknowledgements; 2 of them by stand-ins, not owners"
-std::string WrittenText(const replica::WriteReply& reply);
+// `verb` decides how it explains a write that changed nothing.
+std::string WrittenText(const replica::WriteReply& reply,
+                        std::optional<crdt::Verb> verb = std::nullopt);
 
 // Runs one operation. A read of a set or map without a limit goes on, page by
 // page, to the end.
@@ -70,7 +72,8 @@ Exit RunOperation(Caller& caller, const Operation& operation,
                   const CallOptions& call, const Output& output);
 
 // Prints the outcome of a write.
-Exit PrintWritten(Caller& caller, const Result& result, const Output& output);
+Exit PrintWritten(Caller& caller, const Result& result, const Output& output,
+                  std::optional<crdt::Verb> verb = std::nullopt);
 
 // `words`: an index and a value. `ttl` may be empty. Errors: InvalidArgument.
 absl::StatusOr<Job> ListInsertJob(const ObjectId& list,
