@@ -1,10 +1,11 @@
 #include "src/cli/admin/daemon.h"
 
-#include <spawn.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <csignal>
 #include <cstring>
 #include <filesystem>
 #include <system_error>
@@ -16,6 +17,8 @@
 namespace dovetail::cli {
 
 namespace fs = std::filesystem;
+
+constexpr int kCannotExecute = 126;  // as in a shell
 
 absl::StatusOr<std::string> FindDaemon() {
   std::error_code error;
@@ -36,12 +39,18 @@ absl::StatusOr<int> RunDaemon(const std::vector<std::string>& arguments) {
     argv.push_back(const_cast<char*>(word.c_str()));
   }
   argv.push_back(nullptr);
-  pid_t pid = 0;
-  const int error = ::posix_spawn(&pid, daemon.c_str(), nullptr, nullptr,
-                                  argv.data(), DaemonEnvironment().data());
-  if (error != 0) {
+  const std::vector<char*> environment = DaemonEnvironment();
+  const pid_t parent = ::getpid();
+  const pid_t pid = ::fork();
+  if (pid < 0) {
     return absl::FailedPreconditionError(
-        absl::StrCat("cannot start ", daemon, ": ", std::strerror(error)));
+        absl::StrCat("cannot start ", daemon, ": ", std::strerror(errno)));
+  }
+  if (pid == 0) {
+    // Left alone, it would hold its ports and directory against a new attempt.
+    if (::prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && ::getppid() == parent)
+      ::execve(daemon.c_str(), argv.data(), environment.data());
+    ::_exit(kCannotExecute);
   }
   int status = 0;
   while (::waitpid(pid, &status, 0) < 0) {
@@ -53,6 +62,8 @@ absl::StatusOr<int> RunDaemon(const std::vector<std::string>& arguments) {
     return absl::AbortedError(
         absl::StrCat(daemon, " was terminated by signal ", WTERMSIG(status)));
   }
+  if (WEXITSTATUS(status) == kCannotExecute)
+    return absl::FailedPreconditionError("cannot execute " + daemon);
   return WEXITSTATUS(status);
 }
 

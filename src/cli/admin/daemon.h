@@ -14,8 +14,8 @@ namespace dovetail::cli {
 absl::StatusOr<std::string> FindDaemon();
 
 // Runs it to its end in the foreground: its log is this program's standard
-// error, and what interrupts this program interrupts it. Returns its exit
-// status. Errors: FailedPrecondition, Aborted (a signal ended it).
+// error, and it stops if this program is interrupted or killed. Returns its
+// exit status. Errors: FailedPrecondition, Aborted (a signal ended it).
 absl::StatusOr<int> RunDaemon(const std::vector<std::string>& arguments);
 
 // This process's environment without DOVETAILD_*, which describes the node of
