@@ -88,11 +88,15 @@ absl::Status BackupReader::Refill(Node& node) {
     }
     absl::StatusOr<crdt::ObjectId> object = replica::ParseIndexKey(key);
     damage = object.status();
-    if (damage.ok() && object->bucket != replica::kIntentBucket &&
-        by_partition_[Index(PartitionOf(*object))] == &node &&
-        !crdt::HasExpired(replica::ExpiresOfIndexValue(value), now_ms_))
+    if (!damage.ok() || object->bucket == replica::kIntentBucket ||
+        by_partition_[Index(PartitionOf(*object))] != &node)
+      return damage.ok();
+    if (crdt::HasExpired(replica::ExpiresOfIndexValue(value), now_ms_)) {
+      ++expired_;
+    } else {
       node.listed.push_back(*std::move(object));
-    return damage.ok();
+    }
+    return true;
   };
   DOVETAIL_RETURN_IF_ERROR(node.storage->Scan(replica::Family::kIndex,
                                               range.begin, range.end, visit));

@@ -30,6 +30,8 @@ class BackupReader {
   void Seek(const replica::KeyRange& range);
   // In order of bucket, key and type; nullopt at the end.
   absl::StatusOr<std::optional<crdt::ObjectId>> Next();
+  // How many objects the listings have left out so far.
+  uint64_t expired() const { return expired_; }
 
   absl::StatusOr<crdt::ReadResult> Read(const crdt::ReadSpec& spec);
 
@@ -44,6 +46,7 @@ class BackupReader {
   std::vector<Node*> by_partition_;
   bool by_slot_ = false;
   uint64_t now_ms_ = 0;
+  uint64_t expired_ = 0;
 };
 
 }  // namespace dovetail::backup

@@ -10,23 +10,23 @@
 
 namespace dovetail::backup {
 
-TimedObjects::TimedObjects(std::unique_ptr<replica::Storage> storage,
-                           std::vector<crdt::EventSet> events)
-    : storage_(std::move(storage)),
-      rows_(*storage_, /*cache_bytes=*/1 << 20),
-      events_(std::move(events)) {}
+TimedObjects::TimedObjects(const Source& source,
+                           std::unique_ptr<replica::Storage> storage)
+    : directory_(source.directory),
+      partitions_(source.origin.partitions),
+      storage_(std::move(storage)),
+      rows_(*storage_, /*cache_bytes=*/1 << 20) {}
 
 absl::StatusOr<std::unique_ptr<TimedObjects>> TimedObjects::Open(
     const Source& source) {
-  DOVETAIL_ASSIGN_OR_RETURN(Copies copies, ReadCopies(source.directory));
   DOVETAIL_ASSIGN_OR_RETURN(auto storage, OpenDatabase(source.directory));
   return std::unique_ptr<TimedObjects>(
-      new TimedObjects(std::move(storage), std::move(copies.events)));
+      new TimedObjects(source, std::move(storage)));
 }
 
 absl::StatusOr<TimedObjects::Page> TimedObjects::Next(size_t limit) {
   Page page;
-  while (page.objects.empty() && partition_ < events_.size()) {
+  while (page.objects.empty() && partition_ < partitions_) {
     page.partition = static_cast<replica::PartitionId>(partition_);
     const std::string index = replica::ExpiryPrefix(page.partition);
     const std::string begin = std::max(index, std::exchange(resume_at_, {}));
@@ -52,10 +52,13 @@ absl::StatusOr<TimedObjects::Page> TimedObjects::Next(size_t limit) {
 
 absl::StatusOr<bool> TimedObjects::LacksValueOf(
     replica::PartitionId partition, const crdt::ObservedToken& token) {
-  const auto partitions = static_cast<uint32_t>(events_.size());
+  if (events_.empty()) {
+    DOVETAIL_ASSIGN_OR_RETURN(Copies copies, ReadCopies(directory_));
+    events_ = std::move(copies.events);
+  }
   const replica::ShardOptions options;
-  replica::Pieces pieces(partition, partitions, options);
-  replica::ObjectRows objects(rows_, options, pieces, partition, partitions);
+  replica::Pieces pieces(partition, partitions_, options);
+  replica::ObjectRows objects(rows_, options, pieces, partition, partitions_);
   for (const auto& [path, observed] : token.leaves) {
     if (path.IsExpiry()) continue;
     std::vector<crdt::Dot> unseen = observed.dots;

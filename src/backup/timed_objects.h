@@ -26,24 +26,25 @@ class TimedObjects {
     std::vector<crdt::ObjectId> objects;
   };
 
-  // Errors: of OpenDatabase and ReadCopies.
+  // Errors: of OpenDatabase.
   static absl::StatusOr<std::unique_ptr<TimedObjects>> Open(
       const Source& source);
 
   absl::StatusOr<Page> Next(size_t limit);
 
   // Whether `token`, from a read of another cluster or of a later state, shows
-  // a value that this backup has never seen.
+  // a value that this backup has never seen. Errors: of ReadCopies.
   absl::StatusOr<bool> LacksValueOf(replica::PartitionId partition,
                                     const crdt::ObservedToken& token);
 
  private:
-  TimedObjects(std::unique_ptr<replica::Storage> storage,
-               std::vector<crdt::EventSet> events);
+  TimedObjects(const Source& source, std::unique_ptr<replica::Storage> storage);
 
+  const std::string directory_;
+  const uint32_t partitions_;
   const std::unique_ptr<replica::Storage> storage_;
   replica::RowStore rows_;
-  const std::vector<crdt::EventSet> events_;  // by partition
+  std::vector<crdt::EventSet> events_;  // by partition; read on first use
   uint32_t partition_ = 0;
   std::string resume_at_;  // within `partition_`
 };

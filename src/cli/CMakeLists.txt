@@ -33,7 +33,6 @@ add_library(dovetail_cli STATIC
   admin/health_command.cc
   admin/local_cluster.cc
   admin/regions.cc
-  admin/restore_ttls.cc
   admin/rights_commands.cc
   admin/space_commands.cc
   admin/transfer_commands.cc

@@ -51,13 +51,4 @@ double Progress::PerSecond(uint64_t count) const {
   return seconds > 0 ? static_cast<double>(count) / seconds : 0;
 }
 
-bool ProgressLog::IsDue() {
-  const absl::Time now = absl::Now();
-  if (now - shown_ <
-      std::clamp((now - start_) / 10, absl::Seconds(2), absl::Minutes(1)))
-    return false;
-  shown_ = now;
-  return true;
-}
-
 }  // namespace dovetail::cli

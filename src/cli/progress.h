@@ -10,6 +10,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "net/io/progress_log.h"
 
 namespace dovetail::cli {
 
@@ -34,17 +35,7 @@ class Progress {
   absl::Time shown_ = absl::InfinitePast();
 };
 
-// For long work that often runs from cron: a whole line every few seconds, and
-// less often as it goes on.
-class ProgressLog {
- public:
-  // Whether to write a line now.
-  bool IsDue();
-
- private:
-  const absl::Time start_ = absl::Now();
-  absl::Time shown_ = start_;
-};
+using net::ProgressLog;
 
 }  // namespace dovetail::cli
 

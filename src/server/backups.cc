@@ -12,6 +12,7 @@
 #include "crdt/check.h"
 #include "src/backup/divergence.h"
 #include "src/backup/restore_plan.h"
+#include "src/backup/restore_ttls.h"
 
 namespace dovetail::server {
 
@@ -55,6 +56,10 @@ absl::Status PrepareRestore(const Config& config,
   DOVETAIL_RETURN_IF_ERROR(backup::CheckRestorable({source}, view));
   if (!config.failback)
     DOVETAIL_RETURN_IF_ERROR(backup::CheckNotDiverged({source}, view));
+  if (!config.ttls_compared) {
+    DOVETAIL_RETURN_IF_ERROR(backup::PersistNewerObjects(
+        {source}, [&config] { return ConnectToSeeds(config); }, log));
+  }
   DOVETAIL_ASSIGN_OR_RETURN(const auto client, ConnectToSeeds(config));
   const replica::ClusterConfig& saved = source.settings.config;
   if (saved.redis && !view.redis) {

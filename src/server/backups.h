@@ -17,8 +17,9 @@ namespace dovetail::server {
 
 // Sets the node's name and the number of partitions.
 absl::Status FillInRestore(Config& config, const Known& known);
-// Checks that the cluster can take the backup. Then enables Redis if the backup
-// had it, and restores permissions and bucket properties.
+// Checks that the cluster can take the backup. Then protects newer writes from
+// its TTLs, enables Redis if the backup had it, and restores permissions and
+// bucket properties.
 absl::Status PrepareRestore(const Config& config,
                             const std::function<void(absl::string_view)>& log);
 // A restore that was interrupted continues with the copy that it has.

@@ -44,6 +44,9 @@ absl::StatusOr<std::optional<CommandLine>> ParseCommandLine(int argc,
   app.add_flag("--more-backups", line.more_backups,
                "with --restore: other backups follow, so neither resume\n"
                "expiry nor admit the edges of their cluster yet");
+  app.add_flag("--ttls-compared", line.ttls_compared,
+               "with --restore: `dovetail backup restore` has already\n"
+               "protected newer writes from the TTLs in the backup");
   app.add_flag("--failback", line.failback,
                "with --restore: apply the deletes and overwrites of a cluster\n"
                "that has diverged from this one");
@@ -98,6 +101,7 @@ absl::StatusOr<Config> ReadSettings(const CommandLine& line) {
   config.insecure |= line.insecure;
   config.accept_loss |= line.accept_loss;
   config.more_backups = line.more_backups;
+  config.ttls_compared = line.ttls_compared;
   config.failback = line.failback;
   config.take_over = line.take_over;
   config.new_cluster = line.new_cluster;

@@ -19,6 +19,7 @@ struct CommandLine {
   bool insecure = false;
   bool accept_loss = false;
   bool more_backups = false;
+  bool ttls_compared = false;
   bool failback = false;
   bool take_over = false;
   std::string new_cluster;

@@ -108,8 +108,9 @@ struct Config {
   std::string backup_dir;
   // A backup of some node: bring what is in it to the owners, then end.
   std::string restore;
-  bool more_backups = false;  // are restored after this one
-  bool failback = false;      // see src/backup/divergence.h
+  bool more_backups = false;   // are restored after this one
+  bool ttls_compared = false;  // see src/backup/restore_ttls.h
+  bool failback = false;       // see src/backup/divergence.h
   // For a copied data directory (copied_volume.h, address_pin.h).
   std::optional<bool> pin_address;  // unset: a pin stays as it is
   bool take_over = false;

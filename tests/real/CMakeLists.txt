@@ -58,7 +58,7 @@ process_test("real: a backup is incremental, and can be killed at any point"
 process_test("real: accidents with backups and copied volumes lose nothing"
              backup_accidents_test.py FULL)
 process_test("real: a restore keeps objects whose TTL was extended"
-             ttl_safety_test.py restore newer_writes)
+             ttl_safety_test.py restore newer_writes restore_by_node messages)
 process_test("real: extended TTLs survive a rolling restart and a killed restore"
              ttl_safety_test.py FULL rolling_restart killed_restore)
 process_test("real: a restore refuses the deletes of a diverged cluster"
@@ -161,10 +161,6 @@ process_test("real: TLS is turned on and off under load and no call fails"
              secure_test.py TIMED --import $<TARGET_FILE:import_load>)
 process_test("real: start-local and dovetail-bench explain mistakes"
              start_local_test.py)
-foreach(defect expire_of_missing_object restore_counts_expired)
-  process_test("real: known defect: ${defect}" known_defects_test.py FULL ${defect})
-  set_tests_properties("real: known defect: ${defect}" PROPERTIES WILL_FAIL ON)
-endforeach()
 if(DOVETAIL_SANITIZE MATCHES thread)
   add_library(tsan_strings OBJECT tsan_strings.cc)
   target_link_libraries(tsan_strings PRIVATE dovetail_flags)

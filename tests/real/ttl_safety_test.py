@@ -4,7 +4,9 @@
   python3 tests/real/ttl_safety_test.py --bin build/dev/bin
 """
 
+import contextlib
 import json
+import pathlib
 import sys
 import threading
 import time
@@ -139,11 +141,24 @@ def restore(site):
                     "expiry is still suspended")
 
 
+def restore_nodes_of(site, machine):
+    """The processes that restore into this machine's cluster."""
+    join = f"\0--join\0{site.address(machine)}\0".encode()
+    found = []
+    for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+        with contextlib.suppress(OSError):  # it has exited
+            if join in path.read_bytes():
+                found.append(path.parent.name)
+    return found
+
+
 def killed_restore(site):
     names = stale_backup(site)
     site.found("x")
 
     site.interrupt("x", "backup restore repo", lambda: is_suspended(site))
+    harness.wait_until(lambda: not restore_nodes_of(site, "x"),
+                       "the temporary node to stop")
     stop(site, "x")
     site.start("x")
     site.soon("x", "set read b k0")
@@ -216,6 +231,34 @@ def newer_writes(site):
         [bulk.on("huge", "map", "read", path=["s:set"], limit=1)]))
 
 
+def restore_by_node(site):
+    """`dovetaild --restore` protects newer writes as `backup restore` does."""
+    site.found("a")
+    site.found("x")
+    site.run("a", "set add b k old --ttl 1h")
+    site.run("a", "set add b untouched old --ttl 1h")
+    site.run("a", "backup create one")
+    site.run("x", "set add b k new")
+    site.start("r", f"--restore backups/a/one {site.join('x')}")
+    harness.require(site.processes["r"].wait(120) == 0, site.log("r"))
+    require_elements(site, "x", ["k"], ["old", "new"])
+    for key, wanted in (("k", "never"), ("untouched", "timed")):
+        found = lifetimes(site, "x", {(key, "set")})
+        harness.require(found == {wanted}, f"{key} is {found}, not {wanted}")
+
+
+def messages(site):
+    site.found("a")
+    site.run("a", "expire b missing set 1h", "does not exist")
+    site.run("a", "persist b missing set", "does not exist")
+    site.run("a", f"set add b k x --ttl {2 * SLOWNESS}s")
+    site.run("a", "backup create one --to repo")
+    harness.wait_until(lambda: "absent" in site.attempt(
+        "a", "ttl b k set").stdout, "the object to expire")
+    site.run("a", "backup restore repo", "1 expired")
+
+
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, rolling_restart, restore, killed_restore,
-                          newer_writes, objects=5000))
+                          newer_writes, restore_by_node, messages,
+                          objects=5000))

@@ -16,9 +16,9 @@
 #include "src/backup/backup_reader.h"
 #include "src/backup/backup_set.h"
 #include "src/backup/divergence.h"
+#include "src/backup/restore_ttls.h"
 #include "src/cli/admin/backup_catalog.h"
 #include "src/cli/admin/daemon.h"
-#include "src/cli/admin/restore_ttls.h"
 #include "src/cli/format/json_tree.h"
 #include "src/cli/presence.h"
 #include "src/cli/progress.h"
@@ -106,12 +106,15 @@ absl::Status KeepNewerWrites(const std::vector<backup::Source>& sources,
     DOVETAIL_RETURN_IF_ERROR(CheckTarget(sources, view, words));
     return client;
   };
-  return PersistNewerObjects(sources, connect, output.error);
+  return backup::PersistNewerObjects(
+      sources, connect,
+      [&](absl::string_view line) { output.error << line << std::endl; });
 }
 
 struct ObjectTally {
   uint64_t all = 0;
   uint64_t present = 0;  // in the cluster
+  uint64_t expired = 0;  // in the backup; not among `all`
 };
 
 absl::StatusOr<ObjectTally> CompareWithCluster(
@@ -135,6 +138,7 @@ absl::StatusOr<ObjectTally> CompareWithCluster(
         output.error << "compared " << tally.all << " keys with the cluster"
                      << std::endl;
     }
+    tally.expired += reader->expired();
   }
   return tally;
 }
@@ -153,9 +157,12 @@ void ReportObjects(const absl::StatusOr<ObjectTally>& before,
   const uint64_t skipped = after->all - after->present;
   line["objects"] = {
       {"restored", restored}, {"present", present}, {"skipped", skipped}};
+  if (after->expired > 0) line["objects"]["expired"] = after->expired;
   if (output.json) return;
   output.out << "objects: " << restored << " restored, " << present
-             << " already present and merged, " << skipped << " skipped\n";
+             << " already present and merged, " << skipped << " skipped";
+  if (after->expired > 0) output.out << ", " << after->expired << " expired";
+  output.out << "\n";
   if (skipped > 0)
     output.out
         << "the cluster has deleted the skipped objects since the backup; to "
@@ -177,9 +184,9 @@ absl::Status Restore(const backup::Source& source, bool more,
                 absl::StrCat("restoring-", source.unique_name, "-",
                              source.origin.node)));
   std::vector<std::string> arguments = {
-      "--restore",  directory,    "--join",        nodes,
-      "--listen",   words.listen, "--peer-listen", words.peer_listen,
-      "--data-dir", data_dir};
+      "--restore",  directory,    "--join",         nodes,
+      "--listen",   words.listen, "--peer-listen",  words.peer_listen,
+      "--data-dir", data_dir,     "--ttls-compared"};
   if (more) arguments.push_back("--more-backups");
   if (words.failback) arguments.push_back("--failback");
   if (words.insecure) arguments.push_back("--insecure");

@@ -1,4 +1,4 @@
-#include "src/cli/admin/restore_ttls.h"
+#include "src/backup/restore_ttls.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -11,27 +11,27 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "crdt/check.h"
+#include "net/io/progress_log.h"
 #include "src/backup/timed_objects.h"
-#include "src/cli/presence.h"
-#include "src/cli/progress.h"
 
-namespace dovetail::cli {
+namespace dovetail::backup {
 namespace {
+
+using Log = absl::FunctionRef<void(absl::string_view)>;
 
 constexpr size_t kTimedObjectsAtOnce = 64;
 constexpr uint64_t kComparedAtOnce = 1000;  // elements or fields
 
 // Repeats `ask` for as long as the cluster is unavailable.
 template <class Ask>
-auto WhenAvailable(const Ask& ask, std::ostream& notes) {
-  for (ProgressLog log;; absl::SleepFor(absl::Milliseconds(500))) {
+auto WhenAvailable(const Ask& ask, Log log) {
+  for (net::ProgressLog progress;; absl::SleepFor(absl::Milliseconds(500))) {
     auto answer = ask();
     if (!absl::IsUnavailable(answer.status()) &&
         !absl::IsDeadlineExceeded(answer.status()))
       return answer;
-    if (log.IsDue())
-      notes << "waiting for the cluster: " << answer.status().message()
-            << std::endl;
+    if (progress.IsDue())
+      log(absl::StrCat("waiting for the cluster: ", answer.status().message()));
   }
 }
 
@@ -45,14 +45,15 @@ replica::ReadRequest FirstPageWithToken(const ObjectId& object) {
 
 class NewerObjects {
  public:
-  NewerObjects(std::unique_ptr<Client> client, std::ostream& notes)
-      : client_(std::move(client)), notes_(notes) {
-    call_.write = Level::Quorum();
+  NewerObjects(std::unique_ptr<Client> client, Log log)
+      : client_(std::move(client)), log_(log) {
+    call_.read = call_.write = Level::Quorum();
+    call_.quorums = Quorums::kStrict;
     call_.durability = Durability::kFsync;
   }
 
-  absl::Status PersistAmong(const backup::TimedObjects::Page& page,
-                            backup::TimedObjects& backup) {
+  absl::Status PersistAmong(const TimedObjects::Page& page,
+                            TimedObjects& backup) {
     std::vector<Operation> reads;
     for (const ObjectId& object : page.objects) {
       DOVETAIL_ASSIGN_OR_RETURN(const bool empty, IsEmpty(object.bucket));
@@ -73,7 +74,7 @@ class NewerObjects {
  private:
   Result Run(const Operation& operation) {
     return WhenAvailable(
-        [&] { return client_->Execute({operation}, call_).front(); }, notes_);
+        [&] { return client_->Execute({operation}, call_).front(); }, log_);
   }
 
   std::vector<Result> RunAll(const std::vector<Operation>& operations) {
@@ -90,7 +91,7 @@ class NewerObjects {
     const auto list = [&] {
       return client_->List(bucket, "", std::nullopt, 1, call_);
     };
-    DOVETAIL_ASSIGN_OR_RETURN(const Listing first, WhenAvailable(list, notes_));
+    DOVETAIL_ASSIGN_OR_RETURN(const Listing first, WhenAvailable(list, log_));
     return is_empty_[bucket] = first.objects.empty() && !first.more;
   }
 
@@ -113,7 +114,7 @@ class NewerObjects {
   // Values that an interrupted restore has brought must still get their TTL.
   absl::StatusOr<bool> IsNewer(replica::ReadRequest read, Result answer,
                                replica::PartitionId partition,
-                               backup::TimedObjects& backup) {
+                               TimedObjects& backup) {
     for (;; answer = Run(read)) {
       // It is too large to compare, and in doubt data is kept.
       if (absl::IsResourceExhausted(answer.status()))
@@ -154,16 +155,16 @@ class NewerObjects {
                            results[i].status().message())};
     }
     if (!objects.empty() && !std::exchange(has_persisted_, true))
-      notes_ << "dovetail: note: objects that have newer values and no TTL in "
-                "the cluster, such as "
-             << crdt::ToString(objects.front())
-             << ", do not get their TTL from the backup" << std::endl;
+      log_(absl::StrCat(
+          "objects that have newer values and no TTL in the cluster, such as ",
+          crdt::ToString(objects.front()),
+          ", do not get their TTL from the backup"));
     return absl::OkStatus();
   }
 
   const std::unique_ptr<Client> client_;
-  std::ostream& notes_;
-  CallOptions call_ = WithStrictQuorum({});
+  const Log log_;
+  CallOptions call_;
   std::map<std::string, bool> is_empty_;  // by bucket
   bool has_persisted_ = false;
 };
@@ -171,31 +172,29 @@ class NewerObjects {
 }  // namespace
 
 absl::Status PersistNewerObjects(
-    const std::vector<backup::Source>& sources,
+    const std::vector<Source>& sources,
     absl::FunctionRef<absl::StatusOr<std::unique_ptr<Client>>()> connect,
-    std::ostream& notes) {
+    Log log) {
   std::optional<NewerObjects> cluster;
-  ProgressLog log;
+  net::ProgressLog progress;
   uint64_t checked = 0;
-  for (const backup::Source& source : sources) {
-    DOVETAIL_ASSIGN_OR_RETURN(const auto backup,
-                              backup::TimedObjects::Open(source));
+  for (const Source& source : sources) {
+    DOVETAIL_ASSIGN_OR_RETURN(const auto backup, TimedObjects::Open(source));
     while (true) {
       DOVETAIL_ASSIGN_OR_RETURN(const auto page,
                                 backup->Next(kTimedObjectsAtOnce));
       if (page.objects.empty()) break;
       if (!cluster) {
-        DOVETAIL_ASSIGN_OR_RETURN(auto client, WhenAvailable(connect, notes));
-        cluster.emplace(std::move(client), notes);
+        DOVETAIL_ASSIGN_OR_RETURN(auto client, WhenAvailable(connect, log));
+        cluster.emplace(std::move(client), log);
       }
       DOVETAIL_RETURN_IF_ERROR(cluster->PersistAmong(page, *backup));
       checked += page.objects.size();
-      if (log.IsDue())
-        notes << "compared " << checked << " TTLs with the cluster"
-              << std::endl;
+      if (progress.IsDue())
+        log(absl::StrCat("compared ", checked, " TTLs with the cluster"));
     }
   }
   return absl::OkStatus();
 }
 
-}  // namespace dovetail::cli
+}  // namespace dovetail::backup
