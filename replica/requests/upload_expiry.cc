@@ -207,6 +207,16 @@ absl::StatusOr<std::optional<MutateOutcome>> UploadExpiry::Prepare() {
     target.existed = here.exists();
     target.expires_ms = here.expires_ms();
   }
+  // A restore does not suspend a time that a running node sets. But the backup
+  // may hold this very write, and an extension after it.
+  if (partition_.restoring() && !upload_.is_online) {
+    if (const ExpiryClock clock = ClockOfDelta(); !clock.timed.empty()) {
+      return absl::UnavailableError(absl::StrCat(
+          crdt::ToString(clock.timed.front()),
+          " would get a TTL, which has to wait until the restore has "
+          "finished; nothing was written"));
+    }
+  }
   return std::nullopt;
 }
 
@@ -373,16 +383,11 @@ absl::Status UploadExpiry::CorrectCancelled(const crdt::ObjectId& object,
   const uint64_t latest_ms = here.times.latest_ms;
   const uint64_t last_write_ms = here.written().at_ms;
   if (latest_ms == 0 || last_write_ms <= latest_ms) return absl::OkStatus();
-  // A time covers all that was written before it was set. The TTL of a request
-  // that is still open counts from now.
+  // A time covers all that was written before it was set.
   if (target.sets_ms != 0 &&
       (upload_.is_online || last_write_ms <= written_ms())) {
-    const uint64_t ttl_ms =
-        target.sets_ms - std::min(target.sets_ms, upload_.id.stamp.wall_ms);
-    const uint64_t at_ms =
-        upload_.is_online ? clock_.now_ms + ttl_ms : written_ms();
     return corrections_.Apply(crdt::SetProvisionalExpiry(
-        object, std::clamp(at_ms, last_write_ms, crdt::kExpiresMsMax)));
+        object, upload_.is_online ? last_write_ms : written_ms()));
   }
   const bool is_confirmed =
       target.may_delete ||

@@ -459,6 +459,48 @@ TEST_CASE("TTLs: a fast clock does not cancel a TTL that is set later") {
   CHECK(cluster.Outcome(Type::kCounter) == ShownAfter(Type::kCounter, {}));
 }
 
+TEST_CASE("TTLs: a session's time that arrives late covers no later write") {
+  TtlCluster cluster;
+  cluster.Do(0, {AddTo("k", {"old"})});
+  WriteRequest late = cluster.Offline(
+      {cluster.Observed(0,
+                        ExpireAt(Type::kSet, cluster.now().wall_ms + 5'000))},
+      {});
+  late.offline.reset();
+  cluster.Pass(6);
+  cluster.Do(0, {AddTo("k", {"concurrent"})});
+  cluster.Upload(0, late);
+  cluster.Pass(1);
+  cluster.Do(0, {AddTo("k", {"later"})});
+  CHECK(cluster.Outcome() == "{later}");
+}
+
+// The backup may hold the same write, and a persist after it.
+TEST_CASE("TTLs: an upload gets no time from a node during a restore") {
+  for (const absl::string_view time : {"default", "assumed", "known"}) {
+    CAPTURE(time);
+    TtlCluster cluster;
+    const uint64_t at_ms = cluster.now().wall_ms + 20'000;
+    if (time != "known") cluster.SetDefaultTtl(20'000);
+    std::vector<crdt::Operation> batch = {AddTo("k", {"x"})};
+    if (time == "assumed") batch.push_back(ExpireAt(Type::kSet, at_ms));
+    WriteRequest write =
+        cluster.Offline(batch, {.operation = time == "assumed" ? 1u : 0u,
+                                .is_default = time == "assumed",
+                                .before_ms = time == "known" ? at_ms : 0,
+                                .after_ms = at_ms,
+                                .final_ms = at_ms});
+    if (time == "default") write.offline->lifetimes.clear();
+    for (const bool restoring : {true, false}) {
+      for (uint32_t node = 0; node < cluster.size(); ++node)
+        cluster.at(node).SetRestoring(restoring);
+      const auto reply = cluster.Await(cluster.Submit(0, write, Cluster::W(1)));
+      CHECK(absl::IsUnavailable(reply.status()) == restoring);
+      CHECK(cluster.Show(0, Type::kSet, "k") == (restoring ? "{}" : "{x}"));
+    }
+  }
+}
+
 TEST_CASE("TTLs: the scrub indexes what an earlier release left persisted") {
   TtlCluster cluster(1);
   cluster.Do(0, {AddTo("k", {"x"}), Persist(Type::kSet, "k")});

@@ -105,10 +105,8 @@ bool TtlHistory::MustBeGone(const TtlRequest& write, int64_t began,
     const bool is_before =
         &write == &setter || write.at_majority < setter.began ||
         (setup.replicated_within && write.acknowledged < passes - setup.skew);
-    // If the time has passed on arrival, the TTL may count from then.
-    const int64_t arrived = setter.ended + setup.skew;
-    const int64_t latest =
-        arrived < passes ? passes : arrived + passes - setter.began;
+    // A time that has passed on arrival is postponed to the last write.
+    const int64_t latest = std::max(passes, setter.ended + setup.skew);
     return is_before && latest + uncertain < clock &&
            std::ranges::none_of(requests_, [&](const TtlRequest& other) {
              return MayRevive(other, setter, passes, setup);
