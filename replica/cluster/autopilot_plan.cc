@@ -180,6 +180,7 @@ std::variant<Plan, AutopilotWait> PlanStep(const ClusterSnapshot& cluster,
   };
   if (step.joins.empty() &&
       std::ranges::none_of(cluster.ring.spec().members, keeps_data)) {
+    DOVETAIL_MARK("autopilot: no member would keep data");
     return AutopilotWait{"redundancy",
                          step.Describe(cluster) +
                              " would leave no member with data; add a node"};

@@ -400,6 +400,7 @@ absl::Status Cluster::Admit(NodeId from, const ClusterConfig& theirs,
   UpdateLink(from, now);
   if (CheckSameCluster(applicant(), {from, peer.name, theirs, was_founder})
           .ok()) {
+    DOVETAIL_MARK("cluster: a founder may have resigned");
     talk.in_doubt = true;
     SendConfig(from, now);
     return same;

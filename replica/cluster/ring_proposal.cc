@@ -151,11 +151,13 @@ absl::StatusOr<ClusterConfig> MakeProposal(const ClusterSnapshot& cluster,
   }
   for (const RingMember& member : plan.target.members) {
     // It would count as being on a new disk, and could not vote.
-    if (cluster.ring.Find(member.id) == nullptr && disk_of(member.id) == 0)
+    if (cluster.ring.Find(member.id) == nullptr && disk_of(member.id) == 0) {
+      DOVETAIL_MARK("votes: a joiner has not connected");
       return absl::FailedPreconditionError(
           absl::StrCat(member.name,
                        " cannot join: it has not connected to this node yet; "
                        "start it, or run `dovetail cluster abort`"));
+    }
     voted.disks[member.id] = disk_of(member.id);
     if (cluster.ring.Find(member.id) != nullptr &&
         cluster.nodes.at(member.id).new_disk)

@@ -63,10 +63,12 @@ add_library(dovetail_simulator STATIC
   judge/read_watch.cc
   judge/session_watch.cc
   judge/storm_watch.cc
+  guarantees.cc
   marks.cc
   workloads/commands.cc
   workloads/conditions.cc
   workloads/connections.cc
+  workloads/damaged_reads.cc
   workloads/devices.cc
   workloads/documents.cc
   workloads/doors.cc
@@ -149,6 +151,16 @@ foreach(profile autopilot leases documents queries conditions ttls)
   sim_test("30 seeds of the profile ${profile} pass" dovetail-sim
     ${from} --seeds=30 --skip=1300 --profile=${profile} --brief)
 endforeach()
+sim_test("30 seeds of the profile damage pass" dovetail-sim
+  ${from} --seeds=30 --profile=damage --brief)
+foreach(mutant "a damaged replica agrees" "a digest confirms absence" "taken when hedging")
+  set(name "seeds catch \"digest reads: ${mutant}\"")
+  sim_test(${name} dovetail-sim ${from} --seeds=12 --profile=damage --brief
+           "--mutant=digest reads: ${mutant}")
+  set_tests_properties("sim: ${name}" PROPERTIES PASS_REGULAR_EXPRESSION "FAILED 0x")
+  full_tier("sim: ${name}")
+endforeach()
+full_tier("sim: 30 seeds of the profile damage pass")
 sim_test("a seed is the same run every time and in every process" dovetail-sim
   ${from} --seeds=50 --skip=1200 --profile=mixed --brief --recheck-permille=1000)
 sim_test("four planted bugs are caught" dovetail-sim ${from} --hunt=random:4)
@@ -165,13 +177,19 @@ if(DOVETAIL_SANITIZE MATCHES address)
 endif()
 
 # What once failed, and stories that catch a planted bug: a plan says in its
-# first lines what it found, and names the planted bugs that it must catch.
+# first lines what it found. A change of timing can empty it, so it also names a
+# planted bug that it must catch, or a mark that it must reach.
 file(GLOB plans CONFIGURE_DEPENDS plans/*.plan)
 foreach(plan IN LISTS plans)
   get_filename_component(name ${plan} NAME_WE)
-  sim_test("plan ${name}" dovetail-sim --plan=tests/sim/plans/${name}.plan)
+  file(STRINGS ${plan} marks REGEX "^# reaches: ")
+  list(TRANSFORM marks REPLACE "^# reaches: " --expect-mark=)
+  sim_test("plan ${name}" dovetail-sim --plan=tests/sim/plans/${name}.plan ${marks})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${plan})
   file(STRINGS ${plan} lines REGEX "^# catches: ")
+  if(NOT lines AND NOT marks)
+    message(SEND_ERROR "${plan} needs a line `# catches:` or `# reaches:`")
+  endif()
   foreach(line IN LISTS lines)
     string(REPLACE "# catches: " "" mutant "${line}")
     sim_test("plan ${name} catches \"${mutant}\"" dovetail-sim

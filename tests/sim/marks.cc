@@ -44,6 +44,12 @@ constexpr MarkElsewhere kMarks[] = {
      "Pace: it halves while requests take longer than usual*"},
     {"sync: a stream waits for its time", nullptr,
      "Pace: a log that is streamed waits for its time"},
+    // Saved plans reach these.
+    {"autopilot: no member would keep data", nullptr, nullptr},
+    {"cluster: a founder may have resigned", nullptr, nullptr},
+    {"conditions: an increment outlives its batch", nullptr, nullptr},
+    {"edge: discards a write that waits for lost events", nullptr, nullptr},
+    {"votes: a joiner has not connected", nullptr, nullptr},
     // One in 2^16 rows.
     {"ranges: a short print hid a difference", nullptr,
      "Ranges: a short print that is another row's hides nothing"},

@@ -1,6 +1,6 @@
 // Marks of the product (crdt/hooks.h) that a mixed campaign need not reach,
-// each with who does: a profile of its own, or a unit test. All else must be
-// reached by every long campaign (--marks-must-hit).
+// each with who does: a profile of its own, a unit test or a saved plan. All
+// else must be reached by every long campaign (--marks-must-hit).
 #ifndef DOVETAIL_TESTS_SIM_MARKS_H_
 #define DOVETAIL_TESTS_SIM_MARKS_H_
 

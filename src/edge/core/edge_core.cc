@@ -24,13 +24,17 @@ bool ActsOnHeld(const Mutation& one) {
 }  // namespace
 
 absl::Status EdgeCore::Open(ChangeSettings change,
-                            const replica::DownloadOptions& download) {
+                            const replica::DownloadOptions& download,
+                            size_t narrow_entries_max) {
   const EdgeOptions& options = state_.options;
   replica::Mirror& mirror = state_.mirror.emplace(
       state_.storage,
       replica::MirrorOptions{
-          [this] { return state_.host.DrawWriter(state_.settings.who); },
-          options.partitions, options.pending_bytes_max});
+          .draw_writer =
+              [this] { return state_.host.DrawWriter(state_.settings.who); },
+          .partitions_guess = options.partitions,
+          .pending_bytes_max = options.pending_bytes_max,
+          .narrow_entries_max = narrow_entries_max});
   DOVETAIL_RETURN_IF_ERROR(mirror.Open());
   DOVETAIL_RETURN_IF_ERROR(state_.clock.emplace(state_.storage).Open());
   DOVETAIL_ASSIGN_OR_RETURN(state_.settings,

@@ -7,6 +7,7 @@
 #ifndef DOVETAIL_SRC_EDGE_CORE_EDGE_CORE_H_
 #define DOVETAIL_SRC_EDGE_CORE_EDGE_CORE_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 
@@ -27,8 +28,9 @@ class EdgeCore {
   EdgeCore(const EdgeCore&) = delete;
   EdgeCore& operator=(const EdgeCore&) = delete;
 
-  absl::Status Open(ChangeSettings change,
-                    const replica::DownloadOptions& download = {});
+  absl::Status Open(
+      ChangeSettings change, const replica::DownloadOptions& download = {},
+      size_t narrow_entries_max = replica::MirrorOptions().narrow_entries_max);
   // Both on the thread of the host's timers, which must not run after Stop().
   // The methods below are for the time between.
   void Start();

@@ -13,6 +13,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "crdt/check.h"
 #include "tests/sim/campaign/hunt.h"
 #include "tests/sim/campaign/report.h"
@@ -211,6 +213,24 @@ TEST_CASE("Report: marks that no seed reached are named") {
   result.outcome.marks[report.MissedMarks().front()] = 1;
   report.Add(result);
   CHECK(report.MissedMarks().size() == all - 1);
+}
+
+TEST_CASE("Report: it counts the seeds that checked each guarantee") {
+  Report report;
+  for (const std::vector<Excuse>& run : std::vector<std::vector<Excuse>>{
+           {""}, {"", ""}, {"", "flood"}, {"flood", "fire"}, {}}) {
+    GuaranteeLog log;
+    for (const Excuse excuse : run)
+      CHECK(log.Requires(Guarantee::kConvergence, excuse) == excuse.empty());
+    SeedResult result;
+    result.outcome.excuses = log.ToExcuses();
+    report.Add(ParseSeedResult(ToText(result)));
+  }
+  const std::string text = absl::StrJoin(
+      absl::StrSplit(report.ToText(1), ' ', absl::SkipEmpty()), " ");
+  CHECK(absl::StrContains(text,
+                          "replicas converge 2 1 1\n 1: fire\n 2: flood\n"));
+  CHECK(absl::StrContains(text, "edges match the owners 0 0 0\n"));
 }
 
 TEST_CASE("Hunt: a mutant is found by a part of its name") {

@@ -69,6 +69,7 @@ std::string ProfileOfHunt(const std::string& mutant,
   if (absl::StartsWith(mutant, "ttl: ") ||
       absl::StartsWith(mutant, "restore: "))
     return "ttls";
+  if (absl::StartsWith(mutant, "digest reads: ")) return "damage";
   if (absl::StartsWith(mutant, "json: ")) return "documents";
   if (absl::StartsWith(mutant, "conditions: ")) return "conditions";
   if (absl::StartsWith(mutant, "index: ") ||

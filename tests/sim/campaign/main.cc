@@ -67,6 +67,11 @@ void DeclareOneRun(CLI::App& app, Arguments& args, Asked& asked) {
       ->capture_default_str();
   app.add_flag("--expect-violation", args.single.expect_violation,
                "All is well if there is a violation, and only then");
+  app.add_option("--expect-mark", args.single.expect_marks,
+                 "The run must reach this mark; may be repeated")
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+  app.add_flag("--marks", args.single.print_marks,
+               "Prints the marks that the run has reached");
   app.add_flag("--hash-only", args.single.hash_only,
                "Prints the hash of the trace and nothing else");
   app.add_flag("--shrink", args.shrink,

@@ -108,6 +108,7 @@ void Report::Add(const SeedResult& result) {
     }
   }
   AddTo(with_voted_change_, outcome.with_voted_change);
+  guarantees_.Add(outcome.excuses);
   AddTo(marks_, outcome.marks);
   AddTo(buggified_, outcome.buggified);
   if (!result.failure.empty()) {
@@ -240,6 +241,8 @@ std::string Report::ToText(double wall_seconds) const {
   absl::StrAppend(
       &text, "seeds with a voted ring change: ",
       absl::StrJoin(with_voted_change_, ", ", absl::PairFormatter(" ")), "\n");
+  absl::StrAppend(&text, "seeds, by what they checked:\n",
+                  guarantees_.ToText());
   return text + Verdict();
 }
 
@@ -299,6 +302,12 @@ std::string Report::ToJson(double wall_seconds) const {
           [TransferPhaseName(static_cast<TransferPhase>(phase))] =
               transfers_[static_cast<size_t>(kind)][static_cast<size_t>(phase)];
     }
+  }
+  for (const auto& [guarantee, seeds] : guarantees_.rows()) {
+    json["guarantees"][guarantee] = {{"checked", seeds.checked},
+                                     {"partly", seeds.partly},
+                                     {"excused", seeds.excused},
+                                     {"excuses", seeds.by_excuse}};
   }
   if (!took_.empty()) {
     json["seed_core_seconds_p99"] = Took(990).first;

@@ -71,6 +71,7 @@ class Report {
   Counts profiles_;
   decltype(Outcome::faults) faults_{};
   decltype(Outcome::transfers) transfers_{};
+  GuaranteeCounts guarantees_;
   Counts marks_;
   Counts buggified_;
   Counts with_voted_change_;

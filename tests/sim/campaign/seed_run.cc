@@ -70,6 +70,7 @@ Json ToJson(const Outcome& outcome) {
                {"turns", outcome.turns},
                {"faults", outcome.faults},
                {"transfers", outcome.transfers},
+               {"excuses", outcome.excuses},
                {"marks", outcome.marks},
                {"with_voted_change", outcome.with_voted_change},
                {"buggified", outcome.buggified},
@@ -95,6 +96,7 @@ Outcome OutcomeFrom(const Json& json) {
   outcome.transfers = json.at("transfers").get<decltype(outcome.transfers)>();
   outcome.marks = json.at("marks").get<decltype(outcome.marks)>();
   outcome.buggified = json.at("buggified").get<decltype(outcome.buggified)>();
+  json.at("excuses").get_to(outcome.excuses);
   json.at("with_voted_change").get_to(outcome.with_voted_change);
   outcome.mutant_passes = json.at("mutant_passes").get<uint64_t>();
   for (const ClientField& field : kClientFields) {

@@ -47,6 +47,21 @@ uint64_t TailBegin(const Plan& plan, const SingleSettings& settings,
   return settings.last == 0 || end < settings.last ? 0 : end - settings.last;
 }
 
+bool CheckMarks(const Outcome& outcome, const SingleSettings& settings) {
+  for (const auto& [mark, count] : outcome.marks) {
+    if (settings.print_marks && count > 0)
+      absl::PrintF("%8u %s\n", count, mark);
+  }
+  bool has_all = true;
+  for (const std::string& mark : settings.expect_marks) {
+    const auto found = outcome.marks.find(mark);
+    if (found != outcome.marks.end() && found->second > 0) continue;
+    absl::PrintF("FAILED: the run no longer reaches \"%s\"\n", mark);
+    has_all = false;
+  }
+  return has_all;
+}
+
 }  // namespace
 
 std::string Story(const Plan& plan, const Outcome& outcome) {
@@ -101,7 +116,8 @@ int RunSingle(const Plan& plan, const SingleSettings& settings,
   } else if (settings.expect_violation) {
     std::printf("FAILED: there should be a violation\n%s\n", replay.c_str());
   }
-  return violated == settings.expect_violation ? 0 : 1;
+  const bool has_marks = violated || CheckMarks(outcome, settings);
+  return violated == settings.expect_violation && has_marks ? 0 : 1;
 }
 
 }  // namespace dovetail::sim

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "tests/sim/drawing/plan.h"
 #include "tests/sim/world/simulation.h"
@@ -16,6 +17,8 @@ struct SingleSettings {
   uint64_t until = UINT64_MAX;  // stops after this event
   uint64_t last = 100;          // prints so many events before the end
   bool hash_only = false;
+  bool print_marks = false;
+  std::vector<std::string> expect_marks;
   bool expect_violation = false;  // turns the exit status round
 };
 

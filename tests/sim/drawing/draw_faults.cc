@@ -137,6 +137,7 @@ class FaultDrawer {
       if (habit.kind == EventKind::kDamage) {
         plan_.options.scrub_rows_per_round +=
             1000 * plan_.options.partitions / plan_.options.shards;
+        plan_.options.damaged_reads = profile == "damage" ? 1 : 0;
         // Nor may a log give up what damage then takes from the only rows.
         plan_.options.log_bytes_max = PlanOptions().log_bytes_max;
         plan_.options.log_age_max_us = PlanOptions().log_age_max_us;

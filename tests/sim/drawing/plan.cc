@@ -201,6 +201,7 @@ constexpr OptionField kOptionFields[] = {
     {"documents", &O::documents},
     {"queries", &O::queries},
     {"conditions", &O::conditions},
+    {"damaged_reads", &O::damaged_reads},
     {"ttls", &O::ttls},
     {"restores", &O::restores},
     {"backup_at_us", &O::backup_at_us},

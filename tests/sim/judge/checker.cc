@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
+#include "crdt/hooks.h"
 #include "replica/hash.h"
 #include "tests/sim/disks/disk_faults.h"
 #include "tests/sim/judge/convert.h"
@@ -25,7 +26,7 @@ namespace {
 bool IsExtra(RequestId id) {
   return ListWatch::IsListing(id) || SessionWatch::IsSessions(id) ||
          QuorumWatch::IsQuorums(id) || Liars::IsLiars(id) ||
-         EdgeWatch::IsEdges(id) || Driver::HasSent(id);
+         Driver::HasSent(id);
 }
 
 bool FailsWrites(EventKind kind) {
@@ -392,13 +393,18 @@ void Checker::OnReadReply(const Pending& pending,
   CheckReadable(pending, reply.receipt.nodes);
   // Whoever it was passed on to may have owned nothing by then, and asked
   // others in turn, who need not be those that are named.
-  if (pending.ticket && !cluster_->RingKnownSince(pending.submitted_us)) return;
+  const bool ring_moved =
+      pending.ticket && !cluster_->RingKnownSince(pending.submitted_us);
   const crdt::ReadSpec& spec = *pending.spec;
-  if (!IsJudged(spec.object) ||
-      !ExactSince(reply.receipt.nodes, pending.partition,
-                  pending.submitted_us)) {
+  const bool is_exact =
+      IsJudged(spec.object) &&
+      ExactSince(reply.receipt.nodes, pending.partition, pending.submitted_us);
+  if (!cluster_->history().guarantees().Requires(
+          Guarantee::kReads, ring_moved ? "forwarded while the ring changed"
+                             : !is_exact
+                                 ? "a replica was damaged or under repair"
+                                 : ""))
     return;
-  }
   const oracle::Object object = ToOracle(spec.object);
   const std::vector<oracle::Field> fields = ToOracle(spec.fields);
   oracle::Oracle& oracle = OracleOf(pending.partition);
@@ -503,7 +509,9 @@ void Checker::OnStarted(uint32_t node) {
   // What a turn that failed had written may be there, also at another node that
   // starts on a copy of that disk.
   std::erase_if(minted_in_vain_, [&](const InTurn& minted) {
-    return ReadStamps(node, minted.partition, minted.events);
+    const bool is_there = ReadStamps(node, minted.partition, minted.events);
+    DOVETAIL_MARK_IF("turn: failed, and is on the disk at a start", is_there);
+    return is_there;
   });
   std::erase_if(reaped_in_vain_, [&](Reaped& reaped) {
     reaped.node = node;

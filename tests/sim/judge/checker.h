@@ -42,7 +42,6 @@
 #include "tests/scenario_runner/parser.h"
 #include "tests/sim/drawing/liars.h"
 #include "tests/sim/judge/client_stats.h"
-#include "tests/sim/judge/edge_watch.h"
 #include "tests/sim/judge/expiry_watch.h"
 #include "tests/sim/judge/list_watch.h"
 #include "tests/sim/judge/message_watch.h"

@@ -91,7 +91,7 @@ void Checker::RanOne(uint32_t node, uint32_t lane, const Ran& ran,
                   workload_tickets_.contains(
                       {ticket->second.incarnation, ticket->second.sequence});
   }
-  if (of_workload || Liars::IsLiars(ran.id) || EdgeWatch::IsEdges(ran.id)) {
+  if (of_workload || Liars::IsLiars(ran.id)) {
     if (ran.minted.count == 0) return;
     return OracleOf(ran.partition)
         .Skip(crdt::ActorBits(ran.minted.actor), ran.minted.first,

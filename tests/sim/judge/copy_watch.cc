@@ -83,7 +83,14 @@ void CopyWatch::Check(replica::PartitionId partition,
 }
 
 void CopyWatch::Finish() {
-  if (world_.sim().options().ring == 0) return;
+  SimCluster& sim = world_.sim();
+  if (sim.options().ring == 0 ||
+      !world_.Requires(
+          Guarantee::kCopyCounts,
+          sim.options().may_lose != 0       ? "the plan can lose every copy"
+          : sim.history().undetected_loss() ? "a disk lost data undetected"
+                                            : ""))
+    return;
   const net::CopyCensus census = CountAt(0);
   for (uint32_t p = 0; p < world_.partitions(); ++p) {
     const auto owners =

@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/types/counter.h"
 #include "replica/hash.h"
-#include "tests/edge/device.h"
 #include "tests/sim/judge/checker.h"
+#include "tests/sim/workloads/linked_edge.h"
 #include "tests/sim/world/seat.h"
 
 namespace dovetail::sim {
@@ -28,13 +28,13 @@ crdt::ObjectId EdgeList() {
 
 using LeavesByPath = std::map<crdt::Path, crdt::Leaf>;
 
-LeavesByPath LeavesAt(Device& device, const crdt::ObjectId& object) {
+LeavesByPath LeavesAt(LinkedEdge& device, const crdt::ObjectId& object) {
   LeavesByPath leaves;
   const auto add = [&](const crdt::Path& path, const crdt::Leaf& leaf) {
     return leaves.emplace(path, leaf).second;
   };
   DOVETAIL_CHECK(
-      device.mirror->rows().objects().Scan(object, {}, {}, add).ok());
+      device.mirror().rows().objects().Scan(object, {}, {}, add).ok());
   return leaves;
 }
 
@@ -44,7 +44,7 @@ int64_t TimesCounted(int64_t addition, const LeavesByPath& sum) {
   return value >> ShiftOfAddition(addition) & 3;
 }
 
-std::vector<std::string> ElementsAt(Device& device) {
+std::vector<std::string> ElementsAt(LinkedEdge& device) {
   std::vector<std::string> elements;
   for (const auto& [path, leaf] : LeavesAt(device, EdgeList())) {
     elements.push_back(
@@ -116,14 +116,14 @@ std::optional<crdt::Operation> EdgeWatch::DrawReaction(
   return std::nullopt;
 }
 
-void EdgeWatch::OnSweeping(Device& device, Memory& memory) const {
-  if (!device.mirror->subscriptions().left().contains({kBucket, ""})) return;
+void EdgeWatch::OnSweeping(LinkedEdge& device, Memory& memory) const {
+  if (!device.mirror().subscriptions().left().contains({kBucket, ""})) return;
   memory.kept_from = additions_;
   memory.additions = {};
   memory.seen = memory.gone = {};
 }
 
-std::optional<crdt::Operation> EdgeWatch::DrawEdit(Device& device,
+std::optional<crdt::Operation> EdgeWatch::DrawEdit(LinkedEdge& device,
                                                    Stream& chance) {
   crdt::Operation edit;
   edit.verb = crdt::Verb::kAdd;
@@ -164,9 +164,10 @@ void EdgeWatch::OnEdited(const crdt::Operation& edit, bool fsync,
   if (fsync) memory.synced = memory.own;
 }
 
-void EdgeWatch::Judge(Device& device, const std::set<crdt::ObjectId>& changed,
-                      Memory& memory, Stream& chance) {
-  if (device.downloader->Counts().anew > 0) {
+void EdgeWatch::Judge(LinkedEdge& device,
+                      const std::set<crdt::ObjectId>& changed, Memory& memory,
+                      Stream& chance) {
+  if (device.downloader().Counts().anew > 0) {
     may_go_back_ = true;
     if (!checker_.MayLoseSynced()) {
       return checker_.OnViolation(
@@ -180,8 +181,9 @@ void EdgeWatch::Judge(Device& device, const std::set<crdt::ObjectId>& changed,
   JudgeEdits(device, memory);
 }
 
-void EdgeWatch::JudgeByOracle(Device& device, const crdt::ObjectId& object) {
-  const replica::Subscriptions& book = device.mirror->subscriptions();
+void EdgeWatch::JudgeByOracle(LinkedEdge& device,
+                              const crdt::ObjectId& object) {
+  const replica::Subscriptions& book = device.mirror().subscriptions();
   const replica::FollowCursor& cursor = book.CursorOf(Home(object));
   if (book.HeldOf(object.bucket, object.key) != replica::Held::kWhole ||
       cursor.compares || !cursor.unseen.empty() ||
@@ -193,7 +195,7 @@ void EdgeWatch::JudgeByOracle(Device& device, const crdt::ObjectId& object) {
   if (!expected) return;
   crdt::ReadSpec spec;
   spec.object = object;
-  const auto read = device.mirror->Read(spec, /*wall_ms=*/0);
+  const auto read = device.mirror().Read(spec, /*wall_ms=*/0);
   if (!read.ok()) return checker_.OnViolation(read.status().ToString());
   if (read->more || crdt::ToString(read->view) == *expected) return;
   checker_.OnViolation(absl::StrCat("a device shows ", crdt::ToString(object),
@@ -201,7 +203,7 @@ void EdgeWatch::JudgeByOracle(Device& device, const crdt::ObjectId& object) {
                                     "; the events say ", *expected));
 }
 
-void EdgeWatch::JudgeEdits(Device& device, Memory& memory) {
+void EdgeWatch::JudgeEdits(LinkedEdge& device, Memory& memory) {
   const bool may_go_back = may_go_back_ || memory.may_go_back;
   for (int64_t sum = 0; sum < kEdgeSums; ++sum) {
     if (checker_.MayHaveStrayed(Home(EdgeSum(sum)))) continue;
@@ -244,51 +246,57 @@ bool EdgeWatch::CanSettle() const {
   return true;
 }
 
-void EdgeWatch::ReadAnewWhatWasDamaged(Device& device) const {
-  for (uint32_t p = 0; p < device.mirror->partitions(); ++p) {
+void EdgeWatch::ReadAnewWhatWasDamaged(LinkedEdge& device) const {
+  for (uint32_t p = 0; p < device.mirror().partitions(); ++p) {
     const replica::PartitionId partition{static_cast<uint16_t>(p)};
     if (!checker_.MayHaveStrayed(partition)) continue;
-    DOVETAIL_CHECK(device.mirror->subscriptions().ReadAnew(partition).ok());
+    DOVETAIL_CHECK(device.mirror().subscriptions().ReadAnew(partition).ok());
   }
 }
 
-std::string EdgeWatch::Lacks(Device& device) const {
+std::string EdgeWatch::Lacks(LinkedEdge& device) const {
   // Lies may have taken the room for a removal of what was lost.
-  if (device.counts().writes() + device.counts().last_words > 0 &&
+  if (device.mirror().pending().counts().writes() +
+              device.mirror().pending().counts().last_words >
+          0 &&
       !HasLies(plan_.options)) {
-    return absl::StrCat("cannot send: ", device.uploader->trouble().ToString());
+    return absl::StrCat("cannot send: ",
+                        device.uploader().trouble().ToString());
   }
-  if (device.downloader->NextWork() < absl::InfiniteDuration()) return "works";
+  if (device.downloader().NextWork() < absl::InfiniteDuration()) return "works";
   for (uint32_t p = 0; p < cluster_.partitions(); ++p) {
     const replica::PartitionId id{static_cast<uint16_t>(p)};
     const replica::FollowCursor& cursor =
-        device.mirror->subscriptions().CursorOf(id);
+        device.mirror().subscriptions().CursorOf(id);
     if (cursor.compares || !cursor.unseen.empty() ||
         cluster_.Expanded(id, cursor.shown) !=
             cluster_.AppliedAt(cluster_.ShardOf(OwnerOf(id), id), id)) {
       return absl::StrCat("is behind in partition ", p, ": ",
-                          device.downloader->trouble().ToString());
+                          device.downloader().trouble().ToString());
     }
   }
   return "";
 }
 
-void EdgeWatch::JudgeAtTheEnd(Device& device, Memory& memory) {
+void EdgeWatch::JudgeAtTheEnd(LinkedEdge& device, Memory& memory) {
   if (!checker_.MayLoseSynced()) {
     memory.additions.insert(memory.own.begin(), memory.own.end());
     memory.may_go_back = false;
   }
   JudgeEdits(device, memory);
-  const replica::SubscribedKeys& keys = device.mirror->subscriptions().keys();
-  const bool unsent = device.counts().writes() > 0 ||
-                      device.mirror->pending().saved().shown_until <
-                          device.mirror->pending().saved().end;
+  const replica::SubscribedKeys& keys = device.mirror().subscriptions().keys();
+  const uint64_t pending = device.mirror().pending().counts().writes();
+  cluster_.history().guarantees().Requires(
+      Guarantee::kEdgeUploads,
+      pending > 0 ? "forged tokens have taken the room" : "");
+  const bool unsent =
+      pending > 0 || device.mirror().pending().saved().shown_until <
+                         device.mirror().pending().saved().end;
   for (uint32_t p = 0; p < cluster_.partitions(); ++p) {
     const replica::PartitionId id{static_cast<uint16_t>(p)};
     const replica::KeyRange rows =
         replica::RowsOfPartition(id, cluster_.partitions());
-    auto here =
-        VisibleOn(static_cast<MemoryDisk&>(*device.disk).disk(), rows, keys);
+    auto here = VisibleOn(device.disk(), rows, keys);
     auto there = VisibleOn(cluster_.node(OwnerOf(id)).disk, rows, keys);
     const auto own = [&](const auto& it) {
       return unsent && it.first.bucket == kBucket;

@@ -28,18 +28,12 @@
 namespace dovetail::sim {
 
 class Checker;
+class LinkedEdge;
 class SimCluster;
-struct Device;
 
 class EdgeWatch {
  public:
   static constexpr char kBucket[] = "edges";
-  // Their requests have numbers of their own.
-  static constexpr uint64_t kFirstRequest = uint64_t{1} << 56;
-  static bool IsEdges(replica::RequestId id) {
-    return static_cast<uint64_t>(id) >= kFirstRequest &&
-           static_cast<uint64_t>(id) < 2 * kFirstRequest;
-  }
 
   // What the disk of a device has to show.
   struct Memory {
@@ -60,29 +54,29 @@ class EdgeWatch {
   EdgeWatch(const Plan& plan, SimCluster& cluster, Checker& checker)
       : plan_(plan), cluster_(cluster), checker_(checker) {}
 
-  std::optional<crdt::Operation> DrawEdit(Device& device, Stream& chance);
+  std::optional<crdt::Operation> DrawEdit(LinkedEdge& device, Stream& chance);
   std::optional<crdt::Operation> DrawAddition();
   // To one of the sums among `changed`, as a watcher of the device would.
   std::optional<crdt::Operation> DrawReaction(
       const std::set<crdt::ObjectId>& changed);
   void OnEdited(const crdt::Operation& edit, bool fsync, Memory& memory) const;
   // Before a device drops the rows of subscriptions that have ended.
-  void OnSweeping(Device& device, Memory& memory) const;
-  void Judge(Device& device, const std::set<crdt::ObjectId>& changed,
+  void OnSweeping(LinkedEdge& device, Memory& memory) const;
+  void Judge(LinkedEdge& device, const std::set<crdt::ObjectId>& changed,
              Memory& memory, Stream& chance);
 
   // --- The end; the nodes agree ---
   // False if the plan has left a partition that no owner can answer for.
   bool CanSettle() const;
   // As a device does once a day.
-  void ReadAnewWhatWasDamaged(Device& device) const;
-  std::string Lacks(Device& device) const;
-  void JudgeAtTheEnd(Device& device, Memory& memory);
+  void ReadAnewWhatWasDamaged(LinkedEdge& device) const;
+  std::string Lacks(LinkedEdge& device) const;
+  void JudgeAtTheEnd(LinkedEdge& device, Memory& memory);
 
  private:
   crdt::Operation NextAddition();
-  void JudgeByOracle(Device& device, const crdt::ObjectId& object);
-  void JudgeEdits(Device& device, Memory& memory);
+  void JudgeByOracle(LinkedEdge& device, const crdt::ObjectId& object);
+  void JudgeEdits(LinkedEdge& device, Memory& memory);
   replica::PartitionId Home(const crdt::ObjectId& object) const;
   uint32_t OwnerOf(replica::PartitionId partition) const;
 

@@ -144,8 +144,15 @@ void Checker::ProbeAll() {
 void Checker::FinalCheck(bool converged) {
   if (!violation_.empty()) return;
   CheckAnswered();
+  GuaranteeLog& guarantees = cluster_->history().guarantees();
+  if (plan_.options.may_lose != 0)
+    guarantees.Requires(Guarantee::kAcknowledgedWrites,
+                        "the plan can lose every copy");
   if (!converged) {
-    if (plan_.options.may_lose != 0 && LossIsLoud()) return;
+    const bool is_lost = plan_.options.may_lose != 0 && LossIsLoud();
+    if (!guarantees.Requires(Guarantee::kConvergence,
+                             is_lost ? "a node reports lost data" : ""))
+      return;
     std::vector<std::string> parts;
     if (const std::string gossip = cluster_->GossipDiffers(); !gossip.empty()) {
       parts.push_back(gossip);
@@ -194,7 +201,11 @@ void Checker::FinalCheck(bool converged) {
   }
   CheckReplicas();
   // The events do not say what was given up.
-  if (cluster_->losses_accepted()) return;
+  if (cluster_->losses_accepted()) {
+    guarantees.Requires(Guarantee::kAcknowledgedWrites,
+                        "the operator accepted a loss");
+    return;
+  }
   CheckIndexes();
   CheckAcknowledged();
   CheckExact();
@@ -244,7 +255,9 @@ void Checker::CheckReplicas() {
   }
   for (uint32_t p = 0; p < cluster_->partitions(); ++p) {
     const PartitionId partition{static_cast<uint16_t>(p)};
-    if (Unfinished(partition)) {
+    if (!cluster_->history().guarantees().Requires(
+            Guarantee::kConvergence,
+            Unfinished(partition) ? "a node reports lost data" : "")) {
       if (LossIsLoud()) continue;
       return OnViolation(
           absl::StrCat("partition ", p, " waits for what is lost, in silence"));
@@ -360,8 +373,14 @@ void Checker::CheckIndexes() {
 }
 
 void Checker::CheckAcknowledged() {
+  if (plan_.options.may_lose != 0) return;
   for (const Acknowledged& write : acknowledged_) {
-    if (write.holders.empty() || plan_.options.may_lose != 0) continue;
+    if (!cluster_->history().guarantees().Requires(
+            Guarantee::kAcknowledgedWrites,
+            write.holders.empty()
+                ? "every node that acknowledged it lost power or its disk"
+                : ""))
+      continue;
     if (!Holds(FirstOwner(write.partition), write.partition, write.events)) {
       return OnViolation(absl::StrCat(
           "\"", plan_.events[write.event].text,

@@ -21,6 +21,8 @@ namespace {
 using crdt::Type;
 using crdt::Verb;
 
+constexpr char kConditionsBucket[] = "conditions";
+
 class ConditionWorkload final : public Workload {
  public:
   explicit ConditionWorkload(Driver& world) : world_(world) {
@@ -52,10 +54,13 @@ class ConditionWorkload final : public Workload {
     CheckTidy();
     for (Item* item : current_) CheckServed(*item);
     world_.RunFor(absl::Seconds(10));
-    if (!KeepsWrites(world_) || world_.sim().history().unsafe_rings() > 0)
-      return;
-    DOVETAIL_MARK("conditions: a run checks linearizability");
-    for (const Item& item : items_) Check(item);
+    for (const Item& item : items_) {
+      if (const Excuse excuse = ExcuseFor(item); !excuse.empty()) {
+        world_.Requires(Guarantee::kConditions, excuse);
+      } else {
+        Check(item);
+      }
+    }
   }
 
  private:
@@ -77,6 +82,7 @@ class ConditionWorkload final : public Workload {
     StockHistory failures = {};
     size_t calls = 0;
     size_t unknown = 0;
+    std::optional<std::string> failed_retry = {};  // the number of a sale
   };
 
   uint64_t Below(size_t count) { return world_.random().Below(count); }
@@ -86,7 +92,7 @@ class ConditionWorkload final : public Workload {
   static crdt::Operation On(const Item& item, Type type, Verb verb,
                             int64_t amount = 0) {
     crdt::Operation operation;
-    operation.object = {"conditions", item.tag, type};
+    operation.object = {kConditionsBucket, item.tag, type};
     operation.verb = verb;
     operation.amount = amount;
     return operation;
@@ -203,7 +209,7 @@ class ConditionWorkload final : public Workload {
     }
     if (crdt::IsConditionFailed(status)) {
       item.failures.Add({sale.batch, false, began, world_.now()});
-      if (sale.acknowledged < began) retry_failed_ = item.tag + sale.number;
+      if (sale.acknowledged < began) item.failed_retry = sale.number;
     }
     // A client may not have got the reply.
     if (!sale.request.id || sale.attempts > 1 ||
@@ -224,10 +230,25 @@ class ConditionWorkload final : public Workload {
     return {};
   }
 
+  // The exceptions of docs/conditions.md.
+  Excuse ExcuseFor(const Item& item) const {
+    SimCluster& sim = world_.sim();
+    const History& history = sim.history();
+    if (history.unsafe_rings() > 0) return "a ring was forced";
+    if (sim.options().single_faults != 0) return {};
+    if (history.undetected_loss()) return "a disk lost data undetected";
+    const replica::PartitionId partition =
+        replica::PartitionOf(kConditionsBucket, item.tag, world_.partitions());
+    return history.HasLostMajority(partition, sim.placement().Owners(partition))
+               ? "most owners lost power or their disks"
+               : "";
+  }
+
   void Check(const Item& item) {
-    if (retry_failed_)
-      world_.Violate("the retry of an acknowledged batch fails: " +
-                     *retry_failed_);
+    DOVETAIL_MARK("conditions: a run checks linearizability");
+    if (item.failed_retry)
+      world_.Violate(absl::StrCat("the retry of an acknowledged batch fails: ",
+                                  item.tag, " ", *item.failed_retry));
     const std::vector<std::string> done = Read(item, Type::kSet).values;
     StockHistory history = item.failures;
     std::vector<StockHistory::Call> restocks;  // plain ones, in doubt
@@ -252,9 +273,19 @@ class ConditionWorkload final : public Workload {
     }
     const StockState last{Read(item, Type::kCounter).number,
                           OwnerIn(Read(item, Type::kRegister))};
-    // If a power failure destroys such a batch, its node's next increment may
-    // still have carried it in the running total.
-    if (history.IsLinearizableWithSomeOf(restocks, last)) return;
+    if (history.IsLinearizable(last)) {
+      world_.Requires(Guarantee::kConditions);
+      return;
+    }
+    // If the loss of power or a disk destroys such a batch, its node's next
+    // increment may still have carried it in the running total.
+    if (world_.sim().history().MayHaveLostEvents() &&
+        history.IsLinearizableWithSomeOf(restocks, last)) {
+      DOVETAIL_MARK("conditions: an increment outlives its batch");
+      world_.Requires(Guarantee::kConditions,
+                      "an increment outlived its batch");
+      return;
+    }
     world_.Violate(absl::StrCat("no order of the batches of ", item.tag,
                                 " gives stock ", last.stock, " and owner ",
                                 last.owner, history.ToString()));
@@ -297,7 +328,6 @@ class ConditionWorkload final : public Workload {
   std::deque<Item> items_;
   Item* current_[3];
   int64_t owners_ = 0;
-  std::optional<std::string> retry_failed_;
 };
 
 }  // namespace

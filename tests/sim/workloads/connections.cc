@@ -66,7 +66,9 @@ class ConnectionWorkload final : public Workload {
     client.connection->Say(command, [this, &client, done](std::string said) {
       if (absl::StrContains(
               said, "is missing an earlier write from this connection")) {
-        Require(!IsSerialized(world_), said);
+        Require(
+            !world_.Requires(Guarantee::kRedisOrder, ExcuseForDisorder(world_)),
+            said);
         client.own.clear();
       }
       Require(!absl::StartsWith(said, "-WRONGTYPE"), said);
@@ -169,7 +171,8 @@ class ConnectionWorkload final : public Workload {
                   !client.connection->is_busy(),
               "a connection is never answered");
     }
-    if (!KeepsWrites(world_)) return;
+    if (!world_.Requires(Guarantee::kRedisWrites, ExcuseForLoss(world_)))
+      return;
     Require(sweeps_.CountParcels() == 0, "the intent record of a move is left");
     const auto reader = std::make_shared<Connection>(world_, 0);
     Require(counted_.empty() || reader->Do("pfadd visitors" + counted_) == ":0",
@@ -189,7 +192,8 @@ class ConnectionWorkload final : public Workload {
     for (const std::string& name : ledger.put_in) {
       Require(all.contains(name), name + " is lost");
     }
-    if (!IsSerialized(world_)) return;
+    if (!world_.Requires(Guarantee::kRedisOrder, ExcuseForDisorder(world_)))
+      return;
     const size_t twice = all.size() - std::set(all.begin(), all.end()).size();
     Require(std::max(twice, ledger.moved_again) <= ledger.in_doubt,
             "a move of a " + what + " has duplicated it");

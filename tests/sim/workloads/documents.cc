@@ -201,7 +201,10 @@ class DocumentWorkload final : public Workload {
     const auto reply = world_.Ask(0, {{}, options, ReadOf(order)}).body;
     if (!reply.ok()) return Expect(order, reply.status().ToString());
     const Seen all = Check(order, std::get<replica::ReadReply>(*reply).result);
-    if (!KeepsWrites(world_)) return;
+    if (const Excuse excuse = ExcuseForLoss(world_); !excuse.empty()) {
+      world_.Requires(Guarantee::kDocumentEdits, excuse);
+      return;
+    }
     // After a power loss, an edit can wait forever for a write that nobody had
     // acknowledged.
     const bool waits = !crdt::MissingParents(all.entries()).empty();
@@ -211,7 +214,9 @@ class DocumentWorkload final : public Workload {
         history.nodes_that_lost_power() + history.disks_lost() == 0)
       Expect(order, "entries are left over under " + all.text);
     DOVETAIL_MARK_IF("json: a run checks that no edit is lost", !waits);
-    if (!waits) Expect(order, order.ledger.CheckComplete(all.text));
+    if (world_.Requires(Guarantee::kDocumentEdits,
+                        waits ? "an edit waits for a lost write" : ""))
+      Expect(order, order.ledger.CheckComplete(all.text));
     for (LinkedEdge& edge : edges_) {
       if (history.nodes_that_lost_power() == 0) CheckLostEdits(edge, order);
       const Seen shown = ReadOnEdge(edge, order);

@@ -3,19 +3,20 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "crdt/hooks.h"
 
 namespace dovetail::sim {
 
-LinkedEdge::LinkedEdge(Driver& world, uint64_t& actors, OnWritten on_written)
-    : world_(world), actors_(actors), on_written_(std::move(on_written)) {
+LinkedEdge::LinkedEdge(Driver& world, uint64_t& actors,
+                       LinkedEdgeOptions options)
+    : world_(world), actors_(actors), options_(std::move(options)) {
   Start();
 }
 
 void LinkedEdge::Start() {
-  storage_ = disk_.Open().value();
-  core_.emplace(static_cast<EdgeHost&>(*this), *storage_, EdgeOptions());
   const auto name_nodes = [this](internal::EdgeSettings settings) {
     const size_t first = world_.random().Below(world_.size());
     settings.nodes.clear();
@@ -24,16 +25,27 @@ void LinkedEdge::Start() {
           absl::StrCat("node:", 1 + (first + i) % world_.size()));
     return settings;
   };
-  DOVETAIL_CHECK(core_->Open(name_nodes).ok());
+  storage_.emplace(disk_);
+  absl::Status opened;
+  do {  // a simulated disk is full for one commit
+    core_.emplace(static_cast<EdgeHost&>(*this), *storage_, options_.edge);
+    opened =
+        core_->Open(name_nodes, options_.download, options_.narrow_entries_max);
+  } while (absl::IsResourceExhausted(opened));
+  DOVETAIL_CHECK(opened.ok());
   core_->Start();
 }
 
-void LinkedEdge::Restart() {
+void LinkedEdge::Stop(bool cleanly) {
   sync_.reset();
-  if (world_.random().Below(2) == 0) core_->Stop();
+  if (cleanly) core_->Stop();
   ++starts_;
   core_.reset();
   storage_.reset();
+}
+
+void LinkedEdge::Restart() {
+  Stop(/*cleanly=*/world_.random().Below(2) == 0);
   Start();
 }
 
@@ -43,8 +55,9 @@ void LinkedEdge::SetOnline(bool is_online) {
   ++outages_;
 }
 
-absl::Status LinkedEdge::Write(std::vector<crdt::Operation> operations) {
-  return core_->Execute(replica::WriteRequest{std::move(operations)}, {})
+absl::Status LinkedEdge::Write(std::vector<crdt::Operation> operations,
+                               const CallOptions& call) {
+  return core_->Execute(replica::WriteRequest{std::move(operations)}, call)
       .status();
 }
 
@@ -69,44 +82,67 @@ void LinkedEdge::BeginSync(absl::Duration timeout) {
   After(timeout, [this] { PollSync(); });
 }
 
+void LinkedEdge::OnChanged(const crdt::ObjectId& object) {
+  if (changed_in_step_) changed_in_step_->insert(object);
+}
+
 void LinkedEdge::OnProgress() {
+  if (const auto changed = std::exchange(changed_in_step_, std::nullopt))
+    options_.on_step(*changed);
   if (sync_) Post([this] { PollSync(); });
 }
 
 void LinkedEdge::PollSync() {
   if (!sync_ || !sync_->Poll()) return;
-  const absl::Status outcome = sync_->Finish();
+  last_sync_ = sync_->Finish();
   sync_.reset();
-  world_.Trace("edge: sync: " + outcome.ToString());
-  has_synced_ = outcome.ok();
+  world_.Trace("edge: sync: " + last_sync_.ToString());
   const std::vector<uint64_t> left = PendingPlaces();
-  if (has_synced_ && !left.empty() &&
+  if (last_sync_.ok() && !left.empty() &&
       std::ranges::binary_search(pending_before_sync_, left.front()))
     world_.Violate("a sync succeeds, but an earlier write is pending");
 }
 
-bool LinkedEdge::Sync() {
-  SetOnline(true);
+bool LinkedEdge::RunUntilSynced() {
   sync_.reset();
-  has_synced_ = false;
-  const bool has_ended = world_.RunUntil(
+  last_sync_ = absl::UnknownError("no sync has ended");
+  return world_.RunUntil(
       [this] {
-        if (!has_synced_) BeginSync(absl::Seconds(10));
-        return has_synced_;
+        if (!last_sync_.ok()) BeginSync(absl::Seconds(10));
+        return last_sync_.ok();
       },
       absl::Minutes(2));
+}
+
+bool LinkedEdge::Sync() {
+  SetOnline(true);
+  bool has_synced = RunUntilSynced();
+  History& history = world_.sim().history();
+  // Do what the refusal advises, if the cluster can indeed have lost events.
+  if (absl::IsFailedPrecondition(last_sync_) &&
+      absl::StrContains(last_sync_.message(), "superseded_dots_max") &&
+      history.MayHaveLostEvents()) {
+    DOVETAIL_MARK("edge: discards a write that waits for lost events");
+    history.OnEdgeDiscard();
+    has_synced = core_->Discard(std::nullopt).ok() && RunUntilSynced();
+  }
   SetOnline(false);
-  return has_ended;
+  return has_synced;
 }
 
 // --- The host ---
 
 void LinkedEdge::After(absl::Duration delay, std::function<void()> task) {
   // Time passes between turns, as it does on a device.
-  world_.After(delay + absl::Microseconds(50),
-               [this, start = starts_, task = std::move(task)] {
-                 if (start == starts_) task();
-               });
+  world_.After(delay + absl::Microseconds(50), [this, start = starts_,
+                                                task = std::move(task)] {
+    if (start != starts_) return;
+    if (options_.before_task != nullptr) options_.before_task();
+    if (options_.on_step != nullptr && downloader().NextWork() <= world_.now())
+      changed_in_step_.emplace();
+    task();
+    changed_in_step_.reset();
+  });
 }
 
 void LinkedEdge::Dial(const net::Endpoint& node, absl::Duration /*timeout*/,
@@ -116,7 +152,7 @@ void LinkedEdge::Dial(const net::Endpoint& node, absl::Duration /*timeout*/,
       return done(absl::UnavailableError("connection refused"));
     done(std::make_unique<NodeConnection>(
         world_, id, [this, before = outages_] { return outages_ != before; },
-        on_written_));
+        options_.uploads));
   });
 }
 

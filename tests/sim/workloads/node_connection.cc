@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
 #include "net/wire/wire_data.h"
 
@@ -14,13 +13,13 @@ namespace dovetail::sim {
 
 NodeConnection::NodeConnection(Driver& world, size_t node,
                                std::function<bool()> is_cut,
-                               const OnWritten& on_written)
+                               const UploadHooks& hooks)
     : world_(world),
       node_(node),
       process_(world.process(node)),
       id_(world.NewConnection()),
       is_cut_(std::move(is_cut)),
-      on_written_(on_written) {}
+      hooks_(hooks) {}
 
 void NodeConnection::Start(Events events) {
   events_ = std::move(events);
@@ -92,19 +91,20 @@ void NodeConnection::Execute(net::wire::ExecuteRequest::Reader request,
   for (size_t i = 0; i < results->size(); ++i) {
     const auto& write =
         std::get<replica::WriteRequest>(call.operations[i].value());
-    const auto take = [=, &world = world_, &on_written = on_written_,
+    const auto take = [=, &world = world_, &hooks = hooks_,
                        node = node_](const replica::ClientReply& answer) {
       world.Trace(absl::StrCat(
           "edge: ", crdt::ToString(write.operations.front().object), " at n",
           node, ", write ", i, ": ", answer.body.status().ToString()));
       if (answer.body.ok()) {
         const auto& written = std::get<replica::WriteReply>(*answer.body);
-        if (on_written != nullptr) on_written(write, written);
+        if (hooks.on_written != nullptr) hooks.on_written(write, written);
         (*results)[i] = written;
       } else {
         (*results)[i] = answer.body.status();
       }
       if (--*missing > 0) return;
+      if (hooks.on_results != nullptr) hooks.on_results(*results);
       reply([&results](capnp::AnyPointer::Builder out) {
         net::EncodeResults(*results, out.initAs<net::wire::ExecuteReply>());
       });

@@ -7,16 +7,23 @@
 
 #include <functional>
 #include <memory>
+#include <vector>
 
+#include "net/wire/client_codec.h"
 #include "net/wire/dovetail.capnp.h"
 #include "src/client/platform.h"
 #include "tests/sim/world/driver.h"
 
 namespace dovetail::sim {
 
-// Is told of each write that a node has accepted, also if the reply is lost.
-using OnWritten = std::function<void(const replica::WriteRequest&,
-                                     const replica::WriteReply&)>;
+// Each may be left out.
+struct UploadHooks {
+  // For each write that a node has accepted, also if the reply is lost.
+  std::function<void(const replica::WriteRequest&, const replica::WriteReply&)>
+      on_written = nullptr;
+  // May change the results of a call on their way to the edge.
+  std::function<void(std::vector<net::ClientResult>&)> on_results = nullptr;
+};
 
 inline uint64_t TrueWallMs(const Driver& world) {
   return kEpochMs + absl::ToInt64Milliseconds(world.now());
@@ -27,7 +34,7 @@ class NodeConnection final : public internal::Connection {
   // Requires: the node runs. The connection breaks soon after the node stops or
   // `is_cut` becomes true. The references must outlive the simulation's run.
   NodeConnection(Driver& world, size_t node, std::function<bool()> is_cut,
-                 const OnWritten& on_written);
+                 const UploadHooks& hooks);
 
   void Start(Events events) override;
   void Call(Method method, size_t bytes, Fill fill, OnReply done) override;
@@ -50,7 +57,7 @@ class NodeConnection final : public internal::Connection {
   const crdt::ActorId process_;
   const uint64_t id_;
   const std::function<bool()> is_cut_;
-  const OnWritten& on_written_;
+  const UploadHooks& hooks_;
   Events events_;
   std::shared_ptr<char> open_ = std::make_shared<char>();  // null once dropped
 };

@@ -21,10 +21,10 @@ class OfflineWorkload final : public Workload {
  public:
   explicit OfflineWorkload(Driver& world)
       : world_(world),
-        link_(world, actors_, [this](const auto& write, const auto& reply) {
-          if (!reply.too_late.empty())
-            expected_.erase(write.operations.front().object);
-        }) {}
+        link_(world, actors_, {{[this](const auto& write, const auto& reply) {
+                if (!reply.too_late.empty())
+                  expected_.erase(write.operations.front().object);
+              }}}) {}
 
   void SendOne(size_t /*node*/) override {
     link_.SetOnline(writes_left_ == 0);
@@ -42,7 +42,8 @@ class OfflineWorkload final : public Workload {
     if (!link_.Sync())
       return world_.Violate("an offline write is never accepted");
     world_.RunFor(kAllExpired);
-    if (!KeepsWrites(world_)) return;
+    if (!world_.Requires(Guarantee::kOfflineWrites, ExcuseForLoss(world_)))
+      return;
     for (const auto& [object, expected] : expected_) {
       replica::ReadRequest read;
       read.spec.object = object;

@@ -102,6 +102,15 @@ class Pages : public std::enable_shared_from_this<Pages> {
   std::vector<FoundDocument> found_;
 };
 
+Excuse ExcuseForMiss(const Driver& world) {
+  const History& history = world.sim().history();
+  if (history.unsafe_rings() > 0) return "a ring was forced";
+  if (history.undetected_loss()) return "a disk lost data undetected";
+  if (history.disks_lost() > history.fewest_replicas() / 2)
+    return "a quorum may have lost its disks";
+  return {};
+}
+
 class QueryWorkload final : public Workload {
  public:
   explicit QueryWorkload(Driver& world) : world_(world), edge_(world, actors_) {
@@ -244,10 +253,7 @@ class QueryWorkload final : public Workload {
         Violate(drawn, found.status().ToString());
       if (!found.ok()) return;
       CheckResults(drawn, *found);
-      const History& history = world_.sim().history();
-      if (history.unsafe_rings() > 0 || history.undetected_loss()) return;
-      // A whole quorum may have lost its disks.
-      if (history.disks_lost() > history.fewest_replicas() / 2) return;
+      if (!world_.Requires(Guarantee::kQueries, ExcuseForMiss(world_))) return;
       for (const auto& [document, changes] : expected) {
         if (document->changes() != changes) continue;
         DOVETAIL_MARK("query: a run checks that a match is found");
@@ -303,7 +309,7 @@ class QueryWorkload final : public Workload {
     };
     const size_t node = Below(world_.size());
     compare(absl::StrCat("n", node), AskNode(node, replica::Level::One()));
-    if (KeepsWrites(world_))
+    if (world_.Requires(Guarantee::kQueries, ExcuseForLoss(world_)))
       compare("the edge", std::bind_front(&QueryWorkload::AskEdge, this));
   }
 

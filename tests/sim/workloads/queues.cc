@@ -110,7 +110,9 @@ void Queues::RaiseWatched(size_t node) {
                 {"set", key, absl::StrCat(number)}},
                [this, number](const Answers& written) {
                  if (!written || written->back() != redis::kOk) return;
-                 if (raised_to_.insert(number).second || !IsSerialized(world_))
+                 if (raised_to_.insert(number).second ||
+                     !world_.Requires(Guarantee::kRedisOrder,
+                                      ExcuseForDisorder(world_)))
                    return;
                  world_.Violate(absl::StrCat("a watched key is raised to ",
                                              number, " twice"));
@@ -141,7 +143,7 @@ void Queues::Finish() {
   if (raised_to_.empty() && world_.sim().options().single_faults != 0)
     world_.Violate("no watched key was ever written");
   for (auto& [key, queue] : queues_) {
-    if (IsSerialized(world_) &&
+    if (world_.Requires(Guarantee::kRedisOrder, ExcuseForDisorder(world_)) &&
         queue.popped_again.size() > queue.moves_in_doubt) {
       world_.Violate(absl::StrCat("popped twice from ", key, ": ",
                                   absl::StrJoin(queue.popped_again, " "),
@@ -158,7 +160,8 @@ void Queues::Finish() {
          });
     world_.RunFor(absl::Seconds(10));
     DOVETAIL_CHECK(read);
-    if (missing.size() > queue.lost_pops && KeepsWrites(world_)) {
+    if (world_.Requires(Guarantee::kRedisWrites, ExcuseForLoss(world_)) &&
+        missing.size() > queue.lost_pops) {
       world_.Violate(absl::StrCat(missing.size(), " items of ", key,
                                   " are gone, and ", queue.lost_pops,
                                   " pops may have taken one"));

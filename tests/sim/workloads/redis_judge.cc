@@ -22,7 +22,9 @@ int64_t NumberShown(const std::string& bulk) {
 }  // namespace
 
 void Judge::OfOneRedis(bool holds, const std::string& what) {
-  if (IsSerialized(world_) && !holds) world_.Violate(what);
+  if (world_.Requires(Guarantee::kRedisOrder, ExcuseForDisorder(world_)) &&
+      !holds)
+    world_.Violate(what);
 }
 
 std::function<void(const Judge::Heard&)> Judge::Begin(
@@ -70,7 +72,8 @@ void Judge::OnAnswer(const crdt::Words& words, const Before& before,
 void Judge::LookAtCounter(const std::string& key, const std::string& answer) {
   const Counter& counter = counters_[key];
   const int64_t number = NumberShown(answer);
-  if ((number >= counter.answered || !KeepsWrites(world_)) &&
+  if ((!world_.Requires(Guarantee::kRedisWrites, ExcuseForLoss(world_)) ||
+       number >= counter.answered) &&
       number <= counter.answered + counter.maybe) {
     return;
   }

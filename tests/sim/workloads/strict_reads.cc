@@ -150,7 +150,11 @@ StrictReads::StrictReads(Driver& world) : world_(world) {
 
 bool StrictReads::IsPromised() const {
   const History& history = world_.sim().history();
-  return history.unsafe_rings() == unsafe_rings_ && !history.undetected_loss();
+  return world_.Requires(
+      Guarantee::kStrictReads,
+      history.undetected_loss()                 ? "a disk lost data undetected"
+      : history.unsafe_rings() != unsafe_rings_ ? "a ring was forced"
+                                                : "");
 }
 
 size_t StrictReads::KindsInUse() const {

@@ -1,10 +1,12 @@
 #include "tests/sim/workloads/workload.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "tests/sim/workloads/commands.h"
 #include "tests/sim/workloads/conditions.h"
 #include "tests/sim/workloads/connections.h"
+#include "tests/sim/workloads/damaged_reads.h"
 #include "tests/sim/workloads/devices.h"
 #include "tests/sim/workloads/documents.h"
 #include "tests/sim/workloads/offline_writes.h"
@@ -15,38 +17,53 @@
 
 namespace dovetail::sim {
 
-bool KeepsWrites(const Driver& world) {
+Excuse ExcuseForLoss(const Driver& world) {
   const History& history = world.sim().history();
+  if (world.sim().options().single_faults != 0) return {};
+  if (history.undetected_loss()) return "a disk lost data undetected";
+  if (history.disks_lost() > 0) return "a disk was lost";
+  if (history.has_edge_discard()) return "an edge discarded refused writes";
   const bool has_spare_copy =
       std::min(history.fewest_replicas(),
                world.sim().placement().replicas({})) >= 2;
-  return world.sim().options().single_faults != 0 ||
-         (history.disks_lost() == 0 && !history.undetected_loss() &&
-          history.nodes_that_lost_power() <= (has_spare_copy ? 1 : 0));
+  if (history.nodes_that_lost_power() > (has_spare_copy ? 1 : 0))
+    return "too many nodes lost power";
+  return {};
 }
 
-bool IsSerialized(const Driver& world) {
+Excuse ExcuseForDisorder(const Driver& world) {
   const PlanOptions& options = world.sim().options();
-  return KeepsWrites(world) && world.sim().history().unsafe_rings() == 0 &&
-         (options.strict != 0 || options.single_faults != 0);
+  if (options.strict == 0 && options.single_faults == 0)
+    return "quorums are sloppy, and faults overlap";
+  if (world.sim().history().unsafe_rings() > 0) return "a ring was forced";
+  return ExcuseForLoss(world);
 }
 
 Workloads::Workloads(Driver& world) : world_(world) {
+  using enum Guarantee;
   const PlanOptions& options = world.sim().options();
   if (options.strict_reads != 0)
-    all_.push_back(std::make_unique<StrictReads>(world));
-  if (options.redis_commands != 0) all_.push_back(NewCommandWorkload(world));
+    Add(std::make_unique<StrictReads>(world), kStrictReads);
+  if (options.redis_commands != 0) Add(NewCommandWorkload(world), kRedisWrites);
   if (options.redis_queues != 0)
-    all_.push_back(std::make_unique<Queues>(world));
+    Add(std::make_unique<Queues>(world), kRedisWrites);
   if (options.redis_connections != 0)
-    all_.push_back(NewConnectionWorkload(world));
-  if (options.offline_writes != 0) all_.push_back(NewOfflineWorkload(world));
-  if (options.documents != 0) all_.push_back(NewDocumentWorkload(world));
-  if (options.queries != 0) all_.push_back(NewQueryWorkload(world));
-  if (options.conditions != 0) all_.push_back(NewConditionWorkload(world));
-  if (options.ttls != 0) all_.push_back(NewTtlWorkload(world));
+    Add(NewConnectionWorkload(world), kRedisWrites);
+  if (options.offline_writes != 0)
+    Add(NewOfflineWorkload(world), kOfflineWrites);
+  if (options.documents != 0) Add(NewDocumentWorkload(world), kDocumentEdits);
+  if (options.queries != 0) Add(NewQueryWorkload(world), kQueries);
+  if (options.conditions != 0) Add(NewConditionWorkload(world), kConditions);
+  if (options.ttls != 0) Add(NewTtlWorkload(world), kTtls);
   if (options.short_writers != 0)
-    all_.push_back(std::make_unique<Devices>(world));
+    Add(std::make_unique<Devices>(world), kAcknowledgedWrites);
+  if (options.damaged_reads != 0)
+    Add(std::make_unique<DamagedReads>(world), kDamagedReads);
+}
+
+void Workloads::Add(std::unique_ptr<Workload> workload, Guarantee guarantee) {
+  all_.push_back(std::move(workload));
+  guarantees_.push_back(guarantee);
 }
 
 // Clients do not wait for replies, or all would end up waiting for one node.
@@ -75,6 +92,11 @@ void Workloads::SendAll() {
 
 void Workloads::Finish() {
   for (const auto& workload : all_) workload->Finish();
+}
+
+void Workloads::Abandon(Excuse excuse) {
+  for (const Guarantee guarantee : guarantees_)
+    world_.Requires(guarantee, excuse);
 }
 
 }  // namespace dovetail::sim

@@ -23,11 +23,11 @@ class Workload {
   virtual void Finish() = 0;
 };
 
-// Whether no fault so far could take a write that a quorum acknowledged without
-// an fsync.
-bool KeepsWrites(const Driver& world);
-// Whether Redis commands must so far behave as on one server (docs/redis.md).
-bool IsSerialized(const Driver& world);
+// The fault so far, if any, that can have taken a write that a quorum
+// acknowledged without an fsync.
+Excuse ExcuseForLoss(const Driver& world);
+// Why Redis commands need not behave as on one server (docs/redis.md).
+Excuse ExcuseForDisorder(const Driver& world);
 
 // Those that the plan's options name.
 class Workloads {
@@ -39,13 +39,17 @@ class Workloads {
   // Each sends `count` more within that time.
   void Burst(int64_t count, absl::Duration within);
   void Finish();
+  // Instead of Finish().
+  void Abandon(Excuse excuse);
   bool empty() const { return all_.empty(); }
 
  private:
+  void Add(std::unique_ptr<Workload> workload, Guarantee guarantee);
   void SendAll();
 
   Driver& world_;
   std::vector<std::unique_ptr<Workload>> all_;
+  std::vector<Guarantee> guarantees_;  // the main one of each
 };
 
 }  // namespace dovetail::sim

@@ -43,6 +43,10 @@ class Driver {
   bool RunUntil(const std::function<bool()>& done, absl::Duration limit);
   void Trace(const std::string& line) const;
   void Violate(const std::string& what) { observer_.OnViolation(what); }
+  // As GuaranteeLog::Requires.
+  bool Requires(Guarantee guarantee, Excuse excuse = {}) {
+    return sim_.history().guarantees().Requires(guarantee, excuse);
+  }
 
   SimCluster& sim() const { return sim_; }
   size_t size() const { return sim_.size(); }

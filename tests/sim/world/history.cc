@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/world/seat.h"
+
 namespace dovetail::sim {
 namespace {
 
@@ -35,6 +37,11 @@ bool History::OnRing(const replica::CommittedRing& ring,
   if (event.before == nullptr) settled_epochs_.insert(event.lineage.ring.epoch);
   for (const std::string& region : event.ring->regions())
     fewest_replicas_ = std::min(fewest_replicas_, event.ring->replicas(region));
+  for (uint32_t p = 0; p < event.ring->spec().partitions; ++p) {
+    const auto partition = static_cast<replica::PartitionId>(p);
+    past_owners_[partition].Add(event.ring->Owners(partition));
+  }
+  for (const replica::NodeId node : event.gone) removed_.insert(SeatOf(node));
   const auto [first, is_new] = rings_.try_emplace(ring.epoch(), ring);
   if (!is_new) {
     if (first->second == ring) return true;
@@ -59,6 +66,23 @@ bool History::OnRing(const replica::CommittedRing& ring,
       (parent == rings_.end() || parent->second.voted()))
     ++unsafe_rings_;
   return true;
+}
+
+void History::PastOwners::Add(absl::Span<const replica::NodeId> owners) {
+  for (const replica::NodeId node : owners) nodes.insert(SeatOf(node));
+  fewest = std::min(fewest, owners.size());
+}
+
+bool History::HasLostMajority(replica::PartitionId partition,
+                              absl::Span<const replica::NodeId> owners) const {
+  const auto past = past_owners_.find(partition);
+  PastOwners all = past == past_owners_.end() ? PastOwners() : past->second;
+  all.Add(owners);
+  const size_t lost = std::ranges::count_if(all.nodes, [this](uint32_t node) {
+    return power_lost_.contains(node) || disk_lost_us_.contains(node) ||
+           removed_.contains(node);
+  });
+  return lost > all.fewest / 2;
 }
 
 bool History::MayNeedOperator() const {

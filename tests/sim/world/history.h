@@ -9,7 +9,9 @@
 #include <set>
 #include <string>
 
+#include "absl/types/span.h"
 #include "replica/cluster/cluster.h"
+#include "tests/sim/guarantees.h"
 
 namespace dovetail::sim {
 
@@ -33,6 +35,8 @@ class History {
   void OnUndetectedLoss() { undetected_loss_ = true; }
   // A ring was committed by force, or without waiting for all owners.
   void OnUnsafeRing() { ++unsafe_rings_; }
+  // An edge has given up writes that the cluster refuses.
+  void OnEdgeDiscard() { has_edge_discard_ = true; }
   void OnCommitWithoutVote() { without_vote_ = true; }
 
   // The first of the newest epoch. Requires: there is one.
@@ -53,6 +57,15 @@ class History {
   }
   size_t nodes_that_lost_power() const { return power_lost_.size(); }
   bool undetected_loss() const { return undetected_loss_; }
+  bool has_edge_discard() const { return has_edge_discard_; }
+  // Acknowledged or not.
+  bool MayHaveLostEvents() const {
+    return disks_lost_ > 0 || !power_lost_.empty();
+  }
+  // Whether as many of its past and present owners have lost power, their disk
+  // or their membership as make a majority.
+  bool HasLostMajority(replica::PartitionId partition,
+                       absl::Span<const replica::NodeId> owners) const;
   // The operator has removed most owners of a partition in `region`, and a disk
   // is in fact lost. Writes that stayed in that region may be gone.
   bool MayHaveLostLocalWrites(const std::string& region) const {
@@ -63,7 +76,18 @@ class History {
   // In any region of any ring.
   uint32_t fewest_replicas() const { return fewest_replicas_; }
 
+  GuaranteeLog& guarantees() { return guarantees_; }
+
  private:
+  struct PastOwners {
+    std::set<uint32_t> nodes;
+    size_t fewest = SIZE_MAX;  // at one time
+    void Add(absl::Span<const replica::NodeId> owners);
+  };
+
+  GuaranteeLog guarantees_;
+  std::map<replica::PartitionId, PastOwners> past_owners_;
+  std::set<uint32_t> removed_;
   std::map<uint64_t, replica::CommittedRing> rings_;  // by epoch
   std::set<uint64_t> settled_epochs_;
   std::set<uint32_t> power_lost_;
@@ -78,6 +102,7 @@ class History {
   uint64_t unsafe_rings_ = 0;
   uint32_t fewest_replicas_ = replica::kReplicasMax;
   bool undetected_loss_ = false;
+  bool has_edge_discard_ = false;
   bool without_vote_ = false;
   bool has_unvoted_change_ = false;
 };

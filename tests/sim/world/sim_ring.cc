@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "crdt/hooks.h"
 #include "replica/cluster/placement_of.h"
 #include "replica/cluster/ring_plan.h"
 #include "tests/sim/world/sim_cluster.h"
@@ -263,8 +264,10 @@ std::optional<NodeFiles> SimCluster::StartFiles(uint32_t id) const {
         network_.IsCut(peer, id))
       continue;
     files.config = control(peer).cluster().config();
-    if (control(peer).cluster().provisional())
+    if (control(peer).cluster().provisional()) {
+      DOVETAIL_MARK("cluster: a node joins before the founders have met");
       files.announcements.Record(NodeId{id}, {.founder = true});
+    }
     return files;
   }
   return std::nullopt;

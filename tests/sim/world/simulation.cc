@@ -40,7 +40,6 @@ class Simulation {
         hooks_(plan.seed, plan.options.buggify != 0, settings.mutant),
         checker_(plan, scheduler_, trace_),
         cluster_(plan, scheduler_, trace_, &hooks_, checker_, {}),
-        edges_(plan, scheduler_, trace_, hooks_, cluster_, checker_),
         probes_(plan.seed, "probes"),
         listings_(plan.seed, "listings"),
         sessions_(plan.seed, "sessions"),
@@ -187,15 +186,18 @@ class Simulation {
       // What has expired meanwhile may be on its way out.
       converged = checker_.Converged();
       wait_until(scheduler_.now_us() + ConvergeTimeUs());
+    } else {
+      constexpr Excuse kLost = "a node reports lost data";
+      workloads_.Abandon(kLost);
+      if (plan_.options.edges > 0)
+        driver_.Requires(Guarantee::kEdgeCopies, kLost);
     }
     if (Going() && !autopilot.empty())
       checker_.OnViolation("the autopilot does not finish: " + autopilot);
     if (Going() && !restores_.done())
       checker_.OnViolation("the restore does not finish");
     if (Going()) checker_.FinalCheck(converged);
-    if (Going() && converged && plan_.options.may_lose == 0 &&
-        !cluster_.history().undetected_loss())
-      copies_.Finish();
+    if (Going() && converged) copies_.Finish();
   }
 
   // What they send, or what expires meanwhile, moves the nodes again.
@@ -210,6 +212,8 @@ class Simulation {
       if (scheduler_.now_us() >= operator_acts_us &&
           absl::StrContains(lacks, "were taken out")) {
         operator_acts_us = deadline;
+        driver_.Requires(Guarantee::kEdgeCopies,
+                         "it waited until a node that was out was removed");
         operator_.RemoveOutNodes();
       }
       if (scheduler_.now_us() >= deadline) {
@@ -282,6 +286,7 @@ class Simulation {
     outcome_.turns = cluster_.turns();
     outcome_.clients = checker_.stats();
     outcome_.network = cluster_.network().stats();
+    outcome_.excuses = cluster_.history().guarantees().ToExcuses();
     outcome_.marks = hooks_.marks();
     outcome_.buggified = hooks_.buggified();
     outcome_.mutant_passes = hooks_.mutant_passes();
@@ -365,8 +370,8 @@ class Simulation {
   hooks::Run hooks_;
   Checker checker_;
   SimCluster cluster_;
-  SimEdges edges_;
   Driver driver_{plan_.seed, cluster_, scheduler_, trace_, checker_};
+  SimEdges edges_{plan_, driver_, hooks_, checker_};
   Workloads workloads_{driver_};
   FaultInjector faults_{plan_, scheduler_, driver_, checker_, workloads_};
   VotingOperator operator_{driver_};

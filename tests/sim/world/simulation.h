@@ -48,6 +48,7 @@ struct Outcome {
   std::array<std::array<uint64_t, kPhases>, kEventKinds> faults{};
   // And how far the transfers at its node were, for each phase that any was in.
   std::array<std::array<uint64_t, kTransferPhases>, kEventKinds> transfers{};
+  Excuses excuses;
   std::map<std::string, uint64_t> marks;
   std::map<std::string, uint64_t> buggified;
   uint64_t mutant_passes = 0;
