@@ -179,7 +179,15 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
     const bool begins_anew = ReplacesTime(operations[i]) ||
                              recreated.contains(object) ||
                              std::ranges::count(expired.ended, object) > 0;
-    if (exists && !begins_anew) continue;
+    if (exists && !begins_anew) {
+      // It had no TTL, and the value that would cancel this default is gone.
+      if (elsewhere.contains(object) && expiring.times.provisional) {
+        crdt::Operation& persist = times.emplace_back();
+        persist.object = object;
+        persist.verb = crdt::Verb::kPersist;
+      }
+      continue;
+    }
     DOVETAIL_MARK("expiry: by what the bucket says");
     crdt::Operation time;
     time.object = object;

@@ -160,8 +160,11 @@ UploadExpiry::UploadExpiry(Partition& partition, const ExpiryClock& clock,
   for (const crdt::ObjectId& object :
        WithUnseenValues(operations, is_applied)) {
     Target& target = targets_[object];
-    target.may_get_default &= target.replaces_time ||
-                              (target.lifetime && target.lifetime->is_default);
+    const bool restarts = target.replaces_time ||
+                          (target.lifetime && target.lifetime->is_default);
+    target.may_get_default &= restarts;
+    target.replaces_unseen_value = !restarts && !target.changes_expiry &&
+                                   KnownTimeOf(target.lifetime) == 0;
   }
 }
 
@@ -206,6 +209,13 @@ absl::StatusOr<std::optional<MutateOutcome>> UploadExpiry::Prepare() {
                               rows().ExpiryOf(object));
     target.existed = here.exists();
     target.expires_ms = here.expires_ms();
+    // It had no TTL, and the value that would cancel this default is gone.
+    if (target.replaces_unseen_value && here.times.provisional) {
+      DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf settings,
+                                rows().Get(object, crdt::Path::OfExpiry()));
+      DOVETAIL_RETURN_IF_ERROR(RemoveProvisional(object, settings).status());
+      target.expires_ms = 0;
+    }
   }
   // A restore does not suspend a time that a running node sets. But the backup
   // may hold this very write, and an extension after it.

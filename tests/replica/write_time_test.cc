@@ -359,6 +359,28 @@ TEST_CASE(
   }
 }
 
+TEST_CASE(
+    "TTLs: an overwrite of an unseen value removes a concurrent default") {
+  for (const Type type : {Type::kRegister, Type::kMultiValue, Type::kJson}) {
+    for (const std::string writer : {"client", "session", "edge"}) {
+      CAPTURE(type);
+      CAPTURE(writer);
+      TtlCluster cluster;
+      cluster.Isolate(2);
+      cluster.Do(0, {Put(type, "1")});
+      cluster.SetDefaultTtl(3'000);
+      cluster.Do(2, {Put(type, "3")});
+      cluster.WriteAs(writer, 2, {cluster.Observed(0, Put(type, "2"))});
+      const std::string written = cluster.Show(2, type, "k");
+      CHECK(written != ShownAfter(type, {}));
+      cluster.Pass(5);
+      CHECK(cluster.Show(2, type, "k") == written);
+      cluster.Heal();
+      CHECK(cluster.Outcome(type) == written);
+    }
+  }
+}
+
 TEST_CASE("TTLs: an overwrite of an object that is gone gets the default") {
   for (const std::string writer : {"client", "session", "edge"}) {
     CAPTURE(writer);
