@@ -235,7 +235,7 @@ class ConditionWorkload final : public Workload {
     SimCluster& sim = world_.sim();
     const History& history = sim.history();
     if (history.unsafe_rings() > 0) return "a ring was forced";
-    if (sim.options().single_faults != 0) return {};
+    if (ExcuseForLoss(world_).empty()) return {};
     if (history.undetected_loss()) return "a disk lost data undetected";
     const replica::PartitionId partition =
         replica::PartitionOf(kConditionsBucket, item.tag, world_.partitions());

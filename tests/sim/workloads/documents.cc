@@ -201,7 +201,7 @@ class DocumentWorkload final : public Workload {
     const auto reply = world_.Ask(0, {{}, options, ReadOf(order)}).body;
     if (!reply.ok()) return Expect(order, reply.status().ToString());
     const Seen all = Check(order, std::get<replica::ReadReply>(*reply).result);
-    if (const Excuse excuse = ExcuseForLoss(world_); !excuse.empty()) {
+    if (const Excuse excuse = ExcuseForLossWithEdges(world_); !excuse.empty()) {
       world_.Requires(Guarantee::kDocumentEdits, excuse);
       return;
     }

@@ -9,6 +9,20 @@
 #include "crdt/hooks.h"
 
 namespace dovetail::sim {
+namespace {
+
+bool IsRefusedOnlyForLostEvents(replica::PendingLog& log) {
+  uint64_t count = 0;
+  const auto look = [&count](replica::LoggedWrite&& logged) {
+    count += absl::StrContains(logged.write.refusal.message(),
+                               "superseded_dots_max");
+    return true;
+  };
+  DOVETAIL_CHECK(log.Scan(0, look).ok());
+  return count > 0 && count == log.counts().refused;
+}
+
+}  // namespace
 
 LinkedEdge::LinkedEdge(Driver& world, uint64_t& actors,
                        LinkedEdgeOptions options)
@@ -119,8 +133,7 @@ bool LinkedEdge::Sync() {
   bool has_synced = RunUntilSynced();
   History& history = world_.sim().history();
   // Do what the refusal advises, if the cluster can indeed have lost events.
-  if (absl::IsFailedPrecondition(last_sync_) &&
-      absl::StrContains(last_sync_.message(), "superseded_dots_max") &&
+  if (!has_synced && IsRefusedOnlyForLostEvents(mirror().pending()) &&
       history.MayHaveLostEvents()) {
     DOVETAIL_MARK("edge: discards a write that waits for lost events");
     history.OnEdgeDiscard();

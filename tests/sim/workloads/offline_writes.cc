@@ -42,7 +42,8 @@ class OfflineWorkload final : public Workload {
     if (!link_.Sync())
       return world_.Violate("an offline write is never accepted");
     world_.RunFor(kAllExpired);
-    if (!world_.Requires(Guarantee::kOfflineWrites, ExcuseForLoss(world_)))
+    if (!world_.Requires(Guarantee::kOfflineWrites,
+                         ExcuseForLossWithEdges(world_)))
       return;
     for (const auto& [object, expected] : expected_) {
       replica::ReadRequest read;

@@ -309,7 +309,7 @@ class QueryWorkload final : public Workload {
     };
     const size_t node = Below(world_.size());
     compare(absl::StrCat("n", node), AskNode(node, replica::Level::One()));
-    if (world_.Requires(Guarantee::kQueries, ExcuseForLoss(world_)))
+    if (world_.Requires(Guarantee::kQueries, ExcuseForLossWithEdges(world_)))
       compare("the edge", std::bind_front(&QueryWorkload::AskEdge, this));
   }
 

@@ -52,7 +52,8 @@ class TtlWorkload final : public Workload {
     }
     world_.RunFor(kAllDeleted);
     CheckNoTimeHasPassed();
-    if (!world_.Requires(Guarantee::kTtls, ExcuseForLoss(world_))) return;
+    if (!world_.Requires(Guarantee::kTtls, ExcuseForLossWithEdges(world_)))
+      return;
     DOVETAIL_MARK("expiry: a run checks the promises");
     for (const Item& item : items_) {
       const int64_t began = Now();
@@ -332,7 +333,7 @@ class TtlWorkload final : public Workload {
                  [this, &item, began = Now(),
                   clock = LeastClock(item)](const replica::ClientReply& reply) {
                    if (!reply.body.ok() || ResultOf(reply).more ||
-                       !ExcuseForLoss(world_).empty() ||
+                       !ExcuseForLossWithEdges(world_).empty() ||
                        !SetupOf(item).majorities_meet ||
                        world_.sim().history().WasRestoringSince(
                            (began - kEpochMs) * 1000))

@@ -22,13 +22,18 @@ Excuse ExcuseForLoss(const Driver& world) {
   if (world.sim().options().single_faults != 0) return {};
   if (history.undetected_loss()) return "a disk lost data undetected";
   if (history.disks_lost() > 0) return "a disk was lost";
-  if (history.has_edge_discard()) return "an edge discarded refused writes";
   const bool has_spare_copy =
       std::min(history.fewest_replicas(),
                world.sim().placement().replicas({})) >= 2;
   if (history.nodes_that_lost_power() > (has_spare_copy ? 1 : 0))
     return "too many nodes lost power";
   return {};
+}
+
+Excuse ExcuseForLossWithEdges(const Driver& world) {
+  return world.sim().history().has_edge_discard()
+             ? "an edge discarded refused writes"
+             : ExcuseForLoss(world);
 }
 
 Excuse ExcuseForDisorder(const Driver& world) {

@@ -26,6 +26,8 @@ class Workload {
 // The fault so far, if any, that can have taken a write that a quorum
 // acknowledged without an fsync.
 Excuse ExcuseForLoss(const Driver& world);
+// The same for a workload whose edges write too.
+Excuse ExcuseForLossWithEdges(const Driver& world);
 // Why Redis commands need not behave as on one server (docs/redis.md).
 Excuse ExcuseForDisorder(const Driver& world);
 

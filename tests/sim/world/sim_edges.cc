@@ -34,6 +34,9 @@ LinkedEdgeOptions SimEdges::DrawOptions(Seat& seat) {
   };
   options.before_task = [this, &seat] {
     Enter(seat);
+    const internal::EdgeState& state = seat.edge->core().state();
+    Expect(state.disk_trouble);
+    if (!absl::IsUnavailable(state.link_trouble)) Expect(state.link_trouble);
     watch_.OnSweeping(*seat.edge, seat.memory);
   };
   options.on_step = [this, &seat](auto& changed) { OnStep(seat, changed); };
