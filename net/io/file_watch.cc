@@ -6,6 +6,17 @@
 #include "net/io/blocking_call.h"
 
 namespace dovetail::net {
+namespace {
+
+timespec ChangeTimeOf(const struct stat& file) {
+#ifdef __APPLE__
+  return file.st_ctimespec;
+#else
+  return file.st_ctim;
+#endif
+}
+
+}  // namespace
 
 FileWatch::FileWatch(EventLoop& loop, std::vector<std::string> paths,
                      absl::Duration period, std::function<void(Files)> on_poll,
@@ -28,7 +39,8 @@ FileWatch::Versions FileWatch::VersionsOf(
     struct stat file {};
     if (::stat(path.c_str(), &file) != 0) return {};
     versions.emplace_back(
-        file.st_ino, absl::ToUnixNanos(absl::TimeFromTimespec(file.st_ctim)));
+        file.st_ino,
+        absl::ToUnixNanos(absl::TimeFromTimespec(ChangeTimeOf(file))));
   }
   return versions;
 }

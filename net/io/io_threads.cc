@@ -14,10 +14,13 @@ class IoThreads::Thread final : public boost::asio::io_context {
  public:
   Thread()
       : io_context(1), thread_([this] {
+#ifdef __linux__  // only for profilers, and other systems differ
           ::pthread_setname_np(::pthread_self(), "io");
+#endif
           const auto guard = boost::asio::make_work_guard(get_executor());
           run();
-        }) {}
+        }) {
+  }
 
   void Join() {
     if (!thread_.joinable()) return;

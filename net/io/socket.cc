@@ -28,6 +28,12 @@ using boost::system::error_code;
 template <int kName>
 using TcpOption = asio::detail::socket_option::integer<IPPROTO_TCP, kName>;
 
+#ifdef TCP_KEEPIDLE
+constexpr int kKeepIdle = TCP_KEEPIDLE;
+#else
+constexpr int kKeepIdle = TCP_KEEPALIVE;  // its name on macOS
+#endif
+
 // After accept() failed for want of anything, the next try waits so long,
 // instead of spinning.
 constexpr absl::Duration kAcceptRetryDelay = absl::Milliseconds(100);
@@ -42,7 +48,7 @@ void SetOptions(Socket& socket) {
   error_code ignored;  // slower or later without, not wrong
   socket.set_option(tcp::no_delay(true), ignored);
   socket.set_option(asio::socket_base::keep_alive(true), ignored);
-  socket.set_option(TcpOption<TCP_KEEPIDLE>(kProbeAfterSeconds), ignored);
+  socket.set_option(TcpOption<kKeepIdle>(kProbeAfterSeconds), ignored);
   socket.set_option(TcpOption<TCP_KEEPINTVL>(kProbeEverySeconds), ignored);
   socket.set_option(TcpOption<TCP_KEEPCNT>(kProbes), ignored);
   // No TCP_USER_TIMEOUT: it would also cut off who is there and does not read
@@ -172,8 +178,7 @@ struct Listener::State : std::enable_shared_from_this<Listener::State> {
   bool TurnAway() {
     GiveSpare();
     // Asio has made it non-blocking.
-    const int waiting =
-        ::accept4(acceptor.native_handle(), nullptr, nullptr, SOCK_CLOEXEC);
+    const int waiting = ::accept(acceptor.native_handle(), nullptr, nullptr);
     if (waiting >= 0) ::close(waiting);
     TakeSpare();
     return waiting >= 0;

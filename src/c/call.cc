@@ -1,12 +1,13 @@
 #include "src/c/call.h"
 
-#include <sys/eventfd.h>
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <new>
 #include <string>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
@@ -97,12 +98,15 @@ absl::Status CurrentException() {
   }
 }
 
-CompletionQueue::~CompletionQueue() { close(fd_); }
+CompletionQueue::~CompletionQueue() {
+  close(read_fd_);
+  close(write_fd_);
+}
 
 void CompletionQueue::Add(uint64_t tag) {
   const std::lock_guard lock(mutex_);
   tags_.push_back(tag);
-  if (tags_.size() == 1) eventfd_write(fd_, 1);
+  if (tags_.size() == 1) std::ignore = write(write_fd_, "", 1);
 }
 
 size_t CompletionQueue::Take(absl::Span<uint64_t> tags) {
@@ -110,8 +114,8 @@ size_t CompletionQueue::Take(absl::Span<uint64_t> tags) {
   size_t count = 0;
   for (; count < tags.size() && !tags_.empty(); tags_.pop_front())
     tags[count++] = tags_.front();
-  eventfd_t signals = 0;
-  if (count > 0 && tags_.empty()) eventfd_read(fd_, &signals);
+  char signal = 0;
+  if (count > 0 && tags_.empty()) std::ignore = read(read_fd_, &signal, 1);
   return count;
 }
 
@@ -212,12 +216,17 @@ const dovetail_value* dovetail_field(const dovetail_value* value,
 }
 
 dovetail_queue* dovetail_queue_new() {
-  const int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (fd < 0) return nullptr;
+  int ends[2];
+  if (pipe(ends) != 0) return nullptr;
+  for (const int end : ends) {
+    fcntl(end, F_SETFD, FD_CLOEXEC);
+    fcntl(end, F_SETFL, O_NONBLOCK);
+  }
   try {
-    return new dovetail_queue{{std::make_shared<CompletionQueue>(fd)}};
+    return new dovetail_queue{
+        {std::make_shared<CompletionQueue>(ends[0], ends[1])}};
   } catch (const std::bad_alloc&) {
-    close(fd);
+    for (const int end : ends) close(end);
     errno = ENOMEM;
     return nullptr;
   }

@@ -30,16 +30,19 @@ absl::Status CurrentException();
 
 class CompletionQueue {
  public:
-  // Owns `event_fd`.
-  explicit CompletionQueue(int event_fd) : fd_(event_fd) {}
+  // Owns both ends of a non-blocking pipe, which holds one byte while the queue
+  // is not empty.
+  CompletionQueue(int read_fd, int write_fd)
+      : read_fd_(read_fd), write_fd_(write_fd) {}
   ~CompletionQueue();
 
   void Add(uint64_t tag);
   size_t Take(absl::Span<uint64_t> tags);
-  int fd() const { return fd_; }
+  int fd() const { return read_fd_; }
 
  private:
-  const int fd_;
+  const int read_fd_;
+  const int write_fd_;
   std::mutex mutex_;
   std::deque<uint64_t> tags_;
 };

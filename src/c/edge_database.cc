@@ -27,14 +27,17 @@ bool RocksDbThreadsAreGone() {
 
 // Its static destructors wait for those threads, which hangs or crashes a
 // child. Exit handlers run in reverse order, so call this after they are
-// registered.
+// registered. Only glibc tells a handler the exit status; with another C
+// library, such a child must end with _exit().
 void SkipRocksDbDestructorsInChildren() {
+#ifdef __GLIBC__
   const auto handler = [](int status, void*) {
     if (!RocksDbThreadsAreGone()) return;
     std::fflush(nullptr);
     std::_Exit(status);
   };
   DOVETAIL_CHECK(on_exit(handler, nullptr) == 0);
+#endif
 }
 
 absl::Status UseRocksDb(absl::FunctionRef<absl::Status()> use) {
