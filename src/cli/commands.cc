@@ -174,8 +174,6 @@ Exit RunRead(Caller& caller, const replica::ReadRequest& request,
 absl::string_view WhyUnchanged(std::optional<crdt::Verb> verb) {
   if (verb == crdt::Verb::kExpireIn || verb == crdt::Verb::kExpireAt)
     return "the object does not exist, so no TTL was set";
-  if (verb == crdt::Verb::kPersist)
-    return "the object does not exist, or has no TTL";
   return "nothing to remove was observed";
 }
 

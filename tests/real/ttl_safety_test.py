@@ -250,7 +250,6 @@ def restore_by_node(site):
 def messages(site):
     site.found("a")
     site.run("a", "expire b missing set 1h", "does not exist")
-    site.run("a", "persist b missing set", "does not exist")
     site.run("a", f"set add b k x --ttl {2 * SLOWNESS}s")
     site.run("a", "backup create one --to repo")
     harness.wait_until(lambda: "absent" in site.attempt(
