@@ -91,6 +91,13 @@ bool Shows(const crdt::ReadResult& result, const oracle::View& expected,
   return result.view.fields.size() <= expected.fields.size();
 }
 
+bool ChecksRead(History& history, bool ring_moved, bool is_exact) {
+  const Excuse excuse = ring_moved ? "forwarded while the ring changed"
+                        : is_exact ? ""
+                                   : "a replica was damaged or under repair";
+  return history.guarantees().Requires(Guarantee::kReads, excuse);
+}
+
 std::string Listing(const std::vector<oracle::Listed>& list) {
   return absl::StrCat(
       "{",
@@ -399,12 +406,7 @@ void Checker::OnReadReply(const Pending& pending,
   const bool is_exact =
       IsJudged(spec.object) &&
       ExactSince(reply.receipt.nodes, pending.partition, pending.submitted_us);
-  if (!cluster_->history().guarantees().Requires(
-          Guarantee::kReads, ring_moved ? "forwarded while the ring changed"
-                             : !is_exact
-                                 ? "a replica was damaged or under repair"
-                                 : ""))
-    return;
+  if (!ChecksRead(cluster_->history(), ring_moved, is_exact)) return;
   const oracle::Object object = ToOracle(spec.object);
   const std::vector<oracle::Field> fields = ToOracle(spec.fields);
   oracle::Oracle& oracle = OracleOf(pending.partition);
