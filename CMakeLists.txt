@@ -13,16 +13,20 @@ option(DOVETAIL_HOOKS "Compile in the hooks of the simulator: for tests" OFF)
 option(DOVETAIL_FUZZ "Build the libFuzzer targets (clang)" OFF)
 option(DOVETAIL_CLIENT_ONLY
   "Only the client library, which needs fewer packages than a node" OFF)
+option(DOVETAIL_LIBRARIES_ONLY
+  "Only the client, edge, C and Python libraries, without a node's packages" OFF)
 option(DOVETAIL_UNTESTED_ROCKSDB "Accept any version of RocksDB" OFF)
 
 include(GNUInstallDirs)
 include(src/batches.cmake)
+include(src/edge/core/sources.cmake)
 
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM)
-  # Without these settings it does not cache the users of precompiled headers.
+  # Without these settings it does not cache the users of precompiled headers,
+  # and preprocesses each file once more than the compiler does.
   set(CMAKE_CXX_COMPILER_LAUNCHER
-      env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE_PROGRAM})
+      env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1 ${CCACHE_PROGRAM})
 endif()
 
 # Every target of ours is compiled with these; libraries from Debian are not.
@@ -96,6 +100,20 @@ if(PROJECT_IS_TOP_LEVEL AND NOT DOVETAIL_SANITIZE)
   add_link_options(LINKER:-z,relro,-z,now,-z,noexecstack)
 endif()
 
+# In these builds, the time to compile matters more than the time to run.
+if(PROJECT_IS_TOP_LEVEL AND CMAKE_BUILD_TYPE STREQUAL Debug AND
+   CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NOT DOVETAIL_SANITIZE)
+  # Libraries and programs can then share their precompiled headers.
+  set(DOVETAIL_ALL_PIC ON)
+  add_compile_options(-fPIC -fno-semantic-interposition
+                      $<$<COMPILE_LANGUAGE:CXX>:-fvisibility-inlines-hidden>)
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=lld DOVETAIL_HAS_LLD)
+  if(DOVETAIL_HAS_LLD)
+    add_link_options(-fuse-ld=lld)
+  endif()
+endif()
+
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
 find_package(CapnProto REQUIRED)
@@ -112,13 +130,17 @@ if(PROJECT_IS_TOP_LEVEL)
   enable_testing()
 else()
   set(on_demand EXCLUDE_FROM_ALL)
-  if(NOT DOVETAIL_CLIENT_ONLY)
+  if(NOT DOVETAIL_CLIENT_ONLY AND NOT DOVETAIL_LIBRARIES_ONLY)
     include(src/node_packages.cmake)
   endif()
 endif()
 if(NOT DOVETAIL_CLIENT_ONLY)
   find_package(RocksDB REQUIRED)
   include(replica/store/rocksdb_versions.cmake)
+  check_rocksdb_version()
+endif()
+if(NOT DOVETAIL_CLIENT_ONLY AND NOT DOVETAIL_LIBRARIES_ONLY)
+  set(DOVETAIL_WITH_NODES ON)
   include(src/package/tuned.cmake)
   find_package(spdlog REQUIRED)
   find_package(benchmark REQUIRED)
@@ -143,7 +165,7 @@ foreach(part crdt replica_common replica replica_edge replica_rocks client_schem
   endif()
 endforeach()
 
-if(PROJECT_IS_TOP_LEVEL AND NOT DOVETAIL_CLIENT_ONLY)
+if(PROJECT_IS_TOP_LEVEL AND DOVETAIL_WITH_NODES)
   find_package(doctest REQUIRED)
   find_package(rapidcheck REQUIRED)
   include(tests/tiers.cmake)

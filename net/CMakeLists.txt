@@ -21,26 +21,14 @@ install(FILES wire/operation.capnp wire/admin.capnp wire/dovetail.capnp
         DESTINATION ${CMAKE_INSTALL_DATADIR}/dovetail COMPONENT client)
 
 add_library(dovetail_client_codec STATIC
+  ${edge_core_codecs}
   wire/backup_codec.cc
-  wire/bucket_codec.cc
-  wire/client_codec.cc
-  wire/client_codec_decode.cc
-  wire/client_codec_inspect.cc
-  client_types.cc
   view_config.cc
   copy_census.cc
-  new_position.cc
   wire/cluster_codec.cc
-  wire/frame.cc
   wire/health_codec.cc
-  wire/index_codec.cc
-  wire/json_codec.cc
-  wire/name_codec.cc
   wire/maintenance_codec.cc
-  wire/offline_codec.cc
-  wire/option_codec.cc
   wire/rights_codec.cc
-  wire/stranger.cc
 )
 target_link_libraries(dovetail_client_codec
   PUBLIC dovetail_replica_common dovetail_client_schema absl::cord
@@ -49,10 +37,9 @@ target_link_libraries(dovetail_client_codec
 
 # --- Connections, of clients and nodes alike ---------------------------------
 add_library(dovetail_transport STATIC
-  identity_name.cc
+  ${edge_core_names}
   io/blocking_call.cc
   io/channel.cc
-  io/endpoint.cc
   io/event_loop.cc
   io/file_watch.cc
   io/io_threads.cc
@@ -66,7 +53,6 @@ add_library(dovetail_transport STATIC
   tls/openssl.cc
   tls/peer_check.cc
   tls/pem.cc
-  tls/session_owner.cc
   tls/tls_context.cc
   tls/tls_stream.cc
 )
@@ -85,7 +71,7 @@ if(DOVETAIL_SANITIZE MATCHES thread)
   target_compile_options(dovetail_transport
     PUBLIC $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)
 endif()
-if(DOVETAIL_CLIENT_ONLY)
+if(NOT DOVETAIL_WITH_NODES)
   return()
 endif()
 

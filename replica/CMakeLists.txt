@@ -1,23 +1,7 @@
 # What clients share with nodes: requests and their options, session tokens, the
 # ring and who owns what. Everything that a client program compiles of replica/.
 add_library(dovetail_replica_common STATIC
-  bucket_properties.cc
-  features.cc
-  fold.cc
-  copies.cc
-  hash.cc
-  maybe.cc
-  offline_info.cc
-  origin.cc
-  regional_gap.cc
-  request.cc
-  retry_after.cc
-  rights.cc
-  user_rules.cc
-  seal.cc
-  session_token.cc
-  subscription.cc
-  undelete_marks.cc
+  ${edge_core_requests}
   cluster/autopilot_config.cc
   cluster/bucket_table.cc
   cluster/cluster_config.cc
@@ -31,16 +15,8 @@ add_library(dovetail_replica_common STATIC
   cluster/restore_table.cc
   cluster/transfer_switch.cc
   cluster/voted_ring.cc
-  follow/follower.cc
-  follow/name_watch.cc
   measure/node_load.cc
   measure/peer_times.cc
-  protocol/follow_message.cc
-  query/index_definition.cc
-  query/live_result.cc
-  query/matcher.cc
-  query/query_run.cc
-  query/result_set.cc
 )
 batch_by_folder(dovetail_replica_common)
 target_link_libraries(dovetail_replica_common
@@ -52,7 +28,10 @@ endif()
 
 # One node as a deterministic state machine. RocksDB stays in its own library,
 # so that nothing else in replica/ can reach it.
-add_library(dovetail_replica STATIC
+add_library(dovetail_replica STATIC ${edge_core_rows} ${edge_core_pieces}
+  # An edge does not call these, but partition/documents.cc refers to them.
+  partition/coverage.cc partition/fold_table.cc partition/partition_state.cc)
+set(only_for_nodes
   cluster/admission.cc
   cluster/announcements.cc
   cluster/autopilot.cc
@@ -104,23 +83,12 @@ add_library(dovetail_replica STATIC
   measure/transfer_pace.cc
   measure/transfer_rates.cc
   partition/journal.cc
-  partition/coverage.cc
-  partition/entry_rows.cc
-  partition/fold_table.cc
-  partition/leaf_parts.cc
-  partition/object_codec.cc
   partition/source_rows.cc
-  partition/key_watches.cc
   partition/log_blocks.cc
-  partition/object_rows.cc
-  partition/object_rows_walk.cc
-  partition/order_tree.cc
   partition/partition.cc
   partition/partition_context.cc
   partition/partition_disk.cc
   partition/partition_empty.cc
-  partition/default_ttl.cc
-  partition/documents.cc
   partition/partition_expiry.cc
   partition/partition_log.cc
   partition/partition_once.cc
@@ -130,15 +98,10 @@ add_library(dovetail_replica STATIC
   partition/partition_retire.cc
   partition/partition_rows.cc
   partition/partition_scrub.cc
-  partition/partition_state.cc
-  partition/persisted.cc
-  partition/pieces.cc
   partition/range_progress.cc
   partition/range_question.cc
-  partition/secondary_indexes.cc
   partition/session_shares.cc
   partition/token_shares.cc
-  partition/stored_order.cc
   partition/write_times.cc
   protocol/range_message.cc
   repair/filling.cc
@@ -209,16 +172,12 @@ add_library(dovetail_replica STATIC
   shard/shard_inspect.cc
   shard/shard_quick.cc
   shard/shard_turn.cc
-  store/digest.cc
-  store/field_index.cc
-  store/key_ranges.cc
-  store/keys.cc
-  store/list_scan.cc
   store/log_entry.cc
   store/bucket_size.cc
-  store/row_store.cc
-  store/subscribed_index.cc
 )
+if(NOT DOVETAIL_LIBRARIES_ONLY)
+  target_sources(dovetail_replica PRIVATE ${only_for_nodes})
+endif()
 batch_by_folder(dovetail_replica)
 target_link_libraries(dovetail_replica
   PUBLIC dovetail_replica_common absl::btree absl::cleanup
@@ -287,6 +246,8 @@ set_source_files_properties(store/rocks_memtable.cc PROPERTIES
 # Debian's librocksdb.a cannot be linked into a shared library.
 set(into_shared "$<STREQUAL:$<TARGET_PROPERTY:TYPE>,SHARED_LIBRARY>")
 set(rocksdb "$<IF:${into_shared},RocksDB::rocksdb-shared,RocksDB::rocksdb>")
+target_include_directories(dovetail_replica_rocks SYSTEM INTERFACE
+  $<BUILD_INTERFACE:$<TARGET_PROPERTY:RocksDB::rocksdb,INTERFACE_INCLUDE_DIRECTORIES>>)
 target_link_libraries(dovetail_replica_rocks
   PUBLIC dovetail_replica
   PRIVATE $<BUILD_INTERFACE:dovetail_flags> ${rocksdb} absl::cleanup

@@ -1,4 +1,5 @@
-# Sets DOVETAIL_CLIENT_ONLY where a package is missing that only nodes need.
+# Where a package is missing that only nodes need, sets DOVETAIL_LIBRARIES_ONLY, or
+# without a supported RocksDB DOVETAIL_CLIENT_ONLY.
 set(missing "")
 foreach(package RocksDB spdlog CLI11 nlohmann_json benchmark PkgConfig)
   find_package(${package} QUIET)
@@ -33,7 +34,13 @@ endif()
 
 if(missing)
   list(JOIN missing ", " missing)
-  message(STATUS
-    "dovetail: only the client library; nodes also need ${missing}")
-  set(DOVETAIL_CLIENT_ONLY ON)
+  include(replica/store/rocksdb_versions.cmake)
+  if(DOVETAIL_ACCEPTS_ROCKSDB)
+    message(STATUS "dovetail: only the libraries; nodes also need ${missing}")
+    set(DOVETAIL_LIBRARIES_ONLY ON)
+  else()
+    message(STATUS
+      "dovetail: only the client library; nodes also need ${missing}")
+    set(DOVETAIL_CLIENT_ONLY ON)
+  endif()
 endif()

@@ -24,6 +24,7 @@ TOP_LEVEL = {
     "tests", "fuzz", "docs", "README.md", "LICENSE", "dev", ".ci",
 }
 FOLDERS = ("crdt", "replica", "net", "src", "tests", "fuzz")
+EDGE_CORE_SOURCES = "src/edge/core/sources.cmake"
 
 # Which of our folders each folder may include.
 ARROWS = {
@@ -373,6 +374,9 @@ def check_guards(tree):
 def check_dead(tree):
     cmake = {os.path.dirname(f): tree.text(f) for f in tree.files
              if os.path.basename(f) == "CMakeLists.txt"}
+    if EDGE_CORE_SOURCES in tree.files:
+        for folder in ("replica", "net", "src/client", "src/c"):
+            cmake[folder] += tree.text(EDGE_CORE_SOURCES)
     included = set(re.findall(r"-include\$\{\w+\}/([\w/.]+)", cmake.get("", "")))
     for path in tree.matching(".h", ".cc"):
         included |= {m.group(2) for m in INCLUDE.finditer(tree.text(path))

@@ -1,8 +1,17 @@
 # libdovetail.so: the client and the edge behind one C API.
 add_library(dovetail_c_objects OBJECT
-  api.cc call.cc client_database.cc edge_database.cc edge_reports.cc
-  edge_watch.cc edge_worker.cc json_api.cc json_operations.cc live_watch.cc
-  operations.cc options.cc outcome.cc query_api.cc resource.cc)
+  ${edge_core_calls}
+  api.cc
+  call.cc
+  client_database.cc
+  edge_database.cc
+  edge_watch.cc
+  edge_worker.cc
+  json_api.cc
+  live_watch.cc
+  query_api.cc
+  resource.cc
+)
 target_include_directories(dovetail_c_objects PUBLIC include)
 target_compile_definitions(dovetail_c_objects PRIVATE
   DOVETAIL_VERSION="${PROJECT_VERSION}")
@@ -20,6 +29,9 @@ target_link_options(dovetail_c PRIVATE
   LINKER:--version-script=${exports},--as-needed
   LINKER:--undefined=dovetail_edge_open  # the functions of dovetail_edge.h
   LINKER:-z,nodelete)                    # threads may outlive dlclose()
+if(NOT DOVETAIL_SANITIZE)  # whose runtime is in the program
+  target_link_options(dovetail_c PRIVATE LINKER:-z,defs)
+endif()
 # SOVERSION changes only if the ABI breaks.
 set_target_properties(dovetail_c PROPERTIES
   OUTPUT_NAME dovetail EXPORT_NAME c LINK_DEPENDS ${exports}

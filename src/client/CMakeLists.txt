@@ -1,39 +1,24 @@
 # What a program links to talk to a cluster. It must not need what only nodes
 # need: it compiles from nothing in about two minutes, a node in over ten.
 add_library(dovetail_client STATIC
-  answers.cc
+  ${edge_core_client}
   causal_session.cc
   client.cc
   client_impl.cc
-  dispatcher.cc
   failover.cc
   handle_calls.cc
   handles.cc
-  in_flight.cc
   json.cc
-  json_draft.cc
-  list_insert.cc
-  live_refresher.cc
   live_runner.cc
-  login.cc
-  make_lookup.cc
   movable_reads.cc
   once_session.cc
   once_submitter.cc
-  packing.cc
-  queries.cc
   retry_barrier.cc
   router.cc
   routes.cc
-  session.cc
   slow_nodes.cc
   socket_platform.cc
   watch.cc
-  watch_runner.cc
-  whole_read.cc
-  write_order.cc
-  saved_session.cc
-  sealed_view.cc
 )
 # Optional, so that programs without documents need no further package.
 find_package(nlohmann_json QUIET)

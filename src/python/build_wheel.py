@@ -139,6 +139,7 @@ def build_wheel(wheel_directory: str, config_settings: object = None,
     with tempfile.TemporaryDirectory(prefix="dovetail-wheel-") as build:
         try:
             subprocess.run(["cmake", "--preset", "release", "-B", build,
+                            "-DDOVETAIL_LIBRARIES_ONLY=ON",
                             f"-DPython3_EXECUTABLE={sys.executable}"],
                            cwd=ROOT, check=True)
             subprocess.run(["cmake", "--build", build, "--target",

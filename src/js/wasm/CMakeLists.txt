@@ -56,25 +56,15 @@ add_custom_target(schemas DEPENDS ${generated})
 batch(crdt ${root}/crdt *)
 batch(crdt_json ${root}/crdt/json *)
 batch(crdt_types ${root}/crdt/types *)
-batch(replica ${root}/replica * follow/* query/* protocol/follow_message)
+include(${root}/src/edge/core/sources.cmake)
+batch(replica ${root}/replica ${edge_core_requests})
 batch(replica_edge ${root}/replica/edge *)
-batch(replica_rows ${root}/replica
-  partition/default_ttl partition/documents
-  partition/entry_rows partition/leaf_parts partition/object_codec
-  partition/object_rows* partition/order_tree partition/persisted
-  partition/secondary_indexes partition/stored_order
-  store/digest store/field_index store/key* store/list_scan store/row_store
-  store/subscribed_index)
-batch(replica_pieces ${root}/replica partition/key_watches partition/pieces)
-batch(net ${root}/net client_types identity_name new_position io/endpoint
-  tls/session_owner wire/bucket_codec wire/client_codec* wire/frame
-  wire/index_codec wire/json_codec wire/name_codec wire/offline_codec
-  wire/option_codec wire/stranger)
-batch(client ${root}/src/client answers dispatcher in_flight json_draft
-  list_insert live_refresher login make_lookup packing queries saved_session
-  sealed_view session watch_runner whole_read write_order)
-batch(edge ${root}/src edge/core/* edge/c/conversions c/*operations c/options
-  c/outcome c/edge_reports)
+batch(replica_rows ${root}/replica ${edge_core_rows})
+batch(replica_pieces ${root}/replica ${edge_core_pieces})
+batch(net ${root}/net ${edge_core_codecs} ${edge_core_names})
+batch(client ${root}/src/client ${edge_core_client})
+list(TRANSFORM edge_core_calls PREPEND c/)
+batch(edge ${root}/src edge/core/* edge/c/conversions ${edge_core_calls})
 batch(module ${PROJECT_SOURCE_DIR} *.cc)
 batch(shim ${PROJECT_SOURCE_DIR} shim/library_gaps.cc)
 
