@@ -34,7 +34,8 @@ function(add_to_quick_tier folder)
   endforeach()
 endfunction()
 
-# process_test(NAME SCRIPT [FULL|OLDER|BENCHMARK] [TIMED] [SECONDS N] ARGUMENTS...)
+# process_test(NAME SCRIPT [FULL|OLDER|BENCHMARK] [TIMED] [STORAGE] [SECONDS N]
+#              ARGUMENTS...)
 #
 # A Python script that runs the real programs, which it gets as --bin.
 #   FULL       not in the quick tier
@@ -42,9 +43,10 @@ endfunction()
 #              `./dev test --full --all-releases`
 #   TIMED      it has latency bounds, which only `./dev bench --bounds` applies
 #   BENCHMARK  it has nothing but such bounds, so it is in neither tier
+#   STORAGE    it depends on details of RocksDB, so `./dev test --rocksdb` runs it
 #   SECONDS    its deadline
 function(process_test name script)
-  cmake_parse_arguments(ARG "FULL;OLDER;TIMED;BENCHMARK" SECONDS "" ${ARGN})
+  cmake_parse_arguments(ARG "FULL;OLDER;TIMED;BENCHMARK;STORAGE" SECONDS "" ${ARGN})
   if(NOT ARG_SECONDS)
     set(ARG_SECONDS 480)
   endif()
@@ -57,7 +59,7 @@ function(process_test name script)
   set_tests_properties(${name} PROPERTIES
     LABELS process TIMEOUT ${timeout} SKIP_RETURN_CODE 77
     ENVIRONMENT DOVETAIL_TEST_SECONDS=${ARG_SECONDS})
-  if(DOVETAIL_HOOKS)
+  if(DOVETAIL_HOOKS OR CMAKE_BUILD_TYPE STREQUAL Debug)
     set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT
                  DOVETAIL_SMALL_WORKLOADS=1)
   endif()
@@ -66,6 +68,9 @@ function(process_test name script)
   endif()
   if(ARG_BENCHMARK)
     set_property(TEST ${name} APPEND PROPERTY LABELS benchmark)
+  endif()
+  if(ARG_STORAGE)
+    set_property(TEST ${name} APPEND PROPERTY LABELS storage)
   endif()
   if(ARG_OLDER)
     set_property(TEST ${name} APPEND PROPERTY LABELS older_release)

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <functional>
 
+#include "replica/store/rocks_compat.h"
+
 namespace dovetail::replica {
 namespace {
 
@@ -24,9 +26,13 @@ class SplitCache final : public rocksdb::Cache {
 #if ROCKSDB_MAJOR >= 8
   using ItemKind = const CacheItemHelper*;
   rocksdb::Status Insert(const Slice& key, void* value, ItemKind kind,
-                         size_t charge, Handle** handle, Priority priority,
+                         size_t charge, Handle** handle, Priority priority
+#if DOVETAIL_ROCKSDB_AT_LEAST(8, 7)
+                         ,
                          const Slice& /*compressed*/,
-                         rocksdb::CompressionType /*type*/) override {
+                         rocksdb::CompressionType /*type*/
+#endif
+                         ) override {
     return InsertWith(priority, charge, handle, [&](Cache& cache) {
       return cache.Insert(key, value, kind, charge, handle, priority);
     });
@@ -64,7 +70,7 @@ class SplitCache final : public rocksdb::Cache {
   }
 #endif
   using Visit = std::function<void(const Slice&, void*, size_t, ItemKind)>;
-#if ROCKSDB_MAJOR >= 9
+#if DOVETAIL_ROCKSDB_AT_LEAST(9, 7)
   void ApplyToHandle(Cache* /*self*/, Handle* it, const Visit& visit) override {
     Of(it).ApplyToHandle(&Of(it), Untagged(it), visit);
   }

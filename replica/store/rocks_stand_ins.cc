@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "replica/store/rocks_compat.h"
 #include "replica/store/rocks_errors.h"
 #include "replica/store/rocks_manifest.h"
 #include "replica/store/rocks_tables.h"
@@ -100,14 +101,24 @@ class StandIns::File final : public rocksdb::FSRandomAccessFile {
     return IOStatus::OK();
   }
   // Else RocksDB would read all of it at once, and the block with it.
-  IOStatus Prefetch(uint64_t /*offset*/, size_t /*n*/,
-                    const IOOptions& /*options*/,
+  IOStatus Prefetch(uint64_t offset, size_t n, const IOOptions& /*options*/,
                     IODebugContext* /*debug*/) override {
+    uint64_t unknown = 0;
+    size_.compare_exchange_strong(unknown, offset + n);
     return IOStatus::OK();
   }
+#if DOVETAIL_ROCKSDB_AT_LEAST(10, 5)
+  // It must match the manifest. RocksDB asks right after it has prefetched the
+  // tail, up to that size (BlockBasedTable::Open).
+  IOStatus GetFileSize(uint64_t* size) override {
+    *size = size_;
+    return IOStatus::OK();
+  }
+#endif
 
  private:
   const std::shared_ptr<const Table> table_;
+  std::atomic<uint64_t> size_ = 0;
 };
 
 StandIns::StandIns(const std::shared_ptr<rocksdb::Env>& env,

@@ -17,6 +17,7 @@
 #include "replica/store/data_directory.h"
 #include "replica/store/rocks_batch.h"
 #include "replica/store/rocks_cache.h"
+#include "replica/store/rocks_compat.h"
 #include "replica/store/rocks_errors.h"
 #include "replica/store/rocks_hooks.h"
 #include "replica/store/rocks_patience.h"
@@ -60,7 +61,7 @@ struct RocksStorage::Impl {
       const RocksOptions& options) const;
   // Opens what can be opened, with stand-ins for tables that cannot.
   rocksdb::Status OpenDatabase(const RocksOptions& options);
-  void Take(rocksdb::DB* opened,
+  void Take(std::unique_ptr<rocksdb::DB> opened,
             const std::vector<rocksdb::ColumnFamilyHandle*>& handles);
 
   // ResourceExhausted if `batch` puts something and the disk is nearly full.
@@ -152,9 +153,9 @@ std::vector<rocksdb::ColumnFamilyDescriptor> RocksStorage::Impl::Families(
 }
 
 void RocksStorage::Impl::Take(
-    rocksdb::DB* opened,
+    std::unique_ptr<rocksdb::DB> opened,
     const std::vector<rocksdb::ColumnFamilyHandle*>& handles) {
-  db.reset(opened);
+  db = std::move(opened);
   std::copy_n(handles.begin(), kFamilyCount, families.begin());
   default_family = handles[kFamilyCount];
   maintenance.emplace(RocksDatabase{*db, families, log}, *space);
@@ -176,10 +177,10 @@ rocksdb::Status RocksStorage::Impl::OpenDatabase(const RocksOptions& options) {
         return true;
       }));
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* opened = nullptr;
+  std::unique_ptr<rocksdb::DB> opened;
   const auto open = [&] {
     return rocksdb::DB::Open(database_options, directory, Families(options),
-                             &handles, &opened);
+                             &handles, OutDb(opened).get());
   };
   rocksdb::Status status = open();
   // Tables come first. What fails once the logs are read is none of them.
@@ -189,14 +190,16 @@ rocksdb::Status RocksStorage::Impl::OpenDatabase(const RocksOptions& options) {
       database_env = EnvWith(database_env, stand_ins);
       database_options.env = database_env.get();
       // A stand-in has neither the size nor the id of the table.
+#if !DOVETAIL_ROCKSDB_AT_LEAST(10, 5)
       database_options.skip_checking_sst_file_sizes_on_db_open = true;
+#endif
       database_options.verify_sst_unique_id_in_manifest = false;
     }
     if (!stand_ins->StandInFor(status)) break;
     status = open();
   }
   if (!status.ok()) return status;
-  Take(opened, handles);
+  Take(std::move(opened), handles);
   patient_files->SetPatient(true);
   return status;
 }
@@ -369,12 +372,13 @@ absl::StatusOr<std::unique_ptr<RocksStorage>> RocksStorage::OpenForReading(
       DatabaseOptions(options, *impl->database_env, impl->gap_filter);
   database_options.create_if_missing = false;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* db = nullptr;
-  DOVETAIL_RETURN_IF_ERROR(ToStatus(
-      rocksdb::DB::OpenForReadOnly(database_options, directory,
-                                   impl->Families(options), &handles, &db),
-      absl::StrCat("read the database in ", directory)));
-  impl->Take(db, handles);
+  std::unique_ptr<rocksdb::DB> db;
+  DOVETAIL_RETURN_IF_ERROR(
+      ToStatus(rocksdb::DB::OpenForReadOnly(database_options, directory,
+                                            impl->Families(options), &handles,
+                                            OutDb(db).get()),
+               absl::StrCat("read the database in ", directory)));
+  impl->Take(std::move(db), handles);
   return std::unique_ptr<RocksStorage>(new RocksStorage(std::move(impl)));
 }
 

@@ -17,6 +17,7 @@
 #include "crdt/check.h"
 #include "net/io/steady_now.h"
 #include "replica/store/keys.h"
+#include "replica/store/rocks_compat.h"
 #include "replica/store/rocks_errors.h"
 #include "replica/store/rocks_settings.h"
 #include "rocksdb/cache.h"
@@ -80,14 +81,12 @@ class PlainRocks {
     rocksdb::DBOptions options;
     options.create_if_missing = options.create_missing_column_families = true;
     std::vector<rocksdb::ColumnFamilyHandle*> families;
-    rocksdb::DB* db = nullptr;
     const rocksdb::Status opened = rocksdb::DB::Open(
         options, directory,
         {{rocksdb::kDefaultColumnFamilyName, of(replica::Family::kRows)},
          {"index", of(replica::Family::kIndex)},
          {"log", of(replica::Family::kLog)}},
-        &families, &db);
-    db_.reset(db);
+        &families, replica::OutDb(db_).get());
     for (auto* const family : families) families_.emplace_back(family);
     return replica::ToStatus(opened, "open plain RocksDB");
   }

@@ -18,19 +18,19 @@ target_link_libraries(import_load
 add_dependencies(process_programs region_load import_load)
 
 process_test("real: kills and pauses lose nothing and make nothing up"
-             kill_loop.py --seconds 15)
+             kill_loop.py STORAGE --seconds 15)
 process_test("real: a full disk stops writes at its node and nothing else"
-             disk_full_test.py)
+             disk_full_test.py STORAGE)
 process_test("real: nothing is acknowledged by a sync that failed"
-             fsync_error_test.py)
+             fsync_error_test.py STORAGE)
 process_test("real: a disk that cannot be read is not taken for an empty one"
-             read_error_test.py)
+             read_error_test.py STORAGE)
 process_test("real: a damaged table file heals by itself"
-             table_test.py)
+             table_test.py STORAGE)
 process_test("real: a bad sector heals by itself"
-             table_test.py FULL --damage sector)
+             table_test.py STORAGE FULL --damage sector)
 process_test("real: a table file that is gone comes back by itself"
-             table_test.py FULL --damage gone)
+             table_test.py STORAGE FULL --damage gone)
 process_test("real: a node that is told to stop answers what is in flight"
              sigterm_test.py TIMED)
 process_test("real: a node with more clients than descriptors serves and recovers"
@@ -42,7 +42,7 @@ process_test("real: a node that is told to stop does not wait for a backup"
 process_test("real: nodes join an empty cluster and a full one, and one that moves is found"
              join_test.py)
 process_test("real: a backup brings back what was lost and nothing that was removed"
-             backup_test.py)
+             backup_test.py STORAGE)
 process_test("real: a backup during a transfer has every key, or says what is missing"
              backup_coverage_test.py all_replaced)
 process_test("real: a backup has every key during a drain, and with a lagging source"

@@ -45,7 +45,7 @@ target_link_libraries(wire_words PRIVATE dovetail_peer_codec dovetail_test_flags
 add_dependencies(process_programs wire_words)
 
 process_test("released: data of earlier releases answers as it did"
-             data_test.py --cmake ${CMAKE_COMMAND})
+             data_test.py STORAGE --cmake ${CMAKE_COMMAND})
 process_test("released: programs and lines of earlier releases work"
              calls_test.py --programs $<TARGET_FILE_DIR:program_5aa9710>
              ${with_python})

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "replica/store/rocks_compat.h"
 #include "rocksdb/db.h"
 #include "rocksdb/env.h"
 #include "rocksdb/write_buffer_manager.h"
@@ -40,14 +41,14 @@ struct TreeDatabase {
     rocksdb::Options options;
     options.env = env.get();
     options.create_if_missing = true;
+#if !DOVETAIL_ROCKSDB_AT_LEAST(10, 0)
     options.fail_if_options_file_error = true;
+#endif
     options.write_buffer_size = 256 << 10;
     options.arena_block_size = 4 << 10;
     options.write_buffer_manager = memory;
     options.memtable_factory = NewTreeMemtables(trees, front);
-    rocksdb::DB* opened = nullptr;
-    REQUIRE(rocksdb::DB::Open(options, "/tree", &opened).ok());
-    db.reset(opened);
+    REQUIRE(rocksdb::DB::Open(options, "/tree", OutDb(db).get()).ok());
   }
   std::string Get(const std::string& key) const {
     std::string value;

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "crdt/check.h"
+#include "replica/store/rocks_compat.h"
 
 namespace dovetail::replica {
 namespace {
@@ -30,9 +31,9 @@ rocksdb::Options TableOptions() {
 
 TableSink::TableSink(const std::string& directory, size_t table_bytes)
     : directory_(directory), table_bytes_(table_bytes) {
-  rocksdb::DB* db = nullptr;
-  DOVETAIL_CHECK(rocksdb::DB::Open(TableOptions(), directory, &db).ok());
-  db_.reset(db);
+  DOVETAIL_CHECK(
+      rocksdb::DB::Open(TableOptions(), directory, replica::OutDb(db_).get())
+          .ok());
 }
 
 TableSink::~TableSink() = default;

@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "replica/store/rocks_compat.h"
 #include "rocksdb/db.h"
 
 namespace dovetail::sim {
@@ -168,12 +169,12 @@ absl::StatusOr<uint64_t> CompactedBytes(const std::string& directory) {
     families.emplace_back(name, rocksdb::ColumnFamilyOptions());
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* opened = nullptr;
+  std::unique_ptr<rocksdb::DB> db;
   if (status.ok()) {
-    status = rocksdb::DB::Open({}, directory, families, &handles, &opened);
+    status = rocksdb::DB::Open({}, directory, families, &handles,
+                               replica::OutDb(db).get());
   }
   if (!status.ok()) return absl::DataLossError(status.ToString());
-  const std::unique_ptr<rocksdb::DB> db(opened);
   uint64_t bytes = 0;
   for (rocksdb::ColumnFamilyHandle* handle : handles) {
     // What is deleted goes for good at the lowest level only.
