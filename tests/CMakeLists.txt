@@ -37,17 +37,23 @@ else()
   target_compile_options(dovetail_test_flags INTERFACE -Og -g0)
 endif()
 
-# link_optimized_first(NAME LIBRARIES...): of an inline function, the linker keeps
+# link_optimized_first(NAME): of an inline function, the linker keeps
 # the first copy. That of a test is not optimized, and would slow the product down.
 function(link_optimized_first name)
-  if(NOT "${ARGN}" MATCHES "dovetail_(simulator|test_cluster|sim_support|swim_world)")
-    return()
-  endif()
   set(archives dovetail_replica dovetail_replica_common dovetail_crdt)
   list(TRANSFORM archives REPLACE ".+" "$<TARGET_FILE:\\0>")
   target_link_options(${name} PRIVATE
     LINKER:--whole-archive ${archives} LINKER:--no-whole-archive)
 endfunction()
+
+# No request runs through these, so the tests need them sooner rather than fast.
+if(CMAKE_BUILD_TYPE STREQUAL Debug AND DOVETAIL_HOOKS AND NOT DOVETAIL_SANITIZE)
+  foreach(target dovetaild dovetail-bench dovetail_backup dovetail_ca
+                 dovetail_console dovetail_server dovetail_web)
+    target_link_libraries(${target} PRIVATE dovetail_test_flags)
+  endforeach()
+  link_optimized_first(dovetaild)
+endif()
 
 # dovetail_test(NAME SOURCES... LIBRARIES...)
 function(dovetail_test name)
@@ -55,7 +61,9 @@ function(dovetail_test name)
   add_test_executable(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE ${ARG_LIBRARIES} dovetail_test_flags
                                         dovetail_doctest)
-  link_optimized_first(${name} ${ARG_LIBRARIES})
+  if(ARG_LIBRARIES MATCHES "dovetail_(simulator|test_cluster|sim_support|swim_world)")
+    link_optimized_first(${name})
+  endif()
   if(DOVETAIL_SANITIZE MATCHES address OR
      (DOVETAIL_SANITIZE AND name MATCHES "^(net|client|edge|security)_tests$"))
     add_dependencies(sanitized ${name})
@@ -238,7 +246,7 @@ add_executable(planted_tests replica/planted_main.cc sim/marks.cc
 target_link_libraries(planted_tests PRIVATE dovetail_replica_edge
   dovetail_simulator
   dovetail_test_cluster dovetail_swim_world dovetail_test_flags dovetail_doctest)
-link_optimized_first(planted_tests dovetail_simulator)
+link_optimized_first(planted_tests)
 # One a line, with the case that catches it.
 file(STRINGS replica/planted.txt planted REGEX "^[^#]")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS

@@ -40,7 +40,10 @@ process_test("js: the example runs in Node.js, plain pages and bundles"
              js_test.py FULL Browser.test_the_example)
 process_test("js: the shopping list works in Chromium and Firefox" js_test.py
              FULL Demo)
-process_test("js: the npm package in Node.js" js_test.py FULL Package)
+process_test("js: an edge in Node.js" js_test.py Package.test_the_edge)
+process_test("js: the npm package in Node.js" js_test.py FULL Package.test_the_api
+             Package.test_end_users
+             Package.test_the_manual_runs_and_has_the_right_types)
 process_test("js: generated histories give the values that Python gets"
              js_test.py FULL Histories)
 process_test("outside: the C library and the schemas" install_test.py Native)

@@ -60,9 +60,10 @@ class Native(ClusterCase):
         declared = {name for header in self.prefix.glob(
             "include/dovetail/dovetail*.h") for name in re.findall(
                 r"(dovetail_\w+)\(", header.read_text())}
+        # Only some linkers also export the names of the versions.
+        symbols = set(exported.split()) - {"DOVETAIL_1", "DOVETAIL_2"}
         self.assertEqual(
-            {re.sub(r"@@DOVETAIL_[12]$", "", it) for it in exported.split()},
-            declared | {"DOVETAIL_1", "DOVETAIL_2"})
+            {re.sub(r"@@DOVETAIL_[12]$", "", it) for it in symbols}, declared)
 
     def test_the_c_example_with_cmake(self):
         self.save("shop.c", blocks("docs/c.md", "c")[0])

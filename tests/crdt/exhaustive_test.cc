@@ -299,7 +299,7 @@ Operation AddTo(const ObjectId& object, int64_t amount) {
 constexpr size_t kCasesOfThreeLetters = 209 * 81;
 constexpr size_t kCasesOfFourLetters = 209 * 256;
 
-TEST_CASE("Small scope: set") {
+TEST_CASE("Small scope: set" * doctest::test_suite("full")) {
   const ObjectId set{"b", "k", Type::kSet};
   const std::vector<Letter> alphabet{{OnElement(set, Verb::kAdd, "x")},
                                      {OnElement(set, Verb::kRemove, "x")},
@@ -316,7 +316,7 @@ TEST_CASE("Small scope: rwset") {
   CHECK(CheckAll(set, alphabet) == kCasesOfThreeLetters);
 }
 
-TEST_CASE("Small scope: gset") {
+TEST_CASE("Small scope: gset" * doctest::test_suite("full")) {
   const ObjectId set{"b", "k", Type::kGrowSet};
   const std::vector<Letter> alphabet{{OnElement(set, Verb::kAdd, "x")},
                                      {OnElement(set, Verb::kAdd, "y")},
@@ -347,7 +347,7 @@ TEST_CASE("Small scope: counter") {
   CHECK(CheckAll(counter, alphabet) == kCasesOfThreeLetters);
 }
 
-TEST_CASE("Small scope: register") {
+TEST_CASE("Small scope: register" * doctest::test_suite("full")) {
   const ObjectId name{"b", "k", Type::kRegister};
   // A clock that is behind writes p, one that is ahead writes q.
   const std::vector<Letter> alphabet{{WriteOf(name, Verb::kWrite, "p"), 1},
@@ -356,7 +356,7 @@ TEST_CASE("Small scope: register") {
   CHECK(CheckAll(name, alphabet) == kCasesOfThreeLetters);
 }
 
-TEST_CASE("Small scope: mv") {
+TEST_CASE("Small scope: mv" * doctest::test_suite("full")) {
   const ObjectId name{"b", "k", Type::kMultiValue};
   const std::vector<Letter> alphabet{{WriteOf(name, Verb::kWrite, "p")},
                                      {WriteOf(name, Verb::kWriteBlind, "q")},
@@ -364,7 +364,7 @@ TEST_CASE("Small scope: mv") {
   CHECK(CheckAll(name, alphabet) == kCasesOfThreeLetters);
 }
 
-TEST_CASE("Small scope: map") {
+TEST_CASE("Small scope: map" * doctest::test_suite("full")) {
   const ObjectId map{"b", "k", Type::kMap};
   const Field inner{"m", Type::kMap};
   const Field set{"s", Type::kSet};

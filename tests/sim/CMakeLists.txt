@@ -111,7 +111,8 @@ target_link_libraries(dovetail_simulator
          dovetail_redis dovetail_scenario_parser absl::str_format
   PRIVATE dovetail_flags)
 add_executable(dovetail-sim campaign/main.cc)
-target_link_libraries(dovetail-sim PRIVATE dovetail_simulator dovetail_flags)
+target_link_libraries(dovetail-sim PRIVATE dovetail_simulator dovetail_test_flags)
+link_optimized_first(dovetail-sim)
 # A fifth less CPU. Sanitizers bring an allocator of their own.
 if(NOT DOVETAIL_SANITIZE)
   find_library(JEMALLOC_LIBRARY jemalloc REQUIRED)
@@ -143,7 +144,7 @@ foreach(part RANGE 1 12)
   set(name "100 seeds agree with the oracle, part ${part} of 12")
   sim_test(${name} dovetail-sim
     ${from} --seeds=100 --skip=${skipped} --profile=mixed --brief)
-  if(part GREATER 2)
+  if(part GREATER 1)
     full_tier("sim: ${name}")
   endif()
 endforeach()
