@@ -1,6 +1,7 @@
 # With Clang, the headers that most files of a layer need are parsed once, not in
 # each batch. Builds without batches do not use this, so they find missing
 # includes.
+set(CMAKE_PCH_PROLOGUE "")  # the default would hide the warnings of our headers
 set(precompiled_base
   <algorithm> <atomic> <chrono> <cmath> <deque> <filesystem> <fstream> <functional>
   <future> <map> <memory> <optional> <random> <set> <sstream> <string> <variant>
@@ -21,14 +22,14 @@ function(add_precompiled_header name layer kind)
   target_link_libraries(${name} PRIVATE dovetail_flags absl::statusor)
   target_compile_options(${name} PRIVATE
     "SHELL:-Xclang -fno-pch-timestamp")  # for ccache
-  if(layer STREQUAL net)
+  if(layer STREQUAL "net")
     target_link_libraries(${name} PRIVATE dovetail_client_schema)
     target_include_directories(${name} SYSTEM PRIVATE ${Boost_INCLUDE_DIRS})
     target_compile_definitions(${name} PRIVATE BOOST_ASIO_NO_DEPRECATED)
   endif()
-  if(kind STREQUAL shared)
+  if(kind STREQUAL "shared")
     compile_for_shared_library(${name})
-  elseif(kind STREQUAL unoptimized)
+  elseif(kind STREQUAL "unoptimized")
     target_link_libraries(${name} PRIVATE dovetail_test_flags)
   endif()
 endfunction()
