@@ -46,7 +46,8 @@ function(link_optimized_first name)
     LINKER:--whole-archive ${archives} LINKER:--no-whole-archive)
 endfunction()
 
-# No request runs through these, so the tests need them sooner rather than fast.
+# Little of a request's time is spent in these, so the tests need them sooner
+# rather than fast.
 if(CMAKE_BUILD_TYPE STREQUAL Debug AND DOVETAIL_HOOKS AND NOT DOVETAIL_SANITIZE)
   foreach(target dovetaild dovetail-bench dovetail_backup dovetail_ca
                  dovetail_console dovetail_server dovetail_web)
@@ -239,7 +240,7 @@ if(NOT DOVETAIL_HOOKS)
 endif()
 
 # Planted bugs and unit tests that catch them.
-add_executable(planted_tests replica/planted_main.cc sim/marks.cc
+add_executable(planted_tests replica/planted_main.cc
   $<TARGET_OBJECTS:replica_tests> $<TARGET_OBJECTS:membership_tests>
   $<TARGET_OBJECTS:mirror_tests> $<TARGET_OBJECTS:autopilot_tests>
   $<TARGET_OBJECTS:home_tests>)
