@@ -47,6 +47,11 @@ bool Filling::HasCaughtUp(const Partition& partition, NodeId node,
                           const Sync::Word& word) {
   const std::pair named(partition.id(), node);
   if (caught_up_.contains(named)) return true;
+  // Under a newer ring it may have handed the partition to nodes that this
+  // node's ring does not name.
+  if (word.has_newer_ring &&
+      !DOVETAIL_MUTANT("moves: a former owner completes a new disk"))
+    return false;
   if (!Covers(partition, word)) return false;
   caught_up_.insert(named);
   return true;

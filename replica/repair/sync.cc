@@ -527,7 +527,8 @@ Sync::Word Sync::WordOfAny(NodeId node, PartitionId partition) const {
       IsNewerRing(core_.placement.ring(), peer->second.ring)) {
     return {};
   }
-  return {&peer->second.applied.compact(), peer->second.standing};
+  return {&peer->second.applied.compact(), peer->second.standing,
+          IsNewerRing(peer->second.ring, core_.placement.ring())};
 }
 
 std::vector<NodeId> Sync::OutsidersAhead(PartitionId partition) const {

@@ -137,6 +137,7 @@ class Sync final : public ShardPart {
   struct Word {
     const crdt::EventSet* events = nullptr;
     Standing standing = Standing::kPartial;
+    bool has_newer_ring = false;
   };
   Word WordOfAny(NodeId node, PartitionId partition) const;
   // Whether `node` lacks nothing that one in reach has said it has, of those
