@@ -37,6 +37,8 @@ struct Lifetime {
   uint64_t after_ms = kNever;
   uint64_t final_ms = kNever;  // after all the writes that are pending
 
+  // The time that the object had on the device before the write; 0: none.
+  uint64_t known_ms() const { return before_ms == kNever ? 0 : before_ms; }
   bool HasPassed(uint64_t now_ms) const {
     return (before_ms != 0 && before_ms <= now_ms) || after_ms <= now_ms ||
            final_ms <= now_ms;

@@ -131,7 +131,8 @@ absl::StatusOr<std::optional<MutateOutcome>> BatchPlanner::TryPlan(
                                clock_));
   clock_.timed.clear();
   for (const crdt::Operation& time : times) clock_.timed.push_back(time.object);
-  DOVETAIL_RETURN_IF_ERROR(partition_.StampWrites(*built.delta, clock_));
+  DOVETAIL_RETURN_IF_ERROR(
+      partition_.StampWrites(write.operations, *built.delta, clock_));
   MutateOutcome outcome = OutcomeOf(built);
   // Its default TTLs take at most as much again.
   const std::string& encoded = outcome.minted->delta;
@@ -149,7 +150,7 @@ absl::StatusOr<std::optional<MutateOutcome>> BatchPlanner::TryPlan(
 absl::StatusOr<MutateOutcome> BatchPlanner::Repeat(crdt::SessionDelta& built) {
   DOVETAIL_MARK("conditions: a retry of what is applied");
   DOVETAIL_RETURN_IF_ERROR(
-      partition_.StampWrites(*built.delta, clock_, /*is_retry=*/true));
+      partition_.StampWrites({}, *built.delta, clock_, /*is_retry=*/true));
   MutateOutcome outcome = OutcomeOf(built);
   const crdt::DotRun& events = built.delta->events;
   if (!partition_.applied().Covers(events)) {
@@ -227,7 +228,7 @@ absl::Status BatchPlanner::AddWithDefaultTtls(
   DOVETAIL_ASSIGN_OR_RETURN(crdt::SessionDelta ttls,
                             Build(times, AuthorId::kTrusted));
   if (!ttls.delta) return absl::OkStatus();
-  DOVETAIL_RETURN_IF_ERROR(partition_.StampWrites(*ttls.delta, clock_));
+  DOVETAIL_RETURN_IF_ERROR(partition_.StampWrites(times, *ttls.delta, clock_));
   return Add(*ttls.delta, ttls.delta->Encode());
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "crdt/hooks.h"
 #include "crdt/json/mutators.h"
 
 namespace dovetail::replica {
@@ -94,26 +93,6 @@ std::vector<size_t> DefaultTtlCandidates(
     }
   }
   return candidates;
-}
-
-std::set<crdt::ObjectId> WithUnseenValues(
-    absl::Span<const crdt::Operation> operations,
-    absl::FunctionRef<bool(crdt::Dot)> is_applied) {
-  // A counter's entries are updated in place, so they stay earlier values.
-  const auto is_unseen = [&](const auto& leaf) {
-    return leaf.second.tallies.empty() &&
-           !std::ranges::all_of(leaf.second.dots, is_applied);
-  };
-  std::set<crdt::ObjectId> objects;
-  for (const crdt::Operation& one : operations) {
-    if (one.observed &&
-        !one.observed->leaves.contains(crdt::Path::OfExpiry()) &&
-        std::ranges::any_of(one.observed->leaves, is_unseen) &&
-        !DOVETAIL_MUTANT(
-            "ttl: an overwrite of an unseen value gets the default"))
-      objects.insert(one.object);
-  }
-  return objects;
 }
 
 }  // namespace dovetail::replica

@@ -7,7 +7,6 @@
 #include <set>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/types/span.h"
 #include "crdt/operation.h"
 #include "replica/bucket_properties.h"
@@ -38,14 +37,6 @@ bool ReplacesObject(const crdt::Operation& operation);
 std::vector<size_t> DefaultTtlCandidates(
     absl::Span<const crdt::Operation> operations,
     const std::vector<bool>& not_observed);
-
-// The objects in which the batch replaces a value that this node has not
-// applied, and for which its tokens show no expiry time. They exist elsewhere,
-// perhaps without a TTL. No replica would cancel a default, because none of the
-// earlier values may be left.
-std::set<crdt::ObjectId> WithUnseenValues(
-    absl::Span<const crdt::Operation> operations,
-    absl::FunctionRef<bool(crdt::Dot)> is_applied);
 
 }  // namespace dovetail::replica
 

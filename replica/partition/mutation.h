@@ -33,6 +33,8 @@ struct ExpiryClock {
   uint64_t written_ms = 0;
   // Objects that get a time from the next delta, so that these values have one.
   std::vector<crdt::ObjectId> timed = {};
+  // Of an edge's write: the times that the edge knew.
+  absl::Span<const Lifetime> lifetimes = {};
   // The mutation removes what it finds expired, and does nothing else: what is
   // written there while a large object goes in parts is none of it.
   bool only_expired = false;

@@ -420,7 +420,7 @@ absl::StatusOr<MutateOutcome> Partition::ApplyMinted(
     std::optional<crdt::Delta> delta, MutateOutcome outcome,
     const ExpiryClock& clock, AuthorId author) {
   if (!delta) return outcome;
-  DOVETAIL_RETURN_IF_ERROR(StampWrites(*delta, clock));
+  DOVETAIL_RETURN_IF_ERROR(StampWrites(operations, *delta, clock));
   std::string encoded = delta->Encode();
   if (encoded.size() > crdt::kDeltaBytesMax) {
     return absl::ResourceExhaustedError(absl::StrCat(

@@ -259,7 +259,8 @@ class Partition {
       absl::Span<const crdt::Operation> operations, const ExpiryClock& clock,
       AuthorId author) const;
   // Before this node applies a delta that it has built. `is_retry`: it has.
-  absl::Status StampWrites(crdt::Delta& delta, const ExpiryClock& clock,
+  absl::Status StampWrites(absl::Span<const crdt::Operation> operations,
+                           crdt::Delta& delta, const ExpiryClock& clock,
                            bool is_retry = false);
   // Applies what `operations` have come to, if anything, as events of this
   // node, and says so in `outcome`.

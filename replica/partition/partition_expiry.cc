@@ -167,27 +167,18 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
   // Without write times, a default would also cover values that survive.
   std::set<crdt::ObjectId> recreated;
   if (records_write_times_) recreated = RecreatedIn(operations);
-  const std::set<crdt::ObjectId> elsewhere = WithUnseenValues(
-      operations, [this](crdt::Dot dot) { return applied().Covers(dot); });
   for (const size_t i : DefaultTtlCandidates(operations, not_observed)) {
     const crdt::ObjectId& object = operations[i].object;
     const uint64_t ttl_ms = DefaultTtlOf(*clock.buckets, object);
     if (ttl_ms == 0) continue;
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring expiring,
                               rows_.objects().ExpiryOf(object));
-    const bool exists = expiring.exists() || elsewhere.contains(object);
+    const bool exists =
+        expiring.exists() || ReplacesUnseenValue(operations, object, applied());
     const bool begins_anew = ReplacesTime(operations[i]) ||
                              recreated.contains(object) ||
                              std::ranges::count(expired.ended, object) > 0;
-    if (exists && !begins_anew) {
-      // It had no TTL, and the value that would cancel this default is gone.
-      if (elsewhere.contains(object) && expiring.times.provisional) {
-        crdt::Operation& persist = times.emplace_back();
-        persist.object = object;
-        persist.verb = crdt::Verb::kPersist;
-      }
-      continue;
-    }
+    if (exists && !begins_anew) continue;
     DOVETAIL_MARK("expiry: by what the bucket says");
     crdt::Operation time;
     time.object = object;
@@ -212,11 +203,21 @@ std::vector<crdt::Operation> Partition::NeversFor(
   return crdt::NeverAfterPersists(operations);
 }
 
-absl::Status Partition::StampWrites(crdt::Delta& delta,
-                                    const ExpiryClock& clock, bool is_retry) {
+absl::Status Partition::StampWrites(
+    absl::Span<const crdt::Operation> operations, crdt::Delta& delta,
+    const ExpiryClock& clock, bool is_retry) {
   if (!records_write_times_) return absl::OkStatus();
-  absl::Status status = is_retry ? AddStoredWriteTimes(rows_.objects(), delta)
-                                 : AddWriteTimes(rows_.objects(), clock, delta);
+  const auto was_untimed = [&](const crdt::ObjectId& object) {
+    const auto knew_time = [&](const Lifetime& one) {
+      return one.known_ms() != 0 && operations[one.operation].object == object;
+    };
+    return ReplacesUnseenValue(operations, object, applied()) &&
+           std::ranges::none_of(clock.lifetimes, knew_time) &&
+           !DOVETAIL_MUTANT("ttl: a concurrent default covers an overwrite");
+  };
+  absl::Status status =
+      is_retry ? AddStoredWriteTimes(rows_.objects(), delta)
+               : AddWriteTimes(rows_.objects(), clock, was_untimed, delta);
   state_.Note(status);
   return status;
 }

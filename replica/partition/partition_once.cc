@@ -98,7 +98,8 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
     if (!times.empty()) return MutateFirst(times, stamp);
   }
   if (records_write_times_) {
-    DOVETAIL_RETURN_IF_ERROR(StampWrites(*built.delta, clock, is_retry));
+    DOVETAIL_RETURN_IF_ERROR(
+        StampWrites(operations, *built.delta, clock, is_retry));
     encoded = built.delta->Encode();
   }
   DOVETAIL_ASSIGN_OR_RETURN(const ApplyOutcome result,

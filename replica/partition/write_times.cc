@@ -73,7 +73,8 @@ absl::StatusOr<crdt::ExpiryTimes> TimesAfter(ObjectRows& rows,
 }
 
 absl::StatusOr<std::optional<crdt::WriteTime>> WriteTimeFor(
-    ObjectRows& rows, const ExpiryClock& clock, LeavesOfObject leaves) {
+    ObjectRows& rows, const ExpiryClock& clock, WasUntimed was_untimed,
+    LeavesOfObject leaves) {
   const ObjectChange change(leaves);
   if (!change.adds_value)
     return change.adds_setting() ? std::optional(crdt::WriteTime())
@@ -101,9 +102,11 @@ absl::StatusOr<std::optional<crdt::WriteTime>> WriteTimeFor(
   if (stored.at_ms > at_ms && !gets_time && IsOneLeaf(object.type) &&
       !DOVETAIL_MUTANT("ttl: a slow overwrite lowers the write time"))
     at_ms = stored.at_ms;
-  return crdt::WriteTime{std::min(at_ms, crdt::kExpiresMsMax),
-                         !gets_time && (times.latest_ms == 0 ||
-                                        (times.provisional && stored.untimed))};
+  const bool untimed =
+      !gets_time &&
+      (times.latest_ms == 0 ||
+       (times.provisional && (stored.untimed || was_untimed(object))));
+  return crdt::WriteTime{std::min(at_ms, crdt::kExpiresMsMax), untimed};
 }
 
 template <class Compute>
@@ -149,10 +152,28 @@ size_t CountLeavesOfObject(LeavesOfObject leaves) {
   return count;
 }
 
+bool ReplacesUnseenValue(absl::Span<const crdt::Operation> operations,
+                         const crdt::ObjectId& object,
+                         const Coverage& applied) {
+  const auto is_applied = [&](crdt::Dot dot) { return applied.Covers(dot); };
+  // A counter's entries are updated in place, so they stay earlier values.
+  const auto is_unseen = [&](const auto& leaf) {
+    return leaf.second.tallies.empty() &&
+           !std::ranges::all_of(leaf.second.dots, is_applied);
+  };
+  return std::ranges::any_of(operations, [&](const crdt::Operation& one) {
+    return one.observed && one.object == object &&
+           !one.observed->leaves.contains(crdt::Path::OfExpiry()) &&
+           std::ranges::any_of(one.observed->leaves, is_unseen) &&
+           !DOVETAIL_MUTANT(
+               "ttl: an overwrite of an unseen value gets the default");
+  });
+}
+
 absl::Status AddWriteTimes(ObjectRows& rows, const ExpiryClock& clock,
-                           crdt::Delta& delta) {
+                           WasUntimed was_untimed, crdt::Delta& delta) {
   return SetWriteTimes(delta, [&](LeavesOfObject leaves) {
-    return WriteTimeFor(rows, clock, leaves);
+    return WriteTimeFor(rows, clock, was_untimed, leaves);
   });
 }
 

@@ -6,10 +6,12 @@
 #include <cstddef>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/types/span.h"
 #include "crdt/delta.h"
 #include "crdt/operation.h"
+#include "replica/partition/coverage.h"
 #include "replica/partition/mutation.h"
 #include "replica/partition/object_rows.h"
 
@@ -18,10 +20,21 @@ namespace dovetail::replica {
 // How many leaves, from the first on, belong to the same object.
 size_t CountLeavesOfObject(absl::Span<const crdt::DeltaLeaf> leaves);
 
+// Whether the batch replaces a value of `object` that this node has not
+// applied, and for which its token shows no expiry time. The object then exists
+// elsewhere, perhaps without a TTL, and no earlier value may be left there to
+// cancel a default.
+bool ReplacesUnseenValue(absl::Span<const crdt::Operation> operations,
+                         const crdt::ObjectId& object, const Coverage& applied);
+
+// Whether the writer has seen the object without a TTL, in values that have not
+// arrived here.
+using WasUntimed = absl::FunctionRef<bool(const crdt::ObjectId&)>;
+
 // At the coordinator, before it applies `delta`. Only objects that get a value
 // or a time need one.
 absl::Status AddWriteTimes(ObjectRows& rows, const ExpiryClock& clock,
-                           crdt::Delta& delta);
+                           WasUntimed was_untimed, crdt::Delta& delta);
 // For a retry of a delta that is applied here: it is no later write.
 absl::Status AddStoredWriteTimes(ObjectRows& rows, crdt::Delta& delta);
 

@@ -12,6 +12,7 @@
 #include "crdt/json/collect.h"
 #include "replica/edge_events.h"
 #include "replica/partition/default_ttl.h"
+#include "replica/partition/write_times.h"
 
 namespace dovetail::replica {
 namespace {
@@ -100,9 +101,7 @@ crdt::ObservedToken WithoutLostDots(const crdt::ObservedToken& token,
 
 // The time that the edge knew for an object that is absent here; 0: none.
 uint64_t KnownTimeOf(const std::optional<Lifetime>& lifetime) {
-  return lifetime && lifetime->before_ms != Lifetime::kNever
-             ? lifetime->before_ms
-             : 0;
+  return lifetime ? lifetime->known_ms() : 0;
 }
 
 }  // namespace
@@ -154,17 +153,12 @@ UploadExpiry::UploadExpiry(Partition& partition, const ExpiryClock& clock,
   if (!partition.records_write_times()) return;
   for (const crdt::ObjectId& object : RecreatedIn(operations))
     targets_[object].replaces_time = true;
-  const auto is_applied = [&partition](crdt::Dot dot) {
-    return partition.applied().Covers(dot);
-  };
-  for (const crdt::ObjectId& object :
-       WithUnseenValues(operations, is_applied)) {
-    Target& target = targets_[object];
+  for (auto& [object, target] : targets_) {
     const bool restarts = target.replaces_time ||
                           (target.lifetime && target.lifetime->is_default);
-    target.may_get_default &= restarts;
-    target.replaces_unseen_value = !restarts && !target.changes_expiry &&
-                                   KnownTimeOf(target.lifetime) == 0;
+    if (!restarts && DefaultTtlOf(object, target) > 0 &&
+        ReplacesUnseenValue(operations, object, partition.applied()))
+      target.may_get_default = false;
   }
 }
 
@@ -209,13 +203,6 @@ absl::StatusOr<std::optional<MutateOutcome>> UploadExpiry::Prepare() {
                               rows().ExpiryOf(object));
     target.existed = here.exists();
     target.expires_ms = here.expires_ms();
-    // It had no TTL, and the value that would cancel this default is gone.
-    if (target.replaces_unseen_value && here.times.provisional) {
-      DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf settings,
-                                rows().Get(object, crdt::Path::OfExpiry()));
-      DOVETAIL_RETURN_IF_ERROR(RemoveProvisional(object, settings).status());
-      target.expires_ms = 0;
-    }
   }
   // A restore does not suspend a time that a running node sets. But the backup
   // may hold this very write, and an extension after it.
@@ -233,6 +220,7 @@ absl::StatusOr<std::optional<MutateOutcome>> UploadExpiry::Prepare() {
 ExpiryClock UploadExpiry::ClockOfDelta() const {
   ExpiryClock clock;
   clock.written_ms = written_ms();
+  clock.lifetimes = upload_.info.lifetimes;
   for (const auto& [object, target] : targets_) {
     if (DefaultTtlOf(object, target) > 0 ||
         (!target.existed && !target.changes_expiry &&

@@ -80,7 +80,6 @@ class UploadExpiry {
     bool replaces_time = false;
     bool replaces_value = false;
     bool may_get_default = false;
-    bool replaces_unseen_value = false;  // and knows of no time for it
     std::optional<Lifetime> lifetime;
   };
 

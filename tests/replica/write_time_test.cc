@@ -360,7 +360,7 @@ TEST_CASE(
 }
 
 TEST_CASE(
-    "TTLs: an overwrite of an unseen value removes a concurrent default") {
+    "TTLs: an overwrite of an unseen value cancels a concurrent default") {
   for (const Type type : {Type::kRegister, Type::kMultiValue, Type::kJson}) {
     for (const std::string writer : {"client", "session", "edge"}) {
       CAPTURE(type);

@@ -37,6 +37,7 @@ std::string ProfileOfHunt(const std::string& mutant,
                           const std::string& profile) {
   static const std::map<std::string, std::string> own = {
       {"filling: who has heard nobody has all", "corners"},
+      {"moves: a former owner completes a new disk", "corners"},
       {"moves: an ack by a newer ring counts", "corners"},
       {"moves: an answer by a newer ring counts", "corners"},
       {"moves: one word is enough", "corners"},
@@ -304,6 +305,7 @@ bool TakesMany(const std::string& mutant) {
       "truncate: on what is not durable",
       "truncate: waits for nobody",
       "ttl: a backlog is not awaited",
+      "ttl: a concurrent default covers an overwrite",
       "ttl: a delayed message sets the clock back",
       "ttl: a slow overwrite lowers the write time",
       "ttl: an overwrite of an unseen value gets the default",
