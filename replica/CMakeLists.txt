@@ -28,9 +28,7 @@ endif()
 
 # One node as a deterministic state machine. RocksDB stays in its own library,
 # so that nothing else in replica/ can reach it.
-add_library(dovetail_replica STATIC ${edge_core_rows} ${edge_core_pieces}
-  # An edge does not call these, but partition/documents.cc refers to them.
-  partition/coverage.cc partition/fold_table.cc partition/partition_state.cc)
+add_library(dovetail_replica STATIC ${edge_core_rows} ${edge_core_pieces})
 set(only_for_nodes
   cluster/admission.cc
   cluster/announcements.cc
@@ -82,6 +80,9 @@ set(only_for_nodes
   measure/request_window.cc
   measure/transfer_pace.cc
   measure/transfer_rates.cc
+  partition/coverage.cc
+  partition/document_context.cc
+  partition/fold_table.cc
   partition/journal.cc
   partition/source_rows.cc
   partition/log_blocks.cc
@@ -98,6 +99,7 @@ set(only_for_nodes
   partition/partition_retire.cc
   partition/partition_rows.cc
   partition/partition_scrub.cc
+  partition/partition_state.cc
   partition/range_progress.cc
   partition/range_question.cc
   partition/session_shares.cc

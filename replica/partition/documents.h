@@ -8,16 +8,12 @@
 #ifndef DOVETAIL_REPLICA_PARTITION_DOCUMENTS_H_
 #define DOVETAIL_REPLICA_PARTITION_DOCUMENTS_H_
 
-#include <cstdint>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
-#include "absl/strings/string_view.h"
+#include "crdt/context.h"
 #include "crdt/delta.h"
 #include "replica/bucket_properties.h"
-#include "replica/partition/coverage.h"
-#include "replica/partition/range_progress.h"
 
 namespace dovetail::replica {
 
@@ -30,39 +26,6 @@ std::vector<crdt::ObjectId> DocumentsAwaitingParents(
 // Errors: as of CheckValueLength.
 absl::Status CheckDocumentValues(const crdt::Delta& delta,
                                  const BucketDefaults& buckets);
-
-// The causal context of a document's row: E, its folds and X, and what a
-// hash-tree repair in progress has established. It borrows its arguments.
-class DocumentContext {
- public:
-  DocumentContext(const FoldedContext& context, FoldTable& folds,
-                  const RangeProgress& progress, absl::string_view row_key)
-      : context_(context),
-        folds_(folds),
-        progress_(progress),
-        row_key_(row_key) {}
-
-  // Errors of all methods: as of FoldedContext::At.
-
-  // After a join with a delta, or with the row of another replica.
-  absl::Status Collect(crdt::Leaf& joined,
-                       const crdt::DeltaLeafContext& theirs) const;
-  absl::Status Collect(crdt::Leaf& joined, const FoldedContext& theirs) const;
-
-  // The entries of `change` whose parents have been removed from `held`, as
-  // offsets into `events`.
-  absl::StatusOr<std::vector<uint32_t>> FindLost(
-      const crdt::Leaf& held, const crdt::DotRun& events,
-      const crdt::DeltaLeaf& change) const;
-
- private:
-  absl::StatusOr<bool> Knows(crdt::Dot dot) const;
-
-  const FoldedContext& context_;
-  FoldTable& folds_;
-  const RangeProgress& progress_;
-  const absl::string_view row_key_;
-};
 
 }  // namespace dovetail::replica
 

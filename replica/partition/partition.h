@@ -42,6 +42,7 @@
 #include "replica/bucket_properties.h"
 #include "replica/ids.h"
 #include "replica/options.h"
+#include "replica/partition/document_context.h"
 #include "replica/partition/documents.h"
 #include "replica/partition/journal.h"
 #include "replica/partition/mutation.h"
