@@ -13,6 +13,7 @@ add_library(dovetail_client STATIC
   movable_reads.cc
   once_session.cc
   once_submitter.cc
+  cluster_time.cc
   retry_barrier.cc
   router.cc
   routes.cc

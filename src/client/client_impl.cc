@@ -144,6 +144,20 @@ void Client::Impl::SubmitIndexes(
                                Deadline(absl::ZeroDuration())));
 }
 
+void Client::Impl::AskTime(absl::Duration timeout,
+                           internal::OnAnswer<uint64_t> done) {
+  Submit(internal::MakeLookup<net::Hello>(
+      [this](Session& session, Session::Done<net::Hello> then) {
+        session.Hello(options_.name, who_.session_secret, std::move(then));
+      },
+      [done =
+           std::move(done)](const absl::StatusOr<net::Hello>& hello) mutable {
+        if (!hello.ok()) return done(hello.status());
+        done(hello->time_ms);
+      },
+      Deadline(timeout)));
+}
+
 absl::StatusOr<std::unique_ptr<internal::WatchRunner>> Client::Impl::Watch(
     const replica::Subscription& keys, absl::string_view cursor,
     std::function<void(const Changes&)> changed,

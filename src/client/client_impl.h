@@ -93,8 +93,10 @@ class Client::Impl final : public internal::Caller, public internal::Lister {
   absl::Status CheckReachable() const override {
     return router_->home().CheckReachable();
   }
-  // A client of the same nodes on one connection, which is what the two above
-  // are about.
+  void AskTime(absl::Duration timeout,
+               internal::OnAnswer<uint64_t> done) override;
+  // A client of the same nodes on one connection, which the calls above refer
+  // to.
   std::unique_ptr<Impl> ForSession(std::string secret = "") const {
     ClientOptions options = options_;
     options.route = false;

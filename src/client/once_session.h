@@ -67,6 +67,12 @@ class Caller : public Submitter {
   virtual void NextNode() = 0;
   // Errors: Unavailable if no node accepts a connection.
   virtual absl::Status CheckReachable() const { return absl::OkStatus(); }
+  // As net::Hello::time_ms. `done` may run before it returns.
+  virtual void AskTime(
+      absl::Duration /*timeout*/,
+      absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done) {
+    done(0);
+  }
 };
 
 class OnceSubmitter;

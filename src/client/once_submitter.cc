@@ -54,7 +54,12 @@ bool HasEdits(const std::vector<Mutation>& operations) {
   return std::ranges::count(operations, crdt::Verb::kEdit, &Mutation::verb) > 0;
 }
 
-// The reads that show what `operation` is to remove or to replace.
+bool IsTtl(const Mutation& operation) {
+  return operation.verb == crdt::Verb::kExpireIn;
+}
+
+ClusterTime::Local LocalClocks() { return {absl::Now(), SteadyNow()}; }
+
 // Whether all that it observes is when the object expires, which every page
 // has.
 bool IsOfExpiry(const Mutation& operation) {
@@ -94,6 +99,7 @@ absl::Status CarryRead(const crdt::ReadResult& read, Mutation& operation) {
   return absl::OkStatus();
 }
 
+// The reads that show what `operation` is to remove or to replace.
 std::vector<replica::ReadRequest> ReadsFor(const Mutation& operation) {
   replica::ReadRequest read;
   read.spec.object = operation.object;
@@ -245,8 +251,11 @@ void OnceSubmitter::ReadTokens(LaneId id, Job& job) {
       reads.emplace_back(i, std::move(read));
     }
   }
-  if (reads.empty()) return Prepare(id, job);
-  job.reads_left = reads.size();
+  const bool needs_time = std::ranges::any_of(operations, IsTtl) &&
+                          cluster_time_.NeedsReading(LocalClocks());
+  job.reads_left = reads.size() + (needs_time ? 1 : 0);
+  if (job.reads_left == 0) return Prepare(id, job);
+  if (needs_time) ReadTime(id, options.timeout);
   for (auto& [operation, read] : reads) {
     caller_->Submit(std::move(read), options,
                     [this, id, index = operation](Result result) {
@@ -284,6 +293,23 @@ void OnceSubmitter::OnToken(LaneId id, size_t operation, Result result) {
       mutation.observed = std::move(token);
     }
   }
+  FinishRead(id, job);
+}
+
+void OnceSubmitter::ReadTime(LaneId id, absl::Duration timeout) {
+  caller_->AskTime(timeout, [this, id, asked_at = SteadyNow()](
+                                const absl::StatusOr<uint64_t>& time_ms) {
+    if (time_ms.ok() && *time_ms != 0 && *time_ms < crdt::kExpiresMsMax) {
+      cluster_time_.Learn(absl::FromUnixMillis(static_cast<int64_t>(*time_ms)),
+                          asked_at, LocalClocks());
+    }
+    Job& job = *lanes_.at(id).jobs.front();
+    job.read_status.Update(time_ms.status());
+    FinishRead(id, job);
+  });
+}
+
+void OnceSubmitter::FinishRead(LaneId id, Job& job) {
   if (--job.reads_left > 0) return;
   if (job.read_status.ok()) return Prepare(id, job);
   job.ForgetTokens();
@@ -311,6 +337,11 @@ void OnceSubmitter::Prepare(LaneId id, Job& job) {
   std::vector<Mutation> operations =
       job.documents.empty() ? std::exchange(job.request.operations, {})
                             : job.request.operations;
+  const auto cluster_ms = static_cast<uint64_t>(
+      absl::ToUnixMillis(cluster_time_.At(LocalClocks())));
+  for (Mutation& one : operations) {
+    if (IsTtl(one)) crdt::MakeAbsolute(one, cluster_ms);
+  }
   job.appended = crdt::NeverAfterPersists(operations).size();
   auto prepared = lanes_.at(id).writer.Prepare(
       std::move(operations), stamp, std::exchange(job.documents, {}));

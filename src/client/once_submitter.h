@@ -21,6 +21,7 @@
 #include "crdt/hlc.h"
 #include "crdt/session.h"
 #include "replica/ids.h"
+#include "src/client/cluster_time.h"
 #include "src/client/once_session.h"
 
 namespace dovetail::internal {
@@ -57,7 +58,7 @@ class OnceSubmitter final : public Submitter {
     int timeouts = 0;  // each lengthens the next attempt: the owners may be far
     absl::Duration pause;
     uint64_t connection = 0;  // when it was last submitted
-    // Reads of tokens that are unanswered, and how they went.
+    // Reads of tokens or of the time that are unanswered, and how they went.
     size_t reads_left = 0;
     absl::Status read_status;
     std::vector<size_t>
@@ -85,6 +86,8 @@ class OnceSubmitter final : public Submitter {
   void Begin(LaneId id);
   void ReadTokens(LaneId id, Job& job);
   void OnToken(LaneId id, size_t operation, Result result);
+  void ReadTime(LaneId id, absl::Duration timeout);
+  void FinishRead(LaneId id, Job& job);
   void Prepare(LaneId id, Job& job);
   void Send(LaneId id);
   void OnResult(LaneId id, Result result);
@@ -104,6 +107,7 @@ class OnceSubmitter final : public Submitter {
   std::vector<Doubtful> in_doubt_;
   std::atomic<size_t> in_doubt_count_{0};
   crdt::HybridClock clock_;
+  ClusterTime cluster_time_;
   std::atomic<bool> closing_{false};
   bool ended_ = false;  // it has said its last words
 };

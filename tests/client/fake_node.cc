@@ -9,6 +9,7 @@
 #include <thread>
 #include <utility>
 
+#include "absl/time/clock.h"
 #include "crdt/check.h"
 #include "net/io/event_loop.h"
 #include "net/io/message_stream.h"
@@ -32,6 +33,7 @@ struct Knobs {
   uint32_t newest_version = wire::PROTOCOL_VERSION;
   replica::NodeId id{0};
   uint64_t epoch = 0;
+  std::optional<absl::Duration> clock_ahead;
   replica::RingStamp ring;
   replica::RingStamp last_ring;
   std::optional<net::ClusterView> view;
@@ -106,10 +108,14 @@ class FakeNode::State::Service final : public wire::Dovetail::Server {
 
   kj::Promise<void> hello(HelloContext context) override {
     std::lock_guard<std::mutex> lock(state_.knobs.mutex);
-    net::EncodeHello({state_.knobs.newest_version, state_.knobs.oldest_version,
-                      "fake", state_.knobs.id, "fake",
-                      MemoryReplica::kPartitions, state_.knobs.epoch},
-                     context.getResults());
+    const std::optional<absl::Duration> ahead = state_.knobs.clock_ahead;
+    const int64_t time_ms =
+        ahead ? absl::ToUnixMillis(absl::Now() + *ahead) : 0;
+    net::EncodeHello(
+        {state_.knobs.newest_version, state_.knobs.oldest_version, "fake",
+         state_.knobs.id, "fake", MemoryReplica::kPartitions,
+         state_.knobs.epoch, static_cast<uint64_t>(time_ms)},
+        context.getResults());
     return kj::READY_NOW;
   }
 
@@ -419,6 +425,11 @@ void FakeNode::SetHello(replica::NodeId id, uint64_t epoch) {
   std::lock_guard<std::mutex> lock(state_->knobs.mutex);
   state_->knobs.id = id;
   state_->knobs.epoch = epoch;
+}
+
+void FakeNode::SetClockAhead(absl::Duration ahead) {
+  std::lock_guard<std::mutex> lock(state_->knobs.mutex);
+  state_->knobs.clock_ahead = ahead;
 }
 
 void FakeNode::SetRing(const replica::RingStamp& ring) {

@@ -61,6 +61,9 @@ class FakeNode {
   void SetVersions(uint32_t oldest, uint32_t newest);
   // Says of itself in hello: its id and the epoch of its ring.
   void SetHello(replica::NodeId id, uint64_t epoch);
+  // Reports in hello a time that is so far ahead of this machine's. Without it,
+  // it does not know the time.
+  void SetClockAhead(absl::Duration ahead);
   // Says beside its answers, to who goes by an older ring, that it goes by
   // this.
   void SetRing(const replica::RingStamp& ring);

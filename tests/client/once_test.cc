@@ -2,11 +2,14 @@
 #include <doctest/doctest.h>
 
 #include <chrono>
+#include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/time/clock.h"
 #include "capnp/message.h"
 #include "net/wire/client_codec.h"
 #include "replica/retry_after.h"
@@ -291,6 +294,40 @@ TEST_CASE("OnceSession: a token read is retried only if waiting can help") {
   node.Refuse(1, replica::WithRetryAfter(refusal, absl::Milliseconds(1)));
   CHECK(counter.Reset().ok());
   CHECK(Counter(*client, "c") == 0);
+}
+
+TEST_CASE("OnceSession: a TTL counts from the cluster's time") {
+  const absl::Duration ttl = absl::Hours(10);
+  const std::map<std::string, std::function<bool(OnceSession&)>> writes = {
+      {"with a write",
+       [&](OnceSession& db) {
+         return db.bucket("b").set("k").Add("y", {.ttl = ttl}).ok();
+       }},
+      {"alone",
+       [&](OnceSession& db) {
+         return db.bucket("b").set("k").ExpireIn(ttl).ok();
+       }},
+      {"with a batch", [&](OnceSession& db) {
+         Batch batch;
+         batch.bucket("b").set("k").Add("y");
+         return db.Run(batch, {.ttl = ttl}).ok();
+       }}};
+  for (const auto& write : writes) {
+    for (const int hours_behind : {0, 1, 24, -1}) {
+      CAPTURE(write.first);
+      CAPTURE(hours_behind);
+      FakeNode node;
+      auto [client, session] = Open({node.address()});
+      const auto set = session->bucket("b").set("k");
+      // A node that has just started does not know the time yet.
+      REQUIRE(set.Add("x", {.ttl = ttl}).ok());
+      node.SetClockAhead(absl::Hours(hours_behind));
+      REQUIRE(write.second(*session));
+      const absl::Time expected = absl::Now() + absl::Hours(hours_behind) + ttl;
+      CHECK(absl::AbsDuration(set.Read()->expires.value() - expected) <
+            absl::Minutes(10));
+    }
+  }
 }
 
 TEST_CASE("Batch: a TTL applies to each of its objects") {
