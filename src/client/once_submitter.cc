@@ -430,12 +430,12 @@ void OnceSubmitter::TryAgain(LaneId id, const absl::Status& why,
   job.pause = std::max(job.pause,
                        net::RetryAfterOf(why).value_or(absl::ZeroDuration()));
   if (SteadyNow() + job.pause >= job.deadline) return Finish(id, why);
-  // Overload is no reason to go; and of all that failed over one connection,
-  // unless it broke by itself, one gives it up.
-  if (!absl::IsResourceExhausted(why) &&
-      job.connection == caller_->connection()) {
-    caller_->NextNode();
-  }
+  // Overload is no reason to change nodes. Nor is a limit, unless another node
+  // may have applied the operation: that one would accept it again.
+  const bool stays = absl::IsResourceExhausted(why) &&
+                     (!job.in_doubt || net::RetryAfterOf(why).has_value());
+  // Of all that failed over one connection, only the first gives it up.
+  if (!stays && job.connection == caller_->connection()) caller_->NextNode();
   caller_->After(job.pause, [this, id, next] { (this->*next)(id); });
   job.pause = std::min(2 * job.pause, kPauseMax);
 }

@@ -330,6 +330,18 @@ TEST_CASE("OnceSession: a TTL counts from the cluster's time") {
   }
 }
 
+TEST_CASE("OnceSession: a write in doubt leaves a node that has no room") {
+  FakeNode first;
+  FakeNode second;
+  auto [client, session] = Open({first.address(), second.address()});
+  const auto counter = session->bucket("b").counter("c");
+  first.Refuse(1, absl::UnavailableError("no answer from the owners"));
+  second.Refuse(1'000, absl::ResourceExhaustedError("no room"));
+  CHECK(counter.Add(1).ok());
+  CHECK(second.keys().size() == 1);
+  CHECK(session->in_doubt() == 0);
+}
+
 TEST_CASE("Batch: a TTL applies to each of its objects") {
   FakeNode node;
   auto [client, session] = Open({node.address()});
