@@ -84,6 +84,23 @@ bool IsUsable(const OpaqueHandle<T>* handle) {
   return handle != nullptr && !handle->fork.inherited();
 }
 
+// Non-blocking, and closed on exec. A failure sets errno.
+bool OpenPipe(int ends[2]) {
+#ifdef __APPLE__  // it has no pipe2
+  if (pipe(ends) != 0) return false;
+  const auto configure = [](int end) {
+    return fcntl(end, F_SETFD, FD_CLOEXEC) == 0 &&
+           fcntl(end, F_SETFL, O_NONBLOCK) == 0;
+  };
+  if (configure(ends[0]) && configure(ends[1])) return true;
+  close(ends[0]);
+  close(ends[1]);
+  return false;
+#else
+  return pipe2(ends, O_CLOEXEC | O_NONBLOCK) == 0;
+#endif
+}
+
 }  // namespace
 
 absl::Status CurrentException() {
@@ -217,11 +234,7 @@ const dovetail_value* dovetail_field(const dovetail_value* value,
 
 dovetail_queue* dovetail_queue_new() {
   int ends[2];
-  if (pipe(ends) != 0) return nullptr;
-  for (const int end : ends) {
-    fcntl(end, F_SETFD, FD_CLOEXEC);
-    fcntl(end, F_SETFL, O_NONBLOCK);
-  }
+  if (!OpenPipe(ends)) return nullptr;
   try {
     return new dovetail_queue{
         {std::make_shared<CompletionQueue>(ends[0], ends[1])}};
