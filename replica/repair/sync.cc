@@ -180,6 +180,7 @@ void Sync::OnSummary(NodeId from, PartitionId id, const Summary& summary,
   state.applied = FoldedSet(summary.applied);
   state.durable = FoldedSet(summary.durable);
   state.heard = true;
+  state.heard_at = now.steady;
   state.owner = summary.pull;
   state.ring = summary.ring;
   state.standing = summary.standing;

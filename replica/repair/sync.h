@@ -175,6 +175,7 @@ class Sync final : public ShardPart {
     FoldedSet durable;
     crdt::EventSet unlogged;  // of what this node lacked then, not in its log
     bool heard = false;
+    absl::Duration heard_at;
     bool owner = false;  // it said that it is one, by `ring`
     RingStamp ring;
     Standing standing = Standing::kComplete;

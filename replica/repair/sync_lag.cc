@@ -83,8 +83,16 @@ crdt::EventSet Sync::Backlog(PartitionId partition) const {
   const Coverage applied = core_.Get(partition).applied();
   for (auto it = peers_.lower_bound({partition, NodeId{}});
        it != peers_.end() && it->first.first == partition; ++it) {
-    if (it->second.heard && core_.IsUp(it->first.second))
-      backlog.UnionWith(applied.Missing(it->second.applied.compact()));
+    const NodeId node = it->first.second;
+    const PeerState& peer = it->second;
+    // A fallback node repeats its summary while it holds anything. If it drops
+    // or loses its hints, it only falls silent.
+    const bool is_outdated =
+        !core_.placement.Owns(node, partition) &&
+        core_.steady - peer.heard_at > 2 * core_.options.sync_period_max &&
+        !DOVETAIL_MUTANT("ttl: lost hints are awaited forever");
+    if (peer.heard && core_.IsUp(node) && !is_outdated)
+      backlog.UnionWith(applied.Missing(peer.applied.compact()));
   }
   return backlog;
 }

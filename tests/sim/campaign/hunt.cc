@@ -37,7 +37,7 @@ std::string ProfileOfHunt(const std::string& mutant,
                           const std::string& profile) {
   static const std::map<std::string, std::string> own = {
       {"filling: who has heard nobody has all", "corners"},
-      {"moves: a former owner completes a new disk", "corners"},
+      {"moves: a former owner completes a new disk", "ttls"},
       {"moves: an ack by a newer ring counts", "corners"},
       {"moves: an answer by a newer ring counts", "corners"},
       {"moves: one word is enough", "corners"},
@@ -309,6 +309,7 @@ bool TakesMany(const std::string& mutant) {
       "ttl: a delayed message sets the clock back",
       "ttl: a slow overwrite lowers the write time",
       "ttl: an overwrite of an unseen value gets the default",
+      "ttl: lost hints are awaited forever",
       "ttl: the default of an edge is not provisional",
       "ttl: the reaper compares the layouts of a counter",
   };
