@@ -120,8 +120,13 @@ void Filling::OnTurnFailed(const FailedTurn& /*why*/) {
   for (const PartitionId id : core_.touched) {
     Partition& partition = core_.Get(id);
     if (!core_.placement.moves() && !partition.state().newborn()) continue;
+    // An empty owner that reaches no other serves reads, but is not complete.
+    const bool is_complete =
+        core_.StandingOf(id) == Standing::kComplete &&
+        (core_.placement.moves() ||
+         DOVETAIL_MUTANT("moves: a full disk completes a new disk"));
     if (!core_.IsOwner(id) || partition.state().emptying() ||
-        partition.tenure() || core_.StandingOf(id) == Standing::kComplete) {
+        partition.tenure() || is_complete) {
       continue;
     }
     DOVETAIL_MARK("filling: to be filled, though that cannot be written down");

@@ -38,6 +38,7 @@ std::string ProfileOfHunt(const std::string& mutant,
   static const std::map<std::string, std::string> own = {
       {"filling: who has heard nobody has all", "corners"},
       {"moves: a former owner completes a new disk", "ttls"},
+      {"moves: a full disk completes a new disk", "ttls"},
       {"moves: an ack by a newer ring counts", "corners"},
       {"moves: an answer by a newer ring counts", "corners"},
       {"moves: one word is enough", "corners"},
