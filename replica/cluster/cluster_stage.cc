@@ -210,8 +210,18 @@ absl::Status Cluster::Commit(uint64_t base_epoch, absl::Duration now,
   if (rule == CommitRule::kSafe && !voting_.required()) {
     DOVETAIL_RETURN_IF_ERROR(CheckTransfers());
   }
+  // The origin comes from the members, so the new ones would create another.
+  const auto stays = [this](const RingMember& member) {
+    return ring_->Find(member.id) != nullptr;
+  };
+  if (provisional() && std::ranges::none_of(plan.target.members, stays)) {
+    DOVETAIL_MARK("cluster: all founders would leave before they have met");
+    return absl::FailedPreconditionError(
+        "the cluster's initial members have not all met yet, so at least one "
+        "of them has to stay; start the others, and commit again");
+  }
   for (const RingMember& member : plan.target.members) {
-    if (ring_->Find(member.id) != nullptr) continue;
+    if (stays(member)) continue;
     DOVETAIL_RETURN_IF_ERROR(
         CheckCompatible(member.id, crdt::Word(member.name)));
   }

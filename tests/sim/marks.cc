@@ -47,6 +47,8 @@ constexpr MarkElsewhere kMarks[] = {
     // Saved plans reach these.
     {"autopilot: no member would keep data", nullptr, nullptr},
     {"cluster: a founder may have resigned", nullptr, nullptr},
+    {"cluster: all founders would leave before they have met", nullptr,
+     nullptr},
     {"conditions: an increment outlives its batch", nullptr, nullptr},
     {"edge: discards a write that waits for lost events", nullptr, nullptr},
     {"votes: a joiner has not connected", nullptr, nullptr},
