@@ -230,6 +230,8 @@ class Shard {
   // The middle of the clocks that it knows of (measure/peer_clocks.h); 0 until
   // these are most of the owners of some partition.
   uint64_t ClusterTimeMs(Now now) const;
+  // The same, however few it knows: the time by which it dates writes.
+  uint64_t MedianClockMs(Now now) const;
   // How far the hybrid clock is ahead of `wall_ms`, in milliseconds.
   int64_t ClockAheadMs(uint64_t wall_ms) const;
   // Names of buckets after `after` of which the node (not this shard alone)

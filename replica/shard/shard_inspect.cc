@@ -179,7 +179,11 @@ uint64_t Shard::ClusterTimeMs(Now now) const {
            core.peer_clocks.KnowsMost(core.identity.self,
                                       core.placement.Owners(it->id()), now);
   });
-  return known ? core.peer_clocks.Time(now) : 0;
+  return known ? MedianClockMs(now) : 0;
+}
+
+uint64_t Shard::MedianClockMs(Now now) const {
+  return state_->core.peer_clocks.Time(now);
 }
 
 int64_t Shard::ClockAheadMs(uint64_t wall_ms) const {

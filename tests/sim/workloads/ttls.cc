@@ -120,8 +120,8 @@ class TtlWorkload final : public Workload {
       const replica::Now now{
           world_.now(), world_.node(node).clock.WallMs(world_.sim().now_us())};
       const uint64_t its =
-          world_.shard(node, PartitionOf(item)).ClusterTimeMs(now);
-      if (its != 0) least = std::min(least, static_cast<int64_t>(its));
+          world_.shard(node, PartitionOf(item)).MedianClockMs(now);
+      least = std::min(least, static_cast<int64_t>(its));
     }
     return least - 1;
   }
