@@ -25,9 +25,11 @@ using rocksdb::Slice;
 
 constexpr char kBlockBytes = 8;
 constexpr char kPropertiesAt = 16;
-constexpr char kMetadataAt = 32;
-constexpr char kIndexAt = 72;
+constexpr char kMetadataAt = 80;
+constexpr char kIndexAt = 120;
 constexpr absl::string_view kPropertiesName = "rocksdb.properties";
+constexpr absl::string_view kIndexTypeName =
+    "rocksdb.block.based.table.index.type";
 constexpr size_t kTrailerBytes = 5;
 // Behind all keys of ours, none of which begins with so many bytes of ones.
 constexpr char kLastKeyBytes = 64;
@@ -53,15 +55,20 @@ Image MakeImage() {
   index += {0, kBlockBytes};
   index += restarts;
   // A compaction in RocksDB 9 dereferences the properties of every input
-  // (CompactionJob::UpdateCompactionStats), so there is an empty block of them.
+  // (CompactionJob::UpdateCompactionStats), and RocksDB 11 requires the index
+  // type among them: 0 is binary search.
+  std::string properties = {0, kIndexTypeName.size(), 4};
+  absl::StrAppend(&properties, kIndexTypeName);
+  properties.append(4, '\0');
+  properties += restarts;
   std::string metadata = {0, kPropertiesName.size(), 2};
   absl::StrAppend(&metadata, kPropertiesName);
-  metadata += {kPropertiesAt, kBlockBytes};
+  metadata += {kPropertiesAt, static_cast<char>(properties.size())};
   metadata += restarts;
   Image image;
   image.blocks.assign(kIndexAt, '\0');
   image.blocks.replace(0, kBlockBytes, restarts);
-  image.blocks.replace(kPropertiesAt, kBlockBytes, restarts);
+  image.blocks.replace(kPropertiesAt, properties.size(), properties);
   image.blocks.replace(kMetadataAt, metadata.size(), metadata);
   image.blocks += index;
   image.blocks.append(kTrailerBytes, '\0');
