@@ -161,12 +161,14 @@ bool IsTiled(absl::string_view bytes) {
     if (bytes.size() - at < kLogHeaderBytes) return false;
     const size_t payload = static_cast<unsigned char>(bytes[at + 4]) |
                            static_cast<unsigned char>(bytes[at + 5]) << 8;
-    if (kLogHeaderBytes + payload > left) return false;
+    if (kLogHeaderBytes + payload > std::min(left, bytes.size() - at)) {
+      return false;
+    }
     const auto type = static_cast<unsigned char>(bytes[at + 6]);
     if (type < kLogRecordWhole || type > kLogRecordLast) return false;
     at += kLogHeaderBytes + payload;
   }
-  return at - bytes.size() < kLogHeaderBytes;
+  return true;
 }
 
 // The real file system, whose modes are built in: so it finds made what it is

@@ -233,6 +233,29 @@ TEST_CASE("Adapter: a file cut at any byte leaves a state that was") {
   CHECK(outcomes[Outcome::kRefused] > 500);
 }
 
+TEST_CASE("Adapter: a manifest record that grew is not taken for a torn one") {
+  const Database database = SmallDatabase();
+  const auto manifest = std::find_if(
+      database.names.begin(), database.names.end(),
+      [](const std::string& name) { return ManifestNumber(name) != 0; });
+  REQUIRE(manifest != database.names.end());
+  // A record is checksum:32 length:16 type:8 payload, and these are short.
+  const std::string& bytes = database.Bytes(*manifest);
+  size_t last = 0;
+  for (size_t at = 0; at < bytes.size();
+       at += 7 + static_cast<unsigned char>(bytes[at + 4])) {
+    REQUIRE(bytes[at + 5] == 0);
+    last = at;
+  }
+  for (int more = 1; more <= 8; ++more) {
+    CAPTURE(more);
+    const Medium medium = With(database, *manifest, [&](std::string& damaged) {
+      damaged[last + 4] = static_cast<char>(damaged[last + 4] + more);
+    });
+    CHECK(Judge(database, medium) == Outcome::kRefused);
+  }
+}
+
 TEST_CASE("Adapter: the floor survives a power failure as the log does") {
   Database database = SmallDatabase();
   database.medium = database.medium.After({});
