@@ -14,7 +14,7 @@
 namespace dovetail::replica {
 
 // The last argument of DB::Open and its siblings, like C++23's std::out_ptr.
-// They take a plain pointer before version 10, and a unique_ptr from 11 on.
+// From version 11 on, they no longer accept a plain pointer.
 class OutDb {
  public:
   explicit OutDb(std::unique_ptr<rocksdb::DB>& db) : db_(db) {}

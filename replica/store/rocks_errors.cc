@@ -20,14 +20,22 @@ bool EndsInOneOf(const rocksdb::Status& status,
   });
 }
 
+// A checkpoint that cannot clear its staging directory is "aborted", and keeps
+// only the text of its cause (CheckpointImpl::CreateCheckpoint in RocksDB 11).
+bool IsIoError(const rocksdb::Status& status) {
+  return status.IsIOError() ||
+         (status.IsAborted() &&
+          absl::StrContains(status.ToString(), "IO error: "));
+}
+
 // A failure to write the OPTIONS file keeps only the text of its cause.
 bool IsFull(const rocksdb::Status& status) {
   return status.IsNoSpace() ||
-         (status.IsIOError() && EndsInOneOf(status, {EDQUOT, ENOSPC}));
+         (IsIoError(status) && EndsInOneOf(status, {EDQUOT, ENOSPC}));
 }
 
 bool IsForbidden(const rocksdb::Status& status) {
-  return status.IsIOError() &&
+  return IsIoError(status) &&
          EndsInOneOf(status, {EACCES, EPERM, EROFS, ENOTDIR});
 }
 
@@ -42,7 +50,7 @@ bool IsDamage(const rocksdb::Status& status) {
 }
 
 bool IsPassing(const rocksdb::Status& status) {
-  return status.IsIOError() && EndsInOneOf(status, {EMFILE, ENFILE, ENOMEM});
+  return IsIoError(status) && EndsInOneOf(status, {EMFILE, ENFILE, ENOMEM});
 }
 
 absl::Status ToStatus(const rocksdb::Status& status, absl::string_view action) {
@@ -57,7 +65,7 @@ absl::Status ToStatus(const rocksdb::Status& status, absl::string_view action) {
   }
   if (IsFull(status)) return absl::ResourceExhaustedError(message);
   if (IsPassing(status)) return absl::UnavailableError(message);
-  if (status.IsCorruption() || status.IsIOError()) {
+  if (status.IsCorruption() || IsIoError(status)) {
     return absl::DataLossError(message);
   }
   return absl::UnavailableError(message);
