@@ -61,9 +61,10 @@ class Native(ClusterCase):
             "include/dovetail/dovetail*.h") for name in re.findall(
                 r"(dovetail_\w+)\(", header.read_text())}
         # Only some linkers also export the names of the versions.
-        symbols = set(exported.split()) - {"DOVETAIL_1", "DOVETAIL_2"}
-        self.assertEqual(
-            {re.sub(r"@@DOVETAIL_[12]$", "", it) for it in symbols}, declared)
+        versions = {"DOVETAIL_1", "DOVETAIL_2"}
+        symbols = [it.partition("@@") for it in set(exported.split()) - versions]
+        self.assertEqual({name for name, _, _ in symbols}, declared)
+        self.assertEqual({version for _, _, version in symbols}, versions)
 
     def test_the_c_example_with_cmake(self):
         self.save("shop.c", blocks("docs/c.md", "c")[0])
