@@ -17,6 +17,8 @@ constexpr absl::Duration kLatestOf = absl::Minutes(1);
 // the reading before it.
 constexpr int64_t kUsualDelayMs = 50;
 constexpr absl::Duration kDoubtedFor = absl::Milliseconds(500);
+// A peer may have queued a message shortly before this process started.
+constexpr absl::Duration kQueuedBeforeStart = absl::Seconds(2);
 
 int64_t BaseOf(uint64_t wall_ms, Now now) {
   return static_cast<int64_t>(wall_ms) - absl::ToInt64Milliseconds(now.steady);
@@ -24,7 +26,8 @@ int64_t BaseOf(uint64_t wall_ms, Now now) {
 
 }  // namespace
 
-void PeerClocks::Heard(NodeId peer, uint64_t wall_ms, Now now) {
+void PeerClocks::Heard(NodeId peer, uint64_t wall_ms, Now now,
+                       absl::Duration uptime) {
   if (wall_ms == 0) return;
   Clock heard{BaseOf(wall_ms, now), now.steady};
   const auto last = clocks_.find(peer);
@@ -34,8 +37,12 @@ void PeerClocks::Heard(NodeId peer, uint64_t wall_ms, Now now) {
     return;
   const int64_t own_ms = BaseOf(now.wall_ms, now);
   const std::optional<int64_t> earlier_ms = Find(peer, now);
-  if (heard.base_ms + kUsualDelayMs <
-          std::min(own_ms, earlier_ms.value_or(own_ms)) &&
+  const int64_t behind_ms =
+      std::min(own_ms, earlier_ms.value_or(own_ms)) - heard.base_ms;
+  const bool may_be_delayed =
+      absl::Milliseconds(behind_ms) <= uptime + kQueuedBeforeStart ||
+      DOVETAIL_MUTANT("ttl: a node starts by its own fast clock");
+  if (behind_ms > kUsualDelayMs && may_be_delayed &&
       !DOVETAIL_MUTANT("ttl: a delayed message sets the clock back")) {
     heard.earlier_ms = earlier_ms;
     heard.doubted_until = has_last && last->second.doubted_until > now.steady

@@ -7,7 +7,9 @@
 // came within a minute the latest clock counts. After a pause, a node finds
 // only such messages at first, and would date the waiting writes back to before
 // expiry times that had passed. So a reading that sets a peer's clock back
-// counts only after half a second, in which newer messages can correct it.
+// counts only after half a second, in which newer messages can correct it,
+// unless no delay can explain it: a node that starts with a fast clock must not
+// go by that.
 //
 // Of an odd number of clocks the middle one is right as long as most of them
 // are. Of an even number the earlier of the two in the middle is taken: in
@@ -27,8 +29,10 @@ namespace dovetail::replica {
 
 class PeerClocks {
  public:
-  // Said by a peer in a message that has just come; 0: it does not say.
-  void Heard(NodeId peer, uint64_t wall_ms, Now now);
+  // Said by a peer in a message that has just come; 0: it does not say. No
+  // message has been under way for longer than this process's `uptime`.
+  void Heard(NodeId peer, uint64_t wall_ms, Now now,
+             absl::Duration uptime = absl::InfiniteDuration());
 
   // The clock of the peer against this node's own, in milliseconds; nullopt if
   // it has not said anything for an hour.

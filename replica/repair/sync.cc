@@ -169,7 +169,8 @@ void Sync::TellAll(PartitionId partition) {
 void Sync::OnSummary(NodeId from, PartitionId id, const Summary& summary,
                      Now now) {
   Partition& partition = core_.Get(id);
-  core_.peer_clocks.Heard(from, summary.wall_ms, now);
+  core_.peer_clocks.Heard(from, summary.wall_ms, now,
+                          now.steady - core_.opened);
   if (partition.state().quarantined()) return;
   PeerState& state = peers_[{id, from}];
   const Coverage theirs(summary.applied, partition.folds());

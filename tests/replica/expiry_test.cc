@@ -499,6 +499,13 @@ TEST_CASE("PeerClocks: messages that waited for a pause set no clock back") {
   CHECK(clocks.Time({absl::Seconds(201), 1'101'000}) == 1'100'999);
 }
 
+TEST_CASE("PeerClocks: a node that starts with a fast clock is outvoted") {
+  const Now now{absl::Seconds(100), 1'000'000 + 3'600'000};
+  PeerClocks clocks;
+  clocks.Heard(NodeId{1}, 1'000'000, now, /*uptime=*/absl::Milliseconds(50));
+  CHECK(clocks.Time(now) == 1'000'000);
+}
+
 TEST_CASE("PeerClocks: a majority agrees, differs, or is not known") {
   using Agreement = PeerClocks::Agreement;
   const Now now{absl::Seconds(100), 1'000'000};
