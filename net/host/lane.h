@@ -229,7 +229,9 @@ class Host::Lane {
       const bool due = now.steady >= shard_.next_deadline();
       if (due) shard_.HandleTimers(now);
       if (!EndTurn()) return;
-      if (due && index_ == 0) host_.NoteTime(shard_.ClusterTimeMs(now), now);
+      // Clients that ask right after a start need it as soon as it is known.
+      if (index_ == 0 && (due || host_.ClusterTimeMs() == 0))
+        host_.NoteTime(shard_.ClusterTimeMs(now), now);
       const absl::Duration end = SteadyNow();
       disk_.OnTurnEnded(end);
       Pace(end - now.steady, inputs);

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "absl/time/clock.h"
 #include "net/admin/bucket_admin.h"
 #include "net/io/promised.h"
 #include "net/io/repeated_log.h"
@@ -110,6 +111,7 @@ class Service final : public wire::Dovetail::Server {
     Hello hello = serving_.backend.hello;
     hello.epoch = serving_.backend.ring().epoch;
     if (serving_.backend.time_ms) hello.time_ms = serving_.backend.time_ms();
+    hello.own_time_ms = static_cast<uint64_t>(absl::ToUnixMillis(absl::Now()));
     if (context.getParams().getEdge() && serving_.backend.edge_info) {
       owed_->edge_info = serving_.backend.edge_info();
       hello.edge = *owed_->edge_info;

@@ -450,6 +450,7 @@ void EncodeHello(const Hello& hello, wire::HelloReply::Builder out) {
   out.setPartitions(hello.partitions);
   out.setEpoch(hello.epoch);
   out.setTimeMs(hello.time_ms);
+  out.setOwnTimeMs(hello.own_time_ms);
   if (!hello.edge) return;
   auto edge = out.initEdge();
   edge.setCluster(AsText(hello.edge->cluster));

@@ -49,6 +49,7 @@ absl::StatusOr<Hello> DecodeHello(wire::HelloReply::Reader in) {
     out.partitions = in.getPartitions();
     out.epoch = in.getEpoch();
     out.time_ms = in.getTimeMs();
+    out.own_time_ms = in.getOwnTimeMs();
     if (!in.hasEdge()) return out;
     const auto given = in.getEdge();
     EdgeInfo& edge = out.edge.emplace();

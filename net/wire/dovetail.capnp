@@ -115,6 +115,7 @@ struct HelloReply {
   # too few, or is of an earlier release.
   timeMs @7 :UInt64;
   edge @8 :EdgeInfo;  # null unless asked for, and from earlier releases
+  ownTimeMs @9 :UInt64;  # by the node's own clock; 0 from earlier releases
 }
 
 struct EdgeInfo {

@@ -145,17 +145,12 @@ void Client::Impl::SubmitIndexes(
 }
 
 void Client::Impl::AskTime(absl::Duration timeout,
-                           internal::OnAnswer<uint64_t> done) {
+                           internal::OnAnswer<net::Hello> done) {
   Submit(internal::MakeLookup<net::Hello>(
       [this](Session& session, Session::Done<net::Hello> then) {
         session.Hello(options_.name, who_.session_secret, std::move(then));
       },
-      [done =
-           std::move(done)](const absl::StatusOr<net::Hello>& hello) mutable {
-        if (!hello.ok()) return done(hello.status());
-        done(hello->time_ms);
-      },
-      Deadline(timeout)));
+      std::move(done), Deadline(timeout)));
 }
 
 absl::StatusOr<std::unique_ptr<internal::WatchRunner>> Client::Impl::Watch(

@@ -94,7 +94,7 @@ class Client::Impl final : public internal::Caller, public internal::Lister {
     return router_->home().CheckReachable();
   }
   void AskTime(absl::Duration timeout,
-               internal::OnAnswer<uint64_t> done) override;
+               internal::OnAnswer<net::Hello> done) override;
   // A client of the same nodes on one connection, which the calls above refer
   // to.
   std::unique_ptr<Impl> ForSession(std::string secret = "") const {

@@ -5,12 +5,13 @@
 namespace dovetail::internal {
 
 void ClusterTime::Learn(absl::Time time, absl::Duration asked_at,
-                        const Local& now) {
-  reading_ = {time, now.steady - asked_at, now};
+                        const Local& now, bool confirmed) {
+  if (!confirmed && reading_ && reading_->confirmed && !HasJumped(now)) return;
+  reading_ = {time, now.steady - asked_at, now, confirmed};
 }
 
 bool ClusterTime::NeedsReading(const Local& now) const {
-  return !reading_ || HasJumped(now) ||
+  return !reading_ || !reading_->confirmed || HasJumped(now) ||
          now.steady - reading_->received.steady > kReadingLifetime;
 }
 

@@ -25,7 +25,9 @@ class ClusterTime {
   static constexpr absl::Duration kJumpMax = absl::Milliseconds(100);
 
   // A node reported `time` between `asked_at`, by the steady clock, and `now`.
-  void Learn(absl::Time time, absl::Duration asked_at, const Local& now);
+  // Unless other nodes have `confirmed` it, it serves until a better one comes.
+  void Learn(absl::Time time, absl::Duration asked_at, const Local& now,
+             bool confirmed = true);
   bool NeedsReading(const Local& now) const;
   // The local wall clock, if the last reading allows that it is right.
   absl::Time At(const Local& now) const;
@@ -35,6 +37,7 @@ class ClusterTime {
     absl::Time time;
     absl::Duration round_trip;
     Local received;
+    bool confirmed;
   };
   bool HasJumped(const Local& now) const;
 

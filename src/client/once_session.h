@@ -42,6 +42,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "crdt/dot.h"
+#include "net/client_types.h"
 #include "src/client/handles.h"
 #include "src/client/types.h"
 
@@ -67,11 +68,11 @@ class Caller : public Submitter {
   virtual void NextNode() = 0;
   // Errors: Unavailable if no node accepts a connection.
   virtual absl::Status CheckReachable() const { return absl::OkStatus(); }
-  // As net::Hello::time_ms. `done` may run before it returns.
+  // For the times in it. `done` may run before it returns.
   virtual void AskTime(
       absl::Duration /*timeout*/,
-      absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done) {
-    done(0);
+      absl::AnyInvocable<void(absl::StatusOr<net::Hello>)> done) {
+    done(net::Hello());
   }
 };
 

@@ -298,13 +298,17 @@ void OnceSubmitter::OnToken(LaneId id, size_t operation, Result result) {
 
 void OnceSubmitter::ReadTime(LaneId id, absl::Duration timeout) {
   caller_->AskTime(timeout, [this, id, asked_at = SteadyNow()](
-                                const absl::StatusOr<uint64_t>& time_ms) {
-    if (time_ms.ok() && *time_ms != 0 && *time_ms < crdt::kExpiresMsMax) {
-      cluster_time_.Learn(absl::FromUnixMillis(static_cast<int64_t>(*time_ms)),
-                          asked_at, LocalClocks());
+                                const absl::StatusOr<net::Hello>& hello) {
+    if (hello.ok()) {
+      const bool confirmed = hello->time_ms != 0;
+      const uint64_t time_ms = confirmed ? hello->time_ms : hello->own_time_ms;
+      if (time_ms != 0 && time_ms < crdt::kExpiresMsMax) {
+        cluster_time_.Learn(absl::FromUnixMillis(static_cast<int64_t>(time_ms)),
+                            asked_at, LocalClocks(), confirmed);
+      }
     }
     Job& job = *lanes_.at(id).jobs.front();
-    job.read_status.Update(time_ms.status());
+    job.read_status.Update(hello.status());
     FinishRead(id, job);
   });
 }

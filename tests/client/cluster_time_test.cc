@@ -49,5 +49,16 @@ TEST_CASE("ClusterTime: a reading ends with its age, or a jump of the clock") {
   CHECK(time.At(set_back) > kTrue - kRoundTrip);
 }
 
+TEST_CASE("ClusterTime: one node's clock serves until a time is confirmed") {
+  const absl::Time slow = kTrue - absl::Hours(1);
+  ClusterTime time;
+  time.Learn(kTrue + absl::Seconds(5), {}, {slow, {}}, /*confirmed=*/false);
+  CHECK(time.At({slow, {}}) == kTrue + absl::Seconds(5));
+  CHECK(time.NeedsReading({slow, {}}));
+  time.Learn(kTrue, {}, {slow, {}});
+  time.Learn(kTrue + absl::Seconds(5), {}, {slow, {}}, /*confirmed=*/false);
+  CHECK(time.At({slow, {}}) == kTrue);
+}
+
 }  // namespace
 }  // namespace dovetail::internal
