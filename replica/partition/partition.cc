@@ -237,7 +237,7 @@ absl::Status Partition::ApplyLeaf(const crdt::DotRun& events,
   };
   // It belongs to the values: these may have been removed here already.
   std::optional<crdt::WriteTime> written = leaf.written;
-  if (written && !crdt::AddsValue(leaf)) written = crdt::WriteTime();
+  if (written && !crdt::AddsValue(leaf)) written = WriteTimeBesideValues(leaf);
   return rows_.objects().Update(leaf.object, leaf.path, scope, join, changes,
                                 written);
 }

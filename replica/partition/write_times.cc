@@ -188,6 +188,17 @@ absl::Status AddStoredWriteTimes(ObjectRows& rows, crdt::Delta& delta) {
                        });
 }
 
+crdt::WriteTime WriteTimeBesideValues(const crdt::DeltaLeaf& leaf) {
+  // An unknown write time would say that removing the expiry time leaves values
+  // without a TTL. But these get a time, perhaps in a delta that is to follow.
+  constexpr crdt::WriteTime kLongAgo{.at_ms = 1};
+  const bool gets_time =
+      leaf.path.IsExpiry() && leaf.written->at_ms != 0 &&
+      !leaf.written->untimed &&
+      !DOVETAIL_MUTANT("ttl: replacing a time cancels the next default");
+  return gets_time ? kLongAgo : crdt::WriteTime();
+}
+
 absl::Status ForgetReplacedWrites(ObjectRows& rows, const crdt::DotRun& events,
                                   LeavesOfObject leaves) {
   const crdt::ObjectId& object = leaves.front().object;

@@ -38,6 +38,10 @@ absl::Status AddWriteTimes(ObjectRows& rows, const ExpiryClock& clock,
 // For a retry of a delta that is applied here: it is no later write.
 absl::Status AddStoredWriteTimes(ObjectRows& rows, crdt::Delta& delta);
 
+// What a replica merges for a leaf that has a write time but adds no value. It
+// cancels no expiry time.
+crdt::WriteTime WriteTimeBesideValues(const crdt::DeltaLeaf& leaf);
+
 // Before a replica joins the leaves of one object. If they replace all of its
 // values, what the header says about those must not cancel the new time.
 absl::Status ForgetReplacedWrites(ObjectRows& rows, const crdt::DotRun& events,
