@@ -174,6 +174,7 @@ set(only_for_nodes
   shard/shard_inspect.cc
   shard/shard_quick.cc
   shard/shard_turn.cc
+  shard/write_time_filter.cc
   store/log_entry.cc
   store/bucket_size.cc
 )

@@ -229,7 +229,7 @@ void TellShard(Input&& input, replica::Shard& shard, replica::Now now) {
                  std::get_if<replica::ShardControl::NewIndexes>(&input)) {
     shard.HandleIndexes(std::move(indexes->indexes), now);
   } else if (const auto* features = std::get_if<NewFeatures>(&input)) {
-    shard.HandleFeatures(features->enabled);
+    shard.HandleFeatures(features->enabled, features->presumes_write_times);
   } else if (const auto* pause =
                  std::get_if<replica::ShardControl::PauseTransfers>(&input)) {
     shard.PauseTransfers(pause->paused);

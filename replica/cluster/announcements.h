@@ -48,6 +48,10 @@ class Announcements {
   absl::Status CheckSupported(FeatureSet features,
                               const std::map<NodeId, std::string>& nodes) const;
 
+  // Whether all nodes that were heard from support `feature`.
+  bool AllHave(Feature feature) const;
+  // Whether most members of `ring` have been heard from.
+  bool HasMostOf(const RingSpec& ring) const;
   // Whether `ring` is known to belong to a cluster that existed before.
   bool IsExistingCluster(const RingSpec& ring) const;
   // The default features that all members of a new cluster support. Empty until

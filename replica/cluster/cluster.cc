@@ -36,6 +36,7 @@ Cluster::Cluster(const MembershipOptions& options, MemberInfo self,
       announced_.Of(process_.node).value_or(Announcement());
   announced_.KeepMembersOf(config_);
   announced_.Record(process_.node, own);
+  had_met_most_ = announced_.HasMostOf(config_.ring->ring());
   OnChanged(/*new_ring=*/true, std::nullopt, now);
 }
 
@@ -418,6 +419,7 @@ void Cluster::RecordHello(NodeId peer, absl::Duration now) {
   announced_.Record(peer, *hello);
   unsaved_ = true;
   if (UpdateFounding()) OnChanged(/*new_ring=*/false, std::nullopt, now);
+  TellFeatures();
 }
 
 bool Cluster::UpdateFounding() {
@@ -478,11 +480,20 @@ absl::Status Cluster::CheckCompatible(NodeId node,
   return absl::FailedPreconditionError(UnsupportedBy(name, missing));
 }
 
+bool Cluster::PresumesWriteTimes() const {
+  // Otherwise a cluster that an earlier release created, and of which one
+  // member never started, could no longer be downgraded.
+  return provisional() && !had_met_most_ &&
+         announced_.AllHave(Feature::kWriteTimes);
+}
+
 void Cluster::TellFeatures() {
   const FeatureSet enabled = EnabledFeatures(config_);
-  if (enabled == told_features_) return;
-  told_features_ = enabled;
-  events_.push_back(ClusterEvent::NewFeatures{enabled});
+  const bool presumes = PresumesWriteTimes();
+  if (enabled == told_features_ && presumes == told_presumption_) return;
+  told_presumption_ = presumes;
+  events_.push_back(ClusterEvent::NewFeatures{enabled, presumes});
+  if (std::exchange(told_features_, enabled) == enabled) return;
   Log(absl::StrCat("cluster features enabled: ", ToString(enabled)));
   for (const NodeId node : linked_) UpdateReach(node);
 }

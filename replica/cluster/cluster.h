@@ -234,6 +234,9 @@ class Cluster {
   Applicant applicant() const;
   // A founder that has not met all the others yet.
   bool provisional() const { return !config_.origin && applicant().founder; }
+  // Such a node may instead have lost its disk in a cluster that has
+  // Feature::kWriteTimes, and its writes then need them.
+  bool PresumesWriteTimes() const;
   AwaitedOwners Awaited() const;
   // The epoch that `node` said last it goes by; 0: nothing heard.
   uint64_t EpochOf(NodeId node) const;
@@ -325,6 +328,8 @@ class Cluster {
   LoadTable loads_;
   SettingsNotifier settings_;
   FeatureSet told_features_;
+  bool told_presumption_ = false;
+  bool had_met_most_ = false;  // of the members, before this process started
   bool unsaved_ = false;
   std::vector<ClusterEvent::Any> events_;
   std::vector<ClusterEnvelope> messages_;

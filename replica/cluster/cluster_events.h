@@ -49,9 +49,11 @@ struct ClusterEvent {
   struct Restoring {
     bool restoring = false;
   };
-  // EnabledFeatures() has changed; at the start, if there are any.
+  // EnabledFeatures() or Cluster::PresumesWriteTimes() has changed; at the
+  // start, unless there is nothing to tell.
   struct NewFeatures {
     FeatureSet enabled;
+    bool presumes_write_times = false;
   };
   // Repeated when a link comes up again.
   struct Reachable {

@@ -35,6 +35,7 @@ struct ShardControl {
   };
   struct NewFeatures {
     FeatureSet enabled;
+    bool presumes_write_times = false;
   };
   struct PauseTransfers {
     bool paused = false;

@@ -545,7 +545,11 @@ bool Shard::LeaveHomes() {
   return state_->commands.Leave() && is_quiet;
 }
 
-void Shard::HandleFeatures(FeatureSet enabled) {
+void Shard::HandleFeatures(FeatureSet enabled, bool presumes_write_times) {
+  if (presumes_write_times &&
+      !DOVETAIL_MUTANT("ttl: a new disk records no write times"))
+    enabled.Add({Feature::kWriteTimes});
+  state_->write_time_filter.SetPresumed(presumes_write_times);
   state_->core.features = enabled;
   for (const auto& partition : state_->core.partitions) {
     ObjectRows& objects = partition->rows().objects();

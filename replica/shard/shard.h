@@ -143,8 +143,9 @@ class Shard {
   // The peers that are below their disk reserve, each with the first kind of
   // write that it admits.
   void HandleFullPeers(std::map<NodeId, SpaceUse> peers);
-  // The features that are enabled in the cluster have changed.
-  void HandleFeatures(FeatureSet enabled);
+  // The features that are enabled in the cluster have changed, or whether this
+  // node presumes write times (write_time_filter.h).
+  void HandleFeatures(FeatureSet enabled, bool presumes_write_times = false);
   // The node is about to stop, so it passes commands on to other owners, and
   // their senders learn of these. Returns whether none is under way, and none
   // has come since the last call: then nobody is left in doubt by the stop.

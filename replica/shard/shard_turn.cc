@@ -78,6 +78,7 @@ Output Shard::EndTurn(Now now) {
   // They are dear to move, and the next turn with any is mostly like this one.
   if (out.replies.empty()) core.output.replies.swap(out.replies);
   core.output.replies.reserve(out.replies.size());
+  s.write_time_filter.Apply(out.messages);
   s.abridger.Abridge(out.messages);
   return out;
 }

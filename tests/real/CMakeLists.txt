@@ -59,6 +59,8 @@ process_test("real: accidents with backups and copied volumes lose nothing"
              backup_accidents_test.py FULL)
 process_test("real: a restore keeps objects whose TTL was extended"
              ttl_safety_test.py restore newer_writes restore_by_node messages)
+process_test("real: a write to an empty disk survives an earlier expiry time"
+             ttl_safety_test.py FULL empty_disk)
 process_test("real: extended TTLs survive a rolling restart and a killed restore"
              ttl_safety_test.py FULL rolling_restart killed_restore)
 process_test("real: a restore refuses the deletes of a diverged cluster"

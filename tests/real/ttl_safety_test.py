@@ -7,6 +7,7 @@
 import contextlib
 import json
 import pathlib
+import shutil
 import sys
 import threading
 import time
@@ -247,6 +248,21 @@ def restore_by_node(site):
         harness.require(found == {wanted}, f"{key} is {found}, not {wanted}")
 
 
+def empty_disk(site):
+    """A node that has lost its disk knows no features until it meets a peer."""
+    site.found(*"abc")
+    passes = write_with_ttl(site, ["k"], SLOWNESS * 2)
+    site.kill(*"abc")
+    shutil.rmtree("c")
+    site.start("c", site.members("abc"))
+    sleep_until(passes + 0.5)
+    site.run("c", "set add b k new --w 1")
+    for machine in "ab":
+        site.start(machine, site.members("abc"))
+    for machine in "abc":
+        site.soon(machine, "set read b k --r all", "new")
+
+
 def messages(site):
     site.found("a")
     site.run("a", "expire b missing set 1h", "does not exist")
@@ -259,5 +275,5 @@ def messages(site):
 
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, rolling_restart, restore, killed_restore,
-                          newer_writes, restore_by_node, messages,
+                          newer_writes, restore_by_node, empty_disk, messages,
                           objects=5000))

@@ -185,6 +185,40 @@ TEST_CASE("Features: a new cluster has them once its founders have met") {
   }
 }
 
+TEST_CASE("Features: a new disk presumes write times until it knows better") {
+  constexpr FeatureSet kWithout = kNew.Without({Feature::kWriteTimes});
+  for (const FeatureSet release : {kNew, kWithout, kOld}) {
+    CAPTURE(release.bits());
+    Nodes nodes;
+    bool told = false;
+    nodes.sim().on_cluster_event = [&told, next = nodes.sim().on_cluster_event](
+                                       size_t i, const ClusterEvent::Any& any) {
+      const auto* const it = std::get_if<ClusterEvent::NewFeatures>(&any);
+      if (it != nullptr && i == 2) told = it->presumes_write_times;
+      next(i, any);
+    };
+    nodes.StartAll(3, release);
+    nodes.Heal();
+    nodes.StartEmpty(2, kNew, FirstConfig(1, 3));
+    CHECK(told);
+    nodes.Restart(2, kNew);
+    CHECK(nodes[2].PresumesWriteTimes());
+    nodes.Heal();
+    CHECK_FALSE(told);
+    CHECK(nodes.Enabled(2).Has(Feature::kWriteTimes) == (release == kNew));
+  }
+}
+
+TEST_CASE("Features: most founders that restart presume no write times") {
+  Nodes nodes;
+  nodes.StartAll(3, kNew);
+  nodes.Link(1, 2);
+  nodes.Settle();
+  CHECK(nodes[1].PresumesWriteTimes());
+  nodes.Restart(1, kNew);
+  CHECK_FALSE(nodes[1].PresumesWriteTimes());
+}
+
 TEST_CASE("Features: an earlier release cannot join a cluster that has them") {
   Nodes nodes;
   nodes.StartAll(1, kNew);

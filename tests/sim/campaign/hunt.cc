@@ -308,9 +308,13 @@ bool TakesMany(const std::string& mutant) {
       "ttl: a backlog is not awaited",
       "ttl: a concurrent default covers an overwrite",
       "ttl: a delayed message sets the clock back",
+      "ttl: a new disk records no write times",
+      "ttl: a node starts by its own fast clock",
       "ttl: a slow overwrite lowers the write time",
       "ttl: an overwrite of an unseen value gets the default",
       "ttl: lost hints are awaited forever",
+      "ttl: presumed write times are sent on",
+      "ttl: replacing a time cancels the next default",
       "ttl: the default of an edge is not provisional",
       "ttl: the reaper compares the layouts of a counter",
   };
