@@ -79,6 +79,7 @@ struct Device {
   replica::MirrorOptions options;
   replica::UploadOptions upload;
   replica::DownloadOptions download;
+  int64_t clock_offset_ms = 0;
   std::unique_ptr<Disk> disk;
   // Null while it is stopped.
   std::unique_ptr<replica::Storage> storage;
