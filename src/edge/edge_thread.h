@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "net/io/event_loop.h"
+#include "net/tls/tls_context.h"
 #include "replica/store/rocks_storage.h"
 #include "src/edge/core/edge_core.h"
 #include "src/edge/core/sync_wait.h"
