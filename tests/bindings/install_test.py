@@ -62,7 +62,8 @@ class Native(ClusterCase):
                 r"(dovetail_\w+)\(", header.read_text())}
         # Only some linkers also export the names of the versions.
         versions = {"DOVETAIL_1", "DOVETAIL_2"}
-        symbols = [it.partition("@@") for it in set(exported.split()) - versions]
+        symbols = [it.partition("@@")
+                   for it in set(exported.split()) - versions]
         self.assertEqual({name for name, _, _ in symbols}, declared)
         self.assertEqual({version for _, _, version in symbols}, versions)
 
