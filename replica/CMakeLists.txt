@@ -41,6 +41,7 @@ set(only_for_nodes
   cluster/cluster_events.cc
   cluster/cluster_holdings.cc
   cluster/cluster_snapshot.cc
+  cluster/cluster_features.cc
   cluster/cluster_stage.cc
   cluster/control_plane.cc
   cluster/enabled_features.cc

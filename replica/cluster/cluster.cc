@@ -361,7 +361,7 @@ void Cluster::UpdateReach(NodeId node) {
   }
 }
 
-// --- Admission and features -------------------------------------------------
+// --- Admission --------------------------------------------------------------
 
 void Cluster::HandleHello(NodeId peer, Announcement announcement,
                           uint64_t process, absl::Duration now) {
@@ -439,63 +439,6 @@ bool Cluster::UpdateFounding() {
 void Cluster::CreateOrigin(uint32_t replicas_goal) {
   config_.origin = {announced_.OriginIdsOf(config_.ring->ring()),
                     FirstRingDigest(config_), replicas_goal};
-}
-
-absl::Status Cluster::Enable(FeatureSet features, absl::Duration now) {
-  if (features.Without(EnabledFeatures(config_)).empty()) {
-    return absl::OkStatus();
-  }
-  DOVETAIL_RETURN_IF_ERROR(CheckSupported(features));
-  if (features.Has(Feature::kOrigin) && !config_.origin) CreateOrigin(0);
-  EnableFeatures(config_, features);
-  OnChanged(/*new_ring=*/false, std::nullopt, now);
-  return absl::OkStatus();
-}
-
-absl::Status Cluster::CheckSupported(FeatureSet features) const {
-  std::map<NodeId, std::string> nodes;
-  for (const NodeId node : reachable_) nodes[node] = NameOf(node);
-  for (const RingMember& member : ring_->spec().members) {
-    nodes[member.id] = NameOf(member.id);
-  }
-  // Previous owners still have data to transfer.
-  if (!settled_) {
-    const std::vector<NodeId>& gone = config_.ring->before()->gone;
-    for (const RingMember& member : ring_before_->spec().members) {
-      if (std::binary_search(gone.begin(), gone.end(), member.id)) continue;
-      nodes[member.id] = crdt::Word(member.name);
-    }
-  }
-  return announced_.CheckSupported(features.Without(told_features_), nodes);
-}
-
-FeatureSet Cluster::MissingAt(NodeId node) const {
-  return announced_.MissingAt(node, told_features_);
-}
-
-absl::Status Cluster::CheckCompatible(NodeId node,
-                                      const std::string& name) const {
-  const FeatureSet missing = MissingAt(node);
-  if (missing.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(UnsupportedBy(name, missing));
-}
-
-bool Cluster::PresumesWriteTimes() const {
-  // Otherwise a cluster that an earlier release created, and of which one
-  // member never started, could no longer be downgraded.
-  return provisional() && !had_met_most_ &&
-         announced_.AllHave(Feature::kWriteTimes);
-}
-
-void Cluster::TellFeatures() {
-  const FeatureSet enabled = EnabledFeatures(config_);
-  const bool presumes = PresumesWriteTimes();
-  if (enabled == told_features_ && presumes == told_presumption_) return;
-  told_presumption_ = presumes;
-  events_.push_back(ClusterEvent::NewFeatures{enabled, presumes});
-  if (std::exchange(told_features_, enabled) == enabled) return;
-  Log(absl::StrCat("cluster features enabled: ", ToString(enabled)));
-  for (const NodeId node : linked_) UpdateReach(node);
 }
 
 // --- The configuration ------------------------------------------------------
