@@ -39,6 +39,7 @@ class Scenario:
         self.bucket = unique()
         self.replicas = {}
         self.tokens = {}
+        self.due = time.time()  # the time if only waits took any
 
     def handle(self, node, kind, path):
         key, *fields = path.split("/")
@@ -67,14 +68,18 @@ class Scenario:
                     self.case.sync(*map(self.replicas.get, names))
             case ["wait", duration]:
                 time.sleep(seconds(duration))
+                self.due += seconds(duration)
             case ["expect", "all", *rest]:
                 for node in self.replicas:
                     self.step(["expect", node, *rest])
             case ["expect", node, "expires", name, "=", left, *_]:
                 end = self.object(node, name).observe().expires
-                self.case.assertAlmostEqual(
-                    end.timestamp() - time.time() if end else 0, seconds(left),
-                    delta=15 * SECOND if int(left) else 0)
+                self.case.assertEqual(end is None, int(left) == 0)
+                if end:
+                    # A busy machine also spends the TTL between the waits.
+                    at = end.timestamp() - seconds(left)
+                    self.case.assertGreater(at, self.due - 15 * SECOND)
+                    self.case.assertLess(at, time.time() + 15 * SECOND)
             case ["expect", node, kind, key, "=", *value]:
                 self.case.assertEqual(
                     shown(self.handle(node, kind, key).read()), " ".join(value))
