@@ -7,13 +7,17 @@
 set -euo pipefail
 (($# == 1 || $# == 2)) || { sed -n 's/^# //; 2p' "$0" >&2; exit 2; }
 prefix=$(readlink -m "$1")
-build=${2:-build/rocksdb}
+build=$(readlink -m "${2:-build/rocksdb}")
 units=(replica_storage_tests replica_adapter_tests replica_space_tests)
 
-# The prefix may bring a newer C++ runtime, which its RocksDB then needs.
-cmake --preset demo --fresh -B "$build" --log-level=ERROR \
+# The prefix may bring a newer C++ runtime, which its RocksDB then needs. But the
+# allocator stays this system's: conda-forge's jemalloc does not replace
+# aligned_alloc, and so crashes when it frees Asio's memory.
+mkdir -p "$build/allocator"
+ln -sf "$(c++ -print-file-name=libjemalloc.so.2)" "$build/allocator/"
+cmake --preset demo --fresh -B "$build" --log-level=WARNING \
   -DRocksDB_ROOT="$prefix" -DDOVETAIL_UNTESTED_ROCKSDB=ON \
-  -DCMAKE_EXE_LINKER_FLAGS="-L$prefix/lib -Wl,-rpath,$prefix/lib"
+  -DCMAKE_EXE_LINKER_FLAGS="-L$prefix/lib -Wl,-rpath,$build/allocator:$prefix/lib"
 found=$(sed -n 's/^RocksDB_DIR:[A-Z]*=//p' "$build/CMakeCache.txt")
 if [[ $found != "$prefix"/* ]]; then
   echo "$prefix has no CMake package of RocksDB; found only $found" >&2
