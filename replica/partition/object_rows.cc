@@ -418,6 +418,7 @@ absl::Status ObjectRows::StoreLeaf(
       header.times = crdt::ExpiryTimes::Of(object.type, header.leaves);
   }
   JoinWriteTime(object, was, written, header);
+  if (header.recorded) rows_.NoteWriteTimes();
   // A changed payload alone leaves the header of a large object alone.
   if (!header.exploded || header.count != count_before || was != header)
     DOVETAIL_RETURN_IF_ERROR(WriteHeader(at, digest_leaf));

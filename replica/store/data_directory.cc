@@ -134,10 +134,18 @@ absl::Status MakeDirectories(rocksdb::FileSystem& files,
   return SyncDirectory(files, parent);
 }
 
-absl::Status CheckFormat(const std::string& directory,
-                         absl::string_view format) {
-  const std::string expected = absl::StrCat(kFormatPrefix, kLayout, "\n");
-  if (format == expected) return absl::OkStatus();
+std::string FormatLine(Layout layout) {
+  return absl::StrCat(
+      kFormatPrefix, kLayout,
+      layout == Layout::kWithWriteTimes ? " with write times\n" : "\n");
+}
+
+absl::StatusOr<Layout> CheckFormat(const std::string& directory,
+                                   absl::string_view format) {
+  for (const Layout layout :
+       {Layout::kWithoutWriteTimes, Layout::kWithWriteTimes}) {
+    if (format == FormatLine(layout)) return layout;
+  }
   return absl::FailedPreconditionError(absl::StrCat(
       directory, " has the layout \"", format.substr(0, format.find('\n')),
       "\"; this version of Dovetail supports only layout ", kLayout));
@@ -235,8 +243,8 @@ uint64_t ManifestNumber(absl::string_view name) {
   return is_manifest ? number : 0;
 }
 
-absl::Status PrepareDataDirectory(rocksdb::FileSystem& files,
-                                  const std::string& directory) {
+absl::StatusOr<Layout> PrepareDataDirectory(rocksdb::FileSystem& files,
+                                            const std::string& directory) {
   DOVETAIL_RETURN_IF_ERROR(MakeDirectories(files, directory));
   DOVETAIL_ASSIGN_OR_RETURN(
       const std::optional<std::string> format,
@@ -245,14 +253,15 @@ absl::Status PrepareDataDirectory(rocksdb::FileSystem& files,
   const std::string current = absl::StrCat(directory, "/", kRocksCurrentFile);
   DOVETAIL_ASSIGN_OR_RETURN(const bool has_database, Exists(files, current));
   if (format.has_value()) {
-    DOVETAIL_RETURN_IF_ERROR(CheckFormat(directory, *format));
-    if (has_database) return absl::OkStatus();
+    DOVETAIL_ASSIGN_OR_RETURN(const Layout layout,
+                              CheckFormat(directory, *format));
+    if (has_database) return layout;
     // RocksDB refuses this too, but only after it has written an empty
     // manifest, by which the next try would delete all tables
     // (DBImpl::Recover).
     DOVETAIL_ASSIGN_OR_RETURN(const LogNumbers logs,
                               FindLogs(files, directory, 0));
-    if (logs.newest == 0) return absl::OkStatus();
+    if (logs.newest == 0) return layout;
     return absl::DataLossError(
         absl::StrCat(current,
                      " is missing. The database cannot be used: replace this "
@@ -263,11 +272,13 @@ absl::Status PrepareDataDirectory(rocksdb::FileSystem& files,
         directory, " holds a database but no ", kFormatFile,
         " file: it is not a Dovetail data directory, or it is incomplete"));
   }
-  return WriteFormat(files, directory);
+  DOVETAIL_RETURN_IF_ERROR(
+      WriteFormat(files, directory, Layout::kWithoutWriteTimes));
+  return Layout::kWithoutWriteTimes;
 }
 
-absl::Status CheckDataDirectory(rocksdb::FileSystem& files,
-                                const std::string& directory) {
+absl::StatusOr<Layout> CheckDataDirectory(rocksdb::FileSystem& files,
+                                          const std::string& directory) {
   DOVETAIL_ASSIGN_OR_RETURN(
       const std::optional<std::string> format,
       ReadFile(files, absl::StrCat(directory, "/", kFormatFile),
@@ -283,9 +294,8 @@ std::shared_ptr<rocksdb::Env> OwnersEnv() {
 }
 
 absl::Status WriteFormat(rocksdb::FileSystem& files,
-                         const std::string& directory) {
-  return ReplaceFile(files, directory, kFormatFile,
-                     absl::StrCat(kFormatPrefix, kLayout, "\n"));
+                         const std::string& directory, Layout layout) {
+  return ReplaceFile(files, directory, kFormatFile, FormatLine(layout));
 }
 
 absl::StatusOr<Floor> ReadFloor(rocksdb::FileSystem& files,

@@ -2,7 +2,7 @@
 //
 // FORMAT names the layout of everything else, so that a later version never
 // misreads an older one or the other way round:
-//   "dovetail data directory, layout 1\n"
+//   "dovetail data directory, layout 1" [" with write times"] "\n"
 // FLOOR is what must be there when the database is opened again:
 //   sequence ' ' manifest ' ' manifest_bytes ' ' log ' ' check '\n'
 //   numbers in decimal, each field of Floor; the check is the high half of
@@ -35,15 +35,19 @@ namespace dovetail::replica {
 inline constexpr char kFormatFile[] = "FORMAT";
 inline constexpr char kFloorFile[] = "FLOOR";
 
+// Releases before 0.4.0 open only the first. They would take write times for
+// corruption.
+enum class Layout : uint8_t { kWithoutWriteTimes, kWithWriteTimes };
+
 // Makes `directory` one of this layout if it is new or empty, else checks that
 // it is one. Returns FailedPrecondition for another layout and for a database
 // that has no FORMAT, DataLoss for one that has lost its CURRENT.
-absl::Status PrepareDataDirectory(rocksdb::FileSystem& files,
-                                  const std::string& directory);
+absl::StatusOr<Layout> PrepareDataDirectory(rocksdb::FileSystem& files,
+                                            const std::string& directory);
 
 // Checks the same of a directory that there must be, and writes nothing.
-absl::Status CheckDataDirectory(rocksdb::FileSystem& files,
-                                const std::string& directory);
+absl::StatusOr<Layout> CheckDataDirectory(rocksdb::FileSystem& files,
+                                          const std::string& directory);
 
 // The real system. What is made through it nobody but its owner can read:
 // RocksDB would let everybody on the machine.
@@ -51,7 +55,7 @@ std::shared_ptr<rocksdb::Env> OwnersEnv();
 
 // Writes FORMAT into `directory`, which must exist.
 absl::Status WriteFormat(rocksdb::FileSystem& files,
-                         const std::string& directory);
+                         const std::string& directory, Layout layout);
 
 struct Floor {
   // Of the last batch that a Sync() made safe.

@@ -53,6 +53,13 @@ bool IsPassing(const rocksdb::Status& status) {
   return IsIoError(status) && EndsInOneOf(status, {EMFILE, ENFILE, ENOMEM});
 }
 
+bool IsLockTaken(const rocksdb::Status& status) {
+  const std::string text = status.ToString();
+  return status.IsIOError() &&
+         (absl::StrContains(text, "While lock file") ||
+          absl::StrContains(text, "lock hold by current process"));
+}
+
 absl::Status ToStatus(const rocksdb::Status& status, absl::string_view action) {
   if (status.ok()) return absl::OkStatus();
   std::string message =

@@ -16,6 +16,8 @@ bool IsDamage(const rocksdb::Status& status);
 // Whether it failed for a lack of descriptors or memory, which passes: that
 // says nothing about the disk.
 bool IsPassing(const rocksdb::Status& status);
+// Whether the database is already open, here or in another process.
+bool IsLockTaken(const rocksdb::Status& status);
 
 // What the caller of a storage hears: OK, or that `action` failed.
 // ResourceExhausted: the disk is full. Unavailable: it passes. Else DataLoss.

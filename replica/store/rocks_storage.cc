@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "crdt/check.h"
@@ -42,14 +41,6 @@ constexpr std::array<const char*, kFamilyCount> kFamilyNames = {
 
 constexpr uint64_t kSpaceCheckBytes = 1 << 20;
 
-// RocksDB has no code of its own for its lock file being taken.
-bool IsLockTaken(const rocksdb::Status& status) {
-  const std::string text = status.ToString();
-  return status.IsIOError() &&
-         (absl::StrContains(text, "While lock file") ||
-          absl::StrContains(text, "lock hold by current process"));
-}
-
 }  // namespace
 
 struct RocksStorage::Impl {
@@ -66,6 +57,8 @@ struct RocksStorage::Impl {
 
   // ResourceExhausted if `batch` puts something and the disk is nearly full.
   absl::Status CheckSpace(const WriteBatch& batch);
+  bool has_write_times() const { return layout == Layout::kWithWriteTimes; }
+  absl::Status AllowWriteTimes();
   // What an earlier write failed with.
   absl::Status failure() const;
   // Returns `status`, and keeps the first one that is not OK as failure().
@@ -105,6 +98,7 @@ struct RocksStorage::Impl {
   // Committed since free space was last looked up.
   std::atomic<uint64_t> bytes_unchecked = kSpaceCheckBytes;
   std::atomic<bool> has_failed = false;
+  std::atomic<Layout> layout = Layout::kWithoutWriteTimes;
   std::atomic<uint64_t> first_log = 0;  // that this process writes
 
   mutable absl::Mutex mutex;
@@ -216,6 +210,15 @@ absl::Status RocksStorage::Impl::CheckSpace(const WriteBatch& batch) {
   if (!puts) return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(space->MeasureAndCheck(batch.space_use()));
   maintenance->reclaimer.NoteWritten(bytes_unchecked.exchange(0));
+  return absl::OkStatus();
+}
+
+absl::Status RocksStorage::Impl::AllowWriteTimes() {
+  const absl::MutexLock lock(&mutex);
+  if (has_write_times()) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(
+      WriteFormat(*patient_files, directory, Layout::kWithWriteTimes));
+  layout = Layout::kWithWriteTimes;
   return absl::OkStatus();
 }
 
@@ -343,7 +346,8 @@ RocksStorage::~RocksStorage() = default;
 absl::StatusOr<std::unique_ptr<RocksStorage>> RocksStorage::Open(
     const std::string& directory, const RocksOptions& options) {
   auto impl = std::make_unique<Impl>(options, directory);
-  DOVETAIL_RETURN_IF_ERROR(PrepareDataDirectory(*impl->files, directory));
+  DOVETAIL_ASSIGN_OR_RETURN(impl->layout,
+                            PrepareDataDirectory(*impl->files, directory));
   DOVETAIL_RETURN_IF_ERROR(impl->LoadFloor());
   const rocksdb::Status opened = impl->OpenDatabase(options);
   if (IsLockTaken(opened)) {
@@ -367,7 +371,8 @@ absl::StatusOr<std::unique_ptr<RocksStorage>> RocksStorage::Open(
 absl::StatusOr<std::unique_ptr<RocksStorage>> RocksStorage::OpenForReading(
     const std::string& directory, const RocksOptions& options) {
   auto impl = std::make_unique<Impl>(options, directory);
-  DOVETAIL_RETURN_IF_ERROR(CheckDataDirectory(*impl->files, directory));
+  DOVETAIL_ASSIGN_OR_RETURN(impl->layout,
+                            CheckDataDirectory(*impl->files, directory));
   rocksdb::DBOptions database_options =
       DatabaseOptions(options, *impl->database_env, impl->gap_filter);
   database_options.create_if_missing = false;
@@ -381,6 +386,8 @@ absl::StatusOr<std::unique_ptr<RocksStorage>> RocksStorage::OpenForReading(
   impl->Take(std::move(db), handles);
   return std::unique_ptr<RocksStorage>(new RocksStorage(std::move(impl)));
 }
+
+bool RocksStorage::has_write_times() const { return impl_->has_write_times(); }
 
 bool RocksStorage::lost_synced_writes() const {
   return impl_->lost_synced_writes;
@@ -438,6 +445,8 @@ absl::Status RocksStorage::Commit(const WriteBatch& batch, CommitMode mode) {
   }
   DOVETAIL_RETURN_IF_ERROR(impl_->failure());
   DOVETAIL_RETURN_IF_ERROR(impl_->CheckSpace(batch));
+  if (batch.has_write_times() && !has_write_times())
+    DOVETAIL_RETURN_IF_ERROR(impl_->AllowWriteTimes());
   impl_->maintenance->types.BeforeCommit(batch);
   rocksdb::WriteBatch changes =
       ToRocksBatch(batch, impl_->maintenance->database);
@@ -498,7 +507,7 @@ absl::Status RocksStorage::Checkpoint(const std::string& directory) {
       ToStatus(checkpoint->CreateCheckpoint(target),
                absl::StrCat("write a checkpoint to ", directory)));
   // Last: a copy without it is not complete and does not open.
-  return WriteFormat(files, target);
+  return WriteFormat(files, target, impl_->layout);
 }
 
 std::vector<DamagedTable> RocksStorage::DamagedTables() const {
