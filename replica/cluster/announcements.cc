@@ -69,13 +69,6 @@ bool Announcements::AllHave(Feature feature) const {
   });
 }
 
-bool Announcements::HasMostOf(const RingSpec& ring) const {
-  const auto heard = std::ranges::count_if(
-      ring.members,
-      [this](const RingMember& member) { return Of(member.id).has_value(); });
-  return 2 * heard > std::ssize(ring.members);
-}
-
 bool Announcements::IsExistingCluster(const RingSpec& ring) const {
   return std::ranges::any_of(ring.members, [&](const RingMember& member) {
     const auto announced = Of(member.id);

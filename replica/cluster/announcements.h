@@ -27,6 +27,8 @@ struct Announcement {
   uint64_t nonce = 0;  // its DiskId; 0: none
   // Of this node alone, and not sent: ClusterOrigin::replicas_goal.
   uint8_t replicas_goal = 0;
+  // Likewise, and not stored: it started with data, but with no write times.
+  bool has_undated_data = false;
   friend bool operator==(const Announcement&, const Announcement&) = default;
 };
 
@@ -50,8 +52,6 @@ class Announcements {
 
   // Whether all nodes that were heard from support `feature`.
   bool AllHave(Feature feature) const;
-  // Whether most members of `ring` have been heard from.
-  bool HasMostOf(const RingSpec& ring) const;
   // Whether `ring` is known to belong to a cluster that existed before.
   bool IsExistingCluster(const RingSpec& ring) const;
   // The default features that all members of a new cluster support. Empty until

@@ -36,7 +36,6 @@ Cluster::Cluster(const MembershipOptions& options, MemberInfo self,
       announced_.Of(process_.node).value_or(Announcement());
   announced_.KeepMembersOf(config_);
   announced_.Record(process_.node, own);
-  had_met_most_ = announced_.HasMostOf(config_.ring->ring());
   OnChanged(/*new_ring=*/true, std::nullopt, now);
 }
 

@@ -329,7 +329,6 @@ class Cluster {
   SettingsNotifier settings_;
   FeatureSet told_features_;
   bool told_presumption_ = false;
-  bool had_met_most_ = false;  // of the members, before this process started
   bool unsaved_ = false;
   std::vector<ClusterEvent::Any> events_;
   std::vector<ClusterEnvelope> messages_;

@@ -52,9 +52,9 @@ absl::Status Cluster::CheckCompatible(NodeId node,
 }
 
 bool Cluster::PresumesWriteTimes() const {
-  // Otherwise a cluster that an earlier release created, and of which one
-  // member never started, could no longer be downgraded.
-  return provisional() && !had_met_most_ &&
+  // Undated data is from an earlier release. Its cluster stays provisional if a
+  // member never started, and must remain able to downgrade.
+  return provisional() && !announced_.Of(process_.node)->has_undated_data &&
          announced_.AllHave(Feature::kWriteTimes);
 }
 

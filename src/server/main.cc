@@ -455,6 +455,15 @@ absl::Status CheckBelonging(const Config& config, replica::Storage& storage,
   return absl::OkStatus();
 }
 
+void NoteUndatedData(replica::RocksStorage& storage, Belonging& belonging) {
+  const replica::NodeId self = belonging.state.self.id;
+  auto own = belonging.announced.Of(self);
+  if (!own || !own->founder) return;
+  own->has_undated_data =
+      !storage.has_write_times() && !HoldsNothing(storage).value_or(true);
+  belonging.announced.Record(self, *own);
+}
+
 int Run(const Config& config, Belonging belonging,
         const Credentials& credentials, LogOutput& log) {
   const DescriptorShares shares = ShareOutDescriptors(config);
@@ -472,6 +481,7 @@ int Run(const Config& config, Belonging belonging,
     if (status.ok()) status = SaveClusterState(config.data_dir, state);
     if (!status.ok()) return Fail(kExitFailed, status.message());
     if (!belonging.adoption) {
+      NoteUndatedData(**storage, belonging);
       const int exit =
           Serve(config, belonging, **storage, shares, credentials, log);
       if (exit != kExitOk || !belonging.adoption) return exit;

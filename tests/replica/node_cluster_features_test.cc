@@ -209,14 +209,18 @@ TEST_CASE("Features: a new disk presumes write times until it knows better") {
   }
 }
 
-TEST_CASE("Features: most founders that restart presume no write times") {
-  Nodes nodes;
-  nodes.StartAll(3, kNew);
-  nodes.Link(1, 2);
-  nodes.Settle();
-  CHECK(nodes[1].PresumesWriteTimes());
-  nodes.Restart(1, kNew);
-  CHECK_FALSE(nodes[1].PresumesWriteTimes());
+TEST_CASE("Features: founders that restart presume unless data is undated") {
+  for (const bool is_undated : {false, true}) {
+    CAPTURE(is_undated);
+    Nodes nodes;
+    nodes.StartAll(3, kNew);
+    nodes.Link(1, 2);
+    nodes.Settle();
+    CHECK(nodes[1].PresumesWriteTimes());
+    nodes.machine(1).has_undated_data = is_undated;
+    nodes.Restart(1, kNew);
+    CHECK(nodes[1].PresumesWriteTimes() == !is_undated);
+  }
 }
 
 TEST_CASE("Features: an earlier release cannot join a cluster that has them") {

@@ -86,6 +86,7 @@ struct Lane {
   replica::BucketProperties bucket;  // of the plan, as far as it has heard
   replica::FeatureSet features;      // that the cluster has enabled
   bool has_write_times = false;      // by these or the plan
+  bool presumes_write_times = false;
   std::set<replica::NodeId> reachable;
   std::unique_ptr<InputQueue> inputs;
   std::vector<replica::Envelope>
@@ -127,6 +128,7 @@ struct Machine {
   bool reads_announcements = true;  // release 0.1.1 does not
   // For nodes without shards:
   bool has_data = true;
+  bool has_undated_data = false;
   bool reports_holdings = true;  // false: the test does so
 };
 

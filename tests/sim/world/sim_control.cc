@@ -100,6 +100,7 @@ ControlPlane::Setup SimControl::MakeSetup(replica::DiskId disk) {
   setup.own = setup.stored.Of(setup.self.id).value_or(replica::Announcement());
   setup.own.features = machine.features;
   setup.own.nonce = disk;
+  setup.own.has_undated_data = machine.has_undated_data;
   setup.voting = {machine.weight, options.autopilot != 0, files_.vote,
                   [this](const replica::VoteState& vote) {
                     return Store(node_.machine.stores_votes, files_.vote, vote);
