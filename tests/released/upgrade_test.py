@@ -11,6 +11,7 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, os.pardir, "real"))
@@ -105,10 +106,32 @@ def grown_from_released_node(options, directory):
         expect_types(cluster, False)
         cluster.kill(b)
         restart(cluster, a)
-        for command in ("grant client/web read b", FINISH, FINISH):
-            cluster.run(command.split(), a)
+        cluster.run("grant client/web read b".split(), a)
+        warning = cluster.run(FINISH.split(), a).stderr
+        harness.require("node b is unreachable" in warning, "no warning")
+        cluster.run(FINISH.split(), a)
         restart(cluster, b)
         expect_types(cluster, True)
+
+
+def wiped_majority_restarts(options, directory):
+    """It cannot know that the cluster has write times, and still needs them."""
+    with Cluster(options.bin, directory) as cluster:
+        a, b, c = cluster.nodes
+        expect_pending(cluster, set())
+        expect(cluster, a, "set add b s old --ttl 2s --w all")
+        has_passed_at = time.monotonic() + 2.1
+        cluster.kill_all()
+        for node in (a, b):
+            restart(cluster, node, wipe=True)
+        expect(cluster, a, "set add b other x --w 2")
+        restart(cluster, a)
+        time.sleep(max(0, has_passed_at - time.monotonic()))
+        expect(cluster, a, "set add b s new --w 2")
+        restart(cluster, c)
+        expect(cluster, a, "set read b s --r all")
+        read = cluster.run("set read b s --r all".split(), a).stdout
+        harness.require("new" in read, f"the later write is lost: {read}")
 
 
 def expect_verdict(options, cluster, old_node):
@@ -208,8 +231,38 @@ def wiped_founder_among_old_nodes(options, directory):
             wait_linked(cluster)
 
 
+def downgrade_with_write_times(options, directory):
+    """A new disk stores them before it knows that its cluster lacks them."""
+    with Cluster(options.old, directory) as cluster:
+        a = cluster.nodes[0]
+        cluster.kill_all()
+        restart(cluster, a, options.bin, wipe=True)
+        expect(cluster, a, "set add b s x --w 1")
+        cluster.kill(a)
+        cluster.launch(a)
+        harness.wait_until(lambda: not a.running(), "the refusal")
+        harness.require("with write times" in a.log_tail(), a.log_tail())
+        restart(cluster, a, options.bin)
+        expect(cluster, a, "set read b s --r 1", "{x}")
+
+
+def downgrade_without_one_founder(options, directory):
+    """The others never learn that their cluster is not a new one."""
+    cluster = Cluster(options.old, directory)
+    started = cluster.nodes[:2]
+    try:
+        for element, binaries in zip("xyz", (None, options.bin, None)):
+            cluster.kill_all()
+            for node in started:
+                restart(cluster, node, binaries)
+            expect(cluster, started[0], f"set add b s {element} --w 2")
+        expect(cluster, started[1], "set read b s --r 2", "{x, y, z}")
+    finally:
+        cluster.kill_all()
+
+
 def test(options, directory):
-    cases = [new_cluster, grown_from_released_node]
+    cases = [new_cluster, grown_from_released_node, wiped_majority_restarts]
     if options.mixed:
         options.old = previous_release.binaries(options.release)
         # Empty until the release in development has a default feature.
@@ -218,7 +271,8 @@ def test(options, directory):
             - first_features(options, options.old, f"{directory}/old"))
         print("added since then:", *sorted(options.added), flush=True)
         cases = [rolling_upgrade, old_node_in_new_cluster,
-                 old_programs_beside_documents, wiped_founder_among_old_nodes]
+                 old_programs_beside_documents, wiped_founder_among_old_nodes,
+                 downgrade_with_write_times, downgrade_without_one_founder]
     for case in cases:
         print(case.__name__, flush=True)
         os.mkdir(os.path.join(directory, case.__name__))

@@ -59,6 +59,20 @@ absl::StatusOr<Gaps> OpenGaps(Client& client) {
                                              : Gaps();
 }
 
+// The members that would go on writing without write times.
+absl::StatusOr<std::vector<std::string>> MembersThatMissUpgrade(
+    Client& client) {
+  DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client.Cluster());
+  const replica::FeatureSet needed = {replica::Feature::kWriteTimes};
+  std::vector<std::string> names;
+  if (std::ranges::count(view.pending_features, ToString(needed)) == 0)
+    return names;
+  for (const ClusterMember& member : view.members) {
+    if (member.in_ring && !member.reachable) names.push_back(member.name);
+  }
+  return names;
+}
+
 void WarnOfOpenGaps(const Gaps& gaps, std::ostream& out) {
   for (const replica::RegionalGap& gap : gaps) {
     out << "dovetail: warning: " << crdt::Word(gap.name)
@@ -507,9 +521,20 @@ Exit RunClusterAdmin(Client& client, const ClusterAdmin& admin,
   const bool committed = std::holds_alternative<net::CommitPlan>(admin);
   const bool previews = std::holds_alternative<net::ShowPlan>(admin);
   const auto gaps = committed || previews ? OpenGaps(client) : Gaps();
+  const auto unaware = std::holds_alternative<net::FinishUpgrade>(admin)
+                           ? MembersThatMissUpgrade(client)
+                           : std::vector<std::string>();
+  if (!unaware.ok())
+    return Fail(output, OperationKind::kRead, unaware.status());
   const auto plan = client.Administer(admin);
   if (!plan.ok()) return Fail(output, OperationKind::kMutation, plan.status());
   if (!previews) output.NoteEffect();
+  for (const std::string& name : *unaware) {
+    output.error << "dovetail: warning: node " << crdt::Word(name)
+                 << " is unreachable, so its upgrade is not finished. Send it "
+                    "no writes until it has reached a peer: an expiry time "
+                    "that has already passed could delete them\n";
+  }
   if (gaps.ok() && !gaps->empty()) {
     previews ? WarnOfOpenGaps(*gaps, output.error)
              : ReportClosedGaps(client, *gaps, output.error);
