@@ -10,6 +10,7 @@
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/json/collect.h"
+#include "crdt/types/string_value.h"
 #include "replica/partition/default_ttl.h"
 
 namespace dovetail::replica {
@@ -86,11 +87,18 @@ absl::StatusOr<std::optional<crdt::WriteTime>> WriteTimeFor(
   if (change.setting != nullptr || change.text != nullptr) {
     DOVETAIL_ASSIGN_OR_RETURN(times, TimesAfter(rows, object, before, change));
   }
-  const bool brings_time =
-      times.latest_ms > 0 && (change.adds_setting() || change.text != nullptr);
+  uint64_t own_ms = 0;  // the expiry time that the delta brings
+  if (change.adds_setting()) {
+    own_ms = times.latest_ms;
+  } else if (change.text != nullptr) {
+    own_ms = DOVETAIL_MUTANT("ttl: a string takes an unseen time for its own")
+                 ? times.latest_ms
+                 : crdt::UntilOf(*change.text);
+  }
+  const bool brings_time = own_ms > 0;
   uint64_t at_ms = clock.written_ms != 0 ? clock.written_ms : clock.now_ms;
   if (brings_time) {
-    at_ms = std::min(at_ms, times.latest_ms);
+    at_ms = std::min(at_ms, own_ms);
   } else if (times.latest_ms == at_ms && clock.now_ms != 0) {
     ++at_ms;  // the object has expired in this very millisecond
   }

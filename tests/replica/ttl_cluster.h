@@ -24,6 +24,21 @@ inline crdt::Operation ExpireAt(crdt::Type type, uint64_t at_ms) {
   return operation;
 }
 
+// Adds or writes `value`, a number, to the object "k".
+inline crdt::Operation Put(crdt::Type type, const std::string& value) {
+  if (type == crdt::Type::kSet) return AddTo("k", {value});
+  if (type == crdt::Type::kCounter) return Count("k", std::stoll(value));
+  crdt::Operation operation = Op(type, crdt::Verb::kWrite, "k");
+  operation.value = type == crdt::Type::kJson ? "{\"v\":" + value + "}" : value;
+  if (type == crdt::Type::kMap)
+    operation.fields = {{value, crdt::Type::kRegister}};
+  return operation;
+}
+
+inline constexpr crdt::Type kTypes[] = {
+    crdt::Type::kSet, crdt::Type::kCounter, crdt::Type::kRegister,
+    crdt::Type::kMap, crdt::Type::kString,  crdt::Type::kJson};
+
 // A cluster in which one node can be cut off.
 class TtlCluster : public Cluster {
  public:
@@ -150,6 +165,14 @@ class TtlCluster : public Cluster {
   bool holds_back_ = false;
   crdt::SessionWriter edge_{crdt::MakeActorId(crdt::ActorKind::kSession, 7)};
 };
+
+// What one store shows after these values.
+inline std::string ShownAfter(crdt::Type type,
+                              const std::vector<std::string>& values) {
+  TtlCluster store(1);
+  for (const std::string& value : values) store.Do(0, {Put(type, value)});
+  return store.Show(0, type, "k");
+}
 
 }  // namespace dovetail::replica::expiring
 

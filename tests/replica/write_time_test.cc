@@ -23,34 +23,17 @@ using crdt::Verb;
 using expiring::ExpireAt;
 using expiring::ExpireIn;
 using expiring::ExpiryEntries;
+using expiring::kTypes;
 using expiring::Persist;
+using expiring::Put;
 using expiring::ReadSet;
 using expiring::Removed;
 using expiring::RowsAt;
+using expiring::ShownAfter;
 using expiring::TtlCluster;
-
-// Adds or writes `value`, a number, to the object "k".
-Operation Put(Type type, const std::string& value) {
-  if (type == Type::kSet) return AddTo("k", {value});
-  if (type == Type::kCounter) return Count("k", std::stoll(value));
-  Operation operation = Op(type, Verb::kWrite, "k");
-  operation.value = type == Type::kJson ? "{\"v\":" + value + "}" : value;
-  if (type == Type::kMap) operation.fields = {{value, Type::kRegister}};
-  return operation;
-}
-
-constexpr Type kTypes[] = {Type::kSet, Type::kCounter, Type::kRegister,
-                           Type::kMap, Type::kString,  Type::kJson};
 
 Operation ExpireSetIn(int seconds) {
   return ExpireIn(Type::kSet, "k", absl::Seconds(seconds));
-}
-
-// What one store shows after these values.
-std::string ShownAfter(Type type, const std::vector<std::string>& values) {
-  TtlCluster store(1);
-  for (const std::string& value : values) store.Do(0, {Put(type, value)});
-  return store.Show(0, type, "k");
 }
 
 // Node 0 sets a TTL that node 2 never hears of in time.
@@ -200,6 +183,25 @@ TEST_CASE("TTLs: a late upload's TTL deletes nothing that was written later") {
     CHECK(cluster.Show(0, type, "k") == ShownAfter(type, {"500"}));
     CHECK(cluster.Outcome(type) == ShownAfter(type, {"500"}));
     CHECK(ExpiryEntries(cluster, 0) == 0);
+  }
+}
+
+TEST_CASE("TTLs: a write cancels a passed time that it cannot confirm") {
+  for (const std::string writer : {"client", "session", "edge"}) {
+    for (const Type type : kTypes) {
+      CAPTURE(writer);
+      CAPTURE(type);
+      TtlCluster cluster;
+      Operation later = Put(type, "500");
+      if (writer != "client" && crdt::NeedsToken(later) && later.fields.empty())
+        later = cluster.Observed(2, std::move(later));  // of nothing
+      cluster.Do(0, {Put(type, "1"), ExpireIn(type, "k", absl::Seconds(2))});
+      cluster.Isolate(2);
+      cluster.Pass(4);
+      cluster.WriteAs(writer, 2, {std::move(later)});
+      cluster.Heal();
+      CHECK(cluster.Outcome(type) == ShownAfter(type, {"1", "500"}));
+    }
   }
 }
 
