@@ -64,7 +64,9 @@ std::string VotingOperator::Activity() const {
       return status.waiting;
   }
   if (!world_.IsVotedEverywhere()) return "the ring is not settled";
-  return world_.ring().voted()->gaps.empty() ? "" : "a regional gap is open";
+  // Not the history's ring, which may be a void one of the same epoch.
+  const auto& gaps = world_.cluster(0).config().ring->voted()->gaps;
+  return gaps.empty() ? "" : "a regional gap is open";
 }
 
 bool VotingOperator::MayForce() const {
