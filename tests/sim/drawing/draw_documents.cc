@@ -88,6 +88,20 @@ void UseTtlWorkload(Plan& plan) {
   options.offset_ms = chance.Half() ? chance.LogBetween(1, 100) : 0;
   options.expiry_agreement_ms = 400;
   options.expiry_grace_ms = chance.LogBetween(800, 5'000);
+  options.ttl_overwrites = 1;
+  if (options.ttls == kTtlsWithoutFaults && chance.Half())
+    options.tcp_links = 1;
+  options.new_disks_presume = options.nodes > 1 ? 1 : 0;
+  if (options.ttls != kTtlsWithoutFaults && chance.OneIn(8)) {
+    // It accepts writes for a while without knowing the features.
+    const auto last = static_cast<uint32_t>(options.nodes - 1);
+    const int64_t until_us = options.duration_us / 2;
+    // Founders that remove each other before they meet form two clusters.
+    std::erase_if(plan.events, [until_us](const PlanEvent& it) {
+      return it.kind == EventKind::kCommit && it.at_us <= until_us;
+    });
+    AddFault(plan, EventKind::kIsolate, last, 0, 0, until_us);
+  }
 }
 
 }  // namespace dovetail::sim

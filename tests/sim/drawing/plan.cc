@@ -203,6 +203,8 @@ constexpr OptionField kOptionFields[] = {
     {"conditions", &O::conditions},
     {"damaged_reads", &O::damaged_reads},
     {"ttls", &O::ttls},
+    {"ttl_overwrites", &O::ttl_overwrites},
+    {"new_disks_presume", &O::new_disks_presume},
     {"restores", &O::restores},
     {"backup_at_us", &O::backup_at_us},
     {"offline_writes", &O::offline_writes},

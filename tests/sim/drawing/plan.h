@@ -163,8 +163,11 @@ struct PlanOptions {
   int64_t documents = 0;  // 2: also with TTLs
   int64_t queries = 0;    // likewise; needs `votes`
   int64_t conditions = 0;
-  int64_t damaged_reads = 0;  // needs a fault of the kind `damage`
-  int64_t ttls = 0;           // 1, or kTtlsWithoutFaults
+  int64_t damaged_reads = 0;   // needs a fault of the kind `damage`
+  int64_t ttls = 0;            // 1, or kTtlsWithoutFaults
+  int64_t ttl_overwrites = 0;  // `ttls` also overwrites strings
+  // A new disk knows no features until it reaches a peer.
+  int64_t new_disks_presume = 0;
   // 1, or kRestoreIntoNewCluster. Needs `owners`, and no `ring`.
   int64_t restores = 0;
   int64_t backup_at_us = 0;

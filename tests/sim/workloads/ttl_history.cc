@@ -11,6 +11,17 @@ bool MayChangeTime(const TtlRequest& request) {
   return !request.refused && (request.expires || request.default_ttl);
 }
 
+// Whether any coordinator of `later` has `earlier`, without a read.
+bool IsKnownTo(const TtlRequest& earlier, const TtlRequest& later,
+               const TtlHistory::Setup& setup) {
+  if (earlier.offline ||
+      (earlier.began <= setup.replaced_at && later.ended > setup.replaced_at))
+    return false;
+  return earlier.at_all < later.began ||
+         (setup.replicated_within &&
+          earlier.ended + *setup.replicated_within < later.began);
+}
+
 }  // namespace
 
 bool TtlHistory::WasStoredWithoutTtl(const TtlRequest& write) const {
@@ -30,7 +41,15 @@ bool TtlHistory::WasExtended(const TtlRequest& setter, int64_t passes,
     // Before the upgrade, a persist removes only the times that it observes.
     if (!setup.has_write_times && setter.at_majority >= extension.began)
       return false;
+    if (extension.clears_ttl && !IsKnownTo(setter, extension, setup))
+      return false;
     return std::ranges::none_of(requests_, [&](const TtlRequest& shorter) {
+      // It takes the extension away, which leaves a time that this never saw.
+      if ((shorter.clears_ttl || shorter.restarts_default) &&
+          !shorter.refused && &shorter != &extension &&
+          shorter.ended >= extension.began &&
+          !IsKnownTo(setter, extension, setup))
+        return true;
       return !shorter.refused && shorter.expires &&
              *shorter.expires <= passes && shorter.ended >= extension.began;
     });
@@ -66,6 +85,7 @@ bool TtlHistory::MayRevive(const TtlRequest& other, const TtlRequest& setter,
                            int64_t passes, const Setup& setup) {
   if (other.refused || &other == &setter) return false;
   if (other.offline) return true;
+  if (other.restarts_default && other.ended >= setter.began) return true;
   // Neither may have observed the other.
   if ((other.began <= setup.replaced_at) != (setter.ended <= setup.replaced_at))
     return true;
@@ -83,6 +103,21 @@ bool TtlHistory::MayRevive(const TtlRequest& other, const TtlRequest& setter,
   if (setup.replicated_within)
     return other.began <= setter.ended + *setup.replicated_within;
   return !other.strict || setter.at_all >= other.began;
+}
+
+bool TtlHistory::HasDefaultPassed(int64_t clock, const Setup& setup) const {
+  if (!setup.replicated_within || !setup.links_keep_order) return false;
+  int64_t replicated = 0;
+  bool applies = true;
+  for (const TtlRequest& one : requests_) {
+    if (one.refused) continue;
+    if (one.offline) return false;
+    applies = (applies || one.restarts_default) && one.default_ttl &&
+              one.began > replicated &&
+              one.ended + setup.skew + *one.default_ttl < clock;
+    replicated = std::max(replicated, one.ended + *setup.replicated_within);
+  }
+  return applies;
 }
 
 bool TtlHistory::MustBeGone(const TtlRequest& write, int64_t began,
@@ -112,7 +147,8 @@ bool TtlHistory::MustBeGone(const TtlRequest& write, int64_t began,
              return MayRevive(other, setter, passes, setup);
            });
   };
-  return setup.majorities_meet && std::ranges::any_of(requests_, ends);
+  return HasDefaultPassed(clock, setup) ||
+         (setup.majorities_meet && std::ranges::any_of(requests_, ends));
 }
 
 std::string TtlHistory::ToString(int64_t epoch) const {

@@ -21,6 +21,9 @@ struct TtlRequest {
   std::optional<int64_t> expires = {};  // kNoEnd: persist
   // The bucket's default TTL, if this request may have started it.
   std::optional<int64_t> default_ttl = {};
+  // As an overwrite of a string, it removes only the times that it observes.
+  bool clears_ttl = false;
+  bool restarts_default = false;  // likewise, and the default takes their place
   bool offline = false;
   bool strict = false;
 
@@ -47,6 +50,9 @@ class TtlHistory {
     bool majorities_meet = true;
     // No fault: each request reaches all replicas within this time.
     std::optional<int64_t> replicated_within = {};
+    // Otherwise a value can overtake the default that was set for it, and a
+    // replica then holds it without a TTL.
+    bool links_keep_order = false;
     // From then on a new cluster takes requests, and gets the backups later.
     int64_t replaced_at = kNoEnd;
   };
@@ -71,6 +77,10 @@ class TtlHistory {
   // before both `passes` and the read, and that still holds.
   bool WasExtended(const TtlRequest& setter, int64_t passes, int64_t read,
                    const Setup& setup) const;
+  // Whether the bucket's default has passed, and certainly applies: the
+  // requests since it was last started came one after the other, and set no
+  // time.
+  bool HasDefaultPassed(int64_t clock, const Setup& setup) const;
   // Whether `other` is one of the exceptions that bring expired values back.
   static bool MayRevive(const TtlRequest& other, const TtlRequest& setter,
                         int64_t passes, const Setup& setup);

@@ -83,12 +83,14 @@ class TtlWorkload final : public Workload {
     // Most histories have few changes of the time, or none would be checked.
     int64_t changes_permille = 0;
     bool has_edges = false;
+    bool is_overwritten = false;  // a string that is not incremented
     TtlHistory history = {};
     int values = 0;
 
     bool is_redis() const { return replica::IsRedisBucket(object.bucket); }
     bool holds_one_value() const {
-      return object.type == Type::kRegister || object.type == Type::kJson;
+      return object.type == Type::kRegister || object.type == Type::kJson ||
+             is_overwritten;
     }
   };
 
@@ -159,6 +161,12 @@ class TtlWorkload final : public Workload {
     item.object.type = kTypes[Below(is_redis ? 2 : std::ssize(kTypes))];
     item.changes_permille = 50 + Below(400);
     item.has_edges = !is_redis && item.has_write_times && Below(3) == 0;
+    item.is_overwritten = options().ttl_overwrites != 0 &&
+                          item.object.type == Type::kString && Below(2) == 0;
+    if (item.object.bucket == DefaultBucket()) {
+      // Else it would not be known whether an overwrite clears or restarts.
+      item.is_overwritten &= HasDefaultTtl() && item.has_write_times;
+    }
     return items_.emplace_back(std::move(item));
   }
   static constexpr int64_t kUpgradeKnownWithinUs = 6'000'000;
@@ -177,7 +185,13 @@ class TtlWorkload final : public Workload {
                                     : Now() + 200 + Below(2'000);
     } else if (item.object.bucket == DefaultBucket()) {
       request.default_ttl = default_ttl_;
+      request.restarts_default = item.is_overwritten;
+    } else if (item.is_overwritten) {
+      request.expires = kNoEnd;
     }
+    request.clears_ttl = item.is_overwritten && request.value &&
+                         request.expires == kNoEnd &&
+                         item.object.bucket != DefaultBucket();
     request.began = Now();
     request.earliest_clock = LeastClock(item);
     return item.history.Add(request);
@@ -193,7 +207,8 @@ class TtlWorkload final : public Workload {
       one.object = item.object;
       if (type == Type::kSet) {
         one.elements = {name};
-      } else if (type == Type::kCounter || type == Type::kString) {
+      } else if (type == Type::kCounter ||
+                 (type == Type::kString && !item.is_overwritten)) {
         one.amount = int64_t{1} << *request.value;
       } else {
         one.verb = Verb::kWrite;
@@ -201,7 +216,7 @@ class TtlWorkload final : public Workload {
         if (type == Type::kMap) one.fields = {{name, Type::kRegister}};
       }
     }
-    if (request.expires) {
+    if (request.expires && !request.clears_ttl) {
       crdt::Operation& one = operations.emplace_back();
       one.object = item.object;
       one.verb = request.expires == kNoEnd ? Verb::kPersist : Verb::kExpireAt;
@@ -267,8 +282,10 @@ class TtlWorkload final : public Workload {
             return;
           }
           const auto& written = std::get<replica::WriteReply>(*reply.body);
-          request.changed_time = request.expires && !written.not_observed.at(
-                                                        request.value ? 1 : 0);
+          request.changed_time =
+              request.clears_ttl ||
+              (request.expires &&
+               !written.not_observed.at(request.value ? 1 : 0));
           const bool counts = request.strict && written.deltas > 0;
           OnAcknowledged(item, request,
                          counts && level != replica::Level::One());
@@ -292,12 +309,14 @@ class TtlWorkload final : public Workload {
     batch.transaction = true;
     if (request.value && item.object.type == Type::kSet) {
       batch.commands.push_back({"sadd", key, absl::StrCat(*request.value)});
+    } else if (request.value && item.is_overwritten) {
+      batch.commands.push_back({"set", key, absl::StrCat(*request.value)});
     } else if (request.value) {
       batch.commands.push_back(
           {"incrby", key, absl::StrCat(1 << *request.value)});
     }
     if (request.expires == kNoEnd) {
-      batch.commands.push_back({"persist", key});
+      if (!request.clears_ttl) batch.commands.push_back({"persist", key});
     } else if (request.expires) {
       batch.commands.push_back(
           {"pexpireat", key, absl::StrCat(*request.expires)});
@@ -310,7 +329,8 @@ class TtlWorkload final : public Workload {
           if (!answers || answers->size() < count || !answers->back().ok())
             return;
           request.changed_time =
-              request.expires && *answers->back() == ":1\r\n";
+              request.clears_ttl ||
+              (request.expires && *answers->back() == ":1\r\n");
           OnAcknowledged(item, request, request.strict);
         });
   }
@@ -352,16 +372,17 @@ class TtlWorkload final : public Workload {
     TtlHistory::Setup setup{options().offset_ms + 1, item.has_write_times,
                             !world_.sim().ring_changed() || safe_rings};
     if (options().ttls == kTtlsWithoutFaults) setup.replicated_within = 50;
+    setup.links_keep_order = options().tcp_links != 0;
     if (options().restores == kRestoreIntoNewCluster)
       setup.replaced_at = kEpochMs + options().backup_at_us / 1000;
     return setup;
   }
 
-  static bool Shows(const crdt::View& view, int value) {
+  static bool Shows(const Item& item, const crdt::View& view, int value) {
     const std::string name = absl::StrCat(value);
     if (!view.present) return false;
     if (view.type == Type::kCounter) return (view.number >> value & 1) != 0;
-    if (view.type == Type::kString)
+    if (view.type == Type::kString && !item.is_overwritten)
       return (std::stoll(view.values.at(0)) >> value & 1) != 0;
     if (view.type == Type::kJson) return view.values.at(0) == DocumentOf(name);
     return std::ranges::count(view.values, name) > 0 ||
@@ -375,7 +396,7 @@ class TtlWorkload final : public Workload {
     const TtlHistory::Setup setup = SetupOf(item);
     for (const TtlRequest& write : item.history.requests()) {
       if (!write.value || write.refused) continue;
-      const bool shown = Shows(view, *write.value);
+      const bool shown = Shows(item, view, *write.value);
       const bool is_due = converged
                               ? write.offline || write.acknowledged != kNoEnd
                               : write.at_majority < began;

@@ -153,6 +153,8 @@ absl::Status SimCluster::Open(uint32_t id) {
                     chance_.Exponential(plan_.options.background_read_us),
                     done);
         });
+    lane.presumes_write_times =
+        plan_.options.new_disks_presume != 0 && actors.size() == 1;
     UpdateFeatures(id, lane);
     lane.shard->SetRestoring(history_.restoring());
     DOVETAIL_RETURN_IF_ERROR(lane.shard->Open(NowAt(node)));
@@ -163,16 +165,6 @@ absl::Status SimCluster::Open(uint32_t id) {
       std::make_unique<SimControl>(*this, id, *std::move(files), disk);
   process.control->Start();
   return absl::OkStatus();
-}
-
-// Without votes the plan alone decides, so that it can imitate an upgrade.
-void SimCluster::UpdateFeatures(uint32_t id, Lane& lane) {
-  replica::FeatureSet features = FeaturesAt(plan_.options, id, now_us());
-  if (plan_.options.votes != 0) features.Add(lane.features);
-  features.Add({replica::Feature::kRegionalGaps});  // for leases at a distance
-  features.Add({replica::Feature::kJson});
-  lane.has_write_times = features.Has(replica::Feature::kWriteTimes);
-  lane.shard->HandleFeatures(features);
 }
 
 void SimCluster::Kill(uint32_t id, Death death, int64_t down_us) {
@@ -376,6 +368,7 @@ void SimCluster::Turn(uint32_t id, uint32_t lane_index) {
     abbreviations_.Expand(envelope.message);
   }
   observer_.OnTurn(id, shard, shown);
+  CheckFormatsSent(id, shown);
   TraceTurn(id, lane_index, inputs.size(), output);
   if (output.fatal.ok()) output.fatal = BeginDiskWork(id, lane_index, output);
   if (!output.fatal.ok()) {
@@ -464,6 +457,7 @@ void SimCluster::Handle(uint32_t id, Lane& lane, net::Queued queued, Now now) {
     observer_.BeforeRequest(id, shard, *request);
     shard.HandleRequest(std::move(*request), now);
   } else if (auto* peer = std::get_if<PeerInput>(&input)) {
+    if (peer->from != NodeId{id}) EndPresumption(id, lane);
     Message copy = peer->message;
     const bool abridged = whole_.MakeWhole(copy);
     abbreviations_.Expand(copy);
@@ -507,6 +501,7 @@ void SimCluster::HandleControl(uint32_t id, Lane& lane, Input input, Now now) {
   } else if (const auto* link = std::get_if<net::PeerChange>(&input)) {
     lane.reachable.erase(link->peer);
     if (link->up) lane.reachable.insert(link->peer);
+    if (link->up) EndPresumption(id, lane);
     if (!link->up) observer_.BeforePeerDown(id, shard);
   }
   net::TellShard(std::move(input), shard, now);

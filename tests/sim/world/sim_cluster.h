@@ -270,6 +270,9 @@ class SimCluster {
     }
   }
   void UpdateFeatures(uint32_t node, Lane& lane);
+  // A node learns the features before its shards hear of a peer.
+  void EndPresumption(uint32_t node, Lane& lane);
+  void CheckFormatsSent(uint32_t node, const replica::Output& output);
   // `done` is an input once the disk has taken its time.
   void AfterDisk(uint32_t node, uint32_t lane, int64_t us, Input done);
   void TraceTurn(uint32_t node, uint32_t lane, size_t inputs,
