@@ -50,14 +50,17 @@ async function countDuring(t, failures, rewrite) {
     await tab.page.evaluate(increment, ++opened);
     return tab;
   };
-  const progress = (some) => {
+  const progress = async (some) => {
     const goals = some.map((it) => it.count + 2);
-    return until(
-      () => (
-        assert.deepEqual(errors, []),
-        some.every((it, i) => it.count >= goals[i])
-      ),
-    );
+    const missing = () => some.map((it, i) => Math.max(0, goals[i] - it.count));
+    await until(() => {
+      assert.deepEqual(errors, []);
+      return !missing().some(Boolean);
+    }).catch(async (error) => {
+      const locks = await some[0].page.evaluate(() => navigator.locks.query());
+      t.diagnostic(JSON.stringify({ missing: missing(), locks }));
+      throw error;
+    });
   };
   const tabs = [await open(), await open(), await open()];
   for (let round = 1; round <= failures; ++round) {
