@@ -149,6 +149,8 @@ StrictReads::StrictReads(Driver& world) : world_(world) {
 }
 
 bool StrictReads::IsPromised() const {
+  if (!unsafe_rings_)
+    return false;  // nothing has been sent, so none is excused
   const History& history = world_.sim().history();
   return world_.Requires(
       Guarantee::kStrictReads,
