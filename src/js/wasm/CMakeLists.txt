@@ -7,7 +7,9 @@ get_filename_component(root ../../.. ABSOLUTE)
 
 find_program(CCACHE_PROGRAM ccache)
 if(CCACHE_PROGRAM)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE_PROGRAM})
+  # Without this setting it does not cache the users of precompiled headers.
+  set(CMAKE_CXX_COMPILER_LAUNCHER
+      env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1 ${CCACHE_PROGRAM})
 endif()
 
 # Of the host's headers, it may see this one alone.
@@ -32,6 +34,11 @@ target_link_options(dovetail PRIVATE -Oz -flto -mexec-model=reactor
   LINKER:--wrap=_ZNSt3__220__d2fixed_buffered_nEPcS0_dj  # shim/library_gaps.cc
   LINKER:-z,stack-size=1048576,--stack-first,--max-memory=2147483648)
 
+# Parsing these would take most of the time of a small file.
+set(standard_headers <algorithm> <chrono> <cmath> <deque> <functional> <map> <memory>
+  <optional> <ostream> <set> <sstream> <string> <unordered_map> <variant> <vector>)
+add_compile_options("SHELL:-Xclang -fno-pch-timestamp")  # for ccache
+
 # batch(NAME FOLDER PATTERNS...): files that are compiled as one. The linker
 # drops what the module does not use.
 function(batch name folder)
@@ -42,6 +49,13 @@ function(batch name folder)
   add_library(${name} OBJECT ${sources})
   set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
   target_compile_options(${name} PRIVATE -Werror=shorten-64-to-32)
+  if(name STREQUAL "crdt")
+    target_precompile_headers(${name} PRIVATE ${standard_headers}
+      <absl/container/flat_hash_map.h> <absl/status/statusor.h>
+      <absl/strings/str_cat.h> <absl/strings/str_format.h>)
+  else()
+    target_precompile_headers(${name} REUSE_FROM crdt)
+  endif()
   add_dependencies(${name} schemas)
   target_link_libraries(dovetail PRIVATE ${name})
 endfunction()
@@ -90,6 +104,9 @@ list(TRANSFORM capnproto REPLACE ".+" "${CAPNPROTO}/src/\\0.c++")
 add_library(third_party OBJECT ${abseil} ${capnproto} ${LIBMD}/src/sha2.c)
 target_compile_options(third_party PRIVATE -w)
 target_compile_definitions(third_party PRIVATE NDEBUG SHA256_ONLY)
+list(TRANSFORM standard_headers REPLACE "<(.+)>"
+     "$<$<COMPILE_LANGUAGE:CXX>:<\\1$<ANGLE-R>>")  # sha2.c is C
+target_precompile_headers(third_party PRIVATE ${standard_headers})
 target_link_libraries(dovetail PRIVATE third_party)
 
 add_custom_command(OUTPUT small.wasm DEPENDS dovetail
