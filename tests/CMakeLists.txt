@@ -32,9 +32,9 @@ target_link_libraries(dovetail_test_flags INTERFACE dovetail_flags)
 if(DOVETAIL_SANITIZE)
   target_compile_options(dovetail_test_flags INTERFACE -O0)
 elseif(CMAKE_CXX_COMPILER_ID STREQUAL Clang)  # whose -Og is -O1
-  target_compile_options(dovetail_test_flags INTERFACE -O0 -g0)
+  target_compile_options(dovetail_test_flags INTERFACE -O0)
 else()
-  target_compile_options(dovetail_test_flags INTERFACE -Og -g0)
+  target_compile_options(dovetail_test_flags INTERFACE -Og)
 endif()
 
 # link_optimized_first(NAME): of an inline function, the linker keeps
@@ -45,16 +45,6 @@ function(link_optimized_first name)
   target_link_options(${name} PRIVATE
     LINKER:--whole-archive ${archives} LINKER:--no-whole-archive)
 endfunction()
-
-# Little of a request's time is spent in these, so the tests need them sooner
-# rather than fast.
-if(CMAKE_BUILD_TYPE STREQUAL Debug AND DOVETAIL_HOOKS AND NOT DOVETAIL_SANITIZE)
-  foreach(target dovetaild dovetail-bench dovetail_backup dovetail_ca
-                 dovetail_console dovetail_server dovetail_web)
-    target_link_libraries(${target} PRIVATE dovetail_test_flags)
-  endforeach()
-  link_optimized_first(dovetaild)
-endif()
 
 # dovetail_test(NAME SOURCES... LIBRARIES...)
 function(dovetail_test name)
@@ -237,6 +227,19 @@ dovetail_test(crdt_law_tests
 
 if(NOT DOVETAIL_HOOKS)
   return()
+endif()
+
+# Little of a test's time is spent in these, so it needs them sooner rather than
+# fast.
+if(CMAKE_BUILD_TYPE STREQUAL Debug AND NOT DOVETAIL_SANITIZE)
+  foreach(target dovetaild dovetail-bench dovetail_backup dovetail_ca
+                 dovetail_console dovetail_http dovetail_server dovetail_web
+                 dovetail-edge-table dovetail-scenario dovetail_scenario_parser
+                 import_load region_load)
+    target_link_libraries(${target} PRIVATE dovetail_test_flags)
+  endforeach()
+  link_optimized_first(dovetaild)
+  link_optimized_first(dovetail-scenario)
 endif()
 
 # Planted bugs and unit tests that catch them.
