@@ -10,6 +10,7 @@ add_test(NAME "dev: a build shows the time left"
 add_test(NAME "demo: its checks find planted faults"
          COMMAND ${Python3_EXECUTABLE} -B
                  ${PROJECT_SOURCE_DIR}/tests/demo/demo_test.py)
+full_tier("demo: its checks find planted faults")
 # Users may have Debian 12's default, clang 14. It instantiates members of handles
 # whose constraints do not hold, and newer compilers do not.
 find_program(CLANG_PROGRAM clang++-14)

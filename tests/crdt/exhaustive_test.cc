@@ -308,7 +308,7 @@ TEST_CASE("Small scope: set" * doctest::test_suite("full")) {
   CHECK(CheckAll(set, alphabet) == kCasesOfFourLetters);
 }
 
-TEST_CASE("Small scope: rwset") {
+TEST_CASE("Small scope: rwset" * doctest::test_suite("full")) {
   const ObjectId set{"b", "k", Type::kRemoveSet};
   const std::vector<Letter> alphabet{{OnElement(set, Verb::kAdd, "x")},
                                      {OnElement(set, Verb::kRemove, "x")},
@@ -332,7 +332,7 @@ TEST_CASE("Small scope: ewflag") {
   CHECK(CheckAll(flag, alphabet) == kCasesOfThreeLetters);
 }
 
-TEST_CASE("Small scope: dwflag") {
+TEST_CASE("Small scope: dwflag" * doctest::test_suite("full")) {
   const ObjectId flag{"b", "k", Type::kDisableFlag};
   const std::vector<Letter> alphabet{{Of(flag, Verb::kEnable)},
                                      {Of(flag, Verb::kDisable)},
@@ -340,7 +340,7 @@ TEST_CASE("Small scope: dwflag") {
   CHECK(CheckAll(flag, alphabet) == kCasesOfThreeLetters);
 }
 
-TEST_CASE("Small scope: counter") {
+TEST_CASE("Small scope: counter" * doctest::test_suite("full")) {
   const ObjectId counter{"b", "k", Type::kCounter};
   const std::vector<Letter> alphabet{
       {AddTo(counter, 5)}, {AddTo(counter, -2)}, {Of(counter, Verb::kReset)}};

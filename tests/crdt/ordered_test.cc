@@ -93,7 +93,8 @@ TEST_CASE(
 }
 
 TEST_CASE(
-    "List: a new position lies between its neighbours, wherever they are") {
+    "List: a new position lies between its neighbours, wherever they are" *
+    doctest::test_suite("full")) {
   std::mt19937_64 random(1);
   std::vector<std::string> list = {*PositionAt(End::kBack, "", 5, 0)};
   for (int i = 0; i < 20'000; ++i) {

@@ -23,7 +23,7 @@ if(NOT DOVETAIL_SANITIZE)  # it looks at memory, too
   process_test("real: devices mirror what they subscribe to, in C too"
                subscriptions_test.py)
   process_test("real: the demo of edges finds every edit, once"
-               ../demo/edge_demo.py)
+               ../demo/edge_demo.py FULL)
   process_test("real: an upload outlasts a rate limit, and stops of either end"
                hardship_test.py FULL stops)
   process_test("real: a device with a full disk reads and sends"

@@ -161,7 +161,8 @@ bool CompareWithOnline(Type type, uint64_t seed) {
   return false;
 }
 
-TEST_CASE("Offline: any history gives what it gives through a client") {
+TEST_CASE("Offline: any history gives what it gives through a client" *
+          doctest::test_suite("full")) {
   uint64_t seed = 0;
   uint64_t too_late = 0;
   for (const Type type : crdt::kAllTypes) {

@@ -124,7 +124,8 @@ TEST_CASE("Doors: no client can make a parcel") {
       doors.Ask(0, {{}, {}, replica::WriteRequest{{label}}}).body.status()));
 }
 
-TEST_CASE("Doors: a large key is in one place or two, whenever its home dies") {
+TEST_CASE("Doors: a large key is in one place or two, whenever its home dies" *
+          doctest::test_suite("full")) {
   constexpr int kMembers = 6'000;
   for (const char* destination : {"{b}to", "{a}to"}) {
     for (int ms = 1; ms < 30; ms += 4) {

@@ -221,7 +221,8 @@ TEST_CASE("Crowded leaf: large values have an end, and one write ends them") {
 }
 
 // Each operation of a batch had the row decoded, to see whether it has expired.
-TEST_CASE("Crowded leaf: adds of one element have an end, and it can go") {
+TEST_CASE("Crowded leaf: adds of one element have an end, and it can go" *
+          doctest::test_suite("full")) {
   Cluster cluster(1);
   const std::vector<crdt::Operation> adds(crdt::kOperationsPerBatchMax,
                                           SeeingNothing(AddTo("k", {"e"})));

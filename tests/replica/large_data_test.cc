@@ -38,7 +38,8 @@ void WipeAndStart(Cluster& cluster, uint32_t node) {
   REQUIRE(cluster.Start(node).ok());
 }
 
-TEST_CASE("Large data: a bootstrap does not record the dot of every row") {
+TEST_CASE("Large data: a bootstrap does not record the dot of every row" *
+          doctest::test_suite("full")) {
   ShardOptions options;
   options.range_chunk_bytes = 4 << 10;
   options.transfer_bytes_per_second = 0;

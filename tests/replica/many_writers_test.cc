@@ -180,7 +180,8 @@ TEST_CASE("Many writers: a write now and then is no checkpoint each time") {
       crowd.cluster.Settle().has_value());  // the logs are emptied all the same
 }
 
-TEST_CASE("Many writers: a round of summaries is spread over its second") {
+TEST_CASE("Many writers: a round of summaries is spread over its second" *
+          doctest::test_suite("full")) {
   int writers = 2000;
   size_t at_once = 16;
   SUBCASE("some") {}

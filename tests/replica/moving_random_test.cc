@@ -257,7 +257,8 @@ class Schedule {
   int reads_ = 0;
 };
 
-TEST_CASE("Filling: whatever comes between, nothing acknowledged is missed") {
+TEST_CASE("Filling: whatever comes between, nothing acknowledged is missed" *
+          doctest::test_suite("full")) {
   int reads = 0;
   int seeds = 0;
   RunSeeds("Filling: whatever comes between*", 150, [&](uint64_t seed) {

@@ -320,7 +320,8 @@ void DrawFault(Nodes& nodes, size_t founders, FeatureSet release) {
   }
 }
 
-TEST_CASE("Features: no history of faults changes those of a cluster") {
+TEST_CASE("Features: no history of faults changes those of a cluster" *
+          doctest::test_suite("full")) {
   for (uint64_t seed = 0; seed < 2'000; ++seed) {
     CAPTURE(seed);
     Nodes nodes(seed);

@@ -23,7 +23,7 @@ PeerHello HelloOf(const std::string& name) {
   return hello;
 }
 
-TEST_CASE("False node: a hello in another's name gets no link and no call") {
+void CheckFalseHellos(int count) {
   const Town town;
   Door bystander(nullptr);  // whose address the false hellos give
   EventLoop& loop = bystander.loop;
@@ -45,7 +45,7 @@ TEST_CASE("False node: a hello in another's name gets no link and no call") {
   a->AddPeer(HelloOf("b").node, "b", b->endpoint());
   RunUntil(loop, [&] { return ups == 2; });
   const auto liar = town.Issue(Role::kNode, "c")->context();
-  for (int i = 0; i < 5000; ++i) {
+  for (int i = 0; i < count; ++i) {
     PeerHello hello = HelloOf(i == 0 ? "b" : absl::StrCat("n", i));
     hello.peer_address = ToString(bystander.listener->endpoint());
     auto channel = Visit(loop, a->endpoint(), liar);
@@ -57,6 +57,15 @@ TEST_CASE("False node: a hello in another's name gets no link and no call") {
   CHECK(ups == 2);
   CHECK(downs == 0);
   CHECK(bystander.inside.empty());
+}
+
+TEST_CASE("False node: a hello in another's name gets no link and no call") {
+  CheckFalseHellos(50);
+}
+
+TEST_CASE("False node: thousands of false hellos displace no peer" *
+          doctest::test_suite("full")) {
+  CheckFalseHellos(5000);
 }
 
 }  // namespace

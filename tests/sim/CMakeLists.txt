@@ -150,8 +150,11 @@ foreach(part RANGE 1 12)
   endif()
 endforeach()
 foreach(profile autopilot leases documents queries conditions ttls)
-  sim_test("30 seeds of the profile ${profile} pass" dovetail-sim
-    ${from} --seeds=30 --skip=1300 --profile=${profile} --brief)
+  sim_test("15 seeds of the profile ${profile} pass" dovetail-sim
+    ${from} --seeds=15 --skip=1300 --profile=${profile} --brief)
+  sim_test("15 more seeds of the profile ${profile} pass" dovetail-sim
+    ${from} --seeds=15 --skip=1315 --profile=${profile} --brief)
+  full_tier("sim: 15 more seeds of the profile ${profile} pass")
 endforeach()
 sim_test("30 seeds of the profile damage pass" dovetail-sim
   ${from} --seeds=30 --profile=damage --brief)
