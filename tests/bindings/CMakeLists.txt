@@ -16,7 +16,7 @@ process_test("real: 50 clients sell a stock while leaseholders fail"
              conditions_test.py FULL Failover)
 process_test("python: the benchmark of queries runs" queries_bench.py FULL
              --documents 10000 --seconds 0.5)
-process_test("python: interrupts and forks and bad input" robustness_test.py)
+process_test("python: interrupts and forks and bad input" robustness_test.py FULL)
 process_test("real: clients leave a node that cannot reach its peers"
              failover_test.py Unreachable.test_packets_to_its_peers_are_lost)
 process_test("real: clients leave a node that receives nothing or is frozen"

@@ -9,7 +9,7 @@ dovetail_test(edge_tests
   LIBRARIES dovetail_edge dovetail_net dovetail_sim_support)
 
 process_test("real: everyday steps and mistakes with an edge lose nothing"
-             everyday_test.py expiry too_late another_cluster isolated_node
+             everyday_test.py FULL expiry too_late another_cluster isolated_node
              refusals disk_space another_user smaller_mistakes recreated_objects)
 process_test("real: a sync over a slow link ends" everyday_test.py FULL slow_link)
 

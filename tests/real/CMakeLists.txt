@@ -16,6 +16,7 @@ target_link_libraries(import_load
   PRIVATE dovetail_client nlohmann_json::nlohmann_json Threads::Threads
           dovetail_flags)
 add_dependencies(process_programs region_load import_load)
+full_tier(import_load)
 
 process_test("real: kills and pauses lose nothing and make nothing up"
              kill_loop.py STORAGE --seconds 15)
@@ -113,7 +114,7 @@ process_test("real: counters leave nothing, also of processes that have ended"
 process_test("real: programs may do what was granted to them, and nothing else"
              rights_test.py TIMED)
 process_test("real: a listing has what its session saw, also from an empty disk"
-             listing_test.py)
+             listing_test.py FULL)
 process_test("real: a node starts again without going through its rows"
              restart_test.py FULL)
 process_test("real: a greedy client does not starve a polite one"
@@ -160,7 +161,7 @@ process_test("real: too few or conflicting nodes create no cluster"
 process_test("real: the Compose file and the StatefulSet create, grow and heal a cluster"
              deploy_test.py FULL)
 process_test("real: TLS is turned on and off under load and no call fails"
-             secure_test.py TIMED --import $<TARGET_FILE:import_load>)
+             secure_test.py FULL TIMED --import $<TARGET_FILE:import_load>)
 process_test("real: start-local and dovetail-bench explain mistakes"
              start_local_test.py)
 if(DOVETAIL_SANITIZE MATCHES thread)
@@ -181,7 +182,7 @@ if(NOT DOVETAIL_SANITIZE)
   set_target_properties(shifted_clock PROPERTIES
                         LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
   process_test("real: wall clocks that are wrong and jump do not matter"
-               clock_test.py TIMED --shim $<TARGET_FILE:shifted_clock>)
+               clock_test.py FULL TIMED --shim $<TARGET_FILE:shifted_clock>)
   process_test("real: what expires goes in time, and by no clock that is wrong"
                expiry_test.py TIMED --shim $<TARGET_FILE:shifted_clock>)
 endif()

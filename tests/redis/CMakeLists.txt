@@ -17,7 +17,7 @@ process_test("redis: clients get in by password, and strangers do not"
 process_test("redis: clients of Redis Cluster find their nodes"
              slots_test.py)
 process_test("redis: large keys, large pipelines and bad input"
-             limits_test.py)
+             limits_test.py FULL)
 process_test("redis: dear commands and requests keep nobody else waiting"
              stall_test.py FULL TIMED)
 process_test("redis: no number is given twice while nodes die, pause and stop"

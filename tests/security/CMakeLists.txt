@@ -10,7 +10,7 @@ process_test("real: each port refuses strangers and old TLS, and tells no secret
 # These are about the programs as they ship, their speed and their memory.
 if(NOT DOVETAIL_SANITIZE)
   process_test("real: certificates of other CAs work, and so do host names"
-               certificates_test.py --shim $<TARGET_FILE:shifted_clock>)
+               certificates_test.py FULL --shim $<TARGET_FILE:shifted_clock>)
   process_test("real: the programs are hardened"
                hardening_test.py)
   process_test("real: each identity is held to its rate"

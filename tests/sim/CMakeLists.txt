@@ -140,11 +140,11 @@ endfunction()
 
 # Always the same seeds, so that a failure is the commit's. `./dev sim` explores.
 set(from --from=1000000)
-foreach(part RANGE 1 12)
-  math(EXPR skipped "(${part} - 1) * 100")
-  set(name "100 seeds agree with the oracle, part ${part} of 12")
+foreach(part RANGE 1 24)
+  math(EXPR skipped "(${part} - 1) * 50")
+  set(name "50 seeds agree with the oracle, part ${part} of 24")
   sim_test(${name} dovetail-sim
-    ${from} --seeds=100 --skip=${skipped} --profile=mixed --brief)
+    ${from} --seeds=50 --skip=${skipped} --profile=mixed --brief)
   if(part GREATER 1)
     full_tier("sim: ${name}")
   endif()
