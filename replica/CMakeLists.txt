@@ -228,6 +228,7 @@ add_library(dovetail_replica_rocks STATIC
   store/rocks_errors.cc
   store/rocks_gauges.cc
   store/rocks_hooks.cc
+  store/rocks_log.cc
   store/rocks_manifest.cc
   store/rocks_memtable.cc
   store/rocks_partitioner.cc

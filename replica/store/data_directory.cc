@@ -19,6 +19,7 @@
 #include "crdt/check.h"
 #include "replica/hash.h"
 #include "replica/store/rocks_errors.h"
+#include "replica/store/rocks_log.h"
 #include "rocksdb/env.h"
 #include "rocksdb/file_system.h"
 
@@ -36,11 +37,6 @@ constexpr uint32_t kLayout = 1;
 constexpr char kRocksCurrentFile[] = "CURRENT";
 constexpr char kManifestPrefix[] = "MANIFEST-";
 constexpr char kLogSuffix[] = ".log";
-constexpr size_t kLogBlockBytes = 32768;
-constexpr size_t kLogHeaderBytes = 7;
-// Of a whole record, and of the last part of one that is in several.
-constexpr int kLogRecordWhole = 1;
-constexpr int kLogRecordLast = 4;
 constexpr size_t kSmallFileBytesMax = 4096;
 
 absl::Status FileError(const IOStatus& status, absl::string_view action,
@@ -149,34 +145,6 @@ absl::StatusOr<Layout> CheckFormat(const std::string& directory,
   return absl::FailedPreconditionError(absl::StrCat(
       directory, " has the layout \"", format.substr(0, format.find('\n')),
       "\"; this version of Dovetail supports only layout ", kLayout));
-}
-
-// Whether `bytes` are whole records of RocksDB's log format, which is the
-// manifest's too, by their lengths and types:
-//   blocks of 32 KiB; record = checksum:32 length:16 type:8 payload, none of
-//   them over the end of a block; less than 7 bytes there are padding
-// RocksDB takes a length that points beyond the end of the file for a write
-// that was torn, and a type of recycled logs for what an older log left behind;
-// it leaves out the rest, before it looks at a checksum. All else these find.
-bool IsTiled(absl::string_view bytes) {
-  size_t at = 0;
-  while (at < bytes.size()) {
-    const size_t left = kLogBlockBytes - at % kLogBlockBytes;
-    if (left < kLogHeaderBytes) {
-      at += left;
-      continue;
-    }
-    if (bytes.size() - at < kLogHeaderBytes) return false;
-    const size_t payload = static_cast<unsigned char>(bytes[at + 4]) |
-                           static_cast<unsigned char>(bytes[at + 5]) << 8;
-    if (kLogHeaderBytes + payload > std::min(left, bytes.size() - at)) {
-      return false;
-    }
-    const auto type = static_cast<unsigned char>(bytes[at + 6]);
-    if (type < kLogRecordWhole || type > kLogRecordLast) return false;
-    at += kLogHeaderBytes + payload;
-  }
-  return true;
 }
 
 // The real file system, whose modes are built in: so it finds made what it is
@@ -368,7 +336,8 @@ absl::StatusOr<uint64_t> CheckFloorFiles(rocksdb::FileSystem& files,
                             ReadFile(files, path, floor.manifest_bytes + 1));
   const size_t length = bytes.has_value() ? bytes->size() : 0;
   if (manifest < floor.manifest || length < floor.manifest_bytes ||
-      !IsTiled(absl::string_view(*bytes).substr(0, floor.manifest_bytes))) {
+      !HasWholeRecords(
+          absl::string_view(*bytes).substr(0, floor.manifest_bytes))) {
     return absl::DataLossError(absl::StrCat(
         path, " is corrupt, or older than the last recorded manifest (",
         kManifestPrefix, floor.manifest, ", ", floor.manifest_bytes,

@@ -19,6 +19,7 @@
 #include "replica/store/rocks_compat.h"
 #include "replica/store/rocks_errors.h"
 #include "replica/store/rocks_hooks.h"
+#include "replica/store/rocks_log.h"
 #include "replica/store/rocks_patience.h"
 #include "replica/store/rocks_reader.h"
 #include "replica/store/rocks_settings.h"
@@ -117,7 +118,7 @@ RocksStorage::Impl::Impl(const RocksOptions& options, const std::string& at)
       patient_files(std::make_shared<PatientFiles>(env, options.log)),
       space(std::make_shared<DiskSpace>(
           patient_files, at, options.disk_reserve_bytes, options.log)),
-      database_env(EnvWith(env, space)),
+      database_env(EnvWith(env, std::make_shared<RecordTypeFilter>(space))),
       damaged(options.log),
       cache(NewBlockCache(options.block_cache_bytes)),
       log(options.log) {}

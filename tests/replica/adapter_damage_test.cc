@@ -233,26 +233,78 @@ TEST_CASE("Adapter: a file cut at any byte leaves a state that was") {
   CHECK(outcomes[Outcome::kRefused] > 500);
 }
 
-TEST_CASE("Adapter: a manifest record that grew is not taken for a torn one") {
-  const Database database = SmallDatabase();
+std::string ManifestOf(const Database& database) {
   const auto manifest = std::find_if(
       database.names.begin(), database.names.end(),
       [](const std::string& name) { return ManifestNumber(name) != 0; });
   REQUIRE(manifest != database.names.end());
-  // A record is checksum:32 length:16 type:8 payload, and these are short.
-  const std::string& bytes = database.Bytes(*manifest);
-  size_t last = 0;
-  for (size_t at = 0; at < bytes.size();
-       at += 7 + static_cast<unsigned char>(bytes[at + 4])) {
-    REQUIRE(bytes[at + 5] == 0);
-    last = at;
+  return *manifest;
+}
+
+// Where the records of a log or manifest begin: checksum:32 length:16 type:8
+// payload, in blocks of 32 KiB.
+std::vector<size_t> RecordOffsets(const std::string& bytes) {
+  constexpr size_t kBlockBytes = 32768;
+  std::vector<size_t> offsets;
+  for (size_t at = 0; at < bytes.size();) {
+    offsets.push_back(at);
+    at += 7 + static_cast<unsigned char>(bytes[at + 4]) +
+          size_t{256} * static_cast<unsigned char>(bytes[at + 5]);
+    if (kBlockBytes - at % kBlockBytes < 7)
+      at += kBlockBytes - at % kBlockBytes;
   }
+  return offsets;
+}
+
+TEST_CASE("Adapter: a manifest record that grew is not taken for a torn one") {
+  const Database database = SmallDatabase();
+  const std::string manifest = ManifestOf(database);
+  const size_t last = RecordOffsets(database.Bytes(manifest)).back();
   for (int more = 1; more <= 8; ++more) {
     CAPTURE(more);
-    const Medium medium = With(database, *manifest, [&](std::string& damaged) {
+    const Medium medium = With(database, manifest, [&](std::string& damaged) {
       damaged[last + 4] = static_cast<char>(damaged[last + 4] + more);
     });
     CHECK(Judge(database, medium) == Outcome::kRefused);
+  }
+}
+
+// RocksDB looks at the type before the checksum. On a type of recycled logs,
+// which is one bit away from a valid type, newer versions loop forever.
+TEST_CASE("Adapter: a wrong record type is treated as a wrong checksum") {
+  Database database = DatabaseOfTwoLogs(Flushes::kNone);
+  REQUIRE(database.Bytes(database.log).size() > 32768);
+  // As in a checkpoint. With a floor, RocksDB never sees a corrupt manifest.
+  database.medium.Find(kAdapterPath)->Apply({{kFloorFile, nullptr}});
+  database.synced = 0;
+  const auto can_read = [](const Medium& medium) {
+    return RocksStorage::OpenForReading(
+               kAdapterPath,
+               AdapterOptions(std::make_shared<FaultFileSystem>(medium)))
+        .ok();
+  };
+  for (const std::string& name : {database.log, ManifestOf(database)}) {
+    CAPTURE(name);
+    const std::vector<size_t> records = RecordOffsets(database.Bytes(name));
+    REQUIRE(records.size() > 3);
+    for (const size_t at : {records[0], records[2], records.back()}) {
+      CAPTURE(at);
+      const Medium wrong_checksum =
+          With(database, name, [at](std::string& bytes) { ++bytes[at]; });
+      const Outcome expected = Judge(database, wrong_checksum);
+      REQUIRE(expected != Outcome::kWhole);
+      const bool expected_to_read = can_read(wrong_checksum);
+      // The types that RocksDB defines, and their neighbors.
+      for (int type : {0,  5,   6,   7,   8,   9,   10,  11,  12,  13,  14, 15,
+                       16, 127, 128, 129, 130, 131, 132, 133, 134, 135, 255}) {
+        CAPTURE(type);
+        const Medium medium = With(database, name, [=](std::string& bytes) {
+          bytes[at + 6] = static_cast<char>(type);
+        });
+        CHECK(Judge(database, medium) == expected);
+        CHECK(can_read(medium) == expected_to_read);
+      }
+    }
   }
 }
 
