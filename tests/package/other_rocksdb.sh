@@ -27,7 +27,9 @@ python3 -B src/build_progress.py cmake --build "$build" -j "$(nproc)" \
   --target dovetaild dovetail "${units[@]}"
 
 failed=0
-printf '%s\n' "${units[@]/#/$build/bin/}" | xargs -P "$(nproc)" -n 1 env || failed=1
+# RocksDB may answer a corrupt file with an endless loop.
+printf '%s\n' "${units[@]/#/$build/bin/}" |
+  xargs -P "$(nproc)" -n 1 timeout --verbose 20m || failed=1
 ctest --test-dir "$build" -j "$((2 * $(nproc)))" -L '^storage$' \
   --no-tests=error --output-on-failure || failed=1
 ((failed == 0)) || { echo "RocksDB in $prefix: FAILED" >&2; exit 1; }
