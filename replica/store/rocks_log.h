@@ -23,8 +23,8 @@ bool HasWholeRecords(absl::string_view bytes);
 
 // A file system in which a record with the type of a recycled log reads as one
 // with a wrong checksum. We recycle no logs, so such a record is corrupt. One
-// flipped bit is enough, and DB::Open of RocksDB 9.10 and 11.8 then never
-// returns (its issue 13333).
+// flipped bit is enough, and DB::Open of current versions then never returns
+// (RocksDB's issue 13333, still open in 11.8).
 class RecordTypeFilter final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;
