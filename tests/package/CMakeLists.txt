@@ -10,3 +10,8 @@ set_tests_properties(${name} PROPERTIES TIMEOUT 1200 SKIP_RETURN_CODE 77
 add_test(NAME "package: every embedded library has a license notice"
          COMMAND ${Python3_EXECUTABLE} -B
                  ${CMAKE_CURRENT_SOURCE_DIR}/notices_test.py)
+
+add_test(NAME "package: the build accepts the tested range of RocksDB"
+         COMMAND ${Python3_EXECUTABLE} -B
+                 ${CMAKE_CURRENT_SOURCE_DIR}/rocksdb_versions_test.py
+                 ${CMAKE_COMMAND})
