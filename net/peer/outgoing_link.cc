@@ -11,6 +11,14 @@
 #include "net/peer/peer_greeting.h"
 
 namespace dovetail::net {
+namespace {
+
+absl::Status OtherNodeListens(absl::string_view name) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      "a different node is listening at this address: ", Shown(name)));
+}
+
+}  // namespace
 
 void OutgoingLink::SetPeer(const std::string& name, const Endpoint& endpoint) {
   name_ = name;
@@ -64,6 +72,12 @@ void OutgoingLink::Dial() {
   if (endpoint_.port == 0 || dialling_ || next_ != nullptr ||
       !events_.on_greeted) {
     return;
+  }
+  if (!greeted()) {
+    // A node that has taken over the address would treat each attempt as the
+    // successor of our connection to it, and close that.
+    const std::string other = events_.connected_at(endpoint_);
+    if (!other.empty()) return RetryLater(OtherNodeListens(other));
   }
   dialling_ = true;
   const std::shared_ptr<Trust>& trust = shared_.config.trust;
@@ -136,10 +150,7 @@ absl::Status OutgoingLink::OnFrame(const PeerConnection* from,
   const absl::Status fits =
       CheckGreeting(*hello, self, shared_.config.required);
   if (!fits.ok()) return fits;
-  if (hello->node != peer_) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "a different node is listening at this address: ", Shown(hello->name)));
-  }
+  if (hello->node != peer_) return OtherNodeListens(hello->name);
   Replace(*hello);
   return absl::OkStatus();
 }

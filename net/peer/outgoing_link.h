@@ -60,6 +60,8 @@ class OutgoingLink : public std::enable_shared_from_this<OutgoingLink> {
     std::function<void()> on_gap;
     // There is no connection: why. Not called again for the same reason.
     std::function<void(absl::string_view why)> on_failed;
+    // The name of the peer that is connected at an address; empty if none is.
+    std::function<std::string(const Endpoint&)> connected_at;
   };
 
   OutgoingLink(LinkShared& shared, replica::NodeId peer, Events events)

@@ -204,6 +204,14 @@ std::shared_ptr<OutgoingLink> PeerLinks::Impl::MakeOutgoing(NodeId id) {
             if (self.events_.on_duplicate &&
                 absl::StrContains(why, kSeenBesideOriginal))
               self.events_.on_duplicate(why);
+          }),
+          .connected_at = Weakly([](Impl& self, const Endpoint& address) {
+            for (const auto& [other, peer] : self.peers_) {
+              const OutgoingLink& link = *peer.outgoing;
+              if (link.greeted() && link.endpoint() == address)
+                return peer.name;
+            }
+            return std::string();
           })});
 }
 

@@ -11,102 +11,13 @@
 #include "net/io/socket.h"
 #include "net/wire/compression.h"
 #include "replica/hash.h"
+#include "tests/net/peer_links.h"
 #include "tests/net/support.h"
 
 namespace dovetail::net {
 namespace {
 
-using replica::NodeId;
-
-constexpr uint32_t kQ = 16;
-
-std::string NameOf(uint32_t i) {
-  return std::string(1, static_cast<char>('a' + i));
-}
-NodeId Id(uint32_t i) { return replica::NodeIdOf("test", NameOf(i)); }
-
-// One end: its links and everything they reported.
-struct End {
-  std::vector<std::string> events;  // "up b", "down b"
-  std::vector<std::string> log;
-  std::vector<std::string> deltas;  // what Replicate messages carried
-  std::vector<std::string> gossip;
-  std::vector<replica::NodeLoad> loads;
-  size_t deltas_before_gossip = 0;
-  std::vector<uint64_t> epochs;  // of the rings that placed them
-  std::unique_ptr<PeerLinks> links;
-
-  bool Logged(absl::string_view text) const {
-    for (const std::string& line : log) {
-      if (line.find(std::string(text)) != std::string::npos) return true;
-    }
-    return false;
-  }
-};
-
-PeerLinkOptions QuickOptions() {
-  PeerLinkOptions options;
-  options.backoff_min = absl::Milliseconds(1);
-  options.backoff_max = absl::Milliseconds(20);
-  options.keepalive_period = absl::Milliseconds(20);
-  options.silence_max = absl::Milliseconds(400);
-  return options;
-}
-
-PeerLinks::Config ConfigOf(uint32_t self) {
-  PeerLinks::Config config;
-  config.self.cluster = "test";
-  config.self.node = Id(self);
-  config.self.name = NameOf(self);
-  config.self.partitions = kQ;
-  config.self.incarnation = crdt::ActorId{self + 1};
-  config.self.client_address = "client-of-" + NameOf(self);
-  config.listen = {"127.0.0.1", 0};
-  config.options = QuickOptions();
-  return config;
-}
-
-void Open(EventLoop& loop, End& end, PeerLinks::Config config) {
-  PeerLinks::Events events;
-  const auto name = [](NodeId peer) {
-    for (uint32_t i = 0; i < 3; ++i) {
-      if (Id(i) == peer) return NameOf(i);
-    }
-    return std::string("?");
-  };
-  events.on_up = [&end, name](NodeId peer) {
-    end.events.push_back("up " + name(peer));
-  };
-  events.on_down = [&end, name](NodeId peer) {
-    end.events.push_back("down " + name(peer));
-  };
-  events.on_gossip = [&end](NodeId, PeerGossip gossip) {
-    if (end.gossip.empty()) end.deltas_before_gossip = end.deltas.size();
-    end.gossip.push_back(gossip.bytes);
-    return gossip.bytes == "bad" ? absl::InvalidArgumentError("bad gossip")
-                                 : absl::OkStatus();
-  };
-  events.on_load = [&end](NodeId, replica::NodeLoad load) {
-    end.loads.push_back(load);
-  };
-  events.log = [&end](absl::string_view line) {
-    end.log.push_back(std::string(line));
-  };
-  events.on_messages = [&end](NodeId, PeerMessages messages) {
-    end.epochs.push_back(messages.ring.epoch);
-    for (auto& message : messages.messages) {
-      end.deltas.push_back(std::get<replica::Replicate>(message.body).delta);
-    }
-  };
-  auto links = PeerLinks::Open(loop, std::move(config), std::move(events));
-  REQUIRE(links.ok());
-  end.links = *std::move(links);
-}
-
-// Lets a dial b, which dials back.
-void Introduce(End& a, End& b, uint32_t b_id) {
-  a.links->AddPeer(Id(b_id), NameOf(b_id), b.links->endpoint());
-}
+using namespace link_testing;
 
 std::string Frame(const std::string& delta) {
   const replica::Message message{replica::PartitionId{3},
@@ -265,7 +176,7 @@ TEST_CASE("PeerLinks: members that do not fit are refused, with the reason") {
     hello.node = replica::NodeIdOf("another", hello.name);
   });
   refused_for("number of partitions",
-              [](PeerHello& hello) { hello.partitions = 2 * kQ; });
+              [](PeerHello& hello) { hello.partitions = 2 * kLinkPartitions; });
   refused_for("the protocol is", [](PeerHello& hello) { ++hello.protocol; });
   refused_for("two nodes have the name a", [](PeerHello& hello) {
     hello.name = "a";
@@ -330,6 +241,30 @@ TEST_CASE("PeerLinks: a stranger becomes a peer, the same one elsewhere") {
   c.links->AddPeer(Id(0), "a", a.links->endpoint());
   RunUntil(loop, [&] { return a.links->up(Id(1)) && c.links->up(Id(0)); });
   CHECK(a.events == std::vector<std::string>{"up b", "down b", "up b"});
+}
+
+// a keeps looking for b. Each attempt used to reach c, which then closed the
+// connection that a already had to it.
+TEST_CASE("PeerLinks: a node at the address of a former peer stays up") {
+  EventLoop loop;
+  End a, b, c;
+  Open(loop, a, ConfigOf(0));
+  Open(loop, c, ConfigOf(2));
+  const Endpoint address = c.links->endpoint();
+  Introduce(a, c, 2);
+  RunUntil(loop, [&] { return a.links->up(Id(2)) && c.links->up(Id(0)); });
+  a.links->AddPeer(Id(1), "b", address);
+  a.links->SetLoad({});
+  RunUntil(loop, [&] { return c.loads.size() >= 10; });
+  CHECK(a.Logged("a different node is listening at this address: c"));
+  CHECK(a.events == std::vector<std::string>{"up c"});
+  CHECK(c.events == std::vector<std::string>{"up a"});
+  // b returns there, and does not know a.
+  c.links.reset();
+  auto config = ConfigOf(1);
+  config.listen = address;
+  Open(loop, b, std::move(config));
+  RunUntil(loop, [&] { return a.links->up(Id(1)); });
 }
 
 TEST_CASE("PeerLinks: of two nodes of one name the later is refused") {
