@@ -16,6 +16,19 @@
 #include "crdt/token.h"
 #include "crdt/type.h"
 
+// A View contains pairs of Views. To declare its constructors, libstdc++'s pair
+// tests whether `View{}` compiles. Clang then instantiates the vector of pairs
+// at once, and fails because the pair is still incomplete. Any other remedy
+// would change View, which is released.
+#if defined(__clang__) && _GLIBCXX_RELEASE >= 13
+namespace dovetail::crdt {
+struct View;
+}
+template <>
+struct std::__is_implicitly_default_constructible<dovetail::crdt::View>
+    : std::true_type {};
+#endif
+
 namespace dovetail::crdt {
 
 // What to read of an object.

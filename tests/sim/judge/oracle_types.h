@@ -12,6 +12,16 @@
 #include <utility>
 #include <vector>
 
+// As for the View of crdt/query.h.
+#if defined(__clang__) && _GLIBCXX_RELEASE >= 13
+namespace dovetail::oracle {
+struct View;
+}
+template <>
+struct std::__is_implicitly_default_constructible<dovetail::oracle::View>
+    : std::true_type {};
+#endif
+
 namespace dovetail::oracle {
 
 // Fields of one name are read in this order.
