@@ -221,9 +221,9 @@ absl::Status Validate(const ReadSpec& spec) {
 }
 
 absl::Status WithOversizeField(absl::Status status, const Field& field) {
-  status.SetPayload(
-      kOversizeField,
-      absl::Cord(absl::StrCat(TypeName(field.type), ":", field.name)));
+  // Not a temporary: Clang 19 and GCC 14 mangle that constructor differently.
+  const std::string text = absl::StrCat(TypeName(field.type), ":", field.name);
+  status.SetPayload(kOversizeField, absl::Cord(text));
   return status;
 }
 

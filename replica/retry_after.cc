@@ -16,7 +16,9 @@ constexpr absl::string_view kRetryAfter = "dovetail/retry-after-ms";
 absl::Status WithRetryAfter(absl::Status status, absl::Duration after) {
   const int64_t ms = absl::ToInt64Milliseconds(
       std::clamp(after, absl::Milliseconds(1), kRetryAfterMax));
-  status.SetPayload(kRetryAfter, absl::Cord(absl::StrCat(ms)));
+  // Not a temporary: Clang 19 and GCC 14 mangle that constructor differently.
+  const std::string text = absl::StrCat(ms);
+  status.SetPayload(kRetryAfter, absl::Cord(text));
   return status;
 }
 
