@@ -22,6 +22,7 @@
 #include "crdt/json/collect.h"
 #include "crdt/json/edit.h"
 #include "crdt/json/mutators.h"
+#include "crdt/text.h"
 #include "replica/hash.h"
 #include "replica/store/digest.h"
 #include "replica/store/keys.h"
@@ -546,9 +547,9 @@ TEST_CASE("Documents: the bytes of rows and digests are fixed") {
                                                     "800103", "0000",
                                                     "120101610131"));
   CHECK(ChangeOfLeaf("k", {}, before, after).sum ==
-        HashBytes(absl::HexStringToBytes(absl::StrCat("016b00", actor, "ad02",
-                                                      "800103", "2201", actor,
-                                                      "ac02", "01610131"))));
+        HashBytes(
+            *crdt::FromHex(absl::StrCat("016b00", actor, "ad02", "800103",
+                                        "2201", actor, "ac02", "01610131"))));
 }
 
 TEST_CASE("Documents: a client that predates them is listed only other keys") {

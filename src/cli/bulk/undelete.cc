@@ -13,6 +13,7 @@
 #include "crdt/check.h"
 #include "crdt/expiry.h"
 #include "crdt/session.h"
+#include "crdt/text.h"
 #include "net/io/steady_now.h"
 #include "net/tls/session_owner.h"
 #include "replica/cluster/cluster_config.h"
@@ -299,7 +300,8 @@ absl::Status Undeleter::ResumeLargeObject() {
   if (fields >> backup_ms >> line_hash >> secret >> session >> counter >>
       adds_from_) {
     DOVETAIL_ASSIGN_OR_RETURN(
-        interrupted_, client_.ForOperationIds(absl::HexStringToBytes(secret)));
+        interrupted_,
+        client_.ForOperationIds(crdt::FromHex(secret).value_or("")));
   }
   if (!fields || interrupted_.session != crdt::ActorId{session} ||
       backup_ms != backup_ms_ || line_hash != first_line_hash_) {
