@@ -110,7 +110,8 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_BUILD_TYPE STREQUAL Debug AND
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=lld DOVETAIL_HAS_LLD)
   if(DOVETAIL_HAS_LLD)
-    add_link_options(-fuse-ld=lld)
+    # The C compiler may be GCC, which does not find Debian's lld-19.
+    add_link_options($<$<LINK_LANGUAGE:CXX>:-fuse-ld=lld>)
   endif()
 endif()
 
