@@ -35,6 +35,9 @@ target_compile_options(dovetail_flags INTERFACE
   -Wall -Wextra -Wconversion -Wshadow -Wnon-virtual-dtor
   -Werror=switch  # tables are switches, in which a missing row must not compile
   $<$<BOOL:${DOVETAIL_WERROR}>:-Werror>)
+# All nodes must compute the same answers. On arm64, char would be unsigned, and
+# a product would not be rounded before it is added.
+target_compile_options(dovetail_flags INTERFACE -fsigned-char -ffp-contract=off)
 target_include_directories(dovetail_flags INTERFACE
   ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
 if(DOVETAIL_HOOKS)
