@@ -33,6 +33,12 @@ absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenStorage(
         "{}, row_cache_mb = {}, memtables_mb = {}",
         config.block_cache_mb, config.row_cache_mb, config.memtables_mb);
   }
+  if (config.disk_reserve_mb < config.memtables_mb) {
+    spdlog::warn(
+        "disk_reserve_mb = {} is less than memtables_mb = {}: once the disk is "
+        "full, deleting data may not free any space",
+        config.disk_reserve_mb, config.memtables_mb);
+  }
   replica::RocksOptions options;
   options.open_files_max = table_files;
   options.before_background_job = [] {

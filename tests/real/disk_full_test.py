@@ -180,6 +180,9 @@ def test(options, directory):
             told.count("writes are refused") ==
             told.count("enough free space again") > 0,
             f"the log does not tell of the full disk:\n{told}")
+        harness.require(
+            f"disk_reserve_mb = {RESERVE_MB} is less than memtables_mb" in told,
+            f"the log does not warn of the small reserve:\n{told}")
         for load in loads:
             load.finish()
         fill(full, 0)
