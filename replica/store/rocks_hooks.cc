@@ -46,8 +46,12 @@ void CallbackLogger::Logv(const char* format, va_list arguments) {
   if (!log_) return;
   char line[1024];
   std::vsnprintf(line, sizeof line, format, arguments);
-  // Every checkpoint logs these as warnings.
-  if (absl::StrContains(line, "File Deletions ")) return;
+  // Warnings that ask nothing of an operator: every checkpoint logs the first,
+  // and a newer RocksDB logs the others for the files of an older one.
+  for (const char* harmless : {"File Deletions ", "epoch numbers are inferred",
+                               "is calculated based on heuristics"}) {
+    if (absl::StrContains(line, harmless)) return;
+  }
   log_(line);
 }
 
