@@ -22,6 +22,10 @@ if [[ ! -d $system$checkout ]]; then
   # Packages must not start their services.
   printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$system/usr/sbin/policy-rc.d"
   echo "127.0.0.1 localhost" >>"$system/etc/hosts"
+  # npm must trust what this system trusts, such as a company's proxy.
+  if [[ -d /usr/local/share/ca-certificates ]]; then
+    cp -rL /usr/local/share/ca-certificates "$system/usr/local/share/"
+  fi
   git init --quiet "$system$checkout"
 fi
 git -C "$system$checkout" fetch --quiet "$source" HEAD
