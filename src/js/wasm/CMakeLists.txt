@@ -90,13 +90,19 @@ set(abseil base/internal/raw_logging base/internal/throw_delegate
   strings/internal/charconv_parse strings/internal/cord_internal
   strings/internal/cord_rep_btree strings/internal/cord_rep_btree_navigator
   strings/internal/cord_rep_btree_reader strings/internal/cord_rep_consume
-  strings/internal/cord_rep_crc strings/internal/cord_rep_ring
+  strings/internal/cord_rep_crc
   strings/internal/escaping strings/internal/memutil
   status/status_payload_printer strings/str_replace
   strings/internal/str_format/arg strings/internal/str_format/bind
   strings/internal/str_format/extension strings/internal/str_format/parser
   strings/internal/str_format/float_conversion
   time/duration time/time types/bad_optional_access)
+if(EXISTS ${ABSEIL}/absl/strings/internal/cord_rep_ring.cc)  # Debian 12
+  list(APPEND abseil strings/internal/cord_rep_ring)
+else()
+  list(APPEND abseil crc/internal/crc_cord_state status/internal/status_internal
+       strings/internal/stringify_sink)
+endif()
 list(TRANSFORM abseil REPLACE ".+" "${ABSEIL}/absl/\\0.cc")
 set(capnproto capnp/any capnp/arena capnp/blob capnp/layout capnp/message
   capnp/serialize kj/array kj/common kj/memory kj/string kj/table kj/hash)

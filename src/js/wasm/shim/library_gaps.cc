@@ -53,9 +53,11 @@ namespace absl {
 ABSL_NAMESPACE_BEGIN
 namespace cord_internal {
 
+#ifdef ABSL_INTERNAL_CORDZ_ENABLED  // newer versions sample only on Linux
 ABSL_CONST_INIT thread_local int64_t cordz_next_sample = 0;
 bool cordz_should_profile_slow() { return false; }
 void CordzInfo::TrackCord(InlineData&, MethodIdentifier) { std::abort(); }
+#endif
 void CordzInfo::Untrack() { std::abort(); }
 void CordzInfo::MaybeTrackCordImpl(InlineData&, const InlineData&,
                                    MethodIdentifier) {
