@@ -546,10 +546,9 @@ TEST_CASE("Documents: the bytes of rows and digests are fixed") {
   CHECK(absl::BytesToHexString(row) == absl::StrCat("16", actor, "ac02", "02",
                                                     "800103", "0000",
                                                     "120101610131"));
-  CHECK(ChangeOfLeaf("k", {}, before, after).sum ==
-        HashBytes(
-            *crdt::FromHex(absl::StrCat("016b00", actor, "ad02", "800103",
-                                        "2201", actor, "ac02", "01610131"))));
+  const auto hashed = crdt::FromHex(absl::StrCat(
+      "016b00", actor, "ad02", "800103", "2201", actor, "ac02", "01610131"));
+  CHECK(ChangeOfLeaf("k", {}, before, after).sum == HashBytes(hashed.value()));
 }
 
 TEST_CASE("Documents: a client that predates them is listed only other keys") {
