@@ -10,11 +10,11 @@ from typing import Iterator, Optional, Sequence, Type
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, os.pardir, "demo"))
-from cluster import ClusterError, free_port  # noqa: E402
+from cluster import ClusterError, free_port, limit  # noqa: E402
 
-START_SECONDS_MAX = 30
-STOP_SECONDS_MAX = 20
-COMMAND_SECONDS_MAX = 60
+START_SECONDS_MAX = limit(30)
+STOP_SECONDS_MAX = limit(20)
+COMMAND_SECONDS_MAX = limit(60)
 
 
 class LoneNode:
