@@ -73,7 +73,7 @@ void OutgoingLink::Dial() {
       !events_.on_greeted) {
     return;
   }
-  if (!greeted()) {
+  if (!greeted() && !speaks_plain_) {
     // A node that has taken over the address would treat each attempt as the
     // successor of our connection to it, and close that.
     const std::string other = events_.connected_at(endpoint_);
