@@ -17,7 +17,7 @@ if [[ ! -d $sysroot ]]; then
     "$(source /etc/os-release && echo "$VERSION_CODENAME")" "$sysroot.new"
   # Absolute links and paths would lead to this system's files.
   find "$sysroot.new/usr" -type f -name '*.cmake' \
-    -exec sed -i "s|\"/usr|\"$sysroot/usr|g" {} +
+    -exec sed -i "s|\([\";]\)/usr|\1$sysroot/usr|g" {} +
   find "$sysroot.new" -type l -lname '/*' -print0 | while read -rd '' link; do
     ln -sfnr "$sysroot.new$(readlink "$link")" "$link"
   done
@@ -31,9 +31,16 @@ ARM64_SYSROOT=$sysroot python3 -B src/build_progress.py \
 
 mkdir -p "$build/emulated"
 for program in dovetaild dovetail "${units[@]}"; do
+  wrapper=$build/emulated/$program
+  # dovetail runs the dovetaild that is beside it, which must be the wrapper.
+  ln -f "$build/bin/$program" "$wrapper.arm64"
   printf '#!/bin/bash\nexec qemu-aarch64 -L %q %q "$@"\n' "$sysroot" \
-    "$build/bin/$program" | install /dev/stdin "$build/emulated/$program"
+    "$wrapper.arm64" | install /dev/stdin "$wrapper"
 done
-printf '%s\n' "${units[@]/#/$build/emulated/}" | xargs -P "$(nproc)" -n 1 env
+# Under emulation, the exhaustive searches and all runs of each property would
+# take hours.
+printf '%s\n' "${units[@]/#/$build/emulated/}" |
+  xargs -P "$(nproc)" -I{} env DOVETAIL_PROPERTY_RUNS=0.1 {} \
+    --test-case-exclude='Small scope:*'
 python3 -B tests/released/data_test.py --bin "$build/emulated"
 echo "arm64: the CRDT tests pass, and a node opens the data of every release"
