@@ -145,7 +145,10 @@ class JsonField::Search {
         take_value(child);
       }
     };
-    for (const uint32_t value : std::exchange(next_, {})) {
+    // GCC 12 rejects std::exchange here as a use of uninitialized memory.
+    const auto values = std::move(next_);
+    next_.clear();
+    for (const uint32_t value : values) {
       if (entry(value).kind() == JsonKind::kAtomic) {
         AddAtomic(entry(value).value(), depth);
       } else if (entry(value).kind() != JsonKind::kScalar) {

@@ -189,7 +189,7 @@ TEST_CASE(
             [](const auto& write) { return write.offline.has_value(); });
       REQUIRE(writes.size() == order.size());
       for (const size_t i : order) {
-        it.cluster.Submit(i % 3, writes[i], {});
+        it.cluster.Submit(static_cast<uint32_t>(i % 3), writes[i], {});
         it.cluster.DeliverAll();
       }
       it.Sync();
