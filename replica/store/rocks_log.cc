@@ -7,15 +7,13 @@
 #include <filesystem>
 #include <utility>
 
-#include "absl/strings/match.h"
+#include "replica/store/data_directory.h"
 
 namespace dovetail::replica {
 namespace {
 
 using rocksdb::IOStatus;
 
-constexpr size_t kLogBlockBytes = 32768;
-constexpr size_t kLogHeaderBytes = 7;
 constexpr size_t kRecordLengthAt = 4;
 constexpr size_t kRecordTypeAt = 6;
 // Of a whole record, and of the last part of one that is in several.
@@ -87,7 +85,7 @@ class FilteredLog final : public rocksdb::FSSequentialFileOwnerWrapper {
 
 bool HasLogFormat(const std::filesystem::path& path) {
   return path.extension() == ".log" ||
-         absl::StartsWith(path.filename().native(), "MANIFEST-");
+         ManifestNumber(path.filename().native()) != 0;
 }
 
 }  // namespace

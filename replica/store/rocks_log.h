@@ -8,6 +8,7 @@
 #ifndef DOVETAIL_REPLICA_STORE_ROCKS_LOG_H_
 #define DOVETAIL_REPLICA_STORE_ROCKS_LOG_H_
 
+#include <cstddef>
 #include <memory>
 #include <string>
 
@@ -15,6 +16,9 @@
 #include "rocksdb/file_system.h"
 
 namespace dovetail::replica {
+
+inline constexpr size_t kLogBlockBytes = 32768;
+inline constexpr size_t kLogHeaderBytes = 7;
 
 // Whether `bytes` are whole records, by their lengths and types. RocksDB takes
 // a length that points beyond the end of the file for a torn write, and drops

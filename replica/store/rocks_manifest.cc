@@ -6,13 +6,11 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "replica/store/rocks_log.h"
 
 namespace dovetail::replica {
 namespace {
 
-// Each block begins with a header, also in the middle of a record.
-constexpr size_t kManifestBlockBytes = 32 << 10;
-constexpr size_t kManifestHeaderBytes = 7;
 // The last digits of a session, in base 36, are its low 62 bits.
 constexpr size_t kSessionDigits = 12;
 constexpr char kTableIdBytes = 16;
@@ -42,9 +40,9 @@ rocksdb::Status ManifestIds::Read(rocksdb::Env& env,
   read = rocksdb::ReadFileToString(
       &env, absl::StrCat(directory, "/", absl::StripAsciiWhitespace(name)),
       &blocks);
-  for (size_t at = kManifestHeaderBytes; at < blocks.size();
-       at += kManifestBlockBytes) {
-    records_.append(blocks, at, kManifestBlockBytes - kManifestHeaderBytes);
+  // Each block begins with a header, also in the middle of a record.
+  for (size_t at = kLogHeaderBytes; at < blocks.size(); at += kLogBlockBytes) {
+    records_.append(blocks, at, kLogBlockBytes - kLogHeaderBytes);
   }
   return read;
 }

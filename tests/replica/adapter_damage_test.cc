@@ -259,7 +259,11 @@ std::vector<size_t> RecordOffsets(const std::string& bytes) {
 TEST_CASE("Adapter: a manifest record that grew is not taken for a torn one") {
   const Database database = SmallDatabase();
   const std::string manifest = ManifestOf(database);
-  const size_t last = RecordOffsets(database.Bytes(manifest)).back();
+  const std::vector<size_t> records = RecordOffsets(database.Bytes(manifest));
+  // They are short: one byte holds the length.
+  for (const size_t at : records)
+    REQUIRE(database.Bytes(manifest)[at + 5] == 0);
+  const size_t last = records.back();
   for (int more = 1; more <= 8; ++more) {
     CAPTURE(more);
     const Medium medium = With(database, manifest, [&](std::string& damaged) {
