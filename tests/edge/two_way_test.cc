@@ -243,9 +243,11 @@ class TwoWay {
       // removal.
       if (restored_ && twin_.AnySuperseded(object, expected, cursor.shown))
         continue;
-      // A comparison cannot say that a value was removed if a restore has lost
-      // the value itself. Its writer shows it until the cluster has it again.
-      if (restored_ && laid && twin_.AnySuperseded(object, rows, cursor.shown))
+      // A comparison says nothing about an object that has no rows, so nor that
+      // a value which a restore has lost was removed. Its writer shows it until
+      // the cluster has it again.
+      if (restored_ && laid && base.empty() &&
+          twin_.AnySuperseded(object, rows, cursor.shown))
         continue;
       INFO(crdt::ToString(object), " has ", rows.size(), " leaves for ",
            expected.size());
