@@ -40,7 +40,8 @@ async function countDuring(t, failures, rewrite) {
     // An upload can hide that a write was not stored, so some leaders are offline.
     const options = { autoSync: opened % 3 === 0 };
     const page = await newTab(t, browser, origin, user, options);
-    const tab = { page, count: 0 };
+    const tab = { page, count: 0, hasCrashed: false };
+    tab.page.on("error", () => (tab.hasCrashed = true));
     tab.page.on("pageerror", (error) => errors.push(String(error)));
     tab.page.on("console", (message) => {
       const [word, name] = message.text().split(" ");
@@ -52,7 +53,8 @@ async function countDuring(t, failures, rewrite) {
   };
   const progress = async (some) => {
     const goals = some.map((it) => it.count + 2);
-    const missing = () => some.map((it, i) => Math.max(0, goals[i] - it.count));
+    const missing = () =>
+      some.map((it, i) => (it.hasCrashed ? 0 : Math.max(0, goals[i] - it.count)));
     await until(() => {
       assert.deepEqual(errors, []);
       return !missing().some(Boolean);
@@ -63,8 +65,21 @@ async function countDuring(t, failures, rewrite) {
     });
   };
   const tabs = [await open(), await open(), await open()];
-  for (let round = 1; round <= failures; ++round) {
+  // On rare occasions Chromium loses a renderer by itself. To the edge that is
+  // one more crash, but if it happens again and again, the edge is the cause.
+  let unplanned = 0;
+  const settle = async () => {
     await progress(tabs);
+    const at = tabs.findIndex((it) => it.hasCrashed);
+    if (at < 0) return;
+    t.diagnostic("a tab has crashed by itself");
+    assert.ok(++unplanned <= 2, "tabs keep crashing");
+    await tabs[at].page.close();
+    tabs[at] = await open();
+    await settle();
+  };
+  for (let round = 1; round <= failures; ++round) {
+    await settle();
     let at = 0;
     await until(() => isLeader(tabs[(at = randomInt(3))].page));
     await sleep(randomInt(50));
@@ -77,6 +92,7 @@ async function countDuring(t, failures, rewrite) {
       tabs[at] = await open();
     }
   }
+  await settle();
   for (const { page } of tabs)
     await page.evaluate(() => ((globalThis.stops = true), running));
   const { count, first } = await tabs[0].page.evaluate(async () => {
