@@ -36,6 +36,7 @@ add_library(dovetail_crdt STATIC
   json/diff.cc
   json/edit.cc
   json/editor.cc
+  json/element_match.cc
   json/entry.cc
   json/field.cc
   json/flatten.cc

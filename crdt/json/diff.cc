@@ -3,105 +3,20 @@
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
-#include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "crdt/check.h"
-#include "crdt/hooks.h"
+#include "crdt/json/element_match.h"
 #include "crdt/json/read.h"
 
 namespace dovetail::crdt {
 namespace {
 
 using Place = JsonEditor::Place;
-
-constexpr size_t kUnmatched = SIZE_MAX;
-
-// An element that has no match yet. An empty key matches nothing.
-struct Candidate {
-  size_t index = 0;
-  std::string id;
-  std::string value;
-
-  Candidate(size_t at, const JsonValue& element)
-      : index(at), value(MatchKeyOf(element)) {
-    const JsonValue* const member = element.Find("id");
-    if (member != nullptr && !member->is_null()) id = MatchKeyOf(*member);
-  }
-};
-
-// For each element of an edited array, the index that it had.
-class ElementMatch {
- public:
-  ElementMatch(size_t old_size, const JsonValue& edited)
-      : origins_(edited.children.size(), kUnmatched), is_kept_(old_size) {
-    for (size_t i = 0; i < origins_.size(); ++i) {
-      const auto origin = static_cast<size_t>(edited.children[i].origin);
-      if (origin < old_size && !is_kept_[origin]) Pair(origin, i);
-    }
-  }
-
-  size_t origin(size_t index) const { return origins_[index]; }
-  bool is_kept(size_t old_index) const { return is_kept_[old_index]; }
-
-  // Pairs candidates with equal keys, and takes them out.
-  void MatchBy(std::string Candidate::*key, std::vector<Candidate>& old,
-               std::vector<Candidate>& edited) {
-    const auto pair_if_equal = [&](const Candidate& a, const Candidate& b) {
-      const bool equal = !(a.*key).empty() && a.*key == b.*key &&
-                         !is_kept_[a.index] && origins_[b.index] == kUnmatched;
-      if (equal) Pair(a.index, b.index);
-      return equal;
-    };
-    // Among equal elements, those at the ends have not moved.
-    const size_t common = std::min(old.size(), edited.size());
-    for (size_t i = 0; i < common && pair_if_equal(old[i], edited[i]);) ++i;
-    for (size_t i = 0;
-         i < common &&
-         pair_if_equal(old[old.size() - 1 - i], edited[edited.size() - 1 - i]);)
-      ++i;
-    std::map<absl::string_view, std::vector<const Candidate*>> unmatched;
-    for (size_t i = old.size(); i-- > 0;) {
-      if (!is_kept_[old[i].index]) unmatched[old[i].*key].push_back(&old[i]);
-    }
-    for (const Candidate& one : edited) {
-      std::vector<const Candidate*>& equal = unmatched[one.*key];
-      if (!equal.empty() && pair_if_equal(*equal.back(), one)) equal.pop_back();
-    }
-    std::erase_if(old, [&](const auto& it) { return is_kept_[it.index]; });
-    std::erase_if(edited, [&](const auto& it) {
-      return origins_[it.index] != kUnmatched;
-    });
-  }
-
-  // By old index: whether it is in a longest increasing subsequence.
-  std::vector<bool> FindUnmoved() const {
-    std::vector<size_t> ends;  // of the best subsequence of each length
-    std::vector<size_t> previous(is_kept_.size(), kUnmatched);
-    for (const size_t origin : origins_) {
-      if (origin == kUnmatched) continue;
-      const auto at = std::ranges::lower_bound(ends, origin);
-      if (at != ends.begin()) previous[origin] = at[-1];
-      at == ends.end() ? ends.push_back(origin) : void(*at = origin);
-    }
-    std::vector<bool> unmoved(is_kept_.size());
-    for (size_t i = ends.empty() ? kUnmatched : ends.back(); i != kUnmatched;
-         i = previous[i])
-      unmoved[i] = true;
-    return unmoved;
-  }
-
- private:
-  void Pair(size_t old_index, size_t index) {
-    origins_[index] = old_index;
-    is_kept_[old_index] = true;
-  }
-
-  std::vector<size_t> origins_;
-  std::vector<bool> is_kept_;
-};
+using Fate = ElementMatch::Fate;
+using Nodes = std::vector<JsonTree::Node*>;
 
 // RFC 7386 on plain values. `target` borrows from `patch` afterwards.
 void MergeInto(JsonValue& target, const JsonValue& patch) {
@@ -202,58 +117,101 @@ class Differ {
                                     Merging::kMerges);
   }
 
-  absl::StatusOr<ElementMatch> Match(const std::vector<JsonTree::Node*>& old,
+  absl::StatusOr<ElementMatch> Match(const Nodes& old,
                                      const JsonValue& edited) {
-    ElementMatch match(old.size(), edited);
-    std::vector<Candidate> added;
-    for (size_t i = 0; i < edited.children.size(); ++i) {
-      if (match.origin(i) == kUnmatched)
-        added.emplace_back(i, edited.children[i]);
-    }
-    std::vector<Candidate> removed;
-    for (size_t i = 0; i < old.size() && !added.empty(); ++i) {
-      if (match.is_kept(i)) continue;
+    const auto keys_of = [&](size_t i) -> absl::StatusOr<ElementKeys> {
       DOVETAIL_ASSIGN_OR_RETURN(const JsonText read, ReadNode(tree_, *old[i]));
       DOVETAIL_ASSIGN_OR_RETURN(const auto value, ParsedJson::Parse(read.text));
-      removed.emplace_back(i, value.root());
-    }
-    match.MatchBy(&Candidate::id, removed, added);
-    match.MatchBy(&Candidate::value, removed, added);
-    if (DOVETAIL_MUTANT("json: elements are matched by their order")) {
-      for (auto* some : {&removed, &added})
-        std::ranges::for_each(*some, [](Candidate& it) { it.value = "any"; });
-      match.MatchBy(&Candidate::value, removed, added);
+      return ElementKeys::Of(value.root());
+    };
+    DOVETAIL_ASSIGN_OR_RETURN(ElementMatch match,
+                              MatchElements(old.size(), keys_of, edited));
+    for (size_t i = 0; i < edited.children.size(); ++i) {
+      ElementMatch::Element& element = match.edited[i];
+      if (!element.is_assigned || !element.predecessor) continue;
+      const size_t origin = *element.predecessor;
+      DOVETAIL_ASSIGN_OR_RETURN(const bool is_edited,
+                                IsEditedRow(*old[origin], edited.children[i]));
+      if (!is_edited) continue;
+      element = {origin};
+      match.stored[origin] = Fate::kUnmoved;
     }
     return match;
   }
 
+  // The rows of a grid have no id, so they are recognized by their index and
+  // their unchanged cells.
+  absl::StatusOr<bool> IsEditedRow(JsonTree::Node& old, const JsonValue& row) {
+    if (tree_.KindOf(old) != JsonKind::kArray || !row.is_array() ||
+        row.atomic || tree_.Children(old).size() != row.children.size())
+      return false;
+    DOVETAIL_ASSIGN_OR_RETURN(const JsonText read, ReadNode(tree_, old));
+    DOVETAIL_ASSIGN_OR_RETURN(const auto value, ParsedJson::Parse(read.text));
+    for (size_t i = 0; i < row.children.size(); ++i) {
+      if (IsSameValue(value.root().children[i], row.children[i])) return true;
+    }
+    return false;
+  }
+
   absl::Status DiffArray(Place& array, JsonValue& edited) {
-    const std::vector<JsonTree::Node*> old = tree_.Children(*array.node);
+    const Nodes old = tree_.Children(*array.node);
     DOVETAIL_ASSIGN_OR_RETURN(const ElementMatch match, Match(old, edited));
-    const std::vector<bool> unmoved = match.FindUnmoved();
+    // A move changes the position of its node.
+    std::vector<absl::string_view> positions(old.size());
     // A replacement for an atomic element cannot be told from an insert.
     bool all_atomic = true;
     bool removes = false;
     for (size_t i = old.size(); i-- > 0;) {
+      positions[i] = old[i]->name;
       all_atomic = all_atomic && tree_.KindOf(*old[i]) == JsonKind::kAtomic;
-      removes = removes || !match.is_kept(i);
-      if (!unmoved[i]) editor_.Detach(array, i);
-      if (!match.is_kept(i)) editor_.Remove({old[i], &array, i});
+      if (match.stored[i] != Fate::kUnmoved) editor_.Detach(array, i);
+      if (match.stored[i] != Fate::kRemoved) continue;
+      removes = true;
+      editor_.Remove({old[i], &array, i});
     }
     for (size_t i = 0; i < edited.children.size(); ++i) {
-      JsonValue& element = edited.children[i];
-      const size_t origin = match.origin(i);
-      if (origin == kUnmatched) {
-        element.atomic |= all_atomic && removes;
-        DOVETAIL_RETURN_IF_ERROR(
-            editor_.Insert(array, i, element, Merging::kMerges));
+      JsonValue& value = edited.children[i];
+      const auto& [origin, predecessor, is_assigned] = match.edited[i];
+      const absl::string_view beside = predecessor
+                                           ? positions[*predecessor]
+                                           : ShiftedBefore(array, match, i);
+      if (origin) {
+        if (match.stored[*origin] == Fate::kMoved)
+          DOVETAIL_RETURN_IF_ERROR(
+              editor_.Move(*old[*origin], array, i, beside));
+        DOVETAIL_RETURN_IF_ERROR(DiffChild({old[*origin], &array, i}, value));
         continue;
       }
-      if (!unmoved[origin])
-        DOVETAIL_RETURN_IF_ERROR(editor_.Move(*old[origin], array, i));
-      DOVETAIL_RETURN_IF_ERROR(DiffChild({old[origin], &array, i}, element));
+      value.atomic |= all_atomic && removes;
+      DOVETAIL_RETURN_IF_ERROR(
+          is_assigned && predecessor
+              ? Assign(array, i, *old[*predecessor], value)
+              : editor_.Insert(array, i, value, Merging::kMerges, beside));
     }
     return absl::OkStatus();
+  }
+
+  // Assignments such as [0, 1] to [1, 9] look like a removal and an insert. The
+  // new element then stays next to the shifted one, so that nothing of another
+  // writer comes between them. Returns that one's position, or nothing.
+  absl::string_view ShiftedBefore(Place& array, const ElementMatch& match,
+                                  size_t index) {
+    const Nodes& placed = tree_.Children(*array.node);
+    const bool is_shifted = match.stored.size() == match.edited.size() &&
+                            index > 0 && index < placed.size() &&
+                            match.edited[index - 1].origin != index - 1;
+    return is_shifted ? placed[index - 1]->name : "";
+  }
+
+  absl::Status Assign(Place& array, size_t index, const JsonTree::Node& old,
+                      JsonValue& value) {
+    const JsonKind kind = tree_.KindOf(old);
+    value.atomic |= kind == JsonKind::kAtomic;
+    // One record for another may be a removal and an unrelated insert, which
+    // must not lose against that of another writer.
+    if (kind == JsonKind::kObject && value.is_object() && !value.atomic)
+      return editor_.Insert(array, index, value, Merging::kMerges, old.name);
+    return editor_.InsertAt(array, index, value, old.name);
   }
 
   JsonEditor& editor_;

@@ -1,11 +1,6 @@
 // Edits that are given as a value: `save` and `update`. The containers that
 // they create are mergeable, and atomic values stay atomic.
-//
-// Elements are matched by identity (JsonValue::origin), then by their member
-// "id", then by equal value. A longest increasing subsequence of the matches
-// stays, the other matches are moves, and the rest are removals and inserts.
-// Elements are never matched by similarity, which would turn two concurrent
-// inserts into edits of one element.
+// element_match.h decides what has happened to the elements of an array.
 #ifndef DOVETAIL_CRDT_JSON_DIFF_H_
 #define DOVETAIL_CRDT_JSON_DIFF_H_
 

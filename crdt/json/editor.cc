@@ -172,8 +172,20 @@ absl::Status JsonEditor::SetElement(Place& array, size_t index,
   return Record(Change::kSetElement, entry, array, static_cast<int64_t>(index));
 }
 
+bool JsonEditor::FitsAt(Place& array, size_t index,
+                        absl::string_view position) {
+  const std::vector<Node*>& all = tree_.Children(*array.node);
+  return (index > 0 ? all[index - 1]->name : "") < position &&
+         (index == all.size() || position < all[index]->name);
+}
+
 absl::StatusOr<std::string> JsonEditor::PositionIn(
-    Place& array, size_t index, PositionChooser::Purpose purpose) {
+    Place& array, size_t index, absl::string_view beside,
+    PositionChooser::Purpose purpose) {
+  if (!beside.empty()) {
+    std::string position = PackedPositionRightAfter(positions_, beside);
+    if (FitsAt(array, index, position)) return position;
+  }
   const std::vector<Node*>& all = tree_.Children(*array.node);
   return PackedPositionBetween(
       positions_, index > 0 ? all[index - 1]->name : "",
@@ -181,11 +193,26 @@ absl::StatusOr<std::string> JsonEditor::PositionIn(
 }
 
 absl::Status JsonEditor::Insert(Place& array, size_t index,
-                                const JsonValue& value, Merging merging) {
-  DOVETAIL_RETURN_IF_ERROR(CheckDepth(array, value));
+                                const JsonValue& value, Merging merging,
+                                absl::string_view beside) {
   DOVETAIL_ASSIGN_OR_RETURN(
       const std::string position,
-      PositionIn(array, index, PositionChooser::Purpose::kInsert));
+      PositionIn(array, index, beside, PositionChooser::Purpose::kInsert));
+  return PutElement(array, index, value, merging, position);
+}
+
+absl::Status JsonEditor::InsertAt(Place& array, size_t index,
+                                  const JsonValue& value,
+                                  absl::string_view position) {
+  return FitsAt(array, index, position)
+             ? PutElement(array, index, value, Merging::kReplaces, position)
+             : Insert(array, index, value, Merging::kReplaces);
+}
+
+absl::Status JsonEditor::PutElement(Place& array, size_t index,
+                                    const JsonValue& value, Merging merging,
+                                    absl::string_view position) {
+  DOVETAIL_RETURN_IF_ERROR(CheckDepth(array, value));
   DOVETAIL_RETURN_IF_ERROR(
       added_.AddElement(value, OldestOf(array).front(), position,
                         merging == Merging::kMerges ? &positions_ : nullptr));
@@ -218,10 +245,11 @@ void JsonEditor::RemoveMember(Place& object, Node& member) {
   Remove({&member, &object});
 }
 
-absl::Status JsonEditor::Move(Node& detached, Place& array, size_t index) {
+absl::Status JsonEditor::Move(Node& detached, Place& array, size_t index,
+                              absl::string_view beside) {
   DOVETAIL_ASSIGN_OR_RETURN(
       const std::string position,
-      PositionIn(array, index, PositionChooser::Purpose::kMove));
+      PositionIn(array, index, beside, PositionChooser::Purpose::kMove));
   std::vector<Dot> parents;
   for (const uint32_t it : detached.elements) parents.push_back(tree_.dot(it));
   SortDots(parents);

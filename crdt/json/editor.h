@@ -55,13 +55,20 @@ class JsonEditor {
                          const JsonValue& value, Merging merging);
   absl::Status SetElement(Place& array, size_t index, const JsonValue& value,
                           Merging merging);
+  // With a position `beside`, the element goes right after that if it can.
   absl::Status Insert(Place& array, size_t index, const JsonValue& value,
-                      Merging merging);
+                      Merging merging, absl::string_view beside = {});
+  // Takes the very position of an element that this edit removes. Concurrent
+  // replacements of that element are then siblings, so one wins and the others
+  // are conflicts. Unlike SetElement, it outlasts a concurrent removal.
+  absl::Status InsertAt(Place& array, size_t index, const JsonValue& value,
+                        absl::string_view position);
   // Takes a member or an element out. Pass it to Remove or to Move.
   Node& Detach(Place& container, size_t index);
   void Remove(const Place& detached);
   void RemoveMember(Place& object, Node& member);
-  absl::Status Move(Node& detached, Place& array, size_t index);
+  absl::Status Move(Node& detached, Place& array, size_t index,
+                    absl::string_view beside = {});
   // Adds the mergeable 0 under the increment of a missing member.
   absl::Status AddZero(Place& object, absl::string_view name);
   // Errors: also FailedPrecondition if it is no integer, or would overflow.
@@ -84,8 +91,12 @@ class JsonEditor {
   // Puts the flattener's new entries into the tree; returns the first one.
   uint32_t TakeEntries();
   absl::Status PutMember(Place& object, uint32_t entry);
+  bool FitsAt(Place& array, size_t index, absl::string_view position);
   absl::StatusOr<std::string> PositionIn(Place& array, size_t index,
+                                         absl::string_view beside,
                                          PositionChooser::Purpose purpose);
+  absl::Status PutElement(Place& array, size_t index, const JsonValue& value,
+                          Merging merging, absl::string_view position);
   absl::Status Record(JsonEdit::Change::Op op, uint32_t entry, Place& target,
                       int64_t argument = 0);
 

@@ -101,6 +101,12 @@ absl::StatusOr<std::string> PackedPositionBetween(
   return WithoutTrailingZeros(*FromHex(digits));
 }
 
+std::string PackedPositionRightAfter(PositionChooser& positions,
+                                     absl::string_view position) {
+  return WithoutTrailingZeros(
+      FromHex(positions.RightAfter(Unpacked(position))).value_or(""));
+}
+
 absl::Status CheckIsDocument(const JsonValue& value) {
   if (!value.is_object()) {
     return absl::InvalidArgumentError(

@@ -54,6 +54,9 @@ absl::StatusOr<std::string> PackedPositionBetween(
     PositionChooser& positions, absl::string_view before,
     absl::string_view after,
     PositionChooser::Purpose purpose = PositionChooser::Purpose::kInsert);
+// Likewise PositionChooser::RightAfter.
+std::string PackedPositionRightAfter(PositionChooser& positions,
+                                     absl::string_view position);
 
 // Errors: InvalidArgument unless it is an object that is not atomic.
 absl::Status CheckIsDocument(const JsonValue& value);

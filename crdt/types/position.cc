@@ -18,6 +18,11 @@ constexpr uint64_t kRankMax = std::numeric_limits<uint64_t>::max();
 // From one insertion to the next beside it: room to halve 32 times.
 constexpr uint64_t kRankStep = uint64_t{1} << 32;
 
+// RightAfter() appends a part with one of these ranks. They are less than a
+// step apart, and far below the rank that Between() gives to an appended part.
+constexpr uint64_t kAdjacentRankMin = uint64_t{1} << 61;
+constexpr uint64_t kAdjacentRankMax = kAdjacentRankMin + kRankStep / 2;
+
 uint64_t RankOf(absl::string_view part) {
   uint64_t rank = 0;
   std::from_chars(part.data(), part.data() + kRankDigits, rank, 16);
@@ -48,6 +53,14 @@ uint64_t TagOf(absl::string_view position) {
 std::string WithTag(absl::string_view position, uint64_t tag) {
   return absl::StrCat(position.substr(0, position.size() - kRankDigits),
                       absl::Hex(tag, absl::kZeroPad16));
+}
+
+// The last rank, if RightAfter() has made the position.
+std::optional<uint64_t> AdjacentRankOf(absl::string_view position) {
+  if (position.size() <= kPartDigits) return std::nullopt;
+  const uint64_t rank = RankOf(position.substr(position.size() - kPartDigits));
+  if (rank < kAdjacentRankMin || rank >= kAdjacentRankMax) return std::nullopt;
+  return rank;
 }
 
 constexpr uint64_t MiddleTagOf(uint32_t writer) {
@@ -111,6 +124,7 @@ uint32_t PositionChooser::CountOfRun(absl::string_view neighbour,
                                      Purpose purpose) const {
   constexpr size_t kLongPositionDigits = 8 * kPartDigits;
   if (neighbour.empty() || TagOf(neighbour) >> 32 != seed_.writer ||
+      AdjacentRankOf(neighbour) ||
       DOVETAIL_MUTANT("positions: runs interleave"))
     return 0;
   const uint64_t tag = TagOf(neighbour);
@@ -142,6 +156,22 @@ absl::StatusOr<std::string> PositionChooser::Between(absl::string_view before,
   if (after.empty()) return PositionAt(End::kBack, low, seed_.now_us, tag);
   if (low.empty()) return PositionAt(End::kFront, after, seed_.now_us, tag);
   return PositionBetween(low, after, tag);
+}
+
+std::string PositionChooser::RightAfter(absl::string_view position) {
+  constexpr size_t kDigitsMax = 4 * kPartDigits;
+  count_ = count_ % PositionSeed::kCountMax + 1;
+  const uint64_t tag = MiddleTagOf(seed_.writer) + 2 * uint64_t{count_};
+  const std::optional<uint64_t> rank = AdjacentRankOf(position);
+  if (!rank) {
+    if (position.size() >= kDigitsMax) return "";
+    return absl::StrCat(position, PartOf(kAdjacentRankMin, tag));
+  }
+  // With the same rank, a run of this writer stays together.
+  const bool is_own =
+      TagOf(position) >> 32 == seed_.writer && TagOf(position) < tag;
+  position.remove_suffix(kPartDigits);
+  return absl::StrCat(position, PartOf(*rank + (is_own ? 0 : 1), tag));
 }
 
 }  // namespace dovetail::crdt

@@ -77,6 +77,10 @@ class PositionChooser {
   absl::StatusOr<std::string> Between(absl::string_view before,
                                       absl::string_view after,
                                       Purpose purpose = Purpose::kInsert);
+  // Before whatever Between() chooses after `position`, for any writer. The
+  // caller checks that it precedes the next element. Empty if it would be long,
+  // so that positions do not keep growing.
+  std::string RightAfter(absl::string_view position);
 
  private:
   // The count at which this writer chose it; 0 if no run continues from it.
