@@ -6,9 +6,11 @@
 #include <string>
 #include <utility>
 
+#include "absl/numeric/int128.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "crdt/json/collect.h"
@@ -55,8 +57,29 @@ absl::Status CheckAbsent(StateView& state, const Operation& condition,
   return Unmet(condition, "exists");
 }
 
+// Each bound guards one decrement, so two of them need the stock for both.
+class LowerBounds {
+ public:
+  // Returns the sum of the bounds on its counter so far.
+  absl::StatusOr<absl::int128> Add(const Operation& condition) {
+    const auto [sum, is_first] = sums_.try_emplace(
+        {condition.object, Path::OfFields(condition.fields)}, 0);
+    // The sum would count an overdraft limit twice.
+    if (!is_first && (sum->second < 0 || condition.amount < 0)) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "the batch has several lower bounds on ", TargetOf(condition),
+          ", and one is negative; combine them into one"));
+    }
+    return sum->second += condition.amount;
+  }
+
+ private:
+  std::map<std::pair<ObjectId, Path>, absl::int128> sums_;
+};
+
+// `total` is the bound of `condition` plus the earlier ones on its counter.
 absl::Status CheckAtLeast(StateView& state, const Operation& condition,
-                          uint64_t now_ms) {
+                          absl::int128 total, uint64_t now_ms) {
   DOVETAIL_ASSIGN_OR_RETURN(const ReadResult read,
                             Query(state, ReadOf(condition), now_ms));
   int64_t number = read.view.number;
@@ -67,9 +90,13 @@ absl::Status CheckAtLeast(StateView& state, const Operation& condition,
           absl::StrCat(TargetOf(condition), " is not an integer"));
     }
   }
-  if (number >= condition.amount) return absl::OkStatus();
-  return Unmet(condition, absl::StrCat("is ", number, ", which is less than ",
-                                       condition.amount));
+  if (number >= total) return absl::OkStatus();
+  return Unmet(
+      condition,
+      absl::StrFormat("is %d, which is less than %d%s", number, total,
+                      total == condition.amount
+                          ? ""
+                          : ", the sum of the batch's conditions on it"));
 }
 
 // Without what replicas may add or drop while the value stays as it is: reset
@@ -138,13 +165,18 @@ bool HasConditions(absl::Span<const Operation> operations) {
 absl::Status CheckConditions(StateView& state,
                              absl::Span<const Operation> operations,
                              uint64_t now_ms) {
+  LowerBounds bounds;
   for (const Operation& one : operations) {
     if (!IsCondition(one.verb)) continue;
     DOVETAIL_RETURN_IF_ERROR(Validate(one));
-    const auto check = one.verb == Verb::kRequireAbsent    ? CheckAbsent
-                       : one.verb == Verb::kRequireAtLeast ? CheckAtLeast
-                                                           : CheckUnchanged;
-    DOVETAIL_RETURN_IF_ERROR(check(state, one, now_ms));
+    if (one.verb != Verb::kRequireAtLeast) {
+      const auto check =
+          one.verb == Verb::kRequireAbsent ? CheckAbsent : CheckUnchanged;
+      DOVETAIL_RETURN_IF_ERROR(check(state, one, now_ms));
+      continue;
+    }
+    DOVETAIL_ASSIGN_OR_RETURN(const absl::int128 total, bounds.Add(one));
+    DOVETAIL_RETURN_IF_ERROR(CheckAtLeast(state, one, total, now_ms));
   }
   return absl::OkStatus();
 }

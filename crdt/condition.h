@@ -1,6 +1,6 @@
 // The conditions of a batch (docs/conditions.md). They are checked against the
 // state before the batch, wherever they stand in it. What has expired is
-// absent.
+// absent. Lower bounds on one counter add up.
 #ifndef DOVETAIL_CRDT_CONDITION_H_
 #define DOVETAIL_CRDT_CONDITION_H_
 
@@ -16,8 +16,8 @@ namespace dovetail::crdt {
 bool HasConditions(absl::Span<const Operation> operations);
 
 // Errors: one that IsConditionFailed; InvalidArgument (a string that is no
-// integer, a token without its document); ResourceExhausted (more than one
-// page to compare); those of `state`.
+// integer, a token without its document, a negative bound beside another);
+// ResourceExhausted (more than one page to compare); those of `state`.
 absl::Status CheckConditions(StateView& state,
                              absl::Span<const Operation> operations,
                              uint64_t now_ms);
