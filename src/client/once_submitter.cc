@@ -349,9 +349,25 @@ void OnceSubmitter::Prepare(LaneId id, Job& job) {
   job.appended = crdt::NeverAfterPersists(operations).size();
   auto prepared = lanes_.at(id).writer.Prepare(
       std::move(operations), stamp, std::exchange(job.documents, {}));
+  if (absl::IsFailedPrecondition(prepared.status()))
+    return FinishAfterConditions(id, job, prepared.status());
   if (!prepared.ok()) return Finish(id, prepared.status());
   job.prepared = *std::move(prepared);
   Send(id);
+}
+
+void OnceSubmitter::FinishAfterConditions(LaneId id, Job& job,
+                                          const absl::Status& why) {
+  replica::WriteRequest check;
+  for (const Mutation& one : job.request.operations) {
+    if (crdt::IsCondition(one.verb)) check.operations.push_back(one);
+  }
+  if (check.operations.empty()) return Finish(id, why);
+  CallOptions options = job.options;
+  options.timeout = AttemptTimeout(job);
+  caller_->Submit(std::move(check), options, [this, id, why](Result result) {
+    Finish(id, IsConditionFailed(result.status()) ? result.status() : why);
+  });
 }
 
 absl::Duration OnceSubmitter::AttemptTimeout(const Job& job) const {

@@ -89,6 +89,9 @@ class OnceSubmitter final : public Submitter {
   void ReadTime(LaneId id, absl::Duration timeout);
   void FinishRead(LaneId id, Job& job);
   void Prepare(LaneId id, Job& job);
+  // For a patch that cannot apply. A leaseholder would have checked the
+  // conditions first, and retry loops catch only their failure.
+  void FinishAfterConditions(LaneId id, Job& job, const absl::Status& why);
   void Send(LaneId id);
   void OnResult(LaneId id, Result result);
   void OnConditionFailed(LaneId id, const absl::Status& why);

@@ -58,6 +58,41 @@ class Calls(ClusterCase):
                 self.assertEqual(winners,
                                  [self.db.bucket(name).register(key).read()])
 
+    def test_the_guards_of_one_batch_add_up(self):
+        def order(db, find, bounds):
+            with db.batch() as batch:
+                for bound in bounds:
+                    find(batch).require(at_least=bound)
+                    find(batch).add(-1)
+
+        for db in self.callers():
+            name = unique()
+            for find in (lambda it: it.bucket(name).counter("c"),
+                         lambda it: it.bucket(name).string("s"),
+                         lambda it: it.bucket(name).map("m").counter("c")):
+                find(db).add(1)
+                self.assertRaisesRegex(dovetail.ConditionFailed, "the sum",
+                                       order, db, find, [1, 1])
+                self.assertRaisesRegex(dovetail.InvalidArgument, "negative",
+                                       order, db, find, [-1, -1])
+                find(db).add(1)
+                order(db, find, [1, 1])
+                self.assertEqual(int(find(db).read()), 0)
+
+    def test_a_patch_of_a_deleted_document_fails_its_condition(self):
+        for db in self.callers():
+            document = db.bucket(name := unique()).json("d")
+            document.write({"n": 1})
+            draft = document.read()
+            document.delete()
+            for conditions, error in [
+                    ({"unchanged": draft}, dovetail.ConditionFailed),
+                    ({"absent": True}, dovetail.FailedPrecondition)]:
+                with self.assertRaises(error) as raised, db.batch() as batch:
+                    batch.bucket(name).json("d").require(**conditions)
+                    batch.bucket(name).json("d").set("/n", 2)
+                self.assertIs(type(raised.exception), error)
+
     def test_a_draft_or_token_must_be_unchanged(self):
         for db in self.callers():
             name = unique()
