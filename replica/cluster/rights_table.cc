@@ -80,8 +80,12 @@ absl::Status RightsTable::Change(NodeId node, uint64_t wall_ms,
   if (rule != rules.end()) rights = rule->rights;
   DOVETAIL_ASSIGN_OR_RETURN(const Stamp stamp, seen_.Next(node, wall_ms));
   if (rule == rules.end() && rules.size() >= kRightsMax && !DropSpent()) {
-    return absl::ResourceExhaustedError(absl::StrCat(
-        "there are ", rules.size(), " rules, which is the limit (kRightsMax)"));
+    // Grants must not use up the room for the answer to a stolen token.
+    if (change.give || records_.size() >= kRightsRecordsMax) {
+      return absl::ResourceExhaustedError(absl::StrCat(
+          "there are ", rules.size(), " rules, which is the limit (",
+          change.give ? "kRightsMax" : "kRightsRecordsMax", ")"));
+    }
   }
   DropPlace(change.place);
   const auto mask = static_cast<RightsMask>(

@@ -168,6 +168,21 @@ TEST_CASE("Rights: there is a limit, and a denial is the last thing to go") {
   CHECK(DeniedBy(a.Rules()) == std::set<std::string>{"client/zz"});
 }
 
+TEST_CASE("Rights: grants leave room for denials") {
+  RightsTable table;
+  for (size_t i = 0; i < kRightsMax; ++i) {
+    REQUIRE(table.Change(NodeId{1}, 1, {{"client/a", absl::StrCat(i), ""}, 1})
+                .ok());
+  }
+  const auto connect = static_cast<RightsMask>(Right::kConnect);
+  for (const char* who : {"client/zz", "user/zed"})
+    CHECK(table.Change(NodeId{1}, 1, {{who, "", ""}, connect, false}).ok());
+  CHECK(DeniedBy(table.Rules()) ==
+        std::set<std::string>{"client/zz", "user/zed"});
+  CHECK(table.Rules().size() == kRightsMax + 2);
+  CHECK(absl::IsResourceExhausted(table.Change(NodeId{1}, 1, {kShop, 1})));
+}
+
 TEST_CASE("Rights: what gives nothing any more makes room for what does") {
   RightsTable table;
   for (size_t i = 0; i < kRightsMax; ++i) {
