@@ -61,7 +61,8 @@ struct Dialing : std::enable_shared_from_this<Dialing> {
       : loop(event_loop),
         endpoint(std::move(to)),
         socket(event_loop.context()),
-        timer(event_loop.context()) {}
+        timer(event_loop.context()),
+        attempt_timer(event_loop.context()) {}
 
   void Start(absl::Duration timeout) {
     timer.expires_after(absl::ToChronoNanoseconds(timeout));
@@ -81,19 +82,35 @@ struct Dialing : std::enable_shared_from_this<Dialing> {
            });
   }
 
-  void Connect(const Addresses& addresses) {
-    std::vector<tcp::endpoint> places;
-    for (const auto& address : addresses) {
-      places.emplace_back(address, endpoint.port);
+  // Each address gets a share of the time, because one that drops packets, as
+  // with broken IPv6, would otherwise take all of it.
+  void Connect(Addresses addresses) {
+    if (addresses.empty()) return Fail("the name has no address");
+    const tcp::endpoint place(addresses.front(), endpoint.port);
+    const auto left = timer.expiry() - asio::steady_timer::clock_type::now();
+    attempt_timer.expires_after(left / std::ssize(addresses));
+    addresses.erase(addresses.begin());
+    const auto self = shared_from_this();
+    if (!addresses.empty()) {
+      attempt_timer.async_wait([self, own = attempts](const error_code& error) {
+        if (error || !self->done || own != self->attempts) return;
+        error_code ignored;
+        self->socket.close(ignored);
+      });
     }
-    asio::async_connect(socket, places,
-                        [self = shared_from_this()](const error_code& error,
-                                                    const tcp::endpoint&) {
-                          if (!self->done) return;
-                          if (error) return self->Fail(error.message());
-                          SetOptions(self->socket);
-                          self->Finish(std::move(self->socket));
-                        });
+    socket.async_connect(
+        place, [self, rest = std::move(addresses)](const error_code& error) {
+          if (!self->done) return;
+          ++self->attempts;
+          if (!error && self->socket.is_open()) {
+            SetOptions(self->socket);
+            return self->Finish(std::move(self->socket));
+          }
+          if (rest.empty()) return self->Fail(error.message());
+          error_code ignored;
+          self->socket.close(ignored);
+          self->Connect(rest);
+        });
   }
 
   void Fail(absl::string_view why) {
@@ -104,6 +121,7 @@ struct Dialing : std::enable_shared_from_this<Dialing> {
   void Finish(absl::StatusOr<Socket> result) {
     if (!done) return;
     timer.cancel();
+    attempt_timer.cancel();
     if (!result.ok()) {
       error_code ignored;
       socket.close(ignored);
@@ -115,6 +133,8 @@ struct Dialing : std::enable_shared_from_this<Dialing> {
   const Endpoint endpoint;
   Socket socket;
   asio::steady_timer timer;
+  asio::steady_timer attempt_timer;
+  int attempts = 0;  // that have ended
   std::function<void(absl::StatusOr<Socket>)> done;
 };
 

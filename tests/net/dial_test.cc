@@ -48,7 +48,13 @@ extern "C" int getaddrinfo(const char* host, const char* service,
       int (*)(const char*, const char*, const addrinfo*, addrinfo**);
   static const auto system =
       reinterpret_cast<Function>(::dlsym(RTLD_NEXT, "getaddrinfo"));
-  return system(host, service, hints, found);
+  if (host == nullptr || std::string(host) != "two.addresses")
+    return system(host, service, hints, found);
+  if (const int error = system("127.0.0.2", service, hints, found))
+    return error;
+  addrinfo* last = *found;
+  while (last->ai_next != nullptr) last = last->ai_next;
+  return system("127.0.0.1", service, hints, &last->ai_next);
 }
 
 namespace dovetail::net {
@@ -101,6 +107,29 @@ TEST_CASE("Dial: a name that resolves slowly holds up nobody else") {
   loop.reset();
   CHECK(Waiting() == 1);
   LetGo();
+}
+
+TEST_CASE("Dial: an address that drops packets leaves time for the next") {
+  EventLoop loop;
+  auto listener = Listener::Open(loop, {"127.0.0.1", 0}, [](const Socket&) {});
+  REQUIRE(listener.ok());
+  const uint16_t port = (*listener)->endpoint().port;
+  // The kernel drops further attempts once the backlog is full.
+  namespace ip = boost::asio::ip;
+  ip::tcp::acceptor full(loop.context(), ip::tcp::v4());
+  full.bind({ip::make_address("127.0.0.2"), port});
+  full.listen(0);
+  Socket waiting(loop.context());
+  waiting.connect(full.local_endpoint());
+
+  std::string reached;
+  Dial(loop, {"two.addresses", port}, absl::Seconds(4),
+       [&](absl::StatusOr<Socket> socket) {
+         reached = socket.ok() ? socket->remote_endpoint().address().to_string()
+                               : socket.status().ToString();
+       });
+  RunUntil(loop, [&] { return !reached.empty(); });
+  CHECK(reached == "127.0.0.1");
 }
 
 TEST_CASE("Dial: a name without an address says so") {
