@@ -71,6 +71,8 @@ struct Config {
   uint32_t web_connections_max = 0;
   std::string jwt_issuer;
   std::vector<std::string> jwt_audience;
+  std::string jwt_audience_claim = "aud";
+  std::vector<std::string> jwt_other_issuers;
   std::string jwks;
   uint32_t user_connections_max = 0;
   uint32_t user_operations_per_second = 0;  // 0 in these three: no limit

@@ -97,6 +97,14 @@ absl::Status SetList(std::vector<std::string>& out, const std::string& text) {
   return absl::OkStatus();
 }
 
+absl::Status SetAudienceClaim(std::string& out, const std::string& text) {
+  out = text;
+  if (text == "aud" || text == "azp" || text == "client_id")
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("\"", text, "\" is none of aud, azp and client_id"));
+}
+
 // As browsers send them: in lower case, without a default port or a path.
 absl::Status SetOrigins(std::vector<std::string>& out,
                         const std::string& text) {
@@ -324,6 +332,11 @@ std::vector<Setting> WebRows() {
              "`iss` of the tokens of end users"),
       Parsed("jwt_audience", &Config::jwt_audience, SetList, "",
              "accepted values of their `aud`, separated by commas"),
+      Parsed("jwt_audience_claim", &Config::jwt_audience_claim,
+             SetAudienceClaim, "aud",
+             "the claim to compare with jwt_audience: aud, azp or client_id"),
+      Parsed("jwt_other_issuers", &Config::jwt_other_issuers, SetList, "",
+             "further values of `iss` with the same keys, separated by commas"),
       Parsed("jwks", &Config::jwks, SetText, "",
              "file or URL with the issuer's public keys (default: found "
              "by\nOpenID Connect discovery)"),

@@ -11,7 +11,8 @@ namespace dovetail::server {
 namespace {
 
 web::IssuerOptions IssuerOf(const Config& config) {
-  return {{config.jwt_issuer, config.jwt_audience},
+  return {{config.jwt_issuer, config.jwt_audience, config.jwt_audience_claim,
+           config.jwt_other_issuers},
           config.jwks,
           absl::StrCat(config.data_dir, "/JWKS"),
           [](const std::string& line) { spdlog::info("{}", line); },

@@ -1,13 +1,20 @@
 #include "src/web/http_get.h"
 
+#include <openssl/x509.h>
+
+#include <algorithm>
 #include <array>
 #include <boost/beast/http/error.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
+#include <cstdlib>
+#include <filesystem>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "net/io/channel.h"
 #include "net/io/repeated_log.h"
 
@@ -111,6 +118,22 @@ void HttpGet(net::EventLoop& loop, const net::Endpoint& url,
                                        done)
             ->Start(loop);
       });
+}
+
+bool HasSystemCas() {
+  const auto has_content = [](const char* variable, const char* fallback) {
+    const char* const given = std::getenv(variable);
+    const std::vector<std::string> paths =
+        absl::StrSplit(given == nullptr ? fallback : given, ':');
+    return std::ranges::any_of(paths, [](const std::string& path) {
+      std::error_code missing;
+      return !std::filesystem::is_empty(path, missing) && !missing;
+    });
+  };
+  return has_content(X509_get_default_cert_file_env(),
+                     X509_get_default_cert_file()) ||
+         has_content(X509_get_default_cert_dir_env(),
+                     X509_get_default_cert_dir());
 }
 
 }  // namespace dovetail::web

@@ -19,6 +19,9 @@ void HttpGet(net::EventLoop& loop, const net::Endpoint& url,
              size_t body_bytes_max,
              std::function<void(absl::StatusOr<std::string>)> done);
 
+// Whether OpenSSL's default file or directory of trusted CAs has any content.
+bool HasSystemCas();
+
 }  // namespace dovetail::web
 
 #endif  // DOVETAIL_SRC_WEB_HTTP_GET_H_

@@ -73,6 +73,12 @@ Issuer::Issuer(net::EventLoop& loop, IssuerOptions options)
                                         options_.warn)) {}
 
 void Issuer::Start() {
+  if (absl::StartsWithIgnoreCase(source_, "https://") && !HasSystemCas()) {
+    options_.warn(absl::StrCat(
+        "this system trusts no certificate authority, so the token keys at ",
+        source_,
+        " cannot be fetched; install ca-certificates, or set SSL_CERT_FILE"));
+  }
   if (auto loaded = cache_->Load(); loaded.ok()) {
     cached_ = *std::move(loaded);
   } else {
@@ -126,11 +132,16 @@ void Issuer::OnDiscovery(const absl::StatusOr<std::string>& document) {
       parsed.ok() ? TextOf(parsed->root(), "jwks_uri") : std::nullopt;
   if (!url)
     return OnKeys(absl::UnavailableError("the response has no jwks_uri"));
-  if (const auto issuer = TextOf(parsed->root(), "issuer");
-      issuer != options_.policy.issuer) {
-    return OnKeys(absl::UnavailableError(absl::StrCat(
-        "the issuer calls itself ", net::Shown(issuer.value_or("")),
-        "; jwt_issuer must be exactly that")));
+  const std::string issuer = TextOf(parsed->root(), "issuer").value_or("");
+  if (!options_.policy.HasIssuer(issuer)) {
+    return OnKeys(absl::UnavailableError(
+        absl::StrContains(issuer, "{tenantid}")
+            ? absl::StrCat("this issuer stands for many tenants; list theirs "
+                           "in jwt_issuer and jwt_other_issuers, and set jwks "
+                           "to ",
+                           net::Shown(*url))
+            : absl::StrCat("the issuer calls itself ", net::Shown(issuer),
+                           "; jwt_issuer must be exactly that")));
   }
   Fetch(*url, &Issuer::OnKeys);
 }

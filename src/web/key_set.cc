@@ -2,6 +2,7 @@
 
 #include <cjose/cjose.h>
 #include <openssl/err.h>
+#include <openssl/evp.h>
 
 #include <algorithm>
 #include <utility>
@@ -26,9 +27,10 @@ constexpr size_t kKeysTriedMax = 4;
 
 // With the type or curve of the key that each needs.
 constexpr std::pair<absl::string_view, absl::string_view> kAlgorithms[] = {
-    {"RS256", "RSA"},   {"RS384", "RSA"},   {"RS512", "RSA"},
-    {"PS256", "RSA"},   {"PS384", "RSA"},   {"PS512", "RSA"},
-    {"ES256", "P-256"}, {"ES384", "P-384"}, {"ES512", "P-521"}};
+    {"RS256", "RSA"},     {"RS384", "RSA"},      {"RS512", "RSA"},
+    {"PS256", "RSA"},     {"PS384", "RSA"},      {"PS512", "RSA"},
+    {"ES256", "P-256"},   {"ES384", "P-384"},    {"ES512", "P-521"},
+    {"EdDSA", "Ed25519"}, {"Ed25519", "Ed25519"}};
 
 // Empty for any other algorithm.
 absl::string_view KindOfKeyFor(absl::string_view algorithm) {
@@ -80,10 +82,56 @@ std::string ExportPublicKey(const Jwk& jwk) {
   return text == nullptr ? std::string() : std::string(text.get());
 }
 
+// Empty if it is no Ed25519 key (RFC 8037), which cjose does not know.
+std::string RawEd25519KeyOf(const crdt::JsonValue& key) {
+  constexpr size_t kKeyBytes = 32;
+  std::string bytes;
+  const bool is_valid =
+      TextOf(key, "kty") == "OKP" && TextOf(key, "crv") == "Ed25519" &&
+      absl::WebSafeBase64Unescape(TextOf(key, "x").value_or(""), &bytes) &&
+      bytes.size() == kKeyBytes;
+  return is_valid ? bytes : "";
+}
+
+bool VerifyEd25519(absl::string_view token, absl::string_view raw_key) {
+  const auto bytes = [](absl::string_view text) {
+    return reinterpret_cast<const unsigned char*>(text.data());
+  };
+  const size_t dot = token.rfind('.');
+  std::string signature;
+  if (dot == absl::string_view::npos ||
+      !absl::WebSafeBase64Unescape(token.substr(dot + 1), &signature))
+    return false;
+  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key(
+      EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr, bytes(raw_key),
+                                  raw_key.size()),
+      EVP_PKEY_free);
+  const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> context(
+      EVP_MD_CTX_new(), EVP_MD_CTX_free);
+  return key != nullptr && context != nullptr &&
+         EVP_DigestVerifyInit(context.get(), nullptr, nullptr, nullptr,
+                              key.get()) == 1 &&
+         EVP_DigestVerify(context.get(), bytes(signature), signature.size(),
+                          bytes(token), dot) == 1;
+}
+
+bool VerifyWithCjose(absl::string_view token, const Signer& signer,
+                     const Jwk& key) {
+  const Jws jws(cjose_jws_import(token.data(), token.size(), nullptr),
+                cjose_jws_release);
+  // The library reads the header again, and must find the same algorithm.
+  const char* const algorithm =
+      jws == nullptr ? nullptr
+                     : cjose_header_get(cjose_jws_get_protected(jws.get()),
+                                        CJOSE_HDR_ALG, nullptr);
+  return algorithm != nullptr && algorithm == signer.algorithm &&
+         cjose_jws_verify(jws.get(), key.get(), nullptr);
+}
+
 }  // namespace
 
 struct KeySet::Key {
-  Jwk jwk;
+  Jwk jwk;  // null for Ed25519
   std::string public_key;
   std::string kind;
   std::optional<std::string> id;
@@ -100,7 +148,7 @@ absl::Status CheckAlgorithm(absl::string_view algorithm) {
   if (!KindOfKeyFor(algorithm).empty()) return absl::OkStatus();
   return absl::UnauthenticatedError(absl::StrCat(
       "the token's algorithm ", net::Shown(algorithm),
-      " is not accepted; use RSA or ECDSA, such as RS256 or ES256"));
+      " is not accepted; use RSA, ECDSA or EdDSA, such as RS256 or ES256"));
 }
 
 absl::StatusOr<KeySet> KeySet::Parse(absl::string_view json) {
@@ -112,7 +160,16 @@ absl::StatusOr<KeySet> KeySet::Parse(absl::string_view json) {
   KeySet set;
   for (const crdt::JsonValue& key : keys->children) {
     const std::string type = TextOf(key, "kty").value_or("");
-    if ((type != "RSA" && type != "EC") || !IsForSignatures(key)) continue;
+    if (!IsForSignatures(key)) continue;
+    if (std::string raw = RawEd25519KeyOf(key); !raw.empty()) {
+      set.keys_.push_back(
+          std::make_shared<Key>(Key{{nullptr, cjose_jwk_release},
+                                    std::move(raw),
+                                    "Ed25519",
+                                    TextOf(key, "kid"),
+                                    TextOf(key, "alg")}));
+    }
+    if (type != "RSA" && type != "EC") continue;
     Jwk jwk = ImportPublicKey(key);
     if (jwk == nullptr) continue;
     const size_t bits = cjose_jwk_get_keysize(jwk.get(), nullptr);
@@ -134,16 +191,9 @@ absl::StatusOr<UsedKey> KeySet::Verify(absl::string_view token,
   size_t tried = 0;
   for (const auto& key : keys_) {
     if (!key->Fits(signer) || ++tried > kKeysTriedMax) continue;
-    const Jws jws(cjose_jws_import(token.data(), token.size(), nullptr),
-                  cjose_jws_release);
-    // The library reads the header again, and must find the same algorithm.
-    const char* const algorithm =
-        jws == nullptr ? nullptr
-                       : cjose_header_get(cjose_jws_get_protected(jws.get()),
-                                          CJOSE_HDR_ALG, nullptr);
-    const bool is_valid = algorithm != nullptr &&
-                          algorithm == signer.algorithm &&
-                          cjose_jws_verify(jws.get(), key->jwk.get(), nullptr);
+    const bool is_valid = key->jwk == nullptr
+                              ? VerifyEd25519(token, key->public_key)
+                              : VerifyWithCjose(token, signer, key->jwk);
     ERR_clear_error();
     if (is_valid) return UsedKey{signer, key->public_key};
   }

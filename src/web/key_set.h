@@ -1,5 +1,5 @@
 // The public keys of an issuer (RFC 7517), and the signatures that they verify.
-// cjose does the cryptography.
+// cjose does the cryptography, or for Ed25519 OpenSSL.
 #ifndef DOVETAIL_SRC_WEB_KEY_SET_H_
 #define DOVETAIL_SRC_WEB_KEY_SET_H_
 
@@ -30,7 +30,7 @@ struct UsedKey {
   std::string public_key;
 };
 
-// Unauthenticated unless it is an RSA or ECDSA signature algorithm.
+// Unauthenticated unless it is an RSA, ECDSA or EdDSA signature algorithm.
 absl::Status CheckAlgorithm(absl::string_view algorithm);
 
 class KeySet {

@@ -4,8 +4,10 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "net/io/repeated_log.h"
 #include "net/jwt.h"
@@ -64,6 +66,19 @@ std::optional<absl::Time> TimeOf(const JsonValue* claim) {
   return absl::UnixEpoch() + absl::Seconds(seconds);
 }
 
+// An issuer signs other things with the same keys, such as the notice of a
+// logout (RFC 8725, section 3.11).
+absl::Status CheckType(const JsonValue& header) {
+  if (header.Find("typ") == nullptr) return absl::OkStatus();
+  const std::string type = TextOf(header, "typ").value_or("");
+  const std::string lower = absl::AsciiStrToLower(type);
+  const absl::string_view subtype = absl::StripPrefix(lower, "application/");
+  if (subtype == "jwt" || subtype == "at+jwt") return absl::OkStatus();
+  return absl::UnauthenticatedError(
+      absl::StrCat("the token's type (typ) is ", net::Shown(type),
+                   "; a login needs JWT or at+jwt"));
+}
+
 absl::StatusOr<Signer> SignerIn(const net::UnverifiedJwt& token) {
   const auto header = crdt::ParsedJson::Parse(token.header);
   if (!header.ok())
@@ -71,6 +86,7 @@ absl::StatusOr<Signer> SignerIn(const net::UnverifiedJwt& token) {
   if (header->root().Find("crit") != nullptr)
     return absl::UnauthenticatedError(
         "the token needs extensions (crit) that are not supported");
+  DOVETAIL_RETURN_IF_ERROR(CheckType(header->root()));
   Signer signer{TextOf(header->root(), "alg").value_or(""),
                 TextOf(header->root(), "kid")};
   DOVETAIL_RETURN_IF_ERROR(CheckAlgorithm(signer.algorithm));
@@ -79,18 +95,31 @@ absl::StatusOr<Signer> SignerIn(const net::UnverifiedJwt& token) {
 
 absl::Status CheckOrigin(const JsonValue& claims, const TokenPolicy& policy) {
   if (const std::string issuer = TextOf(claims, "iss").value_or("");
-      issuer != policy.issuer) {
+      !policy.HasIssuer(issuer)) {
     return absl::UnauthenticatedError(absl::StrCat(
-        "the token's issuer ", net::Shown(issuer), " differs from jwt_issuer"));
+        "the token's issuer ", net::Shown(issuer), " differs from jwt_issuer",
+        policy.other_issuers.empty() ? "" : " and jwt_other_issuers"));
   }
-  const std::vector<std::string> audiences = ValuesOf(claims.Find("aud"));
+  const std::string& claim = policy.audience_claim;
+  const std::vector<std::string> audiences = ValuesOf(claims.Find(claim));
   if (std::ranges::find_first_of(audiences, policy.audiences) !=
       audiences.end())
     return absl::OkStatus();
-  return absl::UnauthenticatedError(
-      absl::StrCat("the token's audience ",
-                   net::Shown(audiences.empty() ? "" : audiences.front()),
-                   " is not in jwt_audience"));
+  std::string why =
+      audiences.empty()
+          ? absl::StrCat("the token has no ", claim)
+          : absl::StrCat("the token's ", claim == "aud" ? "audience" : claim,
+                         " ", net::Shown(audiences.front()),
+                         " is not in jwt_audience");
+  // Keycloak gives every client the audience "account".
+  for (const char* other : {"azp", "client_id"}) {
+    const std::optional<std::string> client = TextOf(claims, other);
+    if (claim == other || !client) continue;
+    absl::StrAppend(&why, "; its ", other, " is ", net::Shown(*client),
+                    ", which jwt_audience_claim can select");
+    break;
+  }
+  return absl::UnauthenticatedError(why);
 }
 
 absl::StatusOr<absl::Time> CheckLifetime(const JsonValue& claims,
@@ -114,6 +143,10 @@ absl::StatusOr<absl::Time> CheckLifetime(const JsonValue& claims,
 }
 
 }  // namespace
+
+bool TokenPolicy::HasIssuer(const std::string& name) const {
+  return name == issuer || std::ranges::count(other_issuers, name) > 0;
+}
 
 absl::StatusOr<AcceptedToken> CheckToken(absl::string_view token,
                                          const TokenPolicy& policy,

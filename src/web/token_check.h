@@ -16,6 +16,11 @@ namespace dovetail::web {
 struct TokenPolicy {
   std::string issuer;
   std::vector<std::string> audiences;  // a token needs one of them
+  std::string audience_claim = "aud";
+  // Further values of `iss`, whose tokens are signed with the same keys.
+  std::vector<std::string> other_issuers = {};
+
+  bool HasIssuer(const std::string& name) const;
 };
 
 struct AcceptedToken {

@@ -61,6 +61,12 @@ class IdentityProvider(http.server.ThreadingHTTPServer):
         return {"kty": "RSA", "kid": name, "e": "AQAB",
                 "n": base64url(bytes.fromhex(modulus[8:].decode()))}
 
+    def make_ed25519_key(self, name):
+        self.openssl("genpkey", "-algorithm", "ed25519", "-out", name)
+        public = self.openssl("pkey", "-in", name, "-pubout", "-outform", "der")
+        return {"kty": "OKP", "crv": "Ed25519", "kid": name, "alg": "EdDSA",
+                "x": base64url(public[-32:])}
+
     def publish(self, keys):
         """A list of JWKs, any text, or None for an outage."""
         self.document = (json.dumps({"keys": keys}) if isinstance(keys, list)
@@ -72,13 +78,18 @@ class IdentityProvider(http.server.ThreadingHTTPServer):
             aside.write_text(self.document)
             aside.replace(self.file)
 
-    def token_file(self, key, kid=None):
+    def token_file(self, key, kid=None, header=None, claims=None):
+        header = {"alg": "RS256", "kid": kid or key, **(header or {})}
+        claims = claims or {"iss": self.url, "aud": "dovetail"}
         signed = ".".join(base64url(json.dumps(it).encode()) for it in (
-            {"alg": "RS256", "kid": kid or key},
-            {"iss": self.url, "aud": "dovetail", "sub": "ann",
-             "exp": time.time() + 3600}))
-        signature = self.openssl("dgst", "-sha256", "-sign", key,
-                                 data=signed.encode())
+            header, {"sub": "ann", "exp": time.time() + 3600, **claims}))
+        if header["alg"] == "EdDSA":  # which cannot sign a stream
+            (self.folder / "signed").write_text(signed)
+            signature = self.openssl("pkeyutl", "-sign", "-inkey", key,
+                                     "-rawin", "-in", "signed")
+        else:
+            signature = self.openssl("dgst", "-sha256", "-sign", key,
+                                     data=signed.encode())
         file = self.folder / unique("token")
         file.write_text(f"{signed}.{base64url(signature)}")
         return file

@@ -13,8 +13,8 @@ from scenario import Scenario
 from web_cluster import open_web_ports
 
 REFUSALS = (dovetail.Unauthenticated, dovetail.Unavailable)
-ED25519 = {"kty": "OKP", "crv": "Ed25519", "kid": "ed",
-           "x": "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}
+X25519 = {"kty": "OKP", "crv": "X25519", "kid": "x",
+          "x": "11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}
 
 
 class KeyCase(Scenario):
@@ -113,8 +113,8 @@ class Url(KeyCase):
                 ("another key", [self.other], True),
                 ("the same kid", [self.other | {"kid": "old"}], True),
                 ("no key", [], True, no_keys),
-                ("no usable key", [ED25519], True, no_keys),
-                ("still listed", [ED25519, self.old | {"alg": "RS256"}], False),
+                ("no usable key", [X25519], True, no_keys),
+                ("still listed", [X25519, self.old | {"alg": "RS256"}], False),
                 ("malformed", json.dumps({"error": "busy"}), False, stale),
                 ("unreadable", None, False, stale)):
             with self.subTest(name):

@@ -78,7 +78,11 @@ TEST_CASE("Token: forged, foreign and outdated tokens are refused") {
       {issuer.Sign("{"), "not JSON"},
       {with(times + R"("iss":"i/","aud":"a","sub":"ann")"), "issuer"},
       {with(times + R"("iss":"i","aud":["b","aa"],"sub":"ann")"), "audience"},
-      {with(times + R"("iss":"i","sub":"ann")"), "audience"},
+      {with(times + R"("iss":"i","sub":"ann")"), "has no aud"},
+      {with(times + R"("iss":"i","azp":"a","sub":"ann")"),
+       "jwt_audience_claim"},
+      {issuer.Sign(claims, "ES256", "typ", "logout+jwt"), "typ"},
+      {issuer.Sign(claims, "ES256", "typ", "secevent+jwt"), "typ"},
       {with(times + R"("iss":"i","aud":"a")"), "subject"},
       {with(R"("iss":"i","aud":"a","sub":"ann")"), "expiry"},
       {with(R"("iss":"i","aud":"a","sub":"ann","exp":"9999999999")"), "expiry"},
@@ -88,6 +92,8 @@ TEST_CASE("Token: forged, foreign and outdated tokens are refused") {
       {issuer.Sign(ClaimsFor("ann", absl::Hours(1), R"("nbf":9999999999,)")),
        "not valid yet"}};
   REQUIRE(CheckWith(keys, valid).ok());
+  for (const char* type : {"JWT", "jwt", "at+jwt", "application/AT+JWT"})
+    CHECK(CheckWith(keys, issuer.Sign(claims, "ES256", "typ", type)).ok());
   for (const auto& row : refused) {
     const absl::Status status = CheckWith(keys, row.first).status();
     CAPTURE(row.first);
