@@ -47,6 +47,7 @@ add_library(dovetail_transport STATIC
   io/name_lookup.cc
   io/offloaded_channel.cc
   io/socket.cc
+  io/terminal_text.cc
   io/websocket.cc
   jwt.cc
   tls/identity.cc

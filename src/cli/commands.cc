@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
+#include "net/io/terminal_text.h"
 #include "replica/hash.h"
 #include "src/cli/format/json.h"
 #include "src/cli/format/json_tree.h"
@@ -46,7 +47,7 @@ Exit PrintRaw(const View& view, const Output& output) {
   if (view.values.empty()) {
     output.error << "dovetail: absent\n";
   } else {
-    output.out << view.values.front();
+    net::EscapingStream::WriteRaw(output.out, view.values.front());
   }
   return output.ExitOfRead(!view.values.empty());
 }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "net/io/terminal_text.h"
 #include "src/cli/command_line.h"
 
 namespace {
@@ -27,9 +28,12 @@ int main(int argc, char** argv) {
   OccupyStandardStreams();
   std::ios::sync_with_stdio(false);
   std::cin.tie(nullptr);
+  dovetail::net::EscapingStream out(std::cout);
+  dovetail::net::EscapingStream error(std::cerr);
+  error.tie(&out);
   return dovetail::cli::RunCommandLine(
       std::vector<std::string>(argv + 1, argv + argc),
-      {std::cin, std::cout, std::cerr,
+      {std::cin, out, error,
        isatty(STDERR_FILENO) != 0 && isatty(STDOUT_FILENO) == 0,
        isatty(STDERR_FILENO) != 0});
 }

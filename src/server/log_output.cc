@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/text.h"
+#include "net/io/terminal_text.h"
 #include "src/server/process.h"
 
 namespace dovetail::server {
@@ -28,8 +29,8 @@ class OneLineFlag final : public spdlog::custom_flag_formatter {
               spdlog::memory_buf_t& out) override {
     const absl::string_view text(message.payload.data(),
                                  message.payload.size());
-    const std::string line =
-        format_ == LogFormat::kJson ? crdt::QuoteJson(text) : OneLine(text);
+    const std::string line = net::EscapeControls(
+        format_ == LogFormat::kJson ? crdt::QuoteJson(text) : OneLine(text));
     out.append(line.data(), line.data() + line.size());
   }
   std::unique_ptr<custom_flag_formatter> clone() const override {
