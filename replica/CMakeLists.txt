@@ -135,7 +135,6 @@ set(only_for_nodes
   repair/sync.cc
   repair/sync_lag.cc
   requests/bucket_defaults.cc
-  requests/removals.cc
   requests/decommission_guard.cc
   requests/deferred_acks.cc
   requests/corrections.cc

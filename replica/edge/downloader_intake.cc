@@ -222,8 +222,9 @@ absl::Status Downloader::Sweep(std::set<crdt::ObjectId>& changed) {
     if (replaced == MirrorRows::Replaced::kChanged) changed.insert(cut.object);
     place.after = cut.last;
   }
-  DOVETAIL_RETURN_IF_ERROR(page.until ? subscriptions_.CommitWith({})
-                                      : subscriptions_.NoteSwept());
+  DOVETAIL_RETURN_IF_ERROR(
+      page.until ? rows.turn().Commit(CommitMode::kWritten, SpaceUse::kRemoval)
+                 : subscriptions_.NoteSwept());
   swept_until_ = page.until;
   if (!page.until && subscriptions_.all().empty()) overlay_.Clear();
   return absl::OkStatus();

@@ -52,7 +52,9 @@ absl::Status LocalIndexes::Change(const IndexRequest& request) {
   rows_.turn().Mark();
   indexes().Define(defined, SecondaryIndexes::Rows::kSome);
   BeginSweep();
-  return Commit(absl::OkStatus());
+  return Commit(absl::OkStatus(), request.change == IndexChange::kDrop
+                                      ? SpaceUse::kRemoval
+                                      : SpaceUse::kNewData);
 }
 
 void LocalIndexes::BeginSweep() {
@@ -74,7 +76,8 @@ absl::StatusOr<bool> LocalIndexes::Step() {
   DOVETAIL_RETURN_IF_ERROR(
       Commit(unswept_.empty()
                  ? Build(unbuilt->index->definition().bucket, *unbuilt->next)
-                 : Sweep()));
+                 : Sweep(),
+             SpaceUse::kNewData));
   return true;
 }
 
@@ -115,10 +118,10 @@ absl::Status LocalIndexes::Build(const std::string& bucket,
   return absl::OkStatus();
 }
 
-absl::Status LocalIndexes::Commit(absl::Status done) {
+absl::Status LocalIndexes::Commit(absl::Status done, SpaceUse use) {
   if (!done.ok()) rows_.turn().RollBack();
   if (done.ok() && rows_.turn().dirty())
-    done = rows_.turn().Commit(CommitMode::kWritten);
+    done = rows_.turn().Commit(CommitMode::kWritten, use);
   if (!done.ok()) done.Update(Open());
   return done;
 }

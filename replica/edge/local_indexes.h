@@ -36,7 +36,7 @@ class LocalIndexes {
   absl::Status Sweep();
   absl::Status Build(const std::string& bucket, const std::string& from);
   // Commits the turn unless `done` is an error, and otherwise takes it back.
-  absl::Status Commit(absl::Status done);
+  absl::Status Commit(absl::Status done, SpaceUse use);
 
   Storage& storage_;
   MirrorRows& rows_;

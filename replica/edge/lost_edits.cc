@@ -226,6 +226,7 @@ absl::StatusOr<uint64_t> LostEditLog::Dismiss(const std::optional<Key>& only) {
     return true;
   }));
   left.unreported = std::min(counts_.unreported, left.all);
+  batch.set_space_use(SpaceUse::kRemoval);
   if (dismissed > 0) DOVETAIL_RETURN_IF_ERROR(Commit(std::move(batch), left));
   std::erase_if(orphans_, [&only](const auto& it) {
     return !only || *only == Key(it.first.bucket, it.first.key);

@@ -516,7 +516,7 @@ absl::Status Mirror::DropPart(const crdt::ObjectId& object, crdt::Path& after) {
     return absl::DataLossError(
         absl::StrCat("rows of ", crdt::ToString(object), " are missing"));
   }
-  return rows_.turn().Commit(CommitMode::kWritten);
+  return rows_.turn().Commit(CommitMode::kWritten, SpaceUse::kRemoval);
 }
 
 absl::StatusOr<crdt::ReadResult> Mirror::Read(const crdt::ReadSpec& spec,

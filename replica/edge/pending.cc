@@ -7,6 +7,7 @@
 #include "crdt/check.h"
 #include "crdt/codec.h"
 #include "crdt/limits.h"
+#include "replica/requests/removals.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
@@ -146,7 +147,7 @@ absl::Status PendingLog::CommitWith(const PendingWrite& write, RowStore& rows,
   }
   // The place is spent also if this fails: the batch may turn up at a restart.
   rows.PutOther(Family::kLog, PendingKey(end_++), std::move(encoded));
-  DOVETAIL_RETURN_IF_ERROR(rows.Commit(mode));
+  DOVETAIL_RETURN_IF_ERROR(rows.Commit(mode, SpaceUseOf(write.operations)));
   Count(write.state, bytes, 1);
   AddToChains(end_ - 1, write);
   return absl::OkStatus();
@@ -157,7 +158,8 @@ absl::Status PendingLog::CommitWithout(const std::vector<LoggedWrite>& gone,
   for (const LoggedWrite& logged : gone) {
     rows.DeleteOther(Family::kLog, PendingKey(logged.place));
   }
-  DOVETAIL_RETURN_IF_ERROR(rows.Commit(CommitMode::kWritten));
+  DOVETAIL_RETURN_IF_ERROR(
+      rows.Commit(CommitMode::kWritten, SpaceUse::kRemoval));
   for (const LoggedWrite& logged : gone) {
     Count(logged.write.state, logged.bytes, -1);
   }

@@ -94,7 +94,7 @@ void Subscriptions::FindKeys() {
   whole_ = SubscribedKeys(std::move(whole));
 }
 
-absl::Status Subscriptions::Save(Book book, CommitMode mode) {
+absl::Status Subscriptions::Save(Book book, CommitMode mode, SpaceUse use) {
   std::string bytes;
   crdt::Writer out(&bytes);
   out.Byte(crdt::kCodecVersion);
@@ -107,7 +107,7 @@ absl::Status Subscriptions::Save(Book book, CommitMode mode) {
   out.Varint(book.left.size());
   for (const Subscription& one : book.left) AppendSubscription(out, one);
   rows_.PutOther(Family::kMeta, kSubscriptionsKey, std::move(bytes));
-  DOVETAIL_RETURN_IF_ERROR(rows_.Commit(mode));
+  DOVETAIL_RETURN_IF_ERROR(rows_.Commit(mode, use));
   const std::vector<Subscription> before = active_;
   book_ = std::move(book);
   ++saves_;
@@ -153,7 +153,8 @@ absl::Status Subscriptions::Remove(const Subscription& subscription) {
         " with prefix ", crdt::QuoteJson(subscription.prefix)));
   }
   book.left.insert(subscription);
-  DOVETAIL_RETURN_IF_ERROR(Save(std::move(book), CommitMode::kSynced));
+  DOVETAIL_RETURN_IF_ERROR(
+      Save(std::move(book), CommitMode::kSynced, SpaceUse::kRemoval));
   ++version_;  // also if it was refused, and not active
   return absl::OkStatus();
 }
@@ -166,7 +167,8 @@ absl::Status Subscriptions::Evict(const Subscription& keys) {
   }
   Book book = book_;
   book.left.insert(keys);
-  DOVETAIL_RETURN_IF_ERROR(Save(std::move(book), CommitMode::kWritten));
+  DOVETAIL_RETURN_IF_ERROR(
+      Save(std::move(book), CommitMode::kWritten, SpaceUse::kRemoval));
   ++version_;
   return absl::OkStatus();
 }
@@ -180,7 +182,7 @@ absl::Status Subscriptions::Refuse(const Subscription& subscription,
   Book book = book_;
   if (found->second.state != State::kRefused) book.left.insert(subscription);
   book.entries[subscription] = {State::kRefused, std::move(why)};
-  return Save(std::move(book), CommitMode::kWritten);
+  return Save(std::move(book), CommitMode::kWritten, SpaceUse::kRemoval);
 }
 
 absl::Status Subscriptions::NoteFilled(uint32_t partitions) {
@@ -207,7 +209,7 @@ absl::Status Subscriptions::NoteFilled(uint32_t partitions) {
 }
 
 absl::Status Subscriptions::NoteSwept() {
-  return Save({book_.entries, {}}, CommitMode::kWritten);
+  return Save({book_.entries, {}}, CommitMode::kWritten, SpaceUse::kRemoval);
 }
 
 Held Subscriptions::HeldOf(absl::string_view bucket,

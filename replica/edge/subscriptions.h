@@ -87,7 +87,8 @@ class Subscriptions {
     std::map<Subscription, Entry> entries;
     std::set<Subscription> left;
   };
-  absl::Status Save(Book book, CommitMode mode);
+  absl::Status Save(Book book, CommitMode mode,
+                    SpaceUse use = SpaceUse::kNewData);
   void FindKeys();
 
   Storage& storage_;

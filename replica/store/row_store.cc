@@ -317,6 +317,14 @@ absl::Status RowStore::Commit(CommitMode mode) {
   return status;
 }
 
+absl::Status RowStore::Commit(CommitMode mode, SpaceUse use) {
+  const SpaceUse usual = other_.space_use();
+  other_.set_space_use(use);
+  absl::Status status = Commit(mode);
+  other_.set_space_use(usual);
+  return status;
+}
+
 void RowStore::MoveTurnTo(WriteBatch& batch) {
   undo_.clear();
   cold_.clear();

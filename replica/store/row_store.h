@@ -152,6 +152,8 @@ class RowStore {
   void NoteWriteTimes() { other_.NoteWriteTimes(); }
   // Commits the turn as one batch. On failure all of it is forgotten.
   absl::Status Commit(CommitMode mode);
+  // The same, and this one commit is for that use.
+  absl::Status Commit(CommitMode mode, SpaceUse use);
 
   // Makes the next Get read the storage, unless this turn has written the row.
   void Evict(absl::string_view key) { cache_.Erase(key); }

@@ -79,6 +79,10 @@ def stops(shop: Shop) -> None:
 
 def full(shop: Shop) -> None:
     disk = types.SimpleNamespace(data="till")
+    shop.run("--edge till counter add other n 1")
+    shop.run("--edge till index create other /n")
+    shop.run("edge subscribe till other")
+    shop.run("edge sync till")
     sell(shop, 100)
     disk_full_test.fill(disk, 0)
     shop.run("edge status till", "No space", 1)
@@ -86,7 +90,13 @@ def full(shop: Shop) -> None:
     disk_full_test.fill(disk, 16 << 20)
     shop.run("--edge till exec", "RESOURCE_EXHAUSTED", 1, sale(100))
     harness.require(len(sales(shop, "--edge", "till")) == 100, "a read failed")
+    # What frees space is not refused.
+    shop.run("edge unsubscribe till other")
     shop.run("edge sync till", "ok, 100 sent")
+    shop.run("--edge till index drop other /n")
+    shop.run("--edge till counter delete other n")
+    shop.run("edge sync till", "ok, 1 sent")
+    shop.run("edge evict till other")
     os.remove("till/ballast")
     shop.run("--edge till exec", lines=sale(101))
     shop.run("edge sync till", "ok, 1 sent")

@@ -162,6 +162,32 @@ test("at its limit an edge refuses writes, until it has evicted", async (t) => {
   });
 });
 
+test("an edge that downloads have filled can be emptied", async (t) => {
+  const [client, name] = [await newClient(t), unique()];
+  const keys = Array.from({ length: 12 }, (_, i) => `p${i}`);
+  for (const key of keys) {
+    const theirs = client.bucket(name, { w: "all" }).register(key);
+    await theirs.write("x".repeat(512 << 10));
+  }
+  for (const empty of [
+    (edge) => edge.unsubscribe(name, "p"),
+    async (edge) => {
+      await edge.evict("other");
+      await edge.bucket(name).dropIndex("/n");
+      for (const key of keys) await edge.bucket(name).register(key).delete();
+    },
+  ]) {
+    const edge = await newEdge(t, { bytesMax: 4 << 20 });
+    await edge.bucket(name).createIndex("/n");
+    await edge.subscribe(name, "p");
+    await rejects(edge.sync(), dovetail.ResourceExhausted);
+    const write = () => edge.bucket("own").counter("n").add();
+    await rejects(write(), /bytesMax/);
+    await empty(edge);
+    await write();
+  }
+});
+
 test("on a full disk an edge reads and uploads, and writes again later", async (t) => {
   const [disk, name] = [newDirectory(), unique()];
   fs.mkdirSync(disk);

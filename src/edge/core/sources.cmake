@@ -11,7 +11,8 @@ set(edge_core_requests
   follow/follower.cc follow/name_watch.cc
   protocol/follow_message.cc
   query/index_definition.cc query/live_result.cc query/matcher.cc
-  query/query_run.cc query/result_set.cc)
+  query/query_run.cc query/result_set.cc
+  requests/removals.cc)
 
 # In replica/: objects as rows.
 set(edge_core_rows
