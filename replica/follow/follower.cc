@@ -453,20 +453,27 @@ std::optional<crdt::EventSet> Follower::OnBehind(const Flight& flight,
       "the reachable replicas of partition ", Index(part.partition),
       " are missing previously seen writes; waiting for a replica that has "
       "them"));
+  if (track.lacking.empty()) track.lacking_since = now;
   track.lacking[flight.answer->node] = part;
   track.asks_alone = part.owners.empty();
   crdt::EventSet lost = part.owners.empty() ? crdt::EventSet() : part.events;
   crdt::EventSet shown = CursorOf(part.partition).shown;
   lost = lost.Intersect(shown);  // the rest is a session's
+  size_t silent = 0;
   for (const NodeId owner : part.owners) {
     const auto said = track.lacking.find(owner);
-    if (said != track.lacking.end()) {
+    if (said == track.lacking.end()) {
+      ++silent;
+    } else {
       lost = lost.Intersect(said->second.events);
-    } else if (!DOVETAIL_MUTANT("edge: lost on the word of one owner")) {
-      return {};
     }
   }
-  if (lost.empty()) return {};
+  const bool majority_suffices =
+      2 * silent < part.owners.size() &&
+      now - track.lacking_since >= options_.majority_suffices_after;
+  if (lost.empty() || (silent > 0 && !majority_suffices &&
+                       !DOVETAIL_MUTANT("edge: lost on the word of one owner")))
+    return {};
   shown.Subtract(lost);
   for (const NodeId owner : part.owners) {
     const std::optional<crdt::EventSet>& applied = track.lacking[owner].applied;

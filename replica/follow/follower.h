@@ -63,6 +63,9 @@ struct FollowerOptions {
   // in pieces, until owners have replaced enough of them by folds.
   size_t cursor_intervals_max = 140'000;
   FollowVersion version_max = FollowVersion::k2;
+  // After so long, an event that a majority of the owners lack counts as lost.
+  // Only for followers that hold nothing of what they were shown.
+  absl::Duration majority_suffices_after = absl::InfiniteDuration();
 };
 
 struct NumberedAsk {
@@ -149,6 +152,7 @@ class Follower {
     uint64_t level_at = 0;    // the call as of which it has everything
     uint64_t compare_at = 0;  // the call that began its comparison
     std::map<NodeId, FollowAnswer::Part> lacking;  // by owners that were behind
+    absl::Duration lacking_since;
     absl::Status trouble;
     // A node that is no owner may have what the owners lack. Asked about this
     // partition alone, they say which.

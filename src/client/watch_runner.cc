@@ -15,6 +15,16 @@ constexpr absl::Duration kWatchHold = absl::Seconds(10);
 constexpr absl::Duration kWatchPatience = absl::Seconds(7);
 constexpr absl::Duration kWatchMonitorPeriod = absl::Milliseconds(250);
 
+replica::FollowerOptions FollowerOptionsOf(
+    replica::NameWatch::Existing existing) {
+  replica::FollowerOptions options{.wait = kWatchHold,
+                                   .pause_max = absl::Seconds(4)};
+  // A live query has only to show what a new query would.
+  if (existing == replica::NameWatch::Existing::kSkipped)
+    options.majority_suffices_after = absl::Seconds(2);
+  return options;
+}
+
 // The cheapest read in the token's partition that the watch has a right to: a
 // flag under one of the keys that it was told, if there is any.
 std::optional<replica::ReadRequest> ReadIn(const replica::SessionToken& token,
@@ -40,8 +50,7 @@ WatchRunner::WatchRunner(std::unique_ptr<Caller> caller, Ask ask,
       ask_(std::move(ask)),
       keys_(keys),
       changed_(std::move(changed)),
-      watch_(keys, partitions,
-             {.wait = kWatchHold, .pause_max = absl::Seconds(4)}, existing) {}
+      watch_(keys, partitions, FollowerOptionsOf(existing), existing) {}
 
 absl::Status WatchRunner::Start(absl::string_view cursor) {
   if (!cursor.empty()) DOVETAIL_RETURN_IF_ERROR(watch_.Resume(cursor));
