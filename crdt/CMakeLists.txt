@@ -33,6 +33,7 @@ add_library(dovetail_crdt STATIC
   write_time.cc
   json/codec.cc
   json/collect.cc
+  json/decimal_sum.cc
   json/diff.cc
   json/edit.cc
   json/editor.cc

@@ -52,6 +52,7 @@ enum class Feature : uint8_t {
   kUsers = 31,        // rules for user/NAME in ClusterConfig::rights
   kDigestReads = 32,  // ReadQuery::rows_digest
   kWriteTimes = 33,   // crdt/write_time.h; ClusterConfig::restores
+  kIndexWildcards = 34,  // ~* in the fields of ClusterConfig::indexes
 };
 
 enum class Activation : uint8_t {
@@ -103,6 +104,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kUsers, "users", Activation::kByDefault},
     {Feature::kDigestReads, "digest-reads", Activation::kPerLink},
     {Feature::kWriteTimes, "write-times", Activation::kByDefault},
+    {Feature::kIndexWildcards, "index-wildcards", Activation::kByDefault},
 };
 
 class FeatureSet {

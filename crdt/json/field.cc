@@ -1,14 +1,19 @@
 #include "crdt/json/field.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <optional>
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "crdt/json/decimal_sum.h"
 #include "crdt/json/links.h"
 #include "crdt/json/tree.h"
 
@@ -45,6 +50,17 @@ std::string OrderKeyOfNumber(absl::string_view number) {
   return key;
 }
 
+std::string AllDigitsOf(double number) {
+  return absl::StrFormat("%.40e", number);
+}
+
+// Where rounding switches from one of two adjacent doubles to the other.
+std::string OrderKeyOfMidpoint(double a, double b) {
+  DecimalSum tenfold;
+  for (const double each : {a, b}) tenfold.Add(AllDigitsOf(each), 5);
+  return OrderKeyOfNumber(tenfold.ToText() + "e-1");
+}
+
 }  // namespace
 
 std::string OrderKeyOfScalar(absl::string_view scalar) {
@@ -64,6 +80,25 @@ OrderKeyRange OrderKeyRange::OfTypeOf(absl::string_view key) {
   return {{kStringTag}, {kEndTag}};
 }
 
+OrderKeyRange OrderKeyRange::EqualTo(absl::string_view scalar) {
+  constexpr double kExactIntegersMax = 0x1p53;
+  double number = 0;
+  const bool is_rounded =
+      absl::SimpleAtod(scalar, &number) && std::isnormal(number) &&
+      scalar.find_first_of(".eE") != absl::string_view::npos &&
+      (number != std::trunc(number) || std::abs(number) > kExactIntegersMax) &&
+      IsSameScalar(AllDigitsOf(number), scalar);
+  const double below = std::nextafter(number, -HUGE_VAL);
+  const double above = std::nextafter(number, HUGE_VAL);
+  if (!is_rounded || std::isinf(below) || std::isinf(above))
+    return Only(OrderKeyOfScalar(scalar));
+  OrderKeyRange range{OrderKeyOfMidpoint(below, number),
+                      OrderKeyOfMidpoint(number, above)};
+  // A number such as 1e23 is a midpoint itself.
+  const OrderKeyRange itself = Only(OrderKeyOfScalar(scalar));
+  return {std::min(range.begin, itself.begin), std::max(range.end, itself.end)};
+}
+
 void OrderKeyRange::Intersect(const OrderKeyRange& other) {
   begin = std::max(begin, other.begin);
   end = std::min(end, other.end);
@@ -79,8 +114,17 @@ void AppendOrderKeys(const JsonValue& value, std::vector<std::string>& keys) {
 }
 
 absl::StatusOr<JsonField> JsonField::Parse(absl::string_view pointer) {
+  constexpr absl::string_view kWildcard = "~*";
+  const std::vector<absl::string_view> steps = absl::StrSplit(pointer, '/');
+  std::vector<absl::string_view> plain = steps;
+  std::ranges::replace(plain, kWildcard, absl::string_view("0"));
+  DOVETAIL_ASSIGN_OR_RETURN(std::vector<std::string> names,
+                            ParsePointer(absl::StrJoin(plain, "/")));
   JsonField field;
-  DOVETAIL_ASSIGN_OR_RETURN(field.names_, ParsePointer(pointer));
+  for (size_t i = 0; i < names.size(); ++i) {
+    field.names_.emplace_back(std::move(names[i]));
+    if (steps[i + 1] == kWildcard) field.names_.back().reset();
+  }
   if (field.names_.empty()) {
     return absl::InvalidArgumentError(
         "the field is empty; name one with a JSON Pointer, as in \"/status\"");
@@ -88,17 +132,24 @@ absl::StatusOr<JsonField> JsonField::Parse(absl::string_view pointer) {
   return field;
 }
 
-const JsonValue* JsonField::Below(const JsonValue& value, size_t depth) const {
-  const JsonValue* at = &value;
-  for (; at != nullptr && depth < names_.size(); ++depth) {
-    if (!at->is_array()) {
-      at = at->Find(names_[depth]);
-      continue;
-    }
-    const size_t index = IndexOf(names_[depth]).value_or(SIZE_MAX);
-    at = index < at->children.size() ? &at->children[index] : nullptr;
+std::pair<size_t, size_t> JsonField::IndexesAt(size_t depth,
+                                               size_t size) const {
+  const std::optional<std::string>& name = names_[depth];
+  if (!name) return {0, size};
+  const size_t index = IndexOf(*name).value_or(SIZE_MAX);
+  return index < size ? std::pair(index, index + 1) : std::pair(size, size);
+}
+
+void JsonField::ForEachBelow(const JsonValue& value, size_t depth,
+                             Visit visit) const {
+  if (depth == names_.size()) return visit(value);
+  if (value.is_array()) {
+    for (auto [i, end] = IndexesAt(depth, value.children.size()); i < end; ++i)
+      ForEachBelow(value.children[i], depth + 1, visit);
+  } else if (const std::optional<std::string>& name = names_[depth]) {
+    if (const JsonValue* const member = value.Find(*name))
+      ForEachBelow(*member, depth + 1, visit);
   }
-  return at;
 }
 
 // Descends one name at a time with all entries that can be the value there. The
@@ -134,7 +185,8 @@ class JsonField::Search {
 
   void Descend(size_t depth) {
     const bool last = depth == field_.names_.size();
-    const bool takes_elements = last || IndexOf(field_.names_[depth]);
+    const bool takes_elements =
+        last || IndexOf(field_.names_[depth].value_or("0"));
     const auto take_value = [this](uint32_t child) {
       if (entry(child).kind() <= JsonKind::kAtomic) next_.push_back(child);
     };
@@ -177,31 +229,36 @@ class JsonField::Search {
   void AddAtomic(absl::string_view text, size_t depth) {
     const absl::StatusOr<ParsedJson> parsed = ParsedJson::Parse(text);
     if (!parsed.ok()) return;  // nor can a reader parse it
-    if (const JsonValue* const value = field_.Below(parsed->root(), depth))
-      AppendOrderKeys(*value, keys_);
+    field_.ForEachBelow(parsed->root(), depth, [this](const JsonValue& value) {
+      AppendOrderKeys(value, keys_);
+    });
   }
 
   // What a reader of this leaf sees outside of atomic values.
   void AddVisible() {
     JsonTree tree(leaf_);
-    JsonTree::Node* node = tree.root();
-    for (size_t i = 0; node != nullptr && i < field_.names_.size(); ++i) {
-      if (tree.KindOf(*node) != JsonKind::kArray) {
-        node = tree.FindMember(*node, field_.names_[i]);
-        continue;
+    if (tree.root() != nullptr) AddVisibleBelow(tree, *tree.root(), 0);
+  }
+
+  void AddVisibleBelow(JsonTree& tree, JsonTree::Node& node, size_t depth) {
+    const bool is_array = tree.KindOf(node) == JsonKind::kArray;
+    if (depth < field_.names_.size()) {
+      if (is_array) {
+        const std::vector<JsonTree::Node*>& all = tree.Children(node);
+        for (auto [i, end] = field_.IndexesAt(depth, all.size()); i < end; ++i)
+          AddVisibleBelow(tree, *all[i], depth + 1);
+      } else if (const auto& name = field_.names_[depth]) {
+        if (JsonTree::Node* const member = tree.FindMember(node, *name))
+          AddVisibleBelow(tree, *member, depth + 1);
       }
-      const size_t index = IndexOf(field_.names_[i]).value_or(SIZE_MAX);
-      const std::vector<JsonTree::Node*>& elements = tree.Children(*node);
-      node = index < elements.size() ? elements[index] : nullptr;
+      return;
     }
-    if (node == nullptr) return;
     const auto add = [&](const JsonTree::Node* it) {
       if (tree.KindOf(*it) == JsonKind::kScalar)
         keys_.push_back(OrderKeyOfScalar(tree.TextOf(*it)));
     };
-    add(node);
-    if (tree.KindOf(*node) == JsonKind::kArray)
-      std::ranges::for_each(tree.Children(*node), add);
+    add(&node);
+    if (is_array) std::ranges::for_each(tree.Children(node), add);
   }
 
   const JsonField& field_;

@@ -11,9 +11,12 @@
 #ifndef DOVETAIL_CRDT_JSON_FIELD_H_
 #define DOVETAIL_CRDT_JSON_FIELD_H_
 
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "crdt/json/value.h"
@@ -34,6 +37,10 @@ struct OrderKeyRange {
   static OrderKeyRange Only(const std::string& key) {
     return {key, key + '\0'};
   }
+  // The scalars that equal this one. A fraction that is spelled as programs
+  // print a double equals all numbers that they read as that double.
+  static OrderKeyRange EqualTo(absl::string_view scalar);
+  bool IsOneKey() const { return end == begin + '\0'; }
   void Intersect(const OrderKeyRange& other);
   bool Contains(absl::string_view key) const {
     return begin <= key && key < end;
@@ -46,12 +53,14 @@ void AppendOrderKeys(const JsonValue& value, std::vector<std::string>& keys);
 
 class JsonField {
  public:
+  // A JSON Pointer in which the name ~* stands for any element of an array.
   // Errors: InvalidArgument, also for the whole document.
   static absl::StatusOr<JsonField> Parse(absl::string_view pointer);
 
-  // Null if the document has no such field.
-  const JsonValue* In(const JsonValue& document) const {
-    return Below(document, 0);
+  // Calls `visit` with each value of the field: at most one, without ~*.
+  using Visit = absl::FunctionRef<void(const JsonValue&)>;
+  void ForEachIn(const JsonValue& document, Visit visit) const {
+    ForEachBelow(document, 0, visit);
   }
 
   // The order keys that the field has in `leaf`, or may have in its join with
@@ -63,9 +72,11 @@ class JsonField {
   class Search;
 
   // `value` is at the first `depth` names.
-  const JsonValue* Below(const JsonValue& value, size_t depth) const;
+  void ForEachBelow(const JsonValue& value, size_t depth, Visit visit) const;
+  // The indexes that the name at `depth` stands for in an array of that size.
+  std::pair<size_t, size_t> IndexesAt(size_t depth, size_t size) const;
 
-  std::vector<std::string> names_;
+  std::vector<std::optional<std::string>> names_;  // nullopt: any element
 };
 
 }  // namespace dovetail::crdt

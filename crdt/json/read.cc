@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/json/value.h"
@@ -136,6 +137,11 @@ absl::Status OmittedError() {
       "this copy of the document is incomplete. If one of its edits was "
       "discarded, subscribe to it and sync. If concurrent edits have made it "
       "too large to download, shrink it from a client, or replace it");
+}
+
+bool IsOmittedError(const absl::Status& status) {
+  return absl::IsUnavailable(status) &&
+         absl::EndsWith(status.message(), OmittedError().message());
 }
 
 absl::StatusOr<JsonText> ReadNode(JsonTree& tree, Node& node,

@@ -31,6 +31,8 @@ absl::StatusOr<std::optional<JsonText>> ReadDocument(
 
 // The error for a root of the kind kOmitted.
 absl::Status OmittedError();
+// Also after the object's name has been put before its message.
+bool IsOmittedError(const absl::Status& status);
 
 struct JsonConflict {
   std::string pointer;

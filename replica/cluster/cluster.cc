@@ -511,10 +511,20 @@ absl::Status Cluster::ChangeBucket(const BucketChange& change, uint64_t wall_ms,
   return absl::OkStatus();
 }
 
+namespace {
+
+bool IsEnabledFor(const IndexDefinition& index, FeatureSet features) {
+  return !index.has_wildcard() || features.Has(Feature::kIndexWildcards);
+}
+
+}  // namespace
+
 absl::Status Cluster::ChangeIndex(const IndexRequest& request, uint64_t wall_ms,
                                   absl::Duration now) {
   if (request.change == IndexChange::kNone) return absl::OkStatus();
   if (!told_features_.Has(Feature::kQueries)) return NotEnabledYet("indexes");
+  if (!IsEnabledFor(request.index, told_features_))
+    return NotEnabledYet("indexes with ~*");
   IndexTable& table = config_.indexes;
   DOVETAIL_RETURN_IF_ERROR(
       request.change == IndexChange::kDrop
@@ -537,7 +547,11 @@ absl::Status Cluster::ChangeRights(const RightsChange& change, uint64_t wall_ms,
 void Cluster::Restore(const ClusterConfig& backup, absl::Duration now) {
   config_.buckets.Merge(backup.buckets);
   config_.rights.Restore(backup.rights);
-  if (told_features_.Has(Feature::kQueries))
+  const auto is_enabled = [this](const IndexDefinition& index) {
+    return IsEnabledFor(index, told_features_);
+  };
+  if (told_features_.Has(Feature::kQueries) &&
+      std::ranges::all_of(backup.indexes.All(), is_enabled))
     config_.indexes.Merge(backup.indexes);
   if (config_.origin && backup.origin &&
       !Overlap(config_.origin->ids, backup.origin->ids)) {

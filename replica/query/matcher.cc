@@ -9,6 +9,8 @@
 #include "crdt/check.h"
 #include "crdt/codec.h"
 #include "crdt/hooks.h"
+#include "crdt/json/decimal_sum.h"
+#include "crdt/json/read.h"
 #include "crdt/limits.h"
 #include "crdt/text.h"
 #include "replica/hash.h"
@@ -19,7 +21,7 @@ namespace {
 
 using crdt::OrderKeyRange;
 
-absl::StatusOr<std::string> OrderKeyOfOperand(const FieldPredicate& predicate) {
+absl::StatusOr<OrderKeyRange> EqualToOperand(const FieldPredicate& predicate) {
   const auto invalid = [&](absl::string_view why) {
     return absl::InvalidArgumentError(
         absl::StrCat("the value to compare ",
@@ -32,7 +34,7 @@ absl::StatusOr<std::string> OrderKeyOfOperand(const FieldPredicate& predicate) {
   if (!value.ok()) return invalid(value.status().message());
   if (value->root().shape != crdt::JsonValue::Shape::kScalar)
     return invalid("it must be a string, a number, a boolean or null");
-  return crdt::OrderKeyOfScalar(value->root().text);
+  return OrderKeyRange::EqualTo(value->root().text);
 }
 
 // Otherwise a truncated cursor would name an earlier place.
@@ -63,6 +65,22 @@ IndexScan ScanOf(const std::string& field, const OrderKeyRange& values) {
           .choice = IndexScan::Choice::kAny,
           .lower = values.begin.substr(0, kIndexValueBytesMax),
           .upper = values.end.substr(0, kIndexValueBytesMax + 1)};
+}
+
+absl::Status AddDraft(const crdt::ObservedToken& token, FoundDocument& found) {
+  found.draft = token.Encode();
+  const auto is_atomic = [](const crdt::Leaf::Entry& entry) {
+    return crdt::JsonOf(entry).kind() == crdt::JsonKind::kAtomic;
+  };
+  const auto leaf = token.leaves.find(crdt::Path());
+  if (leaf == token.leaves.end() ||
+      std::ranges::none_of(leaf->second.entries.entries(), is_atomic))
+    return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(
+      std::optional<crdt::JsonText> read,
+      crdt::ReadDocument(leaf->second.entries, crdt::AtomicPointers::kList));
+  if (read) found.atomic = std::move(read->atomic);
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -97,6 +115,7 @@ absl::StatusOr<Matcher> Matcher::Compile(std::string bucket,
   matcher.fingerprint_ = FingerprintOf(bucket, query);
   matcher.bucket_ = std::move(bucket);
   matcher.query_ = std::move(query);
+  DOVETAIL_RETURN_IF_ERROR(matcher.ReadTotals());
   DOVETAIL_RETURN_IF_ERROR(matcher.ReadCursor());
   return matcher;
 }
@@ -105,19 +124,18 @@ absl::Status Matcher::AddTest(const FieldPredicate& predicate) {
   const std::string& op = predicate.op;
   DOVETAIL_ASSIGN_OR_RETURN(crdt::JsonField field,
                             crdt::JsonField::Parse(predicate.field));
-  DOVETAIL_ASSIGN_OR_RETURN(const std::string key,
-                            OrderKeyOfOperand(predicate));
-  Test test{Test::Kind::kEqual, predicate.field, std::move(field),
-            OrderKeyRange::Only(key)};
+  DOVETAIL_ASSIGN_OR_RETURN(const OrderKeyRange equal,
+                            EqualToOperand(predicate));
+  Test test{Test::Kind::kEqual, predicate.field, std::move(field), equal};
   if (op == "!=") {
     test.kind = Test::Kind::kNotEqual;
   } else if (op == "contains") {
     test.kind = Test::Kind::kContains;
   } else if (op == "<" || op == "<=" || op == ">" || op == ">=") {
     test.kind = Test::Kind::kRange;
-    test.values = OrderKeyRange::OfTypeOf(key);
+    test.values = OrderKeyRange::OfTypeOf(equal.begin);
     (op[0] == '<' ? test.values.end : test.values.begin) =
-        op == "<=" || op == ">" ? key + '\0' : key;
+        op == "<=" || op == ">" ? equal.end : equal.begin;
     for (Test& other : tests_) {
       if (other.kind != test.kind || other.pointer != test.pointer) continue;
       other.values.Intersect(test.values);
@@ -129,6 +147,22 @@ absl::Status Matcher::AddTest(const FieldPredicate& predicate) {
                      "; use ==, !=, <, <=, >, >= or contains"));
   }
   tests_.push_back(std::move(test));
+  return absl::OkStatus();
+}
+
+absl::Status Matcher::ReadTotals() {
+  if (!query_.totals) {
+    if (query_.sum.empty()) return absl::OkStatus();
+    return absl::InvalidArgumentError("a query with `sum` needs `totals`");
+  }
+  if (query_.limit != 0 || !query_.after.empty()) {
+    return absl::InvalidArgumentError(
+        "a count or sum covers all matches, so it takes no limit and no "
+        "cursor");
+  }
+  query_.drafts = false;
+  if (query_.sum.empty()) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(sum_, crdt::JsonField::Parse(query_.sum));
   return absl::OkStatus();
 }
 
@@ -160,12 +194,12 @@ std::string Matcher::CursorAt(absl::string_view place) const {
 }
 
 bool Matcher::Passes(const Test& test, const crdt::JsonValue& document) {
-  const crdt::JsonValue* const value = test.field.In(document);
   std::vector<std::string> keys;
-  if (value != nullptr &&
-      (test.kind == Test::Kind::kRange ||
-       value->is_array() == (test.kind == Test::Kind::kContains)))
-    crdt::AppendOrderKeys(*value, keys);
+  test.field.ForEachIn(document, [&](const crdt::JsonValue& value) {
+    if (test.kind == Test::Kind::kRange ||
+        value.is_array() == (test.kind == Test::Kind::kContains))
+      crdt::AppendOrderKeys(value, keys);
+  });
   const bool any = std::ranges::any_of(
       keys, [&](const std::string& key) { return test.values.Contains(key); });
   return any != (test.kind == Test::Kind::kNotEqual);
@@ -185,8 +219,9 @@ absl::StatusOr<std::optional<QueryMatch>> Matcher::Match(
   std::string place;
   if (order_) {
     std::vector<std::string> keys;
-    if (const crdt::JsonValue* const value = order_->In(parsed.root()))
-      crdt::AppendOrderKeys(*value, keys);
+    order_->ForEachIn(parsed.root(), [&keys](const crdt::JsonValue& value) {
+      crdt::AppendOrderKeys(value, keys);
+    });
     std::erase_if(keys, [this](const std::string& it) {
       return !order_values_.Contains(it);
     });
@@ -197,8 +232,25 @@ absl::StatusOr<std::optional<QueryMatch>> Matcher::Match(
   }
   place += key;
   if (place <= after_place_) return std::nullopt;
-  return QueryMatch{std::move(place),
-                    {key, std::move(text), document.expires_ms}};
+  FoundDocument found{
+      key, query_.totals ? ShareOfSum(parsed.root()) : std::move(text),
+      document.expires_ms};
+  if (query_.drafts && document.token)
+    DOVETAIL_RETURN_IF_ERROR(AddDraft(*document.token, found));
+  return QueryMatch{std::move(place), std::move(found)};
+}
+
+std::string Matcher::ShareOfSum(const crdt::JsonValue& document) const {
+  if (!sum_) return "0";
+  crdt::DecimalSum share;
+  const auto add = [&share](const crdt::JsonValue& value) {
+    if (value.text.find_first_of("-0123456789") == 0) share.Add(value.text);
+  };
+  sum_->ForEachIn(document, [&add](const crdt::JsonValue& value) {
+    add(value);
+    if (value.is_array()) std::ranges::for_each(value.children, add);
+  });
+  return share.ToText();
 }
 
 std::vector<Matcher::Source> Matcher::Sources() const {
@@ -211,11 +263,13 @@ std::vector<Matcher::Source> Matcher::Sources() const {
     if (test.kind != Test::Kind::kEqual && test.kind != Test::Kind::kContains)
       continue;
     IndexScan scan = ScanOf(test.pointer, test.values);
-    if (!order_ && !after_key_.empty()) {
+    // Only the entries of one value are in the order of their keys.
+    const Order order = test.values.IsOneKey() ? by_key : Order::kNone;
+    if (order == Order::kKey && !after_key_.empty()) {
       scan.from_value = scan.lower;
       scan.from_key = after_key_;
     }
-    sources.push_back({std::move(scan), by_key});
+    sources.push_back({std::move(scan), order});
   }
   if (order_) {
     IndexScan scan = ScanOf(query_.order_by, order_values_);

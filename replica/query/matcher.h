@@ -31,7 +31,9 @@ class Matcher {
   static absl::StatusOr<Matcher> Compile(std::string bucket,
                                          DocumentQuery query);
 
-  // Nullopt: it is absent, does not match, or is not after the cursor.
+  // Nullopt: it is absent, does not match, or is not after the cursor. For
+  // totals, the text of a match is its share of the sum. It has a draft if the
+  // query wants one and `document` has a token.
   absl::StatusOr<std::optional<QueryMatch>> Match(
       const std::string& key, crdt::ReadResult document) const;
   std::string CursorAt(absl::string_view place) const;
@@ -60,7 +62,9 @@ class Matcher {
 
   Matcher() = default;
   absl::Status AddTest(const FieldPredicate& predicate);
+  absl::Status ReadTotals();
   absl::Status ReadCursor();
+  std::string ShareOfSum(const crdt::JsonValue& document) const;
   static bool Passes(const Test& test, const crdt::JsonValue& document);
 
   std::string bucket_;
@@ -68,6 +72,7 @@ class Matcher {
   std::vector<Test> tests_;  // the ranges of one field are one
   std::optional<crdt::JsonField> order_;
   crdt::OrderKeyRange order_values_;
+  std::optional<crdt::JsonField> sum_;
   std::string fingerprint_;
   std::string after_place_;
   std::string after_value_;

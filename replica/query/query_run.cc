@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "crdt/check.h"
 #include "crdt/hooks.h"
 
 namespace dovetail::replica {
@@ -18,9 +19,10 @@ constexpr size_t kRememberedKeysMax = 16 << 10;
 
 }  // namespace
 
-QueryRun::QueryRun(Matcher matcher)
+QueryRun::QueryRun(Matcher matcher, Use use)
     : matcher_(std::move(matcher)),
-      matches_(matcher_.query().limit),
+      use_(use),
+      matches_(matcher_.query()),
       reads_per_step_(kReadsPerStepMax) {
   const DocumentQuery& query = matcher_.query();
   // One more tells whether there is another page, and a cursor's own document
@@ -42,6 +44,10 @@ QueryRun::QueryRun(Matcher matcher)
 }
 
 QueryStep QueryRun::Next() {
+  if (error_.ok() && !lacking_drafts_.empty()) {
+    reads_drafts_ = true;
+    return {std::nullopt, std::exchange(lacking_drafts_, {}), reads_drafts_};
+  }
   while (error_.ok() && !exhausted_ && !matches_.IsFinalBefore(frontier_)) {
     if (sources_.empty()) {
       error_ = NoSourceError();
@@ -58,7 +64,8 @@ QueryStep QueryRun::Next() {
 
 QueryStep QueryRun::ReadSome(Source& source) {
   if (read_.size() > kRememberedKeysMax) read_.clear();
-  QueryStep step;
+  reads_drafts_ = matcher_.query().drafts && 2 * admitted_ >= candidates_;
+  QueryStep step{.want_tokens = reads_drafts_};
   while (!source.candidates.empty() && step.reads.size() < reads_per_step_) {
     Candidate& next = source.candidates.front();
     frontier_ = std::max(frontier_, next.frontier);
@@ -67,6 +74,7 @@ QueryStep QueryRun::ReadSome(Source& source) {
           {matcher_.bucket(), std::move(next.key), crdt::Type::kJson});
     source.candidates.pop_front();
   }
+  candidates_ += step.reads.size();
   exhausted_ = source.candidates.empty() &&
                (!source.more ||
                 DOVETAIL_MUTANT("query: one page of candidates is enough"));
@@ -123,13 +131,26 @@ void QueryRun::OnRead(const crdt::ObjectId& object,
                       absl::StatusOr<ReadReply> read) {
   auto match = read.ok() ? matcher_.Match(object.key, std::move(read->result))
                          : read.status();
-  if (!match.ok()) {
-    return error_.Update({match.status().code(),
-                          absl::StrCat("cannot read ", crdt::ToString(object),
-                                       ": ", match.status().message())});
-  }
+  if (!match.ok()) return OnUnreadable(object, match.status());
   held_ = std::max(held_, read->receipt.held);
-  if (*match) matches_.Add(**std::move(match));
+  std::optional<QueryMatch>& found = *match;
+  if (!found) return;
+  if (!matches_.Admits(found->place)) return matches_.Bound(found->place);
+  if (matcher_.query().drafts && !reads_drafts_)
+    return lacking_drafts_.push_back(object);
+  ++admitted_;
+  matches_.Add(*std::move(found));
+}
+
+void QueryRun::OnUnreadable(const crdt::ObjectId& object,
+                            const absl::Status& why) {
+  const bool goes_on = use_ == Use::kLive ? IsErrorOfObject(why)
+                                          : matcher_.query().partial &&
+                                                IsLeftOutOfPartialResult(why);
+  if (goes_on && matches_.NoteUnreadable(object, why).ok()) return;
+  error_.Update(
+      {why.code(), absl::StrCat("cannot read ", crdt::ToString(object), ": ",
+                                why.message())});
 }
 
 absl::Status QueryRun::NoSourceError() const {
@@ -150,19 +171,18 @@ absl::Status QueryRun::NoSourceError() const {
       "index serves only prefixes with a whole {tag}"));
 }
 
-absl::StatusOr<FoundDocuments> QueryRun::Result() const {
-  if (!error_.ok()) return error_;
-  FoundDocuments found = DocumentsOf(matches_, held_);
+absl::StatusOr<FoundDocuments> QueryRun::Summary() const {
+  DOVETAIL_RETURN_IF_ERROR(error_);
+  DOVETAIL_ASSIGN_OR_RETURN(FoundDocuments found, matches_.Summary(held_));
+  found.candidates = candidates_;
   if (matches_.is_bounded() || !exhausted_)
     found.cursor = matcher_.CursorAt(matches_.by_place().rbegin()->first);
   return found;
 }
 
-FoundDocuments DocumentsOf(const ResultSet& matches, Held held) {
-  FoundDocuments found{{}, "", held};
-  found.documents.reserve(matches.by_place().size());
-  for (const auto& [place, document] : matches.by_place())
-    found.documents.push_back(document);
+absl::StatusOr<FoundDocuments> QueryRun::Result() const {
+  DOVETAIL_ASSIGN_OR_RETURN(FoundDocuments found, Summary());
+  matches_.CopyDocuments(found);
   return found;
 }
 

@@ -8,10 +8,12 @@
 #define DOVETAIL_REPLICA_QUERY_QUERY_RUN_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -26,25 +28,33 @@ namespace dovetail::replica {
 struct QueryStep {
   std::optional<ListRequest> list = std::nullopt;
   std::vector<crdt::ObjectId> reads = {};
+  bool want_tokens = false;  // of the reads
 
   bool empty() const { return !list && reads.empty(); }
 };
 
 class QueryRun {
  public:
-  explicit QueryRun(Matcher matcher);
+  // A run for a live query names the documents with errors of their own, and
+  // fails on the others, because it will be repeated.
+  enum class Use : uint8_t { kOnce, kLive };
+
+  explicit QueryRun(Matcher matcher, Use use = Use::kOnce);
 
   // Requires: all of the last step has been answered.
   QueryStep Next();
   void OnPage(absl::StatusOr<ListReply> page);
   void OnRead(const crdt::ObjectId& object, absl::StatusOr<ReadReply> read);
-  void Fail(const absl::Status& why) { error_.Update(why); }
+  // Ends it with that error, instead of any earlier one.
+  void Abort(absl::Status why) { error_ = std::move(why); }
 
   // Requires: the run is over. Errors: FailedPrecondition, which names the
   // index that the query needs; those of a listing or a read.
   absl::StatusOr<FoundDocuments> Result() const;
-  // For a live query.
+  // The same without the documents.
+  absl::StatusOr<FoundDocuments> Summary() const;
   const ResultSet& matches() const { return matches_; }
+  uint64_t candidates() const { return candidates_; }
 
  private:
   struct Candidate {
@@ -61,9 +71,11 @@ class QueryRun {
   QueryStep ReadSome(Source& source);
   std::string FrontierOf(const Source& source, const std::string& value,
                          const std::string& key) const;
+  void OnUnreadable(const crdt::ObjectId& object, const absl::Status& why);
   absl::Status NoSourceError() const;
 
   Matcher matcher_;
+  Use use_;
   std::deque<Source> sources_;  // it is the turn of the first
   std::vector<IndexDefinition> missing_;
   absl::Status incomplete_;
@@ -71,13 +83,16 @@ class QueryRun {
   ResultSet matches_;
   std::set<std::string> read_;  // keys; forgotten when they are many
   size_t reads_per_step_;
+  uint64_t candidates_ = 0;
+  uint64_t admitted_ = 0;  // of those
+  // A draft is larger than its document. So while most candidates are rejected,
+  // they are read without one, and the matches are read again.
+  bool reads_drafts_ = false;
+  std::vector<crdt::ObjectId> lacking_drafts_;
   std::string frontier_;
   bool exhausted_ = false;  // some source has proposed all its candidates
   Held held_ = Held::kWhole;
 };
-
-// Without a cursor.
-FoundDocuments DocumentsOf(const ResultSet& matches, Held held);
 
 }  // namespace dovetail::replica
 

@@ -55,6 +55,8 @@ class OwnedReply : public dovetail_reply {
     caught_up = outcome_.changes.caught_up;
     inconsistent = !read.consistent;
     condition_failed = IsConditionFailed(outcome_.status);
+    unreadable = lent_.Lend(outcome_.unreadable);
+    candidates = outcome_.candidates;
     db = outcome_.db.release();
     watch = outcome_.watch.release();
   }

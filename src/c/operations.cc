@@ -86,7 +86,8 @@ Outcome BatchOutcome(Result result, size_t mutations) {
 
 }  // namespace
 
-absl::Status CopyQuery(const dovetail_query* given, std::string& bucket,
+absl::Status CopyQuery(const dovetail_query* given,
+                       const dovetail_query_options* more, std::string& bucket,
                        DocumentQuery& query) {
   if (given == nullptr) return Null("the query");
   if (given->where == nullptr && given->where_count > 0)
@@ -101,6 +102,14 @@ absl::Status CopyQuery(const dovetail_query* given, std::string& bucket,
   query.descending = given->descending;
   query.limit = given->limit;
   query.scan = given->scan;
+  if (more != nullptr) {
+    query.partial = more->partial;
+    query.drafts = more->drafts;
+    query.totals = more->totals;
+    query.deadline =
+        absl::Milliseconds(std::min<uint64_t>(more->deadline_ms, INT64_MAX));
+    DOVETAIL_RETURN_IF_ERROR(Copy(more->sum, query.sum));
+  }
   DOVETAIL_RETURN_IF_ERROR(Copy(given->bucket, bucket));
   DOVETAIL_RETURN_IF_ERROR(Copy(given->prefix, query.prefix));
   DOVETAIL_RETURN_IF_ERROR(Copy(given->order_by, query.order_by));
@@ -165,13 +174,15 @@ absl::Status StartListInsert(internal::Submitter& it,
 }
 
 absl::Status StartScan(internal::Submitter& it, const dovetail_key_range* keys,
-                       const dovetail_page* page, const dovetail_options* given,
-                       OnOutcome done) {
+                       const dovetail_page* page, IfUnreadable if_unreadable,
+                       const dovetail_options* given, OnOutcome done) {
   if (keys == nullptr) return Null("the range");
   const dovetail_page part = page == nullptr ? dovetail_page() : *page;
   DOVETAIL_ASSIGN_OR_RETURN(const auto options, ReadOptionsOf(given));
   std::string bucket;
-  ListOptions range{.limit = part.limit, .values = keys->values};
+  ListOptions range{.limit = part.limit,
+                    .values = keys->values,
+                    .partial = if_unreadable == IfUnreadable::kName};
   DOVETAIL_RETURN_IF_ERROR(Copy(keys->bucket, bucket));
   DOVETAIL_RETURN_IF_ERROR(Copy(keys->prefix, range.prefix));
   DOVETAIL_RETURN_IF_ERROR(Copy(keys->start, range.start));
@@ -185,11 +196,13 @@ absl::Status StartScan(internal::Submitter& it, const dovetail_key_range* keys,
 }
 
 absl::Status StartFind(internal::Submitter& it, const dovetail_query* asked,
-                       const dovetail_options* given, OnOutcome done) {
+                       const dovetail_query_options* more,
+                       const dovetail_options* given,
+                       std::function<bool()> is_cancelled, OnOutcome done) {
   DOVETAIL_ASSIGN_OR_RETURN(const auto options, ReadOptionsOf(given));
   std::string bucket;
-  DocumentQuery query;
-  DOVETAIL_RETURN_IF_ERROR(CopyQuery(asked, bucket, query));
+  DocumentQuery query{.is_cancelled = std::move(is_cancelled)};
+  DOVETAIL_RETURN_IF_ERROR(CopyQuery(asked, more, bucket, query));
   internal::StartQuery(it, bucket, query, internal::AsCallOptions(options),
                        [done = std::move(done)](auto found) mutable {
                          done(OutcomeOfQuery(std::move(found)));

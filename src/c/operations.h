@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -28,11 +29,14 @@ absl::Status StartListInsert(internal::Submitter& it,
                              const dovetail_place* list, dovetail_bytes after,
                              int64_t index, dovetail_bytes value,
                              const dovetail_options* given, OnOutcome done);
+enum class IfUnreadable : uint8_t { kFail, kName };
 absl::Status StartScan(internal::Submitter& it, const dovetail_key_range* keys,
-                       const dovetail_page* page, const dovetail_options* given,
-                       OnOutcome done);
-absl::Status StartFind(internal::Submitter& it, const dovetail_query* asked,
+                       const dovetail_page* page, IfUnreadable if_unreadable,
                        const dovetail_options* given, OnOutcome done);
+absl::Status StartFind(internal::Submitter& it, const dovetail_query* asked,
+                       const dovetail_query_options* more,
+                       const dovetail_options* given,
+                       std::function<bool()> is_cancelled, OnOutcome done);
 absl::Status StartIndexCall(internal::Submitter& it,
                             replica::IndexChange change,
                             const dovetail_index* index, OnOutcome done);
@@ -47,7 +51,8 @@ absl::Status StartJsonSave(internal::Submitter& it, dovetail_bytes bytes,
 absl::Status StartJsonPrepare(internal::Submitter& it, dovetail_bytes bytes,
                               const dovetail_json* edited, OnOutcome done);
 
-absl::Status CopyQuery(const dovetail_query* given, std::string& bucket,
+absl::Status CopyQuery(const dovetail_query* given,
+                       const dovetail_query_options* more, std::string& bucket,
                        DocumentQuery& query);
 
 }  // namespace dovetail::c_interface

@@ -5,6 +5,21 @@
 #include "src/edge/c/conversions.h"
 
 namespace dovetail::c_interface {
+namespace {
+
+View ViewOfUnreadable(std::vector<UnreadableObject> objects) {
+  View all;
+  for (auto& [object, why] : objects) {
+    View reason;
+    reason.present = true;
+    reason.values.push_back(std::move(why));
+    all.fields.emplace_back(Field{std::move(object.key), object.type},
+                            std::move(reason));
+  }
+  return all;
+}
+
+}  // namespace
 
 Outcome OutcomeOf(View view) {
   Outcome outcome;
@@ -19,6 +34,7 @@ Outcome OutcomeOf(absl::StatusOr<Listing> listing) {
     outcome.read.value.fields[i].second = std::move(listing->values[i].value);
   outcome.read.more = listing->more;
   outcome.read.receipt.held = listing->held;
+  outcome.unreadable = ViewOfUnreadable(std::move(listing->unreadable));
   return outcome;
 }
 
@@ -28,9 +44,19 @@ Outcome OutcomeOfQuery(absl::StatusOr<FoundDocuments> found) {
   for (FoundDocument& document : found->documents) {
     View text{.type = Type::kJson, .present = true, .values = {}, .fields = {}};
     text.values.push_back(std::move(document.text));
+    if (!document.draft.empty())
+      text.values.push_back(std::move(document.draft));
+    for (std::string& pointer : document.atomic)
+      text.values.push_back(std::move(pointer));
     outcome.read.value.fields.emplace_back(
         Field{std::move(document.key), Type::kJson}, std::move(text));
   }
+  if (!found->sum.empty()) {
+    outcome.read.value.number = static_cast<int64_t>(found->count);
+    outcome.read.value.values.push_back(std::move(found->sum));
+  }
+  outcome.unreadable = ViewOfUnreadable(std::move(found->unreadable));
+  outcome.candidates = found->candidates;
   outcome.read.more = !found->cursor.empty();
   outcome.read.receipt.held = found->held;
   outcome.changes.cursor = std::move(found->cursor);

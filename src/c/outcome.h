@@ -26,6 +26,8 @@ struct Outcome {
   std::vector<bool> not_observed = {};
   Changes changes = {};
   std::string draft = {};  // instead of the token of `read`
+  View unreadable = {};
+  uint64_t candidates = 0;
 };
 
 Outcome OutcomeOf(View view);

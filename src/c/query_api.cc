@@ -18,21 +18,47 @@ dovetail_call* dovetail_list(dovetail_db* db, dovetail_bytes bucket,
 dovetail_call* dovetail_scan(dovetail_db* db, const dovetail_key_range* keys,
                              const dovetail_page* page,
                              const dovetail_options* given) {
-  return Run(db, StartScan, keys, page, given);
+  return Run(db, StartScan, keys, page, IfUnreadable::kFail, given);
+}
+
+dovetail_call* dovetail_scan_partial(dovetail_db* db,
+                                     const dovetail_key_range* keys,
+                                     const dovetail_page* page,
+                                     const dovetail_options* given) {
+  return Run(db, StartScan, keys, page, IfUnreadable::kName, given);
 }
 
 dovetail_call* dovetail_find(dovetail_db* db, const dovetail_query* asked,
                              const dovetail_options* given) {
-  return Run(db, StartFind, asked, given);
+  return dovetail_find_with(db, asked, nullptr, given);
+}
+
+dovetail_call* dovetail_find_with(dovetail_db* db, const dovetail_query* asked,
+                                  const dovetail_query_options* more,
+                                  const dovetail_options* given) {
+  return With(db, [&](Database& it, const CallPtr& call) {
+    return StartFind(
+        it, asked, more, given, [call] { return call->abandoned(); },
+        [call, keep = db->target](Outcome outcome) {
+          call->Complete(std::move(outcome));
+        });
+  });
 }
 
 dovetail_call* dovetail_live_open(dovetail_db* db, const dovetail_query* asked,
                                   const dovetail_options* given) {
+  return dovetail_live_open_with(db, asked, nullptr, given);
+}
+
+dovetail_call* dovetail_live_open_with(dovetail_db* db,
+                                       const dovetail_query* asked,
+                                       const dovetail_query_options* more,
+                                       const dovetail_options* given) {
   return With(db, [&](Database& it, const CallPtr& call) -> absl::Status {
     DOVETAIL_ASSIGN_OR_RETURN(const auto options, ReadOptionsOf(given));
     std::string bucket;
     DocumentQuery query;
-    DOVETAIL_RETURN_IF_ERROR(CopyQuery(asked, bucket, query));
+    DOVETAIL_RETURN_IF_ERROR(CopyQuery(asked, more, bucket, query));
     return it.OpenLive(bucket, query, options, call);
   });
 }

@@ -52,11 +52,13 @@ class LiveRefresher : private Submitter, private Lister {
   bool Conclude(const absl::Status& refreshed);
   // From any thread: requests fail from now on.
   void Cancel() { is_cancelled_ = true; }
+  // Why the result lacks something although the last refresh has succeeded.
+  virtual absl::Status Shortfall() const { return absl::OkStatus(); }
 
  protected:
   explicit LiveRefresher(const CallOptions& options) : options_(options) {}
 
-  // Takes from `work` what it has dealt with.
+  // Takes from `work` what it has dealt with. The rest is tried again soon.
   virtual void Update(LiveWork& work, Done done) = 0;
   // UINT64_MAX: nothing in the result expires.
   virtual uint64_t NextExpiryMs() const = 0;
@@ -79,6 +81,10 @@ class LiveRefresher : private Submitter, private Lister {
                          done) override;
   void CheckMayBlock() const override {}
   Lister& lister() override { return *this; }
+  // `send` submits the request with or without its tokens.
+  template <class Answer, class Send>
+  void SendWithTokens(const CallOptions& options, Send send,
+                      absl::AnyInvocable<void(Answer)> done);
 
   const CallOptions options_;
   Submitter* source_ = nullptr;
@@ -92,30 +98,54 @@ class LiveRefresher : private Submitter, private Lister {
   // Set if the tokens were too large for a listing, which may then lag.
   absl::Time rerun_at_ = absl::InfiniteFuture();
   bool is_catching_up_ = false;  // this refresh is that rerun
+  // A request has succeeded only without its tokens. They name a write that is
+  // on unreachable nodes alone, which a new query would not show either.
+  std::atomic<bool> are_tokens_unmet_ = false;
 };
 
 // Reads the documents that have changed, and runs the whole query only at the
 // start, after missed changes, and to fill up a limited result.
-class QueryRefresher final : public LiveRefresher {
+class QueryRefresher : public LiveRefresher {
  public:
-  QueryRefresher(replica::Matcher matcher, const CallOptions& options,
-                 OnLiveResult deliver)
+  // Errors: as of Matcher::Compile.
+  static absl::StatusOr<replica::Matcher> Compile(std::string bucket,
+                                                  DocumentQuery query);
+
+  absl::Status Shortfall() const final;
+
+ protected:
+  QueryRefresher(replica::Matcher matcher, const CallOptions& options)
       : LiveRefresher(options),
         bucket_(matcher.bucket()),
-        deliver_(std::move(deliver)),
         result_(std::move(matcher)) {}
 
+  replica::LiveResult& result() { return result_; }
+
  private:
-  void Update(LiveWork& work, Done done) override;
-  uint64_t NextExpiryMs() const override { return result_.NextExpiryMs(); }
-  absl::Status Deliver(Held held) override;
-  void Fail(const absl::Status& why) override { deliver_(why); }
+  void Update(LiveWork& work, Done done) final;
+  uint64_t NextExpiryMs() const final;
 
   void Rerun(LiveWork& work, Done done);
 
   const std::string bucket_;
-  const OnLiveResult deliver_;
   replica::LiveResult result_;
+  // When documents that could not be read are tried again without a change.
+  uint64_t recheck_at_ms_ = 0;
+};
+
+// Delivers the whole result whenever it has changed.
+class WholeResultRefresher final : public QueryRefresher {
+ public:
+  WholeResultRefresher(replica::Matcher matcher, const CallOptions& options,
+                       OnLiveResult deliver)
+      : QueryRefresher(std::move(matcher), options),
+        deliver_(std::move(deliver)) {}
+
+ private:
+  absl::Status Deliver(Held held) override;
+  void Fail(const absl::Status& why) override { deliver_(why); }
+
+  const OnLiveResult deliver_;
   std::optional<FoundDocuments> delivered_;
 };
 

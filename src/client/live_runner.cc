@@ -18,7 +18,7 @@ absl::StatusOr<std::unique_ptr<LiveRunner>> LiveRunner::Create(
   if (!deliver)
     return absl::InvalidArgumentError("the live query has no callback");
   DOVETAIL_ASSIGN_OR_RETURN(
-      auto matcher, replica::Matcher::Compile(std::string(bucket), query));
+      auto matcher, QueryRefresher::Compile(std::string(bucket), query));
   return std::unique_ptr<LiveRunner>(new LiveRunner(
       std::move(matcher), AsCallOptions(options), std::move(deliver)));
 }
@@ -75,7 +75,7 @@ void LiveRunner::Run() {
     {
       const std::lock_guard lock(mutex_);
       if (stopping_) return;
-      trouble_ = Unshared(refreshed);
+      trouble_ = refreshed.ok() ? refresher_.Shortfall() : Unshared(refreshed);
     }
     if (!refresher_.Conclude(refreshed)) return;
   }

@@ -48,7 +48,7 @@ class LiveRunner {
   bool AwaitWork();
 
   std::unique_ptr<LiveFeed> feed_;
-  QueryRefresher refresher_;  // of the thread
+  WholeResultRefresher refresher_;  // of the thread
 
   mutable std::mutex mutex_;
   std::condition_variable told_;

@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "crdt/check.h"
 #include "replica/subscription.h"
@@ -31,8 +32,8 @@ size_t BytesOfView(const View& view) {
 // was listed, and is not empty unless it is the last.
 class ValueListing {
  public:
-  explicit ValueListing(replica::ListRequest request)
-      : request_(std::move(request)) {}
+  ValueListing(replica::ListRequest request, const ListOptions& range)
+      : request_(std::move(request)), is_partial_(range.partial) {}
 
   QueryStep Next() {
     constexpr size_t kReadsPerStep = 64;
@@ -56,7 +57,7 @@ class ValueListing {
   void OnRead(const ObjectId& object,
               absl::StatusOr<replica::ReadReply> reply) {
     auto read = reply.ok() ? ToView(*std::move(reply)) : reply.status();
-    if (!read.ok()) return error_.Update(read.status());
+    if (!read.ok()) return OnUnreadable(object, read.status());
     if (!read->present) return;
     bytes_ += BytesOfView(read->value);
     values_.emplace(object, *std::move(read));
@@ -69,17 +70,50 @@ class ValueListing {
       listing.objects.push_back(object);
       listing.values.push_back(std::move(value));
     }
+    for (auto& [object, why] : unreadable_) {
+      // The next page begins after the last value, and names the rest.
+      if (listing.more && listing.objects.back() < object) break;
+      listing.unreadable.push_back({object, std::move(why)});
+    }
     return listing;
   }
 
  private:
+  void OnUnreadable(const ObjectId& object, const absl::Status& why) {
+    if (is_partial_ && replica::IsLeftOutOfPartialResult(why) &&
+        unreadable_.size() < replica::kUnreadableMax) {
+      unreadable_.emplace(object, why.message());
+    } else {
+      error_.Update(why);
+    }
+  }
+
   replica::ListRequest request_;
+  bool is_partial_;
+  std::map<ObjectId, std::string> unreadable_;
   bool more_ = true;
   std::deque<ObjectId> unread_;
   std::map<ObjectId, Reading<View>> values_;
   size_t bytes_ = 0;
   Held held_ = Held::kWhole;
   absl::Status error_;
+};
+
+// A run that ends at its deadline, or when its caller has given up.
+struct BoundedRun : replica::QueryRun {
+  absl::Duration deadline;  // a steady time
+  std::function<bool()> is_cancelled;
+
+  QueryStep Next() {
+    if (SteadyNow() >= deadline) {
+      Abort(absl::DeadlineExceededError(absl::StrCat(
+          "the query has reached its deadline after ", candidates(),
+          " candidates; narrow it, or use a more selective index")));
+    } else if (is_cancelled && is_cancelled()) {
+      Abort(absl::CancelledError("the query was cancelled"));
+    }
+    return QueryRun::Next();
+  }
 };
 
 void AskProgress(Lister& lister, const replica::IndexDefinition& index,
@@ -137,7 +171,7 @@ void StartListing(Submitter& submitter, const std::string& bucket,
                                          AsListing(std::move(done)));
   }
   StepDriver<ValueListing>::Start(
-      submitter, ValueListing(std::move(request)), options,
+      submitter, ValueListing(std::move(request), range), options,
       [done = std::move(done)](ValueListing run) mutable { done(run.Take()); });
 }
 
@@ -154,31 +188,17 @@ void StartQuery(Submitter& submitter, const std::string& bucket,
                 OnAnswer<FoundDocuments> done) {
   auto matcher = replica::Matcher::Compile(bucket, query);
   if (!matcher.ok()) return done(matcher.status());
-  StepDriver<replica::QueryRun>::Start(
-      submitter, replica::QueryRun(*std::move(matcher)), options,
-      [done = std::move(done)](const replica::QueryRun& run) mutable {
+  const absl::Duration deadline = query.deadline == absl::ZeroDuration()
+                                      ? absl::InfiniteDuration()
+                                      : SteadyNow() + query.deadline;
+  StepDriver<BoundedRun>::Start(
+      submitter,
+      {replica::QueryRun(*std::move(matcher)), deadline, query.is_cancelled},
+      options,
+      [done = std::move(done)](const BoundedRun& run) mutable {
         done(run.Result());
-      });
-}
-
-replica::QueryRun FinishRun(Submitter& submitter, replica::QueryRun run,
-                            const CallOptions& options, absl::Time deadline) {
-  struct TimedRun : replica::QueryRun {
-    absl::Time deadline;
-
-    QueryStep Next() {
-      QueryStep step = QueryRun::Next();
-      if (step.empty() || absl::Now() < deadline) return step;
-      Fail(absl::DeadlineExceededError(
-          "the query reads too many documents; narrow it, or use an index"));
-      return {};
-    }
-  };
-  Awaited<replica::QueryRun> finished;
-  StepDriver<TimedRun>::Start(
-      submitter, {std::move(run), deadline}, options,
-      [&finished](TimedRun it) { finished.Set(std::move(it)); });
-  return finished.Take();
+      },
+      deadline);
 }
 
 replica::IndexDefinition IndexOf(const Place& bucket, absl::string_view field,

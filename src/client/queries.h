@@ -10,7 +10,6 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "replica/query/query_run.h"
 #include "src/client/handles.h"
 
 namespace dovetail::internal {
@@ -30,10 +29,6 @@ absl::StatusOr<Listing> ListNow(Lister& lister, replica::ListRequest request,
 void StartQuery(Submitter& submitter, const std::string& bucket,
                 const DocumentQuery& query, const CallOptions& options,
                 OnAnswer<FoundDocuments> done);
-// Blocks until the run is over, or makes it fail after the deadline.
-replica::QueryRun FinishRun(Submitter& submitter, replica::QueryRun run,
-                            const CallOptions& options,
-                            absl::Time deadline = absl::InfiniteFuture());
 
 replica::IndexDefinition IndexOf(const Place& bucket, absl::string_view field,
                                  const IndexOptions& options);

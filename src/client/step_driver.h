@@ -2,6 +2,7 @@
 #ifndef DOVETAIL_SRC_CLIENT_STEP_DRIVER_H_
 #define DOVETAIL_SRC_CLIENT_STEP_DRIVER_H_
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <memory>
@@ -11,6 +12,7 @@
 #include "absl/functional/any_invocable.h"
 #include "replica/query/query_run.h"
 #include "src/client/answers.h"
+#include "src/client/steady_clock.h"
 #include "src/client/whole_read.h"
 
 namespace dovetail::internal {
@@ -21,18 +23,21 @@ template <class Run>
 class StepDriver : public std::enable_shared_from_this<StepDriver<Run>> {
  public:
   using Done = absl::AnyInvocable<void(Run)>;
+  // No request waits beyond `deadline`, which is a steady time.
   static void Start(Submitter& submitter, Run run, const CallOptions& options,
-                    Done done) {
+                    Done done,
+                    absl::Duration deadline = absl::InfiniteDuration()) {
     std::make_shared<StepDriver>(submitter, std::move(run), options,
-                                 std::move(done))
+                                 std::move(done), deadline)
         ->Continue();
   }
   StepDriver(Submitter& submitter, Run run, const CallOptions& options,
-             Done done)
+             Done done, absl::Duration deadline)
       : submitter_(submitter),
         run_(std::move(run)),
         options_(options),
-        done_(std::move(done)) {}
+        done_(std::move(done)),
+        deadline_(deadline) {}
 
  private:
   void Continue() {
@@ -40,24 +45,40 @@ class StepDriver : public std::enable_shared_from_this<StepDriver<Run>> {
       replica::QueryStep step = run_.Next();
       if (step.empty()) return done_(std::move(run_));
       unanswered_ = 1 + (step.list ? 1 : 0) + step.reads.size();
-      if (step.list) List(*std::move(step.list));
-      for (ObjectId& object : step.reads) Read(std::move(object));
+      const CallOptions options = OptionsOfStep();
+      if (step.list) List(*std::move(step.list), options);
+      for (ObjectId& object : step.reads) {
+        crdt::ReadSpec spec;
+        spec.object = std::move(object);
+        spec.want_token = step.want_tokens;
+        Read(std::move(spec), options);
+      }
     } while (--unanswered_ == 0);
   }
 
-  void List(replica::ListRequest request) {
+  CallOptions OptionsOfStep() const {
+    constexpr absl::Duration kUsualTimeout = absl::Seconds(5);
+    CallOptions options = options_;
+    const absl::Duration left =
+        absl::Ceil(deadline_ - SteadyNow(), absl::Milliseconds(1));
+    if (left < (options.timeout == absl::ZeroDuration() ? kUsualTimeout
+                                                        : options.timeout))
+      options.timeout = std::max(left, absl::Milliseconds(1));
+    return options;
+  }
+
+  void List(replica::ListRequest request, const CallOptions& options) {
     submitter_.lister().SubmitList(
-        std::move(request), options_,
+        std::move(request), options,
         [self = this->shared_from_this()](auto page) {
           self->run_.OnPage(std::move(page));
           if (--self->unanswered_ == 0) self->Continue();
         });
   }
 
-  void Read(ObjectId object) {
-    crdt::ReadSpec spec;
-    spec.object = object;
-    ReadWhole(submitter_, std::move(spec), options_,
+  void Read(crdt::ReadSpec spec, const CallOptions& options) {
+    ObjectId object = spec.object;
+    ReadWhole(submitter_, std::move(spec), options,
               [self = this->shared_from_this(),
                object = std::move(object)](Result result) {
                 {
@@ -72,6 +93,7 @@ class StepDriver : public std::enable_shared_from_this<StepDriver<Run>> {
   Run run_;
   const CallOptions options_;
   Done done_;
+  const absl::Duration deadline_;
   std::mutex mutex_;  // for the reads of one step
   std::atomic<size_t> unanswered_ = 0;
 };

@@ -62,6 +62,7 @@ using replica::DocumentQuery;
 using replica::FieldPredicate;
 using replica::FoundDocument;
 using replica::FoundDocuments;
+using replica::UnreadableObject;
 
 using crdt::IsConditionFailed;
 using net::ClusterAdmin;
@@ -128,6 +129,8 @@ struct ListOptions {
   std::optional<ObjectId> after = std::nullopt;
   uint32_t limit = 0;   // 0: as many as a node gives at once
   bool values = false;  // also read each object, whole
+  // With `values`: name the objects that cannot be read, instead of failing.
+  bool partial = false;
 };
 
 // With the bucket and the field, these name a secondary index.
@@ -198,6 +201,7 @@ struct Listing {
   bool more = false;
   std::vector<Reading<View>> values = {};  // of those, if asked for
   Held held = Held::kWhole;
+  std::vector<UnreadableObject> unreadable = {};  // not among `objects`
 };
 
 // --- The form below the typed handles ---------------------------------------

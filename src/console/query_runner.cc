@@ -272,14 +272,10 @@ QueryRunner::Answer QueryRunner::Run(Client& client,
 
 QueryRunner::Answer QueryRunner::Run(Client& client, const FindQuery& query) {
   // The page gives up soon after, and a scan would keep this thread for hours.
-  const absl::Time deadline = absl::Now() + kFindFor;
-  DOVETAIL_ASSIGN_OR_RETURN(
-      auto matcher, replica::Matcher::Compile(query.bucket, query.query));
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const FoundDocuments found,
-      internal::FinishRun(*client.bucket("").place().submitter,
-                          replica::QueryRun(std::move(matcher)), {}, deadline)
-          .Result());
+  DocumentQuery bounded = query.query;
+  bounded.deadline = kFindFor;
+  DOVETAIL_ASSIGN_OR_RETURN(const FoundDocuments found,
+                            client.bucket(query.bucket).Find(bounded));
   Json rows = Json::array();
   for (const FoundDocument& document : found.documents) {
     rows.push_back(RowOf({document.key, Type::kJson}));

@@ -115,6 +115,10 @@ bool Arguments::Convert(PyObject* from, dovetail_query& to) {
   return true;
 }
 
+bool Arguments::Convert(PyObject* from, dovetail_query_options& to) {
+  return Unpack(from, to.partial, to.drafts, to.totals, to.sum, to.deadline_ms);
+}
+
 bool Arguments::Convert(PyObject* from, dovetail_index& to) {
   return Unpack(from, to.bucket, to.field, to.per_tag, to.descending);
 }

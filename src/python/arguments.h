@@ -69,6 +69,7 @@ class Arguments {
   bool Convert(PyObject* from, dovetail_key_range& to);
   bool Convert(PyObject* from, dovetail_predicate& to);
   bool Convert(PyObject* from, dovetail_query& to);
+  bool Convert(PyObject* from, dovetail_query_options& to);
   bool Convert(PyObject* from, dovetail_index& to);
   bool Convert(PyObject* from, dovetail_options& to);
   bool Convert(PyObject* from, dovetail_client_options& to);

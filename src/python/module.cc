@@ -84,6 +84,13 @@ PyObject* FinishWithoutTimeout(PyObject* capsule, bool binary) {
   return Finish(capsule, binary, INT64_MAX);
 }
 
+// A traceback can keep the capsule alive for long.
+void Abandon(PyObject* capsule) {
+  if (PyCapsule_IsValid(capsule, kCapsuleName<dovetail_call>) == 0) return;
+  dovetail_call* const call = Claim(capsule);
+  WithoutGil([call] { dovetail_abandon(call); });
+}
+
 dovetail_call* Write(dovetail_db* db, Array<dovetail_mutation> mutations,
                      const dovetail_options* options) {
   return dovetail_write(db, mutations.data, mutations.size, options);
@@ -166,13 +173,15 @@ PyMethodDef methods[] = {
     Method<dovetail_queue_new>("queue_new"),
     Method<dovetail_notify>("notify"),
     Method<dovetail_scan>("scan"),
-    Method<dovetail_find>("find"),
-    Method<dovetail_live_open>("live_open"),
+    Method<dovetail_scan_partial>("scan_partial"),
+    Method<dovetail_find_with>("find"),
+    Method<dovetail_live_open_with>("live_open"),
     Method<dovetail_index_create>("index_create"),
     Method<dovetail_index_drop>("index_drop"),
     Method<dovetail_indexes>("indexes"),
     Method<Finish>("finish_within"),
     Method<FinishWithoutTimeout>("finish"),
+    Method<Abandon>("abandon"),
     Method<Write>("write"),
     Method<SaveDocument>("document_save"),
     Method<SaveJson>("json_save"),

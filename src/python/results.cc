@@ -100,12 +100,27 @@ bool CreateResultTypes() {
       "dovetail._native.Value",
       {"name", "type", "present", "flag", "number", "values", "fields"});
   if (value_type == nullptr) return false;
-  reply_type = NewRecordType(
-      "dovetail._native.Reply",
-      {"code", "message", "may_have_taken_effect", "handle", "value", "more",
-       "held", "expires_ms", "token", "changed", "replicas", "fallback_nodes",
-       "fsynced", "session", "cursor", "missed", "caught_up", "inconsistent",
-       "condition_failed"});
+  reply_type = NewRecordType("dovetail._native.Reply", {"code",
+                                                        "message",
+                                                        "may_have_taken_effect",
+                                                        "handle",
+                                                        "value",
+                                                        "more",
+                                                        "held",
+                                                        "expires_ms",
+                                                        "token",
+                                                        "changed",
+                                                        "replicas",
+                                                        "fallback_nodes",
+                                                        "fsynced",
+                                                        "session",
+                                                        "cursor",
+                                                        "missed",
+                                                        "caught_up",
+                                                        "inconsistent",
+                                                        "condition_failed",
+                                                        "unreadable",
+                                                        "candidates"});
   return reply_type != nullptr;
 }
 
@@ -122,20 +137,28 @@ PyObject* ToPython(dovetail_queue* queue) {
 PyObject* ToPython(const dovetail_reply* reply, Values values) {
   PyObject* const record = NewRecord(
       reply_type,
-      {PyLong_FromLong(reply->code), NewMessage(reply->message),
+      {PyLong_FromLong(reply->code),
+       NewMessage(reply->message),
        PyBool_FromLong(reply->may_have_taken_effect),
        reply->db != nullptr ? NewCapsule<dovetail_db_free>(reply->db)
                             : NewCapsule<dovetail_watch_free>(reply->watch),
-       NewValue(reply->value, values), PyBool_FromLong(reply->more),
+       NewValue(reply->value, values),
+       PyBool_FromLong(reply->more),
        PyLong_FromLong(reply->held),
-       PyLong_FromUnsignedLongLong(reply->expires_ms), NewBytes(reply->token),
+       PyLong_FromUnsignedLongLong(reply->expires_ms),
+       NewBytes(reply->token),
        PyBool_FromLong(reply->changed),
        PyLong_FromUnsignedLong(reply->replicas),
        PyLong_FromUnsignedLong(reply->fallback_nodes),
-       PyBool_FromLong(reply->fsynced), NewBytes(reply->session),
-       NewBytes(reply->cursor), PyBool_FromLong(reply->missed),
-       PyBool_FromLong(reply->caught_up), PyBool_FromLong(reply->inconsistent),
-       PyBool_FromLong(reply->condition_failed)});
+       PyBool_FromLong(reply->fsynced),
+       NewBytes(reply->session),
+       NewBytes(reply->cursor),
+       PyBool_FromLong(reply->missed),
+       PyBool_FromLong(reply->caught_up),
+       PyBool_FromLong(reply->inconsistent),
+       PyBool_FromLong(reply->condition_failed),
+       NewValue(reply->unreadable, Values::kText),
+       PyLong_FromUnsignedLongLong(reply->candidates)});
   dovetail_reply_free(reply);
   return record;
 }

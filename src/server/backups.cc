@@ -84,6 +84,11 @@ absl::Status PrepareRestore(const Config& config,
   if (!saved.indexes.All().empty()) {
     if (std::ranges::count(view.features, "queries") == 0)
       return replica::NotEnabledYet("restore: the backup has indexes, which");
+    if (std::ranges::count(view.features, "index-wildcards") == 0 &&
+        std::ranges::any_of(saved.indexes.All(),
+                            &replica::IndexDefinition::has_wildcard))
+      return replica::NotEnabledYet(
+          "restore: the backup has indexes with ~*, which");
     tables.features = {replica::Feature::kQueries};
     tables.indexes = saved.indexes;
   }

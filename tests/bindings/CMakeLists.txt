@@ -11,6 +11,13 @@ process_test("python: documents in maps" document_test.py)
 process_test("python: the type json" json_test.py)
 process_test("real: the commands for json" json_cli_test.py)
 process_test("python: queries and indexes" queries_test.py)
+process_test("python: results of queries and their totals" results_test.py)
+process_test("real: a live query gets past a write on a failed node"
+             failover_test.py FULL Unreachable.test_a_live_query)
+process_test("python: two saves of different places" saves_test.py InPython)
+process_test("js: two saves of different places, and results of queries"
+             saves_test.py FULL InJavaScript)
+process_test("real: the tokens of identity providers" providers_test.py FULL)
 process_test("python: conditional batches" conditions_test.py Calls)
 process_test("real: 50 clients sell a stock while leaseholders fail"
              conditions_test.py FULL Failover)

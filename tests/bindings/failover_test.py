@@ -89,6 +89,32 @@ class Unreachable(FailoverCase):
     def test_packets_from_its_peers_are_lost(self):
         self.check_callers(lambda: [self.drop_packets(at, "a") for at in "bc"])
 
+    def test_a_live_query(self):
+        """Only the first node has some writes, and the watch has heard of them."""
+        self.await_peers(self.nodes, True)
+        name = unique()
+        first = self.enterContext(dovetail.connect(self.nodes[0], route=False))
+        other = self.enterContext(dovetail.connect(self.nodes[1], route=False,
+                                                   timeout=60))
+        live = self.enterContext(self.enterContext(
+            dovetail.connect(self.nodes)).bucket(name).live())
+        self.assertEqual(next(live), {})
+        self.addCleanup(harness.heal, self.cluster)
+        for to in "bc":
+            self.drop_packets("a", to)
+        for key in KEYS:
+            first.bucket(name, w=1).json(f"lost{key}").write({})
+        live.poll(1)
+        self.cluster.kill(self.cluster.nodes[0])
+        # Each round also changes the partitions of the lost writes.
+        for n in range(2):
+            for key in KEYS:
+                other.bucket(name).json(key).write({"n": n})
+            deadline, found = time.monotonic() + harness.limit(90), {}
+            while any(found.get(key) != {"n": n} for key in KEYS):
+                self.assertLess(time.monotonic(), deadline, live.trouble())
+                found = live.poll(1) or found
+
     def test_frozen(self):
         process = self.cluster.nodes[0].process
         self.addCleanup(process.send_signal, signal.SIGCONT)

@@ -105,6 +105,9 @@ class Benchmark(Installed):
     def test_beside_pouchdb(self):
         print(self.run_program("node", "bench.mjs"))
 
+    def test_edits_under_a_live_query(self):
+        print(self.run_program("node", "live_bench.mjs"))
+
 
 class Demo(unittest.TestCase):
     run_program = ClusterCase.run_program

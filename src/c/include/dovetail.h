@@ -64,13 +64,18 @@ typedef struct dovetail_reply {
 
   // With DOVETAIL_FAILED_PRECONDITION: a condition of the batch does not hold.
   bool condition_failed;
+
+  // Of a partial result: its `fields` are named like the objects that could not
+  // be read, and have the reason in `values[0]`.
+  dovetail_value unreadable;
+  uint64_t candidates;  // how many documents a query has read
 } dovetail_reply;
 
 // Returns whether the call has completed within the time, which may be 0.
 bool dovetail_wait(dovetail_call* call, uint32_t timeout_ms);
 // Waits for the call, frees it and returns its reply, which is never null.
 const dovetail_reply* dovetail_finish(dovetail_call* call);
-// Frees the call without waiting. The operation continues.
+// Frees the call without waiting. A query stops; other operations continue.
 void dovetail_abandon(dovetail_call* call);
 void dovetail_reply_free(const dovetail_reply* reply);
 // The first field of `value` with that name, or null.
@@ -235,6 +240,11 @@ typedef struct dovetail_key_range {
 dovetail_call* dovetail_scan(dovetail_db* db, const dovetail_key_range* range,
                              const dovetail_page* page,
                              const dovetail_options* options);
+// The same, but it names the objects that it cannot read in `unreadable`.
+dovetail_call* dovetail_scan_partial(dovetail_db* db,
+                                     const dovetail_key_range* range,
+                                     const dovetail_page* page,
+                                     const dovetail_options* options);
 
 // See FieldPredicate and DocumentQuery in replica/query/document_query.h.
 typedef struct dovetail_predicate {
@@ -264,6 +274,28 @@ dovetail_call* dovetail_find(dovetail_db* db, const dovetail_query* query,
 // has changed.
 dovetail_call* dovetail_live_open(dovetail_db* db, const dovetail_query* query,
                                   const dovetail_options* options);
+
+// The remaining members of DocumentQuery.
+typedef struct dovetail_query_options {
+  bool partial;
+  // After the text, `values` has a draft, and then the pointers of the atomic
+  // values.
+  bool drafts;
+  // The reply has no documents, but their count in `value.number` and the sum
+  // as JSON text in `value.values[0]`.
+  bool totals;
+  dovetail_bytes sum;
+  uint64_t deadline_ms;
+} dovetail_query_options;
+
+// Like dovetail_find() and dovetail_live_open().
+dovetail_call* dovetail_find_with(dovetail_db* db, const dovetail_query* query,
+                                  const dovetail_query_options* more,
+                                  const dovetail_options* options);
+dovetail_call* dovetail_live_open_with(dovetail_db* db,
+                                       const dovetail_query* query,
+                                       const dovetail_query_options* more,
+                                       const dovetail_options* options);
 
 typedef struct dovetail_index {
   dovetail_bytes bucket;

@@ -1,5 +1,11 @@
 // What the package exports in any environment.
-export type { Bucket, Key, KeyRange, MapValue } from "./containers.js";
+export type {
+  Bucket,
+  ItemOptions,
+  Key,
+  KeyRange,
+  MapValue,
+} from "./containers.js";
 export type { Batch, Client, Database } from "./database.js";
 export type * from "./edge.js";
 export {
@@ -31,15 +37,27 @@ export type {
 export { encodeClaim, type GetToken, type WebOptions } from "./login.js";
 export type { Nodes } from "./opening.js";
 export type {
+  Bounds,
   Comparison,
+  Completeness,
+  Filter,
   Found,
   Index,
   IndexOptions,
   Predicate,
   Query,
   Scalar,
+  Totals,
+  TotalsQuery,
 } from "./queries.js";
-export type { Field, Fields, Observed, Reading, Written } from "./results.js";
+export type {
+  Field,
+  Fields,
+  Observed,
+  Reading,
+  Unreadable,
+  Written,
+} from "./results.js";
 export type { Mode } from "./target.js";
 export type { Data } from "./text.js";
 export type * from "./values.js";

@@ -1,4 +1,5 @@
 // Buckets and maps, which hold named values of any type.
+import { InvalidArgument } from "./errors.js";
 import { Clearable, type Context } from "./handle.js";
 import { Json } from "./json.js";
 import type { JsonObject } from "./json_text.js";
@@ -20,21 +21,32 @@ import {
 import { checked, type Reply } from "./protocol.js";
 import {
   askIndexes,
+  BOUND_NAMES,
   buildIndex,
   checkWhole,
+  FILTER_NAMES,
   foundOf,
+  liveResults,
+  QUERY_NAMES,
   queryRequest,
+  totalsOf,
+  type Bounds,
+  type Filter,
   type Found,
   type Index,
   type IndexOptions,
   type Query,
+  type Totals,
+  type TotalsQuery,
 } from "./queries.js";
 import {
   decode,
   fieldOf,
   typeName,
+  unreadableIn,
   type Field,
   type Fields,
+  type Unreadable,
 } from "./results.js";
 import type { Runtime } from "./runtime.js";
 import { pages, readerOf, type Mode, type WriteResult } from "./target.js";
@@ -122,6 +134,11 @@ export interface KeyRange {
   start?: Data;
   /** Exclusive. */
   end?: Data;
+}
+
+export interface ItemOptions extends KeyRange {
+  /** Gets each object that cannot be read. Without it, the first one throws. */
+  onUnreadable?: (object: Unreadable) => void;
 }
 
 export interface Key {
@@ -215,6 +232,7 @@ export class Bucket<M extends Mode = "direct", S = string> {
 
   /** Iterates over the objects with that prefix, a page at a time. */
   async *keys(prefix: Data = "", range: KeyRange = {}): AsyncGenerator<Key> {
+    checkNames(range, ["start", "end"]);
     for await (const { view } of this.scan(prefix, range, false)) {
       yield* view.fields.map((it) => ({
         key: it.name,
@@ -226,10 +244,12 @@ export class Bucket<M extends Mode = "direct", S = string> {
   /** Like `keys()`, with the whole value of each object. */
   async *items(
     prefix: Data = "",
-    range: KeyRange = {},
+    range: ItemOptions = {},
   ): AsyncGenerator<Key & { value: unknown }> {
-    for await (const { view } of this.scan(prefix, range, true)) {
-      for (const { name, type, view: inner } of view.fields) {
+    checkNames(range, ["start", "end", "onUnreadable"]);
+    for await (const reply of this.scan(prefix, range, true)) {
+      for (const object of unreadableIn(reply)) range.onUnreadable?.(object);
+      for (const { name, type, view: inner } of reply.view.fields) {
         const value = decode(inner, this.context.isBinary);
         yield { key: name, type: typeName(type), value };
       }
@@ -237,29 +257,81 @@ export class Bucket<M extends Mode = "direct", S = string> {
   }
 
   /** Returns the documents that match. It needs an index, or `scan`. */
-  async find<T = JsonObject>(query: Query = {}): Promise<Found<T>> {
-    const message = queryRequest(
-      "find",
-      this.name,
-      query,
-      this.context.options,
-    );
-    return foundOf(checkWhole(query, checked(await this.reader.call(message))));
+  async find<T = JsonObject>(query: Query & Bounds = {}): Promise<Found<T>> {
+    checkNames(query, [...QUERY_NAMES, ...BOUND_NAMES]);
+    return foundOf(this.name, checkWhole(query, await this.run(query)));
   }
 
-  /** Calls `listener` with the result, and with the latest after each change. */
+  /** Returns how many documents `find()` would return. */
+  async count(query: Filter & Omit<Bounds, "partial"> = {}): Promise<number> {
+    checkNames(query, [...FILTER_NAMES, "deadlineMs", "signal"]);
+    return (await this.totals(query)).count;
+  }
+
+  /** Returns the sum of the numbers at `field` in those documents. */
+  async sum(
+    field: string,
+    query: Filter & Omit<Bounds, "partial"> = {},
+  ): Promise<number> {
+    checkNames(query, [...FILTER_NAMES, "deadlineMs", "signal"]);
+    if (typeof field !== "string" || field === "") {
+      throw new InvalidArgument('sum() takes a field first, such as "/total"');
+    }
+    return (await this.totals({ ...query, sum: field })).sum;
+  }
+
+  /** Returns both of those, and whether they are complete. */
+  async totals(query: TotalsQuery & Bounds = {}): Promise<Totals> {
+    checkNames(query, [...FILTER_NAMES, ...BOUND_NAMES, "sum"]);
+    return totalsOf(await this.run({ ...query, sum: query.sum ?? "" }));
+  }
+
+  /**
+   * Calls `listener` with the result, and with the latest after each change.
+   * Rows that have not changed stay the same objects.
+   */
   live<T = JsonObject>(
     query: Query,
     listener: (latest: Found<T>) => void,
     onError?: OnError,
   ): Stop {
+    checkNames(query, QUERY_NAMES);
     const { options } = this.context;
     const message = queryRequest("liveQuery", this.name, query, options);
-    return follow(this.reader, message, foundOf<T>, listener, onError);
+    return follow(
+      this.reader,
+      message,
+      liveResults<T>(this.name),
+      listener,
+      onError,
+    );
   }
 
   liveStore<T = JsonObject>(query: Query): LiveStore<Found<T>> {
     return storeOf((listener, onError) => this.live(query, listener, onError));
+  }
+
+  /** Calls `listener` with the totals, and with the latest after each change. */
+  liveTotals(
+    query: TotalsQuery,
+    listener: (latest: Totals) => void,
+    onError?: OnError,
+  ): Stop {
+    checkNames(query, [...FILTER_NAMES, "sum"]);
+    const totals = { ...query, sum: query.sum ?? "" };
+    const message = queryRequest(
+      "liveQuery",
+      this.name,
+      totals,
+      this.context.options,
+    );
+    return follow(this.reader, message, totalsOf, listener, onError);
+  }
+
+  liveTotalsStore(query: TotalsQuery): LiveStore<Totals> {
+    return storeOf((listener, onError) =>
+      this.liveTotals(query, listener, onError),
+    );
   }
 
   /** Creates an index unless it exists, and by default waits until it is built. */
@@ -283,23 +355,33 @@ export class Bucket<M extends Mode = "direct", S = string> {
     return readerOf(this.context.target);
   }
 
+  private async run(query: Query & Bounds & TotalsQuery): Promise<Reply> {
+    const message = queryRequest(
+      "find",
+      this.name,
+      query,
+      this.context.options,
+    );
+    return checked(await this.reader.call(message, { signal: query.signal }));
+  }
+
   private placeOf(name: Data, type: TypeName): Place {
     return { bucket: this.name, object: { name: owned(name), type }, path: [] };
   }
 
   private scan(
     prefix: Data,
-    range: KeyRange,
+    range: ItemOptions,
     values: boolean,
   ): AsyncGenerator<Reply> {
-    checkNames(range, ["start", "end"]);
     return pages(this.context.target, () =>
       requestWith("scan", this.context.options)
         .data(this.name)
         .data(prefix)
         .data(range.start ?? "")
         .data(range.end ?? "")
-        .number(values),
+        .number(values)
+        .number(range.onUnreadable !== undefined),
     );
   }
 }

@@ -2,6 +2,7 @@
 import { Bucket } from "./containers.js";
 import { checkNames, REQUEST_OPTIONS, type RequestOptions } from "./options.js";
 import { checked, request } from "./protocol.js";
+import { NeverProxied } from "./proxies.js";
 import type { Written } from "./results.js";
 import type { Runtime } from "./runtime.js";
 import { BatchTarget, DirectTarget } from "./target.js";
@@ -12,8 +13,10 @@ export interface Batch {
   bucket(name: Data): Bucket<"batched">;
 }
 
-export class Database {
-  constructor(protected readonly runtime: Runtime) {}
+export class Database extends NeverProxied {
+  constructor(protected readonly runtime: Runtime) {
+    super();
+  }
 
   bucket(name: Data, options: RequestOptions = {}): Bucket {
     checkNames(options, REQUEST_OPTIONS);

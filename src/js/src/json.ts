@@ -1,5 +1,13 @@
 // JSON documents (docs/json.md).
 import {
+  findDraft,
+  nameOf,
+  newDraft,
+  parseDraft,
+  remember,
+  type Draft,
+} from "./drafts.js";
+import {
   FailedPrecondition,
   InvalidArgument,
   NoEffect,
@@ -12,32 +20,21 @@ import {
   outlineOf,
   parseJson,
   type JsonObject,
-  type Outline,
 } from "./json_text.js";
 import {
   checkNames,
   int64,
   requestWith,
   Verb,
-  writePlace,
   type Mutation,
   type TtlOption,
 } from "./options.js";
-import { checked, request, Writer, type Reply } from "./protocol.js";
+import { checked, request, type Reply, type Writer } from "./protocol.js";
 import { writtenOf, type Written } from "./results.js";
 import type { Runtime } from "./runtime.js";
 import { BatchTarget, type Mode, type WriteResult } from "./target.js";
 import { toText } from "./text.js";
 
-/** What a result of `read()` remembers, so that `save()` finds the edits. */
-interface Draft {
-  readonly document: string;
-  state: Uint8Array;
-  readonly outline: Outline;
-  isSaving: boolean;
-}
-
-const drafts = new WeakMap<object, Draft>();
 /** The last `edit()` of each document that has one under way. */
 const edits = new WeakMap<Runtime, Map<string, Promise<unknown>>>();
 
@@ -58,7 +55,10 @@ function applyChange<T>(change: (document: T) => unknown, draft: T): void {
 }
 
 export interface SaveOptions<T> extends TtlOption {
-  /** The result of `read()`, if the saved value is a changed copy of it. */
+  /**
+   * The result of `read()` or of a query, if the saved value is a changed copy
+   * of it. Of several copies with the same `from`, the last saved is stored.
+   */
   from?: T;
 }
 
@@ -89,10 +89,9 @@ export class Json<M extends Mode, T extends object = JsonObject> extends Handle<
     if (reply.view.present) return this.valueIn(reply);
     if (fallback !== undefined) {
       const { text, atomic } = new Encoded(fallback);
-      return this.remember(
+      return remember(
         parseJson(text, atomic) as T,
-        reply.token,
-        undefined,
+        newDraft(this.place, reply.token, undefined),
       );
     }
     if (reply.complete) return undefined;
@@ -144,7 +143,7 @@ export class Json<M extends Mode, T extends object = JsonObject> extends Handle<
     };
     const { runtime } = this.context.target;
     const last = edits.get(runtime) ?? new Map<string, Promise<unknown>>();
-    const name = this.name();
+    const name = nameOf(this.place);
     const own = last.get(name)?.then(run, run) ?? run();
     edits.set(runtime, last.set(name, own));
     return runtime
@@ -222,35 +221,20 @@ export class Json<M extends Mode, T extends object = JsonObject> extends Handle<
   }
 
   protected override valueIn({ view, token }: Reply): T | undefined {
-    const [text, ...atomic] = view.values.map(toText);
+    const [text, ...atomic] = view.values;
     if (!view.present || text === undefined) return undefined;
-    const document = parseJson(text, atomic) as T;
-    return this.remember(document, token, outlineOf(document));
+    return parseDraft(this.place, token, text, atomic) as T;
   }
 
   protected override tokenOf(read: unknown): Uint8Array {
-    return this.draftOf(read, "`unchanged`").state;
-  }
-
-  private name(): string {
-    return toText(writePlace(new Writer(), this.place).bytes);
-  }
-
-  private remember(value: T, state: Uint8Array, outline: Outline): T {
-    drafts.set(value, {
-      document: this.name(),
-      state,
-      outline,
-      isSaving: false,
-    });
-    return value;
+    return this.draftOf(read, "`unchanged`").token;
   }
 
   private draftOf(read: unknown, user: string): Draft {
-    const draft = drafts.get(read as object);
-    if (draft?.document === this.name()) return draft;
+    const draft = findDraft(read);
+    if (draft && nameOf(draft.place) === nameOf(this.place)) return draft;
     throw new InvalidArgument(
-      `${user} needs a result of this document's read(). To save a changed ` +
+      `${user} needs this document as read() or a query has returned it. To save a changed ` +
         "copy, pass the original as `from`; to replace the document, use write()",
     );
   }
@@ -269,26 +253,28 @@ export class Json<M extends Mode, T extends object = JsonObject> extends Handle<
     options: SaveOptions<T>,
   ): Promise<Reply> {
     checkNames(options, ["from", "ttlMs"]);
-    const draft = this.draftOf(options.from ?? edited, "save()");
-    if (draft.isSaving) {
+    const { base } = this.draftOf(options.from ?? edited, "save()");
+    if (base.isSaving) {
       throw new FailedPrecondition(
         "an earlier save of this draft is under way or was interrupted; " +
           "read the document again",
       );
     }
-    new Encoded(edited, draft.outline).writeTo(message.data(draft.state));
+    new Encoded(edited, base.outline).writeTo(message.data(base.state));
     const outline = outlineOf(edited);
     const { runtime, mode } = this.context.target;
-    draft.isSaving = true;
+    base.isSaving = true;
     const reply = await runtime
       .call(message, { writes: mode === "direct" })
       .catch((error: unknown) => {
-        draft.isSaving = !(error instanceof NoEffect);
+        base.isSaving = !(error instanceof NoEffect);
         throw error;
       });
-    draft.isSaving = false;
-    if (reply.code !== 0 && reply.token.length > 0) draft.state = reply.token;
-    this.remember(edited, checked(reply).token, outline);
+    base.isSaving = false;
+    if (reply.token.length > 0) base.state = reply.token;
+    const { token } = checked(reply);
+    base.outline = outline;
+    remember(edited, { place: this.place, token, base });
     return reply;
   }
 

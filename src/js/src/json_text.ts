@@ -3,6 +3,7 @@
 // rounded.
 import { InvalidArgument } from "./errors.js";
 import type { Writer } from "./protocol.js";
+import { unwrapped } from "./proxies.js";
 import { describe } from "./text.js";
 
 export type JsonValue =
@@ -68,9 +69,11 @@ function isContainer(value: unknown): value is object {
   return typeof value === "object" && value !== null;
 }
 
-export function outlineOf(value: unknown): Outline {
+export function outlineOf(given: unknown): Outline {
+  const value = unwrapped(given);
   if (!isContainer(value) || atomics.has(value)) return undefined;
-  if (Array.isArray(value)) return value.map((it) => [it, outlineOf(it)]);
+  if (Array.isArray(value))
+    return value.map((it: unknown) => [unwrapped(it), outlineOf(it)]);
   let members: Map<string, Outline> | undefined;
   for (const [name, member] of Object.entries(value)) {
     if (isContainer(member)) {
@@ -123,7 +126,7 @@ export class Encoded {
     const value: unknown =
       isContainer(given) && typeof toJson === "function"
         ? toJson.call(given)
-        : given;
+        : unwrapped(given);
     if (typeof value === "bigint") return String(value);
     // In full digits it would be read back as a bigint of another value.
     if (Number.isInteger(value) && !Number.isSafeInteger(value)) {
@@ -174,8 +177,8 @@ export class Encoded {
     });
     const origins: number[] = [];
     const elements = Array.from(value, (element, index) => {
-      const origin = indexes.get(element) ?? -1;
-      indexes.delete(element);
+      const origin = indexes.get(unwrapped(element)) ?? -1;
+      indexes.delete(unwrapped(element));
       origins.push(origin);
       return this.#below(index, element, before[origin]?.[1]);
     });

@@ -156,6 +156,8 @@ export interface Reply extends Status {
   readonly expiresMs: number;
   readonly token: Uint8Array;
   readonly cursor: string;
+  readonly candidates: number;
+  readonly unreadable: View;
   readonly view: View;
   /** All of it, to pass on to another tab. */
   readonly bytes: Uint8Array;
@@ -196,6 +198,8 @@ export function readReply(bytes: Uint8Array): Reply {
     expiresMs: input.number(),
     token: input.bytes().slice(),
     cursor: input.text(),
+    candidates: input.number(),
+    unreadable: readView(input),
     get view() {
       return (view ??= readView(input));
     },

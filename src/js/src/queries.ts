@@ -1,6 +1,8 @@
 // Queries over the json documents of a bucket, and indexes (docs/queries.md).
+import { parseDraft } from "./drafts.js";
 import { FailedPrecondition, ResourceExhausted } from "./errors.js";
 import { Encoded } from "./json_text.js";
+import { LiveRows, type ParseRow } from "./live_rows.js";
 import {
   checkNames,
   positive,
@@ -8,9 +10,9 @@ import {
   type RequestOptions,
 } from "./options.js";
 import { checked, request, type Reply, type Writer } from "./protocol.js";
-import { decode, reportOf } from "./results.js";
+import { reportOf, unreadableIn, type Unreadable } from "./results.js";
 import type { Runtime } from "./runtime.js";
-import type { Data } from "./text.js";
+import { toText, type Data } from "./text.js";
 
 export type Comparison = "==" | "!=" | "<" | "<=" | ">" | ">=" | "contains";
 export type Scalar = string | number | bigint | boolean | null;
@@ -30,12 +32,47 @@ export interface Query {
   scan?: boolean;
 }
 
-export interface Found<T> {
+/** For a query that is not live. */
+export interface Bounds {
+  /** Names the documents that cannot be read, instead of rejecting. */
+  partial?: boolean;
+  /** For the whole query; `timeoutMs` applies to each request. */
+  deadlineMs?: number;
+  signal?: AbortSignal;
+}
+
+export type Filter = Pick<Query, "where" | "prefix" | "scan">;
+
+export interface TotalsQuery extends Filter {
+  /** The field whose numbers are added up. */
+  sum?: string;
+}
+
+export interface Completeness {
+  /**
+   * False if a document is unreadable, or if an edge has not subscribed to the
+   * prefix, or not fetched it.
+   */
+  complete: boolean;
+  /** Documents that may match too. Absent if there are none. */
+  unreadable?: Unreadable[];
+  /** How many documents the query has read; 0 for a live query. */
+  readonly candidates?: number;
+}
+
+export interface Found<T> extends Completeness {
+  /** Each value can be edited, saved and required like a result of `read()`. */
   documents: { key: string; value: T }[];
   /** The `after` of the next page; undefined if this is the last. */
   cursor: string | undefined;
-  /** False if an edge has not subscribed to the prefix, or not fetched it. */
-  complete: boolean;
+}
+
+export interface Totals extends Completeness {
+  count: number;
+  /** The exact sum, rounded once. */
+  sum: number;
+  /** As a decimal number. */
+  exactSum: string;
 }
 
 export interface IndexOptions {
@@ -50,17 +87,23 @@ export interface Index extends Required<IndexOptions> {
   builtPercent: number;
 }
 
-const QUERY_NAMES = "where prefix orderBy descending limit after scan".split(
-  " ",
-);
+export const FILTER_NAMES = ["where", "prefix", "scan"];
+export const QUERY_NAMES = [
+  ...FILTER_NAMES,
+  "orderBy",
+  "descending",
+  "limit",
+  "after",
+];
+export const BOUND_NAMES = ["partial", "deadlineMs", "signal"];
 
+/** With `sum`, which may be empty, it asks for totals. */
 export function queryRequest(
   method: string,
   bucket: Data,
-  query: Query,
+  query: Query & Bounds & TotalsQuery,
   options: RequestOptions,
 ): Writer {
-  checkNames(query, QUERY_NAMES);
   const out = requestWith(method, options).data(bucket);
   const writePredicate = (predicate: unknown): void => {
     if (!Array.isArray(predicate) || predicate.length !== 3) {
@@ -76,15 +119,67 @@ export function queryRequest(
     .number(query.descending === true)
     .number(positive("limit", query.limit))
     .data(query.after ?? "")
-    .number(query.scan === true);
+    .number(query.scan === true)
+    .number(query.partial === true)
+    .number(query.sum === undefined)
+    .number(query.sum !== undefined)
+    .data(query.sum ?? "")
+    .number(positive("deadlineMs", query.deadlineMs));
 }
 
-export function foundOf<T>({ view, cursor, complete }: Reply): Found<T> {
-  const documents = view.fields.map((it) => ({
-    key: it.name,
-    value: decode(it.view, false) as T,
-  }));
-  return { documents, cursor: cursor === "" ? undefined : cursor, complete };
+function withCompleteness<T>(result: T, reply: Reply): T & Completeness {
+  const unreadable = unreadableIn(reply);
+  const rest =
+    unreadable.length > 0
+      ? { complete: false, unreadable }
+      : { complete: reply.complete };
+  // It is not enumerable, so that equal results stay deeply equal.
+  return Object.defineProperty({ ...result, ...rest }, "candidates", {
+    value: reply.candidates,
+  });
+}
+
+function rowParser<T>(bucket: Data): ParseRow<T> {
+  return ({ name, view }) => {
+    const none = new Uint8Array();
+    const [text = none, draft = none, ...atomic] = view.values;
+    // A view would keep the whole reply alive.
+    const token = draft.slice();
+    const object = { name, type: "json" } as const;
+    const value = parseDraft({ bucket, object, path: [] }, token, text, atomic);
+    return [{ key: name, value: value as T }, token];
+  };
+}
+
+function foundWith<T>(
+  documents: Found<T>["documents"],
+  reply: Reply,
+): Found<T> {
+  const cursor = reply.cursor === "" ? undefined : reply.cursor;
+  return withCompleteness({ documents, cursor }, reply);
+}
+
+export function foundOf<T>(bucket: Data, reply: Reply): Found<T> {
+  const parse = rowParser<T>(bucket);
+  return foundWith(
+    reply.view.fields.map((it) => parse(it)[0]),
+    reply,
+  );
+}
+
+/** Returns the function that turns the replies of one live query into results. */
+export function liveResults<T>(bucket: Data): (reply: Reply) => Found<T> {
+  const rows = new LiveRows(rowParser<T>(bucket));
+  return (reply) => foundWith(rows.apply(reply), reply);
+}
+
+export function totalsOf(reply: Reply): Totals {
+  const { number, values } = reply.view;
+  const exactSum = values.map(toText).join();
+  return withCompleteness(
+    { count: Number(number), sum: Number(exactSum), exactSum },
+    reply,
+  );
 }
 
 export function checkWhole(query: Query, reply: Reply): Reply {

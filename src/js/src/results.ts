@@ -128,6 +128,21 @@ function dateOf(ms: number): Date | undefined {
   return ms === 0 ? undefined : new Date(ms);
 }
 
+/** An object that a partial result leaves out. */
+export interface Unreadable {
+  key: string;
+  type: TypeName;
+  why: string;
+}
+
+export function unreadableIn({ unreadable }: Reply): Unreadable[] {
+  return unreadable.fields.map(({ name, type, view }) => ({
+    key: name,
+    type: typeName(type),
+    why: view.values.map(toText).join(),
+  }));
+}
+
 export function readingOf<V>(value: V, reply: Reply): Reading<V> {
   const { view, expiresMs, complete } = reply;
   return { value, present: view.present, expires: dateOf(expiresMs), complete };

@@ -2,6 +2,7 @@
 // (local_runtime.ts), or in whichever tab runs the edge (browser/tab.ts).
 import type { WriteId } from "./host.js";
 import type { Reply, Writer } from "./protocol.js";
+import { NeverProxied } from "./proxies.js";
 
 export interface CallOptions {
   writes?: boolean;
@@ -13,7 +14,7 @@ export interface CallOptions {
 
 export type Closing = "keep" | "wipe" | "force";
 
-export abstract class Runtime {
+export abstract class Runtime extends NeverProxied {
   readonly #writes = new Set<Promise<unknown>>();
 
   /** Why the module was restarted recently; empty if it was not. */

@@ -82,4 +82,8 @@ dovetail_query Arguments::Query() {
           Flag(), Limit(), Bytes(),      Flag()};
 }
 
+dovetail_query_options Arguments::QueryOptions() {
+  return {Flag(), Flag(), Flag(), Bytes(), Number()};
+}
+
 }  // namespace dovetail::js

@@ -36,6 +36,7 @@ class Arguments {
   const dovetail_page* Page();  // null: none
   dovetail_json Json();
   dovetail_query Query();
+  dovetail_query_options QueryOptions();
 
  private:
   dovetail_name Name();

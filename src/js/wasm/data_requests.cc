@@ -62,13 +62,10 @@ absl::Status Scan(Submitter& db, Arguments& in, c::OnOutcome done) {
   const dovetail_options options = in.Options();
   const dovetail_key_range range{in.Bytes(), in.Bytes(), in.Bytes(), in.Bytes(),
                                  in.Flag()};
-  return c::StartScan(db, &range, in.Page(), &options, std::move(done));
-}
-
-absl::Status Find(Submitter& db, Arguments& in, c::OnOutcome done) {
-  const dovetail_options options = in.Options();
-  const dovetail_query query = in.Query();
-  return c::StartFind(db, &query, &options, std::move(done));
+  const auto if_unreadable =
+      in.Flag() ? c::IfUnreadable::kName : c::IfUnreadable::kFail;
+  return c::StartScan(db, &range, in.Page(), if_unreadable, &options,
+                      std::move(done));
 }
 
 template <replica::IndexChange kChange>
@@ -88,7 +85,6 @@ constexpr std::pair<absl::string_view,
                       {"save", Save},
                       {"prepare", Prepare},
                       {"scan", Scan},
-                      {"find", Find},
                       {"createIndex", Index<replica::IndexChange::kCreate>},
                       {"dropIndex", Index<replica::IndexChange::kDrop>},
                       {"indexes", Index<replica::IndexChange::kNone>}};

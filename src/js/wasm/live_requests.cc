@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/time/clock.h"
 #include "crdt/check.h"
+#include "crdt/json/read.h"
 #include "src/c/operations.h"
 #include "src/c/options.h"
 #include "src/client/answers.h"
@@ -31,6 +33,11 @@ class ValueRefresher final : public internal::LiveRefresher {
     const absl::string_view method = in.View();
     const absl::Status started =
         StartDataRequest(source(), method, in, [this, shared](auto outcome) {
+          // It shows as not downloaded, instead of with an outdated value.
+          if (crdt::IsOmittedError(outcome.status)) {
+            outcome = {};
+            outcome.read.receipt.held = Held::kNotHeld;
+          }
           latest_ = std::move(outcome);
           (*shared)(latest_.status);
         }).value();
@@ -59,25 +66,63 @@ class ValueRefresher final : public internal::LiveRefresher {
   std::string delivered_;
 };
 
+// Replies with the rows that have changed, so that an edit costs as much in a
+// large result as in a small one. The other side is src/js/src/live_rows.ts.
+class RowRefresher final : public internal::QueryRefresher {
+ public:
+  RowRefresher(replica::Matcher matcher, const CallOptions& options,
+               Output& output, uint64_t id)
+      : QueryRefresher(std::move(matcher), options), output_(output), id_(id) {}
+
+ private:
+  absl::Status Deliver(Held held) override {
+    DOVETAIL_ASSIGN_OR_RETURN(FoundDocuments found, result().Summary(held));
+    replica::ResultSet::Places places = result().TakeChanges();
+    if (result().query().totals) places.clear();
+    if (places.empty() && found == summary_) return absl::OkStatus();
+    const bool is_first = !std::exchange(summary_, found).has_value();
+    // A row that has gone has an empty key.
+    const auto& rows = result().matches().by_place();
+    for (const std::string& place : places) {
+      const auto row = rows.find(place);
+      found.documents.push_back(row == rows.end() ? FoundDocument()
+                                                  : row->second);
+    }
+    c_interface::Outcome outcome =
+        c_interface::OutcomeOfQuery(std::move(found));
+    std::vector<std::string>& values = outcome.read.value.values;
+    values.insert(values.end(), places.begin(), places.end());
+    outcome.changed = !is_first;
+    output_.Reply(id_, Encode(outcome));
+    return absl::OkStatus();
+  }
+  void Fail(const absl::Status& why) override {
+    output_.Reply(id_, Encode({why}));
+  }
+
+  Output& output_;
+  const uint64_t id_;
+  std::optional<FoundDocuments> summary_;  // as it was last delivered
+};
+
 }  // namespace
 
 absl::Status LiveRequests::StartQuery(uint64_t id, Arguments& in) {
   const dovetail_options given = in.Options();
   const dovetail_query asked = in.Query();
+  const dovetail_query_options more = in.QueryOptions();
   DOVETAIL_ASSIGN_OR_RETURN(const auto options,
                             c_interface::ReadOptionsOf(&given));
   std::string bucket;
   DocumentQuery query;
-  DOVETAIL_RETURN_IF_ERROR(c_interface::CopyQuery(&asked, bucket, query));
+  DOVETAIL_RETURN_IF_ERROR(
+      c_interface::CopyQuery(&asked, &more, bucket, query));
   DOVETAIL_ASSIGN_OR_RETURN(auto matcher,
-                            replica::Matcher::Compile(bucket, query));
-  const auto deliver = [&output = output_, id](const auto& found) {
-    output.Reply(id, Encode(c_interface::OutcomeOfQuery(found)));
-  };
+                            internal::QueryRefresher::Compile(bucket, query));
   return Add(
       id, {bucket, query.prefix},
-      std::make_unique<internal::QueryRefresher>(
-          std::move(matcher), internal::AsCallOptions(options), deliver));
+      std::make_unique<RowRefresher>(
+          std::move(matcher), internal::AsCallOptions(options), output_, id));
 }
 
 absl::Status LiveRequests::StartValue(uint64_t id, Arguments& in) {

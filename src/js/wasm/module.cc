@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -63,6 +64,7 @@ class Module {
         return;
       case Input::kCancel:
         if (!live_) return;
+        queries_.erase(id);
         live_->Cancel(id);
         return db_->Cancel(id);
       case Input::kConnected:
@@ -94,6 +96,7 @@ class Module {
     }
     if (!live_) return absl::FailedPreconditionError("the database is closed");
     if (method == "close") return Close(id, in);
+    if (method == "find") return Find(id, in);
     if (method == "liveQuery") return live_->StartQuery(id, in);
     if (method == "liveValue") return live_->StartValue(id, in);
     const auto started = StartDataRequest(
@@ -101,6 +104,21 @@ class Module {
           output_.Reply(id, Encode(outcome));
         });
     return started ? *started : db_->Start(id, method, in);
+  }
+
+  absl::Status Find(uint64_t id, Arguments& in) {
+    const dovetail_options options = in.Options();
+    const dovetail_query query = in.Query();
+    const dovetail_query_options more = in.QueryOptions();
+    queries_.insert(id);
+    absl::Status started = c_interface::StartFind(
+        *db_, &query, &more, &options,
+        [this, id] { return !queries_.contains(id); },
+        [this, id](const c_interface::Outcome& outcome) {
+          if (queries_.erase(id) > 0) output_.Reply(id, Encode(outcome));
+        });
+    if (!started.ok()) queries_.erase(id);
+    return started;
   }
 
   absl::Status Open(uint64_t id, Arguments& in) {
@@ -148,6 +166,7 @@ class Module {
   JsPlatform platform_{output_};
   LoggedStorage storage_;
   bool was_opened_ = false;
+  std::set<uint64_t> queries_;  // that are under way, and not cancelled
   std::unique_ptr<Database> db_;
   std::optional<LiveRequests> live_;  // while it is open
 };

@@ -24,7 +24,7 @@ from .errors import (ConditionFailed, DataLoss, DeadlineExceeded, Error,
                      Unauthenticated, Unavailable)
 from .json_document import Json, JsonDraft
 from .pages import Pages
-from .queries import Found, Index, LiveQuery
+from .queries import Found, Index, LiveQuery, LiveTotals, Totals
 from .results import Fields, Name, Reading, Written
 from .values import (Counter, Flag, GrowSet, HyperLogLog, List, MultiValue,
                      Register, Set, SortedSet, String)
@@ -37,11 +37,10 @@ __all__ = [
     "DataLoss", "Database", "DeadlineExceeded", "Document", "Draft", "Edge",
     "EdgeStatus", "Error", "ExactlyOnceSession", "FailedPrecondition", "Fields",
     "Flag", "Found", "GrowSet", "HyperLogLog", "Index", "InvalidArgument",
-    "Json", "JsonDraft", "List", "LiveQuery", "LostEdit", "Map", "MultiValue",
-    "Name", "NoEffect", "OutcomeUnknown", "Pages", "PendingWrite",
+    "Json", "JsonDraft", "List", "LiveQuery", "LiveTotals", "LostEdit", "Map",
+    "MultiValue", "Name", "NoEffect", "OutcomeUnknown", "Pages", "PendingWrite",
     "PermissionDenied", "Reading", "RefusedMutation", "RefusedWrite",
     "Register", "ResourceExhausted", "Session", "Set", "SortedSet", "String",
-    "Subscription", "Unauthenticated", "Unavailable", "Watch", "Written",
-    "connect",
-    "connect_async",
+    "Subscription", "Totals", "Unauthenticated", "Unavailable", "Watch",
+    "Written", "connect", "connect_async",
 ]

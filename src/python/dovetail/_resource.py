@@ -126,12 +126,22 @@ class Resource(HasMode[M]):
         if self._is_async:
             return cast(T, self._run_async(decode, start, arguments, binary))
         call = start(self._opened(), *arguments)
-        return decode(checked(_completions.block(call, binary)))
+        try:
+            reply = _completions.block(call, binary)
+        except BaseException:
+            _native.abandon(call)  # a query then stops
+            raise
+        return decode(checked(reply))
 
     async def _run_async(self, decode: Decode[T], start: Start,
                          arguments: tuple[object, ...], binary: bool) -> T:
         call = start(self._opened(), *arguments)
-        return decode(checked(await _completions.finish(call, binary)))
+        try:
+            reply = await _completions.finish(call, binary)
+        except BaseException:
+            _native.abandon(call)
+            raise
+        return decode(checked(reply))
 
     def _call(self, start: Start, *arguments: object) -> Any:
         """Returns the reply also after an error; with asyncio, a coroutine."""

@@ -100,7 +100,9 @@ class Bucket(_Container[M, S], Queries[M]):
 
     def json(self, name: Data) -> Json[M]:
         """Returns the handle of a JSON document."""
-        return self._child(Json, name, "json")
+        document: Json[M] = self._child(Json, name, "json")
+        document._hooks = self._hooks
+        return document
 
     def zset(self, name: Data) -> values.SortedSet[M, S]:
         """Returns the handle of a set of members with scores."""
@@ -116,7 +118,10 @@ class Bucket(_Container[M, S], Queries[M]):
 
     def binary(self) -> Bucket[M, bytes]:
         """Returns the same bucket, with values read as bytes instead of str."""
-        return Bucket(self._target, self._place, self._options, True)
+        other: Bucket[M, bytes] = Bucket(self._target, self._place,
+                                         self._options, True)
+        other._hooks = self._hooks
+        return other
 
     def keys(self, prefix: Data = "", *, start: Data = "",
              end: Data = "") -> Pages[Name]:
@@ -128,10 +133,15 @@ class Bucket(_Container[M, S], Queries[M]):
                      ((self._place[0], prefix, start, end, False),),
                      self._options, False, name_of)
 
-    def items(self, prefix: Data = "", *, start: Data = "",
-              end: Data = "") -> Pages[tuple[Name, Any]]:
-        """Like `keys()`, with the whole value of each object."""
-        return Pages(self._target._reader(), _native.scan,
+    def items(self, prefix: Data = "", *, start: Data = "", end: Data = "",
+              partial: bool = False) -> Pages[tuple[Name, Any]]:
+        """Like `keys()`, with the whole value of each object.
+
+        With `partial`, an object that cannot be read raises nothing, and is
+        named in the `unreadable` of the result.
+        """
+        return Pages(self._target._reader(),
+                     _native.scan_partial if partial else _native.scan,
                      ((self._place[0], prefix, start, end, True),),
                      self._options, self._binary,
                      lambda field: (name_of(field), decode(field)))

@@ -11,7 +11,7 @@ from ._json_text import Encoded, loads
 from ._modes import M, operation
 from ._options import Duration, milliseconds
 from .errors import FailedPrecondition, InvalidArgument, NoEffect
-from .handle import HasHooks
+from .handle import HasHooks, Object
 from .results import Reading, Written, reading_with, written_of
 
 
@@ -45,7 +45,7 @@ class Draft(dict[str, Any]):
         self._original, self._unconfirmed = text, None
 
 
-class Document(HasHooks[M]):
+class Document(HasHooks[M], Object[M]):
     """A nested object whose fields merge separately. Arrays are one value."""
 
     @operation

@@ -146,8 +146,8 @@ class Object(Location[M]):
         return self._target._write(mutations, self._options)
 
 
-class HasHooks(Object[M]):
-    """An object whose value is JSON."""
+class HasHooks(Location[M]):
+    """An object whose value is JSON, or a bucket of such objects."""
 
     _hooks = Hooks()
 

@@ -9,19 +9,19 @@ from typing import (Any, Awaitable, Callable, Coroutine, Iterator, Protocol,
                     cast, overload)
 
 from . import _native
-from ._json_text import Encoded, Outline, dumps, loads, outline_of
+from ._json_text import Encoded, Hooks, Outline, dumps, loads, outline_of
 from ._modes import Async, Blocking, HasMode, M, operation
 from ._options import Duration, Verb, milliseconds
 from ._resource import Resource, checked
 from .errors import FailedPrecondition, InvalidArgument, NoEffect, Unavailable
-from .handle import HasHooks
+from .handle import HasHooks, Object, Place
 from .results import Reading, Written, reading_with, written_of
 
 
 class JsonDraft(dict[str, Any]):
     """A dict that remembers what was read, so that `save()` finds the edits."""
 
-    _source: object
+    _source: Place
     _state: bytes  # a draft of dovetail.h
     _outline: Outline
     # Set while a save is under way, and if it was interrupted.
@@ -49,6 +49,20 @@ class JsonDraft(dict[str, Any]):
         self._state = reply.token or self._state
         checked(reply)
         self._outline = outline
+
+
+def stored_draft(place: Place, state: bytes, text: str, atomic: list[str],
+                 hooks: Hooks) -> JsonDraft:
+    """Returns the draft of a document that a read or a query has returned."""
+    draft = JsonDraft(loads(text, hooks, atomic))
+    draft._source, draft._state = place, state
+    draft._outline = outline_of(draft)
+    return draft
+
+
+def _names_in(place: Place) -> list[bytes]:
+    return [it.encode(errors="surrogateescape") if isinstance(it, str)
+            else bytes(it) for it in place[:2]]
 
 
 class _BlockingRead(Protocol):
@@ -88,7 +102,7 @@ def _read_operation(method: Callable[..., JsonDraft | None]) -> _Read:
     return cast(_Read, method)
 
 
-class Json(HasHooks[M]):
+class Json(HasHooks[M], Object[M]):
     """A JSON object that is whole or absent, and whose concurrent edits merge.
 
     `write` and `set` replace; `save` and `update` merge. A `pointer` is a JSON
@@ -145,10 +159,11 @@ class Json(HasHooks[M]):
 
         The draft can be edited and saved again, unless this is in a batch.
         """
-        if not isinstance(draft, JsonDraft) or draft._source != self._place:
+        if (not isinstance(draft, JsonDraft)
+                or _names_in(draft._source) != _names_in(self._place)):
             raise InvalidArgument(
-                "save() needs a result of this document's read(); to replace "
-                "the document, use write()")
+                "save() needs this document as read() or a query has returned "
+                "it; to replace the document, use write()")
         encoded = Encoded(draft, self._hooks, draft._outline)
         edited = encoded.text, tuple(encoded.atomic), tuple(encoded.origins)
         if isinstance(self._target, Resource):
@@ -246,11 +261,11 @@ class Json(HasHooks[M]):
                   default: dict[str, Any] | None) -> JsonDraft | None:
         if reply.value.present:
             text, *atomic = reply.value.values
-            draft = JsonDraft(loads(text, self._hooks, atomic))
-        elif default is None:
+            return stored_draft(self._place, reply.token, text, atomic,
+                                self._hooks)
+        if default is None:
             return None
-        else:
-            draft = JsonDraft(copy.deepcopy(default))
+        draft = JsonDraft(copy.deepcopy(default))
         draft._source, draft._state = self._place, reply.token
-        draft._outline = outline_of(draft) if reply.value.present else None
+        draft._outline = None
         return draft

@@ -9,6 +9,7 @@ from ._modes import T
 from ._options import TYPES, Options
 from ._resource import Resource, Start
 from .errors import Unavailable
+from .results import Name, name_of
 
 _PAGE_SIZE = 1000
 
@@ -19,6 +20,8 @@ class Pages(Generic[T]):
     def __init__(self, db: Resource[Any], start: Start,
                  target: tuple[object, ...], options: Options, binary: bool,
                  convert: Callable[[_native.Value], T]) -> None:
+        #: With `partial`: the objects left out so far, each with the reason.
+        self.unreadable: dict[Name, str] = {}
         self._db = db
         self._convert = convert
         self._fetch: Callable[[object], Any] = lambda after: db._run(
@@ -27,6 +30,8 @@ class Pages(Generic[T]):
 
     def _decode(self, reply: _native.Reply) -> tuple[list[T], object]:
         """Returns the items, and where to continue or None."""
+        self.unreadable.update((name_of(it), it.values[0])
+                               for it in reply.unreadable.fields)
         elements, fields = reply.value.values, reply.value.fields
         items = elements or [self._convert(field) for field in fields]
         if not reply.more:

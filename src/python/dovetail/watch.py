@@ -37,6 +37,7 @@ class Feed(Resource[M], Generic[M, T]):
     """An iterator that ends when it or its client is closed."""
 
     _close_native = staticmethod(_native.watch_close)
+    _binary = False
 
     def __init__(self, opening: _native.Call, parent: Resource[M],
                  decode: Decode[T]) -> None:
@@ -83,7 +84,7 @@ class Feed(Resource[M], Generic[M, T]):
 
     def _poll(self, timeout_ms: int) -> T | None:
         with self._next_call() as call:
-            reply = _completions.wait(call, False, timeout_ms)
+            reply = _completions.wait(call, self._binary, timeout_ms)
             return None if reply is None else self._take(reply)
 
     async def _poll_async(self, timeout_ms: int) -> T | None:
@@ -97,7 +98,7 @@ class Feed(Resource[M], Generic[M, T]):
     async def _next_async(self) -> T:
         await self
         with self._next_call() as call:
-            return self._take(await _completions.finish(call, False))
+            return self._take(await _completions.finish(call, self._binary))
 
     @contextlib.contextmanager
     def _next_call(self) -> Iterator[_native.Call]:
