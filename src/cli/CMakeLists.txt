@@ -11,6 +11,7 @@ add_library(dovetail_cli STATIC
   input.cc
   inspection_commands.cc
   presence.cc
+  omissions.cc
   progress.cc
   session_file.cc
   shared_options.cc
@@ -55,7 +56,9 @@ add_library(dovetail_cli STATIC
   json/bulk_writes.cc
   json/commands.cc
   json/csv_cells.cc
+  json/csv_header.cc
   json/csv_records.cc
+  json/key_template.cc
   json/export.cc
   json/import.cc
   json/json_records.cc

@@ -13,17 +13,21 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
+#include "replica/query/matcher.h"
 #include "src/cli/format/json_tree.h"
 #include "src/cli/format/words.h"
 #include "src/cli/guard.h"
+#include "src/cli/omissions.h"
 #include "src/cli/progress.h"
 #include "src/client/queries.h"
+#include "src/client/steady_clock.h"
 
 namespace dovetail::cli {
 namespace {
 
 constexpr char kFindFooter[] = R"(
 OP is ==, !=, <, <=, >, >= or contains, and VALUE is JSON: a string needs its quotes.
+In a pointer, ~* is any element of an array, as in '/lines/~*/sku'.
 Each result is a line with the key and the document.
   dovetail index create shop /due
   dovetail json find shop --where /due '<' '"2027"' --where /status == '"open"')";
@@ -36,6 +40,9 @@ struct QueryWords {
   std::optional<uint64_t> limit;
   std::vector<std::array<std::string, 3>> where;
   DocumentQuery query;
+  std::string deadline;
+  bool count = false;
+  bool stats = false;
   std::string field;
   IndexOptions index;
   bool no_wait = false;
@@ -74,11 +81,13 @@ Exit RunKeys(Caller& caller, QueryWords words, const CallOptions& call,
   ListOptions& range = words.range;
   uint64_t left = words.limit.value_or(UINT64_MAX);
   bool more = true;
+  Omissions omissions(output.error);
   while (more && left > 0) {
     range.limit = static_cast<uint32_t>(std::min(left, kKeysPerPage));
     const auto page = BucketOf(caller, words).List(range, ReadOptionsOf(call));
     if (!page.ok()) return Fail(output, OperationKind::kRead, page.status());
     caller.NoteHeld(page->held);
+    omissions.Add(page->unreadable);
     for (size_t i = 0; i < page->objects.size(); ++i) {
       const ObjectId& object = page->objects[i];
       if (words.after_type.empty() && object.key == words.after) continue;
@@ -95,7 +104,7 @@ Exit RunKeys(Caller& caller, QueryWords words, const CallOptions& call,
                  << " --after-type " << crdt::TypeName(range.after->type)
                  << "\n";
   }
-  return Exit::kOk;
+  return omissions.Finish();
 }
 
 absl::StatusOr<Job> KeysJob(QueryWords words, const CallOptions& call) {
@@ -111,27 +120,51 @@ absl::StatusOr<Job> KeysJob(QueryWords words, const CallOptions& call) {
   };
 }
 
+void PrintFound(const QueryWords& words, const FoundDocuments& page,
+                const Output& output) {
+  const bool has_sum = !words.query.sum.empty();
+  if (words.query.totals && output.json) {
+    // A double would round the sum.
+    output.out << "{\"count\":" << page.count
+               << (has_sum ? ",\"sum\":" + page.sum : "") << "}\n";
+  } else if (words.query.totals) {
+    if (words.count) output.out << page.count << (has_sum ? " " : "");
+    output.out << (has_sum ? page.sum : "") << "\n";
+  }
+  for (const FoundDocument& it : page.documents) {
+    if (output.json)
+      PrintObject({words.bucket, it.key, Type::kJson}, it.text, output);
+    if (!output.json)
+      output.out << crdt::Word(it.key) << " " << it.text << "\n";
+  }
+}
+
 Exit RunFind(Caller& caller, QueryWords words, const CallOptions& call,
              const Output& output) {
   DocumentQuery& query = words.query;
+  const absl::Duration ends_at = internal::SteadyNow() + query.deadline;
   uint64_t left = words.limit.value_or(UINT64_MAX);
+  uint64_t candidates = 0;
+  Omissions omissions(output.error);
   do {
     query.limit = left > UINT32_MAX ? 0 : static_cast<uint32_t>(left);
+    if (!words.deadline.empty()) {
+      query.deadline =
+          std::max(ends_at - internal::SteadyNow(), absl::Nanoseconds(1));
+    }
     const auto page = BucketOf(caller, words).Find(query, ReadOptionsOf(call));
     if (!page.ok()) return Fail(output, OperationKind::kRead, page.status());
     caller.NoteHeld(page->held);
-    for (const FoundDocument& it : page->documents) {
-      if (output.json)
-        PrintObject({words.bucket, it.key, Type::kJson}, it.text, output);
-      if (!output.json)
-        output.out << crdt::Word(it.key) << " " << it.text << "\n";
-    }
+    omissions.Add(page->unreadable);
+    PrintFound(words, *page, output);
     left -= page->documents.size();
+    candidates += page->candidates;
     query.after = page->cursor;
   } while (!query.after.empty() && left > 0 && output.out.good());
   if (!query.after.empty())
     output.error << "more results: --after " << query.after << "\n";
-  return Exit::kOk;
+  if (words.stats) output.error << "candidates read: " << candidates << "\n";
+  return omissions.Finish();
 }
 
 absl::StatusOr<Job> FindJob(QueryWords words, const CallOptions& call) {
@@ -148,6 +181,14 @@ absl::StatusOr<Job> FindJob(QueryWords words, const CallOptions& call) {
     words.query.where.push_back({field, op, value});
   }
   words.query.prefix = words.range.prefix;
+  words.query.totals = words.count || !words.query.sum.empty();
+  if (words.query.totals && words.limit) words.query.limit = 1;  // is refused
+  if (!words.deadline.empty() &&
+      (!absl::ParseDuration(words.deadline, &words.query.deadline) ||
+       words.query.deadline <= absl::ZeroDuration())) {
+    return absl::InvalidArgumentError(
+        "--deadline takes a duration with a unit, such as 500ms or 10s");
+  }
   DOVETAIL_RETURN_IF_ERROR(
       replica::Matcher::Compile(words.bucket, words.query).status());
   return [words, call](Caller& caller, const Output& output) {
@@ -232,6 +273,7 @@ void AddKeysOptions(CLI::App& keys, QueryWords& words) {
       ->check(CLI::PositiveNumber);
   keys.add_flag("--values", words.range.values,
                 "also print each value, as JSON");
+  keys.add_flag("--partial", words.range.partial, kPartialHelp);
 }
 
 void AddFindOptions(CLI::App& find, QueryWords& words) {
@@ -249,6 +291,14 @@ void AddFindOptions(CLI::App& find, QueryWords& words) {
       ->check(CLI::PositiveNumber);
   find.add_option("--after", query.after, "the cursor of the previous page");
   find.add_flag("--scan", query.scan, "read every document, and need no index");
+  find.add_flag("--count", words.count, "print only how many documents match");
+  find.add_option("--sum", query.sum,
+                  "print only the sum of the numbers at this pointer");
+  find.add_option("--deadline", words.deadline,
+                  "fail if the whole query takes longer, e.g. 10s");
+  find.add_flag("--partial", query.partial, kPartialHelp);
+  find.add_flag("--stats", words.stats,
+                "report how many candidates were read, on standard error");
   find.footer(kFindFooter);
 }
 

@@ -45,6 +45,26 @@ BAD_FILES = [
     ('id,n\n\udce9,1\n', "--encoding", 0),
     ('id,n,n\n', "has it twice", 0),
     ('sku,n\n1,2\n', 'no row has the column "id"', 0),
+    ('ID,n\nde,1\nid,n\nit,3\n', "pass --key ID, or --header-line 3", 0),
+    ('id,n\n1,2\n2,' + "9" * 2**23, "line 3: the row is longer than", 1),
+]
+# A file, its options, the keys that it gives, and a note.
+DOUBTFUL_FILES = [
+    ("id,note,city\n1,ring\ntwice,Linz\n", (), ["1", "twice"],
+     "2 rows have fewer cells than the header, and the missing ones are empty: "
+     "lines 2, 3"),
+    ("id,n\na,1\nTotal,1\n", (), ["Total", "a"], "line 3 looks like a row of"),
+    ("```csv\nid,n\na,1\n```\n", (), ["a"], ""),
+    ("Bank,X\nid,n\na,1\n", ("--header-line", "2"), ["a"], ""),
+    ("Bank,X\n\nid,n\na,1\n", (), ["a"], "the header is on line 3"),
+    ('{"id":"a"}', ("--format", "json", "--number", "n"), ["a"], "no effect"),
+    ('{"id":"a"}', ("--atomic", "/at"), ["a"], "no record has a value at"),
+    ("s,day\nA,1\nA,2\n", ("--key-template", "{${s}}:${day}"),
+     ["{A}:1", "{A}:2"], ""),
+    ("Prices\ns;n\nA;1\nA;1\n", ("--key-template", "$$${#}"), ["$1", "$2"],
+     "the header is on line 2"),
+    ("n\n5\n5\n", ("--key-template", "${#}"), ["1", "2"], ""),
+    ('{"o":{"k":7}}', ("--key-template", "${/o/k}-${#}"), ["7-1"], ""),
 ]
 
 
@@ -109,6 +129,39 @@ class CommandLine(ClusterCase):
                 *(() if text[0] in "[{" else ("--number", "n")))
             self.assertEqual((done.returncode, len(found)), (1, count), text)
             self.assertIn(why, done.stderr)
+
+    def test_no_record_is_invented_silently(self):
+        for text, options, keys, note in DOUBTFUL_FILES:
+            name, path = unique(), self.folder / "records"
+            path.write_text(text)
+            done = self.cli("json", "import", name, path, *options)
+            self.assertEqual([it.name for it in self.db.bucket(name).keys()],
+                             keys, text)
+            self.assertEqual((note in done.stderr, bool(done.stderr)),
+                             (True, bool(note)), (text, done.stderr))
+        for template in "plain", "${open", "${}", "$id":
+            self.assertIn("single quotes", self.cli(
+                "json", "import", "b", path, "--key-template", template,
+                check=False).stderr)
+
+    def test_an_export_says_when_it_omits_keys(self):
+        for document, is_noted in ({"s": 2}, True), ({"sku": "b"}, False):
+            self.db.bucket(name := unique()).json("b").write(document)
+            self.assertEqual("--key" in self.cli("json", "export", name).stderr,
+                             is_noted)
+
+    def test_stored_text_cannot_control_a_terminal(self):
+        name, text = unique(), "é\u009b2J\u202e\u2066–"
+        self.db.bucket(name).json(text).write({text: text})
+        self.db.bucket(name).register(text).write(text)
+        for words in (("keys", name, "--values"), ("get", name, text),
+                      ("json", "read", name, text), ("export", name),
+                      ("json", "find", name), ("json", "export", name),
+                      ("register", "read", name, text, "--json")):
+            self.assertIn(r"é\u009b2J\u202e\u2066–", self.cli(*words).stdout)
+            self.assertNotIn("\u009b", self.cli(*words).stdout)
+        self.assertEqual(
+            self.cli("register", "read", name, text, "--raw").stdout, text)
 
     def test_records_survive_export_and_import(self):
         source, copy, path = unique(), unique(), self.folder / "exported"
@@ -180,7 +233,32 @@ class CommandLine(ClusterCase):
 
 
 class MergedBeyondTheLimit(ClusterCase):
-    def test_a_backup_gives_back_the_other_keys(self):
+    def check_partial_results(self, bucket):
+        """Only "small" can be read."""
+        self.assertRaises(dovetail.ResourceExhausted, bucket.find)
+        self.assertRaises(dovetail.ResourceExhausted, bucket.count)
+        self.assertRaises(dovetail.ResourceExhausted, list, bucket.items())
+        with bucket.live() as live:
+            results = bucket.find(partial=True), next(live)
+            self.assertIn("large", live.trouble())
+        for found in results:
+            self.assertEqual(
+                (list(found), list(found.unreadable), found.complete),
+                (["small"], ["large", "larger"], False))
+        totals = bucket.totals(partial=True)
+        self.assertEqual((totals.count, totals.complete), (1, False))
+        items = bucket.items(partial=True)
+        self.assertEqual([name.name for name, _ in items], ["small"])
+        self.assertEqual([name.name for name in items.unreadable],
+                         ["large", "larger"])
+        for words in (("export", "b"), ("json", "export", "b"),
+                      ("json", "find", "b"), ("keys", "b", "--values")):
+            self.assertEqual(self.cli(*words, check=False).stdout, "")
+            done = self.cli(*words, "--partial", check=False)
+            self.assertEqual((done.returncode, "{}" in done.stdout), (1, True))
+            self.assertRegex(done.stderr, "(?s)b/larger.*it lacks 2 objects")
+
+    def test_the_other_keys_can_be_read_and_restored(self):
         bucket = self.db.bucket("b", w="all", r="all", durability="fsync")
         for key in "large", "larger", "small":
             bucket.json(key).write({})
@@ -196,6 +274,7 @@ class MergedBeyondTheLimit(ClusterCase):
             self.cluster.kill(node)
         harness.heal(self.cluster)
         self.sync()
+        self.check_partial_results(bucket)
         repository = self.folder / "repository"
         self.cli("backup", "create", "x", "--to", repository)
         self.cli("bucket", "clear", "b", "--yes")

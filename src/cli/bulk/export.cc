@@ -166,6 +166,9 @@ class Exporter {
         options_.skip(object->id, object->answer.status());
         continue;
       }
+      if (options_.omissions != nullptr &&
+          options_.omissions->TryAdd(object->id, object->answer.status()))
+        continue;
       const uint64_t bytes_before = summary_.bytes;
       DOVETAIL_RETURN_IF_ERROR(
           WriteObject(object->id, std::move(object->answer)));

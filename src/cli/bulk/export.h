@@ -19,6 +19,7 @@
 
 #include "absl/status/status.h"
 #include "src/cli/caller.h"
+#include "src/cli/omissions.h"
 #include "src/client/client.h"
 
 namespace dovetail::cli {
@@ -37,6 +38,8 @@ struct ExportOptions {
   // Takes the documents that are too large to read. Without it, the first one
   // ends the export.
   std::function<void(const ObjectId&, const absl::Status& why)> skip = nullptr;
+  // If given, it takes the objects that cannot be read.
+  Omissions* omissions = nullptr;
 };
 
 struct ExportSummary {

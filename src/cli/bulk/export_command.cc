@@ -19,9 +19,9 @@ namespace {
 using console::Counted;
 
 void PrintSummary(const ExportSummary& summary, const std::string& file,
-                  const Output& output) {
+                  const Omissions& omissions, const Output& output) {
   if (output.json) {
-    output.out << Dump({{"ok", true},
+    output.out << Dump({{"ok", omissions.empty()},
                         {"objects", summary.objects},
                         {"lines", summary.lines},
                         {"bytes", summary.bytes}})
@@ -53,6 +53,7 @@ void ExportWords::AddTo(CLI::App* command) {
                    "output file, created atomically on completion; - is\n"
                    "standard output")
       ->capture_default_str();
+  command->add_flag("--partial", partial, kPartialHelp);
   command->footer(kExportFooter);
 }
 
@@ -73,23 +74,24 @@ absl::StatusOr<Job> ExportJob(const ExportWords& words, const CallOptions& call,
   if (streams.show_progress || (file != nullptr && streams.error_is_terminal)) {
     options.progress = &streams.error;
   }
-  return
-      [options, file, name = words.file](Caller& caller, const Output& output) {
-        // A pipe that nobody reads any more is an error like a full disk.
-        std::signal(SIGPIPE, SIG_IGN);
-        ExportSummary summary;
-        absl::Status status =
-            Export(caller, options,
-                   file == nullptr ? output.out : file->stream(), summary);
-        if (status.ok() && file != nullptr) status = file->Commit();
-        if (!status.ok()) return Incomplete(status, summary, output);
-        if (summary.objects == 0) {
-          output.error << "dovetail: note: no objects were found in "
-                       << crdt::Word(options.bucket) << "\n";
-        }
-        if (file != nullptr) PrintSummary(summary, name, output);
-        return Exit::kOk;
-      };
+  return [options, file, words](Caller& caller, const Output& output) {
+    // A pipe that nobody reads any more is an error like a full disk.
+    std::signal(SIGPIPE, SIG_IGN);
+    ExportSummary summary;
+    Omissions omissions(output.error);
+    ExportOptions its = options;
+    if (words.partial) its.omissions = &omissions;
+    absl::Status status = Export(
+        caller, its, file == nullptr ? output.out : file->stream(), summary);
+    if (status.ok() && file != nullptr) status = file->Commit();
+    if (!status.ok()) return Incomplete(status, summary, output);
+    if (summary.objects == 0 && omissions.empty()) {
+      output.error << "dovetail: note: no objects were found in "
+                   << crdt::Word(options.bucket) << "\n";
+    }
+    if (file != nullptr) PrintSummary(summary, words.file, omissions, output);
+    return omissions.Finish();
+  };
 }
 
 }  // namespace dovetail::cli

@@ -21,6 +21,7 @@ struct ExportWords {
   std::string prefix;
   std::string type;
   std::string file = "-";
+  bool partial = false;
 
   // Both must live as long as the other.
   void AddTo(CLI::App* command);

@@ -1,6 +1,4 @@
-// Turns the rows of a CSV file into records, with libcsv.
-#include <csv.h>
-
+// Turns the rows of a CSV file into records.
 #include <algorithm>
 #include <optional>
 #include <set>
@@ -9,60 +7,26 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
 #include "src/cli/json/csv_cells.h"
+#include "src/cli/json/csv_header.h"
+#include "src/cli/json/csv_parser.h"
 #include "src/cli/json/records.h"
 
 namespace dovetail::cli {
 namespace {
 
-using CsvRow = std::vector<std::string>;
-
-constexpr uint64_t kLinesAboveHeaderMax = 50;
-
-// With its line break: LF, CR or both.
-absl::string_view TakeLine(absl::string_view& text) {
-  size_t end = std::min(text.find_first_of("\r\n"), text.size() - 1);
-  if (text.substr(end, 2) == "\r\n") ++end;
-  const absl::string_view line = text.substr(0, end + 1);
-  text.remove_prefix(line.size());
-  return line;
+// As spreadsheets label it in some languages.
+bool IsLabelOfTotal(absl::string_view cell) {
+  constexpr absl::string_view kLabels[] = {"total", "totals", "grand total",
+                                           "sum",   "summe",  "gesamt",
+                                           "somme", "totale", "totaal"};
+  const std::string label = absl::AsciiStrToLower(absl::StripSuffix(cell, ":"));
+  return std::ranges::count(kLabels, label) > 0;
 }
-
-class CsvParser {
- public:
-  explicit CsvParser(char delimiter) {
-    csv_init(&parser_, CSV_STRICT | CSV_STRICT_FINI);
-    csv_set_delim(&parser_, static_cast<unsigned char>(delimiter));
-    csv_set_blk_size(&parser_, 64 << 10);
-  }
-  ~CsvParser() { csv_free(&parser_); }
-  CsvParser(const CsvParser&) = delete;
-  CsvParser& operator=(const CsvParser&) = delete;
-
-  // These two return false after a misplaced quote.
-  bool Add(absl::string_view text) {
-    return csv_parse(&parser_, text.data(), text.size(), OnCell, OnRow, this) ==
-           text.size();
-  }
-  bool Finish() { return csv_fini(&parser_, OnCell, OnRow, this) == 0; }
-  std::optional<CsvRow> TakeRow() { return std::exchange(row_, std::nullopt); }
-
- private:
-  static void OnCell(void* bytes, size_t size, void* self) {
-    static_cast<CsvParser*>(self)->cells_.emplace_back(
-        absl::string_view(static_cast<const char*>(bytes), size));
-  }
-  static void OnRow(int /*terminator*/, void* self) {
-    auto* const parser = static_cast<CsvParser*>(self);
-    parser->row_ = std::exchange(parser->cells_, {});
-  }
-
-  csv_parser parser_{};
-  CsvRow cells_;
-  std::optional<CsvRow> row_;
-};
 
 class CsvSplitter final : public RecordSplitter {
  public:
@@ -78,8 +42,8 @@ class CsvSplitter final : public RecordSplitter {
       if (row_bytes_ == 0) start_ = line_;
       if (row_bytes_ > 0 || !absl::StripAsciiWhitespace(line).empty())
         row_bytes_ += line.size();
-      if (!parser_->Add(line) || row_bytes_ > kRecordBytesMax)
-        return BadQuote();
+      if (row_bytes_ > kRecordBytesMax) return TooLong();
+      if (!parser_->Add(line)) return BadQuote();
       DOVETAIL_RETURN_IF_ERROR(TakeRow());
     }
     return absl::OkStatus();
@@ -88,7 +52,9 @@ class CsvSplitter final : public RecordSplitter {
   absl::Status Finish() override {
     if (!parser_) return absl::OkStatus();
     at_end_ = true;
-    return parser_->Finish() ? TakeRow() : BadQuote();
+    DOVETAIL_RETURN_IF_ERROR(parser_->Finish() ? TakeRow() : BadQuote());
+    NoteDoubtfulRows();
+    return absl::OkStatus();
   }
 
  private:
@@ -99,55 +65,40 @@ class CsvSplitter final : public RecordSplitter {
         "double the quotes in it"));
   }
 
-  // Skips the lines above it, and chooses the delimiter.
+  absl::Status TooLong() const {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "line ", start_, ": the row is longer than ", kRecordBytesMax,
+        " bytes (kRecordBytesMax), or has a quote that is not closed"));
+  }
+
+  // Skips the lines above it.
   absl::Status FindHeader(absl::string_view& text) {
-    const absl::string_view first = text.substr(0, text.find_first_of("\r\n"));
-    const std::string delimiters =
-        options_.delimiter.empty() ? ",;\t|" : options_.delimiter;
-    bool skips_text = false;
-    for (; !text.empty() && line_ <= kLinesAboveHeaderMax; ++line_) {
-      size_t columns = 0;
-      for (const char delimiter : delimiters) {
-        const CsvRow row = FirstRowOf(text, delimiter);
-        if (row.size() <= columns || std::ranges::count(row, options_.key) == 0)
-          continue;
-        columns = row.size();
-        delimiter_ = delimiter;
-      }
-      if (columns > 0) {
-        if (skips_text)
-          notes_ << "dovetail: note: the header is on line " << line_
-                 << "; the lines above it are skipped\n";
-        parser_.emplace(delimiter_);
-        return absl::OkStatus();
-      }
-      const absl::string_view line = absl::StripAsciiWhitespace(TakeLine(text));
-      skips_text |= !line.empty() && !absl::StartsWith(line, "sep=");
-    }
-    return absl::InvalidArgumentError(
-        absl::StrCat("no row has the column ", crdt::QuoteJson(options_.key),
-                     "; name the key's column with --key, or pass --format "
-                     "json. The first line is ",
-                     crdt::QuoteJson(first.substr(0, 200))));
+    DOVETAIL_ASSIGN_OR_RETURN(const CsvHeader header,
+                              FindCsvHeader(text, options_));
+    text = header.rest;
+    line_ = header.line;
+    delimiter_ = header.delimiter;
+    parser_.emplace(delimiter_);
+    if (header.follows_text && options_.header_line == 0)
+      notes_ << "dovetail: note: the header is on line " << line_
+             << "; the lines above it are skipped\n";
+    return absl::OkStatus();
   }
 
-  static CsvRow FirstRowOf(absl::string_view text, char delimiter) {
-    CsvParser parser(delimiter);
-    std::optional<CsvRow> row;
-    for (bool first = true; !row && !text.empty(); first = false) {
-      const absl::string_view line = TakeLine(text);
-      if ((first && absl::StripAsciiWhitespace(line).empty()) ||
-          !parser.Add(line))
-        return {};
-      row = parser.TakeRow();
+  void NoteDoubtfulRows() const {
+    if (short_rows_ > 0) {
+      notes_ << "dovetail: note: " << short_rows_
+             << (short_rows_ == 1 ? " row has" : " rows have")
+             << " fewer cells than the header, and the missing ones are empty: "
+             << (short_rows_ == 1 ? "line " : "lines ")
+             << absl::StrJoin(first_short_rows_, ", ")
+             << (short_rows_ > first_short_rows_.size() ? ", ..." : "")
+             << ". If a cell contains a line break, put it in quotes\n";
     }
-    if (!row && parser.Finish()) row = parser.TakeRow();
-    return Trimmed(row.value_or(CsvRow()));
-  }
-
-  static CsvRow Trimmed(CsvRow row) {
-    for (std::string& cell : row) absl::StripAsciiWhitespace(&cell);
-    return row;
+    if (total_line_ != 0) {
+      notes_ << "dovetail: note: line " << total_line_
+             << " looks like a row of totals, and was taken as a record\n";
+    }
   }
 
   absl::Status TakeRow() {
@@ -156,10 +107,19 @@ class CsvSplitter final : public RecordSplitter {
     row_bytes_ = 0;
     if (header_.empty()) return TakeHeader(Trimmed(*std::move(row)));
     const CsvRow trimmed = Trimmed(*row);
+    const auto label = std::ranges::find_if_not(trimmed, &std::string::empty);
     // Files that were joined repeat their header.
-    if (trimmed != header_ &&
-        !std::ranges::all_of(trimmed, &std::string::empty))
-      sink_(start_, RecordOf(*std::move(row)));
+    if (trimmed == header_ || label == trimmed.end() ||
+        (trimmed.size() == 1 && IsCodeFence(*label)))
+      return absl::OkStatus();
+    // Footnotes may follow the totals.
+    const bool is_short = row->size() < header_.size();
+    if (IsLabelOfTotal(*label) || !is_short)
+      total_line_ = IsLabelOfTotal(*label) ? start_ : 0;
+    constexpr size_t kNamedRowsMax = 10;
+    if (is_short && !at_end_ && ++short_rows_ <= kNamedRowsMax)
+      first_short_rows_.push_back(start_);
+    sink_(start_, RecordOf(*std::move(row)));
     return absl::OkStatus();
   }
 
@@ -227,6 +187,9 @@ class CsvSplitter final : public RecordSplitter {
   uint64_t line_ = 1;
   char ended_ = '\0';  // the last byte so far
   bool at_end_ = false;
+  uint64_t short_rows_ = 0;
+  std::vector<uint64_t> first_short_rows_;  // their lines
+  uint64_t total_line_ = 0;  // 0: the last full row has no such label
   // Of the current row.
   uint64_t start_ = 0;
   size_t row_bytes_ = 0;

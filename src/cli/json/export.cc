@@ -1,4 +1,5 @@
 // `dovetail json export` and `convert`, which both walk a bucket.
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <utility>
@@ -36,6 +37,14 @@ absl::StatusOr<std::string> WithKeyField(const std::string& text,
   }
   return absl::StrCat("{", crdt::QuoteJson(field), ":", crdt::QuoteJson(key),
                       text == "{}" ? "" : ",", text.substr(1));
+}
+
+bool HasKeyInSomeMember(const std::string& text, absl::string_view key) {
+  const auto json = crdt::ParsedJson::Parse(text);
+  return json.ok() &&
+         std::ranges::any_of(json->root().children, [key](const auto& member) {
+           return member.text == key || member.AsString() == key;
+         });
 }
 
 absl::Status CheckOutput(const std::ostream& out) {
@@ -88,10 +97,15 @@ absl::StatusOr<uint64_t> ExportRecords(Caller& caller,
   Progress progress(options.progress);
   uint64_t count = 0;
   bool omits = false;
+  bool omits_keys = false;
   if (as_array) out << "[\n";
   while (true) {
     DOVETAIL_ASSIGN_OR_RETURN(const auto object, objects.Next());
     if (!object) break;
+    if (options.omissions != nullptr &&
+        options.omissions->TryAdd(object->id, object->answer.status()))
+      continue;
+    const std::string key = object->id.key.substr(options.prefix.size());
     const auto* const reply =
         object->answer.ok() ? &std::get<replica::ReadReply>(*object->answer)
                             : nullptr;
@@ -100,11 +114,8 @@ absl::StatusOr<uint64_t> ExportRecords(Caller& caller,
         reply != nullptr
             ? absl::StatusOr<std::string>(reply->result.view.values.at(0))
             : object->answer.status();
-    if (record.ok() && !options.key_field.empty()) {
-      record =
-          WithKeyField(*record, object->id.key.substr(options.prefix.size()),
-                       options.key_field);
-    }
+    if (record.ok() && !options.key_field.empty())
+      record = WithKeyField(*record, key, options.key_field);
     if (!record.ok()) {
       return absl::Status(record.status().code(),
                           absl::StrCat(crdt::ToString(object->id), ": ",
@@ -112,6 +123,8 @@ absl::StatusOr<uint64_t> ExportRecords(Caller& caller,
     }
     omits = omits || reply->result.expires_ms != 0 ||
             !AtomicPointersOf(reply->result).empty();
+    omits_keys = omits_keys || (options.key_field.empty() &&
+                                !HasKeyInSomeMember(*record, key));
     objects.NoteBytes(2 * record->size());
     out << (as_array && count > 0 ? ",\n" : "") << *record
         << (as_array ? "" : "\n");
@@ -127,6 +140,9 @@ absl::StatusOr<uint64_t> ExportRecords(Caller& caller,
   if (omits)
     notes << "dovetail: note: plain records omit TTLs, and which values are "
              "atomic; `dovetail export` keeps both\n";
+  if (omits_keys)
+    notes << "dovetail: note: not all records contain their keys; to import "
+             "them again, export them with --key id\n";
   return count;
 }
 

@@ -1,10 +1,10 @@
 // `dovetail json import`.
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
@@ -28,7 +28,8 @@ class Importer {
         options_(options),
         input_(input),
         output_(output),
-        writes_(output, options.progress, "imported") {}
+        writes_(output, options.progress, "imported"),
+        unused_atomic_(input.atomic.begin(), input.atomic.end()) {}
 
   Exit Run(std::istream& in) { return writes_.Finish(ReadAll(in)); }
 
@@ -49,6 +50,10 @@ class Importer {
         input_.format.empty()
             ? start.empty() || start[0] == '{' || start[0] == '['
             : input_.format == "json";
+    if (is_json && input_.csv.IsSet()) {
+      output_.error << "dovetail: note: the input is JSON, so the options for "
+                       "CSV have no effect\n";
+    }
     const std::unique_ptr<RecordSplitter> splitter =
         is_json ? NewJsonSplitter(sink)
                 : NewCsvSplitter(input_.csv, sink, output_.error);
@@ -58,10 +63,15 @@ class Importer {
       DOVETAIL_ASSIGN_OR_RETURN(piece, text.Next());
     }
     DOVETAIL_RETURN_IF_ERROR(splitter->Finish());
+    for (const std::string& pointer : unused_atomic_) {
+      output_.error << "dovetail: note: no record has a value at --atomic "
+                    << crdt::Word(pointer) << "\n";
+    }
     return writes_.CheckIsWorthGoingOn();
   }
 
   void Import(uint64_t line, absl::StatusOr<std::string> record) {
+    ++records_;
     absl::StatusOr<Mutation> write =
         record.ok() ? WriteOf(line, *record) : record.status();
     const BulkWrites::Done done = writes_.Begin(
@@ -79,14 +89,15 @@ class Importer {
     DOVETAIL_ASSIGN_OR_RETURN(crdt::ParsedJson json,
                               crdt::ParsedJson::Parse(record));
     DOVETAIL_ASSIGN_OR_RETURN(const std::string key,
-                              KeyOfRecord(json.root(), options_.key_field));
+                              input_.key.KeyOf(json.root(), records_));
     Mutation write;
     write.object = {options_.bucket, options_.prefix + key, Type::kJson};
     write.verb = crdt::Verb::kWrite;
     write.value = crdt::ToJson(json.root());
     for (const std::string& pointer : input_.atomic) {
-      if (crdt::FindByPointer(json.root(), pointer).ok())
-        write.elements.push_back(pointer);
+      if (!crdt::FindByPointer(json.root(), pointer).ok()) continue;
+      write.elements.push_back(pointer);
+      unused_atomic_.erase(pointer);
     }
     DOVETAIL_RETURN_IF_ERROR(crdt::Validate(write));
     DOVETAIL_RETURN_IF_ERROR(CheckIsNew(key, line));
@@ -98,9 +109,9 @@ class Importer {
     const replica::Hash128 hash = replica::HashBytes(key);
     const auto found = lines_.find({hash.high, hash.low});
     if (found != lines_.end()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("the key ", crdt::QuoteJson(key), " is also on line ",
-                       found->second, ", whose record is kept"));
+      return absl::InvalidArgumentError(absl::StrCat(
+          "the key ", crdt::QuoteJson(key), " is also on line ", found->second,
+          ", whose record is kept; --key-template makes unique keys"));
     }
     if (lines_.size() == kRememberedKeysMax) return absl::OkStatus();
     lines_[{hash.high, hash.low}] = line;
@@ -115,35 +126,13 @@ class Importer {
   const ImportOptions& input_;
   const Output& output_;
   BulkWrites writes_;
+  std::set<std::string> unused_atomic_;
+  // Bad ones count, so that correcting one does not renumber the others.
+  uint64_t records_ = 0;
   absl::flat_hash_map<std::pair<uint64_t, uint64_t>, uint64_t> lines_;
 };
 
 }  // namespace
-
-absl::StatusOr<std::string> KeyOfRecord(crdt::JsonValue& record,
-                                        const std::string& field) {
-  if (!record.is_object())
-    return absl::InvalidArgumentError("a record must be a JSON object");
-  const crdt::JsonValue* const value =
-      absl::StartsWith(field, "/")
-          ? crdt::FindByPointer(record, field).value_or(nullptr)
-          : record.Find(field);
-  if (value == nullptr) {
-    return absl::NotFoundError(
-        absl::StrCat("the record has no field ", crdt::QuoteJson(field),
-                     "; name the key's field with --key"));
-  }
-  const bool is_number =
-      !value->text.empty() &&
-      (value->text[0] == '-' ||
-       absl::ascii_isdigit(static_cast<unsigned char>(value->text[0])));
-  std::string key =
-      is_number ? std::string(value->text) : value->AsString().value_or("");
-  if (!key.empty()) return key;
-  return absl::InvalidArgumentError(
-      absl::StrCat("the key field ", crdt::QuoteJson(field),
-                   " must be a number or a string that is not empty"));
-}
 
 Exit ImportRecords(Caller& caller, const TransferOptions& options,
                    const ImportOptions& input, std::istream& in,

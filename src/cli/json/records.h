@@ -34,14 +34,21 @@ class RecordSplitter {
 std::unique_ptr<RecordSplitter> NewJsonSplitter(RecordSink sink);
 
 struct CsvOptions {
-  // The header is the first row that has this column.
-  std::string key;
+  // Without `header_line`, the header is the first row with these columns.
+  std::vector<std::string> keys;
+  uint64_t header_line = 0;
   std::string delimiter;  // empty: a comma, semicolon, tab or bar
   // All other columns are strings.
   std::vector<std::string> numbers;
   std::vector<std::string> booleans;
   // "." or ",". Only with it may numbers have thousands separators.
   std::string decimal;
+
+  // Whether the user has given any of them, except the keys.
+  bool IsSet() const {
+    return header_line != 0 || !delimiter.empty() || !numbers.empty() ||
+           !booleans.empty() || !decimal.empty();
+  }
 };
 
 // The first piece must contain the header. `notes` must outlive the result.

@@ -11,30 +11,30 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "crdt/json/value.h"
 #include "src/cli/commands.h"
+#include "src/cli/json/key_template.h"
 #include "src/cli/json/records.h"
+#include "src/cli/omissions.h"
 
 namespace dovetail::cli {
 
 struct TransferOptions {
   std::string bucket;
   std::string prefix;  // of the keys, before the value of the field
-  // The name of a member, or a JSON Pointer.
+  // For an export: the name of a member, or a JSON Pointer.
   std::string key_field;
   CallOptions call;
   std::ostream* progress = nullptr;
+  // If given, it takes the documents that an export cannot read.
+  Omissions* omissions = nullptr;
 };
-
-// The value of its key field. Errors: InvalidArgument; NotFound.
-absl::StatusOr<std::string> KeyOfRecord(crdt::JsonValue& record,
-                                        const std::string& field);
 
 struct ImportOptions {
   std::string input_name;
   std::optional<uint64_t> input_bytes;
   std::string format;  // "json" or "csv"; empty: by the first character
   std::string encoding;
+  KeyTemplate key;
   CsvOptions csv;
   std::vector<std::string> atomic;  // pointers, which a record may lack
   absl::Duration ttl;

@@ -24,20 +24,28 @@ The input is JSON lines, a JSON array of objects, or CSV with a header row. Each
 record replaces the document under its key, so an import can be repeated. Bad
 records are reported by line and skipped; the exit code is then 1.
   dovetail json import shop orders.jsonl --key number --prefix order:
-  dovetail json import shop stock.csv --key sku --number count,price --decimal ,)";
+  dovetail json import shop stock.csv --key sku --number count,price --decimal ,
+  dovetail json import shop prices.csv --key-template '{${symbol}}:${#}')";
 
 struct TransferWords {
   TransferOptions options;
   ImportOptions input;
   std::string import_key = "id";
+  std::string key_template;
   std::string file = "-";
   std::string ttl;
   bool as_array = false;
+  bool partial = false;
 };
 
 absl::StatusOr<Job> JsonImportJob(TransferWords words, const Streams& streams) {
   ImportOptions& input = words.input;
-  words.options.key_field = input.csv.key = words.import_key;
+  input.key = KeyTemplate::OfField(words.import_key);
+  if (!words.key_template.empty()) {
+    DOVETAIL_ASSIGN_OR_RETURN(input.key,
+                              KeyTemplate::Parse(words.key_template));
+  }
+  input.csv.keys = input.key.fields();
   if (!words.ttl.empty()) {
     DOVETAIL_ASSIGN_OR_RETURN(const auto ttl_ms, ParseTtl(words.ttl));
     input.ttl = absl::Milliseconds(ttl_ms);
@@ -79,8 +87,11 @@ absl::StatusOr<Job> JsonExportJob(TransferWords words, const Streams& streams) {
   }
   return [words, file](Caller& caller, const Output& output) {
     std::signal(SIGPIPE, SIG_IGN);
+    Omissions omissions(output.error);
+    TransferOptions options = words.options;
+    if (words.partial) options.omissions = &omissions;
     const absl::StatusOr<uint64_t> count = ExportRecords(
-        caller, words.options, words.as_array,
+        caller, options, words.as_array,
         file == nullptr ? output.out : file->stream(), output.error);
     const absl::Status status =
         count.ok() && file != nullptr ? file->Commit() : count.status();
@@ -89,16 +100,16 @@ absl::StatusOr<Job> JsonExportJob(TransferWords words, const Streams& streams) {
                    << "; the export is incomplete\n";
       return Exit::kFailed;
     }
-    if (*count == 0) {
+    if (*count == 0 && omissions.empty()) {
       output.error << "dovetail: note: no json documents were found in "
                    << crdt::Word(words.options.bucket) << "\n";
     }
-    if (file == nullptr) return Exit::kOk;
+    if (file == nullptr) return omissions.Finish();
     output.out << (output.json
-                       ? Dump({{"ok", true}, {"exported", *count}})
+                       ? Dump({{"ok", omissions.empty()}, {"exported", *count}})
                        : "exported " + console::Counted(*count, "document"))
                << "\n";
-    return Exit::kOk;
+    return omissions.Finish();
   };
 }
 
@@ -113,10 +124,17 @@ void AddImportOptions(CLI::App& command, TransferWords& words) {
   ImportOptions& input = words.input;
   command.add_option("FILE", words.file, "file to read; - is standard input")
       ->capture_default_str();
+  CLI::Option* const key =
+      command
+          .add_option("--key", words.import_key,
+                      "the field or column with the key, or a JSON Pointer")
+          ->capture_default_str();
   command
-      .add_option("--key", words.import_key,
-                  "the field or column with the key, or a JSON Pointer")
-      ->capture_default_str();
+      .add_option(
+          "--key-template", words.key_template,
+          "the key as text, in which ${FIELD} is a field, and ${#} the\n"
+          "number of the record")
+      ->excludes(key);
   command.add_option("--ttl", words.ttl,
                      "expire the documents after this duration");
   command
@@ -130,6 +148,10 @@ void AddImportOptions(CLI::App& command, TransferWords& words) {
                      "byte-order mark");
   command.add_option("--delimiter", input.csv.delimiter,
                      "CSV: a character, or tab; default: detected");
+  command
+      .add_option("--header-line", input.csv.header_line,
+                  "CSV: the line with the column names; default: detected")
+      ->check(CLI::PositiveNumber);
   command
       .add_option("--number", input.csv.numbers,
                   "CSV: columns with numbers; the default is strings")
@@ -161,9 +183,9 @@ void AddJsonTransferCommands(CLI::App& group, const SharedOptions& shared,
     const auto make_job = [&shared, &streams, words,
                            job_of]() -> absl::StatusOr<Job> {
       TransferWords given = *words;
-      for (std::string* word :
-           {&given.options.bucket, &given.options.prefix,
-            &given.options.key_field, &given.import_key, &given.file})
+      for (std::string* word : {&given.options.bucket, &given.options.prefix,
+                                &given.options.key_field, &given.import_key,
+                                &given.key_template, &given.file})
         Unguard(*word);
       DOVETAIL_RETURN_IF_ERROR(
           crdt::ValidateTarget({given.options.bucket, "k"}, {}));
@@ -182,6 +204,7 @@ void AddJsonTransferCommands(CLI::App& group, const SharedOptions& shared,
   exporter->add_option("--key", words->options.key_field,
                        "add the key, without the prefix, as this field");
   exporter->add_flag("--array", words->as_array, "print one JSON array");
+  exporter->add_flag("--partial", words->partial, kPartialHelp);
   exporter->add_option("--output", words->file,
                        "output file, created atomically on completion");
   add("convert", "copy maps to documents with their TTLs; the maps stay",

@@ -1,0 +1,156 @@
+#include "src/cli/json/csv_header.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "crdt/text.h"
+#include "src/cli/json/csv_parser.h"
+
+namespace dovetail::cli {
+namespace {
+
+constexpr uint64_t kLinesAboveHeaderMax = 50;
+
+// Empty if the first line is blank, or has a misplaced quote.
+CsvRow FirstRowOf(absl::string_view text, char delimiter) {
+  CsvParser parser(delimiter);
+  std::optional<CsvRow> row;
+  for (bool first = true; !row && !text.empty(); first = false) {
+    const absl::string_view line = TakeLine(text);
+    if ((first && absl::StripAsciiWhitespace(line).empty()) ||
+        !parser.Add(line))
+      return {};
+    row = parser.TakeRow();
+  }
+  if (!row && parser.Finish()) row = parser.TakeRow();
+  return Trimmed(row.value_or(CsvRow()));
+}
+
+size_t FilledCellsOf(const CsvRow& row) {
+  return row.size() - static_cast<size_t>(std::ranges::count(row, ""));
+}
+
+class HeaderSearch {
+ public:
+  HeaderSearch(absl::string_view text, const CsvOptions& options)
+      : options_(options),
+        delimiters_(options.delimiter.empty() ? ",;\t|" : options.delimiter) {
+    const uint64_t last = std::max(kLinesAboveHeaderMax, options.header_line);
+    for (uint64_t line = 1; !text.empty() && line <= last; ++line) {
+      const absl::string_view rest = text;
+      const absl::string_view its = absl::StripAsciiWhitespace(TakeLine(text));
+      if (!its.empty() && !absl::StartsWith(its, "sep=") && !IsCodeFence(its))
+        lines_.push_back({rest, line, delimiters_[0], !lines_.empty()});
+    }
+  }
+
+  absl::StatusOr<CsvHeader> Run() {
+    const bool skips_titles = options_.keys.empty() && HasSeveralColumns();
+    for (CsvHeader& header : lines_) {
+      const bool is_given = header.line == options_.header_line;
+      if (options_.header_line != 0 && !is_given) continue;
+      const size_t cells = FilledCellsOf(ChooseDelimiter(header));
+      if (cells == 0 || (cells == 1 && skips_titles && !is_given)) continue;
+      if (!is_given && IsInsideTable(header, cells)) return MayBeData(header);
+      return header;
+    }
+    return NoHeader();
+  }
+
+ private:
+  // The one that gives the most columns, among them those of the key. Returns
+  // that row, or an empty one.
+  CsvRow ChooseDelimiter(CsvHeader& header) const {
+    CsvRow best;
+    for (const char delimiter : delimiters_) {
+      const CsvRow row = FirstRowOf(header.rest, delimiter);
+      const auto has = [&row](const std::string& name) {
+        return std::ranges::count(row, name) > 0;
+      };
+      if (row.size() <= best.size() || !std::ranges::all_of(options_.keys, has))
+        continue;
+      best = row;
+      header.delimiter = delimiter;
+    }
+    return best;
+  }
+
+  bool HasSeveralColumns() const {
+    const auto is_wide = [this](CsvHeader line) {
+      return FilledCellsOf(ChooseDelimiter(line)) > 1;
+    };
+    return 2 * std::ranges::count_if(lines_, is_wide) >= std::ssize(lines_);
+  }
+
+  // Whether full rows of its width lead up to it, and no blank line. A cell of
+  // data can have the name of the key's column, as the language code "id" does.
+  bool IsInsideTable(const CsvHeader& header, size_t cells) const {
+    const CsvHeader& first = lines_.front();
+    const auto above = static_cast<size_t>(&header - &first);
+    if (above == 0 || cells < 2 || header.line - first.line != above)
+      return false;
+    const size_t width = FirstRowOf(header.rest, header.delimiter).size();
+    return FilledCellsOf(FirstRowOf(first.rest, header.delimiter)) == width &&
+           std::all_of(&first, &header, [&](const CsvHeader& line) {
+             return FirstRowOf(line.rest, header.delimiter).size() == width;
+           });
+  }
+
+  static std::string Quoted(const std::vector<std::string>& names) {
+    return absl::StrJoin(names, ", ", [](std::string* out, const auto& name) {
+      out->append(crdt::QuoteJson(name.substr(0, 100)));
+    });
+  }
+
+  absl::Status MayBeData(const CsvHeader& header) const {
+    const CsvHeader& first = lines_.front();
+    const CsvRow columns = FirstRowOf(first.rest, header.delimiter);
+    const auto likely = std::ranges::find_if(columns, [this](const auto& name) {
+      return !options_.keys.empty() &&
+             absl::EqualsIgnoreCase(name, options_.keys.front());
+    });
+    return absl::InvalidArgumentError(absl::StrCat(
+        "line ", header.line, " has the column ", Quoted(options_.keys),
+        ", but line ", first.line, " looks like the header; pass --key ",
+        crdt::Word(likely == columns.end() ? columns.front() : *likely),
+        ", or --header-line ", header.line));
+  }
+
+  absl::Status NoHeader() const {
+    if (options_.header_line != 0) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("line ", options_.header_line, " is no header",
+                       options_.keys.empty() ? "" : " with the column ",
+                       Quoted(options_.keys)));
+    }
+    const absl::string_view rest = lines_.empty() ? "" : lines_.front().rest;
+    const absl::string_view first = rest.substr(0, rest.find_first_of("\r\n"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        options_.keys.empty()
+            ? "there is no header row; name it with --header-line"
+            : absl::StrCat("no row has the column ", Quoted(options_.keys),
+                           "; name the key's column with --key"),
+        ", or pass --format json. The first line is ",
+        crdt::QuoteJson(first.substr(0, 200))));
+  }
+
+  const CsvOptions& options_;
+  const std::string delimiters_;
+  std::vector<CsvHeader> lines_;  // those with text
+};
+
+}  // namespace
+
+absl::StatusOr<CsvHeader> FindCsvHeader(absl::string_view text,
+                                        const CsvOptions& options) {
+  return HeaderSearch(text, options).Run();
+}
+
+}  // namespace dovetail::cli
