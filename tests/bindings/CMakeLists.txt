@@ -57,3 +57,5 @@ process_test("outside: the C library and the schemas" install_test.py Native)
 process_test("outside: the wheel" install_test.py FULL Python.test_wheel)
 process_test("outside: pip builds from git" install_test.py FULL SECONDS 1500
              Python.test_git)
+process_test("js: a page keeps the writes that it makes as it closes" js_test.py
+             FULL Browser.test_closing_pages)

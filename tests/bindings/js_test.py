@@ -95,6 +95,9 @@ class Browser(Installed):
     def test_failing_leaders(self):
         self.run_program("node", "leaders.test.mjs")
 
+    def test_closing_pages(self):
+        self.run_program("node", "closing.test.mjs")
+
     def test_the_example(self):
         example, = blocks("README.md", "js")
         (self.folder / "example.js").write_text(example)

@@ -62,14 +62,15 @@ export class Driver {
     });
   }
 
-  turn(): void {
+  /** `wallMs` replaces the device's time during this turn. */
+  turn(wallMs?: number): void {
     this.#isTurnDue = false;
     const input = this.#input.bytes;
     this.#input = new Writer();
     if (this.#isStopped || this.#hasTrapped) return;
     clearTimeout(this.#timer);
     try {
-      const output = new Reader(this.#instance.turn(input));
+      const output = new Reader(this.#instance.turn(input, wallMs));
       while (!output.isAtEnd) this.#take(output);
     } catch (cause) {
       this.#hasTrapped = true;

@@ -14,6 +14,7 @@ const BAD_DESCRIPTOR = 8;
 export class Instance {
   #exports!: Exports;
   #stderr = "";
+  #wallMs: number | undefined;
 
   static async create(host: Host): Promise<Instance> {
     const instance = new Instance();
@@ -25,8 +26,12 @@ export class Instance {
     return instance;
   }
 
-  /** Returns a copy of the output. After an error the instance is useless. */
-  turn(input: Uint8Array): Uint8Array {
+  /**
+   * Returns a copy of the output. After an error the instance is useless.
+   * `wallMs` replaces the device's time during this turn.
+   */
+  turn(input: Uint8Array, wallMs?: number): Uint8Array {
+    this.#wallMs = wallMs;
     try {
       const at = this.#exports.dovetail_input(input.length);
       this.#bytes(at, input.length).set(input);
@@ -57,7 +62,7 @@ export class Instance {
       clock_time_get: (clock: number, _precision: bigint, at: number) => {
         const nanoseconds =
           clock === REALTIME_CLOCK
-            ? BigInt(Date.now()) * 1_000_000n
+            ? BigInt(this.#wallMs ?? Date.now()) * 1_000_000n
             : BigInt(Math.round(performance.now() * 1e6));
         this.#view().setBigUint64(at, nanoseconds, true);
         return 0;

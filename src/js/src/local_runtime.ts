@@ -27,6 +27,11 @@ const RESTART_PAUSE_MAX_MS = 5_000;
 const TROUBLE_SHOWN_MS = 60_000;
 const ROOM_CHECK_MS = 1_000;
 
+interface LocalCallOptions extends CallOptions {
+  /** The device's time when the call was made, if that was in an earlier run. */
+  wallMs?: number | undefined;
+}
+
 interface Call {
   writes: boolean;
   resolve(reply: Reply): void;
@@ -85,7 +90,7 @@ export class LocalRuntime extends Runtime {
     return isRecent || this.#isDiskFull ? message : "";
   }
 
-  async call(message: Writer, options: CallOptions = {}): Promise<Reply> {
+  async call(message: Writer, options: LocalCallOptions = {}): Promise<Reply> {
     options.signal?.throwIfAborted();
     if (this.#closing !== undefined) throw closedError();
     const ask = async (): Promise<Reply> =>
@@ -111,6 +116,15 @@ export class LocalRuntime extends Runtime {
 
   get isClosed(): boolean {
     return this.#isStopped;
+  }
+
+  get takesRequests(): boolean {
+    return this.#closing === undefined;
+  }
+
+  /** Shows a failure that no caller can be told of in `trouble`, for a while. */
+  reportTrouble(message: string): void {
+    this.#failure = { ...this.#failure, message, atMs: performance.now() };
   }
 
   /** Runs the timers that are due, which a browser delays in a hidden tab. */
@@ -171,7 +185,7 @@ export class LocalRuntime extends Runtime {
   #ask(
     driver: Driver,
     message: Writer,
-    { writes = false, signal, writeId }: CallOptions = {},
+    { writes = false, signal, writeId, wallMs }: LocalCallOptions = {},
   ): Promise<Reply> {
     const stored = writeId && this.#host.log?.replyTo?.(writeId);
     if (stored) return Promise.resolve(readReply(stored));
@@ -179,8 +193,11 @@ export class LocalRuntime extends Runtime {
     const reply = new Promise<Reply>((resolve, reject) => {
       this.#calls.set(id, { writes, resolve, reject });
     });
+    // Earlier input must not see that time.
+    if (wallMs !== undefined) driver.turn();
     driver.send(Input.Request, id).data(message.bytes);
     if (writeId && !this.#isDiskFull) driver.storeReply(id, writeId);
+    if (wallMs !== undefined) driver.turn(wallMs);
     if (signal === undefined) return reply;
     const abort = (): void => {
       this.#calls.get(id)?.reject(signal.reason);

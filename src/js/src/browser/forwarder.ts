@@ -8,7 +8,7 @@ import {
   type DovetailError,
 } from "../errors.js";
 import { readReply, type Reply } from "../protocol.js";
-import type { Body, RequestKind, Response } from "./messages.js";
+import type { Body, Request, RequestKind, Response } from "./messages.js";
 
 export interface Forwarded {
   readonly kind: RequestKind;
@@ -19,6 +19,7 @@ export interface Forwarded {
 
 interface Entry extends Forwarded {
   sends: number;
+  isInOutbox: boolean;
 }
 
 export class Forwarder {
@@ -37,16 +38,32 @@ export class Forwarder {
     return this.#calls.size > 0;
   }
 
+  get term(): string | undefined {
+    return this.#term;
+  }
+
   /** Returns the function that cancels it. */
   add(request: Forwarded): () => void {
     const id = ++this.#lastId;
-    const entry = { ...request, sends: 0 };
+    const entry = { ...request, sends: 0, isInOutbox: false };
     const all = request.kind === "stream" ? this.#streams : this.#calls;
     all.set(id, entry);
     this.#send(id, entry);
     return () => {
       if (all.delete(id)) this.#post({ type: "cancel", id });
     };
+  }
+
+  /** Returns each unanswered write once. From then on it counts as sent. */
+  takeForOutbox(): Pick<Request, "id" | "settled" | "bytes">[] {
+    const writes = [];
+    for (const [id, entry] of this.#calls) {
+      if (entry.kind !== "write" || entry.isInOutbox) continue;
+      entry.isInOutbox = true;
+      ++entry.sends;
+      writes.push({ id, settled: this.#settledBefore(id), bytes: entry.bytes });
+    }
+    return writes;
   }
 
   setTerm(term: string | undefined): void {
@@ -106,17 +123,21 @@ export class Forwarder {
   #send(id: number, entry: Entry): void {
     const term = this.#term;
     if (term === undefined) return;
-    while (this.#oldestId < id && !this.#calls.has(this.#oldestId))
-      ++this.#oldestId;
     const { kind, bytes } = entry;
     ++entry.sends;
     this.#post({
       type: "request",
       term,
       id,
-      settled: this.#oldestId,
+      settled: this.#settledBefore(id),
       kind,
       bytes,
     });
+  }
+
+  #settledBefore(id: number): number {
+    while (this.#oldestId < id && !this.#calls.has(this.#oldestId))
+      ++this.#oldestId;
+    return this.#oldestId;
   }
 }

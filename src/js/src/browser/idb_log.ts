@@ -132,8 +132,7 @@ export class IdbLog implements Log {
         dropBefore = this.#snapshotBegin;
       }
     }
-    const kept =
-      dropBefore === undefined ? [] : await this.#receiptsOfOpenTabs();
+    const kept = dropBefore === undefined ? [] : await this.#neededReceipts();
     try {
       await this.#append(
         { parts, receipts: encodeReceipts([...kept, ...receipts]) },
@@ -151,6 +150,10 @@ export class IdbLog implements Log {
 
   replyTo(write: WriteId): Uint8Array | undefined {
     return this.#receipts.replyTo(write);
+  }
+
+  isSettled(write: WriteId): boolean {
+    return this.#receipts.isSettled(write);
   }
 
   async hasRoom(): Promise<boolean> {
@@ -280,8 +283,8 @@ export class IdbLog implements Log {
     await completionOf(transaction);
   }
 
-  async #receiptsOfOpenTabs(): Promise<Receipt[]> {
-    this.#receipts.keepOnly(await this.#presence.openTabs());
+  async #neededReceipts(): Promise<Receipt[]> {
+    this.#receipts.dropOld(await this.#presence.openTabs());
     return this.#receipts.all();
   }
 

@@ -8,7 +8,9 @@ import { withTimeout } from "../login.js";
 import { request, Writer, type Reply } from "../protocol.js";
 import { IdbLog } from "./idb_log.js";
 import type { Body, Message, Request } from "./messages.js";
+import type { OutboxEntry } from "./outbox.js";
 import { randomId, type Presence } from "./presence.js";
+import { TabWrites, type WriteTime } from "./tab_writes.js";
 
 export interface EdgeSetup {
   /** Of the database, the locks and the channel. */
@@ -30,6 +32,9 @@ export class Leader {
   readonly #ended = new AbortController();
   readonly #tabs = new Map<string, Running>();
   #runtime: LocalRuntime | undefined; // while it takes requests
+  #writes: TabWrites | undefined; // once the edge is open
+  /** After a login, an earlier time would look like a clock that was set back. */
+  #outboxTime: WriteTime = "when it was made";
   #store: string | undefined;
   #deferred: Message[] | undefined; // during a wipe
   #wipingTab = "";
@@ -104,8 +109,11 @@ export class Leader {
       this.#deferred.push(message);
     } else if (message.type === "cancel") {
       this.#tabs.get(message.from)?.get(message.id)?.();
+    } else if (message.type === "outbox" && message.term === this.#term) {
+      void this.#applyOutbox(message.from, message.entries);
     } else if (message.type === "request" && message.term === this.#term) {
-      if (this.#runtime) this.#start(this.#runtime, message.from, message);
+      if (this.#runtime && this.#writes)
+        this.#start(this.#runtime, this.#writes, message.from, message);
     }
   }
 
@@ -129,6 +137,7 @@ export class Leader {
       return;
     }
     this.#runtime = runtime;
+    this.#writes = new TabWrites(runtime, log);
     this.#store = log.id;
     this.#announce();
   }
@@ -151,7 +160,12 @@ export class Leader {
     return running;
   }
 
-  #start(runtime: LocalRuntime, tab: string, asked: Request): void {
+  #start(
+    runtime: LocalRuntime,
+    writes: TabWrites,
+    tab: string,
+    asked: Request,
+  ): void {
     const { id, kind, settled } = asked;
     const running = this.#runningOf(tab);
     const message = new Writer().raw(asked.bytes);
@@ -183,18 +197,21 @@ export class Leader {
       if (kind === "sync") this.#latestTab = tab;
       const canceller = kind === "sync" ? new AbortController() : undefined;
       running.set(id, () => canceller?.abort());
-      const writeId = kind === "write" ? { tab, id, settled } : undefined;
-      void runtime
-        .call(message, {
-          writes: kind === "write",
-          writeId,
-          signal: canceller?.signal,
-        })
+      const call =
+        kind === "write"
+          ? writes.apply({ tab, id, settled }, asked.bytes)
+          : runtime.call(message, { signal: canceller?.signal });
+      void call
         .then(reply, (error: unknown) => {
           if (this.#runtime !== undefined) respond(statusOf(error));
         })
         .finally(() => running.delete(id));
     }
+  }
+
+  async #applyOutbox(to: string, entries: OutboxEntry[]): Promise<void> {
+    const writes = await this.#writes?.applyOutbox(entries, this.#outboxTime);
+    if (writes) this.#post({ type: "outbox applied", to, writes });
   }
 
   /** The tab that has asked learns of its success by being evicted. */
@@ -227,6 +244,7 @@ export class Leader {
   }
 
   async #token(): Promise<string> {
+    this.#outboxTime = "now";
     const to = this.#latestTab;
     if (to !== this.#presence.tab && this.#tabs.has(to)) {
       const given = new Promise<string | undefined>(

@@ -1,5 +1,7 @@
 // What the tabs of one edge tell each other over a BroadcastChannel.
 import type { Status } from "../errors.js";
+import type { WriteId } from "../host.js";
+import type { OutboxEntry } from "./outbox.js";
 
 /** That of package.json. Tabs of two versions never serve each other. */
 export const VERSION = "0.4.0";
@@ -41,6 +43,8 @@ export type Body =
   | Announcement
   | Response
   | { type: "ping" }
+  | { type: "outbox"; term: string; entries: OutboxEntry[] }
+  | { type: "outbox applied"; to: string; writes: WriteId[] }
   | { type: "cancel"; id: number }
   | { type: "need token"; to: string }
   | { type: "token"; token: string | undefined };

@@ -28,12 +28,18 @@ export function* decodeReceipts(bytes: Uint8Array): Generator<Receipt> {
   }
 }
 
+// A closed tab's writes can still arrive from the outbox. That may also happen
+// twice, because browsers write changes of localStorage to disk seconds later.
+const CLOSED_TABS_MAX = 16;
+
 export class Receipts {
+  /** The tab that has written last is the last. */
   readonly #byTab = new Map<string, Map<number, Receipt>>();
 
   add(receipt: Receipt): void {
     const { tab, id, settled } = receipt.write;
     const its = this.#byTab.get(tab) ?? new Map<number, Receipt>();
+    this.#byTab.delete(tab);
     this.#byTab.set(tab, its.set(id, receipt));
     // They were added in the order of their ids.
     for (const old of its.keys()) {
@@ -46,10 +52,18 @@ export class Receipts {
     return this.#byTab.get(tab)?.get(id)?.reply;
   }
 
-  keepOnly(tabs: ReadonlySet<string>): void {
-    for (const tab of this.#byTab.keys()) {
-      if (!tabs.has(tab)) this.#byTab.delete(tab);
+  /** Whether its tab no longer waits for it, so that its receipt may be gone. */
+  isSettled({ tab, id }: WriteId): boolean {
+    for (const { write } of this.#byTab.get(tab)?.values() ?? []) {
+      if (id < write.settled) return true;
     }
+    return false;
+  }
+
+  dropOld(openTabs: ReadonlySet<string>): void {
+    const closed = [...this.#byTab.keys()].filter((it) => !openTabs.has(it));
+    for (const tab of closed.slice(0, -CLOSED_TABS_MAX))
+      this.#byTab.delete(tab);
   }
 
   all(): Receipt[] {

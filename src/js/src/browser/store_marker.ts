@@ -1,6 +1,7 @@
 // Remembers in localStorage which IndexedDB database an edge last had. Chromium
 // evicts and resets IndexedDB without touching localStorage, so a different
 // database at the next start shows that data was lost.
+import { withStorage } from "./local_storage.js";
 
 export class StoreMarker {
   readonly #key: string;
@@ -34,15 +35,5 @@ export class StoreMarker {
 
   #read(): string | undefined {
     return withStorage((storage) => storage.getItem(this.#key)) ?? undefined;
-  }
-}
-
-/** Workers have no localStorage, and a page's may be full or blocked. */
-function withStorage<T>(use: (storage: Storage) => T): T | undefined {
-  try {
-    return typeof document === "undefined" ? undefined : use(localStorage);
-  } catch (error) {
-    if (error instanceof DOMException) return undefined;
-    throw error;
   }
 }

@@ -5,6 +5,7 @@ import {
   DataLoss,
   FailedPrecondition,
   reportUncaught,
+  ResourceExhausted,
   statusOf,
   type DovetailError,
 } from "../errors.js";
@@ -20,6 +21,7 @@ import {
   type Body,
   type Message,
 } from "./messages.js";
+import { Outbox } from "./outbox.js";
 import { Presence } from "./presence.js";
 import { StoreMarker } from "./store_marker.js";
 
@@ -41,6 +43,7 @@ export class Tab extends Runtime {
   readonly #setup: EdgeSetup;
   readonly #presence: Presence;
   readonly #marker: StoreMarker;
+  readonly #outbox: Outbox;
   readonly #channel: BroadcastChannel;
   readonly #election: Election;
   readonly #forwarder = new Forwarder(this.#post.bind(this));
@@ -48,6 +51,7 @@ export class Tab extends Runtime {
   #leader: Leader | undefined; // of this tab
   #store: string | undefined;
   #trouble = "";
+  #isSuspended = false; // the page may never run another task
   #ended: DovetailError | undefined;
   #closing: Promise<void> | undefined;
   #onEvicted: (() => void) | undefined; // during a wipe by this tab
@@ -58,6 +62,7 @@ export class Tab extends Runtime {
     this.#presence = new Presence(setup.name);
     this.#marker = new StoreMarker(setup.name);
     this.#store = this.#marker.store;
+    this.#outbox = new Outbox(setup.name);
     this.#channel = new BroadcastChannel(setup.name);
     this.#election = new Election(setup.name, {
       lead: this.#lead.bind(this),
@@ -114,6 +119,7 @@ export class Tab extends Runtime {
       if (settled)
         signal.addEventListener("abort", abort, { signal: settled.signal });
     });
+    if (this.#isSuspended) this.#fillOutbox();
     try {
       return await (writes ? this.keepOpenFor(reply) : reply);
     } finally {
@@ -180,6 +186,7 @@ export class Tab extends Runtime {
 
   #endAfterWipe(): void {
     this.#marker.remove(this.#store);
+    if (this.#store !== undefined) this.#outbox.clear(this.#store);
     const wiped = this.#onEvicted;
     wiped?.();
     this.#end(
@@ -225,6 +232,30 @@ export class Tab extends Runtime {
     else this.#forwarder.failCalls(error);
   }
 
+  // --- The outbox ---
+
+  /** Also if another tab leads, because that one may be closing too. */
+  #fillOutbox(): void {
+    const { tab } = this.#presence;
+    for (const write of this.#forwarder.takeForOutbox()) {
+      const entry = { ...write, tab, store: this.#store, atMs: Date.now() };
+      if (this.#outbox.add(entry)) continue;
+      // It is not rejected, because it still applies if the page is resumed.
+      reportUncaught(
+        new ResourceExhausted(
+          "cannot keep a write as the page closes: localStorage is full or blocked",
+        ),
+      );
+    }
+  }
+
+  /** Every page does this, because a leader in a worker cannot read the outbox. */
+  #sendOutbox(term = this.#forwarder.term): void {
+    if (term === undefined) return;
+    const entries = this.#outbox.takeNew();
+    if (entries.length > 0) this.#post({ type: "outbox", term, entries });
+  }
+
   // --- Messages and events ---
 
   #listen(): void {
@@ -237,10 +268,14 @@ export class Tab extends Runtime {
       target.addEventListener(type, listener, { signal });
     };
     const suspend = (): void => {
+      this.#isSuspended = true;
+      this.#fillOutbox();
       this.#leader?.abandon("end the writer");
       this.#election.leave();
     };
     const resume = (): void => {
+      this.#isSuspended = false;
+      this.#sendOutbox();
       this.#election.enter();
     };
     this.#channel.onmessage = ({ data }: MessageEvent<Message>) => {
@@ -252,13 +287,17 @@ export class Tab extends Runtime {
     on(globalThis, "pageshow", resume);
     on(document, "freeze", suspend);
     on(document, "resume", resume);
+    const onStorage = (event: StorageEvent): void => {
+      if (this.#outbox.isAdded(event)) this.#sendOutbox();
+    };
+    addEventListener("storage", onStorage, { signal });
   }
 
   #post(body: Body): void {
     if (this.#ended !== undefined) return;
     const { tab } = this.#presence;
     const message: Message = { ...body, from: tab, version: VERSION };
-    const isForLeader = body.type === "request" || body.type === "cancel";
+    const isForLeader = ["request", "cancel", "outbox"].includes(body.type);
     const isLocal = isForLeader
       ? this.#leader !== undefined
       : "to" in body && body.to === tab;
@@ -278,6 +317,9 @@ export class Tab extends Runtime {
       if (message.to !== this.#presence.tab) return;
       this.#trouble = message.trouble;
       this.#forwarder.onResponse(message);
+    } else if (message.type === "outbox applied") {
+      if (message.to === this.#presence.tab)
+        this.#outbox.remove(message.writes);
     } else if (message.type === "need token") {
       if (message.to === this.#presence.tab) void this.#giveToken();
     } else {
@@ -306,6 +348,11 @@ export class Tab extends Runtime {
       this.#forwarder.failCalls(clearedError(), (wasSentWrite) => wasSentWrite);
       this.#forwarder.setTerm(undefined);
       this.onCleared();
+    }
+    if (term !== this.#forwarder.term) {
+      // Before this tab's requests, which must see those writes.
+      this.#outbox.forgetTaken();
+      if (term !== undefined) this.#sendOutbox(term);
     }
     this.#forwarder.setTerm(term);
   }
