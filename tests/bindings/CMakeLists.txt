@@ -59,3 +59,5 @@ process_test("outside: pip builds from git" install_test.py FULL SECONDS 1500
              Python.test_git)
 process_test("js: a page keeps the writes that it makes as it closes" js_test.py
              FULL Browser.test_closing_pages)
+process_test("js: a rejected token is replaced" js_test.py FULL
+             Browser.test_rejected_tokens)

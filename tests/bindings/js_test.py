@@ -98,6 +98,9 @@ class Browser(Installed):
     def test_closing_pages(self):
         self.run_program("node", "closing.test.mjs")
 
+    def test_rejected_tokens(self):
+        self.run_program("node", "logins.test.mjs")
+
     def test_the_example(self):
         example, = blocks("README.md", "js")
         (self.folder / "example.js").write_text(example)

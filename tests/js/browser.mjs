@@ -76,6 +76,7 @@ export async function newPage(t, browser, url) {
 /**
  * Gives the page the globals `dovetail`, `db`, `notes`, `mine` (the user's
  * prefix), `until`, `failure` and `getToken`, which can be replaced.
+ * `rejected` is what the latest request for a token has said.
  */
 export function openIn(page, user, options = {}) {
   const open = async (user, options) => {
@@ -97,7 +98,10 @@ export function openIn(page, user, options = {}) {
     g.dovetail = await import("dovetail");
     g.db = await dovetail.openEdge("test", {
       user,
-      token: () => getToken(),
+      token: (request) => {
+        g.rejected = request?.rejected;
+        return getToken();
+      },
       ...options,
     });
     g.notes = db.bucket("notes");

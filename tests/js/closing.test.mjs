@@ -41,7 +41,8 @@ function listen(page, when) {
         if (!globalThis.drafts) return;
         notes.counter(key("counter")).add(1);
         notes.list(key("list")).pushBack("first");
-        notes.list(key("list")).pushBack("second");
+        notes.list(key("list")).pushBack("third");
+        notes.list(key("list")).insert(1, "second");
         notes.json(key("set")).write({ text: "" });
         notes.json(key("set")).set("/text", "set");
         const draft = globalThis.drafts[`${type} ${when}`];
@@ -86,7 +87,14 @@ async function expectSaved(page) {
     }, name);
     deepEqual(
       [name, ...values],
-      [name, 1, ["first", "second"], { text: "set" }, { text: "saved" }, 1],
+      [
+        name,
+        1,
+        ["first", "second", "third"],
+        { text: "set" },
+        { text: "saved" },
+        1,
+      ],
     );
   }
 }

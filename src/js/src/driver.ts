@@ -9,6 +9,7 @@ import { Event, Input, Reader, Writer } from "./protocol.js";
 
 export interface DriverEvents {
   reply(id: number, bytes: Uint8Array): void;
+  token(): Promise<string>;
   /** Once. With a NoEffect, no unanswered request has stored anything. */
   failed(error: unknown): void;
 }
@@ -155,7 +156,7 @@ export class Driver {
   }
 
   #getToken(id: number): void {
-    this.#host.token().then(
+    this.#events.token().then(
       (token) => this.send(Input.Token, id).number(true).data(token),
       (error: unknown) =>
         this.send(Input.Token, id).number(false).data(messageOf(error)),

@@ -55,8 +55,11 @@ export interface Host {
   readonly log: Log | undefined;
   /** It calls nothing before it has returned, and does not throw. */
   dial(address: Address, events: SocketEvents): Socket;
-  /** The end user's. It settles within seconds. */
-  token(): Promise<string>;
+  /**
+   * The end user's. It settles within seconds. `rejected`: the cluster has
+   * rejected the token that it last returned.
+   */
+  token(rejected: boolean): Promise<string>;
   /** In a later task, without the least delay of a timer. */
   soon(task: () => void): void;
   fillRandom(bytes: Uint8Array): void;

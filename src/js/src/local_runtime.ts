@@ -22,6 +22,7 @@ import {
   type Reply,
 } from "./protocol.js";
 import { Runtime, type CallOptions, type Closing } from "./runtime.js";
+import { TokenFeedback } from "./token_feedback.js";
 
 const RESTART_PAUSE_MAX_MS = 5_000;
 const TROUBLE_SHOWN_MS = 60_000;
@@ -210,8 +211,7 @@ export class LocalRuntime extends Runtime {
     });
   }
 
-  #onReply(id: number, bytes: Uint8Array): void {
-    const reply = readReply(bytes);
+  #onReply(id: number, reply: Reply): void {
     this.#calls.get(id)?.resolve(reply);
     this.#calls.delete(id);
     const stream = this.#streams.get(id);
@@ -246,8 +246,14 @@ export class LocalRuntime extends Runtime {
     await this.#host.log?.load((record) => {
       replay(instance, record);
     });
+    const tokens = new TokenFeedback(this.#host);
     const driver: Driver = new Driver(instance, this.#host, {
-      reply: this.#onReply.bind(this),
+      reply: (id, bytes) => {
+        const reply = readReply(bytes);
+        tokens.onReply(reply);
+        this.#onReply(id, reply);
+      },
+      token: () => tokens.nextToken((message) => this.#ask(driver, message)),
       failed: (error) => {
         this.#onFailed(driver, error);
       },

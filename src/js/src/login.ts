@@ -1,9 +1,14 @@
 // How end users reach a web port: over a WebSocket, with a token.
 import { InvalidArgument, messageOf } from "./errors.js";
-import type { Socket, SocketEvents } from "./host.js";
+import type { Host, Socket, SocketEvents } from "./host.js";
+
+export interface TokenRequest {
+  /** The token that the function last returned was rejected; bypass any cache. */
+  readonly rejected: boolean;
+}
 
 /** Returns a JWT that is valid now. It is called again before that expires. */
-export type GetToken = () => Token | Promise<Token>;
+export type GetToken = (request: TokenRequest) => Token | Promise<Token>;
 type Token = string | null | undefined;
 
 export interface WebOptions {
@@ -50,12 +55,12 @@ export function withTimeout<T>(
 }
 
 /** Concurrent logins share one call, since a refresh token works only once. */
-export function tokenSource({ token }: WebOptions): () => Promise<string> {
+export function tokenSource({ token }: WebOptions): Host["token"] {
   let running: Promise<string> | undefined;
-  const get = async (): Promise<string> => {
+  const get = async (rejected: boolean): Promise<string> => {
     let given: unknown;
     try {
-      given = await token?.();
+      given = await token?.({ rejected });
     } catch (cause) {
       throw new Error(`the token function has failed: ${messageOf(cause)}`, {
         cause,
@@ -64,9 +69,9 @@ export function tokenSource({ token }: WebOptions): () => Promise<string> {
     if (typeof given === "string" && given !== "") return given;
     throw new Error("there is no token");
   };
-  return () =>
+  return (rejected) =>
     (running ??= withTimeout(
-      get(),
+      get(rejected),
       TOKEN_TIMEOUT_MS,
       "the token function has timed out",
     ).finally(() => (running = undefined)));

@@ -4,12 +4,12 @@
 import { statusOf, type Status } from "../errors.js";
 import type { Host } from "../host.js";
 import { LocalRuntime } from "../local_runtime.js";
-import { withTimeout } from "../login.js";
 import { request, Writer, type Reply } from "../protocol.js";
 import { IdbLog } from "./idb_log.js";
 import type { Body, Message, Request } from "./messages.js";
 import type { OutboxEntry } from "./outbox.js";
 import { randomId, type Presence } from "./presence.js";
+import { TabTokens } from "./tab_tokens.js";
 import { TabWrites, type WriteTime } from "./tab_writes.js";
 
 export interface EdgeSetup {
@@ -22,12 +22,11 @@ export interface EdgeSetup {
 /** What cancels each request of a tab that is under way, by id. */
 type Running = Map<number, () => void>;
 
-const OTHER_TAB_TOKEN_TIMEOUT_MS = 3_000;
-
 export class Leader {
   readonly #setup: EdgeSetup;
   readonly #presence: Presence;
   readonly #post: (body: Body) => void;
+  readonly #tokens: TabTokens;
   readonly #term = randomId();
   readonly #ended = new AbortController();
   readonly #tabs = new Map<string, Running>();
@@ -38,9 +37,6 @@ export class Leader {
   #store: string | undefined;
   #deferred: Message[] | undefined; // during a wipe
   #wipingTab = "";
-  /** Where the user has most likely logged in last. */
-  #latestTab: string;
-  #takeToken: ((token: string | undefined) => void) | undefined;
 
   constructor(
     setup: EdgeSetup,
@@ -50,7 +46,12 @@ export class Leader {
     this.#setup = setup;
     this.#presence = presence;
     this.#post = post;
-    this.#latestTab = presence.tab;
+    this.#tokens = new TabTokens(presence.tab, {
+      own: (rejected) => setup.host.token(rejected),
+      ask: (to, rejected) => {
+        post({ type: "need token", to, rejected });
+      },
+    });
   }
 
   /** Resolves when the term has ended. Rejects if the edge cannot be opened. */
@@ -104,7 +105,7 @@ export class Leader {
       this.#runtime?.runTimers();
       this.#announce();
     } else if (message.type === "token") {
-      this.#takeToken?.(message.token);
+      this.#tokens.onToken(message.from, message.token);
     } else if (this.#deferred !== undefined) {
       this.#deferred.push(message);
     } else if (message.type === "cancel") {
@@ -152,10 +153,11 @@ export class Leader {
     if (known !== undefined) return known;
     const running: Running = new Map();
     this.#tabs.set(tab, running);
-    this.#latestTab = tab;
+    this.#tokens.prefer(tab);
     this.#presence.watch(tab, this.#ended.signal, () => {
       for (const cancel of running.values()) cancel();
       this.#tabs.delete(tab);
+      this.#tokens.forget(tab);
     });
     return running;
   }
@@ -194,7 +196,7 @@ export class Leader {
         stop();
       });
     } else if (!running.has(id)) {
-      if (kind === "sync") this.#latestTab = tab;
+      if (kind === "sync") this.#tokens.prefer(tab);
       const canceller = kind === "sync" ? new AbortController() : undefined;
       running.set(id, () => canceller?.abort());
       const call =
@@ -243,21 +245,8 @@ export class Leader {
     }
   }
 
-  async #token(): Promise<string> {
+  #token(rejected: boolean): Promise<string> {
     this.#outboxTime = "now";
-    const to = this.#latestTab;
-    if (to !== this.#presence.tab && this.#tabs.has(to)) {
-      const given = new Promise<string | undefined>(
-        (resolve) => (this.#takeToken = resolve),
-      );
-      this.#post({ type: "need token", to });
-      const token = await withTimeout(
-        given,
-        OTHER_TAB_TOKEN_TIMEOUT_MS,
-        "",
-      ).catch(() => undefined);
-      if (token !== undefined) return token;
-    }
-    return this.#setup.host.token();
+    return this.#tokens.next(rejected);
   }
 }

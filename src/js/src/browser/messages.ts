@@ -46,7 +46,7 @@ export type Body =
   | { type: "outbox"; term: string; entries: OutboxEntry[] }
   | { type: "outbox applied"; to: string; writes: WriteId[] }
   | { type: "cancel"; id: number }
-  | { type: "need token"; to: string }
+  | { type: "need token"; to: string; rejected: boolean }
   | { type: "token"; token: string | undefined };
 
 /** Every version must keep `type: "ping"` and `version`. */

@@ -321,7 +321,8 @@ export class Tab extends Runtime {
       if (message.to === this.#presence.tab)
         this.#outbox.remove(message.writes);
     } else if (message.type === "need token") {
-      if (message.to === this.#presence.tab) void this.#giveToken();
+      if (message.to === this.#presence.tab)
+        void this.#giveToken(message.rejected);
     } else {
       this.#leader?.handle(message);
     }
@@ -357,9 +358,9 @@ export class Tab extends Runtime {
     this.#forwarder.setTerm(term);
   }
 
-  async #giveToken(): Promise<void> {
-    // The leader then tries its own function, and reports that one's error.
-    const token = await this.#setup.host.token().catch(() => undefined);
+  async #giveToken(rejected: boolean): Promise<void> {
+    // The leader then asks the other tabs, and reports its own function's error.
+    const token = await this.#setup.host.token(rejected).catch(() => undefined);
     this.#post({ type: "token", token });
   }
 }
