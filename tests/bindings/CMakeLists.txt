@@ -61,3 +61,5 @@ process_test("js: a page keeps the writes that it makes as it closes" js_test.py
              FULL Browser.test_closing_pages)
 process_test("js: a rejected token is replaced" js_test.py FULL
              Browser.test_rejected_tokens)
+process_test("js: an edge that cannot open can be deleted" js_test.py FULL
+             Browser.test_damaged_edges)

@@ -101,6 +101,9 @@ class Browser(Installed):
     def test_rejected_tokens(self):
         self.run_program("node", "logins.test.mjs")
 
+    def test_damaged_edges(self):
+        self.run_program("node", "damage.test.mjs")
+
     def test_the_example(self):
         example, = blocks("README.md", "js")
         (self.folder / "example.js").write_text(example)

@@ -3,6 +3,8 @@
 import { Driver } from "./driver.js";
 import {
   closedError,
+  DataLoss,
+  errorOf,
   messageOf,
   NoEffect,
   OutcomeUnknown,
@@ -44,13 +46,21 @@ interface Stream {
   take(reply: Reply): void;
 }
 
+/** The module does not know how an application deletes an edge. */
+function checkOpened(reply: Reply): void {
+  if (reply.code === 0) return;
+  const error = errorOf(reply);
+  if (!(error instanceof DataLoss)) throw error;
+  throw new DataLoss(`${error.message}; call deleteEdge() to start over`);
+}
+
 /** Throws if the module refuses the record, before the log has written anything. */
 function replay(instance: Instance, record: Uint8Array): void {
   const input = new Writer().number(Input.Record).data(record);
   const output = new Reader(instance.turn(input.bytes));
   if (output.isAtEnd || (output.number() as Event) !== Event.Reply) return;
   output.number(); // the id
-  checked(readReply(output.bytes()));
+  checkOpened(readReply(output.bytes()));
 }
 
 export class LocalRuntime extends Runtime {
@@ -260,7 +270,7 @@ export class LocalRuntime extends Runtime {
     });
     driver.send(Input.DiskFull, Number(this.#isDiskFull));
     try {
-      checked(await this.#ask(driver, new Writer().raw(this.#opening)));
+      checkOpened(await this.#ask(driver, new Writer().raw(this.#opening)));
       if (this.#isStopped) throw closedError();
     } catch (error) {
       await driver.stop();

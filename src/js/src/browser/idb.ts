@@ -1,5 +1,6 @@
 // The IndexedDB database of an edge, with promises.
 import {
+  DataLoss,
   DovetailError,
   FailedPrecondition,
   messageOf,
@@ -22,6 +23,25 @@ export function outdatedError(): DovetailError {
   );
 }
 
+export function damageError(what: string, cause?: unknown): DovetailError {
+  return new DataLoss(
+    `${what}, and any pending writes are lost; call deleteEdge() to start over`,
+    { cause },
+  );
+}
+
+/** A failure to read that no retry can repair. */
+function isDamage(error: unknown): boolean {
+  return (
+    // Chromium keeps large values in separate files, which disk cleaners delete.
+    isNamed(error, "NotReadableError") ||
+    // Its older versions report that with this message, under various names.
+    /Failed to read large IndexedDB value/.test(messageOf(error)) ||
+    // An object store is missing.
+    isNamed(error, "NotFoundError")
+  );
+}
+
 /** Chromium aborts the creation of a database without saying that it has no room. */
 export function openingError(cause: unknown): DovetailError {
   if (!isNamed(cause, "AbortError")) return storageError(cause);
@@ -35,6 +55,10 @@ export function openingError(cause: unknown): DovetailError {
 export function storageError(cause: unknown): DovetailError {
   if (cause instanceof DovetailError) return cause;
   if (isNamed(cause, "VersionError")) return outdatedError();
+  if (isDamage(cause)) {
+    const what = `the edge's IndexedDB database is damaged (${messageOf(cause)})`;
+    return damageError(what, cause);
+  }
   return isNamed(cause, "QuotaExceededError")
     ? new ResourceExhausted("the browser's storage for this site is full", {
         cause,

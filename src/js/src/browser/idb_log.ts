@@ -3,10 +3,11 @@
 // The numbers fence a leader that was replaced while it was frozen. A new leader
 // begins with an empty record, and add() fails if the number is taken. Compaction
 // and a wipe keep that record while the tab that it fences is still connected.
-import { DataLoss, Unavailable } from "../errors.js";
+import { Unavailable } from "../errors.js";
 import type { Log, LogStep, WriteId } from "../host.js";
 import {
   completionOf,
+  damageError,
   deleteDatabase,
   isNamed,
   LOG,
@@ -45,6 +46,15 @@ export interface LogEvents {
 
 const RECORDS_PER_READ = 512;
 const ROOM_BYTES = 1 << 20;
+
+function isRecord(value: unknown): value is StoredRecord {
+  const { tab, parts } = (value ?? {}) as Partial<StoredRecord>;
+  return (
+    typeof tab === "string" &&
+    Array.isArray(parts) &&
+    parts.every((it) => ArrayBuffer.isView(it))
+  );
+}
 
 export class IdbLog implements Log {
   readonly #db: IDBDatabase;
@@ -202,17 +212,27 @@ export class IdbLog implements Log {
 
   async #readToEnd(take: (record: Uint8Array) => void): Promise<void> {
     for (let isAtEnd = false; !isAtEnd;) {
-      const rest = IDBKeyRange.lowerBound(this.#next);
-      const page = (await transact(this.#db, LOG, "read", (it) =>
+      // From the last record that it has read, to tell compaction from damage.
+      const rest = IDBKeyRange.lowerBound(this.#next - 1);
+      const page: unknown[] = await transact(this.#db, LOG, "read", (it) =>
         it.getAll(rest, RECORDS_PER_READ),
-      )) as StoredRecord[];
-      if (page[0] !== undefined && this.#isAfterGap(page[0])) {
+      );
+      if (!page.every(isRecord))
+        throw damageError(`a record of ${this.#description} is malformed`);
+      const fresh = page.filter((it) => it.sequence >= this.#next);
+      const isLastKept =
+        page[0]?.sequence === this.#next - 1 && page[0].tab === this.#lastTab;
+      if (!isLastKept && fresh[0] !== undefined && this.#isAfterGap(fresh[0])) {
         this.#events.lost();
         throw new Unavailable("another tab has compacted the edge's log");
       }
-      for (const record of page) this.#replay(record, take);
+      for (const record of fresh) this.#replay(record, take);
       isAtEnd = page.length < RECORDS_PER_READ;
     }
+  }
+
+  get #description(): string {
+    return `the IndexedDB database ${this.#db.name}`;
   }
 
   /** Gaps are expected only behind the fences that compaction has kept. */
@@ -221,12 +241,10 @@ export class IdbLog implements Log {
   }
 
   #replay(record: StoredRecord, take: (record: Uint8Array) => void): void {
-    if (this.#isAfterGap(record)) {
-      throw new DataLoss(
-        `record ${this.#next} of the IndexedDB database ${this.#db.name} is missing, ` +
-          "and any pending writes in it are lost; delete the database to start over",
+    if (this.#isAfterGap(record))
+      throw damageError(
+        `record ${this.#next} of ${this.#description} is missing`,
       );
-    }
     // The module counts empty records too, so that they lead to a compaction.
     if (record.parts.length === 0) take(new Uint8Array());
     for (const part of record.parts) take(part);

@@ -30,6 +30,7 @@ import {
 } from "../opening.js";
 import { checkNames } from "../options.js";
 import { BrowserEdge } from "./browser_edge.js";
+import { deleteStoredEdge } from "./deletion.js";
 import { Tab } from "./tab.js";
 
 export * from "../api.js";
@@ -114,6 +115,19 @@ export async function connect(
   return new Client(await LocalRuntime.open(await hostOf(options), opening));
 }
 
+/** Of the edge's database, locks and channel. */
+function storedNameOf(name: string, user: string): string {
+  checkUser(user);
+  if (typeof name !== "string" || name === "")
+    throw new InvalidArgument("the edge needs a name");
+  if (typeof indexedDB === "undefined" || !("locks" in navigator)) {
+    throw new FailedPrecondition(
+      "an edge needs IndexedDB and Web Locks; serve the page over HTTPS or from localhost",
+    );
+  }
+  return `dovetail/${encodeClaim(name)}/${encodeClaim(user)}`;
+}
+
 /** Opens or creates this user's edge of that name, without the network. */
 export async function openEdge(
   name: string,
@@ -123,17 +137,22 @@ export async function openEdge(
   const { user } = options;
   checkUser(user);
   checkWebOptions(options);
-  if (typeof name !== "string" || name === "")
-    throw new InvalidArgument("the edge needs a name");
-  if (typeof indexedDB === "undefined" || !("locks" in navigator)) {
-    throw new FailedPrecondition(
-      "an edge needs IndexedDB and Web Locks; serve the page over HTTPS or from localhost",
-    );
-  }
   const tab = await Tab.open({
-    name: `dovetail/${encodeClaim(name)}/${encodeClaim(user)}`,
+    name: storedNameOf(name, user),
     opening: edgeOpening(urlsOf(options.nodes), { user }, options),
     host: await hostOf(options),
   });
   return BrowserEdge.open(tab, encodeClaim(user));
+}
+
+/**
+ * Deletes this user's edge of that name with its pending writes, even if it
+ * cannot be opened, and closes it in every tab. It need not exist.
+ */
+export async function deleteEdge(
+  name: string,
+  options: Pick<EdgeOptions, "user">,
+): Promise<void> {
+  checkNames(options, ["user"]);
+  await deleteStoredEdge(storedNameOf(name, options.user));
 }

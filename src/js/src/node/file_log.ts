@@ -29,6 +29,8 @@ import { frameOf, readFrames, wasSynced } from "./log_frames.js";
 const MARK = "EDGE";
 const MARK_TEXT = /^dovetail edge, JavaScript layout 1, from (\d+)\n$/;
 const LOG_FILE = /^(\d+)\.log$/;
+// RocksDB's have six digits.
+const OWN_LOG_FILE = /^\d{8,}\.log$/;
 const ROOM_BYTES = 1 << 20;
 
 /** For a failure that has changed nothing. */
@@ -38,6 +40,20 @@ function errorOf(cause: unknown, directory: string): DovetailError {
   const isFull = code === "ENOSPC" || code === "EDQUOT";
   const message = `cannot use the edge in ${directory}: ${messageOf(cause)}`;
   return new (isFull ? ResourceExhausted : Unavailable)(message, { cause });
+}
+
+/** Whether a directory with this file can still become a new edge. */
+function mayPrecedeEdge(name: string): boolean {
+  return (
+    name.startsWith(LOCK_PREFIX) ||
+    name.startsWith(MARK) ||
+    name === "lost+found"
+  );
+}
+
+/** Whether a directory with these files holds only an edge of this package. */
+function isOnlyEdge(names: readonly string[]): boolean {
+  return names.every((it) => mayPrecedeEdge(it) || OWN_LOG_FILE.test(it));
 }
 
 async function syncPath(path: string): Promise<void> {
@@ -70,6 +86,18 @@ export class FileLog implements Log {
       return new FileLog(directory, await lockDirectory(directory));
     } catch (error) {
       throw errorOf(error, directory);
+    }
+  }
+
+  static async delete(path: string): Promise<void> {
+    const directory = resolve(path);
+    try {
+      const log = new FileLog(directory, await lockDirectory(directory));
+      await log.#deleteUnread().finally(() => log.close(false));
+    } catch (error) {
+      const { code, path: missing } = error as NodeJS.ErrnoException;
+      if (code !== "ENOENT" || missing !== directory)
+        throw errorOf(error, directory);
     }
   }
 
@@ -155,7 +183,7 @@ export class FileLog implements Log {
   #damage(what: string): DataLoss {
     return new DataLoss(
       `${what}, and any pending writes after that are lost; restore the ` +
-        "directory, or delete it to start over",
+        "directory, or call deleteEdge() to start over",
     );
   }
 
@@ -184,11 +212,9 @@ export class FileLog implements Log {
   }
 
   async #create(names: string[]): Promise<void> {
-    const isOurs = (name: string): boolean =>
-      name.startsWith(LOCK_PREFIX) ||
-      name.startsWith(MARK) ||
-      name === "lost+found";
-    if (!names.every(isOurs)) {
+    if (!names.every(mayPrecedeEdge)) {
+      if (isOnlyEdge(names))
+        throw this.#damage(`${join(this.#directory, MARK)} is missing`);
       throw new FailedPrecondition(
         `${this.#directory} is not an edge directory and is not empty; use a ` +
           "new directory",
@@ -279,6 +305,26 @@ export class FileLog implements Log {
     for (const number of await this.#numbers()) await rm(this.#pathOf(number));
     await syncPath(this.#directory);
     await rm(join(this.#directory, MARK));
+  }
+
+  /** Unlike a wipe it writes nothing, so it works on a full disk. */
+  async #deleteUnread(): Promise<void> {
+    const names = await readdir(this.#directory);
+    const mark = join(this.#directory, MARK);
+    const isEdge =
+      isOnlyEdge(names) ||
+      (names.includes(MARK) && MARK_TEXT.test(await readFile(mark, "utf8")));
+    if (!isEdge) {
+      throw new FailedPrecondition(
+        `${this.#directory} has files that are not those of a JavaScript ` +
+          "edge; nothing was deleted",
+      );
+    }
+    // The oldest first, so that a partial deletion cannot open as an edge.
+    for (const number of await this.#numbers()) await rm(this.#pathOf(number));
+    await syncPath(this.#directory);
+    await rm(mark, { force: true });
+    await syncPath(this.#directory);
   }
 
   async #closeFile(): Promise<void> {

@@ -127,3 +127,12 @@ export async function openEdge(
   };
   return new Edge(await LocalRuntime.open(host, opening), encodedUser);
 }
+
+/**
+ * Deletes the edge in `directory` with its pending writes, even if it cannot be
+ * opened. It must not be open, and need not exist. The directory itself stays.
+ */
+export async function deleteEdge(directory: string): Promise<void> {
+  if (directory === "") throw new InvalidArgument("the directory is empty");
+  await FileLog.delete(directory);
+}
