@@ -1,9 +1,16 @@
 // The README's example, in example.js, with no configuration for the package.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join, resolve } from "node:path";
-import { execPath } from "node:process";
+import { execPath, versions } from "node:process";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
@@ -11,7 +18,7 @@ import { gzipSync } from "node:zlib";
 import * as vite from "vite";
 import webpack from "webpack";
 
-import { IMPORT_MAP, launch, serve } from "./browser.mjs";
+import { IMPORT_MAP, launch, newPage, serve } from "./browser.mjs";
 import { newClient, until } from "./setup.mjs";
 import { tokenOf, urls } from "./tokens.mjs";
 
@@ -37,6 +44,10 @@ async function check(t, run) {
 }
 
 async function visit(t, root, path = "index.html") {
+  await visitUrl(t, `${await serve(t, { root })}/${path}`);
+}
+
+async function visitUrl(t, url) {
   const page = await browser.newPage();
   t.after(() => page.close());
   const lines = [];
@@ -50,7 +61,7 @@ async function visit(t, root, path = "index.html") {
         .then((line) => lines.push(line))
         .catch(() => undefined), // the page has been closed
   );
-  await page.goto(`${await serve(t, { root })}/${path}`);
+  await page.goto(url);
   await until(() =>
     lines.some((it) =>
       it instanceof Error ? assert.ifError(it) : /milk/.test(it),
@@ -64,7 +75,10 @@ function runInNode(file) {
     "start.js",
     `globalThis.WebSocket ??= (await import("ws")).WebSocket; await import("./${file}");`,
   );
-  assert.match(String(execFileSync(execPath, ["start.js"])), /milk/);
+  assert.match(
+    String(execFileSync(execPath, ["start.js"], { stdio: "pipe" })),
+    /milk/,
+  );
 }
 
 test("it runs in Node.js", (t) => check(t, () => runInNode("main.js")));
@@ -89,6 +103,23 @@ test("it runs in a production build of Vite, within the size limit", async (t) =
   );
 });
 
+for (const name of ["vite", "vite7"]) {
+  const skip =
+    name === "vite7" && parseInt(versions.node) < 20 && "needs Node.js 20";
+  test(`it runs in the development server of ${name}`, { skip }, async (t) => {
+    writeFileSync("index.html", script);
+    const { createServer } = await import(name);
+    const server = await createServer({
+      logLevel: "warn",
+      optimizeDeps: { entries: "index.html" },
+      server: { host: "127.0.0.1", port: 0, watch: null },
+    });
+    t.after(() => server.close());
+    await server.listen();
+    await check(t, () => visitUrl(t, server.resolvedUrls.local[0]));
+  });
+}
+
 test("it runs in a server-side build of Vite", async (t) => {
   await vite.build({
     logLevel: "warn",
@@ -107,6 +138,65 @@ test("it runs in a production build of webpack", async (t) => {
   });
   assert.ok(!stats.hasErrors(), String(stats));
   await check(t, () => visit(t, "packed"));
+});
+
+test("it runs in a server bundle like that of Next.js with webpack", async (t) => {
+  cpSync("node_modules/dovetail", "app/node_modules/dovetail", {
+    recursive: true,
+  });
+  cpSync("main.js", "app/main.js");
+  const stats = await promisify(webpack)({
+    mode: "none",
+    target: "node",
+    entry: "./app/main.js",
+    module: { parser: { javascript: { url: "relative" } } },
+    output: {
+      path: resolve("server"),
+      filename: "main.cjs",
+      publicPath: "/_next/",
+    },
+  });
+  assert.ok(!stats.hasErrors(), String(stats));
+  await check(t, () => runInNode("server/main.cjs"));
+  rmSync("app", { recursive: true });
+  assert.throws(() => runInNode("server/main.cjs"), /serverExternalPackages/);
+});
+
+const SCRIPTS = "script-src 'self' 'wasm-unsafe-eval'";
+/** The policy, the options, and the outcome of a sync. */
+const SETUPS = [
+  [`${SCRIPTS}; connect-src 'self' ${urls[0]}`, {}, /^synced$/],
+  ["default-src 'self'", {}, /add 'wasm-unsafe-eval' to script-src/],
+  [`${SCRIPTS}; connect-src ${urls[0]}`, {}, /dovetail\.wasm.*connect-src/],
+  [`${SCRIPTS}; connect-src 'self'`, {}, /add ws:\S+ to connect-src/],
+  [SCRIPTS, { wasmUrl: "/" }, /wasmUrl.*optimizeDeps\.exclude/],
+];
+
+test("a security policy works, or the error names the setting", async (t) => {
+  const origin = await serve(t);
+  const token = tokenOf({ sub: "ann" });
+  for (const [index, [policy, options, outcome]] of SETUPS.entries()) {
+    const all = { nodes: urls[0], user: "ann", ...options };
+    writeFileSync(
+      "policy.js",
+      `import { openEdge } from "./node_modules/dovetail/dist/browser/index.js";
+      const opened = openEdge("e${index}", { ...${JSON.stringify(all)}, token: () => "${token}" });
+      opened.then((db) => db.subscribe("notes", "{u:ann}")).catch(String);
+      globalThis.sync = () =>
+        opened.then((db) => db.sync({ timeoutMs: 1000 })).then(() => "synced", String);`,
+    );
+    writeFileSync(
+      "policy.html",
+      `<meta http-equiv="Content-Security-Policy" content="${policy}">
+      <script type="module" src="./policy.js"></script>`,
+    );
+    const page = await newPage(t, browser, `${origin}/policy.html`);
+    // The first attempts can time out, or precede the report of the violation.
+    let last;
+    await until(async () =>
+      outcome.test((last = await page.evaluate("sync()"))),
+    ).catch(() => assert.match(last, outcome));
+  }
 });
 
 test("the browser's entry point can be imported without a browser", async () => {

@@ -1,16 +1,10 @@
 // The package's entry point in browsers and their workers.
 import { Client } from "../database.js";
-import {
-  FailedPrecondition,
-  InvalidArgument,
-  messageOf,
-  Unavailable,
-} from "../errors.js";
+import { FailedPrecondition, InvalidArgument } from "../errors.js";
 import type { Host } from "../host.js";
 import { LocalRuntime } from "../local_runtime.js";
 import {
   checkWebOptions,
-  dialWebSocket,
   encodeClaim,
   tokenSource,
   type GetToken,
@@ -31,6 +25,8 @@ import {
 import { checkNames } from "../options.js";
 import { BrowserEdge } from "./browser_edge.js";
 import { deleteStoredEdge } from "./deletion.js";
+import { dial } from "./dial.js";
+import { loadModule } from "./module_loader.js";
 import { Tab } from "./tab.js";
 
 export * from "../api.js";
@@ -49,24 +45,7 @@ export interface EdgeOptions extends CommonEdgeOptions, BrowserOptions {
   user: string;
 }
 
-let compiled: Promise<WebAssembly.Module> | undefined;
 let tasks: { port: MessagePort; queue: (() => void)[] } | undefined;
-
-async function compile(url: string | URL): Promise<WebAssembly.Module> {
-  try {
-    const response = await fetch(url);
-    if (!response.ok) throw new Error(`HTTP status ${response.status}`);
-    return await (response.headers.get("Content-Type") === "application/wasm"
-      ? WebAssembly.compileStreaming(response)
-      : WebAssembly.compile(await response.arrayBuffer()));
-  } catch (cause) {
-    compiled = undefined;
-    throw new Unavailable(
-      `cannot load ${String(url)} (see the option wasmUrl): ${messageOf(cause)}`,
-      { cause },
-    );
-  }
-}
 
 /** Unlike a timer, a message is not delayed in a hidden tab. */
 function soon(task: () => void): void {
@@ -80,12 +59,10 @@ function soon(task: () => void): void {
 }
 
 async function hostOf(options: BrowserOptions): Promise<Host> {
-  // Bundlers recognize this form, and copy the file.
-  const url = options.wasmUrl ?? new URL("../dovetail.wasm", import.meta.url);
   return {
-    module: await (compiled ??= compile(url)),
+    module: await loadModule(options.wasmUrl),
     log: undefined,
-    dial: (address, events) => dialWebSocket(address.url, options, events),
+    dial: (address, events) => dial(address.url, options, events),
     token: tokenSource(options),
     soon,
     fillRandom: (bytes) => crypto.getRandomValues(bytes),

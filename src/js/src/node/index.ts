@@ -1,6 +1,5 @@
 // The package's entry point in Node.js.
 import { randomFillSync } from "node:crypto";
-import { readFile } from "node:fs/promises";
 
 import { Client } from "../database.js";
 import { Edge } from "../edge.js";
@@ -29,6 +28,7 @@ import {
 } from "../opening.js";
 import { checkNames } from "../options.js";
 import { FileLog } from "./file_log.js";
+import { loadModule } from "./module_loader.js";
 import { dial, readIdentity, type Identity } from "./sockets.js";
 
 export * from "../api.js";
@@ -43,15 +43,6 @@ export interface EdgeOptions extends CommonEdgeOptions, WebOptions {
   identity?: string;
   /** With WebSocket nodes: the subject of the tokens. */
   user?: string;
-}
-
-let compiled: WebAssembly.Module | undefined;
-
-async function loadModule(): Promise<WebAssembly.Module> {
-  const file = new URL("../dovetail.wasm", import.meta.url);
-  return (compiled ??= await WebAssembly.compile(
-    new Uint8Array(await readFile(file)),
-  ));
 }
 
 async function hostOf(
