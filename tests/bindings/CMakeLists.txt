@@ -63,3 +63,5 @@ process_test("js: a rejected token is replaced" js_test.py FULL
              Browser.test_rejected_tokens)
 process_test("js: an edge that cannot open can be deleted" js_test.py FULL
              Browser.test_damaged_edges)
+process_test("js: an edge's directory on other systems" js_test.py FULL
+             Package.test_other_systems)

@@ -56,13 +56,23 @@ function isOnlyEdge(names: readonly string[]): boolean {
   return names.every((it) => mayPrecedeEdge(it) || OWN_LOG_FILE.test(it));
 }
 
-async function syncPath(path: string): Promise<void> {
-  const handle = await open(path, "r");
+async function syncPath(path: string, flags: "r" | "r+"): Promise<void> {
+  const handle = await open(path, flags);
   try {
     await handle.sync();
   } finally {
     await handle.close();
   }
+}
+
+/** Windows flushes only what is open for writing. */
+function syncFile(path: string): Promise<void> {
+  return syncPath(path, "r+");
+}
+
+/** On Windows, Node.js cannot flush a directory; NTFS journals its changes. */
+async function syncDirectory(path: string): Promise<void> {
+  if (process.platform !== "win32") await syncPath(path, "r");
 }
 
 export class FileLog implements Log {
@@ -221,14 +231,14 @@ export class FileLog implements Log {
       );
     }
     await this.#writeMark(0);
-    await syncPath(dirname(this.#directory));
+    await syncDirectory(dirname(this.#directory));
   }
 
   /** The mark has 0 while an edge is created or wiped. */
   async #finishCreating(): Promise<number[]> {
     for (const number of await this.#numbers()) await rm(this.#pathOf(number));
     await writeFile(this.#pathOf(1), "");
-    await syncPath(this.#directory);
+    await syncDirectory(this.#directory);
     await this.#writeMark(1);
     return [1];
   }
@@ -237,9 +247,9 @@ export class FileLog implements Log {
     const path = join(this.#directory, MARK);
     const text = `dovetail edge, JavaScript layout 1, from ${String(first)}\n`;
     await writeFile(`${path}.new`, text);
-    await syncPath(`${path}.new`);
+    await syncFile(`${path}.new`);
     await rename(`${path}.new`, path);
-    await syncPath(this.#directory);
+    await syncDirectory(this.#directory);
   }
 
   /** It blocks, but only for a copy into the page cache. */
@@ -278,7 +288,7 @@ export class FileLog implements Log {
     await this.#closeFile();
     this.#file = await open(this.#pathOf(++this.#number), "wx");
     this.#size = this.#syncedSize = 0;
-    await syncPath(this.#directory);
+    await syncDirectory(this.#directory);
   }
 
   async #takeBack(number: number, size: number): Promise<void> {
@@ -289,7 +299,7 @@ export class FileLog implements Log {
     this.#file = await open(this.#pathOf(number), "r+");
     await this.#file.truncate((this.#size = size));
     await this.#sync();
-    await syncPath(this.#directory);
+    await syncDirectory(this.#directory);
   }
 
   async #dropEarlierFiles(): Promise<void> {
@@ -303,7 +313,7 @@ export class FileLog implements Log {
     await this.#closeFile();
     await this.#writeMark(0);
     for (const number of await this.#numbers()) await rm(this.#pathOf(number));
-    await syncPath(this.#directory);
+    await syncDirectory(this.#directory);
     await rm(join(this.#directory, MARK));
   }
 
@@ -322,9 +332,9 @@ export class FileLog implements Log {
     }
     // The oldest first, so that a partial deletion cannot open as an edge.
     for (const number of await this.#numbers()) await rm(this.#pathOf(number));
-    await syncPath(this.#directory);
+    await syncDirectory(this.#directory);
     await rm(mark, { force: true });
-    await syncPath(this.#directory);
+    await syncDirectory(this.#directory);
   }
 
   async #closeFile(): Promise<void> {
