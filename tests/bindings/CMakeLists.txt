@@ -65,3 +65,5 @@ process_test("js: an edge that cannot open can be deleted" js_test.py FULL
              Browser.test_damaged_edges)
 process_test("js: an edge's directory on other systems" js_test.py FULL
              Package.test_other_systems)
+process_test("js: an identity trusts what it does in the native client" js_test.py
+             FULL Package.test_intermediate_authorities)

@@ -141,6 +141,9 @@ class Package(Installed):
     def test_other_systems(self):
         self.run_program("node", "platforms.test.mjs")
 
+    def test_intermediate_authorities(self):
+        self.run_program("node", "identity.test.mjs")
+
     def test_end_users(self):
         self.run_program(ROOT / "src/js/node_modules/.bin/tsc", "--module",
                          "nodenext", "--skipLibCheck", "--strict", shutil.copy(

@@ -28,8 +28,9 @@ import {
 } from "../opening.js";
 import { checkNames } from "../options.js";
 import { FileLog } from "./file_log.js";
+import { readIdentity, type Identity } from "./identity.js";
 import { loadModule } from "./module_loader.js";
-import { dial, readIdentity, type Identity } from "./sockets.js";
+import { dial } from "./sockets.js";
 
 export * from "../api.js";
 
