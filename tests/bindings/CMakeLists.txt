@@ -67,3 +67,5 @@ process_test("js: an edge's directory on other systems" js_test.py FULL
              Package.test_other_systems)
 process_test("js: an identity trusts what it does in the native client" js_test.py
              FULL Package.test_intermediate_authorities)
+process_test("js: bytes can come from another realm" js_test.py FULL
+             Package.test_other_realms)

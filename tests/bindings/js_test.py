@@ -144,6 +144,9 @@ class Package(Installed):
     def test_intermediate_authorities(self):
         self.run_program("node", "identity.test.mjs")
 
+    def test_other_realms(self):
+        self.run_program("node", "realms.test.mjs")
+
     def test_end_users(self):
         self.run_program(ROOT / "src/js/node_modules/.bin/tsc", "--module",
                          "nodenext", "--skipLibCheck", "--strict", shutil.copy(

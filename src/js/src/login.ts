@@ -112,7 +112,9 @@ export function dialWebSocket(
     events.connected();
   };
   socket.onmessage = ({ data }: MessageEvent<unknown>) => {
-    if (data instanceof ArrayBuffer) events.received(new Uint8Array(data));
+    // The class may be from another realm, which `instanceof` would refuse.
+    if (Object.prototype.toString.call(data) === "[object ArrayBuffer]")
+      events.received(new Uint8Array(data as ArrayBuffer));
     else socket.close();
   };
   socket.onerror = (event: Event & { message?: string }) => {

@@ -9,13 +9,21 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
+/** Unlike `instanceof`, it accepts those of other realms, such as an iframe's. */
+export function isBytes(value: unknown): value is Uint8Array {
+  return (
+    ArrayBuffer.isView(value) &&
+    (value as Uint8Array)[Symbol.toStringTag] === "Uint8Array"
+  );
+}
+
 /** For data that is kept: its owner may reuse a buffer. */
 export function owned(data: Data): Data {
-  return data instanceof Uint8Array ? new Uint8Array(data) : data;
+  return isBytes(data) ? new Uint8Array(data) : data;
 }
 
 export function toBytes(data: Data): Uint8Array {
-  if (data instanceof Uint8Array) return data;
+  if (isBytes(data)) return data;
   if (typeof data !== "string") {
     throw new TypeError(
       `expected a string or a Uint8Array, not ${describe(data)}`,

@@ -13,13 +13,13 @@ import {
 } from "./options.js";
 import { decode, decodeBytes, writtenOf, type Written } from "./results.js";
 import type { Mode, WriteResult } from "./target.js";
-import { describe, type Data } from "./text.js";
+import { describe, isBytes, type Data } from "./text.js";
 
 /** One element, or up to 1,000 that change atomically. */
 export type Elements = Data | Iterable<Data>;
 
 function listOf(elements: Elements): Data[] {
-  const isOne = typeof elements === "string" || elements instanceof Uint8Array;
+  const isOne = typeof elements === "string" || isBytes(elements);
   return isOne ? [elements] : [...elements];
 }
 

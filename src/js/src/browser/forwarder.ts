@@ -8,6 +8,7 @@ import {
   type DovetailError,
 } from "../errors.js";
 import { readReply, type Reply } from "../protocol.js";
+import { isBytes } from "../text.js";
 import type { Body, Request, RequestKind, Response } from "./messages.js";
 
 export interface Forwarded {
@@ -77,7 +78,7 @@ export class Forwarder {
     if (term !== this.#term) return;
     const entry = this.#calls.get(id) ?? this.#streams.get(id);
     this.#calls.delete(id);
-    if (!(outcome instanceof Uint8Array)) {
+    if (!isBytes(outcome)) {
       // An earlier leader may have stored it.
       if (entry) this.#fail(entry, errorOf(outcome), entry.sends > 1);
       return;
