@@ -103,6 +103,67 @@ test("a sync and a renewal both pick up new claims", async (t) => {
   });
 });
 
+const ONLY_WRITES = { ignoreRefusedSubscriptions: true };
+
+/** An edge whose user has been removed from a list that it subscribes to. */
+async function removedMember(t) {
+  const user = newUser();
+  const list = `{l:${user}}`;
+  const rule = [`user/${user}`, "read,list,write", "notes", list];
+  admin("grant", ...rule);
+  const edge = await edgeOf(t, user, { autoSync: false });
+  await edge.subscribe("notes", list);
+  const syncs = () =>
+    edge.sync().then(
+      () => true,
+      () => false,
+    );
+  await until(syncs);
+  admin("revoke", ...rule);
+  // An edge may ask any node.
+  for (const url of urls) {
+    const token = () => tokenOf({ sub: user });
+    const db = await connect(url, { token, WebSocket });
+    const read = () => db.bucket("notes").register(list).read();
+    await until(() =>
+      read().then(
+        () => false,
+        (it) => it.name === "PermissionDenied",
+      ),
+    );
+    await db.close();
+  }
+  await until(async () => !(await syncs()));
+  return { edge, list, mine: `{u:${user}}`, notes: edge.bucket("notes") };
+}
+
+test("a user who was removed from a list can log out", async (t) => {
+  const { edge, mine, notes } = await removedMember(t);
+  await rejects(edge.sync(), {
+    name: "FailedPrecondition",
+    message: /subscription .* is refused/,
+  });
+  await notes.counter(mine).add(1);
+  await edge.sync(ONLY_WRITES);
+  await edge.wipe();
+  const server = (await newClient(t)).bucket("notes", { r: "all" });
+  equal(await server.counter(mine).read(), 1n);
+});
+
+test("ignoring a refused subscription hides no lost or refused write", async (t) => {
+  const { edge, list, mine, notes } = await removedMember(t);
+  await notes.json(mine).write({ item: {} });
+  await edge.sync(ONLY_WRITES);
+  const server = (await newClient(t)).bucket("notes", { r: "all", w: "all" });
+  await until(() => server.json(mine).read());
+  await server.json(mine).remove("/item");
+  await notes.json(mine).set("/item/count", 2);
+  await rejects(edge.sync(ONLY_WRITES), /1 edit\(s\)/);
+  await edge.sync(ONLY_WRITES);
+  await notes.counter(list).add(1);
+  await rejects(edge.sync(ONLY_WRITES), /1 refused/);
+});
+
 test("a denied user is told so, and keeps the local data", async (t) => {
   const user = newUser();
   admin("deny", `user/${user}`);

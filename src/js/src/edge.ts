@@ -1,5 +1,6 @@
 // Edge replicas, which work offline and sync later (docs/edge.md).
 import { Database } from "./database.js";
+import { errorOf, FailedPrecondition } from "./errors.js";
 import { parseJson } from "./json_text.js";
 import {
   follow,
@@ -81,6 +82,19 @@ export interface SyncOptions {
   /** How long it may go without progress; by default 30 s. */
   timeoutMs?: number;
   signal?: AbortSignal;
+  /** It then resolves if all writes are safe and all other subscriptions are fetched. */
+  ignoreRefusedSubscriptions?: boolean;
+}
+
+/**
+ * The module reports a refused subscription last, so only after a sync that is
+ * otherwise complete (FullSync::Conclude). It has no error code of its own.
+ */
+function isOnlyRefusedSubscription(reply: Reply): boolean {
+  return (
+    errorOf(reply) instanceof FailedPrecondition &&
+    reply.message.startsWith("the subscription to ")
+  );
 }
 
 /** A local replica. Its reads and writes never wait for the network. */
@@ -113,10 +127,13 @@ export class Edge<Status extends EdgeStatus = EdgeStatus> extends Database {
    * repeated. It also fails once after it has found new `lostEdits()`.
    */
   async sync(options: SyncOptions = {}): Promise<void> {
-    checkNames(options, ["timeoutMs", "signal"]);
+    checkNames(options, ["timeoutMs", "signal", "ignoreRefusedSubscriptions"]);
     const { timeoutMs = 30_000, signal } = options;
     const message = request("sync").number(positive("timeoutMs", timeoutMs));
-    checked(await this.runtime.call(message, { signal, syncs: true }));
+    const reply = await this.runtime.call(message, { signal, syncs: true });
+    if (options.ignoreRefusedSubscriptions && isOnlyRefusedSubscription(reply))
+      return;
+    checked(reply);
   }
 
   /** Fsyncs local writes now instead of within a second. */
