@@ -20,7 +20,7 @@ export const IMPORT_MAP = `<script type="importmap">
   {"imports": {"dovetail": "./node_modules/dovetail/dist/browser/index.js"}}
   </script>`;
 
-export function launch(browser = "chrome") {
+export function launch(browser = "chrome", extraPrefsFirefox = {}) {
   const program = browser === "chrome" ? "chromium" : "firefox-esr";
   const args = [
     "--disable-gpu",
@@ -30,6 +30,7 @@ export function launch(browser = "chrome") {
   if (getuid() === 0) args.push("--no-sandbox");
   return puppeteer.launch({
     browser,
+    extraPrefsFirefox,
     executablePath: execFileSync("which", [program]).toString().trim(),
     args: browser === "chrome" ? args : [],
     protocolTimeout: 600_000,

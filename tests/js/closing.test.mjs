@@ -59,8 +59,8 @@ const LISTENERS = ["pagehide", "visibilitychange"].flatMap((type) => [
   `${type} after`,
 ]);
 
-async function newSavingTab(t, origin, user) {
-  const page = await newPage(t, browser, origin);
+async function newSavingTab(t, origin, user, itsBrowser = browser) {
+  const page = await newPage(t, itsBrowser, origin);
   await listen(page, "before");
   await openIn(page, user, OFFLINE);
   await listen(page, "after");
@@ -125,6 +125,24 @@ for (const [exit, leave] of Object.entries(EXITS)) {
   });
 }
 
+test("Firefox keeps a tab's last writes too", async (t) => {
+  // Otherwise it aborts one of this test's listeners at a random statement.
+  const firefox = await launch("firefox", {
+    "dom.abort_script_on_child_shutdown": false,
+  });
+  try {
+    for (const [exit, leave] of Object.entries(EXITS)) {
+      await t.test(exit, async (t) => {
+        const [origin, user] = [await serve(t), newUser()];
+        await leave(await newSavingTab(t, origin, user, firefox));
+        await expectSavedSoon(await newTab(t, firefox, origin, user, OFFLINE));
+      });
+    }
+  } finally {
+    await firefox.close();
+  }
+});
+
 test("a leader applies the last writes of another tab once", async (t) => {
   const [origin, user] = [await serve(t), newUser()];
   const leader = await newTab(t, browser, origin, user, OFFLINE);
@@ -166,6 +184,38 @@ test("a last write can be large, and keeps its time", async (t) => {
   const read = (key) => server.register(`{u:${user}}${key}`).read();
   equal((await read("large"))?.length, LARGE_BYTES);
   equal(await read(""), "newer");
+});
+
+test("the edge recovers if its own listener is aborted", async (t) => {
+  const user = newUser();
+  const page = await newPage(t, browser, await serve(t));
+  await page.evaluate(() => {
+    addEventListener("pagehide", () => {
+      notes.counter(mine).add(1);
+      const { setItem } = Storage.prototype;
+      Storage.prototype.setItem = () => {
+        Storage.prototype.setItem = setItem;
+        throw new Error("aborted");
+      };
+    });
+  });
+  await openIn(page, user, OFFLINE);
+  await page.reload();
+  await openIn(page, user, OFFLINE);
+  equal(await count(page), 1);
+});
+
+// A later version must apply what this one has left.
+test("an outbox entry of version 0.4.0 applies", async (t) => {
+  const page = await newTab(t, browser, await serve(t), "ann", OFFLINE);
+  await page.evaluate((base64) => {
+    const store = localStorage.getItem("dovetail/test/ann/store");
+    const entry = { id: 3, settled: 3, tab: "t", store, atMs: 1e12, base64 };
+    localStorage.setItem("dovetail/test/ann/outbox/t/3", JSON.stringify(entry));
+  }, "BXdyaXRlAAAAAAAAAAAAAAAAAAAAAAAAAAAAAQVub3Rlcwd7dTphbm59CAABAAAAAAAAAAAAAQABAA==");
+  await page.reload();
+  await openIn(page, "ann", OFFLINE);
+  equal(await count(page), 1);
 });
 
 test("a last write that fails is reported, and the others apply", async (t) => {

@@ -55,16 +55,16 @@ export class Forwarder {
     };
   }
 
-  /** Returns each unanswered write once. From then on it counts as sent. */
-  takeForOutbox(): Pick<Request, "id" | "settled" | "bytes">[] {
-    const writes = [];
+  /** Passes on each unanswered write once. From then on it counts as sent. */
+  copyToOutbox(
+    add: (write: Pick<Request, "id" | "settled" | "bytes">) => void,
+  ): void {
     for (const [id, entry] of this.#calls) {
       if (entry.kind !== "write" || entry.isInOutbox) continue;
-      entry.isInOutbox = true;
       ++entry.sends;
-      writes.push({ id, settled: this.#settledBefore(id), bytes: entry.bytes });
+      add({ id, settled: this.#settledBefore(id), bytes: entry.bytes });
+      entry.isInOutbox = true;
     }
-    return writes;
   }
 
   setTerm(term: string | undefined): void {

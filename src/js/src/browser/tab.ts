@@ -237,16 +237,16 @@ export class Tab extends Runtime {
   /** Also if another tab leads, because that one may be closing too. */
   #fillOutbox(): void {
     const { tab } = this.#presence;
-    for (const write of this.#forwarder.takeForOutbox()) {
+    this.#forwarder.copyToOutbox((write) => {
       const entry = { ...write, tab, store: this.#store, atMs: Date.now() };
-      if (this.#outbox.add(entry)) continue;
+      if (this.#outbox.add(entry)) return;
       // It is not rejected, because it still applies if the page is resumed.
       reportUncaught(
         new ResourceExhausted(
           "cannot keep a write as the page closes: localStorage is full or blocked",
         ),
       );
-    }
+    });
   }
 
   /** Every page does this, because a leader in a worker cannot read the outbox. */
@@ -284,6 +284,8 @@ export class Tab extends Runtime {
     on(globalThis, "online", () => this.#leader?.wake());
     if (typeof document === "undefined") return;
     on(globalThis, "pagehide", suspend);
+    // As Firefox closes a tab, it may abort the one listener that is running.
+    on(globalThis, "pagehide", suspend.bind(undefined));
     on(globalThis, "pageshow", resume);
     on(document, "freeze", suspend);
     on(document, "resume", resume);
