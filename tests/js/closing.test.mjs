@@ -232,19 +232,35 @@ test("a last write that fails is reported, and the others apply", async (t) => {
   await until(async () => (await outboxKeys(page)).length === 0);
 });
 
-test("a frozen page has stored its writes, and they apply once", async (t) => {
-  const [origin, user] = [await serve(t), newUser()];
-  const page = await newTab(t, browser, origin, user, OFFLINE);
+/** The page adds 1 as it freezes. Returns what resumes it. */
+async function addAndFreeze(page) {
   await page.evaluate(() => {
     document.addEventListener("freeze", () => {
       globalThis.written = notes.counter(mine).add(1);
     });
   });
   const session = await page.createCDPSession();
-  await session.send("Page.setWebLifecycleState", { state: "frozen" });
+  const enter = (state) => session.send("Page.setWebLifecycleState", { state });
+  await enter("frozen");
+  await until(() => page.evaluate(() => "written" in globalThis));
+  return () => enter("active");
+}
+
+test("a page that is frozen and then discarded keeps its last write", async (t) => {
+  const [origin, user] = [await serve(t), newUser()];
+  const page = await newTab(t, browser, origin, user, OFFLINE);
+  await addAndFreeze(page);
+  await crash(page);
+  equal(await count(await newTab(t, browser, origin, user, OFFLINE)), 1);
+});
+
+test("the last write of a frozen page applies once if it resumes", async (t) => {
+  const [origin, user] = [await serve(t), newUser()];
+  const page = await newTab(t, browser, origin, user, OFFLINE);
   const other = await newTab(t, browser, origin, user, OFFLINE);
+  const resume = await addAndFreeze(page);
   await until(async () => (await count(other)) > 0);
-  await session.send("Page.setWebLifecycleState", { state: "active" });
+  await resume();
   await page.evaluate(() => written);
   equal(await count(other), 1);
 });
