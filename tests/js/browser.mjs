@@ -99,8 +99,8 @@ export function openIn(page, user, options = {}) {
     g.dovetail = await import("dovetail");
     g.db = await dovetail.openEdge("test", {
       user,
-      token: (request) => {
-        g.rejected = request?.rejected;
+      token: (rejected = false) => {
+        g.rejected = rejected;
         return getToken();
       },
       ...options,

@@ -72,9 +72,9 @@ test("a tab is told that its token was rejected", async (t) => {
 /** Like a library that refreshes its token only on demand. */
 function cachingLogin(sub, first) {
   const login = { cached: first, told: [] };
-  login.token = (request) => {
-    login.told.push(request?.rejected);
-    if (request?.rejected) login.cached = tokenOf({ sub });
+  login.token = (rejected = "no argument") => {
+    login.told.push(rejected);
+    if (rejected === true) login.cached = tokenOf({ sub });
     return login.cached;
   };
   return login;
@@ -88,14 +88,14 @@ test("an edge tells its function of a rejected token, and only of that", async (
   const edge = await openEdge(newDirectory(), options);
   t.after(() => edge.close());
   await rejects(edge.sync(), /there is no token/);
-  deepEqual(new Set(login.told.splice(0)), new Set([false]));
+  deepEqual(new Set(login.told.splice(0)), new Set(["no argument"]));
   login.cached = expired(user);
   await edge.subscribe("notes", `{u:${user}}`);
   await rejects(edge.sync(), /expired/);
   await edge.sync();
-  deepEqual(login.told.slice(0, 2), [false, true]);
+  deepEqual(login.told.slice(0, 2), ["no argument", true]);
   await until(async () => (await edge.sync(), login.told.length > 2));
-  equal(login.told.at(-1), false);
+  equal(login.told.at(-1), "no argument");
 });
 
 const CLIENT_USES = {

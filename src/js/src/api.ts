@@ -34,12 +34,7 @@ export type {
   TtlOption,
   TypeName,
 } from "./options.js";
-export {
-  encodeClaim,
-  type GetToken,
-  type TokenRequest,
-  type WebOptions,
-} from "./login.js";
+export { encodeClaim, type GetToken, type WebOptions } from "./login.js";
 export type { Nodes } from "./opening.js";
 export type {
   Bounds,

@@ -2,13 +2,14 @@
 import { InvalidArgument, messageOf } from "./errors.js";
 import type { Host, Socket, SocketEvents } from "./host.js";
 
-export interface TokenRequest {
-  /** The token that the function last returned was rejected; bypass any cache. */
-  readonly rejected: boolean;
-}
-
-/** Returns a JWT that is valid now. It is called again before that expires. */
-export type GetToken = (request: TokenRequest) => Token | Promise<Token>;
+/**
+ * Returns a JWT that is valid now. It is called again before that expires. It
+ * gets `true` if the token that it last returned was rejected, and otherwise no
+ * argument, so a function with other optional parameters fits too.
+ */
+export type GetToken =
+  | (() => Token | Promise<Token>)
+  | ((rejected?: boolean) => Token | Promise<Token>);
 type Token = string | null | undefined;
 
 export interface WebOptions {
@@ -60,7 +61,7 @@ export function tokenSource({ token }: WebOptions): Host["token"] {
   const get = async (rejected: boolean): Promise<string> => {
     let given: unknown;
     try {
-      given = await token?.({ rejected });
+      given = await (rejected ? token?.(true) : token?.());
     } catch (cause) {
       throw new Error(`the token function has failed: ${messageOf(cause)}`, {
         cause,
