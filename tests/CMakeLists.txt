@@ -219,8 +219,7 @@ dovetail_test(crdt_law_tests
     crdt/codec_laws_test.cc
     crdt/exhaustive_test.cc
     crdt/json_laws_test.cc
-    crdt/json_number_test.cc
-    crdt/json_save_test.cc
+    crdt/json_save_laws_test.cc
     crdt/law.cc
     crdt/laws_test.cc
     crdt/property.cc
