@@ -1,6 +1,8 @@
 // What JavaScript and the module exchange in a turn: a sequence of messages in
 // each direction, of a kind and its fields as in crdt/codec.h. The other side
-// is src/js/src/protocol.ts. Both ship together, so there is no version.
+// is src/js/src/protocol.ts. Both ship together, so there is no version. But
+// a closing page stores its writes as requests (src/js/src/browser/outbox.ts),
+// so later releases must still read those.
 #ifndef DOVETAIL_SRC_JS_WASM_PROTOCOL_H_
 #define DOVETAIL_SRC_JS_WASM_PROTOCOL_H_
 

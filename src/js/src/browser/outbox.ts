@@ -18,7 +18,10 @@ export interface OutboxEntry extends WriteId {
   readonly bytes: Uint8Array | undefined;
 }
 
-type Stored = Omit<OutboxEntry, "bytes"> & { base64?: string };
+type Stored = Omit<OutboxEntry, "bytes"> & { format: number; base64?: string };
+
+// It covers the encoding of the requests "write", "insert" and "save".
+const FORMAT = 1;
 
 // Each is an argument of one call.
 const CHARACTERS_PER_CALL = 8192;
@@ -32,10 +35,11 @@ function toBase64(bytes: Uint8Array): string {
   return btoa(text);
 }
 
-/** Undefined if another script has changed it. */
+/** Undefined if another script, or a later release, has written it. */
 function parse(text: string): OutboxEntry | undefined {
   try {
-    const { base64, ...rest } = JSON.parse(text) as Stored;
+    const { format, base64, ...rest } = JSON.parse(text) as Stored;
+    if (format !== FORMAT) return undefined;
     if (base64 === undefined) return { ...rest, bytes: undefined };
     const bytes = Uint8Array.from(atob(base64), (it) => it.charCodeAt(0));
     return { ...rest, bytes };
@@ -55,9 +59,12 @@ export class Outbox {
 
   /** Without room it returns false, and tries to leave a note of the write. */
   add({ bytes, ...rest }: OutboxEntry & { bytes: Uint8Array }): boolean {
-    const put = (stored: Stored): boolean =>
+    const put = (stored: Omit<Stored, "format">): boolean =>
       withStorage((storage) => {
-        storage.setItem(this.#keyOf(rest), JSON.stringify(stored));
+        storage.setItem(
+          this.#keyOf(rest),
+          JSON.stringify({ format: FORMAT, ...stored }),
+        );
         return true;
       }) ?? false;
     if (put({ ...rest, base64: toBase64(bytes) })) return true;
