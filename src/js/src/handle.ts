@@ -31,7 +31,7 @@ import {
   type Target,
   type WriteResult,
 } from "./target.js";
-import { owned, type Data } from "./text.js";
+import { isBytes, owned, type Data } from "./text.js";
 
 export type WriteOptions = TtlOption & TokenOption;
 type Change = Omit<Mutation, "place" | "token"> & { below?: Name<Data> };
@@ -49,6 +49,11 @@ export interface Conditions<Unchanged> {
   unchanged?: Unchanged;
   /** For counters, and strings that hold an integer. */
   atLeast?: number | bigint;
+}
+
+/** Unlike `instanceof`, it accepts those of other realms. */
+function isDate(value: unknown): value is Date {
+  return Object.prototype.toString.call(value) === "[object Date]";
 }
 
 /** Names an object or a field whose value has the type V. It holds no data. */
@@ -105,7 +110,7 @@ export abstract class Handle<M extends Mode, V, Unchanged = Uint8Array> {
   /** Makes an existing object expire after milliseconds, or at a time. */
   expire(when: number | Date, options?: TokenOption): WriteResult<M> {
     const make = (): Change =>
-      when instanceof Date
+      isDate(when)
         ? { verb: Verb.ExpireAt, amount: int64("the time", when.getTime()) }
         : { verb: Verb.ExpireIn, amount: BigInt(positive("the TTL", when)) };
     return this.mutate(make, options, ["token"]);
@@ -143,7 +148,7 @@ export abstract class Handle<M extends Mode, V, Unchanged = Uint8Array> {
   }
 
   protected tokenOf(read: unknown): Uint8Array {
-    if (read instanceof Uint8Array) return read;
+    if (isBytes(read)) return read;
     throw new TypeError("`unchanged` must be the token of observe()");
   }
 

@@ -42,7 +42,10 @@ const edits = new WeakMap<Runtime, Map<string, Promise<unknown>>>();
 function applyChange<T>(change: (document: T) => unknown, draft: T): void {
   const before = containersIn(draft);
   const result = change(draft);
-  if (result instanceof Promise) {
+  if (
+    typeof (result as PromiseLike<unknown> | null | undefined)?.then ===
+    "function"
+  ) {
     throw new TypeError("edit() needs a synchronous callback; use save()");
   }
   const isObject = Object.prototype.toString.call(result) === "[object Object]";
