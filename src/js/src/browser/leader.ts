@@ -197,7 +197,7 @@ export class Leader {
       });
     } else if (!running.has(id)) {
       if (kind === "sync") this.#tokens.prefer(tab);
-      const canceller = kind === "sync" ? new AbortController() : undefined;
+      const canceller = kind === "write" ? undefined : new AbortController();
       running.set(id, () => canceller?.abort());
       const call =
         kind === "write"
