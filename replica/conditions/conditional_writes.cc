@@ -9,8 +9,8 @@
 #include "absl/strings/str_join.h"
 #include "crdt/hooks.h"
 #include "replica/hash.h"
-#include "replica/requests/removals.h"
 #include "replica/store/keys.h"
+#include "replica/store/removals.h"
 
 namespace dovetail::replica {
 namespace {

@@ -7,8 +7,8 @@
 #include "crdt/check.h"
 #include "crdt/codec.h"
 #include "crdt/limits.h"
-#include "replica/requests/removals.h"
 #include "replica/store/keys.h"
+#include "replica/store/removals.h"
 
 namespace dovetail::replica {
 namespace {

@@ -9,8 +9,8 @@
 #include "crdt/json/mutators.h"
 #include "crdt/text.h"
 #include "replica/hash.h"
-#include "replica/requests/removals.h"
 #include "replica/requests/replica_set.h"
+#include "replica/store/removals.h"
 
 namespace dovetail::replica {
 namespace {

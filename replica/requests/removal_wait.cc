@@ -9,9 +9,9 @@
 #include "crdt/condition.h"
 #include "crdt/hooks.h"
 #include "replica/requests/expiry_check.h"
-#include "replica/requests/removals.h"
 #include "replica/requests/replica_set.h"
 #include "replica/retry_after.h"
+#include "replica/store/removals.h"
 
 namespace dovetail::replica {
 namespace {

@@ -10,7 +10,7 @@
 #include "replica/requests/expiry_check.h"
 #include "replica/requests/offline_write.h"
 #include "replica/requests/removal_wait.h"
-#include "replica/requests/removals.h"
+#include "replica/store/removals.h"
 
 namespace dovetail::replica {
 

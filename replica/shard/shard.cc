@@ -14,11 +14,11 @@
 #include "replica/requests/bucket_defaults.h"
 #include "replica/requests/redis_opening.h"
 #include "replica/requests/relay.h"
-#include "replica/requests/removals.h"
 #include "replica/requests/write_intake.h"
 #include "replica/retry_after.h"
 #include "replica/shard/shard_state.h"
 #include "replica/store/keys.h"
+#include "replica/store/removals.h"
 
 namespace dovetail::replica {
 namespace {

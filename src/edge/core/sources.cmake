@@ -11,8 +11,7 @@ set(edge_core_requests
   follow/follower.cc follow/name_watch.cc
   protocol/follow_message.cc
   query/index_definition.cc query/live_result.cc query/matcher.cc
-  query/query_run.cc query/result_set.cc
-  requests/removals.cc)
+  query/query_run.cc query/result_set.cc)
 
 # In replica/: objects as rows.
 set(edge_core_rows
@@ -21,7 +20,8 @@ set(edge_core_rows
   partition/object_rows_walk.cc partition/order_tree.cc partition/persisted.cc
   partition/secondary_indexes.cc partition/stored_order.cc
   store/digest.cc store/field_index.cc store/key_ranges.cc store/keys.cc
-  store/list_scan.cc store/row_store.cc store/subscribed_index.cc)
+  store/list_scan.cc store/removals.cc store/row_store.cc
+  store/subscribed_index.cc)
 # The module compiles these as a unity batch of their own.
 set(edge_core_pieces partition/key_watches.cc partition/pieces.cc)
 

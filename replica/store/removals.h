@@ -1,6 +1,6 @@
 // Which writes only remove data. Neither a full disk nor a quota refuses those.
-#ifndef DOVETAIL_REPLICA_REQUESTS_REMOVALS_H_
-#define DOVETAIL_REPLICA_REQUESTS_REMOVALS_H_
+#ifndef DOVETAIL_REPLICA_STORE_REMOVALS_H_
+#define DOVETAIL_REPLICA_STORE_REMOVALS_H_
 
 #include "absl/types/span.h"
 #include "crdt/delta.h"
@@ -19,4 +19,4 @@ SpaceUse SpaceUseOf(const crdt::Delta& delta);
 
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_REQUESTS_REMOVALS_H_
+#endif  // DOVETAIL_REPLICA_STORE_REMOVALS_H_

@@ -1,4 +1,4 @@
-#include "replica/requests/removals.h"
+#include "replica/store/removals.h"
 
 #include <algorithm>
 #include <variant>
