@@ -61,7 +61,7 @@ class Native(ClusterCase):
             "include/dovetail/dovetail*.h") for name in re.findall(
                 r"(dovetail_\w+)\(", header.read_text())}
         # Only some linkers also export the names of the versions.
-        versions = {"DOVETAIL_1", "DOVETAIL_2"}
+        versions = {"DOVETAIL_1", "DOVETAIL_2", "DOVETAIL_3"}
         symbols = [it.partition("@@")
                    for it in set(exported.split()) - versions]
         self.assertEqual({name for name, _, _ in symbols}, declared)
