@@ -234,29 +234,34 @@ class CommandLine(ClusterCase):
 
 class MergedBeyondTheLimit(ClusterCase):
     def check_partial_results(self, bucket):
-        """Only "small" can be read."""
+        """No call can read "larger". A query, which needs no token, can still
+        read "large"."""
         self.assertRaises(dovetail.ResourceExhausted, bucket.find)
         self.assertRaises(dovetail.ResourceExhausted, bucket.count)
         self.assertRaises(dovetail.ResourceExhausted, list, bucket.items())
         with bucket.live() as live:
             results = bucket.find(partial=True), next(live)
-            self.assertIn("large", live.trouble())
+            self.assertIn("larger", live.trouble())
         for found in results:
             self.assertEqual(
                 (list(found), list(found.unreadable), found.complete),
-                (["small"], ["large", "larger"], False))
+                (["large", "small"], ["larger"], False))
         totals = bucket.totals(partial=True)
-        self.assertEqual((totals.count, totals.complete), (1, False))
+        self.assertEqual((totals.count, totals.complete), (2, False))
         items = bucket.items(partial=True)
-        self.assertEqual([name.name for name, _ in items], ["small"])
-        self.assertEqual([name.name for name in items.unreadable],
-                         ["large", "larger"])
+        self.assertEqual([name.name for name, _ in items], ["large", "small"])
+        self.assertEqual([name.name for name in items.unreadable], ["larger"])
         for words in (("export", "b"), ("json", "export", "b"),
                       ("json", "find", "b"), ("keys", "b", "--values")):
-            self.assertEqual(self.cli(*words, check=False).stdout, "")
+            done = self.cli(*words, check=False)
+            self.assertEqual((done.returncode, "{}" in done.stdout), (1, False))
             done = self.cli(*words, "--partial", check=False)
             self.assertEqual((done.returncode, "{}" in done.stdout), (1, True))
-            self.assertRegex(done.stderr, "(?s)b/larger.*it lacks 2 objects")
+            self.assertRegex(done.stderr, "(?s)b/larger.*it lacks 1 object")
+        draft = results[0]["large"]
+        draft["more"] = 1
+        self.assertRaisesRegex(dovetail.Unavailable, "too large",
+                               bucket.json("large").save, draft)
 
     def test_the_other_keys_can_be_read_and_restored(self):
         bucket = self.db.bucket("b", w="all", r="all", durability="fsync")
