@@ -74,10 +74,10 @@ absl::StatusOr<bool> LocalIndexes::Step() {
     return false;
   rows_.turn().Mark();
   DOVETAIL_RETURN_IF_ERROR(
-      Commit(unswept_.empty()
-                 ? Build(unbuilt->index->definition().bucket, *unbuilt->next)
-                 : Sweep(),
-             SpaceUse::kNewData));
+      unswept_.empty()
+          ? Commit(Build(unbuilt->index->definition().bucket, *unbuilt->next),
+                   SpaceUse::kNewData)
+          : Commit(Sweep(), SpaceUse::kRemoval));
   return true;
 }
 

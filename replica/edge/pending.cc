@@ -221,7 +221,9 @@ absl::Status PendingLog::SetState(LoggedWrite& logged,
   changed.state = state;
   changed.refusal = refusal;
   const std::string encoded = changed.Encode();
+  // It replaces a row. A full disk must not hide why an upload was refused.
   WriteBatch batch;
+  batch.set_space_use(SpaceUse::kRemoval);
   batch.Put(Family::kLog, PendingKey(logged.place), encoded);
   DOVETAIL_RETURN_IF_ERROR(storage_.Commit(batch, CommitMode::kWritten));
   Count(logged.write.state, logged.bytes, -1);
@@ -307,7 +309,9 @@ absl::Status PendingLog::ChangeSaved(const SavedChange& change) {
   SavedCounts saved = saved_;
   saved.shown_until = change.shown_until;
   saved.in_doubt = change.in_doubt;
+  // It only deletes or moves writes, and eviction waits for it.
   WriteBatch batch;
+  batch.set_space_use(SpaceUse::kRemoval);
   for (const auto* gone : {&change.resend, &change.forget}) {
     for (const LoggedWrite& logged : *gone) {
       batch.Delete(Family::kLog, SavedKey(logged.place));

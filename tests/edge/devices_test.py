@@ -70,9 +70,9 @@ class Shop:
         self.run(f"edge open {name} --identity ca/edge-{name}.pem "
                  f"--node {nodes or self.nodes}", f"^edge/{name},")
 
-    def grant(self, bucket: str) -> None:
+    def grant(self, bucket: str, rights: str = "write") -> None:
         for node in self.cluster.nodes:  # none has to hear of it first
-            self.run(f"--node {node.address} grant edge/* write {bucket}")
+            self.run(f"--node {node.address} grant edge/* {rights} {bucket}")
 
 
 def copies(shop: Shop) -> None:

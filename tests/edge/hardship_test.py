@@ -79,6 +79,7 @@ def stops(shop: Shop) -> None:
 
 def full(shop: Shop) -> None:
     disk = types.SimpleNamespace(data="till")
+    shop.grant("other", "read,list,write")
     shop.run("--edge till counter add other n 1")
     shop.run("--edge till index create other /n")
     shop.run("edge subscribe till other")
@@ -91,10 +92,11 @@ def full(shop: Shop) -> None:
     shop.run("--edge till exec", "RESOURCE_EXHAUSTED", 1, sale(100))
     harness.require(len(sales(shop, "--edge", "till")) == 100, "a read failed")
     # What frees space is not refused.
-    shop.run("edge unsubscribe till other")
-    shop.run("edge sync till", "ok, 100 sent")
+    shop.run("--edge till delete other n counter")
     shop.run("--edge till index drop other /n")
-    shop.run("--edge till counter delete other n")
+    shop.run("edge unsubscribe till other")
+    shop.run("edge sync till", "1 write is pending, 1 refused.*may not", 1)
+    shop.grant("other", "delete")
     shop.run("edge sync till", "ok, 1 sent")
     shop.run("edge evict till other")
     os.remove("till/ballast")
