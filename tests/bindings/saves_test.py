@@ -90,6 +90,8 @@ class InJavaScript(ClusterCase):
         for name in "setup.mjs", "results.test.mjs":
             shutil.copy(ROOT / "tests/js" / name, self.folder)
         install_package(self.folder)
+        self.cli("bucket", "create", "small", "--value-bytes-max", "100")
+        self.everywhere("bucket", "describe", "small", printing="100")
         (self.folder / "pairs.json").write_text(json.dumps(
             [{"base": it.base, "splices": it.splices, "merged": it.merged}
              for it in map(Pair, range(PAIRS))]))

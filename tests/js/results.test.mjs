@@ -40,7 +40,9 @@ test("two drafts that change different places give both changes", async (t) => {
     const found = (await bucket.find()).documents[0].value;
     for (const [i, draft] of [await document.read(), found].entries()) {
       for (const [path, index, count, values] of splices[i]) {
-        path.reduce((it, step) => it[step], draft).splice(index, count, ...values);
+        path
+          .reduce((it, step) => it[step], draft)
+          .splice(index, count, ...values);
       }
       await document.save(draft);
     }
@@ -76,7 +78,7 @@ onBoth("a row is as good as a read", async (b, { t }) => {
   await rejects(b.json("other").save(row), dovetail.InvalidArgument);
 });
 
-test("only what a save has stored counts as unchanged", async (t) => {
+test("a row counts as unchanged until a copy of it is saved", async (t) => {
   const [db, name] = [await newClient(t), unique()];
   const document = db.bucket(name).json("k");
   await document.write({});
@@ -84,10 +86,9 @@ test("only what a save has stored counts as unchanged", async (t) => {
     db.batch((it) => it.bucket(name).json("k").require({ unchanged }));
   const seen = (await db.bucket(name).find()).documents[0].value;
   await require(seen);
-  const copy = { n: 1 };
-  await document.save(copy, { from: seen });
-  await require(copy);
+  await document.save({ n: 1 }, { from: seen });
   await rejects(require(seen), dovetail.ConditionFailed);
+  await require(await document.read());
 });
 
 onBoth("live rows equal a query, and keep their identity", async (b, { t }) => {
@@ -109,7 +110,7 @@ onBoth("live rows equal a query, and keep their identity", async (b, { t }) => {
         keys.map((key, i) =>
           (serial + i) % 7 === 0
             ? b.json(query.prefix + key).delete()
-            : write(key, (key * serial) % 53 + serial / 1000),
+            : write(key, ((key * serial) % 53) + serial / 1000),
         ),
       );
       const changed = new Set(keys.map((key) => query.prefix + key));
@@ -121,10 +122,14 @@ onBoth("live rows equal a query, and keep their identity", async (b, { t }) => {
   }
 });
 
-onBoth("totals", async (b, { t }) => {
+onBoth("totals", async (b, { t, db, bucketName }) => {
+  await db.subscribe?.(bucketName);
+  await db.sync?.();
   await b.createIndex("/lines/~*/sku");
   const tea = { where: [["/lines/~*/sku", "==", "tea"]] };
-  const live = following(t, (take) => b.liveTotals({ ...tea, sum: "/total" }, take));
+  const live = following(t, (take) =>
+    b.liveTotals({ ...tea, sum: "/total" }, take),
+  );
   for (const [key, sku] of ["tea", "tea", "rum"].entries()) {
     await b.json(`${key}`).write({ total: (key + 1) / 10, lines: [{ sku }] });
   }
@@ -139,7 +144,9 @@ onBoth("totals", async (b, { t }) => {
 
 test("a query ends at its deadline, and with its signal", async (t) => {
   const b = (await newClient(t)).bucket(unique());
-  await Promise.all(Array.from({ length: 500 }, (_, i) => b.json(`${i}`).write({})));
+  await Promise.all(
+    Array.from({ length: 500 }, (_, i) => b.json(`${i}`).write({})),
+  );
   await rejects(b.find({ deadlineMs: 1 }), dovetail.DeadlineExceeded);
   const user = new AbortController();
   const query = b.count({ signal: user.signal });
@@ -149,14 +156,15 @@ test("a query ends at its deadline, and with its signal", async (t) => {
 });
 
 test("a document that cannot be read is named", async (t) => {
-  const [client, edge, name] = [await newClient(t), await newEdge(t), unique()];
+  const [client, edge, name] = [await newClient(t), await newEdge(t), "small"];
   await client.bucket(name, { w: "all" }).json("m").write({ note: "" });
   await edge.subscribe(name);
   await edge.sync();
   const b = edge.bucket(name);
   const live = following(t, (take) => b.live({}, take));
   const value = following(t, (take) => b.json("m").live(take));
-  await b.json("m").set("/note", "discarded");
+  await b.json("m").set("/note", "x".repeat(200));
+  await rejects(edge.sync(), dovetail.NoEffect);
   await edge.discardAll();
   await b.json("n").write({});
   await until(() => live.now?.documents.at(-1)?.key === "n");
@@ -179,17 +187,20 @@ test("a document that cannot be read is named", async (t) => {
   deepEqual(summary(live.now), [2, undefined, true]);
 });
 
-onBoth("handles and drafts work behind Vue's proxies", async (b, { db, bucketName }) => {
-  await b.json("k").write({ l: [{ a: 1 }], at: dovetail.atomic([1]) });
-  const handle = ref(db).value.bucket(bucketName).json("k");
-  const draft = ref(await ref(handle).value.read());
-  await b.json("k").set("/l/0/theirs", 1);
-  for (const a of [2, 3]) {
-    draft.value.l[0].a = a;
-    draft.value.more = dovetail.atomic([a]);
-    await ref(b).value.json("k").save(draft.value);
-  }
-  deepEqual((await handle.read()).l, [{ a: 3, theirs: 1 }]);
-  await rejects(handle.set("/more/0", 0), /atomic/);
-  ok((await ref({ b }).value.b.find()).documents.length === 1);
-});
+onBoth(
+  "handles and drafts work behind Vue's proxies",
+  async (b, { db, bucketName }) => {
+    await b.json("k").write({ l: [{ a: 1 }], at: dovetail.atomic([1]) });
+    const handle = ref(db).value.bucket(bucketName).json("k");
+    const draft = ref(await ref(handle).value.read());
+    await b.json("k").set("/l/0/theirs", 1);
+    for (const a of [2, 3]) {
+      draft.value.l[0].a = a;
+      draft.value.more = dovetail.atomic([a]);
+      await ref(b).value.json("k").save(draft.value);
+    }
+    deepEqual((await handle.read()).l, [{ a: 3, theirs: 1 }]);
+    await rejects(handle.set("/more/0", 0), /atomic/);
+    ok((await ref({ b }).value.b.find()).documents.length === 1);
+  },
+);
