@@ -90,7 +90,7 @@ class Unreachable(FailoverCase):
         self.check_callers(lambda: [self.drop_packets(at, "a") for at in "bc"])
 
     def test_a_live_query(self):
-        """Only the first node has some writes, and the watch has heard of them."""
+        """Only the first node has some writes, and the watch knows them."""
         self.await_peers(self.nodes, True)
         name = unique()
         first = self.enterContext(dovetail.connect(self.nodes[0], route=False))
