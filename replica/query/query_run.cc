@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "replica/query/cannot_read.h"
 
 namespace dovetail::replica {
 namespace {
@@ -148,9 +149,7 @@ void QueryRun::OnUnreadable(const crdt::ObjectId& object,
                                           : matcher_.query().partial &&
                                                 IsLeftOutOfPartialResult(why);
   if (goes_on && matches_.NoteUnreadable(object, why).ok()) return;
-  error_.Update(
-      {why.code(), absl::StrCat("cannot read ", crdt::ToString(object), ": ",
-                                why.message())});
+  error_.Update({why.code(), CannotRead(object, why.message())});
 }
 
 absl::Status QueryRun::NoSourceError() const {

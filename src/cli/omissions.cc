@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "replica/query/cannot_read.h"
 #include "replica/query/result_set.h"
 #include "src/console/phrases.h"
 
@@ -10,8 +11,7 @@ namespace dovetail::cli {
 void Omissions::Add(const std::vector<UnreadableObject>& objects) {
   for (const auto& [object, why] : objects) {
     if (!named_.insert(object).second) continue;
-    errors_ << "dovetail: cannot read " << crdt::ToString(object) << ": " << why
-            << "\n";
+    errors_ << "dovetail: " << replica::CannotRead(object, why) << "\n";
   }
 }
 

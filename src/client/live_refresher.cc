@@ -6,6 +6,7 @@
 #include "absl/time/clock.h"
 #include "crdt/check.h"
 #include "replica/hash.h"
+#include "replica/query/cannot_read.h"
 #include "src/client/make_lookup.h"
 #include "src/client/saved_session.h"
 #include "src/client/step_driver.h"
@@ -242,8 +243,7 @@ absl::Status QueryRefresher::Shortfall() const {
   const auto& unreadable = result_.matches().unreadable();
   if (unreadable.empty()) return absl::OkStatus();
   const auto& [object, why] = unreadable.begin()->second;
-  return absl::UnavailableError(
-      absl::StrCat("cannot read ", crdt::ToString(object), ": ", why));
+  return absl::UnavailableError(replica::CannotRead(object, why));
 }
 
 uint64_t QueryRefresher::NextExpiryMs() const {

@@ -258,6 +258,7 @@ class MergedBeyondTheLimit(ClusterCase):
             done = self.cli(*words, "--partial", check=False)
             self.assertEqual((done.returncode, "{}" in done.stdout), (1, True))
             self.assertRegex(done.stderr, "(?s)b/larger.*it lacks 1 object")
+            self.assertEqual(done.stderr.count("b/larger"), 1, done.stderr)
         draft = results[0]["large"]
         draft["more"] = 1
         self.assertRaisesRegex(dovetail.Unavailable, "too large",

@@ -13,6 +13,7 @@
 #include "crdt/check.h"
 #include "replica/command_request.h"
 #include "replica/hash.h"
+#include "replica/query/cannot_read.h"
 #include "src/cli/bulk/export_lines.h"
 #include "src/cli/bulk/read_ahead.h"
 #include "src/cli/format/words.h"
@@ -187,8 +188,7 @@ class Exporter {
     const absl::Status status = WritePlace(whole, std::move(answer), lines);
     if (!status.ok()) {
       return absl::Status(status.code(),
-                          absl::StrCat("cannot read ", crdt::ToString(id), ": ",
-                                       status.message()));
+                          replica::CannotRead(id, status.message()));
     }
     lines.Finish();
     // None: the object went between the listing and the read.

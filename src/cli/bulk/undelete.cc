@@ -18,6 +18,7 @@
 #include "net/tls/session_owner.h"
 #include "replica/cluster/cluster_config.h"
 #include "replica/hash.h"
+#include "replica/query/cannot_read.h"
 #include "replica/retry_after.h"
 #include "replica/store/keys.h"
 #include "src/backup/manifest.h"
@@ -423,9 +424,9 @@ absl::StatusOr<std::vector<Undeleter::Write>> Undeleter::KeepAbsent(
   for (size_t i = 0; i < writes.size(); ++i) {
     const ObjectId& object = writes[i].operations.front().object;
     if (!found[i].ok())
-      return absl::Status(found[i].status().code(),
-                          absl::StrCat("cannot read ", crdt::ToString(object),
-                                       ": ", found[i].status().message()));
+      return absl::Status(
+          found[i].status().code(),
+          replica::CannotRead(object, found[i].status().message()));
     const crdt::ReadResult& page =
         std::get<replica::ReadReply>(*found[i]).result;
     ++(page.view.present ? present_ : restored_);
