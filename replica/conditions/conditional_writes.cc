@@ -67,8 +67,8 @@ void ConditionalWrites::Route(HeldBatch batch, PartitionId partition) {
         id, absl::UnavailableError(absl::StrCat(
                 "partition ", Index(partition),
                 " has no leaseholder: timed out waiting for a majority of "
-                "replicas, where one that restarted while another was down "
-                "does not count; nothing was written")));
+                "replicas; while one is down, another that is new or has "
+                "restarted may not count; nothing was written")));
   }
   uint8_t& hops = batch.write().hops;
   const bool may_pass =

@@ -8,6 +8,7 @@ import random
 import subprocess
 import threading
 import time
+import unittest
 
 from fixture import BIN, ClusterCase, dovetail, harness, main, unique
 from cluster import Place
@@ -264,6 +265,22 @@ class Failover(ClusterCase):
         for order, outcome in outcomes.items():
             if outcome != "unknown":
                 self.assertEqual(order in orders, outcome == "sold", outcome)
+
+
+class CleanRestart(ClusterCase):
+    @unittest.expectedFailure  # every start counts as a possible loss of writes
+    def test_conditions_work_while_a_majority_is_up(self):
+        _, restarted, dead = self.cluster.nodes
+        self.cluster.kill(dead)
+        restarted.process.terminate()
+        self.cluster.wait_stopped(restarted, 60)
+        self.cluster.launch(restarted)
+        self.cluster.wait_ready(restarted)
+        time.sleep(5)  # a new process waits for leases to end
+        result = execute(",".join(self.nodes[:2]), {
+            "type": "counter", "bucket": unique(), "key": "stock",
+            "verb": "require-at-least", "amount": 0})
+        self.assertTrue(result["ok"], result)
 
 
 enter_network()
