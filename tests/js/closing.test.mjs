@@ -210,7 +210,15 @@ test("an outbox entry of version 0.4.0 applies", async (t) => {
   const page = await newTab(t, browser, await serve(t), "ann", OFFLINE);
   await page.evaluate((base64) => {
     const store = localStorage.getItem("dovetail/test/ann/store");
-    const entry = { id: 3, settled: 3, tab: "t", store, atMs: 1e12, base64 };
+    const entry = {
+      format: 1,
+      id: 3,
+      settled: 3,
+      tab: "t",
+      store,
+      atMs: 1e12,
+      base64,
+    };
     localStorage.setItem("dovetail/test/ann/outbox/t/3", JSON.stringify(entry));
   }, "BXdyaXRlAAAAAAAAAAAAAAAAAAAAAAAAAAAAAQVub3Rlcwd7dTphbm59CAABAAAAAAAAAAAAAQABAA==");
   await page.reload();
