@@ -119,8 +119,8 @@ constexpr Problem kForeignExpiring{kDegraded, "certificate",
                                    "node reloads the file by itself."};
 constexpr Problem kNoTokenKeys{
     kCritical, "no_token_keys", "No end user can log in",
-    "The node needs an RSA (2048 to 8192 bits) or ECDSA signing key of the "
-    "issuer. Check the issuer, and the settings `jwt_issuer` and `jwks`."};
+    "The node needs an RSA (2048 to 8192 bits), ECDSA or Ed25519 signing key "
+    "of the issuer. Check the issuer, `jwt_issuer` and `jwks`."};
 constexpr Problem kStaleTokenKeys{
     kHealthy, "stale_token_keys", "Cannot refresh the token issuer's keys",
     "Keys that the issuer has withdrawn since then still work. Check the "

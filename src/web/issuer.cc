@@ -186,7 +186,8 @@ absl::Status Issuer::TakeKeys(const std::string& json) {
     } else {
       options_.warn(absl::StrCat(
           "no end user can log in: ", source_,
-          " lists no signing key for RSA (2048 to 8192 bits) or ECDSA"));
+          " lists no signing key for RSA (2048 to 8192 bits), ECDSA or "
+          "Ed25519"));
     }
   }
   fetched_at_ = net::SteadyNow();
