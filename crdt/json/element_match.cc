@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/types/span.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
@@ -112,10 +113,17 @@ std::vector<IndexPair> EqualInShortestScript(absl::Span<const size_t> from,
   return pairs;
 }
 
+// A number, a boolean or null.
+bool IsOftenRepeated(const JsonValue& value) {
+  return value.shape == JsonValue::Shape::kScalar &&
+         !absl::StartsWith(value.text, "\"");
+}
+
 class ElementMatcher {
  public:
   ElementMatcher(size_t stored_size, const JsonValue& edited)
-      : match_{std::vector(stored_size, Fate::kRemoved),
+      : edited_(edited),
+        match_{std::vector(stored_size, Fate::kRemoved),
                std::vector<ElementMatch::Element>(edited.children.size())},
         stored_keys_(stored_size),
         edited_keys_(edited.children.size()) {
@@ -141,14 +149,41 @@ class ElementMatcher {
       for (auto* some : {&stored_keys_, &edited_keys_})
         std::ranges::fill(*some, ElementKeys{"", "any"});
     }
-    PairAligned();
+    const bool keeps_indexes = PairAligned();
+    ElementMatch aligned = match_;
     PairInOrder(&ElementKeys::value);
     KeepIncreasing();
     FindPredecessors();
+    if (keeps_indexes && AreAssignmentsAsLikely(aligned)) {
+      match_ = std::move(aligned);
+      FindPredecessors();
+    }
     return std::move(match_);
   }
 
  private:
+  // Whether assigning the elements that `aligned` lacks takes no more edits
+  // than the present match, which has only added pairs that may be equal by
+  // chance.
+  bool AreAssignmentsAsLikely(const ElementMatch& aligned) const {
+    size_t assignments = 0;
+    size_t edits = 0;
+    for (size_t i = 0; i < match_.edited.size(); ++i) {
+      if (aligned.edited[i].origin) continue;
+      const ElementMatch::Element& element = match_.edited[i];
+      // Two neighbours are unlikely to be equal by chance.
+      const bool follows_pair =
+          i > 0 && match_.edited[i - 1].origin && !aligned.edited[i - 1].origin;
+      if (element.origin &&
+          (follows_pair || !IsOftenRepeated(edited_.children[i])))
+        return false;
+      ++assignments;
+      edits += match_.stored[i] == Fate::kUnmoved ? 0 : 1;
+      edits += element.origin || element.is_assigned ? 0 : 1;
+    }
+    return assignments <= edits;
+  }
+
   bool IsFree(size_t origin) const {
     return match_.stored[origin] == Fate::kRemoved;
   }
@@ -176,7 +211,8 @@ class ElementMatcher {
     }
   }
 
-  void PairAligned() {
+  // Returns whether each pair has the same index in both arrays.
+  bool PairAligned() {
     // A pair has its stored index as its symbol, and values follow those.
     std::map<absl::string_view, size_t> values;
     const auto symbol_of = [&](const ElementKeys& keys) {
@@ -199,6 +235,7 @@ class ElementMatcher {
       Pair(origin, index);
       match_.stored[origin] = Fate::kUnmoved;
     }
+    return keeps_indexes;
   }
 
   // Calls `visit` for each gap between unmoved elements, with the indexes at
@@ -246,6 +283,7 @@ class ElementMatcher {
     });
   }
 
+  const JsonValue& edited_;
   ElementMatch match_;
   // Empty for elements that are matched by identity.
   std::vector<ElementKeys> stored_keys_;

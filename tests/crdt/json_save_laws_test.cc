@@ -235,6 +235,13 @@ TEST_CASE("json: two saves of one element merge as the manual says") {
            {R"([{"a":1}])", R"([{"b":2}])", R"([{"c":3}])",
             R"([{"b":2},{"c":3}])", 0},
            {"[1,2,3]", "[2,3,4]", "[2,3,5]", "[2,3,4,5]", 0},
+           // A number that equals its neighbour's old value has not moved.
+           {"[3,5,0]", "[5,7,0]", "[5,7,0]", "[5,7,0]", 0},
+           {"[3,5,0]", "[5,7,0]", "[3,9,0]", "[5,9,0]", 1},
+           {"[3,5,0]", "[5,7,0]", "[4,5,0]", "[4,7,0]", 1},
+           {"[3,5,0]", "[7,3,0]", "[7,3,0]", "[7,3,0]", 0},
+           {"[1,null]", "[null,2]", "[null,2]", "[null,2]", 0},
+           {R"(["a","b"])", R"(["b","c"])", R"(["a"])", R"(["c"])", 0},
            {"[1,2,3]", "[2,1,3]", "[1,2]", "[2,1]", 0}}) {
     CAPTURE(std::string(one.later));
     const JsonWorld world = AfterSaves({InDocument(json::parse(one.base))},
