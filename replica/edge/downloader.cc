@@ -50,6 +50,9 @@ void Downloader::DoubtSaved() {
 uint64_t Downloader::TryAll() {
   Notice();
   appeal_.due = work_due_ = -absl::InfiniteDuration();
+  // The next answer may need no space.
+  if (absl::IsResourceExhausted(disk_trouble_))
+    disk_trouble_ = absl::OkStatus();
   return wanted_ = follower_.TryAll();
 }
 

@@ -40,6 +40,16 @@ absl::Status LayOverDocument(Overlay& overlay, Mirror& mirror,
   return absl::OkStatus();
 }
 
+// A full edge must be able to learn that its data has been removed.
+SpaceUse SpaceUseOfAnswer(const FollowAnswer& answer) {
+  for (const FollowedObject& object : answer.objects) {
+    for (const FollowedLeaf& followed : object.leaves) {
+      if (!followed.leaf.empty()) return SpaceUse::kNewData;
+    }
+  }
+  return SpaceUse::kRemoval;
+}
+
 }  // namespace
 
 absl::Duration Downloader::NextWork() {
@@ -101,10 +111,11 @@ absl::Status Downloader::Take(Now now, std::set<crdt::ObjectId>& changed) {
   const auto [ask, answer] = follower_.Oldest();
   FollowCursors cursors = follower_.CursorsAfterOldest(now.wall_ms);
   std::set<crdt::ObjectId> taken;
+  const SpaceUse use = SpaceUseOfAnswer(answer);
   absl::Status status;
   if (ask.compare && !ask.compare->from) status = AskAboutOvertakers(cursors);
   if (status.ok()) status = TakeRows(answer, cursors, taken);
-  if (status.ok()) status = subscriptions_.CommitWith(std::move(cursors));
+  if (status.ok()) status = subscriptions_.CommitWith(std::move(cursors), use);
   if (!status.ok()) {
     follower_.DropOldest();
     return status;

@@ -136,6 +136,7 @@ absl::Status Mirror::LearnPartitions(uint32_t partitions) {
                      " partitions, but this edge's cluster has ", partitions_));
   }
   WriteBatch batch;
+  batch.set_space_use(SpaceUse::kRemoval);  // no download begins without it
   batch.Put(Family::kMeta, kPartitionsKey, absl::StrCat(partitions));
   absl::Status kept = storage_.Commit(batch, CommitMode::kWritten);
   // On a full disk it goes on guessing: sending is what makes room.

@@ -232,7 +232,7 @@ const FollowCursor& Subscriptions::CursorOf(PartitionId partition) const {
   return it == cursors_.end() ? new_cursor_ : it->second;
 }
 
-absl::Status Subscriptions::CommitWith(FollowCursors changed) {
+absl::Status Subscriptions::CommitWith(FollowCursors changed, SpaceUse use) {
   const bool saves_all = !json_state_saved_ && !changed.empty();
   if (saves_all) {
     changed.insert(cursors_.begin(), cursors_.end());
@@ -246,7 +246,7 @@ absl::Status Subscriptions::CommitWith(FollowCursors changed) {
     rows_.PutOther(Family::kMeta, std::move(key), EncodeCursor(cursor));
   }
   if (rows_.dirty()) {
-    DOVETAIL_RETURN_IF_ERROR(rows_.Commit(CommitMode::kWritten));
+    DOVETAIL_RETURN_IF_ERROR(rows_.Commit(CommitMode::kWritten, use));
   }
   json_state_saved_ |= saves_all;
   for (auto& [partition, cursor] : changed) {
@@ -259,7 +259,7 @@ absl::Status Subscriptions::ReadAnew(PartitionId partition) {
   read_anew_.insert(partition);
   FollowCursor cursor = CursorOf(partition);
   cursor.BeginComparing();
-  return CommitWith({{partition, std::move(cursor)}});
+  return CommitWith({{partition, std::move(cursor)}}, SpaceUse::kRemoval);
 }
 
 absl::Status Subscriptions::Raise(

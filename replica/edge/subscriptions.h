@@ -68,7 +68,8 @@ class Subscriptions {
   const FollowCursors& cursors() const { return cursors_; }
   const FollowCursor& CursorOf(PartitionId partition) const;
   // Commits the turn of the rows with `changed` in the same batch.
-  absl::Status CommitWith(FollowCursors changed);
+  absl::Status CommitWith(FollowCursors changed,
+                          SpaceUse use = SpaceUse::kNewData);
   // Rows of the partition are about to be wrong: it is compared from the start.
   absl::Status ReadAnew(PartitionId partition);
   // The same for these objects, whose subscriptions are not whole until then.

@@ -188,6 +188,47 @@ test("an edge that downloads have filled can be emptied", async (t) => {
   }
 });
 
+test("the first sync of a full edge does not wait in vain", async (t) => {
+  const [edge, name] = [await newEdge(t, { bytesMax: 1 << 20 }), unique()];
+  await edge.subscribe(name);
+  await rejects(async () => {
+    for (let i = 0; i < 100; ++i) {
+      await edge
+        .bucket(name)
+        .json(`${i}`)
+        .write({ text: "x".repeat(20_000) });
+    }
+  }, /bytesMax/);
+  // It asks for the number of partitions again only after 10 s.
+  await edge
+    .sync({ timeoutMs: 9000 })
+    .catch((error) => assert.match(error.message, /bytesMax/));
+  equal((await edge.status()).pending, 0);
+});
+
+test("a full edge follows removals and expiry in the cluster", async (t) => {
+  const client = await newClient(t);
+  for (const remove of [(it) => it.delete(), (it) => it.expire(1)]) {
+    const name = unique();
+    const documents = Array.from({ length: 80 }, (_, i) =>
+      client.bucket(name, { w: "all" }).json(`${i}`),
+    );
+    for (const it of documents) await it.write({ text: "x".repeat(40_000) });
+    const edge = await newEdge(t, { bytesMax: 1 << 20 });
+    await edge.subscribe(name);
+    await rejects(edge.sync(), dovetail.ResourceExhausted);
+    for (const it of documents) await remove(it);
+    await until(() =>
+      edge.sync().then(
+        () => true,
+        () => false,
+      ),
+    );
+    await edge.bucket(name).json("own").write({});
+    equal(await edge.bucket(name).count(), 1);
+  }
+});
+
 test("on a full disk an edge reads and uploads, and writes again later", async (t) => {
   const [disk, name] = [newDirectory(), unique()];
   fs.mkdirSync(disk);
