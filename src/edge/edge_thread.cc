@@ -40,10 +40,18 @@ void EdgeThread::Run(std::promise<void> running) {
   SocketPlatform web(loop, {nullptr, "", settings.identity, settings.who});
   web_ = &web;
   core_.Start();
+  ReclaimSpaceEachSecond();
   running.set_value();
   loop.Run();
   core_.Stop();
   stop_returned.wait();
+}
+
+void EdgeThread::ReclaimSpaceEachSecond() {
+  After(absl::Seconds(1), [this] {
+    storage_->ReclaimSpace();
+    ReclaimSpaceEachSecond();
+  });
 }
 
 absl::Status EdgeThread::Await(SyncWait&& wait) {

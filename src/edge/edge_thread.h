@@ -37,6 +37,7 @@ class EdgeThread final : private EdgeHost {
 
  private:
   void Run(std::promise<void> running);
+  void ReclaimSpaceEachSecond();
   // Null for plaintext.
   absl::StatusOr<std::shared_ptr<const net::TlsContext>> ReadIdentity();
 

@@ -21,6 +21,8 @@ process_test("real: the tokens of identity providers" providers_test.py FULL)
 process_test("python: conditional batches" conditions_test.py Calls)
 process_test("real: 50 clients sell a stock while leaseholders fail"
              conditions_test.py FULL Failover)
+process_test("python: eviction frees the disk of an open edge"
+             edge_space_test.py FULL)
 process_test("python: conditional batches after a clean restart"
              conditions_test.py FULL CleanRestart)
 process_test("python: the benchmark of queries runs" queries_bench.py FULL
