@@ -91,6 +91,34 @@ test("a row counts as unchanged until a copy of it is saved", async (t) => {
   await require(await document.read());
 });
 
+onBoth(
+  "a batch without effect leaves its drafts usable",
+  async (b, { db, bucketName }) => {
+    await b.json("k").write({ list: [1] });
+    const row = (await b.find()).documents[0].value;
+    const save = (more) =>
+      db.batch((it) => {
+        const document = it.bucket(bucketName).json("k");
+        document.save({ list: [1, 2] }, { from: row });
+        more(document);
+      });
+    const fail = () => {
+      throw new RangeError();
+    };
+    await rejects(save(fail), RangeError);
+    await rejects(
+      save((it) => it.require({ absent: true })),
+      dovetail.NoEffect,
+    );
+    await save(() => undefined);
+    deepEqual(await b.json("k").read(), { list: [1, 2] });
+    await rejects(
+      save(() => undefined),
+      dovetail.FailedPrecondition,
+    );
+  },
+);
+
 onBoth("live rows equal a query, and keep their identity", async (b, { t }) => {
   for (const limit of [undefined, 5]) {
     const query = { prefix: `${limit}:`, orderBy: "/n", scan: true, limit };

@@ -164,7 +164,10 @@ export class Json<M extends Mode, T extends object = JsonObject> extends Handle<
       return this.saveNow(edited, options) as WriteResult<M>;
     }
     const prepare = async (): Promise<Mutation[]> => {
+      const { base } = this.draftOf(options.from ?? edited, "save()");
+      const before = { ...base };
       const reply = await this.sendDraft(request("prepare"), edited, options);
+      target.onNoEffect(() => Object.assign(base, before));
       const value = reply.view.values[0] ?? "";
       return this.mutationsOf({ verb: Verb.Edit, value }, options);
     };

@@ -1,5 +1,10 @@
 // Where the calls of handles go: to a database at once, or into a batch.
-import { FailedPrecondition, InvalidArgument, Unavailable } from "./errors.js";
+import {
+  FailedPrecondition,
+  InvalidArgument,
+  NoEffect,
+  Unavailable,
+} from "./errors.js";
 import {
   encodeMutation,
   requestWith,
@@ -58,6 +63,7 @@ export class DirectTarget implements Target<"direct"> {
 export class BatchTarget implements Target<"batched"> {
   readonly mode = "batched";
   #parts: Promise<Uint8Array[]>[] | undefined = [];
+  readonly #undos: (() => void)[] = [];
 
   constructor(readonly runtime: Runtime) {}
 
@@ -75,15 +81,32 @@ export class BatchTarget implements Target<"batched"> {
 
   async run(fill: () => unknown, options: RequestOptions): Promise<Written> {
     const parts = this.#check({});
+    let isSent = false;
     try {
-      const filled = fill() as PromiseLike<unknown> | undefined;
-      if (typeof filled?.then === "function") await filled;
-    } finally {
-      this.#parts = undefined;
+      try {
+        const filled = fill() as PromiseLike<unknown> | undefined;
+        if (typeof filled?.then === "function") await filled;
+      } finally {
+        this.#parts = undefined;
+      }
+      return await this.runtime.keepOpenFor(
+        Promise.all(parts).then((all) => {
+          isSent = true;
+          return send(this.runtime, all.flat(), options);
+        }),
+      );
+    } catch (error) {
+      await Promise.allSettled(parts);
+      if (!isSent || error instanceof NoEffect) {
+        for (const undo of this.#undos) undo();
+      }
+      throw error;
     }
-    return this.runtime.keepOpenFor(
-      Promise.all(parts).then((all) => send(this.runtime, all.flat(), options)),
-    );
+  }
+
+  /** Calls `undo` if the batch fails and has certainly had no effect. */
+  onNoEffect(undo: () => void): void {
+    this.#undos.push(undo);
   }
 
   #check(options: RequestOptions): Promise<Uint8Array[]>[] {
