@@ -63,6 +63,7 @@ DOUBTFUL_FILES = [
      ["{A}:1", "{A}:2"], ""),
     ("Prices\ns;n\nA;1\nA;1\n", ("--key-template", "$$${#}"), ["$1", "$2"],
      "the header is on line 2"),
+    ("a,b\n1,2\n\ufeffa,b\n2,3\n", ("--key-template", "${#}"), ["1", "2"], ""),
     ("n\n5\n5\n", ("--key-template", "${#}"), ["1", "2"], ""),
     ('{"o":{"k":7}}', ("--key-template", "${/o/k}-${#}"), ["7-1"], ""),
 ]
@@ -139,6 +140,14 @@ class CommandLine(ClusterCase):
                              keys, text)
             self.assertEqual((note in done.stderr, bool(done.stderr)),
                              (True, bool(note)), (text, done.stderr))
+        for text, why in (("Sales, March\nsku,n\nA,2\n", "--header-line 2"),
+                          ("Report,2026\na,b,c\n1,2,3\n", "--header-line 2"),
+                          ("id;net, EUR;tax, EUR\n1;2,5;3,5\n", "--delimiter")):
+            path.write_text(text)
+            done = self.cli("json", "import", name := unique(), path,
+                            "--key-template", "${#}", check=False)
+            self.assertIn(why, done.stderr)
+            self.assertEqual(list(self.db.bucket(name).keys()), [])
         for template in "plain", "${open", "${}", "$id":
             self.assertIn("single quotes", self.cli(
                 "json", "import", "b", path, "--key-template", template,

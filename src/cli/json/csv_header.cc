@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "crdt/check.h"
 #include "crdt/text.h"
 #include "src/cli/json/csv_parser.h"
 
@@ -59,6 +60,11 @@ class HeaderSearch {
       const size_t cells = FilledCellsOf(ChooseDelimiter(header));
       if (cells == 0 || (cells == 1 && skips_titles && !is_given)) continue;
       if (!is_given && IsInsideTable(header, cells)) return MayBeData(header);
+      // Otherwise the columns of the key confirm the choice.
+      if (options_.keys.empty()) {
+        DOVETAIL_RETURN_IF_ERROR(CheckDelimiter(header));
+        if (!is_given) DOVETAIL_RETURN_IF_ERROR(CheckIsNoTitle(header));
+      }
       return header;
     }
     return NoHeader();
@@ -80,6 +86,44 @@ class HeaderSearch {
       header.delimiter = delimiter;
     }
     return best;
+  }
+
+  absl::Status CheckDelimiter(const CsvHeader& header) const {
+    const size_t width = FirstRowOf(header.rest, header.delimiter).size();
+    for (const char other : delimiters_) {
+      if (width < 2 || other == header.delimiter ||
+          FirstRowOf(header.rest, other).size() != width)
+        continue;
+      return absl::InvalidArgumentError(absl::StrCat(
+          "the columns of line ", header.line,
+          " may be separated by either of ",
+          Quoted({{header.delimiter}, {other}}), "; pass --delimiter"));
+    }
+    return absl::OkStatus();
+  }
+
+  // A row without digits, above one with a number, may be the real header.
+  absl::Status CheckIsNoTitle(const CsvHeader& header) const {
+    const auto at = static_cast<size_t>(&header - lines_.data());
+    if (at + 2 >= lines_.size()) return absl::OkStatus();
+    const CsvRow next = FirstRowOf(lines_[at + 1].rest, header.delimiter);
+    const auto has_digit = [](const std::string& cell) {
+      return std::ranges::any_of(cell, absl::ascii_isdigit);
+    };
+    const auto is_number = [&](const std::string& cell) {
+      return has_digit(cell) &&
+             cell.find_first_not_of("0123456789+-., ") == std::string::npos;
+    };
+    if (next.size() < 2 || FilledCellsOf(next) < next.size() ||
+        next == FirstRowOf(header.rest, header.delimiter) ||
+        std::ranges::any_of(next, has_digit) ||
+        std::ranges::none_of(FirstRowOf(lines_[at + 2].rest, header.delimiter),
+                             is_number))
+      return absl::OkStatus();
+    return absl::InvalidArgumentError(
+        absl::StrCat("line ", header.line,
+                     " may be the header or a title; pass --header-line ",
+                     header.line, ", or --header-line ", lines_[at + 1].line));
   }
 
   bool HasSeveralColumns() const {

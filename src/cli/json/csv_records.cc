@@ -36,10 +36,14 @@ class CsvSplitter final : public RecordSplitter {
   absl::Status Add(absl::string_view piece) override {
     if (!parser_) DOVETAIL_RETURN_IF_ERROR(FindHeader(piece));
     while (!piece.empty()) {
-      const absl::string_view line = TakeLine(piece);
+      absl::string_view line = TakeLine(piece);
       if (ended_ == '\n' || (ended_ == '\r' && line != "\n")) ++line_;
       ended_ = line.back();
-      if (row_bytes_ == 0) start_ = line_;
+      if (row_bytes_ == 0) {
+        start_ = line_;
+        // Each of several files that were joined may have a byte-order mark.
+        absl::ConsumePrefix(&line, "\xEF\xBB\xBF");
+      }
       if (row_bytes_ > 0 || !absl::StripAsciiWhitespace(line).empty())
         row_bytes_ += line.size();
       if (row_bytes_ > kRecordBytesMax) return TooLong();
