@@ -108,7 +108,9 @@ struct BoundedRun : replica::QueryRun {
     if (SteadyNow() >= deadline) {
       Abort(absl::DeadlineExceededError(absl::StrCat(
           "the query has reached its deadline after ", candidates(),
-          " candidates; narrow it, or use a more selective index")));
+          " candidates",
+          candidates() == 0 ? "; check that the nodes are up"
+                            : "; narrow it, or use a more selective index")));
     } else if (is_cancelled && is_cancelled()) {
       Abort(absl::CancelledError("the query was cancelled"));
     }
