@@ -171,11 +171,12 @@ class ElementMatcher {
     for (size_t i = 0; i < match_.edited.size(); ++i) {
       if (aligned.edited[i].origin) continue;
       const ElementMatch::Element& element = match_.edited[i];
-      // Two neighbours are unlikely to be equal by chance.
+      // Two neighbours are unlikely to be equal by chance. Moves stay moves,
+      // because concurrent swaps would otherwise duplicate values.
       const bool follows_pair =
           i > 0 && match_.edited[i - 1].origin && !aligned.edited[i - 1].origin;
-      if (element.origin &&
-          (follows_pair || !IsOftenRepeated(edited_.children[i])))
+      if (element.origin && (follows_pair || !IsUnmoved(i) ||
+                             !IsOftenRepeated(edited_.children[i])))
         return false;
       ++assignments;
       edits += match_.stored[i] == Fate::kUnmoved ? 0 : 1;

@@ -242,6 +242,7 @@ TEST_CASE("json: two saves of one element merge as the manual says") {
            {"[3,5,0]", "[7,3,0]", "[7,3,0]", "[7,3,0]", 0},
            {"[1,null]", "[null,2]", "[null,2]", "[null,2]", 0},
            {R"(["a","b"])", R"(["b","c"])", R"(["a"])", R"(["c"])", 0},
+           {"[1,2,3]", "[3,2,1]", "[2,3]", "[3,2]", 0},
            {"[1,2,3]", "[2,1,3]", "[1,2]", "[2,1]", 0}}) {
     CAPTURE(std::string(one.later));
     const JsonWorld world = AfterSaves({InDocument(json::parse(one.base))},
