@@ -1,11 +1,10 @@
 // dovetail-edge-table NEW_DIRECTORY OBJECTS: what an edge costs beside plain
 // RocksDB, for new registers of 100 bytes. The writes stay pending in
 // NEW_DIRECTORY/edge.
-#include <sys/resource.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
+#include <fstream>
 #include <functional>
 #include <memory>
 #include <string>
@@ -119,6 +118,15 @@ class PlainRocks {
   uint64_t logged_ = 0;
 };
 
+uint64_t StatusKib(const std::string& field) {
+  std::ifstream status("/proc/self/status");
+  for (std::string word; status >> word && word != field;) {
+  }
+  uint64_t kib = 0;
+  DOVETAIL_CHECK(!(status >> kib).fail());
+  return kib;
+}
+
 // Before anything else has taken memory.
 absl::Status PrintMemory(const std::string& directory, uint64_t objects) {
   DOVETAIL_ASSIGN_OR_RETURN(const auto edge, Edge::Open(directory + "/edge"));
@@ -130,10 +138,12 @@ absl::Status PrintMemory(const std::string& directory, uint64_t objects) {
   for (uint64_t i = 0; i < objects; ++i) {
     DOVETAIL_RETURN_IF_ERROR(bucket.reg(KeyOf(i)).Read().status());
   }
-  rusage used{};
-  DOVETAIL_CHECK(getrusage(RUSAGE_SELF, &used) == 0);
-  absl::PrintF("peak memory of a process with an edge: %d MiB\n\n",
-               used.ru_maxrss >> 10);
+  // Not ru_maxrss, which includes the peak of the parent before the exec.
+  const uint64_t peak_kib = StatusKib("VmHWM:");
+  absl::PrintF(
+      "peak memory of a process with an edge: %d MiB; without mapped files: "
+      "%d MiB\n\n",
+      peak_kib >> 10, (peak_kib - StatusKib("RssFile:")) >> 10);
   return absl::OkStatus();
 }
 

@@ -32,7 +32,8 @@ WRITES = 10_000
 LINK_BYTES = 200_000  # after so many in one direction a poor link breaks
 # With Debian 13's libraries, an empty edge already takes 4 MiB more.
 DEBIAN_12 = platform.freedesktop_os_release().get("VERSION_ID") == "12"
-MEMORY_MIB_MAX = 32 if DEBIAN_12 else 36
+# Without mapped files, whose resident part depends on the page cache.
+MEMORY_MIB_MAX = 14 if DEBIAN_12 else 18
 SYNC_MS_MAX = 30_000
 
 
@@ -248,7 +249,7 @@ def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
             story(shop)
     table = subprocess.check_output(
         [binaries / "dovetail-edge-table", directory, str(WRITES)], text=True)
-    if int(re.findall(r"(\d+) MiB", table)[0]) >= MEMORY_MIB_MAX:
+    if int(re.findall(r"files: (\d+) MiB", table)[0]) >= MEMORY_MIB_MAX:
         yield f"an edge takes too much memory: {table}"
 
 
