@@ -11,6 +11,7 @@
 #include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
+#include "net/byte_order_mark.h"
 #include "src/cli/json/csv_cells.h"
 #include "src/cli/json/csv_header.h"
 #include "src/cli/json/csv_parser.h"
@@ -42,7 +43,7 @@ class CsvSplitter final : public RecordSplitter {
       if (row_bytes_ == 0) {
         start_ = line_;
         // Each of several files that were joined may have a byte-order mark.
-        absl::ConsumePrefix(&line, "\xEF\xBB\xBF");
+        absl::ConsumePrefix(&line, net::kByteOrderMark);
       }
       if (row_bytes_ > 0 || !absl::StripAsciiWhitespace(line).empty())
         row_bytes_ += line.size();
