@@ -276,11 +276,12 @@ class CleanRestart(ClusterCase):
         self.cluster.wait_stopped(restarted, 60)
         self.cluster.launch(restarted)
         self.cluster.wait_ready(restarted)
-        time.sleep(5)  # a new process waits for leases to end
-        result = execute(",".join(self.nodes[:2]), {
-            "type": "counter", "bucket": unique(), "key": "stock",
-            "verb": "require-at-least", "amount": 0})
-        self.assertTrue(result["ok"], result)
+        probe = {"type": "counter", "bucket": unique(), "key": "stock",
+                 "verb": "require-at-least", "amount": 0}
+        # A new process first waits for leases to end.
+        harness.wait_until(
+            lambda: execute(",".join(self.nodes[:2]), probe)["ok"],
+            "a conditional batch", 5)
 
 
 enter_network()

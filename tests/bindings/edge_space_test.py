@@ -1,8 +1,8 @@
 """An edge that stays open while its data is evicted."""
 
+import contextlib
 import os
 import subprocess
-import time
 
 from fixture import ClusterCase, dovetail, harness, main, unique
 
@@ -23,14 +23,11 @@ class OpenEdge(ClusterCase):
                     bucket.register(str(key)).write(os.urandom(80_000))
             edge.sync()
             edge.evict(name)
-            deadline = time.monotonic() + harness.limit(30)
-            while True:
-                try:
-                    bucket.counter("n").add(1)
-                    break
-                except dovetail.ResourceExhausted:
-                    self.assertLess(time.monotonic(), deadline)
-                    time.sleep(0.2)
+
+            def accepts_writes():
+                with contextlib.suppress(dovetail.ResourceExhausted):
+                    return bucket.counter("n").add(1).changed
+            harness.wait_until(accepts_writes, "free space", 30)
 
 
 main()
