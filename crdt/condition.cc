@@ -156,6 +156,17 @@ absl::Status CheckUnchanged(StateView& state, const Operation& condition,
   return Unmet(condition, "has changed since it was read");
 }
 
+absl::Status CheckOne(StateView& state, const Operation& condition,
+                      LowerBounds& bounds, uint64_t now_ms) {
+  DOVETAIL_RETURN_IF_ERROR(Validate(condition));
+  if (condition.verb == Verb::kRequireAbsent)
+    return CheckAbsent(state, condition, now_ms);
+  if (condition.verb == Verb::kRequireUnchanged)
+    return CheckUnchanged(state, condition, now_ms);
+  DOVETAIL_ASSIGN_OR_RETURN(const absl::int128 total, bounds.Add(condition));
+  return CheckAtLeast(state, condition, total, now_ms);
+}
+
 }  // namespace
 
 bool HasConditions(absl::Span<const Operation> operations) {
@@ -166,24 +177,31 @@ absl::Status CheckConditions(StateView& state,
                              absl::Span<const Operation> operations,
                              uint64_t now_ms) {
   LowerBounds bounds;
+  uint32_t index = 0;
   for (const Operation& one : operations) {
     if (!IsCondition(one.verb)) continue;
-    DOVETAIL_RETURN_IF_ERROR(Validate(one));
-    if (one.verb != Verb::kRequireAtLeast) {
-      const auto check =
-          one.verb == Verb::kRequireAbsent ? CheckAbsent : CheckUnchanged;
-      DOVETAIL_RETURN_IF_ERROR(check(state, one, now_ms));
-      continue;
-    }
-    DOVETAIL_ASSIGN_OR_RETURN(const absl::int128 total, bounds.Add(one));
-    DOVETAIL_RETURN_IF_ERROR(CheckAtLeast(state, one, total, now_ms));
+    absl::Status holds = CheckOne(state, one, bounds, now_ms);
+    if (IsConditionFailed(holds))
+      return MarkConditionFailed(std::move(holds), index);
+    DOVETAIL_RETURN_IF_ERROR(holds);
+    ++index;
   }
   return absl::OkStatus();
 }
 
-absl::Status MarkConditionFailed(absl::Status status) {
-  status.SetPayload(kConditionFailedMark, absl::Cord());
+absl::Status MarkConditionFailed(absl::Status status,
+                                 std::optional<uint32_t> index) {
+  status.SetPayload(kConditionFailedMark,
+                    absl::Cord(index ? absl::StrCat(*index) : ""));
   return status;
+}
+
+std::optional<uint32_t> FailedConditionOf(const absl::Status& status) {
+  const auto mark = status.GetPayload(kConditionFailedMark);
+  uint32_t index = 0;
+  if (!mark || !absl::SimpleAtoi(std::string(*mark), &index))
+    return std::nullopt;
+  return index;
 }
 
 bool IsConditionFailed(const absl::Status& status) {

@@ -5,6 +5,7 @@
 #define DOVETAIL_CRDT_CONDITION_H_
 
 #include <cstdint>
+#include <optional>
 
 #include "absl/status/status.h"
 #include "absl/types/span.h"
@@ -23,9 +24,13 @@ absl::Status CheckConditions(StateView& state,
                              uint64_t now_ms);
 
 // The mark is a payload of a FailedPrecondition, and travels with it.
-absl::Status MarkConditionFailed(absl::Status status);
+absl::Status MarkConditionFailed(absl::Status status,
+                                 std::optional<uint32_t> index = std::nullopt);
 // Whether a batch had no effect because a condition did not hold.
 bool IsConditionFailed(const absl::Status& status);
+// The first such condition, counted from 0 among the batch's conditions. Nodes
+// of release 0.3.0 do not say.
+std::optional<uint32_t> FailedConditionOf(const absl::Status& status);
 
 }  // namespace dovetail::crdt
 

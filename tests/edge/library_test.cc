@@ -144,8 +144,8 @@ TEST_CASE("Client: conditions, an index and a live query work together") {
       return client->Run(batch).status();
     };
     CHECK(sell("{t}1", 2).ok());
-    CHECK(IsConditionFailed(sell("{t}2", 2)));
-    CHECK(IsConditionFailed(sell("{t}1", 1)));
+    CHECK(FailedConditionOf(sell("{t}2", 2)).value() == 0);
+    CHECK(FailedConditionOf(sell("{t}1", 1)).value() == 1);
     CHECK(sell("{t}3", 1).ok());
     CHECK(shop.counter("{t}stock").Read()->value == 0);
     const FoundDocuments found = shop.Find(large).value();
@@ -153,6 +153,20 @@ TEST_CASE("Client: conditions, an index and a live query work together") {
     CHECK(found.documents.at(0).key == "{t}1");
     Await([&] { return shown == 1; });
   });
+}
+
+TEST_CASE("Client: structured bindings take the members of release 0.3.0") {
+  const FoundDocuments found{{{"k", "{}", 7}}, "cursor", Held::kWhole};
+  const auto& [documents, cursor, held] = found;
+  CHECK(cursor == "cursor");
+  CHECK((held == Held::kWhole));
+  auto [key, text, expires_ms] = documents.front();
+  CHECK(key + text == "k{}");
+  CHECK(expires_ms == 7);
+  Listing listing;
+  auto& [objects, more, values, listed] = listing;
+  more = true;
+  CHECK(listing.more);
 }
 
 TEST_CASE("Edge: many short starts leave few files") {
