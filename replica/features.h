@@ -53,6 +53,8 @@ enum class Feature : uint8_t {
   kDigestReads = 32,  // ReadQuery::rows_digest
   kWriteTimes = 33,   // crdt/write_time.h; ClusterConfig::restores
   kIndexWildcards = 34,  // ~* in the fields of ClusterConfig::indexes
+  kAttestations = 35,  // Attestation; the last two fields of net::SafetyReport
+  kConditionIndexes = 36,  // crdt::FailedConditionOf in a Forwarded
 };
 
 enum class Activation : uint8_t {
@@ -105,6 +107,8 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kDigestReads, "digest-reads", Activation::kPerLink},
     {Feature::kWriteTimes, "write-times", Activation::kByDefault},
     {Feature::kIndexWildcards, "index-wildcards", Activation::kByDefault},
+    {Feature::kAttestations, "attestations", Activation::kPerLink},
+    {Feature::kConditionIndexes, "condition-indexes", Activation::kPerLink},
 };
 
 class FeatureSet {

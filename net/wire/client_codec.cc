@@ -53,6 +53,8 @@ void EncodeError(const absl::Status& status, wire::Error::Builder out) {
   out.setMessage(AsText(std::string(status.message())));
   out.setMaybe(MayHaveTakenEffect(status));
   out.setConditionFailed(crdt::IsConditionFailed(status));
+  if (const auto index = crdt::FailedConditionOf(status))
+    out.setConditionIndex(static_cast<int32_t>(*index));
   if (const auto after = replica::RetryAfterOf(status)) {
     out.setRetryAfterMs(
         static_cast<uint32_t>(absl::ToInt64Milliseconds(*after)));

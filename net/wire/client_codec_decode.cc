@@ -43,8 +43,12 @@ absl::Status DecodeError(wire::Error::Reader in) {
   absl::Status status(DecodeCode(in.getCode()), AsString(in.getMessage()));
   const absl::Duration after = absl::Milliseconds(in.getRetryAfterMs());
   const bool maybe = in.getMaybe() || MayHaveTakenEffect(status);
-  if (in.getConditionFailed() && absl::IsFailedPrecondition(status) && !maybe)
-    return crdt::MarkConditionFailed(std::move(status));
+  if (in.getConditionFailed() && absl::IsFailedPrecondition(status) && !maybe) {
+    std::optional<uint32_t> index;
+    if (in.getConditionIndex() >= 0)
+      index = static_cast<uint32_t>(in.getConditionIndex());
+    return crdt::MarkConditionFailed(std::move(status), index);
+  }
   if (in.getOversizeField().getName().size() > 0) {
     const absl::StatusOr<crdt::Field> field =
         DecodeField(in.getOversizeField());

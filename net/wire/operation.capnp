@@ -239,6 +239,8 @@ struct Error {
   # map after it.
   oversizeField @4 :Field;
   conditionFailed @5 :Bool;  # of failedPrecondition
+  # Which one, counted from 0 among the batch's conditions; -1: not known.
+  conditionIndex @6 :Int32 = -1;
 }
 
 # What each means: docs/semantics.md, "Errors".

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "crdt/condition.h"
 #include "crdt/hooks.h"
 #include "replica/maybe.h"
 #include "replica/requests/replica_set.h"
@@ -216,7 +217,11 @@ void Forwarder::Divert(Output& output) {
     Forwarded forwarded;
     forwarded.ticket = origin->second.ticket;
     if (!reply->body.ok()) {
-      forwarded.reply = reply->body.status();
+      absl::Status error = reply->body.status();
+      if (crdt::IsConditionFailed(error) &&
+          !core_.Supports(origin->second.node, Feature::kConditionIndexes))
+        error = crdt::MarkConditionFailed(std::move(error), std::nullopt);
+      forwarded.reply = std::move(error);
     } else if (auto* write = std::get_if<WriteReply>(&*reply->body)) {
       forwarded.reply = std::move(*write);
     } else {

@@ -55,6 +55,8 @@ class OwnedReply : public dovetail_reply {
     caught_up = outcome_.changes.caught_up;
     inconsistent = !read.consistent;
     condition_failed = IsConditionFailed(outcome_.status);
+    const auto index = FailedConditionOf(outcome_.status);
+    condition_index = index ? static_cast<int32_t>(*index) : -1;
     unreadable = lent_.Lend(outcome_.unreadable);
     candidates = outcome_.candidates;
     db = outcome_.db.release();

@@ -65,7 +65,8 @@ fallback nodes that responded; with --json, "nodes" lists all nodes that
 responded. Lines run independently, up to --in-flight of them concurrently.
 A batch can have conditions: the verbs require-absent, require-unchanged with a
 "token", and require-at-least with an "amount". If one does not hold, nothing is
-written and the result has "condition_failed".
+written and the result has "condition_failed". "condition_index" says which one,
+counted from 0 among the conditions.
 The exit code is 1 if any line failed.)";
 
 const char kExportFooter[] = R"(

@@ -120,7 +120,8 @@ bool CreateResultTypes() {
                                                         "inconsistent",
                                                         "condition_failed",
                                                         "unreadable",
-                                                        "candidates"});
+                                                        "candidates",
+                                                        "condition_index"});
   return reply_type != nullptr;
 }
 
@@ -158,7 +159,8 @@ PyObject* ToPython(const dovetail_reply* reply, Values values) {
        PyBool_FromLong(reply->inconsistent),
        PyBool_FromLong(reply->condition_failed),
        NewValue(reply->unreadable, Values::kText),
-       PyLong_FromUnsignedLongLong(reply->candidates)});
+       PyLong_FromUnsignedLongLong(reply->candidates),
+       PyLong_FromLong(reply->condition_index)});
   dovetail_reply_free(reply);
   return record;
 }

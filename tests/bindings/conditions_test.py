@@ -80,6 +80,25 @@ class Calls(ClusterCase):
                 order(db, find, [1, 1])
                 self.assertEqual(int(find(db).read()), 0)
 
+    def test_the_error_says_which_condition_failed(self):
+        name = unique()
+        for item in "ab":
+            self.db.bucket(name).counter("{t}" + item).add(1)
+        unrouted = [self.enterContext(dovetail.connect(it, route=False))
+                    for it in self.nodes]
+        for db in (*self.callers(), *unrouted):
+            for items in ("xab", "axb", "abx"):
+                with self.assertRaises(dovetail.ConditionFailed) as raised:
+                    with db.batch() as batch:
+                        for item in items:
+                            stock = batch.bucket(name).counter("{t}" + item)
+                            stock.add(-1)
+                            stock.require(at_least=1)
+                self.assertEqual(raised.exception.index, items.index("x"))
+        bounds = [{"type": "counter", "bucket": name, "key": "{t}" + item,
+                   "verb": "require-at-least", "amount": 1} for item in "ax"]
+        self.assertEqual(execute(self.nodes[0], *bounds)["condition_index"], 1)
+
     def test_a_patch_of_a_deleted_document_fails_its_condition(self):
         for db in self.callers():
             document = db.bucket(name := unique()).json("d")
@@ -268,7 +287,6 @@ class Failover(ClusterCase):
 
 
 class CleanRestart(ClusterCase):
-    @unittest.expectedFailure  # every start counts as a possible loss of writes
     def test_conditions_work_while_a_majority_is_up(self):
         _, restarted, dead = self.cluster.nodes
         self.cluster.kill(dead)
@@ -281,7 +299,7 @@ class CleanRestart(ClusterCase):
         # A new process first waits for leases to end.
         harness.wait_until(
             lambda: execute(",".join(self.nodes[:2]), probe)["ok"],
-            "a conditional batch", 5)
+            "a conditional batch", 60)
 
 
 enter_network()

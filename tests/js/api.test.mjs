@@ -285,6 +285,12 @@ test("a client's batch can have conditions", async (t) => {
     });
   await sell();
   await rejects(sell(), dovetail.ConditionFailed);
+  await rejects(sell(), { index: 0 });
+  const twoConditions = db.batch((batch) => {
+    batch.bucket(name).counter("stock").require({ atLeast: 1 });
+    batch.bucket(name).counter("stock").require({ absent: true });
+  });
+  await rejects(twoConditions, { index: 1 });
   await db.close();
   await rejects(sell(), /closed/);
 });

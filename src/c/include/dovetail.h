@@ -69,6 +69,10 @@ typedef struct dovetail_reply {
   // be read, and have the reason in `values[0]`.
   dovetail_value unreadable;
   uint64_t candidates;  // how many documents a query has read
+
+  // With `condition_failed`: which one, counted from 0 among the conditions of
+  // the batch, or -1 if the node has not said.
+  int32_t condition_index;
 } dovetail_reply;
 
 // Returns whether the call has completed within the time, which may be 0.

@@ -93,6 +93,8 @@ void ErrorOut(const absl::Status& status, OperationKind kind, Json& out) {
   out["message"] = crdt::IsUtf8(message) ? message : absl::CHexEscape(message);
   out["maybe"] = kind == OperationKind::kMutation && MayHaveTakenEffect(status);
   if (IsConditionFailed(status)) out["condition_failed"] = true;
+  if (const auto index = FailedConditionOf(status))
+    out["condition_index"] = *index;
 }
 
 void VouchersOut(const Receipt& receipt, const Vouchers& vouchers, Json& out) {

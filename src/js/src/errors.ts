@@ -68,6 +68,8 @@ export class FailedPrecondition extends NoEffect {
 /** A `require()` of the batch does not hold. */
 export class ConditionFailed extends FailedPrecondition {
   override name = "ConditionFailed";
+  /** Counts the batch's conditions from 0. Nodes of release 0.3.0 do not say. */
+  index: number | undefined;
 }
 
 /** Too few nodes are reachable. */
@@ -104,10 +106,16 @@ export interface Status {
   readonly message: string;
   readonly mayHaveTakenEffect: boolean;
   readonly conditionFailed: boolean;
+  /** From 1; 0 if it is not known. */
+  readonly conditionNumber?: number;
 }
 
 export function errorOf(status: Status): DovetailError {
-  if (status.conditionFailed) return new ConditionFailed(status.message);
+  if (status.conditionFailed) {
+    const failed = new ConditionFailed(status.message);
+    if (status.conditionNumber) failed.index = status.conditionNumber - 1;
+    return failed;
+  }
   const error = new (BY_CODE[status.code] ?? NoEffect)(status.message);
   return status.mayHaveTakenEffect
     ? new OutcomeUnknown(status.message, error.code)

@@ -39,6 +39,7 @@ class Reply:
     condition_failed: bool
     unreadable: Value
     candidates: int
+    condition_index: int
 
 def version() -> str: ...
 def finish(call: Call, binary: bool, /) -> Reply: ...

@@ -57,7 +57,13 @@ class FailedPrecondition(NoEffect):
 
 
 class ConditionFailed(FailedPrecondition):
-    """A `require()` of the batch does not hold."""
+    """A `require()` of the batch does not hold.
+
+    `index` counts the batch's conditions from 0. It is None if the node runs
+    release 0.3.0.
+    """
+
+    index: int | None = None
 
 
 class Unavailable(NoEffect):
@@ -87,7 +93,10 @@ _BY_CODE: dict[int, type[Error]] = {
 def error_of(reply: _native.Reply) -> Error:
     """Returns the exception for a failed call."""
     if reply.condition_failed:
-        return ConditionFailed(reply.message)
+        failed = ConditionFailed(reply.message)
+        if reply.condition_index >= 0:
+            failed.index = reply.condition_index
+        return failed
     kind = _BY_CODE.get(reply.code, NoEffect)
     if not reply.may_have_taken_effect:
         return kind(reply.message)
