@@ -2,7 +2,7 @@
 /* global connection, db, failure, late, mine, notes, told */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { createHmac, generateKeyPairSync } from "node:crypto";
+import { createHmac, generateKeyPairSync, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -175,6 +175,30 @@ test("a full store refuses writes, still uploads, and recovers", async (t) => {
   await sync(tab);
   equal((await status(tab)).trouble, "");
   equal(await server.counter(`{u:${user}}`).read(), 1n);
+});
+
+test("at the quota, unsubscribing makes room for writes", async (t) => {
+  const origin = await serve(t);
+  const session = await (await newPage(t, browser, origin)).createCDPSession();
+  await session.send("Storage.overrideQuotaForOrigin", {
+    origin,
+    quotaSize: 4 << 20,
+  });
+  const user = newUser();
+  const tab = await newTab(t, browser, origin, user, { autoSync: false });
+  const server = (await newClient(t)).bucket("notes", { r: "all", w: "all" });
+  for (let i = 0; i < 12; ++i)
+    await server.register(`{u:${user}}photo${i}`).write(randomBytes(512 << 10));
+  await add(tab);
+  await rejects(sync(tab), /full/);
+  await tab.evaluate(() => db.unsubscribe("notes", mine));
+  await tab.evaluate(() =>
+    until(async () => (await failure(notes.counter(mine).add(1))) === "none"),
+  );
+  await tab.evaluate(() => notes.register(mine).write(new Uint8Array(500_000)));
+  await tab.reload();
+  await openIn(tab, user, { autoSync: true });
+  await until(async () => (await server.counter(`{u:${user}}`).read()) === 2n);
 });
 
 test("cleared storage is reported, and the data is fetched again", async (t) => {

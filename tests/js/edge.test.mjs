@@ -229,12 +229,65 @@ test("a full edge follows removals and expiry in the cluster", async (t) => {
   }
 });
 
-test("on a full disk an edge reads and uploads, and writes again later", async (t) => {
-  const [disk, name] = [newDirectory(), unique()];
+test("a full edge takes a download that removes more than it adds", async (t) => {
+  const name = unique();
+  const server = (await newClient(t)).bucket(name, { w: "all" });
+  const edge = await newEdge(t, { bytesMax: 1 << 20 });
+  await edge.subscribe(name, "{t}");
+  await server.register("{t}large").write("x".repeat(600_000));
+  await edge.sync();
+  await server.register("{t}larger").write("x".repeat(700_000));
+  await edge.sync();
+  await rejects(edge.bucket(name).counter("n").add(), /bytesMax/);
+  await server.register("{t}larger").write("small");
+  await edge.sync();
+  await edge.bucket(name).counter("n").add();
+});
+
+/** Undefined without root. */
+function newDisk(t) {
+  const disk = newDirectory();
   fs.mkdirSync(disk);
   const options = ["-t", "tmpfs", "-o", "size=4m", "tmpfs", disk];
-  if (spawnSync("mount", options).status !== 0) return t.skip("needs root");
+  if (spawnSync("mount", options).status !== 0) return undefined;
   t.after(() => spawnSync("umount", ["--lazy", disk]));
+  return disk;
+}
+
+test("on a full disk, unsubscribing makes room", async (t) => {
+  const [disk, name] = [newDisk(t), unique()];
+  if (!disk) return t.skip("needs root");
+  const server = (await newClient(t)).bucket(name, { w: "all" });
+  for (let i = 0; i < 25; ++i)
+    await server.register(`p${i}`).write("x".repeat(100_000));
+  const directory = join(disk, "edge");
+  let edge = await newEdge(t, {}, directory);
+  await edge.bucket(name).counter("n").add();
+  await edge.subscribe(name, "p");
+  await edge.sync();
+  const fill = () => fs.writeFileSync(join(disk, "x"), Buffer.alloc(5 << 20));
+  assert.throws(fill, /ENOSPC/);
+  const large = edge.bucket(name).register("large").write("x".repeat(50_000));
+  await rejects(large, dovetail.ResourceExhausted);
+  await edge.unsubscribe(name, "p");
+  await until(() =>
+    edge
+      .bucket(name)
+      .counter("n")
+      .add()
+      .catch(() => false),
+  );
+  await edge.close();
+  edge = await newEdge(t, {}, directory);
+  deepEqual((await edge.status()).subscriptions, []);
+  equal(await edge.bucket(name).register("p0").read(), undefined);
+  await edge.sync();
+  equal(await server.counter("n").read(), 2n);
+});
+
+test("on a full disk an edge reads and uploads, and writes again later", async (t) => {
+  const [disk, name] = [newDisk(t), unique()];
+  if (!disk) return t.skip("needs root");
   const edge = await newEdge(t, {}, join(disk, "edge"));
   await edge.sync();
   const counter = edge.bucket(name).counter("n");

@@ -81,7 +81,11 @@ for (const [system, imitateIt, name, temporaryName] of SYSTEMS) {
     await (await newEdge(t, {}, `${directory}2`)).close();
     await edge.bucket("b").counter("n").add();
     await edge.close();
-    deepEqual(fs.readdirSync(directory).sort(), ["00000001.log", "EDGE"]);
+    deepEqual(fs.readdirSync(directory).sort(), [
+      "00000001.log",
+      "EDGE",
+      "EDGE.reserve",
+    ]);
     const again = await newEdge(t, {}, alias);
     equal(await again.bucket("b").counter("n").read(), 1n);
     await again.wipe({ force: true });

@@ -2,16 +2,27 @@
 //
 // No reply or network frame leaves before the commits of its turn, and of all
 // earlier ones, are stored. So a crash never takes back what anybody has seen.
-import { messageOf, NoEffect } from "./errors.js";
+import { errorOf, messageOf, NoEffect, ResourceExhausted } from "./errors.js";
 import type { Address, Host, LogStep, Socket, WriteId } from "./host.js";
 import type { Instance } from "./instance.js";
-import { Event, Input, Reader, Writer } from "./protocol.js";
+import {
+  Event,
+  Input,
+  Reader,
+  readReply,
+  Writer,
+  type Reply,
+} from "./protocol.js";
 
 export interface DriverEvents {
   reply(id: number, bytes: Uint8Array): void;
   token(): Promise<string>;
   /** Once. With a NoEffect, no unanswered request has stored anything. */
   failed(error: unknown): void;
+}
+
+function lacksRoom(reply: Reply): boolean {
+  return reply.code !== 0 && errorOf(reply) instanceof ResourceExhausted;
 }
 
 export class Driver {
@@ -80,6 +91,23 @@ export class Driver {
         this.#events.failed(new NoEffect(message, { cause }));
       });
     }
+    this.#storeAndRelease();
+  }
+
+  /** Lets `work` use the log between two writes, unless this has stopped. */
+  async borrowLog<T>(work: () => Promise<T>): Promise<T | undefined> {
+    while (this.#storing !== undefined) await this.#storing;
+    if (this.#isStopped) return undefined;
+    const result = work();
+    const resume = (): void => {
+      this.#storing = undefined;
+      if (!this.#isStopped) this.#storeAndRelease();
+    };
+    this.#storing = result.then(resume, resume);
+    return result;
+  }
+
+  #storeAndRelease(): void {
     if (this.#storing !== undefined) return;
     if (this.#steps.length === 0) this.#release(this.#effects.splice(0));
     else this.#storing = this.#store();
@@ -126,7 +154,9 @@ export class Driver {
     const write = event === Event.Reply && this.#writeIds.get(id);
     if (write) {
       this.#writeIds.delete(id);
-      this.#steps.push({ kind: "receipt", write, reply: bytes.slice() });
+      // A write that found no room has had no effect, so it may be repeated.
+      if (!lacksRoom(readReply(bytes)))
+        this.#steps.push({ kind: "receipt", write, reply: bytes.slice() });
     }
     return () => {
       if (event === Event.Send) this.#sockets.get(id)?.send(bytes);

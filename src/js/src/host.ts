@@ -1,4 +1,5 @@
 // What the package needs of its environment; node/ and browser/ provide it.
+import type { Room } from "./log_space.js";
 
 /** Names a write of a tab, so that it applies once if the tab repeats it. */
 export interface WriteId {
@@ -26,8 +27,8 @@ export interface Log {
   write(steps: readonly LogStep[]): Promise<void>;
   /** The reply in a receipt that is stored. */
   replyTo?(write: WriteId): Uint8Array | undefined;
-  /** Whether to write again after ResourceExhausted. It never rejects. */
-  hasRoom(): Promise<boolean>;
+  /** After ResourceExhausted: frees what it can. It never rejects. */
+  makeRoom(): Promise<Room>;
   close(wipe: boolean): Promise<void>;
 }
 

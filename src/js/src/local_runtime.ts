@@ -13,6 +13,7 @@ import {
 } from "./errors.js";
 import type { Host } from "./host.js";
 import { Instance } from "./instance.js";
+import { Room } from "./log_space.js";
 import {
   checked,
   Event,
@@ -73,7 +74,7 @@ export class LocalRuntime extends Runtime {
   #restarting: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
   #isStopped = false;
-  #isDiskFull = false;
+  #room = Room.Enough;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #failure = { message: "", atMs: -Infinity, pauseMs: 0 };
 
@@ -98,7 +99,7 @@ export class LocalRuntime extends Runtime {
   get trouble(): string {
     const { message, atMs } = this.#failure;
     const isRecent = performance.now() - atMs < TROUBLE_SHOWN_MS;
-    return isRecent || this.#isDiskFull ? message : "";
+    return isRecent || this.#room !== Room.Enough ? message : "";
   }
 
   async call(message: Writer, options: LocalCallOptions = {}): Promise<Reply> {
@@ -207,7 +208,7 @@ export class LocalRuntime extends Runtime {
     // Earlier input must not see that time.
     if (wallMs !== undefined) driver.turn();
     driver.send(Input.Request, id).data(message.bytes);
-    if (writeId && !this.#isDiskFull) driver.storeReply(id, writeId);
+    if (writeId && this.#room !== Room.None) driver.storeReply(id, writeId);
     if (wallMs !== undefined) driver.turn(wallMs);
     if (signal === undefined) return reply;
     const abort = (): void => {
@@ -256,6 +257,11 @@ export class LocalRuntime extends Runtime {
     await this.#host.log?.load((record) => {
       replay(instance, record);
     });
+    // The calls that are repeated must not meet the same failure again.
+    if (this.#room !== Room.Enough) {
+      const room = await this.#host.log?.makeRoom();
+      this.#room = room === Room.None ? room : Room.ForRemovals;
+    }
     const tokens = new TokenFeedback(this.#host);
     const driver: Driver = new Driver(instance, this.#host, {
       reply: (id, bytes) => {
@@ -268,7 +274,7 @@ export class LocalRuntime extends Runtime {
         this.#onFailed(driver, error);
       },
     });
-    driver.send(Input.DiskFull, Number(this.#isDiskFull));
+    driver.send(Input.Room, this.#room);
     try {
       checkOpened(await this.#ask(driver, new Writer().raw(this.#opening)));
       if (this.#isStopped) throw closedError();
@@ -280,7 +286,7 @@ export class LocalRuntime extends Runtime {
     for (const [id, { bytes }] of this.#streams) {
       driver.send(Input.Request, id).data(bytes);
     }
-    if (this.#isDiskFull) this.#awaitRoom();
+    if (this.#room !== Room.Enough) this.#awaitRoom(driver);
   }
 
   #onFailed(driver: Driver, error: unknown): void {
@@ -288,7 +294,7 @@ export class LocalRuntime extends Runtime {
     const stopped = driver.stop();
     clearTimeout(this.#timer);
     this.#driver = undefined;
-    this.#isDiskFull = error instanceof ResourceExhausted;
+    this.#room = error instanceof ResourceExhausted ? Room.None : Room.Enough;
     this.#noteFailure(error);
     this.#rejectCalls(error);
     if (wasReady && this.#closing === undefined) this.#restart(stopped);
@@ -329,15 +335,16 @@ export class LocalRuntime extends Runtime {
     return this.#driver;
   }
 
-  #awaitRoom(): void {
-    const driver = this.#driver;
+  #awaitRoom(driver: Driver): void {
     const check = async (): Promise<void> => {
-      const hasRoom = await this.#host.log?.hasRoom();
+      const room = await driver.borrowLog(async () =>
+        this.#host.log?.makeRoom(),
+      );
       if (driver !== this.#driver) return;
-      this.#isDiskFull = hasRoom === false;
-      if (this.#isDiskFull) return this.#awaitRoom();
-      this.#failure.message = "";
-      driver?.send(Input.DiskFull, 0);
+      this.#room = room ?? Room.Enough;
+      driver.send(Input.Room, this.#room);
+      if (this.#room === Room.Enough) this.#failure.message = "";
+      else this.#awaitRoom(driver);
     };
     this.#timer = setTimeout(() => void check(), ROOM_CHECK_MS);
   }

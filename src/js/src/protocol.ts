@@ -9,7 +9,7 @@ export const enum Input {
   Connected,
   Received,
   Closed,
-  DiskFull,
+  Room,
   Token,
 }
 
@@ -92,10 +92,14 @@ export class Reader {
     return this.#at >= this.#bytes.length;
   }
 
+  byte(): number {
+    return this.#bytes[this.#at++] ?? 0;
+  }
+
   number(): number {
     let value = 0;
     for (let scale = 1; ; scale *= 0x80) {
-      const byte = this.#bytes[this.#at++] ?? 0;
+      const byte = this.byte();
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value;
     }
@@ -198,6 +202,7 @@ export function readReply(bytes: Uint8Array): Reply {
     expiresMs: input.number(),
     token: input.bytes().slice(),
     cursor: input.text(),
+    conditionNumber: input.number(),
     candidates: input.number(),
     unreadable: readView(input),
     get view() {

@@ -79,13 +79,15 @@ bool LoggedStorage::LogSomeRows() {
 }
 
 bool LoggedStorage::EndTurn(Output& output) {
-  if (is_disk_full_) return false;
-  if (!snapshot_at_ && log_bytes_ > 2 * bytes_ + kCompactedLogBytesMin) {
+  if (room_ == Room::kNone) return false;
+  const bool has_room = room_ == Room::kEnough;
+  if (has_room && !snapshot_at_ &&
+      log_bytes_ > 2 * bytes_ + kCompactedLogBytesMin) {
     output.Add(Event::kSnapshotBegins);
     snapshot_at_.emplace();
     log_bytes_ = 0;
   }
-  const bool ends_snapshot = snapshot_at_ && LogSomeRows();
+  const bool ends_snapshot = has_room && snapshot_at_ && LogSomeRows();
   has_unsynced_ |= !record_.empty();
   const bool syncs =
       (std::exchange(wants_sync_, false) || ends_snapshot) && has_unsynced_;
@@ -100,7 +102,7 @@ bool LoggedStorage::EndTurn(Output& output) {
     output.Add(Event::kSnapshotEnds);
     snapshot_at_.reset();
   }
-  return snapshot_at_.has_value();
+  return has_room && snapshot_at_;
 }
 
 absl::StatusOr<std::optional<std::string>> LoggedStorage::Get(
@@ -123,21 +125,41 @@ absl::Status LoggedStorage::Scan(replica::Family family,
 }
 
 absl::Status LoggedStorage::CheckSpace(replica::SpaceUse use) {
-  if (is_disk_full_)
+  const bool removes = use == replica::SpaceUse::kRemoval;
+  if (room_ == Room::kNone || (room_ == Room::kForRemovals && !removes))
     return absl::ResourceExhaustedError("the edge's storage is full");
-  if (use == replica::SpaceUse::kRemoval || bytes_ < bytes_max_)
-    return absl::OkStatus();
+  if (removes || bytes_ < bytes_max_) return absl::OkStatus();
   return absl::ResourceExhaustedError(absl::StrCat(
       "the edge holds ", bytes_, " bytes; the limit is ", bytes_max_,
       " (bytesMax). Sync, and then unsubscribe or evict"));
+}
+
+bool LoggedStorage::Grows(const replica::WriteBatch& batch) const {
+  std::map<std::pair<size_t, absl::string_view>, size_t> sizes;
+  for (const auto& [family, key, value] : batch.entries())
+    sizes[{static_cast<size_t>(family), key}] =
+        value ? key.size() + value->size() : 0;
+  uint64_t added = 0;
+  uint64_t removed = 0;
+  for (const auto& [place, size] : sizes) {
+    const Rows& rows = rows_[place.first];
+    added += size;
+    if (const auto row = rows.find(place.second); row != rows.end())
+      removed += row->first.size() + row->second.size();
+  }
+  return added > removed;
 }
 
 absl::Status LoggedStorage::Commit(const replica::WriteBatch& batch,
                                    replica::CommitMode mode) {
   const auto is_delete = [](const auto& entry) { return !entry.value; };
   // Deletes end uploads and evictions, which is how an edge frees space.
-  if (!std::ranges::all_of(batch.entries(), is_delete))
-    DOVETAIL_RETURN_IF_ERROR(CheckSpace(batch.space_use()));
+  if (!std::ranges::all_of(batch.entries(), is_delete)) {
+    // A download may remove more than it adds.
+    const bool shrinks =
+        room_ == Room::kEnough && bytes_ >= bytes_max_ && !Grows(batch);
+    if (!shrinks) DOVETAIL_RETURN_IF_ERROR(CheckSpace(batch.space_use()));
+  }
   for (const auto& [family, key, value] : batch.entries()) {
     Apply(static_cast<size_t>(family), key, value);
     Log(static_cast<size_t>(family), key, value);

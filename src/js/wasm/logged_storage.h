@@ -28,9 +28,10 @@ class LoggedStorage final : public replica::Storage {
   bool EndTurn(Output& output);
 
   void set_bytes_max(uint64_t bytes) { bytes_max_ = bytes; }
-  // While JavaScript cannot store records, commits fail, except for deletes.
+  // What JavaScript can store. With kNone, commits fail, except for deletes.
   // Those are logged later; after a crash the edge repeats them.
-  void set_disk_full(bool is_full) { is_disk_full_ = is_full; }
+  enum class Room : uint8_t { kEnough, kForRemovals, kNone };
+  void set_room(Room room) { room_ = room; }
 
   absl::StatusOr<std::optional<std::string>> Get(
       replica::Family family, absl::string_view key) override;
@@ -50,13 +51,14 @@ class LoggedStorage final : public replica::Storage {
              std::optional<absl::string_view> value);
   void Log(size_t family, absl::string_view key,
            std::optional<absl::string_view> value);
+  bool Grows(const replica::WriteBatch& batch) const;
   // Returns whether the snapshot is complete.
   bool LogSomeRows();
 
   std::array<Rows, replica::kFamilyCount> rows_;
   uint64_t bytes_ = 0;  // of keys and values
   uint64_t bytes_max_ = UINT64_MAX;
-  bool is_disk_full_ = false;
+  Room room_ = Room::kEnough;
 
   std::string record_;
   bool wants_sync_ = false;

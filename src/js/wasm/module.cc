@@ -73,8 +73,8 @@ class Module {
         return platform_.OnReceived(id, bytes());
       case Input::kClosed:
         return platform_.OnClosed(id, bytes());
-      case Input::kDiskFull:
-        return storage_.set_disk_full(id != 0);
+      case Input::kRoom:
+        return storage_.set_room(static_cast<LoggedStorage::Room>(id));
       case Input::kToken: {
         const bool is_token = in.Byte() != 0;
         if (is_token) return platform_.OnToken(id, std::string(bytes()));

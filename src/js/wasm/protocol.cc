@@ -45,6 +45,8 @@ std::string Encode(const c_interface::Outcome& outcome) {
                  : 0);
   out.Bytes(read.token ? read.token->Encode() : outcome.draft);
   out.Bytes(outcome.changes.cursor);
+  const std::optional<uint32_t> condition = FailedConditionOf(outcome.status);
+  out.Varint(condition ? *condition + 1 : 0);
   out.Varint(outcome.candidates);
   AppendView(out, outcome.unreadable);
   AppendView(out, read.value);

@@ -22,7 +22,7 @@ enum class Input : uint8_t {
   kConnected,  // connection
   kReceived,   // connection, bytes
   kClosed,     // connection, reason
-  kDiskFull,   // 0 or 1
+  kRoom,       // LoggedStorage::Room
   kToken,      // id, 1 and the token or 0 and the reason
 };
 

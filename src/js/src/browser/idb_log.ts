@@ -5,6 +5,7 @@
 // and a wipe keep that record while the tab that it fences is still connected.
 import { Unavailable } from "../errors.js";
 import type { Log, LogStep, WriteId } from "../host.js";
+import { hasDeletes, Room } from "../log_space.js";
 import {
   completionOf,
   damageError,
@@ -17,6 +18,7 @@ import {
   storageError,
   transact,
 } from "./idb.js";
+import { keepReserve, makeRoom } from "./idb_space.js";
 import { randomId, type Presence } from "./presence.js";
 import {
   decodeReceipts,
@@ -45,7 +47,6 @@ export interface LogEvents {
 }
 
 const RECORDS_PER_READ = 512;
-const ROOM_BYTES = 1 << 20;
 
 function isRecord(value: unknown): value is StoredRecord {
   const { tab, parts } = (value ?? {}) as Partial<StoredRecord>;
@@ -67,6 +68,7 @@ export class IdbLog implements Log {
   #lastTab = "";
   #hasAppended = false; // since it was loaded
   #snapshotBegin = 0;
+  #mayShrink = true;
 
   /** `id` changes when the database is cleared or wiped. */
   private constructor(
@@ -119,6 +121,8 @@ export class IdbLog implements Log {
       do {
         await this.#readToEnd(take);
       } while (!(await this.#fence()));
+      this.#mayShrink = true;
+      await keepReserve(this.#db);
     } catch (error) {
       throw this.#errorOf(error);
     }
@@ -134,6 +138,7 @@ export class IdbLog implements Log {
         // A view would be stored with its whole buffer.
         if (step.bytes.length > 0) parts.push(step.bytes.slice());
         syncs ||= step.sync;
+        this.#mayShrink ||= hasDeletes(step.bytes);
       } else if (step.kind === "receipt") {
         receipts.push(step);
       } else if (step.kind === "snapshot begins") {
@@ -166,16 +171,14 @@ export class IdbLog implements Log {
     return this.#receipts.isSettled(write);
   }
 
-  async hasRoom(): Promise<boolean> {
-    // A browser may compress it.
-    const bytes = new Uint8Array(ROOM_BYTES).map(() => Math.random() * 256);
+  async makeRoom(): Promise<Room> {
     try {
-      await transact(this.#db, META, "relaxed", (it) => it.put(bytes, "room"));
-      await transact(this.#db, META, "relaxed", (it) => it.delete("room"));
-      return true;
+      const room = await makeRoom(this.#db, this.#mayShrink ? this.#next : 0);
+      this.#mayShrink = false;
+      return room;
     } catch (error) {
       if (this.#isLost(error)) this.#events.lost();
-      return false;
+      return Room.None;
     }
   }
 

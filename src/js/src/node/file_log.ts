@@ -1,6 +1,7 @@
 // The log of an edge as numbered files in its directory. Each snapshot begins a
 // new file, and its end deletes the earlier ones.
-import { writeSync } from "node:fs";
+import { randomBytes } from "node:crypto";
+import { existsSync, writeSync } from "node:fs";
 import {
   mkdir,
   open,
@@ -22,8 +23,16 @@ import {
   Unavailable,
 } from "../errors.js";
 import type { Log, LogStep } from "../host.js";
+import {
+  hasDeletes,
+  measureRoom,
+  RecordFilter,
+  RESERVE_BYTES,
+  Room,
+  SAVED_BYTES_MIN,
+} from "../log_space.js";
 import { lockDirectory, LOCK_PREFIX } from "./directory_lock.js";
-import { frameOf, readFrames, wasSynced } from "./log_frames.js";
+import { filterFrames, frameOf, readFrames, wasSynced } from "./log_frames.js";
 
 // It names the first file that is needed, so that a missing one is noticed.
 const MARK = "EDGE";
@@ -31,7 +40,8 @@ const MARK_TEXT = /^dovetail edge, JavaScript layout 1, from (\d+)\n$/;
 const LOG_FILE = /^(\d+)\.log$/;
 // RocksDB's have six digits.
 const OWN_LOG_FILE = /^\d{8,}\.log$/;
-const ROOM_BYTES = 1 << 20;
+const RESERVE = `${MARK}.reserve`;
+const SCRATCH = `${MARK}.room`;
 
 /** For a failure that has changed nothing. */
 function errorOf(cause: unknown, directory: string): DovetailError {
@@ -83,6 +93,7 @@ export class FileLog implements Log {
   #size = 0;
   #syncedSize = 0;
   #hasAppended = false;
+  #mayShrink = true;
 
   private constructor(directory: string, unlock: () => Promise<void>) {
     this.#directory = directory;
@@ -132,6 +143,8 @@ export class FileLog implements Log {
       this.#file = await open(this.#pathOf(this.#number), "r+");
       await this.#file.truncate(this.#size);
       await this.#sync();
+      this.#mayShrink = true;
+      await this.#keepReserve();
     } catch (error) {
       throw errorOf(error, this.#directory);
     }
@@ -145,6 +158,7 @@ export class FileLog implements Log {
         if (step.kind === "record") {
           if (step.bytes.length > 0) this.#append(step.bytes);
           syncs ||= step.sync;
+          this.#mayShrink ||= hasDeletes(step.bytes);
         } else if (step.kind === "snapshot begins") {
           await this.#beginFile();
         }
@@ -160,17 +174,20 @@ export class FileLog implements Log {
     if (last?.kind === "snapshot ends") await this.#dropEarlierFiles();
   }
 
-  async hasRoom(): Promise<boolean> {
-    const path = join(this.#directory, `${MARK}.room`);
-    const isDone = (work: Promise<void>): Promise<boolean> =>
-      work.then(
-        () => true,
-        () => false,
-      );
-    const hasWritten = await isDone(
-      writeFile(path, Buffer.alloc(ROOM_BYTES, 1)),
-    );
-    return (await isDone(rm(path, { force: true }))) && hasWritten;
+  async makeRoom(): Promise<Room> {
+    try {
+      await this.#dropSpareFiles();
+      if (this.#mayShrink) await this.#shrink();
+      const room = await measureRoom(async (bytes) => {
+        const fits = await this.#writeIfRoom(SCRATCH, randomBytes(bytes));
+        await this.#dropSpareFiles();
+        return fits;
+      });
+      if (room === Room.Enough) await this.#keepReserve();
+      return room;
+    } catch {
+      return Room.None; // the edge keeps reporting the failed write
+    }
   }
 
   async close(wipe: boolean): Promise<void> {
@@ -302,6 +319,50 @@ export class FileLog implements Log {
     await syncDirectory(this.#directory);
   }
 
+  async #writeIfRoom(name: string, bytes: Uint8Array): Promise<boolean> {
+    const path = join(this.#directory, name);
+    try {
+      await writeFile(path, bytes);
+      await syncFile(path);
+      return true;
+    } catch (error) {
+      await rm(path, { force: true });
+      if (errorOf(error, "") instanceof ResourceExhausted) return false;
+      throw error;
+    }
+  }
+
+  async #keepReserve(): Promise<void> {
+    if (!existsSync(join(this.#directory, RESERVE)))
+      await this.#writeIfRoom(RESERVE, randomBytes(RESERVE_BYTES));
+  }
+
+  async #dropSpareFiles(): Promise<void> {
+    for (const name of [RESERVE, SCRATCH])
+      await rm(join(this.#directory, name), { force: true });
+  }
+
+  async #shrink(): Promise<void> {
+    // A power failure must not take the entries that supersede the others.
+    await this.#sync();
+    const filter = new RecordFilter();
+    for (const number of (await this.#neededFiles()).reverse()) {
+      const old = await readFile(this.#pathOf(number));
+      const kept = filterFrames(old, (it) => filter.withoutSuperseded(it));
+      if (
+        kept.length + SAVED_BYTES_MIN > old.length ||
+        !(await this.#writeIfRoom(SCRATCH, kept))
+      )
+        continue;
+      await this.#closeFile();
+      await rename(join(this.#directory, SCRATCH), this.#pathOf(number));
+      if (number === this.#number) this.#size = this.#syncedSize = kept.length;
+      await syncDirectory(this.#directory);
+      this.#file = await open(this.#pathOf(this.#number), "r+");
+    }
+    this.#mayShrink = false;
+  }
+
   async #dropEarlierFiles(): Promise<void> {
     await this.#writeMark(this.#number);
     for (const number of await this.#numbers()) {
@@ -311,6 +372,7 @@ export class FileLog implements Log {
 
   async #wipe(): Promise<void> {
     await this.#closeFile();
+    await this.#dropSpareFiles();
     await this.#writeMark(0);
     for (const number of await this.#numbers()) await rm(this.#pathOf(number));
     await syncDirectory(this.#directory);
@@ -330,6 +392,7 @@ export class FileLog implements Log {
           "edge; nothing was deleted",
       );
     }
+    await this.#dropSpareFiles();
     // The oldest first, so that a partial deletion cannot open as an edge.
     for (const number of await this.#numbers()) await rm(this.#pathOf(number));
     await syncDirectory(this.#directory);

@@ -44,6 +44,32 @@ export function readFrames(
   return at;
 }
 
+/**
+ * The contents of a file that is fsynced before it replaces `file`. `filter`
+ * gets the records from the last to the first.
+ */
+export function filterFrames(
+  file: Buffer,
+  filter: (record: Uint8Array) => Uint8Array,
+): Buffer {
+  const records: Uint8Array[] = [];
+  if (readFrames(file, (it) => records.push(it)) < file.length)
+    throw new Error("a log file is corrupt");
+  const kept = records
+    .reverse()
+    .map(filter)
+    .filter((it) => it.length > 0);
+  const frames: Buffer[] = [];
+  let size = 0;
+  // The last frame lets the next start tell damage from a torn write.
+  for (const record of [...kept.reverse(), new Uint8Array()]) {
+    const frame = frameOf(record, size);
+    frames.push(frame);
+    size += frame.length;
+  }
+  return Buffer.concat(frames);
+}
+
 /** Whether a later frame says that the byte at `offset` had been fsynced. */
 export function wasSynced(file: Buffer, offset: number): boolean {
   for (let at = offset; (at = file.indexOf(MAGIC, at + 1)) >= 0;) {

@@ -1,0 +1,98 @@
+// Gets space back for a log in IndexedDB; see ../log_space.ts.
+import {
+  measureRoom,
+  RecordFilter,
+  RESERVE_BYTES,
+  Room,
+  SAVED_BYTES_MIN,
+} from "../log_space.js";
+import { completionOf, isNamed, LOG, META, transact } from "./idb.js";
+
+interface StoredParts {
+  sequence: number;
+  tab: string;
+  parts: Uint8Array[];
+}
+
+const RESERVE = "reserve";
+const PROBE = "room";
+const RECORDS_PER_READ = 64;
+
+async function fitsQuota(write: Promise<unknown>): Promise<boolean> {
+  try {
+    await write;
+    return true;
+  } catch (error) {
+    if (isNamed(error, "QuotaExceededError")) return false;
+    throw error;
+  }
+}
+
+function fill(db: IDBDatabase, key: string, size: number): Promise<boolean> {
+  // A browser may compress it.
+  const bytes = new Uint8Array(size).map(() => Math.random() * 256);
+  return fitsQuota(transact(db, META, "relaxed", (it) => it.put(bytes, key)));
+}
+
+function release(db: IDBDatabase, key: string): Promise<unknown> {
+  return transact(db, META, "relaxed", (it) => it.delete(key));
+}
+
+export async function keepReserve(db: IDBDatabase): Promise<void> {
+  if ((await transact(db, META, "read", (it) => it.count(RESERVE))) === 0)
+    await fill(db, RESERVE, RESERVE_BYTES);
+}
+
+/** Another leader may have dropped the record meanwhile. It must stay dropped. */
+function replace(db: IDBDatabase, record: StoredParts): Promise<void> {
+  const transaction = db.transaction(LOG, "readwrite");
+  const log = transaction.objectStore(LOG);
+  const stored = log.get(record.sequence) as IDBRequest<
+    StoredParts | undefined
+  >;
+  stored.onsuccess = () => {
+    if (stored.result?.tab === record.tab) log.put(record);
+    transaction.commit();
+  };
+  return completionOf(transaction);
+}
+
+function sizeOf(parts: readonly Uint8Array[]): number {
+  return parts.reduce((sum, part) => sum + part.length, 0);
+}
+
+async function shrink(db: IDBDatabase, end: number): Promise<void> {
+  const filter = new RecordFilter();
+  for (; end > 0; end -= RECORDS_PER_READ) {
+    const range = IDBKeyRange.bound(end - RECORDS_PER_READ, end - 1);
+    const page = await transact(
+      db,
+      LOG,
+      "read",
+      (it) => it.getAll(range) as IDBRequest<StoredParts[]>,
+    );
+    if (page.length === 0) return;
+    for (const record of page.reverse()) {
+      const parts = record.parts
+        .toReversed()
+        .map((it) => filter.withoutSuperseded(it))
+        .filter((it) => it.length > 0)
+        .reverse();
+      if (sizeOf(parts) + SAVED_BYTES_MIN <= sizeOf(record.parts))
+        await fitsQuota(replace(db, { ...record, parts }));
+    }
+  }
+}
+
+/** Shrinks the records before the sequence number `end`. */
+export async function makeRoom(db: IDBDatabase, end: number): Promise<Room> {
+  await release(db, RESERVE);
+  await shrink(db, end);
+  const room = await measureRoom(async (size) => {
+    const fits = await fill(db, PROBE, size);
+    await release(db, PROBE);
+    return fits;
+  });
+  if (room === Room.Enough) await keepReserve(db);
+  return room;
+}
