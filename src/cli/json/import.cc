@@ -111,7 +111,8 @@ class Importer {
     if (found != lines_.end()) {
       return absl::InvalidArgumentError(absl::StrCat(
           "the key ", crdt::QuoteJson(key), " is also on line ", found->second,
-          ", whose record is kept; --key-template makes unique keys"));
+          ", whose record is kept; for unique keys, use --key-template with "
+          "more fields or ${#}"));
     }
     if (lines_.size() == kRememberedKeysMax) return absl::OkStatus();
     lines_[{hash.high, hash.low}] = line;
