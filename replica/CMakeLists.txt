@@ -8,6 +8,7 @@ add_library(dovetail_replica_common STATIC
   cluster/committed_ring.cc
   cluster/config_fields.cc
   cluster/index_table.cc
+  cluster/placement_of.cc
   cluster/rights_table.cc
   cluster/ring.cc
   cluster/ring_place.cc
@@ -15,6 +16,7 @@ add_library(dovetail_replica_common STATIC
   cluster/restore_table.cc
   cluster/transfer_switch.cc
   cluster/voted_ring.cc
+  commands/lease_quorum.cc
   measure/node_load.cc
   measure/peer_times.cc
 )
@@ -52,7 +54,6 @@ set(only_for_nodes
   cluster/membership.cc
   cluster/membership_exchange.cc
   cluster/membership_probe.cc
-  cluster/placement_of.cc
   cluster/plan_estimate.cc
   cluster/ring_balance.cc
   cluster/ring_plan.cc
@@ -66,10 +67,10 @@ set(only_for_nodes
   commands/command_router.cc
   commands/command_runner.cc
   commands/command_writes.cc
+  commands/doubts.cc
   commands/grants.cc
   commands/homes.cc
   commands/homes_hand_back.cc
-  commands/lease_quorum.cc
   commands/lease_times.cc
   commands/working_state.cc
   conditions/batch_planner.cc
@@ -161,6 +162,7 @@ set(only_for_nodes
   requests/replica_set.cc
   requests/sealer.cc
   requests/session_wait.cc
+  requests/stuck_follows.cc
   requests/unfolded_events.cc
   requests/upload_expiry.cc
   requests/write_coordinator.cc

@@ -120,6 +120,8 @@ struct ShardMeasures {
   std::vector<replica::SyncLag> sync_lags;
   replica::CopyStates copies;
   uint64_t epoch = 0;  // of the ring that `copies` refers to
+  std::vector<replica::PartitionId> in_doubt;
+  uint32_t stuck_follows = 0;  // partitions
   std::vector<replica::PeerTime> peer_times;
   uint64_t prefetches = 0;
   uint64_t writes_delayed = 0;

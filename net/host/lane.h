@@ -124,6 +124,8 @@ class Host::Lane {
     measures.requests_in_flight = requests_.in_flight();
     measures.sync_lags = shard_.SyncLags();
     measures.copies = shard_.Copies();
+    measures.in_doubt = shard_.PartitionsInDoubt();
+    measures.stuck_follows = shard_.PartitionsWithStuckFollows();
     measures.epoch = shard_.PlacementEpoch();
     measures.peer_times = shard_.PeerAnswerTimes();
     measures.prefetches = disk_.prefetches();
@@ -238,7 +240,7 @@ class Host::Lane {
       Watch();
       for (const ShardTask& query : std::exchange(queries_, {})) query(shard_);
     }
-    shard_.CheckpointAll();
+    shard_.PrepareToStop();
     if (!EndTurn()) return;
     status_ = shard_.SyncToDisk();
     if (status_.ok()) EndTurn();  // for the writes that waited for an fsync

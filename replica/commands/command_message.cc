@@ -16,7 +16,7 @@ using crdt::Reader;
 using crdt::Writer;
 
 // The first byte: the place in CommandWord.
-enum Tag : uint8_t { kCall, kAnswer, kPassed, kDone };
+enum Tag : uint8_t { kCall, kAnswer, kPassed, kDone, kAttestation };
 enum CallFlag : uint8_t { kClaims = 1, kExtended = 2 };
 
 // Far from the end of 64 bits: there is always a greater term, and times add
@@ -220,16 +220,29 @@ CommandsDone ReadDone(Reader& in) {
   return done;
 }
 
+void Append(Writer& out, const Attestation& attestation) {
+  out.Fixed64(crdt::ActorBits(attestation.receiver));
+  out.Fixed64(crdt::ActorBits(attestation.predecessor));
+  AppendRingStamp(out, attestation.ring);
+}
+
+Attestation ReadAttestation(Reader& in) {
+  return {crdt::ActorId{in.Fixed64()}, crdt::ActorId{in.Fixed64()},
+          ReadRingStamp(in)};
+}
+
 CommandWord ReadWord(Reader& in) {
-  switch (ReadByteUpTo(in, kDone)) {
+  switch (ReadByteUpTo(in, kAttestation)) {
     case kCall:
       return ReadCall(in);
     case kAnswer:
       return ReadHomeAnswer(in);
     case kPassed:
       return ReadPassed(in);
-    default:
+    case kDone:
       return ReadDone(in);
+    default:
+      return ReadAttestation(in);
   }
 }
 

@@ -95,8 +95,19 @@ struct CommandsDone {
   friend bool operator==(const CommandsDone&, const CommandsDone&) = default;
 };
 
-using CommandWord =
-    std::variant<HomeCall, HomeAnswer, PassedCommands, CommandsDone>;
+// Owner → owner, only with Feature::kAttestations: what the sender knows of the
+// receiver's past (doubts.h). Lost: sent again with a claim.
+struct Attestation {
+  crdt::ActorId receiver{};
+  // The process of that node that the sender met before; 0: it knows of none.
+  crdt::ActorId predecessor{};
+  // The sender met `receiver` before it used this ring. Epoch 0: it did not.
+  RingStamp ring;
+  friend bool operator==(const Attestation&, const Attestation&) = default;
+};
+
+using CommandWord = std::variant<HomeCall, HomeAnswer, PassedCommands,
+                                 CommandsDone, Attestation>;
 
 // Own writes, where there are any, are only for who knows them
 // (Feature::kHll).

@@ -171,6 +171,8 @@ void CommandRouter::OnMessage(NodeId from, PartitionId partition,
     homes_.OnCall(from, partition, std::move(*call));
   } else if (auto* answer = std::get_if<HomeAnswer>(&*word)) {
     homes_.OnAnswer(from, partition, std::move(*answer));
+  } else if (const auto* attestation = std::get_if<Attestation>(&*word)) {
+    homes_.doubts().OnAttestation(from, partition, *attestation);
   } else if (auto* passed = std::get_if<PassedCommands>(&*word)) {
     passed->timeout -= waited;
     OnPassed(from, partition, std::move(*passed), client);

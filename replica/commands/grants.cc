@@ -89,34 +89,6 @@ void Grants::Grant(PartitionId partition, const Term& term,
   stored_in_turn_.push_back(partition);
 }
 
-bool Grants::Doubts(PartitionId partition) {
-  if (DOVETAIL_MUTANT("home: a start has lost nothing")) return false;
-  Doubt& doubt = doubts_[partition];
-  if (doubt.over) return false;
-  const Coverage applied = core_.Get(partition).applied();
-  for (const NodeId owner : core_.OwnersAndBefore(partition)) {
-    const auto heard = doubt.lacks.find(owner);
-    if (heard == doubt.lacks.end() || !applied.Covers(heard->second)) {
-      return true;
-    }
-  }
-  doubts_before_turn_.try_emplace(partition, doubt);
-  doubt = {true, {}};
-  return false;
-}
-
-void Grants::OnSummary(NodeId from, PartitionId partition,
-                       const crdt::EventSet& applied) {
-  if (!core_.IsOwner(partition)) return;
-  Doubt& doubt = doubts_[partition];
-  if (doubt.over) return;
-  if (!doubt.lacks.contains(from)) {
-    doubts_before_turn_.try_emplace(partition, doubt);
-    doubt.lacks[from] = core_.Get(partition).applied().Missing(applied);
-  }
-  Doubts(partition);
-}
-
 bool Grants::OnCall(NodeId from, PartitionId partition, HomeCall call,
                     const Term& own) {
   if (call.receiver != core_.identity.actor || call.term.node != from) {
@@ -142,10 +114,11 @@ bool Grants::OnCall(NodeId from, PartitionId partition, HomeCall call,
   call.extension = std::min(call.extension, times_.ExtensionMax());
   Grant(partition, call.term, call.extension);
   if (call.claims) {
+    doubts_.AttestAgain(from, partition);
     Send(from, partition,
          {.call = std::move(call),
           .applied = core_.Get(partition).applied().compact(),
-          .doubts = Doubts(partition),
+          .doubts = doubts_.Has(partition),
           .standing = core_.ExactStandingOf(partition)});
   } else {
     Confirm(partition, std::move(call));
@@ -183,17 +156,7 @@ void Grants::OnApplied(PartitionId partition) {
   });
 }
 
-void Grants::OnTurnCommitted() {
-  doubts_before_turn_.clear();
-  stored_in_turn_.clear();
-}
-
 std::vector<PartitionId> Grants::OnTurnFailed() {
-  for (const PartitionId partition : core_.touched) {
-    if (auto before = doubts_before_turn_.extract(partition)) {
-      doubts_[partition] = std::move(before.mapped());
-    }
-  }
   for (const PartitionId partition : stored_in_turn_) {
     promises_[partition].stored = false;
     promises_[partition].unmet.clear();

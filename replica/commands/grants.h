@@ -6,9 +6,7 @@
 //    lease (lease_times.h). A new process does not know when its last one did,
 //    and waits as long.
 //  - It confirms a call once it has all events that the call names.
-//  - A start may have lost the end of the log. It says so in each grant until
-//    it has all that each of the other owners had when it first heard from
-//    them.
+//  - It says in each grant whether it may have lost writes (doubts.h).
 #ifndef DOVETAIL_REPLICA_COMMANDS_GRANTS_H_
 #define DOVETAIL_REPLICA_COMMANDS_GRANTS_H_
 
@@ -22,6 +20,7 @@
 #include "absl/status/status.h"
 #include "crdt/event_set.h"
 #include "replica/commands/command_message.h"
+#include "replica/commands/doubts.h"
 #include "replica/commands/lease_times.h"
 #include "replica/shard/shard_core.h"
 
@@ -32,8 +31,8 @@ using PullFrom = std::function<void(NodeId, PartitionId)>;
 
 class Grants {
  public:
-  Grants(ShardCore& core, PullFrom pull)
-      : core_(core), pull_(std::move(pull)) {}
+  Grants(ShardCore& core, Doubts& doubts, PullFrom pull)
+      : core_(core), doubts_(doubts), pull_(std::move(pull)) {}
 
   // Errors: of the storage; DataLoss.
   absl::Status Open();
@@ -46,17 +45,13 @@ class Grants {
   // Requires: Judge says so.
   void Grant(PartitionId partition, const Term& term, absl::Duration extension);
   absl::Duration PromisedUntil(PartitionId partition) const;
-  // Whether this node may lack what it has once acknowledged.
-  bool Doubts(PartitionId partition);
 
   // Answers it, at once or when the events have come. `own`: the term that this
   // node is claiming, if any. Returns whether the caller's is granted.
   bool OnCall(NodeId from, PartitionId partition, HomeCall call,
               const Term& own);
-  void OnSummary(NodeId from, PartitionId partition,
-                 const crdt::EventSet& applied);
   void OnApplied(PartitionId partition);
-  void OnTurnCommitted();
+  void OnTurnCommitted() { stored_in_turn_.clear(); }
   // Returns the partitions whose terms are not on disk after all.
   std::vector<PartitionId> OnTurnFailed();
 
@@ -69,23 +64,16 @@ class Grants {
     // however quickly others follow, and the newest.
     std::vector<HomeCall> unmet;
   };
-  // What the other owners had when they were first heard, less what has come.
-  struct Doubt {
-    bool over = false;
-    std::map<NodeId, crdt::EventSet> lacks;
-  };
 
   bool IsStored(PartitionId partition, const Term& term) const;
   void Confirm(PartitionId partition, HomeCall call);
   void Send(NodeId to, PartitionId partition, HomeAnswer answer);
 
   ShardCore& core_;
+  Doubts& doubts_;
   const PullFrom pull_;
   const LeaseTimes times_{core_};
   std::map<PartitionId, Promise> promises_;
-  std::map<PartitionId, Doubt> doubts_;
-  // What a turn has applied is not on disk yet, and may never be.
-  std::map<PartitionId, Doubt> doubts_before_turn_;
   std::vector<PartitionId> stored_in_turn_;
 };
 

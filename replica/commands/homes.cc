@@ -177,7 +177,7 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
   }
   const Coverage applied = core_.Get(partition).applied();
   // Who has granted it, and has nothing that is lacking here; and its doubt.
-  std::map<NodeId, bool> caught_up = {{self, grants_.Doubts(partition)}};
+  std::map<NodeId, bool> caught_up = {{self, doubts_.Has(partition)}};
   const absl::Duration extension = times_.Extension(partition);
   absl::Duration until = times_.EndOf(core_.steady, extension);
   for (const auto& [node, peer] : home.peers) {
@@ -396,6 +396,7 @@ void Homes::OnAnswer(NodeId from, PartitionId partition, HomeAnswer answer) {
     pull_(from, partition);
   }
   arrears_.Note(from, partition, answer.applied);
+  if (answer.doubts) doubts_.AttestAgain(from, partition);
   peer.grant = std::move(answer);
   TryToServe(partition, home);
 }

@@ -28,7 +28,7 @@
 //             time the home ends its lease, and passes commands to the first
 //             owner, which claims as after a failure.
 //
-// A home is *sure* if its majority had lost nothing (Grants::Doubts). With
+// A home is *sure* if its majority had lost nothing (doubts.h). With
 // sloppy quorums one that is not serves all the same, with all owners in reach,
 // and in a cut each side has one. It claims again after each lease.
 //
@@ -47,8 +47,10 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "crdt/check.h"
 #include "replica/commands/arrears.h"
 #include "replica/commands/command_message.h"
+#include "replica/commands/doubts.h"
 #include "replica/commands/grants.h"
 #include "replica/commands/lease_quorum.h"
 #include "replica/commands/lease_times.h"
@@ -61,9 +63,16 @@ namespace dovetail::replica {
 class Homes final : public ShardPart {
  public:
   Homes(ShardCore& core, const PullFrom& pull)
-      : core_(core), pull_(pull), grants_(core, pull), arrears_(core) {}
+      : core_(core),
+        pull_(pull),
+        grants_(core, doubts_, pull),
+        arrears_(core) {}
 
-  absl::Status Open() { return grants_.Open(); }
+  absl::Status Open() {
+    DOVETAIL_RETURN_IF_ERROR(doubts_.Open());
+    return grants_.Open();
+  }
+  Doubts& doubts() { return doubts_; }
   const LeaseTimes& times() const { return times_; }
 
   // Who wants to know where commands are to go.
@@ -127,13 +136,16 @@ class Homes final : public ShardPart {
   void OnCall(NodeId from, PartitionId partition, HomeCall call);
   void OnAnswer(NodeId from, PartitionId partition, HomeAnswer answer);
   void OnSummary(NodeId from, PartitionId partition, const Summary& summary) {
-    grants_.OnSummary(from, partition, summary.applied);
+    doubts_.OnSummary(from, partition, summary.applied);
     arrears_.Note(from, partition, summary.applied);
   }
   // Near the end of a turn, in this order; commands may run in between.
   void LookAtApplied();
   void SendCalls();
-  void OnTurnCommitted() { grants_.OnTurnCommitted(); }
+  void OnTurnCommitted() {
+    doubts_.OnTurnCommitted();
+    grants_.OnTurnCommitted();
+  }
 
   void OnPeerUp(NodeId peer, Now now) override;
   void OnPeerDown(NodeId peer, Now now) override;
@@ -214,6 +226,7 @@ class Homes final : public ShardPart {
   const PullFrom pull_;
   const LeaseQuorum quorum_{core_.placement};
   LeaseTimes times_{core_};
+  Doubts doubts_{core_};
   Grants grants_;
   Arrears arrears_;
   std::map<PartitionId, Home> homes_;

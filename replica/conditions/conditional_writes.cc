@@ -67,8 +67,9 @@ void ConditionalWrites::Route(HeldBatch batch, PartitionId partition) {
         id, absl::UnavailableError(absl::StrCat(
                 "partition ", Index(partition),
                 " has no leaseholder: timed out waiting for a majority of "
-                "replicas; while one is down, another that is new or has "
-                "restarted may not count; nothing was written")));
+                "replicas; while one is down, another that has crashed or is "
+                "new may not count (see `dovetail cluster health`); nothing "
+                "was written")));
   }
   uint8_t& hops = batch.write().hops;
   const bool may_pass =

@@ -409,6 +409,7 @@ absl::StatusOr<FollowAnswer::Part> Follows::Judge(const FollowAsk& ask,
 FollowAnswer::Part Follows::Behind(const FollowAsk& ask, PartitionId id,
                                    crdt::EventSet lacking) {
   DOVETAIL_MARK("follow: an owner is behind its follower");
+  stuck_.OnBehind(id, lacking);
   for (const NodeId peer : core_.OwnersAndBefore(id)) {
     if (core_.IsUp(peer)) pull_(peer, id);
   }

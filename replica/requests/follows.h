@@ -26,6 +26,7 @@
 
 #include "replica/protocol/follow_message.h"
 #include "replica/requests/held_follows.h"
+#include "replica/requests/stuck_follows.h"
 #include "replica/requests/unfolded_events.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
@@ -49,6 +50,7 @@ class Follows final : public ShardPart {
   void Serve();
   size_t held() const { return held_.size(); }
   size_t bytes() const { return bytes_ + unsynced_bytes_; }
+  const StuckFollows& stuck() const { return stuck_; }
   bool WaitsForFsync() const { return !unsynced_.empty(); }
   bool HasCallsInLine() const { return !line_.empty(); }
 
@@ -102,6 +104,7 @@ class Follows final : public ShardPart {
   size_t unsynced_bytes_ = 0;  // of answers
   std::map<PartitionId, Seen> seen_;
   UnfoldedEvents unfolded_;
+  StuckFollows stuck_{core_};
   uint64_t woken_until_ = 0;  // a position of the journal
   uint64_t quarters_ = 0;     // of the journal, likewise
   uint64_t fsyncs_ = 0;

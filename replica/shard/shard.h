@@ -150,6 +150,9 @@ class Shard {
   // their senders learn of these. Returns whether none is under way, and none
   // has come since the last call: then nobody is left in doubt by the stop.
   bool LeaveHomes();
+  // Writes checkpoints into this turn, and the record of a clean stop. No input
+  // may follow: end the turn, and call SyncToDisk().
+  void PrepareToStop();
   // The Sync() that an Output asked for has returned OK.
   void HandleFsynced();
   // Whether maintenance leaves its disk reads to the driver, in Output::reads.
@@ -220,6 +223,11 @@ class Shard {
   std::vector<PartitionId> Partitions() const;
   // kNone for the partitions of other shards.
   CopyStates Copies() const;
+  // Where this node does not count towards a lease, because it may have lost
+  // writes and cannot reach an owner (commands/doubts.h).
+  std::vector<PartitionId> PartitionsInDoubt() const;
+  // In how many partitions edges or watches wait for a node that is out.
+  uint32_t PartitionsWithStuckFollows() const;
   // Whether all `events` are applied in one of this shard's partitions.
   bool HasApplied(PartitionId partition, const crdt::EventSet& events) const;
   // By which ring it goes.

@@ -155,6 +155,14 @@ CopyStates Shard::Copies() const {
   return copies;
 }
 
+std::vector<PartitionId> Shard::PartitionsInDoubt() const {
+  return state_->commands.homes().doubts().Lasting();
+}
+
+uint32_t Shard::PartitionsWithStuckFollows() const {
+  return state_->follows.stuck().CountPartitions();
+}
+
 bool Shard::HasApplied(PartitionId partition,
                        const crdt::EventSet& events) const {
   return state_->core.Get(partition).applied().Covers(events);

@@ -215,7 +215,7 @@ struct Shard::State {
   // says what this node's word is worth, and the second forgets what peers have
   // said, before anybody asks. What `reaper` begins `writes` does not go on
   // with in the same turn.
-  const std::array<ShardPart*, 27> parts = {&filling,
+  const std::array<ShardPart*, 28> parts = {&filling,
                                             &sync,
                                             &writes,
                                             &sessions,
@@ -233,6 +233,7 @@ struct Shard::State {
                                             &follows,
                                             &abridger,
                                             &sealer,
+                                            &commands.homes().doubts(),
                                             &commands.homes(),
                                             &commands.runner(),
                                             &commands,

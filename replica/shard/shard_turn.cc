@@ -357,6 +357,11 @@ void Shard::CheckpointAll() {
   }
 }
 
+void Shard::PrepareToStop() {
+  CheckpointAll();
+  state_->commands.homes().doubts().RecordCleanStop();
+}
+
 absl::Status Shard::SyncToDisk() {
   DOVETAIL_RETURN_IF_ERROR(state_->core.storage.Sync());
   ++state_->core.stats.fsyncs;

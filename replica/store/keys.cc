@@ -328,6 +328,10 @@ std::string TermKey(PartitionId partition) {
   return PartitionMetaKey(partition, 'H');
 }
 
+std::string CleanStopKey(PartitionId partition) {
+  return PartitionMetaKey(partition, 'W');
+}
+
 std::string ScrubPositionKey(uint32_t shard) {
   std::string key = "ns";
   AppendBigEndian(key, shard, 4);

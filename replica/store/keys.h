@@ -142,6 +142,7 @@ std::string FoldKey(PartitionId partition, crdt::Dot fold);
 std::string FoldedWriterKey(PartitionId partition, crdt::ActorId writer);
 std::string TenureKey(PartitionId partition);
 std::string TermKey(PartitionId partition);
+std::string CleanStopKey(PartitionId partition);
 std::string SuspectKey(PartitionId partition);
 // A piece of a digest leaf, by the row key where it begins.
 std::string PiecesPrefix(PartitionId partition);

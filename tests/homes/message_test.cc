@@ -33,7 +33,8 @@ std::vector<CommandWord> Examples() {
                          2,
                          absl::Seconds(1),
                          batch},
-          CommandsDone{{crdt::ActorId{1}, 2}, true, NodeId{9}, answers}};
+          CommandsDone{{crdt::ActorId{1}, 2}, true, NodeId{9}, answers},
+          Attestation{crdt::ActorId{1}, crdt::ActorId{2}, {3, {4, 5}}}};
 }
 
 TEST_CASE(

@@ -30,7 +30,9 @@ struct Owner {
     std::erase_if(cluster.network(), [&](const Cluster::InFlight& item) {
       const auto* word = std::get_if<CommandMessage>(&item.message.body);
       if (word == nullptr) return false;
-      last = std::get<HomeAnswer>(Decode(*word).value());
+      const CommandWord said = Decode(*word).value();
+      if (std::holds_alternative<Attestation>(said)) return true;
+      last = std::get<HomeAnswer>(said);
       kind = last.kind;
       return true;
     });

@@ -164,11 +164,21 @@ void DrawLeaseOptions(Plan& plan) {
   }
 }
 
+// Leases treat the two differently (replica/commands/doubts.h).
+void TurnCrashesIntoStops(Plan& plan) {
+  Stream chance(plan.seed, "clean stops");
+  for (PlanEvent& event : plan.events) {
+    if (event.kind == EventKind::kCrash && event.value == 0 && chance.Half())
+      event.kind = EventKind::kStop;
+  }
+}
+
 }  // namespace
 
 void DrawLeases(Plan& plan) {
   DrawLeaseOptions(plan);
   LeaseFaults(plan).Run();
+  TurnCrashesIntoStops(plan);
 }
 
 void DrawConditions(Plan& plan) {
@@ -185,6 +195,7 @@ void DrawConditions(Plan& plan) {
     options.drift_ppm = chance.Half() ? chance.LogBetween(1, 300'000) : 0;
   }
   LeaseFaults(plan).Run();
+  TurnCrashesIntoStops(plan);
   if (!alone) return;
   constexpr int64_t kYearMs = int64_t{365} * 86'400'000;
   if (chance.Half()) options.offset_ms = chance.LogBetween(1, kYearMs);
@@ -223,6 +234,7 @@ void DrawWorkloads(Plan& plan) {
   // Within a region, leases need short round trips (docs/limits.md).
   if (4 * options.delay_mean_us > 50 * kMs) return;
   if (Stream(plan.seed, "conditions").OneIn(3)) options.conditions = 1;
+  if (options.conditions != 0) TurnCrashesIntoStops(plan);
   if (options.redis == 0) return;
   if (chance.OneIn(options.votes != 0 ? 2 : 4))
     DrawRedisWorkloads(chance, options);

@@ -13,17 +13,17 @@ namespace dovetail::sim {
 namespace {
 
 constexpr std::array<const char*, kEventKinds> kNames = {
-    "operation",    "crash",       "restart-all", "wipe",        "restore",
-    "lie",          "clone",       "backup",      "pause",       "slow",
-    "clock-jump",   "cut-one-way", "cut-pair",    "isolate",     "split",
-    "flap",         "clog",        "blink",       "replay",      "withhold",
-    "fail-commit",  "fail-sync",   "disk-full",   "slow-disk",   "read-error",
-    "corrupt-row",  "checkpoint",  "sync-now",    "commit",      "cut-zone",
-    "cut-region",   "heal-links",  "stage",       "damage",      "bucket",
-    "rights",       "drain",       "abort",       "pause-moves", "fail-saves",
-    "write-stall",  "freeze",      "starve",      "fade",        "foreign",
-    "miss-configs", "burst",       "check-leases"};
-static_assert(static_cast<int>(EventKind::kExpectLeases) + 1 == kEventKinds);
+    "operation",    "crash",       "restart-all",  "wipe",        "restore",
+    "lie",          "clone",       "backup",       "pause",       "slow",
+    "clock-jump",   "cut-one-way", "cut-pair",     "isolate",     "split",
+    "flap",         "clog",        "blink",        "replay",      "withhold",
+    "fail-commit",  "fail-sync",   "disk-full",    "slow-disk",   "read-error",
+    "corrupt-row",  "checkpoint",  "sync-now",     "commit",      "cut-zone",
+    "cut-region",   "heal-links",  "stage",        "damage",      "bucket",
+    "rights",       "drain",       "abort",        "pause-moves", "fail-saves",
+    "write-stall",  "freeze",      "starve",       "fade",        "foreign",
+    "miss-configs", "burst",       "check-leases", "stop"};
+static_assert(static_cast<int>(EventKind::kStop) + 1 == kEventKinds);
 
 std::optional<TransferPhase> PhaseNamed(absl::string_view name) {
   for (int phase = 0; phase < kTransferPhases; ++phase) {

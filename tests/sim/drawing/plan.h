@@ -281,8 +281,9 @@ enum class EventKind {
   kMissConfigs,   // node: the configurations that peers send it are lost
   kBurst,         // each workload sends `value` more requests within `for`
   kExpectLeases,  // no command has lacked a leaseholder in the last 500 ms
+  kStop,          // node: as kCrash, but it syncs its log and stops cleanly
 };
-inline constexpr int kEventKinds = 48;
+inline constexpr int kEventKinds = 49;
 inline constexpr int64_t kStageJoin = 1;
 inline constexpr int64_t kStageLeave = 2;
 inline constexpr int64_t kStageReplace = 3;  // by a node that is no member

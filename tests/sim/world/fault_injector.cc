@@ -37,11 +37,13 @@ void FaultInjector::Inject(const PlanEvent& event) {
     case EventKind::kExpectLeases:
       return Operate(event);
     case EventKind::kCrash:
+    case EventKind::kStop:
     case EventKind::kRestartAll:
     case EventKind::kBackup:
     case EventKind::kPause:
     case EventKind::kSlow:
     case EventKind::kClockJump:
+    case EventKind::kCheckpoint:
       return StrikeProcess(event);
     case EventKind::kCutOneWay:
     case EventKind::kCutPair:
@@ -72,9 +74,6 @@ void FaultInjector::Inject(const PlanEvent& event) {
     case EventKind::kCorruptRow:
     case EventKind::kDamage:
       return StrikeDisk(event);
-    case EventKind::kCheckpoint:
-      return cluster_.Control(
-          event.node, [](replica::Shard& shard) { shard.CheckpointAll(); });
     case EventKind::kSyncNow:
       return cluster_.Control(event.node, [&](replica::Shard& shard) {
         shard.StartSync(replica::NodeId{event.peer},
@@ -88,6 +87,8 @@ void FaultInjector::StrikeProcess(const PlanEvent& event) {
   switch (event.kind) {
     case EventKind::kCrash:
       return cluster_.Crash(event.node, event.value, event.for_us);
+    case EventKind::kStop:
+      return cluster_.Stop(event.node, event.for_us);
     case EventKind::kRestartAll:
       for (uint32_t id = 0; id < cluster_.size(); ++id) {
         cluster_.Crash(id, event.value,
@@ -97,6 +98,9 @@ void FaultInjector::StrikeProcess(const PlanEvent& event) {
     case EventKind::kBackup:
       node.backup = SimDisk(node.disk);
       return;
+    case EventKind::kCheckpoint:
+      return cluster_.Control(
+          event.node, [](replica::Shard& shard) { shard.CheckpointAll(); });
     case EventKind::kPause:
       return cluster_.Pause(event.node, event.for_us);
     case EventKind::kSlow:

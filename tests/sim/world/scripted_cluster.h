@@ -56,6 +56,7 @@ class ScriptedCluster : public ScriptedParts, public Driver {
   void Kill(size_t id, bool power = false) {
     nodes_.Crash(Seat(id), power ? 1000 : 0, kForeverUs);
   }
+  void Stop(size_t id) { nodes_.Stop(Seat(id), kForeverUs); }
   void Pause(size_t id, absl::Duration time) {
     nodes_.Pause(Seat(id), absl::ToInt64Microseconds(time));
   }

@@ -212,6 +212,16 @@ void SimCluster::Crash(uint32_t id, int64_t lose_permille, int64_t down_us) {
   }
 }
 
+void SimCluster::Stop(uint32_t id, int64_t down_us) {
+  const Node& node = nodes_[id];
+  Control(id, [](Shard& shard) { shard.PrepareToStop(); });
+  for (uint32_t i = 0; node.running() && i < node.process->lanes.size(); ++i)
+    Turn(id, i);
+  // After a failed fsync the process ends all the same.
+  if (node.running()) node.process->door.Sync().IgnoreError();
+  Crash(id, 0, down_us);
+}
+
 void SimCluster::CrashWithDisk(uint32_t id, int64_t down_us) {
   Kill(id, Death::kDisk, down_us);
 }
