@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -40,6 +41,10 @@ struct SafetyReport {
   std::map<replica::NodeId, std::string> duplicates;
   // Of buckets with a quota, by the hash of the name. Only peers get these.
   std::map<uint64_t, replica::BucketSize> bucket_sizes;
+  // The rest needs Feature::kAttestations.
+  // As Shard::PartitionsInDoubt and Shard::PartitionsWithStuckFollows.
+  std::set<replica::PartitionId> in_doubt = {};
+  uint32_t stuck_follows = 0;
   friend bool operator==(const SafetyReport&, const SafetyReport&) = default;
 };
 

@@ -96,6 +96,8 @@ void NodeMonitor::OnMeasured(const std::vector<ShardMeasures>& shards) {
   measuring_since_.reset();
   report_.stalled_ms = report_.quarantined = report_.expiry_held_back = 0;
   report_.lagging.clear();
+  report_.safety->in_doubt.clear();
+  report_.safety->stuck_follows = 0;
   replica::RequestCounts requests = node_.commands.outcomes();
   const replica::Cluster& cluster = node_.cluster.cluster();
   replica::CopyStates copies;
@@ -110,6 +112,9 @@ void NodeMonitor::OnMeasured(const std::vector<ShardMeasures>& shards) {
     requests.Add(shard.requests);
     report_.quarantined += shard.stats.quarantined;
     report_.expiry_held_back += shard.stats.expiry_held_back;
+    report_.safety->in_doubt.insert(shard.in_doubt.begin(),
+                                    shard.in_doubt.end());
+    report_.safety->stuck_follows += shard.stuck_follows;
     for (const replica::SyncLag& lag : shard.sync_lags) {
       const absl::Duration behind = now - lag.has_all_until;
       if (WholeMs(behind) < kLagReportedMs && lag.partitions_unheard == 0)

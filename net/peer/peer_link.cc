@@ -15,6 +15,7 @@
 #include "net/io/repeated_log.h"
 #include "net/io/socket.h"
 #include "net/peer/duplicate_guard.h"
+#include "net/peer/keepalives.h"
 #include "net/peer/outgoing_link.h"
 #include "net/peer/peer_connection.h"
 #include "net/peer/peer_greeting.h"
@@ -228,16 +229,9 @@ void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
 // everybody else look silent.
 void PeerLinks::Impl::Tick() {
   ++shared_.ticks;
-  const std::string keepalive = EncodeKeepalive({load_});
-  PeerKeepalive reporting{load_, health};
-  const std::string with_safety = EncodeKeepalive(reporting);
-  if (health) reporting.health->safety.reset();
-  const std::string with_health = EncodeKeepalive(reporting);
+  const Keepalives keepalives({load_, health});
   for (auto& [id, peer] : peers_) {
-    using enum replica::Feature;
-    peer.outgoing->Tick(peer.knows.Has(kCopyReports)     ? with_safety
-                        : peer.knows.Has(kHealthReports) ? with_health
-                                                         : keepalive);
+    peer.outgoing->Tick(keepalives.For(peer.knows));
     if (IsAdmitted(peer)) duplicates_.Observe(peer);
     TickIncoming(peer);
   }

@@ -221,6 +221,8 @@ struct SafetyReport {
   untrusted @7 :List(UInt64);
   duplicates @8 :List(Duplicate);
   bucketSizes @9 :List(QuotaUse);
+  inDoubt @10 :List(UInt16);
+  stuckFollows @11 :UInt32;
 
   struct Duplicate {
     node @0 :UInt64;

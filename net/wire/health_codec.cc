@@ -41,13 +41,20 @@ void EncodeSafety(const SafetyReport& report, wire::SafetyReport::Builder out) {
     to.setBucketHash(bucket->first);
     EncodeBucketSize(bucket++->second, to.initSize());
   }
+  if (!report.in_doubt.empty()) {
+    auto in_doubt = out.initInDoubt(Size(report.in_doubt.size()));
+    for (unsigned i = 0; const replica::PartitionId partition : report.in_doubt)
+      in_doubt.set(i++, replica::Index(partition));
+  }
+  out.setStuckFollows(report.stuck_follows);
 }
 
 absl::StatusOr<SafetyReport> DecodeSafety(wire::SafetyReport::Reader in) {
   if (std::max(in.getUntrusted().size(), in.getDuplicates().size()) >
           replica::kMembersMax ||
       in.getBucketSizes().size() > replica::kBucketRecordsMax ||
-      in.getCopies().size() > replica::kPartitionsMax)
+      std::max<size_t>(in.getCopies().size(), in.getInDoubt().size()) >
+          replica::kPartitionsMax)
     return absl::InvalidArgumentError("a health report is too large");
   SafetyReport report;
   report.copies = AsString(in.getCopies());
@@ -64,6 +71,9 @@ absl::StatusOr<SafetyReport> DecodeSafety(wire::SafetyReport::Reader in) {
         AsString(one.getAddress());
   for (const auto one : in.getBucketSizes())
     report.bucket_sizes[one.getBucketHash()] = DecodeBucketSize(one.getSize());
+  for (const uint16_t partition : in.getInDoubt())
+    report.in_doubt.insert(replica::PartitionId{partition});
+  report.stuck_follows = in.getStuckFollows();
   return report;
 }
 

@@ -9,6 +9,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/text.h"
+#include "replica/cluster/placement_of.h"
+#include "replica/commands/lease_quorum.h"
 #include "replica/placement.h"
 #include "src/console/phrases.h"
 
@@ -28,6 +30,16 @@ std::vector<std::string> MembersWhere(
 std::string NamesText(std::vector<std::string> names) {
   for (std::string& name : names) name = crdt::Word(name);
   return ShortList(names);
+}
+
+std::string RemoveCommand(
+    const std::vector<std::string>& nodes,
+    absl::string_view commit = "dovetail cluster commit") {
+  std::string command;
+  for (const std::string& name : nodes)
+    absl::StrAppend(&command, "dovetail cluster remove ", NameInCommand(name),
+                    " && ");
+  return absl::StrCat(command, commit);
 }
 
 std::vector<std::string> OnNewDisks(const Survey& cluster) {
@@ -119,11 +131,7 @@ std::optional<Finding> FindStalledTransfers(const Survey& cluster) {
         "They wait for previous owners that are down: ", NamesText(absent),
         ". Start those. Only if their disks are lost, give up the writes that "
         "no other node has:");
-    finding.command.clear();
-    for (const std::string& name : absent)
-      absl::StrAppend(&finding.command, "dovetail cluster remove ",
-                      NameInCommand(name), " && ");
-    finding.command += commit;
+    finding.command = RemoveCommand(absent, commit);
   } else if (const auto wiped = OnNewDisks(cluster); !wiped.empty()) {
     finding.advice = absl::StrCat(
         "They wait for the data on the old disk of ", NamesText(wiped),
@@ -159,6 +167,115 @@ std::optional<Finding> FindBlockedAutopilot(const Survey& cluster) {
                  autopilot.waiting, "dovetail cluster autopilot"};
 }
 
+// Null if the member has sent none.
+const net::SafetyReport* SafetyOf(const net::ClusterMember* member) {
+  return member != nullptr && member->health && member->health->safety
+             ? &*member->health->safety
+             : nullptr;
+}
+
+replica::Placement PlacementIn(const Survey& cluster) {
+  const replica::CommittedRing& ring = *cluster.config.ring;
+  // Without votes the configuration does not say when a move has ended.
+  const bool moves =
+      ring.before() &&
+      (ring.voted() ? !cluster.config.ring_settled
+                    : !MembersWhere(cluster, [](const auto& it) {
+                         return it.health && it.health->transfers > 0;
+                       }).empty());
+  if (!moves)
+    return PlacementOf(*cluster.ring, ring.lineage(), nullptr, {},
+                       ring.voted());
+  return PlacementOf(*cluster.ring, ring.lineage(),
+                     replica::ComputeShared(ring.before()->ring).get(),
+                     ring.before()->gone, ring.voted());
+}
+
+// A majority is up, but too few of it are known to have lost nothing.
+std::optional<Finding> FindBlockedLeases(const Survey& cluster) {
+  std::set<replica::PartitionId> in_doubt;
+  for (const net::ClusterMember& member : cluster.view.members) {
+    if (const net::SafetyReport* const safety = SafetyOf(&member))
+      in_doubt.insert(safety->in_doubt.begin(), safety->in_doubt.end());
+  }
+  if (in_doubt.empty()) return std::nullopt;
+  const replica::Placement placement = PlacementIn(cluster);
+  const replica::LeaseQuorum quorum(placement);
+  std::vector<replica::PartitionId> blocked;
+  std::set<std::string> doubtful;
+  std::set<std::string> down;
+  for (const replica::PartitionId partition : in_doubt) {
+    if (Index(partition) >= placement.partitions()) break;
+    const auto is_up = [&](replica::NodeId node) {
+      const net::ClusterMember* const member = cluster.Find(node);
+      return member != nullptr && member->reachable;
+    };
+    const auto counts = [&](replica::NodeId node) {
+      const net::SafetyReport* const safety = SafetyOf(cluster.Find(node));
+      return is_up(node) && !(safety && safety->in_doubt.contains(partition));
+    };
+    const auto standing = [&](replica::NodeId node) {
+      using enum replica::Standing;
+      if (!cluster.copies.partitions[Index(partition)].IsCompleteAt(node))
+        return kPartial;
+      return placement.Owns(node, partition) ? kComplete : kBefore;
+    };
+    std::vector<replica::NodeId> owners;
+    for (const auto some :
+         {placement.Owners(partition), placement.Before(partition)})
+      owners.insert(owners.end(), some.begin(), some.end());
+    if (std::ranges::all_of(owners, is_up) ||
+        !quorum.AreMajorities(partition, is_up) ||
+        quorum.HaveEveryWrite(partition, counts, standing))
+      continue;
+    blocked.push_back(partition);
+    for (const replica::NodeId node : owners) {
+      if (!counts(node))
+        (is_up(node) ? doubtful : down).insert(placement.Find(node)->name);
+    }
+  }
+  if (blocked.empty()) return std::nullopt;
+  return Finding{
+      Severity::kDegraded,
+      "conditions_blocked",
+      "Conditional batches and strict Redis commands fail in " +
+          replica::PartitionsText(blocked),
+      absl::StrCat(
+          "These nodes have crashed or are new, and may lack acknowledged "
+          "writes: ",
+          NamesText({doubtful.begin(), doubtful.end()}),
+          ". They count again once they have heard from ",
+          NamesText({down.begin(), down.end()}),
+          ". Start what is down. Only if its disk is lost, give up the writes "
+          "that no other node has:"),
+      RemoveCommand({down.begin(), down.end()}),
+      {down.begin(), down.end()}};
+}
+
+std::optional<Finding> FindWaitingEdges(const Survey& cluster) {
+  const auto& voted = cluster.config.ring->voted();
+  const auto has_stuck_follows = [](const net::ClusterMember& it) {
+    return SafetyOf(&it) != nullptr && SafetyOf(&it)->stuck_follows > 0;
+  };
+  if (!voted || MembersWhere(cluster, has_stuck_follows).empty())
+    return std::nullopt;
+  std::vector<std::string> out;
+  for (const replica::RingMember& member : voted->out)
+    out.push_back(member.name);
+  // Otherwise they wait for a node with a regional gap, which has its finding.
+  if (out.empty()) return std::nullopt;
+  return Finding{
+      Severity::kDegraded,
+      "edges_waiting",
+      "Edges or watches have seen writes that no member has, and "
+      "wait for nodes that are out: " +
+          NamesText(out),
+      "They receive no changes of those partitions meanwhile. Start "
+      "the nodes, and let them rejoin. If they will not, give up the writes:",
+      RemoveCommand(out),
+      out};
+}
+
 Finding DescribeGap(const Survey& cluster, const replica::RegionalGap& gap) {
   const net::ClusterMember* const node = cluster.Find(gap.node);
   const bool is_back = !gap.disk_lost && node != nullptr && node->reachable;
@@ -180,9 +297,7 @@ Finding DescribeGap(const Survey& cluster, const replica::RegionalGap& gap) {
       "dovetail cluster commit --force",
       {gap.name}};
   if (cluster.config.ring->voted()->FindOut(gap.node) != nullptr)
-    finding.command =
-        absl::StrCat("dovetail cluster remove ", NameInCommand(gap.name),
-                     " && dovetail cluster commit");
+    finding.command = RemoveCommand({gap.name});
   return finding;
 }
 
@@ -191,7 +306,8 @@ Finding DescribeGap(const Survey& cluster, const replica::RegionalGap& gap) {
 std::vector<Finding> AssessRecovery(const Survey& cluster) {
   std::vector<Finding> findings;
   for (const auto find :
-       {FindStalledTransfers, FindBlockedAutopilot, FindUnderReplication}) {
+       {FindStalledTransfers, FindBlockedAutopilot, FindBlockedLeases,
+        FindWaitingEdges, FindUnderReplication}) {
     if (std::optional<Finding> found = find(cluster))
       findings.push_back(*std::move(found));
   }

@@ -93,6 +93,21 @@ TEST_CASE("Health: from a broken link to a lost quorum") {
   CHECK(Assess(view).verdict == Severity::kCritical);
 }
 
+TEST_CASE("Health: a majority of which one node is in doubt") {
+  ClusterView view = SimulatedView(3);
+  view.members[1].health->safety.emplace().in_doubt = {replica::PartitionId{3},
+                                                       replica::PartitionId{4}};
+  CHECK(Kinds(view) == "");
+  Disconnect(view.members[2]);
+  REQUIRE(Kinds(view) ==
+          "degraded unreachable, degraded conditions_blocked, "
+          "degraded under_replicated");
+  const Finding blocked = Assess(view).findings[1];
+  CHECK(absl::EndsWith(blocked.summary, "2 partitions (3-4)"));
+  CHECK(blocked.command ==
+        "dovetail cluster remove n3 && dovetail cluster commit");
+}
+
 TEST_CASE("Health: a node of an earlier release is only a notice") {
   ClusterView view = SimulatedView(3);
   view.members[1].health.reset();

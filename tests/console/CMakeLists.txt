@@ -31,6 +31,8 @@ process_test("health: a wait for an operator names its remedy"
 process_test("health: addresses, plans and defaults" findings_test.py Quick)
 process_test("health: certificates, zones, lost members and quotas"
              findings_test.py FULL Full Certificates)
+process_test("health: blocked conditions, and an edge that waits"
+             findings_test.py FULL Blocked)
 process_test("real: a withdrawn signing key stops working"
              token_keys_test.py Url Siblings)
 process_test("real: a withdrawn signing key of a file or discovery stops working"

@@ -3,12 +3,14 @@
 import os
 import shutil
 import signal
+import subprocess
 from pathlib import Path
 
-from console_case import main
+from console_case import BIN, main
 from cluster import Place, free_port
 from reissue import DAY, HOUR, other_authority, reissue
 from scenario import Scenario
+import verify
 
 
 class Certificates(Scenario):
@@ -157,6 +159,81 @@ class Full(Scenario):
         self.paste(finding)
         self.cli("bucket update b --quota 1GB")
         self.wait_gone("over_quota")
+
+
+class Blocked(Scenario):
+    def test_an_edge_waits_for_a_node_that_is_out(self):
+        def on_edge(command):
+            return subprocess.run([BIN / "dovetail", *command.split()],
+                                  capture_output=True, text=True, check=False)
+
+        def sync():
+            return on_edge(f"edge sync {edge} --timeout 5s").returncode == 0
+
+        def has_a_key():
+            sync()
+            return "register" in on_edge(f"--edge {edge} export b").stdout
+
+        def waits():
+            sync()
+            return "edges_waiting" in self.kinds()
+
+        *others, d = nodes = self.start("abcd")
+        edge = self.folder / "edge"
+        self.cli("cluster autopilot on --dead-after 5s")
+        self.cluster.ca("issue", "edge", "till")
+        self.cli("grant edge/till read,list b")
+        on_edge(f"edge open {edge} --identity "
+                f"{self.cluster.authority}/edge-till.pem --node "
+                + ",".join(it.address for it in nodes)).check_returncode()
+        on_edge(f"edge subscribe {edge} b").check_returncode()
+        self.wait(sync, "the first sync")
+        for node in others:
+            self.cluster.kill(node)
+        self.asked = d
+        self.each_key("write", "--w 1 --timeout 1s", 10)
+        self.wait(has_a_key, "a write that only d has")
+        self.cluster.kill(d)
+        for node in others:
+            self.launch(node)
+        self.asked = others[0]
+        self.finding("out", "notice", nodes=["d"])
+        self.wait(waits, "the finding", 120)
+        self.paste(self.finding("edges_waiting", "degraded", nodes=["d"]))
+        self.wait_gone("edges_waiting")
+        self.wait(sync, "a sync")
+
+    def conditions_work(self):
+        lines = [{"batch": [{"type": "counter", "bucket": "b", "key": f"k{i}",
+                             "verb": "require-at-least", "amount": 0},
+                            {"type": "counter", "bucket": "b", "key": f"k{i}",
+                             "verb": "add", "amount": 1}]} for i in range(64)]
+        command = self.cluster.exec_at(self.asked, "--timeout", "3s")
+        return all(it["ok"] for it in verify.execute(command, lines))
+
+    def test_a_crash_while_another_node_is_down(self):
+        _, b, c = self.start()
+        self.wait(self.conditions_work, "conditional batches")
+        self.cluster.kill(c)
+        self.cluster.kill(b)
+        self.launch(b)
+        self.finding("conditions_blocked", "degraded", nodes=["c"])
+        self.launch(c)
+        self.wait_gone("conditions_blocked")
+        self.wait(self.conditions_work, "conditional batches")
+
+    def test_one_crash_during_a_join_blocks_no_conditions(self):
+        *_, c = self.start()
+        self.fill()
+        self.pause()
+        self.add("d")
+        self.cli("cluster join d")
+        self.insist("cluster commit")
+        self.finding("transfers", "notice")
+        self.cluster.kill(c)
+        self.wait(self.conditions_work, "conditional batches")
+        self.assertIn("transfers", self.kinds())
+        self.assertNotIn("conditions_blocked", self.kinds())
 
 
 main()

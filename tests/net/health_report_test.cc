@@ -17,8 +17,18 @@ namespace {
 
 TEST_CASE("Health report: every field survives the wire") {
   const replica::NodeId peer{7};
-  const SafetyReport safety{
-      "U", true, 1, 2, true, 3, 4, {peer}, {{peer, "a:1"}}, {{5, {6, 7, 8}}}};
+  const SafetyReport safety{"U",
+                            true,
+                            1,
+                            2,
+                            true,
+                            3,
+                            4,
+                            {peer},
+                            {{peer, "a:1"}},
+                            {{5, {6, 7, 8}}},
+                            {replica::PartitionId{9}},
+                            10};
   const TokenKeysReport keys{true, 1, 2, "refresh", "cache"};
   const HealthReport report{
       1,  2,  3,  4,  5,  6,  7,  8,  9,      10,           11,     12,  13,

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "tests/sim/world/voting_operator.h"
 
 namespace dovetail::sim {
 namespace {
@@ -131,6 +132,11 @@ bool LinkedEdge::RunUntilSynced() {
 bool LinkedEdge::Sync() {
   SetOnline(true);
   bool has_synced = RunUntilSynced();
+  if (!has_synced &&
+      absl::StrContains(last_sync_.message(), "were taken out")) {
+    VotingOperator(world_).RemoveOutNodes();
+    has_synced = RunUntilSynced();
+  }
   History& history = world_.sim().history();
   // Do what the refusal advises, if the cluster can indeed have lost events.
   if (!has_synced && IsRefusedOnlyForLostEvents(mirror().pending()) &&

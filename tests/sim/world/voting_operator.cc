@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "crdt/hooks.h"
 
 namespace dovetail::sim {
 namespace {
@@ -79,6 +80,15 @@ bool VotingOperator::MayForce() const {
 }
 
 void VotingOperator::RemoveOutNodes() {
+  uint32_t reported = 0;
+  for (uint32_t id = 0; id < world_.size(); ++id) {
+    world_.sim().Control(id, [&reported](replica::Shard& shard) {
+      reported += shard.PartitionsWithStuckFollows();
+    });
+  }
+  if (reported == 0)
+    world_.Violate("an edge waits for a node that is out, and no node says so");
+  DOVETAIL_MARK("edge: waits until a node that is out is removed");
   const absl::Status done =
       world_.Do(0, [](replica::Cluster& cluster, absl::Duration now) {
         const auto voted =

@@ -22,7 +22,8 @@ class VotingOperator {
   // allows. Returns what the autopilot still waits for; empty once it has been
   // idle for a while.
   std::string Attend();
-  // What the manual prescribes when an edge waits for nodes that stay out.
+  // What the manual prescribes when an edge waits for nodes that stay out. An
+  // operator learns of that from the health reports, so one must say it.
   void RemoveOutNodes();
 
  private:
