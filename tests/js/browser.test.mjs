@@ -201,6 +201,25 @@ test("at the quota, unsubscribing makes room for writes", async (t) => {
   await until(async () => (await server.counter(`{u:${user}}`).read()) === 2n);
 });
 
+test("at the quota, deleting small values makes room for writes", async (t) => {
+  const origin = await serve(t);
+  const session = await (await newPage(t, browser, origin)).createCDPSession();
+  await session.send("Storage.overrideQuotaForOrigin", {
+    origin,
+    quotaSize: 6e6,
+  });
+  const tab = await newTab(t, browser, origin, newUser());
+  await tab.evaluate(async () => {
+    const value = () => crypto.getRandomValues(new Uint8Array(50_000));
+    const write = (i) => failure(notes.register(mine + i).write(value()));
+    let count = 0;
+    while ((await write(count)) === "none") ++count;
+    for (let i = 0; i < count; ++i)
+      if (i % 4 !== 0) await notes.register(mine + i).delete();
+    await until(async () => (await write(1)) === "none");
+  });
+});
+
 test("cleared storage is reported, and the data is fetched again", async (t) => {
   const { tabs, origin } = await newTabs(t, 2, { autoSync: false });
   await add(tabs[1]);
@@ -216,6 +235,28 @@ test("cleared storage is reported, and the data is fetched again", async (t) => 
     await rejects(sync(tab), /was cleared/);
     await until(async () => (await sync(tab), (await count(tab)) === 1));
   }
+});
+
+test("indexes and live queries outlast cleared storage", async (t) => {
+  const { tabs, origin, server, key } = await newTabs(t, 2);
+  for (const tab of tabs) {
+    await tab.evaluate(async () => {
+      await notes.createIndex("/s");
+      const query = { prefix: mine, where: [["/s", "==", 1]] };
+      const show = (it) =>
+        (globalThis.told = it.documents?.length ?? String(it));
+      notes.live(query, show, show);
+    });
+  }
+  const session = await tabs[0].createCDPSession();
+  await session.send("Storage.clearDataForOrigin", {
+    origin,
+    storageTypes: "indexeddb",
+  });
+  for (const tab of tabs)
+    await until(async () => /was cleared/.test((await status(tab)).trouble));
+  await server.json(key).write({ s: 1 });
+  for (const tab of tabs) await tab.evaluate(() => until(() => told === 1));
 });
 
 test("storage that was cleared while no tab was open is reported", async (t) => {

@@ -285,6 +285,32 @@ test("on a full disk, unsubscribing makes room", async (t) => {
   equal(await server.counter("n").read(), 2n);
 });
 
+test("on a full disk, an edge with half of its data deleted opens and writes", async (t) => {
+  const [disk, name] = [newDisk(t), unique()];
+  if (!disk) return t.skip("needs root");
+  const open = () => newEdge(t, { autoSync: false }, join(disk, "edge"));
+  let edge = await open();
+  const value = (i) => edge.bucket(name).register(`${i}`);
+  const text = "x".repeat(20_000);
+  let count = 0;
+  await rejects(async () => {
+    for (; ; ++count) await value(count).write(text);
+  }, dovetail.ResourceExhausted);
+  for (let i = 0; i < count; i += 2) await value(i).delete();
+  await edge.sync();
+  await edge.close();
+  edge = await open();
+  await until(() =>
+    value("new")
+      .write(text)
+      .catch(() => false),
+  );
+  await edge.close();
+  edge = await open();
+  for (let i = 0; i < count; ++i)
+    equal(await value(i).read(), i % 2 === 0 ? undefined : text);
+});
+
 test("on a full disk an edge reads and uploads, and writes again later", async (t) => {
   const [disk, name] = [newDisk(t), unique()];
   if (!disk) return t.skip("needs root");

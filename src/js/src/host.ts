@@ -28,7 +28,7 @@ export interface Log {
   /** The reply in a receipt that is stored. */
   replyTo?(write: WriteId): Uint8Array | undefined;
   /** After ResourceExhausted: frees what it can. It never rejects. */
-  makeRoom(): Promise<Room>;
+  makeRoom(known: Room): Promise<Room>;
   close(wipe: boolean): Promise<void>;
 }
 

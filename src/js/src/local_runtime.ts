@@ -88,7 +88,11 @@ export class LocalRuntime extends Runtime {
   static async open(host: Host, opening: Writer): Promise<LocalRuntime> {
     const runtime = new LocalRuntime(host, opening.bytes);
     try {
-      await runtime.#start();
+      await runtime.#start().catch((error: unknown) => {
+        // As for a call: the next instance knows that the disk is full.
+        if (runtime.#room === Room.Enough) throw error;
+        return runtime.#start();
+      });
     } catch (error) {
       await host.log?.close(false);
       throw error;
@@ -259,7 +263,7 @@ export class LocalRuntime extends Runtime {
     });
     // The calls that are repeated must not meet the same failure again.
     if (this.#room !== Room.Enough) {
-      const room = await this.#host.log?.makeRoom();
+      const room = await this.#host.log?.makeRoom(this.#room);
       this.#room = room === Room.None ? room : Room.ForRemovals;
     }
     const tokens = new TokenFeedback(this.#host);
@@ -338,7 +342,7 @@ export class LocalRuntime extends Runtime {
   #awaitRoom(driver: Driver): void {
     const check = async (): Promise<void> => {
       const room = await driver.borrowLog(async () =>
-        this.#host.log?.makeRoom(),
+        this.#host.log?.makeRoom(this.#room),
       );
       if (driver !== this.#driver) return;
       this.#room = room ?? Room.Enough;

@@ -19,12 +19,18 @@ export const SAVED_BYTES_MIN = 4096;
 const RECORD_VERSION = 1;
 const HAS_VALUE = 0x80;
 
-/** `fits` tries to store that many bytes, and deletes them again. */
+/**
+ * `fits` tries to store that many bytes, and deletes them again. That can leave
+ * garbage in a browser, so room for removals is assumed until a write fails.
+ */
 export async function measureRoom(
+  known: Room,
   fits: (bytes: number) => Promise<boolean>,
 ): Promise<Room> {
   if (await fits(ENOUGH_BYTES)) return Room.Enough;
-  return (await fits(REMOVAL_BYTES)) ? Room.ForRemovals : Room.None;
+  return known === Room.ForRemovals || (await fits(REMOVAL_BYTES))
+    ? Room.ForRemovals
+    : Room.None;
 }
 
 interface Entry {

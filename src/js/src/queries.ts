@@ -9,7 +9,7 @@ import {
   requestWith,
   type RequestOptions,
 } from "./options.js";
-import { checked, request, type Reply, type Writer } from "./protocol.js";
+import { checked, request, Writer, type Reply } from "./protocol.js";
 import { reportOf, unreadableIn, type Unreadable } from "./results.js";
 import type { Runtime } from "./runtime.js";
 import { toText, type Data } from "./text.js";
@@ -197,12 +197,16 @@ export async function askIndexes(
   options: IndexOptions = {},
 ): Promise<Index[]> {
   checkNames(options, ["perTag", "descending"]);
-  const message = request(method)
+  const index = new Writer()
     .data(bucket)
     .data(field)
     .number(options.perTag === true)
-    .number(options.descending === true);
+    .number(options.descending === true).bytes;
+  const message = request(method).raw(index);
   const { view } = checked(await runtime.call(message));
+  if (method === "createIndex")
+    runtime.indexRequests.set(index.join(), message);
+  if (method === "dropIndex") runtime.indexRequests.delete(index.join());
   return (reportOf(view) as { indexes: Index[] }).indexes;
 }
 

@@ -15,6 +15,8 @@ export interface CallOptions {
 export type Closing = "keep" | "wipe" | "force";
 
 export abstract class Runtime extends NeverProxied {
+  /** The requests that have created indexes, to repeat if the storage is lost. */
+  readonly indexRequests = new Map<string, Writer>();
   readonly #writes = new Set<Promise<unknown>>();
 
   /** Why the module was restarted recently; empty if it was not. */

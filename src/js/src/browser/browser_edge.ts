@@ -1,7 +1,7 @@
 // What an edge has in addition in a browser, which can delete its storage.
 import { Edge, type EdgeStatus, type SyncOptions } from "../edge.js";
 import { messageOf } from "../errors.js";
-import { Writer, type Reply } from "../protocol.js";
+import { checked, Writer, type Reply } from "../protocol.js";
 import { owned, toText, type Data } from "../text.js";
 import { clearedError, type Tab } from "./tab.js";
 
@@ -91,6 +91,14 @@ export class BrowserEdge extends Edge<BrowserEdgeStatus> {
       this.subscribe(bucket, prefix).catch((error: unknown) => {
         loss.message += `; cannot subscribe again: ${messageOf(error)}`;
       });
+    }
+    for (const message of this.#tab.indexRequests.values()) {
+      this.#tab
+        .call(message)
+        .then(checked)
+        .catch((error: unknown) => {
+          loss.message += `; cannot create an index again: ${messageOf(error)}`;
+        });
     }
   }
 }

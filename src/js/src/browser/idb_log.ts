@@ -171,9 +171,13 @@ export class IdbLog implements Log {
     return this.#receipts.isSettled(write);
   }
 
-  async makeRoom(): Promise<Room> {
+  async makeRoom(known: Room): Promise<Room> {
     try {
-      const room = await makeRoom(this.#db, this.#mayShrink ? this.#next : 0);
+      const room = await makeRoom(
+        this.#db,
+        known,
+        this.#mayShrink ? this.#next : 0,
+      );
       this.#mayShrink = false;
       return room;
     } catch (error) {

@@ -6,7 +6,15 @@ import {
   Room,
   SAVED_BYTES_MIN,
 } from "../log_space.js";
-import { completionOf, isNamed, LOG, META, transact } from "./idb.js";
+import {
+  completionOf,
+  deleteDatabase,
+  isNamed,
+  LOG,
+  META,
+  openDatabase,
+  transact,
+} from "./idb.js";
 
 interface StoredParts {
   sequence: number;
@@ -34,13 +42,29 @@ function fill(db: IDBDatabase, key: string, size: number): Promise<boolean> {
   return fitsQuota(transact(db, META, "relaxed", (it) => it.put(bytes, key)));
 }
 
-function release(db: IDBDatabase, key: string): Promise<unknown> {
-  return transact(db, META, "relaxed", (it) => it.delete(key));
+async function has(db: IDBDatabase, key: string): Promise<boolean> {
+  return (await transact(db, META, "read", (it) => it.count(key))) > 0;
+}
+
+async function release(db: IDBDatabase, key: string): Promise<void> {
+  if (await has(db, key))
+    await transact(db, META, "relaxed", (it) => it.delete(key));
+}
+
+/**
+ * Chromium counts overwritten records until it compacts its files, which it does
+ * after a database was deleted.
+ */
+async function urgeCompaction(db: IDBDatabase): Promise<void> {
+  const name = `${db.name}/scratch`;
+  // Without room for it, the space returns when the browser compacts by itself.
+  const scratch = await openDatabase(name).catch(() => undefined);
+  scratch?.close();
+  await deleteDatabase(name);
 }
 
 export async function keepReserve(db: IDBDatabase): Promise<void> {
-  if ((await transact(db, META, "read", (it) => it.count(RESERVE))) === 0)
-    await fill(db, RESERVE, RESERVE_BYTES);
+  if (!(await has(db, RESERVE))) await fill(db, RESERVE, RESERVE_BYTES);
 }
 
 /** Another leader may have dropped the record meanwhile. It must stay dropped. */
@@ -85,10 +109,17 @@ async function shrink(db: IDBDatabase, end: number): Promise<void> {
 }
 
 /** Shrinks the records before the sequence number `end`. */
-export async function makeRoom(db: IDBDatabase, end: number): Promise<Room> {
+export async function makeRoom(
+  db: IDBDatabase,
+  known: Room,
+  end: number,
+): Promise<Room> {
   await release(db, RESERVE);
-  await shrink(db, end);
-  const room = await measureRoom(async (size) => {
+  if (end > 0) {
+    await shrink(db, end);
+    await urgeCompaction(db);
+  }
+  const room = await measureRoom(known, async (size) => {
     const fits = await fill(db, PROBE, size);
     await release(db, PROBE);
     return fits;

@@ -1,5 +1,6 @@
 // The log of an edge as numbered files in its directory. Each snapshot begins a
-// new file, and its end deletes the earlier ones.
+// new file, and its end deletes the earlier ones. The files are so small that
+// the reserve can hold a copy of one (../log_space.ts).
 import { randomBytes } from "node:crypto";
 import { existsSync, writeSync } from "node:fs";
 import {
@@ -90,6 +91,7 @@ export class FileLog implements Log {
   readonly #unlock: () => Promise<void>;
   #file: FileHandle | undefined; // the last
   #number = 0;
+  #snapshotNumber = 0; // of the file in which the last snapshot began
   #size = 0;
   #syncedSize = 0;
   #hasAppended = false;
@@ -156,11 +158,13 @@ export class FileLog implements Log {
     try {
       for (const step of steps) {
         if (step.kind === "record") {
+          if (this.#size >= RESERVE_BYTES) await this.#beginFile();
           if (step.bytes.length > 0) this.#append(step.bytes);
           syncs ||= step.sync;
           this.#mayShrink ||= hasDeletes(step.bytes);
         } else if (step.kind === "snapshot begins") {
           await this.#beginFile();
+          this.#snapshotNumber = this.#number;
         }
       }
     } catch (error) {
@@ -174,11 +178,11 @@ export class FileLog implements Log {
     if (last?.kind === "snapshot ends") await this.#dropEarlierFiles();
   }
 
-  async makeRoom(): Promise<Room> {
+  async makeRoom(known: Room): Promise<Room> {
     try {
       await this.#dropSpareFiles();
-      if (this.#mayShrink) await this.#shrink();
-      const room = await measureRoom(async (bytes) => {
+      while (this.#mayShrink) this.#mayShrink = await this.#shrink();
+      const room = await measureRoom(known, async (bytes) => {
         const fits = await this.#writeIfRoom(SCRATCH, randomBytes(bytes));
         await this.#dropSpareFiles();
         return fits;
@@ -342,10 +346,12 @@ export class FileLog implements Log {
       await rm(join(this.#directory, name), { force: true });
   }
 
-  async #shrink(): Promise<void> {
+  /** Returns whether it has freed space, in which more files may fit. */
+  async #shrink(): Promise<boolean> {
     // A power failure must not take the entries that supersede the others.
     await this.#sync();
     const filter = new RecordFilter();
+    let hasShrunk = false;
     for (const number of (await this.#neededFiles()).reverse()) {
       const old = await readFile(this.#pathOf(number));
       const kept = filterFrames(old, (it) => filter.withoutSuperseded(it));
@@ -359,14 +365,15 @@ export class FileLog implements Log {
       if (number === this.#number) this.#size = this.#syncedSize = kept.length;
       await syncDirectory(this.#directory);
       this.#file = await open(this.#pathOf(this.#number), "r+");
+      hasShrunk = true;
     }
-    this.#mayShrink = false;
+    return hasShrunk;
   }
 
   async #dropEarlierFiles(): Promise<void> {
-    await this.#writeMark(this.#number);
+    await this.#writeMark(this.#snapshotNumber);
     for (const number of await this.#numbers()) {
-      if (number < this.#number) await rm(this.#pathOf(number));
+      if (number < this.#snapshotNumber) await rm(this.#pathOf(number));
     }
   }
 
