@@ -198,7 +198,7 @@ std::optional<Finding> FindBlockedLeases(const Survey& cluster) {
     if (const net::SafetyReport* const safety = SafetyOf(&member))
       in_doubt.insert(safety->in_doubt.begin(), safety->in_doubt.end());
   }
-  if (in_doubt.empty()) return std::nullopt;
+  if (in_doubt.empty() || MayBeCutOff(cluster)) return std::nullopt;
   const replica::Placement placement = PlacementIn(cluster);
   const replica::LeaseQuorum quorum(placement);
   std::vector<replica::PartitionId> blocked;

@@ -214,13 +214,13 @@ class Blocked(Scenario):
     def test_a_crash_while_another_node_is_down(self):
         _, b, c = self.start()
         self.wait(self.conditions_work, "conditional batches")
-        self.cluster.kill(c)
-        self.cluster.kill(b)
-        self.launch(b)
-        self.finding("conditions_blocked", "degraded", nodes=["c"])
-        self.launch(c)
-        self.wait_gone("conditions_blocked")
-        self.wait(self.conditions_work, "conditional batches")
+        for remedy in (lambda _: self.launch(c), self.paste):
+            self.cluster.kill(c)
+            self.cluster.kill(b)
+            self.launch(b)
+            remedy(self.finding("conditions_blocked", "degraded", nodes=["c"]))
+            self.wait_gone("conditions_blocked")
+            self.wait(self.conditions_work, "conditional batches")
 
     def test_one_crash_during_a_join_blocks_no_conditions(self):
         *_, c = self.start()
