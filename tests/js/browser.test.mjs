@@ -213,7 +213,9 @@ test("at the quota, deleting small values makes room for writes", async (t) => {
     const value = () => crypto.getRandomValues(new Uint8Array(50_000));
     const write = (i) => failure(notes.register(mine + i).write(value()));
     let count = 0;
+    await db.sync();
     while ((await write(count)) === "none") ++count;
+    await failure(db.sync());
     for (let i = 0; i < count; ++i)
       if (i % 4 !== 0) await notes.register(mine + i).delete();
     await until(async () => (await write(1)) === "none");

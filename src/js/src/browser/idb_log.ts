@@ -5,7 +5,7 @@
 // and a wipe keep that record while the tab that it fences is still connected.
 import { Unavailable } from "../errors.js";
 import type { Log, LogStep, WriteId } from "../host.js";
-import { hasDeletes, Room } from "../log_space.js";
+import { Room } from "../log_space.js";
 import {
   completionOf,
   damageError,
@@ -18,7 +18,7 @@ import {
   storageError,
   transact,
 } from "./idb.js";
-import { keepReserve, makeRoom } from "./idb_space.js";
+import { IdbSpace } from "./idb_space.js";
 import { randomId, type Presence } from "./presence.js";
 import {
   decodeReceipts,
@@ -59,6 +59,7 @@ function isRecord(value: unknown): value is StoredRecord {
 
 export class IdbLog implements Log {
   readonly #db: IDBDatabase;
+  readonly #space: IdbSpace;
   readonly #presence: Presence;
   readonly #events: LogEvents;
   readonly #disconnect: () => void;
@@ -68,7 +69,6 @@ export class IdbLog implements Log {
   #lastTab = "";
   #hasAppended = false; // since it was loaded
   #snapshotBegin = 0;
-  #mayShrink = true;
 
   /** `id` changes when the database is cleared or wiped. */
   private constructor(
@@ -83,6 +83,7 @@ export class IdbLog implements Log {
       release();
     };
     this.#db = db;
+    this.#space = new IdbSpace(db);
     this.#presence = presence;
     this.#events = events;
     db.onclose = db.onversionchange = () => {
@@ -121,8 +122,7 @@ export class IdbLog implements Log {
       do {
         await this.#readToEnd(take);
       } while (!(await this.#fence()));
-      this.#mayShrink = true;
-      await keepReserve(this.#db);
+      await this.#space.onLoaded();
     } catch (error) {
       throw this.#errorOf(error);
     }
@@ -138,7 +138,7 @@ export class IdbLog implements Log {
         // A view would be stored with its whole buffer.
         if (step.bytes.length > 0) parts.push(step.bytes.slice());
         syncs ||= step.sync;
-        this.#mayShrink ||= hasDeletes(step.bytes);
+        this.#space.onRecord(step.bytes);
       } else if (step.kind === "receipt") {
         receipts.push(step);
       } else if (step.kind === "snapshot begins") {
@@ -173,13 +173,7 @@ export class IdbLog implements Log {
 
   async makeRoom(known: Room): Promise<Room> {
     try {
-      const room = await makeRoom(
-        this.#db,
-        known,
-        this.#mayShrink ? this.#next : 0,
-      );
-      this.#mayShrink = false;
-      return room;
+      return await this.#space.makeRoom(known, this.#next);
     } catch (error) {
       if (this.#isLost(error)) this.#events.lost();
       return Room.None;

@@ -1,5 +1,6 @@
 // Gets space back for a log in IndexedDB; see ../log_space.ts.
 import {
+  hasDeletes,
   measureRoom,
   RecordFilter,
   RESERVE_BYTES,
@@ -25,6 +26,8 @@ interface StoredParts {
 const RESERVE = "reserve";
 const PROBE = "room";
 const RECORDS_PER_READ = 64;
+// One compaction reclaims only a part of the garbage.
+const COMPACTING_CHECKS = [0, 1, 2, 4, 8, 16];
 
 async function fitsQuota(write: Promise<unknown>): Promise<boolean> {
   try {
@@ -63,7 +66,7 @@ async function urgeCompaction(db: IDBDatabase): Promise<void> {
   await deleteDatabase(name);
 }
 
-export async function keepReserve(db: IDBDatabase): Promise<void> {
+async function keepReserve(db: IDBDatabase): Promise<void> {
   if (!(await has(db, RESERVE))) await fill(db, RESERVE, RESERVE_BYTES);
 }
 
@@ -108,22 +111,41 @@ async function shrink(db: IDBDatabase, end: number): Promise<void> {
   }
 }
 
-/** Shrinks the records before the sequence number `end`. */
-export async function makeRoom(
-  db: IDBDatabase,
-  known: Room,
-  end: number,
-): Promise<Room> {
-  await release(db, RESERVE);
-  if (end > 0) {
-    await shrink(db, end);
-    await urgeCompaction(db);
+export class IdbSpace {
+  readonly #db: IDBDatabase;
+  #mayShrink = true;
+  #checksSinceShrink = 0;
+
+  constructor(db: IDBDatabase) {
+    this.#db = db;
   }
-  const room = await measureRoom(known, async (size) => {
-    const fits = await fill(db, PROBE, size);
-    await release(db, PROBE);
-    return fits;
-  });
-  if (room === Room.Enough) await keepReserve(db);
-  return room;
+
+  async onLoaded(): Promise<void> {
+    this.#mayShrink = true;
+    await keepReserve(this.#db);
+  }
+
+  onRecord(record: Uint8Array): void {
+    this.#mayShrink ||= hasDeletes(record);
+  }
+
+  /** `end` is the sequence number after that of the last record. */
+  async makeRoom(known: Room, end: number): Promise<Room> {
+    const db = this.#db;
+    await release(db, RESERVE);
+    if (this.#mayShrink) {
+      await shrink(db, end);
+      this.#mayShrink = false;
+      this.#checksSinceShrink = 0;
+    }
+    if (COMPACTING_CHECKS.includes(this.#checksSinceShrink++))
+      await urgeCompaction(db);
+    const room = await measureRoom(known, async (size) => {
+      const fits = await fill(db, PROBE, size);
+      await release(db, PROBE);
+      return fits;
+    });
+    if (room === Room.Enough) await keepReserve(db);
+    return room;
+  }
 }
