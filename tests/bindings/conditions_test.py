@@ -8,7 +8,6 @@ import random
 import subprocess
 import threading
 import time
-import unittest
 
 from fixture import BIN, ClusterCase, dovetail, harness, main, unique
 from cluster import Place
