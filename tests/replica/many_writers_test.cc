@@ -149,7 +149,9 @@ TEST_CASE("Many writers: after a start whole summaries come one by one") {
   REQUIRE(crowd.cluster.Start(1).ok());
   std::set<PartitionId> told;
   const Block note = [&](const Cluster::InFlight& item) {
-    if (item.to == NodeId{1}) told.insert(item.message.partition);
+    if (item.to == NodeId{1} &&
+        std::holds_alternative<Summary>(item.message.body))
+      told.insert(item.message.partition);
     return false;
   };
   crowd.Carry(note);
