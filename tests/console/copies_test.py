@@ -112,6 +112,12 @@ class Stuck(Copies):
         self.wait_for_reason(finding["kind"].removeprefix("transfers_"))
         return finding
 
+    def wait_until_rebuilt(self):
+        """A commit is refused until gossip has said so too."""
+        self.wait_for_copies(3)
+        self.wait(lambda: "still moving" not in self.cli("cluster autopilot"),
+                  "the ring to settle")
+
     def test_two_of_three_disks_are_replaced_during_a_pause(self):
         a, b, c = self.start()
         self.fill()
@@ -161,7 +167,7 @@ class Stuck(Copies):
         self.cli("cluster autopilot on --dead-after 5s")
         self.cluster.kill(a2)
         finding = self.finding("regional_gap", "degraded", "remove a2")
-        self.wait_for_copies(3)
+        self.wait_until_rebuilt()
         self.recover(finding)
 
     def test_the_only_replica_of_a_region_loses_its_disk(self):
@@ -169,7 +175,7 @@ class Stuck(Copies):
         self.fill()
         self.wipe(nodes[1])
         finding = self.finding("regional_gap", "degraded", "--force")
-        self.wait_for_copies(3)
+        self.wait_until_rebuilt()
         self.recover(finding)
 
     def test_previous_owners_are_down_with_votes(self):
