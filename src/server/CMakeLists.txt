@@ -28,7 +28,7 @@ target_link_libraries(dovetail_server
 
 add_executable(dovetaild
   address_pin.cc backups.cc command_line.cc copied_volume.cc database.cc main.cc
-  redis_service.cc storage_service.cc web_service.cc)
+  redis_service.cc stop_marker.cc storage_service.cc web_service.cc)
 target_link_libraries(dovetaild
   PRIVATE dovetail_backup dovetail_redis dovetail_server dovetail_replica_rocks spdlog::spdlog dovetail_flags)
 target_compile_definitions(dovetaild PRIVATE

@@ -55,6 +55,7 @@
 #include "src/server/seed_finder.h"
 #include "src/server/settings.h"
 #include "src/server/start.h"
+#include "src/server/stop_marker.h"
 #include "src/server/storage_service.h"
 #include "src/server/web_service.h"
 
@@ -165,9 +166,13 @@ absl::StatusOr<net::Node::Config> NodeConfig(const Config& config,
 }
 
 // After its loop. Returns the status to exit with.
-int Stop(net::Node& node) {
+int Stop(const Config& config, net::Node& node) {
   const absl::Status stopped = node.Stop();
   if (!stopped.ok()) return Fail(kExitFailed, stopped.message());
+  if (const absl::Status marked = WriteStopMarker(config); !marked.ok()) {
+    spdlog::warn("{}; the node will start as after a crash",
+                 std::string(marked.message()));
+  }
   const std::string backup = node.unfinished_backup();
   if (!backup.empty()) {
     // All else is done, and nobody can say how long it would take.
@@ -413,7 +418,7 @@ int Serve(const Config& config, Belonging& belonging,
   loop.Run();
 
   service = {};
-  const int exit = Stop(*node);
+  const int exit = Stop(config, *node);
   if (!restored) return exit;
   const absl::Status done = FinishRestore(config, belonging.expiry_suspended);
   return done.ok() ? exit : Fail(kExitFailed, done.message());
@@ -474,6 +479,7 @@ int Run(const Config& config, Belonging belonging,
     absl::Status status = CheckBelonging(config, **storage, belonging);
     if (absl::IsFailedPrecondition(status))
       return Fail(kExitConfig, status.message());
+    if (status.ok()) status = ConsumeStopMarker(config, **storage);
     if (status.ok()) status = UpdateAddressPin(config, state);
     if (status.ok())
       status = SaveAnnouncements(config.data_dir, state.incarnation,

@@ -222,6 +222,24 @@ class Blocked(Scenario):
             self.wait_gone("conditions_blocked")
             self.wait(self.conditions_work, "conditional batches")
 
+    def test_an_old_copy_of_a_stopped_node_counts_as_crashed(self):
+        def copy_files():
+            shutil.copytree(b.data, self.folder / "copy")
+            shutil.rmtree(b.data)
+            shutil.copytree(self.folder / "copy", b.data)
+
+        _, b, c = self.start()
+        for restore in (copy_files, Path(b.data, "STOPPED").unlink):
+            self.wait(self.conditions_work, "conditional batches")
+            self.cluster.kill(c)
+            b.process.terminate()
+            self.cluster.wait_stopped(b, 60)
+            restore()
+            self.launch(b)
+            self.finding("conditions_blocked", "degraded", nodes=["c"])
+            self.launch(c)
+            self.wait_gone("conditions_blocked")
+
     def test_one_crash_during_a_join_blocks_no_conditions(self):
         *_, c = self.start()
         self.fill()
