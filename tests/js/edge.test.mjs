@@ -311,6 +311,31 @@ test("on a full disk, an edge with half of its data deleted opens and writes", a
     equal(await value(i).read(), i % 2 === 0 ? undefined : text);
 });
 
+test("on a full disk, another failure of the storage is reported", async (t) => {
+  const disk = newDisk(t);
+  if (!disk) return t.skip("needs root");
+  const directory = join(disk, "edge");
+  const edge = await newEdge(t, { autoSync: false }, directory);
+  const value = edge.bucket("b").register("r");
+  await value.write("kept");
+  const fill = () => fs.writeFileSync(join(disk, "x"), Buffer.alloc(5 << 20));
+  assert.throws(fill, /ENOSPC/);
+  await rejects(value.write("x".repeat(500_000)), dovetail.ResourceExhausted);
+  // The edge writes this file to find out whether there is room again.
+  const obstacle = join(directory, "EDGE.room");
+  await until(() =>
+    fs.promises.mkdir(obstacle).then(
+      () => true,
+      () => false,
+    ),
+  );
+  fs.rmSync(join(disk, "x"));
+  await until(async () => /EDGE\.room/.test((await edge.status()).trouble));
+  fs.rmdirSync(obstacle);
+  equal(await value.read(), "kept");
+  await until(() => value.write("new").catch(() => false));
+});
+
 test("on a full disk an edge reads and uploads, and writes again later", async (t) => {
   const [disk, name] = [newDisk(t), unique()];
   if (!disk) return t.skip("needs root");

@@ -94,16 +94,22 @@ export class Driver {
     this.#storeAndRelease();
   }
 
-  /** Lets `work` use the log between two writes, unless this has stopped. */
+  /**
+   * Lets `work` use the log between two writes, unless this has stopped. If it
+   * rejects, this fails as after a write.
+   */
   async borrowLog<T>(work: () => Promise<T>): Promise<T | undefined> {
     while (this.#storing !== undefined) await this.#storing;
     if (this.#isStopped) return undefined;
-    const result = work();
+    const result = work().catch((error: unknown) => {
+      this.#fail(error);
+      return undefined;
+    });
     const resume = (): void => {
       this.#storing = undefined;
       if (!this.#isStopped) this.#storeAndRelease();
     };
-    this.#storing = result.then(resume, resume);
+    this.#storing = result.then(resume);
     return result;
   }
 
@@ -171,12 +177,16 @@ export class Driver {
       try {
         await this.#host.log?.write(this.#steps.splice(0));
       } catch (error) {
-        if (!this.#isStopped) this.#events.failed(error);
-        this.#isStopped = true;
+        this.#fail(error);
       }
       this.#release(effects);
     } while (!this.#isStopped && this.#steps.length + this.#effects.length > 0);
     this.#storing = undefined;
+  }
+
+  #fail(error: unknown): void {
+    if (!this.#isStopped) this.#events.failed(error);
+    this.#isStopped = true;
   }
 
   #release(effects: (() => void)[]): void {

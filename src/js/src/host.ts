@@ -27,7 +27,7 @@ export interface Log {
   write(steps: readonly LogStep[]): Promise<void>;
   /** The reply in a receipt that is stored. */
   replyTo?(write: WriteId): Uint8Array | undefined;
-  /** After ResourceExhausted: frees what it can. It never rejects. */
+  /** After ResourceExhausted: frees what it can. */
   makeRoom(known: Room): Promise<Room>;
   close(wipe: boolean): Promise<void>;
 }

@@ -263,7 +263,7 @@ export class LocalRuntime extends Runtime {
     });
     // The calls that are repeated must not meet the same failure again.
     if (this.#room !== Room.Enough) {
-      const room = await this.#host.log?.makeRoom(this.#room);
+      const room = await this.#makeRoom();
       this.#room = room === Room.None ? room : Room.ForRemovals;
     }
     const tokens = new TokenFeedback(this.#host);
@@ -339,11 +339,18 @@ export class LocalRuntime extends Runtime {
     return this.#driver;
   }
 
+  async #makeRoom(): Promise<Room | undefined> {
+    try {
+      return await this.#host.log?.makeRoom(this.#room);
+    } catch (error) {
+      if (error instanceof ResourceExhausted) return Room.None;
+      throw error;
+    }
+  }
+
   #awaitRoom(driver: Driver): void {
     const check = async (): Promise<void> => {
-      const room = await driver.borrowLog(async () =>
-        this.#host.log?.makeRoom(this.#room),
-      );
+      const room = await driver.borrowLog(() => this.#makeRoom());
       if (driver !== this.#driver) return;
       this.#room = room ?? Room.Enough;
       driver.send(Input.Room, this.#room);

@@ -19,20 +19,6 @@ export const SAVED_BYTES_MIN = 4096;
 const RECORD_VERSION = 1;
 const HAS_VALUE = 0x80;
 
-/**
- * `fits` tries to store that many bytes, and deletes them again. That can leave
- * garbage in a browser, so room for removals is assumed until a write fails.
- */
-export async function measureRoom(
-  known: Room,
-  fits: (bytes: number) => Promise<boolean>,
-): Promise<Room> {
-  if (await fits(ENOUGH_BYTES)) return Room.Enough;
-  return known === Room.ForRemovals || (await fits(REMOVAL_BYTES))
-    ? Room.ForRemovals
-    : Room.None;
-}
-
 interface Entry {
   family: number;
   key: Uint8Array;
@@ -51,7 +37,7 @@ function entriesOf(record: Uint8Array): Entry[] {
   return entries;
 }
 
-export function hasDeletes(record: Uint8Array): boolean {
+function hasDeletes(record: Uint8Array): boolean {
   return entriesOf(record).some((it) => it.value === undefined);
 }
 
@@ -76,5 +62,52 @@ export class RecordFilter {
       if (value) out.data(value);
     }
     return out.bytes.slice();
+  }
+}
+
+/** The storage of a log. A method that finds no room does without. */
+export interface SpaceStore {
+  keepReserve(): Promise<void>;
+  releaseReserve(): Promise<void>;
+  /** Rewrites the stored records through a RecordFilter. */
+  shrink(): Promise<void>;
+  /** Tries to store that many bytes, and deletes them again. */
+  fits(bytes: number): Promise<boolean>;
+  /** For a store that does not return freed space at once. */
+  reclaim?(): Promise<void>;
+}
+
+export class LogSpace {
+  readonly #store: SpaceStore;
+  #mayShrink = true;
+
+  constructor(store: SpaceStore) {
+    this.#store = store;
+  }
+
+  async onLoaded(): Promise<void> {
+    this.#mayShrink = true;
+    await this.#store.keepReserve();
+  }
+
+  onRecord(record: Uint8Array): void {
+    this.#mayShrink ||= hasDeletes(record);
+  }
+
+  async makeRoom(known: Room): Promise<Room> {
+    const store = this.#store;
+    await store.releaseReserve();
+    if (this.#mayShrink) await store.shrink();
+    this.#mayShrink = false;
+    await store.reclaim?.();
+    if (await store.fits(ENOUGH_BYTES)) {
+      await store.keepReserve();
+      return Room.Enough;
+    }
+    // A probe can leave garbage in a browser, so room for removals is assumed
+    // until a write fails.
+    return known === Room.ForRemovals || (await store.fits(REMOVAL_BYTES))
+      ? Room.ForRemovals
+      : Room.None;
   }
 }

@@ -5,7 +5,7 @@
 // and a wipe keep that record while the tab that it fences is still connected.
 import { Unavailable } from "../errors.js";
 import type { Log, LogStep, WriteId } from "../host.js";
-import { Room } from "../log_space.js";
+import { LogSpace, type Room } from "../log_space.js";
 import {
   completionOf,
   damageError,
@@ -59,7 +59,7 @@ function isRecord(value: unknown): value is StoredRecord {
 
 export class IdbLog implements Log {
   readonly #db: IDBDatabase;
-  readonly #space: IdbSpace;
+  readonly #space: LogSpace;
   readonly #presence: Presence;
   readonly #events: LogEvents;
   readonly #disconnect: () => void;
@@ -83,7 +83,7 @@ export class IdbLog implements Log {
       release();
     };
     this.#db = db;
-    this.#space = new IdbSpace(db);
+    this.#space = new LogSpace(new IdbSpace(db, () => this.#next));
     this.#presence = presence;
     this.#events = events;
     db.onclose = db.onversionchange = () => {
@@ -173,10 +173,9 @@ export class IdbLog implements Log {
 
   async makeRoom(known: Room): Promise<Room> {
     try {
-      return await this.#space.makeRoom(known, this.#next);
+      return await this.#space.makeRoom(known);
     } catch (error) {
-      if (this.#isLost(error)) this.#events.lost();
-      return Room.None;
+      throw this.#errorOf(error);
     }
   }
 

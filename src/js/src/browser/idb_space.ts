@@ -1,11 +1,9 @@
 // Gets space back for a log in IndexedDB; see ../log_space.ts.
 import {
-  hasDeletes,
-  measureRoom,
   RecordFilter,
   RESERVE_BYTES,
-  Room,
   SAVED_BYTES_MIN,
+  type SpaceStore,
 } from "../log_space.js";
 import {
   completionOf,
@@ -66,10 +64,6 @@ async function urgeCompaction(db: IDBDatabase): Promise<void> {
   await deleteDatabase(name);
 }
 
-async function keepReserve(db: IDBDatabase): Promise<void> {
-  if (!(await has(db, RESERVE))) await fill(db, RESERVE, RESERVE_BYTES);
-}
-
 /** Another leader may have dropped the record meanwhile. It must stay dropped. */
 function replace(db: IDBDatabase, record: StoredParts): Promise<void> {
   const transaction = db.transaction(LOG, "readwrite");
@@ -111,41 +105,39 @@ async function shrink(db: IDBDatabase, end: number): Promise<void> {
   }
 }
 
-export class IdbSpace {
+export class IdbSpace implements SpaceStore {
   readonly #db: IDBDatabase;
-  #mayShrink = true;
+  readonly #end: () => number;
   #checksSinceShrink = 0;
 
-  constructor(db: IDBDatabase) {
+  /** `end` returns the sequence number after that of the last record. */
+  constructor(db: IDBDatabase, end: () => number) {
     this.#db = db;
+    this.#end = end;
   }
 
-  async onLoaded(): Promise<void> {
-    this.#mayShrink = true;
-    await keepReserve(this.#db);
+  async keepReserve(): Promise<void> {
+    if (!(await has(this.#db, RESERVE)))
+      await fill(this.#db, RESERVE, RESERVE_BYTES);
   }
 
-  onRecord(record: Uint8Array): void {
-    this.#mayShrink ||= hasDeletes(record);
+  releaseReserve(): Promise<void> {
+    return release(this.#db, RESERVE);
   }
 
-  /** `end` is the sequence number after that of the last record. */
-  async makeRoom(known: Room, end: number): Promise<Room> {
-    const db = this.#db;
-    await release(db, RESERVE);
-    if (this.#mayShrink) {
-      await shrink(db, end);
-      this.#mayShrink = false;
-      this.#checksSinceShrink = 0;
-    }
+  async shrink(): Promise<void> {
+    await shrink(this.#db, this.#end());
+    this.#checksSinceShrink = 0;
+  }
+
+  async fits(bytes: number): Promise<boolean> {
+    const fits = await fill(this.#db, PROBE, bytes);
+    await release(this.#db, PROBE);
+    return fits;
+  }
+
+  async reclaim(): Promise<void> {
     if (COMPACTING_CHECKS.includes(this.#checksSinceShrink++))
-      await urgeCompaction(db);
-    const room = await measureRoom(known, async (size) => {
-      const fits = await fill(db, PROBE, size);
-      await release(db, PROBE);
-      return fits;
-    });
-    if (room === Room.Enough) await keepReserve(db);
-    return room;
+      await urgeCompaction(this.#db);
   }
 }

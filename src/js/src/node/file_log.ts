@@ -25,12 +25,11 @@ import {
 } from "../errors.js";
 import type { Log, LogStep } from "../host.js";
 import {
-  hasDeletes,
-  measureRoom,
+  LogSpace,
   RecordFilter,
   RESERVE_BYTES,
-  Room,
   SAVED_BYTES_MIN,
+  type Room,
 } from "../log_space.js";
 import { lockDirectory, LOCK_PREFIX } from "./directory_lock.js";
 import { filterFrames, frameOf, readFrames, wasSynced } from "./log_frames.js";
@@ -95,7 +94,18 @@ export class FileLog implements Log {
   #size = 0;
   #syncedSize = 0;
   #hasAppended = false;
-  #mayShrink = true;
+  readonly #space = new LogSpace({
+    keepReserve: () => this.#keepReserve(),
+    releaseReserve: () => this.#dropSpareFiles(),
+    shrink: async () => {
+      for (let goesOn = true; goesOn;) goesOn = await this.#shrink();
+    },
+    fits: async (bytes) => {
+      const fits = await this.#writeIfRoom(SCRATCH, randomBytes(bytes));
+      await this.#dropSpareFiles();
+      return fits;
+    },
+  });
 
   private constructor(directory: string, unlock: () => Promise<void>) {
     this.#directory = directory;
@@ -145,8 +155,7 @@ export class FileLog implements Log {
       this.#file = await open(this.#pathOf(this.#number), "r+");
       await this.#file.truncate(this.#size);
       await this.#sync();
-      this.#mayShrink = true;
-      await this.#keepReserve();
+      await this.#space.onLoaded();
     } catch (error) {
       throw errorOf(error, this.#directory);
     }
@@ -161,7 +170,7 @@ export class FileLog implements Log {
           if (this.#size >= RESERVE_BYTES) await this.#beginFile();
           if (step.bytes.length > 0) this.#append(step.bytes);
           syncs ||= step.sync;
-          this.#mayShrink ||= hasDeletes(step.bytes);
+          this.#space.onRecord(step.bytes);
         } else if (step.kind === "snapshot begins") {
           await this.#beginFile();
           this.#snapshotNumber = this.#number;
@@ -180,17 +189,9 @@ export class FileLog implements Log {
 
   async makeRoom(known: Room): Promise<Room> {
     try {
-      await this.#dropSpareFiles();
-      while (this.#mayShrink) this.#mayShrink = await this.#shrink();
-      const room = await measureRoom(known, async (bytes) => {
-        const fits = await this.#writeIfRoom(SCRATCH, randomBytes(bytes));
-        await this.#dropSpareFiles();
-        return fits;
-      });
-      if (room === Room.Enough) await this.#keepReserve();
-      return room;
-    } catch {
-      return Room.None; // the edge keeps reporting the failed write
+      return await this.#space.makeRoom(known);
+    } catch (error) {
+      throw errorOf(error, this.#directory);
     }
   }
 
