@@ -332,6 +332,8 @@ test("on a full disk, another failure of the storage is reported", async (t) => 
   fs.rmSync(join(disk, "x"));
   await until(async () => /EDGE\.room/.test((await edge.status()).trouble));
   fs.rmdirSync(obstacle);
+  // A restart that has already met the obstacle may fail one more call.
+  await until(() => value.read().catch(() => false));
   equal(await value.read(), "kept");
   await until(() => value.write("new").catch(() => false));
 });
