@@ -119,6 +119,7 @@ add_library(dovetail_net STATIC
   access/client_share.cc
   access/command_port.cc
   access/gate.cc
+  access/memberships.cc
   access/memory_budget.cc
   access/upload_budget.cc
   admin/backup_runner.cc
@@ -153,6 +154,8 @@ add_library(dovetail_net STATIC
   rpc/client_connection.cc
   rpc/edge_registry.cc
   rpc/follow_calls.cc
+  rpc/follow_service.cc
+  rpc/member_lookups.cc
   rpc/rendezvous_server.cc
   rpc/ring_waits.cc
   rpc/rpc_screen.cc

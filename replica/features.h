@@ -55,6 +55,7 @@ enum class Feature : uint8_t {
   kIndexWildcards = 34,  // ~* in the fields of ClusterConfig::indexes
   kAttestations = 35,  // Attestation; the last two fields of net::SafetyReport
   kConditionIndexes = 36,  // crdt::FailedConditionOf in a Forwarded
+  kSharing = 37,           // $* and $? in the rules of ClusterConfig::rights
 };
 
 enum class Activation : uint8_t {
@@ -109,6 +110,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kIndexWildcards, "index-wildcards", Activation::kByDefault},
     {Feature::kAttestations, "attestations", Activation::kPerLink},
     {Feature::kConditionIndexes, "condition-indexes", Activation::kPerLink},
+    {Feature::kSharing, "sharing", Activation::kByDefault},
 };
 
 class FeatureSet {

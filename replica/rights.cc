@@ -45,7 +45,7 @@ absl::Status CheckUserPlace(const RightsPlace& place, absl::string_view name) {
         absl::StrCat("the names of users are percent-encoded: use ",
                      kUserPrefix, EncodeClaim(name)));
   }
-  if (RefersToClaim(place.bucket)) {
+  if (RefersToClaim(place.bucket) || HasTagWildcard(place.bucket)) {
     return absl::InvalidArgumentError(
         "only the prefix of a rule can refer to a claim, not its bucket");
   }
@@ -83,6 +83,10 @@ absl::StatusOr<RightsMask> ParseRights(absl::string_view text) {
 
 bool IsAboutUsers(const RightsPlace& place) {
   return absl::StartsWith(place.who, kUserPrefix);
+}
+
+bool NeedsSharing(const RightsPlace& place) {
+  return IsAboutUsers(place) && HasTagWildcard(place.prefix);
 }
 
 absl::Status CheckRightsPlace(const RightsPlace& place) {
@@ -126,11 +130,27 @@ RightsOf::RightsOf(const std::vector<RightsRule>& rules, absl::string_view who,
     if (!IsAbout(rule.place, who)) continue;
     if (!rule.place.bucket.empty()) {
       rules_.push_back(rule);
-      if (!claims_.empty()) rules_.back().rights &= kUserRights;
+      if (claims_.empty()) continue;
+      rules_.back().rights &= kUserRights;
+      has_conditions_ |= SplitCondition(rule.place.prefix).set.has_value();
     } else if ((rule.rights & static_cast<RightsMask>(Right::kConnect)) == 0) {
       may_connect_ = false;
     }
   }
+}
+
+std::vector<std::string> RightsOf::SetsThatGive(Right right,
+                                                absl::string_view bucket,
+                                                absl::string_view key) const {
+  std::vector<std::string> sets;
+  if (!has_conditions_) return sets;
+  for (const RightsRule& rule : rules_) {
+    if (!Concerns(rule, right, bucket)) continue;
+    const auto [keys, set] = SplitCondition(rule.place.prefix);
+    if (set && MatchesTemplate(keys, claims_, key))
+      sets.push_back(absl::StrCat(key.substr(0, key.find('}') + 1), *set));
+  }
+  return sets;
 }
 
 std::set<std::string> DeniedBy(const std::vector<RightsRule>& rules) {

@@ -53,6 +53,8 @@ struct RightsPlace {
   friend auto operator<=>(const RightsPlace&, const RightsPlace&) = default;
 };
 bool IsAboutUsers(const RightsPlace& place);
+// Whether it needs Feature::kSharing.
+bool NeedsSharing(const RightsPlace& place);
 // Errors: InvalidArgument (nobody that rules are about), ResourceExhausted.
 absl::Status CheckRightsPlace(const RightsPlace& place);
 
@@ -80,10 +82,10 @@ class RightsOf {
 
   bool may_connect() const { return may_connect_; }
   // On `key` of `bucket`; or, for a listing, on all keys that begin with it.
+  // Rules with a condition do not count.
   bool May(Right right, absl::string_view bucket, absl::string_view key) const {
     for (const RightsRule& rule : rules_) {
-      if ((rule.rights & static_cast<RightsMask>(right)) != 0 &&
-          (rule.place.bucket == bucket || rule.place.bucket == "*") &&
+      if (Concerns(rule, right, bucket) &&
           (claims_.empty()
                ? key.substr(0, rule.place.prefix.size()) == rule.place.prefix
                : MatchesTemplate(rule.place.prefix, claims_, key))) {
@@ -92,13 +94,24 @@ class RightsOf {
     }
     return false;
   }
+  // The keys of the sets in `bucket` whose members may, too.
+  std::vector<std::string> SetsThatGive(Right right, absl::string_view bucket,
+                                        absl::string_view key) const;
+  bool has_conditions() const { return has_conditions_; }
   // At least on some of it.
   bool MayAnywhereIn(absl::string_view bucket) const;
 
  private:
+  static bool Concerns(const RightsRule& rule, Right right,
+                       absl::string_view bucket) {
+    return (rule.rights & static_cast<RightsMask>(right)) != 0 &&
+           (rule.place.bucket == bucket || rule.place.bucket == "*");
+  }
+
   std::vector<RightsRule> rules_;  // that are about it
   Claims claims_;                  // empty unless it is an end user
   bool may_connect_ = true;
+  bool has_conditions_ = false;
 };
 
 // Those who may not connect at all.

@@ -14,6 +14,7 @@
 #include <string>
 #include <utility>
 
+#include "net/access/memberships.h"
 #include "net/host/fair_queue.h"
 #include "net/tls/identity.h"
 
@@ -69,6 +70,7 @@ class ClientShare : public std::enable_shared_from_this<ClientShare> {
 
   size_t connections = 0;
   size_t follow_bytes = 0;  // of its calls in follow_calls.h
+  MembershipCache memberships;
 
  private:
   // Gives back what it has, however the call ends.

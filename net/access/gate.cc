@@ -1,6 +1,5 @@
 #include "net/access/gate.h"
 
-#include <algorithm>
 #include <set>
 #include <variant>
 
@@ -18,6 +17,9 @@ namespace dovetail::net {
 namespace {
 
 using replica::Right;
+
+// A follower learns which keys there are, and their values.
+constexpr Right kRightsToFollow[] = {Right::kRead, Right::kList};
 
 // Nodes join, and bring backups; admins do everything.
 bool NeedsNoRules(const IdentityName* who) {
@@ -101,14 +103,106 @@ absl::Status Gate::Refuse(absl::string_view what, absl::string_view remedy) {
 // A rule for a whole bucket would give an end user the keys of all others.
 std::string Gate::HowToGrant(absl::string_view rights,
                              absl::string_view bucket) const {
-  if (user_) return "no rule for this user covers it (see `dovetail rights`)";
+  if (user_) {
+    return rights_.has_conditions()
+               ? "no rule or membership of this user covers it (see `dovetail "
+                 "rights --as`)"
+               : "no rule for this user covers it (see `dovetail rights`)";
+  }
   return absl::StrCat("an admin can allow it: dovetail grant ", who_, " ",
                       rights, " ", bucket);
 }
 
+void Gate::AddSets(Right right, absl::string_view bucket, absl::string_view key,
+                   SetChoices& choices) {
+  if (Rights().May(right, bucket, key)) return;
+  SetChoice choice;
+  for (std::string& set : Rights().SetsThatGive(right, bucket, key))
+    choice.push_back({std::string(bucket), std::move(set)});
+  if (!choice.empty()) choices.insert(std::move(choice));
+}
+
+SetChoices Gate::SetsFor(const ExecuteCall& call) {
+  SetChoices choices;
+  if (!HasConditions()) return choices;
+  const auto add = [&](Right right, const crdt::ObjectId& object) {
+    AddSets(right, object.bucket, object.key, choices);
+  };
+  for (const auto& operation : call.operations) {
+    if (!operation.ok()) continue;
+    if (const auto* read = std::get_if<replica::ReadRequest>(&*operation)) {
+      add(Right::kRead, read->spec.object);
+      continue;
+    }
+    const auto& write = std::get<replica::WriteRequest>(*operation);
+    for (const crdt::Operation& one : write.operations) {
+      add(NeededFor(one), one.object);
+      add(Right::kRead, one.object);  // for MayRead
+    }
+    if (!write.offline) continue;
+    for (const replica::Lifetime& one : write.offline->lifetimes) {
+      for (const Right right : {Right::kWrite, Right::kDelete})
+        add(right, write.operations[one.operation].object);
+    }
+  }
+  return choices;
+}
+
+SetChoices Gate::SetsFor(const ListCall& call) {
+  SetChoices choices;
+  if (!HasConditions()) return choices;
+  const replica::ListRequest& list = call.request;
+  AddSets(Right::kList, list.bucket, list.prefix, choices);
+  if (list.index) AddSets(Right::kRead, list.bucket, list.prefix, choices);
+  return choices;
+}
+
+SetChoices Gate::SetsFor(const replica::Subscription& subscription) {
+  SetChoices choices;
+  if (!HasConditions()) return choices;
+  for (const Right right : kRightsToFollow)
+    AddSets(right, subscription.bucket, subscription.prefix, choices);
+  return choices;
+}
+
+Allowed<ExecuteCall> Gate::LookupOf(const std::vector<MemberSet>& sets) const {
+  ExecuteCall call;
+  call.options.read = replica::Level::Quorum();
+  // A fallback node would call the set absent, and an edge would drop its data.
+  call.options.quorums = replica::Quorums::kStrict;
+  call.options.timeout = kLookupTimeout;
+  for (const MemberSet& set : sets) {
+    replica::ReadRequest read;
+    read.spec.object = {set.bucket, set.key, crdt::Type::kRemoveSet};
+    read.spec.element = user_.value().name.name;
+    call.operations.emplace_back(std::move(read));
+  }
+  return Allowed(std::move(call));
+}
+
+absl::StatusOr<bool> Gate::May(Right right, absl::string_view bucket,
+                               absl::string_view key,
+                               const Memberships& known) {
+  if (free_ || Rights().May(right, bucket, key)) return true;
+  absl::StatusOr<bool> may = false;
+  for (std::string& set : Rights().SetsThatGive(right, bucket, key)) {
+    const auto found = known.find({std::string(bucket), std::move(set)});
+    if (found == known.end()) {
+      may = absl::UnavailableError(
+          "the permissions have changed during the call; try again");
+    } else if (!found->second.ok()) {
+      may = found->second.status();
+    } else if (*found->second) {
+      return true;
+    }
+  }
+  return may;
+}
+
 absl::Status Gate::Check(Right right, absl::string_view bucket,
-                         absl::string_view key) {
-  if (free_ || Rights().May(right, bucket, key)) return absl::OkStatus();
+                         absl::string_view key, const Memberships& known) {
+  DOVETAIL_ASSIGN_OR_RETURN(const bool may, May(right, bucket, key, known));
+  if (may) return absl::OkStatus();
   const std::string name =
       replica::RightsText(static_cast<replica::RightsMask>(right));
   if (right == Right::kInspect) {
@@ -119,10 +213,11 @@ absl::Status Gate::Check(Right right, absl::string_view bucket,
                 HowToGrant(name, place));
 }
 
-absl::Status Gate::Check(const ClientOperation& operation) {
+absl::Status Gate::Check(const ClientOperation& operation,
+                         const Memberships& known) {
   if (const auto* read = std::get_if<replica::ReadRequest>(&operation)) {
     const crdt::ObjectId& object = read->spec.object;
-    return Check(Right::kRead, object.bucket, object.key);
+    return Check(Right::kRead, object.bucket, object.key, known);
   }
   const auto& write = std::get<replica::WriteRequest>(operation);
   if (!free_ && write.id && write.id->first.actor != session_) {
@@ -139,24 +234,27 @@ absl::Status Gate::Check(const ClientOperation& operation) {
   for (const crdt::Operation& one : write.operations) {
     const Right right =
         defaults.contains(&one) ? Right::kWrite : NeededFor(one);
-    DOVETAIL_RETURN_IF_ERROR(Check(right, one.object.bucket, one.object.key));
+    DOVETAIL_RETURN_IF_ERROR(
+        Check(right, one.object.bucket, one.object.key, known));
     // Its errors tell what the document has.
     if (one.verb == crdt::Verb::kPatch) {
       DOVETAIL_RETURN_IF_ERROR(
-          Check(Right::kRead, one.object.bucket, one.object.key));
+          Check(Right::kRead, one.object.bucket, one.object.key, known));
     }
   }
   return absl::OkStatus();
 }
 
-void Gate::LimitLifetimes(replica::WriteRequest& write) {
-  if (!write.offline) return;
+absl::Status Gate::LimitLifetimes(replica::WriteRequest& write,
+                                  const Memberships& known) {
+  if (!write.offline) return absl::OkStatus();
   for (replica::Lifetime& one : write.offline->lifetimes) {
     const crdt::ObjectId& object = write.operations[one.operation].object;
-    if (!Rights().May(Right::kDelete, object.bucket, object.key)) {
-      one.final_ms = one.after_ms;
-    }
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const bool may, May(Right::kDelete, object.bucket, object.key, known));
+    if (!may) one.final_ms = one.after_ms;
   }
+  return absl::OkStatus();
 }
 
 bool Gate::MayUse(const std::string& bucket) {
@@ -167,12 +265,15 @@ bool Gate::MayList(const std::string& bucket) {
   return free_ || Rights().May(Right::kList, bucket, "");
 }
 
-bool Gate::MayRead(const replica::WriteRequest& write) {
-  return std::all_of(write.operations.begin(), write.operations.end(),
-                     [this](const crdt::Operation& one) {
-                       return Rights().May(Right::kRead, one.object.bucket,
-                                           one.object.key);
-                     });
+absl::StatusOr<bool> Gate::MayRead(const replica::WriteRequest& write,
+                                   const Memberships& known) {
+  for (const crdt::Operation& one : write.operations) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        const bool may,
+        May(Right::kRead, one.object.bucket, one.object.key, known));
+    if (!may) return false;
+  }
+  return true;
 }
 
 absl::Status Gate::CheckAdmin(absl::string_view act) {
@@ -181,33 +282,40 @@ absl::Status Gate::CheckAdmin(absl::string_view act) {
   return absl::OkStatus();
 }
 
-Allowed<ExecuteCall> Gate::Pass(ExecuteCall call) {
-  if (!free_) {
-    for (size_t i = 0; i < call.operations.size(); ++i) {
-      auto& operation = call.operations[i];
-      if (!operation.ok()) continue;
-      const absl::Status allowed = Check(*operation);
-      if (!allowed.ok()) {
-        operation = allowed;
-      } else if (auto* write =
-                     std::get_if<replica::WriteRequest>(&*operation)) {
-        write->author = author_;
-        LimitLifetimes(*write);
-        if (!MayRead(*write)) call.blind.push_back(i);
-      }
-    }
+absl::Status Gate::Pass(size_t index, ExecuteCall& call,
+                        const Memberships& known) {
+  ClientOperation& operation = *call.operations[index];
+  DOVETAIL_RETURN_IF_ERROR(Check(operation, known));
+  auto* const write = std::get_if<replica::WriteRequest>(&operation);
+  if (write == nullptr) return absl::OkStatus();
+  write->author = author_;
+  DOVETAIL_RETURN_IF_ERROR(LimitLifetimes(*write, known));
+  DOVETAIL_ASSIGN_OR_RETURN(const bool may_read, MayRead(*write, known));
+  if (!may_read) call.blind.push_back(index);
+  return absl::OkStatus();
+}
+
+Allowed<ExecuteCall> Gate::Pass(ExecuteCall call, const Memberships& known) {
+  for (size_t i = 0; !free_ && i < call.operations.size(); ++i) {
+    if (!call.operations[i].ok()) continue;
+    if (absl::Status passed = Pass(i, call, known); !passed.ok())
+      call.operations[i] = std::move(passed);
   }
   return Allowed(std::move(call));
 }
 
-absl::StatusOr<Allowed<ListCall>> Gate::Pass(ListCall call) {
+absl::StatusOr<Allowed<ListCall>> Gate::Pass(ListCall call,
+                                             const Memberships& known) {
   const replica::ListRequest& list = call.request;
   if (list.index && list.index->progress && MayUse(list.bucket))
     return Allowed(std::move(call));
-  DOVETAIL_RETURN_IF_ERROR(Check(Right::kList, list.bucket, list.prefix));
+  DOVETAIL_RETURN_IF_ERROR(
+      Check(Right::kList, list.bucket, list.prefix, known));
   // Its entries have values.
-  if (list.index)
-    DOVETAIL_RETURN_IF_ERROR(Check(Right::kRead, list.bucket, list.prefix));
+  if (list.index) {
+    DOVETAIL_RETURN_IF_ERROR(
+        Check(Right::kRead, list.bucket, list.prefix, known));
+  }
   return Allowed(std::move(call));
 }
 
@@ -228,28 +336,25 @@ absl::StatusOr<Allowed<ChannelCall>> Gate::Pass(ChannelCall call) {
   return Allowed(std::move(call));
 }
 
-// A follower learns which keys there are, and their values.
-std::vector<replica::FollowAnswer::Refusal> Gate::RefusalsOf(
-    const std::vector<replica::Subscription>& subscriptions) {
-  std::vector<replica::FollowAnswer::Refusal> refusals;
-  for (size_t i = 0; !free_ && i < subscriptions.size(); ++i) {
-    const auto& [bucket, prefix] = subscriptions[i];
-    if (Rights().May(Right::kRead, bucket, prefix) &&
-        Rights().May(Right::kList, bucket, prefix)) {
-      continue;
-    }
+absl::Status Gate::Check(const replica::Subscription& subscription,
+                         const Memberships& known) {
+  const auto& [bucket, prefix] = subscription;
+  absl::Status unknown;
+  for (const Right right : kRightsToFollow) {
+    const absl::StatusOr<bool> may = May(right, bucket, prefix, known);
+    unknown.Update(may.status());
+    if (may.value_or(true)) continue;
     const std::string place = crdt::Word(bucket);
-    const absl::Status why =
-        Refuse(absl::StrCat("subscribe to these keys (bucket ", place, ")"),
-               HowToGrant("read,list", place));
-    refusals.push_back({i, std::string(why.message())});
+    return Refuse(absl::StrCat("subscribe to these keys (bucket ", place, ")"),
+                  HowToGrant("read,list", place));
   }
-  return refusals;
+  return unknown;
 }
 
-absl::StatusOr<Allowed<replica::FollowAsk>> Gate::Pass(replica::FollowAsk ask) {
-  const auto refusals = RefusalsOf(ask.subscriptions);
-  if (!refusals.empty()) return absl::PermissionDeniedError(refusals[0].why);
+absl::StatusOr<Allowed<replica::FollowAsk>> Gate::Pass(
+    replica::FollowAsk ask, const Memberships& known) {
+  for (const replica::Subscription& subscription : ask.subscriptions)
+    DOVETAIL_RETURN_IF_ERROR(Check(subscription, known));
   return Allowed(std::move(ask));
 }
 

@@ -20,6 +20,7 @@
 #include "absl/strings/string_view.h"
 #include "crdt/command_set.h"
 #include "crdt/dot.h"
+#include "net/access/memberships.h"
 #include "net/access/user.h"
 #include "net/client_types.h"
 #include "net/tls/identity.h"
@@ -100,21 +101,30 @@ class Gate {
   // one may it write, if any.
   void OnSessionSecret(absl::string_view secret);
 
+  // The sets that decide a call, where no unconditional rule allows it.
+  SetChoices SetsFor(const ExecuteCall& call);
+  SetChoices SetsFor(const ListCall& call);
+  SetChoices SetsFor(const replica::Subscription& subscription);
+  // Reads whether each of the sets contains this end user.
+  Allowed<ExecuteCall> LookupOf(const std::vector<MemberSet>& sets) const;
+
   // Errors of all: PermissionDenied, which says how to allow it, and nothing
-  // about what there is.
+  // about what there is. Where a set decides that is not `known`, the error of
+  // its lookup, or Unavailable.
 
   // Operations that are not allowed become errors; the others go on, and
   // writes get their author.
-  Allowed<ExecuteCall> Pass(ExecuteCall call);
-  absl::StatusOr<Allowed<ListCall>> Pass(ListCall call);
+  Allowed<ExecuteCall> Pass(ExecuteCall call, const Memberships& known = {});
+  absl::StatusOr<Allowed<ListCall>> Pass(ListCall call,
+                                         const Memberships& known = {});
   // `set` says which of its words are keys.
   absl::StatusOr<Allowed<CommandCall>> Pass(CommandCall call,
                                             const crdt::CommandSet& set);
   absl::StatusOr<Allowed<ChannelCall>> Pass(ChannelCall call);
-  // Errors: one of the subscriptions is refused; RefusalsOf says which.
-  absl::StatusOr<Allowed<replica::FollowAsk>> Pass(replica::FollowAsk ask);
-  std::vector<replica::FollowAnswer::Refusal> RefusalsOf(
-      const std::vector<replica::Subscription>& subscriptions);
+  absl::StatusOr<Allowed<replica::FollowAsk>> Pass(
+      replica::FollowAsk ask, const Memberships& known = {});
+  absl::Status Check(const replica::Subscription& subscription,
+                     const Memberships& known);
   absl::StatusOr<Allowed<BucketRequest>> Pass(BucketRequest request);
   absl::StatusOr<Allowed<ClusterAdmin>> Pass(ClusterAdmin admin);
   absl::StatusOr<Allowed<RightsRequest>> Pass(RightsRequest request);
@@ -134,13 +144,23 @@ class Gate {
 
  private:
   const replica::RightsOf& Rights();
+  bool HasConditions() { return user_ && Rights().has_conditions(); }
+  void AddSets(replica::Right right, absl::string_view bucket,
+               absl::string_view key, SetChoices& choices);
+  absl::StatusOr<bool> May(replica::Right right, absl::string_view bucket,
+                           absl::string_view key, const Memberships& known);
   absl::Status Check(replica::Right right, absl::string_view bucket,
-                     absl::string_view key);
-  absl::Status Check(const ClientOperation& operation);
+                     absl::string_view key, const Memberships& known = {});
+  absl::Status Check(const ClientOperation& operation,
+                     const Memberships& known);
+  // Passes operation `index` of the call.
+  absl::Status Pass(size_t index, ExecuteCall& call, const Memberships& known);
   // All that it changes.
-  bool MayRead(const replica::WriteRequest& write);
+  absl::StatusOr<bool> MayRead(const replica::WriteRequest& write,
+                               const Memberships& known);
   // Keeping an object alive needs the same permission as setting its expiry.
-  void LimitLifetimes(replica::WriteRequest& write);
+  absl::Status LimitLifetimes(replica::WriteRequest& write,
+                              const Memberships& known);
   // For what rules cannot give.
   absl::Status CheckAdmin(absl::string_view act);
   absl::Status Refuse(absl::string_view what, absl::string_view remedy);

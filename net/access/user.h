@@ -26,6 +26,7 @@ struct UserNumbers {
   size_t connections = 0;
   uint64_t logins_refused = 0;
   uint64_t calls_refused = 0;  // by a rate limit or the upload budget
+  uint64_t membership_lookups = 0;
 };
 
 // Calls `done` once, on the loop's thread, possibly before it returns. Errors:

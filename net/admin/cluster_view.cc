@@ -250,6 +250,19 @@ void ShowCost(const replica::Plan& plan, const replica::Cluster& cluster,
   view.meanwhile = estimate.time;
 }
 
+absl::Status CheckRestorable(const replica::RightsTable& rights,
+                             const replica::Cluster& cluster) {
+  using replica::Feature;
+  if (rights.unused()) return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(cluster.CheckSupported({Feature::kPermissions}));
+  const replica::FeatureSet enabled = cluster.config().features;
+  if (rights.HasUsers() && !enabled.Has(Feature::kUsers))
+    return replica::NotEnabledYet("the backup has rules for end users, which");
+  if (rights.HasSharing() && !enabled.Has(Feature::kSharing))
+    return replica::NotEnabledYet("the backup has rules with $*, which");
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 bool IsForgotten(const replica::Cluster& cluster,
@@ -372,15 +385,7 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
   } else if (const auto* restore = std::get_if<RestoreSettings>(&admin)) {
     DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig backup,
                               replica::DecodeClusterConfig(restore->config));
-    if (!backup.rights.unused()) {
-      DOVETAIL_RETURN_IF_ERROR(
-          cluster.CheckSupported({replica::Feature::kPermissions}));
-    }
-    if (backup.rights.HasUsers() &&
-        !cluster.config().features.Has(replica::Feature::kUsers)) {
-      return replica::NotEnabledYet(
-          "the backup has rules for end users, which");
-    }
+    DOVETAIL_RETURN_IF_ERROR(CheckRestorable(backup.rights, cluster));
     cluster.Restore(backup, now);
     return PlanOf(cluster);
   } else if (const auto* mark = std::get_if<MarkRestore>(&admin)) {

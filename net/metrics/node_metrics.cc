@@ -244,6 +244,9 @@ void AddRequests(const NodeMetrics& metrics, Families& families) {
   families.Counter("dovetail_user_calls_refused_total",
                    "Calls of end users rejected by a rate or upload limit.",
                    metrics.users.calls_refused);
+  families.Counter("dovetail_membership_lookups_total",
+                   "Reads of a set to check a rule with --if-member.",
+                   metrics.users.membership_lookups);
   if (metrics.memory.budget > 0) {
     families.Gauge("dovetail_memory_bytes", "Allocated memory in bytes.",
                    metrics.memory.used);

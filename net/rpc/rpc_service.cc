@@ -13,6 +13,8 @@
 #include "net/io/repeated_log.h"
 #include "net/io/steady_now.h"
 #include "net/new_position.h"
+#include "net/rpc/follow_service.h"
+#include "net/rpc/member_lookups.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
 #include "net/wire/health_codec.h"
@@ -89,8 +91,7 @@ class Service final : public wire::Dovetail::Server {
         rates_(share_->is_user() ? serving.user_rates : serving.rates),
         limited_(rates_.Limits(*share_)),
         gate_(std::move(gate)) {
-    source_->number = share_->NewSource();
-    followers_ = {source_->number};
+    source_->number = line_;
   }
 
   // Counts a call until it goes, which may be after its connection went.
@@ -105,9 +106,6 @@ class Service final : public wire::Dovetail::Server {
                          std::min(name.size(), kClientNameBytesMax));
     edge_name_ = EdgeName(gate_->identity(), *owed_);
     NoteContact({});
-    const auto secret = context.getParams().getSessionSecret();
-    gate_->OnSessionSecret(
-        {reinterpret_cast<const char*>(secret.begin()), secret.size()});
     Hello hello = serving_.backend.hello;
     hello.epoch = serving_.backend.ring().epoch;
     if (serving_.backend.time_ms) hello.time_ms = serving_.backend.time_ms();
@@ -120,7 +118,12 @@ class Service final : public wire::Dovetail::Server {
       });
     }
     EncodeHello(hello, context.getResults());
-    return kj::READY_NOW;
+    // Writes that wait for a lookup belong to the previous session.
+    return lookups_.InOrder({}, [this, context](const Memberships&) mutable {
+      const auto secret = context.getParams().getSessionSecret().asChars();
+      gate_->OnSessionSecret({secret.begin(), secret.size()});
+      return kj::Promise<void>(kj::READY_NOW);
+    });
   }
 
   kj::Promise<void> farewell(FarewellContext) override {
@@ -166,21 +169,11 @@ class Service final : public wire::Dovetail::Server {
     NoteContact({});
     absl::StatusOr<replica::FollowAsk> ask = AdmitFollow(context.getParams());
     const uint8_t watch = context.getParams().getWatch();
-    while (followers_.size() <= watch)
-      followers_.push_back(share_->NewSource());
     context.releaseParams();
-    if (!ask.ok()) return AnswerFollow(ask.status(), {}, context);
-    std::vector<replica::Subscription> subscriptions = ask->subscriptions;
-    auto allowed = gate_->Pass(*std::move(ask));
-    if (!allowed.ok() || (*allowed)->parts.empty()) {
-      return AnswerFollow(replica::FollowAnswer().Encode(), subscriptions,
-                          context);
-    }
-    return serving_.follows
-        .Begin(*std::move(allowed), followers_[watch], share_)
-        .then([this, context, subscriptions = std::move(subscriptions)](
-                  absl::StatusOr<std::string>&& answer) mutable {
-          return AnswerFollow(std::move(answer), subscriptions, context);
+    if (!ask.ok()) return AnswerFollow(ask.status(), context);
+    return follows_.Follow(*std::move(ask), watch)
+        .then([this, context](absl::StatusOr<std::string>&& answer) mutable {
+          return AnswerFollow(std::move(answer), context);
         });
   }
 
@@ -465,13 +458,26 @@ class Service final : public wire::Dovetail::Server {
       return kj::READY_NOW;
     }
     if (limited_) Charge({.operations = 1});
-    const absl::Duration timeout = TimeLimitOf(decoded->options);
+    const SetChoices sets = gate_->SetsFor(*decoded);
+    return lookups_
+        .InOrder(sets,
+                 [this, context, theirs, call = *std::move(decoded)](
+                     const Memberships& known) mutable {
+                   return RunList(std::move(call), known, context, theirs);
+                 })
+        .attach(Counted());
+  }
+
+  kj::Promise<void> RunList(ListCall call, const Memberships& known,
+                            ListContext context,
+                            const replica::RingStamp& theirs) {
+    const absl::Duration timeout = TimeLimitOf(call.options);
     const RpcServerOptions& options = serving_.options;
-    replica::ListRequest& request = decoded->request;
+    replica::ListRequest& request = call.request;
     if (request.limit == 0) request.limit = options.list_objects_default;
     request.limit = std::min(request.limit, options.list_objects_max);
     std::string bucket = request.json ? "" : request.bucket;
-    auto allowed = gate_->Pass(*std::move(decoded));
+    auto allowed = gate_->Pass(std::move(call), known);
     if (!allowed.ok()) {
       EncodeListReply(allowed.status(), context.getResults());
       return kj::READY_NOW;
@@ -483,8 +489,7 @@ class Service final : public wire::Dovetail::Server {
           EncodeListReply(page, context.getResults());
           TellNewerRing(theirs, context.getResults());
           return Paced(context.getResults(), timeout);
-        })
-        .attach(Counted());
+        });
   }
 
   // `theirs`: the ring by which the client chose this node.
@@ -501,8 +506,22 @@ class Service final : public wire::Dovetail::Server {
     ChoosePositions(*decoded);
     if (share_->is_user()) ChargeUploads(*decoded, bytes);
     if (limited_) Charge({.operations = OperationsIn(*decoded)});
-    const absl::Duration timeout = TimeLimitOf(decoded->options);
-    return serving_.calls.Execute(gate_->Pass(*std::move(decoded)), source_)
+    const SetChoices sets = gate_->SetsFor(*decoded);
+    return lookups_
+        .InOrder(sets,
+                 [this, context, theirs, call = *std::move(decoded)](
+                     const Memberships& known) mutable {
+                   return RunExecute(gate_->Pass(std::move(call), known),
+                                     context, theirs);
+                 })
+        .attach(Counted());
+  }
+
+  kj::Promise<void> RunExecute(Allowed<ExecuteCall> call,
+                               ExecuteContext context,
+                               const replica::RingStamp& theirs) {
+    const absl::Duration timeout = TimeLimitOf(call->options);
+    return serving_.calls.Execute(std::move(call), source_)
         .then([this, context, theirs,
                timeout](std::vector<ClientResult>&& results) mutable {
           NoteContact(results);
@@ -510,8 +529,7 @@ class Service final : public wire::Dovetail::Server {
           TellNewerRing(theirs, context.getResults());
           if (limited_) Charge({.operations = -DeferredIn(results)});
           return Paced(context.getResults(), timeout);
-        })
-        .attach(Counted());
+        });
   }
 
   absl::StatusOr<replica::FollowAsk> AdmitFollow(FollowParams::Reader params) {
@@ -527,14 +545,8 @@ class Service final : public wire::Dovetail::Server {
     });
   }
 
-  // By the rights of now: they may have gone while the call was held.
-  kj::Promise<void> AnswerFollow(
-      absl::StatusOr<std::string> answer,
-      const std::vector<replica::Subscription>& subscriptions,
-      FollowContext context) {
-    replica::FollowAnswer refused;
-    refused.refusals = gate_->RefusalsOf(subscriptions);
-    if (!refused.refusals.empty()) answer = refused.Encode();
+  kj::Promise<void> AnswerFollow(absl::StatusOr<std::string> answer,
+                                 FollowContext context) {
     if (absl::Status login = gate_->CheckLogin(); !login.ok()) answer = login;
     if (!answer.ok()) {
       EncodeError(answer.status(), context.getResults().initError());
@@ -561,7 +573,9 @@ class Service final : public wire::Dovetail::Server {
   ClientRates& rates_;
   const bool limited_;  // to a rate
   const std::shared_ptr<Gate> gate_;
-  std::vector<uint64_t> followers_;  // by the number of the watch
+  const uint64_t line_ = share_->NewSource();
+  MemberLookups lookups_{serving_, *share_, *gate_, line_};
+  FollowService follows_{serving_, *owed_, share_, *gate_, lookups_, line_};
   std::string edge_name_;
   const std::shared_ptr<CallSource> source_ = std::make_shared<CallSource>();
 };

@@ -538,6 +538,8 @@ absl::Status Cluster::ChangeRights(const RightsChange& change, uint64_t wall_ms,
                                    absl::Duration now) {
   if (IsAboutUsers(change.place) && !told_features_.Has(Feature::kUsers))
     return NotEnabledYet("rules for end users");
+  if (NeedsSharing(change.place) && !told_features_.Has(Feature::kSharing))
+    return NotEnabledYet("rules with $*");
   DOVETAIL_RETURN_IF_ERROR(config_.rights.Change(
       AuthorFor(config_.rights.seen()).id, wall_ms, change));
   OnChanged(/*new_ring=*/false, std::nullopt, now);

@@ -15,6 +15,22 @@ namespace {
 // Three lengths, a stamp, the rights.
 constexpr size_t kRecordBytesMin = 3 + 1 + 8 + 1;
 
+absl::Status CheckUserGrant(const RightsChange& change) {
+  if ((change.rights & kAllRights & ~kUserRights) != 0) {
+    return absl::InvalidArgumentError(
+        "end users can have only the permissions read, write, delete and list");
+  }
+  constexpr RightsMask kChanges = static_cast<RightsMask>(Right::kWrite) |
+                                  static_cast<RightsMask>(Right::kDelete);
+  if ((change.rights & kChanges) != 0 && CoversOwnSet(change.place.prefix)) {
+    return absl::InvalidArgumentError(
+        "this rule would let members change the set that admits them; use a "
+        "longer prefix, such as {l:$*}item/. To let members invite and remove "
+        "each other, grant a prefix that ends with the name of the set");
+  }
+  return absl::OkStatus();
+}
+
 // What a place has before anybody says anything.
 RightsMask RightsAtFirst(const RightsPlace& place) {
   return place.bucket.empty() ? static_cast<RightsMask>(Right::kConnect) : 0;
@@ -39,6 +55,12 @@ std::vector<RightsRule> RightsTable::Rules() const {
 bool RightsTable::HasUsers() const {
   return std::ranges::any_of(records_, [](const auto& record) {
     return IsAboutUsers(record.first.first);
+  });
+}
+
+bool RightsTable::HasSharing() const {
+  return std::ranges::any_of(records_, [](const auto& record) {
+    return NeedsSharing(record.first.first);
   });
 }
 
@@ -67,11 +89,8 @@ bool RightsTable::DropSpent() {
 absl::Status RightsTable::Change(NodeId node, uint64_t wall_ms,
                                  const RightsChange& change) {
   DOVETAIL_RETURN_IF_ERROR(CheckRightsPlace(change.place));
-  if (change.give && IsAboutUsers(change.place) &&
-      (change.rights & kAllRights & ~kUserRights) != 0) {
-    return absl::InvalidArgumentError(
-        "end users can have only the permissions read, write, delete and list");
-  }
+  if (change.give && IsAboutUsers(change.place))
+    DOVETAIL_RETURN_IF_ERROR(CheckUserGrant(change));
   RightsMask rights = RightsAtFirst(change.place);
   const std::vector<RightsRule> rules = Rules();
   const auto rule = std::find_if(

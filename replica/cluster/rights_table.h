@@ -50,6 +50,8 @@ class RightsTable {
   std::vector<RightsRule> Rules() const;
   // Whether it needs Feature::kUsers.
   bool HasUsers() const;
+  // Whether it needs Feature::kSharing.
+  bool HasSharing() const;
   // Nothing was ever in it.
   bool unused() const { return seen_.empty(); }
   const SeenStamps& seen() const { return seen_; }

@@ -112,7 +112,9 @@ absl::StatusOr<std::vector<NumberedAsk>> Downloader::Next(Now now) {
     if (entry.state != Subscriptions::State::kRefused) continue;
     appeal.ask.subscriptions.push_back(subscription);
   }
-  appeal_.due = now.steady + options_.refused_pause;
+  appeal_.pause = std::clamp(2 * appeal_.pause, options_.refused_pause_min,
+                             options_.refused_pause_max);
+  appeal_.due = now.steady + appeal_.pause;
   calls.push_back(appeal);
   return calls;
 }
@@ -180,6 +182,10 @@ absl::Status Downloader::TakeRefusals(const FollowAsk& ask,
   for (const FollowAnswer::Refusal& refusal : answer.refusals) {
     const Subscription& refused = ask.subscriptions[refusal.subscription];
     allowed.erase(refused);
+    if (std::ranges::binary_search(subscriptions_.active(), refused)) {
+      appeal_.due = -absl::InfiniteDuration();
+      appeal_.pause = absl::ZeroDuration();
+    }
     DOVETAIL_RETURN_IF_ERROR(subscriptions_.Refuse(refused, refusal.why));
   }
   for (const Subscription& one : allowed) {

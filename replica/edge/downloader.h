@@ -5,7 +5,7 @@
 //   lost events   the partition is compared, and own writes that went with them
 //                 are sent again (saved_review.h)
 //   refused       the rows of that subscription go; it is asked for again at
-//                 each start, on request, and now and then
+//                 each start, on request, and after pauses that double
 #ifndef DOVETAIL_REPLICA_EDGE_DOWNLOADER_H_
 #define DOVETAIL_REPLICA_EDGE_DOWNLOADER_H_
 
@@ -27,7 +27,9 @@
 namespace dovetail::replica {
 
 struct DownloadOptions : FollowerOptions {
-  absl::Duration refused_pause = absl::Minutes(10);
+  // Short at first, because an invitation can overtake the membership.
+  absl::Duration refused_pause_min = absl::Seconds(1);
+  absl::Duration refused_pause_max = absl::Minutes(10);
   // After so long a saved write that no answer shows is taken for lost.
   absl::Duration shown_within = absl::Minutes(1);
   // Events do not tell that an owner has mended damage: a comparison does.
@@ -92,6 +94,7 @@ class Downloader {
   struct Appeal {
     std::optional<NumberedAsk> asked;
     absl::Duration due = -absl::InfiniteDuration();
+    absl::Duration pause;   // after the last one
     uint64_t answered = 0;  // the last call that was
   };
   // Writes saved before `place` are lost if `call` does not show them.

@@ -205,7 +205,9 @@ absl::Status Subscriptions::NoteFilled(uint32_t partitions) {
     if (!book) book = book_;
     book->entries[subscription].state = State::kWhole;
   }
-  return book ? Save(*std::move(book), CommitMode::kWritten) : absl::OkStatus();
+  if (!book) return absl::OkStatus();
+  ++fills_;
+  return Save(*std::move(book), CommitMode::kWritten);
 }
 
 absl::Status Subscriptions::NoteSwept() {

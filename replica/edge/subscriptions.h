@@ -60,6 +60,8 @@ class Subscriptions {
   uint64_t version() const { return version_; }
   // Grows when HeldOf() may have changed.
   uint64_t saves() const { return saves_; }
+  // Grows when a subscription has been filled.
+  uint64_t fills() const { return fills_; }
   // Of a key, or of all keys that begin with it.
   Held HeldOf(absl::string_view bucket, absl::string_view key) const;
   Held HeldOf(const crdt::ObjectId& object) const;
@@ -100,6 +102,7 @@ class Subscriptions {
   SubscribedKeys whole_;
   uint64_t version_ = 1;
   uint64_t saves_ = 0;
+  uint64_t fills_ = 0;
   FollowCursors cursors_;
   std::set<PartitionId> read_anew_;
   std::set<PartitionId> raised_;

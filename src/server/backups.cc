@@ -81,6 +81,10 @@ absl::Status PrepareRestore(const Config& config,
       std::ranges::count(view.features, "users") == 0)
     return replica::NotEnabledYet(
         "restore: the backup has rules for end users, which");
+  if (saved.rights.HasSharing() &&
+      std::ranges::count(view.features, "sharing") == 0)
+    return replica::NotEnabledYet(
+        "restore: the backup has rules with $*, which");
   if (!saved.indexes.All().empty()) {
     if (std::ranges::count(view.features, "queries") == 0)
       return replica::NotEnabledYet("restore: the backup has indexes, which");

@@ -1,9 +1,11 @@
 // dovetail-users URL CA_DIRECTORY COUNT: so many end users on one thread, for
 // tests/bindings/users_bench.py. Each runs the real edge core on a disk in
-// memory, follows its own {tag} and writes one key.
+// memory, follows its own {tag} and three lists that other users share with it,
+// and writes one key.
 //
 // Each second, it prints how many are connected and up to date, and how
 // many objects they have received.
+#include <algorithm>
 #include <cstdint>
 #include <cstdio>
 #include <memory>
@@ -56,6 +58,17 @@ class UserDevice final : private internal::EdgeHost {
     DOVETAIL_CHECK(core_.Execute(replica::WriteRequest{{write}}, {}).ok());
   }
 
+  // The guest may subscribe before the invitation has arrived.
+  void ShareList(const std::string& tag, const std::string& subject,
+                 UserDevice& guest) {
+    Mutation invite;
+    invite.object = {"lists", tag + "editors", Type::kRemoveSet};
+    invite.verb = crdt::Verb::kAdd;
+    invite.elements = {subject};
+    DOVETAIL_CHECK(core_.Execute(replica::WriteRequest{{invite}}, {}).ok());
+    DOVETAIL_CHECK(guest.core_.Subscribe({"lists", tag}).ok());
+  }
+
   EdgeStatus status() { return internal::StatusOf(core_.state()); }
 
  private:
@@ -90,8 +103,11 @@ void ReportUsers(Site& site,
   uint64_t received = 0;
   for (const auto& device : devices) {
     const EdgeStatus status = device->status();
-    const bool is_ready = !status.connected_to.empty() && status.trouble.ok() &&
-                          status.pending() + status.partitions_behind == 0;
+    const bool is_ready =
+        !status.connected_to.empty() && status.trouble.ok() &&
+        status.pending() + status.partitions_behind == 0 &&
+        std::ranges::all_of(status.subscriptions,
+                            [](const auto& it) { return it.refusal.ok(); });
     ready += is_ready ? 1 : 0;
     received += status.received_objects;
   }
@@ -116,6 +132,13 @@ int main(int argc, char** argv) {
     devices.push_back(std::make_unique<dovetail::UserDevice>(
         site, argv[1], subject,
         dovetail::ca::SignToken(argv[2], {subject}).value()));
+  }
+  for (uint32_t i = 0; i < count; ++i) {
+    for (uint32_t list = 1; list <= 3; ++list) {
+      const uint32_t guest = (i + list) % count;
+      devices[i]->ShareList(absl::StrCat("{l:user", i, ":", list, "}"),
+                            absl::StrCat("user", guest), *devices[guest]);
+    }
   }
   dovetail::ReportUsers(site, devices);
   site.loop.Run();

@@ -41,6 +41,13 @@ process_test("python: the examples of expiry" semantics_test.py FULL Expiry)
 process_test("python: the benchmark runs" bench.py FULL --seconds 0.05
              --calls 2000)
 process_test("real: end users log in at the web port" web_test.py Users Secure Keys)
+process_test("real: shared lists admit only their members" sharing_test.py Calls)
+process_test("real: edges follow invitations and removals" sharing_test.py FULL
+             Edges Histories)
+process_test("real: an outage is not taken for a removal" sharing_test.py FULL
+             Outage)
+process_test("js: the example of sharing runs" js_test.py FULL
+             Package.test_the_example_of_sharing)
 process_test("real: end users sync through nginx" web_test.py FULL Proxied)
 process_test("real: one node holds 10,000 end users" users_bench.py FULL TIMED
              SECONDS 900)

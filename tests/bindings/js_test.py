@@ -154,6 +154,14 @@ class Package(Installed):
                              self.folder))
         self.run_program("node", "users.test.mjs")
 
+    def test_the_example_of_sharing(self):
+        self.set_up_sharing()
+        example, = blocks("docs/sharing.md", "js")
+        (self.folder / "sharing.mjs").write_text(
+            'import { encodeClaim } from "dovetail";\n'
+            f"export async function share(ann, bob) {{{example} return list;}}")
+        self.run_program("node", "sharing.test.mjs")
+
     def test_the_manual_runs_and_has_the_right_types(self):
         text = "\n".join(blocks("docs/javascript.md", "ts"))
         (self.folder / "manual.ts").write_text(

@@ -56,6 +56,7 @@ class ManyUsers(WebCase):
             harness.skip(f"{files} open files are too few (ulimit -Hn)")
         resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
         self.grant("{u:$sub}", "users")
+        self.set_up_sharing()
         node = self.cluster.nodes[0]
         self.users = self.enterContext(subprocess.Popen(
             [BIN / "dovetail-users", self.urls[0].replace(

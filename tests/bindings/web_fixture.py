@@ -1,8 +1,9 @@
 """A cluster with web ports, whose users own the keys {u:SUBJECT} of `notes`."""
 
+import shlex
 import subprocess
 
-from fixture import ClusterCase, harness, unique
+from fixture import ClusterCase, blocks, harness, unique
 from web_cluster import open_web_ports
 
 
@@ -40,6 +41,14 @@ class WebCase(ClusterCase):
         harness.wait_until(lambda: cls.cli(*rule, check=False).returncode == 0,
                            "the rule to be accepted")
         cls.everywhere("rights", printing=prefix)
+
+    @classmethod
+    def set_up_sharing(cls):
+        """Runs the commands of the manual."""
+        commands, = blocks("docs/sharing.md", "sh")
+        for line in commands.splitlines():
+            cls.cli(*shlex.split(line)[1:])
+        cls.everywhere("rights", printing="read,delete,list inbox")
 
     def token_file(self, subject, *options, file=None):
         file = file or self.folder / unique("token")

@@ -53,7 +53,67 @@ TEST_CASE("Rights: a claim in a prefix stands for exactly its own values") {
   CHECK(may("$$x", "ann", "$x"));
 }
 
+TEST_CASE("Rights: a condition names the set under the key's own tag") {
+  using Keys = std::vector<std::string>;
+  const RightsOf bob({{{"user/*", "b", "{l:$*}$?viewers"}, 1},
+                      {{"user/*", "*", "{l:$*}item/$?editors"}, 3},
+                      {{"user/*", "b", "{$*}$sub/"}, 2}},
+                     "user/bob");
+  CHECK(bob.SetsThatGive(Right::kRead, "b", "{l:ann:1}item/{l:bob:1}") ==
+        Keys{"{l:ann:1}viewers", "{l:ann:1}editors"});
+  CHECK(bob.SetsThatGive(Right::kWrite, "c", "{l:{}item/") ==
+        Keys{"{l:{}editors"});
+  CHECK_FALSE(bob.May(Right::kRead, "b", "{l:ann:1}item/1"));
+  CHECK_FALSE(bob.May(Right::kRead, "b", "{l:ann:1}$?viewers"));
+  // As the prefix of a subscription, the first would include {l:ann:12}.
+  for (const char* key : {"{l:ann:1", "{l:}", "x{l:1}", "{t:eng}", ""})
+    CHECK(bob.SetsThatGive(Right::kRead, "b", key).empty());
+  CHECK(bob.SetsThatGive(Right::kWrite, "b", "{l:ann:1}editors").empty());
+  CHECK(bob.May(Right::kWrite, "b", "{ann}bob/{l:bob:1}"));
+  for (const char* key : {"{}bob/", "{ann}eve/", "{ann}bobby/", "{a}}bob/"})
+    CHECK_FALSE(bob.May(Right::kWrite, "b", key));
+  // Earlier rules keep their meaning.
+  CHECK(RightsOf({{{"user/*", "b", "{$tag}$$*$$?"}, 1}}, "user/bob",
+                 {{"tag", {"t"}}})
+            .May(Right::kRead, "b", "{t}$*$?"));
+  CHECK(RightsOf({{{"client/a", "b", "{$*}$?s"}, 1}}, "client/a")
+            .May(Right::kRead, "b", "{$*}$?s"));
+}
+
+TEST_CASE("Rights: members cannot change their set unless a rule names it") {
+  const auto grants = [](const char* prefix, const char* rights) {
+    return RightsTable()
+        .Change(NodeId{1}, 1, {{"user/*", "b", prefix}, *ParseRights(rights)})
+        .ok();
+  };
+  for (const char* prefix :
+       {"{l:$*}$?editors", "{l:$*}ed$?editors", "{l:$*}$sub/$?ann/friends"}) {
+    CAPTURE(prefix);
+    CHECK(grants(prefix, "read,list"));
+    CHECK_FALSE(grants(prefix, "write"));
+    CHECK_FALSE(grants(prefix, "delete"));
+  }
+  for (const char* prefix :
+       {"{l:$*}editors$?editors", "{l:$*}$$s$?$s", "{l:$*}editors$?admins",
+        "{l:$*}editors/$?editors", "{l:$*}$sub/$?editors"})
+    CHECK_MESSAGE(grants(prefix, "write,delete"), prefix);
+}
+
+TEST_CASE("Rights: a tag that can pass for another rule's is detected") {
+  CHECK(ReachesTagsOf("{$sub:", "{u:$sub}"));
+  CHECK(ReachesTagsOf("{$*}$?editors", "{t:$teams}"));
+  CHECK_FALSE(ReachesTagsOf("{$sub}", "{u:$sub}"));
+  CHECK_FALSE(ReachesTagsOf("{l:$*}$?editors", "{l:$sub:"));
+  CHECK_FALSE(ReachesTagsOf("{$*}$sub/", "{$sub}"));
+}
+
 TEST_CASE("Rights: rules for users that could reach further are refused") {
+  for (const char* prefix :
+       {"{l:$*}", "{l:$sub:$*}", "{l:$*$?s", "{l:$*:x}$?s", "x{$*}$?s",
+        "{a}{$*}$?s", "{$*}$*}$?s", "{$sub$*}$?s", "{l:$*}$?", "{l:$sub}$?s",
+        "{l:$*}$sub$?s", "$?s"})
+    CHECK_FALSE_MESSAGE(CheckRightsPlace({"user/*", "b", prefix}).ok(), prefix);
+  CHECK_FALSE(CheckRightsPlace({"user/*", "$*", ""}).ok());
   for (const char* prefix :
        {"$sub", "$sub-", "${sub}x", "$sub%", "$a$b:", "$", "${sub", "${}:"})
     CHECK_FALSE(CheckRightsPlace({"user/*", "b", prefix}).ok());

@@ -181,12 +181,10 @@ TEST_CASE("Gate: a subscription takes both rights, for all of its keys") {
   book->rules = {{{"edge/*", "shop", "a"}, *replica::ParseRights("list")},
                  {{"edge/till", "shop", "a/"}, *replica::ParseRights("read")}};
   Gate gate(&who, book, [](const std::string&) {});
-  std::vector<size_t> refused;
-  for (const auto& refusal : gate.RefusalsOf(
-           {{"shop", ""}, {"shop", "a"}, {"shop", "a/"}, {"shop", "b"}})) {
-    refused.push_back(refusal.subscription);
-  }
-  CHECK(refused == std::vector<size_t>{0, 1, 3});
+  for (const char* prefix : {"", "a", "b"})
+    CHECK(absl::IsPermissionDenied(
+        gate.Check(replica::Subscription{"shop", prefix}, {})));
+  CHECK(gate.Check(replica::Subscription{"shop", "a/"}, {}).ok());
 }
 
 TEST_CASE("Gate: one foreign key denies its batch, and nothing beside it") {

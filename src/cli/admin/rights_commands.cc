@@ -2,13 +2,16 @@
 
 #include <CLI/CLI.hpp>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
 #include "replica/rights.h"
@@ -32,9 +35,15 @@ struct RightsWords {
   std::string rights;
   std::string bucket;
   std::string prefix;
+  std::optional<std::string> set;
   std::string as;
   std::vector<std::string> asked;
 };
+
+replica::TemplateParts PartsOf(const replica::RightsPlace& place) {
+  if (!replica::IsAboutUsers(place)) return {place.prefix, std::nullopt};
+  return replica::SplitCondition(place.prefix);
+}
 
 std::string RuleText(const RightsRule& rule) {
   const std::string who = crdt::Word(rule.place.who);
@@ -43,20 +52,25 @@ std::string RuleText(const RightsRule& rule) {
                                  ? " may connect"
                                  : " is denied: it may not connect");
   }
-  return absl::StrCat(who, " ", replica::RightsText(rule.rights), " ",
-                      crdt::Word(rule.place.bucket),
-                      rule.place.prefix.empty()
-                          ? ""
-                          : absl::StrCat(" ", crdt::Word(rule.place.prefix)));
+  std::string text = absl::StrCat(who, " ", replica::RightsText(rule.rights),
+                                  " ", crdt::Word(rule.place.bucket));
+  const auto [keys, set] = PartsOf(rule.place);
+  if (!keys.empty()) absl::StrAppend(&text, " ", crdt::Word(keys));
+  if (set) absl::StrAppend(&text, " --if-member ", crdt::Word(*set));
+  return text;
 }
 
 Json RuleJson(const RightsRule& rule) {
-  return {{"who", rule.place.who},
-          {"rights", rule.place.bucket.empty()
-                         ? ((rule.rights & kConnect) != 0 ? "connect" : "none")
-                         : replica::RightsText(rule.rights)},
-          {"bucket", rule.place.bucket},
-          {"prefix", rule.place.prefix}};
+  const auto [keys, set] = PartsOf(rule.place);
+  Json json = {
+      {"who", rule.place.who},
+      {"rights", rule.place.bucket.empty()
+                     ? ((rule.rights & kConnect) != 0 ? "connect" : "none")
+                     : replica::RightsText(rule.rights)},
+      {"bucket", rule.place.bucket},
+      {"prefix", std::string(keys)}};
+  if (set) json["if_member"] = std::string(*set);
+  return json;
 }
 
 void Print(const RightsRule& rule, const Output& output) {
@@ -65,7 +79,9 @@ void Print(const RightsRule& rule, const Output& output) {
 
 // A shell expands $sub within double quotes, which leaves a rule for everybody.
 void WarnOfSharedKeys(const replica::RightsPlace& place, const Output& output) {
-  if (place.who != "user/*" || place.bucket.empty()) return;
+  if (place.who != "user/*" || place.bucket.empty() ||
+      replica::HasTagWildcard(place.prefix))
+    return;
   if (!replica::RefersToClaim(place.prefix)) {
     output.error << "dovetail: warning: all users share these keys; to give "
                     "each their own, "
@@ -79,6 +95,30 @@ void WarnOfSharedKeys(const replica::RightsPlace& place, const Output& output) {
   }
 }
 
+// With {$sub: beside {u:$sub}, the user `u` owns everybody's keys.
+void WarnOfOverlaps(const replica::RightsPlace& place,
+                    const std::vector<RightsRule>& rules,
+                    const Output& output) {
+  if (!replica::IsAboutUsers(place)) return;
+  for (const RightsRule& rule : rules) {
+    const replica::RightsPlace& other = rule.place;
+    if (rule.rights == 0 || !replica::IsAboutUsers(other) ||
+        (other.bucket != place.bucket && other.bucket != "*" &&
+         place.bucket != "*"))
+      continue;
+    for (const auto& [wide, narrow] :
+         {std::pair(&place, &other), std::pair(&other, &place)}) {
+      if (!replica::ReachesTagsOf(wide->prefix, narrow->prefix)) continue;
+      output.error << "dovetail: warning: the prefix "
+                   << crdt::Word(PartsOf(*wide).keys)
+                   << " also matches tags of the prefix "
+                   << crdt::Word(PartsOf(*narrow).keys)
+                   << "; begin each kind of tag with its own text, such as "
+                      "{l: or {u:\n";
+    }
+  }
+}
+
 // Shows the rule as it is after the change.
 Exit RunChange(Client& client, const RightsChange& change,
                const Output& output) {
@@ -87,7 +127,10 @@ Exit RunChange(Client& client, const RightsChange& change,
     return Fail(output, OperationKind::kMutation, rules.status());
   }
   output.NoteEffect();
-  if (change.give) WarnOfSharedKeys(change.place, output);
+  if (change.give) {
+    WarnOfSharedKeys(change.place, output);
+    WarnOfOverlaps(change.place, *rules, output);
+  }
   for (const RightsRule& rule : *rules) {
     if (rule.place == change.place) Print(rule, output);
   }
@@ -103,27 +146,60 @@ Exit RunList(Client& client, const std::string& who, const Output& output) {
   return Exit::kOk;
 }
 
+struct Decision {
+  bool may = false;
+  std::string why;
+};
+
+// By the rules with a condition, whose sets it reads as a node does.
+absl::StatusOr<Decision> DecideByMembership(
+    Client& client, const std::vector<RightsRule>& rules,
+    const std::string& who, Right right, const crdt::ObjectId& object) {
+  const ReadOptions majority{.r = Level::Quorum(), .quorums = Quorums::kStrict};
+  std::vector<std::string> unmet;
+  for (const RightsRule& rule : rules) {
+    for (const std::string& set :
+         replica::RightsOf({rule}, who)
+             .SetsThatGive(right, object.bucket, object.key)) {
+      const std::string user(absl::StripPrefix(who, replica::kUserPrefix));
+      DOVETAIL_ASSIGN_OR_RETURN(
+          const auto is_member,
+          client.bucket(object.bucket).rwset(set).Contains(user, majority));
+      const std::string why =
+          absl::StrCat(RuleText(rule), is_member.value ? ", and " : ", but ",
+                       crdt::Word(user), is_member.value ? " is" : " is not",
+                       " in the rwset ", crdt::Word(set));
+      if (is_member.value) return Decision{true, why};
+      unmet.push_back(why);
+    }
+  }
+  return Decision{
+      false, unmet.empty() ? "no rule allows it" : absl::StrJoin(unmet, "; ")};
+}
+
+absl::StatusOr<Decision> Decide(Client& client, const std::string& who,
+                                Right right, const crdt::ObjectId& object) {
+  DOVETAIL_ASSIGN_OR_RETURN(const auto rules, client.Rights(net::ListRights()));
+  if (!replica::RightsOf(rules, who).may_connect())
+    return Decision{false, absl::StrCat(who, " is denied")};
+  if (absl::StartsWith(who, "admin/") || absl::StartsWith(who, "node/"))
+    return Decision{true, "nodes and admins may do everything"};
+  for (const RightsRule& rule : rules) {
+    if (replica::RightsOf({rule}, who).May(right, object.bucket, object.key))
+      return Decision{true, RuleText(rule)};
+  }
+  return DecideByMembership(client, rules, who, right, object);
+}
+
 // Whether `words.as` could do it, and by which rule.
 Exit RunAs(Client& client, const RightsWords& words, RightsMask right,
            const Output& output) {
-  const auto rules = client.Rights(net::ListRights());
-  if (!rules.ok()) return Fail(output, OperationKind::kRead, rules.status());
-  const std::string& bucket = words.asked[1];
-  const std::string key = words.asked.size() > 2 ? words.asked[2] : "";
-  const bool free = absl::StartsWith(words.as, "admin/") ||
-                    absl::StartsWith(words.as, "node/");
-  const bool connects = replica::RightsOf(*rules, words.as).may_connect();
-  std::string why =
-      free ? "nodes and admins may do everything" : "no rule allows it";
-  bool may = free;
-  for (const RightsRule& rule : *rules) {
-    const replica::RightsOf alone({rule}, words.as);
-    if (may || !alone.May(static_cast<Right>(right), bucket, key)) continue;
-    may = true;
-    why = RuleText(rule);
-  }
-  if (!connects) why = absl::StrCat(words.as, " is denied");
-  may = may && connects;
+  const absl::StatusOr<Decision> decision =
+      Decide(client, words.as, static_cast<Right>(right),
+             {words.asked[1], words.asked.size() > 2 ? words.asked[2] : ""});
+  if (!decision.ok())
+    return Fail(output, OperationKind::kRead, decision.status());
+  const auto& [may, why] = *decision;
   if (output.json) {
     output.out << Dump({{"allowed", may}, {"reason", why}}) << "\n";
   } else {
@@ -132,12 +208,29 @@ Exit RunAs(Client& client, const RightsWords& words, RightsMask right,
   return Exit::kOk;
 }
 
+absl::Status AddCondition(std::string set, replica::RightsPlace& place) {
+  Unguard(set);
+  if (!replica::IsAboutUsers(place))
+    return absl::InvalidArgumentError("--if-member is only for end users");
+  // A prefix that ends with a single $ would escape the condition's own.
+  const std::string prefix = replica::WithCondition(place.prefix, set);
+  if (replica::SplitCondition(prefix).keys != place.prefix) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "invalid prefix ", crdt::QuoteJson(place.prefix),
+        ": write a claim as $NAME or ${NAME}, and a dollar sign as $$"));
+  }
+  place.prefix = prefix;
+  return absl::OkStatus();
+}
+
 absl::StatusOr<ClientJob> ChangeJob(const RightsWords& words, bool give) {
   RightsChange change{{words.who, words.bucket, words.prefix}, 0, give};
   for (std::string* word :
        {&change.place.who, &change.place.bucket, &change.place.prefix}) {
     Unguard(*word);
   }
+  if (words.set)
+    DOVETAIL_RETURN_IF_ERROR(AddCondition(*words.set, change.place));
   DOVETAIL_ASSIGN_OR_RETURN(change.rights, replica::ParseRights(words.rights));
   DOVETAIL_RETURN_IF_ERROR(replica::CheckRightsPlace(change.place));
   return [change](Client& client, const Output& output) {
@@ -205,7 +298,13 @@ void AddRightsCommands(
         ->required();
     command->add_option("PREFIX", words->prefix,
                         "restrict to keys with this prefix; for users, $NAME "
-                        "is a\nclaim of their token, as in '{u:$sub}'");
+                        "is a\nclaim of their token, as in '{u:$sub}',\nand $* "
+                        "the rest of the tag");
+    command
+        ->add_option("--if-member", words->set,
+                     "only for users in the rwset whose key is the tag\n"
+                     "and NAME (docs/sharing.md)")
+        ->type_name("NAME");
   }
   CLI::App* const show =
       add("rights", "list permissions, or check whether a request is allowed",

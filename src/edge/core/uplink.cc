@@ -134,7 +134,12 @@ void Uplink::TakeIn(absl::Duration now) {
   const replica::Subscriptions& book = state_.mirror->subscriptions();
   if (state_.downloader->NextWork() > now && book.saves() == told_saves_)
     return;
+  const uint64_t fills = book.fills();
   const auto changed = state_.downloader->Work({now, state_.TimeMs()});
+  // The invitation that has admitted a subscription may admit writes too.
+  if (book.fills() != fills && state_.settings.who.role == net::Role::kUser &&
+      state_.mirror->pending().counts().writes() > 0)
+    state_.uploader->TryAll();
   const bool downloaded =
       std::exchange(told_saves_, book.saves()) != book.saves();
   const absl::Duration next = state_.downloader->NextWork();
