@@ -33,6 +33,11 @@ bool HasValidValue(const JsonEntry& entry) {
          (entry.merging() == Merging::kReplaces || entry.value() == "0");
 }
 
+// A value may be read as a member. Other entries are named by their positions.
+bool HasValidName(const JsonEntry& entry) {
+  return entry.kind() > JsonKind::kAtomic || IsUtf8(entry.name());
+}
+
 bool IsValid(const JsonEdit& edit) {
   const auto is_before = [](Dot dot, uint64_t end) {
     return dot.actor != JsonEdit::kActor || dot.counter < end;
@@ -42,6 +47,7 @@ bool IsValid(const JsonEdit& edit) {
     const JsonEntry& entry = JsonOf(one);
     if (one.first != Dot{JsonEdit::kActor, next} ||
         entry.stamp() != Timestamp() || !HasValidValue(entry) ||
+        !HasValidName(entry) ||
         (entry.is_root() && entry.kind() != JsonKind::kObject) ||
         !std::ranges::all_of(entry.parents(),
                              [&](Dot it) { return is_before(it, next); }))

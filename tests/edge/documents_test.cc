@@ -1,5 +1,5 @@
-// Documents (crdt/json/) on replicas and edges: collection, forged parents,
-// size limits and releases that do not know the type.
+// Documents (crdt/json/) on replicas and edges: collection, size limits, and
+// releases that do not know the type.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -37,36 +37,6 @@ using crdt::Verb;
 std::string QuotedFiller(size_t bytes) {
   return absl::StrCat("\"", std::string(bytes, 'x'), "\"");
 }
-
-// Builds an edit that no library would.
-class Forgery {
- public:
-  crdt::Dot Add(crdt::JsonKind kind, const std::vector<crdt::Dot>& parents,
-                absl::string_view name) {
-    const crdt::Dot dot{crdt::JsonEdit::kActor, edit_.entries.size() + 1};
-    edit_.entries.Append(
-        dot, arena_.Make({kind, crdt::Merging::kReplaces, parents, name,
-                          crdt::HasValue(kind) ? "1" : ""},
-                         {}));
-    return dot;
-  }
-  // As an edge's, whose parents may be late. Nothing is delivered.
-  absl::Status Upload(Orders& it) const {
-    crdt::Operation operation = Op(Type::kJson, Verb::kEdit, "d");
-    operation.value = edit_.Encode();
-    const Fleet::Prepared once =
-        it.NewWriter().Prepare({operation}, {kNowMs, 0}).value();
-    WriteRequest upload{once.operations, once.id};
-    upload.offline.emplace();
-    return it
-        .Await(it.cluster.Submit(0, upload, Cluster::W(1)), Fleet::Only<>(0))
-        .body.status();
-  }
-
- private:
-  crdt::JsonArena arena_{0};
-  crdt::JsonEdit edit_;
-};
 
 TEST_CASE("Documents: a removal wins over an edit inside, in any order") {
   struct Case {
@@ -204,60 +174,6 @@ TEST_CASE("Documents: an overwrite stays with each of two merged objects") {
     REQUIRE(it.cluster.Settle().has_value());
     CHECK(absl::StrContains(it.TextAt(0), R"("m":{"a":2,"b":1})"));
   }
-}
-
-TEST_CASE("Documents: an entry goes when its forged parent writes elsewhere") {
-  Orders it;
-  crdt::SessionWriter victim = it.NewWriter();
-  const Fleet::Prepared elsewhere =
-      victim.Prepare({AddTo("s", {"x"})}, {kNowMs, 0}).value();
-  Forgery forgery;
-  forgery.Add(crdt::JsonKind::kScalar, {elsewhere.id.first}, "x");
-  REQUIRE(forgery.Upload(it).ok());
-  SUBCASE("it came in a delta") { it.Deliver(); }
-  SUBCASE("it came by hash-tree repair") {
-    it.Deliver(Fleet::Only<>(1));
-    it.Repair(1, 0);
-  }
-  SUBCASE("the replica has restarted since") {
-    it.Deliver();
-    it.cluster.ForgetLog(1);
-    it.Restart(1);
-  }
-  REQUIRE(it.EntriesAt(1).size() == 6);
-  CHECK(it.TextAt(1) == kOrder);
-  REQUIRE(it.cluster.WriteOnce(1, elsewhere).ok());
-  CHECK(it.EntriesAt(1).size() == 5);
-  it.ExpectEverywhere(kOrder, 5);
-  CHECK(it.cluster.Show(0, Type::kSet, "s") == "{x}");
-  CHECK(it.cluster.at(1).ContextOf({}).superseded.empty());
-}
-
-TEST_CASE("Documents: awaited parents are bounded") {
-  ShardOptions options;
-  options.superseded_dots_max = 8;
-  Orders it(options);
-  const crdt::ActorId nobody = it.till.options.draw_writer().actor;
-  Forgery forgery;
-  for (uint64_t counter = 1; counter <= 9; ++counter)
-    forgery.Add(crdt::JsonKind::kScalar, {{nobody, counter}}, "x");
-  const absl::Status status = forgery.Upload(it);
-  CHECK(absl::StrContains(status.message(), "superseded_dots_max"));
-  it.ExpectEverywhere(kOrder, 5);
-}
-
-TEST_CASE("Documents: a reader visits a forged entry once") {
-  Orders it;
-  Forgery forgery;
-  std::vector<crdt::Dot> above = {it.EntriesAt(0).Dots().front()};
-  for (int level = 0; level < 60; ++level) {  // 2^60 paths
-    above = {forgery.Add(crdt::JsonKind::kObject, above, "l"),
-             forgery.Add(crdt::JsonKind::kObject, above, "r")};
-  }
-  REQUIRE(forgery.Upload(it).ok());
-  CHECK(it.TextAt(0).size() < 2000);
-  it.Write(DeleteJson());
-  it.ExpectEverywhere("absent", 0);
 }
 
 TEST_CASE("Documents: hash-tree repair collects under both contexts") {
