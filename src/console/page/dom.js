@@ -31,10 +31,12 @@ export function table(headings, rows) {
     element("tbody", rows.map((cells) => row("td", cells))));
 }
 
-// Replaces only what differs, so a refresh keeps the focus and the selection.
+// Replaces only what differs, so a refresh keeps the focus, the selection, and
+// what the user has unfolded.
 function patch(parent, wanted) {
   wanted.forEach((node, index) => {
     const old = parent.childNodes[index];
+    if (old?.open) node.open = true;
     if (!old) {
       parent.append(node);
     } else if (!old.cloneNode().isEqualNode(node.cloneNode())) {
