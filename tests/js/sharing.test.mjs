@@ -25,8 +25,9 @@ test("a guest adds an item, and loses the list when removed", async (t) => {
   await until(async () => {
     // An edge learns of a removal at the latest with a change 5 s after it.
     await item(ann).increment("/changes");
-    return (await item(bob).read()) === undefined;
+    return (await bob.status()).subscriptions.some((it) => it.refusal);
   });
+  await assert.rejects(item(bob).read(), /has not downloaded/);
   await assert.rejects(bob.sync(), /is refused/);
   await bob.sync({ ignoreRefusedSubscriptions: true });
 });
